@@ -17,6 +17,7 @@
 #include <stdlib.h>
 
 enum { FILTER_BITS = 10, MEMTABLE_BYTES = 64 << 20 };
+enum { OPEN_FILES = 10000 }; /* it wants one for each 2 MB that are read; 1000 by itself */
 
 struct bench_db {
     leveldb_t *db;
@@ -75,6 +76,7 @@ static bench_answer db_open(const bench_setup *setup, bench_db **out_db)
     leveldb_options_set_cache(db->options, db->cache);
     leveldb_options_set_filter_policy(db->options, db->filter);
     leveldb_options_set_write_buffer_size(db->options, MEMTABLE_BYTES);
+    leveldb_options_set_max_open_files(db->options, OPEN_FILES);
     db->write_options = leveldb_writeoptions_create();
     leveldb_writeoptions_set_sync(db->write_options, setup->durability == BENCH_DURABILITY_FULL);
     db->db = leveldb_open(db->options, setup->directory, &error);
@@ -236,7 +238,8 @@ extern const bench_engine bench_engine_leveldb;
 const bench_engine bench_engine_leveldb = {
     .name = "leveldb",
     .settings = "no compression, block cache --cache_mb, bloom filter of 10 bits, memtable 64 MiB, "
-                "log on, sync in fillsync only; tables are mapped, also with --direct",
+                "10000 open files, log on, sync in fillsync only; tables are mapped, also with "
+                "--direct, so that the cache does not bound them, and reads verify no checksums",
     .version = version,
     .open = db_open,
     .close = db_close,

@@ -3,13 +3,13 @@
 # in flight, and engine. Columns, by tabs:
 #   1 label  2 workload  3 engine  4 title  5 ops_per_sec  6 p50_us  7 p99_us  8 cpu_us_per_op
 #   9 disk_bytes  10 written_bytes  11 read_bytes  12 operations  13 inflight  14 io  15 num
-#   16 runs  17 p999_us
+#   16 runs  17 p999_us  18 max_us  19 least_per_sec
 # Medians; the order is that of first appearance. Exit 1, with a line on stderr, when checksums
 # differ.
 
 BEGIN {
     split("ops_per_sec p50_us p99_us cpu_us_per_op disk_bytes written_bytes read_bytes operations " \
-          "p999_us", names)
+          "p999_us max_us least_per_sec", names)
 }
 
 function title(    text) {
@@ -63,7 +63,9 @@ END {
     for (k = 1; k <= keys; k++) {
         line = head[order[k]]
         for (i = 1; i <= 8; i++) line = line "\t" sprintf("%.3f", median(order[k], names[i]))
-        print line "\t" tail[order[k]] "\t" count[order[k]] "\t" median(order[k], "p999_us")
+        line = line "\t" tail[order[k]] "\t" count[order[k]]
+        for (; i in names; i++) line = line "\t" sprintf("%.3f", median(order[k], names[i]))
+        print line
     }
     exit differ
 }

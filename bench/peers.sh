@@ -16,7 +16,7 @@
 #   QUICK     1: NUM is 500000 and RUNS 1, for a try
 #   ENGINE    lsm: sdb's LSM tree beside others of its kind: NUM is 20000000 and CACHE_MB 256
 #   LABELS    "base,disk,…": these configurations only (all)
-#   PATIENCE  seconds that an engine may take for a line (600); what it has not measured then is
+#   PATIENCE  seconds that an engine may take for a line (1800); what it has not measured then is
 #             left out
 #   ONCE      "sqlite,…": engines that take part in the first run only, because they are slow
 # Leaves in OUT: results.txt (every line measured, as soon as it is), medians.txt, peers.md,
@@ -47,7 +47,7 @@ out=${OUT:-bench-peers.dir}
 cache_mb=${CACHE_MB:-$cache_mb}
 labels=${LABELS:-}
 once=${ONCE:-}
-patience=${PATIENCE:-600}
+patience=${PATIENCE:-1800}
 mkdir -p "$out" || exit 1
 out=$(cd "$out" && pwd) || exit 1
 db=${DB:-$out/db}
@@ -77,9 +77,10 @@ configurations()
     part=$(least "$num" 500000)
     part_mb=$(most $((part * 116 / 4 / 1048576)) 1)
     read=readrandom,readmissing,readseq,readreverse,seekrandom
-    if [ "$ours" = sdb-lsm ]; then
+    if [ "$ours" = sdb-lsm ]; then # five minutes of overwriting for twenty million entries
+        read=readrandom,readmissing,readseq,seekrandom,readwhilewriting
         cat <<LINES
-base all fillrandom,readrandom,readmissing,seekrandom,readseq,overwrite,readwhilewriting $reads
+base all fillrandom,$read,overwritesustained $reads --seconds=$((num * 15 / 1000000))
 batch all fillrandom --batch=1000
 zstd sdb-lsm,rocksdb fillrandom --compression=zstd
 LINES

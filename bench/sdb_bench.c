@@ -68,6 +68,7 @@ static int help(void)
            "  --reads=N           operations of a reading workload (--num)\n"
            "  --syncs=N           writes of fillsync (--num / 100, at least 1000 or --num)\n"
            "  --nexts=N           entries read behind each seek of seekrandom (10)\n"
+           "  --seconds=N         that overwritesustained lasts (300)\n"
            "  --key_size=N        bytes (16)\n"
            "  --value_size=N      bytes (100)\n"
            "  --threads=N         (1)\n"
@@ -182,6 +183,7 @@ static bool argument_parse(arguments *a, const char *name, size_t length, const 
     } numbers[] = {
         {"num", &config->generator.count}, {"reads", &config->reads},
         {"syncs", &config->syncs},         {"nexts", &config->nexts},
+        {"seconds", &config->seconds},
         {"batch", &config->batch},         {"inflight", &a->inflight},
         {"block_size", &a->block_size},    {"direct", &a->direct},
         {"seed", &config->generator.seed}, {"key_size", &a->key_size},
@@ -266,6 +268,7 @@ static int arguments_parse(arguments *a, int argc, char **argv)
         .config = {.generator = {.seed = 1, .count = 1000000},
                    .batch = 1,
                    .nexts = 10,
+                   .seconds = 300,
                    .label = "-"},
         .cache_mb = 1024,
         .threads = 1,

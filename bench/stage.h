@@ -21,6 +21,7 @@ typedef struct bench_config {
     uint64_t reads; /* operations of a reading workload, over all threads */
     uint64_t syncs; /* writes of fillsync */
     uint64_t nexts; /* entries that a seek reads behind the first */
+    uint64_t seconds; /* that overwritesustained lasts at least */
     uint64_t batch; /* changes in a commit, reads in a snapshot */
     unsigned threads;
     unsigned inflight; /* reads that readrandom keeps in flight in each thread; 1: it waits */

@@ -24,6 +24,10 @@ function is_btree(name) {
     return name == "lmdb" || name == "sqlite" || name == "wiredtiger"
 }
 
+function is_rate(kind) {
+    return kind == "rate" || kind == "least"
+}
+
 function has(label, workload, name, kind) {
     return ((label, workload, name, kind) in best_of)
 }
@@ -38,7 +42,7 @@ function opponent(label, workload, kind, against,    e, name, v, most, who) {
         else if (name != against) continue
         if (!has(label, workload, name, kind)) continue
         v = best_of[label, workload, name, kind]
-        if (who == "" || (kind == "rate" && v > most) || (kind != "rate" && v < most)) {
+        if (who == "" || (is_rate(kind) ? v > most : v < most)) {
             most = v
             who = name
         }
@@ -48,6 +52,8 @@ function opponent(label, workload, kind, against,    e, name, v, most, who) {
 
 function shown(kind, v, cpu) {
     if (kind == "rate") return scaled(v) sprintf(" (%.2f µs)", cpu)
+    if (kind == "least") return scaled(v)
+    if (kind == "max") return sprintf("%.0f", v)
     if (kind == "size") return sprintf("%.1f MB", v / 1e6)
     if (kind ~ /^p99/) return sprintf("%.1f", v)
     return sprintf("%.2f", v)
@@ -86,7 +92,7 @@ function goal_line(line, label, workload, kind, against, goal,    part, other, w
     met = ""
     if (goal != "-") {
         met = "**missed**"
-        if (kind == "rate" && ratio >= goal + 0) met = "met"
+        if (is_rate(kind) && ratio >= goal + 0) met = "met"
         if ((kind == "size" || kind ~ /^p99/) && ratio <= goal + 0) met = "met"
         if (kind == "written" && ratio < goal + 0) met = "met"
         if (met == "met") goals_met++
@@ -158,7 +164,7 @@ function plain(name, label, format, divisor, which,    r, e, row) {
 
 BEGIN {
     FS = "\t"
-    sign["rate"] = "≥"
+    sign["rate"] = sign["least"] = "≥"
     sign["size"] = "≤"
     sign["p99"] = sign["p999"] = "≤"
     sign["written"] = "<"
@@ -173,6 +179,8 @@ file == 1 {
     best_of[$1, workload, $3, "cpu"] = $8
     best_of[$1, workload, $3, "p99"] = $7
     best_of[$1, workload, $3, "p999"] = $17
+    best_of[$1, workload, $3, "max"] = $18
+    best_of[$1, workload, $3, "least"] = $19
     best_of[$1, workload, $3, "size"] = $9
     best_of[$1, workload, $3, "written"] = $10 / operations / 116
     if ($16 > runs) runs = $16

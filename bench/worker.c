@@ -85,7 +85,22 @@ static bench_answer loop_write(bench_worker *worker)
     return BENCH_OK;
 }
 
-/* The writer beside the readers: pass after pass over all entries until they are done. */
+/* The whole seconds that a writer has been at work. */
+struct seconds {
+    uint64_t begin_ns, count;
+    uint64_t done; /* operations when the last of them ended */
+};
+
+static void count_seconds(bench_worker *worker, struct seconds *s, uint64_t now_ns)
+{
+    for (; now_ns - s->begin_ns >= (s->count + 1) * UINT64_C(1000000000); s->count++) {
+        if (s->count == 0 || worker->done - s->done < worker->least_per_sec)
+            worker->least_per_sec = worker->done - s->done;
+        s->done = worker->done;
+    }
+}
+
+/* Pass after pass over all entries: until the readers beside it are done, or the time is over. */
 static bench_answer loop_write_while(bench_worker *worker)
 {
     bench_job *job = worker->job;
@@ -96,20 +111,25 @@ static bench_answer loop_write_while(bench_worker *worker)
         .batch = job->stage->config->batch,
     };
     uint64_t since = bench_now_ns();
+    struct seconds seconds = {.begin_ns = since};
 
     do {
         uint64_t at = worker->done % total;
         uint64_t count = total - at < change.batch ? total - at : change.batch;
-        bench_answer answer;
+        bench_answer answer = bench_stage_poll(job->stage, worker->latency.count);
 
+        if (answer != BENCH_OK) return answer;
         change.generation = job->generation + worker->done / total;
         atomic_store(&job->newest, change.generation);
         answer = bench_stage_change(job->stage, worker->session, &change, at, count, worker->key,
                                     worker->value);
         if (answer != BENCH_OK) return answer;
         bench_worker_lap(worker, &since);
+        count_seconds(worker, &seconds, since);
         worker->done += count;
-    } while (atomic_load_explicit(&job->reading, memory_order_relaxed) > 0);
+    } while (job->workload->lasts
+                 ? worker->done < total || seconds.count < job->stage->config->seconds
+                 : atomic_load_explicit(&job->reading, memory_order_relaxed) > 0);
     return BENCH_OK;
 }
 
@@ -277,7 +297,8 @@ static bench_answer loop_seek(bench_worker *worker)
 static bench_answer loop(bench_worker *worker)
 {
     switch (worker->job->workload->kind) {
-    case BENCH_KIND_WRITE: return loop_write(worker);
+    case BENCH_KIND_WRITE:
+        return worker->job->workload->lasts ? loop_write_while(worker) : loop_write(worker);
     case BENCH_KIND_GET:
         return bench_worker_inflight(worker->job) > 1 ? bench_worker_queue(worker)
                                                       : loop_get(worker);

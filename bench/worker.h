@@ -31,6 +31,7 @@ typedef struct bench_worker {
     uint64_t from; /* its share: operations from … to-1 */
     uint64_t to;
     uint64_t done;
+    uint64_t least_per_sec; /* bench_result */
     uint64_t digest; /* of what it read */
     uint64_t end_ns; /* when it was done */
     uint64_t cpu_ns; /* that this thread used */

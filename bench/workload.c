@@ -45,6 +45,10 @@ const bench_workload bench_workloads[] = {
     {.name = "overwrite",
      .text = "give every entry a new value, in random order",
      .kind = BENCH_KIND_WRITE},
+    {.name = "overwritesustained",
+     .text = "overwrite by one thread, and again, until --seconds are over",
+     .kind = BENCH_KIND_WRITE,
+     .lasts = true},
     {.name = "overwritecheckpoint",
      .text = "overwrite, while checkpoints are written half of the time: commits beside one, and "
              "between",
@@ -217,6 +221,7 @@ static void collect(bench_result *result, const bench_job *job, const bench_work
     result->io = bench_stage_io(job->stage);
     for (unsigned i = from; i < to; i++) {
         result->operations += workers[i].done;
+        result->least_per_sec += workers[i].least_per_sec;
         result->cpu_ns += workers[i].cpu_ns;
         result->checksum += workers[i].digest;
         if (workers[i].end_ns > end_ns) end_ns = workers[i].end_ns;
@@ -257,9 +262,9 @@ static bench_answer content_change(bench_stage *stage, const bench_job *job, uin
     uint64_t total = stage->config->generator.count;
 
     if (job->workload->kind == BENCH_KIND_MIX) return bench_mix_content(stage, job);
-    if (job->workload->kind == BENCH_KIND_MIXED) {
+    if (job->workload->kind == BENCH_KIND_MIXED || job->workload->lasts) {
         content.count = total;
-        content.generation = stage->content.generation + written / total;
+        content.generation = job->generation - 1 + written / total;
         content.ahead = written % total;
         content.spread = content.ahead > 0 ? 1 : 0;
     } else {
@@ -360,7 +365,7 @@ static bench_answer finish(bench_job *job, bench_result *results, unsigned sides
                  : scans     ? "scan"
                              : "write");
     }
-    last->has_checksum = sides == 1;
+    last->has_checksum = sides == 1 && !job->workload->lasts;
     if (scans) return BENCH_OK; /* every get and every pass was verified */
     if (!changes) return reads_check(stage, job, last);
     if (bench_stage_verify(stage, &digest) != BENCH_OK) return BENCH_FAILED;
@@ -398,7 +403,7 @@ bench_answer bench_workload_run(bench_stage *stage, const bench_workload *worklo
                                 bench_result results[BENCH_SIDES_MAX], unsigned *out_sides,
                                 bool *out_filled)
 {
-    unsigned threads = stage->config->threads;
+    unsigned threads = workload->lasts ? 1 : stage->config->threads;
     bool mixed = workload->kind == BENCH_KIND_MIXED;
     unsigned sides = mixed || workload->checkpoints ? 2 : 1;
     unsigned count = threads + (mixed ? 1 : 0);

@@ -42,6 +42,7 @@ typedef struct bench_workload {
     bool ascending; /* WRITE: in the order of the keys */
     bool sync;      /* WRITE: each commit is on disk when it returns */
     bool remove;    /* WRITE: deletes */
+    bool lasts;     /* WRITE: one thread, pass after pass, until the time is over */
     bool checkpoints; /* WRITE: one more thread has checkpoints written, half of the time */
     bool missing;   /* GET: keys that are not there */
     bool backward;  /* SCAN */
@@ -61,6 +62,7 @@ typedef struct bench_result {
     unsigned threads;
     uint64_t batch;
     uint64_t operations;
+    uint64_t least_per_sec; /* in the slowest whole second of a writer who goes on; otherwise 0 */
     uint64_t wall_ns;
     uint64_t cpu_ns;
     uint64_t disk_bytes;

@@ -35,6 +35,11 @@ is "$status" 0 "the same with three threads and batches of 64"
 is "$(printf '%s\n' "$out" | grep -c ' threads=3 .* batch=64 ')" $((count * 12)) \
     "their lines say so"
 
+run "$bench" --engine=sdb-lsm --benchmarks=readwhilewriting,overwritesustained --seconds=1 \
+    --num=2000 --db="$work/db"
+is "$status" 0 "overwriting goes on for a time, and leaves what it should"
+like "$out" '*workload=overwritesustained * least_per_sec=[0-9]*' "its slowest second is told"
+
 mixes=ycsba,ycsbb,ycsbc,ycsbd,ycsbe,ycsbf,mixed
 run "$bench" --engine="$list" --benchmarks=$mixes,overwrite,readseq --num=3000 --db="$work/db"
 is "$status" 0 "the mixes run, and leave what can be worked on"
