@@ -57,6 +57,9 @@ AC_ARG_WITH([sqlite],
 # ---- libraries ---------------------------------------------------------------------------------
 # Linked with --as-needed: a library that no code calls yet is found here and not linked.
 SDB_REQUIRE([XXHASH], [libxxhash], [libxxhash-dev], [checksums])
+AC_CHECK_HEADER([xxh_x86dispatch.h],
+  [AC_CHECK_LIB([xxhash], [XXH3_64bits_withSeed_dispatch],
+    [AC_DEFINE([HAVE_XXH3_DISPATCH], [1], [libxxhash can choose its instructions when it runs])])])
 SDB_REQUIRE([ZSTD], [libzstd], [libzstd-dev], [compression])
 SDB_REQUIRE([LZ4], [liblz4], [liblz4-dev], [fast compression])
 SDB_REQUIRE([MD], [libmd], [libmd-dev], [names and places that others find by MD5 and SHA-1])

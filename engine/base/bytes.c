@@ -8,6 +8,18 @@
 #include "engine/base/bytes.h"
 
 #include <xxhash.h>
+#if HAVE_XXH3_DISPATCH
+#include <xxh_x86dispatch.h> /* the same functions, with the widest vectors that there are */
+
+/* The library chooses them at its first long input, without a lock: so before there are threads. */
+static __attribute__((constructor)) void choose_vectors(void)
+{
+    static const uint8_t zeros[256];
+    volatile uint64_t digest = sdb__digest(zeros, sizeof zeros, 0);
+
+    (void)digest;
+}
+#endif
 
 size_t sdb__varint_put_long(uint8_t *to, uint64_t v)
 {

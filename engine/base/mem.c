@@ -87,13 +87,12 @@ char *sdb__mem_strdup(const sdb_allocator *a, const char *text)
     return copy;
 }
 
-sdb_status sdb__mem_reserve(const sdb_allocator *a, void *array_pointer, size_t *capacity,
-                            size_t need, size_t size)
+sdb_status sdb__mem_grow(const sdb_allocator *a, void *array_pointer, size_t *capacity,
+                         size_t need, size_t size)
 {
     size_t grown = *capacity ? *capacity : 16, bytes;
     void *array, *moved;
 
-    if (need <= *capacity) return SDB_OK;
     while (grown < need) {
         if (__builtin_mul_overflow(grown, 2, &grown))
             return FAIL(SDB_NOMEM, "an array of %zu elements is too large", need);

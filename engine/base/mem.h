@@ -25,12 +25,18 @@ void sdb__mem_free(const sdb_allocator *a, void *memory);
 /* A copy of a string. Owned: sdb__mem_free. */
 char *sdb__mem_strdup(const sdb_allocator *a, const char *text);
 
+/* What sdb__mem_reserve does if there is no room. */
+sdb_status sdb__mem_grow(const sdb_allocator *a, void *array_pointer, size_t *capacity,
+                         size_t need, size_t size);
 /*
  * A growing array: makes room for `need` elements of `size` bytes in *array, whose capacity is
  * *capacity, by doubling. SDB_NOMEM leaves it as it was.
  */
-sdb_status sdb__mem_reserve(const sdb_allocator *a, void *array_pointer, size_t *capacity,
-                            size_t need, size_t size);
+static inline sdb_status sdb__mem_reserve(const sdb_allocator *a, void *array_pointer,
+                                          size_t *capacity, size_t need, size_t size)
+{
+    return need <= *capacity ? SDB_OK : sdb__mem_grow(a, array_pointer, capacity, need, size);
+}
 
 /*
  * An arena: pieces that are freed all at once. Blocks start at 1 KiB and double to 256 KiB; a piece

@@ -489,9 +489,15 @@ uint32_t sdb__policy_victim(struct policy *p)
     case SDB_CACHE_FIFO: slot = p->queues[QUEUE_MAIN].tail; break;
     case SDB_CACHE_TINYLFU: slot = victim_tinylfu(p); break;
     }
+    sdb__policy_take(p, slot);
+    return slot;
+}
+
+void sdb__policy_take(struct policy *p, uint32_t slot)
+{
+    assert(p->where[slot] < QUEUES);
     take_out(p, slot);
     p->where[slot] |= IS_OUT;
-    return slot;
 }
 
 void sdb__policy_gone(struct policy *p, uint32_t slot)

@@ -79,6 +79,8 @@ void sdb__policy_fold(struct policy *policy);
  * queues. Then say which came true: gone, or stay. Any number may be out at once.
  */
 uint32_t sdb__policy_victim(struct policy *policy);
+/* The same of a slot in use that the caller has chosen. */
+void sdb__policy_take(struct policy *policy, uint32_t slot);
 /* The victim has left its slot. */
 void sdb__policy_gone(struct policy *policy, uint32_t slot);
 /*

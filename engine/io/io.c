@@ -152,6 +152,11 @@ sdb_status sdb__io_lock(struct io_file *file, enum io_lock lock, int64_t *out_ho
     return file->io->backend->lock(file, lock, out_holder);
 }
 
+bool sdb__io_is_direct(const struct io_file *file)
+{
+    return file->flags & IO_OPEN_DIRECT;
+}
+
 const char *sdb__io_path(const struct io_file *file)
 {
     return file->path;

@@ -121,6 +121,8 @@ SDB_MUST_USE sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes);
  */
 SDB_MUST_USE sdb_status sdb__io_lock(struct io_file *file, enum io_lock lock, int64_t *out_holder);
 const char *sdb__io_path(const struct io_file *file);
+/* Was it opened with IO_OPEN_DIRECT? */
+bool sdb__io_is_direct(const struct io_file *file);
 
 SDB_MUST_USE sdb_status sdb__io_remove(struct io *io, const char *path); /* SDB_NOTFOUND */
 SDB_MUST_USE sdb_status sdb__io_rename(struct io *io, const char *from, const char *to);

@@ -4,7 +4,7 @@
  *
  * Idea: bringing a page in is three steps: a frame and the page's place; the read; the verdict and
  * the word that names the frame. Who waits does them in a row, who does not has the read as an
- * operation of his own in between.
+ * operation of his own in between. A glance (optimistic.h) is the read and the verdict alone.
  * Invariants: I1 a page's bytes are verified against the map before anyone else can see them. I2
  *   the word is latched exclusively while the verdict is found, and the map then still says what it
  *   said when the read began: a place that is given up meanwhile may get other bytes, but is then
@@ -15,8 +15,10 @@
 #include "engine/pager/fetch.h"
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
 
 enum { FETCHING_PART = 4 }; /* of the frames, those that fetches may have at once */
@@ -31,11 +33,10 @@ sdb_status sdb__fetch_find(struct pager *p, uint64_t id, struct map_entry *out_e
     return SDB_OK;
 }
 
-/* The read into the frame. */
-static void describe(struct pager *p, struct fetch *f)
+/* The read into a frame, or other room for a page. */
+static void describe(struct pager *p, struct fetch *f, uint8_t *room)
 {
-    f->op = (struct io_op){.file = p->options.file, .kind = IO_READ,
-                           .memory = frame_data(p, f->frame),
+    f->op = (struct io_op){.file = p->options.file, .kind = IO_READ, .memory = room,
                            .size = (size_t)place_bytes(f->entry.place),
                            .offset = place_offset(f->entry.place)};
 }
@@ -47,7 +48,7 @@ static sdb_status unpack(struct pager *p, const struct fetch *f, const char **ou
     sdb_status status;
 
     if (!room) return SDB_NOMEM;
-    status = sdb__unpack(room, frame_data(p, f->frame), f->op.size, out_wrong);
+    status = sdb__unpack(room, f->op.memory, f->op.size, out_wrong);
     sdb__pool_room_put(p, room);
     return status;
 }
@@ -55,7 +56,7 @@ static sdb_status unpack(struct pager *p, const struct fetch *f, const char **ou
 /* What was read is made the page, or it is said why not. */
 static sdb_status judge(struct pager *p, const struct fetch *f)
 {
-    const uint8_t *data = frame_data(p, f->frame);
+    const uint8_t *data = f->op.memory;
     const char *wrong = NULL;
 
     if (sdb__digest(data, f->op.size, 0) != f->entry.checksum && !MUTANT(page_checksum_ignored))
@@ -69,6 +70,19 @@ static sdb_status judge(struct pager *p, const struct fetch *f)
         return FAIL(SDB_CORRUPT, "%s: page %llu makes no sense (%s): run sdb check, restore "
                     "a backup", sdb__io_path(p->options.file), (unsigned long long)f->id, wrong);
     return SDB_OK;
+}
+
+/* Reads a page, waits for it, and judges it. */
+static sdb_status read_page(struct pager *p, struct fetch *f, uint8_t *room)
+{
+    struct io_queue *queue;
+    sdb_status status;
+
+    describe(p, f, room);
+    TRY(sdb__pool_queue_get(p, &queue));
+    status = sdb__io_read(queue, f->op.file, room, f->op.size, f->op.offset);
+    sdb__pool_queue_put(p, queue);
+    return status == SDB_OK ? judge(p, f) : status;
 }
 
 static void publish(struct pager *p, const struct fetch *f, uint64_t latch)
@@ -91,18 +105,11 @@ static void give_up(struct pager *p, const struct fetch *f)
 sdb_status sdb__fetch_latched(struct pager *p, uint64_t id, uint64_t word, uint64_t latch)
 {
     struct fetch f = {.id = id, .word = word};
-    struct io_queue *queue;
     sdb_status status = sdb__fetch_find(p, id, &f.entry);
 
     if (status == SDB_OK) status = sdb__pool_frame(p, id, &f.frame);
     if (status == SDB_OK) {
-        describe(p, &f);
-        status = sdb__pool_queue_get(p, &queue);
-        if (status == SDB_OK) {
-            status = sdb__io_read(queue, f.op.file, f.op.memory, f.op.size, f.op.offset);
-            sdb__pool_queue_put(p, queue);
-        }
-        if (status == SDB_OK) status = judge(p, &f);
+        status = read_page(p, &f, frame_data(p, f.frame));
         if (status != SDB_OK) sdb__pool_frame_return(p, f.frame);
     }
     if (status == SDB_OK)
@@ -110,6 +117,36 @@ sdb_status sdb__fetch_latched(struct pager *p, uint64_t id, uint64_t word, uint6
     else
         give_up(p, &f);
     return status;
+}
+
+/* Has a page been missed of late? It has from now on, until another one takes its mark's place. */
+static bool was_missed(struct pager *p, uint64_t id)
+{
+    uint64_t mixed = random_next(&id);
+    _Atomic uint8_t *at = &p->missed[(mixed >> 32) * p->frame_count >> 32];
+    uint8_t mark = (uint8_t)mixed | 1;
+
+    return atomic_exchange_explicit(at, mark, memory_order_relaxed) == mark &&
+           !MUTANT(glanced_page_never_kept);
+}
+
+bool sdb__optimistic_glance(struct pager *p, uint64_t id, uint8_t *room,
+                            struct optimistic *out_seen)
+{
+    struct fetch f;
+    uint64_t word;
+
+    if (!atomic_load_explicit(&p->is_full, memory_order_relaxed) || id >= p->at.word_limit ||
+        sdb__io_is_direct(p->options.file))
+        return false;
+    word = atomic_load_explicit(&p->at.words[id], memory_order_acquire);
+    if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || was_missed(p, id)) return false;
+    f.id = id;
+    if (sdb__fetch_find(p, id, &f.entry) != SDB_OK || read_page(p, &f, room) != SDB_OK)
+        return false;
+    sdb__pool_count_miss(p);
+    *out_seen = (struct optimistic){room, id, word};
+    return true;
 }
 
 sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,
@@ -137,7 +174,7 @@ sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,
         atomic_fetch_sub(&p->fetching, 1);
         return status;
     }
-    describe(p, f);
+    describe(p, f, frame_data(p, f->frame));
     *out_answer = FETCH_BEGUN;
     return SDB_OK;
 }

@@ -99,6 +99,16 @@ static inline bool sdb__optimistic_holds(const struct pager *pager, const struct
 /* Counts `pages` optimistic reads that held as hits of the cache (latch.c, beside its own). */
 void sdb__optimistic_count(struct pager *pager, uint64_t pages);
 
+/*
+ * As sdb__optimistic_begin, of a page that is not in memory and is not to come there: it is read
+ * into `room` (page_size bytes), and verified. That spares a full cache pages which are wanted
+ * once; the system's cache has them if they are wanted again. False: bring it in, which also tells
+ * what is wrong with it: it was missed of late, frames are free, or the file is read past the
+ * system's cache (fetch.c).
+ */
+bool sdb__optimistic_glance(struct pager *pager, uint64_t id, uint8_t *room,
+                            struct optimistic *out_seen);
+
 /* Brings a page into memory; what latching it says (latch.c). */
 SDB_MUST_USE sdb_status sdb__optimistic_fetch(struct pager *pager, uint64_t id);
 

@@ -81,11 +81,12 @@ static sdb_status make_frames(struct pager *p)
     p->frames = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->frames);
     p->at.uses = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->at.uses);
     p->free_frames = sdb__mem_alloc(p->allocator, p->frame_count * sizeof *p->free_frames);
-    if (!p->frames || !p->at.uses || !p->free_frames) return SDB_NOMEM;
+    p->missed = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->missed);
+    if (!p->frames || !p->at.uses || !p->free_frames || !p->missed) return SDB_NOMEM;
     TRY(sdb__policy_new(p->allocator, p->options.cache_policy, p->frame_count, p->at.uses, 1,
                         &p->policy));
     for (uint32_t i = 0; i < p->frame_count; i++) p->free_frames[i] = p->frame_count - 1 - i;
-    p->free_count = p->frame_count;
+    p->free_count = p->frame_limit = p->frame_count;
     return SDB_OK;
 }
 
@@ -277,6 +278,7 @@ void sdb__pager_close(struct pager *p)
     sdb__mem_free(p->allocator, p->free_ids);
     sdb__policy_free(p->policy);
     sdb__mem_free(p->allocator, p->free_frames);
+    sdb__mem_free(p->allocator, (void *)p->missed);
     sdb__mem_free(p->allocator, (void *)p->at.uses);
     sdb__mem_free(p->allocator, p->frames);
     if (p->at.arena)

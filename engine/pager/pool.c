@@ -4,22 +4,18 @@
  *
  * Idea: a policy (engine/base/policy.h) says who goes; victims are taken in batches, so that the
  * dirty ones among them are written in one go to blocks that lie in a row.
- * Invariants: I1 a frame is in free_frames, or names a page whose word names it, or is in the hands
- *   of one thread; the policy has it unless it is free.
+ * Invariants: I1 a frame is in free_frames, or retired, or names a page whose word names it, or is
+ *   in the hands of one thread; the policy has it in the last two cases.
  *   I2 a dirty page leaves memory only after its bytes have a place that the map names.
- *   I3 frames, what is kept about them, the page map and the state words in use take no more than
- *   cache_bytes together, as long as POOL_FRAMES_LEAST frames are left.
  * Costs: a miss writes at most POOL_BATCH pages; a search asks the policy at most three times for
  *   each frame.
- * Not here: latching by id (latch.c), reading pages.
+ * Not here: latching by id (latch.c), reading pages, how many frames there may be (budget.c).
  */
 #include "engine/pager/pool.h"
 
 #include <assert.h>
 #include <sched.h>
 #include <string.h>
-#include <sys/mman.h>
-#include <unistd.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
@@ -27,7 +23,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
-enum { TRIMMED = 256 }; /* frames given up at once */
 enum { QUEUE_DEPTH = 64, EVICT_PATIENCE_MS = 10000, FOLDS_A_ROUND = 16 };
 
 sdb_status sdb__pool_queue_get(struct pager *p, struct io_queue **out_queue)
@@ -209,11 +204,30 @@ sdb_status sdb__pool_write(struct pager *p, const uint32_t *frames, size_t count
     return status;
 }
 
+/* Under pool_lock. Readers have the flag's line of memory: it is written only if it changes. */
+static void note_fullness(struct pager *p)
+{
+    bool is_full = p->free_count <= POOL_BATCH;
+
+    if (atomic_load_explicit(&p->is_full, memory_order_relaxed) != is_full)
+        atomic_store_explicit(&p->is_full, is_full, memory_order_relaxed);
+}
+
+/* Under pool_lock. */
+static void put_free(struct pager *p, uint32_t frame)
+{
+    if (frame < p->frame_limit)
+        p->free_frames[p->free_count++] = frame;
+    else
+        sdb__pool_retire_locked(p, frame, 1);
+}
+
 void sdb__pool_frame_return(struct pager *p, uint32_t frame)
 {
     (void)pthread_mutex_lock(&p->pool_lock);
     sdb__policy_remove(p->policy, frame);
-    p->free_frames[p->free_count++] = frame;
+    put_free(p, frame);
+    note_fullness(p);
     (void)pthread_mutex_unlock(&p->pool_lock);
 }
 
@@ -275,7 +289,6 @@ static void let_go(struct pager *p, uint32_t frame, bool gone)
     word &= ~WORD_EXCLUSIVE;
     if (gone) {
         sdb__policy_gone(p->policy, frame);
-        p->free_frames[p->free_count++] = frame;
         atomic_store_explicit(&f->id, 0, memory_order_relaxed);
         word = (word & ~WORD_FRAME_MASK) + WORD_VERSION_ONE;
         atomic_fetch_add_explicit(&p->evicted, 1, memory_order_relaxed);
@@ -283,70 +296,7 @@ static void let_go(struct pager *p, uint32_t frame, bool gone)
         sdb__policy_stay(p->policy, frame);
     }
     atomic_store_explicit(&p->at.words[id], word, memory_order_release);
-}
-
-void sdb__pool_measure_locked(struct pager *p)
-{
-    uint64_t bytes = sdb__map_bytes(&p->map) + p->next_id * sizeof *p->at.words +
-                     p->free_id_capacity * sizeof *p->free_ids;
-
-    atomic_store_explicit(&p->other_bytes, bytes, memory_order_relaxed);
-}
-
-/* True while `frames` frames are more than the budget has room for. Under pool_lock. */
-static bool is_over(const struct pager *p, uint64_t frames)
-{
-    uint64_t other = atomic_load_explicit(&p->other_bytes, memory_order_relaxed) + p->lent_bytes;
-
-    return frames > POOL_FRAMES_LEAST && frames * frame_cost(p) + other > p->options.cache_bytes;
-}
-
-/* The memory of frames goes back to the system and stays mapped: neighbours' in one call. */
-static void give_back(struct pager *p, const uint32_t *frames, uint32_t count)
-{
-    uint32_t first, last;
-
-    /* the system takes pages of its own size, which may be larger than a frame */
-    if (p->at.page_size % (uint64_t)sysconf(_SC_PAGESIZE)) return;
-    for (uint32_t i = 0; i < count; i++) {
-        first = last = frames[i];
-        while (i + 1 < count && frames[i + 1] + 1 == first) first = frames[++i];
-        (void)madvise(frame_data(p, first), (last - first + 1) * (size_t)p->at.page_size,
-                      MADV_DONTNEED);
-    }
-}
-
-/*
- * Gives free frames up while the cache is over its budget: the page map grows with the database,
- * and counts. Under pool_lock.
- */
-static void trim(struct pager *p)
-{
-    uint32_t gone[TRIMMED], count, live = frames_live(p);
-
-    do { /* at first, those at the arena's end, never touched: others lie in huge pages' midst */
-        for (count = 0; count < TRIMMED && count < p->free_count && is_over(p, live - count);
-             count++)
-            gone[count] = p->free_frames[count];
-        if (!count) return;
-        give_back(p, gone, count);
-        live -= count;
-        p->free_count -= count;
-        memmove(p->free_frames, p->free_frames + count, p->free_count * sizeof *p->free_frames);
-        for (uint32_t i = 0; i < count; i++) p->free_frames[live + i] = gone[count - 1 - i];
-        atomic_fetch_add_explicit(&p->retired, count, memory_order_relaxed);
-    } while (count == TRIMMED);
-}
-
-/* Takes retired frames back as far as the budget has room for them. Under pool_lock. */
-static void untrim(struct pager *p)
-{
-    while (frames_live(p) < p->frame_count && !is_over(p, (uint64_t)frames_live(p) + 1)) {
-        uint32_t frame = p->free_frames[frames_live(p)];
-
-        atomic_fetch_sub_explicit(&p->retired, 1, memory_order_relaxed);
-        p->free_frames[p->free_count++] = frame;
-    }
+    if (gone) put_free(p, frame);
 }
 
 /* Notes when frames come close to memory that is yet to be asked for. */
@@ -366,7 +316,7 @@ static bool take_free(struct pager *p, uint64_t id, uint32_t *out_frame)
     *out_frame = p->free_frames[--p->free_count];
     sdb__policy_insert(p->policy, *out_frame, id);
     look_ahead(p, *out_frame);
-    trim(p);
+    note_fullness(p);
     return true;
 }
 
@@ -385,18 +335,13 @@ static void evict_clean(struct pager *p)
     }
 }
 
-/*
- * Empties some frames; dirty victims are written first, and if that fails clean ones still go: a
- * commit that is in the log may need one though the disk is full. Returns with pool_lock taken.
- */
-static sdb_status evict_and_lock(struct pager *p)
+/* Lets latched victims go; dirty ones are written first, without pool_lock, or stay. */
+static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t count)
 {
-    uint32_t victims[POOL_BATCH], dirty[POOL_BATCH] = {0};
-    size_t count, dirty_count = 0;
+    uint32_t dirty[POOL_BATCH] = {0};
+    size_t dirty_count = 0;
     sdb_status status;
 
-    (void)pthread_mutex_lock(&p->pool_lock);
-    count = find_victims(p, victims, p->frame_count < 8 * POOL_BATCH ? 2 : POOL_BATCH);
     (void)pthread_mutex_unlock(&p->pool_lock);
     for (size_t i = 0; i < count; i++)
         if (atomic_load_explicit(&p->frames[victims[i]].dirty, memory_order_relaxed))
@@ -406,46 +351,35 @@ static sdb_status evict_and_lock(struct pager *p)
     for (size_t i = 0; i < count; i++)
         let_go(p, victims[i],
                !atomic_load_explicit(&p->frames[victims[i]].dirty, memory_order_relaxed));
-    if (status != SDB_OK) evict_clean(p);
     return status;
 }
 
 /*
- * Empties some frames and takes one of them for page `id`. False with *out_status OK when
- * everything was latched.
+ * Empties some frames. If dirty victims cannot be written clean ones still go: a commit that is in
+ * the log may need one though the disk is full.
  */
-static bool evict(struct pager *p, uint64_t id, uint32_t *out_frame, sdb_status *out_status)
+static sdb_status evict_locked(struct pager *p)
 {
-    bool taken;
+    uint32_t victims[POOL_BATCH];
+    size_t count = find_victims(p, victims, p->frame_count < 8 * POOL_BATCH ? 2 : POOL_BATCH);
+    sdb_status status = empty_locked(p, victims, count);
 
-    *out_status = evict_and_lock(p);
-    taken = take_free(p, id, out_frame);
-    (void)pthread_mutex_unlock(&p->pool_lock);
-    return taken;
+    if (status != SDB_OK) evict_clean(p);
+    return status;
 }
 
-void sdb__pager_lend(struct pager *p, uint64_t bytes)
+void sdb__pool_vacate_locked(struct pager *p, uint32_t from)
 {
-    sdb_status status = SDB_OK;
+    uint32_t victims[POOL_BATCH];
+    size_t count;
 
-    (void)pthread_mutex_lock(&p->pool_lock);
-    p->lent_bytes += bytes;
-    trim(p);
-    for (uint32_t tries = p->frame_count; tries && status == SDB_OK && is_over(p, frames_live(p));
-         tries--) {
-        (void)pthread_mutex_unlock(&p->pool_lock);
-        status = evict_and_lock(p);
-        trim(p);
-    }
-    (void)pthread_mutex_unlock(&p->pool_lock);
-}
-
-void sdb__pager_unlend(struct pager *p, uint64_t bytes)
-{
-    (void)pthread_mutex_lock(&p->pool_lock);
-    p->lent_bytes -= bytes;
-    untrim(p);
-    (void)pthread_mutex_unlock(&p->pool_lock);
+    do {
+        for (count = 0; from < p->frame_count && count < POOL_BATCH; from++) {
+            if (!try_victim(p, from)) continue;
+            sdb__policy_take(p->policy, from);
+            victims[count++] = from;
+        }
+    } while (count && empty_locked(p, victims, count) == SDB_OK);
 }
 
 sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, uint32_t *out_frame)
@@ -453,9 +387,10 @@ sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, ui
     sdb_status status = SDB_OK;
 
     (void)pthread_mutex_lock(&p->pool_lock);
+    sdb__pool_fit_locked(p);
+    if (!p->free_count) status = evict_locked(p);
     *out_taken = take_free(p, id, out_frame);
     (void)pthread_mutex_unlock(&p->pool_lock);
-    if (!*out_taken) *out_taken = evict(p, id, out_frame, &status);
     return *out_taken ? SDB_OK : status;
 }
 

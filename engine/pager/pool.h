@@ -30,6 +30,7 @@ struct frame {
     _Atomic bool dirty;
     /* clean, but what the map names is still being written: it stays in memory until it is there */
     _Atomic bool leaving;
+    bool is_retired; /* budget.c; under pool_lock */
 };
 
 struct counters {
@@ -48,10 +49,13 @@ struct pager {
     _Atomic bool wants_memory; /* frames are taken that lie close to the end of these */
     struct frame *frames;
     uint32_t frame_count;
+    _Atomic bool is_full;    /* no more frames are free than an eviction leaves */
+    _Atomic uint8_t *missed; /* frame_count marks of pages that were glanced at (fetch.c) */
 
     pthread_mutex_t pool_lock;
-    uint32_t *free_frames; /* free_count of them; at the end of the array the retired ones */
+    uint32_t *free_frames; /* free_count of them */
     uint32_t free_count;
+    uint32_t frame_limit;     /* frames from here on are retired as soon as they are free */
     _Atomic uint32_t retired; /* frames given up, for the page map's memory and what is lent */
     uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */
@@ -119,7 +123,7 @@ static inline uint32_t frames_live(const struct pager *p)
 /* Bytes of memory that a frame takes, its page and what is kept about it. */
 static inline uint64_t frame_cost(const struct pager *p)
 {
-    return p->at.page_size + sizeof *p->frames + sizeof *p->free_frames +
+    return p->at.page_size + sizeof *p->frames + sizeof *p->free_frames + sizeof *p->missed +
            sdb__policy_cost(p->options.cache_policy);
 }
 
@@ -181,8 +185,11 @@ SDB_MUST_USE sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *
 /* Gives a frame back whose page has ended, or did not come. */
 void sdb__pool_frame_return(struct pager *p, uint32_t frame);
 
-/* Measures other_bytes anew. Under map_lock. */
-void sdb__pool_measure_locked(struct pager *p);
+/*
+ * Empties the frames from one on, but for those in use or that cannot be written. Under pool_lock,
+ * which it lets go of meanwhile.
+ */
+void sdb__pool_vacate_locked(struct pager *p, uint32_t from);
 
 /* Writes bytes of the map's own to free blocks, and says where they stand (checkpoint.c). */
 SDB_MUST_USE sdb_status sdb__pool_write_map(struct pager *p, struct io_queue *queue,
@@ -205,5 +212,14 @@ void sdb__pool_give_id_locked(struct pager *p, uint64_t id);
  */
 bool sdb__pool_try_shared(struct pager *p, uint64_t id, bool wait, uint32_t *out_frame);
 void sdb__pool_release_shared(struct pager *p, uint64_t id);
+
+/* ---- budget.c ------------------------------------------------------------------------------- */
+
+/* Measures other_bytes anew. Under map_lock. */
+void sdb__pool_measure_locked(struct pager *p);
+/* Has as many frames as there is room for. Under pool_lock, which it may let go of meanwhile. */
+void sdb__pool_fit_locked(struct pager *p);
+/* Retires neighbouring frames that nobody has. Under pool_lock. */
+void sdb__pool_retire_locked(struct pager *p, uint32_t first, uint32_t count);
 
 #endif

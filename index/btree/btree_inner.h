@@ -61,8 +61,8 @@ bool sdb__btree_holds(struct node leaf, struct bytes key, bool before);
  * The same descents without latches, in btree_optimistic.c. False: it could not be done so, or
  * something is wrong: latch. `key` stands in the tree's own nodes, not in a layer.
  */
-/* The leaf for `key`, as long as it holds. */
-bool sdb__btree_see_leaf(const struct btree *tree, struct bytes key, bool before,
+/* The leaf for `key`, as long as it holds. `room` (may be NULL): for sdb__optimistic_glance. */
+bool sdb__btree_see_leaf(const struct btree *tree, struct bytes key, bool before, uint8_t *room,
                          struct optimistic *out_leaf);
 /*
  * The node above the leaf for `key`, as long as it holds. False with *missing a page id: that page

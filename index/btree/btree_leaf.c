@@ -117,7 +117,7 @@ static bool copy_part(struct btree_leaf *leaf, const uint8_t *data, bool before,
 
 static void copy_whole(struct btree_leaf *leaf, const uint8_t *data)
 {
-    memcpy(leaf->page, data, leaf->node.size);
+    if (data != leaf->page) memcpy(leaf->page, data, leaf->node.size);
     leaf->from = 0;
     leaf->to = node_count(leaf->node);
 }
@@ -130,11 +130,13 @@ static bool try_read(const struct btree *tree, struct btree_place place, struct 
     struct optimistic seen;
     struct node n;
 
-    if (!sdb__btree_see_leaf(tree, here, before, &seen)) return false;
-    n = seen_node(tree, &seen);
-    if (most) ask_for_cells(n, here, before, most);
     *out_status = prepare(tree, leaf, place.key, 0);
     if (*out_status != SDB_OK) return true;
+    if (!sdb__btree_see_leaf(tree, here, before, most && tree->plain ? leaf->page : NULL, &seen))
+        return false;
+    n = seen_node(tree, &seen);
+    if (seen.data == leaf->page) most = 0; /* it was read into the copy */
+    if (most) ask_for_cells(n, here, before, most);
     leaf->slot = sdb__node_search(n, place.end ? here : place.key, &leaf->found);
     if (!most)
         copy_whole(leaf, seen.data);

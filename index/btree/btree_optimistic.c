@@ -13,45 +13,53 @@
  *   they are sought under latches from the first page on.
  * Source: Leis et al., IEEE Data Eng. Bull. 2019, section 3.
  */
+#include <stdalign.h>
 #include <string.h>
 
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 
 enum { TRIES = 16, INLINE_MOST = 0x3fff };
+enum { GLANCED_MOST = 16384 }; /* bytes of a page that is read to the stack */
 
-/*
- * Looks at a page. If it cannot be looked at, and `parent`, which leads to it, still holds: brings
- * it in, or with `missing` says that it is missing.
- */
+/* What becomes of a page that is not in memory. Without either it is brought in. */
+struct absent {
+    uint64_t *missing; /* it is named here, and the descent ends */
+    uint8_t *room;     /* a leaf may be read there, past the cache (sdb__optimistic_glance) */
+};
+
+/* Looks at a page; at one that is not in memory only if `parent`, which leads to it, holds. */
 static bool look_at(const struct btree *tree, uint64_t id, const struct optimistic *parent,
-                    uint64_t *missing, struct optimistic *out)
+                    struct absent absent, struct optimistic *out)
 {
     if (sdb__optimistic_begin(tree->pager, id, out)) return true;
     if (parent && !sdb__optimistic_holds(tree->pager, parent)) return false;
-    if (missing) {
-        *missing = id;
+    if (absent.missing) {
+        *absent.missing = id;
         return false;
     }
+    if (absent.room && parent && node_level(seen_node(tree, parent)) == 1 &&
+        sdb__optimistic_glance(tree->pager, id, absent.room, out))
+        return true;
     return sdb__optimistic_fetch(tree->pager, id) == SDB_OK &&
            sdb__optimistic_begin(tree->pager, id, out);
 }
 
 /* Goes down to the page for `key` at level `stop`, or to the root if that is lower. */
 static bool descend(const struct btree *tree, uint64_t root, struct bytes key, bool before,
-                    unsigned stop, uint64_t *missing, struct optimistic *out)
+                    unsigned stop, struct absent absent, struct optimistic *out)
 {
     struct optimistic at, child;
     struct node n;
     unsigned level, top;
 
-    if (!look_at(tree, root, NULL, missing, &at)) return false;
+    if (!look_at(tree, root, NULL, absent, &at)) return false;
     n = seen_node(tree, &at);
     level = top = node_level(n);
     for (; level > stop; level--) {
         uint64_t id = node_child(n, sdb__node_route(n, key, before));
 
-        if (!look_at(tree, id, &at, missing, &child) || !sdb__optimistic_holds(tree->pager, &at))
+        if (!look_at(tree, id, &at, absent, &child) || !sdb__optimistic_holds(tree->pager, &at))
             return false;
         at = child;
         n = seen_node(tree, &at);
@@ -62,11 +70,12 @@ static bool descend(const struct btree *tree, uint64_t root, struct bytes key, b
     return true;
 }
 
-bool sdb__btree_see_leaf(const struct btree *tree, struct bytes key, bool before,
+bool sdb__btree_see_leaf(const struct btree *tree, struct bytes key, bool before, uint8_t *room,
                          struct optimistic *out_leaf)
 {
     for (unsigned i = 0; i < TRIES; i++) {
-        if (!descend(tree, tree->root, key, before, 0, NULL, out_leaf)) continue;
+        if (!descend(tree, tree->root, key, before, 0, (struct absent){.room = room}, out_leaf))
+            continue;
         if (sdb__btree_holds(seen_node(tree, out_leaf), key, before)) return true;
     }
     return false;
@@ -78,7 +87,8 @@ bool sdb__btree_see_inner(const struct btree *tree, struct bytes key, bool befor
     struct node n;
 
     *missing = PAGE_NONE;
-    if (!descend(tree, tree->root, key, before, 1, missing, out_node)) return false;
+    if (!descend(tree, tree->root, key, before, 1, (struct absent){.missing = missing}, out_node))
+        return false;
     n = seen_node(tree, out_node);
     return node_level(n) == 1 && sdb__btree_holds(n, key, before);
 }
@@ -107,7 +117,7 @@ bool sdb__btree_latch_leaf(const struct btree *tree, uint64_t root, struct bytes
     struct optimistic at;
 
     for (unsigned i = 0; i < TRIES; i++)
-        if (descend(tree, root, key, before, 1, NULL, &at) &&
+        if (descend(tree, root, key, before, 1, (struct absent){0}, &at) &&
             latch_below(tree, &at, key, before, out_leaf))
             return true;
     return false;
@@ -115,7 +125,7 @@ bool sdb__btree_latch_leaf(const struct btree *tree, uint64_t root, struct bytes
 
 /* One try at a get. False: something changed meanwhile. */
 static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn visit,
-                    void *context, uint64_t *missing, sdb_status *out_status)
+                    void *context, struct absent absent, sdb_status *out_status)
 {
     uint8_t copy[INLINE_MOST];
     struct optimistic leaf;
@@ -126,7 +136,7 @@ static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn v
     unsigned slot;
     bool found;
 
-    if (!descend(tree, tree->root, key, false, 0, missing, &leaf)) return false;
+    if (!descend(tree, tree->root, key, false, 0, absent, &leaf)) return false;
     n = seen_node(tree, &leaf);
     slot = sdb__node_search(n, key, &found);
     /* A key that is here belongs here. */
@@ -142,12 +152,24 @@ static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn v
     return sdb__optimistic_holds(tree->pager, &leaf);
 }
 
+/* The same with room for a leaf. Nobody is going to change one of a plain tree that he has read. */
+static __attribute__((noinline)) bool try_glance(const struct btree *tree, struct bytes key,
+                                                 btree_visit_fn visit, void *context,
+                                                 sdb_status *out_status)
+{
+    alignas(64) uint8_t room[GLANCED_MOST];
+
+    return sdb__pager_page_size(tree->pager) <= sizeof room &&
+           try_get(tree, key, visit, context, (struct absent){.room = room}, out_status);
+}
+
 bool sdb__btree_see(const struct btree *tree, struct bytes key, btree_visit_fn visit,
                     void *context, sdb_status *out_status)
 {
     if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return false;
+    if (tree->plain && try_glance(tree, key, visit, context, out_status)) return true;
     for (unsigned i = 0; i < TRIES; i++)
-        if (try_get(tree, key, visit, context, NULL, out_status)) return true;
+        if (try_get(tree, key, visit, context, (struct absent){0}, out_status)) return true;
     return false;
 }
 
@@ -158,7 +180,8 @@ enum btree_step sdb__btree_get_step(const struct btree *tree, struct bytes key,
     if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return BTREE_HARD;
     *out_missing = PAGE_NONE;
     for (unsigned i = 0; i < TRIES; i++) {
-        if (try_get(tree, key, visit, context, out_missing, out_status)) return BTREE_DONE;
+        if (try_get(tree, key, visit, context, (struct absent){.missing = out_missing}, out_status))
+            return BTREE_DONE;
         if (*out_missing != PAGE_NONE) return BTREE_MISSING;
     }
     return BTREE_HARD;

@@ -103,7 +103,7 @@ static void narrow(struct node n, struct bytes suffix, unsigned *low, unsigned *
             *high = *low;
         return;
     }
-    word = node_word((struct bytes){skip ? suffix.data + skip : suffix.data, suffix.size - skip});
+    word = node_word_behind(suffix, skip);
     while (count > 1) {
         unsigned half = count / 2;
 
@@ -441,12 +441,44 @@ static bool is_between_fences(struct node n)
            compare_bytes(s.data, s.size, upper.data + prefix, upper.size - prefix) < 0;
 }
 
+/*
+ * How many cells, from the first on, are sound and as a bulk load leaves them: inline values, each
+ * ending where the one before it begins, with heads that rise. *edge: where the first has to end,
+ * then where the last begins. It takes a third of the time that looking for what is wrong does.
+ */
+static unsigned verify_stacked(struct node n, size_t *edge)
+{
+    static const uint32_t masks[] = {0, 0xff000000, 0xffff0000, 0xffffff00, 0xffffffff};
+    const size_t heap = get_heap(n), prefix = node_prefix_size(n);
+    unsigned count = node_level(n) ? 0 : node_count(n), i;
+    int64_t last = -1;
+    size_t end = *edge;
+
+    for (i = 0; i < count; i++) {
+        const uint8_t *slot = node_slot(n, i);
+        size_t at = get_u16(slot + 4), suffix = get_u16(slot + 6), size;
+        uint32_t head = get_u32(slot);
+
+        if (at < heap || at + suffix + sizeof head > end || prefix + suffix > n.size / 16) break;
+        size = get_u16(n.data + at + suffix);
+        if (size >> 14 != NODE_INLINE || at + suffix + NODE_VALUE_HEAD + size != end) break;
+        if (head <= last ||
+            head != (node_head((struct bytes){n.data + at, 4}) & masks[suffix < 4 ? suffix : 4]))
+            break;
+        last = head;
+        end = at;
+    }
+    *edge = end;
+    return i;
+}
+
 const char *sdb__node_verify(const uint8_t *data, uint32_t page_size, uint64_t id)
 {
     struct node n = {(uint8_t *)(uintptr_t)data, page_size};
-    size_t slots_end = NODE_HEADER + (size_t)node_count(n) * NODE_SLOT, cells = 0, size = 0;
+    size_t slots_end = NODE_HEADER + (size_t)node_count(n) * NODE_SLOT, cells, size = 0;
     size_t cells_end, prefix = 0, edge;
     struct bytes lower, upper;
+    unsigned sound;
     bool stacked = true; /* each cell ends where the one before it begins */
 
     if (get_u16(data + 14) > page_size / 16 + 1 || get_u16(data + 16) > page_size / 16 + 1)
@@ -465,7 +497,9 @@ const char *sdb__node_verify(const uint8_t *data, uint32_t page_size, uint64_t i
         return "its fences are out of order";
     if (node_level(n) > 0 && node_count(n) == 0) return "an inner node without children";
     edge = cells_end;
-    for (unsigned i = 0; i < node_count(n); i++) {
+    sound = verify_stacked(n, &edge);
+    cells = cells_end - edge;
+    for (unsigned i = sound; i < node_count(n); i++) {
         const char *wrong = verify_cell(n, i, get_heap(n), cells_end, &size);
         struct bytes a, b;
 

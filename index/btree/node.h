@@ -135,6 +135,12 @@ static inline uint64_t node_word(struct bytes from)
     return v;
 }
 
+/* The same behind the first `skip` bytes. */
+static inline uint64_t node_word_behind(struct bytes from, size_t skip)
+{
+    return from.size > skip ? node_word((struct bytes){from.data + skip, from.size - skip}) : 0;
+}
+
 static inline const uint8_t *node_slot(struct node n, unsigned i)
 {
     return n.data + NODE_HEADER + (size_t)i * NODE_SLOT;

@@ -77,11 +77,12 @@ static bool bring(struct bringing *b, const struct write_set *w)
 
 void sdb__commit_bring(sdb_db *db, const struct write_set *w)
 {
-    struct bringing b = {.db = db, .ahead = {.pager = db->pager}};
+    struct bringing b;
     unsigned looking = atomic_load_explicit(&db->looking, memory_order_relaxed);
 
     if (!looking || w->spill || db->is_memory) return;
     atomic_store_explicit(&db->looking, looking - 1, memory_order_relaxed);
+    b = (struct bringing){.db = db, .ahead = {.pager = db->pager}};
     b.most = sdb__readahead_most(&b.ahead);
     for (unsigned i = 0; b.most && i < ROUNDS && bring(&b, w); i++) continue;
     sdb__readahead_done(&b.ahead);

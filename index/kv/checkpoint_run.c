@@ -20,6 +20,7 @@
 #include "index/kv/lsm.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
+enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
 
 /* Whether a snapshot may be made, or dropped. */
 static sdb_status judge(sdb_db *db, enum checkpoint_kind kind, const char *name)
@@ -56,6 +57,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     }
     sdb__pager_checkpoint_cut(db->pager);
     db->changed = false;
+    atomic_store(&db->merged_since, 0);
     wal = atomic_load(&db->wal);
     state.lsn = wal ? sdb__wal_end(wal) : db->lsn;
     state.commit = db->last_commit + MUTANT(checkpoint_claims_one_commit_more);
@@ -146,6 +148,17 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
         return sdb__db_alive(db) != SDB_OK ? SDB_IO : SDB_OK;
     }
     sdb__worker_wake(&db->checkpointer);
+    return SDB_OK;
+}
+
+sdb_status sdb__db_after_merge(sdb_db *db, bool of_top)
+{
+    uint64_t due = db->options.checkpoint_bytes, next = db->options.lsm_memory_bytes / 4 * 5;
+    bool is_cheap = of_top && next < due / 2 && log_bytes(db) >= due - next;
+
+    TRY(sdb__keyspaces_tidy(db));
+    if (db->has_workers && (is_cheap || atomic_load(&db->merged_since) / MERGED_TIMES >= due))
+        sdb__worker_wake(&db->checkpointer);
     return SDB_OK;
 }
 

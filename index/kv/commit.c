@@ -428,6 +428,13 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
+static void take_turn(sdb_db *db)
+{
+    if (pthread_mutex_trylock(&db->commit_lock) == 0) return;
+    atomic_store_explicit(&db->commit_waits, true, memory_order_relaxed);
+    (void)pthread_mutex_lock(&db->commit_lock);
+}
+
 sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
                             struct snapshot *snapshot, sdb_durability durability,
                             struct commit_with *with)
@@ -449,7 +456,7 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
     if (status == SDB_OK) sdb__lsm_slow_down(db);
     if (status == SDB_OK) status = prepare(db, w, &prepared);
     if (status == SDB_OK) sdb__commit_bring(db, w);
-    (void)pthread_mutex_lock(&db->commit_lock);
+    take_turn(db);
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
     db->commit_ms = sdb__db_now_ms(db);

@@ -144,6 +144,7 @@ struct sdb_db {
     pthread_mutex_t checkpoint_lock;
     pthread_mutex_t merge_lock;
     pthread_mutex_t commit_lock;
+    _Atomic bool commit_waits; /* a commit has found the lock taken: freeing.c lets it pass */
     uint64_t commit_ms;        /* the time of the commit that is being made, as the log has it */
     uint64_t last_commit;      /* number of the last commit that was applied */
     struct wal *_Atomic wal;   /* NULL before the first commit */
@@ -215,6 +216,7 @@ struct sdb_db {
     sdb_workers *_Atomic mergers;
     _Atomic bool lsm_due;       /* a top is full */
     _Atomic bool has_merged;    /* since the last checkpoint of the tender's */
+    _Atomic uint64_t merged_since; /* bytes, since the cut of anybody's */
     uint64_t tended_commit;     /* the last one when it looked; the tender's */
     _Atomic bool closing;       /* merges end */
     _Atomic uint64_t lsm_debt_ns, merge_waits; /* commits wait for merges */
@@ -527,6 +529,12 @@ SDB_MUST_USE sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind
  * it.
  */
 SDB_MUST_USE sdb_status sdb__db_maybe_checkpoint(sdb_db *db);
+/*
+ * Frees what a merge has replaced: the pages of a frozen top, before anybody writes them. Few are
+ * dirty then, so a checkpoint begins that would be due before the next top is merged. One also does
+ * when much has been merged: only then is the space of what it replaced used again.
+ */
+SDB_MUST_USE sdb_status sdb__db_after_merge(sdb_db *db, bool of_top);
 /* Waits until the log is below its limit. Nothing may be locked. */
 SDB_MUST_USE sdb_status sdb__db_wait_for_log(sdb_db *db);
 /* Starts and stops the database's own threads. */

@@ -26,6 +26,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/database.h"
@@ -225,6 +226,15 @@ static sdb_status free_cut(sdb_db *db)
 
 /* ---- all of it ---------------------------------------------------------------------------- */
 
+/* A mutex is taken again before whoever waits for it is awake: he would wait for all steps. */
+static void end_step(sdb_db *db)
+{
+    enum { WAKING_NS = 50000 };
+
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    if (atomic_exchange(&db->commit_waits, false)) sdb__clock_sleep_ns(WAKING_NS);
+}
+
 /* Frees all that was cut off. */
 static sdb_status free_cuts(sdb_db *db)
 {
@@ -233,7 +243,7 @@ static sdb_status free_cuts(sdb_db *db)
     while (status == SDB_OK) {
         (void)pthread_mutex_lock(&db->commit_lock);
         status = free_cut(db);
-        (void)pthread_mutex_unlock(&db->commit_lock);
+        end_step(db);
     }
     return status == SDB_END ? SDB_OK : status;
 }
@@ -268,7 +278,7 @@ static sdb_status free_all(sdb_db *db)
 
             (void)pthread_mutex_lock(&db->commit_lock);
             status = free_dropped(db, keyspace, &done);
-            (void)pthread_mutex_unlock(&db->commit_lock);
+            end_step(db);
             if (status != SDB_OK) return status;
         }
     }

@@ -62,6 +62,17 @@ void sdb__lsm_run_sum(struct lsm_run *run)
     }
 }
 
+/* Makes what sdb__lsm_run_find goes by. */
+static void index_run(struct lsm_run *run)
+{
+    run->prefix = (struct bytes){NULL, 0};
+    if (run->count < 2) return;
+    run->prefix = lsm_lower(run->tables[1]);
+    run->prefix.size = common_size(run->prefix, lsm_lower(run->tables[run->count - 1]));
+    for (size_t i = 1; i < run->count; i++)
+        run->words[i] = node_word_behind(lsm_lower(run->tables[i]), run->prefix.size);
+}
+
 sdb_status sdb__lsm_view_make(struct lsm *lsm, struct lsm_table *top, const struct lsm_run *runs,
                               size_t count, uint64_t from, struct lsm_view **out_view)
 {
@@ -82,11 +93,9 @@ sdb_status sdb__lsm_view_make(struct lsm *lsm, struct lsm_table *top, const stru
         view->bytes += runs[i].bytes;
         view->runs[i].tables = at;
         view->runs[i].words = words;
-        for (size_t k = 0; k < runs[i].count; k++) {
-            *at++ = runs[i].tables[k];
-            *words++ = node_word((struct bytes){runs[i].tables[k]->lower,
-                                                runs[i].tables[k]->lower_size});
-        }
+        for (size_t k = 0; k < runs[i].count; k++) *at++ = runs[i].tables[k];
+        words += runs[i].count;
+        index_run(&view->runs[i]);
         sdb__lsm_run_sum(&view->runs[i]);
     }
     *out_view = view;
@@ -129,23 +138,20 @@ void sdb__lsm_view_enter(struct lsm *lsm, struct lsm_view *view)
 
 size_t sdb__lsm_run_find(const struct lsm_run *run, struct bytes key)
 {
-    uint64_t word = node_word(key);
-    size_t low = 0, count = run->count;
+    size_t shared = key.size < run->prefix.size ? key.size : run->prefix.size, low = 0;
+    int order = compare_keys((struct bytes){key.data, shared}, run->prefix);
+    uint64_t word = node_word_behind(key, shared);
 
-    while (count) { /* the first whose word is not below the key's */
-        size_t half = count / 2;
-        bool below = run->words[low + half] < word;
+    if (order > 0 || run->count == 0) return run->count;
+    for (size_t count = order ? 1 : run->count; count > 1; count -= count / 2) {
+        size_t middle = low + count / 2;
+        bool has_begun = run->words[middle] < word;
 
-        low += below ? half + 1 : 0;
-        count = below ? count - half - 1 : half;
+        if (run->words[middle] == word)
+            has_begun = compare_keys(lsm_lower(run->tables[middle]), key) <= 0;
+        low += (middle - low) * has_begun;
     }
-    while (low < run->count && run->words[low] == word) {
-        const struct lsm_table *table = run->tables[low];
-
-        if (compare_bytes(table->lower, table->lower_size, key.data, key.size) > 0) break;
-        low++;
-    }
-    return low;
+    return low ? low + 1 : compare_keys(lsm_lower(run->tables[0]), key) <= 0;
 }
 
 /* Finds the tables of the next runs that the key belongs to, and has their filters brought near. */
@@ -344,6 +350,7 @@ void sdb__lsm_table_give_up(sdb_db *db, struct lsm_table *table)
     /* what finds no memory to be noted in is freed when the database is opened again */
     const struct btree filter = lsm_filter_tree(table);
 
+    table->tree.plain |= table->has_short_keys; /* large values are not in a top */
     if (sdb__keyspace_note_cut(db, &table->tree) == SDB_OK && filter.root)
         (void)!sdb__keyspace_note_cut(db, &filter);
     sdb__lsm_table_free(db, table);

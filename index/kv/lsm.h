@@ -68,6 +68,7 @@ struct lsm_table {
     struct lsm_table *next;     /* of those that have gone */
     struct lsm_table *whole;    /* a clipped table's, if it is still somebody's */
     bool is_clipped;            /* its tree has keys below `lower`, too, which do not count */
+    bool has_short_keys;        /* a top, known to have no layers (btree.h); under commit_lock */
     size_t lower_size;
     uint8_t lower[LSM_LOWER_MOST]; /* its keys are >= this, and < the next table's */
 };
@@ -87,7 +88,8 @@ static inline struct btree lsm_filter_tree(const struct lsm_table *table)
 
 struct lsm_run {
     struct lsm_table **tables; /* in the order of their keys */
-    uint64_t *words; /* node_word of where each begins; a view's */
+    struct bytes prefix; /* of where they begin, but for the first, which may anywhere; a view's */
+    uint64_t *words;     /* the bytes of each behind that (node_word); a view's */
     unsigned level;  /* 0: fresh, a top that was frozen */
     uint32_t number; /* the newer, the higher */
     uint64_t bytes;

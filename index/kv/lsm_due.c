@@ -186,7 +186,8 @@ sdb_status sdb__lsm_merge_due(struct lsm *lsm)
     if (status != SDB_OK) return status;
     if (!chosen) return SDB_END;
     sdb__lsm_common_begin(&m);
-    return sdb__lsm_merge(&m);
+    TRY(sdb__lsm_merge(&m));
+    return sdb__db_after_merge(db, m.is_fresh);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------ */

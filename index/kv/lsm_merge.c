@@ -345,6 +345,7 @@ sdb_status sdb__lsm_merge(struct lsm_merge *m)
     if (status == SDB_OK) status = sdb__lsm_install(m);
     end_merge(m); /* lets go of commit_lock */
     atomic_fetch_add(&lsm->merged_bytes, bytes);
+    atomic_fetch_add(&db->merged_since, bytes);
     if (status == SDB_OK) atomic_fetch_add(&lsm->merges, 1);
     atomic_store(&db->has_merged, true);
     return status == LSM_STOPPED && m->is_void ? SDB_NOMEM : status;

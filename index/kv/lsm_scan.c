@@ -4,8 +4,8 @@
  *
  * Idea: each tree has a scan of its own (scan.c); the one with the nearest key is the next. Where
  *   several have the same key the newest that says something of it counts, and all go on together.
- *   While one tree has one key after the other, only the runner-up is looked at. If filters know
- *   what all wanted keys begin with (filter_prefix), trees without such keys are passed over.
+ *   A tree of losers (engine/base/losers.h) knows both. If filters know what all wanted keys begin
+ *   with (filter_prefix), trees without such keys are passed over.
  *
  *     top     b=deleted         f=6        a (level 1), then f: b is deleted, c has a newer one
  *     level 1 a=1  b=2      e=5
@@ -13,8 +13,8 @@
  *
  * Invariants: I1 all sources stand at or beyond the entry, in the direction of the scan. I2 the
  *   view that they are of is pinned from a seek until the scan rests.
- * Costs: a comparison a step while one source leads, otherwise one for each source: of numbers
- *   that stand side by side, nearly always, so that a tree of losers would save nothing.
+ * Costs: log2 of the number of sources comparisons a step: of numbers, unless keys begin with the
+ *   same sixteen bytes.
  * Not here: merging for good (lsm_merge.c), which goes through the same sources.
  */
 #include "index/kv/lsm_scan.h"
@@ -24,27 +24,37 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
-enum { NOBODY = -1 };
-
 static struct bytes key_of(const struct lsm_source *s)
 {
     return (struct bytes){s->scan.key.data, s->scan.key.size};
 }
 
-/* Compares sources that stand, in the direction of the scan: by first bytes, if these tell. */
-static int order(const struct lsm_scan *s, long a, long b)
+/* Of sources with the same rank. One that has ended comes last. */
+static int order_keys(const struct lsm_source *x, const struct lsm_source *y, int direction)
 {
-    const struct lsm_source *x = &s->sources[a], *y = &s->sources[b];
+    if (x->status != SDB_OK || y->status != SDB_OK) return x->status == SDB_OK ? -1 : 1;
+    return direction * compare_keys(key_of(x), key_of(y));
+}
 
-    if (x->word != y->word) return x->word < y->word ? -s->direction : s->direction;
-    return s->direction * compare_keys(key_of(x), key_of(y));
+/* Compares sources in the direction of the scan: by first bytes, if these tell. */
+static inline int order(const void *context, uint32_t a, uint32_t b)
+{
+    const struct lsm_scan *s = context;
+    const struct lsm_source *x = &s->sources[a], *y = &s->sources[b];
+    unsigned i = x->rank[0] == y->rank[0];
+
+    if (x->rank[i] == y->rank[i]) return order_keys(x, y, s->direction);
+    return 2 * (x->rank[i] > y->rank[i]) - 1;
 }
 
 /* Notes what a seek or a step of a source came to. */
-static void stand(struct lsm_source *s, sdb_status status)
+static inline void stand(struct lsm_source *s, int direction, sdb_status status)
 {
+    uint64_t flip = direction < 0 ? UINT64_MAX : 0;
+
     s->status = status;
-    if (status == SDB_OK) s->word = node_word(key_of(s));
+    s->rank[0] = status == SDB_OK ? node_word(key_of(s)) ^ flip : UINT64_MAX;
+    s->rank[1] = status == SDB_OK ? node_word_behind(key_of(s), 8) ^ flip : UINT64_MAX;
 }
 
 /* ---- one source --------------------------------------------------------------------------- */
@@ -101,7 +111,7 @@ static void step(struct lsm_source *s, int direction)
     if (!sdb__scan_step(&s->scan, direction < 0, &value))
         status = direction > 0 ? sdb__scan_next(&s->scan) : sdb__scan_prev(&s->scan);
     if (direction < 0) status = clip(s, status);
-    stand(s, status == SDB_END ? next_table(s, direction) : status);
+    stand(s, direction, status == SDB_END ? next_table(s, direction) : status);
 }
 
 /*
@@ -147,6 +157,7 @@ static void choose_table(struct lsm_source *s, const struct bytes *key)
 static void look_ahead(struct lsm_scan *s, const struct bytes *key)
 {
     uint64_t ids[READAHEAD_MOST];
+    bool has_several = key && s->ahead.pager && s->view->count > 1;
     unsigned count = 0;
 
     for (size_t i = 0; i < s->count; i++) {
@@ -156,7 +167,7 @@ static void look_ahead(struct lsm_scan *s, const struct bytes *key)
         source->page = PAGE_NONE;
         source->is_without = is_without(s, source);
         if (source->is_without) continue;
-        if (!s->ahead.pager || !source->run || !key || count == READAHEAD_MOST) continue;
+        if (!has_several || !source->run || count == READAHEAD_MOST) continue;
         source->page = sdb__btree_missing(&source->run->tables[source->table]->tree, *key,
                                           s->direction < 0);
         if (source->page != PAGE_NONE) ids[count++] = source->page;
@@ -170,66 +181,62 @@ static void land(struct lsm_scan *s, const struct lsm_source *source)
     if (s->ahead.flying) sdb__readahead_land(&s->ahead, source->page);
 }
 
-void sdb__lsm_sources_seek(struct lsm_scan *s, struct bytes key, bool behind)
+/* Has all sources stand at a key or (`behind`) after it; backwards: before it, NULL is the end. */
+static void seek_all(struct lsm_scan *s, int direction, const struct bytes *key, bool behind)
 {
-    s->direction = 1;
-    s->at = NOBODY;
-    look_ahead(s, &key);
-    for (size_t i = 0; i < s->count; i++) {
-        struct lsm_source *source = &s->sources[i];
-        sdb_status status;
-
-        if (source->is_without) {
-            source->status = SDB_END;
-            continue;
-        }
-        land(s, source);
-        status = seek_table(source, key, behind);
-        stand(source, status == SDB_END ? next_table(source, 1) : status);
-    }
-}
-
-static void seek_before(struct lsm_scan *s, const struct bytes *key)
-{
-    s->direction = -1;
-    s->at = NOBODY;
+    s->direction = direction;
+    s->at = LOSERS_NOBODY;
     look_ahead(s, key);
     for (size_t i = 0; i < s->count; i++) {
         struct lsm_source *source = &s->sources[i];
-        sdb_status status;
+        sdb_status status = SDB_END;
 
-        if (source->is_without) {
-            source->status = SDB_END;
-            continue;
+        if (!source->is_without) {
+            land(s, source);
+            status = direction > 0 ? seek_table(source, *key, behind)
+                                   : clip(source, sdb__scan_seek_before(&source->scan, key));
+            if (status == SDB_END) status = next_table(source, direction);
         }
-        land(s, source);
-        status = clip(source, sdb__scan_seek_before(&source->scan, key));
-        stand(source, status == SDB_END ? next_table(source, -1) : status);
+        stand(source, direction, status);
     }
+}
+
+void sdb__lsm_sources_seek(struct lsm_scan *s, struct bytes key, bool behind)
+{
+    seek_all(s, 1, &key, behind);
 }
 
 /* ---- all of them -------------------------------------------------------------------------- */
 
-/*
- * Finds the newest source with the nearest key, and the one that comes next (which may have the
- * same key). SDB_END: all are at their end.
- */
+static bool has_failed(const struct lsm_source *source)
+{
+    return source->status != SDB_OK && source->status != SDB_END;
+}
+
+static bool is_tied(const struct lsm_scan *s)
+{
+    return losers_is_tied(s->matches, (uint32_t)s->count, s->at);
+}
+
+/* Finds the newest source with the nearest key, after a seek. SDB_END: all are at their end. */
 static sdb_status find_nearest(struct lsm_scan *s)
 {
-    s->at = s->second = NOBODY;
-    for (long i = 0; i < (long)s->count; i++) {
-        sdb_status status = s->sources[i].status;
+    for (size_t i = 0; i < s->count; i++)
+        if (has_failed(&s->sources[i])) return s->sources[i].status;
+    s->at = losers_begin(order, s, s->matches, (uint32_t)s->count);
+    return s->sources[s->at].status;
+}
 
-        if (status == SDB_END) continue;
-        if (status != SDB_OK) return status;
-        if (s->at == NOBODY || order(s, i, s->at) < MUTANT(oldest_run_counts)) {
-            s->second = s->at;
-            s->at = i;
-        } else if (s->second == NOBODY || order(s, i, s->second) < 0) {
-            s->second = i;
-        }
+/* The same behind the key that s->at has: all sources that have it go on. */
+static sdb_status pass(struct lsm_scan *s)
+{
+    for (bool more = s->sources[s->at].status == SDB_OK; more;) {
+        more = is_tied(s);
+        step(&s->sources[s->at], s->direction);
+        if (has_failed(&s->sources[s->at])) break;
+        s->at = losers_replay(order, s, s->matches, (uint32_t)s->count, s->at);
     }
-    return s->at == NOBODY ? SDB_END : SDB_OK;
+    return s->sources[s->at].status;
 }
 
 /* What all sources together say of the key that source s->at has; s->from is who said it. */
@@ -238,12 +245,10 @@ static enum scan_word judge(struct lsm_scan *s)
     uint64_t before = UINT64_MAX;
     enum scan_word word = SCAN_OLDER;
 
-    s->tied = s->second != NOBODY && order(s, s->second, s->at) == 0;
-    for (long i = s->at; i < (long)s->count; i++) {
+    for (uint32_t i = s->at; i < s->count; i++) {
         const struct lsm_source *source = &s->sources[i];
 
-        if (i != s->at && (!s->tied || source->status != SDB_OK || order(s, i, s->at) != 0))
-            continue;
+        if (i != s->at && order(s, i, s->at) != 0) continue;
         if (source->is_large) { /* what trees say of a large value is that they have none */
             s->from = i;
             return SCAN_VALUE;
@@ -253,37 +258,18 @@ static enum scan_word judge(struct lsm_scan *s)
             continue;
         word = sdb__scan_says(&source->scan, &before);
         s->from = i;
-        if (word == SCAN_VALUE) return word;
-        if (!s->tied) break;
+        if ((word == SCAN_VALUE && !MUTANT(oldest_run_counts)) || !is_tied(s)) break;
     }
     return word;
 }
 
-/* Goes on behind the key that s->at has. */
-static void pass(struct lsm_scan *s)
-{
-    for (long i = 0; s->tied && i < (long)s->count; i++)
-        if (i != s->at && s->sources[i].status == SDB_OK && order(s, i, s->at) == 0)
-            step(&s->sources[i], s->direction);
-    step(&s->sources[s->at], s->direction);
-}
-
 sdb_status sdb__lsm_sources_next(struct lsm_scan *s, bool deleted_too, enum scan_word *out_word)
 {
-    for (;;) {
-        bool leads = false;
-
-        if (s->at != NOBODY) {
-            bool alone = !s->tied;
-
-            pass(s);
-            leads = alone && s->sources[s->at].status == SDB_OK &&
-                    (s->second == NOBODY || order(s, s->at, s->second) < 0);
-        }
-        if (!leads) TRY(find_nearest(s));
+    do {
+        TRY(s->at == LOSERS_NOBODY ? find_nearest(s) : pass(s));
         *out_word = judge(s);
-        if (*out_word == SCAN_VALUE || (*out_word == SCAN_DELETED && deleted_too)) return SDB_OK;
-    }
+    } while (*out_word != SCAN_VALUE && !(*out_word == SCAN_DELETED && deleted_too));
+    return SDB_OK;
 }
 
 /* ---- of a view, or of some runs ------------------------------------------------------------ */
@@ -294,11 +280,12 @@ sdb_status sdb__lsm_sources_make(struct lsm_scan *s, sdb_keyspace *keyspace,
     const sdb_allocator *allocator = keyspace->db->allocator;
 
     if (count > s->capacity) {
-        struct lsm_source *sources = sdb__mem_resize(allocator, s->sources,
-                                                     count * sizeof *sources);
+        struct lsm_source *sources =
+            sdb__mem_resize(allocator, s->sources, count * (sizeof *sources + sizeof *s->matches));
 
         if (!sources) return SDB_NOMEM;
         s->sources = sources;
+        s->matches = (struct match *)(void *)(sources + count);
         for (; s->capacity < count; s->capacity++)
             sdb__scan_init(&sources[s->capacity].scan, keyspace, snapshot);
     }
@@ -399,7 +386,7 @@ sdb_status sdb__lsm_scan_seek_before(struct scan *scan, const struct bytes *key)
 {
     TRY(enter(scan));
     sdb__lsm_note_seek(scan->lsm->lsm, scan->lsm->view);
-    seek_before(scan->lsm, key);
+    seek_all(scan->lsm, -1, key, false);
     return sdb__lsm_scan_next(scan);
 }
 

@@ -5,6 +5,7 @@
 #ifndef SDB_INDEX_KV_LSM_SCAN_H
 #define SDB_INDEX_KV_LSM_SCAN_H
 
+#include "engine/base/losers.h"
 #include "index/kv/lsm.h"
 #include "index/kv/scan.h"
 
@@ -17,7 +18,7 @@ struct lsm_source {
     bool is_large;
     bool is_without;           /* by its filters it has nothing that is wanted */
     sdb_status status;         /* SDB_OK: it stands at an entry; SDB_END: it has no more */
-    uint64_t word;             /* node_word of the entry's key */
+    uint64_t rank[2];          /* the key's first bytes, as numbers: the nearest has the lowest */
 };
 
 /* Zero-initialise; sdb__lsm_sources_done. */
@@ -25,13 +26,12 @@ struct lsm_scan {
     struct lsm *lsm;
     struct lsm_view *view; /* pinned; NULL: it rests, or others see to it */
     struct lsm_source *sources; /* newest first */
+    struct match *matches;      /* between them; in the same memory */
     size_t count, capacity;
     struct readahead ahead; /* without a pager sources are read one by one */
     int direction;
-    long at;     /* the newest source with the nearest key; −1: none yet */
-    long second; /* the one that comes next; −1: there is none */
-    long from;   /* the source that the entry's value is from */
-    bool tied;   /* other sources have the same key */
+    uint32_t at;          /* the newest source with the nearest key; LOSERS_NOBODY: none yet */
+    uint32_t from;        /* the source that the entry's value is from */
     bool has_prefix;      /* all keys that are wanted have these first bytes in common: */
     uint64_t prefix_hash; /* as filters know them */
 };

@@ -79,6 +79,7 @@ sdb_status sdb__lsm_freeze(struct lsm *lsm, uint64_t newest, struct live_filter 
         top->tree = lsm->newest->top->tree;
         atomic_store(&top->frozen_at, UINT64_MAX);
         top->stale_ms = UINT64_MAX;
+        top->has_short_keys = true;
         status = sdb__btree_make(db->pager, top->tree.id, &top->tree.root);
     }
     if (status == SDB_OK) {
@@ -109,6 +110,9 @@ void sdb__lsm_note_put(struct lsm *lsm, struct bytes key, size_t bytes)
     uint64_t top = atomic_load_explicit(&lsm->top_bytes, memory_order_relaxed) + bytes + ENTRY_COST;
 
     if (live && !MUTANT(put_not_in_the_filter)) sdb__live_add(live, sdb__filter_hash(key));
+    if (key.size > btree_key_most(sdb__pager_page_size(db->pager)) &&
+        !MUTANT(layers_of_a_top_forgotten))
+        lsm->newest->top->has_short_keys = false;
     atomic_store_explicit(&lsm->put_bytes, bytes +
                           atomic_load_explicit(&lsm->put_bytes, memory_order_relaxed),
                           memory_order_relaxed);

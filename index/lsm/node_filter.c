@@ -265,10 +265,9 @@ void sdb__live_add(struct live_filter *f, uint64_t hash)
 
     bloom_spread(hash, PROBES, words);
     for (unsigned k = 0; k < BLOOM_WORDS; k++)
-        if (words[k])
-            atomic_store_explicit(&line[k], words[k] |
-                                  atomic_load_explicit(&line[k], memory_order_relaxed),
-                                  memory_order_relaxed);
+        atomic_store_explicit(&line[k],
+                              words[k] | atomic_load_explicit(&line[k], memory_order_relaxed),
+                              memory_order_relaxed);
 }
 
 bool sdb__live_ask(const struct live_filter *f, uint64_t hash)

@@ -4,11 +4,12 @@
 #include <stdio.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/losers.h"
 #include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 #include <sdb/heap.h>
 
-enum { THINGS = 300, STEPS = 300000, RANKS = 1000 };
+enum { THINGS = 300, STEPS = 1000000, RANKS = 1000 };
 
 struct thing {
     uint64_t rank;
@@ -128,6 +129,42 @@ START_TEST(without_memory_nothing_changes)
 }
 END_TEST
 
+/* ---- a tree of losers ----------------------------------------------------------------------- */
+
+static int compare_players(const void *context, uint32_t a, uint32_t b)
+{
+    const struct thing *players = context;
+
+    return (players[a].rank > players[b].rank) - (players[a].rank < players[b].rank);
+}
+
+START_TEST(the_winner_is_the_first_of_the_least_and_ties_are_known)
+{
+    enum { PLAYERS = 40 };
+    uint64_t seed = sdb__random_seed(), random = seed;
+    struct match matches[PLAYERS];
+
+    printf("seed %llu\n", (unsigned long long)seed);
+    for (uint32_t count = 1; count <= PLAYERS; count++) {
+        uint32_t winner;
+
+        for (uint32_t p = 0; p < count; p++) things[p].rank = random_below(&random, count);
+        winner = losers_begin(compare_players, things, matches, count);
+        for (unsigned i = 0; i < STEPS / PLAYERS; i++) {
+            uint32_t first = 0, same = 0;
+
+            for (uint32_t p = 0; p < count; p++)
+                if (things[p].rank < things[first].rank) first = p;
+            for (uint32_t p = 0; p < count; p++) same += things[p].rank == things[first].rank;
+            ck_assert_uint_eq(winner, first);
+            ck_assert(losers_is_tied(matches, count, winner) == (same > 1));
+            things[winner].rank += random_below(&random, 2 * count);
+            winner = losers_replay(compare_players, things, matches, count, winner);
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("heap");
@@ -137,6 +174,7 @@ int main(void)
     tcase_add_test(cases, the_first_is_the_least);
     tcase_add_test(cases, the_best_of_many_are_kept);
     tcase_add_test(cases, without_memory_nothing_changes);
+    tcase_add_test(cases, the_winner_is_the_first_of_the_least_and_ties_are_known);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

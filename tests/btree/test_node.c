@@ -445,6 +445,24 @@ static void use_everything(struct node n)
     }
 }
 
+/* Makes the node one as a bulk load leaves it, which is verified in a way of its own. */
+static void stack_cells(struct node old)
+{
+    struct bytes upper;
+    uint8_t key[4096];
+
+    memcpy(old.data, s.node.data, old.size);
+    upper = node_upper(old);
+    sdb__node_init(s.node, 0, node_tree(old), node_id(old), node_lower(old),
+                   node_is_last(old) ? NULL : &upper);
+    for (unsigned i = 0; i < node_count(old); i++) {
+        enum node_kind kind;
+
+        sdb__node_insert(s.node, i, (struct bytes){key, sdb__node_key(old, i, key)}, NODE_INLINE,
+                         node_payload(old, i, &kind));
+    }
+}
+
 START_TEST(damage_is_rejected_or_harmless)
 {
     uint64_t state = rig_seed("node damage", 17) + (uint64_t)_i;
@@ -455,6 +473,7 @@ START_TEST(damage_is_rejected_or_harmless)
     random_work(&state, 200, 20);
     copy = malloc(4096); /* of its own, so that a step outside is seen */
     ck_assert_ptr_nonnull(copy);
+    if (_i % 3 == 0) stack_cells((struct node){copy, 4096});
     for (int n = 0; n < 2500; n++) {
         uint64_t bytes = 1 + random_below(&state, 3);
 
