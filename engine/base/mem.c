@@ -15,6 +15,8 @@
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <unistd.h>
 
 enum { ARENA_FIRST = 1024, ARENA_MOST = 256 * 1024 };
 
@@ -67,6 +69,21 @@ void *sdb__mem_zalloc(const sdb_allocator *a, size_t count, size_t size)
 void sdb__mem_free(const sdb_allocator *a, void *memory)
 {
     if (memory) (void)a->resize(a->context, memory, 0);
+}
+
+/* Tells the system of the whole pages within some memory; not of what others have given. */
+static void advise(const sdb_allocator *a, void *memory, size_t size, int advice)
+{
+    size_t page = (size_t)sysconf(_SC_PAGESIZE), skip = (0 - (uintptr_t)memory) % page;
+
+    if (a->resize == resize_malloc && memory && size >= skip + page)
+        (void)madvise((char *)memory + skip, (size - skip) / page * page, advice);
+}
+
+void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
+{
+    advise(a, memory, size, MADV_DONTNEED);
+    sdb__mem_free(a, memory);
 }
 
 void sdb__mem_give(void *out, const void *full, size_t size)

@@ -22,6 +22,11 @@ void *sdb__mem_zalloc(const sdb_allocator *a, size_t count, size_t size);
 /* As realloc; on failure NULL, and `memory` is still owned by the caller. */
 void *sdb__mem_resize(const sdb_allocator *a, void *memory, size_t size);
 void sdb__mem_free(const sdb_allocator *a, void *memory);
+/*
+ * The same of `size` bytes that a budget has counted: their pages go back to the system at once,
+ * though the allocator may keep the addresses for good.
+ */
+void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size);
 /* A copy of a string. Owned: sdb__mem_free. */
 char *sdb__mem_strdup(const sdb_allocator *a, const char *text);
 

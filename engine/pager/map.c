@@ -103,8 +103,11 @@ sdb_status sdb__map_reach(struct map *map, uint64_t id)
 uint64_t sdb__map_bytes(const struct map *map)
 {
     uint64_t chunk = map->per_chunk * sizeof *map->chunks->entries + map->per_chunk / 8;
+    size_t places = map->dropped.capacity + map->dropped_cut.capacity +
+                    map->dropped_pinned.capacity;
 
-    return map->made * chunk + map->capacity * sizeof *map->chunks +
+    return (map->made + map->copied_most) * chunk + map->capacity * sizeof *map->chunks +
+           places * sizeof *map->dropped.places +
            (map->space.word_capacity + map->space.held.capacity) * sizeof *map->space.words +
            map->space.idle_capacity;
 }
@@ -159,6 +162,7 @@ static sdb_status keep_before(struct map *map, struct map_chunk *chunk)
     chunk->before = sdb__mem_alloc(map->allocator, bytes);
     if (!chunk->before) return SDB_NOMEM;
     memcpy(chunk->before, chunk->entries, bytes);
+    if (++map->copied > map->copied_most) map->copied_most = map->copied;
     return SDB_OK;
 }
 
@@ -250,6 +254,7 @@ static void settle(struct map *map, struct map_entry *stored, struct map_entry *
 void sdb__map_end(struct map *map, bool durable, bool pinned)
 {
     map->cutting = false;
+    map->copied = 0;
     for (size_t i = 0; i < map->count; i++) {
         struct map_chunk *chunk = &map->chunks[i];
 

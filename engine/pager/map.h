@@ -89,6 +89,7 @@ struct map {
     struct map_chunk *chunks;
     size_t count, capacity;
     size_t made;            /* chunks that have memory; `count` of them are in use */
+    size_t copied, copied_most; /* chunks with a `before`: now, and in any checkpoint */
     uint32_t per_chunk;
     uint64_t epoch;         /* grows with each cut; changes made now belong to it */
     bool cutting;           /* a checkpoint of everything before `epoch` is being written */
@@ -105,7 +106,7 @@ SDB_MUST_USE sdb_status sdb__map_init(struct map *map, const sdb_allocator *allo
                                       uint32_t page_size);
 void sdb__map_done(struct map *map);
 
-/* Memory that the map and the space map take, without what a checkpoint adds for its time. */
+/* Memory that the map and the space map take, with the most that a checkpoint has added. */
 uint64_t sdb__map_bytes(const struct map *map);
 
 /* Counts an entry in (1) or out (-1). */

@@ -129,8 +129,8 @@ void sdb__lsm_common_done(struct lsm *lsm)
         common = take_unused(lsm);
         (void)pthread_mutex_unlock(&lsm->lock);
         if (!common) return;
+        sdb__mem_discard(db->allocator, common->keys, common->bytes);
         sdb__pager_unlend(db->pager, common->bytes);
-        sdb__mem_free(db->allocator, common->keys);
         sdb__mem_free(db->allocator, common);
     } while (true);
 }
@@ -164,12 +164,13 @@ void sdb__lsm_common_begin(struct lsm_merge *m)
     common = due ? sdb__mem_zalloc(db->allocator, 1, sizeof *common) : NULL;
     if (!common) return;
     common->bytes = bytes_for(m);
+    sdb__pager_lend(db->pager, common->bytes);
     common->keys = sdb__live_new(db->allocator, common->bytes);
     if (!common->keys) { /* reads ask each run, as without it */
+        sdb__pager_unlend(db->pager, common->bytes);
         sdb__mem_free(db->allocator, common);
         return;
     }
-    sdb__pager_lend(db->pager, common->bytes);
     enter(m->lsm, common);
 }
 
