@@ -22,6 +22,7 @@
 #include "engine/pager/pool.h"
 
 enum { STEPS = 1024 };
+enum { AGAIN_AFTER = 1024 }; /* frames that were asked for: then those beyond are tried again */
 
 void sdb__pool_measure_locked(struct pager *p)
 {
@@ -74,18 +75,18 @@ static void retire_free(struct pager *p)
 
 void sdb__pool_fit_locked(struct pager *p)
 {
-    uint32_t before = p->frame_limit;
+    uint32_t before = p->frame_limit, limit = find_limit(p);
 
-    p->frame_limit = find_limit(p);
-    for (uint32_t frame = p->frame_limit; frame-- > before;) {
+    if (limit == before && (frames_live(p) == limit || ++p->overdue % AGAIN_AFTER)) return;
+    p->frame_limit = limit;
+    for (uint32_t frame = limit; frame-- > before;) {
         if (!p->frames[frame].is_retired) continue;
         p->frames[frame].is_retired = false;
         atomic_fetch_sub_explicit(&p->retired, 1, memory_order_relaxed);
         p->free_frames[p->free_count++] = frame;
     }
-    if (p->frame_limit >= before) return;
-    retire_free(p);
-    if (!MUTANT(pages_stay_beyond_the_budget)) sdb__pool_vacate_locked(p, p->frame_limit);
+    if (limit < before) retire_free(p);
+    if (!MUTANT(pages_stay_beyond_the_budget)) sdb__pool_vacate_locked(p, limit);
 }
 
 void sdb__pager_lend(struct pager *p, uint64_t bytes)

@@ -379,7 +379,8 @@ void sdb__pool_vacate_locked(struct pager *p, uint32_t from)
             sdb__policy_take(p->policy, from);
             victims[count++] = from;
         }
-    } while (count && empty_locked(p, victims, count) == SDB_OK);
+        if (count) ASIDE(empty_locked(p, victims, count)); /* whoever has to write is told */
+    } while (count);
 }
 
 sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, uint32_t *out_frame)
@@ -414,9 +415,9 @@ sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
 sdb_status sdb__pager_reserve(struct pager *p, uint64_t frames)
 {
     uint32_t batch[POOL_BATCH], steps = 0;
-    uint64_t least = frames < frames_live(p) / 2 ? frames : frames_live(p) / 2;
+    uint64_t least = frames < p->frame_limit / 2 ? frames : p->frame_limit / 2;
 
-    while (frames_live(p) - atomic_load_explicit(&p->dirty_count, memory_order_relaxed) < least &&
+    while (atomic_load_explicit(&p->dirty_count, memory_order_relaxed) + least > p->frame_limit &&
            steps < p->frame_count) {
         size_t count = 0;
         sdb_status status;

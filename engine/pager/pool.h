@@ -55,7 +55,8 @@ struct pager {
     pthread_mutex_t pool_lock;
     uint32_t *free_frames; /* free_count of them */
     uint32_t free_count;
-    uint32_t frame_limit;     /* frames from here on are retired as soon as they are free */
+    _Atomic uint32_t frame_limit; /* frames from here on are retired as soon as they are free */
+    uint32_t overdue;         /* frames that were asked for while some of these were in use */
     _Atomic uint32_t retired; /* frames given up, for the page map's memory and what is lent */
     uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */

@@ -151,12 +151,13 @@ sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
     return SDB_OK;
 }
 
-sdb_status sdb__db_after_merge(sdb_db *db, bool of_top)
+sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
 {
+    sdb_db *db = keyspace->db;
     uint64_t due = db->options.checkpoint_bytes, next = db->options.lsm_memory_bytes / 4 * 5;
     bool is_cheap = of_top && next < due / 2 && log_bytes(db) >= due - next;
 
-    TRY(sdb__keyspaces_tidy(db));
+    TRY(sdb__keyspace_tidy(keyspace));
     if (db->has_workers && (is_cheap || atomic_load(&db->merged_since) / MERGED_TIMES >= due))
         sdb__worker_wake(&db->checkpointer);
     return SDB_OK;

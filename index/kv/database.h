@@ -398,6 +398,8 @@ SDB_MUST_USE sdb_status sdb__keyspace_reclaim_cut(sdb_db *db, uint64_t root, uin
  * is put off, and what damage keeps from being freed is left: fails only if the handle is dead.
  */
 SDB_MUST_USE sdb_status sdb__keyspaces_tidy(sdb_db *db);
+/* The same of what was cut off last, as far as it is of one keyspace. */
+SDB_MUST_USE sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace);
 
 /* ---- vacuum.c ---- */
 /* Pages and extents that were to be moved and could not be read, and what was said of the first. */
@@ -534,7 +536,7 @@ SDB_MUST_USE sdb_status sdb__db_maybe_checkpoint(sdb_db *db);
  * dirty then, so a checkpoint begins that would be due before the next top is merged. One also does
  * when much has been merged: only then is the space of what it replaced used again.
  */
-SDB_MUST_USE sdb_status sdb__db_after_merge(sdb_db *db, bool of_top);
+SDB_MUST_USE sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top);
 /* Waits until the log is below its limit. Nothing may be locked. */
 SDB_MUST_USE sdb_status sdb__db_wait_for_log(sdb_db *db);
 /* Starts and stops the database's own threads. */

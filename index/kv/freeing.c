@@ -201,8 +201,8 @@ static sdb_status free_dropped(sdb_db *db, sdb_keyspace *keyspace, bool *out_don
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, status);
 }
 
-/* Frees a step of what was cut off last. SDB_END: nothing is left that can be. */
-static sdb_status free_cut(sdb_db *db)
+/* Frees a step of what was cut off last. SDB_END: nothing can be, or it is of another one. */
+static sdb_status free_cut(sdb_db *db, const sdb_keyspace *of)
 {
     struct btree tree = {.pager = db->pager};
     struct keyspace_cut *last, swapped;
@@ -211,6 +211,7 @@ static sdb_status free_cut(sdb_db *db)
 
     if (db->cut_count == db->leaked_cuts) return SDB_END;
     last = &db->cuts[db->cut_count - 1];
+    if (of && last->id != of->tree.id) return SDB_END;
     tree.root = last->root;
     tree.id = last->id;
     tree.plain = last->plain;
@@ -235,14 +236,14 @@ static void end_step(sdb_db *db)
     if (atomic_exchange(&db->commit_waits, false)) sdb__clock_sleep_ns(WAKING_NS);
 }
 
-/* Frees all that was cut off. */
-static sdb_status free_cuts(sdb_db *db)
+/* Frees all that was cut off; `of` NULL: whatever keyspace. */
+static sdb_status free_cuts(sdb_db *db, const sdb_keyspace *of)
 {
     sdb_status status = SDB_OK;
 
     while (status == SDB_OK) {
         (void)pthread_mutex_lock(&db->commit_lock);
-        status = free_cut(db);
+        status = free_cut(db, of);
         end_step(db);
     }
     return status == SDB_END ? SDB_OK : status;
@@ -258,7 +259,7 @@ static sdb_status free_all(sdb_db *db)
      * after those that were. Its dictionaries go with it.
      */
     oldest = sdb__snapshot_oldest(db);
-    TRY(free_cuts(db));
+    TRY(free_cuts(db, NULL));
     for (size_t i = 0;; i++) {
         sdb_keyspace *keyspace;
         uint64_t dropped;
@@ -310,4 +311,13 @@ sdb_status sdb__keyspaces_tidy(sdb_db *db)
     status = free_all(db);
 
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
+}
+
+sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace)
+{
+    sdb_status status;
+
+    release_tables(keyspace->db);
+    status = free_cuts(keyspace->db, keyspace);
+    return sdb__db_alive(keyspace->db) == SDB_OK ? SDB_OK : status;
 }

@@ -48,8 +48,20 @@ void sdb__lsm_leave(struct lsm *lsm, struct lsm_view *view)
     (void)pthread_mutex_unlock(&lsm->lock);
 }
 
+/* Makes what sdb__lsm_run_find goes by. */
+static void index_run(struct lsm_run *run)
+{
+    run->prefix = (struct bytes){NULL, 0};
+    if (run->count < 2) return;
+    run->prefix = lsm_lower(run->tables[1]);
+    run->prefix.size = common_size(run->prefix, lsm_lower(run->tables[run->count - 1]));
+    for (size_t i = 1; i < run->count; i++)
+        run->words[i] = node_word_behind(lsm_lower(run->tables[i]), run->prefix.size);
+}
+
 void sdb__lsm_run_sum(struct lsm_run *run)
 {
+    index_run(run);
     run->entries = run->deleted = run->again = 0;
     run->stale_ms = UINT64_MAX;
     for (size_t i = 0; i < run->count; i++) {
@@ -60,17 +72,6 @@ void sdb__lsm_run_sum(struct lsm_run *run)
         run->again += table->bytes / UINT8_MAX * (UINT8_MAX - table->new_part);
         if (table->stale_ms < run->stale_ms) run->stale_ms = table->stale_ms;
     }
-}
-
-/* Makes what sdb__lsm_run_find goes by. */
-static void index_run(struct lsm_run *run)
-{
-    run->prefix = (struct bytes){NULL, 0};
-    if (run->count < 2) return;
-    run->prefix = lsm_lower(run->tables[1]);
-    run->prefix.size = common_size(run->prefix, lsm_lower(run->tables[run->count - 1]));
-    for (size_t i = 1; i < run->count; i++)
-        run->words[i] = node_word_behind(lsm_lower(run->tables[i]), run->prefix.size);
 }
 
 sdb_status sdb__lsm_view_make(struct lsm *lsm, struct lsm_table *top, const struct lsm_run *runs,
@@ -95,7 +96,6 @@ sdb_status sdb__lsm_view_make(struct lsm *lsm, struct lsm_table *top, const stru
         view->runs[i].words = words;
         for (size_t k = 0; k < runs[i].count; k++) *at++ = runs[i].tables[k];
         words += runs[i].count;
-        index_run(&view->runs[i]);
         sdb__lsm_run_sum(&view->runs[i]);
     }
     *out_view = view;

@@ -206,7 +206,7 @@ void sdb__lsm_view_enter(struct lsm *lsm, struct lsm_view *view);
  * `next`. Under lsm.lock, or when nobody else has the keyspace.
  */
 void sdb__lsm_view_free(sdb_db *db, struct lsm_view *view, struct lsm_table **gone);
-/* Adds up what a run's tables know of themselves; `bytes` is seen to by who makes the run. */
+/* Works out what follows from the tables of a view's run; `bytes` is seen to by who makes it. */
 void sdb__lsm_run_sum(struct lsm_run *run);
 /* How many of a run's tables begin at a key or before it: the last of them would have it. */
 size_t sdb__lsm_run_find(const struct lsm_run *run, struct bytes key);

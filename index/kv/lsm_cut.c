@@ -102,7 +102,6 @@ static sdb_status drop_covered(struct lsm *lsm, struct bytes lower, const struct
                 run.bytes -= table->bytes;
                 status = sdb__lsm_retire_table(db, table);
             } else {
-                run.words[left] = run.words[k];
                 run.tables[left++] = table;
             }
         }

@@ -187,7 +187,7 @@ sdb_status sdb__lsm_merge_due(struct lsm *lsm)
     if (!chosen) return SDB_END;
     sdb__lsm_common_begin(&m);
     TRY(sdb__lsm_merge(&m));
-    return sdb__db_after_merge(db, m.is_fresh);
+    return sdb__db_after_merge(lsm->keyspace, m.is_fresh);
 }
 
 /* ---- all of it ------------------------------------------------------------------------------ */

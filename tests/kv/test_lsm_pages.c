@@ -205,6 +205,19 @@ START_TEST(a_table_is_found_whatever_keys_begin_with)
 }
 END_TEST
 
+START_TEST(tables_are_found_when_others_of_their_run_have_gone)
+{
+    const sdb_range range = {.lower = &TEXT("00000005"), .upper = &TEXT("00001000")};
+
+    lsm_begin(SDB_ENGINE_LSM);
+    load(2000, 8);
+    OK(sdb_del_range(NULL, space, &range));
+    OK(sdb_checkpoint(db));
+    for (unsigned n = 0; n < 2000; n++) IS(get(n), n >= 5 && n < 1000 ? SDB_NOTFOUND : SDB_OK);
+    lsm_end();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("lsm_pages");
@@ -217,6 +230,7 @@ int main(void)
     tcase_add_test(tcase, memory_that_is_lent_is_the_end_of_the_cache);
     tcase_add_loop_test(tcase, a_merged_top_is_freed_at_once, 0, 3);
     tcase_add_loop_test(tcase, a_table_is_found_whatever_keys_begin_with, 0, 2);
+    tcase_add_test(tcase, tables_are_found_when_others_of_their_run_have_gone);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
