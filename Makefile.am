@@ -68,7 +68,7 @@ pkginclude_HEADERS = include/sdb/sdb.h include/sdb/status.h include/sdb/db.h inc
   include/sdb/table.h include/sdb/heap.h include/sdb/cache.h include/sdb/ring.h \
   include/sdb/lock.h include/sdb/promise.h include/sdb/filter.h \
   include/sdb/skiplist.h include/sdb/sql.h include/sdb/function.h include/sdb/access.h \
-  include/sdb/arrow.h \
+  include/sdb/arrow.h include/sdb/blocks.h \
   include/sdb/hook.h
 pkgconfig_DATA = sdb.pc
 
@@ -141,6 +141,7 @@ check-asan:
 # Those with threads; the others take long under it and have nothing to tell it.
 THREAD_TESTS = \
   tests/btree/test_btree \
+  tests/histories/test_blocks \
   tests/histories/test_histories \
   tests/io/test_io_queue \
   tests/kv/test_backup \
@@ -160,6 +161,7 @@ THREAD_TESTS = \
   tests/pager/test_readahead \
   tests/prop/prop_recovery \
   tests/sql/test_parallel \
+  tests/sync/test_cache_things \
   tests/sync/test_fan \
   tests/sync/test_lock \
   tests/sync/test_pool_things \

@@ -122,7 +122,7 @@ static int make_keys(struct work *work)
 
 int main(int argc, char **argv)
 {
-    static const struct contest *const all[] = {key_contests, sync_contests};
+    static const struct contest *const all[] = {key_contests, sync_contests, lone_contests};
     struct work work = {.count = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000000};
     const char *only = argc > 2 ? argv[2] : NULL;
 

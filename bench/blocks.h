@@ -19,7 +19,8 @@ struct work {
     uint64_t count;
     uint64_t *keys; /* as many again are asked for in vain; those of KEY_LONG bytes overlap */
     char (*texts)[KEY_TEXT + 1]; /* the same keys in letters */
-    uint64_t sum;   /* of what was found, so that nothing is left out */
+    /* of what was found, so that nothing is left out; apart from what another thread reads */
+    _Alignas(64) uint64_t sum;
 };
 
 typedef void (*run_fn)(struct work *work, double ns[OPS_MOST]);
@@ -35,10 +36,12 @@ struct contest {
 };
 
 /* Ended by one without a name. */
-extern const struct contest key_contests[], sync_contests[];
+extern const struct contest key_contests[], sync_contests[], lone_contests[];
 
 /* Nanoseconds for each of the work's keys since *begin, which is then now. */
 double blocks_since(const struct work *work, uint64_t *begin);
+/* Runs `body` on two threads, each work->count times; nanoseconds for each time. */
+double blocks_run_two(struct work *work, void *(*body)(void *work));
 /* Ends the program, with the last sentence, unless `good`. */
 void blocks_must(int good);
 

@@ -1,7 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * blocks_keys.c: contests of what finds keys: tables, tries, lists, filters, caches; and of heaps
- * and names.
+ * blocks_keys.c: contests of what finds keys: tables, tries, lists, filters; and of names.
  *
  * verstable is made for one type of keys by the compiler: once for numbers, and once for what sdb's
  * table is for, keys of any size, of which it has copies. Judy's map is for texts, and parts them
@@ -14,10 +13,8 @@
 #include <stdlib.h>
 #include <string.h>
 #include <xxhash.h>
-#include <sdb/cache.h>
 #include <sdb/filter.h>
 #include <sdb/guard.h>
-#include <sdb/heap.h>
 #include <sdb/id.h>
 #include <sdb/skiplist.h>
 #include <sdb/table.h>
@@ -267,42 +264,7 @@ static void run_judy(struct work *w, double ns[OPS_MOST])
 #define run_judy NULL
 #endif
 
-static void run_heap(struct work *w, double ns[OPS_MOST])
-{
-    uint64_t begin = sdb_clock_ns();
-    sdb_heap *h;
-
-    blocks_must(sdb_heap_new(NULL, SDB_HEAP_NO_PLACE, &h) == SDB_OK);
-    for (uint64_t i = 0; i < w->count; i++)
-        blocks_must(sdb_heap_put(h, w->keys[i], &w->keys[i]) == SDB_OK);
-    ns[0] = blocks_since(w, &begin);
-    for (uint64_t i = 0; i < w->count; i++) w->sum += sdb_heap_take(h, NULL) != NULL;
-    ns[1] = blocks_since(w, &begin);
-    sdb_heap_free(h);
-}
-
-/* ---- some of them, or perhaps ------------------------------------------------------------- */
-
-/* Half of the keys fit. */
-static void run_cache(struct work *w, double ns[OPS_MOST])
-{
-    sdb_cache_options options = SDB_CACHE_OPTIONS_INIT;
-    uint64_t begin = sdb_clock_ns();
-    sdb_cached *cached;
-    sdb_cache *c;
-
-    options.bytes = w->count * 150;
-    blocks_must(sdb_cache_new(NULL, &options, &c) == SDB_OK);
-    for (uint64_t i = 0; i < w->count; i++)
-        blocks_must(sdb_cache_put(c, slice(&w->keys[i]), &w->keys[i], 100, 0, NULL) == SDB_OK);
-    ns[0] = blocks_since(w, &begin);
-    for (uint64_t i = 0; i < w->count; i++) {
-        cached = sdb_cache_pin(c, slice(&w->keys[i]));
-        if (cached) sdb_cache_unpin(c, cached);
-    }
-    ns[1] = blocks_since(w, &begin);
-    sdb_cache_free(c);
-}
+/* ---- perhaps ------------------------------------------------------------------------------ */
 
 static void run_filter(struct work *w, double ns[OPS_MOST])
 {
@@ -373,8 +335,6 @@ const struct contest key_contests[] = {
     {"table 24", KEY_OPS, run_long_table, {{"verstable", run_slices}}},
     {"trie", KEY_OPS, run_trie, {{"Judy", run_judy}}},
     {"skiplist", {"put", "get", "get, not there", "next"}, run_skiplist, {{"glib", run_gtree}}},
-    {"heap", {"put", "take"}, run_heap, {{NULL, NULL}}},
-    {"cache", {"put", "pin"}, run_cache, {{NULL, NULL}}},
     {"filter", {"add", "has", "has, not there"}, run_filter, {{"libbloom", run_bloom}}},
     {"uuid", {"version 4", "version 7"}, run_ids, {{"libuuid", run_uuid}}},
     {.name = NULL}};

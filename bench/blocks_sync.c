@@ -27,8 +27,7 @@
 
 enum { QUEUE = 1024 };
 
-/* Runs `body` on two threads, each w->count times; nanoseconds for each time. */
-static double run_two(struct work *w, void *(*body)(void *))
+double blocks_run_two(struct work *w, void *(*body)(void *))
 {
     uint64_t begin = sdb_clock_ns();
     pthread_t other;
@@ -62,7 +61,7 @@ static double run_two(struct work *w, void *(*body)(void *))
             end_write;                                                                             \
         }                                                                                          \
         ns[1] = blocks_since(w, &begin);                                                           \
-        ns[2] = run_two(w, read_##name);                                                           \
+        ns[2] = blocks_run_two(w, read_##name);                                                    \
     }
 
 static sdb_rwlock *rwlock;
@@ -168,7 +167,7 @@ static void *put_all(void *context)
     return NULL;
 }
 
-static void run_queue(struct work *w, double ns[OPS_MOST])
+static void time_queue(struct work *w, int one_to_one, double ns[OPS_MOST])
 {
     sdb_queue_options options = SDB_QUEUE_OPTIONS_INIT;
     uint64_t key, begin;
@@ -176,6 +175,7 @@ static void run_queue(struct work *w, double ns[OPS_MOST])
 
     options.element_size = sizeof key;
     options.capacity = QUEUE;
+    options.one_to_one = one_to_one;
     blocks_must(sdb_queue_new(NULL, &options, &queue) == SDB_OK);
     begin = sdb_clock_ns();
     for (uint64_t i = 0; i < w->count; i++) {
@@ -193,16 +193,33 @@ static void run_queue(struct work *w, double ns[OPS_MOST])
     sdb_queue_free(queue);
 }
 
+static void run_queue(struct work *w, double ns[OPS_MOST]) { time_queue(w, 0, ns); }
+
+static void run_pipe(struct work *w, double ns[OPS_MOST]) { time_queue(w, 1, ns); }
+
 #if HAVE_CK
-static ck_ring_t ring;
-static ck_ring_buffer_t ring_buffer[QUEUE];
+static _Alignas(64) ck_ring_t ring;
+static _Alignas(64) ck_ring_buffer_t ring_buffer[QUEUE];
+static _Alignas(64) bool is_one_to_one;
+
+static inline bool put_ck(const uint64_t *key)
+{
+    return is_one_to_one ? ck_ring_enqueue_spsc(&ring, ring_buffer, key)
+                         : ck_ring_enqueue_mpmc(&ring, ring_buffer, key);
+}
+
+static inline bool take_ck(const uint64_t **out_key)
+{
+    return is_one_to_one ? ck_ring_dequeue_spsc(&ring, ring_buffer, out_key)
+                         : ck_ring_dequeue_mpmc(&ring, ring_buffer, out_key);
+}
 
 static void *put_all_ck(void *context)
 {
     const struct work *w = context;
 
     for (uint64_t i = 0; i < w->count; i++)
-        while (!ck_ring_enqueue_mpmc(&ring, ring_buffer, &w->keys[i])) (void)sched_yield();
+        while (!put_ck(&w->keys[i])) (void)sched_yield();
     return NULL;
 }
 
@@ -215,20 +232,28 @@ static void run_ck_ring(struct work *w, double ns[OPS_MOST])
 
     ck_ring_init(&ring, QUEUE);
     for (uint64_t i = 0; i < w->count; i++) {
-        (void)ck_ring_enqueue_mpmc(&ring, ring_buffer, &w->keys[i]);
-        (void)ck_ring_dequeue_mpmc(&ring, ring_buffer, &key);
+        (void)put_ck(&w->keys[i]);
+        (void)take_ck(&key);
     }
     ns[0] = blocks_since(w, &begin);
     blocks_must(pthread_create(&other, NULL, put_all_ck, w) == 0);
     for (uint64_t i = 0; i < w->count; i++) {
-        while (!ck_ring_dequeue_mpmc(&ring, ring_buffer, &key)) (void)sched_yield();
+        while (!take_ck(&key)) (void)sched_yield();
         w->sum += *key;
     }
     (void)pthread_join(other, NULL);
     ns[1] = blocks_since(w, &begin);
 }
+
+static void run_ck_pipe(struct work *w, double ns[OPS_MOST])
+{
+    is_one_to_one = true;
+    run_ck_ring(w, ns);
+    is_one_to_one = false;
+}
 #else
 #define run_ck_ring NULL
+#define run_ck_pipe NULL
 #endif
 
 /* ---- workers ------------------------------------------------------------------------------ */
@@ -290,5 +315,6 @@ const struct contest sync_contests[] = {
     {"epoch", {"enter and leave"}, run_epoch, {{"ck", run_ck_epoch}}},
     {"semaphore", {"take and give"}, run_semaphore, {{"libc", run_libc_semaphore}}},
     {"queue", {"put and take", "2 threads"}, run_queue, {{"ck", run_ck_ring}}},
+    {"queue 1:1", {"put and take", "2 threads"}, run_pipe, {{"ck", run_ck_pipe}}},
     {"workers", {"task"}, run_workers, {{"glib", run_glib_pool}}},
     {.name = NULL}};

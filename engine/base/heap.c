@@ -94,6 +94,25 @@ sdb_status sdb_heap_put(sdb_heap *h, uint64_t rank, void *thing)
     return SDB_OK;
 }
 
+/* From the last place to the first, as Floyd has it (algorithm 245, 1964): most sink little. */
+sdb_status sdb_heap_put_all(sdb_heap *h, const uint64_t *ranks, void *const *things, size_t count)
+{
+    if (!h || (count && (!ranks || !things)))
+        return FAIL(SDB_INVALID, "sdb_heap_put_all: an argument is NULL");
+    TRY(sdb__mem_reserve(h->allocator, &h->entries, &h->capacity, h->count + count,
+                         sizeof *h->entries));
+    for (size_t i = 0; i < count; i++) {
+        if (!things[i]) return FAIL(SDB_INVALID, "sdb_heap_put_all: thing %zu is NULL", i);
+        h->entries[h->count + i] = (struct entry){ranks[i], things[i]};
+    }
+    h->count += count;
+    for (size_t place = h->count; place-- > 0;) {
+        h->held = h->entries[place];
+        set(h, heap_sink(&rules, h, h->count, place), &h->held);
+    }
+    return SDB_OK;
+}
+
 void *sdb_heap_first(const sdb_heap *h, uint64_t *out_rank)
 {
     if (!h->count) return NULL;

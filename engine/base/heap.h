@@ -27,14 +27,10 @@ struct heap_rules {
     void (*move)(void *context, size_t to, size_t from);
 };
 
-/* The place in a heap of `count` for what is held, where `at` is free; others make room for it. */
+/* As heap_settle, for what does not belong above `at`. */
 static inline __attribute__((always_inline)) size_t
-heap_settle(const struct heap_rules *rules, void *context, size_t count, size_t at)
+heap_sink(const struct heap_rules *rules, void *context, size_t count, size_t at)
 {
-    while (at && rules->before(context, HEAP_HELD, (at - 1) / HEAP_WAYS)) {
-        rules->move(context, at, (at - 1) / HEAP_WAYS);
-        at = (at - 1) / HEAP_WAYS;
-    }
     for (;;) {
         size_t first = HEAP_WAYS * at + 1, end = first + HEAP_WAYS, least = first;
 
@@ -46,6 +42,17 @@ heap_settle(const struct heap_rules *rules, void *context, size_t count, size_t 
         rules->move(context, at, least);
         at = least;
     }
+}
+
+/* The place in a heap of `count` for what is held, where `at` is free; others make room for it. */
+static inline __attribute__((always_inline)) size_t
+heap_settle(const struct heap_rules *rules, void *context, size_t count, size_t at)
+{
+    while (at && rules->before(context, HEAP_HELD, (at - 1) / HEAP_WAYS)) {
+        rules->move(context, at, (at - 1) / HEAP_WAYS);
+        at = (at - 1) / HEAP_WAYS;
+    }
+    return heap_sink(rules, context, count, at);
 }
 
 #endif

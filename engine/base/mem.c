@@ -19,6 +19,7 @@
 #include <unistd.h>
 
 enum { ARENA_FIRST = 1024, ARENA_MOST = 256 * 1024 };
+enum { HUGE_LEAST = 4 * 1024 * 1024 }; /* wherever it lies, a whole huge page is within it */
 
 struct arena_block {
     struct arena_block *next;
@@ -78,6 +79,14 @@ static void advise(const sdb_allocator *a, void *memory, size_t size, int advice
 
     if (a->resize == resize_malloc && memory && size >= skip + page)
         (void)madvise((char *)memory + skip, (size - skip) / page * page, advice);
+}
+
+void *sdb__mem_alloc_huge(const sdb_allocator *a, size_t size)
+{
+    void *memory = sdb__mem_alloc(a, size);
+
+    if (size >= HUGE_LEAST) advise(a, memory, size, MADV_HUGEPAGE);
+    return memory;
 }
 
 void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)

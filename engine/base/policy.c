@@ -2,17 +2,19 @@
 /*
  * policy.c
  *
- * Idea: every policy but LFU is one to three queues, linked through arrays of slot numbers, and a
- *   rule for what happens to the slot at the old end. LFU is a heap. Uses are counted in bytes that
- *   others may write at any time, so every rule reads a counter once and acts on what it read.
- * Invariants: I1 a slot is in exactly one queue (or the heap), or out, or unused: `where` says
- *   which. I2 a key is remembered as a ghost only while no slot in use holds it. I3 a search ends
- *   after STEPS_EACH steps a slot, even if others keep counting uses.
- * Costs: O(1) amortised (LFU: O(log n)); memory a slot: sdb__policy_cost.
+ * Idea: every policy is some queues, linked through arrays of slot numbers, and a rule for what
+ *   happens to the slot at the old end; LFU has one for each worth, in a circle. Uses are counted
+ *   in bytes that others may write at any time, so every rule reads a counter once and acts on
+ *   what it read.
+ * Invariants: I1 a slot is in exactly one queue, or out, or unused: `where` says which. I2 a key is
+ *   remembered as a ghost only while no slot in use holds it. I3 a search ends after STEPS_EACH
+ *   steps a slot, even if others keep counting uses.
+ * Costs: O(1) amortised; memory a slot: sdb__policy_cost.
  * Source: S3-FIFO: Yang et al., "FIFO queues are all you need for cache eviction", SOSP 2023,
  *   algorithm 1, with the ghosts' number fixed at nine tenths of the capacity and the
  *   sizes of the two queues in proportion to what is in use, which need not be all. SIEVE: Zhang et
- *   al., NSDI 2024. TINYLFU: W-TinyLFU, Einziger et al., 2017. CLOCK: Corbató 1969.
+ *   al., NSDI 2024. TINYLFU: W-TinyLFU, Einziger et al., 2017. CLOCK: Corbató 1969. LFU: with
+ *   dynamic ageing, Arlitt et al., 2000; a bound on uses makes queues do for its heap.
  * Not here: locks; what is in the slots.
  */
 #include "engine/base/policy.h"
@@ -21,23 +23,19 @@
 #include <stdbool.h>
 
 #include "engine/base/ghost.h"
-#include "engine/base/heap.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/sketch.h"
 #include "engine/base/status.h"
 
 enum { SMALL_PART = 10, PROMOTED_USES = 2, STEPS_EACH = POLICY_USES_MOST + 2 };
-enum { QUEUE_MAIN, QUEUE_SMALL, QUEUE_TRIAL, QUEUES, IS_OUT = 4, IS_UNUSED = 8 };
+enum { QUEUE_MAIN, QUEUE_SMALL, QUEUE_TRIAL };
+enum { QUEUES = POLICY_LFU_MOST + 1, IS_OUT = 64, IS_UNUSED = 128 };
 enum { TINY_SMALL_PART = 100 }; /* TINYLFU */
 
 /* Newest at the head, oldest at the tail. */
 struct queue {
     uint32_t head, tail, count;
-};
-
-/* How often and how lately a slot was used, for LFU. */
-struct worth {
-    uint64_t uses, last;
 };
 
 struct policy {
@@ -46,16 +44,16 @@ struct policy {
     uint32_t capacity;
     policy_uses *uses;
     size_t stride;
-    struct queue queues[QUEUES];
-    uint32_t *newer, *older; /* neighbours in the queue; LFU: where in the heap, what is there */
+    uint32_t count; /* of slots in all queues */
+    uint32_t *newer, *older; /* neighbours in the queue */
     uint8_t *where;
     uint32_t hand;           /* SIEVE: the next to be judged; POLICY_NONE: begin at the tail */
     uint64_t *keys;          /* S3FIFO, TINYLFU */
     struct ghost ghost;      /* S3FIFO */
     struct sketch sketch;    /* TINYLFU */
-    struct worth *worth;     /* LFU */
-    uint64_t now, most_uses; /* LFU: of any slot, ever */
-    uint32_t held;           /* LFU: the slot that is HEAP_HELD */
+    uint8_t *frequency;      /* LFU: uses since it came, which was one */
+    unsigned age;            /* LFU: the queue of the last victim; the worth of others is above */
+    struct queue queues[QUEUES];
 };
 
 static const char *const names[] = {"s3fifo", "s3fifo", "sieve", "clock", "lru", "lfu", "fifo",
@@ -75,7 +73,7 @@ uint32_t sdb__policy_cost(sdb_cache_policy kind)
     if (kind == SDB_CACHE_DEFAULT || kind == SDB_CACHE_S3FIFO)
         bytes += 2 * sizeof(uint64_t) + 4 * sizeof(uint32_t); /* key; ring and table of ghosts */
     if (kind == SDB_CACHE_TINYLFU) bytes += 3 * sizeof(uint64_t); /* key; sketch */
-    return kind == SDB_CACHE_LFU ? bytes + sizeof(struct worth) : bytes;
+    return kind == SDB_CACHE_LFU ? bytes + sizeof(uint8_t) : bytes;
 }
 
 /* Has an array hold `count` elements. */
@@ -92,7 +90,7 @@ sdb_status sdb__policy_grow(struct policy *p, uint32_t capacity, policy_uses *us
     TRY(resize(p, &p->newer, capacity, sizeof *p->newer));
     TRY(resize(p, &p->older, capacity, sizeof *p->older));
     TRY(resize(p, &p->where, capacity, sizeof *p->where));
-    if (p->kind == SDB_CACHE_LFU) TRY(resize(p, &p->worth, capacity, sizeof *p->worth));
+    if (p->kind == SDB_CACHE_LFU) TRY(resize(p, &p->frequency, capacity, sizeof *p->frequency));
     if (p->kind == SDB_CACHE_TINYLFU) {
         TRY(resize(p, &p->keys, capacity, sizeof *p->keys));
         TRY(sdb__sketch_grow(&p->sketch, p->allocator, capacity));
@@ -135,7 +133,7 @@ void sdb__policy_free(struct policy *p)
     if (!p) return;
     sdb__ghost_done(&p->ghost, p->allocator);
     sdb__sketch_done(&p->sketch, p->allocator);
-    sdb__mem_free(p->allocator, p->worth);
+    sdb__mem_free(p->allocator, p->frequency);
     sdb__mem_free(p->allocator, p->keys);
     sdb__mem_free(p->allocator, p->where);
     sdb__mem_free(p->allocator, p->older);
@@ -177,6 +175,7 @@ static void link_behind(struct policy *p, unsigned which, uint32_t newer, uint32
     else
         p->newer[older] = slot;
     q->count++;
+    p->count++;
     p->where[slot] = (uint8_t)which;
 }
 
@@ -200,72 +199,35 @@ static void unlink_slot(struct policy *p, uint32_t slot)
     else
         p->newer[older] = newer;
     q->count--;
+    p->count--;
 }
-
-static void renew(struct policy *p, uint32_t slot)
-{
-    unsigned which = p->where[slot];
-
-    unlink_slot(p, slot);
-    link_newest(p, which, slot);
-}
-
-/* ---- LFU's heap: p->older[i] is the slot at heap place i, p->newer[slot] its place ---- */
-
-static bool is_less(const void *context, size_t a, size_t b)
-{
-    const struct policy *p = context;
-    const struct worth *x = &p->worth[a == HEAP_HELD ? p->held : p->older[a]];
-    const struct worth *y = &p->worth[b == HEAP_HELD ? p->held : p->older[b]];
-
-    return x->uses != y->uses ? x->uses < y->uses : x->last < y->last;
-}
-
-static void heap_put(struct policy *p, size_t at, uint32_t slot)
-{
-    p->older[at] = slot;
-    p->newer[slot] = (uint32_t)at;
-}
-
-static void heap_move(void *context, size_t to, size_t from)
-{
-    struct policy *p = context;
-
-    heap_put(p, to, p->older[from]);
-}
-
-/* Puts a slot where it belongs; heap place `at` is free. */
-static void settle(struct policy *p, uint32_t at, uint32_t slot)
-{
-    static const struct heap_rules rules = {is_less, heap_move};
-
-    p->held = slot;
-    heap_put(p, heap_settle(&rules, p, p->queues[QUEUE_MAIN].count, at), slot);
-}
-
-static void add_uses(struct policy *p, uint32_t slot, uint64_t uses)
-{
-    struct worth *worth = &p->worth[slot];
-
-    *worth = (struct worth){worth->uses + uses, p->now};
-    if (worth->uses > p->most_uses) p->most_uses = worth->uses;
-    settle(p, p->newer[slot], slot);
-}
-
-static void heap_remove(struct policy *p, uint32_t slot)
-{
-    uint32_t at = p->newer[slot], last = p->older[--p->queues[QUEUE_MAIN].count];
-
-    if (last != slot) settle(p, at, last);
-}
-
-/* ---- TINYLFU: the small queue for newcomers, then trial; who is used there goes to main ---- */
 
 static void transfer(struct policy *p, unsigned which, uint32_t slot)
 {
     unlink_slot(p, slot);
     link_newest(p, which, slot);
 }
+
+static void renew(struct policy *p, uint32_t slot)
+{
+    transfer(p, p->where[slot], slot);
+}
+
+/* ---- LFU: a slot is worth its uses more than the last victim was when it was used ---- */
+
+static unsigned queue_above(const struct policy *p, unsigned uses)
+{
+    return (p->age + uses) % QUEUES;
+}
+
+static void add_uses(struct policy *p, uint32_t slot, unsigned uses)
+{
+    uses += p->frequency[slot];
+    p->frequency[slot] = (uint8_t)(uses < POLICY_LFU_MOST ? uses : POLICY_LFU_MOST);
+    transfer(p, queue_above(p, p->frequency[slot]), slot);
+}
+
+/* ---- TINYLFU: the small queue for newcomers, then trial; who is used there goes to main ---- */
 
 static void use_tinylfu(struct policy *p, uint32_t slot, unsigned uses)
 {
@@ -286,31 +248,16 @@ static void balance_tinylfu(struct policy *p, uint32_t small_most)
 
 /* ---- the same for all ---- */
 
-static void take_in(struct policy *p, unsigned which, uint32_t slot)
-{
-    if (p->kind == SDB_CACHE_LFU) {
-        p->where[slot] = QUEUE_MAIN;
-        settle(p, p->queues[QUEUE_MAIN].count++, slot);
-    } else {
-        link_newest(p, which, slot);
-    }
-}
-
-static void take_out(struct policy *p, uint32_t slot)
-{
-    if (p->kind == SDB_CACHE_LFU)
-        heap_remove(p, slot);
-    else
-        unlink_slot(p, slot);
-}
-
 void sdb__policy_insert(struct policy *p, uint32_t slot, uint64_t key)
 {
     unsigned which = QUEUE_MAIN;
 
     assert(slot < p->capacity && p->where[slot] == IS_UNUSED);
     uses_set(p, slot, 0);
-    if (p->kind == SDB_CACHE_LFU) p->worth[slot] = (struct worth){0, ++p->now};
+    if (p->kind == SDB_CACHE_LFU) {
+        p->frequency[slot] = 1;
+        which = queue_above(p, 1);
+    }
     if (p->kind == SDB_CACHE_TINYLFU) {
         p->keys[slot] = key;
         sdb__sketch_add(&p->sketch, key);
@@ -320,7 +267,7 @@ void sdb__policy_insert(struct policy *p, uint32_t slot, uint64_t key)
         p->keys[slot] = key;
         if (!sdb__ghost_take(&p->ghost, key)) which = QUEUE_SMALL;
     }
-    take_in(p, which, slot);
+    link_newest(p, which, slot);
 }
 
 void sdb__policy_hit(struct policy *p, uint32_t slot)
@@ -328,10 +275,7 @@ void sdb__policy_hit(struct policy *p, uint32_t slot)
     assert(p->where[slot] < QUEUES);
     switch (p->kind) {
     case SDB_CACHE_LRU: renew(p, slot); break;
-    case SDB_CACHE_LFU:
-        p->now++;
-        add_uses(p, slot, 1);
-        break;
+    case SDB_CACHE_LFU: add_uses(p, slot, 1); break;
     case SDB_CACHE_TINYLFU: use_tinylfu(p, slot, 1); break;
     default: policy_touch(uses_of(p, slot));
     }
@@ -357,7 +301,6 @@ void sdb__policy_fold(struct policy *p)
 {
     if (p->kind == SDB_CACHE_LRU) fold_lru(p);
     if (p->kind != SDB_CACHE_LFU && p->kind != SDB_CACHE_TINYLFU) return;
-    p->now++;
     for (uint32_t slot = 0; slot < p->capacity; slot++) {
         uint8_t uses = uses_get(p, slot);
 
@@ -419,19 +362,24 @@ static uint32_t victim_sieve(struct policy *p)
     return slot;
 }
 
-/* The least worth, once the uses counted of those that come to the top have been added. */
+/* The least worth, once the uses counted of those that would be it have been added. */
 static uint32_t victim_lfu(struct policy *p)
 {
-    for (uint32_t steps = p->queues[QUEUE_MAIN].count; steps; steps--) {
-        uint32_t slot = p->older[0];
-        uint8_t uses = uses_get(p, slot);
+    for (uint32_t steps = p->count;; steps--) {
+        unsigned which = p->age;
+        uint32_t slot;
+        uint8_t uses;
 
-        if (!uses) break;
+        while (!p->queues[which].count) which = (which + 1) % QUEUES;
+        slot = p->queues[which].tail;
+        uses = uses_get(p, slot);
+        if (!uses || !steps) {
+            if (!MUTANT(old_uses_count_for_ever)) p->age = which;
+            return slot;
+        }
         uses_set(p, slot, 0);
-        p->now++;
         add_uses(p, slot, uses);
     }
-    return p->older[0];
 }
 
 /* The oldest of a queue that was not used since the last look; POLICY_NONE: there is none. */
@@ -475,10 +423,9 @@ static uint32_t victim_tinylfu(struct policy *p)
 
 uint32_t sdb__policy_victim(struct policy *p)
 {
-    uint32_t slot = POLICY_NONE, count = 0;
+    uint32_t slot = POLICY_NONE;
 
-    for (unsigned i = 0; i < QUEUES; i++) count += p->queues[i].count;
-    if (!count) return POLICY_NONE;
+    if (!p->count) return POLICY_NONE;
     switch (p->kind) {
     case SDB_CACHE_DEFAULT:
     case SDB_CACHE_S3FIFO: slot = victim_s3fifo(p); break;
@@ -496,7 +443,7 @@ uint32_t sdb__policy_victim(struct policy *p)
 void sdb__policy_take(struct policy *p, uint32_t slot)
 {
     assert(p->where[slot] < QUEUES);
-    take_out(p, slot);
+    unlink_slot(p, slot);
     p->where[slot] |= IS_OUT;
 }
 
@@ -515,11 +462,11 @@ void sdb__policy_stay(struct policy *p, uint32_t slot)
     assert(p->where[slot] & IS_OUT);
     if (p->kind == SDB_CACHE_S3FIFO) which ^= QUEUE_MAIN ^ QUEUE_SMALL;
     if (p->kind == SDB_CACHE_TINYLFU) which = QUEUE_MAIN;
-    if (p->kind == SDB_CACHE_LFU) p->worth[slot] = (struct worth){p->most_uses, ++p->now};
+    if (p->kind == SDB_CACHE_LFU) which = queue_above(p, POLICY_LFU_MOST);
     if (p->kind == SDB_CACHE_SIEVE)
         link_behind(p, which, p->hand, slot);
     else
-        take_in(p, which, slot);
+        link_newest(p, which, slot);
     if (p->kind == SDB_CACHE_TINYLFU && p->queues[QUEUE_SMALL].count) /* else they never leave */
         transfer(p, QUEUE_TRIAL, p->queues[QUEUE_SMALL].tail);
 }
@@ -527,6 +474,6 @@ void sdb__policy_stay(struct policy *p, uint32_t slot)
 void sdb__policy_remove(struct policy *p, uint32_t slot)
 {
     assert(p->where[slot] < QUEUES);
-    take_out(p, slot);
+    unlink_slot(p, slot);
     p->where[slot] = IS_UNUSED;
 }

@@ -19,7 +19,9 @@
  *   SIEVE   a queue with a hand that passes over who was used and takes who was not.
  *   CLOCK   a queue; who was used since its last turn goes to the end once more.
  *   LRU     the one whose last use is longest ago.
- *   LFU     the one with the fewest uses since it came; of those, the one used longest ago.
+ *   LFU     the one that is worth least; of those, the one used longest ago. A use makes a slot
+ *           worth what the last victim was, and its uses since it came, up to POLICY_LFU_MOST: so
+ *           what was used often, long ago, is overtaken.
  *   FIFO    the one that came first, whatever its uses.
  *   TINYLFU newcomers pass a queue of a hundredth of all, then stay only if they were used more
  *           often, lately, than the one who would have to leave for them; uses are remembered of
@@ -39,7 +41,7 @@ struct policy;
 
 #define POLICY_NONE UINT32_MAX /* no slot */
 
-enum { POLICY_USES_MOST = 3 };
+enum { POLICY_USES_MOST = 3, POLICY_LFU_MOST = 63 };
 
 typedef _Atomic uint8_t policy_uses;
 
@@ -84,9 +86,9 @@ void sdb__policy_take(struct policy *policy, uint32_t slot);
 /* The victim has left its slot. */
 void sdb__policy_gone(struct policy *policy, uint32_t slot);
 /*
- * The victim could not leave: it becomes the newest, for S3FIFO of the other queue, for LFU with as
- * many uses as any slot had; SIEVE's hand passes over it. So whoever asks three times for each slot
- * in use sees them all, though many have to stay.
+ * The victim could not leave: it becomes the newest, for S3FIFO of the other queue, for LFU worth
+ * as much as any slot can be; SIEVE's hand passes over it. So whoever asks three times for each
+ * slot in use sees them all, though many have to stay.
  */
 void sdb__policy_stay(struct policy *policy, uint32_t slot);
 

@@ -19,7 +19,7 @@
 #include "engine/base/skiplist.h"
 #include "engine/base/status.h"
 
-enum { CHUNK_FIRST = 4096, CHUNK_MOST = 1 << 20, LARGE = CHUNK_FIRST / 4, ALIGN = 8 };
+enum { CHUNK_FIRST = 4096, CHUNK_MOST = 16 << 20, LARGE = CHUNK_FIRST / 4, ALIGN = 8 };
 
 struct chunk {
     struct chunk *next;
@@ -61,7 +61,7 @@ static const struct skip_node *node_of(const sdb_skiplist_entry *entry)
 
 static struct chunk *make_chunk(const sdb_skiplist *l, size_t capacity, size_t used)
 {
-    struct chunk *chunk = sdb__mem_alloc(l->allocator, sizeof *chunk + capacity);
+    struct chunk *chunk = sdb__mem_alloc_huge(l->allocator, sizeof *chunk + capacity);
 
     if (!chunk) return NULL;
     chunk->capacity = capacity;

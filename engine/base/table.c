@@ -39,12 +39,10 @@
 #include <assert.h>
 #include <string.h>
 #include <xxhash.h>
-#ifdef __SSE2__
-#include <emmintrin.h>
-#endif
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/lanes.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -90,6 +88,7 @@ struct sdb_table {
     struct segment **segments;
     unsigned segment_bits; /* the directory has a segment for each number of so many bits */
     unsigned group_bits;   /* and a segment so many groups; until SEGMENT_BITS there is one */
+    uint32_t segment_mask, group_mask; /* so many bits set */
     uint64_t count;
     uint64_t secret[SECRET]; /* random; with a seed alone long keys could be made to collide */
     bool borrows;
@@ -178,16 +177,7 @@ static sdb_slice key_of(const struct slot *slot, uint8_t tag)
 /* A bit for each slot with that tag. */
 static inline unsigned match(const struct group *g, uint8_t tag)
 {
-    unsigned found = 0;
-
-#ifdef __SSE2__
-    const __m128i tags = _mm_loadu_si128((const __m128i *)(const void *)g);
-
-    found = (unsigned)_mm_movemask_epi8(_mm_cmpeq_epi8(tags, _mm_set1_epi8((char)tag)));
-#else
-    for (unsigned i = 0; i < SLOTS; i++) found |= (unsigned)(g->tags[i] == tag) << i;
-#endif
-    return found & ((1u << SLOTS) - 1);
+    return lanes_equal(g, tag) & ((1u << SLOTS) - 1);
 }
 
 /* Of a slot whose tag is the wanted one, so that its key is of that kind. */
@@ -204,7 +194,7 @@ static inline uint32_t mask_of(unsigned bits) { return (uint32_t)((UINT64_C(1) <
 
 static inline struct segment *segment_of(const sdb_table *t, uint32_t hash)
 {
-    return t->segments[hash >> t->group_bits & mask_of(t->segment_bits)];
+    return t->segments[hash >> SEGMENT_BITS & t->segment_mask];
 }
 
 /* Groups side by side, and their slots. */
@@ -213,12 +203,27 @@ struct row {
     struct slot *slots;
 };
 
-/* Those of a segment, which has 2^bits of them, from `first` on. */
-static inline struct row row_of(struct segment *s, unsigned bits, uint32_t first)
+/* Those of a segment, whose last one is `last`, from `first` on. */
+static inline struct row row_of(struct segment *s, uint32_t last, uint32_t first)
 {
-    struct slot *slots = (struct slot *)(void *)(s->groups + ((size_t)1 << bits));
+    struct slot *slots = (struct slot *)(void *)(s->groups + last + 1);
 
     return (struct row){s->groups + first, slots + (size_t)first * SLOTS};
+}
+
+/*
+ * A bit for each slot of a group that may have the key. While the tags are on their way from memory
+ * a processor guesses that there is one, if there was of late: so the slots come at the same time.
+ */
+static inline unsigned candidates(struct row row, const struct wanted *w)
+{
+    unsigned found = match(row.groups, w->tag);
+
+    if (found) {
+        __builtin_prefetch(&row.slots[1]);
+        __builtin_prefetch(&row.slots[5]);
+    }
+    return found;
 }
 
 /* The slot of a key, which is the one `at` of a group; NULL: it is not there. */
@@ -226,12 +231,12 @@ static inline __attribute__((always_inline)) struct slot *
 find(const sdb_table *t, struct segment *s, const struct wanted *w, struct group **out_group,
      unsigned *out_at)
 {
-    uint32_t mask = mask_of(t->group_bits);
+    uint32_t mask = t->group_mask;
 
     for (uint32_t k = 0; k <= mask; k++) {
-        struct row row = row_of(s, t->group_bits, (w->hash ^ k) & mask);
+        struct row row = row_of(s, t->group_mask, (w->hash ^ k) & mask);
 
-        for (unsigned found = match(row.groups, w->tag); found; found &= found - 1) {
+        for (unsigned found = candidates(row, w); found; found &= found - 1) {
             unsigned at = (unsigned)__builtin_ctz(found);
 
             if (!is_wanted(&row.slots[at], w)) continue;
@@ -293,17 +298,17 @@ static sdb_status double_groups(sdb_table *t)
 {
     uint32_t groups = UINT32_C(1) << t->group_bits;
     struct segment *old = t->segments[0], *s = new_segment(t, t->group_bits + 1);
-    struct row all = row_of(old, t->group_bits, 0), half;
+    struct row all = row_of(old, t->group_mask, 0), half;
 
     if (!s) return SDB_NOMEM;
-    half = row_of(s, t->group_bits + 1, 0);
+    half = row_of(s, 2 * groups - 1, 0);
     memcpy(half.groups, all.groups, groups * sizeof *all.groups);
     memcpy(half.slots, all.slots, groups * SLOTS * sizeof *all.slots);
-    (void)part(t, half, row_of(s, t->group_bits + 1, groups), groups, groups);
+    (void)part(t, half, row_of(s, 2 * groups - 1, groups), groups, groups);
     s->count = old->count;
     sdb__mem_free(t->allocator, old);
     t->segments[0] = s;
-    t->group_bits++;
+    t->group_mask = mask_of(++t->group_bits);
     return SDB_OK;
 }
 
@@ -316,7 +321,7 @@ static sdb_status double_directory(sdb_table *t)
     if (!segments) return SDB_NOMEM;
     memcpy(segments + count, segments, count * sizeof *segments);
     t->segments = segments;
-    t->segment_bits++;
+    t->segment_mask = mask_of(++t->segment_bits);
     return SDB_OK;
 }
 
@@ -332,7 +337,7 @@ static sdb_status part_segment(sdb_table *t, uint32_t hash)
     if (old->bits == t->segment_bits) TRY(double_directory(t));
     s = new_segment(t, t->group_bits);
     if (!s) return SDB_NOMEM;
-    s->count = part(t, row_of(old, t->group_bits, 0), row_of(s, t->group_bits, 0),
+    s->count = part(t, row_of(old, t->group_mask, 0), row_of(s, t->group_mask, 0),
                     UINT32_C(1) << t->group_bits, bit << t->group_bits);
     old->count -= s->count;
     s->bits = ++old->bits;
@@ -364,10 +369,10 @@ static sdb_status make_room(sdb_table *t, uint32_t hash)
 static void enter(sdb_table *t, const struct wanted *w, const struct slot *slot)
 {
     struct segment *s = segment_of(t, w->hash);
-    uint32_t mask = mask_of(t->group_bits);
+    uint32_t mask = t->group_mask;
 
     for (uint32_t k = 0;; k++) {
-        struct row row = row_of(s, t->group_bits, (w->hash ^ k) & mask);
+        struct row row = row_of(s, t->group_mask, (w->hash ^ k) & mask);
         unsigned free = match(row.groups, 0);
 
         assert(k <= mask); /* I3 */
@@ -441,7 +446,7 @@ static void free_key(const sdb_table *t, const struct slot *slot, uint8_t tag)
 static inline __attribute__((always_inline)) void *del(sdb_table *t, const struct wanted *w)
 {
     struct segment *s = segment_of(t, w->hash);
-    uint32_t mask = mask_of(t->group_bits);
+    uint32_t mask = t->group_mask;
     struct group *group;
     unsigned at;
     const struct slot *slot = find(t, s, w, &group, &at);
@@ -474,33 +479,35 @@ void *sdb_table_del(sdb_table *t, sdb_slice key)
 
 /* ---- reading ------------------------------------------------------------------------------ */
 
-static inline __attribute__((always_inline)) void *get(const sdb_table *t, const struct wanted *w)
+static __attribute__((noinline)) void *get(const sdb_table *t, sdb_slice key)
 {
+    struct wanted w = want(t, key);
+    const struct slot *slot = NULL;
     struct group *group;
     unsigned at;
-    const struct slot *slot = find(t, segment_of(t, w->hash), w, &group, &at);
 
+    if (key.size <= UINT32_MAX) slot = find(t, segment_of(t, w.hash), &w, &group, &at);
     return slot ? slot->value : NULL;
 }
 
-static __attribute__((noinline)) void *get_other(const sdb_table *t, sdb_slice key)
-{
-    struct wanted w = want(t, key);
-
-    return key.size <= UINT32_MAX ? get(t, &w) : NULL;
-}
-
 /*
- * A word is searched for apart, in few instructions: then a processor begins with the next search
- * while this one waits for memory.
+ * A word that its first group decides is searched for apart, in few instructions: then a processor
+ * begins with the next search while this one waits for memory.
  */
 void *sdb_table_get(const sdb_table *t, sdb_slice key)
 {
+    const struct slot *slot;
     struct wanted w;
+    struct row row;
+    unsigned found;
 
-    if (key.size != SDB_TABLE_SHORT) return get_other(t, key);
+    if (key.size != SDB_TABLE_SHORT) return get(t, key);
     w = want_word(t, key.data);
-    return get(t, &w);
+    row = row_of(segment_of(t, w.hash), t->group_mask, w.hash & t->group_mask);
+    found = candidates(row, &w);
+    if (!found) return row.groups->passed ? get(t, key) : NULL;
+    slot = &row.slots[__builtin_ctz(found)];
+    return slot->key.word == w.word ? slot->value : get(t, key);
 }
 
 uint64_t sdb_table_count(const sdb_table *t) { return t->count; }
@@ -548,7 +555,7 @@ int sdb_table_next(const sdb_table *t, sdb_table_walk *w, sdb_slice *out_key, vo
     }
     while (!w->ended) {
         struct segment *s = segment_of(t, w->at);
-        struct row row = row_of(s, t->group_bits, w->at & mask_of(t->group_bits));
+        struct row row = row_of(s, t->group_mask, w->at & t->group_mask);
         unsigned used = (match(row.groups, 0) ^ ((1u << SLOTS) - 1)) >> w->slot, at = w->slot;
 
         if (at == SLOTS) {
@@ -588,6 +595,7 @@ sdb_status sdb_table_new(const sdb_allocator *allocator, sdb_table **out_table)
     for (unsigned i = 0; i < SECRET; i++) t->secret[i] = random_next(&seed);
     t->segments = sdb__mem_alloc(allocator, sizeof *t->segments);
     t->group_bits = FIRST_BITS;
+    t->group_mask = mask_of(FIRST_BITS);
     if (t->segments) t->segments[0] = new_segment(t, FIRST_BITS);
     if (!t->segments || !t->segments[0]) {
         sdb__mem_free(allocator, t->segments);
@@ -602,7 +610,7 @@ void sdb__table_borrow(sdb_table *t) { t->borrows = true; }
 
 static void free_segment(const sdb_table *t, struct segment *s)
 {
-    struct row row = row_of(s, t->group_bits, 0);
+    struct row row = row_of(s, t->group_mask, 0);
 
     for (size_t i = 0; i < (size_t)SLOTS << t->group_bits; i++)
         free_key(t, &row.slots[i], row.groups[i / SLOTS].tags[i % SLOTS]);

@@ -27,7 +27,7 @@ void sdb__thread_introduce(const char *name, bool gives_way);
  * as long as it takes to sleep and be woken.
  */
 #ifndef LOOKS_MOST
-#define LOOKS_MOST 100
+#define LOOKS_MOST 6
 #endif
 
 /* Tells the processor that we wait in place; where it has no such hint, nothing. */
@@ -38,6 +38,12 @@ static inline void pause_briefly(void)
 #elif defined(__aarch64__)
     __asm__ volatile("yield");
 #endif
+}
+
+/* Between two of these looks: each takes a line of memory from the thread that is waited for. */
+static inline void pause_between_looks(void)
+{
+    for (unsigned i = 0; i < 32; i++) pause_briefly();
 }
 
 #endif

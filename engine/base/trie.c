@@ -20,6 +20,7 @@
 #include "engine/base/trie.h"
 
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 static const uint16_t rooms[] = {4, 16, 48, 256};
@@ -56,9 +57,8 @@ static void add_child(struct trie_node *n, uint8_t byte, trie_ref child)
     } else {
         trie_ref *children;
         uint8_t *bytes = bytes_of(n, &children);
-        unsigned place = 0;
+        unsigned place = trie_place(bytes, n->count, byte);
 
-        while (place < n->count && bytes[place] < byte) place++;
         memmove(bytes + place + 1, bytes + place, n->count - place);
         memmove(children + place + 1, children + place, (n->count - place) * sizeof *children);
         bytes[place] = byte;
@@ -178,10 +178,11 @@ static trie_ref *find_place(sdb_trie *t, sdb_slice key, size_t *depth, size_t *o
                 ++*out_same;
             return at;
         }
+        trie_ask(trie_node(*at));
         *out_same = sdb__trie_match(trie_node(*at), key, *depth);
         if (*out_same < trie_node(*at)->prefix_size) return at;
         *depth += *out_same;
-        child = *depth < key.size ? sdb__trie_child(trie_node(*at), bytes[*depth]) : NULL;
+        child = *depth < key.size ? trie_child(trie_node(*at), bytes[*depth]) : NULL;
         if (!child) return at;
         at = child;
     }
@@ -280,7 +281,7 @@ void *sdb_trie_del(sdb_trie *t, sdb_slice key)
             leaf = node->end;
             break;
         }
-        at = sdb__trie_child(node, bytes[depth++]);
+        at = trie_child(node, bytes[depth++]);
         if (!at) return NULL;
     }
     if (!*at || !leaf || !trie_leaf_is(leaf, key)) return NULL;
@@ -295,6 +296,51 @@ void *sdb_trie_del(sdb_trie *t, sdb_slice key)
     sdb__mem_free(t->allocator, leaf);
     t->count--;
     return value;
+}
+
+/* ---- copies ------------------------------------------------------------------------------- */
+
+/* Has a copy in the place of a node or a leaf. */
+static bool copy(sdb_trie *t, trie_ref *at)
+{
+    struct trie_leaf *leaf = trie_leaf(*at);
+    void *old = leaf ? (void *)leaf : (void *)trie_node(*at), *made;
+    size_t size = leaf ? sizeof *leaf + leaf->size : sizes[trie_node(*at)->kind];
+
+    made = sdb__mem_alloc(t->allocator, size);
+    if (!made) return false;
+    *at = (trie_ref)memcpy(made, old, size) | (*at & 1);
+    sdb__mem_free(t->allocator, old);
+    return true;
+}
+
+/* What a change in a node may touch beside it: its own key, and who would take its place. */
+static bool copy_beside(sdb_trie *t, struct trie_node *node)
+{
+    trie_ref end = (trie_ref)node->end | 1, child;
+
+    if (node->end && !copy(t, &end)) return false;
+    node->end = trie_leaf(end);
+    if (node->count > 2 || MUTANT(heir_of_a_node_not_copied)) return true;
+    for (unsigned byte = 0; (child = sdb__trie_next_child(node, byte, &byte)) != 0; byte++)
+        if (!trie_leaf(child) && !copy(t, trie_child(node, (uint8_t)byte))) return false;
+    return true;
+}
+
+bool sdb__trie_copy_way(sdb_trie *t, sdb_slice key)
+{
+    const uint8_t *bytes = key.data;
+    struct trie_node *last = NULL;
+    size_t depth = 0;
+
+    for (trie_ref *at = &t->root; at && *at;) {
+        if (!copy(t, at)) return false;
+        if (trie_leaf(*at)) break;
+        last = trie_node(*at);
+        depth += last->prefix_size;
+        at = depth < key.size ? trie_child(last, bytes[depth++]) : NULL;
+    }
+    return !last || copy_beside(t, last);
 }
 
 /* ---- all of it ---------------------------------------------------------------------------- */

@@ -7,6 +7,8 @@
 #include <string.h>
 #include <sdb/trie.h>
 
+#include "engine/base/lanes.h"
+
 enum { TRIE_PREFIX = 12 };
 
 enum trie_kind { TRIE_4, TRIE_16, TRIE_48, TRIE_256 };
@@ -72,8 +74,39 @@ static inline bool trie_leaf_is(const struct trie_leaf *leaf, sdb_slice key)
     return leaf->size == key.size && (key.size == 0 || memcmp(leaf->key, key.data, key.size) == 0);
 }
 
+/* Has the children of a small node brought near, together with its head. */
+static inline void trie_ask(const struct trie_node *node)
+{
+    __builtin_prefetch((const void *)((uintptr_t)node + 64));
+    __builtin_prefetch((const void *)((uintptr_t)node + 128));
+}
+
+/* How many of a small node's bytes are below `byte` (0…256). Both kinds have 16 bytes there. */
+static inline unsigned trie_place(const uint8_t *bytes, unsigned count, unsigned byte)
+{
+    unsigned from = byte > UINT8_MAX ? 0 : lanes_from(bytes, (uint8_t)byte);
+
+    return (unsigned)__builtin_ctz(from | 1u << count);
+}
+
 /* Where the child for a byte is; NULL: there is none. */
-trie_ref *sdb__trie_child(struct trie_node *node, uint8_t byte);
+static inline trie_ref *trie_child(struct trie_node *n, uint8_t byte)
+{
+    struct trie_node256 *all = (struct trie_node256 *)n;
+    struct trie_node48 *many = (struct trie_node48 *)n;
+
+    if (n->kind <= TRIE_16) {
+        unsigned found = lanes_equal((const uint8_t *)(n + 1), byte) & ((1u << n->count) - 1);
+        trie_ref *children = n->kind == TRIE_4 ? ((struct trie_node4 *)n)->children
+                                               : ((struct trie_node16 *)n)->children;
+
+        return found ? &children[__builtin_ctz(found)] : NULL;
+    }
+    if (n->kind == TRIE_48)
+        return many->places[byte] ? &many->children[many->places[byte] - 1] : NULL;
+    return all->children[byte] ? &all->children[byte] : NULL;
+}
+
 /* The child with the lowest byte >= `from` (0…256), and that byte; 0: there is none. */
 trie_ref sdb__trie_next_child(const struct trie_node *node, unsigned from, unsigned *out_byte);
 /* The first key below, in order. */
@@ -83,5 +116,12 @@ struct trie_leaf *sdb__trie_first(trie_ref ref);
  * `depth` on.
  */
 size_t sdb__trie_match(const struct trie_node *node, sdb_slice key, size_t depth);
+
+/*
+ * Replaces by copies all nodes that putting or removing a key would write to, and frees the
+ * originals: with an allocator that puts that off, whoever has the old root reads on. False: there
+ * is no memory.
+ */
+bool sdb__trie_copy_way(sdb_trie *trie, sdb_slice key);
 
 #endif

@@ -16,35 +16,12 @@
 
 /* ---- nodes -------------------------------------------------------------------------------- */
 
-trie_ref *sdb__trie_child(struct trie_node *n, uint8_t byte)
-{
-    struct trie_node256 *all = (struct trie_node256 *)n;
-    struct trie_node48 *many = (struct trie_node48 *)n;
-    struct trie_node16 *some = (struct trie_node16 *)n;
-    struct trie_node4 *few = (struct trie_node4 *)n;
-
-    switch (n->kind) {
-    case TRIE_4:
-        for (unsigned i = 0; i < n->count; i++)
-            if (few->bytes[i] == byte) return &few->children[i];
-        return NULL;
-    case TRIE_16:
-        for (unsigned i = 0; i < n->count; i++)
-            if (some->bytes[i] == byte) return &some->children[i];
-        return NULL;
-    case TRIE_48: return many->places[byte] ? &many->children[many->places[byte] - 1] : NULL;
-    case TRIE_256: break;
-    }
-    return all->children[byte] ? &all->children[byte] : NULL;
-}
-
-/* The same for the kinds with bytes in order. */
+/* sdb__trie_next_child for the kinds with bytes in order. */
 static trie_ref next_of_few(const uint8_t *bytes, const trie_ref *children, unsigned count,
                             unsigned from, unsigned *out_byte)
 {
-    unsigned i = 0;
+    unsigned i = trie_place(bytes, count, from);
 
-    while (i < count && bytes[i] < from) i++;
     if (i == count) return 0;
     *out_byte = bytes[i];
     return children[i];
@@ -108,13 +85,14 @@ void *sdb_trie_get(const sdb_trie *t, sdb_slice key)
         trie_ref *child;
 
         if (!leaf) {
+            trie_ask(trie_node(at));
             depth += trie_node(at)->prefix_size;
             if (depth > key.size) return NULL;
             if (depth == key.size) leaf = trie_node(at)->end;
             if (depth == key.size && !leaf) return NULL;
         }
         if (leaf) return trie_leaf_is(leaf, key) ? leaf->value : NULL;
-        child = sdb__trie_child(trie_node(at), bytes[depth++]);
+        child = trie_child(trie_node(at), bytes[depth++]);
         at = child ? *child : 0;
     }
     return NULL;
@@ -140,7 +118,7 @@ void *sdb_trie_longest(const sdb_trie *t, sdb_slice text, size_t *out_size)
         if (sdb__trie_match(node, text, depth) < node->prefix_size) break;
         depth += node->prefix_size;
         if (node->end) best = node->end;
-        child = depth < text.size ? sdb__trie_child(node, bytes[depth]) : NULL;
+        child = depth < text.size ? trie_child(node, bytes[depth]) : NULL;
         at = child ? *child : 0;
     }
     if (best && out_size) *out_size = best->size;

@@ -3,7 +3,9 @@
  * limiter.c: rates that hold together, for any number of threads.
  *
  * Idea: each rate is asked with a copy of its state; the copies count if all of them say yes.
- * Costs: one lock; under 50 ns for one rate. Not here: the rates (rate.c), waiting (guarded.c).
+ * Invariants: I1 a limiter is locked before the one that it lies within.
+ * Costs: one lock for each of these; under 50 ns for one rate.
+ * Not here: the rates (rate.c), waiting (guarded.c).
  */
 #include <pthread.h>
 #include <string.h>
@@ -15,6 +17,7 @@
 
 struct sdb_limiter {
     const sdb_allocator *allocator;
+    sdb_limiter *outer; /* NULL: it lies within none */
     pthread_mutex_t lock;
     uint64_t last_ns; /* the latest time of all: who read the clock before may come after */
     size_t count;
@@ -54,6 +57,20 @@ sdb_status sdb_limiter_new(const sdb_allocator *allocator, const sdb_rate *rates
     return SDB_OK;
 }
 
+sdb_status sdb_limiter_within(sdb_limiter *outer, const sdb_rate *rates, size_t count,
+                              sdb_limiter **out_limiter)
+{
+    unsigned depth = 1;
+
+    if (!outer) return FAIL(SDB_INVALID, "sdb_limiter_within: outer is NULL");
+    for (const sdb_limiter *l = outer; l; l = l->outer) depth++;
+    if (depth > SDB_LIMITER_DEPTH_MOST)
+        return FAIL(SDB_LIMIT, "up to %d limiters lie within each other", SDB_LIMITER_DEPTH_MOST);
+    TRY(sdb_limiter_new(outer->allocator, rates, count, out_limiter));
+    (*out_limiter)->outer = outer;
+    return SDB_OK;
+}
+
 void sdb_limiter_free(sdb_limiter *l)
 {
     if (!l) return;
@@ -62,13 +79,18 @@ void sdb_limiter_free(sdb_limiter *l)
     sdb__mem_free(l->allocator, l);
 }
 
-bool sdb__limiter_take(sdb_limiter *l, uint64_t cost, uint64_t now_ns, uint64_t most_wait_ns,
-                       sdb_rate_answer *out)
+/* What the rates have said so far: those that let it through, and the others. */
+struct verdict {
+    sdb_rate_answer passed, refused;
+    uint64_t free_ns;
+    bool passes;
+};
+
+/* Asks a limiter and those around it; each counts it if all of them have let it through. */
+static void ask(sdb_limiter *l, uint64_t cost, uint64_t now_ns, uint64_t most_wait_ns,
+                struct verdict *v)
 {
-    sdb_rate_answer passed = {.left = UINT64_MAX}, refused = {.left = UINT64_MAX};
     struct rate_state states[SDB_LIMITER_RATES_MOST];
-    uint64_t free_ns = 0;
-    bool passes = true;
 
     (void)pthread_mutex_lock(&l->lock);
     if (now_ns < l->last_ns) now_ns = l->last_ns;
@@ -84,17 +106,26 @@ bool sdb__limiter_take(sdb_limiter *l, uint64_t cost, uint64_t now_ns, uint64_t 
             states[i] = l->states[i];
         }
         lets = sdb__rate_take(&l->rates[i], &states[i], cost, now_ns, most_wait_ns, &one);
-        all = lets ? &passed : &refused;
-        passes = passes && lets;
+        all = lets ? &v->passed : &v->refused;
+        v->passes = v->passes && lets;
         if (one.wait_ns > all->wait_ns) all->wait_ns = one.wait_ns;
         if (one.left < all->left) all->left = one.left;
-        if (one.free_ns > free_ns) free_ns = one.free_ns;
+        if (one.free_ns > v->free_ns) v->free_ns = one.free_ns;
     }
-    if (passes) memcpy(l->states, states, l->count * sizeof *states);
+    if (l->outer) ask(l->outer, cost, now_ns, most_wait_ns, v);
+    if (v->passes) memcpy(l->states, states, l->count * sizeof *states);
     (void)pthread_mutex_unlock(&l->lock);
-    *out = passes ? passed : refused;
-    out->free_ns = free_ns;
-    return passes;
+}
+
+bool sdb__limiter_take(sdb_limiter *l, uint64_t cost, uint64_t now_ns, uint64_t most_wait_ns,
+                       sdb_rate_answer *out)
+{
+    struct verdict v = {.passed.left = UINT64_MAX, .refused.left = UINT64_MAX, .passes = true};
+
+    ask(l, cost, now_ns, most_wait_ns, &v);
+    *out = v.passes ? v.passed : v.refused;
+    out->free_ns = v.free_ns;
+    return v.passes;
 }
 
 int sdb_limiter_take(sdb_limiter *limiter, uint64_t cost, uint64_t now_ns,

@@ -15,6 +15,7 @@
 
 #if defined(__linux__) && __SIZEOF_LONG__ == 8 /* the call takes longs for the time */
 #include <linux/futex.h>
+#include <linux/membarrier.h>
 #include <sys/syscall.h>
 
 bool sdb__futex_wait(futex *at, uint32_t seen, uint64_t deadline_ns)
@@ -30,6 +31,17 @@ bool sdb__futex_wait(futex *at, uint32_t seen, uint64_t deadline_ns)
 void sdb__futex_wake(futex *at, int count)
 {
     (void)syscall(SYS_futex, at, FUTEX_WAKE_PRIVATE, count, NULL, NULL, 0);
+}
+
+bool sdb__fences_begin(void)
+{
+    return syscall(SYS_membarrier, MEMBARRIER_CMD_REGISTER_PRIVATE_EXPEDITED, 0, 0) == 0;
+}
+
+void sdb__fence_all(void)
+{
+    while (syscall(SYS_membarrier, MEMBARRIER_CMD_PRIVATE_EXPEDITED, 0, 0) != 0 && errno == ENOMEM)
+        continue;
 }
 
 #else
@@ -49,4 +61,8 @@ void sdb__futex_wake(futex *at, int count)
     (void)at;
     (void)count;
 }
+
+bool sdb__fences_begin(void) { return false; }
+
+void sdb__fence_all(void) {}
 #endif

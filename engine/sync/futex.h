@@ -26,4 +26,12 @@ bool sdb__futex_wait(futex *at, uint32_t seen, uint64_t deadline_ns);
 /* Wakes as many as wait, up to `count`. Change the number first. */
 void sdb__futex_wake(futex *at, int count);
 
+/*
+ * A fence in all threads of the process, for some microseconds of the caller's: so that those who
+ * seldom sleep pay for the order of a store and a load, and not those who would wake them. Only
+ * after sdb__fences_begin has said that the system can.
+ */
+bool sdb__fences_begin(void);
+void sdb__fence_all(void);
+
 #endif

@@ -4,7 +4,7 @@
  *
  * Idea: a semaphore says who may have one; a stack has those that are not out. The one that came
  *   back last is used first, so that the others grow old and are closed.
- * Invariants: I1 `open`, `close` and `is_sound` are called without the lock. I2 who opens or closes
+ * Invariants: I1 the caller's functions are called without the lock. I2 who opens or closes
  *   one, or has one out, has a place of the semaphore. I3 idle + out + moving is at most `most`:
  *   one is only opened when none is idle, or there are fewer than `least`.
  * Costs: two short locks; what opening takes. Not here: a thread that tends it.
@@ -102,6 +102,16 @@ static bool take_idle(sdb_pool *p, struct place *out)
     return found;
 }
 
+/* One that is moving has come back. */
+static void put_idle(sdb_pool *p, struct place place)
+{
+    (void)pthread_mutex_lock(&p->lock);
+    place.since_ns = sdb__clock_now_ns();
+    p->idle[p->idle_count++] = place;
+    p->moving--;
+    (void)pthread_mutex_unlock(&p->lock);
+}
+
 static bool is_good(const sdb_pool *p, const struct place *place, uint64_t now)
 {
     return now - place->opened_ns < p->options.life_ns &&
@@ -172,13 +182,12 @@ void sdb_pool_give(sdb_pool *p, void *thing, int broken)
     }
     place = p->out[i];
     p->out[i] = p->out[--p->out_count];
-    place.since_ns = sdb__clock_now_ns();
-    if (broken)
-        p->moving++;
-    else
-        p->idle[p->idle_count++] = place;
+    p->moving++;
     (void)pthread_mutex_unlock(&p->lock);
-    if (broken) close_thing(p, thing);
+    if (broken || (p->options.reset && !p->options.reset(p->options.context, thing)))
+        close_thing(p, thing);
+    else
+        put_idle(p, place);
     sdb_semaphore_give(p->free, 1);
 }
 

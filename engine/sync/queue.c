@@ -10,7 +10,9 @@
  *                                    r·n + i + 1  full, for the reader with the number before
  *
  * Invariants: I1 a cell's number only grows. I2 who waits listens before he looks (bell.h). I3 once
- *   closed nothing more is put; what is in it can be taken.
+ *   closed nothing more is put; what is in it can be taken. I4 it is empty, or full, by its
+ *   counters: who finds a cell that is still being copied waits for that. I5 between two threads
+ *   alone counters are stored without a fence, and who listens makes one in both.
  * Costs: some 10 ns to put or take; waits cost a wake-up.
  * Source: Vyukov, Bounded MPMC queue, 2010. Not here: queues without a bound.
  */
@@ -20,12 +22,14 @@
 #include <string.h>
 #include <sdb/sync.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/sync/bell.h"
 
-enum { LINE = 64 };
+enum { LINE = 64, WORD = sizeof(uint64_t), YIELDS_MOST = 64, NAP_NS = 20000 };
 
 struct cell {
     _Atomic uint64_t turn;
@@ -45,6 +49,7 @@ struct sdb_queue {
     size_t cell_size, element_size;
     uint64_t mask;
     sdb_queue_full full;
+    bool is_unfenced; /* I5 */
     _Atomic bool closed;
     pthread_mutex_t lock; /* watchers */
     struct watcher *watchers;
@@ -72,6 +77,8 @@ sdb_status sdb_queue_new(const sdb_allocator *allocator, const sdb_queue_options
         o->capacity > SDB_QUEUE_CAPACITY_MOST)
         return FAIL(SDB_INVALID, "a queue has 1 to 2^24 elements of 1 to 4096 bytes, not %zu of "
                     "%zu", o->capacity, o->element_size);
+    if (o->one_to_one && o->full == SDB_QUEUE_DROP_OLDEST)
+        return FAIL(SDB_INVALID, "a queue that drops the oldest is not one_to_one: who puts takes");
     while (count < o->capacity) count *= 2;
     cell_size = (sizeof(struct cell) + o->element_size + 7) & ~(size_t)7;
     if (!allocator) allocator = &sdb__mem_default;
@@ -85,6 +92,7 @@ sdb_status sdb_queue_new(const sdb_allocator *allocator, const sdb_queue_options
     q->element_size = o->element_size;
     q->mask = count - 1;
     q->full = o->full;
+    q->is_unfenced = o->one_to_one && sdb__fences_begin();
     (void)pthread_mutex_init(&q->lock, NULL);
     for (size_t i = 0; i < count; i++)
         atomic_init(&((struct cell *)(void *)(q->cells + i * cell_size))->turn, i);
@@ -105,56 +113,49 @@ static struct cell *cell_of(const sdb_queue *q, uint64_t number)
 }
 
 /*
- * Takes the next number of a counter whose cell is at turn number + `behind`. False: it is not.
+ * Takes the next number of a counter, and returns its cell, if that is at turn number + `behind`.
+ * NULL: it is not, or somebody was quicker.
  */
-static bool take_number(const sdb_queue *q, _Atomic uint64_t *counter, uint64_t behind,
-                        uint64_t *out_number)
+static inline struct cell *take_cell(const sdb_queue *q, _Atomic uint64_t *counter, uint64_t behind,
+                                     uint64_t *out_number)
 {
     uint64_t number = atomic_load_explicit(counter, memory_order_relaxed);
+    struct cell *cell = cell_of(q, number);
 
-    for (;;) {
-        uint64_t turn = atomic_load_explicit(&cell_of(q, number)->turn, memory_order_acquire);
-        int64_t off = (int64_t)(turn - (number + behind));
-
-        if (off < 0) return false;
-        if (off > 0)
-            number = atomic_load_explicit(counter, memory_order_relaxed); /* somebody was quicker */
-        else if (atomic_compare_exchange_weak(counter, &number, number + 1)) /* I2 */
-            break;
-    }
     *out_number = number;
+    if (atomic_load_explicit(&cell->turn, memory_order_acquire) != number + behind) return NULL;
+    if (!q->is_unfenced) /* I2 */
+        return atomic_compare_exchange_strong(counter, &number, number + 1) ? cell : NULL;
+    atomic_store_explicit(counter, number + 1, memory_order_release);
+    atomic_signal_fence(memory_order_seq_cst);
+    return cell;
+}
+
+static inline bool put_one(sdb_queue *q, const void *element, size_t size)
+{
+    uint64_t number;
+    struct cell *cell = take_cell(q, &q->put, 0, &number);
+
+    if (!cell) return false;
+    memcpy(cell->element, element, size);
+    atomic_store_explicit(&cell->turn, number + 1, memory_order_release);
     return true;
 }
 
-/* Most elements are a pointer or a number. */
-static inline void copy_element(const sdb_queue *q, void *to, const void *from)
-{
-    if (q->element_size == sizeof(uint64_t)) memcpy(to, from, sizeof(uint64_t));
-    else memcpy(to, from, q->element_size);
-}
-
-static bool put_one(sdb_queue *q, const void *element)
+/* `size` 0: it is dropped. */
+static inline bool take_one(sdb_queue *q, void *element, size_t size)
 {
     uint64_t number;
+    struct cell *cell = take_cell(q, &q->taken, 1, &number);
 
-    if (!take_number(q, &q->put, 0, &number)) return false;
-    copy_element(q, cell_of(q, number)->element, element);
-    atomic_store_explicit(&cell_of(q, number)->turn, number + 1, memory_order_release);
-    return true;
-}
-
-static bool take_one(sdb_queue *q, void *element)
-{
-    uint64_t number;
-
-    if (!take_number(q, &q->taken, 1, &number)) return false;
-    if (element) copy_element(q, element, cell_of(q, number)->element);
-    atomic_store_explicit(&cell_of(q, number)->turn, number + q->mask + 1, memory_order_release);
+    if (!cell) return false;
+    if (size) memcpy(element, cell->element, size);
+    atomic_store_explicit(&cell->turn, number + q->mask + 1, memory_order_release);
     return true;
 }
 
 /* There is something to take, or never will be. */
-static void ring(sdb_queue *q, int count)
+static __attribute__((noinline)) void ring(sdb_queue *q, int count)
 {
     bell_ring(&q->has_some, count);
     if (!atomic_load(&q->watcher_count)) return;
@@ -171,90 +172,110 @@ static bool is_full(sdb_queue *q)
     return (int64_t)(put_ - atomic_load(&q->taken)) > (int64_t)q->mask;
 }
 
-/* Looks for some microseconds whether there comes an element, or (wants_room) room for one. */
-static bool comes_soon(sdb_queue *q, bool wants_room)
-{
-    bool comes = false;
+/* ---- waiting ------------------------------------------------------------------------------ */
 
-    for (unsigned i = LOOKS_MOST; i-- > 0 && !comes;) {
-        pause_briefly();
-        comes = wants_room ? !is_full(q) : sdb_queue_count(q) != 0;
-    }
-    return comes;
+/* Is there an element, or (wants_room) room for one? */
+static bool is_ready(sdb_queue *q, bool wants_room)
+{
+    return wants_room ? !is_full(q) : sdb_queue_count(q) != 0;
 }
 
-/* Puts an element, or does what the queue does when it is full. False: there is no room in time. */
-static bool put(sdb_queue *q, const void *element, uint64_t deadline_ns)
+/* I4. Yielding does not let a thread of a lower priority go on; sleeping does. */
+static void wait_for_copy(uint64_t tries)
 {
-    bool in_time = deadline_ns != 0, looked = false;
+    if (tries % YIELDS_MOST)
+        (void)sched_yield();
+    else
+        sdb__clock_sleep_ns(NAP_NS);
+}
 
-    while (!put_one(q, element)) {
-        uint32_t heard;
+/*
+ * After so many tries in vain: waits until another is worth it, in place for some microseconds,
+ * then asleep. False: the queue is closed, or the time is over.
+ */
+static bool wait_for(sdb_queue *q, bool wants_room, uint64_t tries, uint64_t *deadline_ns)
+{
+    struct bell *bell = wants_room ? &q->has_room : &q->has_some;
+    bool is_over = atomic_load(&q->closed) || *deadline_ns == 0;
+    uint32_t heard;
 
-        if (q->full == SDB_QUEUE_DROP_NEWEST && is_full(q)) {
-            atomic_fetch_add(&q->dropped, 1);
-            return true;
-        }
-        if (atomic_load(&q->closed)) return false;
-        if (q->full != SDB_QUEUE_WAIT) {
-            if (is_full(q) && q->full == SDB_QUEUE_DROP_OLDEST)
-                atomic_fetch_add(&q->dropped, take_one(q, NULL));
-            else
-                (void)sched_yield(); /* somebody is copying the one that is in the way */
-            continue;
-        }
-        if (!in_time) return false;
-        if (!looked && (looked = comes_soon(q, true))) continue;
-        heard = bell_listen(&q->has_room);
-        if (!is_full(q))
-            (void)sched_yield(); /* whoever takes it is about to say so */
-        else if (!atomic_load(&q->closed))
-            in_time = bell_wait(&q->has_room, heard, deadline_ns);
-        bell_leave(&q->has_room);
-        if (atomic_load(&q->closed)) return false;
+    if (is_over && (!is_ready(q, wants_room) || MUTANT(slow_writer_hides_the_others))) return false;
+    if (tries <= LOOKS_MOST) {
+        pause_between_looks();
+    } else if (is_over || is_ready(q, wants_room)) {
+        wait_for_copy(tries);
+    } else {
+        heard = bell_listen(bell);
+        if (q->is_unfenced) sdb__fence_all();
+        if (!is_ready(q, wants_room) && !atomic_load(&q->closed) &&
+            !bell_wait(bell, heard, *deadline_ns))
+            *deadline_ns = 0;
+        bell_leave(bell);
     }
     return true;
 }
 
-size_t sdb_queue_put(sdb_queue *q, const void *elements, size_t count, uint64_t deadline_ns)
+/* ---- putting and taking ------------------------------------------------------------------- */
+
+/* Puts an element, or does what the queue does when it is full. False: there is no room in time. */
+static bool put(sdb_queue *q, const void *element, uint64_t deadline_ns)
 {
-    const uint8_t *element = elements;
+    if (q->full != SDB_QUEUE_WAIT) deadline_ns = 0;
+    for (uint64_t tries = 1; !atomic_load(&q->closed); tries++) {
+        if (put_one(q, element, q->element_size)) return true;
+        if (wait_for(q, true, tries, &deadline_ns)) continue;
+        if (q->full == SDB_QUEUE_WAIT) break;
+        if (q->full == SDB_QUEUE_DROP_OLDEST && !take_one(q, NULL, 0)) {
+            wait_for_copy(tries);
+            continue;
+        }
+        atomic_fetch_add(&q->dropped, 1);
+        if (q->full == SDB_QUEUE_DROP_NEWEST) return true;
+    }
+    return false;
+}
+
+static __attribute__((noinline)) size_t put_all(sdb_queue *q, const uint8_t *elements, size_t count,
+                                                uint64_t deadline_ns)
+{
     size_t done = 0;
 
-    for (; done < count && !atomic_load_explicit(&q->closed, memory_order_relaxed); done++) {
-        if (!put(q, element, deadline_ns)) break;
-        element += q->element_size;
+    for (; done < count && put(q, elements + done * q->element_size, deadline_ns); done++)
         ring(q, 1);
-    }
     return done;
+}
+
+static __attribute__((noinline)) size_t take_all(sdb_queue *q, uint8_t *elements, size_t most,
+                                                 uint64_t deadline_ns)
+{
+    size_t done = 0;
+
+    for (uint64_t tries = 1; done < most;) {
+        if (take_one(q, elements + done * q->element_size, q->element_size))
+            done++;
+        else if (done || !wait_for(q, false, tries++, &deadline_ns))
+            break;
+    }
+    if (done) bell_ring(&q->has_room, done < INT_MAX ? (int)done : FUTEX_ALL);
+    return done;
+}
+
+/* Mostly it is one pointer or number, and nobody waits: that takes no other call. */
+size_t sdb_queue_put(sdb_queue *q, const void *elements, size_t count, uint64_t deadline_ns)
+{
+    if (count != 1 || q->element_size != WORD || atomic_load(&q->closed) ||
+        !put_one(q, elements, WORD))
+        return put_all(q, elements, count, deadline_ns);
+    if (atomic_load(&q->has_some.listeners) || atomic_load(&q->watcher_count)) ring(q, 1);
+    return 1;
 }
 
 size_t sdb_queue_take(sdb_queue *q, void *elements, size_t most, uint64_t deadline_ns)
 {
-    uint8_t *element = elements;
-    bool in_time = deadline_ns != 0, looked = false;
-    size_t done = 0;
-
-    for (; done < most && take_one(q, element); done++) element += q->element_size;
-    while (done == 0 && most) {
-        bool was_closed = atomic_load(&q->closed);
-        uint32_t heard;
-
-        if (take_one(q, element)) {
-            done = 1;
-        } else if (was_closed || !in_time) {
-            return 0;
-        } else if (looked || !(looked = comes_soon(q, false))) {
-            heard = bell_listen(&q->has_some);
-            if (sdb_queue_count(q))
-                (void)sched_yield(); /* whoever puts it has not ended */
-            else if (!atomic_load(&q->closed))
-                in_time = bell_wait(&q->has_some, heard, deadline_ns);
-            bell_leave(&q->has_some);
-        }
-    }
-    if (done) bell_ring(&q->has_room, done < INT_MAX ? (int)done : FUTEX_ALL);
-    return done;
+    if (most != 1 || q->element_size != WORD || !take_one(q, elements, WORD))
+        return take_all(q, elements, most, deadline_ns);
+    bell_ring(&q->has_room, 1);
+    return 1;
 }
 
 void sdb_queue_close(sdb_queue *q)
@@ -318,16 +339,18 @@ int sdb_queue_select(sdb_queue *const *queues, unsigned count, uint64_t deadline
     struct watcher watchers[SDB_QUEUE_SELECT_MOST];
     struct bell bell = {0};
     int ready = count && count <= SDB_QUEUE_SELECT_MOST ? find_ready(queues, count) : -1;
-    bool in_time = deadline_ns != 0;
+    bool in_time = deadline_ns != 0, is_unfenced = false;
 
     if (ready >= 0 || !in_time || !count || count > SDB_QUEUE_SELECT_MOST) return ready;
     for (unsigned i = 0; i < count; i++) {
+        is_unfenced |= queues[i]->is_unfenced;
         watchers[i].bell = &bell;
         watch(queues[i], &watchers[i]);
     }
     while (ready < 0 && in_time) {
         uint32_t heard = bell_listen(&bell);
 
+        if (is_unfenced) sdb__fence_all();
         ready = find_ready(queues, count);
         if (ready < 0) in_time = bell_wait(&bell, heard, deadline_ns);
         bell_leave(&bell);

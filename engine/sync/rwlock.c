@@ -79,11 +79,20 @@ static sdb_status too_late(void)
     return FAIL(SDB_TIMEOUT, "the lock was not free by the deadline");
 }
 
-static sdb_status take(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
+static __attribute__((noinline)) sdb_status take_in_turn(sdb_rwlock *lock, bool writes,
+                                                         uint64_t deadline_ns)
 {
-    if (!sdb__semaphore_take(lock->places, writes ? PLACES : 1,
-                             writes ? lock->writer_rank : lock->reader_rank, deadline_ns))
+    if (!sdb__semaphore_take_in_turn(lock->places, writes ? PLACES : 1,
+                                     writes ? lock->writer_rank : lock->reader_rank, deadline_ns))
         return too_late();
+    if (writes) lock->is_written = true;
+    return SDB_OK;
+}
+
+static inline sdb_status take(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
+{
+    if (!semaphore_take_at_once(lock->places, writes ? PLACES : 1))
+        return take_in_turn(lock, writes, deadline_ns);
     if (writes) lock->is_written = true;
     return SDB_OK;
 }
@@ -95,7 +104,8 @@ static sdb_status upgrade(sdb_rwlock *lock, uint64_t deadline_ns)
     if (atomic_exchange(&lock->upgrading, true) && !MUTANT(two_upgrade))
         return FAIL(SDB_CONFLICT, "another reader wants to write, too, and waits for this one: "
                     "give the lock back, and begin again");
-    has_all = sdb__semaphore_take(lock->places, PLACES - 1, RANK_FIRST, deadline_ns);
+    has_all = semaphore_take_at_once(lock->places, PLACES - 1) ||
+              sdb__semaphore_take_in_turn(lock->places, PLACES - 1, RANK_FIRST, deadline_ns);
     if (has_all) lock->is_written = true;
     atomic_store(&lock->upgrading, false);
     return has_all ? SDB_OK : too_late();
@@ -104,15 +114,15 @@ static sdb_status upgrade(sdb_rwlock *lock, uint64_t deadline_ns)
 static void downgrade(sdb_rwlock *lock)
 {
     lock->is_written = false;
-    sdb_semaphore_give(lock->places, PLACES - 1);
+    semaphore_give(lock->places, PLACES - 1);
 }
 
-static void give_back(sdb_rwlock *lock)
+static inline void give_back(sdb_rwlock *lock)
 {
     bool was_written = lock->is_written;
 
     if (was_written) lock->is_written = false; /* others who read look at it */
-    sdb_semaphore_give(lock->places, was_written ? PLACES : 1);
+    semaphore_give(lock->places, was_written ? PLACES : 1);
 }
 
 /* ---- reentrant ones ----------------------------------------------------------------------- */
@@ -147,7 +157,7 @@ static sdb_status take_again(sdb_rwlock *lock, bool writes, uint64_t deadline_ns
     return SDB_OK;
 }
 
-static void give_back_again(sdb_rwlock *lock)
+static __attribute__((noinline)) void give_back_again(sdb_rwlock *lock)
 {
     struct held *h = held_of(lock);
 

@@ -17,20 +17,11 @@
 #include "engine/sync/futex.h"
 #include "engine/sync/semaphore.h"
 
-enum { SOMEBODY_WAITS = 1, ONE = 2 };
-
 struct waiter {
     struct waiter *before, *behind;
     uint64_t wants;
     unsigned rank;
     futex has_it;
-};
-
-struct sdb_semaphore {
-    const sdb_allocator *allocator;
-    _Atomic uint64_t state; /* free ones times ONE, and SOMEBODY_WAITS */
-    pthread_mutex_t lock;
-    struct waiter *first, *last;
 };
 
 sdb_status sdb_semaphore_new(const sdb_allocator *allocator, uint64_t count,
@@ -88,18 +79,8 @@ static void hand_over_locked(sdb_semaphore *s)
     if (!s->first) atomic_fetch_and(&s->state, ~(uint64_t)SOMEBODY_WAITS);
 }
 
-/* Takes them if nobody waits. */
-static bool take_at_once(sdb_semaphore *s, uint64_t count)
-{
-    uint64_t state = atomic_load_explicit(&s->state, memory_order_relaxed);
-
-    while (!(state & SOMEBODY_WAITS) && state / ONE >= count)
-        if (atomic_compare_exchange_weak(&s->state, &state, state - count * ONE)) return true;
-    return false;
-}
-
-/* Takes them when those before have had theirs. */
-static int take_in_turn(sdb_semaphore *s, uint64_t count, unsigned rank, uint64_t deadline_ns)
+int sdb__semaphore_take_in_turn(sdb_semaphore *s, uint64_t count, unsigned rank,
+                                uint64_t deadline_ns)
 {
     struct waiter w = {.wants = count, .rank = rank};
     bool in_time = deadline_ns != 0, has_it;
@@ -122,22 +103,19 @@ static int take_in_turn(sdb_semaphore *s, uint64_t count, unsigned rank, uint64_
     return has_it;
 }
 
-int sdb__semaphore_take(sdb_semaphore *s, uint64_t count, unsigned rank, uint64_t deadline_ns)
-{
-    return take_at_once(s, count) || take_in_turn(s, count, rank, deadline_ns);
-}
-
 int sdb_semaphore_take(sdb_semaphore *s, uint64_t count, uint64_t deadline_ns)
 {
-    return take_at_once(s, count) || take_in_turn(s, count, RANK_LAST, deadline_ns);
+    if (semaphore_take_at_once(s, count)) return 1;
+    return sdb__semaphore_take_in_turn(s, count, RANK_LAST, deadline_ns);
 }
 
 void sdb_semaphore_give(sdb_semaphore *s, uint64_t count)
 {
-    uint64_t state = atomic_load_explicit(&s->state, memory_order_relaxed);
+    semaphore_give(s, count);
+}
 
-    while (!(state & SOMEBODY_WAITS))
-        if (atomic_compare_exchange_weak(&s->state, &state, state + count * ONE)) return;
+void sdb__semaphore_hand_over(sdb_semaphore *s, uint64_t count)
+{
     (void)pthread_mutex_lock(&s->lock);
     atomic_fetch_add(&s->state, count * ONE);
     hand_over_locked(s);

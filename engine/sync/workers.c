@@ -163,8 +163,8 @@ static bool comes_soon(sdb_workers *w)
 
     atomic_fetch_add(&w->looking, 1);
     for (unsigned i = 0; i < LOOKS_MOST && !comes; i++) {
+        pause_between_looks();
         comes = atomic_load_explicit(&w->waiting, memory_order_relaxed) != 0;
-        if (!comes) pause_briefly();
     }
     atomic_fetch_sub(&w->looking, 1); /* before the next look at what waits */
     return comes;

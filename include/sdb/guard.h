@@ -67,7 +67,7 @@ typedef struct sdb_rate {
     uint64_t burst;     /* BUCKET: saved at most; QUEUE: waiting at most; 0: `count` */
 } sdb_rate;
 
-enum { SDB_RATE_LOG_MOST = 1 << 20, SDB_LIMITER_RATES_MOST = 8 };
+enum { SDB_RATE_LOG_MOST = 1 << 20, SDB_LIMITER_RATES_MOST = 8, SDB_LIMITER_DEPTH_MOST = 8 };
 
 /* What a limiter said. */
 typedef struct sdb_rate_answer {
@@ -87,6 +87,13 @@ typedef struct sdb_limiter sdb_limiter;
 SDB_API SDB_MUST_USE sdb_status sdb_limiter_new(const sdb_allocator *allocator,
                                                 const sdb_rate *rates, size_t count,
                                                 sdb_limiter **out_limiter);
+/*
+ * The same within another: what it lets through the other has, too, and so on upwards ("10 a second
+ * for each user, 100 for their company, 1000 in all"). Up to SDB_LIMITER_DEPTH_MOST lie within each
+ * other: SDB_LIMIT. `outer` is borrowed until this one is freed, and gives the memory.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_limiter_within(sdb_limiter *outer, const sdb_rate *rates,
+                                                   size_t count, sdb_limiter **out_limiter);
 SDB_API void sdb_limiter_free(sdb_limiter *limiter); /* NULL is allowed */
 
 /*

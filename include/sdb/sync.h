@@ -162,7 +162,10 @@ SDB_API uint64_t sdb_semaphore_count(const sdb_semaphore *semaphore); /* that ar
 
 /* ---- queues ------------------------------------------------------------------------------- */
 
-/* Elements of one size on their way from threads to threads, in order; a channel. */
+/*
+ * Elements of one size on their way from threads to threads, in order; a channel. Whatever the
+ * deadline, a call waits for a thread that is just copying the element whose turn it is.
+ */
 typedef struct sdb_queue sdb_queue;
 
 /* What putting into a full queue does. */
@@ -183,11 +186,16 @@ typedef struct sdb_queue_options {
     size_t element_size; /* bytes */
     size_t capacity;     /* elements; rounded up to a power of two, at least 2 */
     sdb_queue_full full;
+    /*
+     * Not 0: one thread puts, and one takes. Neither needs an atomic exchange then, where the
+     * system has membarrier(2); going to sleep costs more. Not with SDB_QUEUE_DROP_OLDEST.
+     */
+    int one_to_one;
 } sdb_queue_options;
 
 #ifdef __cplusplus
 #define SDB_QUEUE_OPTIONS_INIT                                                                     \
-    sdb_queue_options{sizeof(sdb_queue_options), 0, 0, SDB_QUEUE_WAIT}
+    sdb_queue_options{sizeof(sdb_queue_options), 0, 0, SDB_QUEUE_WAIT, 0}
 #else
 #define SDB_QUEUE_OPTIONS_INIT ((sdb_queue_options){.size = sizeof(sdb_queue_options)})
 #endif
@@ -204,7 +212,7 @@ SDB_API void sdb_queue_free(sdb_queue *queue); /* with what is in it; NULL is al
 SDB_API size_t sdb_queue_put(sdb_queue *queue, const void *elements, size_t count,
                              uint64_t deadline_ns);
 /*
- * Copies up to `most` elements out, as many as there are, and waits for the first until the
+ * Copies up to `most` elements out, as many as are at hand, and waits for the first until the
  * deadline. 0: the time is over; or the queue is closed, and empty.
  */
 SDB_API size_t sdb_queue_take(sdb_queue *queue, void *elements, size_t most,
@@ -221,6 +229,31 @@ SDB_API uint64_t sdb_queue_dropped(const sdb_queue *queue);
  * several are ready it is not always the same one.
  */
 SDB_API int sdb_queue_select(sdb_queue *const *queues, unsigned count, uint64_t deadline_ns);
+
+/*
+ * A queue of one type, which the compiler checks. SDB_CHANNEL(orders, struct order) makes the type
+ * `orders`, and orders_new, orders_put and orders_take, which answer as those above for one
+ * element. All else is done with its member `queue`.
+ */
+#define SDB_CHANNEL(name, type)                                                                    \
+    typedef struct name {                                                                          \
+        sdb_queue *queue;                                                                          \
+    } name;                                                                                        \
+    static inline sdb_status name##_new(size_t capacity, name *out)                                \
+    {                                                                                              \
+        sdb_queue_options options = SDB_QUEUE_OPTIONS_INIT;                                        \
+        options.element_size = sizeof(type);                                                       \
+        options.capacity = capacity;                                                               \
+        return sdb_queue_new(NULL, &options, &out->queue);                                         \
+    }                                                                                              \
+    static inline size_t name##_put(name channel, type element, uint64_t deadline_ns)              \
+    {                                                                                              \
+        return sdb_queue_put(channel.queue, &element, 1, deadline_ns);                             \
+    }                                                                                              \
+    static inline size_t name##_take(name channel, type *out, uint64_t deadline_ns)                \
+    {                                                                                              \
+        return sdb_queue_take(channel.queue, out, 1, deadline_ns);                                 \
+    }
 
 /* ---- pools -------------------------------------------------------------------------------- */
 
@@ -241,11 +274,17 @@ typedef struct sdb_pool_options {
     /* Is it still good? Asked before one is used again; not 0: yes. NULL: nobody asks. */
     int (*is_sound)(void *context, void *thing);
     void *context;
+    /*
+     * Makes one that is given back as new: empties a channel, ends a transaction. 0: that has
+     * failed, and it is closed. NULL: there is nothing to do.
+     */
+    int (*reset)(void *context, void *thing);
 } sdb_pool_options;
 
 #ifdef __cplusplus
 #define SDB_POOL_OPTIONS_INIT                                                                      \
-    sdb_pool_options{sizeof(sdb_pool_options), 0, 0, 0, 0, nullptr, nullptr, nullptr, nullptr}
+    sdb_pool_options{sizeof(sdb_pool_options), 0, 0, 0, 0, nullptr, nullptr, nullptr, nullptr,     \
+                     nullptr}
 #else
 #define SDB_POOL_OPTIONS_INIT ((sdb_pool_options){.size = sizeof(sdb_pool_options)})
 #endif

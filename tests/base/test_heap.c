@@ -65,10 +65,9 @@ static int step(uint64_t *random, struct thing *t)
 
 START_TEST(the_first_is_the_least)
 {
-    uint64_t seed = sdb__random_seed(), random = seed, rank, last = 0;
+    uint64_t random = suite_seed(), rank, last = 0;
     size_t count = 0;
 
-    printf("seed %llu\n", (unsigned long long)seed);
     ck_assert_int_eq(sdb_heap_new(NULL, offsetof(struct thing, place), &heap), SDB_OK);
     for (unsigned i = 0; i < STEPS; i++) {
         /* few things at times, then many */
@@ -129,6 +128,93 @@ START_TEST(without_memory_nothing_changes)
 }
 END_TEST
 
+START_TEST(many_are_put_at_once_and_know_their_places)
+{
+    uint64_t ranks[THINGS], random = 1;
+    void *all[THINGS];
+
+    for (size_t i = 0; i < THINGS; i++) {
+        things[i] = (struct thing){ranks[i] = random_below(&random, RANKS), 0, true};
+        all[i] = &things[i];
+    }
+    ck_assert_int_eq(sdb_heap_new(NULL, offsetof(struct thing, place), &heap), SDB_OK);
+    ck_assert_int_eq(sdb_heap_put_all(heap, ranks, all, 7), SDB_OK);
+    ck_assert_int_eq(sdb_heap_put_all(heap, ranks, (void *[]){things, NULL}, 2), SDB_INVALID);
+    ck_assert_int_eq(sdb_heap_put_all(heap, ranks + 7, all + 7, THINGS - 7), SDB_OK);
+    for (size_t i = 0; i < THINGS; i++) {
+        expect_first(THINGS - i);
+        ck_assert_ptr_eq(sdb_heap_remove(heap, things[i].place), &things[i]);
+        things[i].is_in = false;
+    }
+    sdb_heap_free(heap);
+}
+END_TEST
+
+/* ---- other kinds ---------------------------------------------------------------------------- */
+
+START_TEST(both_ends_are_at_hand_though_memory_is_refused)
+{
+    enum { FEW = 50 };
+    struct sparing sparing = {.refusals = 1};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    uint64_t random = suite_seed(), rank, wanted;
+    size_t counts[FEW] = {0}, count = 0;
+    sdb_minmax *h;
+
+    ck_assert_int_eq(sdb_minmax_new(&allocator, &h), SDB_NOMEM);
+    ck_assert_int_eq(sdb_minmax_new(&allocator, &h), SDB_OK);
+    for (unsigned i = 0; i < STEPS; i++) {
+        sdb_minmax_end end = (sdb_minmax_end)random_below(&random, 2);
+
+        ck_assert_uint_eq(sdb_minmax_count(h), count);
+        if (random_below(&random, 10) < (i / 1000 % 3 ? 4 : 6)) {
+            rank = random_below(&random, FEW);
+            sparing.refusals = (int)random_below(&random, 2);
+            if (sdb_minmax_put(h, rank, &counts[rank]) == SDB_OK) counts[rank]++, count++;
+        } else if (count) {
+            for (wanted = end ? FEW - 1 : 0; !counts[wanted];) end ? wanted-- : wanted++;
+            ck_assert_ptr_eq(sdb_minmax_take(h, end, &rank), &counts[wanted]);
+            ck_assert_uint_eq(rank, wanted);
+            counts[rank]--, count--;
+        } else {
+            ck_assert_ptr_null(sdb_minmax_take(h, end, NULL));
+        }
+    }
+    sdb_minmax_free(h);
+    ck_assert_int_eq(sparing.out, 0);
+}
+END_TEST
+
+START_TEST(pairing_heaps_have_the_least_first_and_are_joined)
+{
+    enum { NODES = 60 };
+    sdb_pairing heaps[2] = {{NULL}}, *owners[NODES] = {NULL};
+    uint64_t random = suite_seed(), ranks[NODES];
+    sdb_pairing_node nodes[NODES];
+
+    for (unsigned i = 0; i < STEPS; i++) {
+        uint64_t n = random_below(&random, NODES), what = random_below(&random, 100), least = RANKS;
+        sdb_pairing *h = &heaps[what % 2];
+
+        if (what < 20 && h->first) n = (uint64_t)(h->first - nodes);
+        if (what == 99) {
+            sdb_pairing_join(&heaps[1], &heaps[0]);
+            for (n = 0; n < NODES; n++) owners[n] = owners[n] ? &heaps[1] : NULL;
+        } else if (!owners[n]) {
+            sdb_pairing_put(owners[n] = h, &nodes[n], ranks[n] = random_below(&random, RANKS));
+        } else if (what < 30) {
+            sdb_pairing_remove(owners[n], &nodes[n]);
+            owners[n] = NULL;
+        } else {
+            sdb_pairing_move(owners[n], &nodes[n], ranks[n] = random_below(&random, RANKS));
+        }
+        for (n = 0; n < NODES; n++)
+            if (owners[n] == h && ranks[n] < least) least = ranks[n];
+        ck_assert_uint_eq(h->first ? h->first->rank : RANKS, least);
+    }
+}
+END_TEST
+
 /* ---- a tree of losers ----------------------------------------------------------------------- */
 
 static int compare_players(const void *context, uint32_t a, uint32_t b)
@@ -141,10 +227,9 @@ static int compare_players(const void *context, uint32_t a, uint32_t b)
 START_TEST(the_winner_is_the_first_of_the_least_and_ties_are_known)
 {
     enum { PLAYERS = 40 };
-    uint64_t seed = sdb__random_seed(), random = seed;
+    uint64_t random = suite_seed();
     struct match matches[PLAYERS];
 
-    printf("seed %llu\n", (unsigned long long)seed);
     for (uint32_t count = 1; count <= PLAYERS; count++) {
         uint32_t winner;
 
@@ -174,6 +259,9 @@ int main(void)
     tcase_add_test(cases, the_first_is_the_least);
     tcase_add_test(cases, the_best_of_many_are_kept);
     tcase_add_test(cases, without_memory_nothing_changes);
+    tcase_add_test(cases, many_are_put_at_once_and_know_their_places);
+    tcase_add_test(cases, both_ends_are_at_hand_though_memory_is_refused);
+    tcase_add_test(cases, pairing_heaps_have_the_least_first_and_are_joined);
     tcase_add_test(cases, the_winner_is_the_first_of_the_least_and_ties_are_known);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -17,7 +17,7 @@
 
 #define OK(call) ck_assert_int_eq(call, SDB_OK)
 
-enum { SLOTS = 40, MANY = 300, KEYS = 130, KINDS = SDB_CACHE_TINYLFU + 1, STEPS = 20000 };
+enum { SLOTS = 40, MANY = 300, KEYS = 130, KINDS = SDB_CACHE_TINYLFU + 1, STEPS = 1000000 };
 
 static const sdb_allocator *const heap = &sdb__mem_default;
 
@@ -56,7 +56,7 @@ struct model {
     struct list main, small, ghosts; /* ghosts: keys; UINT32_MAX where one was taken out */
     uint32_t hand;                   /* SIEVE: index in main; 0 is the oldest */
     unsigned uses[SLOTS];
-    uint64_t total[SLOTS], last[SLOTS], now, most;
+    uint64_t total[SLOTS], worth[SLOTS], last[SLOTS], now, age;
     uint32_t key[SLOTS];
 };
 
@@ -71,7 +71,8 @@ static bool model_ghost_take(struct model *m, uint32_t key)
 static void model_insert(struct model *m, uint32_t slot, uint32_t key)
 {
     m->uses[slot] = 0;
-    m->total[slot] = 0;
+    m->total[slot] = 1;
+    m->worth[slot] = m->age + 1;
     m->last[slot] = ++m->now;
     m->key[slot] = key;
     append(m->kind == SDB_CACHE_S3FIFO && !model_ghost_take(m, key) ? &m->small : &m->main, slot);
@@ -79,7 +80,8 @@ static void model_insert(struct model *m, uint32_t slot, uint32_t key)
 
 static void model_hit(struct model *m, uint32_t slot)
 {
-    if (++m->total[slot] > m->most) m->most = m->total[slot];
+    if (m->total[slot] < POLICY_LFU_MOST) m->total[slot]++;
+    m->worth[slot] = m->age + m->total[slot];
     m->last[slot] = ++m->now;
     if (m->kind == SDB_CACHE_LRU) {
         ck_assert(cut(&m->main, slot));
@@ -147,10 +149,11 @@ static uint32_t model_victim(struct model *m)
         for (uint32_t i = 1; i < m->main.count; i++) {
             uint32_t s = m->main.at[i];
 
-            if (m->total[s] < m->total[best] ||
-                (m->total[s] == m->total[best] && m->last[s] < m->last[best]))
+            if (m->worth[s] < m->worth[best] ||
+                (m->worth[s] == m->worth[best] && m->last[s] < m->last[best]))
                 best = s;
         }
+        m->age = m->worth[best];
         return best;
     default: return best;
     }
@@ -169,7 +172,7 @@ static void model_stay(struct model *m, uint32_t slot)
 {
     bool was_small = index_of(&m->small, slot) >= 0;
 
-    m->total[slot] = m->most;
+    m->worth[slot] = m->age + POLICY_LFU_MOST;
     m->last[slot] = ++m->now;
     if (m->kind == SDB_CACHE_SIEVE) {
         m->hand = m->hand + 1 < m->main.count ? m->hand + 1 : 0;
@@ -416,11 +419,31 @@ START_TEST(refused_memory_leaves_nothing_behind)
 }
 END_TEST
 
+START_TEST(what_was_used_often_outlasts_a_scan_but_not_for_ever)
+{
+    policy_uses uses[SLOTS];
+    struct policy *policy;
+    uint32_t slot, others = 0;
+
+    OK(sdb__policy_new(heap, SDB_CACHE_LFU, SLOTS, uses, 1, &policy));
+    for (uint32_t i = 0; i < SLOTS; i++) sdb__policy_insert(policy, i, i);
+    for (uint32_t i = 0; i < 1000; i++) sdb__policy_hit(policy, 0);
+    while ((slot = sdb__policy_victim(policy)) != 0) {
+        ck_assert_uint_lt(++others, POLICY_LFU_MOST * SLOTS);
+        sdb__policy_gone(policy, slot);
+        sdb__policy_insert(policy, slot, SLOTS + others);
+    }
+    ck_assert_uint_gt(others, POLICY_LFU_MOST * SLOTS / 2);
+    sdb__policy_free(policy);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("policy");
     TCase *tcase = tcase_create("policy");
 
+    tcase_set_timeout(tcase, 20);
     tcase_add_loop_test(tcase, every_policy_chooses_as_its_model_does, SDB_CACHE_S3FIFO,
                         SDB_CACHE_TINYLFU);
     tcase_add_test(tcase, an_empty_policy_has_no_victim);
@@ -430,6 +453,7 @@ int main(void)
     tcase_add_test(tcase, who_asks_on_sees_every_slot);
     tcase_add_test(tcase, ghosts_are_the_last_that_were_added);
     tcase_add_test(tcase, refused_memory_leaves_nothing_behind);
+    tcase_add_test(tcase, what_was_used_often_outlasts_a_scan_but_not_for_ever);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

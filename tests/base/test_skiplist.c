@@ -10,7 +10,7 @@
 #include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 
-enum { KEY_MOST = 11, KEYS = 3000, STEPS = 200000 };
+enum { KEY_MOST = 11, KEYS = 3000, STEPS = 1000000 };
 
 /* In their order, each once. */
 static struct key {

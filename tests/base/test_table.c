@@ -11,7 +11,7 @@
 #include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 
-enum { KEYS = 5000, STEPS = 200000, KEY_MOST = 24, MANY = 300000 };
+enum { KEYS = 5000, STEPS = 1000000, KEY_MOST = 24, MANY = 300000 };
 
 struct entry {
     size_t size;

@@ -12,7 +12,7 @@
 #include "tests/lib/suite.h"
 #include <sdb/trie.h>
 
-enum { KEYS = 700, STEPS = 30000, KEY_MOST = 60 };
+enum { KEYS = 700, STEPS = 1000000, KEY_MOST = 60 };
 
 struct entry {
     uint8_t key[KEY_MOST];
@@ -169,7 +169,7 @@ START_TEST(it_answers_as_a_sorted_list_does)
         struct entry other = {.size = 0};
 
         change(&random, i / 5000 % 2 == 0); /* it grows and shrinks, by turns */
-        if (i % 8) continue;
+        if (i % 8 || i / 512 % 8) continue;
         make_key(_i, &random, &other);
         expect_next(i % 16 ? &other : &model[random_below(&random, model_count)], i & 32);
         expect_longest(&other);
@@ -234,6 +234,49 @@ START_TEST(without_memory_nothing_changes)
 }
 END_TEST
 
+/* ---- shared ------------------------------------------------------------------------------- */
+
+static void expect_all(const sdb_trie *t, const struct entry *entries)
+{
+    for (size_t i = 0; i < model_count; i++)
+        ck_assert_ptr_eq(sdb_trie_get(t, slice(&entries[i])), entries[i].value);
+}
+
+START_TEST(who_is_inside_a_shared_one_sees_no_change)
+{
+    static struct entry before[KEYS];
+    struct sparing sparing = {0};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    uint64_t random = suite_seed();
+    sdb_shared_trie *shared;
+
+    make_model(_i, &random);
+    for (int n = 1; sparing.refusals = n, sdb_shared_trie_new(&allocator, &shared) != SDB_OK; n++)
+        ck_assert_int_eq(sparing.out, 0);
+    for (unsigned round = 0, visit; round < 1000; round++) {
+        const sdb_trie *seen = sdb_shared_trie_enter(shared, &visit);
+
+        memcpy(before, model, sizeof model);
+        for (unsigned i = 0; i < 50; i++) {
+            struct entry *e = &model[random_below(&random, model_count)];
+            bool puts = random_below(&random, 10) < (round / 100 % 2 ? 1 : 8);
+            void *value = puts ? (void *)(uintptr_t)(random_next(&random) | 1) : NULL, *old;
+
+            sparing.refusals = (int)random_below(&random, 100);
+            if (sdb_shared_trie_set(shared, slice(e), value, &old) != SDB_OK) continue;
+            ck_assert_ptr_eq(old, e->value);
+            e->value = value;
+        }
+        expect_all(seen, before);
+        sdb_shared_trie_leave(shared, visit);
+    }
+    sdb_shared_trie_wait(shared);
+    ck_assert_int_le(sparing.out, 2 * (long)model_count + 3); /* nothing old is left */
+    sdb_shared_trie_free(shared);
+    ck_assert_int_eq(sparing.out, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("trie");
@@ -243,6 +286,7 @@ int main(void)
     tcase_add_loop_test(cases, it_answers_as_a_sorted_list_does, 0, 3);
     tcase_add_test(cases, keys_may_be_long_and_deep);
     tcase_add_test(cases, without_memory_nothing_changes);
+    tcase_add_loop_test(cases, who_is_inside_a_shared_one_sees_no_change, 0, 3);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

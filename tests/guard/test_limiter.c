@@ -141,6 +141,41 @@ START_TEST(rates_that_make_no_sense_are_refused)
 }
 END_TEST
 
+START_TEST(limiters_within_one_share_it_and_pay_for_no_refusal)
+{
+    const sdb_rate all = {SDB_RATE_WINDOW, 4, SDB_SECOND_NS, 0};
+    const sdb_rate each = {SDB_RATE_LOG, 3, 60 * SDB_SECOND_NS, 0};
+    sdb_limiter *outer = make(&all, 1), *first, *second;
+    const uint64_t now = 600 * SDB_SECOND_NS;
+    sdb_rate_answer answer;
+
+    ck_assert_int_eq(sdb_limiter_within(outer, &each, 1, &first), SDB_OK);
+    ck_assert_int_eq(sdb_limiter_within(outer, &each, 1, &second), SDB_OK);
+    for (int i = 0; i < 9; i++) ck_assert_int_eq(sdb_limiter_take(first, 1, now, NULL), i < 3);
+    for (int i = 0; i < 9; i++) ck_assert_int_eq(sdb_limiter_take(second, 1, now, &answer), i < 1);
+    ck_assert_uint_eq(answer.wait_ns, SDB_SECOND_NS);
+    for (int i = 0; i < 9; i++)
+        ck_assert_int_eq(sdb_limiter_take(second, 1, now + SDB_SECOND_NS, NULL), i < 2);
+    sdb_limiter_free(first);
+    sdb_limiter_free(second);
+    sdb_limiter_free(outer);
+}
+END_TEST
+
+START_TEST(only_so_many_lie_within_each_other)
+{
+    const sdb_rate rate = {SDB_RATE_BUCKET, 1, SDB_SECOND_NS, 0};
+    sdb_limiter *limiters[SDB_LIMITER_DEPTH_MOST + 1] = {make(&rate, 1)};
+
+    for (int i = 1; i <= SDB_LIMITER_DEPTH_MOST; i++)
+        ck_assert_int_eq(sdb_limiter_within(limiters[i - 1], &rate, 1, &limiters[i]),
+                         i < SDB_LIMITER_DEPTH_MOST ? SDB_OK : SDB_LIMIT);
+    ck_assert(sdb_limiter_take(limiters[SDB_LIMITER_DEPTH_MOST - 1], 1, SDB_SECOND_NS, NULL));
+    ck_assert(!sdb_limiter_take(limiters[0], 1, SDB_SECOND_NS, NULL));
+    for (int i = SDB_LIMITER_DEPTH_MOST; i-- > 0;) sdb_limiter_free(limiters[i]);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("limiter");
@@ -152,6 +187,8 @@ int main(void)
     tcase_add_test(cases, threads_get_no_more_than_there_is);
     tcase_add_test(cases, a_call_waits_for_its_turn_if_it_has_the_patience);
     tcase_add_test(cases, rates_that_make_no_sense_are_refused);
+    tcase_add_test(cases, limiters_within_one_share_it_and_pay_for_no_refusal);
+    tcase_add_test(cases, only_so_many_lie_within_each_other);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -11,7 +11,10 @@
 #include <check.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <time.h>
 
 enum { SUITE_LINES = 4096 };
 
@@ -25,6 +28,17 @@ static inline void suite_mark(const char *file, int line)
     _mark_point(file, line);
 }
 #define _mark_point(file, line) suite_mark(file, line)
+
+/* SEED from the environment, or one of this moment; printed, so that a failure can be repeated. */
+static inline uint64_t suite_seed(void)
+{
+    const char *text = getenv("SEED");
+    uint64_t seed = text && *text ? strtoull(text, NULL, 0) : (uint64_t)time(NULL);
+
+    printf("SEED=%llu\n", (unsigned long long)seed);
+    (void)fflush(stdout);
+    return seed;
+}
 
 /* Runs the suite, which it takes, as check's environment (CK_VERBOSITY …) says. */
 static inline int suite_run(Suite *suite)

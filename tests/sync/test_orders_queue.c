@@ -10,14 +10,16 @@
 enum { ELEMENTS = 3 };
 
 static sdb_queue *queue;
+static int one_to_one;
 static unsigned taken_count[ELEMENTS + 1];
 
 static void begin(void)
 {
     sdb_queue_options options = SDB_QUEUE_OPTIONS_INIT;
 
-    options.element_size = sizeof(unsigned);
+    options.element_size = sizeof(uint64_t);
     options.capacity = 2;
+    options.one_to_one = one_to_one;
     memset(taken_count, 0, sizeof taken_count);
     ck_assert_int_eq(sdb_queue_new(NULL, &options, &queue), SDB_OK);
 }
@@ -25,7 +27,7 @@ static void begin(void)
 /* The first thread puts more than there is room for, and closes; the others take what comes. */
 static void put_or_take(unsigned thread)
 {
-    unsigned element, last = 0;
+    uint64_t element, last = 0;
 
     if (thread == 0) {
         for (element = 1; element <= ELEMENTS; element++)
@@ -52,6 +54,8 @@ START_TEST(what_is_put_is_taken_once)
     uint64_t orders = explore(&two);
 
     orders += explore(&three);
+    one_to_one = 1;
+    orders += explore(&two);
     printf("%llu orders\n", (unsigned long long)orders);
     ck_assert_uint_gt(orders, 1000);
 }
@@ -99,6 +103,25 @@ START_TEST(only_a_full_queue_drops)
 }
 END_TEST
 
+/* ---- without waiting ---------------------------------------------------------------------- */
+
+static void put_and_take(unsigned thread)
+{
+    uint64_t element = thread + 1;
+
+    explore_claim(sdb_queue_put(queue, &element, 1, SDB_FOREVER) == 1);
+    explore_claim(sdb_queue_take(queue, &element, 1, 0) == 1);
+    taken_count[element]++;
+}
+
+START_TEST(who_has_put_one_finds_one_however_slow_others_are)
+{
+    const struct explore_case c = {ELEMENTS, 1, begin, put_and_take, end};
+
+    ck_assert_uint_gt(explore(&c), 100);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("orders of queues");
@@ -107,6 +130,7 @@ int main(void)
     tcase_set_timeout(tcase, 60);
     tcase_add_test(tcase, what_is_put_is_taken_once);
     tcase_add_test(tcase, only_a_full_queue_drops);
+    tcase_add_test(tcase, who_has_put_one_finds_one_however_slow_others_are);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -194,6 +194,28 @@ START_TEST(there_are_never_more_than_may_be)
 }
 END_TEST
 
+static int reset(void *context, void *thing)
+{
+    *(char *)thing = 0;
+    return is_sound(context, thing);
+}
+
+START_TEST(what_comes_back_is_made_as_new_or_closed)
+{
+    void *thing;
+
+    options.reset = reset;
+    make();
+    for (is_bad = 0; is_bad < 2; is_bad++) {
+        ck_assert_int_eq(sdb_pool_take(pool, 0, &thing), SDB_OK);
+        *(char *)thing = 1;
+        sdb_pool_give(pool, thing, 0);
+        ck_assert_int_eq(there, !is_bad);
+        if (!is_bad) ck_assert_int_eq(*(char *)thing, 0);
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pool_things");
@@ -206,6 +228,7 @@ int main(void)
     tcase_add_test(cases, tending_keeps_some_open_and_closes_the_old);
     tcase_add_test(cases, what_is_being_opened_counts);
     tcase_add_test(cases, there_are_never_more_than_may_be);
+    tcase_add_test(cases, what_comes_back_is_made_as_new_or_closed);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

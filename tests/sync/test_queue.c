@@ -14,6 +14,8 @@ struct element {
     uint32_t from, number;
 };
 
+static int one_to_one;
+
 static sdb_queue *make(size_t size, size_t capacity, sdb_queue_full full)
 {
     sdb_queue_options options = SDB_QUEUE_OPTIONS_INIT;
@@ -22,6 +24,7 @@ static sdb_queue *make(size_t size, size_t capacity, sdb_queue_full full)
     options.element_size = size;
     options.capacity = capacity;
     options.full = full;
+    options.one_to_one = one_to_one;
     ck_assert_int_eq(sdb_queue_new(NULL, &options, &made), SDB_OK);
     return made;
 }
@@ -92,14 +95,17 @@ static void *answer_all(void *unused)
     return unused;
 }
 
+/* QUEUE_PAIRS=25000000 makes it a hundred million operations of each kind of queue. */
 START_TEST(no_wake_up_is_lost)
 {
+    const int pairs = getenv("QUEUE_PAIRS") ? atoi(getenv("QUEUE_PAIRS")) : PAIRS;
     pthread_t thread;
 
+    one_to_one = _i;
     queue = make(sizeof(int), 2, SDB_QUEUE_WAIT);
     back = make(sizeof(int), 2, SDB_QUEUE_WAIT);
     ck_assert_int_eq(pthread_create(&thread, NULL, answer_all, NULL), 0);
-    for (int i = 0; i < PAIRS; i++) {
+    for (int i = 0; i < pairs; i++) {
         int word = -1;
 
         if (sdb_queue_put(queue, &i, 1, SDB_FOREVER) != 1) ck_abort();
@@ -171,6 +177,10 @@ START_TEST(what_makes_no_sense_is_refused)
     options.capacity = SDB_QUEUE_CAPACITY_MOST + 1;
     ck_assert_int_eq(sdb_queue_new(NULL, &options, &queue), SDB_INVALID);
     options.capacity = 1;
+    options.full = SDB_QUEUE_DROP_OLDEST;
+    options.one_to_one = 1;
+    ck_assert_int_eq(sdb_queue_new(NULL, &options, &queue), SDB_INVALID);
+    options.one_to_one = 0;
     options.size = 1;
     ck_assert_int_eq(sdb_queue_new(NULL, &options, &queue), SDB_INVALID);
     sdb_queue_free(NULL);
@@ -184,7 +194,7 @@ int main(void)
 
     tcase_set_timeout(cases, 30);
     tcase_add_loop_test(cases, each_element_comes_out_once_and_in_order, 0, 3);
-    tcase_add_test(cases, no_wake_up_is_lost);
+    tcase_add_loop_test(cases, no_wake_up_is_lost, 0, 2);
     tcase_add_test(cases, a_full_queue_does_as_it_was_told);
     tcase_add_test(cases, one_of_several_is_found);
     tcase_add_test(cases, what_makes_no_sense_is_refused);
