@@ -63,7 +63,9 @@ awk -F '\t' '
             a = median(list["sdb", order[i]], count["sdb", order[i]])
             b = median(list["sqlite", order[i]], count["sqlite", order[i]])
             printf "| %s | %s | %s | %.2f |\n", order[i], short(a), short(b), a / b
+            if (order[i] ~ /again$/) continue  # SQLite leaves keeping statements to its caller
             product += log(a / b)
+            counted++
         }
-        printf "| geometric mean | | | %.2f |\n", exp(product / lines)
+        printf "| geometric mean | | | %.2f |\n", exp(product / counted)
     }' "$temp/results"

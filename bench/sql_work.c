@@ -127,13 +127,20 @@ static void insert(const char *what, const char *table, int count, bool together
     sqlite3_free(text);
 }
 
+/* A comment makes each text another one, so that it has to be planned. */
 static void measure_parsing(void)
 {
+    char text[] = "SELECT name, value FROM t WHERE id = ? AND kind = ? -- aaaaaa";
     double begun = now();
 
-    for (int i = 0; i < rows; i++)
-        (void)sqlite3_finalize(prepare("SELECT name, value FROM t WHERE id = ? AND kind = ?"));
+    for (int i = 0; i < rows; i++) {
+        for (char *letter = text + sizeof text - 2; ++*letter > 'z'; letter--) *letter = 'a';
+        (void)sqlite3_finalize(prepare(text));
+    }
     say("prepare a point query", begun, rows);
+    begun = now();
+    for (int i = 0; i < rows; i++) (void)sqlite3_finalize(prepare(text));
+    say("prepare the same one again", begun, rows);
 }
 
 static void measure_opening(void)

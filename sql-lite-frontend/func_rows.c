@@ -128,6 +128,7 @@ static bool ask_names(struct resolver *r, const struct source *source, struct ro
     }
     giving.row = sdb__parse_array(p, HEAD_MOST, sizeof *giving.row);
     if (!giving.row) return false;
+    run.sql->plans.heads++;
     run.sql->running++;
     p->status = own_of(&outer)->head(&call);
     run.sql->running--;

@@ -144,14 +144,14 @@ struct firing {
     const struct trigger *trigger;
 };
 
-enum { SIZED_MOST = 8 };
+enum { SIZED_MOST = 16 };
 
 struct planner {
     struct parse *p;      /* the statement's arena, and where mistakes go */
     struct sized {
         struct table *table;
         uint64_t rows;
-    } sized[SIZED_MOST];  /* tables of joins, and how large they were when those were planned */
+    } sized[SIZED_MOST];  /* tables that are read, and how large they were when that was planned */
     unsigned sized_count;
     const struct schema *schema;
     struct run *run;

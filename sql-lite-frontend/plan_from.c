@@ -345,10 +345,10 @@ static struct op *build_gate(struct from *f, struct op *op, struct code **once, 
     return count ? sdb__op_filter(f->planner, op, NULL, 0, once, count) : op;
 }
 
-static void take_size(struct planner *planner, struct table *table, bool joined)
+static void take_size(struct planner *planner, struct table *table)
 {
     table->rows = sdb__estimate_rows(table);
-    if (joined && planner->sized_count < SIZED_MOST)
+    if (planner->sized_count < SIZED_MOST)
         planner->sized[planner->sized_count++] = (struct sized){table, table->rows};
 }
 
@@ -379,7 +379,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
             return NULL;
         }
         if (s->join & JOIN_RIGHT) f.last_right = (int)f.count;
-        if (s->table) take_size(planner, s->table, core->from.count > 1);
+        if (s->table) take_size(planner, s->table);
         f.sources[f.count++] = s;
     }
     sdb__from_say(&f, core->where, -1);

@@ -167,6 +167,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
                options->size < sizeof sql->options ? options->size : sizeof sql->options);
     if (!sql->options.memory_bytes) sql->options.memory_bytes = STATEMENT_MEMORY;
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
+    if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;
     status = sdb__databases_begin(sql, db);
     if (status != SDB_OK) {
         sdb__schema_free(sql->schema, sql->allocator);
@@ -180,6 +181,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
 void sdb_sql_close(sdb_sql *sql)
 {
     if (!sql) return;
+    sdb__plans_done(sql);
     assert(!sql->stmts);
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);

@@ -33,6 +33,15 @@ struct hooks {
     void *row_context, *commit_context, *rollback_context;
 };
 
+/* Statements that were freed, and may be asked for again (plan_cache.c). */
+enum { PLANS_SEEN = 512, PLAN_BYTES = 1024 * 1024 };
+struct plans {
+    struct sdb_cache *cache;     /* NULL: there are none */
+    const struct schema *schema; /* theirs; only compared */
+    unsigned heads;              /* times that functions were asked what columns they have now */
+    uint16_t seen[PLANS_SEEN];   /* marks of texts, in pairs */
+};
+
 struct sdb_sql {
     struct hooks hooks;
     struct database databases[DATABASES_MOST];
@@ -47,6 +56,7 @@ struct sdb_sql {
     struct mark *marks;        /* the last first */
     struct loose *loose;
     struct sdb_stmt *stmts;
+    struct plans plans;
     struct doubt *doubts;      /* foreign keys that may not hold */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
     bool references;           /* PRAGMA foreign_keys */
@@ -90,6 +100,8 @@ struct sdb_stmt {
     unsigned column_count;
     bool counts;               /* it gives a row with the number of those that were changed */
     bool is_planned;           /* false also after that has failed */
+    bool may_be_cached;        /* a query or a change of the program's own */
+    bool is_cached;
     bool is_ignored;           /* it does nothing: somebody who was asked wants it so */
     unsigned settings;         /* sql->settings, by then */
     struct buffer *bound;      /* what each parameter points to */
@@ -103,6 +115,23 @@ struct sdb_stmt {
     unsigned want;
     struct arena texts;        /* made for sdb_stmt_text */
 };
+
+/* Is its plan one for the schema that was read last, and for the connection's settings? */
+static inline bool stmt_is_current(const struct sdb_stmt *s)
+{
+    return s->is_planned && s->planner.schema == s->sql->schema && s->settings == s->sql->settings;
+}
+
+/* ---- statements that are kept (plan_cache.c) ---------------------------------------------- */
+
+/* The one that is all of a text; it is the caller's then. SDB_NOTFOUND: none is kept. */
+SDB_MUST_USE sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
+                                        struct sdb_stmt **out_stmt);
+/* Takes one that is stopped, and not in sql->stmts: to keep it, or to destroy it. */
+void sdb__plans_give(struct sdb_stmt *stmt);
+void sdb__plans_done(struct sdb_sql *sql);
+/* Frees such a one (stmt.c). */
+void sdb__stmt_destroy(struct sdb_stmt *stmt);
 
 /* ---- a transaction of each database (txns.c) ---------------------------------------------- */
 

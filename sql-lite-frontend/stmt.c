@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * stmt.c: statements: prepared, run, read.
+ * stmt.c: statements: prepared, and run.
  *
  * Idea: a statement is planned for a schema. When it begins to run it looks whether that is still
  *   the one that its transaction sees, and is planned anew if not.
@@ -122,6 +122,7 @@ static sdb_status plan(struct sdb_stmt *s)
     const struct statement *statement = s->parse.statement;
     struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
                          .guard = session_guard(s->sql)};
+    const unsigned heads = s->sql->plans.heads;
     struct select *pragma;
 
     s->settings = s->sql->settings;
@@ -155,6 +156,7 @@ static sdb_status plan(struct sdb_stmt *s)
     if (statement->explain && s->parse.status == SDB_OK && !s->is_ignored) explain(s, &r);
     sdb__rowset_init(&s->returned, &s->run, s->column_count);
     if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
+    if (s->sql->plans.heads != heads) s->may_be_cached = false;
     s->is_planned = s->parse.status == SDB_OK;
     return s->parse.status;
 }
@@ -185,6 +187,9 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
                           .watch = &sql->watch};
     if (status == SDB_OK) status = sdb__params_begin(s);
     if (status == SDB_OK) status = sdb__session_look(sql);
+    s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
+                       !s->parse.statement->analyze &&
+                       (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
     if (status == SDB_OK) status = plan(s);
     sql->wrong_at = s->parse.wrong_at == NOWHERE ? SDB_SQL_WHOLE : s->parse.wrong_at;
     return status;
@@ -194,20 +199,25 @@ sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stm
                             size_t *out_size)
 {
     struct sdb_stmt *s;
-    size_t used = 0;
+    size_t used;
     sdb_status status;
 
     if (!sql || !text || !out_stmt)
         return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
     if (size == SDB_SQL_WHOLE) size = strlen(text);
-    s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
+    sql->wrong_at = SDB_SQL_WHOLE;
+    status = sdb__plans_take(sql, text, size, &s);
+    if (status < SDB_OK) return status;
+    if (status == SDB_NOTFOUND) s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;
     s->sql = sql;
     s->arena.allocator = s->texts.allocator = sql->allocator;
+    s->before = NULL;
     s->next = sql->stmts;
     if (s->next) s->next->before = s;
     sql->stmts = s;
-    status = prepare(s, text, size, &used);
+    used = s->size;
+    if (status == SDB_NOTFOUND) status = prepare(s, text, size, &used);
     if (status != SDB_OK || s->parse.statement->kind == STATEMENT_NONE) {
         sdb_stmt_free(s);
         s = NULL;
@@ -220,17 +230,18 @@ sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stm
 
 void sdb_stmt_free(sdb_stmt *stmt)
 {
-    struct sdb_sql *sql;
-
     if (!stmt) return;
-    sql = stmt->sql;
     sdb__stmt_stop(stmt, false);
-    unplan(stmt);
     if (stmt->next) stmt->next->before = stmt->before;
-    if (stmt->before)
-        stmt->before->next = stmt->next;
-    else
-        sql->stmts = stmt->next;
+    *(stmt->before ? &stmt->before->next : &stmt->sql->stmts) = stmt->next;
+    sdb__plans_give(stmt);
+}
+
+void sdb__stmt_destroy(struct sdb_stmt *stmt)
+{
+    struct sdb_sql *sql = stmt->sql;
+
+    unplan(stmt);
     sdb__arena_done(&stmt->arena);
     sdb__arena_done(&stmt->texts);
     sdb__params_done(stmt);
@@ -282,8 +293,7 @@ static sdb_status plan_anew(struct sdb_stmt *s)
 static sdb_status refresh(struct sdb_stmt *s)
 {
     TRY(sdb__session_schema(s->sql, s->run.txns));
-    return s->is_planned && s->planner.schema == s->sql->schema &&
-                   s->settings == s->sql->settings &&
+    return stmt_is_current(s) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : plan_anew(s);
 }
@@ -634,65 +644,4 @@ sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *con
         text += size;
     }
     return status;
-}
-
-/* ---- columns ------------------------------------------------------------------------------ */
-
-unsigned sdb_stmt_columns(const sdb_stmt *stmt)
-{
-    return stmt->column_count;
-}
-
-const char *sdb_stmt_name(const sdb_stmt *stmt, unsigned column)
-{
-    return column < stmt->column_count ? stmt->columns[column].name : NULL;
-}
-
-const char *sdb_stmt_declared(const sdb_stmt *stmt, unsigned column)
-{
-    return column < stmt->column_count ? stmt->columns[column].type : NULL;
-}
-
-sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
-{
-    const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;
-    const struct column *of;
-
-    if (!fact || !fact->of) return (sdb_origin){0};
-    if (fact->of_column == ROWID)
-        return (sdb_origin){fact->of->schema, fact->of->name, "rowid", "BINARY"};
-    of = &fact->of->columns[fact->of_column];
-    return (sdb_origin){fact->of->schema, fact->of->name, of->name,
-                        sdb__collation_name((enum ordered_text)of->collation)};
-}
-
-static const struct value *value_at(const sdb_stmt *s, unsigned column)
-{
-    static const struct value nothing = {.type = VALUE_NULL};
-    const struct binding *b;
-
-    if (s->state != STMT_ROWS || column >= s->column_count) return &nothing;
-    if (!s->rows || s->kept) return &s->returned.rows[s->returned_at - 1][column];
-    b = &s->rows->bindings[column];
-    return &b->values[s->row & b->mask];
-}
-
-sdb_type sdb_stmt_type(const sdb_stmt *stmt, unsigned column)
-{
-    return (sdb_type)value_at(stmt, column)->type;
-}
-
-int64_t sdb_stmt_int(const sdb_stmt *stmt, unsigned column)
-{
-    return sdb__value_integer(value_at(stmt, column));
-}
-
-double sdb_stmt_real(const sdb_stmt *stmt, unsigned column)
-{
-    return sdb__value_double(value_at(stmt, column));
-}
-
-sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
-{
-    return sdb__value_slice(&stmt->texts, value_at(stmt, column));
 }

@@ -184,7 +184,8 @@ typedef struct sdb_options {
      * Give the same one at every opening for writing: a log that ends without it is a gap, behind
      * which only a new backup helps. A folder can serve many databases. Where it cannot be written,
      * checkpoints fail and the log grows; so does sdb_close, and the next sdb_open goes on.
-     * Copied. Default: the log is not kept.
+     * Checkpoints in the background try again after a failed write; when two in a row have failed
+     * they leave the folder alone for half a minute. Copied. Default: the log is not kept.
      */
     const char *archive_folder;
     /*
@@ -457,6 +458,9 @@ typedef struct sdb_stats {
     uint64_t merge_parts;   /* of merges, which they have taken */
     uint64_t checkpoint_age_ms; /* since the last checkpoint, by the system's clock */
     uint64_t space_per_mille;   /* file_bytes without hole_bytes, in 1000 of used_bytes; 0: none */
+    uint64_t scan_helpers, scan_parts; /* as those of merges, for SQL's scans of large tables */
+    uint64_t plan_hits;       /* statements of SQL that were prepared by taking a kept one */
+    uint64_t archive_outages; /* times that the archive was left alone, since it kept failing */
 } sdb_stats;
 
 /* Fills *out_stats, as far as its `size` says it reaches. */

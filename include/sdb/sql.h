@@ -52,11 +52,16 @@ typedef struct sdb_sql_options {
     void (*detach)(void *context, sdb_db *db);
     void *context;
     uint64_t file_bytes; /* of the file that may be taken for that; default 64 GiB */
+    /*
+     * For queries and changes that were freed, whose texts come again and again: preparing takes
+     * them as they are. Default 1 MiB; 1: none is kept.
+     */
+    uint64_t plan_bytes;
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
-    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0}
+    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif

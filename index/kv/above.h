@@ -12,6 +12,8 @@ bool sdb__db_is_readonly(const sdb_db *db);
 const char *sdb__db_path(const sdb_db *db); /* as it was opened */
 /* Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. */
 unsigned sdb__db_count_sql(sdb_db *db, int change);
+/* Counts a statement that one of them did not have to plan, for sdb_stat. */
+void sdb__db_count_plan(sdb_db *db);
 
 /* Pages that were asked for since it was opened, by whomever. */
 uint64_t sdb__db_pages(const sdb_db *db);

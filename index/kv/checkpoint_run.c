@@ -40,6 +40,55 @@ static sdb_status write_cut(sdb_db *db, enum checkpoint_kind kind, const char *n
     return SDB_OK;
 }
 
+/* Gives up the log before the last checkpoint; an archive gets it first. */
+static sdb_status trim_log(void *context)
+{
+    sdb_db *db = context;
+
+    return sdb__wal_trim(atomic_load(&db->wal),
+                         sdb__changes_keep(db, atomic_load(&db->checkpoint_lsn)));
+}
+
+static int is_passing(void *db, sdb_status status)
+{
+    return status == SDB_IO && !atomic_load(&((sdb_db *)db)->closing);
+}
+
+/*
+ * The same to an archive, which may be across a network: what fails is tried again soon. But one
+ * that is down takes long to say so, and commits would come to wait for the next checkpoint: hence
+ * the breaker around this.
+ */
+static sdb_status ship_log(void *db)
+{
+    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
+
+    options.tries = 3;
+    options.first_ns = 50 * SDB_MS_NS;
+    options.within_ns = SDB_SECOND_NS;
+    options.is_passing = is_passing;
+    options.context = db;
+    /* whatever it is, a folder that may not be written too, it is the other side that has failed */
+    return sdb_retry_call(&options, (sdb_call){trim_log, db}) == SDB_OK ? SDB_OK : SDB_PEER;
+}
+
+/* One of the two. The background notes what has failed, and goes on. Under checkpoint_lock. */
+static sdb_status give_up_log(sdb_db *db, enum checkpoint_kind kind)
+{
+    bool is_guarded = kind == CHECKPOINT_BACKGROUND && db->archive;
+    sdb_status status = is_guarded ? sdb_breaker_call(db->archive_breaker, (sdb_call){ship_log, db})
+                                   : trim_log(db);
+
+    db->archive_is_behind = db->archive && status != SDB_OK;
+    return is_guarded ? SDB_OK : status;
+}
+
+/* The same without a checkpoint, if it has failed behind the last one. */
+static sdb_status catch_up(sdb_db *db, enum checkpoint_kind kind)
+{
+    return db->archive_is_behind ? give_up_log(db, kind) : SDB_OK;
+}
+
 /* Cuts, writes and finishes. Under checkpoint_lock. */
 static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const char *name)
 {
@@ -53,7 +102,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     status = sdb__db_alive(db);
     if (status != SDB_OK || (!db->changed && !named && !(last && state.log_id))) {
         (void)pthread_mutex_unlock(&db->commit_lock);
-        return status;
+        return status == SDB_OK && kind == CHECKPOINT_FULL ? catch_up(db, kind) : status;
     }
     sdb__pager_checkpoint_cut(db->pager);
     db->changed = false;
@@ -79,7 +128,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     }
     atomic_store(&db->checkpoint_lsn, state.lsn);
     if (last) db->lsn = state.lsn;
-    if (wal && !last) status = sdb__wal_trim(wal, sdb__changes_keep(db, state.lsn));
+    if (wal && !last) status = give_up_log(db, kind);
     if (status == SDB_OK && !last && !(db->options.flags & SDB_OPEN_KEEP_SPACE))
         status = sdb__pager_give_back(db->pager, GIVE_BACK_MOST);
     /* it is there, or gone: what failed since fails again */
@@ -204,7 +253,12 @@ static sdb_status make_checkpoint(void *context, bool woken)
     sdb_db *db = context;
 
     TRY(sdb__db_alive(db));
-    return woken ? sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL) : sdb__keyspaces_tidy(db);
+    if (woken) return sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL);
+    if (pthread_mutex_trylock(&db->checkpoint_lock) == 0) {
+        ASIDE(catch_up(db, CHECKPOINT_BACKGROUND));
+        (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    }
+    return sdb__keyspaces_tidy(db);
 }
 
 /* What writers will need next, made ahead of them; syncs for GROUP. */
@@ -230,9 +284,13 @@ sdb_status sdb__workers_start(sdb_db *db)
     unsigned interval_ms = db->options.group_interval_ms;
     const struct job checkpoints = {"sdb-checkpoint", false, interval_ms, make_checkpoint};
     const struct job keeping = {"sdb-keeper", false, interval_ms, keep_ready};
+    const sdb_breaker_options twice = {.size = sizeof twice, .calls = 2, .failed_percent = 100,
+                                       .probes = 1};
 
     if (db->readonly || db->is_memory || (db->options.flags & SDB_OPEN_NO_THREADS))
         return SDB_OK;
+    if (db->archive && !db->archive_breaker)
+        TRY(sdb_breaker_new(db->allocator, &twice, &db->archive_breaker));
     db->has_workers = sdb__worker_start(&db->checkpointer, &checkpoints, db) &&
                       sdb__worker_start(&db->keeper, &keeping, db);
     if (db->has_workers) return SDB_OK;

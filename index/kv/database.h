@@ -124,6 +124,8 @@ struct sdb_db {
     sdb_options options; /* with defaults filled in */
     char *path, *wal_folder;
     char *archive; /* folder that keeps segments of the log; NULL: none */
+    sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
+    bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
     struct io *io;
     bool owns_io, is_memory, readonly;
     struct sdb_db *parent; /* of a named snapshot: what it was opened from, with io and file */
@@ -223,6 +225,7 @@ struct sdb_db {
 
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */
     _Atomic unsigned sql_connections; /* the SQL front end's */
+    _Atomic uint64_t plan_hits;       /* of all of them */
     _Atomic unsigned numbering;       /* open transactions that have taken numbers (numbers.c) */
     _Atomic uint64_t numbered;        /* who sees this commit sees what those left that ended */
 
@@ -522,7 +525,8 @@ SDB_MUST_USE sdb_status sdb__db_checkpoint(sdb_db *db, bool last);
 /* The same; KEEP: it stays as the snapshot `name`. LET_GO: from then on there is none. */
 /* PLAIN answers whether it was made; FULL, whether log and space were given back, too. */
 enum checkpoint_kind {
-    CHECKPOINT_PLAIN, CHECKPOINT_FULL, CHECKPOINT_LAST, CHECKPOINT_KEEP, CHECKPOINT_LET_GO
+    CHECKPOINT_PLAIN, CHECKPOINT_FULL, CHECKPOINT_LAST, CHECKPOINT_KEEP, CHECKPOINT_LET_GO,
+    CHECKPOINT_BACKGROUND /* FULL, but for an archive that keeps failing: that is left alone */
 };
 SDB_MUST_USE sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind,
                                                 const char *name);

@@ -226,6 +226,7 @@ void sdb__db_free(sdb_db *db)
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
     sdb_limiter_free(db->merge_pace);
+    sdb_breaker_free(db->archive_breaker);
     sdb__txns_done(db);
     sdb__versions_done(&db->versions);
     sdb__keyspaces_done(db);

@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "index/kv/database.h"
 
 /* What the log knows. */
@@ -67,17 +68,27 @@ static void add_pager(sdb_db *db, sdb_stats *s)
     s->syncs = io.syncs;
 }
 
-/* What the threads that help to merge know. */
-static void add_mergers(sdb_db *db, sdb_stats *s)
+/* What threads that help know; NULL: none was needed yet. */
+static void add_helpers(sdb_workers *helpers, uint64_t *out_threads, uint64_t *out_parts)
 {
-    sdb_workers *mergers = atomic_load(&db->mergers);
     sdb_workers_stats w = {.size = sizeof w};
 
-    s->merge_waits = atomic_load(&db->merge_waits);
-    if (!mergers) return;
-    sdb_workers_stat(mergers, &w);
-    s->merge_helpers = w.threads;
-    s->merge_parts = w.begun;
+    if (helpers) sdb_workers_stat(helpers, &w);
+    *out_threads = w.threads;
+    *out_parts = w.begun;
+}
+
+static void add_archive(sdb_db *db, sdb_stats *s)
+{
+    sdb_breaker_stats b = {.size = sizeof b};
+
+    if (db->archive_breaker) sdb_breaker_stat(db->archive_breaker, sdb_clock_ns(), &b);
+    s->archive_outages = b.opened;
+}
+
+void sdb__db_count_plan(sdb_db *db)
+{
+    atomic_fetch_add_explicit(&db->plan_hits, 1, memory_order_relaxed);
 }
 
 sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
@@ -103,7 +114,11 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     s.expired_removed = atomic_load(&db->expired_removed);
     s.expiry_rounds = atomic_load(&db->reap_rounds);
     s.leaked_trees = atomic_load(&db->leaked);
-    add_mergers(db, &s);
+    s.merge_waits = atomic_load(&db->merge_waits);
+    s.plan_hits = atomic_load(&db->plan_hits);
+    add_helpers(atomic_load(&db->mergers), &s.merge_helpers, &s.merge_parts);
+    add_helpers(atomic_load(&db->scanners), &s.scan_helpers, &s.scan_parts);
+    add_archive(db, &s);
     s.recovered_commits = db->recovered_commits;
     s.recovery_ms = db->recovery_ms;
     (void)pthread_mutex_lock(&db->snapshot_lock);

@@ -192,6 +192,10 @@ is "$out" "b, ob
 1,0
 25|1" "the shell has functions that read files and know patterns"
 ok "a file is written as it was read" cmp people.csv copy
+printf 'age,name\n5,cy\n' >turned.csv
+query="SELECT max(name) FROM csv('copy')"
+run "$sdb" odd.sdb "$query" "$query" "SELECT writefile('copy', readfile('turned.csv'))" "$query"
+like "$out" "*cy" "columns of a file are looked up each time, however often the query comes"
 run "$sdb" odd.sdb "SELECT 'a' REGEXP '('"
 like "$status:$err" "1:*( is no pattern: *" "a pattern that is none is told"
 printf 'a,b\n"x' >open.csv

@@ -343,6 +343,37 @@ START_TEST(merges_and_ranges_are_restored)
 }
 END_TEST
 
+START_TEST(the_background_leaves_an_archive_alone_that_keeps_failing)
+{
+    sdb_stats stats = {.size = sizeof stats};
+    char why[WORKER_WHY];
+    struct io_file *file;
+    uint64_t kept;
+
+    archive_begin(12);
+    OK(sdb_close(db));
+    options.flags &= ~(unsigned)SDB_OPEN_NO_THREADS;
+    options.checkpoint_bytes = options.log_limit_bytes = 64 * MIB;
+    options.archive_folder = "down";
+    open_database();
+    OK(sdb__io_open(io, "down", IO_OPEN_WRITE | IO_OPEN_CREATE, &file)); /* in the way */
+    sdb__io_close(file);
+    commit_many(600);
+    for (int i = 0; i < 3; i++) {
+        commit_many(1);
+        OK(sdb__worker_wait(&db->checkpointer, why));
+    }
+    OK(sdb__io_remove(io, "down"));
+    OK(sdb_stat(db, &stats));
+    kept = stats.log_kept_bytes;
+    OK(sdb_checkpoint(db)); /* who asks himself has it tried, though nothing has changed */
+    OK(sdb_stat(db, &stats));
+    ck_assert_uint_ge(stats.archive_outages, 1);
+    ck_assert_uint_lt(stats.log_kept_bytes, kept);
+    archive_end();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("restore");
@@ -359,6 +390,7 @@ int main(void)
     tcase_add_test(tcase, damage_before_it_was_archived_is_said);
     tcase_add_loop_test(tcase, merges_and_ranges_are_restored, 0, 2);
     tcase_add_test(tcase, log_is_kept_while_the_archive_cannot_be_written);
+    tcase_add_test(tcase, the_background_leaves_an_archive_alone_that_keeps_failing);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }
