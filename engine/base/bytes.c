@@ -9,7 +9,9 @@
 
 #include <xxhash.h>
 #if HAVE_XXH3_DISPATCH
+#define XXH_DISPATCH_DISABLE_REPLACE
 #include <xxh_x86dispatch.h> /* the same functions, with the widest vectors that there are */
+#pragma weak XXH3_64bits_withSeed_dispatch /* libxxhash.a is without them */
 
 /* The library chooses them at its first long input, without a lock: so before there are threads. */
 static __attribute__((constructor)) void choose_vectors(void)
@@ -54,5 +56,8 @@ size_t sdb__varint_get_long(const uint8_t *from, const uint8_t *end, uint64_t *o
 
 uint64_t sdb__digest(const void *data, size_t size, uint64_t seed)
 {
+#if HAVE_XXH3_DISPATCH
+    if (XXH3_64bits_withSeed_dispatch) return XXH3_64bits_withSeed_dispatch(data, size, seed);
+#endif
     return XXH3_64bits_withSeed(data, size, seed);
 }

@@ -86,7 +86,8 @@ static sdb_status make_frames(struct pager *p)
     TRY(sdb__policy_new(p->allocator, p->options.cache_policy, p->frame_count, p->at.uses, 1,
                         &p->policy));
     for (uint32_t i = 0; i < p->frame_count; i++) p->free_frames[i] = p->frame_count - 1 - i;
-    p->free_count = p->frame_limit = p->frame_count;
+    p->free_count = p->frame_count;
+    p->frame_limit = p->frame_count;
     return SDB_OK;
 }
 
