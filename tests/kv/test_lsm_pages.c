@@ -165,7 +165,6 @@ END_TEST
 
 /* ---- tops ----------------------------------------------------------------------------------- */
 
-/* The last one needs layers (index/btree/btree.h): the check finds pages that were not freed. */
 static const int key_sizes[] = {5, 24, 300};
 
 START_TEST(a_merged_top_is_freed_at_once)
@@ -176,6 +175,26 @@ START_TEST(a_merged_top_is_freed_at_once)
     for (unsigned n = 0; atomic_load(&space->lsm->merges) < 5; n++)
         MUST(sdb_put(NULL, space, key_of(n * 7919 % KEYS, key_sizes[_i], room), TEXT("value")));
     ck_assert_uint_le(stats().dirty_pages, 4); /* the catalog, and roots */
+    lsm_end();
+}
+END_TEST
+
+/*
+ * Pairs of long keys that begin alike need layers (index/btree/btree.h), here below several leaves:
+ * the check finds pages that were not freed.
+ */
+START_TEST(a_merged_top_takes_its_layers_with_it)
+{
+    uint8_t key[2000] = {0};
+
+    lsm_begin(SDB_ENGINE_LSM);
+    options.lsm_memory_bytes = 512 * KIB;
+    lsm_reopen();
+    for (uint32_t n = 0; atomic_load(&space->lsm->merges) < 5; n++) {
+        put_u32(key, n / 2);
+        key[sizeof key - 1] = n % 2;
+        MUST(sdb_put(NULL, space, (sdb_slice){key, sizeof key}, TEXT("value")));
+    }
     lsm_end();
 }
 END_TEST
@@ -229,6 +248,7 @@ int main(void)
     tcase_add_loop_test(tcase, damage_is_told_though_the_page_would_not_stay, 0, 2);
     tcase_add_test(tcase, memory_that_is_lent_is_the_end_of_the_cache);
     tcase_add_loop_test(tcase, a_merged_top_is_freed_at_once, 0, 3);
+    tcase_add_test(tcase, a_merged_top_takes_its_layers_with_it);
     tcase_add_loop_test(tcase, a_table_is_found_whatever_keys_begin_with, 0, 2);
     tcase_add_test(tcase, tables_are_found_when_others_of_their_run_have_gone);
     suite_add_tcase(suite, tcase);
