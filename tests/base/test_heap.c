@@ -65,7 +65,7 @@ static int step(uint64_t *random, struct thing *t)
 
 START_TEST(the_first_is_the_least)
 {
-    uint64_t random = suite_seed(), rank, last = 0;
+    uint64_t random = suite_seed("heap", sdb__random_seed()), rank, last = 0;
     size_t count = 0;
 
     ck_assert_int_eq(sdb_heap_new(NULL, offsetof(struct thing, place), &heap), SDB_OK);
@@ -157,7 +157,7 @@ START_TEST(both_ends_are_at_hand_though_memory_is_refused)
     enum { FEW = 50 };
     struct sparing sparing = {.refusals = 1};
     const sdb_allocator allocator = sparing_allocator(&sparing);
-    uint64_t random = suite_seed(), rank, wanted;
+    uint64_t random = suite_seed("heap", sdb__random_seed()), rank, wanted;
     size_t counts[FEW] = {0}, count = 0;
     sdb_minmax *h;
 
@@ -189,7 +189,7 @@ START_TEST(pairing_heaps_have_the_least_first_and_are_joined)
 {
     enum { NODES = 60 };
     sdb_pairing heaps[2] = {{NULL}}, *owners[NODES] = {NULL};
-    uint64_t random = suite_seed(), ranks[NODES];
+    uint64_t random = suite_seed("heap", sdb__random_seed()), ranks[NODES];
     sdb_pairing_node nodes[NODES];
 
     for (unsigned i = 0; i < STEPS; i++) {
@@ -227,7 +227,7 @@ static int compare_players(const void *context, uint32_t a, uint32_t b)
 START_TEST(the_winner_is_the_first_of_the_least_and_ties_are_known)
 {
     enum { PLAYERS = 40 };
-    uint64_t random = suite_seed();
+    uint64_t random = suite_seed("heap", sdb__random_seed());
     struct match matches[PLAYERS];
 
     for (uint32_t count = 1; count <= PLAYERS; count++) {

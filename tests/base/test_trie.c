@@ -247,7 +247,7 @@ START_TEST(who_is_inside_a_shared_one_sees_no_change)
     static struct entry before[KEYS];
     struct sparing sparing = {0};
     const sdb_allocator allocator = sparing_allocator(&sparing);
-    uint64_t random = suite_seed();
+    uint64_t random = suite_seed("shared trie", sdb__random_seed());
     sdb_shared_trie *shared;
 
     make_model(_i, &random);

@@ -61,7 +61,7 @@ static void reopen(void)
 
 START_TEST(a_change_that_was_refused_memory_has_not_happened)
 {
-    uint64_t state = rig_seed("btree memory", 31), refused = 0;
+    uint64_t state = suite_seed("btree memory", 31), refused = 0;
     uint8_t room[600];
 
     for (int step = 0; step < 2500; step++) {
@@ -127,7 +127,7 @@ END_TEST
 
 START_TEST(a_change_whose_io_failed_has_not_happened)
 {
-    uint64_t state = rig_seed("btree io", 51) + (uint64_t)_i, failed = 0;
+    uint64_t state = suite_seed("btree io", 51) + (uint64_t)_i, failed = 0;
     uint8_t room[600];
 
     grove_done(&g);

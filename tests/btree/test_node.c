@@ -252,7 +252,7 @@ static void random_work(uint64_t *state, int steps, int removes)
 START_TEST(random_changes_agree_with_the_model)
 {
     static const uint32_t sizes[] = {4096, 8192, 65536};
-    uint64_t state = rig_seed("node", 11) + (uint64_t)_i;
+    uint64_t state = suite_seed("node", 11) + (uint64_t)_i;
 
     begin(sizes[_i % 3], _i % 4 == 3 ? 1 : 0, (size_t)_i % 6, _i % 2);
     random_work(&state, 400, 20);
@@ -292,7 +292,7 @@ END_TEST
 
 START_TEST(keys_that_begin_alike_are_found_without_fences_that_say_so)
 {
-    uint64_t state = rig_seed("node alike", 7) + (uint64_t)_i;
+    uint64_t state = suite_seed("node alike", 7) + (uint64_t)_i;
     uint8_t key[KEY_ROOM];
 
     begin(8192, (unsigned)_i % 2, (size_t)_i, true);
@@ -355,7 +355,7 @@ END_TEST
 
 START_TEST(copies_between_nodes_of_other_fences_keep_every_cell)
 {
-    uint64_t state = rig_seed("node copy", 3);
+    uint64_t state = suite_seed("node copy", 3);
 
     for (size_t common = 0; common < 6; common++) {
         uint8_t memory[4096], low[KEY_ROOM], high[KEY_ROOM], key[512], other[512];
@@ -465,7 +465,7 @@ static void stack_cells(struct node old)
 
 START_TEST(damage_is_rejected_or_harmless)
 {
-    uint64_t state = rig_seed("node damage", 17) + (uint64_t)_i;
+    uint64_t state = suite_seed("node damage", 17) + (uint64_t)_i;
     uint8_t *copy;
     unsigned rejected = 0, harmless = 0;
 

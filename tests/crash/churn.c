@@ -446,7 +446,7 @@ static struct world *begin(void)
     struct world *w = calloc(1, sizeof *w);
 
     ck_assert_ptr_nonnull(w);
-    w->random = kv_seed("churn", 4711);
+    w->random = suite_seed("churn", 4711);
     w->io = kv_disk(w->random);
     w->options = kv_options(4096);
     w->options.lsm_memory_bytes = 64 * KIB;

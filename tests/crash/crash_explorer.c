@@ -210,7 +210,7 @@ static uint64_t count_steps(struct work *w, uint64_t seed)
 
 START_TEST(what_was_promised_survives_a_crash_at_any_step)
 {
-    struct explorer e = {.random = kv_seed("crash_explorer", 31337) + (uint64_t)_i * 100};
+    struct explorer e = {.random = suite_seed("crash_explorer", 31337) + (uint64_t)_i * 100};
     uint64_t wanted = kv_number("CRASH_POINTS", 100000) / PARTS, steps = 0;
     struct work *w = malloc(sizeof *w);
 
@@ -296,7 +296,7 @@ static void expect_some_state(struct explorer *e, const struct work *w, struct i
 
 START_TEST(a_disk_that_lies_never_passes_a_mixture_for_a_state)
 {
-    struct explorer e = {.random = kv_seed("crash_explorer", 31337) + 7};
+    struct explorer e = {.random = suite_seed("crash_explorer", 31337) + 7};
     uint64_t wanted = kv_number("CRASH_POINTS", 100000) / 50, older = 0, told = 0;
     struct work *w = malloc(sizeof *w);
 

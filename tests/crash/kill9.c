@@ -146,7 +146,7 @@ static uint64_t expect_all(uint64_t reported, unsigned lives)
 
 START_TEST(what_was_reported_survives_sigkill)
 {
-    uint64_t random = kv_seed("kill9", 4711) + (uint64_t)_i, last = 0;
+    uint64_t random = suite_seed("kill9", 4711) + (uint64_t)_i, last = 0;
     uint64_t rounds = kv_number("ROUNDS", ROUNDS);
     sdb_db *db;
     sdb_status status;

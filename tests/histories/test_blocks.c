@@ -181,7 +181,7 @@ START_TEST(what_threads_do_at_once_is_linearizable)
 {
     const struct wgl_model model = {.step = step};
     const struct wgl_limits limits = {0};
-    uint64_t random = suite_seed(), overlaps = 0;
+    uint64_t random = suite_seed("blocks", sdb__random_seed()), overlaps = 0;
     pthread_t threads[THREADS];
 
     block = &blocks[_i];

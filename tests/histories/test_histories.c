@@ -78,7 +78,7 @@ static void open_db(void)
 static void begin(int number, uint64_t otherwise)
 {
     way = &ways[number];
-    seed = kv_seed("test_histories", otherwise);
+    seed = suite_seed("test_histories", otherwise);
     if (!way->in_memory) kv_folder_make(&folder);
     open_db();
     until_ns = sdb__clock_now_ns() + kv_number("MS_EACH", 700) * UINT64_C(1000000);

@@ -20,15 +20,6 @@ uint64_t kv_number(const char *name, uint64_t otherwise)
     return text && *text ? strtoull(text, NULL, 0) : otherwise;
 }
 
-uint64_t kv_seed(const char *test, uint64_t otherwise)
-{
-    uint64_t seed = kv_number("SEED", otherwise);
-
-    printf("%s: SEED=%llu\n", test, (unsigned long long)seed);
-    (void)fflush(stdout);
-    return seed;
-}
-
 static uint64_t next_word(uint64_t *state, uint64_t seed)
 {
     uint64_t word = random_next(state);
@@ -203,6 +194,14 @@ static void print_problem(void *context, const char *problem)
     (void)context;
     printf("problem: %s\n", problem);
     (void)fflush(stdout);
+}
+
+sdb_stats kv_stats(sdb_db *db)
+{
+    sdb_stats stats = {.size = sizeof stats};
+
+    OK(sdb_stat(db, &stats));
+    return stats;
 }
 
 void kv_check_sound(sdb_db *db)

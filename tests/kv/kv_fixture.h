@@ -51,8 +51,6 @@ enum { KIB = 1024, MIB = 1024 * 1024 };
 
 /* ---- chance and bytes --------------------------------------------------------------------- */
 
-/* SEED from the environment, or `otherwise`; printed, so that a failure can be repeated. */
-uint64_t kv_seed(const char *test, uint64_t otherwise);
 /* A number from the environment, or `otherwise`. */
 uint64_t kv_number(const char *name, uint64_t otherwise);
 
@@ -104,6 +102,7 @@ sdb_db *kv_lose_power(struct io *io, const sdb_options *options, sdb_db *db);
 sdb_keyspace *kv_keyspace(sdb_db *db, const char *name);
 /* Makes a keyspace with that engine. */
 sdb_keyspace *kv_make(sdb_db *db, const char *name, int engine /* sdb_engine */);
+sdb_stats kv_stats(sdb_db *db);
 /* Checks the file of an open handle; every problem is printed, and none may be there. */
 void kv_check_sound(sdb_db *db);
 /* The same for a file on a backend that nobody has open. */

@@ -78,7 +78,7 @@ static void make_rows(sdb_engine engine)
     sdb_options options = small_cache();
     sdb_txn *txn;
 
-    random_state = kv_seed("test_kv_async", 7);
+    random_state = suite_seed("test_kv_async", 7);
     kv_folder_make(&folder);
     OK(sdb_open(kv_in(&folder, "t.sdb"), &options, &db));
     how.engine = engine;

@@ -54,7 +54,7 @@ static void expect_promises(uint64_t n)
 
 START_TEST(nothing_acknowledged_is_lost_when_any_operation_fails)
 {
-    uint64_t seed = kv_seed("test_kv_faults", 51), n = 1;
+    uint64_t seed = suite_seed("test_kv_faults", 51), n = 1;
     bool finished = false;
 
     for (; !finished; n++) {
@@ -75,7 +75,7 @@ END_TEST
 
 START_TEST(nothing_acknowledged_is_lost_when_the_disk_is_full_for_a_moment)
 {
-    uint64_t seed = kv_seed("test_kv_faults", 52);
+    uint64_t seed = suite_seed("test_kv_faults", 52);
 
     for (uint64_t n = 1; n < 160; n++) {
         struct sim_faults faults = {.fail_full_at = n};
@@ -95,7 +95,7 @@ END_TEST
 
 START_TEST(syncs_that_fail_at_random_lose_nothing_acknowledged)
 {
-    uint64_t seed = kv_seed("test_kv_faults", 53);
+    uint64_t seed = suite_seed("test_kv_faults", 53);
 
     for (uint64_t n = 1; n < 60; n++) {
         struct sim_faults faults = {.sync_error = 1500};
@@ -498,7 +498,7 @@ END_TEST
 
 START_TEST(rotten_bits_are_told_never_taken_for_data)
 {
-    uint64_t random = kv_seed("test_kv_faults", 55);
+    uint64_t random = suite_seed("test_kv_faults", 55);
     unsigned corrupt = 0, sound = 0;
 
     begin(random);

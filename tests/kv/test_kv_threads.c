@@ -203,7 +203,7 @@ START_TEST(every_snapshot_balances_while_money_moves)
 {
     static void *(*const mains[])(void *) = {transfer_main, transfer_main, audit_main, upkeep_main};
 
-    seed = kv_seed("test_kv_threads", 9);
+    seed = suite_seed("test_kv_threads", 9);
     open_db(_i ? SDB_OPEN_NO_THREADS : 0);
     run_threads(mains, THREADS);
     close_db();
@@ -237,7 +237,7 @@ START_TEST(no_increment_is_lost)
     static void *(*const mains[])(void *) = {count_main, count_main, count_main, count_main};
     sdb_txn *txn;
 
-    seed = kv_seed("test_kv_threads", 10);
+    seed = suite_seed("test_kv_threads", 10);
     open_db(0);
     run_threads(mains, THREADS);
     OK(sdb_txn_begin(db, SDB_TXN_READ, &txn));
@@ -306,7 +306,7 @@ START_TEST(large_commits_are_seen_whole_or_not_at_all)
     static void *(*const mains[])(void *) = {rewrite_main, compare_main, compare_main,
                                              compare_main};
 
-    seed = kv_seed("test_kv_threads", 12);
+    seed = suite_seed("test_kv_threads", 12);
     open_db(0);
     run_threads(mains, THREADS);
     close_db();
@@ -343,7 +343,7 @@ START_TEST(keyspaces_made_and_dropped_by_many_are_there_after_reopening)
                                              audit_main};
     sdb_options options = SDB_OPTIONS_INIT;
 
-    seed = kv_seed("test_kv_threads", 11);
+    seed = suite_seed("test_kv_threads", 11);
     open_db(0);
     run_threads(mains, THREADS);
     OK(sdb_close(db));
@@ -410,7 +410,7 @@ START_TEST(what_each_serializable_transaction_keeps_all_keep_together)
 {
     static void *(*const mains[])(void *) = {relieve_main, relieve_main, relieve_main, watch_main};
 
-    seed = kv_seed("test_kv_threads", 13);
+    seed = suite_seed("test_kv_threads", 13);
     open_db(0);
     run_threads(mains, THREADS);
     close_db();
@@ -472,7 +472,7 @@ START_TEST(no_merge_is_lost_and_none_conflicts)
     sdb_slice value;
     sdb_txn *txn;
 
-    seed = kv_seed("test_kv_threads", 14);
+    seed = suite_seed("test_kv_threads", 14);
     atomic_store(&merged, 0);
     open_db(0);
     run_threads(mains, THREADS);

@@ -75,14 +75,6 @@ static void expect_kept(sdb_db *db, unsigned round)
     sdb_txn_abort(txn);
 }
 
-static sdb_stats stats_of(sdb_db *db)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    OK(sdb_stat(db, &stats));
-    return stats;
-}
-
 struct stage {
     struct io *io; /* a closed database in which freeing has not begun */
     sdb_options options;
@@ -171,7 +163,7 @@ START_TEST(sound_remains_are_freed_at_the_next_open)
 
     begin(&s, _i);
     db = kv_open(s.io, &s.options);
-    stats = stats_of(db);
+    stats = kv_stats(db);
     ck_assert_uint_eq(stats.leaked_trees, 0);
     ck_assert_uint_lt(stats.pages, 20);
     ck_assert_uint_eq(stats.extents, 0);
@@ -199,7 +191,7 @@ START_TEST(damage_in_remains_costs_their_space_and_nothing_else)
         OK(sdb__sim_clone(s.io, i, &io));
         OK(sdb__sim_flip(io, KV_PATH, s.offsets[i] + 2000, 3));
         db = kv_open(io, &s.options);
-        first = stats_of(db);
+        first = kv_stats(db);
         ck_assert_uint_eq(first.leaked_trees, 1);
         expect_one_problem(db, words);
         expect_kept(db, 0);
@@ -207,7 +199,7 @@ START_TEST(damage_in_remains_costs_their_space_and_nothing_else)
         OK(sdb_checkpoint(db));
         if (i % 3 == 0) db = kv_lose_power(io, &s.options, db);
         for (unsigned round = 0; round < 3; round++) db = kv_reopen(io, &s.options, db);
-        later = stats_of(db);
+        later = kv_stats(db);
         ck_assert_uint_eq(later.leaked_trees, 1);
         ck_assert_uint_le(later.pages, first.pages + 1);
         ck_assert_uint_eq(later.extents, first.extents);
@@ -233,15 +225,15 @@ static uint64_t steps_of_second_open(struct io *io, const sdb_options *options, 
 {
     sdb_options reading = *options;
     sdb_db *db = kv_open(io, options);
-    uint64_t before, pages = stats_of(db).pages;
+    uint64_t before, pages = kv_stats(db).pages;
 
     reading.flags |= SDB_OPEN_READONLY; /* which frees nothing */
     db = kv_reopen(io, &reading, db);
-    ck_assert_uint_eq(stats_of(db).pages, pages);
+    ck_assert_uint_eq(kv_stats(db).pages, pages);
     OK(sdb_close(db));
     before = sdb__sim_steps(io);
     db = kv_open(io, options);
-    ck_assert_uint_eq(stats_of(db).leaked_trees, leaked);
+    ck_assert_uint_eq(kv_stats(db).leaked_trees, leaked);
     OK(sdb_close(db));
     return sdb__sim_steps(io) - before;
 }
@@ -298,11 +290,11 @@ START_TEST(dictionaries_outlive_leaked_pages)
     OK(sdb_close(db));
     OK(sdb__sim_flip(s.io, KV_PATH, s.offsets[s.count / 2] + 20, 3));
     db = kv_open(s.io, &s.options);
-    ck_assert_uint_eq(stats_of(db).leaked_trees, 1);
+    ck_assert_uint_eq(kv_stats(db).leaked_trees, 1);
     OK(sdb_keyspace_drop(kv_keyspace(db, "gone")));
-    ck_assert_uint_eq(stats_of(db).leaked_trees, 2);
+    ck_assert_uint_eq(kv_stats(db).leaked_trees, 2);
     db = kv_reopen(s.io, &s.options, db);
-    ck_assert_uint_eq(stats_of(db).leaked_trees, 2);
+    ck_assert_uint_eq(kv_stats(db).leaked_trees, 2);
     expect_one_problem(db, "what was cut off keyspace");
     OK(sdb_close(db));
     sdb__io_free(s.io);
@@ -320,9 +312,9 @@ START_TEST(a_dictionary_that_is_nowhere_does_not_keep_its_keyspace)
     sdb__pager_extent_release(db->pager, &extent);
     db = kv_reopen(s.io, &s.options, db);
     OK(sdb_keyspace_drop(kv_keyspace(db, "gone")));
-    ck_assert_uint_eq(stats_of(db).leaked_trees, 0);
+    ck_assert_uint_eq(kv_stats(db).leaked_trees, 0);
     db = kv_reopen(s.io, &s.options, db);
-    ck_assert_uint_eq(stats_of(db).keyspaces, 0);
+    ck_assert_uint_eq(kv_stats(db).keyspaces, 0);
     kv_check_sound(db);
     OK(sdb_close(db));
     sdb__io_free(s.io);

@@ -30,14 +30,6 @@ static void teardown(void)
     kv_folder_remove(&folder);
 }
 
-static sdb_stats stats_of(void)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    OK(sdb_stat(db, &stats));
-    return stats;
-}
-
 /* Puts, and sees that no more log is there than the limit and what threads may add to it. */
 static void put(unsigned threads, unsigned number)
 {
@@ -47,7 +39,7 @@ static void put(unsigned threads, unsigned number)
     kv_fill(value, sizeof value, number);
     (void)snprintf(key, sizeof key, "%u", number % 97);
     OK(sdb_put(NULL, keyspace, kv_slice(key), (sdb_slice){value, sizeof value}));
-    ck_assert_uint_lt(stats_of().log_bytes, MIB + threads * (VALUE + 4 * KIB));
+    ck_assert_uint_lt(kv_stats(db).log_bytes, MIB + threads * (VALUE + 4 * KIB));
 }
 
 START_TEST(log_stays_below_its_limit_without_threads)
@@ -55,7 +47,7 @@ START_TEST(log_stays_below_its_limit_without_threads)
     OK(sdb_open(kv_in(&folder, "t.sdb"), &options, &db));
     keyspace = kv_keyspace(db, "a");
     for (unsigned i = 0; i < WRITERS * PUTS; i++) put(1, i);
-    ck_assert_uint_ge(stats_of().checkpoints, 10);
+    ck_assert_uint_ge(kv_stats(db).checkpoints, 10);
     OK(sdb_close(db));
 }
 END_TEST
@@ -79,7 +71,7 @@ START_TEST(writers_wait_for_the_checkpoint)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, writer_main, &numbers[i]), 0);
     }
     for (unsigned i = 0; i < WRITERS; i++) ck_assert_int_eq(pthread_join(threads[i], NULL), 0);
-    ck_assert_uint_ge(stats_of().log_waits, 1);
+    ck_assert_uint_ge(kv_stats(db).log_waits, 1);
     OK(sdb_close(db));
 }
 END_TEST
@@ -101,7 +93,7 @@ START_TEST(full_log_on_a_full_disk_says_so)
     sdb__sim_set_faults(io, &none);
     OK(sdb_put(NULL, keyspace, TEXT("k"), TEXT("v")));
     kv_expect(keyspace, "k", "v");
-    ck_assert_uint_lt(stats_of().log_bytes, 1000);
+    ck_assert_uint_lt(kv_stats(db).log_bytes, 1000);
     OK(sdb_close(db));
     sdb__io_free(io);
 }
@@ -137,7 +129,7 @@ START_TEST(compressed_log_is_shorter_and_recovered_without_the_option)
         (void)snprintf(key, sizeof key, "%u", i);
         OK(sdb_put(NULL, keyspace, kv_slice(key), (sdb_slice){value, sizeof value}));
     }
-    stats = stats_of();
+    stats = kv_stats(db);
     ck_assert_uint_gt(stats.log_body_bytes, COMMITS * sizeof value);
     ck_assert_uint_lt(stats.log_written_bytes, stats.log_body_bytes * 3 / 4);
     ck_assert_uint_lt(stats.log_bytes, stats.log_body_bytes * 3 / 4);
@@ -148,7 +140,7 @@ START_TEST(compressed_log_is_shorter_and_recovered_without_the_option)
     options.log_compression = SDB_COMPRESSION_NONE;
     OK(sdb__db_open(io, KV_PATH, &options, &db));
     keyspace = kv_keyspace(db, "a");
-    ck_assert_uint_ge(stats_of().recovered_commits, COMMITS);
+    ck_assert_uint_ge(kv_stats(db).recovered_commits, COMMITS);
     OK(sdb_txn_begin(db, SDB_TXN_READ, &txn));
     for (unsigned i = 0; i < COMMITS; i++) {
         char key[16];

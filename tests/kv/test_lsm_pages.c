@@ -19,14 +19,6 @@ static sdb_slice key_of(unsigned n, int size, char room[KEY_ROOM])
     return (sdb_slice){room, (size_t)snprintf(room, KEY_ROOM, "%0*u", size, n)};
 }
 
-static sdb_stats stats(void)
-{
-    sdb_stats s = {.size = sizeof s};
-
-    OK(sdb_stat(db, &s));
-    return s;
-}
-
 static void load(unsigned count, int key_size)
 {
     uint8_t value[VALUE];
@@ -88,10 +80,10 @@ START_TEST(a_page_that_is_wanted_once_pushes_none_out)
     sdb_stats before;
 
     begin_full();
-    before = stats();
+    before = kv_stats(db);
     for (unsigned i = 0; i < READS; i++) MUST(reads[_i](KEYS / 2 + i * 60));
-    ck_assert_uint_ge(stats().page_misses - before.page_misses, READS);
-    ck_assert_uint_lt(stats().pages_evicted - before.pages_evicted, READS / 4);
+    ck_assert_uint_ge(kv_stats(db).page_misses - before.page_misses, READS);
+    ck_assert_uint_lt(kv_stats(db).pages_evicted - before.pages_evicted, READS / 4);
     lsm_end();
 }
 END_TEST
@@ -103,9 +95,9 @@ START_TEST(a_page_that_is_wanted_again_stays)
     begin_full();
     OK(reads[_i](KEYS / 2));
     OK(reads[_i](KEYS / 2));
-    misses = stats().page_misses;
+    misses = kv_stats(db).page_misses;
     OK(reads[_i](KEYS / 2));
-    ck_assert_uint_eq(stats().page_misses, misses);
+    ck_assert_uint_eq(kv_stats(db).page_misses, misses);
     lsm_end();
 }
 END_TEST
@@ -174,7 +166,7 @@ START_TEST(a_merged_top_is_freed_at_once)
     lsm_begin(SDB_ENGINE_LSM);
     for (unsigned n = 0; atomic_load(&space->lsm->merges) < 5; n++)
         MUST(sdb_put(NULL, space, key_of(n * 7919 % KEYS, key_sizes[_i], room), TEXT("value")));
-    ck_assert_uint_le(stats().dirty_pages, 4); /* the catalog, and roots */
+    ck_assert_uint_le(kv_stats(db).dirty_pages, 4); /* the catalog, and roots */
     lsm_end();
 }
 END_TEST
@@ -203,7 +195,7 @@ END_TEST
 
 START_TEST(a_table_is_found_whatever_keys_begin_with)
 {
-    uint64_t random = kv_seed("tables", 1);
+    uint64_t random = suite_seed("tables", 1);
     const struct lsm_run *run;
 
     lsm_begin(SDB_ENGINE_LSM);

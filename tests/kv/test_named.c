@@ -63,14 +63,6 @@ static sdb_status try_round(sdb_db *db, unsigned round)
     return status;
 }
 
-static sdb_stats stats_of(sdb_db *db)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    OK(sdb_stat(db, &stats));
-    return stats;
-}
-
 /* A database with a snapshot "s" of round 0, and round 1 since. */
 static sdb_db *with_snapshot(struct io *io, const sdb_options *options)
 {
@@ -107,9 +99,9 @@ START_TEST(a_snapshot_is_a_database_that_can_only_be_read)
     IS(sdb_snapshot_drop(view, "s"), SDB_READONLY);
     IS(sdb_snapshot_next(view, NULL, &info), SDB_END);
     kv_check_sound(view);
-    ck_assert_uint_eq(stats_of(view).named_snapshots, 0);
+    ck_assert_uint_eq(kv_stats(view).named_snapshots, 0);
     OK(sdb_snapshot_next(db, NULL, &info));
-    ck_assert_uint_eq(stats_of(view).commit_sequence, info.commit);
+    ck_assert_uint_eq(kv_stats(view).commit_sequence, info.commit);
     SAYS(sdb_close(db), SDB_BUSY, "snapshots of it are still open");
     OK(try_round(view, 0));
     OK(sdb_close(view));
@@ -182,7 +174,7 @@ START_TEST(there_is_a_limit_to_how_many_and_how_many_open)
     OK(sdb_snapshot_drop(db, "more"));
     OK(sdb_close(db));
     db = kv_open(io, &options);
-    ck_assert_uint_eq(stats_of(db).named_snapshots, SDB_SNAPSHOTS_MAX - 1);
+    ck_assert_uint_eq(kv_stats(db).named_snapshots, SDB_SNAPSHOTS_MAX - 1);
     OK(sdb_close(db));
     sdb__io_free(io);
 }
@@ -236,31 +228,31 @@ START_TEST(space_is_held_until_the_last_that_needs_it_is_dropped)
     struct io *io = kv_disk(1);
     sdb_options options = kv_options(4096);
     sdb_db *db = with_snapshot(io, &options);
-    uint64_t held = stats_of(db).snapshot_bytes, alone;
+    uint64_t held = kv_stats(db).snapshot_bytes, alone;
 
     ck_assert_uint_gt(held, KEYS * 100);
     OK(sdb_snapshot_make(db, "again")); /* holds what the database has anyway */
-    ck_assert_uint_le(stats_of(db).snapshot_bytes, held + 4 * 4096);
+    ck_assert_uint_le(kv_stats(db).snapshot_bytes, held + 4 * 4096);
     write_round(kv_keyspace(db, "k"), 2);
     OK(sdb_checkpoint(db));
-    ck_assert_uint_gt(stats_of(db).snapshot_bytes, held * 3 / 2);
+    ck_assert_uint_gt(kv_stats(db).snapshot_bytes, held * 3 / 2);
     OK(sdb_close(db));
     options.flags |= SDB_OPEN_READONLY;
     db = kv_open(io, &options);
-    ck_assert_uint_gt(stats_of(db).snapshot_bytes, held * 3 / 2);
+    ck_assert_uint_gt(kv_stats(db).snapshot_bytes, held * 3 / 2);
     OK(sdb_close(db));
     options.flags &= ~(unsigned)SDB_OPEN_READONLY;
     db = kv_open(io, &options);
-    ck_assert_uint_gt(stats_of(db).snapshot_bytes, held * 3 / 2);
+    ck_assert_uint_gt(kv_stats(db).snapshot_bytes, held * 3 / 2);
     OK(sdb_snapshot_drop(db, "s"));
-    alone = stats_of(db).snapshot_bytes;
+    alone = kv_stats(db).snapshot_bytes;
     ck_assert_uint_gt(alone, held / 2);
     ck_assert_uint_lt(alone, held * 3 / 2);
     OK(sdb_snapshot_drop(db, "again"));
-    ck_assert_uint_eq(stats_of(db).snapshot_bytes, 0);
+    ck_assert_uint_eq(kv_stats(db).snapshot_bytes, 0);
     ck_assert_uint_eq(sdb__pager_superblock(db->pager)->features & FEATURE_KEPT, 0);
     OK(sdb_vacuum(db, 0, NULL, NULL));
-    ck_assert_uint_le(stats_of(db).file_bytes, stats_of(db).used_bytes * 11 / 10);
+    ck_assert_uint_le(kv_stats(db).file_bytes, kv_stats(db).used_bytes * 11 / 10);
     OK(try_round(db, 2));
     kv_check_sound(db);
     OK(sdb_close(db));
@@ -280,10 +272,10 @@ START_TEST(a_vacuum_gives_back_what_no_snapshot_needs)
         OK(sdb_checkpoint(db));
     }
     OK(sdb_snapshot_open(db, "s", &view));
-    before = stats_of(db).file_bytes;
+    before = kv_stats(db).file_bytes;
     OK(sdb_keyspace_drop(kv_keyspace(db, "k")));
     OK(sdb_vacuum(db, 0, NULL, NULL));
-    ck_assert_uint_lt(stats_of(db).file_bytes, before * 2 / 3);
+    ck_assert_uint_lt(kv_stats(db).file_bytes, before * 2 / 3);
     OK(sdb_vacuum(db, SDB_VACUUM_HOLES, NULL, NULL));
     OK(try_round(view, 0));
     OK(sdb_close(view));
@@ -303,14 +295,14 @@ START_TEST(the_cache_is_shared_and_comes_back)
     options.cache_bytes = 8 * MIB;
     db = with_snapshot(io, &options);
     OK(try_round(db, 1));
-    limit = stats_of(db).cache_limit_bytes;
+    limit = kv_stats(db).cache_limit_bytes;
     OK(sdb_snapshot_open(db, "s", &view));
-    less = stats_of(db).cache_limit_bytes;
+    less = kv_stats(db).cache_limit_bytes;
     ck_assert_uint_lt(less, limit - 200 * 1024);
-    ck_assert_uint_le(less + stats_of(view).cache_limit_bytes, limit);
+    ck_assert_uint_le(less + kv_stats(view).cache_limit_bytes, limit);
     OK(try_round(view, 0));
     OK(sdb_close(view));
-    ck_assert_uint_gt(stats_of(db).cache_limit_bytes, limit - 64 * 1024);
+    ck_assert_uint_gt(kv_stats(db).cache_limit_bytes, limit - 64 * 1024);
     OK(try_round(db, 1));
     OK(sdb_close(db));
     sdb__io_free(io);
@@ -504,7 +496,7 @@ START_TEST(checking_does_not_read_all_that_is_shared_again)
 
     OK(sdb_snapshot_drop(db, "s"));
     OK(sdb_snapshot_make(db, "0"));
-    stats = stats_of(db);
+    stats = kv_stats(db);
     OK(sdb_close(db));
     before = bytes_read(io);
     ck_assert_uint_eq(check_file(io).others, 0);

@@ -305,7 +305,7 @@ static void expect_no_wrong_value(sdb_keyspace *keyspace)
 START_TEST(damage_in_compressed_pages_is_seen)
 {
     sdb_options options = kv_options(4096);
-    uint64_t random = kv_seed("damage_in_compressed_pages", 17);
+    uint64_t random = suite_seed("damage_in_compressed_pages", 17);
     struct io *io = kv_disk(6);
     sdb_db *db = kv_open(io, &options);
     sdb_stats stats = {.size = sizeof stats};

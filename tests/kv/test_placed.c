@@ -32,7 +32,7 @@ START_TEST(the_order_is_that_of_the_keys)
     static struct made keys[MOST];
     static struct placed placed[MOST];
     static bool seen[MOST];
-    uint64_t random = kv_seed("test_placed", 5) + (uint64_t)_i;
+    uint64_t random = suite_seed("test_placed", 5) + (uint64_t)_i;
     size_t count = random_below(&random, _i % 2 ? MOST : 40) + 1;
     size_t alike = random_below(&random, KEY_MOST), values = _i % 3 ? 256 : 2;
     uint32_t keyspaces = _i % 4 ? 3 : 100000;

@@ -60,14 +60,6 @@ static void teardown(void)
     sdb__io_free(io);
 }
 
-static sdb_stats stats(void)
-{
-    sdb_stats s = {.size = sizeof s};
-
-    OK(sdb_stat(db, &s));
-    return s;
-}
-
 /* Goes on to row `row`, which must come. Returns how many reads were in flight. */
 static uint32_t step(sdb_cursor *cursor, uint32_t row, bool forward)
 {
@@ -97,7 +89,7 @@ START_TEST(a_scan_from_disk_keeps_reads_in_flight_and_reads_no_page_twice)
     }
     IS(forward ? sdb_cursor_next(cursor, &key, &value) : sdb_cursor_prev(cursor, &key, &value),
        SDB_END);
-    s = stats();
+    s = kv_stats(db);
     ck_assert_uint_ge(most, 8);
     ck_assert_uint_gt(s.pages_read_ahead, s.pages * 9 / 10);
     ck_assert_uint_le(s.page_misses, s.pages + 20);
@@ -117,7 +109,7 @@ START_TEST(who_reads_a_few_rows_reads_nothing_ahead)
         OK(sdb_cursor_seek(cursor, row_key(first, room), NULL, NULL));
         for (uint32_t i = 1; i < FEW; i++) (void)step(cursor, first + i, true);
     }
-    ck_assert_uint_eq(stats().pages_read_ahead, 0);
+    ck_assert_uint_eq(kv_stats(db).pages_read_ahead, 0);
     sdb_cursor_close(cursor);
     OK(sdb_txn_commit(txn));
 }
@@ -132,14 +124,14 @@ START_TEST(what_is_cached_is_not_read_again)
         sdb_txn *txn = kv_begin(db, SDB_TXN_READ);
         sdb_cursor *cursor;
 
-        before = stats();
+        before = kv_stats(db);
         OK(sdb_cursor_open(txn, rows, NULL, &cursor));
         for (uint32_t i = 0; i < ROWS; i++) (void)step(cursor, i, true);
         sdb_cursor_close(cursor);
         OK(sdb_txn_commit(txn));
     }
-    ck_assert_uint_eq(stats().page_misses, before.page_misses);
-    ck_assert_uint_eq(stats().pages_read_ahead, before.pages_read_ahead);
+    ck_assert_uint_eq(kv_stats(db).page_misses, before.page_misses);
+    ck_assert_uint_eq(kv_stats(db).pages_read_ahead, before.pages_read_ahead);
 }
 END_TEST
 
@@ -151,7 +143,7 @@ START_TEST(a_scan_that_stops_wastes_no_more_than_it_has_read_and_leaves_nothing_
     OK(sdb_cursor_open(txn, rows, NULL, &cursor));
     for (uint32_t i = 0; !step(cursor, i, true); i++) ck_assert_uint_lt(i, ROWS / 10);
     ck_assert_uint_gt(atomic_load(&db->pager->fetching), 0);
-    ck_assert_uint_le(stats().pages_read_ahead, stats().page_misses + 6);
+    ck_assert_uint_le(kv_stats(db).pages_read_ahead, kv_stats(db).page_misses + 6);
     if (_i)
         IS(sdb_txn_commit(txn), SDB_INVALID); /* ends it: the cursor is still open */
     else
@@ -194,7 +186,7 @@ START_TEST(nothing_behind_the_end_of_a_range_is_read)
            SDB_END);
         sdb_cursor_close(cursor);
         OK(sdb_txn_commit(txn));
-        s = stats();
+        s = kv_stats(db);
         ck_assert_msg(s.page_misses <= count / per_leaf + 8,
                       "%u rows cost %llu pages, %llu of them read ahead", count,
                       (unsigned long long)s.page_misses, (unsigned long long)s.pages_read_ahead);
@@ -278,9 +270,9 @@ START_TEST(commits_read_what_they_change_before_their_turn)
     ck_assert_uint_eq(db->looking, 0);
     for (uint32_t i = 0; i < 16; i++) change_some(i * 17, 1); /* some of them have to read */
     ck_assert_uint_gt(db->looking, 0);
-    before = stats().pages_read_ahead;
+    before = kv_stats(db).pages_read_ahead;
     change_some(200, FEW);
-    ck_assert_uint_ge(stats().pages_read_ahead - before, FEW / 2);
+    ck_assert_uint_ge(kv_stats(db).pages_read_ahead - before, FEW / 2);
     for (uint32_t i = 0; i < 400; i++) change_some(200, 1); /* in memory: nobody looks any more */
     ck_assert_uint_eq(db->looking, 0);
 }

@@ -95,7 +95,7 @@ static void read_at_random(uint64_t *random)
 
 START_TEST(just_what_was_read_is_held)
 {
-    uint64_t random = kv_seed("test_readset", 41) + (uint64_t)_i;
+    uint64_t random = suite_seed("test_readset", 41) + (uint64_t)_i;
 
     for (unsigned n = 0; n < 40; n++) {
         read_at_random(&random);
@@ -109,7 +109,7 @@ END_TEST
 
 START_TEST(nothing_is_lost_when_room_is_short)
 {
-    uint64_t random = kv_seed("test_readset", 41) + (uint64_t)_i;
+    uint64_t random = suite_seed("test_readset", 41) + (uint64_t)_i;
 
     reads.limit = 300 + random_below(&random, 3000);
     for (unsigned n = 0; n < 100; n++) {

@@ -13,7 +13,7 @@
 
 START_TEST(backup_is_rolled_forward_to_any_commit)
 {
-    uint64_t random = kv_seed("test_restore", sdb__random_seed());
+    uint64_t random = suite_seed("test_restore", sdb__random_seed());
 
     engine = _i;
     archive_begin(random);

@@ -190,7 +190,7 @@ static void open_again(bool crash)
 START_TEST(a_spilled_transaction_does_what_any_other_does)
 {
     unsigned flags = _i ? SDB_TXN_BATCH : SDB_TXN_WRITE;
-    uint64_t seed = kv_seed("test_spill", 400), before = 0;
+    uint64_t seed = suite_seed("test_spill", 400), before = 0;
 
     for (unsigned round = 0; round < 12; round++) {
         sdb_txn *txn = kv_begin(db, flags), *other = kv_begin(model, flags);

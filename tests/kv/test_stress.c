@@ -460,7 +460,7 @@ static void *walker_main(void *context)
 
 START_TEST(any_calls_at_once_answer_what_their_headers_say)
 {
-    uint64_t random = kv_seed("test_stress", 20261) + (uint64_t)_i;
+    uint64_t random = suite_seed("test_stress", 20261) + (uint64_t)_i;
     unsigned threads = (unsigned)kv_number("THREADS", 3);
     struct walker *walkers = calloc(threads, sizeof *walkers);
     sdb_merge_operator operator = {.number = SDB_MERGE_USER,

@@ -74,17 +74,9 @@ static sdb_keyspace *make(sdb_db *db, sdb_compression compression)
     return keyspace;
 }
 
-static sdb_stats stats_of(sdb_db *db)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    OK(sdb_stat(db, &stats));
-    return stats;
-}
-
 static void expect_tight(sdb_db *db)
 {
-    sdb_stats stats = stats_of(db);
+    sdb_stats stats = kv_stats(db);
 
     ck_assert_msg(stats.file_bytes * 10 <= stats.used_bytes * 11, "%llu bytes, %llu in use",
                   (unsigned long long)stats.file_bytes, (unsigned long long)stats.used_bytes);
@@ -142,7 +134,7 @@ START_TEST(free_space_goes_back_by_itself_unless_it_is_kept)
         kv_put_text(keyspace, "9", "a change");
         OK(sdb_checkpoint(db));
     }
-    stats = stats_of(db);
+    stats = kv_stats(db);
     if (kept || db->pager->holeless) {
         ck_assert_uint_eq(stats.hole_bytes, 0);
     } else {
@@ -175,7 +167,7 @@ START_TEST(a_closed_file_takes_hardly_more_than_what_is_in_it)
         write_round(keyspace, 10000, round);
         OK(sdb_checkpoint(db));
     }
-    used = stats_of(db).used_bytes;
+    used = kv_stats(db).used_bytes;
     holeless = db->pager->holeless;
     OK(sdb_close(db));
     if (kept || holeless)
@@ -205,14 +197,14 @@ START_TEST(what_a_named_snapshot_needs_becomes_no_hole)
     for (unsigned i = 0; i < 8; i++) {
         kv_put_text(keyspace, "9", "a change");
         OK(sdb_checkpoint(db));
-        if (i < 4) ck_assert_uint_eq(stats_of(db).hole_bytes, 0);
+        if (i < 4) ck_assert_uint_eq(kv_stats(db).hole_bytes, 0);
         if (i != 3) continue;
         OK(sdb_snapshot_open(db, "then", &then));
         expect_round(kv_keyspace(then, "k"), 0, KEYS, 0);
         OK(sdb_close(then));
         OK(sdb_snapshot_drop(db, "then"));
     }
-    ck_assert_uint_ge(stats_of(db).hole_bytes, MIB);
+    ck_assert_uint_ge(kv_stats(db).hole_bytes, MIB);
     kv_check_sound(db);
     OK(sdb_close(db));
     kv_check_file_sound(io);
@@ -408,7 +400,7 @@ static sdb_db *open_loose(struct io *io)
 START_TEST(power_may_fail_at_any_step)
 {
     sdb_options options = kv_options(4096);
-    uint64_t seed = kv_seed("power_may_fail", 5), points = 0;
+    uint64_t seed = suite_seed("power_may_fail", 5), points = 0;
 
     for (uint64_t step = 1;; step += 1 + step / 8) {
         struct io *io = kv_disk(seed + step);
@@ -546,7 +538,7 @@ START_TEST(what_the_disk_does_not_give_stays_and_all_else_moves)
     sdb__pager_place(db->pager, PAGER_PLACE_LAST);
     write_round(kv_keyspace(db, "end"), FEW_KEYS, 2);
     db = kv_reopen(io, &options, db);
-    before = stats_of(db).file_bytes;
+    before = kv_stats(db).file_bytes;
     id = find_far(db, _i);
     place = sdb__pool_entry(db->pager, id).place;
     faults.unreadable = place_offset(place) + 100;
@@ -554,7 +546,7 @@ START_TEST(what_the_disk_does_not_give_stays_and_all_else_moves)
     SAYS(sdb_vacuum(db, 0, NULL, NULL), SDB_CORRUPT, "stays where it is");
     ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "cannot read"));
     ck_assert_uint_eq(sdb__pool_entry(db->pager, id).place, place);
-    ck_assert_uint_lt(stats_of(db).file_bytes, before);
+    ck_assert_uint_lt(kv_stats(db).file_bytes, before);
     kv_put_text(kv_keyspace(db, "other"), "it", "goes on");
     db = kv_reopen(io, &options, db);
     sdb__sim_set_faults(io, &none); /* it was the cable */

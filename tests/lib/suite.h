@@ -14,7 +14,6 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <time.h>
 
 enum { SUITE_LINES = 4096 };
 
@@ -29,13 +28,13 @@ static inline void suite_mark(const char *file, int line)
 }
 #define _mark_point(file, line) suite_mark(file, line)
 
-/* SEED from the environment, or one of this moment; printed, so that a failure can be repeated. */
-static inline uint64_t suite_seed(void)
+/* SEED from the environment, or `otherwise`; printed, so that a failure can be repeated. */
+static inline uint64_t suite_seed(const char *test, uint64_t otherwise)
 {
     const char *text = getenv("SEED");
-    uint64_t seed = text && *text ? strtoull(text, NULL, 0) : (uint64_t)time(NULL);
+    uint64_t seed = text && *text ? strtoull(text, NULL, 0) : otherwise;
 
-    printf("SEED=%llu\n", (unsigned long long)seed);
+    printf("%s: SEED=%llu\n", test, (unsigned long long)seed);
     (void)fflush(stdout);
     return seed;
 }

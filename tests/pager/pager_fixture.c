@@ -9,16 +9,6 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 
-uint64_t rig_seed(const char *what, uint64_t standard)
-{
-    const char *text = getenv("SEED");
-    uint64_t seed = text && *text ? strtoull(text, NULL, 0) : standard;
-
-    printf("%s: SEED=%llu\n", what, (unsigned long long)seed);
-    (void)fflush(stdout);
-    return seed;
-}
-
 static void *resize_frugally(void *context, void *memory, size_t size)
 {
     struct frugal *f = context;

@@ -44,9 +44,6 @@ struct rig {
     size_t loose_count;
 };
 
-/* SEED from the environment, or `standard`; printed. */
-uint64_t rig_seed(const char *what, uint64_t standard);
-
 /* An empty disk, and (create) an empty database with a first checkpoint in both slots. */
 void rig_init(struct rig *rig, bool is_simulated, uint64_t seed, uint32_t page_size,
               uint32_t frames);

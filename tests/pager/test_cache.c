@@ -89,7 +89,7 @@ END_TEST
 
 START_TEST(points_between_the_pages_of_a_scan_stay)
 {
-    uint64_t random = rig_seed("points between", 7), count = 0, points = 0;
+    uint64_t random = suite_seed("points between", 7), count = 0, points = 0;
 
     make_database(SDB_CACHE_DEFAULT);
     for (int i = 0; i < 3; i++) (void)visit_hot();
@@ -118,7 +118,7 @@ END_TEST
 
 START_TEST(every_policy_keeps_every_page_right)
 {
-    uint64_t random = rig_seed("every policy", 11);
+    uint64_t random = suite_seed("every policy", 11);
 
     rig_init(&rig, _i % 2 == 1, random, 4096, 64);
     rig.policy = (sdb_cache_policy)_i;

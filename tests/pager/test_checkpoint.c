@@ -52,7 +52,7 @@ static sdb_status disturb(uint64_t *state, int steps, uint64_t limit)
 
 START_TEST(changes_after_the_cut_are_not_in_the_checkpoint)
 {
-    uint64_t state = rig_seed("cut", 5) + (uint64_t)_i, now[RIG_PAGES];
+    uint64_t state = suite_seed("cut", 5) + (uint64_t)_i, now[RIG_PAGES];
 
     make_pages(400);
     for (int round = 0; round < 6; round++) {
@@ -219,7 +219,7 @@ END_TEST
 
 START_TEST(a_checkpoint_that_was_given_up_leaves_the_pager_as_good_as_before)
 {
-    uint64_t state = rig_seed("given up", 9) + (uint64_t)_i;
+    uint64_t state = suite_seed("given up", 9) + (uint64_t)_i;
 
     make_pages(300);
     OK(rig_checkpoint(&rig));
@@ -300,7 +300,7 @@ END_TEST
 
 START_TEST(refused_memory_gives_a_checkpoint_up_and_changes_nothing)
 {
-    uint64_t state = rig_seed("memory", 13), refused = 0, n = 1;
+    uint64_t state = suite_seed("memory", 13), refused = 0, n = 1;
     sdb_status status;
 
     make_pages(300);
@@ -406,7 +406,7 @@ static void expect_a_checkpoint(void)
 
 START_TEST(every_crash_leaves_a_whole_checkpoint)
 {
-    uint64_t seed = rig_seed("crash", 21) + (uint64_t)_i, state = seed, first;
+    uint64_t seed = suite_seed("crash", 21) + (uint64_t)_i, state = seed, first;
 
     rig_close(&rig);
     sdb__io_free(rig.io);

@@ -130,7 +130,7 @@ END_TEST
 
 START_TEST(a_crash_finds_what_the_last_checkpoint_had)
 {
-    uint64_t seed = rig_seed("a_crash_finds", 5), before[RIG_PAGES];
+    uint64_t seed = suite_seed("a_crash_finds", 5), before[RIG_PAGES];
 
     if (!rig.is_simulated) return;
     free_many();

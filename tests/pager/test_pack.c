@@ -60,7 +60,7 @@ enum { WAYS = sizeof ways / sizeof ways[0] };
 
 START_TEST(pages_come_back_and_take_whole_blocks)
 {
-    uint64_t random = rig_seed("pages_come_back", 7);
+    uint64_t random = suite_seed("pages_come_back", 7);
 
     for (unsigned i = 0; i < 400; i++) {
         size_t size;
@@ -205,7 +205,7 @@ END_TEST
 /* Whatever stands there, it ends and stays within its page (sanitizers see if it does not). */
 START_TEST(any_bytes_do_no_harm)
 {
-    uint64_t random = rig_seed("any_bytes", 11);
+    uint64_t random = suite_seed("any_bytes", 11);
 
     for (unsigned i = 0; i < ROUNDS; i++) {
         size_t size;
@@ -266,7 +266,7 @@ static void spoil(uint64_t *random, uint8_t *bytes, size_t size)
 /* Zstandard takes more for unpacking than for packing: a forged dictionary may be good for one. */
 START_TEST(dictionary_that_only_unpacks_packs_no_page)
 {
-    uint64_t random = rig_seed("only_unpacks", 19);
+    uint64_t random = suite_seed("only_unpacks", 19);
     const struct dictionary *dictionary;
     struct pack_room *plain = room;
     struct dictionaries set;

@@ -230,7 +230,7 @@ END_TEST
 
 START_TEST(random_taking_and_giving_agrees_with_the_model)
 {
-    uint64_t seed = rig_seed("space", 7), state = seed;
+    uint64_t seed = suite_seed("space", 7), state = seed;
     struct { uint64_t first, count; } runs[400];
     size_t count = 0;
 

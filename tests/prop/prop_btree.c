@@ -215,7 +215,7 @@ static void expect_empty(struct rig *rig, struct grove *g)
 
 START_TEST(a_tree_agrees_with_a_sorted_array)
 {
-    uint64_t seed = rig_seed("btree", 1000) + (uint64_t)_i;
+    uint64_t seed = suite_seed("btree", 1000) + (uint64_t)_i;
     uint32_t page_size = page_sizes[(unsigned)_i / SHAPES];
     unsigned steps = page_size == 65536 ? 400 : 900;
     static struct rig rig;
@@ -281,7 +281,7 @@ static sdb_status see_root(void *context, uint64_t root)
 
 START_TEST(a_range_that_is_cut_off_is_gone_and_all_else_stays)
 {
-    uint64_t seed = rig_seed("btree cut", 3000) + (uint64_t)_i;
+    uint64_t seed = suite_seed("btree cut", 3000) + (uint64_t)_i;
     uint32_t page_size = page_sizes[(unsigned)_i / SHAPES % 3];
     static struct rig rig;
     struct source src;
@@ -371,7 +371,7 @@ START_TEST(estimates_are_near_and_small_ones_exact)
 {
     static struct rig rig;
     struct pager_stats before, after;
-    uint64_t seed = rig_seed("btree estimate", 4000) + (uint64_t)_i;
+    uint64_t seed = suite_seed("btree estimate", 4000) + (uint64_t)_i;
     struct grove_census census;
     struct grove g;
     uint8_t key[8];
@@ -408,7 +408,7 @@ START_TEST(estimates_go_through_layers)
 {
     static struct rig rig;
     static uint8_t rooms[2][GROVE_KEY_MOST + 64];
-    uint64_t seed = rig_seed("btree estimate in layers", 5000) + (uint64_t)_i;
+    uint64_t seed = suite_seed("btree estimate in layers", 5000) + (uint64_t)_i;
     struct source src;
     struct grove g;
 
@@ -459,7 +459,7 @@ END_TEST
 
 START_TEST(a_tree_that_is_ended_leaves_nothing)
 {
-    uint64_t seed = rig_seed("btree end", 2000) + (uint64_t)_i;
+    uint64_t seed = suite_seed("btree end", 2000) + (uint64_t)_i;
     static struct rig rig;
     struct pager_stats stats;
     struct source src;

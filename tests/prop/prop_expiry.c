@@ -390,7 +390,7 @@ static void step(struct world *w)
 
 START_TEST(every_reader_sees_what_is_there_at_its_time)
 {
-    struct world w = {.random = kv_seed("prop_expiry", 12)};
+    struct world w = {.random = suite_seed("prop_expiry", 12)};
     uint64_t rounds = kv_number("ROUNDS", 60);
 
     w.room = malloc(VALUE_MOST);

@@ -316,7 +316,7 @@ START_TEST(snapshots_read_as_they_were_made_whatever_happens_since)
     uint64_t steps = kv_number("NAMED_STEPS", 1500);
 
     ck_assert_ptr_nonnull(w);
-    w->random = kv_seed("prop_named", 4711) + (uint64_t)_i * 1000;
+    w->random = suite_seed("prop_named", 4711) + (uint64_t)_i * 1000;
     w->io = kv_disk(w->random);
     w->options = kv_options(_i % 2 ? 8192 : 4096);
     w->db = kv_open(w->io, &w->options);

@@ -244,7 +244,7 @@ static void live(uint64_t seed)
 
 START_TEST(recovered_is_what_was_lived)
 {
-    uint64_t random = kv_seed("prop_recovery", sdb__random_seed());
+    uint64_t random = suite_seed("prop_recovery", sdb__random_seed());
 
     for (uint64_t round = kv_number("ROUNDS", 3); round; round--) live(random_next(&random));
 }

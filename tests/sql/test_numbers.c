@@ -70,7 +70,7 @@ START_TEST(bytes_are_ordered_as_values_are)
     static struct value values[VALUES];
     static struct buffer keys[VALUES];
     enum ordered_text how = (enum ordered_text)_i;
-    uint64_t random = kv_seed("test_numbers", sdb__random_seed());
+    uint64_t random = suite_seed("test_numbers", sdb__random_seed());
 
     for (unsigned i = 0; i < VALUES; i++) {
         values[i] = some_value(&random, how == ORDERED_DECIMAL ? "019.-" : plain, rooms[i]);
@@ -118,7 +118,7 @@ END_TEST
 
 START_TEST(a_real_number_is_read_as_the_library_reads_it)
 {
-    uint64_t random = kv_seed("test_numbers", sdb__random_seed());
+    uint64_t random = suite_seed("test_numbers", sdb__random_seed());
     struct value v;
     char text[64];
 
@@ -180,7 +180,7 @@ START_TEST(a_record_gives_back_what_was_put)
     static struct value values[VALUES], found[VALUES], missing[VALUES + 2];
     static uint16_t wanted[VALUES + 2];
     struct value *out[VALUES + 2], last[2];
-    uint64_t random = kv_seed("test_numbers", sdb__random_seed());
+    uint64_t random = suite_seed("test_numbers", sdb__random_seed());
     struct buffer record = {0};
 
     for (unsigned round = 0; round < ROUNDS; round++) {
@@ -211,7 +211,7 @@ START_TEST(a_damaged_record_is_noticed_or_harmless)
     const struct value missing[4] = {{.type = VALUE_NULL}};
     const struct value values[] = {value_text("some text", 9), value_int(100000),
                                    value_blob("xyz", 3), value_real(1.5)};
-    uint64_t random = kv_seed("test_numbers", sdb__random_seed());
+    uint64_t random = suite_seed("test_numbers", sdb__random_seed());
     struct value found[4], *out[4] = {&found[0], &found[1], &found[2], &found[3]};
     struct buffer record = {0};
 

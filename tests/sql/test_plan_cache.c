@@ -2,14 +2,6 @@
 /* test_plan_cache.c: a text that comes again is not planned again, and nobody can tell. */
 #include "tests/sql/sql_memory.h"
 
-static uint64_t hits(void)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    OK(sdb_stat(db, &stats));
-    return stats.plan_hits;
-}
-
 static sdb_stmt *prepare(const char *text)
 {
     sdb_stmt *stmt;
@@ -30,7 +22,7 @@ START_TEST(what_comes_again_is_kept_and_sees_what_has_changed)
         DO("INSERT INTO t SELECT count(*) + 1 FROM t;\n");
         GIVES("SELECT (SELECT max(a) FROM t)", ((char[]){(char)('0' + i), 0}));
     }
-    ck_assert_uint_eq(hits(), 2 * 7);
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 2 * 7);
 }
 END_TEST
 
@@ -46,7 +38,7 @@ START_TEST(it_begins_anew_and_is_nobody_elses)
     GIVES(text, "NULL;2");
     sdb_stmt_free(stmt);
     GIVES(text, "NULL;2");
-    ck_assert_uint_eq(hits(), 2);
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 2);
 }
 END_TEST
 
@@ -78,7 +70,7 @@ START_TEST(what_it_stands_on_may_go_before_it)
        "INSERT INTO p VALUES(1)");
     for (int i = 0; i < 3; i++) DO("INSERT INTO c VALUES(1)");
     for (int i = 0; i < 3; i++) GIVES("SELECT count(*) FROM c, p WHERE p = id", "3");
-    ck_assert_uint_eq(hits(), 1);
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 1);
     DO("DETACH m");
     GIVES("SELECT 1", "1");
 }
@@ -94,7 +86,7 @@ START_TEST(large_values_are_not_kept_with_it)
         OK(sdb_stmt_bind_blob(stmt, 1, large, sizeof large));
         sdb_stmt_free(stmt);
     }
-    ck_assert_uint_eq(hits(), 0);
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 0);
 }
 END_TEST
 
@@ -104,7 +96,7 @@ START_TEST(a_plan_for_an_empty_table_is_none_for_a_full_one)
     have_kept("SELECT max(a) FROM t");
     DO("INSERT INTO t SELECT value FROM generate_series(1, 5000)");
     GIVES("SELECT max(a) FROM t", "5000");
-    ck_assert_uint_eq(hits(), 0);
+    ck_assert_uint_eq(kv_stats(db).plan_hits, 0);
 }
 END_TEST
 

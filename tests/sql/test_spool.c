@@ -53,14 +53,6 @@ static void teardown(void)
     ck_assert_int_eq(atomic_load(&ledger.out), 0);
 }
 
-static sdb_stats stats(void)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    OK(sdb_stat(db, &stats));
-    return stats;
-}
-
 #define GIVES_ALSO(text, wanted) ck_assert_str_eq(sql_rows(narrow, text), wanted)
 
 struct answer {
@@ -86,12 +78,12 @@ static int take(void *context, sdb_stmt *stmt)
 static void ask(const char *text, uint64_t rows, bool spills)
 {
     struct answer answers[2] = {{0}};
-    sdb_stats before = stats(), after;
+    sdb_stats before = kv_stats(db), after;
 
     for (int i = 0; i < 2; i++)
         ck_assert_msg(sdb_sql_exec(i ? wide : narrow, text, take, &answers[i]) == SDB_OK, "%s: %s",
                       text, sdb_errmsg());
-    after = stats();
+    after = kv_stats(db);
     ck_assert_msg((after.spilled_bytes > before.spilled_bytes) == spills, "%s", text);
     ck_assert_msg(answers[0].digest == answers[1].digest, "%s", text);
     ck_assert_uint_eq(answers[0].rows, rows);
@@ -141,10 +133,10 @@ END_TEST
 /* Has the narrow one change the table, and tells what is in it then. */
 static void change(const char *text, const char *wanted)
 {
-    sdb_stats before = stats();
+    sdb_stats before = kv_stats(db);
 
     ck_assert_str_eq(sql_rows(narrow, text), "");
-    ck_assert_uint_gt(stats().spilled_bytes, before.spilled_bytes);
+    ck_assert_uint_gt(kv_stats(db).spilled_bytes, before.spilled_bytes);
     ck_assert_str_eq(sql_rows(wide, "SELECT count(*), sum(id), sum(k) FROM t"), wanted);
 }
 
@@ -250,10 +242,10 @@ START_TEST(a_pragma_says_how_much_a_transaction_keeps)
     sdb_stats before;
 
     for (int i = 0; i < 2; i++) {
-        before = stats();
+        before = kv_stats(db);
         ck_assert_str_eq(sql_rows(wide, i ? "PRAGMA cache_size = -100000; UPDATE t SET k = -k"
                                           : "UPDATE t SET k = -k"), "");
-        ck_assert((stats().spilled_bytes > before.spilled_bytes) == !i);
+        ck_assert((kv_stats(db).spilled_bytes > before.spilled_bytes) == !i);
     }
     ck_assert_str_eq(sql_rows(wide, "PRAGMA cache_size; PRAGMA cache_size = 500; PRAGMA "
                                     "cache_size"), "-100000;500");
@@ -278,7 +270,7 @@ END_TEST
 START_TEST(the_file_has_a_limit_too)
 {
     sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
-    uint64_t used = stats().used_bytes;
+    uint64_t used = kv_stats(db).used_bytes;
     sdb_sql *sql;
 
     options.memory_bytes = 500000;
@@ -287,7 +279,7 @@ START_TEST(the_file_has_a_limit_too)
     ck_assert_str_eq(sql_rows(sql, "SELECT s FROM t ORDER BY k"),
                      "SDB_LIMIT: the statement needs more than 300000 bytes of the database file "
                      "to sort, group or join in: have it do less, or raise file_bytes");
-    ck_assert_uint_le(stats().used_bytes, used);
+    ck_assert_uint_le(kv_stats(db).used_bytes, used);
     sdb_sql_close(sql);
 }
 END_TEST
@@ -311,7 +303,7 @@ START_TEST(a_failure_ends_the_statement_and_nothing_else)
     const int how_it_fails = _i % 3;
     struct answer answer;
     sdb_status status = SDB_IO;
-    uint64_t before = stats().spilled_bytes;
+    uint64_t before = kv_stats(db).spilled_bytes;
 
     GIVES_ALSO("DELETE FROM t WHERE id > 8000; PRAGMA soft_heap_limit = 500000", "500000");
     for (uint64_t n = 1; n < 100000; n += n / 2 + 1) {
@@ -330,7 +322,7 @@ START_TEST(a_failure_ends_the_statement_and_nothing_else)
                       sdb_errmsg());
     }
     ck_assert_int_eq(status, SDB_OK); /* it came to its end before that many operations */
-    ck_assert_uint_gt(stats().spilled_bytes, before);
+    ck_assert_uint_gt(kv_stats(db).spilled_bytes, before);
     ask("SELECT id, s FROM t ORDER BY k", 8000, true);
     ck_assert_str_eq(sql_rows(narrow, "PRAGMA integrity_check"), "ok");
 }
