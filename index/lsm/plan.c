@@ -3,7 +3,8 @@
  * plan.c
  *
  * Idea: a merge that is due takes along what its run would make due. It may come late if all become
- *   one before as much again has come: what it wrote would be written again soon.
+ *   one before as much again has come: what it wrote would be written again soon. So may that of
+ *   the smallest runs if their keys are new: it frees nothing, and one filter answers for them all.
  * Invariants: I1 a merge takes the newest runs, without a gap: nothing older is ever above anything
  *   newer. Costs: a pass over the runs.
  * Not here: which runs are busy, how a merge is done (index/kv/lsm_merge.c).
@@ -14,13 +15,13 @@ enum { RATIO = 8 };
 
 static const struct {
     unsigned most; /* so many runs of a level become one; */
-    unsigned late; /* so many if all become one before as much again has come */
+    unsigned late; /* so many if there is a reason to wait */
     unsigned part; /* of the rest that may be there twice: 1/part; 0: whatever there is */
     bool by_size;  /* whatever the newer runs have counts as if it were there twice */
 } strategies[LSM_STRATEGIES] = {
     [LSM_LAZY] = {RATIO, 2 * RATIO, 1, false},
     [LSM_LEVELED] = {2, 2, RATIO, true},
-    [LSM_TIERED] = {RATIO, RATIO, 0, false}};
+    [LSM_TIERED] = {RATIO, 2 * RATIO, 0, false}};
 
 unsigned sdb__lsm_level(uint64_t fill_bytes, uint64_t bytes)
 {
@@ -57,7 +58,7 @@ size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const stru
                      size_t count, bool has_base)
 {
     struct room room = {0, UINT64_MAX};
-    uint64_t taken_bytes = 0, bytes = 0;
+    uint64_t taken_bytes = 0, bytes = 0, again = 0;
     size_t taken = 0, end = 0;
 
     if (count && has_base && strategies[strategy].part) {
@@ -65,15 +66,17 @@ size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const stru
         if (strategies[strategy].by_size) count--;
     }
     for (unsigned level = 1; end < count; level++) {
-        unsigned alike = taken && sdb__lsm_level(fill_bytes, taken_bytes) == level, most;
+        unsigned alike = taken && sdb__lsm_level(fill_bytes, taken_bytes) == level;
+        bool waits;
 
         for (; end < count && sdb__lsm_level(fill_bytes, runs[end].bytes) <= level; end++) {
             alike += sdb__lsm_level(fill_bytes, runs[end].bytes) == level;
             bytes += runs[end].bytes;
+            again += runs[end].again;
         }
-        most = (double)bytes * room.rate < (double)room.bytes ? strategies[strategy].most
-                                                              : strategies[strategy].late;
-        if (alike < most) continue;
+        waits = (double)bytes * room.rate >= (double)room.bytes ||
+                (level == 1 && again * RATIO < bytes);
+        if (alike < (waits ? strategies[strategy].late : strategies[strategy].most)) continue;
         taken = end;
         taken_bytes = bytes;
     }
