@@ -78,7 +78,7 @@ configurations()
     part_mb=$(most $((part * 116 / 4 / 1048576)) 1)
     read=readrandom,readmissing,readseq,readreverse,seekrandom
     if [ "$ours" = sdb-lsm ]; then # five minutes of overwriting for twenty million entries
-        read=readrandom,readmissing,readseq,seekrandom,readwhilewriting
+        read=readrandom,readmissing,readseq,seekrandom,overwrite,readwhilewriting
         cat <<LINES
 base all fillrandom,$read,overwritesustained $reads --seconds=$((num * 15 / 1000000))
 batch all fillrandom --batch=1000
