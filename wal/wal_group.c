@@ -90,24 +90,22 @@ static void mark_locked(struct wal *wal, bool sync)
     }
 }
 
-/* Syncs the marked segments from `first` to `last`. His who has set `syncing`. */
-static sdb_status sync_marked(struct wal *wal, struct wal_segment *first, struct wal_segment *last,
-                              uint64_t *syncs)
+/* A sync that has begun, and reaches to `end`. */
+struct sync {
+    struct wal_segment *first, *last;
+    uint64_t end, begun, count;
+    bool is_paced; /* it is of more than the disk is to get at once */
+};
+
+/* Syncs the marked segments. His who has set `syncing`. */
+static sdb_status sync_marked(struct wal *wal, struct sync *sync)
 {
-    struct wal_segment *segment = first;
-
-    while (segment) {
-        struct io_op ops[WAL_DEPTH];
-        size_t count = 0;
-
-        for (; segment && count < WAL_DEPTH; segment = segment == last ? NULL : segment->next) {
-            if (!segment->syncing) continue;
-            ops[count++] =
-                (struct io_op){.file = segment->file, .kind = IO_SYNC, .context = segment};
-        }
-        if (count) TRY(sdb__io_run(wal->sync_queue, ops, count));
-        for (size_t i = 0; i < count; i++) ((struct wal_segment *)ops[i].context)->syncing = false;
-        *syncs += count;
+    for (struct wal_segment *s = sync->first; s; s = s == sync->last ? NULL : s->next) {
+        if (!s->syncing) continue;
+        TRY(sync->is_paced ? sdb__io_sync_paced(wal->sync_queue, s->file)
+                           : sdb__io_sync(wal->sync_queue, s->file));
+        s->syncing = false;
+        sync->count++;
     }
     return SDB_OK;
 }
@@ -123,19 +121,14 @@ static void settle_locked(struct wal *wal)
     }
 }
 
-/* A sync that has begun, and reaches to `end`. */
-struct sync {
-    struct wal_segment *first, *last;
-    uint64_t end, begun, count;
-};
-
 static struct sync begin_sync_locked(struct wal *wal)
 {
     assert(!wal->syncing);
     wal->syncing = true;
     wal->crowd = wal->waiting > wal->crowd ? wal->waiting : (wal->crowd + wal->waiting) / 2;
     return (struct sync){.first = wal->settled, .last = wal->current, .end = wal->position,
-                         .begun = sdb__clock_now_ns()};
+                         .begun = sdb__clock_now_ns(),
+                         .is_paced = wal->position - wal->durable > IO_BURST};
 }
 
 static void end_sync_locked(struct wal *wal, const struct sync *sync, sdb_status status)
@@ -162,7 +155,7 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool syncs)
     pthread_mutex_unlock(&wal->mutex);
 
     status = write_runs(wal, buffer, syncs, &sync.count);
-    if (status == SDB_OK && syncs) status = sync_marked(wal, sync.first, sync.last, &sync.count);
+    if (status == SDB_OK && syncs) status = sync_marked(wal, &sync);
 
     pthread_mutex_lock(&wal->mutex);
     if (syncs) end_sync_locked(wal, &sync, status);
@@ -193,7 +186,7 @@ static void sync_written_locked(struct wal *wal)
     assert(!wal->leading);
     mark_locked(wal, true);
     pthread_mutex_unlock(&wal->mutex);
-    status = sync_marked(wal, sync.first, sync.last, &sync.count);
+    status = sync_marked(wal, &sync);
     pthread_mutex_lock(&wal->mutex);
     end_sync_locked(wal, &sync, status);
     if (status == SDB_OK || MUTANT(failed_sync_forgotten))

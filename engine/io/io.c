@@ -471,3 +471,11 @@ sdb_status sdb__io_sync(struct io_queue *queue, struct io_file *file)
 
     return sdb__io_run(queue, &op, 1);
 }
+
+sdb_status sdb__io_sync_paced(struct io_queue *queue, struct io_file *file)
+{
+    struct io_op op = {.file = file, .kind = IO_SYNC};
+
+    if (!sdb__io_is_direct(file)) op.flags = IO_PACED;
+    return sdb__io_run(queue, &op, 1);
+}

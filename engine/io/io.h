@@ -38,7 +38,7 @@ enum io_kind {
     IO_PUNCH     /* give back the space of [offset, offset + size), which then reads as zeros */
 };
 
-enum { IO_LINK = 1 << 0 };
+enum { IO_LINK = 1 << 0, IO_PACED = 1 << 1 /* see sdb__io_sync_paced */ };
 
 /*
  * One operation. The caller owns it and its memory, and leaves both alone until it has come back.
@@ -186,6 +186,12 @@ SDB_MUST_USE sdb_status sdb__io_read(struct io_queue *queue, struct io_file *fil
 SDB_MUST_USE sdb_status sdb__io_write(struct io_queue *queue, struct io_file *file,
                                       const void *memory, size_t size, uint64_t offset);
 SDB_MUST_USE sdb_status sdb__io_sync(struct io_queue *queue, struct io_file *file);
+/*
+ * The same where more than IO_BURST bytes wait to be written: the disk gets them piece by piece, so
+ * that whoever else needs it meanwhile does not wait for all of them.
+ */
+enum { IO_BURST = 8 * 1024 * 1024 };
+SDB_MUST_USE sdb_status sdb__io_sync_paced(struct io_queue *queue, struct io_file *file);
 
 /* Counters of a backend since it was made; exact when nothing is in flight. */
 struct io_stats {

@@ -7,16 +7,26 @@
  * Invariants: I1 an interrupted call is called again, and a short one is carried on from where it
  * stopped. I2 a failed sync is reported and never repeated: the kernel has then forgotten which
  * pages were dirty, and a second one would say yes to a loss ("Can Applications Recover from fsync
- * Failures?", Rebello et al., ATC 2020).
- * Costs: one system call an operation; links cost nothing.
+ * Failures?", Rebello et al., ATC 2020). I3 who waits for a range is told of a failure in place of
+ * the sync behind it: so that is the sync's failure.
+ * Costs: one system call an operation; links cost nothing. A paced sync takes some for each piece of
+ * the file, in each pass (decision 035).
  * Not here: names, locks and sizes (posix_files.c, which io_uring uses too).
  */
 #include "engine/io/backend.h"
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
 #include <unistd.h>
+
+enum { PIECES_MOST = 8192 };         /* of IO_BURST; a larger file has larger ones */
+enum { FLUSH_NS = 2 * 1000 * 1000 }; /* of writing: clean pieces are not worth a flush each */
+enum { PASSES_MOST = 6, SHORT_PASS_NS = 30 * 1000 * 1000 };
 
 /* Reads or writes what is missing of the operation; returns an errno, or 0. */
 static int transfer(struct io_op *op, int fd)
@@ -64,6 +74,55 @@ static int sync_data(int fd)
     return result == 0 ? 0 : errno;
 }
 
+/* Has the disk empty its own cache. msync is the one call that syncs less than a whole file. */
+static int flush_disk(int fd, off_t at)
+{
+    void *page = mmap(NULL, 1, PROT_NONE, MAP_SHARED, fd, at);
+    int error;
+
+    if (page == MAP_FAILED) return 0; /* the sync at the end does it, at once */
+    error = msync(page, 1, MS_SYNC) == 0 ? 0 : errno;
+    (void)munmap(page, 1);
+    return error;
+}
+
+/* Has what is dirty written, a piece at a time. */
+static int write_back(int fd)
+{
+    uint64_t flushed = sdb__clock_now_ns();
+    struct stat about;
+    off_t piece;
+    int error = 0;
+
+    if (fstat(fd, &about) != 0) return errno;
+    piece = (about.st_size / IO_BURST / PIECES_MOST + 1) * IO_BURST;
+    for (off_t at = 0; at < about.st_size && !error; at += piece) {
+        if (sync_file_range(fd, at, piece, SYNC_FILE_RANGE_WRITE | SYNC_FILE_RANGE_WAIT_AFTER) != 0)
+            return errno;
+        if (sdb__clock_now_ns() - flushed < FLUSH_NS) continue;
+        error = flush_disk(fd, at);
+        flushed = sdb__clock_now_ns();
+    }
+    return error;
+}
+
+/* Others write on during a pass: it is repeated until it was too short for them to write much. */
+static int sync_paced(int fd)
+{
+    uint64_t took = UINT64_MAX;
+    int error = 0;
+
+    for (unsigned pass = 0; pass < PASSES_MOST && took > SHORT_PASS_NS && !error; pass++) {
+        uint64_t begun = sdb__clock_now_ns();
+
+        error = write_back(fd);
+        took = sdb__clock_now_ns() - begun;
+    }
+    /* Sandboxes lack the call, or forbid it: that says nothing of the disk. */
+    if (error == ENOSYS || error == EPERM || error == EINTR) error = 0;
+    return error && !MUTANT(failed_write_back_forgotten) ? error : sync_data(fd);
+}
+
 void sdb__posix_run(struct io_op *op)
 {
     int fd = ((struct posix_file *)op->file)->fd;
@@ -72,7 +131,7 @@ void sdb__posix_run(struct io_op *op)
     switch (op->kind) {
     case IO_READ:
     case IO_WRITE: error = transfer(op, fd); break;
-    case IO_SYNC: error = sync_data(fd); break;
+    case IO_SYNC: error = op->flags & IO_PACED ? sync_paced(fd) : sync_data(fd); break;
     case IO_ALLOCATE: error = allocate(op, fd, 0); break;
     case IO_PUNCH: error = allocate(op, fd, FALLOC_FL_PUNCH_HOLE | FALLOC_FL_KEEP_SIZE); break;
     }

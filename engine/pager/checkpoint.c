@@ -210,6 +210,16 @@ uint64_t sdb__pager_now_ms(void)
     return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
 }
 
+/* Makes all that has been written durable. */
+static sdb_status sync_pages(struct pager *p, struct io_queue *queue)
+{
+    uint64_t written = atomic_load(&p->written);
+    uint64_t bytes = (written - atomic_exchange(&p->synced, written)) * p->at.page_size;
+
+    return bytes > IO_BURST ? sdb__io_sync_paced(queue, p->options.file)
+                            : sdb__io_sync(queue, p->options.file);
+}
+
 /*
  * Writes `next` where the newest superblock is not, durable; then (`both`) over the old one as
  * well.
@@ -278,7 +288,7 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     next.chunks = p->cut_chunks;
     next.page_limit = p->cut_page_limit;
     sdb__kept_enter(p, &next);
-    if (!MUTANT(superblock_before_its_pages)) status = sdb__io_sync(queue, p->options.file);
+    if (!MUTANT(superblock_before_its_pages)) status = sync_pages(p, queue);
     if (status == SDB_OK) status = flip(p, queue, &next, both_slots);
     sdb__pool_queue_put(p, queue);
     if (status != SDB_OK) /* whether it is on disk nobody can say: nothing more may be written */

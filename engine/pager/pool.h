@@ -92,6 +92,7 @@ struct pager {
     struct pack_rooms rooms;
 
     _Atomic uint64_t dirty_count, evicted, written, read_ahead;
+    _Atomic uint64_t synced; /* `written` when the last checkpoint began to sync */
     _Atomic uint32_t fetching; /* frames of fetches that have begun and not ended */
     struct counters counters[POOL_SHARDS];
 };

@@ -431,8 +431,9 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
 static void take_turn(sdb_db *db)
 {
     if (pthread_mutex_trylock(&db->commit_lock) == 0) return;
-    atomic_store_explicit(&db->commit_waits, true, memory_order_relaxed);
+    atomic_fetch_add_explicit(&db->commits_waiting, 1, memory_order_relaxed);
     (void)pthread_mutex_lock(&db->commit_lock);
+    atomic_fetch_sub_explicit(&db->commits_waiting, 1, memory_order_relaxed);
 }
 
 sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,

@@ -146,7 +146,7 @@ struct sdb_db {
     pthread_mutex_t checkpoint_lock;
     pthread_mutex_t merge_lock;
     pthread_mutex_t commit_lock;
-    _Atomic bool commit_waits; /* a commit has found the lock taken: freeing.c lets it pass */
+    _Atomic unsigned commits_waiting; /* that found the lock taken: freeing.c lets them pass */
     uint64_t commit_ms;        /* the time of the commit that is being made, as the log has it */
     uint64_t last_commit;      /* number of the last commit that was applied */
     struct wal *_Atomic wal;   /* NULL before the first commit */

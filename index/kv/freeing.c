@@ -233,7 +233,7 @@ static void end_step(sdb_db *db)
     enum { WAKING_NS = 50000 };
 
     (void)pthread_mutex_unlock(&db->commit_lock);
-    if (atomic_exchange(&db->commit_waits, false)) sdb__clock_sleep_ns(WAKING_NS);
+    if (atomic_load(&db->commits_waiting)) sdb__clock_sleep_ns(WAKING_NS);
 }
 
 /* Frees all that was cut off; `of` NULL: whatever keyspace. */
