@@ -154,7 +154,9 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool syncs)
     mark_locked(wal, syncs);
     pthread_mutex_unlock(&wal->mutex);
 
-    status = write_runs(wal, buffer, syncs, &sync.count);
+    status = write_runs(wal, buffer, syncs && !sync.is_paced, &sync.count);
+    for (unsigned i = 0; sync.is_paced && i < buffer->run_count; i++)
+        buffer->runs[i].segment->syncing = true;
     if (status == SDB_OK && syncs) status = sync_marked(wal, &sync);
 
     pthread_mutex_lock(&wal->mutex);

@@ -9,8 +9,8 @@
  * pages were dirty, and a second one would say yes to a loss ("Can Applications Recover from fsync
  * Failures?", Rebello et al., ATC 2020). I3 who waits for a range is told of a failure in place of
  * the sync behind it: so that is the sync's failure.
- * Costs: one system call an operation; links cost nothing. A paced sync takes some for each piece of
- * the file, in each pass (decision 035).
+ * Costs: one system call an operation; links cost nothing. A paced sync takes some for each piece
+ * of the file, in each pass (decision 035).
  * Not here: names, locks and sizes (posix_files.c, which io_uring uses too).
  */
 #include "engine/io/backend.h"
@@ -112,14 +112,14 @@ static int sync_paced(int fd)
     uint64_t took = UINT64_MAX;
     int error = 0;
 
+    /* Sandboxes lack the call, or forbid it. Without flags it does nothing, and hears nothing. */
+    if (sync_file_range(fd, 0, 0, 0) != 0) return sync_data(fd);
     for (unsigned pass = 0; pass < PASSES_MOST && took > SHORT_PASS_NS && !error; pass++) {
         uint64_t begun = sdb__clock_now_ns();
 
         error = write_back(fd);
         took = sdb__clock_now_ns() - begun;
     }
-    /* Sandboxes lack the call, or forbid it: that says nothing of the disk. */
-    if (error == ENOSYS || error == EPERM || error == EINTR) error = 0;
     return error && !MUTANT(failed_write_back_forgotten) ? error : sync_data(fd);
 }
 

@@ -32,6 +32,8 @@ static int answer(int error)
 int __wrap_sync_file_range(int fd, off_t at, off_t size, unsigned flags)
 {
     (void)fd;
+    if (seen.range_error == ENOSYS) seen.ranges++;
+    if (!flags) return answer(seen.range_error == ENOSYS ? ENOSYS : 0);
     ck_assert(flags & SYNC_FILE_RANGE_WAIT_AFTER);
     ck_assert(at == 0 || at == seen.end);
     seen.ranges++;
@@ -88,6 +90,7 @@ END_TEST
 START_TEST(a_piece_that_fails_fails_the_sync)
 {
     IS(sync_with(EIO, 0), SDB_IO);
+    IS(sync_with(EPERM, 0), SDB_IO); /* as a file server may say */
     IS(sync_with(0, EIO), SDB_IO);
     IS(sync_with(ENOSPC, 0), SDB_FULL);
 }
