@@ -21,12 +21,12 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <sdb/sync.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/base/thread.h"
 #include "index/kv/body.h"
 #include "index/kv/recover_batch.h"
 #include "wal/wal_archive.h"
@@ -44,18 +44,13 @@ struct recovery {
     bool within;          /* a body of which a part was gathered, and not all */
     size_t limit_bytes;   /* of a batch */
     struct recover_batch batches[2];
-    unsigned filling, applying; /* the reader's, the applier's */
-    bool threaded;
+    struct recover_batch *filling; /* the reader's */
+    sdb_queue *full, *empty;       /* of batches; closed by who puts. NULL: there is one thread */
     uint64_t next_tell_ns;
 
     _Atomic uint64_t done, total; /* bytes of the log */
 
-    pthread_mutex_t lock;
-    pthread_cond_t changed;
-    bool full[2];
-    bool stop; /* the applier's wish */
-    bool read; /* the reader is done, with this: */
-    sdb_status status;
+    sdb_status status; /* that the reader has ended with */
     char sentence[512];
 };
 
@@ -89,17 +84,9 @@ static sdb_status step(void *context)
 /* Gives a sealed batch to the applier, and waits for the other one to be empty. */
 static sdb_status give(struct recovery *r)
 {
-    bool stop;
-
-    (void)pthread_mutex_lock(&r->lock);
-    r->full[r->filling] = true;
-    (void)pthread_cond_broadcast(&r->changed);
-    r->filling ^= 1;
-    while (r->full[r->filling] && !r->stop) (void)pthread_cond_wait(&r->changed, &r->lock);
-    stop = r->stop;
-    (void)pthread_mutex_unlock(&r->lock);
-    if (stop) return FAIL(SDB_CANCELLED, "applying the log has ended");
-    return SDB_OK;
+    (void)sdb_queue_put(r->full, &r->filling, 1, SDB_FOREVER);
+    if (sdb_queue_take(r->empty, &r->filling, 1, SDB_FOREVER)) return SDB_OK;
+    return FAIL(SDB_CANCELLED, "applying the log has ended");
 }
 
 static sdb_status apply(struct recovery *r, struct recover_batch *batch)
@@ -114,16 +101,16 @@ static sdb_status apply(struct recovery *r, struct recover_batch *batch)
 /* Ends the batch that is being filled. */
 static sdb_status hand_over(struct recovery *r)
 {
-    struct recover_batch *batch = &r->batches[r->filling];
+    struct recover_batch *batch = r->filling;
 
     if (batch->commits == 0) return SDB_OK;
     TRY(sdb__recover_batch_seal(batch));
-    return r->threaded ? give(r) : apply(r, batch);
+    return r->full ? give(r) : apply(r, batch);
 }
 
 static bool is_full(const struct recovery *r, size_t more)
 {
-    const struct recover_batch *batch = &r->batches[r->filling];
+    const struct recover_batch *batch = r->filling;
 
     return batch->bodies.size + more > r->limit_bytes ||
            batch->count > r->limit_bytes / sizeof(struct placed);
@@ -148,7 +135,7 @@ static sdb_status gather_ops(struct recovery *r, const uint8_t *ops, size_t size
         return FAIL(SDB_CORRUPT, "%s: commit %" PRIu64 " holds something that is no operation: "
                     "restore a backup", r->db->path, r->body.commit);
     if (is_full(r, size) || !keyed) TRY(hand_over(r));
-    batch = &r->batches[r->filling];
+    batch = r->filling;
     TRY(sdb__recover_batch_take(batch, r->body.commit, r->body.time_ms, ops, size,
                                 count));
     batch->in_order = !keyed;
@@ -217,65 +204,59 @@ static void read_all(struct recovery *r)
     r->status = status;
 }
 
-static void *reader_main(void *context)
+static void read_beside(void *context, sdb_status status)
 {
     struct recovery *r = context;
 
+    (void)status; /* it has no deadline, and the applier waits for it */
     read_all(r);
-    (void)pthread_mutex_lock(&r->lock);
-    r->read = true;
-    (void)pthread_cond_broadcast(&r->changed);
-    (void)pthread_mutex_unlock(&r->lock);
-    return NULL;
+    sdb_queue_close(r->full);
 }
 
 /* ---- applying ----------------------------------------------------------------------------- */
 
-/* Waits for a full batch, telling of the progress meanwhile. False: there will be none. */
-static bool take(struct recovery *r)
+/* Has a worker read, and applies what comes. */
+static sdb_status apply_all(struct recovery *r, sdb_workers *workers)
 {
-    bool full;
+    sdb_task reading = {.run = read_beside, .context = r};
+    struct recover_batch *batch = &r->batches[1];
+    sdb_status status = SDB_OK;
 
-    (void)pthread_mutex_lock(&r->lock);
-    while (!r->full[r->applying] && !r->read) (void)pthread_cond_wait(&r->changed, &r->lock);
-    full = r->full[r->applying];
-    (void)pthread_mutex_unlock(&r->lock);
-    return full;
-}
-
-static void give_back(struct recovery *r, bool stop)
-{
-    (void)pthread_mutex_lock(&r->lock);
-    r->full[r->applying] = false;
-    r->stop = stop;
-    (void)pthread_cond_broadcast(&r->changed);
-    (void)pthread_mutex_unlock(&r->lock);
-    r->applying ^= 1;
+    if (sdb_workers_give(workers, &reading) != SDB_OK)
+        return FAIL(SDB_NOMEM, "cannot start a thread to read the log: open with "
+                    "SDB_OPEN_NO_THREADS, or allow more threads");
+    while (status == SDB_OK && sdb_queue_put(r->empty, &batch, 1, SDB_FOREVER) &&
+           sdb_queue_take(r->full, &batch, 1, SDB_FOREVER))
+        status = apply(r, batch);
+    sdb_queue_close(r->empty);
+    sdb_workers_drain(workers);
+    return status;
 }
 
 static sdb_status run_threads(struct recovery *r)
 {
-    sdb_status status = SDB_OK;
-    pthread_t reader;
+    const sdb_queue_options two = {.size = sizeof two, .element_size = sizeof r->filling,
+                                   .capacity = 2};
+    const sdb_workers_options one = {.size = sizeof one, .threads = 1};
+    sdb_workers *workers = NULL;
+    sdb_status status = sdb_workers_new(r->db->allocator, &one, &workers);
 
-    if (!sdb__thread_start(&reader, reader_main, r))
-        return FAIL(SDB_NOMEM, "cannot start a thread to read the log: open with "
-                    "SDB_OPEN_NO_THREADS, or allow more threads");
-    while (status == SDB_OK && take(r)) {
-        status = apply(r, &r->batches[r->applying]);
-        give_back(r, status != SDB_OK);
-    }
-    (void)pthread_join(reader, NULL);
+    if (status == SDB_OK) status = sdb_queue_new(r->db->allocator, &two, &r->full);
+    if (status == SDB_OK) status = sdb_queue_new(r->db->allocator, &two, &r->empty);
+    if (status == SDB_OK) status = apply_all(r, workers);
+    sdb_workers_free(workers);
+    sdb_queue_free(r->full);
+    sdb_queue_free(r->empty);
     return status;
 }
 
 static sdb_status run(struct recovery *r)
 {
-    r->threaded = !(r->db->options.flags & SDB_OPEN_NO_THREADS);
-    if (r->threaded)
-        TRY(run_threads(r));
-    else
+    r->filling = &r->batches[0];
+    if (r->db->options.flags & SDB_OPEN_NO_THREADS)
         read_all(r);
+    else
+        TRY(run_threads(r));
     if (r->status == SDB_OK || r->status == SDB_NOMEM) return r->status;
     return FAIL(r->status, "%s", r->sentence);
 }
@@ -302,11 +283,7 @@ sdb_status sdb__replay(sdb_db *db, struct replay *what)
                                                                            : (size_t)limit;
     sdb__pager_lend(db->pager, BATCHES_COST * (uint64_t)r.limit_bytes);
     r.batches[0].allocator = r.batches[1].allocator = r.body.allocator = db->allocator;
-    (void)pthread_mutex_init(&r.lock, NULL);
-    (void)pthread_cond_init(&r.changed, NULL);
     status = run(&r);
-    (void)pthread_cond_destroy(&r.changed);
-    (void)pthread_mutex_destroy(&r.lock);
     sdb__recover_batch_done(&r.batches[0]);
     sdb__recover_batch_done(&r.batches[1]);
     sdb__body_done(&r.body);
