@@ -101,6 +101,7 @@ AC_SUBST([PTHREAD_LIBS])
 SDB_PEER([LMDB], [lmdb], [lmdb.h], [lmdb], [mdb_env_create])
 SDB_PEER([ROCKSDB], [rocksdb], [rocksdb/c.h], [rocksdb], [rocksdb_open])
 SDB_PEER([LEVELDB], [], [leveldb/c.h], [leveldb], [leveldb_open])
+AM_CONDITIONAL([HAVE_LEVELDB_CACHE], [test $have_LEVELDB = yes && test -n "$CXX"])
 SDB_PEER([SQLITE], [sqlite3], [sqlite3.h], [sqlite3], [sqlite3_open_v2])
 SDB_PEER([WIREDTIGER], [wiredtiger], [wiredtiger.h], [wiredtiger], [wiredtiger_open])
 # Building blocks to compare with (bench/blocks.c).

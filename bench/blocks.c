@@ -9,16 +9,16 @@
  */
 #include "bench/blocks.h"
 
+#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 #include <sdb/guard.h>
 #include <sdb/table.h>
 
 #include "engine/base/clock.h"
 
-enum { RUNS = 5 };
+enum { RUNS = 5, SLOW_NS = 50000 };
 
 double blocks_since(const struct work *work, uint64_t *begin)
 {
@@ -79,29 +79,36 @@ static void report(const struct contest *c, struct work *work)
     }
 }
 
-/* Nanoseconds that this thread has had a processor. */
-static uint64_t cpu_ns(void)
-{
-    struct timespec now;
+/* Of many short spans of time: the longest, and how many were above SLOW_NS. */
+struct spans {
+    uint64_t end, longest, slow;
+};
 
-    (void)clock_gettime(CLOCK_THREAD_CPUTIME_ID, &now);
-    return (uint64_t)now.tv_sec * SDB_SECOND_NS + (uint64_t)now.tv_nsec;
+static void end_span(struct spans *s)
+{
+    uint64_t begin = s->end;
+
+    s->end = sdb_clock_ns();
+    if (s->end - begin > s->longest) s->longest = s->end - begin;
+    s->slow += s->end - begin > SLOW_NS;
 }
 
-/* The longest time that one key takes, while a table grows to all of them. */
-static void report_longest(const struct work *w)
+/* The slowest puts while a table grows; and what the machine does to an empty loop in that time. */
+static void report_slowest(const struct work *w)
 {
-    uint64_t longest = 0, begin, end;
+    const uint64_t begin = sdb_clock_ns();
+    struct spans puts = {.end = begin}, idle;
     sdb_table *t;
 
     blocks_must(sdb_table_new(NULL, &t) == SDB_OK);
-    begin = cpu_ns();
-    for (uint64_t i = 0; i < w->count; i++, begin = end) {
-        blocks_must(sdb_table_put(t, (sdb_slice){&w->keys[i], 8}, &w->keys[i], NULL) == SDB_OK);
-        end = cpu_ns();
-        if (end - begin > longest) longest = end - begin;
-    }
-    printf("%-10s %-18s %8llu\n", "table", "longest put", (unsigned long long)longest);
+    for (uint64_t i = 0; i < w->count; i++, end_span(&puts))
+        blocks_must(sdb_table_put(t, (sdb_slice){&i, sizeof i}, t, NULL) == SDB_OK);
+    for (idle = (struct spans){.end = puts.end}; idle.end - puts.end < puts.end - begin;)
+        end_span(&idle);
+    printf("%-10s %-18s %8" PRIu64 "   %-10s %8" PRIu64 "\n", "growing", "longest put",
+           puts.longest, "no work", idle.longest);
+    printf("%-10s %-18s %8" PRIu64 "   %-10s %8" PRIu64 "\n", "growing", "count above 50000",
+           puts.slow, "no work", idle.slow);
     sdb_table_free(t);
 }
 
@@ -122,7 +129,8 @@ static int make_keys(struct work *work)
 
 int main(int argc, char **argv)
 {
-    static const struct contest *const all[] = {key_contests, sync_contests, lone_contests};
+    static const struct contest *const all[] = {key_contests, cache_contests, sync_contests,
+                                                lone_contests};
     struct work work = {.count = argc > 1 ? strtoull(argv[1], NULL, 10) : 1000000};
     const char *only = argc > 2 ? argv[2] : NULL;
 
@@ -132,7 +140,8 @@ int main(int argc, char **argv)
     }
     printf("%llu keys, or operations; ns for each, medians of %d runs; the best peer beside it\n",
            (unsigned long long)work.count, RUNS);
-    if (!only) report_longest(&work); /* while the allocator has nothing to tidy up */
+    /* first, while the allocator has nothing to tidy up */
+    if (!only || strcmp(only, "growing") == 0) report_slowest(&work);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++)
         for (const struct contest *c = all[i]; c->name; c++)
             if (!only || strcmp(only, c->name) == 0) report(c, &work);

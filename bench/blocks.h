@@ -36,7 +36,7 @@ struct contest {
 };
 
 /* Ended by one without a name. */
-extern const struct contest key_contests[], sync_contests[], lone_contests[];
+extern const struct contest key_contests[], cache_contests[], sync_contests[], lone_contests[];
 
 /* Nanoseconds for each of the work's keys since *begin, which is then now. */
 double blocks_since(const struct work *work, uint64_t *begin);

@@ -2,8 +2,6 @@
 /* blocks_lone.c: what blocks cost that are measured without another library beside them. */
 #include "bench/blocks.h"
 
-#include <stdatomic.h>
-#include <stdbool.h>
 #include <stdlib.h>
 #include <sdb/blocks.h>
 #include <sdb/promise.h>
@@ -56,43 +54,6 @@ static void run_pairing(struct work *w, double ns[OPS_MOST])
 }
 
 /* ---- keys --------------------------------------------------------------------------------- */
-
-static sdb_cache *cache;
-
-static bool pin(sdb_slice key)
-{
-    sdb_cached *cached = sdb_cache_pin(cache, key);
-
-    if (cached) sdb_cache_unpin(cache, cached);
-    return cached != NULL;
-}
-
-/* Each thread goes through the keys in an order of its own. */
-static void *pin_or_put(void *context)
-{
-    static _Atomic uint64_t threads;
-    const uint64_t step = 7919 + 2 * threads++;
-    struct work *w = context;
-
-    for (uint64_t i = 0; i < w->count; i++) {
-        sdb_slice key = key_at(w, i * step % w->count);
-
-        if (!pin(key)) MUST(sdb_cache_put(cache, key, w, 100, 0, NULL));
-    }
-    return NULL;
-}
-
-/* Half of the keys fit. */
-static void run_cache(struct work *w, double ns[OPS_MOST])
-{
-    const sdb_cache_options options = {.size = sizeof options, .bytes = w->count * 150};
-
-    MUST(sdb_cache_new(NULL, &options, &cache));
-    TIME(w, ns[0], MUST(sdb_cache_put(cache, key_at(w, i), w, 100, 0, NULL)));
-    TIME(w, ns[1], w->sum += pin(key_at(w, i)));
-    ns[2] = blocks_run_two(w, pin_or_put);
-    sdb_cache_free(cache);
-}
 
 static void run_filters(struct work *w, double ns[OPS_MOST])
 {
@@ -202,7 +163,6 @@ const struct contest lone_contests[] = {
     {"heap", {"put", "take"}, .ours = run_heap},
     {"minmax", {"put", "take"}, .ours = run_minmax},
     {"pairing", {"put", "take"}, .ours = run_pairing},
-    {"cache", {"put", "pin", "either, 2 threads"}, .ours = run_cache},
     {"filters", {"fuse, has", "cuckoo, has", "counting, has"}, .ours = run_filters},
     {"ring", {"rendezvous", "maglev", "ketama", "jump"}, .ours = run_rings},
     {"guard", {"limiter", "breaker", "retry"}, .ours = run_guards},

@@ -12,13 +12,10 @@
 
 #include <stdbool.h>
 #include <stdint.h>
-#include <string.h>
 
-#include "engine/base/bytes.h"
+enum { BLOOM_LINE = 64, BLOOM_WORDS = BLOOM_LINE / 8, BLOOM_MIXED = 7 };
 
-enum { BLOOM_LINE = 64, BLOOM_WORDS = BLOOM_LINE / 8 };
-
-/* A number out of which `count` places of 9 bits each can be taken, 7 at most. */
+/* A number out of which BLOOM_MIXED places of 9 bits each can be taken. */
 static inline uint64_t bloom_mix(uint64_t hash)
 {
     uint64_t mixed = (hash ^ hash >> 32) * UINT64_C(0x9e3779b97f4a7c15);
@@ -26,32 +23,52 @@ static inline uint64_t bloom_mix(uint64_t hash)
     return mixed ^ mixed >> 29;
 }
 
-/* The bits of a key: eight words, in which `probes` bits are set, or fewer. */
-static inline void bloom_spread(uint64_t hash, unsigned probes, uint64_t words[BLOOM_WORDS])
-{
-    uint64_t mixed = bloom_mix(hash);
+/* What a hash goes on by when the places of one mixture are used up. */
+#define BLOOM_STEP UINT64_C(0xd1342543de82ef95)
 
-    memset(words, 0, BLOOM_LINE);
-    for (unsigned i = 0; i < probes; i++, mixed >>= 9) {
-        if (i && i % 7 == 0) mixed = bloom_mix(hash += UINT64_C(0xd1342543de82ef95));
-        words[mixed >> 6 & 7] |= UINT64_C(1) << (mixed & 63);
+/* The places of a key's bits, 0 to 511, one after the other. Begin with the hash alone. */
+struct bloom_places {
+    uint64_t hash, mixed;
+    unsigned left;
+};
+
+static inline unsigned bloom_next(struct bloom_places *p)
+{
+    if (p->left) {
+        p->mixed >>= 9;
+    } else {
+        p->mixed = bloom_mix(p->hash);
+        p->hash += BLOOM_STEP;
+        p->left = BLOOM_MIXED;
+    }
+    p->left--;
+    return p->mixed & 511;
+}
+
+/* Sets the `probes` bits of a key. */
+static inline void bloom_set(uint8_t *line, uint64_t hash, unsigned probes)
+{
+    for (struct bloom_places places = {.hash = hash}; probes; probes--) {
+        unsigned place = bloom_next(&places);
+
+        line[place / 8] |= (uint8_t)(1 << place % 8);
     }
 }
 
-/* Has a line all these bits? */
-static inline bool bloom_has(const uint8_t *line, const uint64_t words[BLOOM_WORDS])
+/* Has a line all of them? */
+static inline bool bloom_has_each(const uint8_t *line, uint64_t hash, unsigned probes)
 {
-    uint64_t missing = 0;
+    unsigned all = 1;
 
-    for (unsigned k = 0; k < BLOOM_WORDS; k++) missing |= words[k] & ~get_u64(line + 8 * k);
-    return missing == 0;
+    for (struct bloom_places places = {.hash = hash}; probes; probes--) {
+        unsigned place = bloom_next(&places);
+
+        all &= (unsigned)line[place / 8] >> place % 8;
+    }
+    return all;
 }
 
-/* Sets them. */
-static inline void bloom_set(uint8_t *line, const uint64_t words[BLOOM_WORDS])
-{
-    for (unsigned k = 0; k < BLOOM_WORDS; k++)
-        put_u64(line + 8 * k, words[k] | get_u64(line + 8 * k));
-}
+/* The same, of several at once where the processor can. */
+bool sdb__bloom_has(const uint8_t *line, uint64_t hash, unsigned probes);
 
 #endif

@@ -74,21 +74,13 @@ static void plan_bits(struct filter_part *part, double wrong) { plan(part, wrong
 
 static bool add_bits(struct filter_part *part, uint64_t hash)
 {
-    uint64_t words[BLOOM_WORDS];
-
-    bloom_spread(hash, part->grade, words);
-    bloom_set(line_of(part, hash), words);
+    bloom_set(line_of(part, hash), hash, part->grade);
     return true;
 }
 
 static bool has_bits(const struct filter_part *part, uint64_t hash)
 {
-    const uint8_t *line = line_of(part, hash);
-    uint64_t words[BLOOM_WORDS];
-
-    __builtin_prefetch(line);
-    bloom_spread(hash, part->grade, words);
-    return bloom_has(line, words);
+    return sdb__bloom_has(line_of(part, hash), hash, part->grade);
 }
 
 const struct filter_kind sdb__filter_bloom = {plan_bits, size, add_bits, has_bits, NULL};
@@ -103,7 +95,7 @@ static void spread_counters(uint64_t hash, unsigned probes, uint8_t places[PROBE
     uint64_t mixed = bloom_mix(hash);
 
     for (unsigned i = 0; i < probes; i++, mixed >>= 7) {
-        if (i && i % 9 == 0) mixed = bloom_mix(hash += UINT64_C(0xd1342543de82ef95));
+        if (i && i % 9 == 0) mixed = bloom_mix(hash += BLOOM_STEP);
         places[i] = mixed % COUNTERS;
     }
 }

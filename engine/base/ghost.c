@@ -41,27 +41,39 @@ void sdb__ghost_done(struct ghost *ghost, const sdb_allocator *allocator)
     *ghost = (struct ghost){0};
 }
 
-/* The table entry where a key belongs if nothing is in its way (Fibonacci hashing). */
-static uint32_t home(const struct ghost *ghost, uint64_t key)
+/* Fibonacci hashing. Within `mask`: the entry where a key belongs if nothing is in its way. */
+static uint32_t hash_of(uint64_t key)
 {
-    return (uint32_t)(key * UINT64_C(0x9e3779b97f4a7c15) >> 32) & ghost->mask;
+    return (uint32_t)(key * UINT64_C(0x9e3779b97f4a7c15) >> 32);
+}
+
+/* The place in the ring that an entry names; of a free one, none that there is. */
+static uint32_t place_at(const struct ghost *ghost, uint32_t at)
+{
+    return (ghost->table[at] & ghost->mask) - 1;
 }
 
 /* The table entry that names the key, or the free one where it would stand. */
 static uint32_t find(const struct ghost *ghost, uint64_t key)
 {
-    uint32_t at = home(ghost, key);
+    uint32_t hash = hash_of(key), at = hash & ghost->mask;
 
-    while (ghost->table[at] && ghost->ring[ghost->table[at] - 1] != key)
+    while (ghost->table[at] &&
+           ((ghost->table[at] ^ hash) > ghost->mask || ghost->ring[place_at(ghost, at)] != key))
         at = (at + 1) & ghost->mask;
     return at;
+}
+
+void sdb__ghost_near(const struct ghost *ghost, uint64_t key)
+{
+    __builtin_prefetch(&ghost->table[hash_of(key) & ghost->mask]);
 }
 
 /* Frees a table entry and moves those back that were in its way (I2). */
 static void clear(struct ghost *ghost, uint32_t hole)
 {
     for (uint32_t at = (hole + 1) & ghost->mask; ghost->table[at]; at = (at + 1) & ghost->mask) {
-        uint32_t wanted = home(ghost, ghost->ring[ghost->table[at] - 1]);
+        uint32_t wanted = hash_of(ghost->ring[place_at(ghost, at)]);
 
         if (((at - wanted) & ghost->mask) < ((at - hole) & ghost->mask)) continue;
         ghost->table[hole] = ghost->table[at];
@@ -77,13 +89,14 @@ void sdb__ghost_add(struct ghost *ghost, uint64_t key)
     (void)sdb__ghost_take(ghost, key); /* I1: it is remembered at its newest place */
     if (ghost->filled == ghost->capacity) {
         at = find(ghost, ghost->ring[ghost->next]);
-        if (ghost->table[at] == ghost->next + 1) clear(ghost, at);
+        if (place_at(ghost, at) == ghost->next) clear(ghost, at);
     } else {
         ghost->filled++;
     }
     ghost->ring[ghost->next] = key;
-    ghost->table[find(ghost, key)] = ghost->next + 1;
+    ghost->table[find(ghost, key)] = (hash_of(key) & ~ghost->mask) | (ghost->next + 1);
     ghost->next = ghost->next + 1 < ghost->capacity ? ghost->next + 1 : 0;
+    if (ghost->filled == ghost->capacity) sdb__ghost_near(ghost, ghost->ring[ghost->next]);
 }
 
 bool sdb__ghost_take(struct ghost *ghost, uint64_t key)
@@ -104,7 +117,7 @@ sdb_status sdb__ghost_grow(struct ghost *ghost, const sdb_allocator *allocator, 
 
     TRY(sdb__ghost_init(&more, allocator, capacity));
     for (uint32_t left = ghost->filled; left; left--) {
-        if (ghost->table[find(ghost, ghost->ring[at])] == at + 1)
+        if (place_at(ghost, find(ghost, ghost->ring[at])) == at)
             sdb__ghost_add(&more, ghost->ring[at]);
         at = at + 1 < ghost->capacity ? at + 1 : 0;
     }

@@ -13,7 +13,7 @@
 
 struct ghost {
     uint64_t *ring;     /* the last `capacity` keys that were added, in a circle */
-    uint32_t *table;    /* 1 + where in the ring a key stands; 0: free */
+    uint32_t *table;    /* 1 + where in the ring a key stands, above `mask` its hash; 0: free */
     uint32_t capacity;
     uint32_t mask;      /* of the table */
     uint32_t next;      /* where the next key goes */
@@ -33,5 +33,7 @@ SDB_MUST_USE sdb_status sdb__ghost_grow(struct ghost *ghost, const sdb_allocator
 void sdb__ghost_add(struct ghost *ghost, uint64_t key);
 /* Forgets a key; true if it was remembered. Its room comes free when it would have been oldest. */
 bool sdb__ghost_take(struct ghost *ghost, uint64_t key);
+/* Has the memory brought near that either will need. */
+void sdb__ghost_near(const struct ghost *ghost, uint64_t key);
 
 #endif

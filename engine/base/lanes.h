@@ -43,6 +43,14 @@ static inline unsigned lanes_equal(const void *bytes, uint8_t byte)
     return lanes_bits((lanes)(lanes_at(bytes) == byte));
 }
 
+/* The same of a byte that is given four times, which SSE2 spreads in one step. */
+static inline unsigned lanes_equal_four(const void *bytes, uint32_t four)
+{
+    const uint32_t all __attribute__((vector_size(16))) = {four, four, four, four};
+
+    return lanes_bits((lanes)(lanes_at(bytes) == (lanes)all));
+}
+
 /* Those that are `byte` or above. */
 static inline unsigned lanes_from(const void *bytes, uint8_t byte)
 {

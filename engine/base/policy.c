@@ -44,7 +44,6 @@ struct policy {
     uint32_t capacity;
     policy_uses *uses;
     size_t stride;
-    uint32_t count; /* of slots in all queues */
     uint32_t *newer, *older; /* neighbours in the queue */
     uint8_t *where;
     uint32_t hand;           /* SIEVE: the next to be judged; POLICY_NONE: begin at the tail */
@@ -53,6 +52,7 @@ struct policy {
     struct sketch sketch;    /* TINYLFU */
     uint8_t *frequency;      /* LFU: uses since it came, which was one */
     unsigned age;            /* LFU: the queue of the last victim; the worth of others is above */
+    uint32_t count;          /* of slots in all queues */
     struct queue queues[QUEUES];
 };
 
@@ -248,6 +248,11 @@ static void balance_tinylfu(struct policy *p, uint32_t small_most)
 
 /* ---- the same for all ---- */
 
+void sdb__policy_near(const struct policy *p, uint64_t key)
+{
+    if (p->kind == SDB_CACHE_S3FIFO) sdb__ghost_near(&p->ghost, key);
+}
+
 void sdb__policy_insert(struct policy *p, uint32_t slot, uint64_t key)
 {
     unsigned which = QUEUE_MAIN;
@@ -272,7 +277,6 @@ void sdb__policy_insert(struct policy *p, uint32_t slot, uint64_t key)
 
 void sdb__policy_hit(struct policy *p, uint32_t slot)
 {
-    assert(p->where[slot] < QUEUES);
     switch (p->kind) {
     case SDB_CACHE_LRU: renew(p, slot); break;
     case SDB_CACHE_LFU: add_uses(p, slot, 1); break;
@@ -436,6 +440,7 @@ uint32_t sdb__policy_victim(struct policy *p)
     case SDB_CACHE_FIFO: slot = p->queues[QUEUE_MAIN].tail; break;
     case SDB_CACHE_TINYLFU: slot = victim_tinylfu(p); break;
     }
+    if (p->keys) sdb__policy_near(p, p->keys[slot]);
     sdb__policy_take(p, slot);
     return slot;
 }

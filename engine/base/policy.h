@@ -100,5 +100,7 @@ uint32_t sdb__policy_cost(sdb_cache_policy kind);
 
 /* "s3fifo" and so on; the first is DEFAULT's. NULL for what is no policy. */
 const char *sdb__policy_name(sdb_cache_policy kind);
+/* Has the memory brought near that inserting a key will need. */
+void sdb__policy_near(const struct policy *policy, uint64_t key);
 
 #endif

@@ -15,5 +15,7 @@ enum { TABLE_HEAD = 8 }; /* bytes in front of a key that is lent */
  * in front of a key that is put, which begin at a multiple of four. For a table without keys.
  */
 void sdb__table_borrow(sdb_table *table);
+/* Has the slots of a key brought near, for who cannot guess whether it is there. */
+void sdb__table_near(const sdb_table *table, sdb_slice key);
 
 #endif

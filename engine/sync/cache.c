@@ -26,6 +26,7 @@
 #include "engine/base/policy.h"
 #include "engine/base/status.h"
 #include "engine/base/table.h"
+#include "engine/base/thread.h"
 
 enum { PARTS = 16, PARTS_MOST = 256, KEY_MOST = 65536, FIRST_SLOTS = 64, LINE = 64 };
 enum { ITEM_COST = 192 }; /* the item, its slot, and its place in the table */
@@ -33,37 +34,42 @@ enum { ITEM_COST = 192 }; /* the item, its slot, and its place in the table */
 #define BYTES_DEFAULT (UINT64_C(64) << 20)
 #define SHARE_LEAST (UINT64_C(1) << 20)
 
+/* What each pin needs stands first, here and in a part: in one line of memory, if it can. */
 struct item {
     sdb_cached face;   /* first: what the caller knows of it */
     struct part *part;
+    uint64_t end_ns;   /* 0: it does not expire */
+    unsigned refs;     /* I1 */
+    uint32_t slot;     /* POLICY_NONE: it has none */
+    bool kept, is_making, has_value;
+    uint32_t key_size;
     struct item *next; /* of those to be freed */
     uint64_t hash;
     uint64_t bytes;    /* with ITEM_COST and the key */
-    uint64_t end_ns;   /* 0: it does not expire */
-    size_t place;      /* in the heap, if it does */
+    size_t place;      /* in the heap, if it expires */
     char *why;         /* it could not be made: the sentence; NULL: no memory for it */
     sdb_status status; /* and the answer */
-    unsigned refs;     /* I1 */
-    uint32_t slot;     /* POLICY_NONE: it has none */
-    uint32_t key_size;
-    bool kept, is_making, has_value;
     alignas(TABLE_HEAD) uint8_t head[TABLE_HEAD]; /* the table's */
     uint8_t key[];
 };
 
 struct part {
     alignas(LINE) pthread_mutex_t lock;
-    pthread_cond_t made; /* something is not being made any more */
-    sdb_table *items;
+    uint64_t hits, bytes;
+    uint32_t unpinned;   /* items with a slot that nobody has */
+    uint32_t spare_count;
+    /* seldom changed, so that each processor may keep them */
+    alignas(LINE) sdb_table *items;
     sdb_heap *ends;
     struct policy *policy;
     struct item **slots;
     policy_uses *uses;
     uint32_t *spare;     /* slots that are free; the last one is taken first */
-    uint32_t slot_count, spare_count;
-    uint64_t bytes, bytes_most;
-    uint64_t unpinned;   /* items with a slot that nobody has */
-    uint64_t hits, misses, evicted, expired;
+    uint32_t slot_count;
+    uint64_t bytes_most;
+    alignas(LINE) uint64_t misses;
+    uint64_t evicted, expired;
+    pthread_cond_t made; /* something is not being made any more */
 };
 
 struct sdb_cache {
@@ -74,6 +80,16 @@ struct sdb_cache {
     unsigned part_count;
     struct part parts[];
 };
+
+/* Whoever has it is done sooner than one has fallen asleep. */
+static void lock_part(struct part *p)
+{
+    for (unsigned looks = 0; looks < LOOKS_MOST; looks++) {
+        if (pthread_mutex_trylock(&p->lock) == 0) return;
+        pause_between_looks();
+    }
+    (void)pthread_mutex_lock(&p->lock);
+}
 
 static sdb_slice key_of(const struct item *item)
 {
@@ -239,8 +255,9 @@ static struct part *enter_part(sdb_cache *c, sdb_slice key, uint64_t *out_hash)
     struct part *p;
 
     *out_hash = sdb__digest(key.data, key.size, c->seed);
-    p = &c->parts[*out_hash % c->part_count];
-    (void)pthread_mutex_lock(&p->lock);
+    p = &c->parts[(*out_hash >> 32) * c->part_count >> 32];
+    lock_part(p);
+    if (key.size <= LINE) sdb__table_near(p->items, key); /* hashing it twice costs little */
     return p;
 }
 
@@ -314,7 +331,7 @@ void sdb_cache_unpin(sdb_cache *c, sdb_cached *cached)
     struct item *gone = NULL, *item = (struct item *)(void *)cached;
     struct part *p = item->part;
 
-    (void)pthread_mutex_lock(&p->lock);
+    lock_part(p);
     let_go(p, item, &gone);
     leave_part(c, p, gone);
 }
@@ -355,6 +372,7 @@ sdb_status sdb_cache_put(sdb_cache *c, sdb_slice key, void *value, uint64_t byte
     if (!c) return FAIL(SDB_INVALID, "sdb_cache_put: cache is NULL");
     TRY(check_key(key));
     p = enter_part(c, key, &hash);
+    if (p->policy) sdb__policy_near(p->policy, hash);
     item = new_item(c, p, key, hash);
     if (!item && (old = sdb_table_get(p->items, key)) != NULL) leave(p, old, false, &gone);
     status = item ? enter(p, item, &gone) : SDB_NOMEM;
@@ -411,7 +429,7 @@ static sdb_status make(const sdb_cache *c, struct part *p, struct item *item, sd
     *gone = NULL;
     status = load(context, key_of(item), &item->face.value, &bytes);
     if (status != SDB_OK) item->why = copy_sentence(c->allocator);
-    (void)pthread_mutex_lock(&p->lock);
+    lock_part(p);
     item->is_making = false;
     item->status = status;
     item->has_value = status == SDB_OK;
@@ -474,7 +492,7 @@ static bool empty_part(const sdb_cache *c, struct part *p)
     bool had = false;
     void *item;
 
-    (void)pthread_mutex_lock(&p->lock);
+    lock_part(p);
     while (p->items && sdb_table_next(p->items, &walk, NULL, &item)) {
         assert(((struct item *)item)->refs == 1); /* nobody has it pinned */
         leave(p, item, false, &gone);
@@ -563,7 +581,7 @@ void sdb_cache_stat(sdb_cache *c, sdb_cache_stats *out)
     for (unsigned i = 0; i < c->part_count; i++) {
         struct part *p = &c->parts[i];
 
-        (void)pthread_mutex_lock(&p->lock);
+        lock_part(p);
         sum.count += sdb_table_count(p->items);
         sum.bytes += p->bytes;
         sum.hits += p->hits;

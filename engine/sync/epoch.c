@@ -13,8 +13,8 @@
  *   it looks at pointers after it, too, and finds those that were set before, since all of this is
  *   sequentially consistent. I2 of what is retired
  *   one batch waits for those inside at a time; what comes meanwhile is the next.
- * Costs: an atomic addition in a line that few threads share, to enter and to leave. To free a
- *   batch: SLOTS lines are read twice.
+ * Costs: to enter, an atomic exchange in a line that few threads share; to leave, a store. A visit
+ *   within another takes an atomic addition for each. To free a batch: SLOTS lines are read twice.
  * Source: sleepable read-copy update, McKenney 2006. Not here: who sees what was changed.
  */
 #include <pthread.h>
@@ -27,11 +27,16 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
-enum { LINE = 64, SLOTS = 64, PAUSE_NS = 20000 };
+#ifndef SLOTS
+#define SLOTS 64
+#endif
+enum { LINE = 64, PAUSE_NS = 20000 };
+enum { STANDS = 2 * SLOTS }; /* added to a visit that has found its seat taken */
 
 /* Of the threads that have this place. */
 struct slot {
     alignas(LINE) _Atomic uint64_t inside[2];
+    _Atomic unsigned seats[2]; /* 1: one more is inside, who alone will say that he has left */
 };
 
 struct sdb_epoch {
@@ -76,21 +81,30 @@ static unsigned own_slot(void)
 
 unsigned sdb_epoch_enter(sdb_epoch *e)
 {
-    unsigned slot = own_slot(), phase = atomic_load(&e->phase);
+    unsigned slot = own_slot(), phase = atomic_load(&e->phase), free = 0;
 
-    atomic_fetch_add(&e->slots[slot].inside[phase], 1); /* before any pointer is read (I1) */
-    return 2 * slot + phase;
+    /* before any pointer is read (I1) */
+    if (atomic_compare_exchange_strong(&e->slots[slot].seats[phase], &free, 1))
+        return 2 * slot + phase;
+    atomic_fetch_add(&e->slots[slot].inside[phase], 1);
+    return STANDS + 2 * slot + phase;
 }
 
 void sdb_epoch_leave(sdb_epoch *e, unsigned visit)
 {
-    atomic_fetch_sub_explicit(&e->slots[visit / 2].inside[visit % 2], 1, memory_order_release);
+    struct slot *slot = &e->slots[visit / 2 % SLOTS];
+
+    if (visit < STANDS)
+        atomic_store_explicit(&slot->seats[visit % 2], 0, memory_order_release);
+    else
+        atomic_fetch_sub_explicit(&slot->inside[visit % 2], 1, memory_order_release);
 }
 
 static bool is_empty(sdb_epoch *e, unsigned phase)
 {
     for (unsigned i = 0; i < SLOTS; i++)
-        if (atomic_load(&e->slots[i].inside[phase])) return false;
+        if (atomic_load(&e->slots[i].seats[phase]) || atomic_load(&e->slots[i].inside[phase]))
+            return false;
     return true;
 }
 

@@ -48,7 +48,9 @@ SDB_API void *sdb_table_del(sdb_table *table, sdb_slice key);
  * What is there all the time is met once, whatever is put and removed meanwhile.
  */
 typedef struct sdb_table_walk {
-    uint32_t at, slot, group_bits, segment_bits, ended;
+    uint32_t at, slot, group_bits, segment_bits, ended, left;
+    uint64_t changes;
+    const void *bucket;
 } sdb_table_walk;
 
 /* 1, with *out_key, borrowed until the table changes, and *out_value (each may be NULL). 0: end. */

@@ -125,12 +125,10 @@ sdb_status sdb__filter_make(const sdb_allocator *allocator, struct bulk *bulk, u
     sdb_status status = bits && ids ? SDB_OK : SDB_NOMEM;
 
     for (size_t i = 0; status == SDB_OK && i < count; i++) {
-        uint64_t words[BLOOM_WORDS];
         size_t offset;
         uint8_t *line = bits + (size_t)place_of(hashes[i], pages, size, &offset) * size;
 
-        bloom_spread(hashes[i], PROBES, words);
-        bloom_set(line + offset, words);
+        bloom_set(line + offset, hashes[i], PROBES);
     }
     for (unsigned i = 0; status == SDB_OK && i < pages; i++)
         status = make_page(bulk, id, bits + (size_t)i * size, i, pages, &ids[i]);
@@ -203,7 +201,7 @@ uint64_t sdb__filter_missing(const struct filter *filter, uint64_t hash)
 sdb_status sdb__filter_ask(const struct filter *filter, uint64_t hash, bool *out_maybe)
 {
     struct optimistic seen;
-    uint64_t words[BLOOM_WORDS], id;
+    uint64_t id;
     struct page page;
     size_t offset;
 
@@ -211,27 +209,24 @@ sdb_status sdb__filter_ask(const struct filter *filter, uint64_t hash, bool *out
     if (!filter->pages) return SDB_OK;
     id = filter->pages[place_of(hash, filter->count, sdb__pager_page_size(filter->pager),
                                 &offset)];
-    bloom_spread(hash, PROBES, words);
     if (sdb__optimistic_look(filter->pager, id, &seen)) {
-        *out_maybe = bloom_has(seen.data + offset, words);
+        *out_maybe = sdb__bloom_has(seen.data + offset, hash, PROBES);
         if (sdb__optimistic_holds(filter->pager, &seen)) {
             sdb__optimistic_count(filter->pager, 1);
             return SDB_OK;
         }
     }
     TRY(sdb__pager_latch_shared(filter->pager, id, &page));
-    *out_maybe = bloom_has(page.data + offset, words);
+    *out_maybe = sdb__bloom_has(page.data + offset, hash, PROBES);
     sdb__pager_unlatch_shared(filter->pager, &page);
     return SDB_OK;
 }
 
 bool sdb__filter_has(const uint8_t *pages, unsigned count, uint32_t page_size, uint64_t hash)
 {
-    uint64_t words[BLOOM_WORDS];
     size_t offset, page = place_of(hash, count, page_size, &offset);
 
-    bloom_spread(hash, PROBES, words);
-    return bloom_has(pages + page * page_size + offset, words);
+    return sdb__bloom_has(pages + page * page_size + offset, hash, PROBES);
 }
 
 /* ---- in memory ---------------------------------------------------------------------------- */
@@ -261,24 +256,29 @@ static size_t live_line(const struct live_filter *f, uint64_t hash)
 void sdb__live_add(struct live_filter *f, uint64_t hash)
 {
     _Atomic uint64_t *line = f->words + live_line(f, hash);
-    uint64_t words[BLOOM_WORDS];
+    struct bloom_places places = {.hash = hash};
 
-    bloom_spread(hash, PROBES, words);
-    for (unsigned k = 0; k < BLOOM_WORDS; k++)
-        atomic_store_explicit(&line[k],
-                              words[k] | atomic_load_explicit(&line[k], memory_order_relaxed),
+    for (unsigned i = 0; i < PROBES; i++) {
+        unsigned place = bloom_next(&places);
+        uint64_t word = atomic_load_explicit(&line[place / 64], memory_order_relaxed);
+
+        atomic_store_explicit(&line[place / 64], word | UINT64_C(1) << place % 64,
                               memory_order_relaxed);
+    }
 }
 
 bool sdb__live_ask(const struct live_filter *f, uint64_t hash)
 {
     const _Atomic uint64_t *line = f->words + live_line(f, hash);
-    uint64_t words[BLOOM_WORDS], missing = 0;
+    struct bloom_places places = {.hash = hash};
+    uint64_t all = 1;
 
-    bloom_spread(hash, PROBES, words);
-    for (unsigned k = 0; k < BLOOM_WORDS; k++)
-        missing |= words[k] & ~atomic_load_explicit(&line[k], memory_order_relaxed);
-    return missing == 0;
+    for (unsigned i = 0; i < PROBES; i++) {
+        unsigned place = bloom_next(&places);
+
+        all &= atomic_load_explicit(&line[place / 64], memory_order_relaxed) >> place % 64;
+    }
+    return all;
 }
 
 void sdb__live_near(const struct live_filter *f, uint64_t hash)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/bloom.h"
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "tests/lib/sparing.h"
@@ -241,6 +242,29 @@ START_TEST(what_cannot_be_is_refused)
 }
 END_TEST
 
+/* Of a full line each bit in turn is missing: that is seen just if it is one of the key's. */
+START_TEST(vectors_find_the_bits_that_plain_code_sets)
+{
+    uint64_t random = suite_seed("bloom", sdb__random_seed());
+
+    for (unsigned i = 0; i < 1400; i++) {
+        uint8_t own[BLOOM_LINE] = {0}, line[BLOOM_LINE];
+        uint64_t hash = random_next(&random);
+        unsigned probes = 1 + i % 14;
+
+        bloom_set(own, hash, probes);
+        for (unsigned bit = 0; bit < 8 * BLOOM_LINE; bit++) {
+            bool has = !(own[bit / 8] >> bit % 8 & 1);
+
+            memset(line, 0xff, sizeof line);
+            line[bit / 8] ^= (uint8_t)(1 << bit % 8);
+            ck_assert(sdb__bloom_has(line, hash, probes) == has);
+            ck_assert(bloom_has_each(line, hash, probes) == has);
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("filters");
@@ -256,6 +280,7 @@ int main(void)
     tcase_add_loop_test(tcase, without_memory_it_stays_as_it_was, 0, KINDS);
     tcase_add_loop_test(tcase, a_file_cannot_say_that_it_is_larger_than_it_is, 0, KINDS);
     tcase_add_test(tcase, what_cannot_be_is_refused);
+    tcase_add_test(tcase, vectors_find_the_bits_that_plain_code_sets);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

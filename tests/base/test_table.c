@@ -7,11 +7,11 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
-#include "engine/base/table.h"
+#include "engine/base/table_inner.h"
 #include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 
-enum { KEYS = 5000, STEPS = 1000000, KEY_MOST = 24, MANY = 300000 };
+enum { KEYS = 5000, STEPS = 1000000, KEY_MOST = 48, MANY = 300000 };
 
 struct entry {
     size_t size;
@@ -166,7 +166,7 @@ START_TEST(without_memory_nothing_changes)
     make_model(&random);
     for (sparing.refusals = 1; sdb_table_new(&allocator, &table) != SDB_OK; refused++)
         sparing.refusals = (int)refused + 2;
-    ck_assert_uint_eq(refused, 3);
+    ck_assert_uint_eq(refused, 2);
     for (size_t i = 0; i < KEYS; i++)
         for (int n = 1;; n++) {
             sdb_status status;
@@ -187,6 +187,60 @@ START_TEST(without_memory_nothing_changes)
 }
 END_TEST
 
+START_TEST(a_walk_does_not_meet_what_was_removed_ahead_of_it)
+{
+    sdb_table_walk walk = {0};
+    uint64_t random = 3;
+    void *value;
+
+    make_model(&random);
+    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    for (size_t i = 0; i < 20; i++) put(&model[i], &model[i]);
+    ck_assert(sdb_table_next(table, &walk, NULL, &value));
+    for (size_t i = 0; i < 20; i++) del(&model[i]);
+    ck_assert(!sdb_table_next(table, &walk, NULL, &value));
+    sdb_table_free(table);
+}
+END_TEST
+
+/* Keys of _i bytes that differ in two neighbouring ones alone: all are told apart, and spread. */
+START_TEST(each_byte_of_a_key_counts)
+{
+    const size_t size = (size_t)_i, count = 4096;
+
+    for (size_t at = 0; at + 1 < size; at++) {
+        uint8_t key[KEY_MOST] = {0};
+        unsigned empty = 0;
+
+        ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+        for (size_t i = 0; i < count; i++) {
+            key[at] = (uint8_t)(i % 64);
+            key[at + 1] = (uint8_t)(i / 64);
+            ck_assert_int_eq(sdb_table_put(table, (sdb_slice){key, size}, key, NULL), SDB_OK);
+        }
+        ck_assert_uint_eq(sdb_table_count(table), count);
+        for (uint32_t hash = 0; hash >> SEGMENT_BITS <= table->segment_mask; hash++)
+            empty += !used_of(&segment_of(table, hash)->groups[hash & table->group_mask]);
+        ck_assert_uint_lt(empty, (table->segment_mask + 1) * 8); /* an eighth of the groups */
+        sdb_table_free(table);
+    }
+}
+END_TEST
+
+START_TEST(the_next_directory_is_whole_before_it_is_needed)
+{
+    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    for (uint64_t i = 0; i < MANY; i++) {
+        size_t entries = (size_t)table->segment_mask + 1, missing = entries - table->copied;
+
+        ck_assert_int_eq(sdb_table_put(table, (sdb_slice){&i, sizeof i}, table, NULL), SDB_OK);
+        if (table->segment_mask >= entries) ck_assert_uint_le(missing, 32);
+    }
+    ck_assert_uint_ge(table->segment_bits, 9);
+    sdb_table_free(table);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("table");
@@ -198,6 +252,9 @@ int main(void)
     tcase_add_test(cases, numbers_are_found_among_many);
     tcase_add_test(cases, a_key_may_be_empty_or_begin_like_another);
     tcase_add_test(cases, without_memory_nothing_changes);
+    tcase_add_test(cases, a_walk_does_not_meet_what_was_removed_ahead_of_it);
+    tcase_add_loop_test(cases, each_byte_of_a_key_counts, 2, 36);
+    tcase_add_test(cases, the_next_directory_is_whole_before_it_is_needed);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

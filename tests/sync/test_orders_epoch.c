@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#define SLOTS 4 /* looking at more that are empty makes no new order */
 #include "engine/sync/epoch.c"
 #include "tests/lib/suite.h"
 
@@ -18,6 +19,7 @@ static sdb_epoch *epoch;
 static struct thing things[THINGS];
 static _Atomic(struct thing *) current;
 static int gone;
+static bool stands; /* the visit begins while another has its seat */
 
 static void let_go(sdb_retired *retired)
 {
@@ -38,9 +40,10 @@ static void begin(void)
 static void look_or_replace(unsigned thread)
 {
     if (thread == 0) {
-        unsigned visit = sdb_epoch_enter(epoch);
+        unsigned other = stands ? sdb_epoch_enter(epoch) : 0, visit = sdb_epoch_enter(epoch);
         const struct thing *thing = atomic_load(&current);
 
+        if (stands) sdb_epoch_leave(epoch, other);
         for (int i = 0; i < 3; i++) {
             explore_claim(!thing->is_gone);
             explore_step();
@@ -61,9 +64,11 @@ static void end(void)
 
 START_TEST(nothing_is_freed_that_somebody_looks_at)
 {
-    const struct explore_case c = {3, 2, begin, look_or_replace, end};
-    uint64_t orders = explore(&c);
+    const struct explore_case c = {3, 3, begin, look_or_replace, end};
+    uint64_t orders;
 
+    stands = _i;
+    orders = explore(&c);
     printf("%llu orders\n", (unsigned long long)orders);
     ck_assert_uint_gt(orders, 1000);
 }
@@ -75,7 +80,7 @@ int main(void)
     TCase *tcase = tcase_create("orders");
 
     tcase_set_timeout(tcase, 60);
-    tcase_add_test(tcase, nothing_is_freed_that_somebody_looks_at);
+    tcase_add_loop_test(tcase, nothing_is_freed_that_somebody_looks_at, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
