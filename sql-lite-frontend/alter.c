@@ -40,14 +40,15 @@ static bool is_word(struct token word, const char *what)
     return sdb__name_compare(text, what) == 0;
 }
 
-/* How often a text has a name, quoted or not. */
-static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *name)
+/* How often a text has a name; `quoted`: in double quotes. */
+static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *name, bool quoted)
 {
     const char *end = text + strlen(text);
     unsigned count = 0;
 
     for (struct token word; (word = next_word(&text, end)).size;)
-        count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
+        if (!quoted || *word.text == '"')
+            count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
     return count;
 }
 
@@ -95,7 +96,7 @@ static sdb_status visit_constraints(struct renaming *r, const char *text,
                       sdb__name_compare(c->text, r->table->name) == 0;
         const char *at = text + c->at, *end = text + strlen(text);
 
-        if (refers && r->of_table) {
+        if (refers && r->of_table && (!r->is_alone || r->stmt->sql->references)) {
             struct token word = next_word(&at, end);
 
             while (word.size && !is_word(word, "REFERENCES")) word = next_word(&at, end);
@@ -138,6 +139,7 @@ sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **
         else
             sdb__text_add(&to, r->new);
         from = word.text + word.size;
+        if (*from == '"') sdb__text_add(&to, " "); /* two quotes would be one, within the name */
     }
     sdb__text_add_bytes(&to, from, (size_t)(end - from));
     r->count = 0;
@@ -241,25 +243,15 @@ static sdb_status rename_in_index(struct renaming *r, const struct index *index)
 
 /* ---- what cannot follow ------------------------------------------------------------------- */
 
-static sdb_status refuse(const char *kind, const char *name, const char *old)
+sdb_status sdb__rename_refuse(const char *kind, const char *name, const char *old)
 {
     return FAIL(SDB_INVALID, "%s \"%s\" uses the name \"%s\": drop it first, and make it anew",
                 kind, name, old);
 }
 
-/* Views and triggers have to go before a column that they name. */
-static sdb_status judge_users(struct renaming *r)
+unsigned sdb__rename_count(struct renaming *r, const char *text, const char *name)
 {
-    for (const struct table *t = r->stmt->sql->schema->tables; t; t = t->next) {
-        if (t->is_view && count_name(r->stmt, t->text, r->old) &&
-            count_name(r->stmt, t->text, r->table->name))
-            return refuse("view", t->name, r->old);
-        for (const struct trigger *i = t->triggers; i; i = i->next)
-            if (count_name(r->stmt, i->text, r->old) &&
-                count_name(r->stmt, i->text, r->table->name))
-                return refuse("trigger", i->name, r->old);
-    }
-    return r->stmt->parse.status;
+    return count_name(r->stmt, text, name, false);
 }
 
 /* What AUTOINCREMENT remembers goes by the table's name. */
@@ -428,16 +420,16 @@ static sdb_status judge_drop(struct renaming *r, int column)
     for (const struct index *i = table->indexes; i; i = i->next)
         for (unsigned k = 0; k < i->count; k++)
             if (i->parts[k].column == column ||
-                (i->parts[k].expr && count_name(r->stmt, i->text, r->old)))
-                return refuse("index", i->name, r->old);
+                (i->parts[k].expr && count_name(r->stmt, i->text, r->old, false)))
+                return sdb__rename_refuse("index", i->name, r->old);
     for (const struct table *t = r->stmt->sql->schema->tables; t; t = t->next)
         for (const struct reference *f = t->references; f && t->database == table->database;
              f = f->next)
             for (const struct item *i = f->target.first; i; i = i->next)
                 if (sdb__name_compare(f->parent, table->name) == 0 &&
                     sdb__name_compare(i->name, r->old) == 0)
-                    return refuse("the foreign key of table", t->name, r->old);
-    return judge_users(r);
+                    return sdb__rename_refuse("the foreign key of table", t->name, r->old);
+    return r->stmt->parse.status;
 }
 
 /* The text without the column: from its name to the next one, or the last one with its comma. */
@@ -470,15 +462,18 @@ static sdb_status drop_column(struct renaming *r)
     uint32_t id = table->id;
     int database = table->database;
     sdb_keyspace *keyspace = table->keyspace;
+    struct renamed *users;
     sdb_status status;
 
     TRY(judge_drop(r, sdb__table_column(table, r->old)));
+    TRY(sdb__rename_users(r, &users));
     TRY(write_shorter(r, &text));
     name = sdb__parse_name(&r->stmt->parse, (struct token){table->name,
                                                            (uint32_t)strlen(table->name)});
     TRY(sdb__ddl_pass(r->stmt, STATEMENT_SHORTEN, r->old, database, name));
     TRY(put(r->stmt, database, id, "table", name, name, keyspace, text));
     status = sdb__ddl_judge_rules(r->stmt, database, name);
+    if (status == SDB_OK) return sdb__rename_users_write(r, users);
     return status == SDB_INVALID
                ? FAIL(SDB_INVALID, "column \"%s\" cannot be dropped: a CHECK, an index or another "
                       "column needs it", r->old) : status;
@@ -498,7 +493,8 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
 {
     const struct definition *d = stmt->parse.statement->definition;
     struct renaming r = {.stmt = stmt, .old = d->old ? d->old : d->name, .new = d->to,
-                         .of_table = !d->old, .quoted = d->quoted};
+                         .of_table = !d->old, .quoted = d->quoted,
+                         .is_alone = !d->old && stmt->sql->renames_alone};
     sdb_status status;
 
     TRY(judge_table(stmt->sql, d, &r.table));
@@ -506,17 +502,16 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     if (r.of_table) {
         TRY(sdb__ddl_judge_name(stmt->sql, &(struct definition){.name = d->to,
                                                                 .database = r.table->database}));
-    } else {
-        if (sdb__table_column(r.table, d->old) < 0)
-            return FAIL(SDB_INVALID, "table \"%s\" has no column \"%s\"", d->name, d->old);
-        if (!d->to) return drop_column(&r);
+    } else if (sdb__table_column(r.table, d->old) < 0) {
+        return FAIL(SDB_INVALID, "table \"%s\" has no column \"%s\"", d->name, d->old);
+    } else if (d->to) {
         if (sdb__table_column(r.table, d->to) >= 0 && sdb__name_compare(d->old, d->to) != 0)
             return FAIL(SDB_INVALID, "table \"%s\" has a column \"%s\"", d->name, d->to);
         for (const struct index *i = r.table->indexes; i; i = i->next) /* "to", meant as a text */
-            if ((i->where || i->has_expressions) && count_name(stmt, i->text, d->to))
-                return refuse("index", i->name, d->to);
+            if ((i->where || i->has_expressions) && count_name(stmt, i->text, d->to, true))
+                return sdb__rename_refuse("index", i->name, d->to);
     }
-    status = rename_all(&r);
+    status = d->to ? rename_all(&r) : drop_column(&r);
     sdb__mem_free(stmt->run.allocator, r.places);
     return status;
 }

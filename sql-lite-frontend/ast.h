@@ -21,7 +21,8 @@ enum expr_kind {
     EXPR_UNARY,   /* op left */
     EXPR_BINARY,  /* left op right */
     EXPR_IN,      /* left IN (list), or (select) */
-    EXPR_CASE,    /* CASE left WHEN list[0] THEN list[1] … ELSE right END */
+    EXPR_CASE,    /* CASE left WHEN list[0] THEN list[1] … ELSE right END;
+                   * with OP_AND: left, computed once, BETWEEN list[0] AND list[1] */
     EXPR_CAST,    /* left, to `affinity` */
     EXPR_COLLATE, /* left, with `collation` */
     EXPR_CALL,    /* name(list) */
@@ -88,6 +89,8 @@ struct expr {
     uint8_t affinity;   /* enum affinity: of a column, or what is cast to */
     uint8_t collation;  /* enum ordered_text */
     bool has_collation; /* somebody wrote it */
+    bool was_column;    /* a COLLATE that nobody wrote: it counts as a column's does */
+    bool was_computed;  /* a column of groups or windows that has no collation of its own */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
     uint16_t depth;     /* of the tree below it */
@@ -187,6 +190,7 @@ struct with {
     const char *name;
     struct items columns; /* names; may be none */
     struct select *select;
+    bool materialized;
     uint32_t at;
     /* found out by resolve.c */
     struct fact *facts;   /* NULL: it has not been resolved */
@@ -198,6 +202,12 @@ struct with {
     void *shared;         /* what several uses of it have in common; the planner's */
     struct with *walked;  /* the one that a walk was in before; NULL: it was not in this one */
 };
+
+/* Are its rows made once, and kept for those who read them? */
+static inline bool with_is_kept(const struct with *with)
+{
+    return with->uses > 1 || with->recursive || with->materialized;
+}
 
 /* The names that a select may use: its own, then those around it. */
 struct names {
@@ -264,6 +274,7 @@ struct change {
     uint8_t conflict;      /* enum conflict */
     struct items columns;  /* INSERT: those that are given; UPDATE: what is set, and to what */
     struct select *select; /* INSERT: the rows; NULL: DEFAULT VALUES */
+    bool is_new;           /* CREATE TABLE … AS: the table was not there for `select` */
     struct upsert *upsert;
     struct sources from;   /* UPDATE … FROM */
     struct expr *where;

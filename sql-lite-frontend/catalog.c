@@ -78,33 +78,35 @@ int sdb__catalog_of(int database, const char *name)
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
                                    const char *name)
 {
-    static const char *const names[] = {"type", "name", "tbl_name", "rootpage", "sql"};
+    static const char *const names[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
     struct listing list;
 
     database = sdb__catalog_of(database, name);
     if (database == DATABASE_ANY || database == DATABASES_MOST) return NULL;
-    list = begin(p, names, 5);
+    list = begin(p, names, 6);
     for (const struct table *t = schema->tables; t; t = t->next) {
         bool own = t->database == database;
 
         if (own)
             add(&list, (const struct value[]){text(t->is_view ? "view" : "table"), text(t->name),
-                                              text(t->name), value_int(t->id), text(t->text)});
+                                              text(t->name), value_int(t->id), text(t->text),
+                                              value_int(t->id)});
         for (const struct index *i = own ? t->indexes : NULL; i; i = i->next)
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
-                                              value_int(i->id), text(i->text)});
+                                              value_int(i->id), text(i->text),
+                                              value_int(i->id)});
         for (const struct trigger *r = t->triggers; r; r = r->next)
             if (r->database == database)
                 add(&list, (const struct value[]){text("trigger"), text(r->name), text(t->name),
-                                                  value_int(0), text(r->text)});
+                                                  value_int(0), text(r->text),
+                                                  value_int(r->id)});
     }
     return end(&list);
 }
 
 /* ---- PRAGMA ------------------------------------------------------------------------------- */
 
-/* What a view has; none if it is not good any more. */
-static const struct fact *columns_of(struct parse *p, const struct schema *schema,
+const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
                                      const struct table *view, unsigned *out_count)
 {
     struct parse own = {.arena = p->arena};
@@ -116,6 +118,7 @@ static const struct fact *columns_of(struct parse *p, const struct schema *schem
     source->name = view->name;
     (void)sdb__resolve_table(&r, source, NULL);
     (void)sdb__status_aside(aside);
+    if (own.status == SDB_NOMEM) p->status = SDB_NOMEM;
     *out_count = own.status == SDB_OK ? source->column_count : 0;
     return source->columns;
 }
@@ -144,7 +147,7 @@ static void list_columns(struct listing *list, const struct schema *schema,
     unsigned count = 0;
 
     if (table && table->is_view) {
-        facts = columns_of(list->p, schema, table, &count);
+        facts = sdb__catalog_view(list->p, schema, table, &count);
         for (unsigned i = 0; i < count; i++)
             add(list, (const struct value[]){
                           value_int(i), text(facts[i].name),
@@ -255,7 +258,7 @@ static void list_tables(struct listing *list, const struct schema *schema, int d
     for (const struct table *t = schema->tables; t; t = t->next) {
         unsigned columns = t->column_count;
 
-        if (t->is_view) (void)columns_of(list->p, schema, t, &columns);
+        if (t->is_view) (void)sdb__catalog_view(list->p, schema, t, &columns);
         if ((database == DATABASE_ANY || t->database == database) &&
             (!*name || sdb__name_compare(t->name, name) == 0))
             add(list, (const struct value[]){

@@ -41,11 +41,10 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     w->eval.run->total_changes++;
     tell(c, old, row);
     TRY(sdb__references_note(w->references, old, row));
-    TRY(sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored));
-    if (!c->returning) return SDB_OK;
-    for (unsigned i = 0; i < c->returning->result.count; i++)
+    for (unsigned i = 0; c->returning && i < c->returning->result.count; i++)
         TRY(sdb__code_value(c->returned[i], &w->eval, &value));
-    return sdb__rowset_add(returned, w->eval.run, c->result, 0);
+    if (c->returning) TRY(sdb__rowset_add(returned, w->eval.run, c->result, 0));
+    return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
 }
 
 /* What is done for a view's row: it does not count as a change. */
@@ -109,7 +108,6 @@ static sdb_status hold_row(struct changer *c, const struct value **row, bool *ou
         if (status != SDB_OK) return *out_gone ? SDB_OK : status;
     }
     take_row(w, *row);
-    memcpy(c->old, *row, (w->table->column_count + 1) * sizeof **row);
     return SDB_OK;
 }
 
@@ -144,6 +142,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
 
     TRY(hold_row(c, &old, &skip));
     if (skip) return SDB_OK;
+    memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     set_targets(w, values, targets, count);
     if (c->triggers) TRY(sdb__writer_generate(w));
     if (c->is_view) return run_instead(c, c->old, w->row, returned);
@@ -153,7 +152,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     status = sdb__writer_key(w, old, old[w->table->column_count].i, &key);
     if (status == SDB_OK)
         status = sdb__writer_update(w, (sdb_slice){key.data, key.size}, old, &written);
-    if (status == SDB_OK && written == WRITTEN_ROW) status = note_row(c, c->old, w->row, returned);
+    if (status == SDB_OK && written == WRITTEN_ROW) status = note_row(c, old, w->row, returned);
     sdb__buffer_done(w->eval.run->allocator, &key);
     return status;
 }
@@ -166,12 +165,13 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     unsigned count = upsert->sets.count, columns = w->table->column_count;
     const struct upserting *u = c->upserts;
     struct triggers *triggers = c->triggers;
-    struct value values[64];
+    enum conflict conflict = w->conflict;
+    struct value *values = sdb__arena_alloc(&w->eval.texts, count * sizeof *values);
     const struct value *value, *old;
     sdb_status status;
 
     while (u->upsert != upsert) u++;
-    if (count > 64) return FAIL(SDB_LIMIT, "DO UPDATE sets at most 64 columns");
+    if (!values) return SDB_NOMEM;
     memcpy(c->excluded, w->row, columns * sizeof *w->row);
     c->excluded[columns] = *w->number_at;
     if (u->where) {
@@ -184,7 +184,9 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     }
     TRY(sdb__writer_keep_other(w, &old));
     c->triggers = u->triggers;
+    w->conflict = CONFLICT_ABORT; /* whatever the INSERT says, or a constraint */
     status = update_row(c, old, values, u->targets, count, returned);
+    w->conflict = conflict;
     c->triggers = triggers;
     return status;
 }
@@ -234,12 +236,13 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
         return update_row(c, old, row, c->targets, c->target_count, returned);
     TRY(hold_row(c, &old, &skip));
     if (skip) return SDB_OK;
+    memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
     if (c->is_view) return run_instead(c, c->old, NULL, returned);
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
     status = sdb__writer_key(w, old, old[w->table->column_count].i, &key);
     if (status == SDB_OK) status = sdb__writer_delete(w, (sdb_slice){key.data, key.size}, old);
-    if (status == SDB_OK) status = note_row(c, c->old, NULL, returned);
+    if (status == SDB_OK) status = note_row(c, old, NULL, returned);
     sdb__buffer_done(w->eval.run->allocator, &key);
     return status;
 }
@@ -381,6 +384,8 @@ sdb_status sdb__change_run(struct changer *changer, struct rowset *returned)
     run->sql->last_changer = changer;
     changer->is_stale = false;
     TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));
+    if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
+        TRY(sdb__number_use(changer->writer, 0));
     if (changer->is_all) return delete_all(changer);
     if (changer->is_direct) return run_direct(changer, returned);
     sdb__rowset_init(&list.rows, run, changer->rows->width);

@@ -123,30 +123,46 @@ static sdb_status compile_binary(struct planner *planner, const struct expr *x,
     return SDB_OK;
 }
 
-/* CASE a WHEN b: CASE WHEN a = b */
+/* What a code has computed already, for rows that it was run for. */
+static struct code *values_of(struct planner *planner, const struct code *code)
+{
+    struct code *values = new_code(planner, 0);
+
+    if (values)
+        *values = (struct code){.out = code->out, .mask = code->mask, .constant = code->constant,
+                                .settled = code->settled};
+    return values;
+}
+
+/* CASE a WHEN b: CASE WHEN a = b. Only the first comparison computes a. */
 static sdb_status compile_case(struct planner *planner, const struct expr *x,
                                const struct scope *scope, struct code *code)
 {
+    bool is_between = x->op == OP_AND;
     struct code *base = NULL;
     unsigned at = 0;
 
     if (x->left) TRY(sdb__compile(planner, x->left, scope, &base));
     for (const struct item *i = x->list.first; i; i = i->next, at++) {
-        struct code *equal;
+        enum expr_op op = !is_between ? OP_EQ : at ? OP_LE : OP_GE;
+        struct code *test;
 
         TRY(sdb__compile(planner, i->expr, scope, &code->args[at]));
-        if (!base || at % 2) continue;
-        equal = new_code(planner, 2);
-        if (!equal) return planner->p->status;
-        equal->args[0] = base;
-        equal->args[1] = code->args[at];
-        equal->affinity = (uint8_t)sdb__compare_affinity(x->left, i->expr);
-        equal->collation = (uint8_t)sdb__compare_collation(x->left, i->expr);
-        TRY(sdb__code_finish(planner, equal, sdb__eval_binary(OP_EQ), WHEN_PLANNED));
-        code->args[at] = equal;
+        if (!base || (at % 2 && !is_between)) continue;
+        if (at) base = values_of(planner, base);
+        test = base ? new_code(planner, 2) : NULL;
+        if (!test) return planner->p->status;
+        test->op = (uint8_t)op;
+        test->args[0] = base;
+        test->args[1] = code->args[at];
+        test->affinity = (uint8_t)sdb__compare_affinity(x->left, i->expr);
+        test->collation = (uint8_t)sdb__compare_collation(x->left, i->expr);
+        TRY(sdb__code_finish(planner, test, sdb__eval_binary(op), WHEN_PLANNED));
+        code->args[at] = test;
     }
     if (x->right) TRY(sdb__compile(planner, x->right, scope, &code->args[at]));
-    return sdb__code_finish(planner, code, sdb__eval_case, WHEN_PLANNED);
+    return sdb__code_finish(planner, code, is_between ? sdb__eval_and : sdb__eval_case,
+                            WHEN_PLANNED);
 }
 
 static sdb_status compile_call(struct planner *planner, const struct expr *x,
@@ -162,8 +178,8 @@ static sdb_status compile_call(struct planner *planner, const struct expr *x,
     TRY(compile_list(planner, &x->list, scope, code->args));
     if (x->function->loop) return sdb__code_finish(planner, code, x->function->loop, WHEN_PLANNED);
     code->data = x->function;
-    for (const struct item *i = first; i && !code->collation; i = i->next)
-        code->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
+    while (first && !sdb__expr_has_collation(first->expr)) first = first->next;
+    if (first) code->collation = (uint8_t)sdb__expr_collation(first->expr, &written);
     return sdb__code_finish(planner, code, sdb__eval_call,
                             x->function->purity == PURE      ? WHEN_PLANNED
                             : x->function->purity == IMPURE ? WHEN_EACH_ROW

@@ -21,8 +21,8 @@ static bool is_part(const struct writer *w, const struct expr *x, const struct p
     return x->column == w->table->rowid || x->column == (int)w->table->column_count; /* rowid */
 }
 
-/* Is an ON CONFLICT for that key? index NULL: the row's own. */
-static bool is_for(const struct writer *w, const struct upsert *upsert, const struct index *index)
+bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
+                        const struct index *index)
 {
     const struct part *parts = index ? index->parts : w->table->key;
     unsigned count = index ? index->count : w->table->without_rowid ? w->table->key_count : 1;
@@ -38,7 +38,7 @@ static bool is_for(const struct writer *w, const struct upsert *upsert, const st
 struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index)
 {
     for (struct upsert *u = w->upserts; u; u = u->next)
-        if (!u->target.first || is_for(w, u, index)) return u;
+        if (!u->target.first || sdb__upsert_is_for(w, u, index)) return u;
     return NULL;
 }
 
@@ -56,7 +56,7 @@ static void add_trials(struct writer *w, const struct upsert *upsert, bool repla
         for (unsigned i = 0; i < w->trial_count; i++)
             known = known || w->trials[i].index == index;
         if (!known && (!index || index->unique) &&
-            (upsert ? is_for(w, upsert, index) : (own == CONFLICT_REPLACE) == replaces))
+            (upsert ? sdb__upsert_is_for(w, upsert, index) : (own == CONFLICT_REPLACE) == replaces))
             w->trials[w->trial_count++] = (struct trial){index, index ? number - 1 : 0};
         more = next != NULL;
         index = next;
@@ -66,9 +66,9 @@ static void add_trials(struct writer *w, const struct upsert *upsert, bool repla
 /* Is an ON CONFLICT for any key? */
 static bool is_for_some(const struct writer *w, const struct upsert *upsert)
 {
-    if (!upsert->target.first || is_for(w, upsert, NULL)) return true;
+    if (!upsert->target.first || sdb__upsert_is_for(w, upsert, NULL)) return true;
     for (const struct index *i = w->table->indexes; i; i = i->next)
-        if (i->unique && is_for(w, upsert, i)) return true;
+        if (i->unique && sdb__upsert_is_for(w, upsert, i)) return true;
     return false;
 }
 

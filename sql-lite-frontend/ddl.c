@@ -8,7 +8,6 @@
  *   process dies in between, the next connection finds keyspaces that no entry names, and drops
  * them.
  */
-#include <limits.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -80,25 +79,6 @@ static sdb_status keep_text(struct sdb_stmt *stmt, const char *head, const char 
 
 /* ---- CREATE ------------------------------------------------------------------------------- */
 
-/* Has a column whose name is that of one before it another: name:1 */
-static sdb_status tell_apart(struct sdb_stmt *stmt, const struct select *s, unsigned column)
-{
-    const char *name = s->columns[column].name;
-    size_t size = strlen(name) + 12;
-    char *other = NULL;
-    unsigned number = 0;
-
-    for (unsigned i = 0; i < column; i++) {
-        if (sdb__name_compare(s->columns[i].name, s->columns[column].name) != 0) continue;
-        if (!other) other = sdb__arena_alloc(&stmt->arena, size);
-        if (!other) return SDB_NOMEM;
-        (void)snprintf(other, size, "%s:%u", name, ++number);
-        s->columns[column].name = other;
-        i = UINT_MAX; /* from the beginning */
-    }
-    return SDB_OK;
-}
-
 /* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
 static size_t length_of(const char *name)
 {
@@ -117,10 +97,9 @@ static sdb_status text_of_select(struct sdb_stmt *stmt, const char *name, const 
     size_t length = length_of(name);
     bool fits;
 
-    for (unsigned i = 0; i < s->column_count; i++) {
-        TRY(tell_apart(stmt, s, i));
-        length += length_of(s->columns[i].name) + 5;
-    }
+    sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
+    TRY(stmt->parse.status);
+    for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
     fits = length < 50;
     sdb__text_add(&text, "CREATE TABLE ");
     sdb__text_word(&text, name);
@@ -211,20 +190,17 @@ static sdb_status fill_table(struct sdb_stmt *stmt, const struct definition *d)
     struct statement *insert = new_change(stmt, STATEMENT_INSERT, d->database, d->name);
 
     insert->change->select = d->select;
+    insert->change->is_new = true;
     return run_change(stmt, insert);
 }
 
 sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database, const char *table)
 {
     struct sql_text t = {.allocator = stmt->run.allocator};
-    sdb_stmt *judge = NULL;
-    sdb_status status;
 
     sdb__text_add(&t, "DELETE FROM "); /* which needs them all, when it is planned */
     sdb__text_place(&t, stmt->sql->schema->names[database], table);
-    status = sdb__nested_prepare(stmt->sql, &t, &judge);
-    sdb_stmt_free(judge);
-    return status;
+    return sdb__nested_judge(stmt->sql, &t, NULL);
 }
 
 static bool has_rules(const struct table *table)
@@ -426,8 +402,8 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
         return FAIL(SDB_INVALID, "table \"%s\" cannot be dropped: others need it", table->name);
     database = table->database;
     if (table->autoincrement)
-        TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", d->name));
-    TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "tbl", d->name));
+        TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
+    TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "tbl", table->name));
     table = sdb__schema_table(stmt->sql->schema, database, d->name);
     TRY(sdb__references_empty(stmt->sql, table));
     for (const struct index *i = table->indexes; i; i = i->next)

@@ -77,16 +77,10 @@ static const char *text_at(struct parse *p, uint32_t at, uint32_t size)
     return text;
 }
 
-static bool is_no_select(void *context, struct expr *x)
-{
-    (void)context;
-    return !x->select;
-}
-
 /* What belongs to a row can be seen from the row alone. */
 static void judge_rule(struct parse *p, struct expr *x)
 {
-    if (x && !sdb__expr_walk(x, is_no_select, NULL))
+    if (sdb__expr_has_select(x))
         sdb__parse_fail(p, SDB_INVALID, x->at, "there can be no SELECT in a rule for rows");
 }
 

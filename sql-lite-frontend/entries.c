@@ -40,15 +40,21 @@ static sdb_status compute(struct writer *w, const struct index *index, struct co
     return status;
 }
 
+static unsigned number_of(const struct writer *w, const struct index *index)
+{
+    unsigned at = 0;
+
+    for (const struct index *i = w->table->indexes; i != index; i = i->next) at++;
+    return at;
+}
+
 /* Adds a part that is computed to w->entry. */
 static sdb_status add_expression(struct writer *w, const struct index *index, unsigned part,
                                  bool *out_alone)
 {
     const struct value *value;
-    unsigned at = 0;
 
-    for (const struct index *i = w->table->indexes; i != index; i = i->next) at++;
-    TRY(compute(w, index, w->parts[at][part], &value));
+    TRY(compute(w, index, w->parts[number_of(w, index)][part], &value));
     *out_alone = *out_alone && value->type != VALUE_NULL;
     return key_add(w->eval.run->allocator, &w->entry, &index->parts[part], value);
 }
@@ -120,8 +126,17 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
     sdb_txn *txn = writer_txn(w);
     sdb_slice value;
     sdb_status status;
-    bool alone;
+    bool alone, has;
 
+    if (index->where && index->has_expressions) { /* which may fail for rows that it has not */
+        struct value shown = *w->number_at;
+
+        show_row(w, row, number, false);
+        status = sdb__entry_has(w, index, number_of(w, index), &has);
+        show_row(w, row, number, true);
+        *w->number_at = shown;
+        if (status != SDB_OK || !has) return status;
+    }
     TRY(sdb__entry_key(w, index, row, number, &alone));
     if (!alone) {
         TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, key.data, key.size));

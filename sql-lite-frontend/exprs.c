@@ -42,7 +42,7 @@ enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written)
     *out_written = false;
     switch (x->kind) {
     case EXPR_COLUMN: return (enum ordered_text)x->collation;
-    case EXPR_COLLATE: *out_written = true; return (enum ordered_text)x->collation;
+    case EXPR_COLLATE: *out_written = !x->was_column; return (enum ordered_text)x->collation;
     case EXPR_CAST: return sdb__expr_collation(x->left, out_written);
     case EXPR_UNARY:
         if (x->op == OP_PLUS) return sdb__expr_collation(x->left, out_written);
@@ -64,7 +64,7 @@ enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y)
 static bool is_column(const struct expr *x)
 {
     while (x->kind == EXPR_CAST || (x->kind == EXPR_UNARY && x->op == OP_PLUS)) x = x->left;
-    return x->kind == EXPR_COLUMN;
+    return x->kind == EXPR_COLUMN ? !x->was_computed : x->was_column;
 }
 
 bool sdb__expr_has_collation(const struct expr *x)
@@ -126,7 +126,8 @@ bool sdb__expr_same(const struct expr *x, const struct expr *y)
         return x->value.type == y->value.type &&
                sdb__value_compare(&x->value, &y->value, ORDERED_BYTES) == 0;
     if (x->kind == EXPR_CAST && x->affinity != y->affinity) return false;
-    if (x->kind == EXPR_COLLATE && x->collation != y->collation) return false;
+    if (x->kind == EXPR_COLLATE && (x->collation != y->collation || x->was_column != y->was_column))
+        return false;
     if (x->kind == EXPR_CALL &&
         (x->window != y->window || x->function->purity == IMPURE || x->distinct != y->distinct ||
          x->sorted != y->sorted || x->star != y->star || !sdb__expr_same(x->filter, y->filter)))
@@ -165,10 +166,12 @@ static struct expr *copy(struct parse *p, const struct expr *x, bool deep)
     y->list = copy_items(p, &x->list, deep);
     if (deep && x->select) y->select = sdb__select_copy(p, x->select);
     if (deep && x->window) {
-        y->window = sdb__parse_alloc(p, sizeof *y->window);
-        *y->window = *x->window;
-        y->window->partition = copy_items(p, &x->window->partition, true);
-        y->window->order = copy_items(p, &x->window->order, true);
+        struct window *window = sdb__parse_alloc(p, sizeof *window);
+
+        *window = *x->window;
+        window->partition = copy_items(p, &x->window->partition, true);
+        window->order = copy_items(p, &x->window->order, true);
+        y->window = window;
     }
     return y;
 }
@@ -257,6 +260,27 @@ bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context)
         withs = before;
     }
     return whole;
+}
+
+static bool is_no_select(void *context, struct expr *x)
+{
+    (void)context;
+    return !x->select;
+}
+
+bool sdb__expr_has_select(struct expr *x) { return !sdb__expr_walk(x, is_no_select, NULL); }
+
+static bool is_pure(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL || !x->function || !x->function->scalar ||
+           x->function->purity != IMPURE;
+}
+
+bool sdb__expr_is_steady(const struct expr *x, bool deep)
+{
+    return (deep ? sdb__expr_walk_deep : sdb__expr_walk)((struct expr *)(uintptr_t)x, is_pure,
+                                                         NULL);
 }
 
 struct reading {

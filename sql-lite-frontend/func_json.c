@@ -257,6 +257,10 @@ static sdb_status follow(ARGS, bool plain)
     if (text.type == VALUE_NULL) return SDB_OK;
     if (text.size && *text.data == '$') {
         made = text;
+    } else if (text.size > 2 && *text.data == '[' && text.data[text.size - 1] == ']') {
+        TRY(sdb__grown_add(call, &path, "$", 1));
+        TRY(sdb__grown_add(call, &path, text.data, text.size));
+        made = value_text(path.data, path.size);
     } else if (args[1]->type == VALUE_INT) {
         TRY(sdb__grown_add(call, &path, args[1]->i < 0 ? "$[#" : "$[", args[1]->i < 0 ? 3 : 2));
         TRY(sdb__grown_add(call, &path, text.data, text.size));
@@ -500,16 +504,16 @@ static sdb_status patch(const struct call *call, struct grown *g, struct json ta
 {
     struct json_steps old = {.of = target}, new = {.of = with};
     bool any = false, is_object = target.from < target.to && *target.from == '{';
-    uint8_t name[256];
 
     if (*with.from != '{') return put_json(call, g, with.from, with.to);
     TRY(sdb__grown_add(call, g, "{", 1));
     while (is_object && sdb__json_next(&old)) {
         struct json value = old.value;
-        size_t size = (size_t)(old.key.to - old.key.from);
+        uint8_t *name = sdb__arena_alloc(call->arena, (size_t)(old.key.to - old.key.from));
+        size_t size = name ? sdb__json_unescape(old.key, name) : 0;
         bool found = false;
 
-        size = size <= sizeof name ? sdb__json_unescape(old.key, name) : 0;
+        if (!name) return SDB_NOMEM;
         new = (struct json_steps){.of = with};
         while (!found && sdb__json_next(&new))
             found = sdb__json_is_key(new.key, (const char *)name, size);
@@ -522,10 +526,11 @@ static sdb_status patch(const struct call *call, struct grown *g, struct json ta
     }
     new = (struct json_steps){.of = with};
     while (sdb__json_next(&new)) {
-        size_t size = (size_t)(new.key.to - new.key.from);
+        uint8_t *name = sdb__arena_alloc(call->arena, (size_t)(new.key.to - new.key.from));
+        size_t size = name ? sdb__json_unescape(new.key, name) : 0;
         bool found = *new.value.from == 'n';
 
-        size = size <= sizeof name ? sdb__json_unescape(new.key, name) : 0;
+        if (!name) return SDB_NOMEM;
         old = (struct json_steps){.of = target};
         while (!found && is_object && sdb__json_next(&old))
             found = sdb__json_is_key(old.key, (const char *)name, size);

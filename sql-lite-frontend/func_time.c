@@ -120,6 +120,7 @@ static bool read_clock(const char **text, struct parts *p, int64_t *offset_ms)
             for (++*text; **text >= '0' && **text <= '9'; ++*text)
                 part += (**text - '0') * (place /= 10);
     }
+    if (part > 0.999) part = 0.999; /* 23:59:59.999999 is still that day */
     p->ms = second * 1000 + (int)(part * 1000 + 0.5);
     skip_blanks(text);
     if (**text == 'Z' || **text == 'z') {

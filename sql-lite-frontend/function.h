@@ -12,7 +12,7 @@
 #include "sql-lite-frontend/code.h"
 #include "sql-lite-frontend/json.h"
 
-enum { ARGS_MOST = 100 };
+enum { ARGS_MOST = 127 };
 
 /* What a function may need beside its arguments. */
 struct call {

@@ -52,7 +52,7 @@ static bool is_word(struct parse *p, struct token token, const char *word)
     ABORT ACTION ADD AFTER ANALYZE ASC ATTACH BEFORE BEGIN BY CASCADE CAST COLUMN CONFLICT CURRENT CURRENT_TIME DATABASE DEFERRED DESC DETACH DO EACH END EXCLUDE EXCLUSIVE EXPLAIN FAIL FIRST FOLLOWING FOR GROUPS IF
     IGNORE IMMEDIATE INITIALLY INSTEAD ISOLATION KEY LAST LATERAL LIKE_KW MATERIALIZED NO NULLS OF OFFSET OTHERS PARTITION PLAN PRAGMA
     PRECEDING QUERY RAISE RANGE RECURSIVE ROWS TIES UNBOUNDED
-    REINDEX RELEASE RENAME REPLACE RESTRICT ROLLBACK ROW SAVEPOINT TEMP TRIGGER VACUUM VIEW WITHOUT.
+    REINDEX RELEASE RENAME REPLACE RESTRICT ROLLBACK ROW SAVEPOINT TEMP TRIGGER VACUUM VIEW WITH WITHOUT.
 %token SEMI.
 
 %left OR.
@@ -100,6 +100,7 @@ step(A) ::= select(X). {
 // ---- names --------------------------------------------------------------------------------------
 
 name(A) ::= ID(A).
+name(A) ::= INDEXED(A).
 name(A) ::= STRING(A).
 name(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(A). // but not as an alias without AS
 %type names {struct items}
@@ -134,16 +135,18 @@ with(A) ::= WITH with_list(L). { A = L; }
 with(A) ::= WITH RECURSIVE with_list(L). { A = L; }
 with_list(A) ::= with_item(A).
 with_list(A) ::= with_list(L) COMMA with_item(X). { A = sdb__parse_with(p, L, X); }
-with_item(A) ::= name(N) names_opt(L) AS materialized LP select(S) RP. {
+with_item(A) ::= name(N) names_opt(L) AS materialized(M) LP select(S) RP. {
     A = NEW(struct with);
+    A->materialized = M;
     A->name = sdb__parse_name(p, N);
     A->at = PLACE(N);
     A->columns = L;
     A->select = S;
 }
-materialized ::= .
-materialized ::= MATERIALIZED.
-materialized ::= NOT MATERIALIZED.
+%type materialized {bool}
+materialized(A) ::= . { A = false; }
+materialized(A) ::= MATERIALIZED. { A = true; }
+materialized(A) ::= NOT MATERIALIZED. { A = false; }
 
 compound(A) ::= core(A).
 compound(A) ::= compound(B) compound_word(W) core(S). {
@@ -332,6 +335,7 @@ expr(A) ::= term(A).
 term(A) ::= NULL|FLOAT|INTEGER|BLOB(T). { A = sdb__parse_literal(p, T); }
 term(A) ::= STRING(T). { A = sdb__parse_literal(p, T); }
 term(A) ::= VARIABLE(T). { A = sdb__parse_param(p, T); }
+term(A) ::= INDEXED(N). { A = sdb__parse_column(p, NOTHING, NOTHING, N); }
 term(A) ::= ID(N). { A = sdb__parse_column(p, NOTHING, NOTHING, N); }
 term(A) ::= CURRENT_TIME(N). { A = sdb__parse_call(p, N, (struct items){0}); }
 term(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(N). {
@@ -1036,14 +1040,14 @@ static bool is_window_clause(const struct parse *p)
 }
 
 /* LATERAL (SELECT …): otherwise it is a name, too. */
-static bool is_lateral(const struct parse *p)
+static bool is_before_lp(const struct parse *p)
 {
     const char *at = p->at;
 
     return next_word(p, &at) == TK_LP;
 }
 
-void sdb__grammar_run(struct parse *p)
+static void read_words(struct parse *p)
 {
     yyParser engine;
     int code, last = 0;
@@ -1060,7 +1064,9 @@ void sdb__grammar_run(struct parse *p)
             sdb__parse_fail(p, SDB_INVALID, PLACE(p->last), "this does not end, or is no SQL");
         if (p->status != SDB_OK) break;
         if (code == TK_ON && is_conflict_clause(p)) code = TK_ON_CONFLICT;
-        if ((code == TK_WINDOW && !is_window_clause(p)) || (code == TK_LATERAL && !is_lateral(p)) ||
+        if ((code == TK_WINDOW && !is_window_clause(p)) ||
+            (code == TK_LATERAL && !is_before_lp(p)) ||
+            (code == TK_FILTER && (last != TK_RP || !is_before_lp(p))) ||
             (code == TK_OVER && (last != TK_RP || !is_over_clause(p))))
             code = TK_ID;
         ended = code == TK_END && last == TK_SEMI; /* a trigger ends with "; END" */
@@ -1070,6 +1076,16 @@ void sdb__grammar_run(struct parse *p)
         sdb__grammar(&engine, code, p->last, p);
     } while (code != TOKEN_END && p->status == SDB_OK);
     sdb__grammarFinalize(&engine);
+}
+
+/* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */
+void sdb__grammar_run(struct parse *p)
+{
+    jmp_buf escape;
+
+    p->escape = &escape;
+    if (setjmp(escape) == 0) read_words(p);
+    p->escape = NULL;
 }
 
 int sdb_sql_is_whole(const char *text, size_t size)

@@ -177,52 +177,55 @@ unsigned sdb__json_escape(uint8_t byte, char to[6])
     return 6;
 }
 
-size_t sdb__json_unescape(struct json string, uint8_t *to)
+/* Puts what the byte or the escape at *from means, at most four bytes, and goes behind it. */
+static size_t unescape_one(const uint8_t **from, const uint8_t *end, uint8_t *to)
 {
     static const char letters[] = "bfnrt", meant[] = "\b\f\n\r\t";
-    const uint8_t *at = string.from + 1, *end = string.to - 1;
+    const uint8_t *at = *from;
+    uint32_t unit, low;
+
+    if (*at != '\\') {
+        *to = *(*from)++;
+        return 1;
+    }
+    if (at[1] != 'u') {
+        const char *letter = strchr(letters, at[1]);
+
+        *to = letter ? (uint8_t)meant[letter - letters] : at[1];
+        *from += 2;
+        return 1;
+    }
+    unit = read_unit(at + 2);
+    *from = at += 6;
+    low = end - at >= 6 && at[0] == '\\' && at[1] == 'u' ? read_unit(at + 2) : 0;
+    if (unit >= 0xd800 && unit < 0xdc00 && low >= 0xdc00 && low < 0xe000) {
+        unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
+        *from += 6;
+    }
+    return sdb__utf8_put(to, unit);
+}
+
+size_t sdb__json_unescape(struct json string, uint8_t *to)
+{
     size_t size = 0;
 
-    while (at < end) {
-        const char *letter;
-        uint32_t unit;
-
-        if (*at != '\\') {
-            to[size++] = *at++;
-            continue;
-        }
-        at++;
-        if (*at != 'u') {
-            letter = strchr(letters, *at);
-            to[size++] = letter ? (uint8_t)meant[letter - letters] : *at;
-            at++;
-            continue;
-        }
-        unit = read_unit(at + 1);
-        at += 5;
-        if (unit >= 0xd800 && unit < 0xdc00 && end - at >= 6 && at[0] == '\\' && at[1] == 'u') {
-            uint32_t low = read_unit(at + 2);
-
-            if (low >= 0xdc00 && low < 0xe000) {
-                unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
-                at += 6;
-            }
-        }
-        size += sdb__utf8_put(to + size, unit);
-    }
+    for (const uint8_t *at = string.from + 1, *end = string.to - 1; at < end;)
+        size += unescape_one(&at, end, to + size);
     return size;
 }
 
 bool sdb__json_is_key(struct json key, const char *name, size_t size)
 {
-    uint8_t text[256];
+    uint8_t text[4];
     size_t length = (size_t)(key.to - key.from) - 2;
 
     if (!memchr(key.from, '\\', length + 2))
         return length == size && (!size || memcmp(key.from + 1, name, size) == 0);
-    if (length > sizeof text) return false;
-    length = sdb__json_unescape(key, text);
-    return length == size && memcmp(text, name, size) == 0;
+    for (const uint8_t *at = key.from + 1; at < key.to - 1; name += length, size -= length) {
+        length = unescape_one(&at, key.to - 1, text);
+        if (length > size || memcmp(text, name, length) != 0) return false;
+    }
+    return size == 0;
 }
 
 /* ---- paths -------------------------------------------------------------------------------- */

@@ -89,6 +89,19 @@ sdb_status sdb__nested_prepare(struct sdb_sql *sql, struct sql_text *t, sdb_stmt
     return status;
 }
 
+sdb_status sdb__nested_judge(struct sdb_sql *sql, struct sql_text *t, const struct trigger *trigger)
+{
+    sdb_stmt *stmt = NULL;
+    sdb_status status;
+
+    sql->is_judging = true;
+    sql->judged = trigger;
+    status = sdb__nested_prepare(sql, t, &stmt);
+    sql->is_judging = false;
+    sdb_stmt_free(stmt);
+    return status;
+}
+
 sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt)
 {
     sdb_status status;

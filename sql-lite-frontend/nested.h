@@ -47,6 +47,12 @@ SDB_MUST_USE sdb_status sdb__nested_text(struct sdb_sql *sql, const char *text, 
 /* Prepares what was written, and frees the text. */
 SDB_MUST_USE sdb_status sdb__nested_prepare(struct sdb_sql *sql, struct sql_text *t,
                                             sdb_stmt **out);
+/*
+ * Is nothing wrong with what was written? It is planned without foreign keys, and with no trigger
+ * but this one of sql->schema (NULL: none). Frees the text.
+ */
+SDB_MUST_USE sdb_status sdb__nested_judge(struct sdb_sql *sql, struct sql_text *t,
+                                          const struct trigger *trigger);
 /* Runs it up to its first row. OK: there is one; END: there is none. */
 SDB_MUST_USE sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt);
 /* Does all that, once. */

@@ -158,7 +158,7 @@ struct planner {
     struct op *ops;       /* all that were made, the last first */
     struct subquery *subqueries;
     int next_source;
-    const struct firing *firing;
+    const struct firing *firing, *planned; /* triggers: that lead here; all, once each */
     struct group *group;  /* what is made belongs to it */
     unsigned groups;      /* that there are */
     double runs;          /* how often a query within is run, about; 0: nobody knows */
@@ -343,6 +343,11 @@ struct op *sdb__op_with(struct planner *planner, struct with *with, int number, 
  */
 SDB_MUST_USE sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
                                               const struct scope *scope, struct code *code);
+/* Has `x`, the next column of a SELECT that stands for a row, be computed with code `before`. */
+SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,
+                                            const struct code *before, struct code **out);
+/* Takes what it can of the selects in a core's FROM into it (plan_views.c). False: p has failed. */
+bool sdb__plan_views(struct parse *p, struct select *core);
 void sdb__subqueries_close(struct subquery *list, struct run *run);
 
 #endif

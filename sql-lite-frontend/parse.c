@@ -48,6 +48,7 @@ void *sdb__parse_alloc(struct parse *p, size_t size)
 
     if (memory) return memset(memory, 0, size);
     if (p->status == SDB_OK) p->status = SDB_NOMEM;
+    if (p->escape) longjmp(*p->escape, 1);
     assert(size <= sizeof p->spare);
     return memset(p->spare, 0, sizeof p->spare);
 }

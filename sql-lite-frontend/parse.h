@@ -3,16 +3,19 @@
  * parse.h: text made into a tree (ast.h).
  *
  * grammar.y says which statements there are; parse.c builds what its rules ask for. When memory
- * ends, or something is wrong, the builders go on with a spare node, and the parse ends with the
- * first failure there was.
+ * ends, or something is wrong, reading the text ends there. Whoever builds later goes on with a
+ * spare node. The first failure counts.
  */
 #ifndef SDB_SQL_PARSE_H
 #define SDB_SQL_PARSE_H
+
+#include <setjmp.h>
 
 #include "sql-lite-frontend/ast.h"
 #include "sql-lite-frontend/token.h"
 
 struct parse {
+    jmp_buf *escape; /* while the text is read: where that ends when there is no node to be had */
     struct arena *arena;
     const char *text, *at, *end; /* the whole text; what is read; its end */
     sdb_status status;

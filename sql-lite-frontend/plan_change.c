@@ -72,16 +72,16 @@ static struct op *plan_rows(struct planner *planner, struct resolver *r, const s
 
 /*
  * UPDATE … FROM a RIGHT JOIN b: what is joined there is joined before the table is, or rows of b
- * would have none to change.
+ * would have none to change. And USING does not mean its columns.
  */
 static struct sources join_first(struct parse *p, struct sources from)
 {
     struct source *all;
-    bool keeps_right = false;
+    bool is_apart = false;
 
     for (const struct source *s = from.first; s; s = s->next)
-        keeps_right = keeps_right || s->join & JOIN_RIGHT;
-    if (!keeps_right) return from;
+        is_apart = is_apart || s->join & JOIN_RIGHT || s->natural || s->using.first;
+    if (!is_apart) return from;
     all = sdb__parse_alloc(p, sizeof *all);
     all->select = sdb__parse_all_of(p, (struct token){p->text, 0}, from);
     all->select->grouped = true;
@@ -107,9 +107,14 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     core->limit = change->limit;
     core->offset = change->offset;
     core->order = change->order;
-    core->result = change->columns;
+    for (const struct item *i = change->columns.first; i; i = i->next) /* names are no aliases */
+        core->result = sdb__parse_add(r->p, core->result, i->expr, (struct token){0});
+    if (r->p->status != SDB_OK) return NULL;
     core->is_part = true;
     sdb__resolve_select(r, core, c->outer, names);
+    if ((core->aggregates || core->windowed) && !from.count)
+        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
+                        "a column is set to something of its row: no aggregate, and no window");
     if (r->p->status != SDB_OK) return NULL;
     add_old_row(r, core, copy, c->writer->table->column_count);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
@@ -135,40 +140,43 @@ static bool plan_returning(struct planner *planner, struct resolver *r, struct c
     return c->returned && c->result;
 }
 
-/* Has ON CONFLICT name an expression of a unique index as that one does. */
-static void match_part(struct resolver *r, const struct table *table, struct select *over,
+/* Has a term of ON CONFLICT name an expression of an index as that one does. */
+static void match_part(struct resolver *r, const struct index *index, struct select *over,
                        struct item *item)
 {
-    if (r->p->status != SDB_OK || item->expr->kind == EXPR_COLUMN ||
-        (item->expr->kind == EXPR_COLLATE && item->expr->left->kind == EXPR_COLUMN))
-        return;
-    for (const struct index *i = table->indexes; i; i = i->next)
-        for (unsigned k = 0; i->unique && k < i->count; k++) {
-            struct expr *x = sdb__expr_copy(r->p, i->parts[k].expr), *y = item->expr;
+    for (unsigned k = 0; k < index->count; k++) {
+        struct expr *x = sdb__expr_copy(r->p, index->parts[k].expr), *y = item->expr;
 
-            sdb__resolve_over(r, x, over);
-            if (r->p->status != SDB_OK || !x) continue;
-            if (x->kind == EXPR_COLLATE && y->kind != EXPR_COLLATE) x = x->left;
-            if (y->kind == EXPR_COLLATE && x->kind != EXPR_COLLATE &&
-                y->collation == i->parts[k].collation)
-                y = y->left;
-            if (!sdb__expr_same(x, y)) continue;
-            item->expr = i->parts[k].expr;
-            return;
-        }
+        sdb__resolve_over(r, x, over);
+        if (r->p->status != SDB_OK || !x) continue;
+        if (x->kind == EXPR_COLLATE && y->kind != EXPR_COLLATE) x = x->left;
+        if (y->kind == EXPR_COLLATE && x->kind != EXPR_COLLATE &&
+            y->collation == index->parts[k].collation)
+            y = y->left;
+        if (!sdb__expr_same(x, y)) continue;
+        item->expr = index->parts[k].expr;
+        return;
+    }
 }
 
-/* Has the WHERE after its target be that of a unique index that says the same. */
-static void match_where(struct resolver *r, const struct table *table, struct select *over,
+/* The same of all its terms and its WHERE, with the first unique index that has them all. */
+static void match_index(struct resolver *r, const struct writer *w, struct select *over,
                         struct upsert *upsert)
 {
-    for (const struct index *i = table->indexes; i && upsert->target_where; i = i->next) {
-        struct expr *where = i->unique ? sdb__expr_copy(r->p, i->where) : NULL;
+    for (const struct index *i = w->table->indexes; i && r->p->status == SDB_OK; i = i->next) {
+        struct upsert tried = *upsert;
+        struct expr *where;
 
+        if (!i->unique || (!i->where && !i->has_expressions)) continue;
+        tried.target = sdb__items_copy(r->p, &upsert->target);
+        where = sdb__expr_copy(r->p, i->where);
         sdb__resolve_over(r, where, over);
+        for (struct item *k = tried.target.first; k && r->p->status == SDB_OK; k = k->next)
+            match_part(r, i, over, k);
         if (r->p->status != SDB_OK) return;
-        if (!where || !sdb__expr_same(where, upsert->target_where)) continue;
-        upsert->target_where = i->where;
+        if (sdb__expr_same(where, tried.target_where)) tried.target_where = i->where;
+        if (!sdb__upsert_is_for(w, &tried, i)) continue;
+        *upsert = tried;
         return;
     }
 }
@@ -187,6 +195,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
 
     for (struct upsert *u = change->upsert; u; u = u->next) c->upsert_count++;
     if (!c->upsert_count) return true;
+    if (r->p->status != SDB_OK) return false;
     *there = *change->table;
     *excluded = (struct source){.schema = change->table->schema, .name = change->table->name,
                                 .alias = "excluded"};
@@ -215,8 +224,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         for (struct item *i = u->target.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->target_where, over);
         aside = resolver_aside(r);
-        for (struct item *i = u->target.first; i; i = i->next) match_part(&aside, table, over, i);
-        match_where(&aside, table, over, u);
+        match_index(&aside, c->writer, over, u);
         for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->where, over);
         if (r->p->status != SDB_OK) return false;
@@ -236,7 +244,7 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     const struct source *source = change->table;
     struct select *select = change->select;
     unsigned width;
-    bool good;
+    bool good, is_listed;
 
     c->target_count = change->columns.count ? change->columns.count : source->table->column_count;
     c->targets = sdb__plan_alloc(planner, c->target_count, sizeof *c->targets);
@@ -251,6 +259,7 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
         c->is_direct = true;
         return c->rows;
     }
+    if (change->is_new) r->unseen = source->table;
     sdb__resolve_select(r, select, c->outer, names);
     if (r->p->status != SDB_OK) return false;
     width = select->column_count;
@@ -258,8 +267,9 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
         sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
                         c->target_count);
     if (r->p->status != SDB_OK) return false;
-    c->is_direct = (select->values && !select->before) ||
-                   (!source->table->triggers && !c->outer &&
+    is_listed = select->values && !select->before;
+    c->is_direct = (is_listed && !select->values->next) ||
+                   ((is_listed || (!source->table->triggers && !c->outer)) &&
                     !sdb__select_reads(select, source->table));
     c->rows = plan_rows(planner, r, c, select);
     planner->live = true;
@@ -286,7 +296,7 @@ static struct table *shape_of(struct planner *planner, const struct resolver *r,
     table->columns = sdb__plan_alloc(planner, source->column_count, sizeof *table->columns);
     for (unsigned i = 0; table->columns && i < source->column_count; i++) {
         table->columns[i].name = source->columns[i].name;
-        table->columns[i].affinity = AFFINITY_BLOB;
+        table->columns[i].affinity = source->columns[i].affinity;
     }
     return table->columns ? table : NULL;
 }
@@ -294,6 +304,7 @@ static struct table *shape_of(struct planner *planner, const struct resolver *r,
 static bool plan_triggers(struct planner *planner, struct changer *c)
 {
     struct writer *w = c->writer;
+    enum conflict conflict = w->conflict;
 
     if (!w->table->triggers) return true;
     if (planner->run->sql->recursive_triggers && c->kind != STATEMENT_DELETE && !c->is_view &&
@@ -302,6 +313,7 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
     if (sdb__triggers_plan(planner, w, (enum statement_kind)c->kind, c->targets, c->target_count,
                            c->old, &c->triggers) != SDB_OK)
         return false;
+    w->conflict = CONFLICT_ABORT; /* as DO UPDATE has it */
     for (unsigned i = 0; i < c->upsert_count; i++) {
         struct upserting *u = &c->upserts[i];
 
@@ -309,7 +321,30 @@ static bool plan_triggers(struct planner *planner, struct changer *c)
                                c->old, &u->triggers) != SDB_OK)
             return false;
     }
+    w->conflict = conflict;
     return true;
+}
+
+static bool stays_as_it_is(void *changer, struct expr *x)
+{
+    const struct changer *c = changer;
+    const struct table *table = c->writer->table;
+    int column;
+
+    if (x->kind != EXPR_NAME) return true;
+    column = sdb__table_column(table, x->name);
+    for (unsigned i = 0; i < c->target_count; i++)
+        if (c->targets[i] == column || c->targets[i] == ROWID) return false;
+    return column >= 0 && !table->columns[column].generated;
+}
+
+/* An UPDATE is not held to a CHECK of columns that it leaves alone: that may ask for the time. */
+static void spare_checks(struct changer *c)
+{
+    struct code **code = c->writer->checks;
+
+    for (const struct check *check = c->writer->table->checks; check; check = check->next, code++)
+        if (sdb__expr_walk(check->expr, stays_as_it_is, c)) *code = NULL;
 }
 
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
@@ -360,6 +395,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     }
     over->names = names;
     if (!good) return NULL;
+    if (c->kind == STATEMENT_UPDATE) spare_checks(c);
     sdb__writer_order(c->writer, r->p);
     planner->live = true;
     good = r->p->status == SDB_OK && c->writer->trials &&

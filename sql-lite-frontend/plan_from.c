@@ -7,7 +7,7 @@
  * A RIGHT or FULL JOIN keeps the rows of its right side, and gives those at last that no row on the
  *   left went with. WHERE is not looked at before the last of these.
  * Invariants: I1 behind a LEFT JOIN, and up to a RIGHT one, the order is that of the text. I2 a
- *   term that led to rows is tried on them all the same: a path may find too many, never too few.
+ *   term that led to rows is tried on them all the same, unless it may say something else.
  * Not here: more than 64 tables.
  */
 #include <math.h>
@@ -79,6 +79,13 @@ static struct code **compile_known(struct from *f, const struct choice *c,
     return codes;
 }
 
+/* A term that has led to rows by something like random() would not say the same again (I2). */
+static void spend(struct from *f, const struct expr *known, const struct term *by)
+{
+    if (!known || sdb__expr_is_steady(known, true)) return;
+    for (unsigned t = 0; t < f->term_count; t++) f->terms[t].done |= f->terms[t].expr == by->expr;
+}
+
 /* A table's rows by a path, which begins with what `outer` has. */
 static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
                              struct cells *outer, uint64_t there, bool where)
@@ -98,6 +105,9 @@ static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
     path.equal = compile_known(f, c, &known);
     if (c->lower) path.lower = compile(f, c->lower, &known);
     if (c->upper) path.upper = compile(f, c->upper, &known);
+    for (unsigned k = 0; k < c->equal_count; k++) spend(f, c->equal[k], c->equal_by[k]);
+    spend(f, c->lower, c->lower_by);
+    spend(f, c->upper, c->upper_by);
     filters = take_terms(f, c->whole ? SOURCES_MOST : i, there, where, &scope, &count);
     if (!filters) return NULL;
     op = sdb__op_scan(f->planner, source, &path, filters, count);
@@ -126,7 +136,6 @@ static struct op *build_call(struct from *f, unsigned i, struct cells *outer, ui
 /* Rows of a select, a view or a name of WITH. */
 static struct op *build_select(struct from *f, struct source *source, struct cells *outer)
 {
-    struct select *select = source->select;
     struct op *op;
     const char *name;
     struct group *group;
@@ -139,14 +148,12 @@ static struct op *build_select(struct from *f, struct source *source, struct cel
         return op;
     }
     name = source->alias ? source->alias : source->name ? source->name : "(subquery)";
-    if (source->with && (source->with->uses > 1 || source->with->recursive)) {
+    if (source->with) {
         op = sdb__op_with(f->planner, source->with, source->number, !f->cells, outer);
     } else {
         group = sdb__group_begin(f->planner, "CO-ROUTINE ", name);
-        if (source->with) /* the query that reads it may be planned again */
-            select = sdb__select_copy(f->planner->p, source->with->select);
-        if (f->planner->p->status != SDB_OK) return NULL;
-        op = sdb__plan_select(f->planner, select, outer, source->number);
+        if (!group) return NULL;
+        op = sdb__plan_select(f->planner, source->select, outer, source->number);
         sdb__group_end(f->planner, group);
     }
     if (!op) return NULL;
@@ -385,6 +392,10 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     sdb__from_say(&f, core->where, -1);
     for (unsigned i = 0; i < f.count; i++)
         sdb__from_say(&f, f.sources[i]->on, is_late(&f, i) ? (int)i : -1);
+    for (const struct term *t = f.terms; t && t < f.terms + f.term_count; t++)
+        if (t->only >= 0 && t->needs >> t->only > 1)
+            sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
+                            "the ON of an outer join names a table that stands behind it");
     if (f.count > 2) sdb__from_conclude(&f);
     once = take_terms(&f, SOURCES_MOST, 0, true, &none, &count);
     if (!once) return NULL;

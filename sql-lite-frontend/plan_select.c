@@ -16,10 +16,18 @@ struct code **sdb__plan_codes(struct planner *planner, const struct items *list,
                               const struct scope *scope)
 {
     struct code **codes = sdb__plan_alloc(planner, list->count + extra, sizeof *codes);
+    const struct expr *before = NULL;
     unsigned at = 0;
 
-    for (const struct item *i = list->first; codes && i; i = i->next)
-        if (sdb__compile(planner, i->expr, scope, &codes[at++]) != SDB_OK) return NULL;
+    for (const struct item *i = list->first; codes && i; before = i->expr, i = i->next, at++) {
+        const struct expr *x = i->expr;
+        bool goes_on = before && x->kind == EXPR_SELECT && before->kind == EXPR_SELECT &&
+                       x->select == before->select && x->column > before->column;
+
+        if ((goes_on ? sdb__compile_beside(planner, x, codes[at - 1], &codes[at])
+                     : sdb__compile(planner, x, scope, &codes[at])) != SDB_OK)
+            return NULL;
+    }
     return codes;
 }
 
@@ -56,6 +64,7 @@ static bool become(struct expr *x, const struct groups *g, unsigned column)
                            .has_collation = true, .at = x->at, .name = x->name};
         x = below;
     }
+    x->was_computed = !sdb__expr_has_collation(x);
     x->kind = EXPR_COLUMN;
     x->source = g->number;
     x->column = (int)column;
@@ -382,6 +391,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     bool ordered;
 
     if (core->values) return sdb__op_values(planner, core, &scope);
+    if (!sdb__plan_views(planner->p, core)) return NULL;
     op = plan_rows(planner, core, cells, &ordered);
     if (!op) return NULL;
     if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells);

@@ -143,7 +143,7 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
         return;
     }
     x = as_list(f->planner->p, x);
-    if (is_op(x, OP_OR)) add_said(f, x, only);
+    if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) add_said(f, x, only);
     terms = f->terms;
     if (f->term_count == f->capacity) {
         f->capacity = f->capacity ? 2 * f->capacity : 16;
@@ -156,6 +156,8 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
     }
     (void)sdb__expr_walk_deep(x, note_source, &deep);
     (void)sdb__expr_walk(x, note_source, &flat);
+    if (!deep.needs && f->count && !sdb__expr_is_steady(x, false)) /* it is asked for each row */
+        deep.needs = UINT64_MAX >> (63 - (only < 0 ? (int)f->count - 1 : only));
     f->terms[f->term_count++] = (struct term){.expr = x, .needs = deep.needs, .only = only,
                                               .outside = deep.outside && f->cells,
                                               .runs = deep.count > flat.count};

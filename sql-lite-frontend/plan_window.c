@@ -199,7 +199,7 @@ struct op *sdb__plan_windows(struct planner *planner, struct select *core, struc
     if (planner->p->status != SDB_OK) return NULL;
     for (unsigned i = 0; i < g.count; i++)
         *g.found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
-                                    .at = g.found[i]->at};
+                                    .was_computed = true, .at = g.found[i]->at};
     return sdb__windows_run(by) ? sdb__op_running(planner, child, by, number)
                                 : sdb__op_window(planner, child, by, number);
 }

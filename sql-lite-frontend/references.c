@@ -29,11 +29,12 @@ struct references {
 /* Does a child have this key, and no parent? To be asked later, of what is there by then. */
 struct doubt {
     struct doubt *next;
-    const char *child;  /* the table */
+    uint32_t child;     /* the table, which may be renamed meanwhile */
     int database;       /* and where it is */
     unsigned reference; /* its number there */
+    unsigned count;     /* of its columns */
     bool deferred;
-    struct value key[]; /* then what they and `child` point to */
+    struct value key[]; /* then what they point to */
 };
 
 /* ---- links -------------------------------------------------------------------------------- */
@@ -144,13 +145,27 @@ static void add_parameter(struct sql_text *t, unsigned number)
     sdb__text_add(t, word);
 }
 
+/* A column without a type keeps '1' as it is, though its parent has taken it for a number. */
+static bool may_be_text(const struct link *l, unsigned i)
+{
+    return !l->is_mismatch &&
+           l->parent->columns[l->parent_columns[i]].affinity >= AFFINITY_NUMERIC &&
+           l->child->columns[l->reference->columns[i]].affinity <= AFFINITY_BLOB;
+}
+
 /* WHERE: the children with a key. */
 static void add_children(struct sql_text *t, const struct link *l)
 {
     for (unsigned i = 0; i < l->reference->count; i++) {
+        char either[48];
+
         sdb__text_add(t, i ? " AND " : " WHERE ");
         add_child_column(t, l, i);
-        add_parameter(t, i + 1);
+        (void)snprintf(either, sizeof either, " IN (?%u, ?%u || '')", i + 1, i + 1);
+        if (may_be_text(l, i))
+            sdb__text_add(t, either);
+        else
+            add_parameter(t, i + 1);
     }
 }
 
@@ -208,7 +223,7 @@ static sdb_status doubt(struct references *r, const struct value *key)
 {
     const struct link *l = &r->link;
     struct sdb_sql *sql = r->run->sql;
-    size_t name_size = strlen(l->child->name) + 1, size = name_size;
+    size_t size = 0;
     unsigned count = l->reference->count;
     struct doubt *d;
     char *room;
@@ -217,9 +232,9 @@ static sdb_status doubt(struct references *r, const struct value *key)
     d = sdb__mem_zalloc(sql->allocator, 1, sizeof *d + count * sizeof *key + size);
     if (!d) return SDB_NOMEM;
     room = (char *)&d->key[count];
-    d->child = memcpy(room, l->child->name, name_size);
+    d->child = l->child->id;
     d->database = l->child->database;
-    room += name_size;
+    d->count = count;
     for (unsigned i = 0; i < count; i++) {
         d->key[i] = key[i];
         if (!value_is_bytes(&key[i]) || !key[i].size) continue;
@@ -254,15 +269,17 @@ void sdb__references_forget(struct sdb_sql *sql, bool all)
 /* OK: it does not hold. END: it does, or the child's table is gone. */
 static sdb_status ask(struct sdb_sql *sql, const struct doubt *d)
 {
-    const struct table *child = sdb__schema_table(sql->schema, d->database, d->child);
-    const struct reference *reference = child ? child->references : NULL;
+    const struct table *child = sql->schema->tables;
+    const struct reference *reference;
     struct sql_text t = {.allocator = sql->allocator};
     sdb_stmt *stmt = NULL;
     struct link link;
     sdb_status status;
 
+    while (child && (child->database != d->database || child->id != d->child)) child = child->next;
+    reference = child ? child->references : NULL;
     for (unsigned i = 0; reference && i < d->reference; i++) reference = reference->next;
-    if (!reference) return SDB_END;
+    if (!reference || reference->count != d->count) return SDB_END;
     link = link_of(sql->schema, child, reference);
     sdb__text_add(&t, "SELECT 1 FROM ");
     sdb__text_table(&t, child);
@@ -280,18 +297,13 @@ static sdb_status ask(struct sdb_sql *sql, const struct doubt *d)
 
 sdb_status sdb__references_settle(struct sdb_sql *sql, bool all)
 {
-    for (struct doubt **at = &sql->doubts; *at;) {
-        sdb_status status;
+    if (sql->doubts && sql->txns[DATABASE_MAIN]) TRY(sdb__session_schema(sql, sql->txns));
+    for (const struct doubt *d = sql->doubts; d; d = d->next) {
+        sdb_status status = d->deferred && !all ? SDB_END : ask(sql, d);
 
-        if ((*at)->deferred && !all) {
-            at = &(*at)->next;
-            continue;
-        }
-        status = ask(sql, *at);
-        if (status == SDB_OK) return broken(NULL);
-        if (status != SDB_END) return status;
-        forget(sql, at);
+        if (status != SDB_END) return status == SDB_OK ? broken(NULL) : status;
     }
+    sdb__references_forget(sql, all); /* not before: a savepoint may undo what has settled some */
     return SDB_OK;
 }
 
@@ -310,8 +322,8 @@ sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table)
     sdb__text_table(&t, table);
     sql->no_triggers++;
     status = sdb__nested_prepare(sql, &t, &stmt);
-    if (status == SDB_OK) status = run(sql, stmt, NULL, NULL, 0);
     sql->no_triggers--;
+    if (status == SDB_OK) status = run(sql, stmt, NULL, NULL, 0);
     sdb_stmt_free(stmt);
     return status == SDB_END ? sdb__references_settle(sql, false) : status;
 }
@@ -388,6 +400,7 @@ static sdb_status note_parent(struct references *r, const struct value *key,
     if (!*stmt) TRY(prepare_action(r, action, changed != NULL, stmt));
     status = run(r->run->sql, *stmt, key, action == ACTION_CASCADE ? changed : NULL, ref->count);
     r->run->total_changes += r->run->sql->total_changes - before;
+    if ((*stmt)->run.broken == CONFLICT_ROLLBACK) r->run->broken = CONFLICT_ROLLBACK;
     if (status == SDB_END && action != ACTION_SET_DEFAULT) return SDB_OK;
     if (status != SDB_END) TRY(status);
     return action == ACTION_RESTRICT && !r->run->sql->defer_references ? broken(r->run)
@@ -442,6 +455,7 @@ sdb_status sdb__references_plan(struct planner *planner, const struct table *tab
 
     *out = NULL;
     if (!planner->run->sql->references) return SDB_OK; /* whoever turns it on plans anew */
+    if (planner->run->sql->is_judging) return SDB_OK;
     for (const struct reference *r = table->references; r && status == SDB_OK; r = r->next)
         status = add_one(planner, r, table, true, out);
     for (const struct table *t = planner->schema->tables; t; t = t->next)

@@ -32,7 +32,7 @@ unsigned sdb__references_count(const struct table *table);
  */
 struct select *sdb__references_check(struct parse *p, const struct schema *schema,
                                      const char *name);
-/* Deletes the rows of a table that is to be dropped, if others refer to it. No trigger is run. */
+/* Deletes the rows of a table that is to be dropped, if others refer to it; it fires nothing. */
 SDB_MUST_USE sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table);
 
 /* Asks what was noted; `all`: what is deferred, too. SDB_CONSTRAINT. */

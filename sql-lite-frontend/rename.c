@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * rename.c: views and triggers that name what ALTER TABLE renames.
+ * rename.c: views and triggers that name what ALTER TABLE renames, or drops.
  *
  * Idea: which names mean the table, or its column, is known to whoever resolves them. So each view
  *   is resolved, and for each trigger a statement is planned that fires it, while somebody watches
@@ -14,6 +14,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/catalog.h"
 
 struct watcher {
     struct watching watching;
@@ -24,63 +25,60 @@ static void found(struct watching *watching, uint32_t at)
 {
     struct renaming *r = ((struct watcher *)watching)->r;
 
-    if (r->status == SDB_OK) r->status = sdb__rename_note(r, at);
+    if (r->status == SDB_OK && !r->is_alone) r->status = sdb__rename_note(r, at);
 }
 
-/* Is there nothing wrong with a statement? */
-static sdb_status judge(struct sdb_stmt *stmt, const char *text)
-{
-    sdb_stmt *other = NULL;
-    sdb_status status = sdb__nested_text(stmt->sql, text, SDB_SQL_WHOLE, &other);
-
-    sdb_stmt_free(other);
-    return status;
-}
-
-/* A column whose change fires a trigger. */
-static const char *column_of(const struct table *table, const struct trigger *trigger)
+/* A column that can be set; "": there is none. */
+static const char *column_of(struct sdb_stmt *stmt, const struct table *table)
 {
     unsigned i = 0;
 
-    if (trigger->columns.first) return trigger->columns.first->name;
-    while (i + 1 < table->column_count && table->columns[i].generated) i++;
-    return i < table->column_count ? table->columns[i].name : NULL; /* a view's are computed */
+    if (table->is_view) {
+        const struct fact *facts = sdb__catalog_view(&stmt->parse, stmt->sql->schema, table, &i);
+
+        return i ? facts->name : "";
+    }
+    while (table->columns[i].generated) i++;
+    return table->columns[i].name;
 }
 
-/* A statement that reads a view, or fires a trigger; `after`: with the new name. */
-static sdb_status write_use(const struct renaming *r, const struct table *table,
-                            const struct trigger *trigger, bool after, const char **out)
+/* Is there nothing wrong with a statement that reads a view, or fires a trigger? */
+static sdb_status judge(struct sdb_stmt *stmt, const struct table *table,
+                        const struct trigger *trigger)
 {
-    struct sdb_stmt *stmt = r->stmt;
-    bool own = after && table == r->table;
-    const char *column = trigger && trigger->event == STATEMENT_UPDATE ? column_of(table, trigger)
-                                                                       : NULL;
     static const char *const words[] = {
         [STATEMENT_INSERT] = "INSERT INTO ", [STATEMENT_UPDATE] = "UPDATE ",
         [STATEMENT_DELETE] = "DELETE FROM "};
+    const char *column = trigger && trigger->event == STATEMENT_UPDATE ? column_of(stmt, table)
+                                                                       : NULL;
     struct sql_text t = {.allocator = stmt->run.allocator};
 
+    TRY(stmt->parse.status);
     sdb__text_add(&t, trigger ? words[trigger->event] : "SELECT * FROM ");
-    sdb__text_place(&t, table->schema, own && r->of_table ? r->new : table->name);
+    sdb__text_table(&t, table);
     if (trigger && trigger->event == STATEMENT_INSERT) sdb__text_add(&t, " DEFAULT VALUES");
     if (column) {
-        if (own && !r->of_table && sdb__name_compare(column, r->old) == 0) column = r->new;
         sdb__text_add(&t, " SET ");
         sdb__text_name(&t, column);
         sdb__text_add(&t, " = NULL");
     }
-    return sdb__text_keep(&t, &stmt->arena, out);
+    return sdb__nested_judge(stmt->sql, &t, trigger);
 }
 
 static sdb_status add(struct renaming *r, struct renamed ***last, struct renamed user,
-                      const char *text, const char *use)
+                      const char *text, bool was_good)
 {
     struct renamed *to = sdb__arena_alloc(&r->stmt->arena, sizeof *to);
+    unsigned named = sdb__rename_count(r, text, r->old);
+    /* of one that is not good nobody knows what the rest of it means */
+    bool may_mean = !was_good && named > r->count && sdb__rename_count(r, text, r->table->name);
 
     if (!to) return SDB_NOMEM;
     TRY(r->status);
     *to = user;
-    to->use = use;
+    to->is_judged = was_good && !r->is_alone && (r->new || named);
+    if ((r->count && !r->new) || (may_mean && !r->is_alone))
+        return sdb__rename_refuse(user.kind, user.name, r->old);
     if (r->count) TRY(sdb__rename_write(r, text, &to->text));
     **last = to;
     *last = &to->next;
@@ -93,41 +91,37 @@ static sdb_status look_at_view(struct renaming *r, struct watcher *w, const stru
     struct parse own;
     struct resolver resolver = {.p = &own, .schema = r->stmt->sql->schema, .watch = &w->watching,
                                 .only = resolver_only(view->database)};
-    const char *use;
     size_t size;
 
     TRY(sdb__parse_statement(&r->stmt->arena, view->text, strlen(view->text), &own, &size));
     sdb__resolve_select(&resolver, own.statement->definition->select, NULL, NULL);
     if (own.status == SDB_NOMEM) return SDB_NOMEM;
-    TRY(write_use(r, view, NULL, true, &use));
     return add(r, last,
                (struct renamed){.database = view->database, .id = view->id, .kind = "view",
-                                .name = view->name, .table = view->name},
-               view->text, own.status == SDB_OK ? use : NULL);
+                                .name = view->name, .table = view->name,
+                                .table_database = view->database},
+               view->text, own.status == SDB_OK);
 }
 
 static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const struct table *table,
                                   const struct trigger *trigger, struct renamed ***last)
 {
     bool own = table == r->table;
-    const char *use;
     sdb_status status;
 
-    TRY(write_use(r, table, trigger, false, &use));
-    w->watching.trigger = trigger;
     r->stmt->sql->watching = &w->watching;
-    status = judge(r->stmt, use);
+    status = judge(r->stmt, table, trigger);
     r->stmt->sql->watching = NULL;
     if (status == SDB_NOMEM) return status;
     if (own && r->of_table) TRY(sdb__rename_note_behind(r, trigger->text, "ON"));
     for (const struct item *i = trigger->columns.first; own && !r->of_table && i; i = i->next)
         if (sdb__name_compare(i->name, r->old) == 0) TRY(sdb__rename_note(r, i->at));
-    if (status == SDB_OK) TRY(write_use(r, table, trigger, true, &use));
     return add(r, last,
                (struct renamed){.database = trigger->database, .id = trigger->id,
                                 .kind = "trigger", .name = trigger->name,
+                                .table_database = table->database,
                                 .table = own && r->of_table ? r->new : table->name},
-               trigger->text, status == SDB_OK ? use : NULL);
+               trigger->text, status == SDB_OK);
 }
 
 sdb_status sdb__rename_users(struct renaming *r, struct renamed **out)
@@ -153,10 +147,16 @@ sdb_status sdb__rename_users_write(struct renaming *r, const struct renamed *lis
             TRY(sdb__schema_put(r->stmt->sql->databases[u->database].db,
                                 r->stmt->run.txns[u->database], &entry));
     }
+    TRY(sdb__session_schema(r->stmt->sql, r->stmt->run.txns)); /* it has to be readable, too */
     for (const struct renamed *u = list; u; u = u->next) {
-        sdb_status status = u->use ? judge(r->stmt, u->use) : SDB_OK;
+        const struct schema *schema = r->stmt->sql->schema;
+        const struct table *table = sdb__schema_table(schema, u->table_database, u->table);
+        const struct trigger *trigger =
+            strcmp(u->kind, "view") ? sdb__schema_trigger(schema, u->database, u->name) : NULL;
+        sdb_status status = u->is_judged ? judge(r->stmt, table, trigger) : SDB_OK;
 
-        if (status == SDB_INVALID) return sdb__status_add(status, "%s \"%s\"", u->kind, u->name);
+        if (status == SDB_INVALID && !trigger) /* which has said its name */
+            return sdb__status_add(status, "view \"%s\"", u->name);
         TRY(status);
     }
     return SDB_OK;

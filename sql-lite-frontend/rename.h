@@ -10,8 +10,9 @@
 struct renaming {
     struct sdb_stmt *stmt;
     const struct table *table;
-    const char *old, *new;
+    const char *old, *new; /* new NULL: the column is dropped */
     bool of_table, quoted;
+    bool is_alone; /* views and what triggers do keep the name; foreign keys, unless they are on */
     uint32_t *places;
     size_t count, capacity;
     sdb_status status; /* of noting them */
@@ -24,13 +25,18 @@ SDB_MUST_USE sdb_status sdb__rename_note_behind(struct renaming *r, const char *
 /* The text with the new name at all places, which are forgotten; in the statement's memory. */
 SDB_MUST_USE sdb_status sdb__rename_write(struct renaming *r, const char *text, const char **out);
 
+/* How often a text has a name, whatever it means there. */
+unsigned sdb__rename_count(struct renaming *r, const char *text, const char *name);
+/* Says that something has to go before a name can. */
+sdb_status sdb__rename_refuse(const char *kind, const char *name, const char *old);
+
 /* What is to become of a view or a trigger that has the name. */
 struct renamed {
     struct renamed *next;
-    int database;
+    int database, table_database;
     uint32_t id;
     const char *kind, *name, *table, *text;
-    const char *use; /* a statement that is good if it is; NULL: it was not good before */
+    bool is_judged; /* it has to be good afterwards */
 };
 
 /* Finds them all, before anything is changed. */

@@ -52,7 +52,7 @@ static bool is_group(const struct source *source)
 static bool is_called(const struct fact *fact, const char *name, bool hidden)
 {
     return hidden ? fact->hidden && sdb__name_is_rowid(name)
-                  : sdb__name_compare(fact->name, name) == 0;
+                  : !fact->hidden && sdb__name_compare(fact->name, name) == 0;
 }
 
 /* Takes over what a column is. */
@@ -138,7 +138,7 @@ static bool is_plain(void *context, struct expr *x)
 }
 
 /* A name that the result gives to one of its columns. */
-static bool find_alias(struct expr *x, const struct select *core)
+static bool find_alias(struct parse *p, struct expr *x, const struct select *core)
 {
     uint32_t at = x->at;
 
@@ -147,7 +147,10 @@ static bool find_alias(struct expr *x, const struct select *core)
         if (i->name && i->expr != x && sdb__name_compare(i->name, x->name) == 0 &&
             (core->may_aggregate || core->may_window ||
              sdb__expr_walk(i->expr, is_plain, NULL))) {
-            *x = *i->expr;
+            struct item one = {.expr = i->expr}; /* planning rewrites each in its own way */
+            const struct items copy = sdb__items_copy(p, &(struct items){&one, &one, 1});
+
+            if (p->status == SDB_OK) *x = *copy.first->expr;
             x->at = at;
             return true;
         }
@@ -166,7 +169,8 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
                             x->name);
         if (count) sdb__watch_name(r, x, s);
         if (count && !x->table && x->kind == EXPR_COLUMN) merge_column(r, x, s, NULL);
-        if (count || find_column(r, x, s, true) || (!s->resolving_result && find_alias(x, s))) {
+        if (count || find_column(r, x, s, true) ||
+            (!s->resolving_result && find_alias(r->p, x, s))) {
             sdb__with_reaches(core, s);
             return;
         }
@@ -190,6 +194,19 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
     for (struct item *i = items->first; i; i = i->next) resolve_expr(r, i->expr, core);
 }
 
+/* a IN (SELECT b COLLATE c): a COLLATE c IN … */
+static void take_collation(struct parse *p, struct expr *x)
+{
+    bool own, other;
+    enum ordered_text how = sdb__expr_collation(x->select->result.first->expr, &other);
+    struct expr *left = x->left;
+
+    if (!other || sdb__expr_collation(left, &own) == how || own) return;
+    x->left = sdb__parse_alloc(p, sizeof *left);
+    *x->left = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
+                             .has_collation = true, .at = left->at};
+}
+
 static void resolve_within(struct resolver *r, struct expr *x, struct select *core)
 {
     unsigned count = x->kind == EXPR_IN && x->left->kind == EXPR_ROW ? x->left->list.count : 1;
@@ -206,6 +223,8 @@ static void resolve_within(struct resolver *r, struct expr *x, struct select *co
     } else if (x->select->column_count != count)
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "this SELECT has %u columns, not %u",
                         x->select->column_count, count);
+    else if (x->kind == EXPR_IN && count == 1 && !x->select->values)
+        take_collation(r->p, x);
 }
 
 /* Has a SELECT instead of a row know how many columns its stars are. */
@@ -259,6 +278,7 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) resolve_within(r, x, core);
+    if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x);
 }
 
 /* ---- sources ------------------------------------------------------------------------------ */
@@ -269,7 +289,7 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     struct resolver inner = {.p = &own, .schema = r->schema, .next_source = r->next_source,
                              .only = MUTANT(view_reads_temporary_tables)
                                          ? 0 : resolver_only(view->database),
-                             .view_depth = r->view_depth + 1,
+                             .view_depth = r->view_depth + 1, .unseen = r->unseen,
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
                              .within = view->name};
     const struct item *name = view->names.first;
@@ -328,6 +348,7 @@ static void take_facts(struct resolver *r, struct source *source, const struct f
         source->columns[i].used = false;
         if (!is_group(source)) source->columns[i].table = NULL;
     }
+    if (!is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
 }
 
 /* INDEXED BY: that is no more than a promise that there is such an index. */
@@ -365,8 +386,12 @@ static void resolve_source(struct resolver *r, struct source *source, struct sel
 
             sdb__resolve_select(&aside, source->select, NULL, NULL);
             r->next_source = aside.next_source;
+            if (r->p->status == SDB_OK) /* the last is the row's number */
+                source->select->columns[source->select->column_count - 1].hidden = true;
         }
         table = source->select ? NULL : sdb__schema_table(r->schema, place, source->name);
+        if (table && table == r->unseen)
+            table = sdb__schema_table(&(struct schema){.tables = table->next}, place, source->name);
         if (!table && !source->select && sdb__catalog_function(source->name)) {
             source->is_call = true; /* FROM pragma_table_list */
             sdb__ask_call_source(r, source);
@@ -458,6 +483,16 @@ static bool is_twice(const struct select *core, const struct source *source, uns
     return false;
 }
 
+static struct items add_starred(struct parse *p, struct items list, struct expr *x,
+                                const char *name, bool merged)
+{
+    list = sdb__parse_add(p, list, x, (struct token){0});
+    list.last->name = name;
+    list.last->is_star = true;
+    list.last->merged = merged;
+    return list;
+}
+
 /* Puts the columns of * in its place. */
 static struct items expand(struct resolver *r, const struct expr *star, const struct select *core)
 {
@@ -466,7 +501,7 @@ static struct items expand(struct resolver *r, const struct expr *star, const st
     for (const struct source *s = core->from.first; s; s = s->next)
         for (unsigned i = 0; i < s->column_count; i++) {
             struct fact *fact = &s->columns[i];
-            struct expr *x;
+            struct expr *x, own;
 
             if (fact->hidden || (!is_of(s, fact, star) && !core->grouped)) continue;
             if (is_twice(core, s, i)) {
@@ -479,14 +514,15 @@ static struct items expand(struct resolver *r, const struct expr *star, const st
             x = sdb__parse_alloc(r->p, sizeof *x);
             x->at = star->at;
             read_column(r, x, s, i);
-            if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
-                merge_column(r, x, core, NULL);
             x->schema = schema_of(s, fact);
             x->table = fact->table ? fact->table : name_of(s);
-            list = sdb__parse_add(r->p, list, x, (struct token){0});
-            list.last->name = fact->name;
-            list.last->is_star = true;
-            list.last->merged = fact->merged;
+            own = *x;
+            if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
+                merge_column(r, x, core, NULL);
+            list = add_starred(r->p, list, x, fact->name, fact->merged);
+            if (!core->grouped || r->p->status != SDB_OK || sdb__expr_same(x, &own)) continue;
+            x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
+            list = add_starred(r->p, list, x, fact->name, true);
         }
     if (!list.count)
         sdb__parse_fail(r->p, SDB_INVALID, star->at, "there is no table that * could mean");
@@ -522,16 +558,16 @@ static void resolve_core(struct resolver *r, struct select *core)
         resolve_source(r, s, core);
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         resolve_join(r, core, s); /* first: a column that is merged later is one and the same */
-    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
-        if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
-        sdb__resolve_items(r, &s->args, core);
-    }
     if (r->p->status != SDB_OK) return;
     expand_stars(r, core);
     if (r->p->status != SDB_OK) return;
     core->may_aggregate = core->may_window = true;
     sdb__resolve_items(r, &core->result, core);
     core->may_aggregate = core->may_window = core->resolving_result = false;
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
+        if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
+        sdb__resolve_items(r, &s->args, core);
+    }
     resolve_expr(r, core->where, core);
     sdb__resolve_terms(r, core, &core->group, false);
     core->may_aggregate = true;
@@ -599,8 +635,13 @@ void sdb__resolve_select(struct resolver *r, struct select *select, struct selec
         sdb__resolve_compound_order(r, select);
         take_names(select, first);
     }
-    resolve_expr(r, select->limit, r->row);
-    resolve_expr(r, select->offset, r->row);
+    if (select->limit) { /* which sees names of WITH, and no rows but a trigger's */
+        struct select *over = sdb__parse_alloc(r->p, sizeof *over);
+
+        *over = (struct select){.outer = r->row, .names = own};
+        resolve_expr(r, select->limit, over);
+        resolve_expr(r, select->offset, over);
+    }
     for (const struct select *s = select; s && !s->is_part; s = s->before) sdb__ask_rows(r, s);
 }
 
@@ -614,6 +655,7 @@ struct select *sdb__resolve_table(struct resolver *r, struct source *source,
 {
     struct select *over = sdb__parse_alloc(r->p, sizeof *over);
 
+    if (r->p->status != SDB_OK) return over;
     over->from = (struct sources){source, source, 1};
     over->names = names;
     resolve_source(r, source, over);

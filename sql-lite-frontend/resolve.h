@@ -18,7 +18,6 @@
 struct watching {
     const struct table *table;
     int column;                    /* below ROWID: the table itself */
-    const struct trigger *trigger; /* whose text it is about; NULL: a view's */
     void (*found)(struct watching *watching, uint32_t at);
 };
 
@@ -38,6 +37,7 @@ struct resolver {
     struct watching *watch; /* NULL: nobody */
     const struct guard *guard; /* NULL: nobody */
     const char *within; /* the view or trigger whose text it is; NULL: the statement's */
+    const struct table *unseen; /* that is being made of the statement's rows: it hides no other */
     struct select *row; /* of a trigger: new and old, which all that it does may name */
 };
 
@@ -112,6 +112,8 @@ void sdb__resolve_results(struct resolver *r, struct select *over);
 void sdb__resolve_values(struct resolver *r, struct select *core);
 /* What the columns of a select are, and are called (results.c). */
 void sdb__resolve_facts(struct resolver *r, struct select *core);
+/* Gives each column whose name is that of one before it another: name:1 */
+void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count);
 /*
  * Terms of GROUP BY, and (`names`) of ORDER BY, which may name columns of the result (terms.c).
  * Those of a compound are columns of its result, by number, name or expression.
@@ -140,6 +142,9 @@ bool sdb__expr_has_collation(const struct expr *x);
 enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y);
 enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y);
 
+bool sdb__expr_has_select(struct expr *x); /* NULL has none */
+/* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
+bool sdb__expr_is_steady(const struct expr *x, bool deep);
 /* Do they mean the same? Selects never do. */
 bool sdb__expr_same(const struct expr *x, const struct expr *y);
 /* A copy without what was resolved in it; of a tree without selects. */
@@ -150,6 +155,8 @@ bool sdb__expr_is_literal(const struct expr *x);
 struct value sdb__expr_literal(const struct expr *x);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
+/* Has a BETWEEN that was resolved compute its left side once, where that matters. */
+void sdb__resolve_between(struct parse *p, struct expr *x);
 /*
  * x IS TRUE: the word that may be meant so, or NULL; if it is no column, what `x` means is whether
  * its left side is true.

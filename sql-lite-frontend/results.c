@@ -67,3 +67,28 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->merged = core->grouped && i->merged;
     }
 }
+
+static bool has_name(const struct fact *facts, unsigned count, const char *name)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (sdb__name_compare(facts[i].name, name) == 0) return true;
+    return false;
+}
+
+void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count)
+{
+    enum { IN_TURN = 4 }; /* beyond so many the place is taken: trying each would take long */
+
+    for (unsigned i = 1; i < count && p->status == SDB_OK; i++) {
+        const char *name = facts[i].name;
+
+        for (unsigned tries = 1; has_name(facts, i, facts[i].name); tries++) {
+            size_t size = strlen(name) + 12;
+            char *other = sdb__parse_array(p, size, 1);
+
+            if (!other) return;
+            (void)snprintf(other, size, "%s:%u", name, tries <= IN_TURN ? tries : tries + i);
+            facts[i].name = other;
+        }
+    }
+}

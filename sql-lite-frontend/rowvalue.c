@@ -59,18 +59,27 @@ static void take_apart(struct parse *p, struct expr *x)
     x->left = row;
 }
 
+/* Is a row one of the next `count`? In halves, so that the tree of a long list is not deep. */
+static struct expr *is_one_of(struct parse *p, struct expr *row, const struct item **next,
+                              unsigned count)
+{
+    struct expr *x = (*next)->expr;
+
+    if (count == 1) {
+        *next = (*next)->next;
+        return sdb__parse_binary(p, OP_EQ, row, x);
+    }
+    x = is_one_of(p, row, next, count / 2);
+    return sdb__parse_binary(p, OP_OR, x, is_one_of(p, row, next, count - count / 2));
+}
+
 /* (a, b) IN ((1, 2), (3, 4)): (a, b) = (1, 2) OR (a, b) = (3, 4) */
 static void look_for_each(struct parse *p, struct expr *x)
 {
-    struct expr *all = NULL;
+    const struct item *next = x->list.first;
 
-    for (const struct item *i = x->list.first; i; i = i->next) {
-        struct expr *same = sdb__parse_binary(p, OP_EQ, x->left, i->expr);
-
-        all = all ? sdb__parse_binary(p, OP_OR, all, same) : same;
-    }
-    if (all)
-        *x = *all;
+    if (next)
+        *x = *is_one_of(p, x->left, &next, x->list.count);
     else
         *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_int(0)};
 }
@@ -102,6 +111,20 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
         sdb__parse_fail(p, SDB_INVALID, x->at, "a row of values is compared with one as long");
     else
         *x = *compare_rows(p, (enum expr_op)x->op, left, right);
+}
+
+void sdb__resolve_between(struct parse *p, struct expr *x)
+{
+    struct items bounds = {0};
+
+    if (x->kind != EXPR_BINARY || x->op != OP_AND || x->left->op != OP_GE ||
+        x->right->op != OP_LE || x->left->left != x->right->left || x->left->function ||
+        x->right->function || sdb__expr_is_steady(x->left->left, true))
+        return;
+    bounds = sdb__parse_add(p, bounds, x->left->right, (struct token){0});
+    bounds = sdb__parse_add(p, bounds, x->right->right, (struct token){0});
+    *x = (struct expr){.kind = EXPR_CASE, .op = OP_AND, .left = x->left->left, .list = bounds,
+                       .at = x->at, .depth = x->depth};
 }
 
 const struct expr *sdb__truth_word(const struct expr *x)

@@ -223,6 +223,7 @@ static sdb_status take_trigger(struct schema *schema, int database, const struct
         return FAIL(SDB_CORRUPT, "its table is missing, or what it does");
     trigger = sdb__arena_alloc(&schema->arena, sizeof *trigger);
     if (!trigger) return SDB_NOMEM;
+    while (*list && (*list)->database == DATABASE_TEMP) list = &(*list)->next; /* SQLite's order */
     *trigger = (struct trigger){*list, made->entry.name, made->entry.text, d->time, d->event,
                                 d->keys, made->entry.id, (uint8_t)database};
     *list = trigger;

@@ -43,13 +43,14 @@ static sdb_status read_sequence(struct writer *w)
         return FAIL(SDB_CORRUPT, "table sqlite_sequence is missing, which \"%s\" needs",
                     w->table->name);
     w->sequence_row = 1;
+    w->sequence = -1;
     TRY(sdb_cursor_open(writer_txn(w), w->sequences->keyspace, NULL, &cursor));
     while ((status = sdb_cursor_next(cursor, &key, &record)) == SDB_OK) {
         if (key.size != ROW_NUMBER_SIZE) continue;
         w->sequence_row = get_row_number(key.data);
         if (is_of(w, record, &number)) {
-            if (sdb__value_integer(&number) > w->last_number)
-                w->last_number = sdb__value_integer(&number);
+            w->sequence = sdb__value_integer(&number);
+            if (w->sequence > w->last_number) w->last_number = w->sequence;
             break;
         }
         w->sequence_row++; /* behind all others, if there is none */
@@ -158,7 +159,8 @@ sdb_status sdb__number_take(struct writer *w, int64_t *out, bool *out_taken)
 sdb_status sdb__number_use(struct writer *w, int64_t number)
 {
     if (!w->knows_last) TRY(find_last(w));
-    if (number <= w->last_number) return SDB_OK;
-    w->last_number = number;
+    if (number <= w->sequence) return SDB_OK;
+    if (number > w->last_number) w->last_number = number;
+    w->sequence = number;
     return write_sequence(w, number);
 }

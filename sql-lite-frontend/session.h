@@ -64,8 +64,11 @@ struct sdb_sql {
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
     int depth;                 /* of statements that run within others */
     int no_triggers;           /* > 0: what is planned runs none */
+    bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
+    const struct trigger *judged;
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
     bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
+    bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
     int trigger_depth;
     struct guard guard;        /* fn NULL: there is none */
     struct watching *watching; /* whoever renames something that triggers may name */
@@ -246,5 +249,7 @@ SDB_MUST_USE sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, s
 SDB_MUST_USE sdb_status sdb__stmt_keep(struct sdb_stmt *stmt);
 /* Ends what a statement is doing (stmt.c). */
 void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken);
+/* SDB_READONLY while PRAGMA query_only is on. */
+SDB_MUST_USE sdb_status sdb__session_may_write(const struct sdb_sql *sql);
 
 #endif

@@ -7,6 +7,7 @@
  */
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -27,6 +28,7 @@ static const struct toggle {
     {"defer_foreign_keys", offsetof(struct sdb_sql, defer_references), false, false},
     {"query_only", offsetof(struct sdb_sql, query_only), false, false},
     {"count_changes", offsetof(struct sdb_sql, count_changes), true, false},
+    {"legacy_alter_table", offsetof(struct sdb_sql, renames_alone), false, false},
     {"case_sensitive_like", offsetof(struct sdb_sql, exact_like), true, true},
 };
 
@@ -45,7 +47,15 @@ static bool is_on(const struct expr *x)
 
     if (!word) return sdb__value_integer(&v) != 0;
     return sdb__name_compare(word, "on") == 0 || sdb__name_compare(word, "true") == 0 ||
-           sdb__name_compare(word, "yes") == 0;
+           sdb__name_compare(word, "yes") == 0 || strtol(word, NULL, 10) != 0;
+}
+
+sdb_status sdb__session_may_write(const struct sdb_sql *sql)
+{
+    if (sql->query_only && !sql->depth)
+        return FAIL(SDB_READONLY, "the connection may only read: PRAGMA query_only = OFF lets it "
+                    "write");
+    return SDB_OK;
 }
 
 /* ---- numbers that a database keeps -------------------------------------------------------- */
@@ -80,6 +90,8 @@ static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *prag
     uint64_t number = htole64((uint64_t)sdb__value_integer(&v));
     sdb_keyspace *keyspace;
 
+    TRY(sdb__session_may_write(sql));
+    if (v.type == VALUE_TEXT) TRY(sdb__value_apply(NULL, AFFINITY_INTEGER, &v));
     if (v.type == VALUE_REAL) v = value_int(sdb__value_integer(&v));
     if (v.type != VALUE_INT || v.i > INT32_MAX || v.i < INT32_MIN)
         return FAIL(SDB_INVALID, "PRAGMA %s wants a number of 32 bits", name);

@@ -293,7 +293,7 @@ static sdb_status plan_anew(struct sdb_stmt *s)
 static sdb_status refresh(struct sdb_stmt *s)
 {
     TRY(sdb__session_schema(s->sql, s->run.txns));
-    return stmt_is_current(s) &&
+    return stmt_is_current(s) && s->parse.status == SDB_OK &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : plan_anew(s);
 }
@@ -398,9 +398,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
     const int64_t told[] = {sql->changes, sql->total_changes, sql->last_rowid};
     sdb_status status;
 
-    if (sql->query_only && !sql->depth)
-        return FAIL(SDB_READONLY, "the connection may only read: PRAGMA query_only = OFF lets it "
-                    "write");
+    TRY(sdb__session_may_write(sql));
     s->failed = false;
     if (is_definition(s) && is_temporary(s->parse.statement->definition))
         TRY(sdb__attach_temporary(sql));
@@ -544,7 +542,9 @@ static sdb_status begin(struct sdb_stmt *s)
     s->returned_at = 0;
     if (is_change(s) || is_definition(s)) return run_writing(s);
     if (is_attachment(s)) return run_attachment(s);
-    if (statement->kind != STATEMENT_SELECT && s->settings != s->sql->settings) {
+    /* what a PRAGMA tells is in its plan */
+    if ((statement->kind != STATEMENT_SELECT && s->settings != s->sql->settings) ||
+        (statement->kind == STATEMENT_PRAGMA && s->run.runs)) {
         TRY(plan_anew(s));
         statement = s->parse.statement;
     }

@@ -13,18 +13,27 @@
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
 
+/* A column of the first row that somebody wants; of EXISTS, whether there is one. */
+struct pick {
+    struct pick *next;
+    unsigned column;
+    struct value found;
+    struct value *out; /* for each row of the batch */
+};
+
 struct subquery {
     struct subquery *next;
     uint8_t kind;         /* EXPR_SELECT, EXPR_EXISTS, EXPR_IN */
     struct op *plan;
-    unsigned column, width;
+    unsigned width;
     struct cells cells;
-    struct value found;
+    struct pick pick;     /* the first of them */
+    const struct value **values; /* room for a row of IN */
     struct since since;   /* it was found */
     struct arena arena;   /* what it points to */
     struct keyset keys;   /* of IN */
     bool has_null, any;
-    bool live;            /* planner.live: with the same cells it may find something else */
+    bool live;            /* with the same cells it may find something else */
     struct rowset rows;   /* of IN with several columns, for where one of them is nothing */
     struct buffer key;
     uint8_t *affinities, *collations; /* of IN's columns */
@@ -49,7 +58,7 @@ static sdb_status make_key(struct subquery *q, struct eval *e, const struct valu
 
 static sdb_status gather_keys(struct subquery *q, struct eval *e)
 {
-    const struct value *values[ARGS_MOST];
+    const struct value **values = q->values;
     bool whole, is_new;
     size_t number;
 
@@ -75,18 +84,18 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
     sdb__keyset_done(&q->keys, e->run);
     sdb__rowset_done(&q->rows, e->run);
     sdb__arena_reset(&q->arena);
-    q->found = q->kind == EXPR_SELECT ? value_null() : value_int(0);
+    for (struct pick *p = &q->pick; p; p = p->next)
+        p->found = q->kind == EXPR_SELECT ? value_null() : value_int(0);
     TRY(op_open(q->plan));
     while ((status = op_next(q->plan, q->kind == EXPR_IN ? ROWS : 1)) == SDB_OK) {
         if (q->kind == EXPR_IN) {
             TRY(gather_keys(q, e));
             continue;
         }
-        if (q->kind == EXPR_EXISTS)
-            q->found = value_int(1);
-        else
-            q->found = q->plan->bindings[q->column].values[0];
-        TRY(sdb__value_keep(&q->arena, &q->found));
+        for (struct pick *p = &q->pick; p; p = p->next) {
+            p->found = q->kind == EXPR_EXISTS ? value_int(1) : *q->plan->bindings[p->column].values;
+            TRY(sdb__value_keep(&q->arena, &p->found));
+        }
         break;
     }
     if (status < SDB_OK) return status;
@@ -116,7 +125,7 @@ static sdb_status may_be_one(const struct subquery *q, struct eval *e,
 static sdb_status look_up(struct subquery *q, struct code *code, struct eval *e, unsigned row,
                           struct value *out)
 {
-    const struct value *values[ARGS_MOST];
+    const struct value **values = q->values;
     bool whole, may_be;
 
     for (unsigned i = 0; i < q->width; i++) values[i] = code_at(code->args[i], row);
@@ -142,11 +151,13 @@ static sdb_status run_subquery(struct code *code, struct eval *e, const uint16_t
         TRY(sdb__cells_same(&q->cells, e->run, &same));
         same = same && since_holds(&q->since, e->run) && !(q->live && q->cells.first);
         if (!same) TRY(run_plan(q, e));
-        code->out[rows[k]] = q->found;
+        for (struct pick *p = &q->pick; p; p = p->next) {
+            p->out[rows[k]] = p->found;
+            /* the next row may need another value, in the same memory */
+            if (q->cells.first && value_is_bytes(&p->found))
+                TRY(sdb__value_keep(&e->texts, &p->out[rows[k]]));
+        }
         if (q->kind == EXPR_IN) TRY(look_up(q, code, e, rows[k], &code->out[rows[k]]));
-        /* the next row may need another value, in the same memory */
-        else if (q->cells.first && value_is_bytes(&q->found))
-            TRY(sdb__value_keep(&e->texts, &code->out[rows[k]]));
     }
     return SDB_OK;
 }
@@ -174,7 +185,8 @@ static sdb_status prepare_in(struct planner *planner, struct subquery *q, const 
     while (first->before) first = first->before;
     q->affinities = sdb__plan_alloc(planner, q->width, 1);
     q->collations = sdb__plan_alloc(planner, q->width, 1);
-    if (!q->affinities || !q->collations) return planner->p->status;
+    q->values = sdb__plan_alloc(planner, q->width, sizeof *q->values);
+    if (!q->affinities || !q->collations || !q->values) return planner->p->status;
     for (unsigned i = 0; i < q->width; i++) {
         const struct expr other = {.kind = EXPR_COLUMN, .affinity = first->columns[i].affinity,
                                    .collation = first->columns[i].collation};
@@ -203,8 +215,9 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     *outside = *scope;
     q->cells.outside = outside;
     q->kind = x->kind;
-    q->live = planner->live;
-    q->column = (unsigned)x->column;
+    q->live = planner->live ||
+              !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = x->select}, true);
+    q->pick.column = (unsigned)x->column;
     q->width = code->arg_count;
     q->arena.allocator = planner->run->allocator;
     sdb__keyset_init(&q->keys, planner->run);
@@ -221,9 +234,26 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     q->next = planner->subqueries;
     planner->subqueries = q;
     for (const struct cell *cell = q->cells.first; cell; cell = cell->next)
-        single = single && !cell->from->mask;
+        single = single && !cell->from->mask && !q->live;
     for (unsigned i = 0; i < code->arg_count; i++) single = single && !code->args[i]->mask;
     code->data = q;
     code->queries = true;
-    return sdb__code_finish(planner, code, run_subquery, single ? WHEN_EACH_BATCH : WHEN_EACH_ROW);
+    TRY(sdb__code_finish(planner, code, run_subquery, single ? WHEN_EACH_BATCH : WHEN_EACH_ROW));
+    q->pick.out = code->out;
+    return SDB_OK;
+}
+
+sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,
+                               const struct code *before, struct code **out)
+{
+    struct subquery *q = (struct subquery *)before->data;
+    struct value *values = sdb__plan_alloc(planner, before->mask ? ROWS : 1, sizeof *values);
+    struct pick *pick = sdb__plan_alloc(planner, 1, sizeof *pick);
+
+    *out = sdb__plan_alloc(planner, 1, sizeof **out);
+    if (!values || !pick || !*out) return planner->p->status;
+    *pick = (struct pick){.next = q->pick.next, .column = (unsigned)x->column, .out = values};
+    q->pick.next = pick;
+    **out = (struct code){.out = values, .mask = before->mask, .data = q, .queries = true};
+    return SDB_OK;
 }

@@ -11,6 +11,17 @@ static bool is_place(const struct expr *x, int64_t *out)
     return sdb__expr_literal(x).type == VALUE_INT && *out <= INT32_MAX && *out >= INT32_MIN;
 }
 
+/* A term that names a column of the result names what that is, unless it was given the name. */
+static void watch_result(const struct resolver *r, const struct item *item, const struct expr *term,
+                         const struct select *core)
+{
+    const struct expr *x = item->expr;
+
+    if (x->kind == EXPR_COLUMN && (item->is_star || !item->name))
+        sdb__watch_name(r, &(struct expr){.source = x->source, .column = x->column, .at = term->at},
+                        core);
+}
+
 /* ORDER BY 2, GROUP BY name: a column of the result. NULL: it is not one. */
 static struct expr *result_term(struct resolver *r, const struct select *core, const struct expr *x,
                                 bool names)
@@ -26,8 +37,8 @@ static struct expr *result_term(struct resolver *r, const struct select *core, c
         return item && r->p->status == SDB_OK ? item->expr : NULL;
     }
     if (!names || x->kind != EXPR_NAME || x->table) return NULL;
-    while (item && (!item->name || item->is_star || sdb__name_compare(item->name, x->name) != 0))
-        item = item->next;
+    while (item && (!item->name || sdb__name_compare(item->name, x->name) != 0)) item = item->next;
+    if (item && item->is_star) watch_result(r, item, x, core);
     return item ? item->expr : NULL;
 }
 
@@ -69,16 +80,28 @@ static struct expr *resolve_copy(struct resolver *r, const struct expr *x, struc
 static int find_in_result(struct resolver *r, const struct expr *x, struct select *s)
 {
     int number = s->before ? find_in_result(r, x, s->before) : -1;
+    bool is_bare = x->kind == EXPR_NAME && !x->table;
+    struct watching *watch = r->watch;
     struct expr *copy;
 
     if (number >= 0) return number;
-    copy = x->kind == EXPR_NAME && !x->table ? NULL : resolve_copy(r, x, s);
-    for (const struct item *k = s->result.first; k; k = k->next) {
-        number++;
-        if (copy ? sdb__expr_same(copy, k->expr)
-                 : sdb__name_compare(s->columns[number].name, x->name) == 0)
-            return number;
+    number = 0;
+    for (const struct item *k = s->result.first; is_bare && k; k = k->next, number++) {
+        if (sdb__name_compare(s->columns[number].name, x->name) != 0 &&
+            (!k->name || sdb__name_compare(k->name, x->name) != 0))
+            continue;
+        watch_result(r, k, x, s);
+        return number;
     }
+    r->watch = NULL; /* until it is known that this select is meant */
+    copy = resolve_copy(r, x, s);
+    r->watch = watch;
+    number = 0;
+    for (const struct item *k = s->result.first; k && r->p->status == SDB_OK; k = k->next, number++)
+        if (sdb__expr_same(copy, k->expr)) {
+            if (watch) (void)resolve_copy(r, x, s);
+            return number;
+        }
     return -1;
 }
 

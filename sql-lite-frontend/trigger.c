@@ -24,10 +24,11 @@ struct triggers {
     struct step *steps;
     struct scope scope; /* new and old */
     /*
-     * Of one that is fired by what it does (recursive_triggers): it is planned when that happens,
-     * once for each level.
+     * Of one that the statement has planned before, in another place: here that is done when it is
+     * fired. Else n triggers that change their own table would be planned in all of their orders.
      */
-    const struct trigger *again;
+    const struct firing *again;
+    enum conflict conflict;
     struct planner *planner;
     struct writer *writer;
     struct value *old;
@@ -48,11 +49,21 @@ static bool is_fired(const struct trigger *t, const struct table *table,
     return false;
 }
 
-static bool is_firing(const struct planner *planner, const struct trigger *trigger)
+static bool is_among(const struct firing *list, const struct trigger *trigger)
 {
-    for (const struct firing *f = planner->firing; f; f = f->outer)
+    for (const struct firing *f = list; f; f = f->outer)
         if (f->trigger == trigger) return true;
     return false;
+}
+
+/* A list with one more in front; NULL: there is no memory. */
+static const struct firing *with_one(struct planner *planner, const struct firing *list,
+                                     const struct trigger *trigger)
+{
+    struct firing *f = sdb__plan_alloc(planner, 1, sizeof *f);
+
+    if (f) *f = (struct firing){list, trigger};
+    return f;
 }
 
 /* A source called new or old, and where its values are. */
@@ -106,7 +117,7 @@ static sdb_status plan_step(struct planner *planner, struct resolver *r, struct 
 }
 
 static sdb_status plan_one(struct planner *planner, struct writer *w, const struct trigger *trigger,
-                           struct value *old, struct triggers **out)
+                           enum conflict conflict, struct value *old, struct triggers **out)
 {
     struct triggers *t = sdb__plan_alloc(planner, 1, sizeof *t);
     unsigned width = w->width;
@@ -115,13 +126,12 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
     struct resolver r = {.p = &own, .schema = planner->schema, .next_source = planner->next_source,
                          .only = resolver_only(trigger->database),
                          .guard = session_guard(planner->run->sql), .within = trigger->name};
-    struct watching *watch = planner->run->sql->watching;
     double runs = planner->runs;
     struct select *over;
     size_t size;
 
     if (!t || !bindings) return planner->p->status;
-    if (watch && watch->trigger == trigger) r.watch = watch;
+    r.watch = planner->run->sql->watching;
     TRY(sdb__parse_statement(own.arena, trigger->text, strlen(trigger->text), &own, &size));
     over = sdb__parse_alloc(&own, sizeof *over);
     if (trigger->event != STATEMENT_DELETE)
@@ -138,13 +148,15 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
     if (own.statement->definition->where) {
         sdb__resolve_over(&r, own.statement->definition->where, over);
         TRY(own.status);
+        planner->next_source = r.next_source;
         TRY(sdb__compile(planner, own.statement->definition->where, &t->scope, &t->when));
+        r.next_source = planner->next_source;
     }
     planner->runs = 1; /* what is kept is good for one: run_step */
     for (const struct statement *s = own.statement->definition->steps; s; s = s->next) {
         /* what the statement that fires it says of conflicts counts for its steps, too */
-        if (s->change && w->conflict != CONFLICT_DEFAULT)
-            s->change->conflict = (uint8_t)w->conflict;
+        if (s->change && s->kind != STATEMENT_DELETE && conflict != CONFLICT_DEFAULT)
+            s->change->conflict = (uint8_t)conflict;
         TRY(plan_step(planner, &r, t, s, over));
     }
     planner->runs = runs;
@@ -152,38 +164,46 @@ static sdb_status plan_one(struct planner *planner, struct writer *w, const stru
     return SDB_OK;
 }
 
+static sdb_status plan_deeper(struct triggers *t)
+{
+    struct planner *planner = t->planner;
+    const struct firing *before = planner->firing;
+    sdb_status status;
+
+    planner->firing = t->again;
+    status = plan_one(planner, t->writer, t->again->trigger, t->conflict, t->old, &t->deeper);
+    planner->firing = before;
+    if (status != SDB_OK && planner->p->status == SDB_OK)
+        planner->p->status = sdb__status_add(status, "trigger \"%s\"", t->again->trigger->name);
+    return status;
+}
+
 sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
                               enum statement_kind kind, const int *targets, unsigned target_count,
                               struct value *old, struct triggers **out)
 {
-    struct triggers **last = out;
+    const struct sdb_sql *sql = planner->run->sql;
 
     *out = NULL;
-    if (planner->run->sql->no_triggers) return SDB_OK;
+    if (sql->no_triggers) return SDB_OK;
     for (const struct trigger *t = writer->table->triggers; t; t = t->next) {
-        struct firing firing = {planner->firing, t};
-        sdb_status status;
-
-        if (!is_fired(t, writer->table, kind, targets, target_count)) continue;
-        if (is_firing(planner, t)) {
-            if (!planner->run->sql->recursive_triggers) continue;
-            *last = sdb__plan_alloc(planner, 1, sizeof **last);
-            if (!*last) return SDB_NOMEM;
-            **last = (struct triggers){.run = planner->run, .time = (enum trigger_time)t->time,
-                                       .again = t, .planner = planner, .writer = writer,
-                                       .old = old};
-            last = &(*last)->next;
+        if (sql->is_judging ? t != sql->judged || t->event != kind
+                            : !is_fired(t, writer->table, kind, targets, target_count))
             continue;
+        if (is_among(planner->firing, t) && !sql->recursive_triggers) continue;
+        *out = sdb__plan_alloc(planner, 1, sizeof **out);
+        if (!*out) return SDB_NOMEM;
+        **out = (struct triggers){.run = planner->run, .time = (enum trigger_time)t->time,
+                                  .again = with_one(planner, planner->firing, t), .old = old,
+                                  .conflict = writer->conflict, .planner = planner,
+                                  .writer = writer};
+        TRY(planner->p->status);
+        if (!is_among(planner->planned, t)) {
+            planner->planned = with_one(planner, planner->planned, t);
+            TRY(plan_deeper(*out));
+            *out = (*out)->deeper;
         }
-        planner->firing = &firing;
-        status = plan_one(planner, writer, t, old, last);
-        planner->firing = firing.outer;
-        if (status != SDB_OK) {
-            if (planner->p->status == SDB_OK)
-                planner->p->status = sdb__status_add(status, "trigger \"%s\"", t->name);
-            return status;
-        }
-        last = &(*last)->next;
+        out = &(*out)->next;
     }
     return SDB_OK;
 }
@@ -209,23 +229,17 @@ static sdb_status run_step(struct run *run, struct step *step)
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* The next level of one that has fired itself. */
 static sdb_status run_deeper(struct triggers *t)
 {
-    struct firing firing = {NULL, t->again};
     struct sdb_sql *sql = t->run->sql;
-    sdb_status status = SDB_OK;
+    sdb_status status;
 
     if (sql->trigger_depth == TRIGGERS_DEEP)
-        return FAIL(SDB_LIMIT, "trigger \"%s\" fires itself more than %d deep", t->again->name,
-                    TRIGGERS_DEEP);
-    if (!t->deeper) {
-        t->planner->firing = &firing;
-        status = plan_one(t->planner, t->writer, t->again, t->old, &t->deeper);
-        t->planner->firing = NULL;
-    }
+        return FAIL(SDB_LIMIT, "trigger \"%s\" fires itself more than %d deep",
+                    t->again->trigger->name, TRIGGERS_DEEP);
+    if (!t->deeper) TRY(plan_deeper(t));
     sql->trigger_depth++;
-    if (status == SDB_OK) status = run_one(t->deeper);
+    status = run_one(t->deeper);
     sql->trigger_depth--;
     return status;
 }
@@ -236,6 +250,7 @@ static sdb_status run_one(struct triggers *t)
 
     if (t->again) return run_deeper(t);
     if (t->when) {
+        t->run->runs++; /* as for a step */
         sdb__arena_reset(&t->eval.texts);
         TRY(sdb__code_value(t->when, &t->eval, &value));
         if (sdb__value_truth(value) != 1) return SDB_OK;

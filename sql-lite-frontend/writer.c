@@ -47,7 +47,7 @@ static void compile_all(struct writer *w, struct resolver *r, struct select *ove
     unsigned at = 0;
 
     for (unsigned i = 0; i < w->table->column_count; i++)
-        if (w->table->columns[i].standard)
+        if (w->table->columns[i].standard && (int)i != w->table->rowid)
             w->standards[i] = sdb__writer_compile(w, r, over, w->table->columns[i].standard);
     for (const struct check *c = w->table->checks; c; c = c->next)
         w->checks[at++] = sdb__writer_compile(w, r, over, c->expr);
@@ -193,13 +193,14 @@ static sdb_status judge(struct writer *w, bool *out_skip)
             TRY(sdb__code_value(w->standards[i], &w->eval, &value));
             w->row[i] = *value;
             TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
+            if (w->row[i].type != VALUE_NULL) return judge(w, out_skip); /* others are made of it */
         }
-        if (w->row[i].type != VALUE_NULL) continue;
         *out_skip = how == CONFLICT_IGNORE;
         if (*out_skip) return SDB_OK;
         return fails(w, how, "NOT NULL", c->name);
     }
     for (unsigned i = 0; check; i++, check = check->next) {
+        if (!w->checks[i]) continue;
         TRY(sdb__code_value(w->checks[i], &w->eval, &value));
         if (sdb__value_truth(value) != 0) continue;
         *out_skip = w->conflict == CONFLICT_IGNORE;
@@ -649,8 +650,10 @@ sdb_status sdb__writer_shorten(struct writer *w, unsigned column)
 
 sdb_status sdb__writer_widen(struct writer *w)
 {
+    bool skip;
+
     TRY(sdb__writer_key(w, w->row, w->table->without_rowid ? 0 : w->number.i, &w->key));
-    TRY(sdb__writer_generate(w));
+    TRY(judge(w, &skip));
     if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();
     return rewrite(w, w->table->column_count);
 }

@@ -26,7 +26,7 @@ struct writer {
         struct code *code;
     } *generated;            /* columns that are computed, in the order in which that is done */
     unsigned generated_count;
-    struct code **checks;
+    struct code **checks;    /* NULL: one that is not tried */
     struct code **wheres;    /* of partial indexes, by index; NULL: of others */
     struct code ***parts;    /* of indexes with expressions: by index, then by part */
     struct value *seen;      /* what is in `row` while expressions see another one */
@@ -54,7 +54,7 @@ struct writer {
     bool has_replaced;       /* it has removed rows that were in the way */
     struct triggers *removal; /* what is done when it does; NULL: nothing (recursive_triggers) */
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
-    int64_t sequence_row;
+    int64_t sequence_row, sequence; /* what it says; -1: it is not there */
 };
 
 static inline sdb_txn *writer_txn(const struct writer *w)
@@ -120,6 +120,9 @@ SDB_MUST_USE sdb_status sdb__writer_generate(struct writer *w);
  * one of them is no key. w->trials stays NULL when there is no memory.
  */
 void sdb__writer_order(struct writer *w, struct parse *p);
+/* Is an ON CONFLICT for that key? index NULL: the row's own. */
+bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
+                        const struct index *index);
 /* The ON CONFLICT that is for a key; NULL: none is. */
 struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index);
 

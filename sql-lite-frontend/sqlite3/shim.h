@@ -91,8 +91,8 @@ struct sqlite3 {
 
 /* What a statement does to the transaction, by its first words. */
 enum shim_kind {
-    KIND_OTHER, KIND_BEGIN, KIND_BEGIN_NOW, KIND_COMMIT, KIND_ROLLBACK, KIND_SAVEPOINT,
-    KIND_TO_SAVEPOINT /* RELEASE, ROLLBACK TO */
+    KIND_OTHER, KIND_TIMEOUT, KIND_BEGIN, KIND_BEGIN_NOW, KIND_COMMIT, KIND_ROLLBACK,
+    KIND_SAVEPOINT, KIND_TO_SAVEPOINT /* RELEASE, ROLLBACK TO */
 };
 
 struct sqlite3_stmt {

@@ -10,7 +10,7 @@
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 
-enum { ARGS_MOST = 100 };
+enum { ARGS_MOST = 127 };
 
 struct program {
     sqlite3 *db;

@@ -276,7 +276,7 @@ void sqlite3_progress_handler(sqlite3 *db, int steps, int (*fn)(void *), void *c
 }
 
 const int shim_limits[] = {1 << 30, 1000000000, 2000, 1000, 500, 250000000,
-                           100,     0,          50000, 32766, 1000, 0};
+                           127,     0,          50000, 32766, 1000, 0};
 
 /* Those of texts and of parameters are kept to; what else is lowered is only remembered. */
 int sqlite3_limit(sqlite3 *db, int which, int value)

@@ -11,6 +11,8 @@
  */
 #include <ctype.h>
 #include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -48,8 +50,17 @@ static bool takes_word(const char **at, const char *word)
     return true;
 }
 
+/* The number in PRAGMA busy_timeout = n; NULL: it is another statement. */
+static const char *timeout_in(const char *text)
+{
+    if (!takes_word(&text, "pragma") || !takes_word(&text, "busy_timeout")) return NULL;
+    text = skip_blank(text);
+    return *text == '=' || *text == '(' ? text + strspn(text, "=( \t\r\n'\"") : NULL;
+}
+
 enum shim_kind shim_kind_of(const char *text)
 {
+    if (timeout_in(text)) return KIND_TIMEOUT;
     if (takes_word(&text, "begin"))
         return takes_word(&text, "immediate") || takes_word(&text, "exclusive") ? KIND_BEGIN_NOW
                                                                                 : KIND_BEGIN;
@@ -58,6 +69,8 @@ enum shim_kind shim_kind_of(const char *text)
     if (takes_word(&text, "commit") || takes_word(&text, "end")) return KIND_COMMIT;
     if (!takes_word(&text, "rollback")) return KIND_OTHER;
     (void)takes_word(&text, "transaction");
+    if (takes_word(&text, "to")) return KIND_TO_SAVEPOINT;
+    text += strcspn(text, " \t\r\n;"); /* the transaction's name */
     return takes_word(&text, "to") ? KIND_TO_SAVEPOINT : KIND_ROLLBACK;
 }
 
@@ -163,6 +176,11 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
     int code = SQLITE_OK;
 
     *out_done = true;
+    if (stmt->kind == KIND_TIMEOUT) {
+        long ms = strtol(timeout_in(stmt->text), NULL, 10);
+
+        return sqlite3_busy_timeout(db, ms < INT_MAX ? (int)ms : INT_MAX);
+    }
     if (stmt->kind == KIND_BEGIN && !db->pending && !sdb_sql_txn(db->sql))
         return put_off(db, "BEGIN");
     if (stmt->kind == KIND_SAVEPOINT && !sdb_sql_txn(db->sql)) return put_off(db, stmt->text);

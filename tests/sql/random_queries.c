@@ -177,23 +177,36 @@ static void condition(const struct scope *s, int deep)
 
 /* ---- queries ------------------------------------------------------------------------------ */
 
+static void from(struct scope *s, const struct scope *outer, int most);
+
+/* A SELECT in FROM: of columns, some computed; or of groups. */
+static void derived(const struct scope *outer, int depth)
+{
+    struct scope inner = {.outer = outer, .depth = depth};
+    bool groups = dice(5) == 0;
+
+    add("(SELECT ");
+    for (int i = 0; i < COLUMNS; i++) {
+        bool computes = dice(6) == 0;
+
+        add("%s%s(a%d.c%u%s) AS c%d", i ? ", " : "",
+            groups && i ? "count" : computes ? "ifnull" : "", next_alias, dice(COLUMNS),
+            computes && !(groups && i) ? ", 'b'" : "", i);
+    }
+    from(&inner, outer, dice(4) ? 1 : 2);
+    if (dice(2)) {
+        add(" WHERE ");
+        condition(&inner, 1);
+    }
+    add(groups ? " GROUP BY 1)" : ")");
+}
+
 static void source(struct scope *s, const struct scope *outer)
 {
     int alias = next_alias++;
 
-    if (s->depth < DEEP && dice(9) == 0) {
-        struct scope inner = {.outer = outer, .depth = s->depth + 1};
-
-        add("(SELECT ");
-        for (int i = 0; i < COLUMNS; i++)
-            add("%sa%d.c%u AS c%d", i ? ", " : "", next_alias, dice(COLUMNS), i);
-        add(" FROM ");
-        source(&inner, outer);
-        if (dice(2)) {
-            add(" WHERE ");
-            condition(&inner, 1);
-        }
-        add(")");
+    if (s->depth < DEEP && dice(6) == 0) {
+        derived(outer, s->depth + 1);
     } else {
         add("t%u", dice(TABLES));
     }

@@ -128,6 +128,25 @@ START_TEST(what_cannot_follow_is_told)
 }
 END_TEST
 
+START_TEST(views_and_triggers_mind_only_what_they_mean)
+{
+    DO("CREATE TABLE p(a, b, c); CREATE TABLE q(b); INSERT INTO p VALUES (1, 2, 3); CREATE "
+       "INDEX pa ON p(date(a))");
+    DO("CREATE VIEW pv AS SELECT a FROM p UNION SELECT b FROM q ORDER BY a; CREATE TRIGGER pg "
+       "INSTEAD OF UPDATE ON pv BEGIN UPDATE p SET a = 7; END");
+    DO("ALTER TABLE p DROP COLUMN b; ALTER TABLE p RENAME a TO date; ALTER TABLE p RENAME TO r");
+    GIVES("UPDATE pv SET date = 0; SELECT * FROM r", "7|3");
+    DO("CREATE VIEW whole AS SELECT * FROM r; CREATE VIEW part AS SELECT c FROM whole");
+    BALKS("ALTER TABLE r DROP COLUMN c", "view \"part\"");
+    BALKS("CREATE VIEW odd AS SELECT unknown(), b FROM q; ALTER TABLE q RENAME b TO e", "odd");
+    BALKS("ALTER TABLE r ADD d AS (NULL) NOT NULL", "NOT NULL");
+    GIVES("PRAGMA legacy_alter_table = ON; ALTER TABLE r RENAME TO old; CREATE TABLE r AS "
+          "SELECT 5 c; SELECT * FROM part", "5");
+    GIVES("CREATE TABLE z('a'\"b\"); CREATE INDEX za ON z(a); ALTER TABLE z RENAME a TO x; "
+          "SELECT count(x) FROM z", "0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -141,6 +160,7 @@ int main(void)
     tcase_add_test(cases, what_is_altered_can_be_rolled_back);
     tcase_add_test(cases, views_and_triggers_follow);
     tcase_add_test(cases, what_cannot_follow_is_told);
+    tcase_add_test(cases, views_and_triggers_mind_only_what_they_mean);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

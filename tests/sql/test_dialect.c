@@ -331,6 +331,87 @@ START_TEST(returning_knows_the_table_by_its_own_name)
 }
 END_TEST
 
+START_TEST(names_are_found_where_sqlite_finds_them)
+{
+    DO("CREATE TABLE p(id, filter, indexed); CREATE TABLE q(id, with); INSERT INTO p VALUES (2,"
+       " 3, 0), (1, 4, 0); INSERT INTO q VALUES (2, 5)");
+    GIVES("SELECT p.* FROM p NOT INDEXED, q WHERE NOT indexed ORDER BY id", "1|4|0;2|3|0");
+    GIVES("SELECT id * filter x FROM p GROUP BY id HAVING sum(x) > 4", "6");
+    GIVES("SELECT p.id + 1 k FROM p JOIN q ON q.id = k", "2");
+    GIVES("SELECT id x FROM p UNION SELECT 0 ORDER BY id", "0;1;2");
+    GIVES("WITH c AS (SELECT 1 n) SELECT id FROM p LIMIT (SELECT n FROM c)", "2");
+    GIVES("SELECT \"id:1\" FROM (SELECT p.id, q.id FROM p, q) WHERE id = 1", "2");
+    GIVES("SELECT id, q.id FROM (q FULL JOIN p USING (id)) ORDER BY 1", "1|NULL;2|2");
+    GIVES("SELECT name FROM sqlite_schema ORDER BY rowid DESC LIMIT 1", "q");
+    BALKS("SELECT 1 FROM p LEFT JOIN q ON q.id = z.id, p z", "stands behind it");
+    GIVES("SELECT 'a' IN (SELECT 'A' COLLATE NOCASE), '[1,2]' ->> '[1]', date('2020-12-31 "
+          "23:59:59.999999')", "1|2|2020-12-31");
+    GIVES("SELECT json_patch(json_object(k, 1), json_object(k, NULL)) FROM (SELECT char(10) || "
+          "hex(zeroblob(200)) k)", "{}");
+}
+END_TEST
+
+START_TEST(a_change_is_of_the_rows_that_it_names)
+{
+    DO("CREATE TABLE p(id INTEGER PRIMARY KEY DEFAULT 0, a); INSERT INTO p(a) VALUES (1), (2)");
+    GIVES("UPDATE p SET a = 0 ORDER BY a DESC LIMIT 1; SELECT * FROM p", "1|1;2|0");
+    BALKS("UPDATE p SET a = max(a)", "no aggregate");
+    GIVES("UPDATE p SET a = d FROM (SELECT 7 id) JOIN (SELECT 7 id, 9 d) USING (id) RETURNING a",
+          "9;9");
+    GIVES("CREATE TEMP TABLE p AS SELECT * FROM p; SELECT count(*) FROM temp.p", "2");
+    GIVES("CREATE TABLE g(a NOT NULL DEFAULT 5, b AS (a * 2), c CHECK (b < 20)); REPLACE INTO "
+          "g(a) VALUES (NULL) RETURNING b", "10");
+    BALKS("UPDATE g SET a = 10", "CHECK");
+    DO("CREATE TABLE c(a CHECK (a > last_insert_rowid()), b); INSERT INTO c(rowid, a) VALUES "
+       "(9, 5); UPDATE c SET b = 1");
+    BALKS("UPDATE c SET a = 5", "CHECK");
+    DO("CREATE TABLE j(d); CREATE INDEX ja ON j(d ->> 'a') WHERE json_valid(d); INSERT INTO j "
+       "VALUES ('x'), ('{}'); DELETE FROM j WHERE rowid");
+    GIVES("PRAGMA integrity_check", "ok");
+    GIVES("PRAGMA user_version = '5'; PRAGMA query_only = '1'; PRAGMA user_version", "5");
+    BALKS("PRAGMA user_version = 6", "may only read");
+}
+END_TEST
+
+START_TEST(an_upsert_finds_its_index_and_removes_no_row)
+{
+    DO("CREATE TABLE p(a, b, d); CREATE UNIQUE INDEX pa ON p(a) WHERE d; CREATE UNIQUE INDEX pb"
+       " ON p(b) WHERE d; INSERT INTO p VALUES (1, 1, 1), (2, 2, 1)");
+    DO("INSERT INTO p VALUES (3, 1, 1) ON CONFLICT (b) WHERE d DO NOTHING");
+    BALKS("REPLACE INTO p VALUES (1, 3, 1) ON CONFLICT (a) WHERE d DO UPDATE SET b = 2", "UNIQUE");
+}
+END_TEST
+
+/* The rows of a statement that has `part` so often, each with its number, where it has a %s. */
+static const char *rows_with_many(const char *statement, const char *part, unsigned count)
+{
+    char text[300], *made;
+    const char *rows;
+
+    (void)snprintf(text, sizeof text, "SELECT printf('%s', list, list) FROM (SELECT group_concat("
+                   "printf('%s', value)) list FROM generate_series(1, %u))",
+                   statement, part, count);
+    made = strdup(sql_rows(sql, text));
+    rows = sql_rows(sql, made);
+    free(made);
+    return rows;
+}
+
+START_TEST(lists_may_be_long)
+{
+    ck_assert_str_eq(rows_with_many("SELECT (%s) IN (SELECT %s)", "%d", 200), "1");
+    ck_assert_str_eq(rows_with_many("SELECT (1500, 0) IN (%s)", "(%d,0)", 1500), "1");
+    ck_assert_str_eq(rows_with_many("SELECT max(%s)", "%d", 127), "127");
+    ck_assert_str_eq(rows_with_many("CREATE TABLE w(k UNIQUE, %s)", "c%d", 80), "");
+    ck_assert_str_eq(rows_with_many("INSERT INTO w(k) VALUES (1), (1) ON CONFLICT DO UPDATE SET %s",
+                                    "c%d = 7", 80), "");
+    GIVES("SELECT c1, c80 FROM w", "7|7");
+    ck_assert_str_eq(rows_with_many("INSERT INTO w(c2) VALUES %s", "((SELECT count() FROM w))",
+                                    200), "");
+    GIVES("SELECT count(*) FROM w WHERE c2 = 1", "200");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -361,6 +442,10 @@ int main(void)
     tcase_add_test(cases, of_equal_values_max_gives_the_first_and_min_the_last);
     tcase_add_test(cases, merged_columns_are_found_whatever_indexes_there_are);
     tcase_add_test(cases, returning_knows_the_table_by_its_own_name);
+    tcase_add_test(cases, names_are_found_where_sqlite_finds_them);
+    tcase_add_test(cases, a_change_is_of_the_rows_that_it_names);
+    tcase_add_test(cases, an_upsert_finds_its_index_and_removes_no_row);
+    tcase_add_test(cases, lists_may_be_long);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

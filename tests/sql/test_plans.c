@@ -224,6 +224,65 @@ START_TEST(a_query_for_each_row_needs_no_memory)
 }
 END_TEST
 
+START_TEST(keys_lead_to_rows_through_views)
+{
+    DO("CREATE TABLE n(i INTEGER PRIMARY KEY, a, b); INSERT INTO n(i, a) SELECT value, value % "
+       "3 FROM generate_series(1, 300)");
+    DO("CREATE VIEW v AS SELECT i, a + 1 AS x FROM n WHERE a; CREATE VIEW w AS SELECT * FROM v");
+    expect_plan("SELECT * FROM w WHERE i = 5", "SEARCH n USING INTEGER PRIMARY KEY");
+    expect_plan("SELECT w.i FROM n o JOIN w ON w.i = o.a WHERE o.i = 5",
+                "SEARCH n USING INTEGER PRIMARY KEY");
+    expect_plan("WITH c AS (SELECT * FROM n) SELECT c.a FROM n o LEFT JOIN c ON c.i = o.a WHERE"
+                " o.i = 5", "SEARCH n USING INTEGER PRIMARY KEY");
+    expect_plan("SELECT * FROM (SELECT i, count(*) FROM n GROUP BY i) WHERE i = 5",
+                "SEARCH n USING");
+    expect_plan("SELECT * FROM (SELECT i FROM n UNION SELECT i FROM w) WHERE 5 = i",
+                "SEARCH n USING");
+    expect_plan("SELECT 1 FROM n, (SELECT r.b FROM n LEFT JOIN n r ON r.i = n.a) y WHERE y.b = i",
+                "CO-ROUTINE y");
+    expect_plan("SELECT 1 FROM n, (SELECT b FROM n WHERE (SELECT 1 FROM v WHERE x = a)) y",
+                "CO-ROUTINE y");
+    GIVES("SELECT * FROM w WHERE i BETWEEN 5 AND 7", "5|3;7|2");
+}
+END_TEST
+
+START_TEST(a_select_in_from_answers_as_if_it_had_run_alone)
+{
+    DO("CREATE TABLE n(i INTEGER PRIMARY KEY, a, b); INSERT INTO n(i, a) SELECT value, value % "
+       "3 FROM generate_series(1, 300)");
+    GIVES("SELECT x FROM n LEFT JOIN (SELECT i k, 7 x FROM n WHERE a) ON k = i WHERE i IN (2, "
+          "3) ORDER BY i", "7;NULL");
+    GIVES("SELECT k FROM n LEFT JOIN (SELECT i k FROM n WHERE a) ON k = i WHERE i = 3", "NULL");
+    GIVES("SELECT count(*) FROM n LEFT JOIN (SELECT DISTINCT a k FROM n) ON k = i WHERE k IS "
+          "NULL", "298");
+    GIVES("SELECT count(*) FROM (SELECT i FROM n ORDER BY i LIMIT 9) WHERE i > 5", "4");
+    GIVES("SELECT r FROM (SELECT i, row_number() OVER (ORDER BY i) r FROM n) WHERE i = 5", "5");
+    GIVES("SELECT c FROM (SELECT i, max(i), count(*) c FROM n GROUP BY a) WHERE i = 300", "100");
+    GIVES("SELECT count(*) FROM (SELECT random() r FROM n) WHERE r <> r", "0");
+    GIVES("SELECT count(*) FROM (SELECT json('{' || i) FROM n LIMIT 2)", "2");
+    DO("CREATE TABLE s(t COLLATE NOCASE); INSERT INTO s VALUES ('a')");
+    GIVES("SELECT u = t, t = u FROM s, (SELECT upper(t) u FROM s)", "0|1");
+    GIVES("SELECT upper(t) = t, max(upper(t)) = t FROM s GROUP BY upper(t), t", "1|1");
+}
+END_TEST
+
+START_TEST(chance_is_asked_once_for_each_row)
+{
+    DO("CREATE TABLE n(i INTEGER PRIMARY KEY, a, b); INSERT INTO n(i, a) SELECT value, value % "
+       "3 FROM generate_series(1, 300)");
+    GIVES("SELECT count(*) BETWEEN 1 AND 299 FROM n WHERE random() > 0", "1");
+    GIVES("SELECT count(*) FROM n WHERE random() & 3 BETWEEN 2 AND 1", "0");
+    GIVES("SELECT count(*) FROM n WHERE random() & 3 BETWEEN 0 AND 3", "300");
+    GIVES("SELECT count(CASE random() & 1 WHEN 0 THEN 1 WHEN 1 THEN 1 END) FROM n", "300");
+    GIVES("SELECT count(*) FROM n WHERE i = (random() & 255) + 1", "1");
+    GIVES("SELECT count(DISTINCT (SELECT random() WHERE b IS NULL)) FROM n", "300");
+    GIVES("WITH w AS MATERIALIZED (SELECT random() r) SELECT count(DISTINCT (SELECT r FROM w "
+          "WHERE i)) FROM n", "1");
+    DO("UPDATE n SET (a, b) = (SELECT x, x FROM (SELECT i || random() x))");
+    GIVES("SELECT count(DISTINCT a), sum(a = b) FROM n", "300|300");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("plans");
@@ -240,6 +299,9 @@ int main(void)
     tcase_add_test(cases, what_runs_between_changes_sees_them);
     tcase_add_test(cases, functions_see_no_rows_that_another_condition_leaves_out);
     tcase_add_test(cases, a_query_for_each_row_needs_no_memory);
+    tcase_add_test(cases, keys_lead_to_rows_through_views);
+    tcase_add_test(cases, a_select_in_from_answers_as_if_it_had_run_alone);
+    tcase_add_test(cases, chance_is_asked_once_for_each_row);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

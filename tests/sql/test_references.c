@@ -152,6 +152,31 @@ START_TEST(a_long_chain_is_removed_or_refused)
 }
 END_TEST
 
+START_TEST(no_way_round_leaves_an_orphan)
+{
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE kid(p REFERENCES mum DEFERRABLE INITIALLY "
+       "DEFERRED CHECK (p)); CREATE TABLE mum(id INTEGER PRIMARY KEY)");
+    BALKS("BEGIN; INSERT INTO kid VALUES ('1'), (2); ALTER TABLE kid RENAME TO son; COMMIT",
+          "FOREIGN KEY");
+    BALKS("SAVEPOINT s; INSERT INTO mum VALUES (2); COMMIT", "FOREIGN KEY");
+    BALKS("ROLLBACK TO s; INSERT INTO mum VALUES (1); COMMIT", "FOREIGN KEY");
+    DO("INSERT INTO mum VALUES (2); COMMIT");
+    BALKS("DELETE FROM mum WHERE id = 1", "FOREIGN KEY");
+}
+END_TEST
+
+START_TEST(triggers_hear_of_rows_that_go_with_a_table)
+{
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE mum(id INTEGER PRIMARY KEY); CREATE TABLE kid(p "
+       "INT REFERENCES mum ON DELETE CASCADE); CREATE TRIGGER stay BEFORE DELETE ON kid BEGIN "
+       "SELECT RAISE(ROLLBACK, 'stay'); END");
+    DO("BEGIN; INSERT INTO mum VALUES (1); INSERT INTO kid VALUES (1)");
+    BALKS("DROP TABLE mum", "stay");
+    BALKS("DELETE FROM mum", "stay");
+    GIVES("SELECT count(*) FROM mum", "0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("references");
@@ -167,6 +192,8 @@ int main(void)
     tcase_add_test(cases, what_came_before_is_found_when_asked);
     tcase_add_test(cases, two_writers_cannot_break_what_neither_broke_alone);
     tcase_add_test(cases, a_long_chain_is_removed_or_refused);
+    tcase_add_test(cases, no_way_round_leaves_an_orphan);
+    tcase_add_test(cases, triggers_hear_of_rows_that_go_with_a_table);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

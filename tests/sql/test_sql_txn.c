@@ -320,13 +320,56 @@ START_TEST(without_memory_nothing_is_half_done)
 }
 END_TEST
 
+static const char *const rewritten[] = {
+    "WITH w AS (SELECT a, b + 1 c FROM t WHERE b) SELECT c FROM w LEFT JOIN (SELECT a FROM t) "
+    "USING (a), (SELECT a x FROM t UNION SELECT b FROM t) WHERE x IN (1, 2) AND c > 1 LIMIT 1",
+    "SELECT a + b k, rank() OVER (ORDER BY b) r FROM (t FULL JOIN t u USING (a, b)) "
+    "WHERE k AND random() BETWEEN 1 AND 2 AND a IN (SELECT b COLLATE NOCASE) ORDER BY r + 1",
+    "INSERT INTO t VALUES (1, 2) ON CONFLICT (a + 1) WHERE b DO UPDATE SET (a, b) = (SELECT 1, 2)",
+    "UPDATE t SET b = (a, b) IN ((1, 2), (3, 4), (5, 6))"};
+
+/* A plan takes its memory in few large pieces: a list that grows has them end at each step. */
+START_TEST(planning_may_run_out_of_memory_anywhere)
+{
+    static struct kv_ledger ledger = {.left = -1, .once = true};
+    static sdb_allocator allocator;
+    char text[4000] = "WITH p(a";
+    const char *statement = rewritten[_i];
+    bool has_with = strncmp(statement, "WITH", 4) == 0;
+
+    allocator = kv_ledger_allocator(&ledger);
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    options.allocator = &allocator;
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE t(a, b); CREATE UNIQUE INDEX i ON t(a + 1) WHERE b;"
+       "CREATE TRIGGER g AFTER UPDATE ON t WHEN new.a BEGIN DELETE FROM t; END; SELECT 1 FROM t");
+    for (size_t size = strlen("WITH p(a"); size < 2400; size += strlen(",a")) {
+        (void)snprintf(text + size, sizeof text - size, ",a) AS (SELECT 1)%s%s",
+                       has_with ? "," : " ", statement + 4 * has_with);
+        for (long n = 0;; n++) {
+            sdb_stmt *stmt = NULL;
+            sdb_status status;
+
+            atomic_store(&ledger.left, n);
+            status = sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL);
+            atomic_store(&ledger.left, -1);
+            sdb_stmt_free(stmt);
+            if (status == SDB_OK) break;
+            ck_assert_msg(status == SDB_NOMEM, "%s", sdb_errmsg());
+        }
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sql_txn");
     TCase *cases = tcase_create("txn");
 
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_set_timeout(cases, 30);
+    tcase_set_timeout(cases, 120);
     tcase_add_test(cases, rolling_back_takes_definitions_with_it);
     tcase_add_test(cases, a_table_that_was_dropped_comes_back_with_its_rows);
     tcase_add_test(cases, savepoints_nest);
@@ -340,6 +383,7 @@ int main(void)
     tcase_add_test(cases, who_adds_rows_does_not_meet_others);
     tcase_add_test(cases, a_transaction_may_be_serializable);
     tcase_add_test(cases, without_memory_nothing_is_half_done);
+    tcase_add_loop_test(cases, planning_may_run_out_of_memory_anywhere, 0, 4);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -129,12 +129,16 @@ START_TEST(writers_wait_for_each_other)
     ck_assert_str_eq(first(other, "SELECT count(*) FROM t"), "0");
     FAILS(other, "INSERT INTO t(b) VALUES(2)", SQLITE_BUSY, "database is locked");
     FAILS(other, "BEGIN IMMEDIATE", SQLITE_BUSY, "database is locked");
-    ck_assert_int_eq(sqlite3_busy_timeout(other, 10000), SQLITE_OK);
+    if (_i)
+        RUN(other, "PRAGMA busy_timeout = 10000");
+    else
+        ck_assert_int_eq(sqlite3_busy_timeout(other, 10000), SQLITE_OK);
     ck_assert_int_eq(pthread_create(&thread, NULL, commit_later, db), 0);
     /* it began before the other one committed, and has read nothing yet */
     RUN(other, "BEGIN; SAVEPOINT a; INSERT INTO t(b) VALUES(2); RELEASE a; COMMIT");
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
     ck_assert_str_eq(first(db, "SELECT group_concat(a || b) FROM t"), "11,22");
+    RUN(db, "BEGIN; SAVEPOINT a; ROLLBACK TRANSACTION x TO a; COMMIT");
     ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
 }
 END_TEST
@@ -269,7 +273,7 @@ START_TEST(functions_of_a_program_are_called)
     ck_assert_int_eq(sqlite3_create_function(db, "sum_by", 1, 0, &by, NULL, sum_step, sum_finish),
                      SQLITE_OK);
     ck_assert_str_eq(first(db, "SELECT sum_by(column1) FROM (VALUES(1), (2))"), "30");
-    ck_assert_int_eq(sqlite3_create_function(db, "bad", 101, 0, NULL, join, NULL, NULL),
+    ck_assert_int_eq(sqlite3_create_function(db, "bad", 128, 0, NULL, join, NULL, NULL),
                      SQLITE_MISUSE);
     ck_assert_int_eq(sqlite3_create_collation(db, "own", 1, NULL, NULL), SQLITE_OK);
 }
@@ -518,7 +522,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_test(cases, values_go_in_and_come_out);
     tcase_add_test(cases, errors_have_the_words_that_programs_look_for);
-    tcase_add_test(cases, writers_wait_for_each_other);
+    tcase_add_loop_test(cases, writers_wait_for_each_other, 0, 2);
     tcase_add_test(cases, who_has_read_before_another_wrote_cannot_write);
     tcase_add_test(cases, a_connection_for_reading_does_not_write);
     tcase_add_test(cases, another_process_and_another_file_are_refused);

@@ -110,6 +110,44 @@ START_TEST(new_and_old_are_compared_as_they_are)
 }
 END_TEST
 
+START_TEST(triggers_see_what_is_there_when_they_fire)
+{
+    DO("CREATE TABLE p(a, b); CREATE TABLE l(x); CREATE TRIGGER few BEFORE INSERT ON p WHEN "
+       "(SELECT count(*) FROM p) > 1 BEGIN SELECT RAISE(IGNORE); END");
+    GIVES("INSERT INTO p VALUES (1, 1), (2, 2), (3, 3) RETURNING a", "1;2");
+    DO("CREATE TRIGGER b BEFORE UPDATE OF a ON p BEGIN UPDATE p SET b = 9; END; CREATE TRIGGER "
+       "a AFTER UPDATE OF a ON p BEGIN INSERT INTO l VALUES (old.b); END");
+    GIVES("UPDATE p SET a = 0 WHERE a = 1 RETURNING (SELECT count(*) FROM l)", "0");
+    GIVES("SELECT * FROM l", "1");
+}
+END_TEST
+
+START_TEST(a_sequence_is_there_from_the_first_insert_until_the_drop)
+{
+    DO("CREATE TABLE Big(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO big SELECT 1 WHERE "
+       "0");
+    GIVES("SELECT * FROM sqlite_sequence", "Big|0");
+    GIVES("INSERT INTO big VALUES (1); UPDATE big SET id = 10; INSERT INTO big VALUES (5); "
+          "SELECT seq FROM sqlite_sequence", "5");
+    GIVES("DROP TABLE big; SELECT count(*) FROM sqlite_sequence", "0");
+}
+END_TEST
+
+/* In all of their orders they would be 20! plans. */
+START_TEST(many_triggers_that_change_their_own_table_are_planned_as_they_fire)
+{
+    char text[200];
+
+    DO("CREATE TABLE p(a); INSERT INTO p VALUES (-1)");
+    for (int i = 0; i < 20; i++) {
+        (void)snprintf(text, sizeof text, "CREATE TRIGGER t%d AFTER UPDATE ON p WHEN new.a = %d "
+                       "BEGIN UPDATE p SET a = (a + 1) %% 20; END", i, i);
+        DO(text);
+    }
+    GIVES("UPDATE p SET a = 3; SELECT a, total_changes() FROM p", "3|22");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("triggers");
@@ -124,6 +162,9 @@ int main(void)
     tcase_add_test(cases, a_statement_says_for_its_triggers_what_a_conflict_does);
     tcase_add_test(cases, a_number_is_given_once);
     tcase_add_test(cases, new_and_old_are_compared_as_they_are);
+    tcase_add_test(cases, triggers_see_what_is_there_when_they_fire);
+    tcase_add_test(cases, a_sequence_is_there_from_the_first_insert_until_the_drop);
+    tcase_add_test(cases, many_triggers_that_change_their_own_table_are_planned_as_they_fire);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

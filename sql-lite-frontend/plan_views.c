@@ -1,0 +1,257 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_views.c: a SELECT in FROM, a view or a name of WITH, is no wall to the planner.
+ *
+ * Idea: one that only picks and computes is *flattened*: its tables become the outer query's, and
+ *   its columns what they are made of. Into others comparisons with constants are *pushed down*,
+ *   and what nobody reads of them is not computed.
+ *
+ *     SELECT x FROM (SELECT a + 1 AS x, k FROM t) WHERE k = 7     SELECT a + 1 FROM t WHERE k = 7
+ *
+ * Invariants: I1 what takes a column's place is compared as the column was. I2 a term that is
+ *   pushed down cannot tell apart values that grouping takes for equal; it stays outside, too.
+ *   I3 facts of columns belong to all copies of a select: who changes them has his own.
+ * Costs: two walks through the query for each select in its FROM.
+ * Source: Pirahesh et al., Extensible/Rule Based Query Rewrite Optimization in Starburst, 1992.
+ * Not here: queries with a RIGHT JOIN; pushing down what a join, or a row outside, says.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/plan_from.h"
+
+enum { NODES_MOST = 64 }; /* of what is copied for each use: views of views multiply it */
+
+/* All expressions of one select, without those before it in a compound. */
+static void walk_core(const struct select *core, expr_fn fn, void *context)
+{
+    struct select alone = *core;
+
+    alone.before = NULL;
+    (void)sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, fn, context);
+}
+
+static struct expr *both(struct parse *p, struct expr *x, struct expr *y)
+{
+    return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
+}
+
+static struct expr *result_at(const struct select *core, int column)
+{
+    const struct item *i = core->result.first;
+
+    while (column--) i = i->next;
+    return i->expr;
+}
+
+static bool has_join(const struct select *core, unsigned kinds)
+{
+    for (const struct source *s = core->from.first; s; s = s->next)
+        if (s->join & kinds) return true;
+    return false;
+}
+
+/* Does it give one row for each that its WHERE leaves? */
+static bool keeps_rows(const struct select *s)
+{
+    return !s->values && !s->distinct && !s->aggregates && !s->group.count && !s->windowed;
+}
+
+/* ---- flattening --------------------------------------------------------------------------- */
+
+static bool is_flat(const struct select *s)
+{
+    return keeps_rows(s) && s->from.first && !s->before && !s->order.count && !s->limit &&
+           !s->with && !has_join(s, JOIN_RIGHT);
+}
+
+static bool is_small(void *nodes, struct expr *x)
+{
+    return !x->select && ++*(unsigned *)nodes <= NODES_MOST;
+}
+
+/*
+ * Could the plan become worse? Tables whose order is fixed may have to be joined before anything
+ * says which of their rows go together; and a query within would be run for each pair.
+ */
+static bool is_better_apart(const struct select *core, const struct source *s)
+{
+    const struct select *inner = s->select;
+    const unsigned fixed = JOIN_LEFT | JOIN_CROSS;
+
+    if (core->from.count == 1) return false;
+    for (const struct source *i = inner->from.first; i; i = i->next)
+        if (sdb__expr_has_select(i->on)) return true;
+    return sdb__expr_has_select(inner->where) ||
+           (inner->from.count > 1 && s != core->from.first &&
+            (has_join(inner, fixed) || has_join(core, fixed)));
+}
+
+/* Where a LEFT JOIN has no row only columns of its table are nothing by themselves. */
+static bool may_flatten(const struct select *core, const struct source *s)
+{
+    const struct select *inner = s->select;
+    const struct source *first = inner->from.first;
+    bool is_left = s->join & JOIN_LEFT;
+    const struct fact *fact = s->columns;
+
+    if (core->from.count + inner->from.count > SOURCES_MOST / 2 || is_better_apart(core, s))
+        return false;
+    if (is_left && (first->next || !first->table)) return false;
+    for (const struct item *i = inner->result.first; i; i = i->next) {
+        unsigned nodes = 0;
+
+        if (!fact++->used) continue;
+        if (is_left && sdb__from_column(i->expr, first) < ROWID &&
+            !MUTANT(computed_where_no_row_is))
+            return false;
+        if (!sdb__expr_walk(i->expr, is_small, &nodes)) return false;
+    }
+    return sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = s->select}, true);
+}
+
+struct replacing {
+    struct parse *p;
+    const struct source *source;
+};
+
+static bool replace_column(void *context, struct expr *x)
+{
+    const struct replacing *r = context;
+    struct expr *made;
+
+    if (x->kind != EXPR_COLUMN || x->source != r->source->number) return true;
+    made = sdb__expr_copy(r->p, result_at(r->source->select, x->column));
+    if (r->p->status != SDB_OK) return false;
+    if (made->kind == EXPR_COLUMN)
+        *x = *made;
+    else /* I1 */
+        *x = (struct expr){.kind = EXPR_COLLATE, .was_column = true, .collation = x->collation,
+                           .left = made, .at = x->at};
+    return true;
+}
+
+static bool note_use(void *sources, struct expr *x)
+{
+    for (struct source *s = sources; s && x->kind == EXPR_COLUMN; s = s->next)
+        if (s->number == x->source) s->columns[x->column].used = true;
+    return true;
+}
+
+/* Has the sources of the select at *at take its place; returns what leads on behind them. */
+static struct source **splice(struct parse *p, struct select *core, struct source **at)
+{
+    struct source *s = *at, *first = s->select->from.first, *last = first;
+
+    walk_core(core, replace_column, &(struct replacing){p, s});
+    first->join = s->join;
+    if (s->join & JOIN_LEFT)
+        first->on = both(p, s->select->where, s->on);
+    else /* what the view says comes first: it may guard what it computes */
+        core->where = both(p, both(p, s->select->where, s->on), core->where);
+    for (struct source *i = first; i; last = i, i = i->next) { /* I3 */
+        struct fact *facts = sdb__parse_array(p, i->column_count, sizeof *facts);
+
+        if (!facts) return at;
+        i->columns = memcpy(facts, i->columns, i->column_count * sizeof *facts);
+        for (unsigned k = 0; k < i->column_count; k++) facts[k].used = false;
+    }
+    last->next = s->next;
+    *at = first;
+    if (!s->next) core->from.last = last;
+    core->from.count += s->select->from.count - 1;
+    walk_core(core, note_use, first);
+    return &last->next;
+}
+
+static void flatten(struct parse *p, struct select *core)
+{
+    for (struct source **at = &core->from.first, *s; p->status == SDB_OK && (s = *at) != NULL;) {
+        bool may;
+
+        if (s->with && !with_is_kept(s->with)) { /* the query that reads it may be planned again */
+            s->select = sdb__select_copy(p, s->with->select);
+            s->with = NULL;
+        }
+        may = p->status == SDB_OK && s->select && !s->with && !s->lateral && !core->rolled &&
+              is_flat(s->select) && !has_join(core, JOIN_RIGHT);
+        if (may) flatten(p, s->select);
+        at = may && p->status == SDB_OK && may_flatten(core, s) ? splice(p, core, at) : &s->next;
+    }
+}
+
+/* ---- pushing down ------------------------------------------------------------------------- */
+
+static bool is_constant(const struct expr *x)
+{
+    return x->kind == EXPR_PARAM || sdb__expr_is_literal(x);
+}
+
+/* What a term compares with constants (I2); NULL: it does something else. */
+static struct expr *compared_by(const struct expr *x)
+{
+    if (x->function || x->select) return NULL;
+    for (const struct item *i = x->list.first; i; i = i->next)
+        if (!is_constant(i->expr)) return NULL;
+    if (x->kind == EXPR_IN) return x->left;
+    if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS) return NULL;
+    return is_constant(x->right) ? x->left : is_constant(x->left) ? x->right : NULL;
+}
+
+/* Is a column of a select's result one of its rows, which all rows of a group have alike? */
+static bool passes_through(const struct select *core, const struct expr *column)
+{
+    const struct expr *own;
+
+    if (core->values || core->windowed || core->rolled || core->limit) return false;
+    own = result_at(core, column->column);
+    if (own->kind != EXPR_COLUMN || own->affinity != column->affinity ||
+        own->collation != column->collation)
+        return false;
+    for (const struct item *i = core->group.first; i; i = i->next)
+        if (sdb__expr_same(i->expr, own)) return true;
+    return !core->aggregates && !core->group.count;
+}
+
+static void push_down(struct parse *p, const struct source *s, const struct expr *x)
+{
+    const struct expr *column = x && p->status == SDB_OK ? compared_by(x) : NULL;
+
+    if (x && p->status == SDB_OK && is_op(x, OP_AND)) {
+        push_down(p, s, x->left);
+        push_down(p, s, x->right);
+    }
+    if (!column || column->kind != EXPR_COLUMN || column->source != s->number) return;
+    for (const struct select *core = s->select; core; core = core->before)
+        if (!passes_through(core, column)) return;
+    for (struct select *core = s->select; core; core = core->before) {
+        struct expr *term = sdb__expr_copy(p, x);
+
+        if (p->status != SDB_OK) return;
+        *compared_by(term) = *result_at(core, column->column);
+        core->where = both(p, core->where, term);
+    }
+}
+
+/* Has what nobody reads be nothing. */
+static void prune(struct parse *p, const struct source *s)
+{
+    const struct fact *fact = s->columns;
+
+    if (!keeps_rows(s->select) || s->select->before) return;
+    for (struct item *i = s->select->result.first; i; i = i->next)
+        if (!fact++->used) i->expr = sdb__parse_alloc(p, sizeof *i->expr);
+}
+
+bool sdb__plan_views(struct parse *p, struct select *core)
+{
+    flatten(p, core);
+    for (const struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
+        if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
+        push_down(p, s, s->on);
+        if (!(s->join & JOIN_LEFT)) push_down(p, s, core->where);
+        prune(p, s);
+    }
+    return p->status == SDB_OK;
+}
