@@ -24,6 +24,7 @@ static const struct function *function_of(struct resolver *r, const struct expr 
 
     (void)snprintf(name, sizeof name, "collate %s", collate->name);
     function = sdb__function_find(r->schema->functions, name, 1, &exists);
+    if (!function) function = sdb__watch_any(r);
     if (!function)
         sdb__parse_fail(r->p, SDB_INVALID, collate->at, "there is no collation \"%s\"",
                         collate->name);

@@ -65,9 +65,10 @@ static sdb_status judge(struct sdb_stmt *stmt, const struct table *table,
     return sdb__nested_judge(stmt->sql, &t, trigger);
 }
 
-static sdb_status add(struct renaming *r, struct renamed ***last, struct renamed user,
+static sdb_status add(struct watcher *w, struct renamed ***last, struct renamed user,
                       const char *text, bool was_good)
 {
+    struct renaming *r = w->r;
     struct renamed *to = sdb__arena_alloc(&r->stmt->arena, sizeof *to);
     unsigned named = sdb__rename_count(r, text, r->old);
     /* of one that is not good nobody knows what the rest of it means */
@@ -76,7 +77,8 @@ static sdb_status add(struct renaming *r, struct renamed ***last, struct renamed
     if (!to) return SDB_NOMEM;
     TRY(r->status);
     *to = user;
-    to->is_judged = was_good && !r->is_alone && (r->new || named);
+    to->is_judged = was_good && !w->watching.has_guessed && !r->is_alone && (r->new || named);
+    w->watching.has_guessed = false;
     if ((r->count && !r->new) || (may_mean && !r->is_alone))
         return sdb__rename_refuse(user.kind, user.name, r->old);
     if (r->count) TRY(sdb__rename_write(r, text, &to->text));
@@ -96,7 +98,7 @@ static sdb_status look_at_view(struct renaming *r, struct watcher *w, const stru
     TRY(sdb__parse_statement(&r->stmt->arena, view->text, strlen(view->text), &own, &size));
     sdb__resolve_select(&resolver, own.statement->definition->select, NULL, NULL);
     if (own.status == SDB_NOMEM) return SDB_NOMEM;
-    return add(r, last,
+    return add(w, last,
                (struct renamed){.database = view->database, .id = view->id, .kind = "view",
                                 .name = view->name, .table = view->name,
                                 .table_database = view->database},
@@ -116,7 +118,7 @@ static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const s
     if (own && r->of_table) TRY(sdb__rename_note_behind(r, trigger->text, "ON"));
     for (const struct item *i = trigger->columns.first; own && !r->of_table && i; i = i->next)
         if (sdb__name_compare(i->name, r->old) == 0) TRY(sdb__rename_note(r, i->at));
-    return add(r, last,
+    return add(w, last,
                (struct renamed){.database = trigger->database, .id = trigger->id,
                                 .kind = "trigger", .name = trigger->name,
                                 .table_database = table->database,

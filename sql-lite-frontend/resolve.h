@@ -18,6 +18,7 @@
 struct watching {
     const struct table *table;
     int column;                    /* below ROWID: the table itself */
+    bool has_guessed;              /* sdb__watch_any was needed */
     void (*found)(struct watching *watching, uint32_t at);
 };
 
@@ -70,6 +71,11 @@ void sdb__watch_column(const struct resolver *r, const struct source *source, in
 void sdb__watch_star(const struct resolver *r, const struct source *source,
                      const struct expr *star);
 void sdb__watch_name(const struct resolver *r, const struct expr *x, const struct select *core);
+/*
+ * A function in place of one, or of a collation, that this connection has not: who watches wants
+ * the names behind it, and runs nothing. NULL: nobody watches.
+ */
+const struct function *sdb__watch_any(const struct resolver *r);
 
 /* Resolves a select with all that is in it. What it finds wrong is p->status. */
 void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,

@@ -30,6 +30,15 @@ static void resolve_window(struct resolver *r, struct expr *x, struct select *co
     core->may_window = true;
 }
 
+const struct function *sdb__watch_any(const struct resolver *r)
+{
+    bool exists;
+
+    if (!r->watch) return NULL;
+    r->watch->has_guessed = true;
+    return sdb__function_find(NULL, "char", 1, &exists); /* which takes any number of arguments */
+}
+
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
 {
     unsigned count = expr_arg_count(x);
@@ -37,6 +46,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
 
     x->function = sdb__function_find(r->schema->functions, x->name, count, &exists);
     if (!x->function) {
+        if (!x->window && count <= ARGS_MOST && (x->function = sdb__watch_any(r)) != NULL) return;
         sdb__parse_fail(r->p, SDB_INVALID, x->at,
                         exists ? "%s() does not take %u arguments" : "there is no function %s()",
                         x->name, count);

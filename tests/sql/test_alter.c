@@ -138,7 +138,10 @@ START_TEST(views_and_triggers_mind_only_what_they_mean)
     GIVES("UPDATE pv SET date = 0; SELECT * FROM r", "7|3");
     DO("CREATE VIEW whole AS SELECT * FROM r; CREATE VIEW part AS SELECT c FROM whole");
     BALKS("ALTER TABLE r DROP COLUMN c", "view \"part\"");
-    BALKS("CREATE VIEW odd AS SELECT unknown(), b FROM q; ALTER TABLE q RENAME b TO e", "odd");
+    DO("CREATE VIEW own AS SELECT f(b) FROM q ORDER BY b COLLATE c; ALTER TABLE q RENAME b TO e");
+    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'own'",
+          "CREATE VIEW own AS SELECT f(e) FROM q ORDER BY e COLLATE c");
+    BALKS("CREATE VIEW odd AS SELECT gone, e FROM q; ALTER TABLE q RENAME e TO b", "odd");
     BALKS("ALTER TABLE r ADD d AS (NULL) NOT NULL", "NOT NULL");
     GIVES("PRAGMA legacy_alter_table = ON; ALTER TABLE r RENAME TO old; CREATE TABLE r AS "
           "SELECT 5 c; SELECT * FROM part", "5");
