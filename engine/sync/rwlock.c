@@ -91,8 +91,7 @@ static __attribute__((noinline)) sdb_status take_in_turn(sdb_rwlock *lock, bool 
 
 static inline sdb_status take(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
 {
-    if (writes ? !semaphore_turn(lock->places, PLACES, 0)
-               : !semaphore_take_at_once(lock->places, 1))
+    if (!semaphore_take_at_once(lock->places, writes ? PLACES : 1))
         return take_in_turn(lock, writes, deadline_ns);
     if (writes) lock->is_written = true;
     return SDB_OK;
@@ -120,13 +119,10 @@ static void downgrade(sdb_rwlock *lock)
 
 static inline void give_back(sdb_rwlock *lock)
 {
-    if (lock->is_written) {
-        lock->is_written = false;
-        if (!semaphore_turn(lock->places, 0, PLACES))
-            sdb__semaphore_hand_over(lock->places, PLACES);
-    } else {
-        semaphore_give(lock->places, 1);
-    }
+    bool was_written = lock->is_written;
+
+    if (was_written) lock->is_written = false; /* others who read look at it */
+    semaphore_give(lock->places, was_written ? PLACES : 1);
 }
 
 /* ---- reentrant ones ----------------------------------------------------------------------- */

@@ -34,14 +34,6 @@ static inline bool semaphore_take_at_once(sdb_semaphore *s, uint64_t count)
     return false;
 }
 
-/* Changes how many are free, if that is known and nobody waits: without a look at it first. */
-static inline bool semaphore_turn(sdb_semaphore *s, uint64_t from, uint64_t to)
-{
-    uint64_t state = from * ONE;
-
-    return atomic_compare_exchange_strong(&s->state, &state, to * ONE);
-}
-
 static inline void semaphore_give(sdb_semaphore *s, uint64_t count)
 {
     uint64_t state = atomic_load_explicit(&s->state, memory_order_relaxed);
