@@ -277,6 +277,7 @@ void sdb__policy_insert(struct policy *p, uint32_t slot, uint64_t key)
 
 void sdb__policy_hit(struct policy *p, uint32_t slot)
 {
+    assert(p->where[slot] < QUEUES);
     switch (p->kind) {
     case SDB_CACHE_LRU: renew(p, slot); break;
     case SDB_CACHE_LFU: add_uses(p, slot, 1); break;
