@@ -193,6 +193,8 @@ static sdb_status make_reused(struct wal *wal, struct wal_segment *spare, uint64
     status = open_locked(wal->io, to, 0, &spare->file);
     if (status == SDB_OK && !MUTANT(reused_segment_keeps_its_header)) status = finish(wal, spare);
     if (status != SDB_OK) return give_up(wal, spare, status);
+    /* what the system has evicted of it is read before it is stored to: not while a commit waits */
+    if (atomic_load(&wal->storing)) sdb__io_will_map(spare->file, spare->file_bytes);
     *out_segment = spare;
     return SDB_OK;
 }

@@ -148,6 +148,8 @@ SDB_MUST_USE sdb_status sdb__io_parent_sync(struct io *io, const char *path);
 SDB_MUST_USE sdb_status sdb__io_map(struct io_file *file, uint64_t offset, size_t size,
                                     uint8_t **out_memory);
 void sdb__io_unmap(uint8_t *memory, size_t size); /* NULL is allowed */
+/* Has the system begin to read what it has not of a file's first bytes, which will be mapped. */
+void sdb__io_will_map(struct io_file *file, uint64_t size);
 
 /* ---- queues ------------------------------------------------------------------------------- */
 

@@ -11,6 +11,7 @@
  *   shut down by force, still ends in SIGBUS.
  */
 #include <errno.h>
+#include <fcntl.h>
 #include <stdatomic.h>
 #include <string.h>
 #include <sys/mman.h>
@@ -73,6 +74,15 @@ sdb_status sdb__io_map(struct io_file *file, uint64_t offset, size_t size, uint8
     if (!file->io->backend->map)
         return FAIL(SDB_INVALID, "files of the backend %s are no memory", file->io->backend->name);
     return file->io->backend->map(file, offset, size, out_memory);
+}
+
+void sdb__io_will_map(struct io_file *file, uint64_t size)
+{
+    enum { PIECE = 128 * 1024 }; /* of a longer one Linux may read only so much */
+    const struct posix_file *posix = (const struct posix_file *)(const void *)file;
+
+    for (uint64_t at = 0; at < size && file->io->backend->map == sdb__posix_map; at += PIECE)
+        (void)posix_fadvise(posix->fd, (off_t)at, PIECE, POSIX_FADV_WILLNEED);
 }
 
 void sdb__io_unmap(uint8_t *memory, size_t size)

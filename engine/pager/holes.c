@@ -105,6 +105,7 @@ static sdb_status give_piece(struct pager *p, struct io_queue *queue, uint64_t f
     while (status == SDB_OK) {
         (void)pthread_mutex_lock(&p->map_lock);
         spare = to_spare_locked(&p->map.space);
+        if (spare > IO_BURST / UNIT_BYTES) spare = IO_BURST / UNIT_BYTES; /* the file is locked */
         status = sdb__space_take_idle(&p->map.space, at, from + PIECE_UNITS - at, LEAST_UNITS,
                                       spare < *left ? spare : *left, &first, &count);
         (void)pthread_mutex_unlock(&p->map_lock);

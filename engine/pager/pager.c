@@ -20,7 +20,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 
-enum { SHRINK_PIECE = 16 * 1024 * 1024, SHRINK_PAUSE_NS = 100000 };
+enum { SHRINK_PIECE = IO_BURST, SHRINK_PAUSE_NS = 100000 };
 
 static const uint64_t words_wanted = UINT64_C(1) << 30, words_least = UINT64_C(1) << 16;
 

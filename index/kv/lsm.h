@@ -153,6 +153,7 @@ struct lsm {
     _Atomic bool is_quiet;    /* nothing has been put since */
     _Atomic uint64_t blind;   /* gets that had to look into what has no filter, until: */
     _Atomic bool wants_filter; /* the top is to be frozen though it is not full */
+    _Atomic unsigned awaited; /* by so many, who want what is due to be done: it counts as idle */
     /* under commit_lock */
     uint32_t next_number;     /* of tables and runs */
     uint64_t loaded_at;       /* the commit of the last load (load.c); 0: there was none */

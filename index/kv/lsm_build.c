@@ -86,7 +86,7 @@ static sdb_status end_table(struct lsm_build *b)
     }
     sdb__lsm_common_add(b->common, b->hashes, b->count);
     b->tables[b->table_count++] = table;
-    b->count = b->entries = b->bytes = b->deleted = 0;
+    b->count = b->entries = b->bytes = b->deleted = b->shorter = 0;
     b->halflife = (struct halflife){0};
     return sdb__filter_open(db->allocator, db->pager, table->tree.id, table->filter_root,
                             &table->filter);
@@ -140,7 +140,7 @@ sdb_status sdb__lsm_build_add(struct lsm_build *b, struct bytes key, enum node_k
     if (b->tree.open && compare_keys(last, key) >= 0)
         return FAIL(SDB_CORRUPT, "%s: tables of keyspace \"%s\" are out of order: run sdb check, "
                     "restore a backup", b->keyspace->db->path, b->keyspace->name);
-    if (b->bytes >= sdb__lsm_table_bytes(b->keyspace->db)) {
+    if (b->bytes + b->shorter >= sdb__lsm_table_bytes(b->keyspace->db)) {
         size_t size = separator_size(last, key);
 
         if (size <= LSM_LOWER_MOST) {

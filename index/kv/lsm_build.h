@@ -28,6 +28,7 @@ struct lsm_build {
     struct btree_build tree;
     uint64_t *hashes;          /* of its keys, and of what they begin with (filter_prefix) */
     size_t count, capacity;
+    uint64_t shorter;          /* bytes that it is to have less than others */
     uint64_t entries;
     uint64_t bytes, deleted;
     struct halflife halflife;

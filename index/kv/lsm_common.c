@@ -23,7 +23,7 @@
 #include "engine/base/status.h"
 #include "index/kv/lsm_merge.h"
 
-enum { BITS_A_KEY = 10, BITS_LEAST = 5, PART_OF_CACHE = 16, LEAST_PART = 16, AHEAD = 8 };
+enum { BITS_A_KEY = 10, BITS_LEAST = 5, PART_OF_CACHE = 16, LEAST_PART = 8, AHEAD = 8 };
 enum { RUNS_LEAST = 3 }; /* with fewer it saves nothing */
 
 /* ---- reading ------------------------------------------------------------------------------ */

@@ -28,7 +28,7 @@
 #include "engine/base/status.h"
 #include "index/kv/lsm_merge.h"
 
-enum { FROZEN_MOST = 2, PLANNED = 64 };
+enum { FROZEN_MOST = 2, PLANNED = 128 };
 
 /* Finds the newest fresh runs that are neighbours: loads (load.c) may have come between. */
 static size_t find_fresh(const struct lsm_view *view, size_t *out_first)
@@ -101,11 +101,26 @@ static bool is_hollow(const struct lsm_run *runs, size_t count)
     return count > 1 && deleted && deleted >= entries / 3 && !MUTANT(deletions_stay_for_good);
 }
 
+/* How many of the runs from `first` up to `end` the plan wants to be one. */
+static size_t ask_plan(const struct lsm *lsm, size_t first, size_t end)
+{
+    struct lsm_size sizes[PLANNED];
+    size_t count = 0;
+
+    for (; first + count < end && count < PLANNED; count++) {
+        const struct lsm_run *run = &lsm->newest->runs[first + count];
+
+        sizes[count] = (struct lsm_size){run->bytes, lsm->is_idle ? run->bytes : run->again};
+    }
+    return sdb__lsm_plan((enum lsm_strategy)lsm->strategy,
+                         lsm->keyspace->db->options.lsm_memory_bytes, sizes, count,
+                         first + count == lsm->newest->count);
+}
+
 /* Makes what is due of the runs from `first` up to `end` the newest group. */
 static void add_group(struct lsm *lsm, size_t first, size_t end)
 {
     const struct lsm_run *runs = lsm->newest->runs;
-    struct lsm_size sizes[PLANNED];
     size_t count = 0;
 
     if (lsm->group_count == LSM_GROUPS) return;
@@ -113,20 +128,21 @@ static void add_group(struct lsm *lsm, size_t first, size_t end)
         count = sdb__lsm_sought(lsm, runs + first, end - first);
         if (is_hollow(runs + first, end - first)) count = end - first;
     }
-    if (count) {
+    if (count)
         atomic_store(&lsm->seeks, 0);
-        note_group(lsm, &runs[first], count);
-        return;
-    }
-    for (; first + count < end && count < PLANNED; count++) {
-        const struct lsm_run *run = &runs[first + count];
-
-        sizes[count] = (struct lsm_size){run->bytes, lsm->is_idle ? run->bytes : run->again};
-    }
-    count = sdb__lsm_plan((enum lsm_strategy)lsm->strategy,
-                          lsm->keyspace->db->options.lsm_memory_bytes, sizes, count,
-                          first + count == lsm->newest->count);
+    else
+        count = ask_plan(lsm, first, end);
     if (count) note_group(lsm, &runs[first], count);
+}
+
+/* Will all runs become one when the groups are done? Then what these write is written in vain. */
+static bool are_groups_in_vain(const struct lsm *lsm)
+{
+    const struct lsm_view *view = lsm->newest;
+
+    return lsm->is_idle && lsm->group_count && view->count &&
+           lsm->groups[0].oldest > view->runs[view->count - 1].number &&
+           ask_plan(lsm, 0, view->count) == view->count && !MUTANT(group_merged_in_vain);
 }
 
 /* Has half of what a table of the oldest run has expired? */
@@ -144,10 +160,12 @@ static bool choose(struct lsm_merge *m)
     struct lsm *lsm = m->lsm;
     size_t first, fresh = find_fresh(lsm->newest, &first), end = lsm->newest->count;
 
+    if (!fresh && are_groups_in_vain(lsm)) lsm->group_count = 0;
     while (lsm->group_count &&
            !find_group(lsm->newest, &lsm->groups[lsm->group_count - 1], &m->first, &m->count))
         lsm->group_count--;
-    add_group(lsm, behind_fresh(lsm->newest), lsm->group_count ? m->first : end);
+    if (!lsm->is_idle || !fresh || lsm->owes_slice) /* else the last ones are to be in it */
+        add_group(lsm, behind_fresh(lsm->newest), lsm->group_count ? m->first : end);
     m->is_fresh = fresh && !(lsm->owes_slice && lsm->group_count);
     lsm->owes_slice = m->is_fresh;
     if (m->is_fresh) {

@@ -18,6 +18,7 @@
 #include <string.h>
 #include <sdb/sync.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
@@ -215,6 +216,17 @@ static unsigned filter_bits(const struct lsm_merge *m)
     return sdb__filter_bits(bytes, m->view->bytes);
 }
 
+/*
+ * By how much the first table of a fresh run is shorter. Slices end where tables do: if those of
+ * all runs ended at about the same keys, one slice would take a table of each.
+ */
+static uint64_t stagger(const struct lsm_merge *m)
+{
+    uint64_t number = run_of(m, 0)->number;
+
+    return random_next(&number) % (sdb__lsm_table_bytes(m->lsm->keyspace->db) / 8 * 7);
+}
+
 /* Puts what the runs say of the part's keys into new tables. */
 static sdb_status fill_part(struct lsm_merge *m, struct lsm_part *part, unsigned seat)
 {
@@ -225,7 +237,10 @@ static sdb_status fill_part(struct lsm_merge *m, struct lsm_part *part, unsigned
     if (part != m->parts) TRY(ready(m, part));
     sdb__lsm_build_begin(&part->build, m->lsm->keyspace, filter_bits(m));
     part->build.stopped = &m->stopped;
-    if (m->is_fresh) part->build.common = m->lsm->common;
+    if (m->is_fresh) {
+        part->build.common = m->lsm->common;
+        part->build.shorter = stagger(m);
+    }
     sdb__lsm_build_lower(&part->build, part->begin);
     sdb__lsm_sources_seek(&part->scan, part->begin, false);
     for (uint64_t n = 0; (status = sdb__lsm_sources_next(&part->scan, true, &word)) == SDB_OK;) {

@@ -14,7 +14,7 @@
  * Invariants: I1 all sources stand at or beyond the entry, in the direction of the scan. I2 the
  *   view that they are of is pinned from a seek until the scan rests.
  * Costs: log2 of the number of sources comparisons a step: of numbers, unless keys begin with the
- *   same sixteen bytes.
+ *   same sixteen bytes. None within a leaf in which no other source has a key.
  * Not here: merging for good (lsm_merge.c), which goes through the same sources.
  */
 #include "index/kv/lsm_scan.h"
@@ -23,6 +23,8 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+
+enum { LOOK_EACH = 8 }; /* steps, after which it is asked whether one source leads */
 
 static struct bytes key_of(const struct lsm_source *s)
 {
@@ -366,12 +368,35 @@ static sdb_status enter(struct scan *scan)
     return SDB_OK;
 }
 
+/* Is the rest of the nearest source's leaf before all others? Those that it has beaten tell. */
+static bool is_leading(const struct lsm_scan *s)
+{
+    const struct lsm_source *nearest = &s->sources[s->at];
+    struct node n = nearest->scan.leaf.node;
+    struct bytes fence = s->direction > 0 ? node_upper(n) : node_lower(n);
+
+    if (nearest->scan.leaf.layers || (s->direction < 0 && clipped_table(nearest))) return false;
+    for (size_t m = (s->count + s->at) / 2; m; m /= 2) {
+        const struct lsm_source *other = &s->sources[s->matches[m].loser];
+
+        if (other->status == SDB_OK && !MUTANT(leader_passes_others) &&
+            (!fence.size || s->direction * compare_keys(key_of(other), fence) <= 0))
+            return false;
+    }
+    return true;
+}
+
 sdb_status sdb__lsm_scan_next(struct scan *scan)
 {
+    struct lsm_scan *s = scan->lsm;
+    bool may_lead = scan->leader || s->at == LOSERS_NOBODY || ++s->steps % LOOK_EACH == 0;
     enum scan_word word;
 
-    TRY(sdb__lsm_sources_next(scan->lsm, false, &word));
-    return sdb__scan_set_key(scan, key_of(&scan->lsm->sources[scan->lsm->from]));
+    scan->leader = NULL;
+    TRY(sdb__lsm_sources_next(s, false, &word));
+    TRY(sdb__scan_stand_with(scan, &s->sources[s->from].scan));
+    if (may_lead && is_leading(s)) scan->leader = &s->sources[s->at].scan;
+    return SDB_OK;
 }
 
 sdb_status sdb__lsm_scan_seek(struct scan *scan, struct bytes key, bool behind)
@@ -399,6 +424,7 @@ void sdb__lsm_scan_rest(struct scan *scan)
 {
     struct lsm_scan *s = scan->lsm;
 
+    scan->leader = NULL;
     sdb__readahead_stop(&s->ahead);
     for (size_t i = 0; i < s->count; i++) sdb__scan_rest(&s->sources[i].scan);
     if (s->view) sdb__lsm_leave(s->lsm, s->view);

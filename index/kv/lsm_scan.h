@@ -30,6 +30,7 @@ struct lsm_scan {
     size_t count, capacity;
     struct readahead ahead; /* without a pager sources are read one by one */
     int direction;
+    unsigned steps;
     uint32_t at;          /* the newest source with the nearest key; LOSERS_NOBODY: none yet */
     uint32_t from;        /* the source that the entry's value is from */
     bool has_prefix;      /* all keys that are wanted have these first bytes in common: */

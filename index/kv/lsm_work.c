@@ -7,6 +7,7 @@
  * Costs: a merge without threads makes the commit wait that began it.
  * Not here: what is done (lsm_merge.c), what next (index/lsm/plan.h).
  */
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm.h"
@@ -27,26 +28,6 @@ static struct lsm *next_lsm(sdb_db *db, uint32_t after)
 }
 
 /*
- * Does all that is due for one keyspace; `idle`: while nothing is put into it. Under merge_lock.
- * Where nothing has been committed yet a checkpoint follows each merge, as nobody else makes one:
- * the first commit, which syncs the file, would wait for all that was merged, and what was replaced
- * would take its space until then.
- */
-static sdb_status work_off(struct lsm *lsm, bool idle)
-{
-    sdb_db *db = lsm->keyspace->db;
-    sdb_status status;
-
-    lsm->is_idle = idle;
-    do {
-        status = sdb__lsm_merge_due(lsm);
-        if (status == SDB_OK && !db->is_memory && !atomic_load(&db->wal))
-            status = sdb__db_checkpoint(db, false);
-    } while (status == SDB_OK);
-    return status == SDB_END || status == LSM_STOPPED ? SDB_OK : status;
-}
-
-/*
  * Freezes a top that nobody adds to, unless it is small: each read looks into it, without a filter.
  */
 static sdb_status freeze_idle(struct lsm *lsm)
@@ -63,6 +44,49 @@ static sdb_status freeze_idle(struct lsm *lsm)
     return status;
 }
 
+/* Since when nothing has been put, as far as who merges has seen. */
+struct lull {
+    uint64_t put_bytes, since_ns;
+};
+
+/* Notes whether the keyspace is idle by now, or is no longer. */
+static sdb_status watch_lull(struct lsm *lsm, struct lull *lull)
+{
+    uint64_t put = atomic_load(&lsm->put_bytes), now = sdb__clock_now_ns();
+    bool was_idle = lsm->is_idle;
+
+    if (put != lull->put_bytes) *lull = (struct lull){put, now};
+    /* without threads it is who would put that merges */
+    lsm->is_idle = atomic_load(&lsm->awaited) ||
+                   (lsm->keyspace->db->has_workers &&
+                    now - lull->since_ns >= TEND_INTERVAL_MS * SDB_MS_NS);
+    if (was_idle || !lsm->is_idle) return SDB_OK;
+    lsm->owes_slice = false;
+    return freeze_idle(lsm);
+}
+
+/*
+ * Does all that is due for one keyspace, into which nothing was put since some time. Under
+ * merge_lock. Where nothing has been committed yet a checkpoint follows each merge, as nobody else
+ * makes one: the first commit, which syncs the file, would wait for all that was merged, and what
+ * was replaced would take its space until then.
+ */
+static sdb_status work_off(struct lsm *lsm, uint64_t since_ns)
+{
+    struct lull lull = {atomic_load(&lsm->put_bytes), since_ns};
+    sdb_db *db = lsm->keyspace->db;
+    sdb_status status;
+
+    do {
+        status = watch_lull(lsm, &lull);
+        if (status == SDB_OK) status = sdb__lsm_merge_due(lsm);
+        if (status == SDB_OK && !db->is_memory && !atomic_load(&db->wal))
+            status = sdb__db_checkpoint(db, false);
+    } while (status == SDB_OK);
+    lsm->is_idle = false;
+    return status == SDB_END || status == LSM_STOPPED ? SDB_OK : status;
+}
+
 sdb_status sdb__lsm_work(sdb_db *db)
 {
     sdb_status status = SDB_OK;
@@ -71,7 +95,7 @@ sdb_status sdb__lsm_work(sdb_db *db)
     atomic_store(&db->lsm_due, false);
     for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
          lsm = next_lsm(db, lsm->keyspace->tree.id))
-        status = work_off(lsm, false);
+        status = work_off(lsm, sdb__clock_now_ns());
     (void)pthread_mutex_unlock(&db->merge_lock);
     return status;
 }
@@ -101,6 +125,7 @@ sdb_status sdb__lsm_freeze_full(sdb_db *db)
 sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn progress,
                        void *context)
 {
+    bool is_due = flags & SDB_COMPACT_DUE;
     sdb_status status;
     sdb_db *db;
 
@@ -110,13 +135,11 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
     if (!MUTANT(dropped_keyspace_is_frozen)) TRY(sdb__keyspace_alive(keyspace));
     if (!keyspace->lsm) return SDB_OK;
+    atomic_fetch_add(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_lock(&db->merge_lock);
-    if (flags & SDB_COMPACT_DUE) {
-        status = freeze_idle(keyspace->lsm);
-        if (status == SDB_OK) status = work_off(keyspace->lsm, true);
-    } else {
-        status = sdb__lsm_merge_all(keyspace->lsm, progress, context);
-    }
+    status = is_due ? work_off(keyspace->lsm, 0)
+                    : sdb__lsm_merge_all(keyspace->lsm, progress, context);
+    atomic_fetch_sub(&keyspace->lsm->awaited, is_due);
     (void)pthread_mutex_unlock(&db->merge_lock);
     return status;
 }
@@ -135,10 +158,8 @@ static sdb_status settle(sdb_db *db)
     if (!is_quiet) return SDB_OK;
     (void)pthread_mutex_lock(&db->merge_lock);
     for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
-         lsm = next_lsm(db, lsm->keyspace->tree.id)) {
-        status = freeze_idle(lsm);
-        if (status == SDB_OK) status = work_off(lsm, true);
-    }
+         lsm = next_lsm(db, lsm->keyspace->tree.id))
+        status = work_off(lsm, 0);
     (void)pthread_mutex_unlock(&db->merge_lock);
     if (status != SDB_OK || !atomic_exchange(&db->has_merged, false)) return status;
     return sdb__db_checkpoint(db, false);

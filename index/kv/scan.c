@@ -472,20 +472,40 @@ void sdb__scan_pass(struct scan *scan, unsigned count)
     if (!sdb__scan_step(scan, false, &value)) assert(0); /* as sdb__scan_look has seen */
 }
 
-bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
+/* Makes the key of a slot the entry's; there is room for it. */
+static inline void take_plain_key(struct scan *scan, const struct btree_leaf *leaf, unsigned slot)
 {
-    const struct btree_leaf *leaf = &scan->leaf;
-    struct bytes payload, beginning, suffix;
-    unsigned slot = scan->slot - before;
+    struct bytes beginning = {node_lower(leaf->node).data, node_prefix_size(leaf->node)};
+    struct bytes suffix = node_suffix(leaf->node, slot);
     uint8_t *end = scan->previous.data;
 
-    if (!is_plain(scan, before, slot, &payload)) return false;
-    beginning = (struct bytes){node_lower(leaf->node).data, node_prefix_size(leaf->node)};
-    suffix = node_suffix(leaf->node, slot);
     if (leaf->outer_size) memcpy(end, leaf->outer, leaf->outer_size);
     end = put_bytes(put_bytes(end + leaf->outer_size, beginning), suffix);
     scan->previous.size = (size_t)(end - scan->previous.data);
     take_key(scan);
+}
+
+/* A step of the one tree that has the next keys. */
+static __attribute__((noinline)) bool follow(struct scan *scan, bool before,
+                                             struct bytes *out_value)
+{
+    struct scan *leader = scan->leader;
+
+    if (scan->previous.capacity < leader->previous.capacity ||
+        !sdb__scan_step(leader, before, out_value))
+        return false;
+    take_plain_key(scan, &leader->leaf, leader->at);
+    return true;
+}
+
+bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
+{
+    unsigned slot = scan->slot - before;
+    struct bytes payload;
+
+    if (!is_plain(scan, before, slot, &payload))
+        return scan->leader && follow(scan, before, out_value);
+    take_plain_key(scan, &scan->leaf, slot);
     scan->from_version = NULL;
     scan->at = slot;
     scan->slot = before ? slot : slot + 1;
@@ -580,10 +600,15 @@ sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key)
     return sdb__scan_prev(scan);
 }
 
-sdb_status sdb__scan_set_key(struct scan *scan, struct bytes key)
+sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree)
 {
-    scan->previous.size = 0;
-    TRY(sdb__buffer_append(allocator_of(scan), &scan->previous, key.data, key.size));
+    size_t room = tree->key.capacity > tree->previous.capacity ? tree->key.capacity
+                                                               : tree->previous.capacity;
+
+    if (scan->previous.capacity < room)
+        TRY(sdb__buffer_reserve(allocator_of(scan), &scan->previous, room));
+    if (tree->key.size) memcpy(scan->previous.data, tree->key.data, tree->key.size);
+    scan->previous.size = tree->key.size;
     take_key(scan);
     return SDB_OK;
 }

@@ -34,6 +34,7 @@ struct scan {
     const struct btree *tree;
     const _Atomic uint64_t *frozen_at; /* SCAN_TOP: lsm_table */
     struct lsm_scan *lsm; /* the trees of an LSM keyspace that is scanned whole, from a seek on */
+    struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
     struct btree_leaf leaf;
     struct btree_ahead ahead;
     struct arena memory; /* of versions */
@@ -102,8 +103,8 @@ enum scan_word {
 };
 enum scan_word sdb__scan_says(const struct scan *scan, uint64_t *out_before);
 
-/* Makes a copy of `key` the entry's key, as a step does. */
-SDB_MUST_USE sdb_status sdb__scan_set_key(struct scan *scan, struct bytes key);
+/* Makes a copy of the key at which the scan of one of its trees stands the entry's key. */
+SDB_MUST_USE sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree);
 
 /* Bytes that the entry's value takes in its leaf. */
 size_t sdb__scan_weight(const struct scan *scan);

@@ -15,13 +15,14 @@ enum { RATIO = 8 };
 
 static const struct {
     unsigned most; /* so many runs of a level become one; */
-    unsigned late; /* so many if there is a reason to wait */
+    unsigned late; /* so many if all become one soon; */
+    unsigned wide; /* so many of the smallest, if their keys are new */
     unsigned part; /* of the rest that may be there twice: 1/part; 0: whatever there is */
     bool by_size;  /* whatever the newer runs have counts as if it were there twice */
 } strategies[LSM_STRATEGIES] = {
-    [LSM_LAZY] = {RATIO, 2 * RATIO, 1, false},
-    [LSM_LEVELED] = {2, 2, RATIO, true},
-    [LSM_TIERED] = {RATIO, 2 * RATIO, 0, false}};
+    [LSM_LAZY] = {RATIO, 2 * RATIO, 4 * RATIO, 1, false},
+    [LSM_LEVELED] = {2, 2, 2, RATIO, true},
+    [LSM_TIERED] = {RATIO, 2 * RATIO, 4 * RATIO, 0, false}};
 
 unsigned sdb__lsm_level(uint64_t fill_bytes, uint64_t bytes)
 {
@@ -67,16 +68,16 @@ size_t sdb__lsm_plan(enum lsm_strategy strategy, uint64_t fill_bytes, const stru
     }
     for (unsigned level = 1; end < count; level++) {
         unsigned alike = taken && sdb__lsm_level(fill_bytes, taken_bytes) == level;
-        bool waits;
+        unsigned most = strategies[strategy].most;
 
         for (; end < count && sdb__lsm_level(fill_bytes, runs[end].bytes) <= level; end++) {
             alike += sdb__lsm_level(fill_bytes, runs[end].bytes) == level;
             bytes += runs[end].bytes;
             again += runs[end].again;
         }
-        waits = (double)bytes * room.rate >= (double)room.bytes ||
-                (level == 1 && again * RATIO < bytes);
-        if (alike < (waits ? strategies[strategy].late : strategies[strategy].most)) continue;
+        if ((double)bytes * room.rate >= (double)room.bytes) most = strategies[strategy].late;
+        if (level == 1 && again * RATIO < bytes) most = strategies[strategy].wide;
+        if (alike < most) continue;
         taken = end;
         taken_bytes = bytes;
     }

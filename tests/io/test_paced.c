@@ -14,13 +14,14 @@ enum { PIECES = 3, SLOW_NS = 15 * 1000 * 1000 };
 
 static struct {
     unsigned ranges, flushes, syncs;
-    off_t longest, end;
+    off_t longest, end, asked;
     int range_error, flush_error;
 } seen;
 
 int __wrap_sync_file_range(int fd, off_t at, off_t size, unsigned flags);
 int __wrap_msync(void *memory, size_t size, int flags);
 int __wrap_fdatasync(int fd);
+int __wrap_posix_fadvise(int fd, off_t at, off_t size, int advice);
 
 static int answer(int error)
 {
@@ -55,6 +56,13 @@ int __wrap_fdatasync(int fd)
 {
     (void)fd;
     seen.syncs++;
+    return 0;
+}
+
+int __wrap_posix_fadvise(int fd, off_t at, off_t size, int advice)
+{
+    (void)fd, (void)at;
+    if (advice == POSIX_FADV_WILLNEED) seen.asked += size;
     return 0;
 }
 
@@ -136,6 +144,29 @@ START_TEST(a_database_paces_only_what_is_much)
 }
 END_TEST
 
+START_TEST(a_segment_that_serves_again_is_read_ahead)
+{
+    static const char value[1000];
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_keyspace *keyspace;
+    struct fixture f;
+    sdb_db *db;
+
+    ck_assert(fixture_begin(&f, POSIX, 1));
+    memset(&seen, 0, sizeof seen);
+    options.flags = SDB_OPEN_NO_THREADS;
+    options.durability = SDB_DURABILITY_NONE;
+    options.checkpoint_bytes = 256 * 1024;
+    OK(sdb_open(in(&f, "a.sdb"), &options, &db));
+    OK(sdb_keyspace_open(db, "a", 0, &keyspace));
+    for (unsigned i = 0; i < 4000; i++)
+        OK(sdb_put(NULL, keyspace, (sdb_slice){"k", 1}, (sdb_slice){value, sizeof value}));
+    ck_assert_int_gt(seen.asked, 2000 * sizeof value);
+    OK(sdb_close(db));
+    fixture_end(&f, POSIX);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("paced");
@@ -146,6 +177,7 @@ int main(void)
     tcase_add_test(cases, a_piece_that_fails_fails_the_sync);
     tcase_add_test(cases, a_system_without_the_call_syncs_at_once);
     tcase_add_test(cases, a_database_paces_only_what_is_much);
+    tcase_add_test(cases, a_segment_that_serves_again_is_read_ahead);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

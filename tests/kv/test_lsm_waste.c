@@ -278,6 +278,28 @@ START_TEST(a_dropped_keyspace_is_not_frozen_by_recovery)
 }
 END_TEST
 
+/* The newer runs are on their way to become one when nothing is put any more. */
+START_TEST(what_all_runs_are_merged_into_is_written_once)
+{
+    const struct lsm_view *view;
+    struct lsm *lsm;
+    uint64_t before;
+
+    begin(SDB_ENGINE_LSM);
+    for (unsigned i = 0; i < 8; i++) put_some(i * 7 % 20, 20);
+    lsm = space->lsm;
+    view = lsm->newest;
+    lsm->groups[lsm->group_count++] =
+        (struct lsm_group){view->runs[0].number, view->runs[view->count - 2].number};
+    before = lsm->merged_bytes;
+    OK(sdb_compact(space, SDB_COMPACT_DUE, NULL, NULL));
+    ck_assert_uint_lt(lsm->merged_bytes - before, lsm->put_bytes * 11 / 10);
+    ck_assert_uint_eq(lsm->newest->count, 1); /* with what was put last */
+    ck_assert_uint_eq(visible_now(), KEYS / 20 * 8);
+    lsm_end();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("lsm_waste");
@@ -294,6 +316,7 @@ int main(void)
     tcase_add_loop_test(cases, a_dropped_keyspace_is_not_frozen_by_recovery, 0, 2);
     tcase_add_test(cases, what_has_expired_while_the_file_was_closed_goes);
     tcase_add_test(cases, the_background_sees_to_it);
+    tcase_add_test(cases, what_all_runs_are_merged_into_is_written_once);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -81,7 +81,7 @@ START_TEST(new_keys_are_merged_less)
 
         written += new.written * FILLS / fills;
         again += fill(LSM_LAZY, true, fills).written * FILLS / fills;
-        ck_assert_uint_le(new.runs_most, 30);
+        ck_assert_uint_le(new.runs_most, 32 + 2 * 8);
         ck_assert_uint_eq(fill(LSM_LEVELED, false, fills).written,
                           fill(LSM_LEVELED, true, fills).written);
     }
@@ -113,17 +113,17 @@ START_TEST(runs_in_front_of_others_are_merged_by_their_number_alone)
 }
 END_TEST
 
-START_TEST(small_runs_of_new_keys_wait_for_twice_as_many)
+START_TEST(small_runs_of_new_keys_wait_for_four_times_as_many)
 {
-    struct lsm_size new[16], old[16], large[16];
+    struct lsm_size new[32], old[32], large[32];
 
-    for (size_t i = 0; i < 16; i++) {
+    for (size_t i = 0; i < 32; i++) {
         new[i] = (struct lsm_size){100, 5}; /* filters err */
         old[i] = (struct lsm_size){100, 20};
         large[i] = (struct lsm_size){1600, 0};
     }
-    ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 100, new, 15, false), 0);
-    ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 100, new, 16, false), 16);
+    ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 100, new, 31, false), 0);
+    ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 100, new, 32, false), 32);
     ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 100, old, 8, false), 8);
     ck_assert_uint_eq(sdb__lsm_plan(LSM_LAZY, 100, large, 8, false), 8);
 }
@@ -138,7 +138,7 @@ int main(void)
     tcase_add_test(cases, new_keys_are_merged_less);
     tcase_add_test(cases, levels_are_sizes);
     tcase_add_test(cases, runs_in_front_of_others_are_merged_by_their_number_alone);
-    tcase_add_test(cases, small_runs_of_new_keys_wait_for_twice_as_many);
+    tcase_add_test(cases, small_runs_of_new_keys_wait_for_four_times_as_many);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
