@@ -144,7 +144,7 @@ struct source {
     struct items args;
     bool lateral;               /* a select that sees the rows of those before it */
     uint8_t join;               /* enum join_kind */
-    bool natural;
+    bool natural, not_indexed;
     const char *indexed_by;
     struct expr *on;
     struct items using;         /* names */
@@ -236,6 +236,7 @@ struct select {
     bool grouped;           /* a join in parentheses, without a name: all columns are its own */
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
     bool aggregates, windowed;
+    bool streams;           /* rows come in the order of their groups; the planner's */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
     struct select *outer;   /* around it */

@@ -31,7 +31,7 @@ static void tell(const struct changer *c, const struct value *old, const struct 
  * it. `old`, `row`: as sdb__references_note has them.
  */
 static sdb_status note_row(struct changer *c, const struct value *old, const struct value *row,
-                           struct rowset *returned)
+                           struct rowlist *returned)
 {
     struct writer *w = c->writer;
     const struct value *value;
@@ -43,13 +43,13 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     TRY(sdb__references_note(w->references, old, row));
     for (unsigned i = 0; c->returning && i < c->returning->result.count; i++)
         TRY(sdb__code_value(c->returned[i], &w->eval, &value));
-    if (c->returning) TRY(sdb__rowset_add(returned, w->eval.run, c->result, 0));
+    if (c->returning) TRY(sdb__rowlist_add(returned, w->eval.run, c->result, 0));
     return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
 }
 
 /* What is done for a view's row: it does not count as a change. */
 static sdb_status run_instead(struct changer *c, const struct value *old, const struct value *row,
-                              struct rowset *returned)
+                              struct rowlist *returned)
 {
     struct run *run = c->writer->eval.run;
     bool skip;
@@ -132,7 +132,7 @@ static void set_targets(struct writer *w, const struct value *values, const int 
 }
 
 static sdb_status update_row(struct changer *c, const struct value *old, const struct value *values,
-                             const int *targets, unsigned count, struct rowset *returned)
+                             const int *targets, unsigned count, struct rowlist *returned)
 {
     struct writer *w = c->writer;
     struct buffer key = {0};
@@ -159,7 +159,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
 
 /* Another row is where this one was to go. */
 static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
-                             struct rowset *returned)
+                             struct rowlist *returned)
 {
     struct writer *w = c->writer;
     unsigned count = upsert->sets.count, columns = w->table->column_count;
@@ -192,7 +192,7 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
 }
 
 static sdb_status insert_row(struct changer *c, const struct binding *from, unsigned row,
-                             struct rowset *returned)
+                             struct rowlist *returned)
 {
     struct writer *w = c->writer;
     struct upsert *upsert;
@@ -223,7 +223,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
 }
 
 /* A row of the SELECT: new values, then the old row, then its number. */
-static sdb_status change_row(struct changer *c, const struct value *row, struct rowset *returned)
+static sdb_status change_row(struct changer *c, const struct value *row, struct rowlist *returned)
 {
     struct writer *w = c->writer;
     const struct value *old = row + c->target_count;
@@ -267,7 +267,7 @@ static sdb_status enter_row(struct changer *c, unsigned row)
     }
 }
 
-static sdb_status run_direct(struct changer *c, struct rowset *returned)
+static sdb_status run_direct(struct changer *c, struct rowlist *returned)
 {
     sdb_status status;
 
@@ -281,12 +281,7 @@ static sdb_status run_direct(struct changer *c, struct rowset *returned)
 }
 
 /* The rows that a statement was to change when it began. */
-struct list {
-    struct rowset rows;
-    struct spool rest; /* those behind them */
-};
-
-static sdb_status read_rows(struct changer *c, struct list *list)
+static sdb_status read_rows(struct changer *c, struct rowlist *list)
 {
     struct run *run = c->writer->eval.run;
     const struct op *from = c->rows;
@@ -294,13 +289,9 @@ static sdb_status read_rows(struct changer *c, struct list *list)
 
     TRY(op_open(c->rows));
     while ((status = op_next(c->rows, ROWS)) == SDB_OK)
-        for (unsigned row = 0; row < from->count; row++) {
-            if (list->rest.sorter || (!c->is_joined && run_is_short(run, list->rows.counted)))
-                TRY(sdb__spool_add(&list->rest, run, (sdb_slice){NULL, 0}, from->bindings,
-                                   from->width, row));
-            else
-                TRY(sdb__rowset_add(&list->rows, run, from->bindings, row));
-        }
+        for (unsigned row = 0; row < from->count; row++)
+            TRY(c->is_joined ? sdb__rowset_add(&list->rows, run, from->bindings, row)
+                             : sdb__rowlist_add(list, run, from->bindings, row));
     op_close(c->rows);
     return status == SDB_END ? SDB_OK : status;
 }
@@ -330,29 +321,27 @@ static sdb_status keep_last(struct changer *c, struct rowset *rows)
 }
 
 static sdb_status run_row(struct changer *c, const struct value *row, struct binding *from,
-                          struct rowset *returned)
+                          struct rowlist *returned)
 {
-    if (c->kind != STATEMENT_INSERT) return change_row(c, row, returned);
+    if (!from) return change_row(c, row, returned);
     for (unsigned i = 0; i < c->rows->width; i++)
         from[i].values = (struct value *)(uintptr_t)&row[i]; /* it only reads them */
     return insert_row(c, from, 0, returned);
 }
 
-static sdb_status run_listed(struct changer *c, struct list *list, struct rowset *returned)
+static sdb_status run_listed(struct changer *c, struct rowlist *list, struct rowlist *returned)
 {
     const sdb_allocator *a = c->writer->eval.run->allocator;
-    struct binding *from = sdb__mem_zalloc(a, list->rows.width + 1, sizeof *from);
-    sdb_status status = from ? SDB_OK : SDB_NOMEM;
+    struct binding *from = NULL;
     const struct value *row;
-    sdb_slice key;
+    sdb_status status = SDB_OK;
 
-    for (size_t i = 0; i < list->rows.count && status == SDB_OK; i++)
-        status = run_row(c, list->rows.rows[i], from, returned);
-    while (status == SDB_OK) {
-        status = sdb__spool_next(&list->rest, &key, &row);
-        if (status == SDB_END) break;
-        if (status == SDB_OK) status = run_row(c, row, from, returned);
+    if (c->kind == STATEMENT_INSERT) {
+        from = sdb__mem_zalloc(a, list->rows.width + 1, sizeof *from);
+        if (!from) return SDB_NOMEM;
     }
+    while (status == SDB_OK && (status = sdb__rowlist_next(list, &row)) == SDB_OK)
+        status = run_row(c, row, from, returned);
     sdb__mem_free(a, from);
     return status == SDB_END ? SDB_OK : status;
 }
@@ -373,11 +362,11 @@ static sdb_status delete_all(struct changer *c)
     return SDB_OK;
 }
 
-sdb_status sdb__change_run(struct changer *changer, struct rowset *returned)
+sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
     bool again = run->sql->last_changer == changer;
-    struct list list = {0};
+    struct rowlist list = {0};
     sdb_status status;
 
     run->changes = 0;
@@ -392,8 +381,7 @@ sdb_status sdb__change_run(struct changer *changer, struct rowset *returned)
     status = read_rows(changer, &list);
     if (status == SDB_OK && changer->is_joined) status = keep_last(changer, &list.rows);
     if (status == SDB_OK) status = run_listed(changer, &list, returned);
-    sdb__rowset_done(&list.rows, run);
-    sdb__spool_done(&list.rest);
+    sdb__rowlist_done(&list, run);
     return status;
 }
 

@@ -3,6 +3,7 @@
 #ifndef SDB_SQL_CHANGE_H
 #define SDB_SQL_CHANGE_H
 
+#include "sql-lite-frontend/spool.h"
 #include "sql-lite-frontend/writer.h"
 
 struct changer;
@@ -15,7 +16,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                  const struct statement *statement, struct select *outer,
                                  struct cells *cells);
 /* Does it, in run->txn; rows of RETURNING go into `returned`. */
-SDB_MUST_USE sdb_status sdb__change_run(struct changer *changer, struct rowset *returned);
+SDB_MUST_USE sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned);
 /* Ends what it was doing; frees what it has beside the plan's memory. */
 void sdb__change_close(struct changer *changer);
 void sdb__change_done(struct changer *changer);

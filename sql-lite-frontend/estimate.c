@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/rowkey.h"
 #include "sql-lite-frontend/session.h"
 
 enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
@@ -38,17 +39,6 @@ double sdb__estimate_partial(const struct index *index)
     return (double)rows;
 }
 
-/* The size of a key's first parts. */
-static size_t size_of(sdb_slice key, const struct part *parts, unsigned count)
-{
-    size_t size = 0;
-
-    for (unsigned i = 0; i < count && size < key.size; i++)
-        size += sdb__ordered_size((const uint8_t *)key.data + size, key.size - size,
-                                  parts[i].descending);
-    return size;
-}
-
 /* Goes over keys whose first parts differ; returns how many there are, and where it stopped. */
 static unsigned hop(sdb_cursor *cursor, const struct part *parts, unsigned count,
                     uint8_t at[KEY_PART_MOST + 8], size_t *out_size)
@@ -59,7 +49,7 @@ static unsigned hop(sdb_cursor *cursor, const struct part *parts, unsigned count
     *out_size = 0;
     while (hops < HOPS &&
            sdb_cursor_seek(cursor, (sdb_slice){at, *out_size}, &key, &value) == SDB_OK) {
-        size_t size = size_of(key, parts, count);
+        size_t size = key_parts_size(key, parts, count);
 
         if (size > KEY_PART_MOST) break;
         memcpy(at, key.data, size);

@@ -313,13 +313,22 @@ struct marks {
     bool nocase, sets;
 };
 
-static uint32_t next_char(const uint8_t **at, const uint8_t *end)
-{
-    size_t size = char_size(*at, end);
-    uint32_t code = char_code(*at, size);
+#define MALFORMED UINT32_C(0x80000000) /* beside a code: it is not that character */
 
-    *at += size;
-    return code;
+static uint32_t wide_char(const uint8_t *at, size_t size)
+{
+    uint32_t code = char_code(at, size);
+    uint8_t own[4];
+
+    return sdb__utf8_put(own, code) == size && *own == *at ? code : code | MALFORMED;
+}
+
+static inline uint32_t next_char(const uint8_t **at, const uint8_t *end)
+{
+    const uint8_t *first = *at;
+
+    *at += char_size(first, end);
+    return *first < 0x80 ? *first : wide_char(first, (size_t)(*at - first));
 }
 
 static uint32_t fold(uint32_t c, bool nocase)
@@ -430,22 +439,65 @@ static sdb_status match(ARGS, struct marks marks)
         TRY(text_of(call, args[2], &escape));
         if (!escape.size || char_size(escape.data, escape.data + escape.size) != escape.size)
             return FAIL(SDB_INVALID, "ESCAPE is followed by one character");
-        marks.escape = char_code(escape.data, escape.size);
+        marks.escape = wide_char(escape.data, escape.size);
     }
     *out = value_int(matches(pattern.data, pattern.data + pattern.size, x.data, x.data + x.size,
                              &marks));
     return SDB_OK;
 }
 
+static const struct marks glob_marks = {'*', '?', 0, false, true};
+
+static struct marks like_marks(const struct run *run)
+{
+    return (struct marks){'%', '_', 0, !run->exact_like, false};
+}
+
 static sdb_status f_like(ARGS)
 {
-    return match(call, args, count, out,
-                 (struct marks){'%', '_', 0, !call->run->exact_like, false});
+    return match(call, args, count, out, like_marks(call->run));
 }
 
 static sdb_status f_glob(ARGS)
 {
-    return match(call, args, count, out, (struct marks){'*', '?', 0, false, true});
+    return match(call, args, count, out, glob_marks);
+}
+
+bool sdb__function_is_pattern(const struct function *function)
+{
+    return function->scalar == f_like || function->scalar == f_glob;
+}
+
+/* Is there a number whose text begins so? */
+static bool begins_number(const struct beginning *b)
+{
+    unsigned i = 0;
+
+    while (i < b->size && i < 3 && fold(b->bytes[i], true) == (uint8_t)"inf"[i]) i++;
+    return i == b->size || *b->bytes == '-' || (*b->bytes >= '0' && *b->bytes <= '9');
+}
+
+struct beginning sdb__pattern_beginning(const struct pattern *pattern, const struct run *run)
+{
+    struct marks m = pattern->function->scalar == f_like ? like_marks(run) : glob_marks;
+    const struct value *text = pattern->text, *escape = pattern->escape;
+    struct beginning b = {.nocase = m.nocase};
+
+    if (text->type != VALUE_TEXT || !text->size) return b;
+    if (escape && (escape->type != VALUE_TEXT || escape->size != 1)) return b;
+    if (escape) m.escape = *escape->data;
+    for (const uint8_t *at = text->data, *end = at + text->size; at < end;) {
+        uint32_t x = next_char(&at, end);
+
+        if (x && x == m.escape)
+            x = at < end ? next_char(&at, end) : 0;
+        else if (x == m.any || x == m.one || (x == '[' && m.sets))
+            break;
+        if (!x || x & MALFORMED || b.size + 4 > BEGINNING_MOST) break;
+        b.size += (unsigned)sdb__utf8_put(b.bytes + b.size, x);
+    }
+    if (pattern->of_numbers && begins_number(&b)) b.size = 0;
+    return b;
 }
 
 const struct function sdb__functions_text[] = {

@@ -86,6 +86,28 @@ const struct function *sdb__function_find(const struct own_function *own, const 
 const struct function *sdb__function_own(const struct own_function *own, const char *name,
                                          unsigned count, bool rows, bool *out_exists);
 
+/* ---- patterns (func_text.c) --------------------------------------------------------------- */
+
+/* A call of LIKE or GLOB, as far as it is known before any row is: by literals and parameters. */
+struct pattern {
+    const struct function *function;
+    const struct value *text;   /* the pattern, or its first piece */
+    const struct value *escape; /* NULL: there is none */
+    bool of_numbers;            /* there may be some among what it is tried on */
+};
+
+enum { BEGINNING_MOST = 31 };
+struct beginning {
+    uint8_t bytes[BEGINNING_MOST]; /* none is 0 */
+    bool nocase;
+    unsigned size;
+};
+
+/* Is it the library's own LIKE or GLOB? */
+bool sdb__function_is_pattern(const struct function *function);
+/* What all begins with that matches, which is no number then; size 0: that cannot be told. */
+struct beginning sdb__pattern_beginning(const struct pattern *pattern, const struct run *run);
+
 /* ---- JSON (func_json.c) ------------------------------------------------------------------- */
 
 /* A piece of a document, as a value of SQL; what json_type calls it. */

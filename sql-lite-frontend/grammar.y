@@ -237,7 +237,7 @@ sources(A) ::= sources(L) join(J) source(S) on(X) using(U). {
 source(A) ::= full_name(N) alias(L) indexed(I). {
     A = N;
     if (L.size) A->alias = sdb__parse_name(p, L);
-    if (I.size) A->indexed_by = sdb__parse_name(p, I);
+    sdb__parse_indexed(p, A, I);
 }
 source(A) ::= full_name(N) LP exprs_opt(X) RP alias(L). {
     A = N;
@@ -262,9 +262,10 @@ source(A) ::= LP(T) sources(L) RP alias(N). {
     A->at = PLACE(T);
     A->select->grouped = !N.size;
 }
-indexed(A) ::= . { A = NOTHING; }
-indexed(A) ::= INDEXED BY name(N). { A = N; }
-indexed(A) ::= NOT INDEXED. { A = NOTHING; }
+%type indexed {struct word}
+indexed(A) ::= . { A = (struct word){NOTHING, false}; }
+indexed(A) ::= INDEXED BY name(N). { A = (struct word){N, false}; }
+indexed(A) ::= NOT INDEXED. { A = (struct word){NOTHING, true}; }
 
 join(A) ::= COMMA. { A = JOIN_INNER; }
 join(A) ::= JOIN. { A = JOIN_INNER; }
@@ -595,7 +596,7 @@ sets(A) ::= sets(L) COMMA set(S). { A = sdb__parse_append(L, S); }
 step(A) ::= with(W) UPDATE conflict(C) full_name(F) alias_as(N) indexed(I) SET sets(S) from(Y)
             where(X) returning(R) order_by(O) limit(L). {
     A = sdb__parse_change(p, STATEMENT_UPDATE, W, F, N);
-    A->change->table->indexed_by = I.size ? sdb__parse_name(p, I) : NULL;
+    sdb__parse_indexed(p, A->change->table, I);
     A->change->conflict = (uint8_t)C;
     A->change->columns = S;
     A->change->from = Y;
@@ -608,7 +609,7 @@ step(A) ::= with(W) UPDATE conflict(C) full_name(F) alias_as(N) indexed(I) SET s
 step(A) ::= with(W) DELETE FROM full_name(F) alias_as(N) indexed(I) where(X) returning(R)
             order_by(O) limit(L). {
     A = sdb__parse_change(p, STATEMENT_DELETE, W, F, N);
-    A->change->table->indexed_by = I.size ? sdb__parse_name(p, I) : NULL;
+    sdb__parse_indexed(p, A->change->table, I);
     A->change->where = X;
     A->change->returning = R;
     A->change->order = O;

@@ -28,7 +28,7 @@ void sdb__keep_late(struct op *keep, bool often);
  * RIGHT JOIN: has it note which rows were given. reset: none was; rest: those that were not, batch
  * by batch, up to END.
  */
-void sdb__keep_marks(struct op *keep);
+bool sdb__keep_marks(struct planner *planner, struct op *keep); /* false: planner->p knows */
 SDB_MUST_USE sdb_status sdb__keep_reset(struct op *keep);
 SDB_MUST_USE sdb_status sdb__keep_rest(struct op *keep);
 
@@ -39,6 +39,8 @@ SDB_MUST_USE sdb_status sdb__keep_rest(struct op *keep);
 SDB_MUST_USE sdb_status sdb__keep_find(struct op *keep, struct eval *e, unsigned count,
                                        uint32_t *first, struct value *const **out_rows,
                                        const uint32_t **out_next);
+/* What they were found by. */
+const struct finder *sdb__keep_finder(const struct op *keep);
 /* Are there rows that found no room in memory? */
 bool sdb__keep_has_more(const struct op *keep);
 /*
@@ -55,5 +57,7 @@ struct op *sdb__op_hash(struct planner *planner, struct op *left, struct op *kee
                         const struct hashing *by, bool outer);
 /* Of its rows, those are given of which all of these are true; not of a LEFT JOIN. */
 void sdb__hash_filters(struct op *join, struct code **filters, unsigned count);
+/* Tells it that its only probe is a column of a scan below it, whose rows need one (sieve.h). */
+void sdb__hash_sift(struct op *join, struct op *scan, int column);
 
 #endif

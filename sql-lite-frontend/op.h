@@ -129,14 +129,19 @@ SDB_MUST_USE sdb_status sdb__row_key(struct buffer *key, const struct op *from, 
 /* How rows of a table are found. */
 struct path {
     struct index *index;       /* NULL: by the table's own key */
-    struct code **equal;       /* the first parts of the key are these */
+    unsigned skipped;          /* the first parts of the key may be anything; */
+    struct code **equal;       /* the next ones are these */
     unsigned equal_count;
     uint32_t is;               /* of those, a bit each: what is nothing is looked for, too */
     struct code *lower, *upper; /* of the part behind them; NULL: open */
+    const struct pattern *pattern; /* which that part matches; NULL: none is known */
     bool lower_included, upper_included, backwards;
     bool one;                  /* it leads to one row at most */
     bool covers;               /* the index has all that is wanted */
 };
+
+/* Do its keys lie apart? */
+static inline bool path_jumps(const struct path *path) { return path->skipped || path->pattern; }
 
 /* A trigger that is being planned, and the one whose step fires it. */
 struct firing {
@@ -153,6 +158,7 @@ struct planner {
         uint64_t rows;
     } sized[SIZED_MOST];  /* tables that are read, and how large they were when that was planned */
     unsigned sized_count;
+    struct planned_pattern *patterns; /* that an index was looked at for */
     const struct schema *schema;
     struct run *run;
     struct op *ops;       /* all that were made, the last first */
@@ -259,6 +265,7 @@ struct grouping {
     uint8_t *collations; /* of the keys */
     struct aggregate *aggregates;
     unsigned key_count, count, bare_count;
+    bool streams;        /* rows come in the order of their keys */
 };
 /* `number`: of the source that the groups are. */
 struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,
@@ -289,6 +296,8 @@ struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct 
                            struct cells *cells);
 /* Has a table that is joined ten times the rows by now? Then the plan is not good any more. */
 bool sdb__planner_outgrown(const struct planner *planner);
+/* Nor is it if a pattern has got a beginning by its parameter, or has lost it. */
+bool sdb__planner_misled(const struct planner *planner);
 /* About how many rows a table has, and how many have the same first columns of a key. */
 uint64_t sdb__estimate_rows(struct table *table);
 double sdb__estimate_partial(const struct index *index); /* rows in it */

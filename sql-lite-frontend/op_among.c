@@ -4,14 +4,14 @@
  *
  * Idea: they come as what they are compared with would have them, each once, in the order of keys.
  *   Joined with a table they lead to its rows (plan_among.c), and those come in the order of the
- *   index that is searched.
+ *   index that is searched. Those that find no room in memory come behind them, out of the file.
  * Invariants: I1 what is nothing is not given: nothing equals it. I2 they are found once while the
  *   statement runs, for no row matters to them.
- * Not here: more values than there is memory for.
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
+#include "sql-lite-frontend/spool.h"
 
 struct among_op {
     struct op op;
@@ -21,6 +21,7 @@ struct among_op {
     uint8_t affinity, collation;
     struct keyset keys;
     struct rowset values;
+    struct spool more;
     uint32_t *order;
     size_t at;
     struct buffer key;
@@ -38,6 +39,13 @@ static sdb_status add_value(struct among_op *a, const struct value *value)
     a->key.size = 0;
     TRY(sdb__value_apply(&e->texts, (enum affinity)a->affinity, &v));
     TRY(sdb__value_ordered(e->run->allocator, &a->key, &v, (enum ordered_text)a->collation));
+    if (a->more.sorter || run_is_short(e->run, a->keys.counted + a->values.counted)) {
+        const sdb_slice key = {a->key.data, a->key.size};
+
+        if (sdb__keyset_find(&a->keys, key.data, key.size) != SIZE_MAX) return SDB_OK;
+        a->more.is_distinct = true;
+        return sdb__spool_add_values(&a->more, e->run, key, &v, 1);
+    }
     TRY(sdb__keyset_add(&a->keys, e->run, a->key.data, a->key.size, &number, &is_new));
     return is_new ? sdb__rowset_copy(&a->values, e->run, &v) : SDB_OK;
 }
@@ -48,6 +56,7 @@ static void forget_values(struct among_op *a)
 
     sdb__keyset_done(&a->keys, run);
     sdb__rowset_done(&a->values, run);
+    sdb__spool_done(&a->more);
     sdb__mem_free(run->allocator, a->order);
     a->order = NULL;
     a->since.run = 0;
@@ -83,7 +92,7 @@ static sdb_status among_open(struct op *op)
     bool outer;
 
     a->at = 0;
-    if (since_holds(&a->since, op->eval.run)) return SDB_OK;
+    if (since_holds(&a->since, op->eval.run)) return sdb__spool_seek(&a->more, NULL);
     forget_values(a);
     outer = since_begin(&a->since, op->eval.run);
     TRY(find_values(a));
@@ -98,7 +107,7 @@ static sdb_status among_next(struct op *op, unsigned want)
 
     for (op->count = 0; op->count < want && a->at < a->values.count; op->count++)
         op->bindings[0].values[op->count] = *a->values.rows[a->order[a->at++]];
-    return op->count ? SDB_OK : SDB_END;
+    return op->count ? SDB_OK : sdb__spool_fill(&a->more, op);
 }
 
 static void among_close(struct op *op)
@@ -135,7 +144,6 @@ struct op *sdb__op_among(struct planner *planner, const struct source *source)
     a->affinity = (uint8_t)sdb__compare_affinity(x->left, &other);
     a->collation = (uint8_t)sdb__compare_collation(x->left, &other);
     a->op.bindings[0].source = source->number;
-    a->op.stable = true;
     a->op.rows = source->among_rows;
     sdb__keyset_init(&a->keys, planner->run);
     sdb__rowset_init(&a->values, planner->run, 1);

@@ -29,8 +29,9 @@ static const char *column_name(const struct table *table, const struct path *pat
 void sdb__explain_scan(struct sql_text *t, const char *name, const struct table *table,
                        const struct path *path)
 {
-    bool found = path->equal_count || path->lower || path->upper;
-    unsigned at = path->equal_count;
+    bool found = path->equal_count || path->lower || path->upper || path->pattern;
+    const bool bounded[] = {path->lower || path->pattern, path->upper || path->pattern};
+    unsigned at = path->skipped + path->equal_count;
 
     sdb__text_add(t, found ? "SEARCH " : "SCAN ");
     sdb__text_add(t, name);
@@ -44,12 +45,13 @@ void sdb__explain_scan(struct sql_text *t, const char *name, const struct table 
     if (!found) return;
     for (unsigned i = 0; i < at; i++) {
         sdb__text_add(t, i ? " AND " : " (");
+        if (i < path->skipped) sdb__text_add(t, "ANY(");
         sdb__text_add(t, column_name(table, path, i));
-        sdb__text_add(t, "=?");
+        sdb__text_add(t, i < path->skipped ? ")" : "=?");
     }
     for (int upper = 0; upper < 2; upper++) {
-        if (!(upper ? path->upper : path->lower)) continue;
-        sdb__text_add(t, at || (upper && path->lower) ? " AND " : " (");
+        if (!bounded[upper]) continue;
+        sdb__text_add(t, at || (upper && bounded[0]) ? " AND " : " (");
         sdb__text_add(t, column_name(table, path, at));
         sdb__text_add(t, upper ? "<?" : ">?");
     }

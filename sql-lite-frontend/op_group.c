@@ -8,7 +8,9 @@
  * When the statement's memory is short, rows of further groups wait in the database file (spool.h)
  *   until those that are there have been given. They come back in the order of their keys, so that
  *   groups can be given and forgotten whenever there are enough.
- * Not here: a group that is larger than the memory by itself, as count(DISTINCT …) of very many.
+ *   Rows that come in that order anyway are grouped so from the start (streaming aggregation).
+ *   Further values of a DISTINCT wait in the file, too, where those that are the same meet.
+ * Not here: a state that is larger than the memory by itself, as group_concat's of very many.
  */
 #include <string.h>
 
@@ -19,6 +21,7 @@
 #include "sql-lite-frontend/spool.h"
 
 #define LATER SIZE_MAX /* as the number of a group */
+enum { STREAMED = 256 }; /* groups that are given together, of rows that come in order */
 
 struct group_op {
     struct op op;
@@ -30,6 +33,7 @@ struct group_op {
     bool any_follows;
     struct keyset keys;
     struct keyset *seen;   /* for DISTINCT: of each function, group and value */
+    struct spool unseen;   /* values that those had no room for: function, group, arguments */
     uint8_t **groups;
     size_t capacity, made;
     struct arena arena;    /* groups, and what their states point to */
@@ -85,6 +89,7 @@ static void forget_groups(struct group_op *g)
     drop_states(g);
     sdb__keyset_done(&g->keys, run);
     for (unsigned i = 0; i < g->by.count; i++) sdb__keyset_done(&g->seen[i], run);
+    sdb__spool_done(&g->unseen);
     sdb__mem_free(run->allocator, g->groups);
     sdb__mem_free(run->allocator, g->order);
     g->groups = NULL;
@@ -132,20 +137,76 @@ static sdb_status take_values(struct group_op *g, size_t group, unsigned first,
     return SDB_OK;
 }
 
-/* Has this function met this value in this group? */
-static sdb_status is_new_value(struct group_op *g, unsigned function, size_t group,
-                               const struct value *value, bool *out_new)
+static sdb_status hold(struct group_op *g)
 {
-    const sdb_allocator *a = g->op.eval.run->allocator;
-    uint64_t number = group;
+    return sdb__run_hold(g->op.eval.run, &g->counted,
+                         g->arena.used_bytes + g->capacity * sizeof *g->groups);
+}
+
+/* Bytes of all that is kept of groups. */
+static uint64_t held(const struct group_op *g)
+{
+    uint64_t bytes = g->counted + g->keys.counted;
+
+    for (unsigned i = 0; i < g->by.count; i++) bytes += g->seen[i].counted;
+    return bytes;
+}
+
+/* Has a call wait in the file, under the key that was made of its group and value. */
+static sdb_status put_off(struct group_op *g, unsigned function, size_t group, unsigned row)
+{
+    const struct aggregate *f = &g->by.aggregates[function];
+    struct run *run = g->op.eval.run;
+    struct value values[2 + ARGS_MOST];
+
+    values[0] = value_int(function);
+    values[1] = value_int((int64_t)group);
+    for (unsigned k = 0; k < f->arg_count; k++) values[2 + k] = *code_at(f->args[k], row);
+    TRY(sdb__buffer_append(run->allocator, &g->key, &function, sizeof function));
+    g->unseen.is_distinct = true;
+    return sdb__spool_add_values(&g->unseen, run, (sdb_slice){g->key.data, g->key.size}, values,
+                                 2 + f->arg_count);
+}
+
+/* Makes the calls that have waited. */
+static sdb_status catch_up(struct group_op *g)
+{
+    const struct value *values, *args[ARGS_MOST];
+    sdb_status status;
+    sdb_slice key;
+
+    for (unsigned n = 1; (status = sdb__spool_next(&g->unseen, &key, &values)) == SDB_OK; n++) {
+        unsigned i = (unsigned)values[0].i, count = g->by.aggregates[i].arg_count;
+        const struct call call = call_of(g, i);
+
+        for (unsigned k = 0; k < count; k++) args[k] = &values[2 + k];
+        TRY(call.function->step(&call, g->groups[values[1].i] + g->offsets[i], args, count));
+        TRY(hold(g));
+        if (n % ROWS == 0) TRY(run_check(call.run));
+    }
+    sdb__spool_done(&g->unseen);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* DISTINCT: is a function to be told of this row now? */
+static sdb_status is_new_value(struct group_op *g, unsigned function, size_t group, unsigned row,
+                               bool *out_new)
+{
+    const struct aggregate *f = &g->by.aggregates[function];
+    struct keyset *seen = &g->seen[function];
+    struct run *run = g->op.eval.run;
+    uint32_t number = (uint32_t)group;
     size_t ignored;
 
     g->key.size = 0;
-    TRY(sdb__buffer_append(a, &g->key, &number, sizeof number));
-    TRY(sdb__value_ordered(a, &g->key, value,
-                           (enum ordered_text)g->by.aggregates[function].collation));
-    return sdb__keyset_add(&g->seen[function], g->op.eval.run, g->key.data, g->key.size, &ignored,
-                           out_new);
+    TRY(sdb__buffer_append(run->allocator, &g->key, &number, sizeof number));
+    TRY(sdb__value_ordered(run->allocator, &g->key, code_at(f->args[0], row),
+                           (enum ordered_text)f->collation));
+    if (f->order_count || (!g->unseen.sorter && !run_is_short(run, held(g))))
+        return sdb__keyset_add(seen, run, g->key.data, g->key.size, &ignored, out_new);
+    *out_new = false;
+    if (sdb__keyset_find(seen, g->key.data, g->key.size) != SIZE_MAX) return SDB_OK;
+    return put_off(g, function, group, row);
 }
 
 /* Tells a function of a row. *out_passed, of the last min or max: it has a better one already. */
@@ -163,8 +224,8 @@ static sdb_status step(struct group_op *g, unsigned i, size_t group, unsigned ro
         return SDB_OK;
     }
     for (unsigned k = 0; k < f->arg_count; k++) args[k] = code_at(f->args[k], row);
-    if (f->distinct && args[0]->type != VALUE_NULL)
-        TRY(is_new_value(g, i, group, args[0], &is_new));
+    if (f->distinct && !g->follows[i] && args[0]->type != VALUE_NULL)
+        TRY(is_new_value(g, i, group, row, &is_new));
     if (!is_new) return SDB_OK;
     if (f->order_count) return sdb__ordered_wait(&call, waiting_of(g, group, i), f, row);
     if (!g->follows[i]) return f->function->step(&call, state, args, f->arg_count);
@@ -174,21 +235,16 @@ static sdb_status step(struct group_op *g, unsigned i, size_t group, unsigned ro
     return SDB_OK;
 }
 
-/* Is there no room for the group whose key was made? Bytes of all that is kept of groups count. */
+/* Is there no room for the group whose key was made? */
 static bool has_no_room(const struct group_op *g)
 {
-    uint64_t held = g->counted + g->keys.counted;
-
-    for (unsigned i = 0; i < g->by.count; i++) held += g->seen[i].counted;
+    const struct run *run = g->op.eval.run;
     /* once a group has rows in the file, all that are new have, though others have let go since */
-    return ((!g->is_later && g->later.sorter) || run_is_short(g->op.eval.run, held)) &&
-           sdb__keyset_find(&g->keys, g->key.data, g->key.size) == SIZE_MAX;
-}
+    bool full = g->by.streams ? g->keys.count >= (run_is_tight(run) ? 1 : STREAMED)
+                              : (!g->is_later && g->later.sorter) ||
+                                    (run_is_tight(run) && run_is_short(run, held(g)));
 
-static sdb_status hold(struct group_op *g)
-{
-    return sdb__run_hold(g->op.eval.run, &g->counted,
-                         g->arena.used_bytes + g->capacity * sizeof *g->groups);
+    return full && sdb__keyset_find(&g->keys, g->key.data, g->key.size) == SIZE_MAX;
 }
 
 /*
@@ -208,7 +264,7 @@ static sdb_status find_group(struct group_op *g, unsigned row, size_t *out_group
                                    (enum ordered_text)g->by.collations[i]));
         if (has_no_room(g)) {
             *out_group = LATER;
-            *out_full = g->is_later;
+            *out_full = g->is_later || g->by.streams;
             return *out_full ? SDB_OK
                              : sdb__spool_add(&g->later, run, (sdb_slice){g->key.data, g->key.size},
                                               g->child->bindings, g->child->width, row);
@@ -334,6 +390,7 @@ static sdb_status gather(struct group_op *g)
         TRY(add_rows(g, &full));
     }
     g->at = 0;
+    if (g->unseen.sorter) TRY(catch_up(g));
     return g->by.key_count ? sdb__keyset_order(&g->keys, g->op.eval.run->allocator, &g->order)
                            : SDB_OK;
 }
@@ -398,7 +455,8 @@ static void group_describe(const struct op *op, struct sql_text *to)
 {
     const struct group_op *g = (const struct group_op *)op;
 
-    sdb__text_add(to, g->by.key_count ? "HASH FOR GROUP BY" : "AGGREGATE");
+    sdb__text_add(to, !g->by.key_count ? "AGGREGATE"
+                      : g->by.streams  ? "STREAM FOR GROUP BY" : "HASH FOR GROUP BY");
 }
 
 struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,

@@ -20,6 +20,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/keep.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/sieve.h"
 #include "sql-lite-frontend/spool.h"
 
 struct hash_op {
@@ -28,7 +29,8 @@ struct hash_op {
     const struct hashing *by;
     struct code **filters;
     unsigned filter_count;
-    bool outer;
+    bool outer, sifts;
+    struct sieve sieve;
     struct eval probing;        /* of by->probes, until the next left batch */
     unsigned at;                /* the left row that is being joined */
     bool matched;               /* it went with some */
@@ -46,6 +48,7 @@ static sdb_status hash_open(struct op *op)
 
     h->at = h->left->count = 0;
     h->is_over = h->in_file = h->file_begun = h->matched = false;
+    sdb__sieve_done(&h->sieve, op->eval.run);
     return op_open(h->left);
 }
 
@@ -56,7 +59,10 @@ static sdb_status next_left(struct hash_op *h, unsigned want)
     sdb__arena_reset(&h->probing.texts);
     for (unsigned i = 0; i < h->by->count; i++)
         TRY(code_run(h->by->probes[i], &h->probing, sdb__all_rows, h->left->count));
-    return sdb__keep_find(h->keep, &h->probing, h->left->count, h->next, &h->rows, &h->behind);
+    TRY(sdb__keep_find(h->keep, &h->probing, h->left->count, h->next, &h->rows, &h->behind));
+    if (!h->sifts || h->sieve.lines || sdb__keep_has_more(h->keep) || run_is_tight(h->probing.run))
+        return SDB_OK;
+    return sdb__sieve_fill(&h->sieve, h->probing.run, sdb__keep_finder(h->keep));
 }
 
 /* Rows that go together; right: NULL: the left one goes with none. */
@@ -219,6 +225,7 @@ static void hash_close(struct op *op)
 {
     struct hash_op *h = (struct hash_op *)op;
 
+    sdb__sieve_done(&h->sieve, op->eval.run);
     sdb__arena_done(&h->probing.texts);
     h->probing.texts = (struct arena){.allocator = op->eval.run->allocator};
     h->at = h->left->count = 0;
@@ -227,8 +234,8 @@ static void hash_close(struct op *op)
 
 static void hash_describe(const struct op *op, struct sql_text *to)
 {
-    (void)op;
     sdb__text_add(to, "HASH FOR JOIN");
+    if (((const struct hash_op *)op)->sifts) sdb__text_add(to, " WITH BLOOM FILTER");
 }
 
 struct op *sdb__op_hash(struct planner *planner, struct op *left, struct op *keep,
@@ -259,4 +266,13 @@ void sdb__hash_filters(struct op *join, struct code **filters, unsigned count)
 
     h->filters = filters;
     h->filter_count = count;
+}
+
+void sdb__hash_sift(struct op *join, struct op *scan, int column)
+{
+    struct hash_op *h = (struct hash_op *)join;
+    enum affinity affinity = (enum affinity)h->by->affinities[0];
+
+    if (affinity != AFFINITY_TEXT && affinity != AFFINITY_REAL) /* which change a number */
+        h->sifts = sdb__scan_sift(scan, &h->sieve, column);
 }

@@ -30,9 +30,11 @@ struct keep_op {
     struct finder found;       /* by their keys */
     struct since read;
     bool marks;                /* which rows were given is noted: */
-    uint8_t *given;
-    uint32_t numbers[ROWS];    /* of the rows in the batch */
-    size_t rest;               /* rows that were not given are looked for from here on */
+    uint8_t *given;            /* a bit each */
+    size_t count;              /* of all rows, with those in the file */
+    struct op in, out;         /* the child's columns, and its own, each with one more: */
+    struct value *numbers;     /* of the rows in the batch */
+    bool rests;                /* those that were not given are next */
     size_t at;
     struct spool more;         /* rows that found no room in memory, by their keys */
     bool at_more, is_none;     /* they are next; what is looked for is equal to nothing */
@@ -48,20 +50,25 @@ static sdb_slice found_key(const struct keep_op *k)
     return (sdb_slice){k->found.key.data, k->found.key.size};
 }
 
+static sdb_status spool_row(struct keep_op *k, unsigned row)
+{
+    const struct op *from = k->marks ? &k->in : k->child;
+    bool whole = true;
+
+    if (k->by) TRY(sdb__finder_key(&k->found, &k->op.eval, k->by->keys, row, &whole));
+    if (!whole && !k->marks) return SDB_OK;
+    if (k->marks) k->numbers[row] = value_int((int64_t)k->count - 1);
+    return sdb__spool_add(&k->more, k->op.eval.run, found_key(k), from->bindings, from->width, row);
+}
+
 static sdb_status add_row(struct keep_op *k, unsigned row)
 {
     struct run *run = k->op.eval.run;
-    const struct op *from = k->child;
-    bool whole;
 
-    if (k->by && !k->marks && run_is_short(run, k->rows.counted + finder_bytes(&k->found))) {
-        TRY(sdb__finder_key(&k->found, &k->op.eval, k->by->keys, row, &whole));
-        return whole ? sdb__spool_add(&k->more, run, found_key(k), from->bindings, from->width, row)
-                     : SDB_OK;
-    }
-    if (!k->by && !k->marks && run_is_short(run, k->rows.counted))
-        return sdb__spool_add(&k->more, run, found_key(k), from->bindings, from->width, row);
-    TRY(sdb__rowset_add(&k->rows, run, from->bindings, row));
+    k->count++;
+    if (k->more.sorter || run_is_short(run, k->rows.counted + finder_bytes(&k->found)))
+        return spool_row(k, row);
+    TRY(sdb__rowset_add(&k->rows, run, k->child->bindings, row));
     if (!k->by) return SDB_OK;
     return sdb__finder_add(&k->found, &k->op.eval, row, (uint32_t)(k->rows.count - 1));
 }
@@ -73,6 +80,7 @@ static void forget_rows(struct keep_op *k)
     sdb__rowset_done(&k->rows, run);
     sdb__finder_done(&k->found, run);
     sdb__spool_done(&k->more);
+    k->count = 0;
 }
 
 static sdb_status read_child(struct keep_op *k)
@@ -115,7 +123,7 @@ static sdb_status ensure_read(struct keep_op *k)
     since_made(&k->read, run, outer);
     if (!k->marks) return SDB_OK;
     sdb__mem_free(run->allocator, k->given);
-    k->given = sdb__mem_zalloc(run->allocator, k->rows.count + 1, 1);
+    k->given = sdb__mem_zalloc(run->allocator, k->count / 8 + 1, 1);
     return k->given ? SDB_OK : SDB_NOMEM;
 }
 
@@ -152,9 +160,12 @@ static sdb_status next_more(struct keep_op *k)
     const sdb_slice key = found_key(k);
 
     if (!k->more.sorter || k->is_none) return SDB_END;
-    if (!k->at_more) TRY(sdb__spool_seek(&k->more, k->by ? &key : NULL));
+    if (!k->at_more) TRY(sdb__spool_seek(&k->more, k->by && !k->rests ? &key : NULL));
     k->at_more = true;
-    return sdb__spool_fill(&k->more, &k->op);
+    if (!k->marks) return sdb__spool_fill(&k->more, &k->op);
+    TRY(sdb__spool_fill(&k->more, &k->out));
+    k->op.count = k->out.count;
+    return SDB_OK;
 }
 
 /* The child's next rows. */
@@ -175,8 +186,8 @@ static sdb_status take_rows(struct keep_op *k)
     for (op->count = 0; op->count < ROWS && k->at < k->rows.count; op->count++) {
         for (unsigned i = 0; i < op->width; i++)
             op->bindings[i].values[op->count] = k->rows.rows[k->at][i];
-        k->numbers[op->count] = (uint32_t)k->at;
-        k->at = k->by ? k->found.next[k->at] : k->at + 1;
+        if (k->marks) k->numbers[op->count].i = (int64_t)k->at;
+        k->at = k->by && !k->rests ? k->found.next[k->at] : k->at + 1;
     }
     return op->count ? SDB_OK : next_more(k);
 }
@@ -194,38 +205,63 @@ static sdb_status keep_next(struct op *op, unsigned want)
         if (k->filter_count) sdb__arena_reset(&op->eval.texts);
         for (unsigned i = 0; i < k->filter_count && count; i++)
             TRY(sdb__code_filter(k->filters[i], &op->eval, rows, &count));
-        for (unsigned i = 0; k->marks && i < count; i++) k->given[k->numbers[rows[i]]] = 1;
+        for (unsigned i = 0; k->marks && i < count; i++)
+            k->given[k->numbers[rows[i]].i / 8] |= (uint8_t)(1 << k->numbers[rows[i]].i % 8);
         if (k->filter_count) sdb__op_pack(op, rows, count);
     } while (!count);
     return SDB_OK;
 }
 
-void sdb__keep_marks(struct op *keep)
+/* Has `to` be the columns of an operator, and behind them the numbers of its rows. */
+static bool number_rows(struct planner *planner, struct op *to, const struct op *of,
+                        struct value *numbers)
 {
-    ((struct keep_op *)keep)->marks = true;
+    to->width = of->width + 1;
+    to->bindings = sdb__plan_alloc(planner, to->width, sizeof *to->bindings);
+    if (!to->bindings) return false;
+    for (unsigned i = 0; i < of->width; i++) to->bindings[i] = of->bindings[i];
+    to->bindings[of->width] = (struct binding){.values = numbers, .mask = UINT32_MAX};
+    return true;
+}
+
+bool sdb__keep_marks(struct planner *planner, struct op *keep)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    k->marks = true;
+    k->numbers = sdb__plan_alloc(planner, ROWS, sizeof *k->numbers);
+    return k->numbers && number_rows(planner, &k->in, k->child, k->numbers) &&
+           number_rows(planner, &k->out, keep, k->numbers);
 }
 
 sdb_status sdb__keep_reset(struct op *keep)
 {
     struct keep_op *k = (struct keep_op *)keep;
 
-    k->rest = 0;
+    k->rests = false;
     TRY(ensure_read(k));
-    memset(k->given, 0, k->rows.count);
+    memset(k->given, 0, k->count / 8 + 1);
     return SDB_OK;
 }
 
 sdb_status sdb__keep_rest(struct op *keep)
 {
     struct keep_op *k = (struct keep_op *)keep;
+    uint16_t rows[ROWS];
+    unsigned count = 0;
 
-    for (keep->count = 0; keep->count < ROWS && k->rest < k->rows.count; k->rest++) {
-        if (k->given[k->rest]) continue;
-        for (unsigned i = 0; i < keep->width; i++)
-            keep->bindings[i].values[keep->count] = k->rows.rows[k->rest][i];
-        keep->count++;
+    if (!k->rests) {
+        k->rests = true;
+        k->at = 0;
+        k->at_more = k->is_none = false;
     }
-    return keep->count ? SDB_OK : SDB_END;
+    while (!count) {
+        TRY(take_rows(k));
+        for (uint16_t i = 0; i < keep->count; i++)
+            if (!(k->given[k->numbers[i].i / 8] >> k->numbers[i].i % 8 & 1)) rows[count++] = i;
+    }
+    sdb__op_pack(keep, rows, count);
+    return SDB_OK;
 }
 
 /* ---- for a batch -------------------------------------------------------------------------- */
@@ -240,6 +276,11 @@ sdb_status sdb__keep_find(struct op *keep, struct eval *e, unsigned count, uint3
     *out_rows = k->rows.rows;
     *out_next = k->found.next;
     return SDB_OK;
+}
+
+const struct finder *sdb__keep_finder(const struct op *keep)
+{
+    return &((const struct keep_op *)keep)->found;
 }
 
 bool sdb__keep_has_more(const struct op *keep)

@@ -2,197 +2,22 @@
 /*
  * op_scan.c: the rows of a table, all of them or those that a path leads to.
  *
- * Idea: a path becomes a range of keys when the scan is opened. Rows are read a batch at a time;
- * only columns that something needs are taken out of them, and conditions are tried on the whole
- * batch. Where few pass, the next batch is larger.
+ * Idea: a path leads to keys (scan_keys.c). Their rows are read a batch at a time; only columns
+ *   that something needs are taken out of them, and conditions are tried on the whole batch. Where
+ *   few pass, the next batch is larger.
  * Costs: of a row some 50 ns and 5 for each column; through an index a search in the table more,
  *   unless the index has all that is wanted (covering.c).
  */
-#include <math.h>
 #include <string.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "sql-lite-frontend/record.h"
-#include "sql-lite-frontend/resolve.h"
 #include "sql-lite-frontend/rowkey.h"
 #include "sql-lite-frontend/scan.h"
 
 enum { HELPED_FROM = 16384 }; /* rows */
-
-/* ---- ranges ------------------------------------------------------------------------------- */
-
-/* The smallest number that is not below (or above) a bound: false: there is none. */
-static bool lowest_number(const struct value *v, bool included, int64_t *out)
-{
-    if (v->type == VALUE_REAL) {
-        double r = included ? ceil(v->r) : floor(v->r) + 1;
-
-        if (r >= 0x1p63) return false;
-        *out = r < -0x1p63 ? INT64_MIN : (int64_t)r;
-        return true;
-    }
-    if (v->type != VALUE_INT) return false; /* text comes behind all numbers */
-    *out = v->i;
-    return included || !__builtin_add_overflow(v->i, 1, out);
-}
-
-static bool highest_number(const struct value *v, bool included, int64_t *out)
-{
-    *out = INT64_MAX;
-    if (v->type == VALUE_NULL) return false;
-    if (v->type == VALUE_REAL) {
-        double r = included ? floor(v->r) : ceil(v->r) - 1;
-
-        if (r < -0x1p63) return false;
-        if (r < 0x1p63) *out = (int64_t)r;
-        return true;
-    }
-    if (v->type != VALUE_INT) return true;
-    *out = v->i;
-    return included || !__builtin_sub_overflow(v->i, 1, out);
-}
-
-/* The value of a bound, as the column has its values. */
-static sdb_status bound_value(struct scan_op *s, struct code *code, enum affinity affinity,
-                              struct value *out)
-{
-    const struct value *value;
-
-    TRY(sdb__code_value(code, &s->op.eval, &value));
-    *out = *value;
-    /* a large integer is between two reals: it has its own place among them */
-    return sdb__value_apply(&s->op.eval.texts, affinity == AFFINITY_REAL ? AFFINITY_NUMERIC
-                                                                         : affinity, out);
-}
-
-static sdb_status set_number(struct scan_op *s, struct buffer *to, int64_t number)
-{
-    uint8_t key[ROW_NUMBER_SIZE];
-
-    put_row_number(key, number);
-    to->size = 0;
-    return sdb__buffer_append(s->op.eval.run->allocator, to, key, sizeof key);
-}
-
-/* By the numbers of rows. */
-static sdb_status open_numbers(struct scan_op *s)
-{
-    int64_t low = INT64_MIN, high = INT64_MAX;
-    const struct path *path = &s->path;
-    struct value v;
-
-    if (path->equal_count) {
-        TRY(bound_value(s, path->equal[0], AFFINITY_INTEGER, &v));
-        s->done = v.type != VALUE_INT;
-        return set_number(s, &s->lower, v.i);
-    }
-    if (path->lower) {
-        TRY(bound_value(s, path->lower, AFFINITY_INTEGER, &v));
-        s->done = !lowest_number(&v, path->lower_included, &low);
-    }
-    if (path->upper && !s->done) {
-        TRY(bound_value(s, path->upper, AFFINITY_INTEGER, &v));
-        s->done = !highest_number(&v, path->upper_included, &high);
-    }
-    s->done = s->done || low > high;
-    s->has_lower = path->lower != NULL;
-    s->has_upper = path->upper != NULL && high < INT64_MAX;
-    TRY(set_number(s, &s->lower, low));
-    return set_number(s, &s->upper, high < INT64_MAX ? high + 1 : high);
-}
-
-/* The first key behind all that begin with this one. */
-static void go_behind(struct buffer *key)
-{
-    while (key->size && ++key->data[key->size - 1] == 0) key->size--;
-}
-
-/*
- * One end of a range: the prefix, and `code` behind it. `behind`: the end lies behind keys that
- * begin so. Without a code it is where what is nothing ends, or begins in a descending part.
- */
-static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct buffer *prefix,
-                          const struct part *part, enum affinity affinity, struct code *code,
-                          bool behind)
-{
-    const sdb_allocator *a = s->op.eval.run->allocator;
-    struct value v = value_null();
-
-    to->size = 0;
-    TRY(sdb__buffer_append(a, to, prefix->data, prefix->size));
-    if (code) {
-        TRY(bound_value(s, code, affinity, &v));
-        s->done = s->done || v.type == VALUE_NULL;
-    }
-    TRY(key_add(a, to, part, &v));
-    if (behind) go_behind(to);
-    return SDB_OK;
-}
-
-/* What the values of a part prefer to be. */
-static enum affinity affinity_of(const struct scan_op *s, const struct part *part)
-{
-    if (part->expr) return sdb__expr_affinity(part->expr);
-    return part->column >= 0 ? (enum affinity)s->table->columns[part->column].affinity
-                             : AFFINITY_INTEGER;
-}
-
-static sdb_status open_range(struct scan_op *s, const struct buffer *prefix,
-                             const struct part *part)
-{
-    const struct path *p = &s->path;
-    enum affinity affinity = affinity_of(s, part);
-
-    s->has_lower = s->has_upper = true;
-    if (part->descending) {
-        TRY(set_end(s, &s->lower, prefix, part, affinity, p->upper,
-                    p->upper && !p->upper_included));
-        if (!p->upper) {
-            s->lower.size = prefix->size;
-            s->has_lower = prefix->size != 0;
-        }
-        return set_end(s, &s->upper, prefix, part, affinity, p->lower,
-                       p->lower && p->lower_included);
-    }
-    TRY(set_end(s, &s->lower, prefix, part, affinity, p->lower, !p->lower || !p->lower_included));
-    if (p->upper)
-        return set_end(s, &s->upper, prefix, part, affinity, p->upper, p->upper_included);
-    s->upper.size = 0;
-    TRY(sdb__buffer_append(s->op.eval.run->allocator, &s->upper, prefix->data, prefix->size));
-    go_behind(&s->upper);
-    s->has_upper = s->upper.size != 0;
-    return SDB_OK;
-}
-
-/* By an index, or by the primary key of a table without row numbers. */
-static sdb_status open_keys(struct scan_op *s, const struct part *parts)
-{
-    const sdb_allocator *a = s->op.eval.run->allocator;
-    const struct path *path = &s->path;
-    struct buffer prefix = {0};
-    struct value v;
-    sdb_status status = SDB_OK;
-
-    for (unsigned i = 0; i < path->equal_count && status == SDB_OK; i++) {
-        status = bound_value(s, path->equal[i], affinity_of(s, &parts[i]), &v);
-        s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
-        if (status == SDB_OK) status = key_add(a, &prefix, &parts[i], &v);
-    }
-    if (status == SDB_OK && (path->lower || path->upper)) {
-        status = open_range(s, &prefix, &parts[path->equal_count]);
-    } else if (status == SDB_OK) {
-        s->lower.size = s->upper.size = 0;
-        status = sdb__buffer_append(a, &s->lower, prefix.data, prefix.size);
-        if (status == SDB_OK) status = sdb__buffer_append(a, &s->upper, prefix.data, prefix.size);
-        go_behind(&s->upper);
-        s->has_lower = prefix.size != 0;
-        s->has_upper = s->upper.size != 0;
-    }
-    sdb__buffer_done(a, &prefix);
-    return status;
-}
 
 /* ---- opening and closing ------------------------------------------------------------------ */
 
@@ -207,52 +32,22 @@ static void scan_close(struct op *op)
     s->done = true;
     sdb__buffer_done(op->eval.run->allocator, &s->lower);
     sdb__buffer_done(op->eval.run->allocator, &s->upper);
+    sdb__buffer_done(op->eval.run->allocator, &s->target);
 }
 
 static sdb_status scan_open(struct op *op)
 {
     struct scan_op *s = (struct scan_op *)op;
-    const struct index *index = s->path.index;
-    sdb_slice lower, upper;
-    sdb_range range = {0};
 
     sdb__parallel_end(s->parallel);
     s->parallel = NULL;
     sdb_cursor_close(s->cursor);
     s->cursor = NULL;
-    s->done = s->has_lower = s->has_upper = false;
     s->seen = s->passed = 0;
     s->size = 1;
+    for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
     sdb__arena_reset(&op->eval.texts);
-    if (!index && !s->table->without_rowid)
-        TRY(open_numbers(s));
-    else
-        TRY(open_keys(s, index ? index->parts : s->table->key));
-    if (s->done || s->path.one) return SDB_OK;
-    lower = (sdb_slice){s->lower.data, s->lower.size};
-    upper = (sdb_slice){s->upper.data, s->upper.size};
-    if (s->has_lower) range.lower = &lower;
-    if (s->has_upper) range.upper = &upper;
-    return sdb_cursor_open(table_txn(op->eval.run, s->table),
-                           index ? index->keyspace : s->table->keyspace, &range, &s->cursor);
-}
-
-sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high)
-{
-    sdb_slice lower, upper;
-    const sdb_range range = {.lower = &lower, .upper = high < INT64_MAX ? &upper : NULL};
-
-    sdb_cursor_close(s->cursor);
-    s->cursor = NULL;
-    s->done = false;
-    s->seen = 0;
-    s->size = ROWS;
-    TRY(set_number(s, &s->lower, low));
-    TRY(set_number(s, &s->upper, high < INT64_MAX ? high + 1 : high));
-    lower = (sdb_slice){s->lower.data, s->lower.size};
-    upper = (sdb_slice){s->upper.data, s->upper.size};
-    return sdb_cursor_open(table_txn(s->op.eval.run, s->table), s->table->keyspace, &range,
-                           &s->cursor);
+    return sdb__scan_begin(s);
 }
 
 /* ---- rows --------------------------------------------------------------------------------- */
@@ -302,6 +97,7 @@ static sdb_status next_row(struct scan_op *s, sdb_slice *key, sdb_slice *record)
     } else {
         TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, record)
                               : sdb_cursor_next(s->cursor, key, record));
+        if (path_jumps(&s->path)) TRY(sdb__scan_jump(s, key, record));
     }
     if (s->path.index) {
         entry = *key;
@@ -329,7 +125,8 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
 
     for (unsigned i = 0; i < s->wanted_count && !matters; i++) matters = value_is_bytes(s->at[i]);
     if (!matters) return SDB_OK;
-    held = s->cursor && !s->path.index && sdb__cursor_holds(s->cursor, record);
+    held = s->cursor && !s->path.index && !path_jumps(&s->path) &&
+           sdb__cursor_holds(s->cursor, record);
     for (unsigned i = 0; i < s->wanted_count && !held; i++)
         if (value_is_bytes(s->at[i])) TRY(sdb__value_keep(&op->eval.texts, s->at[i]));
     s->full = s->lent && !held;
@@ -436,8 +233,10 @@ static sdb_status scan_next(struct op *op, unsigned want)
         if (!s->helps) TRY(run_check(op->eval.run)); /* many batches may pass before one row does */
         TRY(fill(s));
         count = op->count;
-        if (s->filter_count) {
+        if (s->filter_count || s->sieve_count) {
             memcpy(rows, sdb__all_rows, count * sizeof *rows);
+            for (unsigned i = 0; i < s->sieve_count; i++)
+                sdb__sift(&s->sieves[i], op, rows, &count);
             for (unsigned i = 0; i < s->filter_count && count; i++)
                 TRY(sdb__code_filter(s->filters[i], &op->eval, rows, &count));
             sdb__op_pack(op, rows, count);
@@ -537,4 +336,16 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     s->path.covers = path->index && sdb__index_covers(source, path->index);
     if (s->path.covers) find_parts(planner, s);
     return &s->op;
+}
+
+bool sdb__scan_sift(struct op *scan, const struct sieve *sieve, int column)
+{
+    struct scan_op *s = (struct scan_op *)scan;
+
+    for (unsigned i = 0; i < scan->width && s->sieve_count < SIEVES_MOST; i++) {
+        if (scan->bindings[i].column != column) continue;
+        s->sieves[s->sieve_count++] = (struct sifting){.sieve = sieve, .column = i};
+        return true;
+    }
+    return false;
 }

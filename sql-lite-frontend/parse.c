@@ -490,6 +490,12 @@ struct source *sdb__parse_source(struct parse *p, struct token schema, struct to
     return source;
 }
 
+void sdb__parse_indexed(struct parse *p, struct source *source, struct word word)
+{
+    if (word.token.size) source->indexed_by = sdb__parse_name(p, word.token);
+    source->not_indexed = word.negated;
+}
+
 struct sources sdb__parse_join(struct parse *p, struct sources list, struct source *source,
                                int join)
 {

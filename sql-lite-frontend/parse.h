@@ -63,7 +63,7 @@ struct limits {
     struct expr *count, *offset;
 };
 
-/* LIKE, IN: perhaps with NOT before it. */
+/* LIKE, IN, INDEXED: perhaps with NOT before it. */
 struct word {
     struct token token;
     bool negated;
@@ -137,6 +137,8 @@ struct items sdb__parse_set_row(struct parse *p, struct items names, struct expr
 struct select *sdb__parse_all_of(struct parse *p, struct token at, struct sources sources);
 struct source *sdb__parse_source(struct parse *p, struct token schema, struct token name,
                                  struct token alias);
+/* INDEXED BY name, NOT INDEXED, or neither. */
+void sdb__parse_indexed(struct parse *p, struct source *source, struct word word);
 struct sources sdb__parse_join(struct parse *p, struct sources list, struct source *source,
                                int join);
 /* What words like NATURAL LEFT OUTER stand for: enum join_kind, and JOIN_NATURAL. */

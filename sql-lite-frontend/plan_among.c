@@ -159,6 +159,7 @@ static struct expr *as_rows(struct from *f, const struct term *term, double most
         return NULL;
     source = f->sources[__builtin_ctzll(term->needs)];
     if (!source->table || source->table->without_rowid || source->join & JOIN_LEFT ||
+        source->indexed_by || source->not_indexed ||
         !plan_sides(f, source, term->expr, &all, &cost, out_rows) || cost > most)
         return NULL;
     in = sdb__parse_alloc(p, sizeof *in);

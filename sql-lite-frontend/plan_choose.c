@@ -22,6 +22,7 @@
 #define SPILL_COST 200.0 /* a search among rows in the file */
 #define ENDLESS 1e12
 enum { ROWS_LEAST = 500 }; /* as if a table had them: it may soon, and the plan stays */
+enum { SKIPPED_LEAST = 64 }; /* rows for each value of a part of a key that is skipped */
 enum { FEW = 1000 }; /* searches, of which none is remembered */
 enum { RUNS_SUPPOSED = 100 }; /* of a query that needs rows outside */
 enum { ROW_BYTES = 64, VALUE_BYTES = 24 }; /* of a row that is kept */
@@ -93,6 +94,13 @@ static bool keeps_column(const struct expr *column, const struct expr *other)
                                 sdb__expr_affinity(other) == AFFINITY_TEXT));
 }
 
+/* Is it what an index has: the expression `part`, or if that is NULL a column? */
+static bool is_part(const struct expr *x, const struct source *source, int column,
+                    const struct expr *part)
+{
+    return part ? sdb__expr_same(x, part) : sdb__from_column(x, source) == column;
+}
+
 /* Does a term say how a column compares with something known? Then that, and *op. */
 static const struct expr *known_side(const struct from *f, const struct term *term, unsigned i,
                                      int column, const struct expr *part, int collation,
@@ -112,9 +120,7 @@ static const struct expr *known_side(const struct from *f, const struct term *te
         struct expr *mine = side ? x->right : x->left, *other = side ? x->left : x->right;
 
         if (term->sides[!side] & ~f->placed || (f->alone && term->outside) ||
-            (part ? !sdb__expr_same(mine, part)
-                  : sdb__from_column(mine, f->sources[i]) != column) ||
-            !keeps_column(mine, other))
+            !is_part(mine, f->sources[i], column, part) || !keeps_column(mine, other))
             continue;
         if (collation >= 0 && (int)sdb__compare_collation(x->left, x->right) != collation) continue;
         *op = side ? turned((enum expr_op)x->op) : (enum expr_op)x->op;
@@ -133,7 +139,7 @@ static bool may_lead(const struct from *f, const struct term *term, unsigned i)
             (!(f->sources[i]->join & JOIN_LEFT) && (int)i > f->last_right && term->only < 0));
 }
 
-/* What the terms say of column `column`: equality, or bounds. */
+/* What the terms say of column `column`: equality, or bounds and a pattern. */
 static void look_at_part(const struct from *f, unsigned i, const struct part *part,
                          struct choice *c, bool *out_equal)
 {
@@ -143,9 +149,14 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
 
     *out_equal = false;
     for (unsigned t = 0; t < f->term_count && !*out_equal; t++) {
-        const struct expr *known;
+        const struct expr *known, *matched = sdb__from_matched(f->terms[t].expr);
 
         if (!may_lead(f, &f->terms[t], i)) continue;
+        if (matched && !c->pattern && (collation == ORDERED_BYTES || collation == ORDERED_NOCASE) &&
+            is_part(matched, f->sources[i], column, own)) {
+            c->pattern = sdb__from_pattern(f->planner, f->terms[t].expr);
+            c->pattern_by = &f->terms[t];
+        }
         known = known_side(f, &f->terms[t], i, column, own, collation, &op);
         if (!known) continue;
         if (op == OP_EQ || op == OP_IS) {
@@ -163,7 +174,9 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
             c->upper_included = op == OP_LE;
         }
     }
-    if (*out_equal) c->lower = c->upper = NULL;
+    if (!*out_equal) return;
+    c->lower = c->upper = NULL;
+    c->pattern = NULL;
 }
 
 /* What x IS NOT NULL is about; NULL: it is something else. */
@@ -199,9 +212,42 @@ static bool is_said(const struct from *f, unsigned i, const struct expr *where)
 
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index)
 {
-    const struct expr *where = index->where ? over_source(f, f->sources[i], index->where) : NULL;
+    const struct source *source = f->sources[i];
+    const struct expr *where;
 
-    return !index->where || (where && is_said(f, i, where));
+    if (source->indexed_by && (!index || sdb__name_compare(index->name, source->indexed_by) != 0))
+        return false;
+    if (!index) return true;
+    where = index->where ? over_source(f, source, index->where) : NULL;
+    return !source->not_indexed && (!index->where || (where && is_said(f, i, where)));
+}
+
+/* What the terms say of the parts of a key behind those that are skipped. False: nothing. */
+static bool look_at_parts(const struct from *f, unsigned i, unsigned count, struct choice *c)
+{
+    bool equal = true;
+
+    while (equal && c->skipped + c->equal_count < count && c->equal_count < PARTS_MOST) {
+        look_at_part(f, i, c->parts ? &c->parts[c->skipped + c->equal_count] : NULL, c, &equal);
+        c->equal_count += equal;
+    }
+    return c->equal_count || c->lower || c->upper || c->pattern;
+}
+
+/* Skips the parts of which nothing is known, if they have few values. Returns how many; or 0. */
+static double skip_parts(const struct from *f, unsigned i, unsigned count, double rows,
+                         struct choice *c)
+{
+    struct choice skipping = *c;
+    double alike;
+
+    do {
+        if (++skipping.skipped >= count) return 0;
+    } while (!look_at_parts(f, i, count, &skipping));
+    alike = sdb__estimate_alike(f->planner, f->sources[i]->table, c->index, skipping.skipped);
+    if (alike < SKIPPED_LEAST) return 0;
+    *c = skipping;
+    return fmax(rows / alike, 1);
 }
 
 /* By the row's number, or the parts of a key; `all`: though no term leads there. */
@@ -214,24 +260,25 @@ static void consider_key(const struct from *f, unsigned i, struct index *index, 
     bool partial = index && index->where, unique = !index || index->unique;
     double rows = partial ? sdb__estimate_partial(index) : (double)f->sources[i]->table->rows;
     struct choice c = {.index = index, .parts = parts, .by_key = true};
-    bool equal = true, looks; /* for each row in the table */
-    double found = rows;
+    bool looks; /* for each row in the table */
+    double found = rows, skips = 0;
 
-    while (equal && c.equal_count < count && c.equal_count < PARTS_MOST) {
-        look_at_part(f, i, parts ? &parts[c.equal_count] : NULL, &c, &equal);
-        c.equal_count += equal;
+    if (!look_at_parts(f, i, count, &c) && !all) {
+        if (rows > ROWS_LEAST && best->cost > SKIPPED_LEAST)
+            skips = skip_parts(f, i, count, rows, &c);
+        if (!c.skipped && !partial) return;
     }
-    if (!c.equal_count && !c.lower && !c.upper && !partial && !all) return;
     /* nothing may be there twice, but no row is without a number */
     c.one = unique && c.equal_count == count && (!c.is || !parts);
     if (c.equal_count && !c.one)
-        found = fmax(sdb__estimate_alike(f->planner, table, index, c.equal_count),
+        found = fmax(sdb__estimate_alike(f->planner, table, index, c.skipped + c.equal_count) *
+                         fmax(skips, 1),
                      rows * sdb__from_common(f, i, &c));
     found *= sdb__from_between(f, i, &c);
     if (c.one || found < 1) found = 1;
     looks = index && !sdb__index_covers(f->sources[i], index);
     c.rows = found * sdb__from_left(f, i, &c);
-    c.cost = SEEK_COST + found * (looks ? SEEK_COST : 1);
+    c.cost = SEEK_COST * (1 + 2 * skips) + found * (looks ? SEEK_COST : 1);
     if (c.one && f->placed && f->rows > FEW) c.cost = c.cost * sdb__from_new(f, i) + 1;
     if (c.cost < best->cost) *best = c;
 }
@@ -276,8 +323,11 @@ static void consider_keys(const struct from *f, unsigned i, struct choice *best)
 
     if (!table) return;
     consider_key(f, i, NULL, false, best);
-    for (struct index *index = table->indexes; index; index = index->next)
-        if (sdb__from_has_rows(f, i, index)) consider_key(f, i, index, false, best);
+    for (struct index *index = table->indexes; index; index = index->next) {
+        if (!sdb__from_has_rows(f, i, index)) continue;
+        if (f->sources[i]->indexed_by) sdb__from_path(f, i, index, best); /* whatever it costs */
+        consider_key(f, i, index, false, best);
+    }
 }
 
 void sdb__from_alone(struct from *f, unsigned i, struct choice *out)

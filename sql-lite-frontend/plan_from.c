@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/rowsource.h"
 
 enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
+enum { SIFTED_LEAST = 4096 }; /* rows that a scan reads, for joins to tell it which they want */
 
 static struct code *compile(struct from *f, const struct expr *x, const struct scope *scope)
 {
@@ -93,7 +94,8 @@ static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
     struct source *source = f->sources[i];
     const struct scope known = {NULL, 0, outer};
     struct path path = {.index = c->index, .one = c->one, .equal_count = c->equal_count,
-                        .is = c->is, .lower_included = c->lower_included,
+                        .skipped = c->skipped, .pattern = c->pattern, .is = c->is,
+                        .lower_included = c->lower_included,
                         .upper_included = c->upper_included, .backwards = c->backwards};
     struct scope scope;
     struct code **filters;
@@ -239,7 +241,7 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
     if (!filters) return NULL;
     sdb__keep_by(keep, by, filters, count);
     if (!f->placed) sdb__keep_late(keep, f->planner->runs > RUNS_FEW);
-    if (f->sources[i]->join & JOIN_RIGHT) sdb__keep_marks(keep);
+    if (f->sources[i]->join & JOIN_RIGHT && !sdb__keep_marks(f->planner, keep)) return NULL;
     return keep;
 }
 
@@ -266,6 +268,17 @@ static bool can_hash(const struct from *f, unsigned i)
     return equal;
 }
 
+/* Has the first scan leave out rows for which source `i` has none that equals `probe`. */
+static void push_down(struct from *f, struct op *join, unsigned i, const struct expr *probe)
+{
+    const struct source *first = f->sources[f->order[0]];
+
+    if (f->scan && !f->cells && f->last_right < 0 && !(f->sources[i]->join & JOIN_LEFT) &&
+        f->steps[0].cost > SIFTED_LEAST && probe->kind == EXPR_COLUMN &&
+        probe->source == first->number && sdb__expr_affinity(probe) != AFFINITY_TEXT)
+        sdb__hash_sift(join, f->scan, probe->column);
+}
+
 static struct op *build_hash(struct from *f, struct op *left, unsigned i, bool where)
 {
     const struct scope known = {left->bindings, left->width, f->cells};
@@ -277,11 +290,14 @@ static struct op *build_hash(struct from *f, struct op *left, unsigned i, bool w
     unsigned count;
 
     if (!by) return NULL;
-    for (unsigned t = 0; t < f->term_count; t++) /* they are true of what is found */
-        if (sdb__from_equation(f, &f->terms[t], i, &own, &other)) f->terms[t].done = true;
     sdb__keep_for_batches(keep, by);
     join = sdb__op_hash(f->planner, left, keep, by, f->sources[i]->join & JOIN_LEFT);
     if (!join) return NULL;
+    for (unsigned t = 0; t < f->term_count; t++) {
+        if (!sdb__from_equation(f, &f->terms[t], i, &own, &other)) continue;
+        f->terms[t].done = true; /* it is true of what is found */
+        if (by->count == 1) push_down(f, join, i, other);
+    }
     joined = (struct scope){join->bindings, join->width, f->cells};
     filters = take_terms(f, i, f->placed | UINT64_C(1) << i, where, &joined, &count);
     if (!filters) return NULL;
@@ -295,7 +311,7 @@ static struct op *build_first(struct from *f, unsigned i, const struct choice *c
     uint64_t there = UINT64_C(1) << i;
 
     if (c->hash) return build_kept(f, i, f->cells, !is_late(f, i));
-    if (source->table) return build_scan(f, i, c, f->cells, there, !is_late(f, i));
+    if (source->table) return f->scan = build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->is_call) return build_call(f, i, f->cells, there, !is_late(f, i));
     return build_filtered(f, i, f->cells, there, !is_late(f, i));
 }
@@ -416,6 +432,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
         unsigned i = f.order[n];
 
         f.rows *= f.steps[n].rows;
+        if (!n) core->streams = sdb__from_groups(&f, core, i, &f.steps[n]);
         if (!n) *out_ordered = sdb__from_order(&f, core, i, &f.steps[n]);
         op = n ? build_next(&f, op, i, &f.steps[n]) : build_first(&f, i, &f.steps[n]);
         f.placed |= UINT64_C(1) << i;

@@ -35,10 +35,11 @@ struct choice {
     struct index *index;
     const struct part *parts; /* of the index or key; NULL: by the row's number */
     const struct expr *equal[PARTS_MOST];
-    const struct term *equal_by[PARTS_MOST], *lower_by, *upper_by; /* that say so */
-    unsigned equal_count;
+    const struct term *equal_by[PARTS_MOST], *lower_by, *upper_by, *pattern_by; /* that say so */
+    unsigned skipped, equal_count;
     uint32_t is; /* of those, a bit each: IS, which finds what is nothing, too */
     const struct expr *lower, *upper;
+    const struct pattern *pattern;
     bool lower_included, upper_included, one, by_key, hash;
     bool whole; /* no row is left out: whoever reads them judges */
     bool backwards;
@@ -71,6 +72,7 @@ struct from {
     bool alone;          /* only what no row outside matters to leads to rows */
     uint8_t order[SOURCES_MOST]; /* in which they are joined */
     struct choice *steps;        /* and how */
+    struct op *scan;     /* of the first of them; NULL: it is something else */
     int last_right;      /* the last source of a RIGHT or FULL JOIN; -1: there is none */
     enum waiting waiting;
 };
@@ -88,6 +90,10 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
 bool sdb__from_calls(const struct expr *x);
 /* Takes WHERE (only -1) or an ON apart into terms, and adds what else those say. */
 void sdb__from_say(struct from *f, struct expr *x, int only);
+/* What a LIKE or GLOB is tried on; NULL: it is none. */
+const struct expr *sdb__from_matched(const struct expr *x);
+/* Its pattern, if that has a beginning by which rows can be found; else NULL. */
+const struct pattern *sdb__from_pattern(struct planner *planner, const struct expr *x);
 /* a = b AND b = c say a = c, by which c may be joined before b. */
 void sdb__from_conclude(struct from *f);
 
@@ -102,10 +108,13 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
                      struct expr **out_mine);
 /* The column that an expression is, of a source; below ROWID: it is none. */
 int sdb__from_column(const struct expr *x, const struct source *source);
-/* Has an index all rows of source `i` that are wanted? */
+/* May an index be used (NULL: the table's key), and has it all wanted rows of source `i`? */
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index);
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, struct choice *out);
+/* Does the first source give its rows in the order of GROUP BY? */
+bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
+                      const struct choice *c);
 /*
  * Has the first source give its rows as ORDER BY wants them, if it can for little: then `c` may be
  * another path.

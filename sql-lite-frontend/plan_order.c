@@ -7,10 +7,11 @@
  *   better than the one that was chosen: it is left as soon as there are enough rows.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
- * Not here: orders of groups, of DISTINCT, or of expressions in an index.
+ * Not here: orders of DISTINCT, or of expressions in an index; another path for GROUP BY's sake.
  */
 #include <math.h>
 
+#include "engine/base/mutant.h"
 #include "sql-lite-frontend/plan_from.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
@@ -52,6 +53,7 @@ static bool has_order(const struct from *f, unsigned i, const struct choice *c,
     unsigned count = count_parts(table, c, &unique), at = c->equal_count;
 
     *out_backwards = false;
+    if (c->skipped) return false;
     if (c->one) return is_own(f, i, order->first);
     for (const struct item *o = order->first; o; o = o->next) {
         const struct expr *x = o->expr->kind == EXPR_COLLATE ? o->expr->left : o->expr;
@@ -66,7 +68,7 @@ static bool has_order(const struct from *f, unsigned i, const struct choice *c,
         if (!part && unique) return is_own(f, i, o);
         if ((!part && table->without_rowid) || !is_item(table, part, column, o)) return false;
         turned = o->descending != (part && part->descending);
-        if (!first && turned != *out_backwards) return false;
+        if ((!first && turned != *out_backwards) || (turned && c->pattern)) return false;
         *out_backwards = turned;
         first = false;
         if (!part) return is_own(f, i, o->next); /* there is but one row with each number */
@@ -98,7 +100,7 @@ static void consider(const struct from *f, const struct select *core, unsigned i
     struct choice c;
     double left;
 
-    if (index && !sdb__from_has_rows(f, i, index)) return;
+    if (!sdb__from_has_rows(f, i, index)) return;
     sdb__from_path(f, i, index, &c);
     if (!has_order(f, i, &c, &core->order, &c.backwards)) return;
     left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
@@ -107,15 +109,36 @@ static void consider(const struct from *f, const struct select *core, unsigned i
     if (c.cost < best->cost) *best = c;
 }
 
+static bool has_order_forwards(const struct from *f, unsigned i, const struct choice *c,
+                               const struct items *order)
+{
+    bool backwards;
+
+    return has_order(f, i, c, order, &backwards) && !backwards;
+}
+
+bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
+                      const struct choice *c)
+{
+    if (!core->group.count || core->rolled || f->last_right >= 0 || !f->sources[i]->table ||
+        c->hash)
+        return false;
+    for (const struct item *key = core->group.first; key; key = key->next)
+        if (!sdb__expr_is_steady(key->expr, true)) return false;
+    return has_order_forwards(f, i, c, &core->group) || MUTANT(any_rows_stream);
+}
+
 bool sdb__from_order(const struct from *f, const struct select *core, unsigned i, struct choice *c)
 {
     const struct table *table = f->sources[i]->table;
     double limit = sdb__from_limit(core);
     struct choice best = *c;
 
-    if (!core->order.count || core->before || core->aggregates || core->group.count ||
-        core->windowed || core->distinct || f->last_right >= 0 || !table || c->hash)
+    if (!core->order.count || core->before || core->windowed || core->distinct ||
+        f->last_right >= 0 || !table || c->hash)
         return false;
+    if (core->aggregates || core->group.count)
+        return core->streams && has_order_forwards(f, i, c, &core->order);
     if (has_order(f, i, c, &core->order, &best.backwards)) {
         *c = best;
         return true;

@@ -55,7 +55,8 @@ static double part_of(const struct from *f, unsigned i, const struct together *a
 /* Does a path lead by this term? */
 static bool leads(const struct choice *c, const struct term *term)
 {
-    bool found = c && (c->lower_by == term || c->upper_by == term);
+    bool found = c && (c->lower_by == term || c->upper_by == term ||
+                       (c->pattern && c->pattern_by == term));
 
     for (unsigned i = 0; c && i < c->equal_count && !found; i++) found = c->equal_by[i] == term;
     return found;
@@ -80,6 +81,7 @@ double sdb__from_between(const struct from *f, unsigned i, const struct choice *
 
     if (c->lower) add_term(&all, c->lower_by, 0.25);
     if (c->upper) add_term(&all, c->upper_by, 0.25);
+    if (c->pattern) add_term(&all, c->pattern_by, 0.03);
     return part_of(f, i, &all);
 }
 

@@ -293,6 +293,7 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
 {
     struct scope scope = {.cells = cells};
     struct groups g = {.planner = planner, .core = core, .scope = &scope,
+                       .by.streams = core->streams,
                        .number = planner->next_source++, .levels = planner->next_source++};
 
     if (core->rolled) child = sdb__op_rollup(planner, child, core->rolled, g.levels);

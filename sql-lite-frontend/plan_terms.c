@@ -209,3 +209,59 @@ void sdb__from_conclude(struct from *f)
                 if (equal && !known) sdb__from_say(f, equal, -1);
             }
 }
+
+/* ---- patterns ----------------------------------------------------------------------------- */
+
+struct planned_pattern {
+    struct planned_pattern *next;
+    const struct expr *call;
+    struct pattern pattern;
+    bool leads; /* it did when it was planned */
+};
+
+const struct expr *sdb__from_matched(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && sdb__function_is_pattern(x->function) ? x->list.first->next->expr
+                                                                         : NULL;
+}
+
+/* Where the value of a literal or a parameter is; NULL: it is neither. */
+static const struct value *given(const struct run *run, const struct expr *x)
+{
+    if (x->kind == EXPR_VALUE) return &x->value;
+    if (x->kind != EXPR_PARAM || (unsigned)x->column > run->param_count) return NULL;
+    return &run->params[x->column - 1];
+}
+
+/* NULL, which a parameter is at first, leads to no rows at once. */
+static bool leads(const struct pattern *pattern, const struct run *run)
+{
+    return pattern->text->type == VALUE_NULL || sdb__pattern_beginning(pattern, run).size;
+}
+
+const struct pattern *sdb__from_pattern(struct planner *planner, const struct expr *x)
+{
+    const struct expr *first = x->list.first->expr;
+    struct planned_pattern *p = planner->patterns;
+    struct pattern pattern = {.function = x->function};
+
+    while (p && p->call != x) p = p->next;
+    if (p) return p->leads ? &p->pattern : NULL;
+    while (is_op(first, OP_CONCAT)) first = first->left; /* ? || '%' */
+    pattern.text = given(planner->run, first);
+    pattern.escape = x->list.count > 2 ? given(planner->run, x->list.last->expr) : NULL;
+    pattern.of_numbers = sdb__expr_affinity(sdb__from_matched(x)) != AFFINITY_TEXT;
+    if (!pattern.text || (x->list.count > 2 && !pattern.escape)) return NULL;
+    p = sdb__plan_alloc(planner, 1, sizeof *p);
+    if (!p) return NULL;
+    *p = (struct planned_pattern){planner->patterns, x, pattern, leads(&pattern, planner->run)};
+    planner->patterns = p;
+    return p->leads ? &p->pattern : NULL;
+}
+
+bool sdb__planner_misled(const struct planner *planner)
+{
+    for (const struct planned_pattern *p = planner->patterns; p; p = p->next)
+        if (leads(&p->pattern, planner->run) != p->leads) return true;
+    return false;
+}

@@ -351,7 +351,7 @@ static void take_facts(struct resolver *r, struct source *source, const struct f
     if (!is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
 }
 
-/* INDEXED BY: that is no more than a promise that there is such an index. */
+/* INDEXED BY names one of the table's. */
 static void find_index(struct resolver *r, const struct source *source, const struct table *table)
 {
     for (const struct index *i = table->indexes; i; i = i->next)

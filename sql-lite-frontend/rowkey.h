@@ -38,6 +38,17 @@ static inline sdb_slice entry_row_key(sdb_slice key, sdb_slice value)
     return (sdb_slice){(const uint8_t *)key.data + key.size - ROW_NUMBER_SIZE, ROW_NUMBER_SIZE};
 }
 
+/* The size of a key's first parts. */
+static inline size_t key_parts_size(sdb_slice key, const struct part *parts, unsigned count)
+{
+    size_t size = 0;
+
+    for (unsigned i = 0; i < count && size < key.size; i++)
+        size += sdb__ordered_size((const uint8_t *)key.data + size, key.size - size,
+                                  parts[i].descending);
+    return size;
+}
+
 /* Appends one part of a key. */
 static inline sdb_status key_add(const sdb_allocator *a, struct buffer *to, const struct part *part,
                                  const struct value *value)

@@ -1,11 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * scan.h: reading a table (op_scan.c), by several threads if it is large (op_parallel.c).
+ * scan.h: reading a table (op_scan.c), the keys that a path leads to (scan_keys.c), by several
+ * threads if it is large (op_parallel.c).
  */
 #ifndef SDB_SQL_SCAN_H
 #define SDB_SQL_SCAN_H
 
-#include "sql-lite-frontend/op.h"
+#include "sql-lite-frontend/sieve.h"
+
+/* What a part of a key begins with: at each place one of two bytes, which may be the same. */
+struct spellings {
+    uint8_t low[1 + BEGINNING_MOST], high[1 + BEGINNING_MOST];
+    unsigned size;
+};
 
 struct scan_op {
     struct op op;
@@ -13,7 +20,8 @@ struct scan_op {
     const char *name;          /* as the statement calls it */
     struct path path;
     struct code **filters;
-    unsigned filter_count;
+    unsigned filter_count, sieve_count;
+    struct sifting sieves[SIEVES_MOST];
     uint16_t *wanted;          /* columns of the record, rising */
     uint16_t *places;          /* the batch's columns that have them */
     struct value **at;         /* where the present row's go */
@@ -22,8 +30,11 @@ struct scan_op {
     struct value *missing;
     int *parts;                /* by part of the index, the batch's column that has it; -1: none */
     unsigned part_count;       /* up to the last one that is wanted; parts NULL: rows are read */
-    struct buffer lower, upper;
+    struct buffer lower, upper; /* of what stands behind the parts that are skipped */
     bool has_lower, has_upper;
+    size_t equal_size;         /* bytes of the parts that are known; behind them: */
+    struct spellings spellings;
+    struct buffer target;      /* of a jump */
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
     unsigned size;             /* of the next batch */
@@ -37,6 +48,10 @@ struct scan_op {
     bool helps;
 };
 
+/* Computes what its path needs, and opens its cursor, unless there is at most one row. */
+SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
+/* Goes on from the entry where the cursor is to the first that fits a path that jumps. END. */
+SDB_MUST_USE sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value);
 /* Opens it for rows with the numbers from `low` to `high`. */
 SDB_MUST_USE sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high);
 

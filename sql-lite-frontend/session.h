@@ -98,7 +98,7 @@ struct sdb_stmt {
     struct op *rows;           /* that it gives; NULL: it gives none, or `returned` */
     struct changer *changer;
     struct op *databases;      /* ATTACH, DETACH: a row with what they are told */
-    struct rowset returned;
+    struct rowlist returned;
     const struct fact *columns;
     unsigned column_count;
     bool counts;               /* it gives a row with the number of those that were changed */
@@ -114,7 +114,7 @@ struct sdb_stmt {
     bool kept;                 /* what is left of its rows is in `returned` */
     bool failed;               /* OR FAIL: what it did before stays */
     unsigned row;              /* the present one, in its batch */
-    size_t returned_at;
+    const struct value *present; /* or of `returned` */
     unsigned want;
     struct arena texts;        /* made for sdb_stmt_text */
 };
@@ -245,7 +245,7 @@ SDB_MUST_USE sdb_status sdb__params_begin(struct sdb_stmt *stmt);
 void sdb__params_done(struct sdb_stmt *stmt);
 /* Sets a parameter to any value; it is copied. */
 SDB_MUST_USE sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value);
-/* Reads the rest of a SELECT's rows into memory: its transaction ends. */
+/* Reads the rest of a SELECT's rows, and keeps them: its transaction ends. */
 SDB_MUST_USE sdb_status sdb__stmt_keep(struct sdb_stmt *stmt);
 /* Ends what a statement is doing (stmt.c). */
 void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken);

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/sorter.h"
 #include "sql-lite-frontend/session.h"
@@ -97,6 +98,17 @@ static sdb_status unpack(struct spool *s, sdb_slice row, const struct value **ou
     return SDB_OK;
 }
 
+static sdb_status note(struct spool *s, sdb_slice key)
+{
+    s->only.size = 0;
+    return sdb__buffer_append(s->run->allocator, &s->only, key.data, key.size);
+}
+
+static bool is_noted(const struct spool *s, sdb_slice key)
+{
+    return compare_bytes(key.data, key.size, s->only.data, s->only.size) == 0;
+}
+
 /* Of texts that begin alike for 64 KiB it is not known which comes first (sorter.h). */
 static sdb_status judge_order(struct spool *s, sdb_slice key)
 {
@@ -106,8 +118,16 @@ static sdb_status judge_order(struct spool *s, sdb_slice key)
         memcmp(s->only.data, key.data, key.size) != 0)
         return FAIL(SDB_LIMIT, "texts that begin alike for 64 KiB cannot be sorted outside of "
                     "memory: raise memory_bytes");
+    return note(s, key);
+}
+
+sdb_status sdb__spool_open(struct spool *s)
+{
+    if (!s->sorter || s->is_open) return SDB_OK;
+    TRY(sdb__sorter_open(s->sorter));
+    s->is_open = true;
     s->only.size = 0;
-    return sdb__buffer_append(s->run->allocator, &s->only, key.data, key.size);
+    return sdb__run_hold(s->run, &s->counted, MEMORY_LEAST / 4); /* it gathers no more */
 }
 
 static sdb_status read_row(struct spool *s, sdb_slice *out_key, const struct value **out_values)
@@ -116,18 +136,15 @@ static sdb_status read_row(struct spool *s, sdb_slice *out_key, const struct val
     sdb_status status;
 
     if (!s->sorter || s->is_over) return SDB_END;
-    if (!s->is_open) {
-        TRY(sdb__sorter_open(s->sorter));
-        TRY(sdb__run_hold(s->run, &s->counted, MEMORY_LEAST / 4)); /* it gathers no more */
-    }
-    s->is_open = true;
-    status = sdb__sorter_next(s->sorter, out_key, &row);
-    s->is_over = status == SDB_END ||
-                 (status == SDB_OK && s->has_only &&
-                  compare_bytes(out_key->data, out_key->size, s->only.data, s->only.size) != 0);
+    TRY(sdb__spool_open(s));
+    do {
+        status = sdb__sorter_next(s->sorter, out_key, &row);
+    } while (status == SDB_OK && s->is_distinct && is_noted(s, *out_key));
+    s->is_over = status == SDB_END || (status == SDB_OK && s->has_only && !is_noted(s, *out_key));
     if (s->is_over) return SDB_END;
     TRY(status);
     if (s->sorts && out_key->size == SDB_KEY_MAX) TRY(judge_order(s, *out_key));
+    if (s->is_distinct && !MUTANT(spooled_value_twice)) TRY(note(s, *out_key));
     return unpack(s, row, out_values);
 }
 
@@ -148,8 +165,7 @@ sdb_status sdb__spool_seek(struct spool *s, const sdb_slice *key)
     s->is_over = false;
     if (!key) return SDB_OK;
     TRY(sdb__sorter_key(s->sorter, *key, &kept));
-    s->only.size = 0;
-    TRY(sdb__buffer_append(s->run->allocator, &s->only, kept.data, kept.size));
+    TRY(note(s, kept));
     status = sdb__sorter_find(s->sorter, kept);
     s->is_over = status == SDB_END;
     return s->is_over ? SDB_OK : status;
@@ -184,4 +200,37 @@ void sdb__spool_done(struct spool *s)
     sdb__arena_done(&s->texts);
     s->run->memory -= s->counted;
     *s = (struct spool){0};
+}
+
+/* ---- lists -------------------------------------------------------------------------------- */
+
+sdb_status sdb__rowlist_add(struct rowlist *list, struct run *run, const struct binding *bindings,
+                            unsigned row)
+{
+    if (!list->rest.sorter && !run_is_short(run, list->rows.counted))
+        return sdb__rowset_add(&list->rows, run, bindings, row);
+    return sdb__spool_add(&list->rest, run, (sdb_slice){NULL, 0}, bindings, list->rows.width, row);
+}
+
+sdb_status sdb__rowlist_next(struct rowlist *list, const struct value **out_row)
+{
+    sdb_slice key;
+
+    if (list->at == list->rows.count)
+        return list->rest.sorter ? sdb__spool_next(&list->rest, &key, out_row) : SDB_END;
+    *out_row = list->rows.rows[list->at++];
+    return SDB_OK;
+}
+
+sdb_status sdb__rowlist_rewind(struct rowlist *list)
+{
+    list->at = 0;
+    return sdb__spool_seek(&list->rest, NULL);
+}
+
+void sdb__rowlist_done(struct rowlist *list, struct run *run)
+{
+    sdb__rowset_done(&list->rows, run);
+    sdb__spool_done(&list->rest);
+    list->at = 0;
 }

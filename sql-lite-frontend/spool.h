@@ -20,7 +20,8 @@ struct spool {
     struct buffer row;
     struct arena texts; /* what was read last */
     bool sorts;          /* the order counts, and not only that equal keys are together */
-    struct buffer only;  /* the key that was asked for; `sorts`: the last one, if it is long */
+    bool is_distinct;    /* of rows with the same key, which is not empty, only the first comes */
+    struct buffer only;  /* the key that was asked for; or, for those two, the last one */
     bool is_open, has_only, is_over;
     uint64_t counted;
 };
@@ -46,6 +47,8 @@ SDB_MUST_USE sdb_status sdb__spool_add(struct spool *s, struct run *run, sdb_sli
                                        unsigned row);
 SDB_MUST_USE sdb_status sdb__spool_add_values(struct spool *s, struct run *run, sdb_slice key,
                                               const struct value *values, unsigned width);
+/* Writes what is left to be written, which the first reading does otherwise. */
+SDB_MUST_USE sdb_status sdb__spool_open(struct spool *s);
 /*
  * The next row, borrowed with its key until the next call. Nothing may be added any more. END.
  */
@@ -59,5 +62,21 @@ SDB_MUST_USE sdb_status sdb__spool_seek(struct spool *s, const sdb_slice *key);
 /* The next batch, as if `op` had given it, whose rows were put in. END. */
 SDB_MUST_USE sdb_status sdb__spool_fill(struct spool *s, struct op *op);
 void sdb__spool_done(struct spool *s);
+
+/* Rows in the order in which they came: in memory, and behind those in the file. */
+struct rowlist {
+    struct rowset rows; /* sdb__rowset_init */
+    struct spool rest;
+    size_t at;
+};
+
+SDB_MUST_USE sdb_status sdb__rowlist_add(struct rowlist *list, struct run *run,
+                                         const struct binding *bindings, unsigned row);
+/* The next one, borrowed until the next call. Nothing may be added any more. END. */
+SDB_MUST_USE sdb_status sdb__rowlist_next(struct rowlist *list, const struct value **out_row);
+/* Has the first one come next. */
+SDB_MUST_USE sdb_status sdb__rowlist_rewind(struct rowlist *list);
+/* Leaves it empty. */
+void sdb__rowlist_done(struct rowlist *list, struct run *run);
 
 #endif

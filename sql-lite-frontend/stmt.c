@@ -48,7 +48,7 @@ static void unplan(struct sdb_stmt *s)
     sdb__change_done(s->changer);
     sdb__ops_done(s->planner.ops);
     sdb__subqueries_close(s->planner.subqueries, &s->run);
-    sdb__rowset_done(&s->returned, &s->run);
+    sdb__rowlist_done(&s->returned, &s->run);
     sdb__arena_done(&s->arena);
     s->arena = (struct arena){.allocator = s->sql->allocator};
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
@@ -154,7 +154,7 @@ static sdb_status plan(struct sdb_stmt *s)
         }
     }
     if (statement->explain && s->parse.status == SDB_OK && !s->is_ignored) explain(s, &r);
-    sdb__rowset_init(&s->returned, &s->run, s->column_count);
+    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
     if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
     if (s->sql->plans.heads != heads) s->may_be_cached = false;
     s->is_planned = s->parse.status == SDB_OK;
@@ -273,7 +273,7 @@ void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
 {
     sdb__ops_close(stmt->planner.ops);
     sdb__subqueries_close(stmt->planner.subqueries, &stmt->run);
-    if (stmt->returned.arena.allocator) sdb__rowset_done(&stmt->returned, &stmt->run);
+    sdb__rowlist_done(&stmt->returned, &stmt->run);
     if (stmt->own_txns) sdb__txns_abort(stmt->run.txns);
     forget_txns(stmt);
     stmt->own_txns = stmt->kept = false;
@@ -293,7 +293,7 @@ static sdb_status plan_anew(struct sdb_stmt *s)
 static sdb_status refresh(struct sdb_stmt *s)
 {
     TRY(sdb__session_schema(s->sql, s->run.txns));
-    return stmt_is_current(s) && s->parse.status == SDB_OK &&
+    return stmt_is_current(s) && s->parse.status == SDB_OK && !sdb__planner_misled(&s->planner) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : plan_anew(s);
 }
@@ -327,9 +327,10 @@ static sdb_status write(struct sdb_stmt *s)
     TRY(refresh(s));
     if (s->is_ignored) return SDB_OK;
     if (is_definition(s)) return sdb__ddl_run(s);
-    sdb__rowset_done(&s->returned, &s->run);
+    sdb__rowlist_done(&s->returned, &s->run);
     status = sdb__change_run(s->changer, &s->returned);
     sdb__change_close(s->changer);
+    if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
     return s->sql->depth ? status : settle(s, false, status);
 }
 
@@ -425,7 +426,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
     if (s->counts && status == SDB_OK) {
         const struct value count = value_int(s->run.changes);
 
-        return sdb__rowset_copy(&s->returned, &s->run, &count);
+        return sdb__rowset_copy(&s->returned.rows, &s->run, &count);
     }
     return status;
 }
@@ -494,7 +495,7 @@ static sdb_status keep_json(struct sdb_stmt *s)
 
     if (!json) return s->parse.status;
     v = value_text(json, strlen(json));
-    return sdb__rowset_copy(&s->returned, &s->run, &v);
+    return sdb__rowset_copy(&s->returned.rows, &s->run, &v);
 }
 
 static sdb_status keep_lines(struct sdb_stmt *s)
@@ -508,7 +509,7 @@ static sdb_status keep_lines(struct sdb_stmt *s)
                                               value_int(0),
                                               value_text(lines[i].text, strlen(lines[i].text))};
 
-        TRY(sdb__rowset_copy(&s->returned, &s->run, row));
+        TRY(sdb__rowset_copy(&s->returned.rows, &s->run, row));
     }
     return SDB_OK;
 }
@@ -520,8 +521,8 @@ static sdb_status tell_measures(struct sdb_stmt *s)
 
     while (s->rows && (status = op_next(s->rows, ROWS)) == SDB_OK) continue;
     if (status != SDB_END) return status;
-    sdb__rowset_done(&s->returned, &s->run);
-    sdb__rowset_init(&s->returned, &s->run, s->column_count);
+    sdb__rowlist_done(&s->returned, &s->run);
+    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
     s->kept = true;
     return s->parse.statement->in_json ? keep_json(s) : keep_lines(s);
 }
@@ -539,7 +540,6 @@ static sdb_status begin(struct sdb_stmt *s)
     s->run.deadline_ns =
         s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;
     s->row = 0;
-    s->returned_at = 0;
     if (is_change(s) || is_definition(s)) return run_writing(s);
     if (is_attachment(s)) return run_attachment(s);
     /* what a PRAGMA tells is in its plan */
@@ -560,7 +560,7 @@ static sdb_status begin(struct sdb_stmt *s)
 /* The next row: of the plan, or of what RETURNING said. */
 static sdb_status next_row(struct sdb_stmt *s)
 {
-    if (!s->rows || s->kept) return s->returned_at++ < s->returned.count ? SDB_OK : SDB_END;
+    if (!s->rows || s->kept) return sdb__rowlist_next(&s->returned, &s->present);
     if (s->row + 1 < s->rows->count) {
         s->row++;
         return SDB_OK;
@@ -576,15 +576,14 @@ sdb_status sdb__stmt_keep(struct sdb_stmt *stmt)
     sdb_status status;
 
     do {
-        TRY(sdb__rowset_add(&stmt->returned, &stmt->run, stmt->rows->bindings, stmt->row));
+        TRY(sdb__rowlist_add(&stmt->returned, &stmt->run, stmt->rows->bindings, stmt->row));
         status = next_row(stmt);
     } while (status == SDB_OK);
     if (status != SDB_END) return status;
     sdb__ops_close(stmt->planner.ops);
     forget_txns(stmt);
     stmt->kept = true;
-    stmt->returned_at = 1; /* the present row is the first */
-    return SDB_OK;
+    return next_row(stmt); /* the present row is the first */
 }
 
 /* The first row, or the next one. */
@@ -605,7 +604,7 @@ sdb_status sdb_stmt_step(sdb_stmt *stmt)
     if (stmt->state == STMT_BROKEN) {
         stmt->state = STMT_READY;
         return FAIL(SDB_CANCELLED, "the transaction ended while this was being read, and there was "
-                    "no memory for the rest of its rows");
+                    "no room for the rest of its rows");
     }
     sdb__arena_reset(&stmt->texts);
     stmt->steps = true;

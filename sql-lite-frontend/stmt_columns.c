@@ -36,7 +36,7 @@ static const struct value *value_at(const sdb_stmt *s, unsigned column)
     const struct binding *b;
 
     if (s->state != STMT_ROWS || column >= s->column_count) return &nothing;
-    if (!s->rows || s->kept) return &s->returned.rows[s->returned_at - 1][column];
+    if (!s->rows || s->kept) return &s->present[column];
     b = &s->rows->bindings[column];
     return &b->values[s->row & b->mask];
 }

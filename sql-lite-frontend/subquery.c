@@ -5,13 +5,14 @@
  * Idea: its plan takes what it needs of the rows outside from cells. For each row of the batch they
  *   are set, and the plan is run if they differ from what they were; so one that needs nothing runs
  *   once, and one that needs a column in which values repeat runs once for each run of them.
- * For IN the rows are kept as keys, and the others are looked up.
+ * For IN the rows are kept as keys, in the file if memory is short, and the others are looked up.
  */
 #include <string.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
+#include "sql-lite-frontend/spool.h"
 
 /* A column of the first row that somebody wants; of EXISTS, whether there is one. */
 struct pick {
@@ -32,9 +33,10 @@ struct subquery {
     struct since since;   /* it was found */
     struct arena arena;   /* what it points to */
     struct keyset keys;   /* of IN */
+    struct spool more;    /* those that found no room there */
     bool has_null, any;
     bool live;            /* with the same cells it may find something else */
-    struct rowset rows;   /* of IN with several columns, for where one of them is nothing */
+    struct rowlist rows;  /* of IN with several columns, for where one of them is nothing */
     struct buffer key;
     uint8_t *affinities, *collations; /* of IN's columns */
 };
@@ -56,11 +58,34 @@ static sdb_status make_key(struct subquery *q, struct eval *e, const struct valu
     return SDB_OK;
 }
 
+static sdb_status add_key(struct subquery *q, struct run *run)
+{
+    const sdb_slice key = {q->key.data, q->key.size};
+    size_t number;
+    bool is_new;
+
+    if (!run_is_short(run, q->keys.counted))
+        return sdb__keyset_add(&q->keys, run, key.data, key.size, &number, &is_new);
+    if (sdb__keyset_find(&q->keys, key.data, key.size) != SIZE_MAX) return SDB_OK;
+    return sdb__spool_add_values(&q->more, run, key, NULL, 0);
+}
+
+/* Is the key that was made one of them? END: no. */
+static sdb_status find_key(struct subquery *q)
+{
+    sdb_slice key = {q->key.data, q->key.size};
+    const struct value *none;
+
+    if (sdb__keyset_find(&q->keys, key.data, key.size) != SIZE_MAX) return SDB_OK;
+    if (!q->more.sorter) return SDB_END;
+    TRY(sdb__spool_seek(&q->more, &key));
+    return sdb__spool_next(&q->more, &key, &none);
+}
+
 static sdb_status gather_keys(struct subquery *q, struct eval *e)
 {
     const struct value **values = q->values;
-    bool whole, is_new;
-    size_t number;
+    bool whole;
 
     for (unsigned row = 0; row < q->plan->count; row++) {
         for (unsigned i = 0; i < q->width; i++)
@@ -68,9 +93,8 @@ static sdb_status gather_keys(struct subquery *q, struct eval *e)
         TRY(make_key(q, e, values, &whole));
         q->any = true;
         q->has_null = q->has_null || !whole;
-        if (q->width > 1) TRY(sdb__rowset_add(&q->rows, e->run, q->plan->bindings, row));
-        if (whole)
-            TRY(sdb__keyset_add(&q->keys, e->run, q->key.data, q->key.size, &number, &is_new));
+        if (q->width > 1) TRY(sdb__rowlist_add(&q->rows, e->run, q->plan->bindings, row));
+        if (whole) TRY(add_key(q, e->run));
     }
     return SDB_OK;
 }
@@ -82,7 +106,8 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
 
     q->any = q->has_null = false;
     sdb__keyset_done(&q->keys, e->run);
-    sdb__rowset_done(&q->rows, e->run);
+    sdb__spool_done(&q->more);
+    sdb__rowlist_done(&q->rows, e->run);
     sdb__arena_reset(&q->arena);
     for (struct pick *p = &q->pick; p; p = p->next)
         p->found = q->kind == EXPR_SELECT ? value_null() : value_int(0);
@@ -104,19 +129,23 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
     return SDB_OK;
 }
 
-/* Could the row be one of them, if what is nothing were something? */
-static sdb_status may_be_one(const struct subquery *q, struct eval *e,
-                             const struct value *const *values, bool *out)
+/* Could the row be one of them, if what is nothing were something? END: no. */
+static sdb_status may_be_one(struct subquery *q, struct eval *e, const struct value *const *values)
 {
-    *out = q->width == 1 && q->any;
-    for (size_t k = 0; q->width > 1 && k < q->rows.count && !*out; k++) {
-        *out = true;
-        for (unsigned i = 0; i < q->width && *out; i++) {
-            struct value x = *values[i], y = q->rows.rows[k][i];
+    const struct value *row;
+    bool alike = false;
+
+    if (q->width == 1) return q->any ? SDB_OK : SDB_END;
+    TRY(sdb__rowlist_rewind(&q->rows));
+    while (!alike) {
+        TRY(sdb__rowlist_next(&q->rows, &row));
+        alike = true;
+        for (unsigned i = 0; i < q->width && alike; i++) {
+            struct value x = *values[i], y = row[i];
 
             if (x.type == VALUE_NULL || y.type == VALUE_NULL) continue;
             TRY(sdb__eval_convert(e, (enum affinity)q->affinities[i], &x, &y));
-            *out = sdb__value_compare(&x, &y, (enum ordered_text)q->collations[i]) == 0;
+            alike = sdb__value_compare(&x, &y, (enum ordered_text)q->collations[i]) == 0;
         }
     }
     return SDB_OK;
@@ -126,17 +155,18 @@ static sdb_status look_up(struct subquery *q, struct code *code, struct eval *e,
                           struct value *out)
 {
     const struct value **values = q->values;
-    bool whole, may_be;
+    sdb_status status;
+    bool whole;
 
     for (unsigned i = 0; i < q->width; i++) values[i] = code_at(code->args[i], row);
     TRY(make_key(q, e, values, &whole));
-    *out = value_int(1);
-    if (whole && sdb__keyset_find(&q->keys, q->key.data, q->key.size) != SIZE_MAX) return SDB_OK;
-    *out = value_int(0);
-    if (whole && !q->has_null) return SDB_OK;
-    TRY(may_be_one(q, e, values, &may_be));
-    if (may_be) *out = value_null();
-    return SDB_OK;
+    status = whole ? find_key(q) : SDB_END;
+    *out = value_int(status == SDB_OK);
+    if (status == SDB_END && (!whole || q->has_null)) {
+        status = may_be_one(q, e, values);
+        if (status == SDB_OK) *out = value_null();
+    }
+    return status == SDB_END ? SDB_OK : status;
 }
 
 static sdb_status run_subquery(struct code *code, struct eval *e, const uint16_t *rows,
@@ -170,7 +200,8 @@ void sdb__subqueries_close(struct subquery *list, struct run *run)
         sdb__arena_done(&q->arena);
         q->arena = (struct arena){.allocator = run->allocator};
         sdb__keyset_done(&q->keys, run);
-        sdb__rowset_done(&q->rows, run);
+        sdb__spool_done(&q->more);
+        sdb__rowlist_done(&q->rows, run);
         sdb__buffer_done(run->allocator, &q->key);
     }
 }
@@ -221,7 +252,7 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     q->width = code->arg_count;
     q->arena.allocator = planner->run->allocator;
     sdb__keyset_init(&q->keys, planner->run);
-    sdb__rowset_init(&q->rows, planner->run, q->width);
+    sdb__rowset_init(&q->rows.rows, planner->run, q->width);
     if (x->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);

@@ -13,8 +13,8 @@ enum {
     TAG_NOTHING = 0x10,
     TAG_ZERO = 0x20,
     TAG_HUGE = 0x29,
-    TAG_TEXT = 0x40,
-    TAG_BYTES = 0x50
+    TAG_TEXT = ORDERED_TAG_TEXT,
+    TAG_BYTES = ORDERED_TAG_BYTES
 };
 
 /* Appends a number's bytes: tag, w, and what follows. */

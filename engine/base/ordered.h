@@ -35,7 +35,7 @@ enum ordered_text {
     ORDERED_DECIMAL    /* as the numbers that they are (decimal.h), behind those that are none */
 };
 
-enum { ORDERED_NUMBER_MOST = 17 };
+enum { ORDERED_NUMBER_MOST = 17, ORDERED_TAG_TEXT = 0x40, ORDERED_TAG_BYTES = 0x50 };
 
 SDB_MUST_USE sdb_status sdb__ordered_nothing(const sdb_allocator *a, struct buffer *to);
 SDB_MUST_USE sdb_status sdb__ordered_int(const sdb_allocator *a, struct buffer *to, int64_t v);

@@ -25,6 +25,7 @@ struct sorter {
     struct buffer key; /* a long one, as it is kept */
     size_t count;
     struct spill_heap heap;
+    bool is_united;    /* all runs have become one, with a filter */
     bool is_read;      /* the heap's first entry was given */
     bool is_found;     /* what is next is at a place of the only run instead: */
     struct spill_place place;
@@ -166,11 +167,9 @@ sdb_status sdb__sorter_find(struct sorter *s, sdb_slice key)
 
     TRY(write_run(s));
     if (!spill->run_count) return SDB_END;
-    if (!s->is_found) {
-        sdb__spill_heap_done(&s->heap);
-        TRY(sdb__spill_unite(spill, (size_t)(spill->next_seq - 1)));
-    }
-    s->is_found = true;
+    if (!s->is_found) sdb__spill_heap_done(&s->heap);
+    if (!s->is_united) TRY(sdb__spill_unite(spill, (size_t)(spill->next_seq - 1)));
+    s->is_found = s->is_united = true;
     if (spill->runs[0].keys && !sdb__live_ask(spill->runs[0].keys, spill_hash(0, bytes)))
         return SDB_END;
     return sdb__spill_place(spill, &spill->runs[0], 0, bytes, &s->place);

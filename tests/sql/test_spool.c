@@ -114,14 +114,15 @@ END_TEST
 
 START_TEST(groups)
 {
-    ask("SELECT id, count(*), max(s), k FROM t GROUP BY id ORDER BY id", ROWS_IN_T, true);
+    ask("SELECT id, count(*), max(s), k FROM t GROUP BY +id ORDER BY id", ROWS_IN_T, true);
+    ask("SELECT id, count(*), max(s), k FROM t GROUP BY id ORDER BY id", ROWS_IN_T, false);
     ask("SELECT k, count(*), min(id), s, group_concat(id) FROM t GROUP BY k ORDER BY k", 10007,
         true);
     ask("SELECT id / 2, count(DISTINCT s), total(k) FILTER (WHERE k % 2) FROM t GROUP BY 1 "
         "ORDER BY 1", ROWS_IN_T / 2 + 1, true);
-    ask("SELECT count(*), sum(n), sum(id) FROM (SELECT id, count(*) AS n FROM t GROUP BY id, k)", 1,
+    ask("SELECT count(*), sum(n), sum(id) FROM (SELECT id, count(*) AS n FROM t GROUP BY k, id)", 1,
         true);
-    ask("SELECT (SELECT count(*) FROM (SELECT id FROM t GROUP BY id)) - id FROM t WHERE id < 4", 3,
+    ask("SELECT (SELECT count(*) FROM (SELECT id FROM t GROUP BY +id)) - id FROM t WHERE id < 4", 3,
         true);
     ask("SELECT k, id, count(*), min(s), GROUPING(id) FROM t GROUP BY ROLLUP(k, id) ORDER BY k, id",
         ROWS_IN_T + 10007 + 1, true);
@@ -203,7 +204,7 @@ START_TEST(many_of_them_work_together)
     ask("SELECT count(*) FROM (SELECT k, id FROM t UNION SELECT k + 1, id FROM t UNION SELECT k + "
         "2, id FROM t UNION SELECT k + 3, id FROM t UNION SELECT k + 4, id FROM t UNION SELECT k + "
         "5, id FROM t UNION SELECT k + 6, id FROM t UNION SELECT k + 7, id FROM t)", 1, true);
-    ask("SELECT x.id FROM t x JOIN t y ON x.id + 1 = y.id + 1 GROUP BY x.id ORDER BY 1", ROWS_IN_T,
+    ask("SELECT x.id FROM t x JOIN t y ON x.id + 1 = y.id + 1 GROUP BY +x.id ORDER BY 1", ROWS_IN_T,
         true);
     ask("WITH RECURSIVE c(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM c WHERE i < 20000) SELECT "
         "count(*) FROM (VALUES(1), (2)) WHERE (SELECT count(*) FROM c WHERE i > column1) > 5", 1,
@@ -284,6 +285,43 @@ START_TEST(the_file_has_a_limit_too)
 }
 END_TEST
 
+START_TEST(counts_what_is_distinct)
+{
+    ask("SELECT count(DISTINCT id % 20000), sum(DISTINCT id % 20000), count(DISTINCT s || k), "
+        "max(DISTINCT id) FROM t", 1, true);
+    ask("SELECT j, count(DISTINCT id / 4), avg(DISTINCT k) FILTER (WHERE k % 2) FROM t GROUP BY j",
+        3, true);
+}
+END_TEST
+
+START_TEST(looks_into_lists)
+{
+    ask("SELECT id FROM t WHERE id IN (SELECT id % 20000 + 5000 FROM t) ORDER BY id", 20000, true);
+    ask("SELECT id FROM t WHERE id + 0 NOT IN (SELECT id % 20000 + 5000 FROM t)", 10000, true);
+    ask("SELECT (id + id % 2, s) IN (SELECT id, s FROM t) FROM t WHERE id > 29970", 30, true);
+}
+END_TEST
+
+START_TEST(joins_to_the_right)
+{
+    ask("SELECT count(*), count(a.id), sum(b.id), max(b.s) FROM (SELECT * FROM t LIMIT 900) a "
+        "FULL JOIN t b ON a.s = b.s AND b.id % 3", 1, true);
+    ask("SELECT column1, id, s FROM (VALUES(1), (2)) RIGHT JOIN t ON k < column1 ORDER BY 2, 1",
+        ROWS_IN_T + 2, true);
+}
+END_TEST
+
+START_TEST(returns_what_it_has_changed)
+{
+    struct answer returned = {0}, selected = {0};
+
+    OK(sdb_sql_exec(wide, "SELECT * FROM t WHERE id > 5", take, &selected));
+    OK(sdb_sql_exec(narrow, "DELETE FROM t WHERE id > 5 RETURNING *", take, &returned));
+    ck_assert_uint_eq(returned.digest, selected.digest);
+    GIVES_ALSO("SELECT count(*) FROM t", "5");
+}
+END_TEST
+
 /* One of each kind, all of which spill. */
 static const char *const kinds[] = {
     "SELECT id, s FROM t ORDER BY k",
@@ -292,6 +330,9 @@ static const char *const kinds[] = {
     "SELECT count(*) FROM (SELECT id, k FROM t INTERSECT SELECT id, k FROM t)",
     "SELECT count(*) FROM t a JOIN t b ON a.k = b.k WHERE a.id < 100",
     "SELECT sum(n) FROM (SELECT row_number() OVER (PARTITION BY k) AS n FROM t)",
+    "SELECT count(DISTINCT s || id), sum(DISTINCT k) FROM t",
+    "SELECT count(*) FROM t WHERE id < 100 AND (k, id) IN (SELECT k, id FROM t)",
+    "SELECT count(*) FROM (VALUES(1)) RIGHT JOIN t ON k = column1 AND s <> j",
     "UPDATE t SET id = -id RETURNING id < 0 LIMIT 0"
 };
 
@@ -341,6 +382,10 @@ int main(void)
     tcase_add_test(cases, changes_what_there_was);
     tcase_add_test(cases, reads_once_what_has_one_reader);
     tcase_add_test(cases, joins);
+    tcase_add_test(cases, joins_to_the_right);
+    tcase_add_test(cases, counts_what_is_distinct);
+    tcase_add_test(cases, looks_into_lists);
+    tcase_add_test(cases, returns_what_it_has_changed);
     tcase_add_test(cases, compares_sets);
     tcase_add_test(cases, looks_through_windows);
     tcase_add_test(cases, many_of_them_work_together);

@@ -1,0 +1,198 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_paths.c: ways to rows that leave most of them unread: patterns, skipped parts of keys, what
+ * a join tells a scan, groups that come in order. Answers are those of reading all.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/lib/suite.h"
+#include "tests/sql/sql_fixture.h"
+#include "tests/sql/sql_memory.h"
+
+/* `plain` has the rows of t, and no key. */
+static void fill(const char *definition)
+{
+    DO(definition);
+    DO("WITH l(c) AS (VALUES(''), ('a'), ('A'), ('b'), ('B'), ('%'), ('é'), ('1'), ('-'), (' '))"
+       "INSERT INTO t SELECT row_number() OVER (), value, x.c || y.c || z.c, 0 "
+       "FROM l x, l y, l z, generate_series(-1, 2);"
+       "UPDATE t SET n = id * 7 % 500, few = iif(few = 2, 'two', few), word = CASE id % 19 "
+       "WHEN 0 THEN CAST(word AS BLOB) WHEN 1 THEN id - 200 WHEN 2 THEN 9e999 "
+       "WHEN 3 THEN CAST(x'c1a1' AS TEXT) ELSE word END;"
+       "CREATE TABLE plain AS SELECT * FROM t");
+}
+
+static const char *ask(const char *before, const char *table, const char *where)
+{
+    char text[500];
+
+    (void)snprintf(text, sizeof text, "%s count(*), sum(id), sum(length(hex(word))), "
+                   "sum(unicode(word)) FROM %s WHERE %s", before, table, where);
+    return sql_rows(sql, text);
+}
+
+static void expect_same(const char *where)
+{
+    char *wanted = strdup(ask("SELECT", "plain", where));
+
+    ck_assert_msg(!strstr(wanted, "SDB_"), "%s", wanted);
+    ck_assert_msg(strcmp(ask("SELECT", "t", where), wanted) == 0, "%s", where);
+    free(wanted);
+}
+
+#define HAS(text, part) ck_assert_msg(strstr(text, part), "%s", text)
+#define PLANS(table, where, part) HAS(ask("EXPLAIN SELECT", table, where), part)
+
+#define TYPED "CREATE TABLE t(id INTEGER PRIMARY KEY, few, word TEXT, n INT);"
+#define UNTYPED "CREATE TABLE t(id, few, word, n"
+
+static const char *const by_word[] = {
+    TYPED "CREATE INDEX i ON t(word)",
+    TYPED "CREATE INDEX i ON t(word DESC)",
+    TYPED "CREATE INDEX i ON t(word COLLATE NOCASE)",
+    TYPED "CREATE INDEX i ON t(few DESC, word)",
+    UNTYPED "); CREATE INDEX i ON t(word COLLATE NOCASE DESC, n)",
+    UNTYPED ", PRIMARY KEY(few, word, id)) WITHOUT ROWID",
+};
+
+START_TEST(a_pattern_leads_to_what_begins_like_it)
+{
+    static const char *const patterns[] = {
+        "LIKE 'ab%'", "LIKE 'B_a'", "LIKE 'aBa'", "LIKE 'a%'", "LIKE 'éA%'", "LIKE '1%'",
+        "LIKE '-1%'", "LIKE 'in%'", "LIKE 'a %'", "LIKE '%a'", "LIKE ''", "LIKE NULL", "LIKE 11",
+        "LIKE 'a!%%' ESCAPE '!'", "LIKE 'a%%' ESCAPE '%'", "LIKE 'a!' || '%b' ESCAPE '!'",
+        "LIKE 'aéb%' ESCAPE 'é'", "LIKE 'b' || few || '%'", "GLOB 'Ab*'", "GLOB 'a[a-b]?'",
+        "NOT LIKE 'a%'", "LIKE 'a%' AND word > 'Ab'", "LIKE 'ab%' AND few = 'two'",
+        "LIKE 'ab%' OR word GLOB 'Ba*'", "LIKE 'aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa%'"};
+    char where[100];
+
+    fill(by_word[_i]);
+    PLANS("t", "word LIKE 'ab%'", "word>? AND word<?)");
+    PLANS("t", "word LIKE '%b'", "SCAN t");
+    for (int exact = 0; exact < 2; exact++) {
+        for (size_t k = 0; k < sizeof patterns / sizeof *patterns; k++) {
+            (void)snprintf(where, sizeof where, "word %s", patterns[k]);
+            expect_same(where);
+        }
+        DO("PRAGMA case_sensitive_like = ON");
+    }
+    GIVES("SELECT hex(word) FROM t WHERE word GLOB 'ab*' AND typeof(word) = 'text' "
+          "ORDER BY word DESC LIMIT 1", "6162C3A9");
+}
+END_TEST
+
+START_TEST(a_parameter_decides_whether_its_pattern_leads)
+{
+    static const char *const cases[][2] = {{"ab", "SEARCH"}, {"%b", "SCAN"}, {"b", "SEARCH"}};
+    sdb_stmt *stmt;
+
+    fill(by_word[0]);
+    OK(sdb_stmt_prepare(sql, "EXPLAIN ANALYZE SELECT n FROM t WHERE word LIKE ? || '%'",
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    for (int i = 0; i < 3; i++) {
+        OK(sdb_stmt_bind_text(stmt, 1, cases[i][0], strlen(cases[i][0])));
+        OK(sdb_stmt_step(stmt));
+        ck_assert_mem_eq(sdb_stmt_text(stmt, 3).data, cases[i][1], 4);
+        sdb_stmt_reset(stmt);
+    }
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+static const char *const by_few[] = {
+    TYPED "CREATE INDEX i ON t(few, n)",
+    TYPED "CREATE UNIQUE INDEX i ON t(few DESC, n DESC, id)",
+    TYPED "CREATE INDEX i ON t(nullif(id % 2, 0), few, n, word)",
+    UNTYPED ", PRIMARY KEY(few, n, id)) WITHOUT ROWID",
+};
+
+START_TEST(parts_of_a_key_that_have_few_values_are_skipped)
+{
+    static const char *const conditions[] = {
+        "n = 7", "n = 0", "n = 499", "n = 7.5", "n = NULL", "n IS NULL", "n BETWEEN 10 AND 20",
+        "n > 10 AND n < 12", "n > 20 AND n < 10", "n < 3", "n >= 498", "n IN (1, 2, 3)",
+        "n = 7 AND id > 2000", "n = 14 AND word LIKE 'a%'"};
+
+    fill(by_few[_i]);
+    PLANS("t", "n = 7", "ANY(few) AND n=?)");
+    for (size_t k = 0; k < sizeof conditions / sizeof *conditions; k++) expect_same(conditions[k]);
+    GIVES("SELECT n FROM t WHERE n BETWEEN 7 AND 9 ORDER BY n LIMIT 3 OFFSET 6", "7;7;8");
+    GIVES("DELETE FROM t WHERE n = 7; SELECT changes(); PRAGMA integrity_check", "8;ok");
+}
+END_TEST
+
+START_TEST(a_statement_may_say_which_index_it_wants)
+{
+    fill(TYPED "CREATE INDEX by_n ON t(n, few); CREATE INDEX by_word ON t(word)");
+    PLANS("t", "few = 1", "SCAN t;"); /* n has too many values to be skipped */
+    PLANS("t NOT INDEXED", "n = 1 OR word = 'a'", "SCAN t;");
+    PLANS("t NOT INDEXED", "id = 1", "INTEGER PRIMARY KEY");
+    PLANS("t INDEXED BY by_word", "id = 1 AND n = 7", "SCAN t USING INDEX by_word");
+    PLANS("t INDEXED BY by_n", "n > 1 AND word = 'a'", "by_n (n>?)");
+    HAS(sql_rows(sql, "EXPLAIN DELETE FROM t NOT INDEXED WHERE n = 1"), "SCAN t");
+    GIVES("SELECT id FROM t INDEXED BY by_n LIMIT 1", "500");
+}
+END_TEST
+
+/* Rows that the scan of t has given. */
+static long scanned(const char *query)
+{
+    char text[300];
+    const char *at;
+
+    (void)snprintf(text, sizeof text, "EXPLAIN ANALYZE %s", query);
+    at = strstr(sql_rows(sql, text), "SCAN t (rows=");
+    ck_assert_msg(at, "%s", sql_rows(sql, text));
+    return strtol(strchr(at, '=') + 1, NULL, 10);
+}
+
+START_TEST(a_join_tells_a_scan_which_rows_it_wants)
+{
+    const char *join = "SELECT count(*), sum(t.rowid) FROM t JOIN u ON t.k = u.k";
+
+    DO("CREATE TABLE t(k); CREATE TABLE u(k INT); INSERT INTO u VALUES(5), (6.0), ('x'), (NULL);"
+       "INSERT INTO t SELECT value % 1000 FROM generate_series(1, 60000);"
+       "INSERT INTO t VALUES(5.0), ('6'), ('x'), (NULL), (7.0)");
+    GIVES(join, "123|3720666");
+    ck_assert_int_lt(scanned(join), 1000);
+    GIVES("SELECT count(*), count(u.k) FROM t LEFT JOIN u ON t.k = u.k", "60005|123");
+    GIVES("SELECT count(*) FROM t JOIN u ON t.k + 1 = u.k", "121");
+    GIVES("WITH RECURSIVE r(k) AS (VALUES(500) UNION SELECT t.k + 1 FROM t CROSS JOIN r "
+          "ON t.k = r.k WHERE r.k < 505) SELECT max(k) FROM r", "505");
+}
+END_TEST
+
+START_TEST(groups_that_come_in_order_are_given_as_they_end)
+{
+    const char *first = "SELECT a, sum(b) FROM t GROUP BY a ORDER BY a LIMIT 2";
+
+    DO("CREATE TABLE t(a, b, PRIMARY KEY(a, b)) WITHOUT ROWID;"
+       "INSERT INTO t SELECT value / 3, value % 1000 FROM generate_series(0, 29999)");
+    GIVES(first, "0|3;1|12");
+    ck_assert_int_lt(scanned(first), 2000);
+    GIVES("SELECT count(*) FROM (SELECT b FROM t GROUP BY b)", "1000");
+    GIVES("SELECT a, sum(b) FROM t GROUP BY a ORDER BY a DESC LIMIT 1", "9999|2994");
+    GIVES("PRAGMA soft_heap_limit = 200000; SELECT count(*), min(n), max(n) FROM "
+          "(SELECT count(DISTINCT b) AS n FROM t GROUP BY a)", "200000;10000|3|3");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("paths");
+    TCase *cases = tcase_create("paths");
+
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_set_timeout(cases, 120);
+    tcase_add_loop_test(cases, a_pattern_leads_to_what_begins_like_it, 0,
+                        sizeof by_word / sizeof *by_word);
+    tcase_add_test(cases, a_parameter_decides_whether_its_pattern_leads);
+    tcase_add_loop_test(cases, parts_of_a_key_that_have_few_values_are_skipped, 0,
+                        sizeof by_few / sizeof *by_few);
+    tcase_add_test(cases, a_statement_may_say_which_index_it_wants);
+    tcase_add_test(cases, a_join_tells_a_scan_which_rows_it_wants);
+    tcase_add_test(cases, groups_that_come_in_order_are_given_as_they_end);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
