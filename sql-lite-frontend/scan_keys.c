@@ -269,11 +269,7 @@ sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value)
         TRY(judge(s, *key));
         if (!s->target.size) return SDB_OK;
         if (jumps % ROWS == 0) TRY(run_check(s->op.eval.run));
-        if (s->target.size > SDB_KEY_MAX) /* which cannot be searched for */
-            TRY(sdb_cursor_next(s->cursor, key, value));
-        else
-            TRY(sdb_cursor_seek(s->cursor, (sdb_slice){s->target.data, s->target.size}, key,
-                                value));
+        TRY(sdb_cursor_seek(s->cursor, (sdb_slice){s->target.data, s->target.size}, key, value));
     }
 }
 

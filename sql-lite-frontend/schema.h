@@ -140,6 +140,7 @@ struct schema {
     const char *names[DATABASES_MOST];    /* of the databases; NULL: there is none */
     const char *paths[DATABASES_MOST];    /* NULL: it is not there yet */
     uint64_t versions[DATABASES_MOST];
+    uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
     uint32_t next_ids[DATABASES_MOST];
     unsigned attached; /* that its connection had when it was read */
     unsigned uses; /* of the connection, and of statements that were planned for it */

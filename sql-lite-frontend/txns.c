@@ -54,7 +54,7 @@ sdb_status sdb__txns_end(sdb_txn **txns)
 void sdb__txns_abort(sdb_txn **txns)
 {
     for (int i = 0; i < DATABASES_MOST; i++) {
-        sdb_txn_abort(txns[i]);
+        if (txns[i]) sdb_txn_abort(txns[i]);
         txns[i] = NULL;
     }
 }

@@ -18,7 +18,8 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-enum { ARENA_FIRST = 1024, ARENA_MOST = 256 * 1024 };
+enum { ARENA_FIRST = 992 }; /* a KiB with its head: malloc has no larger ones at a thread's hand */
+enum { ARENA_MOST = 256 * 1024 };
 enum { HUGE_LEAST = 4 * 1024 * 1024 }; /* wherever it lies, a whole huge page is within it */
 
 struct arena_block {
@@ -35,7 +36,7 @@ static void *resize_malloc(void *context, void *memory, size_t size)
         free(memory);
         return NULL;
     }
-    return realloc(memory, size);
+    return memory ? realloc(memory, size) : malloc(size);
 }
 
 const sdb_allocator sdb__mem_default = {resize_malloc, NULL};
@@ -171,7 +172,7 @@ void *sdb__arena_alloc(struct arena *arena, size_t size)
     return block->data;
 }
 
-void sdb__arena_reset(struct arena *arena)
+void sdb__arena_empty(struct arena *arena)
 {
     struct arena_block *block = arena->head, *kept = NULL, *next;
 
@@ -197,24 +198,4 @@ void sdb__arena_done(struct arena *arena)
     sdb__mem_free(arena->allocator, arena->head);
     arena->head = NULL;
     arena->used_bytes = 0;
-}
-
-sdb_status sdb__buffer_reserve(const sdb_allocator *a, struct buffer *buffer, size_t need)
-{
-    return sdb__mem_reserve(a, &buffer->data, &buffer->capacity, need, 1);
-}
-
-sdb_status sdb__buffer_append(const sdb_allocator *a, struct buffer *buffer, const void *data,
-                              size_t size)
-{
-    TRY(sdb__buffer_reserve(a, buffer, buffer->size + size));
-    if (size) memcpy(buffer->data + buffer->size, data, size);
-    buffer->size += size;
-    return SDB_OK;
-}
-
-void sdb__buffer_done(const sdb_allocator *a, struct buffer *buffer)
-{
-    sdb__mem_free(a, buffer->data);
-    *buffer = (struct buffer){0};
 }

@@ -10,6 +10,7 @@
 
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sdb/db.h>
 
 /* The allocator that is used when the caller gives none: malloc and its family. */
@@ -58,8 +59,12 @@ struct arena {
 
 /* `size` bytes aligned to 8, uninitialised; or NULL. Borrowed until reset or done. */
 void *sdb__arena_alloc(struct arena *arena, size_t size);
-/* Frees all pieces; keeps one small block for the next use. */
-void sdb__arena_reset(struct arena *arena);
+/* Frees all pieces; keeps one small block for the next use. `empty`: of one that has blocks. */
+void sdb__arena_empty(struct arena *arena);
+static inline void sdb__arena_reset(struct arena *arena)
+{
+    if (arena->head) sdb__arena_empty(arena);
+}
 void sdb__arena_done(struct arena *arena);
 
 /*
@@ -76,10 +81,27 @@ struct buffer {
 };
 
 /* Makes capacity at least `need`; contents up to size are kept. */
-sdb_status sdb__buffer_reserve(const sdb_allocator *a, struct buffer *buffer, size_t need);
-/* Appends bytes. */
-sdb_status sdb__buffer_append(const sdb_allocator *a, struct buffer *buffer, const void *data,
-                              size_t size);
-void sdb__buffer_done(const sdb_allocator *a, struct buffer *buffer);
+static inline sdb_status sdb__buffer_reserve(const sdb_allocator *a, struct buffer *buffer,
+                                             size_t need)
+{
+    return sdb__mem_reserve(a, &buffer->data, &buffer->capacity, need, 1);
+}
+
+static inline sdb_status sdb__buffer_append(const sdb_allocator *a, struct buffer *buffer,
+                                            const void *data, size_t size)
+{
+    sdb_status status = sdb__buffer_reserve(a, buffer, buffer->size + size);
+
+    if (status != SDB_OK || !size) return status;
+    memcpy(buffer->data + buffer->size, data, size);
+    buffer->size += size;
+    return SDB_OK;
+}
+
+static inline void sdb__buffer_done(const sdb_allocator *a, struct buffer *buffer)
+{
+    if (buffer->data) sdb__mem_free(a, buffer->data);
+    *buffer = (struct buffer){0};
+}
 
 #endif

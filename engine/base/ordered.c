@@ -163,10 +163,11 @@ bool sdb__ordered_is_number(const uint8_t *at, size_t size, bool turned)
 
 static double get_bits(const uint8_t *at, uint8_t turn)
 {
-    uint64_t bits = 0;
+    uint64_t bits;
     double v;
 
-    for (int i = 0; i < 8; i++) bits = bits << 8 | (uint8_t)(at[i] ^ turn);
+    memcpy(&bits, at, sizeof bits);
+    bits = be64toh(turn ? ~bits : bits);
     memcpy(&v, &bits, sizeof v);
     return v;
 }

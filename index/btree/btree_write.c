@@ -373,8 +373,8 @@ static void tidy(const struct btree *tree, struct bytes key, unsigned depth, boo
         if (sdb__btree_drop_layer(tree, key, depth) != SDB_OK) return;
 }
 
-sdb_status sdb__btree_del(const struct btree *tree, struct bytes key, btree_visit_fn visit,
-                          void *context)
+sdb_status sdb__btree_del_run(const struct btree *tree, struct bytes key, btree_visit_fn visit,
+                              void *context, struct btree_run *run)
 {
     size_t key_most = btree_key_most(sdb__pager_page_size(tree->pager));
     uint8_t room[PART_ROOM];
@@ -394,8 +394,9 @@ sdb_status sdb__btree_del(const struct btree *tree, struct bytes key, btree_visi
         bool sparse, empty;
 
         sdb__btree_part_set(&part, key_most, BTREE_NATURAL);
-        TRY(sdb__btree_descend(tree, root, part.here, false, true, depth ? &held : NULL, true,
-                               &leaf));
+        if (!take_run(tree, &part, run, &leaf))
+            TRY(sdb__btree_descend(tree, root, part.here, false, true, depth ? &held : NULL, true,
+                                   &leaf));
         n = node_of(tree, &leaf);
         slot = sdb__node_search(n, part.here, &found);
         if (!found) {
@@ -421,8 +422,18 @@ sdb_status sdb__btree_del(const struct btree *tree, struct bytes key, btree_visi
         sdb__node_remove(n, slot);
         empty = node_count(n) == 0;
         sparse = leaf.id != root && sdb__node_used(n) < n.size / 4;
+        if (run && !depth && !sparse) {
+            *run = (struct btree_run){tree, leaf};
+            return SDB_OK;
+        }
         unlatch(tree, &leaf, true);
         tidy(tree, key, depth, sparse, empty);
         return SDB_OK;
     }
+}
+
+sdb_status sdb__btree_del(const struct btree *tree, struct bytes key, btree_visit_fn visit,
+                          void *context)
+{
+    return sdb__btree_del_run(tree, key, visit, context, NULL);
 }

@@ -53,6 +53,8 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest);
 /* Has a transaction keep this much in memory before it spills, if that is more than the option. */
 void sdb__txn_hold(sdb_txn *txn, uint64_t bytes);
 bool sdb__txn_has_changed(const sdb_txn *txn);
+/* A number that readers of a database have in common who see the same commits; 0: it may write. */
+uint64_t sdb__txn_sight(const sdb_txn *txn);
 /*
  * Commits transactions of as many databases: all of them, or none, but for a crash in between, or
  * a disk that is full then. They end in any case; `txns` is in another order afterwards.

@@ -81,12 +81,17 @@ static sdb_status put_lsm(sdb_keyspace *keyspace, const struct btree_value *valu
                               change, run);
 }
 
+static sdb_status del(sdb_keyspace *keyspace, struct change *change, struct btree_run *run)
+{
+    if (keyspace->lsm) return put_lsm(keyspace, NULL, change, run);
+    return sdb__btree_del_run(&keyspace->tree, change->key, leave_old, change, run);
+}
+
 sdb_status sdb__apply_del(sdb_keyspace *keyspace, struct bytes key, uint64_t commit, bool keep)
 {
     struct change change = {keyspace->db, keyspace->tree.id, key, commit, keep, 0};
 
-    if (keyspace->lsm) return put_lsm(keyspace, NULL, &change, NULL);
-    return sdb__btree_del(&keyspace->tree, key, leave_old, &change);
+    return del(keyspace, &change, NULL);
 }
 
 /* Lets a value go that has expired by the operation's time; SDB_NOTFOUND: leaves what is there. */
@@ -184,7 +189,7 @@ static sdb_status apply_one(sdb_db *db, const struct op *op, uint64_t commit, bo
     sdb_keyspace *keyspace;
     struct btree_value value;
 
-    if (op->code != OP_PUT) sdb__btree_run_end(run);
+    if (op->code != OP_PUT && op->code != OP_DEL) sdb__btree_run_end(run);
     if (op->code == OP_MAKE) {
         if (op->value.size && op->value.size != PACKING_SIZE) return bad_operation(db, commit);
         return sdb__keyspace_apply_make(db, op->keyspace, op->key,
@@ -196,7 +201,7 @@ static sdb_status apply_one(sdb_db *db, const struct op *op, uint64_t commit, bo
     if (!keyspace || atomic_load(&keyspace->dropped))
         return FAIL(SDB_CORRUPT, "%s: commit %" PRIu64 " changes keyspace %u, which is not there: "
                     "restore a backup", db->path, commit, op->keyspace);
-    if (op->code == OP_DEL) return sdb__apply_del(keyspace, op->key, commit, keep);
+    if (op->code == OP_DEL) return del(keyspace, &change, run);
     if (op->code == OP_DELRANGE) return sdb__apply_del_range(keyspace, op, commit, keep);
     if (op->code == OP_MERGE) return apply_merge(keyspace, op, &change);
     if (op->code == OP_REAP) return keyspace->lsm ? SDB_OK : apply_reap(keyspace, &change);

@@ -5,6 +5,8 @@
  * Idea: neighbours in key order are neighbours in the tree and among the versions, so each leaf is
  * visited once and what is touched is in the processor's caches. In the order in which a large
  * import gives its keys, nearly every operation would miss them.
+ * Of some neighbours the deletions come first: a full leaf closes its holes once for all the keys
+ * that take their place, and is not split for them.
  * Invariants: I1 operations on the same key keep their order, so the outcome is that of applying
  *   them as they stand in the log.
  * Costs: 40 bytes an operation while it lasts, and a sort.
@@ -13,9 +15,14 @@
  * Not here: operations with large values (their extents are handed out in log order), loads (their
  *   place among the others counts), catalog changes (they are commits of their own).
  */
+#include <string.h>
+
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/database.h"
 #include "index/kv/placed.h"
+
+enum { NEIGHBOURS = 64 };
 
 /* Lists the operations that count. False: one of them is for no key of its own. */
 static bool list(const struct write_set *w, struct placed *placed, size_t *out_count)
@@ -62,6 +69,22 @@ static sdb_status apply_ranges(sdb_db *db, const struct write_set *w, uint64_t c
     return SDB_OK;
 }
 
+/* Moves the deletions among some neighbours to the front, as far as I1 lets them. */
+static void hasten_deletions(struct placed *placed, size_t count)
+{
+    struct placed others[NEIGHBOURS];
+    size_t first = 0, later = 0;
+
+    for (size_t i = 0; i < count; i++) {
+        if (*placed[i].at == OP_DEL && (!later || MUTANT(deletion_passes_its_put) ||
+                                        !sdb__placed_same_key(&others[later - 1], &placed[i])))
+            placed[first++] = placed[i];
+        else
+            others[later++] = placed[i];
+    }
+    if (first) memcpy(placed + first, others, later * sizeof *others);
+}
+
 sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t commit, bool keep)
 {
     struct placed *placed = NULL;
@@ -78,8 +101,14 @@ sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t com
     }
     sdb__placed_sort(placed, count);
     status = apply_ranges(db, w, commit, keep);
-    for (size_t i = 0; status == SDB_OK && i < count; i++)
+    for (size_t i = 0; status == SDB_OK && i < count; i++) {
+        size_t left = count - i;
+
+        if (left > NEIGHBOURS) __builtin_prefetch(placed[i + NEIGHBOURS].at);
+        if (i % NEIGHBOURS == 0)
+            hasten_deletions(placed + i, left < NEIGHBOURS ? left : NEIGHBOURS);
         status = sdb__apply_run(db, placed[i].at, placed[i].size, commit, keep, NULL, &run);
+    }
     sdb__btree_run_end(&run);
     sdb__mem_free(db->allocator, placed);
     return status;

@@ -405,14 +405,20 @@ static void note_taken(const sdb_cursor *c, uint8_t (*keys)[SHORT_KEY], unsigned
 unsigned sdb__cursor_take(sdb_cursor *c, sdb_slice *values, uint8_t (*keys)[8], unsigned most)
 {
     struct bytes found[TAKEN_MOST];
-    unsigned count = 0, there;
+    unsigned count;
 
     if (!is_plain(c) || c->direction < 0 || c->where != AT_ENTRY) return 0;
-    there = sdb__scan_look(&c->scan, found, keys, most < TAKEN_MOST ? most : TAKEN_MOST);
-    while (count < there && !is_outside(c, (struct bytes){keys[count], SHORT_KEY})) {
-        values[count] = slice_of(found[count]);
-        count++;
-    }
+    count = sdb__scan_look(&c->scan, found, keys, most < TAKEN_MOST ? most : TAKEN_MOST);
+    if (count && is_outside(c, (struct bytes){keys[count - 1], SHORT_KEY}))
+        for (unsigned low = 0; low < count;) {
+            unsigned middle = (low + count) / 2;
+
+            if (is_outside(c, (struct bytes){keys[middle], SHORT_KEY}))
+                count = middle;
+            else
+                low = middle + 1;
+        }
+    for (unsigned i = 0; i < count; i++) values[i] = slice_of(found[i]);
     if (!count) return 0;
     note_taken(c, keys, count);
     sdb__scan_pass(&c->scan, count);

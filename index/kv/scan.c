@@ -444,7 +444,9 @@ unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (
 {
     const struct btree_leaf *leaf = &scan->leaf;
     const size_t outer = leaf->outer_size, prefix = node_prefix_size(leaf->node);
-    uint8_t beginning[SHORT_KEY];
+    const struct node node = leaf->node;
+    uint8_t beginning[SHORT_KEY] = {0};
+    uint64_t own; /* the bits of a key that are its suffix */
     unsigned count = 0;
 
     if (scan->version < scan->version_count || outer + prefix > SHORT_KEY ||
@@ -452,14 +454,15 @@ unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (
         return 0;
     if (outer) memcpy(beginning, leaf->outer, outer);
     if (prefix) memcpy(beginning + outer, node_lower(leaf->node).data, prefix);
+    own = outer + prefix < SHORT_KEY ? UINT64_MAX << 8 * (outer + prefix) : 0;
     for (unsigned slot = scan->slot; slot < leaf->to && count < most; slot++, count++) {
-        struct bytes suffix = node_suffix(leaf->node, slot);
+        struct bytes suffix = node_suffix(node, slot);
         enum node_kind kind;
 
-        values[count] = node_payload(leaf->node, slot, &kind);
+        values[count] = node_payload(node, slot, &kind);
         if (kind != NODE_INLINE || outer + prefix + suffix.size != SHORT_KEY) break;
-        memcpy(keys[count], beginning, sizeof beginning);
-        memcpy(keys[count] + outer + prefix, suffix.data, suffix.size);
+        /* what lies before a cell is of its page, too */
+        put_u64(keys[count], get_u64(beginning) | (get_u64(suffix.data - outer - prefix) & own));
     }
     return count;
 }

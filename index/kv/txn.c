@@ -251,6 +251,11 @@ static int compare_databases(const void *a, const void *b)
     return (x > y) - (x < y);
 }
 
+uint64_t sdb__txn_sight(const sdb_txn *txn)
+{
+    return txn->flags ? 0 : txn->snapshot.commit;
+}
+
 bool sdb__txn_has_changed(const sdb_txn *txn)
 {
     return txn->writes.count > 0;
@@ -287,12 +292,12 @@ sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *
 {
     sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
     sdb_retry retry;
-    uint64_t pause;
+    uint64_t begun = sdb__clock_now_ns(), pause;
 
     options.first_ns = RUN_PAUSE_FIRST_NS;
     options.most_ns = RUN_PAUSE_MOST_NS;
     options.within_ns = (timeout_ms ? timeout_ms : RUN_TIMEOUT_MS) * SDB_MS_NS;
-    sdb_retry_begin(&retry, &options, sdb__clock_now_ns(), sdb__random_seed());
+    sdb_retry_begin(&retry, &options, begun, begun ^ (uintptr_t)&retry); /* unlike another's */
     for (;;) {
         bool again = false;
         sdb_status status = fn(context, &again);

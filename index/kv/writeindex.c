@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 
 enum { BUCKETS_FIRST = 64, BUCKETS_KEPT = 1024 };
+enum { AHEAD = 16 }; /* buckets, whose entries are asked for before they are moved */
 
 uint32_t sdb__write_hash(uint32_t keyspace, struct bytes key)
 {
@@ -51,11 +52,16 @@ sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocat
     grown.buckets = sdb__mem_zalloc(a, grown.capacity, BUCKET_BYTES);
     if (!grown.buckets) return SDB_NOMEM;
     grown.marks = (uint8_t *)(grown.buckets + grown.capacity);
-    for (size_t i = 0; i < index->capacity; i++)
+    for (size_t i = 0; i < index->capacity; i++) {
+        const struct write_entry *soon = index->buckets[(i + AHEAD) & (index->capacity - 1)];
+
+        __builtin_prefetch(index->buckets[(i + 2 * AHEAD) & (index->capacity - 1)]);
+        if (soon) __builtin_prefetch(soon->chain);
         for (struct write_entry *e = index->buckets[i], *next; e; e = next) {
             next = e->chain;
             link_entry(&grown, e);
         }
+    }
     sdb__mem_free(a, index->buckets);
     *index = grown;
     return SDB_OK;

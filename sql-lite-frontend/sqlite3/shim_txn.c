@@ -107,17 +107,19 @@ static bool wait_for_writer(sqlite3 *db, const struct timespec *until, int tries
 static int take_writer(sqlite3 *db)
 {
     struct database *d = db->database;
-    struct timespec until = in_ms(db->busy_ms);
+    struct timespec until;
     int code = SQLITE_OK;
 
+    db->took = false;
+    if (db->writes) return SQLITE_OK;
+    until = in_ms(db->busy_ms);
     (void)pthread_mutex_lock(&d->mutex);
-    for (int tries = 0; d->writer && d->writer != db && code == SQLITE_OK; tries++)
+    for (int tries = 0; d->writer && code == SQLITE_OK; tries++)
         if (!wait_for_writer(db, &until, tries)) code = SQLITE_BUSY;
-    if (code == SQLITE_OK && d->writer != db && sdb_sql_txn(db->sql) && db->seen != d->commits)
+    if (code == SQLITE_OK && sdb_sql_txn(db->sql) && db->seen != d->commits)
         code = SQLITE_BUSY_SNAPSHOT;
-    db->took = code == SQLITE_OK && d->writer != db;
+    db->writes = db->took = code == SQLITE_OK;
     if (code == SQLITE_OK) d->writer = db;
-    db->writes = d->writer == db;
     (void)pthread_mutex_unlock(&d->mutex);
     return code == SQLITE_OK ? code : shim_fail(db, code, "database is locked");
 }
