@@ -380,6 +380,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
 
     if (sdb__table_column(table, column->name) >= 0)
         return FAIL(SDB_INVALID, "table \"%s\" has a column \"%s\"", table->name, column->name);
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count + 1));
     TRY(judge_column(stmt, table, column));
     sdb__text_add_bytes(&t, old, (size_t)(at - old));
     sdb__text_add(&t, ", ");

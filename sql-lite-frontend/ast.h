@@ -219,6 +219,7 @@ struct names {
 struct select {
     struct with *with;
     struct select *before;  /* of a compound, the selects in front of this one, the last first */
+    uint32_t place;         /* how many were written there */
     uint8_t compound;       /* enum compound: how this one joins them */
     bool distinct;
     struct items result;

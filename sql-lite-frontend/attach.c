@@ -185,6 +185,14 @@ static int find_place(const struct sdb_sql *sql, const char *name)
     return place;
 }
 
+static unsigned count_attached(const struct sdb_sql *sql)
+{
+    unsigned count = 0;
+
+    for (int i = DATABASE_ATTACHED; i < DATABASES_MOST; i++) count += sql->databases[i].db != NULL;
+    return count;
+}
+
 sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
 {
     int place = find_place(sql, name);
@@ -194,9 +202,8 @@ sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
     if (place < DATABASE_ATTACHED)
         return FAIL(SDB_INVALID, "there is already a database called \"%s\": choose another name",
                     name);
-    if (place == DATABASES_MOST)
-        return FAIL(SDB_LIMIT, "%d databases are attached already: DETACH one",
-                    DATABASES_MOST - DATABASE_ATTACHED);
+    TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
+    assert(place < DATABASES_MOST);
     TRY(open_database(sql, path, &db));
     status = SDB_OK;
     for (int i = 0; i < DATABASES_MOST; i++)

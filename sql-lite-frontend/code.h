@@ -23,6 +23,7 @@
 #include <sdb/kv.h>
 
 #include "sql-lite-frontend/ast.h"
+#include "sql-lite-frontend/sql_limit.h"
 
 enum { ROWS = 128 }; /* of a batch, at most */
 extern const uint16_t sdb__all_rows[ROWS]; /* 0, 1, 2 … */
@@ -39,6 +40,7 @@ struct run {
     struct sdb_sql *sql;
     sdb_txn *txns[DATABASES_MOST]; /* by database; NULL: there is none */
     const sdb_allocator *allocator;
+    const uint32_t *limits;       /* the connection's, by sdb_limit */
     struct value *params;
     unsigned param_count;
     uint64_t memory, memory_most; /* bytes that operators hold, and may */
@@ -56,6 +58,12 @@ struct run {
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */
 };
+
+/* May it have a text or blob of that size? SDB_LIMIT: no. */
+static inline sdb_status run_judge_size(const struct run *run, uint64_t size)
+{
+    return limit_judge(run->limits, SDB_LIMIT_VALUE_BYTES, size);
+}
 
 /* When something was made that is kept: see run.runs. Zeroed: it was not. */
 struct since {

@@ -234,6 +234,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     }
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));
@@ -344,6 +345,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     if (d->where && !sdb__expr_walk(d->where, is_steady, stmt->sql)) return unsteady(d->name);
     for (const struct item *i = d->keys.first; i; i = i->next)
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql)) return unsteady(d->name);
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
     TRY(judge_index(stmt, d, table));
     TRY(keep_text(stmt, d->unique ? "CREATE UNIQUE INDEX " : "CREATE INDEX ", &text));
     name = table->name; /* the schema is read anew */

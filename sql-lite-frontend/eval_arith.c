@@ -266,8 +266,7 @@ static sdb_status run_concat(struct code *c, struct eval *e, const uint16_t *row
         if (a.type == VALUE_NULL || b.type == VALUE_NULL) continue;
         TRY(sdb__value_to_text(&e->texts, &a, &a));
         TRY(sdb__value_to_text(&e->texts, &b, &b));
-        if ((uint64_t)a.size + b.size > SDB_VALUE_MAX)
-            return FAIL(SDB_LIMIT, "a text of more than 2 GiB");
+        TRY(run_judge_size(e->run, (uint64_t)a.size + b.size));
         data = sdb__arena_alloc(&e->texts, (size_t)a.size + b.size);
         if (!data) return SDB_NOMEM;
         if (a.size) memcpy(data, a.data, a.size);

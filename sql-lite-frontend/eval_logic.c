@@ -163,6 +163,7 @@ sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, 
 {
     const struct function *function = c->data;
     const struct call call = {e->run, &e->texts, c->collation, function};
+    const uint32_t most = e->run->limits[SDB_LIMIT_VALUE_BYTES];
     const struct value *args[ARGS_MOST];
 
     for (unsigned i = 0; i < c->arg_count; i++) TRY(code_run(c->args[i], e, rows, n));
@@ -171,6 +172,8 @@ sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, 
 
         for (unsigned i = 0; i < c->arg_count; i++) args[i] = code_at(c->args[i], rows[k]);
         TRY(function->scalar(&call, args, c->arg_count, &out));
+        if (out.size > most && value_is_bytes(&out))
+            return sdb__limit_fail(SDB_LIMIT_VALUE_BYTES, most);
         c->out[rows[k]] = out;
     }
     return SDB_OK;

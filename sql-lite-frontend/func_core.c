@@ -145,7 +145,7 @@ static sdb_status f_randomblob(ARGS)
 
     (void)count;
     if (size < 1) size = 1;
-    if (size > (int64_t)1 << 30) return FAIL(SDB_LIMIT, "randomblob: at most 1 GiB");
+    TRY(run_judge_size(call->run, (uint64_t)size));
     data = sdb__arena_alloc(call->arena, (size_t)size);
     if (!data) return SDB_NOMEM;
     for (int64_t i = 0; i < size; i++) data[i] = (uint8_t)random_next(call->run->random);
@@ -169,7 +169,7 @@ static sdb_status f_zeroblob(ARGS)
 
     (void)count;
     if (size < 0) size = 0;
-    if (size > (int64_t)1 << 30) return FAIL(SDB_LIMIT, "zeroblob: at most 1 GiB");
+    TRY(run_judge_size(call->run, (uint64_t)size));
     data = sdb__arena_alloc(call->arena, (size_t)size + 1);
     if (!data) return SDB_NOMEM;
     *out = value_blob(memset(data, 0, (size_t)size + 1), (size_t)size);
@@ -242,18 +242,25 @@ const struct function sdb__functions_core[] = {
     {.name = NULL},
 };
 
+/* Room ends at the limit, so who finds some need not ask for that. */
+sdb_status sdb__grown_widen(const struct call *call, struct grown *g, size_t size, uint32_t most)
+{
+    size_t capacity = 2 * size + 32 < most ? 2 * size + 32 : most;
+    uint8_t *larger;
+
+    if (size > most) return sdb__limit_fail(SDB_LIMIT_VALUE_BYTES, most);
+    larger = sdb__arena_alloc(call->arena, capacity);
+    if (!larger) return SDB_NOMEM;
+    if (g->size) memcpy(larger, g->data, g->size);
+    g->data = larger;
+    g->capacity = capacity;
+    return SDB_OK;
+}
+
 sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *data, size_t size)
 {
-    if (g->size + size > g->capacity) {
-        size_t capacity = 2 * (g->size + size) + 32;
-        uint8_t *larger = capacity <= SDB_VALUE_MAX ? sdb__arena_alloc(call->arena, capacity)
-                                                    : NULL;
-
-        if (!larger) return SDB_NOMEM;
-        if (g->size) memcpy(larger, g->data, g->size);
-        g->data = larger;
-        g->capacity = capacity;
-    }
+    if (g->size + size > g->capacity)
+        TRY(sdb__grown_widen(call, g, g->size + size, call->run->limits[SDB_LIMIT_VALUE_BYTES]));
     if (size) memcpy(g->data + g->size, data, size);
     g->size += size;
     return SDB_OK;

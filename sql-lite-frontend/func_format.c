@@ -84,8 +84,7 @@ struct output {
 
 static sdb_status put(struct output *o, const void *data, size_t size)
 {
-    if (o->buffer.size + size > SDB_VALUE_MAX / 2)
-        return FAIL(SDB_LIMIT, "format: more than 1 GiB");
+    TRY(run_judge_size(o->call->run, o->buffer.size + size));
     return size ? sdb__buffer_append(o->call->run->allocator, &o->buffer, data, size) : SDB_OK;
 }
 

@@ -299,9 +299,10 @@ static void give(sdb_call *call, struct value value)
 
 static void give_bytes(sdb_call *call, struct value value, size_t size)
 {
-    give(call, size > SDB_VALUE_MAX / 2 ? value_null() : value);
-    if (size > SDB_VALUE_MAX / 2)
-        call->status = FAIL(SDB_LIMIT, "%s() gave more than 1 GiB", own_of(call->call)->name);
+    sdb_status status = run_judge_size(call->call->run, size);
+
+    give(call, status == SDB_OK ? value : value_null());
+    if (status != SDB_OK) call->status = status;
 }
 
 void sdb_give_null(sdb_call *call)

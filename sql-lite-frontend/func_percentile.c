@@ -33,6 +33,8 @@ static sdb_status step_part(const struct call *call, struct numbers *n, const st
     if (!value_is_number(x))
         return FAIL(SDB_INVALID, "%s() is of numbers, not of text or BLOBs", call->function->name);
     number = sdb__value_double(x);
+    if (n->all.size + sizeof number > n->all.capacity) /* they are no value, which has its limit */
+        TRY(sdb__grown_widen(call, &n->all, n->all.size + sizeof number, SDB_VALUE_MAX));
     return sdb__grown_add(call, &n->all, &number, sizeof number);
 }
 

@@ -108,8 +108,8 @@ static bool read_names(struct parse *p, const char *text, struct row_function *o
 static bool ask_names(struct resolver *r, const struct source *source, struct row_function *out)
 {
     struct parse *p = r->p;
-    struct run run = {.sql = ((const struct own_function *)out->own)->sql,
-                      .allocator = p->arena->allocator};
+    struct sdb_sql *sql = ((const struct own_function *)out->own)->sql;
+    struct run run = {.sql = sql, .allocator = p->arena->allocator, .limits = sql->limits};
     struct value values[ARGS_MOST];
     const struct value *args[ARGS_MOST];
     const struct call outer = {&run, p->arena, 0, out->own};

@@ -266,7 +266,9 @@ static sdb_status f_replace(ARGS)
     end = x.data + x.size;
     for (at = x.data; (at = find(at, end, &from)) != NULL; at += from.size) size++;
     if (!size) return SDB_OK;
-    TRY(alloc(call, x.size + size * to.size - size * from.size, &data));
+    size = x.size + size * to.size - size * from.size;
+    TRY(run_judge_size(call->run, size)); /* before the memory is taken */
+    TRY(alloc(call, size, &data));
     size = 0;
     for (at = x.data; (next = find(at, end, &from)) != NULL; at = next + from.size) {
         memcpy(data + size, at, (size_t)(next - at));
@@ -425,7 +427,7 @@ static sdb_status match(ARGS, struct marks marks)
         if (args[i]->type == VALUE_NULL) return SDB_OK;
     TRY(text_of(call, args[0], &pattern));
     TRY(text_of(call, args[1], &x));
-    if (pattern.size > 50000) return FAIL(SDB_LIMIT, "a pattern has at most 50000 bytes");
+    TRY(limit_judge(call->run->limits, SDB_LIMIT_PATTERN_BYTES, pattern.size));
     if (count > 2) {
         TRY(text_of(call, args[2], &escape));
         if (!escape.size || char_size(escape.data, escape.data + escape.size) != escape.size)

@@ -71,6 +71,10 @@ struct grown {
     size_t size, capacity;
 };
 
+/* Has it have room for `size` bytes in all. SDB_LIMIT: that is more than `most`. */
+SDB_MUST_USE sdb_status sdb__grown_widen(const struct call *call, struct grown *g, size_t size,
+                                         uint32_t most);
+/* Appends. SDB_LIMIT: there is no room, and it would be longer than a value may. */
 SDB_MUST_USE sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *data,
                                        size_t size);
 

@@ -153,6 +153,8 @@ compound(A) ::= compound(B) compound_word(W) core(S). {
     A = S;
     A->before = B;
     A->compound = (uint8_t)W;
+    A->place = B->place + 1;
+    sdb__parse_count(p, SDB_LIMIT_COMPOUND_TERMS, A->place + 1, A->at);
 }
 %type compound_word {int}
 compound_word(A) ::= UNION. { A = COMPOUND_UNION; }
@@ -351,12 +353,14 @@ term(A) ::= LP(T) exprs(L) COMMA expr(X) RP. {
 }
 term(A) ::= CAST(T) LP expr(X) AS type(Y) RP. { A = sdb__parse_cast(p, T, X, Y); }
 term(A) ::= ID(N) LP distinct(D) exprs_opt(L) RP filter(F) over(W). {
+    sdb__parse_count(p, SDB_LIMIT_FUNCTION_ARGS, L.count, PLACE(N));
     A = sdb__parse_call(p, N, L);
     A->distinct = D;
     A->filter = F;
     A->window = W;
 }
 term(A) ::= ID(N) LP distinct(D) exprs(L) ORDER BY terms(O) RP filter(F) over(W). {
+    sdb__parse_count(p, SDB_LIMIT_FUNCTION_ARGS, L.count, PLACE(N));
     A = sdb__parse_call(p, N, sdb__parse_append(L, O));
     A->sorted = (uint16_t)O.count;
     A->distinct = D;
@@ -441,6 +445,7 @@ expr(A) ::= CASE(T) case_base(X) whens(L) else(Y) END. {
     A = sdb__parse_list(p, EXPR_CASE, T, X, L);
     A->right = Y;
     if (Y && Y->depth >= A->depth) A->depth = (uint16_t)(Y->depth + 1);
+    sdb__parse_count(p, SDB_LIMIT_EXPR_DEPTH, A->depth, A->at);
 }
 %type case_base {struct expr *}
 case_base(A) ::= . { A = NULL; }
@@ -1060,6 +1065,8 @@ static void read_words(struct parse *p)
             code = sdb__token_read(p->at, p->end, &p->last.size);
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
+        if ((size_t)(p->at - p->text) > p->most_bytes)
+            sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
         if (code == TOKEN_WRONG)
             sdb__parse_fail(p, SDB_INVALID, PLACE(p->last), "this does not end, or is no SQL");
         if (p->status != SDB_OK) break;

@@ -166,6 +166,7 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
 {
     const struct row_function *f = source->schema ? NULL : sdb__own_source(r, source);
 
+    sdb__parse_count(r->p, SDB_LIMIT_FUNCTION_ARGS, source->args.count, source->at);
     if (r->p->status != SDB_OK) return;
     if (!f) f = find_function(source->name);
     if (!f || source->schema || source->args.count < f->least || source->args.count > f->most) {

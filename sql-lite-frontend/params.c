@@ -90,13 +90,13 @@ sdb_status sdb_stmt_bind_real(sdb_stmt *stmt, unsigned number, double value)
 
 sdb_status sdb_stmt_bind_text(sdb_stmt *stmt, unsigned number, const char *text, size_t size)
 {
-    if (size > SDB_VALUE_MAX / 2) return FAIL(SDB_LIMIT, "a text of more than 1 GiB");
+    TRY(run_judge_size(&stmt->run, size));
     return sdb__stmt_bind(stmt, number, value_text(text, size));
 }
 
 sdb_status sdb_stmt_bind_blob(sdb_stmt *stmt, unsigned number, const void *data, size_t size)
 {
-    if (size > SDB_VALUE_MAX / 2) return FAIL(SDB_LIMIT, "a blob of more than 1 GiB");
+    TRY(run_judge_size(&stmt->run, size));
     return sdb__stmt_bind(stmt, number, value_blob(data, size));
 }
 
@@ -130,12 +130,15 @@ static sdb_status add_value(const struct call *call, struct grown *to, const str
 
 sdb_slice sdb_stmt_show(sdb_stmt *stmt)
 {
-    const struct call call = {&stmt->run, &stmt->texts, 0, NULL};
+    uint32_t highest[LIMITS]; /* a log wants all of it */
+    struct run run = {.sql = stmt->sql, .allocator = stmt->run.allocator, .limits = highest};
+    const struct call call = {&run, &stmt->texts, 0, NULL};
     const char *at = stmt->text, *end = at + stmt->size;
     struct grown to = {0};
     sdb_status status = SDB_OK;
     int last = 0;
 
+    sdb__limits_init(highest);
     for (struct token t = {at, 0}; at < end && status == SDB_OK; at += t.size) {
         int code = sdb__token_read(at, end, &t.size);
 

@@ -40,6 +40,12 @@ void sdb__parse_fail(struct parse *p, sdb_status status, uint32_t at, const char
     p->status = sdb__parse_point(p->text, (size_t)(p->end - p->text), at, status, what);
 }
 
+void sdb__parse_count(struct parse *p, sdb_limit which, uint32_t count, uint32_t at)
+{
+    if (count > p->peaks[which].count) p->peaks[which] = (struct peak){count, at};
+    if (p->limits && count > p->limits[which]) sdb__limit_fail_at(p, which, p->limits[which], at);
+}
+
 /* ---- pieces ------------------------------------------------------------------------------- */
 
 void *sdb__parse_alloc(struct parse *p, size_t size)
@@ -135,6 +141,7 @@ static void put_over(struct parse *p, struct expr *x, const struct expr *child)
 {
     if (!child || child->depth < x->depth) return;
     x->depth = (uint16_t)(child->depth + 1);
+    if (p->escape) sdb__parse_count(p, SDB_LIMIT_EXPR_DEPTH, x->depth, x->at); /* as written */
     if (x->depth > DEPTH_MOST)
         sdb__parse_fail(p, SDB_LIMIT, x->at, "an expression is nested more than %d deep",
                         DEPTH_MOST);
@@ -244,6 +251,7 @@ struct expr *sdb__parse_literal(struct parse *p, struct token token)
     } else if ((first | 0x20) != 'n') {
         (void)sdb__numeral_read(token.text, token.size, &x->value);
     }
+    if (value_is_bytes(&x->value)) sdb__parse_count(p, SDB_LIMIT_VALUE_BYTES, x->value.size, x->at);
     return x;
 }
 
@@ -276,6 +284,7 @@ struct expr *sdb__parse_param(struct parse *p, struct token token)
     if (x->column < 1 || x->column > PARAM_MOST)
         sdb__parse_fail(p, SDB_LIMIT, x->at, "parameters have numbers from 1 to %d", PARAM_MOST);
     if (x->column > p->params) p->params = x->column;
+    sdb__parse_count(p, SDB_LIMIT_PARAM_NUMBER, (uint32_t)x->column, x->at);
     return x;
 }
 
@@ -643,49 +652,21 @@ struct expr *sdb__parse_raise(struct parse *p, struct token at, int how, struct 
     return sdb__parse_call(p, at, list);
 }
 
-int sdb__parse_option(struct parse *p, struct token name, const char *known, int bit)
-{
-    if (sdb__name_compare(sdb__parse_name(p, name), known) != 0)
-        sdb__parse_fail(p, SDB_INVALID, (uint32_t)(name.text - p->text),
-                        "a table may be WITHOUT ROWID, STRICT, and have an ENGINE");
-    return bit;
-}
-
-int sdb__parse_engine(struct parse *p, struct token word, struct token name)
-{
-    static const char *const names[] = {
-        [SDB_ENGINE_BTREE] = "btree", [SDB_ENGINE_LSM] = "lsm",
-        [SDB_ENGINE_LSM_LEVELED] = "lsm_leveled", [SDB_ENGINE_LSM_TIERED] = "lsm_tiered"};
-    const char *wanted = sdb__parse_name(p, name);
-
-    (void)sdb__parse_option(p, word, "engine", 0);
-    for (int i = 0; i < (int)(sizeof names / sizeof *names); i++)
-        if (sdb__name_compare(wanted, names[i]) == 0) return i;
-    sdb__parse_fail(p, SDB_INVALID, (uint32_t)(name.text - p->text),
-                    "an ENGINE is btree, lsm, lsm_leveled or lsm_tiered");
-    return 0;
-}
-
-int sdb__parse_stored(struct parse *p, struct token word)
-{
-    const char *name = sdb__parse_name(p, word);
-    bool stored = sdb__name_compare(name, "stored") == 0;
-
-    if (!stored && sdb__name_compare(name, "virtual") != 0)
-        sdb__parse_fail(p, SDB_INVALID, (uint32_t)(word.text - p->text),
-                        "a column that is computed is STORED, or VIRTUAL");
-    return stored;
-}
-
 /* ---- the whole ---------------------------------------------------------------------------- */
 
 sdb_status sdb__parse_statement(struct arena *arena, const char *text, size_t size,
                                 struct parse *parse, size_t *out_size)
 {
+    return sdb__parse_within(arena, text, size, UINT32_MAX, parse, out_size);
+}
+
+sdb_status sdb__parse_within(struct arena *arena, const char *text, size_t size,
+                             uint32_t most_bytes, struct parse *parse, size_t *out_size)
+{
     if (size > UINT32_MAX / 2)
         return FAIL(SDB_LIMIT, "a statement has at most 2 GiB; this one has %zu bytes", size);
     *parse = (struct parse){.arena = arena, .text = text, .at = text, .end = text + size,
-                            .wrong_at = NOWHERE};
+                            .wrong_at = NOWHERE, .most_bytes = most_bytes};
     sdb__grammar_run(parse);
     TRY(parse->status);
     if (!parse->statement) {
@@ -693,5 +674,6 @@ sdb_status sdb__parse_statement(struct arena *arena, const char *text, size_t si
         TRY(parse->status);
     }
     *out_size = (size_t)(parse->at - text);
+    sdb__parse_count(parse, SDB_LIMIT_SQL_BYTES, (uint32_t)*out_size, 0);
     return SDB_OK;
 }

@@ -12,6 +12,7 @@
 #include <setjmp.h>
 
 #include "sql-lite-frontend/ast.h"
+#include "sql-lite-frontend/sql_limit.h"
 #include "sql-lite-frontend/token.h"
 
 struct parse {
@@ -26,6 +27,11 @@ struct parse {
     const char *constraint_name; /* CONSTRAINT name: of the one that comes next */
     int params;                  /* the highest number */
     struct param_name *names;    /* of parameters that have one */
+    uint32_t most_bytes;         /* behind so many reading is given up */
+    struct peak {
+        uint32_t count, at;
+    } peaks[LIMITS];             /* the most that it has of what may be limited, and where */
+    const uint32_t *limits;      /* that it is held to; NULL: none */
     uint64_t spare[64];          /* what is given when there is no memory */
 };
 
@@ -47,6 +53,12 @@ enum { PARAM_MOST = 32766, DEPTH_MOST = 1000 };
  */
 SDB_MUST_USE sdb_status sdb__parse_statement(struct arena *arena, const char *text, size_t size,
                                              struct parse *parse, size_t *out_size);
+/* The same; SDB_LIMIT as soon as it turns out to be longer than `most_bytes`. */
+SDB_MUST_USE sdb_status sdb__parse_within(struct arena *arena, const char *text, size_t size,
+                                          uint32_t most_bytes, struct parse *parse,
+                                          size_t *out_size);
+/* Notes that it has so many of something; fails if it is held to fewer (sql_limit.h). */
+void sdb__parse_count(struct parse *p, sdb_limit which, uint32_t count, uint32_t at);
 /*
  * Fails with a sentence, the line and the place in it, if nothing has failed yet. `at`: of the
  * text.

@@ -363,6 +363,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     c->cells = cells;
     names->with = change->with;
     over = sdb__resolve_table(r, change->table, NULL);
+    sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);
     if (r->p->status != SDB_OK) return NULL;
     if (!change->table->table && c->kind <= STATEMENT_DELETE) {
         change->table->table = shape_of(planner, r, change->table, (enum statement_kind)c->kind);

@@ -398,7 +398,9 @@ static sdb_status note_parent(struct references *r, const struct value *key,
     sdb_status status;
 
     if (!*stmt) TRY(prepare_action(r, action, changed != NULL, stmt));
+    if (action > ACTION_RESTRICT) TRY(session_descend(r->run->sql));
     status = run(r->run->sql, *stmt, key, action == ACTION_CASCADE ? changed : NULL, ref->count);
+    if (action > ACTION_RESTRICT) r->run->sql->trigger_depth--;
     r->run->total_changes += r->run->sql->total_changes - before;
     if ((*stmt)->run.broken == CONFLICT_ROLLBACK) r->run->broken = CONFLICT_ROLLBACK;
     if (status == SDB_END && action != ACTION_SET_DEFAULT) return SDB_OK;

@@ -25,6 +25,15 @@ static bool is_number(const struct fact *fact)
            (fact->of_column == ROWID || fact->of_column == fact->of->rowid);
 }
 
+/* The result counts only if somebody wrote it: a change reads all columns, as does the catalog. */
+static void count_lists(struct parse *p, const struct select *core)
+{
+    if (!core->is_part && !core->grouped && !core->value_names)
+        sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->column_count, core->at);
+    sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->group.count, core->at);
+    sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
+}
+
 void sdb__resolve_facts(struct resolver *r, struct select *core)
 {
     const struct items *list = core->values ? &core->values->items : &core->result;
@@ -66,6 +75,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         }
         fact->merged = core->grouped && i->merged;
     }
+    count_lists(r->p, core);
 }
 
 static bool has_name(const struct fact *facts, unsigned count, const char *name)

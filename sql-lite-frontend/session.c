@@ -162,6 +162,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (!sql) return SDB_NOMEM;
     sql->allocator = sdb__db_allocator(db);
     sql->random = sdb__random_seed();
+    sdb__limits_init(sql->limits);
     if (options)
         memcpy(&sql->options, options,
                options->size < sizeof sql->options ? options->size : sizeof sql->options);

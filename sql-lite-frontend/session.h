@@ -69,7 +69,8 @@ struct sdb_sql {
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
     bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
-    int trigger_depth;
+    unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
+    uint32_t limits[LIMITS];   /* by sdb_limit */
     struct guard guard;        /* fn NULL: there is none */
     struct watching *watching; /* whoever renames something that triggers may name */
     int64_t changes, total_changes, last_rowid;
@@ -177,6 +178,15 @@ static inline bool session_is_open(const struct sdb_sql *sql)
 static inline const struct guard *session_guard(const struct sdb_sql *sql)
 {
     return sql->guard.fn && !sql->depth ? &sql->guard : NULL;
+}
+
+/* A trigger or a foreign key's action begins; the caller lowers trigger_depth when it ends. */
+static inline sdb_status session_descend(struct sdb_sql *sql)
+{
+    sdb_status status = limit_judge(sql->limits, SDB_LIMIT_TRIGGER_DEPTH, sql->trigger_depth + 1);
+
+    if (status == SDB_OK) sql->trigger_depth++;
+    return status;
 }
 
 /* Has sql->schema be what the transactions see; sdb__session_look: what a statement would. */

@@ -129,13 +129,15 @@ static sdb_status plan(struct sdb_stmt *s)
     s->run.exact_like = s->sql->exact_like;
     s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
     s->sql->schema->uses++; /* it has the tables that the plan reads */
-    s->is_ignored = !sdb__ask_statement(&r, statement);
+    if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
+    s->is_ignored = s->parse.status != SDB_OK || !sdb__ask_statement(&r, statement);
     if (s->is_ignored) {
         /* it will do nothing, if it may at all */
     } else if (statement->kind == STATEMENT_SELECT) {
         plan_select(s, &r, statement->select);
     } else if (statement->kind == STATEMENT_PRAGMA) {
         r.guard = NULL;
+        s->parse.limits = NULL; /* the query that answers it is not the program's */
         pragma = sdb__session_pragma(s->sql, &s->parse, statement);
         if (pragma) plan_select(s, &r, pragma);
     } else if (is_attachment(s)) {
@@ -179,12 +181,13 @@ static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
 static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
 {
     struct sdb_sql *sql = s->sql;
-    sdb_status status = sdb__parse_statement(&s->arena, text, size, &s->parse, out_size);
+    uint32_t most_bytes = sql->depth ? UINT32_MAX : sql->limits[SDB_LIMIT_SQL_BYTES];
+    sdb_status status = sdb__parse_within(&s->arena, text, size, most_bytes, &s->parse, out_size);
 
     if (status == SDB_OK) status = keep_text(s, text, *out_size);
     s->run = (struct run){.sql = sql, .allocator = sql->allocator,
                           .memory_most = sql->options.memory_bytes, .random = &sql->random,
-                          .watch = &sql->watch};
+                          .watch = &sql->watch, .limits = sql->limits};
     if (status == SDB_OK) status = sdb__params_begin(s);
     if (status == SDB_OK) status = sdb__session_look(sql);
     s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
@@ -540,15 +543,17 @@ static sdb_status begin(struct sdb_stmt *s)
         s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;
     s->row = 0;
     s->returned_at = 0;
+    if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
     if (is_change(s) || is_definition(s)) return run_writing(s);
     if (is_attachment(s)) return run_attachment(s);
     /* what a PRAGMA tells is in its plan */
-    if ((statement->kind != STATEMENT_SELECT && s->settings != s->sql->settings) ||
+    if ((statement->kind != STATEMENT_SELECT &&
+         (!s->is_planned || s->settings != s->sql->settings)) ||
         (statement->kind == STATEMENT_PRAGMA && s->run.runs)) {
         TRY(plan_anew(s));
         statement = s->parse.statement;
     }
-    if (s->is_ignored) return SDB_OK;
+    if (s->is_ignored && s->is_planned) return SDB_OK;
     if (statement->kind == STATEMENT_PRAGMA && statement->expr)
         TRY(sdb__session_set(s->sql, statement));
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)

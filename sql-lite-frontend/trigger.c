@@ -35,8 +35,6 @@ struct triggers {
     struct triggers *deeper;
 };
 
-enum { TRIGGERS_DEEP = 1000 };
-
 /* Is it fired by what an UPDATE sets? */
 static bool is_fired(const struct trigger *t, const struct table *table,
                      enum statement_kind kind, const int *targets, unsigned target_count)
@@ -208,8 +206,6 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
     return SDB_OK;
 }
 
-static sdb_status run_one(struct triggers *t);
-
 static sdb_status run_step(struct run *run, struct step *step)
 {
     sdb_status status;
@@ -229,26 +225,10 @@ static sdb_status run_step(struct run *run, struct step *step)
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status run_deeper(struct triggers *t)
-{
-    struct sdb_sql *sql = t->run->sql;
-    sdb_status status;
-
-    if (sql->trigger_depth == TRIGGERS_DEEP)
-        return FAIL(SDB_LIMIT, "trigger \"%s\" fires itself more than %d deep",
-                    t->again->trigger->name, TRIGGERS_DEEP);
-    if (!t->deeper) TRY(plan_deeper(t));
-    sql->trigger_depth++;
-    status = run_one(t->deeper);
-    sql->trigger_depth--;
-    return status;
-}
-
-static sdb_status run_one(struct triggers *t)
+static sdb_status run_body(struct triggers *t)
 {
     const struct value *value;
 
-    if (t->again) return run_deeper(t);
     if (t->when) {
         t->run->runs++; /* as for a step */
         sdb__arena_reset(&t->eval.texts);
@@ -258,6 +238,18 @@ static sdb_status run_one(struct triggers *t)
     for (struct step *step = t->steps; step && !t->run->ignored; step = step->next)
         TRY(run_step(t->run, step));
     return SDB_OK;
+}
+
+static sdb_status run_one(struct triggers *t)
+{
+    struct sdb_sql *sql = t->run->sql;
+    sdb_status status;
+
+    if (t->again && !t->deeper) TRY(plan_deeper(t));
+    TRY(session_descend(sql));
+    status = run_body(t->again ? t->deeper : t);
+    sql->trigger_depth--;
+    return status;
 }
 
 sdb_status sdb__triggers_run(struct triggers *triggers, enum trigger_time time, bool *out_skip)

@@ -107,6 +107,31 @@ SDB_API void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *c
 /* Does a text end where a statement does: with a semicolon that ends one, or with nothing begun? */
 SDB_API int sdb_sql_is_whole(const char *text, size_t size);
 
+/* ---- limits ------------------------------------------------------------------------------- */
+
+/* What a connection limits, and to how much at first. More is answered with SDB_LIMIT. */
+typedef enum sdb_limit {
+    SDB_LIMIT_VALUE_BYTES = 0,    /* of a text or blob that is written out, bound or made: 1 GiB */
+    SDB_LIMIT_SQL_BYTES = 1,      /* of the text of one statement: 1,000,000,000 */
+    SDB_LIMIT_COLUMNS = 2,        /* of a new table or index, result, SET, GROUP/ORDER BY: 2000 */
+    SDB_LIMIT_EXPR_DEPTH = 3,     /* operations within each other; a SELECT begins anew: 1000 */
+    SDB_LIMIT_COMPOUND_TERMS = 4, /* SELECTs that UNION and its like put together: 500 */
+    SDB_LIMIT_FUNCTION_ARGS = 5,  /* of a call: 127 */
+    SDB_LIMIT_ATTACHED = 6,       /* databases, beside main and temp: 10 */
+    SDB_LIMIT_PATTERN_BYTES = 7,  /* of LIKE and GLOB: 50,000 */
+    SDB_LIMIT_PARAM_NUMBER = 8,   /* the highest: 32,766 */
+    SDB_LIMIT_TRIGGER_DEPTH = 9   /* triggers and foreign keys' actions within each other: 1000 */
+} sdb_limit;
+
+/*
+ * Lowers a limit, or raises it again; more than it was at first means that. It holds for statements
+ * that were prepared before, too, from their next run. What is there stays, and can be read:
+ * definitions, values, attached databases. SDB_INVALID: there is no such limit.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_sql_set_limit(sdb_sql *sql, sdb_limit which, uint64_t most);
+/* What it is now; 0 also if there is no such limit. */
+SDB_API uint64_t sdb_sql_limit(const sdb_sql *sql, sdb_limit which);
+
 /* ---- statements --------------------------------------------------------------------------- */
 
 /*
@@ -138,7 +163,7 @@ SDB_API unsigned sdb_stmt_param(const sdb_stmt *stmt, const char *name);
 SDB_API const char *sdb_stmt_param_name(const sdb_stmt *stmt, unsigned number);
 /*
  * Sets parameter `number`, from 1; text (UTF-8) and bytes are copied. They are nothing at first.
- * SDB_INVALID: there is no such parameter, or the statement is running.
+ * SDB_INVALID: there is no such parameter, or the statement is running. SDB_LIMIT: it is too long.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_null(sdb_stmt *stmt, unsigned number);
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_int(sdb_stmt *stmt, unsigned number, int64_t value);

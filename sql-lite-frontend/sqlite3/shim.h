@@ -80,7 +80,7 @@ struct sqlite3 {
     void *needed_context;
     struct shim_collation *collations;
     unsigned steps;        /* that are being done: functions may run statements, too */
-    int limits[12];        /* sqlite3_limit */
+    int instructions;      /* SQLITE_LIMIT_VDBE_OP, which is only remembered */
     void (*told)(void *, const char *); /* sqlite3_trace, with told_context */
     void *told_context;
     unsigned trace_mask;
@@ -118,9 +118,9 @@ int shim_note(sqlite3 *db, sdb_status status);
 int shim_fail(sqlite3 *db, int code, const char *message);
 /* Runs a statement that tidies up; what went wrong before (`code`) stays the last error. */
 void shim_tidy(sqlite3 *db, int code, const char *text);
-/* Highest numbers that a connection begins with. */
-extern const int shim_limits[12];
-enum { LIMIT_LENGTH = 0, LIMIT_TEXT = 1, LIMIT_PARAMS = 9 };
+/* Gives another connection of sdb's the limits that this one has. */
+int shim_pass_limits(sqlite3 *db, sdb_sql *to);
+enum { INSTRUCTIONS_MOST = 250000000 };
 /* As the program wants it: the lower byte, unless it asked for more. */
 int shim_code(const sqlite3 *db);
 /* Zeroed memory; NULL: there is none. */

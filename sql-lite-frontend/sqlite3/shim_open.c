@@ -348,7 +348,7 @@ int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
     (void)pthread_mutex_init(&db->mutex, &how);
     (void)pthread_mutexattr_destroy(&how);
     db->wrong_at = -1;
-    memcpy(db->limits, shim_limits, sizeof db->limits);
+    db->instructions = INSTRUCTIONS_MOST;
     if (vfs && strncmp(vfs, "unix", 4) != 0) {
         (void)shim_fail(db, SQLITE_ERROR, "no such vfs");
         return SQLITE_ERROR;
@@ -421,7 +421,8 @@ int shim_replace(sqlite3 *db, char *temporary)
     if (code != SQLITE_OK) return code;
     code = open_sql(db, d, &sql);
     if (code == SQLITE_OK) {
-        code = move_statements(db, sql);
+        code = shim_pass_limits(db, sql);
+        if (code == SQLITE_OK) code = move_statements(db, sql);
         if (code != SQLITE_OK) sdb_sql_close(sql);
     }
     if (code != SQLITE_OK) {

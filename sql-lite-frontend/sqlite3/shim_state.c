@@ -48,6 +48,8 @@ static const struct phrase phrases[] = {
     {"not authorized to use function %()", "not authorized to use function: %"},
     {"not authorized", "not authorized"},
     {"the number of a row of table", "datatype mismatch"},
+    {"string or blob too big:", "string or blob too big"},
+    {"too many SQL variables:", "too many SQL variables"},
 };
 
 /* Writes `theirs` with the name that stands in `message` where `ours` has %. */
@@ -108,8 +110,8 @@ static int code_of(sdb_status status, const char *message)
     case SDB_CONSTRAINT: return constraint_of(message);
     case SDB_DENIED: return SQLITE_AUTH;
     case SDB_LIMIT:
-        return strstr(message, "1 GiB") || strstr(message, "too big") ? SQLITE_TOOBIG
-                                                                      : SQLITE_ERROR;
+        return strstr(message, "too long") || strstr(message, "too big") ? SQLITE_TOOBIG
+                                                                         : SQLITE_ERROR;
     default: return SQLITE_ERROR;
     }
 }
@@ -275,17 +277,47 @@ void sqlite3_progress_handler(sqlite3 *db, int steps, int (*fn)(void *), void *c
     shim_unlock(db);
 }
 
-const int shim_limits[] = {1 << 30, 1000000000, 2000, 1000, 500, 250000000,
-                           127,     0,          50000, 32766, 1000, 0};
+/* By SQLite's numbers; two of its limits are none of sdb's. */
+enum { INSTRUCTIONS = -1, THREADS = -2, LIMITS = 12 };
+static const int limits[LIMITS] = {
+    SDB_LIMIT_VALUE_BYTES,   SDB_LIMIT_SQL_BYTES,      SDB_LIMIT_COLUMNS,
+    SDB_LIMIT_EXPR_DEPTH,    SDB_LIMIT_COMPOUND_TERMS, INSTRUCTIONS,
+    SDB_LIMIT_FUNCTION_ARGS, SDB_LIMIT_ATTACHED,       SDB_LIMIT_PATTERN_BYTES,
+    SDB_LIMIT_PARAM_NUMBER,  SDB_LIMIT_TRIGGER_DEPTH,  THREADS,
+};
 
-/* Those of texts and of parameters are kept to; what else is lowered is only remembered. */
+int shim_pass_limits(sqlite3 *db, sdb_sql *to)
+{
+    sdb_status status = SDB_OK;
+
+    for (int i = 0; i < LIMITS && status == SDB_OK; i++) {
+        sdb_limit which = (sdb_limit)limits[i];
+
+        if (limits[i] >= 0) status = sdb_sql_set_limit(to, which, sdb_sql_limit(db->sql, which));
+    }
+    return shim_note(db, status);
+}
+
+static int swap_limit(sdb_sql *sql, sdb_limit which, int value)
+{
+    int before = (int)sdb_sql_limit(sql, which);
+
+    return value < 0 || sdb_sql_set_limit(sql, which, (uint64_t)value) == SDB_OK ? before : -1;
+}
+
 int sqlite3_limit(sqlite3 *db, int which, int value)
 {
-    int before;
+    int before = 0;
 
-    if (which < 0 || which >= (int)(sizeof shim_limits / sizeof *shim_limits)) return -1;
-    before = db->limits[which];
-    if (value >= 0) db->limits[which] = value < shim_limits[which] ? value : shim_limits[which];
+    if (!db || !db->sql || which < 0 || which >= LIMITS) return -1;
+    shim_lock(db);
+    if (limits[which] == INSTRUCTIONS) {
+        before = db->instructions;
+        if (value >= 0) db->instructions = value < INSTRUCTIONS_MOST ? value : INSTRUCTIONS_MOST;
+    } else if (limits[which] != THREADS) {
+        before = swap_limit(db->sql, (sdb_limit)limits[which], value);
+    }
+    shim_unlock(db);
     return before;
 }
 

@@ -60,8 +60,6 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     sdb_stmt *stmt;
     int code;
 
-    if (size > (size_t)db->limits[LIMIT_TEXT])
-        return shim_fail(db, SQLITE_TOOBIG, "string or blob too big");
     code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
     for (int asked = 0; code != SQLITE_OK && asked < 100 && ask_for_collation(db); asked++)
         code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
@@ -73,10 +71,6 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     }
     if (tail) *tail = text + used;
     if (!stmt) return SQLITE_OK; /* nothing but blanks */
-    if (sdb_stmt_params(stmt) > (unsigned)db->limits[LIMIT_PARAMS]) {
-        sdb_stmt_free(stmt);
-        return shim_fail(db, SQLITE_ERROR, "too many SQL variables");
-    }
     *out = new_stmt(db, stmt, text, used);
     return *out ? SQLITE_OK : shim_note(db, SDB_NOMEM);
 }
@@ -316,7 +310,7 @@ char *sqlite3_expanded_sql(sqlite3_stmt *stmt)
 {
     sdb_slice text = stmt ? sdb_stmt_show(stmt->stmt) : (sdb_slice){NULL, 0};
 
-    if (!text.data || text.size > (size_t)stmt->db->limits[LIMIT_LENGTH]) return NULL;
+    if (!text.data || text.size > sdb_sql_limit(stmt->db->sql, SDB_LIMIT_VALUE_BYTES)) return NULL;
     return sqlite3_mprintf("%s", (const char *)text.data);
 }
 

@@ -145,7 +145,7 @@ START_TEST(a_long_chain_is_removed_or_refused)
     DO("CREATE INDEX ups ON node(up)");
     DO("WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n WHERE i < 2000) "
        "INSERT INTO node SELECT i, nullif(i - 1, 0) FROM n");
-    ck_assert(strstr(sql_rows(sql, "DELETE FROM node WHERE id = 1"), "SDB_LIMIT: foreign keys"));
+    BALKS("DELETE FROM node WHERE id = 1", "SDB_LIMIT: too many levels");
     GIVES("SELECT count(*) FROM node", "2000");
     DO("DELETE FROM node WHERE id = 1900");
     GIVES("SELECT count(*) FROM node", "1899");

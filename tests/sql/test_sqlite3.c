@@ -514,6 +514,21 @@ START_TEST(patterns_are_those_of_like)
 }
 END_TEST
 
+START_TEST(limits_are_lowered_by_the_numbers_that_sqlite_has)
+{
+    static const int at_first[] = {1 << 30, 1000000000, 2000,  1000, 500, 250000000, 127,
+                                   10,      50000,      32766, 1000, 0,   -1};
+
+    for (int i = 0; i < 13; i++) ck_assert_int_eq(sqlite3_limit(db, i, INT32_MAX), at_first[i]);
+    for (int i = 0; i < 13; i++) ck_assert_int_eq(sqlite3_limit(db, i, 20), at_first[i]);
+    ck_assert_int_eq(sqlite3_limit(db, 0, -1), 20);
+    FAILS(db, "SELECT zeroblob(21)", SQLITE_TOOBIG, "string or blob too big");
+    FAILS(db, "SELECT ?20, ?", SQLITE_ERROR, "too many SQL variables");
+    ck_assert_int_eq(sqlite3_exec(db, "SELECT 1, 2, 3, 4, 5, 6", NULL, NULL, NULL), SQLITE_TOOBIG);
+    RUN(db, "SELECT 1; SELECT 2; SELECT 3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3");
@@ -536,6 +551,7 @@ int main(void)
     tcase_add_test(cases, collations_are_made_when_they_are_needed);
     tcase_add_test(cases, texts_are_given_and_taken_in_utf_16);
     tcase_add_test(cases, patterns_are_those_of_like);
+    tcase_add_test(cases, limits_are_lowered_by_the_numbers_that_sqlite_has);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_sql_limits.c: limits that a connection has lowered hold, and leave its schema alone. */
+#include "tests/sql/sql_memory.h"
+
+#define SCHEMA                                                                                     \
+    "PRAGMA foreign_keys = ON; CREATE TABLE t(a PRIMARY KEY, b CHECK (max(b, 1, 2) + 1), c);"      \
+    "INSERT INTO t VALUES ('abcd', 1, 1), ('efgh', 2, 2); CREATE TABLE two(a, b);"                 \
+    "CREATE TABLE kid(p PRIMARY KEY REFERENCES t ON DELETE CASCADE); CREATE TABLE log(a);"         \
+    "INSERT INTO kid VALUES ('abcd');"                                                             \
+    "CREATE TRIGGER g AFTER DELETE ON kid BEGIN INSERT INTO log VALUES (1 + 1 + 1); END;"          \
+    "CREATE VIEW v AS SELECT max(1, 2, 3) + 1 a, 'long' b UNION SELECT 5, 6"
+
+/* Each needs just so much. */
+static const struct need {
+    sdb_limit which;
+    unsigned count;
+    const char *text;
+} needs[] = {
+    {SDB_LIMIT_VALUE_BYTES, 3, "SELECT 'abc'"},
+    {SDB_LIMIT_VALUE_BYTES, 2, "SELECT x'4142'"},
+    {SDB_LIMIT_VALUE_BYTES, 4, "SELECT 'ab' || 'cd'"},
+    {SDB_LIMIT_VALUE_BYTES, 8, "SELECT hex(a) FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 6, "SELECT quote(a) FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 6, "SELECT replace(a, 'a', 'xyz') FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 9, "SELECT group_concat(a) FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 9, "SELECT group_concat(a) OVER () FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 15, "SELECT json_group_array(a) FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 4, "SELECT median(b), upper(a) FROM t"},
+    {SDB_LIMIT_VALUE_BYTES, 50, "SELECT length(zeroblob(50))"},
+    {SDB_LIMIT_VALUE_BYTES, 50, "SELECT length(randomblob(50))"},
+    {SDB_LIMIT_VALUE_BYTES, 50, "SELECT format('%50d', 1)"},
+    {SDB_LIMIT_SQL_BYTES, 10, "SELECT 1;SELECT 123"},
+    {SDB_LIMIT_COLUMNS, 3, "SELECT * FROM t"},
+    {SDB_LIMIT_COLUMNS, 3, "SELECT a FROM t ORDER BY a, b, c"},
+    {SDB_LIMIT_COLUMNS, 3, "SELECT a FROM t GROUP BY a, b, c"},
+    {SDB_LIMIT_COLUMNS, 2, "UPDATE t SET b = 1, c = 2"},
+    {SDB_LIMIT_COLUMNS, 3, "UPDATE t SET b = 1 RETURNING *"},
+    {SDB_LIMIT_COLUMNS, 3, "CREATE TABLE u(a, b, c)"},
+    {SDB_LIMIT_COLUMNS, 3, "CREATE TABLE u AS SELECT * FROM t"},
+    {SDB_LIMIT_COLUMNS, 2, "CREATE INDEX i ON t(b, c)"},
+    {SDB_LIMIT_COLUMNS, 3, "ALTER TABLE two ADD c"},
+    {SDB_LIMIT_EXPR_DEPTH, 3, "SELECT 1 + 2 + 3 + 4"},
+    {SDB_LIMIT_EXPR_DEPTH, 2, "SELECT CASE WHEN 1 THEN 2 ELSE 3 + 4 END"},
+    {SDB_LIMIT_COMPOUND_TERMS, 3, "SELECT 1 UNION SELECT 2 UNION VALUES (3), (4)"},
+    {SDB_LIMIT_COMPOUND_TERMS, 2, "CREATE VIEW w AS SELECT 1 UNION SELECT 2"},
+    {SDB_LIMIT_FUNCTION_ARGS, 3, "SELECT max(1, 2, 3)"},
+    {SDB_LIMIT_FUNCTION_ARGS, 2, "SELECT group_concat(a, '' ORDER BY b, c) FROM t"},
+    {SDB_LIMIT_FUNCTION_ARGS, 2, "SELECT * FROM generate_series(1, 2)"},
+    {SDB_LIMIT_ATTACHED, 1, "ATTACH ':memory:' AS other"},
+    {SDB_LIMIT_PATTERN_BYTES, 3, "SELECT 'a' LIKE 'ab%'"},
+    {SDB_LIMIT_PATTERN_BYTES, 3, "SELECT a FROM t WHERE a GLOB 'ab*'"},
+    {SDB_LIMIT_PARAM_NUMBER, 8, "SELECT ?7, :next"},
+    {SDB_LIMIT_TRIGGER_DEPTH, 1, "DELETE FROM kid"},
+    {SDB_LIMIT_TRIGGER_DEPTH, 2, "DELETE FROM t"},
+};
+
+START_TEST(a_limit_allows_so_much_and_no_more)
+{
+    const struct need *n = &needs[_i];
+
+    DO(SCHEMA);
+    if (strncmp(n->text, "SELECT", 6) == 0) /* its plan is kept then */
+        for (int i = 0; i < 3; i++) OK(sdb_sql_exec(sql, n->text, NULL, NULL));
+    OK(sdb_sql_set_limit(sql, n->which, n->count - 1));
+    SAYS(sdb_sql_exec(sql, n->text, NULL, NULL), SDB_LIMIT, "the connection allows");
+    OK(sdb_sql_set_limit(sql, n->which, n->count));
+    OK(sdb_sql_exec(sql, n->text, NULL, NULL));
+}
+END_TEST
+
+START_TEST(it_is_of_one_connection_and_never_higher_than_at_first)
+{
+    sdb_sql *other;
+
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_COLUMNS, 1));
+    BALKS("SELECT 1, 2", "too many columns: the connection allows 1 in one list");
+    OK(sdb_sql_open(db, NULL, &other));
+    ck_assert_str_eq(sql_rows(other, "SELECT 1, 2"), "1|2");
+    sdb_sql_close(other);
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_COLUMNS, UINT64_MAX));
+    ck_assert_uint_eq(sdb_sql_limit(sql, SDB_LIMIT_COLUMNS), 2000);
+    IS(sdb_sql_set_limit(sql, (sdb_limit)15, 1), SDB_INVALID);
+}
+END_TEST
+
+START_TEST(what_was_prepared_before_is_held_to_it)
+{
+    static const char *const texts[] = {"SELECT 1", "DELETE FROM two", "EXPLAIN DELETE FROM t",
+                                        "SAVEPOINT s", "PRAGMA user_version", "DROP TABLE two"};
+    sdb_stmt *stmt;
+
+    DO(SCHEMA);
+    OK(sdb_stmt_prepare(sql, texts[_i], SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_SQL_BYTES, 5));
+    for (int i = 0; i < 2; i++) SAYS(sdb_stmt_step(stmt), SDB_LIMIT, "statement too long");
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_SQL_BYTES, 100));
+    ck_assert_int_ge(sdb_stmt_step(stmt), SDB_OK);
+    sdb_stmt_free(stmt);
+    GIVES("SELECT count(*) FROM t", "2");
+}
+END_TEST
+
+START_TEST(parameters_are_held_to_it)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, "SELECT ?", SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_VALUE_BYTES, 3));
+    OK(sdb_stmt_bind_text(stmt, 1, "abc", 3));
+    IS(sdb_stmt_bind_text(stmt, 1, "abcd", 4), SDB_LIMIT);
+    IS(sdb_stmt_bind_blob(stmt, 1, "abcd", 4), SDB_LIMIT);
+    ck_assert(kv_is(sdb_stmt_show(stmt), "SELECT 'abc'"));
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(what_is_stored_is_read_whatever_they_are)
+{
+    sdb_sql *other;
+
+    for (int i = 0; i < SDB_LIMIT_TRIGGER_DEPTH; i++) OK(sdb_sql_set_limit(sql, (sdb_limit)i, 0));
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_SQL_BYTES, 40));
+    OK(sdb_sql_set_limit(sql, SDB_LIMIT_COLUMNS, 1));
+    OK(sdb_sql_open(db, NULL, &other));
+    OK(sdb_sql_exec(other, SCHEMA, NULL, NULL));
+    sdb_sql_close(other);
+    GIVES("SELECT a FROM t; SELECT b FROM v", "abcd;efgh;long;6");
+    GIVES("SELECT name FROM sqlite_schema LIMIT 1", "t");
+    GIVES("PRAGMA table_info(log); PRAGMA foreign_key_check", "0|a||0|NULL|0");
+    DO("PRAGMA foreign_keys = ON; UPDATE t SET b = 3; ALTER TABLE t RENAME b TO d");
+    GIVES("DELETE FROM t; SELECT a FROM log", "3");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("sql limits");
+    TCase *cases = tcase_create("limits");
+
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_add_loop_test(cases, a_limit_allows_so_much_and_no_more, 0, sizeof needs / sizeof *needs);
+    tcase_add_test(cases, it_is_of_one_connection_and_never_higher_than_at_first);
+    tcase_add_loop_test(cases, what_was_prepared_before_is_held_to_it, 0, 6);
+    tcase_add_test(cases, parameters_are_held_to_it);
+    tcase_add_test(cases, what_is_stored_is_read_whatever_they_are);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
