@@ -151,6 +151,8 @@ struct database {
     char *name; /* NULL: there is none */
     sdb_db *db; /* NULL: nobody has needed it yet (temp) */
     bool is_counted; /* among its SQL connections is this one */
+    bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */
+    sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
 };
 
 /*

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * settings.c: what PRAGMA sets and tells: switches of the connection, numbers that a database keeps
- * for programs, and a few figures of its file.
+ * for programs, how durable its commits are, and a few figures of its file.
  *
  * One that is not known is passed over, as in SQLite: programs set many that mean nothing here.
  */
@@ -12,6 +12,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/nested.h"
 
@@ -39,13 +40,27 @@ static const struct toggle *find_toggle(const char *name)
     return NULL;
 }
 
+/* The number that a PRAGMA is told; `otherwise`: it is told something else, or nothing. */
+static int64_t number_of(const struct expr *x, int64_t otherwise)
+{
+    struct value v = x && sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_int(otherwise);
+
+    return sdb__value_integer(&v);
+}
+
+/* The word that it is told, in quotes or not; NULL: it is something else. */
+static const char *word_of(const struct expr *x)
+{
+    if (x->kind == EXPR_NAME) return x->name;
+    if (x->kind != EXPR_VALUE || x->value.type != VALUE_TEXT) return NULL;
+    return (const char *)x->value.data;
+}
+
 static bool is_on(const struct expr *x)
 {
-    struct value v = sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_null();
-    const char *word = x->kind == EXPR_NAME ? x->name : v.type == VALUE_TEXT ? (const char *)v.data
-                                                                             : NULL;
+    const char *word = word_of(x);
 
-    if (!word) return sdb__value_integer(&v) != 0;
+    if (!word) return number_of(x, 0) != 0;
     return sdb__name_compare(word, "on") == 0 || sdb__name_compare(word, "true") == 0 ||
            sdb__name_compare(word, "yes") == 0 || strtol(word, NULL, 10) != 0;
 }
@@ -81,6 +96,24 @@ static int place_of(const struct sdb_sql *sql, const struct statement *pragma)
     return pragma->schema ? sdb__schema_database(sql->schema, pragma->schema) : DATABASE_MAIN;
 }
 
+static sdb_status no_database(const struct statement *pragma)
+{
+    return FAIL(SDB_INVALID, "there is no database \"%s\"", pragma->schema);
+}
+
+/* Outside of a transaction it is a commit of its own, as durable as the connection wants them. */
+static sdb_status put_setting(struct sdb_sql *sql, int place, const char *name, uint64_t number)
+{
+    const struct database *d = &sql->databases[place];
+    sdb_keyspace *keyspace;
+
+    TRY(sdb_keyspace_open(d->db, SQL_SETTINGS, 0, &keyspace));
+    TRY(sdb_put(sql->txns[place], keyspace, (sdb_slice){name, strlen(name)},
+                (sdb_slice){&number, sizeof number}));
+    if (sql->txns[place] || !d->durability || d->durability == SDB_DURABILITY_NONE) return SDB_OK;
+    return sdb_sync(d->db);
+}
+
 static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *pragma)
 {
     const char *name = kept_name(pragma->name);
@@ -88,29 +121,83 @@ static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *prag
     int place = place_of(sql, pragma);
     struct value v = sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_null();
     uint64_t number = htole64((uint64_t)sdb__value_integer(&v));
-    sdb_keyspace *keyspace;
 
     TRY(sdb__session_may_write(sql));
     if (v.type == VALUE_TEXT) TRY(sdb__value_apply(NULL, AFFINITY_INTEGER, &v));
     if (v.type == VALUE_REAL) v = value_int(sdb__value_integer(&v));
     if (v.type != VALUE_INT || v.i > INT32_MAX || v.i < INT32_MIN)
         return FAIL(SDB_INVALID, "PRAGMA %s wants a number of 32 bits", name);
-    if (place == DATABASES_MOST || !sql->databases[place].db)
-        return FAIL(SDB_INVALID, "there is no database \"%s\"", pragma->schema);
-    TRY(sdb_keyspace_open(sql->databases[place].db, SQL_SETTINGS, 0, &keyspace));
-    return sdb_put(sql->txns[place], keyspace, (sdb_slice){name, strlen(name)},
-                   (sdb_slice){&number, sizeof number});
+    if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
+    return put_setting(sql, place, name, number);
+}
+
+/* ---- durability --------------------------------------------------------------------------- */
+
+/* Of PRAGMA synchronous. Each promises at least what it does in SQLite's WAL mode. */
+enum { LEVEL_OFF, LEVEL_NORMAL, LEVEL_FULL, LEVEL_EXTRA, LEVELS, LEVEL_WORDS = 5 };
+static const struct level {
+    sdb_durability durability;
+    const char *words[LEVEL_WORDS];
+} levels[LEVELS] = {
+    [LEVEL_OFF] = {SDB_DURABILITY_NONE, {"0", "off", "no", "false"}},
+    [LEVEL_NORMAL] = {SDB_DURABILITY_GROUP, {"1", "normal", "on", "yes", "true"}},
+    [LEVEL_FULL] = {SDB_DURABILITY_FULL, {"2", "full"}},
+    [LEVEL_EXTRA] = {SDB_DURABILITY_FULL, {"3", "extra"}},
+};
+
+/* The one that a PRAGMA is told; it may be none that there is. */
+static int64_t find_level(const struct expr *x)
+{
+    const char *word = word_of(x);
+
+    if (!word) return x->kind == EXPR_VALUE && x->value.type == VALUE_INT ? x->value.i : LEVELS;
+    for (int i = 0; i < LEVELS; i++)
+        for (int k = 0; k < LEVEL_WORDS && levels[i].words[k]; k++)
+            if (sdb__name_compare(word, levels[i].words[k]) == 0) return i;
+    return LEVELS;
+}
+
+/* Until the connection has chosen one it is that which the database was opened with. */
+static int level_of(const struct database *d)
+{
+    sdb_durability durability = d->durability || !d->db ? d->durability : sdb__db_durability(d->db);
+
+    for (int i = 0; i < LEVELS; i++)
+        if (levels[i].durability == durability) return d->is_extra ? LEVEL_EXTRA : i;
+    return LEVEL_OFF;
+}
+
+static sdb_status set_level(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int64_t level = find_level(pragma->expr);
+    int place = place_of(sql, pragma);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    if (level < 0 || level >= LEVELS)
+        return FAIL(SDB_INVALID, "PRAGMA synchronous wants OFF, NORMAL, FULL or EXTRA, or 0 to 3");
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "PRAGMA synchronous cannot change within a transaction: COMMIT "
+                    "first");
+    sql->databases[place].durability = levels[level].durability;
+    sql->databases[place].is_extra = level == LEVEL_EXTRA;
+    return SDB_OK;
+}
+
+/* Of one database, or of all. Its modes are all the same: no reader or writer is in the way. */
+static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int place = sdb__schema_database(sql->schema, pragma->schema);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        sdb_db *db = place == DATABASE_ANY || place == i ? sql->databases[i].db : NULL;
+
+        if (db && i != DATABASE_TEMP && !sdb__db_is_readonly(db)) TRY(sdb_checkpoint(db));
+    }
+    return SDB_OK;
 }
 
 /* ---- memory ------------------------------------------------------------------------------- */
-
-/* The number that a PRAGMA is told; `otherwise`: it is told something else, or nothing. */
-static int64_t number_of(const struct expr *x, int64_t otherwise)
-{
-    struct value v = x && sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_int(otherwise);
-
-    return sdb__value_integer(&v);
-}
 
 static bool is_limit(const char *name)
 {
@@ -138,6 +225,9 @@ sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
     const struct toggle *toggle = find_toggle(pragma->name);
     bool *at = toggle ? (bool *)((char *)sql + toggle->at) : NULL;
 
+    if (sdb__name_compare(pragma->name, "wal_checkpoint") == 0) return checkpoint(sql, pragma);
+    if (!pragma->expr) return SDB_OK;
+    if (sdb__name_compare(pragma->name, "synchronous") == 0) return set_level(sql, pragma);
     if (sdb__session_keeps(pragma)) return keep_setting(sql, pragma);
     if (sdb__name_compare(pragma->name, "cache_size") == 0) set_cache(sql, pragma->expr);
     if (is_limit(pragma->name)) sql->options.memory_bytes = limit_of(sql, pragma->expr);
@@ -161,6 +251,15 @@ static struct select *ask_setting(struct parse *p, const char *name, int place)
     (void)snprintf(number, sizeof number, ", %d) AS ", place);
     sdb__text_add(&t, number);
     sdb__text_name(&t, name);
+    return sdb__text_select(p, &t);
+}
+
+/* As SQLite tells of one that has left nothing in the log. */
+static struct select *tell_checkpoint(struct parse *p)
+{
+    struct sql_text t = {.allocator = p->arena->allocator};
+
+    sdb__text_add(&t, "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed");
     return sdb__text_select(p, &t);
 }
 
@@ -206,6 +305,9 @@ struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
         return sdb__catalog_text(p, "encoding", "UTF-8");
     if (sdb__name_compare(name, "journal_mode") == 0) /* whatever is asked for */
         return sdb__catalog_text(p, "journal_mode", "wal");
+    if (sdb__name_compare(name, "wal_checkpoint") == 0) return tell_checkpoint(p);
+    if (!pragma->expr && place < DATABASES_MOST && sdb__name_compare(name, "synchronous") == 0)
+        return sdb__catalog_number(p, "synchronous", level_of(&sql->databases[place]));
     if (!pragma->expr && sql->cache_size && sdb__name_compare(name, "cache_size") == 0)
         return sdb__catalog_number(p, "cache_size", sql->cache_size);
     if (!pragma->expr && place < DATABASES_MOST &&

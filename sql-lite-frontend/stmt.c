@@ -554,8 +554,7 @@ static sdb_status begin(struct sdb_stmt *s)
         statement = s->parse.statement;
     }
     if (s->is_ignored && s->is_planned) return SDB_OK;
-    if (statement->kind == STATEMENT_PRAGMA && statement->expr)
-        TRY(sdb__session_set(s->sql, statement));
+    if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);
     return statement->kind == STATEMENT_REINDEX ? SDB_OK /* an index is always what it should be */

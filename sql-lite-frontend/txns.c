@@ -33,7 +33,10 @@ sdb_status sdb__txns_begin(const struct sdb_sql *sql, unsigned flags, sdb_txn **
 
         if (db)
             status = sdb_txn_begin(db, sdb__db_is_readonly(db) ? SDB_TXN_READ : flags, &txns[i]);
-        if (txns[i]) sdb__txn_hold(txns[i], txn_bytes(sql));
+        if (!txns[i]) continue;
+        sdb__txn_hold(txns[i], txn_bytes(sql));
+        if (sql->databases[i].durability)
+            sdb_txn_set_durability(txns[i], sql->databases[i].durability);
     }
     if (status != SDB_OK) sdb__txns_abort(txns);
     return status;

@@ -16,6 +16,8 @@
  *     with all others: sdb_sql_txn is the transaction that BEGIN began. Write to those keyspaces by
  *     SQL only.
  *   - Foreign keys are kept after PRAGMA foreign_keys = ON, which is off at first, as in SQLite.
+ *   - Commits are as durable as the database's options say, until PRAGMA synchronous chooses
+ *     for a connection: OFF is SDB_DURABILITY_NONE, NORMAL is GROUP, FULL and EXTRA are FULL.
  *   - Temporary tables are in memory. ATTACH adds databases to a connection; a transaction that
  *     changes several is committed in all of them or in none, but for a crash in between.
  *   - What is not there yet: docs/sql.md has the list.

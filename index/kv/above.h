@@ -9,6 +9,7 @@
 
 const sdb_allocator *sdb__db_allocator(const sdb_db *db);
 bool sdb__db_is_readonly(const sdb_db *db);
+sdb_durability sdb__db_durability(const sdb_db *db); /* of commits that choose none */
 const char *sdb__db_path(const sdb_db *db); /* as it was opened */
 /* Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. */
 unsigned sdb__db_count_sql(sdb_db *db, int change);

@@ -569,6 +569,11 @@ const char *sdb__db_path(const sdb_db *db)
     return db->path;
 }
 
+sdb_durability sdb__db_durability(const sdb_db *db)
+{
+    return db->options.durability;
+}
+
 bool sdb__db_is_readonly(const sdb_db *db)
 {
     return db->readonly;

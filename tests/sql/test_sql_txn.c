@@ -32,6 +32,13 @@ static void teardown(void)
     sdb__io_free(io);
 }
 
+static void lose_power(void)
+{
+    sdb_sql_close(sql);
+    db = kv_lose_power(io, &options, db);
+    OK(sdb_sql_open(db, NULL, &sql));
+}
+
 static unsigned count_keyspaces(void)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
@@ -110,9 +117,7 @@ START_TEST(what_was_committed_survives_a_power_failure)
     DO("BEGIN; CREATE TABLE lost(a); INSERT INTO t(b) VALUES('z')");
     OK(sdb_sync(db));
     /* the process dies with the transaction open */
-    sdb_sql_close(sql);
-    db = kv_lose_power(io, &options, db);
-    OK(sdb_sql_open(db, NULL, &sql));
+    lose_power();
     GIVES("SELECT * FROM t WHERE b > 'a'", "1|x;2|y");
     ck_assert_uint_eq(count_keyspaces(), 3);
     kv_check_sound(db);
@@ -363,6 +368,38 @@ START_TEST(planning_may_run_out_of_memory_anywhere)
 }
 END_TEST
 
+START_TEST(synchronous_is_of_one_database_of_a_connection)
+{
+    GIVES("PRAGMA synchronous; PRAGMA synchronous = extra; PRAGMA synchronous", "2;3");
+    DO("ATTACH ':memory:' AS other; PRAGMA synchronous = 'Normal'");
+    GIVES("PRAGMA synchronous; PRAGMA other.synchronous", "1;2");
+    GIVES("PRAGMA other.synchronous(0); PRAGMA synchronous; PRAGMA other.synchronous", "1;0");
+    BALKS("PRAGMA synchronous = ful", "OFF, NORMAL");
+    BALKS("PRAGMA synchronous = NULL", "OFF, NORMAL");
+    BALKS("PRAGMA none.synchronous = 1", "no database");
+    BALKS("PRAGMA none.wal_checkpoint", "no database");
+    BALKS("BEGIN; PRAGMA synchronous = OFF", "within a transaction");
+}
+END_TEST
+
+START_TEST(commits_are_as_durable_as_synchronous_says)
+{
+    DO("CREATE TABLE t(a); PRAGMA synchronous = OFF; INSERT INTO t VALUES (1)");
+    GIVES("BEGIN; INSERT INTO t VALUES (2); PRAGMA wal_checkpoint; COMMIT", "0|0|0");
+    options.durability = SDB_DURABILITY_NONE;
+    lose_power();
+    GIVES("SELECT a FROM t; PRAGMA synchronous", "1;0");
+    DO("PRAGMA synchronous = FULL; INSERT INTO t VALUES (3)");
+    lose_power();
+    DO("PRAGMA synchronous = EXTRA; PRAGMA user_version = 7");
+    lose_power();
+    GIVES("PRAGMA synchronous = NORMAL; INSERT INTO t VALUES (4); INSERT INTO t VALUES (5);"
+          "PRAGMA main.wal_checkpoint(TRUNCATE)", "0|0|0");
+    lose_power();
+    GIVES("SELECT a FROM t; PRAGMA user_version", "1;3;4;5;7");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sql_txn");
@@ -384,6 +421,8 @@ int main(void)
     tcase_add_test(cases, a_transaction_may_be_serializable);
     tcase_add_test(cases, without_memory_nothing_is_half_done);
     tcase_add_loop_test(cases, planning_may_run_out_of_memory_anywhere, 0, 4);
+    tcase_add_test(cases, synchronous_is_of_one_database_of_a_connection);
+    tcase_add_test(cases, commits_are_as_durable_as_synchronous_says);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
