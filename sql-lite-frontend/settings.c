@@ -120,7 +120,6 @@ static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *prag
     const struct expr *x = pragma->expr;
     int place = place_of(sql, pragma);
     struct value v = sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_null();
-    uint64_t number = htole64((uint64_t)sdb__value_integer(&v));
 
     TRY(sdb__session_may_write(sql));
     if (v.type == VALUE_TEXT) TRY(sdb__value_apply(NULL, AFFINITY_INTEGER, &v));
@@ -128,7 +127,7 @@ static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *prag
     if (v.type != VALUE_INT || v.i > INT32_MAX || v.i < INT32_MIN)
         return FAIL(SDB_INVALID, "PRAGMA %s wants a number of 32 bits", name);
     if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
-    return put_setting(sql, place, name, number);
+    return put_setting(sql, place, name, htole64((uint64_t)v.i));
 }
 
 /* ---- durability --------------------------------------------------------------------------- */

@@ -412,6 +412,13 @@ START_TEST(lists_may_be_long)
 }
 END_TEST
 
+START_TEST(a_setting_is_the_number_that_was_judged)
+{
+    GIVES("PRAGMA user_version = '1e3'; PRAGMA user_version", "1000");
+    GIVES("PRAGMA user_version = '50000000000e-9'; PRAGMA user_version", "50");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -446,6 +453,7 @@ int main(void)
     tcase_add_test(cases, a_change_is_of_the_rows_that_it_names);
     tcase_add_test(cases, an_upsert_finds_its_index_and_removes_no_row);
     tcase_add_test(cases, lists_may_be_long);
+    tcase_add_test(cases, a_setting_is_the_number_that_was_judged);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
