@@ -4,7 +4,8 @@
  *
  * Idea: a definition is its text, so it is the text that is changed, at the places where the parser
  *   saw the name: in the table itself, its indexes, and the foreign keys of others. No row is
- *   touched, but by DROP COLUMN: a row from before a column was added has the column's DEFAULT.
+ *   touched, but by DROP COLUMN, and see needs_writing: a row from before a column was added has
+ *   the column's DEFAULT.
  * Not here: names within views and triggers (rename.c).
  */
 #include <stdlib.h>
@@ -363,6 +364,18 @@ static const char *end_of_words(const char *text, const char *end)
     return last;
 }
 
+/*
+ * Rows from before a column read its DEFAULT as it stands. If a STRICT table would store it in
+ * another form, or not at all, they have to be written anew, and judged, as for what is computed.
+ */
+static bool needs_writing(struct arena *arena, const struct column *c)
+{
+    struct value v = c->missing;
+
+    return c->generated || sdb__strict_take(c->strict, arena, &v) != SDB_OK ||
+           sdb__value_compare(&v, &c->missing, ORDERED_BYTES) != 0;
+}
+
 static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
                              const struct column_definition *column)
 {
@@ -392,13 +405,12 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     sdb__text_add(&kept, name); /* the schema is read anew */
     TRY(sdb__text_keep(&kept, &stmt->arena, &name));
     status = put(stmt, database, table->id, "table", name, name, table->keyspace, text);
+    if (status == SDB_OK && needs_writing(&stmt->arena, &made->columns[made->column_count - 1])) {
+        TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
+        TRY(sdb__ddl_pass(stmt, STATEMENT_WIDEN, column->name, database, name));
+    }
     for (const struct constraint *c = column->constraints.first; c && status == SDB_OK;
          c = c->next) {
-        if (c->kind == CONSTRAINT_GENERATED) {
-            status = sdb__session_schema(stmt->sql, stmt->run.txns);
-            if (status == SDB_OK)
-                status = sdb__ddl_pass(stmt, STATEMENT_WIDEN, column->name, database, name);
-        }
         if (c->kind != CONSTRAINT_CHECK) continue;
         status = find_row(stmt, database, name, stmt->parse.text + c->at, c->size, &broken);
         if (status == SDB_OK && broken)

@@ -150,6 +150,16 @@ START_TEST(views_and_triggers_mind_only_what_they_mean)
 }
 END_TEST
 
+START_TEST(a_strict_table_judges_the_default_that_its_rows_get)
+{
+    DO("CREATE TABLE s(a INT) STRICT; INSERT INTO s VALUES (1)");
+    BALKS("ALTER TABLE s ADD b INT DEFAULT 'x'", "cannot store TEXT value in INT column s.b");
+    BALKS("ALTER TABLE s ADD b DATE DEFAULT 'soon'", "cannot store 'soon'");
+    DO("ALTER TABLE s ADD b INT DEFAULT '2'; ALTER TABLE s ADD c DECIMAL(5, 2) DEFAULT '1.5'");
+    GIVES("INSERT INTO s(a) VALUES (3); SELECT * FROM s", "1|2|1.50;3|2|1.50");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -164,6 +174,7 @@ int main(void)
     tcase_add_test(cases, views_and_triggers_follow);
     tcase_add_test(cases, what_cannot_follow_is_told);
     tcase_add_test(cases, views_and_triggers_mind_only_what_they_mean);
+    tcase_add_test(cases, a_strict_table_judges_the_default_that_its_rows_get);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
