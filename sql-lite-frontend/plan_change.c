@@ -406,7 +406,9 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     planner->next_source = r->next_source;
     c->old = sdb__plan_alloc(planner, c->writer->table->column_count + 1, sizeof *c->old);
     if (c->kind <= STATEMENT_DELETE &&
-        sdb__references_plan(planner, c->writer->table, &c->writer->references) != SDB_OK)
+        sdb__references_plan(planner, c->writer->table,
+                             c->kind == STATEMENT_UPDATE ? c->targets : NULL, c->target_count,
+                             &c->writer->references) != SDB_OK)
         return NULL;
     if (!c->old || !plan_triggers(planner, c)) return NULL;
     r->next_source = planner->next_source;

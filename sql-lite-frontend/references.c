@@ -434,36 +434,53 @@ sdb_status sdb__references_note(struct references *references, const struct valu
 
 /* ---- planning ----------------------------------------------------------------------------- */
 
-static sdb_status add_one(struct planner *planner, const struct reference *reference,
-                          const struct table *child, bool of_child, struct references **list)
+/* May an UPDATE of these columns change what a row refers to? */
+static bool is_set(const struct link *l, const int *targets, unsigned count)
+{
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        int column = l->reference->columns[i];
+
+        if (l->child->columns[column].generated) return true;
+        for (unsigned k = 0; k < count; k++)
+            if (column == (targets[k] == ROWID ? l->child->rowid : targets[k])) return true;
+    }
+    return false;
+}
+
+static sdb_status add_one(struct planner *planner, struct link link, bool of_child,
+                          struct references **list)
 {
     struct references *r = sdb__plan_alloc(planner, 1, sizeof *r);
 
     if (!r) return SDB_NOMEM;
     r->run = planner->run;
     r->of_child = of_child;
-    r->link = link_of(planner->schema, child, reference);
-    if (r->link.is_mismatch && of_child)
-        return planner->run->sql->no_triggers ? SDB_OK : mismatch(&r->link);
+    r->link = link;
+    if (link.is_mismatch && planner->run->sql->no_triggers) return SDB_OK; /* it is dropped */
+    if (link.is_mismatch && of_child) return mismatch(&link);
     r->next = *list;
     *list = r;
     return SDB_OK;
 }
 
 sdb_status sdb__references_plan(struct planner *planner, const struct table *table,
-                                struct references **out)
+                                const int *targets, unsigned target_count, struct references **out)
 {
     sdb_status status = SDB_OK;
 
     *out = NULL;
     if (!planner->run->sql->references) return SDB_OK; /* whoever turns it on plans anew */
     if (planner->run->sql->is_judging) return SDB_OK;
-    for (const struct reference *r = table->references; r && status == SDB_OK; r = r->next)
-        status = add_one(planner, r, table, true, out);
+    for (const struct reference *r = table->references; r && status == SDB_OK; r = r->next) {
+        const struct link link = link_of(planner->schema, table, r);
+
+        if (!link.is_mismatch || !targets || is_set(&link, targets, target_count))
+            status = add_one(planner, link, true, out);
+    }
     for (const struct table *t = planner->schema->tables; t; t = t->next)
         for (const struct reference *r = t->references; r && status == SDB_OK; r = r->next)
             if (is_about(t, r, table))
-                status = add_one(planner, r, t, false, out);
+                status = add_one(planner, link_of(planner->schema, t, r), false, out);
     if (status != SDB_OK && planner->p->status == SDB_OK) planner->p->status = status;
     return status;
 }

@@ -15,8 +15,12 @@
 struct references;
 struct sdb_sql;
 
-/* Those that changes of a table may break. *out: NULL: there are none. */
+/*
+ * Those that changes of a table may break. `targets`: the columns that an UPDATE sets; NULL: it is
+ * another change. *out: NULL: there are none.
+ */
 SDB_MUST_USE sdb_status sdb__references_plan(struct planner *planner, const struct table *table,
+                                             const int *targets, unsigned target_count,
                                              struct references **out);
 /* A row has changed, come (old NULL) or gone (row NULL): values of all columns. */
 SDB_MUST_USE sdb_status sdb__references_note(struct references *references,
@@ -32,7 +36,10 @@ unsigned sdb__references_count(const struct table *table);
  */
 struct select *sdb__references_check(struct parse *p, const struct schema *schema,
                                      const char *name);
-/* Deletes the rows of a table that is to be dropped, if others refer to it; it fires nothing. */
+/*
+ * Deletes the rows of a table that is to be dropped, if others refer to it. Its own triggers are
+ * not fired by that; those of the tables that actions change are.
+ */
 SDB_MUST_USE sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table);
 
 /* Asks what was noted; `all`: what is deferred, too. SDB_CONSTRAINT. */

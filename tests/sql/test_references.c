@@ -177,6 +177,18 @@ START_TEST(triggers_hear_of_rows_that_go_with_a_table)
 }
 END_TEST
 
+START_TEST(a_key_without_a_parent_hinders_only_who_needs_it)
+{
+    DO("PRAGMA foreign_keys = OFF; CREATE TABLE kid(id INTEGER PRIMARY KEY REFERENCES gone, p "
+       "REFERENCES mum(none), n); INSERT INTO kid VALUES (1, 2, 3); CREATE TABLE mum AS SELECT 1");
+    GIVES("PRAGMA foreign_keys = ON; UPDATE kid SET n = 4 RETURNING n", "4");
+    BALKS("UPDATE kid SET p = 5", "mismatch");
+    BALKS("UPDATE kid SET rowid = 5", "which is not there");
+    BALKS("DELETE FROM mum", "mismatch");
+    DO("DROP TABLE mum");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("references");
@@ -194,6 +206,7 @@ int main(void)
     tcase_add_test(cases, a_long_chain_is_removed_or_refused);
     tcase_add_test(cases, no_way_round_leaves_an_orphan);
     tcase_add_test(cases, triggers_hear_of_rows_that_go_with_a_table);
+    tcase_add_test(cases, a_key_without_a_parent_hinders_only_who_needs_it);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
