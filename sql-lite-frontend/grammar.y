@@ -513,7 +513,7 @@ expr(A) ::= expr(X) between(N) expr(Y) AND expr(Z). [BETWEEN] {
 in(A) ::= IN(T). { A = (struct word){T, false}; }
 in(A) ::= NOT IN(T). { A = (struct word){T, true}; }
 expr(A) ::= expr(X) in(W) LP exprs_opt(L) RP. [IN] {
-    A = sdb__parse_not(p, W.negated, sdb__parse_list(p, EXPR_IN, W.token, X, L));
+    A = sdb__parse_not(p, W.negated, sdb__parse_in(p, W.token, X, L));
 }
 expr(A) ::= expr(X) in(W) LP select(S) RP. [IN] {
     A = sdb__parse_not(p, W.negated, sdb__parse_select(p, EXPR_IN, W.token, X, S));
@@ -1044,7 +1044,7 @@ static bool is_window_clause(const struct parse *p)
     return code != TK_AS && code > 0 && next_word(p, &at) == TK_AS;
 }
 
-/* LATERAL (SELECT …): otherwise it is a name, too. */
+/* LATERAL (SELECT …), f(…) FILTER (WHERE …): otherwise they are names, too. */
 static bool is_before_lp(const struct parse *p)
 {
     const char *at = p->at;

@@ -339,6 +339,13 @@ struct expr *sdb__parse_select(struct parse *p, enum expr_kind kind, struct toke
     return x;
 }
 
+struct expr *sdb__parse_in(struct parse *p, struct token at, struct expr *x, struct items list)
+{
+    if (list.count == 1 && list.first->expr->kind == EXPR_SELECT)
+        return sdb__parse_select(p, EXPR_IN, at, x, list.first->expr->select);
+    return sdb__parse_list(p, EXPR_IN, at, x, list);
+}
+
 struct with *sdb__parse_with(struct parse *p, struct with *list, struct with *with)
 {
     for (const struct with *w = list; w; w = w->next)

@@ -127,6 +127,8 @@ struct expr *sdb__parse_list(struct parse *p, enum expr_kind kind, struct token 
 struct with *sdb__parse_with(struct parse *p, struct with *list, struct with *with);
 struct expr *sdb__parse_select(struct parse *p, enum expr_kind kind, struct token at,
                                struct expr *left, struct select *select);
+/* x IN (list). A list of nothing but a (SELECT …) means all of its rows. */
+struct expr *sdb__parse_in(struct parse *p, struct token at, struct expr *x, struct items list);
 struct expr *sdb__parse_between(struct parse *p, struct expr *x, struct expr *low,
                                 struct expr *high);
 /* x LIKE pattern ESCAPE escape, which may be NULL. */

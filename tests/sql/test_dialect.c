@@ -419,6 +419,13 @@ START_TEST(a_setting_is_the_number_that_was_judged)
 }
 END_TEST
 
+START_TEST(a_select_behind_in_may_have_more_parentheses)
+{
+    GIVES("SELECT 2 IN ((VALUES (1), (2))), 5 NOT IN (((SELECT 1 WHERE 0)))", "1|1");
+    GIVES("SELECT 2 IN ((VALUES (1), (2)), 3), (1, 2) IN ((VALUES (0, 0), (1, 2)))", "0|1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -454,6 +461,7 @@ int main(void)
     tcase_add_test(cases, an_upsert_finds_its_index_and_removes_no_row);
     tcase_add_test(cases, lists_may_be_long);
     tcase_add_test(cases, a_setting_is_the_number_that_was_judged);
+    tcase_add_test(cases, a_select_behind_in_may_have_more_parentheses);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
