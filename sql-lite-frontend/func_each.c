@@ -98,7 +98,7 @@ static sdb_status list_one(struct listing *l, struct json piece, const struct pl
     TRY(sdb__rowset_copy(l->rows, l->call.run, (const struct value[]){
         place->key, value, value_text(type, strlen(type)), nested ? value_null() : value,
         value_int(id), place->parent < 0 ? value_null() : value_int(place->parent), place->full,
-        place->path}));
+        place->path, value_int((int64_t)l->rows->count)}));
     if (!l->deep || !nested) {
         l->next += count_ids(piece);
         return SDB_OK;

@@ -63,7 +63,7 @@ static sdb_status put_value(const struct call *call, struct grown *g, const stru
     if (v->type == VALUE_TEXT && v->subtype != SUBTYPE_JSON)
         return sdb__json_string(call, g, v->data, v->size);
     if (v->type == VALUE_REAL && v->r - v->r != 0) /* infinite: what is read as that */
-        return sdb__grown_add(call, g, v->r > 0 ? "9e999" : "-9e999", v->r > 0 ? 5 : 6);
+        return sdb__grown_add(call, g, v->r > 0 ? "9.0e+999" : "-9.0e+999", v->r > 0 ? 8 : 9);
     TRY(sdb__value_to_text(call->arena, v, &text));
     return sdb__grown_add(call, g, text.data, text.size);
 }
@@ -274,8 +274,10 @@ static sdb_status follow(ARGS, bool plain)
     }
     status = find(call, document, &made, &place);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    if (plain) return sdb__json_value(call, place.value, out);
-    return give(call, place.value, out);
+    if (!plain) return give(call, place.value, out);
+    TRY(sdb__json_value(call, place.value, out));
+    out->subtype = 0; /* an array or object is a text like another */
+    return SDB_OK;
 }
 
 static sdb_status f_arrow(ARGS) { return follow(call, args, count, out, false); }

@@ -249,8 +249,8 @@ static bool read_index(const char **at, const char *end, struct json_step *out)
     for (; *at < end && **at >= '0' && **at <= '9'; ++*at)
         if (n < INT32_MAX) n = n * 10 + **at - '0';
     if (*at >= end || *(*at)++ != ']') return false;
-    out->number = back ? -n : n;
-    return !back || n > 0;
+    out->number = !back ? n : n ? -n : INT64_MAX; /* #-0 is # */
+    return true;
 }
 
 bool sdb__json_step(const char **at, const char *end, struct json_step *out)

@@ -149,11 +149,11 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
 static const struct row_function *find_function(const char *name)
 {
     static const char *const json[] = {"key", "value", "type", "atom", "id", "parent", "fullkey",
-                                       "path"};
+                                       "path", NULL};
     static const char *const series[] = {"value"};
     static const struct row_function functions[] = {
-        {"json_each", 1, 2, json, 8, sdb__json_each, false, NULL},
-        {"json_tree", 1, 2, json, 8, sdb__json_each, true, NULL},
+        {"json_each", 1, 2, json, 9, sdb__json_each, false, NULL},
+        {"json_tree", 1, 2, json, 9, sdb__json_each, true, NULL},
         {"generate_series", 1, 3, series, 1, NULL, 0, NULL},
     };
 
@@ -179,7 +179,9 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     source->function = f;
     source->columns = sdb__parse_alloc(r->p, f->width * sizeof *source->columns);
     for (unsigned i = 0; r->p->status == SDB_OK && i < f->width; i++) {
-        source->columns[i] = (struct fact){.name = f->columns[i]};
+        const struct fact number = {.name = "", .affinity = AFFINITY_INTEGER, .hidden = true};
+
+        source->columns[i] = f->columns[i] ? (struct fact){.name = f->columns[i]} : number;
         source->column_count = i + 1;
     }
 }

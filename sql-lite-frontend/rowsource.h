@@ -11,7 +11,7 @@ enum { ROW_FUNCTION_ROWS = 10 }; /* that one is thought to give */
 struct row_function {
     const char *name;
     unsigned least, most; /* arguments */
-    const char *const *columns;
+    const char *const *columns; /* one that is NULL is the rowid */
     unsigned width;
     /* Adds all rows, which are copied. NULL: a series. */
     sdb_status (*list)(struct run *run, struct rowset *rows, const struct value *const *args,

@@ -37,7 +37,7 @@ END_TEST
 START_TEST(documents_are_made)
 {
     GIVES("SELECT json_object('a', 1, 'b', json_array(1, 'x\"y', NULL, json('{}'), -9e999))",
-          "{\"a\":1,\"b\":[1,\"x\\\"y\",null,{},-9e999]}");
+          "{\"a\":1,\"b\":[1,\"x\\\"y\",null,{},-9.0e+999]}");
     GIVES("SELECT json_group_array(x), json_group_object('k' || x, x) FROM (SELECT 1 x UNION "
           "SELECT 2)", "[1,2]|{\"k1\":1,\"k2\":2}");
     GIVES("SELECT json_group_object(x, x) FROM (SELECT 1 x UNION SELECT 2.5)",
@@ -139,6 +139,15 @@ START_TEST(a_series_gives_its_numbers_as_they_are_asked_for)
 }
 END_TEST
 
+START_TEST(corners_are_as_sqlite_has_them)
+{
+    GIVES("SELECT json_array('[[1]]' ->> 0, '[[1]]' -> 0)", "[\"[1]\",[1]]");
+    GIVES("SELECT json_extract('[1]', '$[#-0]'), json_set('[1]', '$[#-0]', 2)", "NULL|[1,2]");
+    GIVES("SELECT rowid, atom FROM json_tree('[5,[6]]')", "0|NULL;1|5;2|NULL;3|6");
+    GIVES("SELECT b.rowid FROM json_each('[[7,8],[9]]') a, json_each(a.value) b", "0;1;0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -154,6 +163,7 @@ int main(void)
     tcase_add_test(cases, documents_are_changed);
     tcase_add_test(cases, what_stands_in_a_document_is_rows);
     tcase_add_test(cases, a_series_gives_its_numbers_as_they_are_asked_for);
+    tcase_add_test(cases, corners_are_as_sqlite_has_them);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
