@@ -93,8 +93,9 @@ static bool read_names(struct parse *p, const char *text, struct row_function *o
 
     while (names && *text) {
         size_t size = strcspn(text, ",");
-        char *name = sdb__parse_alloc(p, size + 1);
+        char *name = sdb__parse_array(p, size + 1, 1);
 
+        if (!name) return false;
         memcpy(name, text, size);
         names[out->width++] = name;
         text += size + (text[size] == ',');

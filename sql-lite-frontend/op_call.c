@@ -177,7 +177,7 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
         return;
     }
     source->function = f;
-    source->columns = sdb__parse_alloc(r->p, f->width * sizeof *source->columns);
+    source->columns = sdb__parse_array(r->p, f->width, sizeof *source->columns);
     for (unsigned i = 0; r->p->status == SDB_OK && i < f->width; i++) {
         const struct fact number = {.name = "", .affinity = AFFINITY_INTEGER, .hidden = true};
 

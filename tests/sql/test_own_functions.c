@@ -442,6 +442,35 @@ START_TEST(what_rows_are_not_is_told)
 }
 END_TEST
 
+START_TEST(long_lists_of_columns_may_find_no_memory)
+{
+    static char names[40000];
+    sdb_function f = {.size = sizeof f, .name = "vast", .rows = gives_nothing, .columns = names};
+    struct kv_ledger ledger = {.left = -1};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status = SDB_NOMEM;
+    sdb_stmt *stmt = NULL;
+
+    for (size_t i = 0; i + 1 < sizeof names; i++) names[i] = i < 1000 && i % 2 ? ',' : 'a';
+    close_memory();
+    options.allocator = &allocator;
+    options.flags = SDB_OPEN_NO_THREADS;
+    OK(sdb_open(":memory:", &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    OK(sdb_sql_define(sql, &f));
+    for (long n = 0; status == SDB_NOMEM; n++) {
+        atomic_store(&ledger.left, n);
+        status = sdb_stmt_prepare(sql, "SELECT 1 FROM vast()", SDB_SQL_WHOLE, &stmt, NULL);
+    }
+    atomic_store(&ledger.left, -1);
+    OK(status);
+    sdb_stmt_free(stmt);
+    close_memory();
+    open_memory();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("own functions");
@@ -460,6 +489,7 @@ int main(void)
     tcase_add_test(cases, functions_give_rows_in_from);
     tcase_add_test(cases, columns_may_depend_on_the_arguments);
     tcase_add_test(cases, what_rows_are_not_is_told);
+    tcase_add_test(cases, long_lists_of_columns_may_find_no_memory);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
