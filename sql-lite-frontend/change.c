@@ -166,6 +166,7 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     const struct upserting *u = c->upserts;
     struct triggers *triggers = c->triggers;
     enum conflict conflict = w->conflict;
+    const int64_t changes = w->eval.run->changes;
     struct value *values = sdb__arena_alloc(&w->eval.texts, count * sizeof *values);
     const struct value *value, *old;
     sdb_status status;
@@ -187,6 +188,7 @@ static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
     w->conflict = CONFLICT_ABORT; /* whatever the INSERT says, or a constraint */
     status = update_row(c, old, values, u->targets, count, returned);
     w->conflict = conflict;
+    c->upserted += w->eval.run->changes - changes;
     c->triggers = triggers;
     return status;
 }
@@ -380,7 +382,7 @@ sdb_status sdb__change_run(struct changer *changer, struct rowset *returned)
     struct list list = {0};
     sdb_status status;
 
-    run->changes = 0;
+    run->changes = changer->upserted = 0;
     run->sql->last_changer = changer;
     changer->is_stale = false;
     TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));

@@ -35,6 +35,7 @@ struct changer {
         struct triggers *triggers; /* of UPDATE */
     } *upserts;
     unsigned upsert_count;
+    int64_t upserted;       /* rows that they have changed in this run */
 };
 
 #endif

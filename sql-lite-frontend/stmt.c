@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
+#include "sql-lite-frontend/changer.h"
 #include "sql-lite-frontend/session.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
@@ -426,7 +427,7 @@ static sdb_status run_writing(struct sdb_stmt *s)
     sql->total_changes = s->run.total_changes;
     sql->last_rowid = s->run.last_rowid;
     if (s->counts && status == SDB_OK) {
-        const struct value count = value_int(s->run.changes);
+        const struct value count = value_int(s->run.changes - s->changer->upserted);
 
         return sdb__rowset_copy(&s->returned, &s->run, &count);
     }

@@ -426,6 +426,14 @@ START_TEST(a_select_behind_in_may_have_more_parentheses)
 }
 END_TEST
 
+START_TEST(rows_that_an_upsert_updates_are_not_told_as_inserted)
+{
+    DO("CREATE TABLE u(a UNIQUE, b); PRAGMA count_changes = ON");
+    GIVES("INSERT INTO u(a) VALUES (1), (1), (2) ON CONFLICT DO UPDATE SET b = 1; SELECT changes()",
+          "2;3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -462,6 +470,7 @@ int main(void)
     tcase_add_test(cases, lists_may_be_long);
     tcase_add_test(cases, a_setting_is_the_number_that_was_judged);
     tcase_add_test(cases, a_select_behind_in_may_have_more_parentheses);
+    tcase_add_test(cases, rows_that_an_upsert_updates_are_not_told_as_inserted);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
