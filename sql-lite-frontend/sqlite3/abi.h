@@ -55,7 +55,8 @@ enum {
 enum { SQLITE_TRACE_STMT = 1, SQLITE_TRACE_PROFILE = 2, SQLITE_TRACE_ROW = 4,
        SQLITE_TRACE_CLOSE = 8 };
 
-enum { SQLITE_UTF8 = 1, SQLITE_DETERMINISTIC = 0x800 };
+enum { SQLITE_UTF8 = 1, SQLITE_UTF16LE, SQLITE_UTF16BE, SQLITE_UTF16 };
+enum { SQLITE_DETERMINISTIC = 0x800 };
 enum { SQLITE_SERIALIZE_NOCOPY = 1, SQLITE_DESERIALIZE_FREEONCLOSE = 1 };
 
 /* ---- connections (shim_open.c, shim_state.c) ---------------------------------------------- */

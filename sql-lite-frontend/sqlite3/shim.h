@@ -165,6 +165,9 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
  */
 void shim_txn_after(sqlite3 *db, bool changed);
 
+/* Binds a text in one of the encodings of UTF-16 (shim_text16.c). */
+sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_t bytes,
+                        int encoding);
 /* Copies a text into one that grows; NULL: no memory. */
 const char *shim_keep(struct shim_text *to, const void *data, size_t size);
 static inline int shim_type(sdb_type type)

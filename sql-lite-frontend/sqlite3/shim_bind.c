@@ -47,10 +47,14 @@ int sqlite3_bind_double(sqlite3_stmt *stmt, int number, double value)
 int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite3_uint64 size,
                         sqlite3_free_fn done, unsigned char encoding)
 {
-    sdb_status status = text ? sdb_stmt_bind_text(stmt->stmt, (unsigned)number, text, size)
-                             : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
+    sdb_status status;
 
-    (void)encoding; /* UTF-8: there is nothing else */
+    if (!text)
+        status = sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
+    else if (encoding >= SQLITE_UTF16LE && encoding <= SQLITE_UTF16)
+        status = shim_bind_16(stmt->stmt, (unsigned)number, text, size, encoding);
+    else
+        status = sdb_stmt_bind_text(stmt->stmt, (unsigned)number, text, size);
     shim_done(done, text);
     return note(stmt, number, status);
 }

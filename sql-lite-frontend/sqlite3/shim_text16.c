@@ -53,18 +53,30 @@ static size_t count_units(const uint16_t *text, size_t most)
     return count;
 }
 
+/* The text need not be aligned. */
+static uint32_t unit_at(const void *text, size_t i, int encoding)
+{
+    const uint8_t *at = (const uint8_t *)text + 2 * i;
+    uint16_t unit;
+
+    if (encoding == SQLITE_UTF16LE) return (uint32_t)at[1] << 8 | at[0];
+    if (encoding == SQLITE_UTF16BE) return (uint32_t)at[0] << 8 | at[1];
+    memcpy(&unit, at, sizeof unit);
+    return unit;
+}
+
 /* Owned: free. */
-static char *to_8(const uint16_t *text, size_t count, size_t *out_size)
+static char *to_8(const void *text, size_t count, int encoding, size_t *out_size)
 {
     size_t size = 0;
     char *to;
 
     to = malloc(3 * count + 1);
     for (size_t i = 0; to && i < count; i++) {
-        uint32_t c = text[i];
+        uint32_t c = unit_at(text, i, encoding);
 
-        if (c - 0xd800 < 0x400 && i + 1 < count && text[i + 1] - 0xdc00u < 0x400)
-            c = 0x10000 + ((c - 0xd800) << 10) + (text[++i] - 0xdc00u);
+        if (c - 0xd800 < 0x400 && i + 1 < count && unit_at(text, i + 1, encoding) - 0xdc00u < 0x400)
+            c = 0x10000 + ((c - 0xd800) << 10) + (unit_at(text, ++i, encoding) - 0xdc00u);
         else if (c - 0xd800 < 0x800)
             c = REPLACEMENT;
         if (c < 0x80) {
@@ -105,7 +117,7 @@ int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt 
                          const void **tail)
 {
     size_t size, most = bytes < 0 ? SIZE_MAX : (size_t)bytes / 2;
-    char *own = text ? to_8(text, count_units(text, most), &size) : NULL;
+    char *own = text ? to_8(text, count_units(text, most), SQLITE_UTF16, &size) : NULL;
     const char *end = own;
     int code;
 
@@ -117,18 +129,26 @@ int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt 
     return code;
 }
 
+sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_t bytes,
+                        int encoding)
+{
+    sdb_status status;
+    size_t size;
+    char *own;
+
+    if (bytes > INT32_MAX) return sdb_stmt_bind_text(stmt, number, text, bytes); /* refused */
+    own = to_8(text, bytes / 2, encoding, &size);
+    status = own ? sdb_stmt_bind_text(stmt, number, own, size) : SDB_NOMEM;
+    free(own);
+    return status;
+}
+
 int sqlite3_bind_text16(sqlite3_stmt *stmt, int number, const void *text, int bytes,
                         sqlite3_free_fn done)
 {
-    size_t size = 0;
-    char *own = !text ? NULL : to_8(text, bytes < 0 ? count_units(text, SIZE_MAX)
-                                                    : (size_t)bytes / 2, &size);
-    int code = text && !own ? SQLITE_NOMEM
-                            : sqlite3_bind_text(stmt, number, own, (int)size, SQLITE_TRANSIENT);
+    size_t size = bytes < 0 && text ? 2 * count_units(text, SIZE_MAX) : (size_t)bytes;
 
-    free(own);
-    shim_done(done, text);
-    return code;
+    return sqlite3_bind_text64(stmt, number, text, size, done, SQLITE_UTF16);
 }
 
 /* What is kept of a column in this form. */
@@ -196,7 +216,7 @@ const void *sqlite3_column_table_name16(sqlite3_stmt *stmt, int column)
 int sqlite3_open16(const void *name, sqlite3 **out)
 {
     size_t size;
-    char *own = name ? to_8(name, count_units(name, SIZE_MAX), &size) : NULL;
+    char *own = name ? to_8(name, count_units(name, SIZE_MAX), SQLITE_UTF16, &size) : NULL;
     int code = name && !own ? SQLITE_NOMEM : sqlite3_open(own, out);
 
     free(own);

@@ -529,6 +529,22 @@ START_TEST(limits_are_lowered_by_the_numbers_that_sqlite_has)
 }
 END_TEST
 
+START_TEST(a_text_is_bound_in_the_encoding_that_is_said)
+{
+    static const uint16_t native[] = {'c', 0xe4};
+    sqlite3_stmt *s;
+
+    ck_assert_int_eq(sqlite3_prepare_v2(db, "SELECT ? || ? || ?", -1, &s, NULL), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_bind_text64(s, 1, "", 1ULL << 63, NULL, SQLITE_UTF16), SQLITE_TOOBIG);
+    ck_assert_int_eq(sqlite3_bind_text64(s, 1, "a\0\xac\x20", 4, NULL, SQLITE_UTF16LE), 0);
+    ck_assert_int_eq(sqlite3_bind_text64(s, 2, "\0b\xd8\x34\xdd\x1e", 6, NULL, SQLITE_UTF16BE), 0);
+    ck_assert_int_eq(sqlite3_bind_text64(s, 3, (const char *)native, 4, NULL, SQLITE_UTF16), 0);
+    ck_assert_int_eq(sqlite3_step(s), SQLITE_ROW);
+    ck_assert_str_eq((const char *)sqlite3_column_text(s, 0), "a€b𝄞cä");
+    ck_assert_int_eq(sqlite3_finalize(s), SQLITE_OK);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3");
@@ -552,6 +568,7 @@ int main(void)
     tcase_add_test(cases, texts_are_given_and_taken_in_utf_16);
     tcase_add_test(cases, patterns_are_those_of_like);
     tcase_add_test(cases, limits_are_lowered_by_the_numbers_that_sqlite_has);
+    tcase_add_test(cases, a_text_is_bound_in_the_encoding_that_is_said);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
