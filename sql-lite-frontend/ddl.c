@@ -49,8 +49,8 @@ sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definitio
 {
     const struct table *table = sdb__schema_table(sql->schema, d->database, d->name);
 
-    if (strlen(d->name) > NAME_MOST || !*d->name)
-        return FAIL(SDB_LIMIT, "a name has 1 to %d bytes", NAME_MOST);
+    if (strlen(d->name) > NAME_MOST)
+        return FAIL(SDB_LIMIT, "a name has at most %d bytes", NAME_MOST);
     if (strncmp(d->name, "sqlite_", 7) == 0)
         return FAIL(SDB_INVALID, "names that begin with sqlite_ are taken: \"%s\"", d->name);
     if (table) return name_taken(d, table->is_view ? "a view" : "a table");

@@ -91,6 +91,7 @@ static unsigned find_column(struct resolver *r, struct expr *x, struct select *c
                 !is_of(s, &s->columns[i], x))
                 continue;
             if (found == s && !is_group(s)) continue; /* the first of two is meant */
+            if (found && s->columns[i].merged && (s->using.first || s->natural)) continue;
             if (!count++) {
                 found = s;
                 at = i;

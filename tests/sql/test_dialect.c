@@ -434,6 +434,15 @@ START_TEST(rows_that_an_upsert_updates_are_not_told_as_inserted)
 }
 END_TEST
 
+START_TEST(odd_names_mean_what_they_do_in_sqlite)
+{
+    DO("CREATE TABLE \"\"(\"\" UNIQUE, b); INSERT INTO \"\" VALUES (1, 2); ANALYZE");
+    GIVES("SELECT \"\".\"\", rowid FROM \"\"; PRAGMA integrity_check", "1|1;ok");
+    GIVES("ALTER TABLE \"\" RENAME TO n; SELECT n.b FROM n JOIN n USING (b)", "2");
+    BALKS("SELECT n.b FROM n JOIN n", "several tables");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -471,6 +480,7 @@ int main(void)
     tcase_add_test(cases, a_setting_is_the_number_that_was_judged);
     tcase_add_test(cases, a_select_behind_in_may_have_more_parentheses);
     tcase_add_test(cases, rows_that_an_upsert_updates_are_not_told_as_inserted);
+    tcase_add_test(cases, odd_names_mean_what_they_do_in_sqlite);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
