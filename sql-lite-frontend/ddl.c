@@ -49,8 +49,8 @@ sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definitio
 {
     const struct table *table = sdb__schema_table(sql->schema, d->database, d->name);
 
-    if (strlen(d->name) > NAME_MOST || !*d->name)
-        return FAIL(SDB_LIMIT, "a name has 1 to %d bytes", NAME_MOST);
+    if (strlen(d->name) > NAME_MOST)
+        return FAIL(SDB_LIMIT, "a name has at most %d bytes", NAME_MOST);
     if (strncmp(d->name, "sqlite_", 7) == 0)
         return FAIL(SDB_INVALID, "names that begin with sqlite_ are taken: \"%s\"", d->name);
     if (table) return name_taken(d, table->is_view ? "a view" : "a table");
@@ -234,6 +234,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     }
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));
@@ -344,6 +345,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     if (d->where && !sdb__expr_walk(d->where, is_steady, stmt->sql)) return unsteady(d->name);
     for (const struct item *i = d->keys.first; i; i = i->next)
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql)) return unsteady(d->name);
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
     TRY(judge_index(stmt, d, table));
     TRY(keep_text(stmt, d->unique ? "CREATE UNIQUE INDEX " : "CREATE INDEX ", &text));
     name = table->name; /* the schema is read anew */

@@ -363,6 +363,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     c->cells = cells;
     names->with = change->with;
     over = sdb__resolve_table(r, change->table, NULL);
+    sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);
     if (r->p->status != SDB_OK) return NULL;
     if (!change->table->table && c->kind <= STATEMENT_DELETE) {
         change->table->table = shape_of(planner, r, change->table, (enum statement_kind)c->kind);
@@ -405,7 +406,9 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     planner->next_source = r->next_source;
     c->old = sdb__plan_alloc(planner, c->writer->table->column_count + 1, sizeof *c->old);
     if (c->kind <= STATEMENT_DELETE &&
-        sdb__references_plan(planner, c->writer->table, &c->writer->references) != SDB_OK)
+        sdb__references_plan(planner, c->writer->table,
+                             c->kind == STATEMENT_UPDATE ? c->targets : NULL, c->target_count,
+                             &c->writer->references) != SDB_OK)
         return NULL;
     if (!c->old || !plan_triggers(planner, c)) return NULL;
     r->next_source = planner->next_source;

@@ -412,6 +412,37 @@ START_TEST(lists_may_be_long)
 }
 END_TEST
 
+START_TEST(a_setting_is_the_number_that_was_judged)
+{
+    GIVES("PRAGMA user_version = '1e3'; PRAGMA user_version", "1000");
+    GIVES("PRAGMA user_version = '50000000000e-9'; PRAGMA user_version", "50");
+}
+END_TEST
+
+START_TEST(a_select_behind_in_may_have_more_parentheses)
+{
+    GIVES("SELECT 2 IN ((VALUES (1), (2))), 5 NOT IN (((SELECT 1 WHERE 0)))", "1|1");
+    GIVES("SELECT 2 IN ((VALUES (1), (2)), 3), (1, 2) IN ((VALUES (0, 0), (1, 2)))", "0|1");
+}
+END_TEST
+
+START_TEST(rows_that_an_upsert_updates_are_not_told_as_inserted)
+{
+    DO("CREATE TABLE u(a UNIQUE, b); PRAGMA count_changes = ON");
+    GIVES("INSERT INTO u(a) VALUES (1), (1), (2) ON CONFLICT DO UPDATE SET b = 1; SELECT changes()",
+          "2;3");
+}
+END_TEST
+
+START_TEST(odd_names_mean_what_they_do_in_sqlite)
+{
+    DO("CREATE TABLE \"\"(\"\" UNIQUE, b); INSERT INTO \"\" VALUES (1, 2); ANALYZE");
+    GIVES("SELECT \"\".\"\", rowid FROM \"\"; PRAGMA integrity_check", "1|1;ok");
+    GIVES("ALTER TABLE \"\" RENAME TO n; SELECT n.b FROM n JOIN n USING (b)", "2");
+    BALKS("SELECT n.b FROM n JOIN n", "several tables");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -446,6 +477,10 @@ int main(void)
     tcase_add_test(cases, a_change_is_of_the_rows_that_it_names);
     tcase_add_test(cases, an_upsert_finds_its_index_and_removes_no_row);
     tcase_add_test(cases, lists_may_be_long);
+    tcase_add_test(cases, a_setting_is_the_number_that_was_judged);
+    tcase_add_test(cases, a_select_behind_in_may_have_more_parentheses);
+    tcase_add_test(cases, rows_that_an_upsert_updates_are_not_told_as_inserted);
+    tcase_add_test(cases, odd_names_mean_what_they_do_in_sqlite);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
