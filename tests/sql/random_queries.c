@@ -12,7 +12,6 @@
  *   leaves nothing open. Queries whose outcome depends on the order of rows are not made: columns
  *   beside GROUP BY, texts put together, sums that overflow. Of those that fail only that counts.
  */
-#include <stdarg.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
@@ -20,32 +19,11 @@
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/abi.h"
+#include "tests/sql/random_text.h"
 
-enum { EACH = 200, TABLES = 4, COLUMNS = 4, TEXT_MOST = 1 << 16, ALIASES = 40, DEEP = 3 };
+enum { EACH = 200, TABLES = 4, COLUMNS = 4, ALIASES = 40, DEEP = 3 };
 
 static sqlite3 *db;
-static uint64_t state;
-static char text[TEXT_MOST];
-static size_t size;
-
-static unsigned dice(unsigned below)
-{
-    state ^= state << 13;
-    state ^= state >> 7;
-    state ^= state << 17;
-    return (unsigned)(state >> 33) % below;
-}
-
-static void add(const char *format, ...) __attribute__((format(printf, 1, 2)));
-static void add(const char *format, ...)
-{
-    va_list arguments;
-
-    va_start(arguments, format);
-    size += (size_t)vsnprintf(text + size, sizeof text - size, format, arguments);
-    va_end(arguments);
-    if (size >= sizeof text) size = sizeof text - 1;
-}
 
 /* What an expression may use: the tables of this query, and of those around it. */
 struct scope {
@@ -440,8 +418,7 @@ int main(int argc, char **argv)
     if (sqlite3_open(":memory:", &db) != SQLITE_OK) return 1;
     if (!only_tells) (void)printf("# %s\n", sqlite3_sourceid());
     for (unsigned long i = wanted ? (wanted - 1) / EACH * EACH : 0; i < count; i++) {
-        state = strtoull(argv[1], NULL, 10) * 1000003 + i + 1;
-        for (int k = 0; k < 5; k++) (void)dice(2);
+        shake(strtoull(argv[1], NULL, 10), i);
         if (i % EACH == 0) make_tables();
         make_query();
         if (!only_tells)
