@@ -203,7 +203,7 @@ run-mutants:
 
 # make crash-soak SOAK_SECONDS=3600: crashes with ever new seeds, for so long.
 crash-soak: tests/crash/crash_explorer$(EXEEXT) tests/crash/kill9$(EXEEXT) \
-  tests/crash/churn$(EXEEXT)
+  tests/crash/churn$(EXEEXT) tests/crash/crash_ddl$(EXEEXT)
 	@sh $(srcdir)/tests/crash/soak.sh
 
 check-suites: all bench/cache_sim $(SUITE_TOOLS)

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/function.h"
 #include "sql-lite-frontend/nested.h"
@@ -359,6 +360,8 @@ static sdb_status drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
                              sdb_keyspace *keyspace)
 {
     TRY(sdb__schema_del(stmt->sql->databases[database].db, stmt->run.txns[database], id));
+    if (keyspace && MUTANT(rows_dropped_before_the_commit) && !stmt->sql->marks)
+        return sdb_keyspace_drop(keyspace);
     return keyspace ? sdb__session_loosen(stmt->sql, database, keyspace) : SDB_OK;
 }
 

@@ -13,6 +13,7 @@
 #include <sdb/id.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
@@ -124,7 +125,7 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)
     sdb_keyspace *keyspace;
     sdb_status status;
 
-    if (is_swept(sql, database)) return SDB_OK;
+    if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
     while ((status = next_keyspace(db, name)) == SDB_OK) {
         if (is_known(sql->schema, database, name)) continue;
         TRY(sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));

@@ -10,12 +10,12 @@
  */
 #include "tests/crash/crash_workload.h"
 
-#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "tests/crash/outage.h"
 
 enum { LENGTH = 60, PARTS = 4, FATES = 10, PLAIN = 6, LYING = 40 };
 
@@ -120,28 +120,12 @@ static void expect_recovery(struct explorer *e, const struct work *w, struct io 
     if (random_below(&e->random, 4) == 0) kv_check_file_sound(io);
 }
 
-/*
- * Lets the power fail during recovery, up to three times, within the `first` steps and then within
- * 30.
- */
 static void cut_recovery(struct explorer *e, const struct work *w, struct io *io, unsigned first)
 {
-    for (int i = 0; i < 3; i++) {
-        sdb_db *db = NULL;
-        sdb_status status;
+    unsigned cuts = outage_cut_recovery(io, &w->options, NULL, first, &e->random);
 
-        sdb__sim_power_off_at(io,
-                              sdb__sim_steps(io) + 1 + random_below(&e->random, i ? 30 : first));
-        status = sdb__db_open(io, KV_PATH, &w->options, &db);
-        if (status == SDB_OK) (void)!sdb_close(db);
-        if (!sdb__sim_is_off(io)) {
-            sdb__sim_power_off_at(io, 0);
-            break;
-        }
-        MUST(sdb__sim_restart(io, random_below(&e->random, 3) ? random_next(&e->random) : 0));
-        e->cut_recoveries++;
-        e->points++;
-    }
+    e->cut_recoveries += cuts;
+    e->points += cuts;
     e->what = "after a cut recovery";
     expect_recovery(e, w, io);
 }
@@ -150,12 +134,9 @@ static void cut_recovery(struct explorer *e, const struct work *w, struct io *io
 static void explore_step(struct explorer *e, const struct work *w)
 {
     for (int i = 0; i < FATES; i++) {
-        struct io *copy;
-        uint64_t seed = i == 0 ? 0 : i == 1 ? UINT64_MAX : random_next(&e->random) | 1;
+        struct io *copy = outage_fate(w->io, i, &e->random, &e->what);
 
-        MUST(sdb__sim_clone(w->io, seed, &copy));
         e->points++;
-        e->what = i == 0 ? "nothing unsynced survives" : i == 1 ? "all survives" : "some survives";
         if (i < PLAIN)
             expect_recovery(e, w, copy);
         else
@@ -330,22 +311,12 @@ START_TEST(a_disk_that_lies_never_passes_a_mixture_for_a_state)
 }
 END_TEST
 
-/*
- * Memory that was freed stays with the process: each recovery asks for the same large pieces, and
- * having the system clear them anew takes longer than the recovery.
- */
-static void keep_memory(void)
-{
-    (void)mallopt(M_MMAP_THRESHOLD, 64 * MIB);
-    (void)mallopt(M_TRIM_THRESHOLD, 256 * MIB);
-}
-
 int main(void)
 {
     Suite *suite = suite_create("crash_explorer");
     TCase *cases = tcase_create("power");
 
-    keep_memory();
+    outage_keep_memory();
     tcase_set_timeout(cases, 600);
     tcase_add_loop_test(cases, what_was_promised_survives_a_crash_at_any_step, 0, PARTS);
     tcase_add_test(cases, a_disk_that_lies_never_passes_a_mixture_for_a_state);

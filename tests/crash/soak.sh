@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# soak.sh: crash_explorer, kill9 and churn in turn, with ever new seeds, for $SOAK_SECONDS seconds
-# (60). `make crash-soak` runs it where they were built. Ends with what was seen; at the first claim
-# that fails, with the seed that repeats it, and status 1.
+# soak.sh: crash_explorer, crash_ddl, kill9 and churn in turn, with ever new seeds, for
+# $SOAK_SECONDS seconds (60). `make crash-soak` runs it where they were built. Ends with what was
+# seen; at the first claim that fails, with the seed that repeats it, and status 1.
 set -u
 seconds=${SOAK_SECONDS:-60}
 end=$(($(date +%s) + seconds))
@@ -32,6 +32,7 @@ while [ "$(date +%s)" -lt $end ]; do
     rounds=$((rounds + 1))
     echo "round $rounds: SEED=$seed"
     run "$seed" tests/crash/crash_explorer CRASH_POINTS=10000
+    [ "$(date +%s)" -lt $end ] && run "$seed" tests/crash/crash_ddl DDL_STEPS=100
     [ "$(date +%s)" -lt $end ] && run "$seed" tests/crash/kill9 ROUNDS=5
     [ "$(date +%s)" -lt $end ] && run "$seed" tests/crash/churn CHURN_HOURS=24
 done
