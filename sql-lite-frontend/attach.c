@@ -99,12 +99,26 @@ static sdb_status enter(struct sdb_sql *sql, int place)
     return sdb__db_count_sql(d->db, 1) == 0 ? sdb__session_sweep(sql, place) : SDB_OK;
 }
 
+/* Its keyspaces go with it. One that is nobody's is found by its next connection. */
+static void forget_loose(struct sdb_sql *sql, int place)
+{
+    for (struct loose **at = &sql->loose, *loose; (loose = *at);) {
+        if (loose->database != place) {
+            at = &loose->next;
+            continue;
+        }
+        *at = loose->next;
+        sdb__mem_free(sql->allocator, loose);
+    }
+}
+
 /* Closes a database, and frees its place. */
 static sdb_status leave(struct sdb_sql *sql, int place)
 {
     const struct database d = sql->databases[place];
     sdb_status status = SDB_OK;
 
+    forget_loose(sql, place);
     sdb_txn_abort(sql->txns[place]);
     sql->txns[place] = NULL;
     sql->databases[place] = (struct database){0};

@@ -462,6 +462,16 @@ static sdb_status find_database(const struct schema *schema, enum statement_kind
     return SDB_OK;
 }
 
+/* A statement that has called a function goes on to write rows and entries as it had planned. */
+static sdb_status judge_callers(const struct sdb_stmt *stmt)
+{
+    for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
+        if (s != stmt && s->steps && !sdb_stmt_reads_only(s))
+            return FAIL(SDB_BUSY, "a function cannot make an index or alter a table while the "
+                        "statement that calls it writes");
+    return SDB_OK;
+}
+
 sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
 {
     struct definition *d = stmt->parse.statement->definition;
@@ -470,6 +480,7 @@ sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
     if (d->lenient && kind >= STATEMENT_DROP_TABLE && kind <= STATEMENT_DROP_TRIGGER &&
         sdb__schema_database(stmt->sql->schema, d->schema) == DATABASES_MOST)
         return SDB_OK; /* nor is there the database */
+    if (kind == STATEMENT_CREATE_INDEX || kind == STATEMENT_ALTER_TABLE) TRY(judge_callers(stmt));
     TRY(find_database(stmt->sql->schema, kind, d));
     if (stmt->parse.params && (stmt->parse.statement->kind != STATEMENT_CREATE_TABLE || !d->select))
         return FAIL(SDB_INVALID, "a definition has no parameters: \"%s\"", d->name);

@@ -114,6 +114,15 @@ struct made {
     struct index *index;
 };
 
+/* All are texts; the last two may be nothing. */
+static bool has_types(const struct value fields[FIELDS])
+{
+    for (int i = 0; i < FIELDS; i++)
+        if (fields[i].type != VALUE_TEXT && (fields[i].type != VALUE_NULL || i < FIELD_KEYSPACE))
+            return false;
+    return true;
+}
+
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
@@ -123,9 +132,7 @@ static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
 
     for (int i = 0; i < FIELDS; i++) at[i] = &fields[i];
     if (key.size != sizeof *out_id ||
-        !sdb__record_get(value.data, value.size, wanted, FIELDS, missing, at) ||
-        fields[FIELD_KIND].type != VALUE_TEXT || fields[FIELD_NAME].type != VALUE_TEXT ||
-        fields[FIELD_TABLE].type != VALUE_TEXT)
+        !sdb__record_get(value.data, value.size, wanted, FIELDS, missing, at) || !has_types(fields))
         return FAIL(SDB_CORRUPT, "an entry of the schema is damaged: run sdb check");
     memcpy(out_id, key.data, sizeof *out_id);
     *out_id = be32toh(*out_id);
@@ -256,6 +263,19 @@ static sdb_status take_table(struct schema *schema, int database, struct parse *
     return SDB_OK;
 }
 
+/* Does a text define what its entry is said to be? */
+static bool defines(const struct statement *statement, const char *kind)
+{
+    switch (statement->kind) {
+    case STATEMENT_CREATE_TABLE:
+        return strcmp(kind, "table") == 0 && !statement->definition->select;
+    case STATEMENT_CREATE_INDEX: return strcmp(kind, "index") == 0;
+    case STATEMENT_CREATE_VIEW: return strcmp(kind, "view") == 0;
+    case STATEMENT_CREATE_TRIGGER: return strcmp(kind, "trigger") == 0;
+    default: return false;
+    }
+}
+
 /* `before`: what the same entry was made into; NULL: it is new, or another one by now. */
 static sdb_status take_entry(sdb_db *db, struct schema *schema, int database, struct made *made,
                              const struct made *before)
@@ -270,8 +290,11 @@ static sdb_status take_entry(sdb_db *db, struct schema *schema, int database, st
     } else if (entry->text) {
         TRY(sdb__parse_statement(p.arena, entry->text, strlen(entry->text), &p, &size));
         made->definition = p.statement->definition;
-        if (!made->definition) return FAIL(SDB_CORRUPT, "its text defines nothing");
+        if (!defines(p.statement, entry->kind) || p.params)
+            return FAIL(SDB_CORRUPT, "its text does not define it");
     }
+    if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")))
+        return FAIL(SDB_CORRUPT, "tables and indexes have a keyspace, and nothing else has");
     if (entry->keyspace)
         TRY(sdb_keyspace_open(db, entry->keyspace, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     if (strcmp(entry->kind, "index") == 0) {
@@ -314,6 +337,16 @@ static sdb_status read_entry(sdb_db *db, struct schema *schema, int database, sd
     return status == SDB_OK || status == SDB_NOMEM ? status : bad_entry(&made.entry);
 }
 
+/* The indexes of constraints come with their table, their keyspaces with entries of their own. */
+static sdb_status judge_constraints(const struct schema *schema)
+{
+    for (const struct table *t = schema->tables; t; t = t->next)
+        for (const struct index *i = t->indexes; i; i = i->next)
+            if (!i->keyspace)
+                return FAIL(SDB_CORRUPT, "the schema has no entry of index \"%s\"", i->name);
+    return SDB_OK;
+}
+
 static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int database,
                            const struct schema *before)
 {
@@ -328,7 +361,8 @@ static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int 
 
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
-    TRY(sdb_cursor_open(txn, keyspace, NULL, &cursor));
+    status = sdb_cursor_open(txn, keyspace, NULL, &cursor);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* made since */
     status = sdb_cursor_seek(cursor, key_of(1, &room), &key, &value);
     while (status == SDB_OK) {
         status = read_entry(db, schema, database, key, value, old, &at);
@@ -353,7 +387,8 @@ static sdb_status read_database(const struct database *from, sdb_txn *txn, struc
     if (!txn) return SDB_OK;
     TRY(keep_string(&schema->arena, sdb__db_path(from->db), &schema->paths[number]));
     TRY(sdb__schema_version(from->db, txn, &schema->versions[number]));
-    return schema->versions[number] ? read_all(from->db, txn, schema, number, before) : SDB_OK;
+    /* also without a number: were it taken for empty, all its keyspaces would be dropped (I3) */
+    return read_all(from->db, txn, schema, number, before);
 }
 
 /* Has more than half of what was parsed gone meanwhile? */
@@ -395,6 +430,7 @@ sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *tx
     if (schema->parsed) {
         schema->parsed->uses++;
         status = read_databases(databases, txns, schema, before);
+        if (status == SDB_OK) status = judge_constraints(schema);
         if (!before) schema->parsed->whole = schema->parsed->arena.used_bytes;
     }
     if (status != SDB_OK) {

@@ -39,7 +39,7 @@ static sdb_status read_sequence(struct writer *w)
     sdb_cursor *cursor;
     sdb_status status;
 
-    if (!w->sequences)
+    if (!w->sequences || w->sequences->is_view)
         return FAIL(SDB_CORRUPT, "table sqlite_sequence is missing, which \"%s\" needs",
                     w->table->name);
     w->sequence_row = 1;

@@ -15,7 +15,8 @@
  * Caveats first.
  *   - A function belongs to its connection, and runs in the thread that steps a statement.
  *   - A call, and what its arguments point to, are good until the function returns.
- *   - It may run statements on its connection, but not define functions.
+ *   - It may run statements on its connection, but not define functions; nor, for a statement that
+ *     writes, CREATE INDEX or ALTER TABLE: SDB_BUSY.
  *   - A CHECK, a view or a trigger may use one: then every connection needs it that uses those.
  *
  * A collation of your own is a function of one argument whose name begins with "collate ". What it

@@ -156,7 +156,8 @@ static sdb_status gather(void *context, const struct btree_leaf *leaf)
     TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, outer.data, outer.size));
     TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, upper.data, upper.size));
     lower = (struct bytes){scan->bound.data, outer.size + lower.size};
-    upper = (struct bytes){scan->bound.data + lower.size, outer.size + upper.size};
+    upper = (struct bytes){lower.size ? lower.data + lower.size : lower.data,
+                           outer.size + upper.size};
     return sdb__versions_walk(versions, scan->keyspace->tree.id, outer, lower,
                               node_is_last(leaf->node) ? NULL : &upper, scan->snapshot->commit,
                               add_version, scan);

@@ -58,7 +58,8 @@ struct sqlite3 {
     struct shim_text wide_message; /* as sqlite3_errmsg16 gave it */
     int wrong_at;
     bool extended, readonly;
-    bool closing;          /* it goes with its last statement */
+    bool closing;          /* it goes with its last statement, or backup */
+    unsigned backups;      /* that read it */
     char *pending;         /* BEGIN and SAVEPOINTs that nothing has needed yet */
     uint64_t seen;         /* database->commits when its transaction began */
     bool writes;           /* it is database->writer, which only it changes then */
@@ -144,8 +145,8 @@ void shim_hook(sqlite3 *db, sdb_sql *sql);
 bool shim_is_reading(const sqlite3 *db);
 /* Forgets which texts were compared, while nothing is being read (shim_collation.c). */
 void shim_collations_forget(sqlite3 *db);
-/* Frees a connection whose statements are gone (shim_open.c). */
-void shim_release(sqlite3 *db);
+/* Unlocks a connection, and frees it if it is closing and nothing needs it (shim_open.c). */
+void shim_let_go(sqlite3 *db);
 /*
  * Has a connection, and its statements, be of another database: a file that goes with it then.
  * What fails leaves it as it was.

@@ -11,8 +11,9 @@
 /* What binding answers: there is no such parameter, or the statement runs. */
 static int note(sqlite3_stmt *stmt, int number, sdb_status status)
 {
-    sqlite3 *db = stmt->db;
+    sqlite3 *db = stmt ? stmt->db : NULL;
 
+    if (!stmt) return SQLITE_MISUSE;
     if (status == SDB_OK) return SQLITE_OK;
     shim_lock(db);
     (void)shim_note(db, status);
@@ -26,11 +27,13 @@ static int note(sqlite3_stmt *stmt, int number, sdb_status status)
 
 int sqlite3_bind_null(sqlite3_stmt *stmt, int number)
 {
+    if (!stmt) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_null(stmt->stmt, (unsigned)number));
 }
 
 int sqlite3_bind_int64(sqlite3_stmt *stmt, int number, sqlite3_int64 value)
 {
+    if (!stmt) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_int(stmt->stmt, (unsigned)number, value));
 }
 
@@ -41,14 +44,16 @@ int sqlite3_bind_int(sqlite3_stmt *stmt, int number, int value)
 
 int sqlite3_bind_double(sqlite3_stmt *stmt, int number, double value)
 {
+    if (!stmt) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_real(stmt->stmt, (unsigned)number, value));
 }
 
 int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite3_uint64 size,
                         sqlite3_free_fn done, unsigned char encoding)
 {
-    sdb_status status = text ? sdb_stmt_bind_text(stmt->stmt, (unsigned)number, text, size)
-                             : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
+    sdb_status status = !stmt  ? SDB_INVALID
+                        : text ? sdb_stmt_bind_text(stmt->stmt, (unsigned)number, text, size)
+                               : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
 
     (void)encoding; /* UTF-8: there is nothing else */
     shim_done(done, text);
@@ -65,8 +70,9 @@ int sqlite3_bind_text(sqlite3_stmt *stmt, int number, const char *text, int size
 int sqlite3_bind_blob64(sqlite3_stmt *stmt, int number, const void *data, sqlite3_uint64 size,
                         sqlite3_free_fn done)
 {
-    sdb_status status = data ? sdb_stmt_bind_blob(stmt->stmt, (unsigned)number, data, size)
-                             : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
+    sdb_status status = !stmt  ? SDB_INVALID
+                        : data ? sdb_stmt_bind_blob(stmt->stmt, (unsigned)number, data, size)
+                               : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
 
     shim_done(done, data);
     return note(stmt, number, status);
@@ -137,12 +143,12 @@ int sqlite3_data_count(sqlite3_stmt *stmt)
 
 const char *sqlite3_column_name(sqlite3_stmt *stmt, int column)
 {
-    return sdb_stmt_name(stmt->stmt, (unsigned)column);
+    return stmt ? sdb_stmt_name(stmt->stmt, (unsigned)column) : NULL;
 }
 
 const char *sqlite3_column_decltype(sqlite3_stmt *stmt, int column)
 {
-    const char *type = sdb_stmt_declared(stmt->stmt, (unsigned)column);
+    const char *type = stmt ? sdb_stmt_declared(stmt->stmt, (unsigned)column) : NULL;
 
     return type && *type ? type : NULL;
 }
@@ -152,6 +158,7 @@ int sqlite3_column_type(sqlite3_stmt *stmt, int column)
 {
     int type;
 
+    if (!stmt) return SQLITE_NULL;
     shim_lock(stmt->db);
     type = shim_type(sdb_stmt_type(stmt->stmt, (unsigned)column));
     shim_unlock(stmt->db);
@@ -162,6 +169,7 @@ sqlite3_int64 sqlite3_column_int64(sqlite3_stmt *stmt, int column)
 {
     sqlite3_int64 value;
 
+    if (!stmt) return 0;
     shim_lock(stmt->db);
     value = sdb_stmt_int(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -177,6 +185,7 @@ double sqlite3_column_double(sqlite3_stmt *stmt, int column)
 {
     double value;
 
+    if (!stmt) return 0;
     shim_lock(stmt->db);
     value = sdb_stmt_real(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -209,6 +218,7 @@ const unsigned char *sqlite3_column_text(sqlite3_stmt *stmt, int column)
     const char *text;
     size_t size;
 
+    if (!stmt) return NULL;
     shim_lock(stmt->db);
     text = keep_column(stmt, (unsigned)column, &size);
     shim_unlock(stmt->db);
@@ -220,6 +230,7 @@ const void *sqlite3_column_blob(sqlite3_stmt *stmt, int column)
     const char *data;
     size_t size;
 
+    if (!stmt) return NULL;
     shim_lock(stmt->db);
     data = keep_column(stmt, (unsigned)column, &size);
     shim_unlock(stmt->db);
@@ -230,6 +241,7 @@ int sqlite3_column_bytes(sqlite3_stmt *stmt, int column)
 {
     int size;
 
+    if (!stmt) return 0;
     shim_lock(stmt->db);
     size = (int)sdb_stmt_text(stmt->stmt, (unsigned)column).size;
     shim_unlock(stmt->db);

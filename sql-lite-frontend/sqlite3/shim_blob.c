@@ -118,6 +118,7 @@ int sqlite3_blob_reopen(sqlite3_blob *blob, sqlite3_int64 row)
 {
     int code;
 
+    if (!blob) return SQLITE_MISUSE;
     shim_lock(blob->db);
     blob->row = row;
     code = load(blob);

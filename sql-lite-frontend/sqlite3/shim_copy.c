@@ -242,7 +242,12 @@ sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 
     }
     b = shim_new(sizeof *b);
     if (b) *b = (sqlite3_backup){.to = to, .from = from, .left = 2, .schema = strdup(from_schema)};
-    if (b && b->schema) return b;
+    if (b && b->schema) {
+        shim_lock(from);
+        from->backups++;
+        shim_unlock(from);
+        return b;
+    }
     free(b);
     (void)shim_note(to, SDB_NOMEM);
     return NULL;
@@ -282,8 +287,12 @@ int sqlite3_backup_finish(sqlite3_backup *backup)
 {
     int code = backup ? backup->code : SQLITE_OK;
 
-    if (backup && backup->left == 1) end_copy(backup);
-    if (backup) free(backup->schema);
+    if (!backup) return code;
+    if (backup->left == 1) end_copy(backup);
+    shim_lock(backup->from);
+    backup->from->backups--;
+    shim_let_go(backup->from);
+    free(backup->schema);
     free(backup);
     return code;
 }

@@ -379,7 +379,7 @@ static void leave(sqlite3 *db)
     db->database = NULL;
 }
 
-void shim_release(sqlite3 *db)
+static void release(sqlite3 *db)
 {
     if (db->trace && db->trace_mask & SQLITE_TRACE_CLOSE)
         (void)db->trace(SQLITE_TRACE_CLOSE, db->trace_context, db, NULL);
@@ -387,6 +387,14 @@ void shim_release(sqlite3 *db)
     (void)pthread_mutex_destroy(&db->mutex);
     free(db->wide_message.data);
     free(db);
+}
+
+void shim_let_go(sqlite3 *db)
+{
+    bool last = db->closing && !db->stmts && !db->backups;
+
+    shim_unlock(db);
+    if (last) release(db);
 }
 
 /* Prepares the connection's statements for another; what fails has changed nothing. */
@@ -441,7 +449,8 @@ int sqlite3_close(sqlite3 *db)
     if (!db) return SQLITE_OK;
     if (db->stmts)
         return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinalized statements");
-    shim_release(db);
+    if (db->backups) return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinished backups");
+    release(db);
     return SQLITE_OK;
 }
 
@@ -449,8 +458,7 @@ int sqlite3_close_v2(sqlite3 *db)
 {
     if (!db) return SQLITE_OK;
     shim_lock(db);
-    db->closing = db->stmts != NULL;
-    shim_unlock(db);
-    if (!db->closing) shim_release(db);
+    db->closing = true;
+    shim_let_go(db);
     return SQLITE_OK;
 }

@@ -213,7 +213,6 @@ int sqlite3_reset(sqlite3_stmt *stmt)
 int sqlite3_finalize(sqlite3_stmt *stmt)
 {
     sqlite3 *db = stmt ? stmt->db : NULL;
-    bool last;
     int code;
 
     if (!stmt) return SQLITE_OK;
@@ -226,9 +225,7 @@ int sqlite3_finalize(sqlite3_stmt *stmt)
     else
         db->stmts = stmt->next;
     free_stmt(stmt);
-    last = db->closing && !db->stmts;
-    shim_unlock(db);
-    if (last) shim_release(db);
+    shim_let_go(db);
     return code;
 }
 

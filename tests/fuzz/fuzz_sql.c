@@ -7,33 +7,12 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sdb/sdb.h>
-#include <sdb/sql.h>
 
-enum { TEXT_MOST = 20000, ROWS_MOST = 1000 };
+#include "tests/fuzz/any_sql.h"
+
+enum { TEXT_MOST = 20000 };
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
-
-static int count_row(void *context, sdb_stmt *stmt)
-{
-    int *rows = context;
-
-    for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) (void)sdb_stmt_text(stmt, i);
-    return ++*rows > ROWS_MOST;
-}
-
-static void run(sdb_sql *sql, const char *text)
-{
-    sdb_stmt *stmt;
-    size_t size;
-
-    while (*text && sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size) == SDB_OK) {
-        int rows = 0;
-
-        while (stmt && sdb_stmt_step(stmt) == SDB_OK && !count_row(&rows, stmt)) continue;
-        sdb_stmt_free(stmt);
-        text += size;
-    }
-}
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {

@@ -4,7 +4,7 @@
 # program SDB makes. The first byte of a seed is the target's own; see its head.
 set -eu
 sdb=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
-for target in dense file filter history import json load log merge sql; do
+for target in dense file filter history import json load log merge shim sql tables; do
     mkdir -p "$2/fuzz_$target"
 done
 out=$(cd "$2" && pwd)
@@ -265,3 +265,48 @@ statement recursion <<'SQL'
 WITH RECURSIVE n(i) AS (VALUES(1) UNION SELECT i % 7 + 1 FROM n) SELECT i, CASE i WHEN 1 THEN
 substr('hello', i, 2) ELSE CAST(i AS TEXT) END, (SELECT max(i) FROM n m WHERE m.i < n.i) FROM n;
 SQL
+
+# ---- forged tables ------------------------------------------------------------------------------
+# bytes NUMBER…
+bytes()
+{
+    for number in "$@"; do printf '%b' "\\0$(printf %o "$number")"; done
+}
+# forge NAME TEXT HOW KEYSPACE ENTRY FIELD PLACE COUNT
+forge()
+{
+    name=$1 text=$2
+    shift 2
+    { bytes "$@"; printf '%b\n' "$text"; } | seed fuzz_tables "$name" 0
+}
+forge text-is-a-number '' 1 0 1 4 1 0
+forge keyspace-not-named '' 1 0 1 3 0 0
+forge keyspace-dropped '' 6 6 0 0 0 0
+forge keyspace-of-another sql/t/1 0 0 4 3 0 99
+forge constraint-without-entry '' 5 0 2 0 0 0
+forge index-is-a-table 'CREATE TABLE tc(a)' 0 0 4 4 0 99
+forge table-is-dropped 'DROP TABLE t' 0 0 1 4 0 99
+forge narrow-sequences 'CREATE TABLE sqlite_sequence(name)' 0 0 3 4 0 99
+forge no-sequences '' 5 0 3 0 0 0
+forge other-columns 'd, c, b UNIQUE, a)' 0 0 1 4 15 99
+forge short-row '' 2 6 1 0 3 99
+forge short-row-key '' 3 6 1 0 3 99
+forge entry-of-no-row '\0100a' 4 7 1 0 0 1
+
+# ---- calls of SQLite's interface: which, on what, a number --------------------------------------
+calls()
+{
+    name=$1
+    shift
+    bytes "$@" >"$out/fuzz_shim/$name"
+}
+calls rows  1 0 2  4 0 11  4 0 22  2 0 0  3 0 1  7 0 0  5 0 0  6 0 0
+calls dropped-while-read  0 0 16  1 0 1  2 0 3  0 0 26  2 0 0  0 0 19  2 0 255
+calls two-writers  0 0 17  0 4 14  9 0 8  0 0 13  0 0 18  0 4 28
+calls functions  8 0 142  1 0 3  2 0 0  0 0 4  0 0 5  0 0 6  8 0 3  2 0 9
+calls blob  10 0 72  10 0 102  13 0 1  10 4 101
+calls no-statement  3 0 1  4 0 21  10 0 3
+calls closed-while-copied  7 8 0  11 0 2  13 0 1  11 4 2  11 4 0
+calls image  1 0 0  12 0 100  2 0 9
+calls indexed-while-written  8 0 151  0 0 13
+calls detached-with-a-loose-keyspace  0 0 20  0 0 33  0 0 22  0 0 34

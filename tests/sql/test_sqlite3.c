@@ -514,6 +514,32 @@ START_TEST(patterns_are_those_of_like)
 }
 END_TEST
 
+START_TEST(no_statement_has_no_values)
+{
+    ck_assert_int_eq(sqlite3_bind_int(NULL, 1, 1), SQLITE_MISUSE);
+    ck_assert_int_eq(sqlite3_bind_text(NULL, 1, strdup("a"), -1, free), SQLITE_MISUSE);
+    ck_assert_int_eq(sqlite3_column_type(NULL, 0), SQLITE_NULL);
+    ck_assert_ptr_null(sqlite3_column_text(NULL, 0));
+    ck_assert_ptr_null(sqlite3_column_name(NULL, 0));
+}
+END_TEST
+
+START_TEST(a_backup_keeps_its_source_open)
+{
+    sqlite3_backup *backup;
+    sqlite3 *from;
+
+    ck_assert_int_eq(sqlite3_open(":memory:", &from), SQLITE_OK);
+    RUN(from, "CREATE TABLE t AS SELECT 7");
+    backup = sqlite3_backup_init(db, "main", from, "main");
+    ck_assert_int_eq(sqlite3_close(from), SQLITE_BUSY);
+    ck_assert_int_eq(sqlite3_close_v2(from), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    ck_assert_int_eq(sqlite3_backup_finish(backup), SQLITE_OK);
+    ck_assert_str_eq(first(db, "SELECT * FROM t"), "7");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3");
@@ -536,6 +562,8 @@ int main(void)
     tcase_add_test(cases, collations_are_made_when_they_are_needed);
     tcase_add_test(cases, texts_are_given_and_taken_in_utf_16);
     tcase_add_test(cases, patterns_are_those_of_like);
+    tcase_add_test(cases, no_statement_has_no_values);
+    tcase_add_test(cases, a_backup_keeps_its_source_open);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -1,8 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_verify.c: PRAGMA integrity_check finds what is wrong with an index, and nothing else. */
+/*
+ * test_verify.c: PRAGMA integrity_check finds what is wrong with an index, and nothing else; a
+ * connection what is wrong with the schema.
+ */
 #include <stdio.h>
 #include <string.h>
 
+#include "sql-lite-frontend/record.h"
 #include "tests/sql/sql_memory.h"
 #include "tests/lib/suite.h"
 
@@ -77,6 +81,46 @@ START_TEST(an_entry_of_no_row_is_found)
 }
 END_TEST
 
+/* The fields of an entry, and what is said of it. NULL: nothing; "": a number. */
+static const char *const forged[][6] = {
+    {"table", "u", "u", "sql/t/1", "", "is damaged"},
+    {"table", "u", "u", "", "CREATE TABLE u(a)", "is damaged"},
+    {"table", "u", "u", NULL, "CREATE TABLE u(a)", "have a keyspace"},
+    {"index", "u", "t", NULL, "CREATE INDEX u ON t(b)", "have a keyspace"},
+    {"table", "u", "u", "sql/u/9", "CREATE TABLE u(a)", "sql/u/9"},
+    {"table", "u", "u", "sql/t/1", "DROP TABLE u", "does not define"},
+    {"index", "u", "t", "sql/t/1", "CREATE TABLE u(a)", "does not define"},
+    {"view", "u", "u", NULL, "CREATE VIEW u AS SELECT ?9", "does not define"},
+    {"table", "u", "u", "sql/t/1", "CREATE TABLE u(a UNIQUE)", "no entry of index"}};
+
+START_TEST(an_entry_of_the_schema_that_cannot_be_is_damage)
+{
+    struct buffer record = {0};
+    struct value fields[5];
+    sdb_sql *other;
+
+    for (int i = 0; i < 5; i++) {
+        const char *text = forged[_i][i];
+
+        fields[i] = !text ? value_null() : *text ? value_text(text, strlen(text)) : value_int(7);
+    }
+    OK(sdb__record_put(&sdb__mem_default, &record, fields, 5));
+    OK(sdb_put(NULL, kv_keyspace(db, "sql/schema"), TEXT("\0\0\0\x09"),
+               (sdb_slice){record.data, record.size}));
+    sdb__buffer_done(&sdb__mem_default, &record);
+    SAYS(sdb_sql_open(db, NULL, &other), SDB_CORRUPT, forged[_i][5]);
+}
+END_TEST
+
+START_TEST(a_schema_without_its_number_keeps_its_tables)
+{
+    sdb_sql_close(sql);
+    OK(sdb_del(NULL, kv_keyspace(db, "sql/schema"), TEXT("\0\0\0\0")));
+    OK(sdb_sql_open(db, NULL, &sql));
+    GIVES("SELECT count(*) FROM t", "4");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("verify");
@@ -86,6 +130,9 @@ int main(void)
     tcase_add_test(cases, what_is_sound_is_ok);
     tcase_add_test(cases, an_entry_that_is_missing_is_found);
     tcase_add_test(cases, an_entry_of_no_row_is_found);
+    tcase_add_loop_test(cases, an_entry_of_the_schema_that_cannot_be_is_damage, 0,
+                        sizeof forged / sizeof *forged);
+    tcase_add_test(cases, a_schema_without_its_number_keeps_its_tables);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
