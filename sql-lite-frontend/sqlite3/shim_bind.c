@@ -11,8 +11,9 @@
 /* What binding answers: there is no such parameter, or the statement runs. */
 static int note(sqlite3_stmt *stmt, int number, sdb_status status)
 {
-    sqlite3 *db = stmt->db;
+    sqlite3 *db = stmt ? stmt->db : NULL;
 
+    if (!stmt) return SQLITE_MISUSE;
     if (status == SDB_OK) return SQLITE_OK;
     shim_lock(db);
     (void)shim_note(db, status);
@@ -26,11 +27,13 @@ static int note(sqlite3_stmt *stmt, int number, sdb_status status)
 
 int sqlite3_bind_null(sqlite3_stmt *stmt, int number)
 {
+    if (!stmt) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_null(stmt->stmt, (unsigned)number));
 }
 
 int sqlite3_bind_int64(sqlite3_stmt *stmt, int number, sqlite3_int64 value)
 {
+    if (!stmt) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_int(stmt->stmt, (unsigned)number, value));
 }
 
@@ -41,6 +44,7 @@ int sqlite3_bind_int(sqlite3_stmt *stmt, int number, int value)
 
 int sqlite3_bind_double(sqlite3_stmt *stmt, int number, double value)
 {
+    if (!stmt) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_real(stmt->stmt, (unsigned)number, value));
 }
 
@@ -49,7 +53,9 @@ int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite
 {
     sdb_status status;
 
-    if (!text)
+    if (!stmt)
+        status = SDB_INVALID;
+    else if (!text)
         status = sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
     else if (encoding >= SQLITE_UTF16LE && encoding <= SQLITE_UTF16)
         status = shim_bind_16(stmt->stmt, (unsigned)number, text, size, encoding);
@@ -69,8 +75,9 @@ int sqlite3_bind_text(sqlite3_stmt *stmt, int number, const char *text, int size
 int sqlite3_bind_blob64(sqlite3_stmt *stmt, int number, const void *data, sqlite3_uint64 size,
                         sqlite3_free_fn done)
 {
-    sdb_status status = data ? sdb_stmt_bind_blob(stmt->stmt, (unsigned)number, data, size)
-                             : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
+    sdb_status status = !stmt  ? SDB_INVALID
+                        : data ? sdb_stmt_bind_blob(stmt->stmt, (unsigned)number, data, size)
+                               : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
 
     shim_done(done, data);
     return note(stmt, number, status);
@@ -141,12 +148,12 @@ int sqlite3_data_count(sqlite3_stmt *stmt)
 
 const char *sqlite3_column_name(sqlite3_stmt *stmt, int column)
 {
-    return sdb_stmt_name(stmt->stmt, (unsigned)column);
+    return stmt ? sdb_stmt_name(stmt->stmt, (unsigned)column) : NULL;
 }
 
 const char *sqlite3_column_decltype(sqlite3_stmt *stmt, int column)
 {
-    const char *type = sdb_stmt_declared(stmt->stmt, (unsigned)column);
+    const char *type = stmt ? sdb_stmt_declared(stmt->stmt, (unsigned)column) : NULL;
 
     return type && *type ? type : NULL;
 }
@@ -156,6 +163,7 @@ int sqlite3_column_type(sqlite3_stmt *stmt, int column)
 {
     int type;
 
+    if (!stmt) return SQLITE_NULL;
     shim_lock(stmt->db);
     type = shim_type(sdb_stmt_type(stmt->stmt, (unsigned)column));
     shim_unlock(stmt->db);
@@ -166,6 +174,7 @@ sqlite3_int64 sqlite3_column_int64(sqlite3_stmt *stmt, int column)
 {
     sqlite3_int64 value;
 
+    if (!stmt) return 0;
     shim_lock(stmt->db);
     value = sdb_stmt_int(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -181,6 +190,7 @@ double sqlite3_column_double(sqlite3_stmt *stmt, int column)
 {
     double value;
 
+    if (!stmt) return 0;
     shim_lock(stmt->db);
     value = sdb_stmt_real(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -213,6 +223,7 @@ const unsigned char *sqlite3_column_text(sqlite3_stmt *stmt, int column)
     const char *text;
     size_t size;
 
+    if (!stmt) return NULL;
     shim_lock(stmt->db);
     text = keep_column(stmt, (unsigned)column, &size);
     shim_unlock(stmt->db);
@@ -224,6 +235,7 @@ const void *sqlite3_column_blob(sqlite3_stmt *stmt, int column)
     const char *data;
     size_t size;
 
+    if (!stmt) return NULL;
     shim_lock(stmt->db);
     data = keep_column(stmt, (unsigned)column, &size);
     shim_unlock(stmt->db);
@@ -234,6 +246,7 @@ int sqlite3_column_bytes(sqlite3_stmt *stmt, int column)
 {
     int size;
 
+    if (!stmt) return 0;
     shim_lock(stmt->db);
     size = (int)sdb_stmt_text(stmt->stmt, (unsigned)column).size;
     shim_unlock(stmt->db);
