@@ -67,7 +67,7 @@ sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value v
         bound = &stmt->bound[number - 1];
         bound->size = 0;
         TRY(sdb__buffer_append(stmt->sql->allocator, bound, value.data, value.size));
-        value.data = bound->data;
+        value.data = value.size ? bound->data : (const uint8_t *)"";
     }
     stmt->run.params[number - 1] = value;
     return SDB_OK;
