@@ -7,7 +7,7 @@ LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS)'
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
   -I$(top_srcdir)/include -DSDB_BUILDING \
   $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS)
-AM_CFLAGS = $(WARNING_CFLAGS) -fvisibility=hidden $(PTHREAD_CFLAGS) $(MODE_CFLAGS)
+AM_CFLAGS = $(WARNING_CFLAGS) -fvisibility=hidden $(CALL_CFLAGS) $(PTHREAD_CFLAGS) $(MODE_CFLAGS)
 AM_LDFLAGS = $(MODE_LDFLAGS) -Wl,--as-needed
 # What most programs here are: tests, which see the inside of the library.
 LDADD = libsdb-internal.la $(TEST_LIBS)

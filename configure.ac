@@ -106,6 +106,7 @@ SDB_PEER([SQLITE], [sqlite3], [sqlite3.h], [sqlite3], [sqlite3_open_v2])
 SDB_PEER([WIREDTIGER], [wiredtiger], [wiredtiger.h], [wiredtiger], [wiredtiger_open])
 # Building blocks to compare with (bench/blocks.c).
 SDB_PEER([CK], [ck], [ck_ring.h], [ck], [ck_epoch_register])
+SDB_PEER([URCU], [liburcu-memb], [urcu/urcu-memb.h], [urcu-memb], [urcu_memb_read_lock])
 SDB_PEER([NSYNC], [], [nsync.h], [nsync], [nsync_mu_lock])
 SDB_PEER([JUDY], [], [Judy.h], [Judy], [JudySLIns])
 SDB_PEER([BLOOM], [], [bloom.h], [bloom], [bloom_init])
@@ -126,9 +127,15 @@ AM_CONDITIONAL([HAVE_SQLITE_FILES], [test "$have_sqlite_files" = yes])
 # Sentences for people are cut where their buffer ends, on purpose: hence -Wno-format-truncation.
 WARNING_CFLAGS=
 m4_foreach_w([flag], [-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -Wmissing-prototypes
-  -Wpointer-arith -Wwrite-strings -Wvla -Wno-format-truncation], [SDB_WARNING(m4_defn([flag]))])
+  -Wpointer-arith -Wwrite-strings -Wvla -Wno-format-truncation],
+  [SDB_FLAG(m4_defn([flag]), [WARNING_CFLAGS])])
 AS_IF([test "$enable_werror" = yes], [WARNING_CFLAGS="$WARNING_CFLAGS -Werror"])
 AC_SUBST([WARNING_CFLAGS])
+# Nobody replaces a function of the library within it, so its own calls need no detour.
+CALL_CFLAGS=
+SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
+SDB_FLAG([-fno-plt], [CALL_CFLAGS])
+AC_SUBST([CALL_CFLAGS])
 
 MODE_CFLAGS= MODE_LDFLAGS= TEST_PATIENCE=5
 AS_IF([test "$enable_sanitizers" != no], [

@@ -1,9 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 # sdb.m4: the three questions that configure asks more than once.
 
-# SDB_WARNING(FLAG): adds FLAG to WARNING_CFLAGS when the compiler knows it. Clang only warns about
+# SDB_FLAG(FLAG, VARIABLE): adds FLAG to VARIABLE when the compiler knows it. Clang only warns about
 # flags it does not know, hence -Werror while asking.
-AC_DEFUN([SDB_WARNING], [
+AC_DEFUN([SDB_FLAG], [
   AS_VAR_PUSHDEF([sdb_known], [sdb_cv_flag_$1])
   AC_CACHE_CHECK([whether $CC knows $1], [sdb_known], [
     sdb_saved_CFLAGS=$CFLAGS
@@ -12,7 +12,7 @@ AC_DEFUN([SDB_WARNING], [
       [AS_VAR_SET([sdb_known], [yes])], [AS_VAR_SET([sdb_known], [no])])
     CFLAGS=$sdb_saved_CFLAGS
   ])
-  AS_VAR_IF([sdb_known], [yes], [WARNING_CFLAGS="$WARNING_CFLAGS $1"])
+  AS_VAR_IF([sdb_known], [yes], [$2="$$2 $1"])
   AS_VAR_POPDEF([sdb_known])
 ])
 

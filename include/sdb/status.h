@@ -16,10 +16,20 @@
 extern "C" {
 #endif
 
+/* Where the compiler can, a call goes straight into the library, not by way of a jump. */
+#if defined(__has_attribute)
+#if __has_attribute(noplt)
+#define SDB_DIRECT __attribute__((noplt))
+#endif
+#endif
+#ifndef SDB_DIRECT
+#define SDB_DIRECT
+#endif
+
 #if defined(SDB_BUILDING) && defined(__GNUC__)
-#define SDB_API __attribute__((visibility("default")))
+#define SDB_API __attribute__((visibility("default"))) SDB_DIRECT
 #else
-#define SDB_API
+#define SDB_API SDB_DIRECT
 #endif
 
 #if defined(__GNUC__)
