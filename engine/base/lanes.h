@@ -51,6 +51,18 @@ static inline unsigned lanes_equal_four(const void *bytes, uint32_t four)
     return lanes_bits((lanes)(lanes_at(bytes) == (lanes)all));
 }
 
+/*
+ * Sets byte `at` to 0 by storing all sixteen: so the store's address is known before `at` is, and
+ * later loads need not wait for that.
+ */
+static inline void lanes_clear(void *bytes, size_t at)
+{
+    static const uint8_t one_set[31] = {[15] = 255};
+    const lanes v = lanes_at(bytes) & ~lanes_at(one_set + 15 - at);
+
+    memcpy(bytes, &v, sizeof v);
+}
+
 /* Those that are `byte` or above. */
 static inline unsigned lanes_from(const void *bytes, uint8_t byte)
 {

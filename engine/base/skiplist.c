@@ -85,6 +85,13 @@ static inline bool set_link(struct skip_node *_Atomic *link, struct skip_node *n
                                                    memory_order_relaxed);
 }
 
+/* A node's key and its link may lie in two lines of memory. NULL is allowed. */
+static inline void bring_near(const struct skip_node *node, unsigned level)
+{
+    __builtin_prefetch(node);
+    __builtin_prefetch((const void *)((uintptr_t)node + skip_node_size(level)));
+}
+
 /*
  * Goes on from *at (NULL: the head) to the last node of the lane below the key, and returns the
  * next one, or NULL. `known` is not below it.
@@ -99,7 +106,8 @@ static inline struct skip_node *advance(const struct skiplist *list, unsigned le
 
         /* It is next, or the one below it is: both come from memory at the same time. */
         if (level)
-            __builtin_prefetch(atomic_load_explicit(&links[level - 1], memory_order_relaxed));
+            bring_near(atomic_load_explicit(&links[level - 1], memory_order_relaxed), level - 1);
+        bring_near(next, level);
         if (!next || next == known || compare(next, key) >= 0) return next;
         *at = next;
     }
@@ -140,9 +148,13 @@ struct skip_node *sdb__skip_find(const struct skiplist *list, uint32_t group, co
                                  size_t size)
 {
     const struct skip_key wanted = skip_key(group, key, size);
-    struct skip_node *before, *node = descend(list, &wanted, &before);
+    struct skip_node *at = NULL, *next = NULL;
 
-    return node && compare(node, &wanted) == 0 ? node : NULL;
+    for (unsigned level = atomic_load_explicit(&list->levels, memory_order_acquire); level-- > 0;) {
+        next = advance(list, level, &wanted, next, &at);
+        if (next && compare(next, &wanted) == 0) return next;
+    }
+    return NULL;
 }
 
 struct skip_node *sdb__skip_find_path(const struct skiplist *list, uint32_t group, const void *key,

@@ -8,6 +8,8 @@
  *
  *     entry  │ node, its links │ value's size │ value, up to a multiple of 8 │ key │
  *
+ *   Those of more than two lanes, a sixteenth, have chunks of their own: most steps of a search are
+ *   among them, and so in few pages.
  * Costs: beside key and value 51 bytes an entry on average; an entry of more than a KiB has a chunk
  *   for itself. Not here: the list (skiplist.c).
  */
@@ -20,6 +22,7 @@
 #include "engine/base/status.h"
 
 enum { CHUNK_FIRST = 4096, CHUNK_MOST = 16 << 20, LARGE = CHUNK_FIRST / 4, ALIGN = 8 };
+enum { TALL = 3 };
 
 struct chunk {
     struct chunk *next;
@@ -32,6 +35,7 @@ struct sdb_skiplist {
     const sdb_allocator *allocator;
     struct skiplist list;
     struct chunk *_Atomic chunks; /* the first one is cut from */
+    struct chunk *_Atomic tall;   /* the same, for entries of TALL lanes or more */
     struct chunk *_Atomic large;  /* of one entry each */
     _Atomic uint64_t bytes;
 };
@@ -89,9 +93,9 @@ static void *take_large(sdb_skiplist *l, size_t size)
 }
 
 /* `size` bytes, a multiple of ALIGN, for as long as the list lasts; or NULL. */
-static void *take(sdb_skiplist *l, size_t size)
+static void *take(sdb_skiplist *l, struct chunk *_Atomic *first, size_t size)
 {
-    struct chunk *chunk = atomic_load(&l->chunks), *another;
+    struct chunk *chunk = atomic_load(first), *another;
 
     if (size > LARGE) return take_large(l, size);
     for (;;) {
@@ -104,7 +108,7 @@ static void *take(sdb_skiplist *l, size_t size)
             capacity = chunk->capacity < CHUNK_MOST ? 2 * chunk->capacity : CHUNK_MOST;
         }
         another = make_chunk(l, capacity, size);
-        if (!another || push(l, &l->chunks, &chunk, another)) return another ? another->data : NULL;
+        if (!another || push(l, first, &chunk, another)) return another ? another->data : NULL;
         sdb__mem_free(l->allocator, another);
     }
 }
@@ -138,6 +142,7 @@ void sdb_skiplist_free(sdb_skiplist *l)
 {
     if (!l) return;
     free_chunks(l, atomic_load(&l->chunks));
+    free_chunks(l, atomic_load(&l->tall));
     free_chunks(l, atomic_load(&l->large));
     sdb__mem_free(l->allocator, l);
 }
@@ -169,7 +174,8 @@ static struct skip_node *make_node(sdb_skiplist *l, sdb_slice key, sdb_slice val
                    key.size, value.size);
         return NULL;
     }
-    node = take(l, (head + room + ALIGN - 1) & ~(size_t)(ALIGN - 1));
+    node = take(l, height < TALL ? &l->chunks : &l->tall,
+                (head + room + ALIGN - 1) & ~(size_t)(ALIGN - 1));
     if (!node) return NULL;
     node->levels = height;
     v = value_of(node);

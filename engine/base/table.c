@@ -8,7 +8,7 @@
  * Invariants: those of table_inner.h.
  * Costs: a line of tags; if the key is there its bucket, and a far key itself.
  * Source: groups with tags: Abseil's Swiss tables, 2017; counting who passed: Bronson & Shi, F14,
- *   2019.
+ *   2019; marks: Boost's unordered_flat_map, 2022.
  * Not here: growing and walks (table_grow.c), locks.
  */
 #include "engine/base/table_inner.h"
@@ -20,9 +20,6 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 
-#define INLINE inline __attribute__((always_inline))
-#define APART __attribute__((noinline))
-
 /* What a search goes by. */
 struct wanted {
     sdb_slice key;
@@ -32,7 +29,7 @@ struct wanted {
 
 /* Where a key is. */
 struct place {
-    struct segment *segment;
+    const struct segment *segment;
     size_t group, at;
 };
 
@@ -120,6 +117,11 @@ static INLINE unsigned candidates(struct place p, const struct wanted *w)
     return found;
 }
 
+static INLINE bool may_be_further(struct place p, const struct wanted *w)
+{
+    return group_at(p)->marks >> mark_of((uint32_t)w->hash) & 1;
+}
+
 static INLINE bool is_wanted(struct place p, const struct wanted *w)
 {
     const struct far_key *far = slot_at(p)->key.far;
@@ -138,7 +140,7 @@ static INLINE bool find(const sdb_table *t, const struct wanted *w, struct place
             out->at = (unsigned)__builtin_ctz(found);
             if (is_wanted(*out, w)) return true;
         }
-        if (!group_at(*out)->passed) break;
+        if (!may_be_further(*out, w)) break;
     }
     return false;
 }
@@ -153,7 +155,7 @@ static INLINE enum sight glance(const sdb_table *t, sdb_slice key, struct place 
 
     *out = place_of(t, &w, 0);
     found = candidates(*out, &w);
-    if (!found) return group_at(*out)->passed ? UNSURE : NOT_THERE;
+    if (!found) return may_be_further(*out, &w) ? UNSURE : NOT_THERE;
     out->at = (unsigned)__builtin_ctz(found);
     return is_wanted(*out, &w) ? THERE : UNSURE;
 }
@@ -187,9 +189,10 @@ void *sdb_table_get(const sdb_table *t, sdb_slice key)
 void sdb__table_near(const sdb_table *t, sdb_slice key)
 {
     struct wanted w = want(t, key);
+    struct place p = place_of(t, &w, 0);
 
-    __builtin_prefetch(group_at(place_of(t, &w, 0)));
-    bring_near(bucket_at(place_of(t, &w, 0)));
+    __builtin_prefetch(group_at(p));
+    bring_near(bucket_at(p));
 }
 
 uint64_t sdb_table_count(const sdb_table *t) { return t->count; }
@@ -204,13 +207,13 @@ static INLINE void enter(sdb_table *t, const struct wanted *w, struct slot slot)
 
     for (uint32_t k = 1; (free = free_of(group_at(p))) == 0; p = place_of(t, w, k++)) {
         assert(k <= t->group_mask); /* I3 */
-        count_passed(group_at(p), 1);
+        pass(p.segment, p.group, (uint32_t)w->hash);
     }
     p.at = (unsigned)__builtin_ctz(free);
     *slot_at(p) = slot;
     bucket_at(p)->sizes[p.at] = (uint8_t)(w->key.size < FAR ? w->key.size : FAR);
     group_at(p)->tags[p.at] = (uint8_t)tags[w->hash >> 56];
-    p.segment->room--;
+    head_of(p.segment)->room--;
     t->count++;
 }
 
@@ -244,7 +247,7 @@ sdb_status sdb_table_put(sdb_table *t, sdb_slice key, void *value, void **out_ol
         slot_at(p)->value = value;
         return SDB_OK;
     }
-    if (!p.segment->room) TRY(sdb__table_grow(t, (uint32_t)w.hash));
+    if (!head_of(p.segment)->room) TRY(sdb__table_grow(t, (uint32_t)w.hash));
     slot.key.word = w.word;
     if (key.size >= FAR && (slot.key.far = make_far(t, key, w.hash)) == NULL) return SDB_NOMEM;
     enter(t, &w, slot);
@@ -255,14 +258,15 @@ sdb_status sdb_table_put(sdb_table *t, sdb_slice key, void *value, void **out_ol
 /* ---- removing ----------------------------------------------------------------------------- */
 
 /* Frees a slot, and returns the value that it had. */
-static INLINE void *vacate(sdb_table *t, struct place p)
+static INLINE void *vacate(sdb_table *t, struct place p, size_t key_size)
 {
     void *value = slot_at(p)->value;
 
-    group_at(p)->tags[p.at] = 0;
-    p.segment->room++;
+    head_of(p.segment)->room++;
     t->count--;
     t->changes++;
+    lanes_clear(group_at(p), p.at);
+    if (key_size >= FAR && !t->borrows) sdb__mem_free(t->allocator, slot_at(p)->key.far);
     return value;
 }
 
@@ -273,14 +277,23 @@ static APART void *del(sdb_table *t, sdb_slice key)
 
     if (!find(t, &w, &p)) return NULL;
     for (uint32_t k = 0; place_of(t, &w, k).group != p.group; k++)
-        count_passed(group_at(place_of(t, &w, k)), -1);
-    if (key.size >= FAR && !t->borrows) sdb__mem_free(t->allocator, slot_at(p)->key.far);
-    return vacate(t, p);
+        unpass(p.segment, place_of(t, &w, k).group);
+    return vacate(t, p, key.size);
+}
+
+static INLINE void *del_at_a_glance(sdb_table *t, sdb_slice key)
+{
+    struct place p;
+
+    return glance(t, key, &p) == THERE ? vacate(t, p, key.size) : del(t, key);
+}
+
+static APART void *del_other(sdb_table *t, sdb_slice key)
+{
+    return key.size > FEW_WORDS ? del(t, key) : del_at_a_glance(t, key);
 }
 
 void *sdb_table_del(sdb_table *t, sdb_slice key)
 {
-    struct place p;
-
-    return key.size == SDB_TABLE_SHORT && glance(t, key, &p) == THERE ? vacate(t, p) : del(t, key);
+    return key.size == SDB_TABLE_SHORT ? del_at_a_glance(t, key) : del_other(t, key);
 }

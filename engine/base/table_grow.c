@@ -30,6 +30,7 @@ enum { HASH_BITS = 32, ALIGN = 128 }; /* processors fetch lines of memory in pai
 enum { FULL_EIGHTHS = 6 }; /* of a segment's slots: then it grows */
 enum { FIRST_BITS = 1 };   /* not 0, which says that a walk has not begun */
 enum { COPIED_EACH = 32 }; /* entries of the directory, with each parting */
+enum { AHEAD = 4 };        /* buckets that are fetched before their turn */
 enum { SPARE_PART = 8, SPARE_MOST = 128 }; /* segments made at once: of the directory's size */
 
 /* ---- memory ------------------------------------------------------------------------------- */
@@ -53,42 +54,43 @@ static void *take(sdb_table *t, size_t size)
 static sdb_status make_spares(sdb_table *t, size_t groups)
 {
     size_t count = t->segment_mask / SPARE_PART + 1;
+    size_t size = groups * sizeof(struct bucket) + (1 + groups) * sizeof(struct group);
     struct bucket *buckets;
-    struct group *tags;
 
     if (count > SPARE_MOST) count = SPARE_MOST;
-    buckets = take(t, count * (groups * (sizeof *buckets + sizeof *tags) + sizeof *t->spare));
+    buckets = take(t, count * size);
     if (!buckets) return SDB_NOMEM;
-    tags = (struct group *)(void *)(buckets + count * groups);
-    t->spare = (struct segment *)(void *)(tags + count * groups);
+    t->spare = (struct segment){(struct group *)(void *)(buckets + count * groups) + 1, buckets};
     t->spare_count = count;
-    for (size_t i = 0; i < count; i++)
-        t->spare[i] = (struct segment){tags + i * groups, buckets + i * groups,
-                                       (uint32_t)groups * SLOTS * FULL_EIGHTHS / 8, 0};
     return SDB_OK;
 }
 
-/* An empty segment; or NULL. */
-static struct segment *new_segment(sdb_table *t, size_t groups)
+/* An empty segment. */
+static sdb_status new_segment(sdb_table *t, uint32_t groups, struct segment *out)
 {
-    if (!t->spare_count && make_spares(t, groups) != SDB_OK) return NULL;
-    memset(t->spare->groups, 0, groups * sizeof(struct group));
-    t->spare_count--;
-    return t->spare++;
+    if (!t->spare_count) TRY(make_spares(t, groups));
+    *out = t->spare;
+    if (--t->spare_count)
+        t->spare = (struct segment){out->groups + groups + 1, out->buckets + groups};
+    *head_of(out) = (struct segment_head){groups * SLOTS * FULL_EIGHTHS / 8, 0};
+    memset(out->groups, 0, groups * sizeof *out->groups);
+    for (uint32_t group = 0; group < groups; group++) out->buckets[group].passed = 0;
+    return SDB_OK;
 }
 
 /* ---- growing ------------------------------------------------------------------------------ */
 
 /*
- * Moves the entries of a group whose hash has `bit` to the same places of another segment. All
- * hashes are asked for before one is looked at, so that far keys come from memory together.
+ * Moves the entries of a group whose hash has `bit` to the same places of another segment, and
+ * counts them. All hashes are asked for before one is looked at, so that far keys come from memory
+ * together.
  */
-static void part_group(const sdb_table *t, struct segment *from, struct segment *to, uint32_t group,
-                       uint32_t bit)
+static unsigned part_group(const sdb_table *t, const struct segment *from, const struct segment *to,
+                           uint32_t group, uint32_t bit)
 {
     const struct bucket *b = &from->buckets[group];
     uint32_t hashes[SLOTS];
-    unsigned leaving = 0;
+    unsigned leaving = 0, count = 0;
 
     for (unsigned used = used_of(&from->groups[group]); used; used &= used - 1) {
         unsigned at = (unsigned)__builtin_ctz(used);
@@ -97,33 +99,33 @@ static void part_group(const sdb_table *t, struct segment *from, struct segment 
                                          : (uint32_t)hash_word(t, b->slots[at].key.word);
         leaving |= (unsigned)((hashes[at] & bit) != 0) << at;
     }
-    to->buckets[group] = *b;
-    for (; leaving; leaving &= leaving - 1) {
+    memcpy(to->buckets[group].sizes, b->sizes, sizeof b->sizes);
+    for (; leaving; leaving &= leaving - 1, count++) {
         unsigned at = (unsigned)__builtin_ctz(leaving);
         uint32_t home = hashes[at] & t->group_mask;
 
         to->groups[group].tags[at] = from->groups[group].tags[at];
         from->groups[group].tags[at] = 0;
-        from->room++;
-        to->room--;
-        for (uint32_t k = 0; (home ^ k) != group; k++) { /* I1 */
-            count_passed(&from->groups[home ^ k], -1);
-            count_passed(&to->groups[home ^ k], 1);
+        to->buckets[group].slots[at] = b->slots[at];
+        for (uint32_t k = 0; (home ^ k) != group; k++) {
+            unpass(from, home ^ k);
+            pass(to, home ^ k, hashes[at]);
         }
     }
+    return count;
 }
 
 static sdb_status double_groups(sdb_table *t)
 {
     uint32_t groups = t->group_mask + 1;
-    struct segment *s = new_segment(t, (size_t)2 * groups), upper;
+    struct segment s, upper;
 
-    if (!s) return SDB_NOMEM;
-    upper = (struct segment){s->groups + groups, s->buckets + groups, s->room, 0};
-    for (uint32_t group = 0; group < groups; group++) part_group(t, t->only, &upper, group, groups);
-    memcpy(s->groups, t->only->groups, groups * sizeof *s->groups);
-    memcpy(s->buckets, t->only->buckets, groups * sizeof *s->buckets);
-    s->room -= (uint32_t)t->count;
+    TRY(new_segment(t, 2 * groups, &s));
+    upper = (struct segment){s.groups + groups, s.buckets + groups};
+    memcpy(s.groups, t->only.groups, groups * sizeof *s.groups);
+    memcpy(s.buckets, t->only.buckets, groups * sizeof *s.buckets);
+    for (uint32_t group = 0; group < groups; group++) part_group(t, &s, &upper, group, groups);
+    head_of(&s)->room -= (uint32_t)t->count;
     sdb__mem_free(t->allocator, t->blocks->older);
     t->blocks->older = NULL;
     t->only = s;
@@ -132,7 +134,7 @@ static sdb_status double_groups(sdb_table *t)
 }
 
 /* Has an entry lead to a segment (I4). */
-static void lead(sdb_table *t, size_t entry, struct segment *s)
+static void lead(sdb_table *t, size_t entry, struct segment s)
 {
     t->segments[entry] = s;
     if (entry < t->copied) t->doubled[entry] = t->doubled[entry + t->segment_mask + 1] = s;
@@ -161,18 +163,22 @@ static sdb_status double_directory(sdb_table *t, bool now)
 /* Parts the segment of a hash. */
 static sdb_status part_segment(sdb_table *t, uint32_t hash)
 {
-    struct segment *old = segment_of(t, hash), *s;
-    uint32_t bit = UINT32_C(1) << old->bits;
+    struct segment from = *segment_of(t, hash), s;
+    struct segment_head *old = head_of(&from);
+    uint32_t bit = UINT32_C(1) << old->bits, moved = 0;
 
     if (old->bits + SEGMENT_BITS == HASH_BITS)
         return FAIL(SDB_LIMIT, "a table of %llu keys is as large as one can be",
                     (unsigned long long)t->count);
     TRY(double_directory(t, old->bits == t->segment_bits));
-    s = new_segment(t, 1 << SEGMENT_BITS);
-    if (!s) return SDB_NOMEM;
-    for (uint32_t group = 0; group <= t->group_mask; group++)
-        part_group(t, old, s, group, bit << SEGMENT_BITS);
-    s->bits = ++old->bits;
+    TRY(new_segment(t, 1 << SEGMENT_BITS, &s));
+    for (uint32_t group = 0; group <= t->group_mask; group++) {
+        bring_near(&from.buckets[(group + AHEAD) & t->group_mask]);
+        moved += part_group(t, &from, &s, group, bit << SEGMENT_BITS);
+    }
+    old->room += moved;
+    head_of(&s)->room -= moved;
+    head_of(&s)->bits = ++old->bits;
     for (size_t i = (hash >> SEGMENT_BITS & (bit - 1)) | bit; i <= t->segment_mask; i += 2 * bit)
         lead(t, i, s);
     return SDB_OK;
@@ -181,7 +187,7 @@ static sdb_status part_segment(sdb_table *t, uint32_t hash)
 sdb_status sdb__table_grow(sdb_table *t, uint32_t hash)
 {
     t->changes++;
-    while (!segment_of(t, hash)->room)
+    while (!head_of(segment_of(t, hash))->room)
         TRY(t->group_bits == SEGMENT_BITS ? part_segment(t, hash) : double_groups(t));
     return SDB_OK;
 }
@@ -213,7 +219,7 @@ static void step_group(const sdb_table *t, sdb_table_walk *w)
     }
     w->at &= ~last;
     w->ended = !turn(&w->at, SEGMENT_BITS, SEGMENT_BITS + w->segment_bits);
-    w->segment_bits = segment_of(t, w->at)->bits;
+    w->segment_bits = head_of(segment_of(t, w->at))->bits;
 }
 
 /* Goes on in a group that has been parted since: its others first, then the next slot. */
@@ -244,12 +250,24 @@ static inline int meet_left(sdb_table_walk *w, sdb_slice *out_key, void **out_va
     return meet(w->bucket, at, out_key, out_value);
 }
 
-static __attribute__((noinline)) int find_next(const sdb_table *t, sdb_table_walk *w,
-                                               sdb_slice *out_key, void **out_value)
+/* Has what a walk comes to soon brought near: buckets, and what their values point to. */
+static INLINE void look_ahead(const sdb_table *t, const struct segment *s, uint32_t at, bool values)
+{
+    const struct bucket *later = &s->buckets[(at + AHEAD) & t->group_mask];
+    uint32_t next = (at + 1) & t->group_mask;
+
+    bring_near(later);
+    __builtin_prefetch(&later->slots[SLOTS - 1]);
+    for (unsigned used = values ? used_of(&s->groups[next]) : 0; used; used &= used - 1)
+        __builtin_prefetch(s->buckets[next].slots[__builtin_ctz(used)].value);
+}
+
+static APART int find_next(const sdb_table *t, sdb_table_walk *w, sdb_slice *out_key,
+                           void **out_value)
 {
     if (!w->group_bits) {
         w->group_bits = t->group_bits;
-        w->segment_bits = t->segments[0]->bits;
+        w->segment_bits = head_of(t->segments)->bits;
     }
     w->changes = t->changes;
     w->left = 0;
@@ -263,11 +281,11 @@ static __attribute__((noinline)) int find_next(const sdb_table *t, sdb_table_wal
         at = w->slot;
         used = used_of(&s->groups[w->at & t->group_mask]) >> at;
         w->bucket = &s->buckets[w->at & t->group_mask];
-        if (w->group_bits != t->group_bits || w->segment_bits != s->bits) {
-            step_parted(t, w, s->bits);
+        if (w->group_bits != t->group_bits || w->segment_bits != head_of(s)->bits) {
+            step_parted(t, w, head_of(s)->bits);
             if (used & 1) return meet(w->bucket, at, out_key, out_value);
         } else if (used) {
-            bring_near(&s->buckets[(w->at + 2) & t->group_mask]);
+            look_ahead(t, s, w->at, out_value != NULL);
             w->left = used << at;
             return meet_left(w, out_key, out_value);
         } else {
@@ -301,8 +319,7 @@ sdb_status sdb_table_new(const sdb_allocator *allocator, sdb_table **out_table)
     t->segments = &t->only;
     t->group_bits = FIRST_BITS;
     t->group_mask = mask_of(FIRST_BITS);
-    t->only = new_segment(t, 1 << FIRST_BITS);
-    if (!t->only) {
+    if (new_segment(t, 1 << FIRST_BITS, &t->only) != SDB_OK) {
         sdb__mem_free(allocator, t);
         return SDB_NOMEM;
     }

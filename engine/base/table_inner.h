@@ -5,8 +5,8 @@
  * Slots are in groups of fifteen. A byte of each key's hash, its *tag*, stands beside those of its
  * group, away from the slots: so one look says which slot may have a key, and mostly that none has,
  * in memory that is small enough to be near. Low bits of the hash choose the group. Is it full, the
- * next one is group ^ 1, then ^ 2, …; it counts those who had to pass it, and while there are none
- * nobody looks further.
+ * next one is group ^ 1, then ^ 2, …; who has to pass it sets one of its eight *marks*, by his
+ * hash, and nobody looks further whose mark is not set. The last of them to leave clears them all.
  *
  * A slot is two words, a key and its value. A key of up to eight bytes is a word itself; longer
  * ones are *far*: they lie behind their hash and size elsewhere. The slots of a group, and the
@@ -17,8 +17,8 @@
  *                        └ segment └ group in it                └───┴── A ──┴───┘   B   A   C …
  *
  * I1 a key stands in the first of its groups that had a free slot when it came, and all before it
- * have counted it, unless their count is at its end (PASSED_MOST), where it stays. I2 free slots
- * have tag 0. I3 a segment is never full.
+ * have its mark, and have counted it, unless their count is at its end (PASSED_MOST), where it
+ * stays. I2 free slots have tag 0. I3 a segment is never full.
  */
 #ifndef SDB_ENGINE_BASE_TABLE_INNER_H
 #define SDB_ENGINE_BASE_TABLE_INNER_H
@@ -26,6 +26,7 @@
 #define XXH_INLINE_ALL /* of a short key the hash is a matter of some instructions */
 #include <xxhash.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/lanes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/table.h"
@@ -36,7 +37,7 @@ enum { FAR = SDB_TABLE_SHORT + 1 }; /* in place of a size */
 
 struct group {
     uint8_t tags[SLOTS];
-    uint8_t passed;
+    uint8_t marks;
 };
 
 struct far_key {
@@ -56,19 +57,25 @@ struct slot {
 };
 
 struct bucket {
-    uint8_t sizes[SLOTS + 1];
+    uint8_t sizes[SLOTS];
+    uint8_t passed;
     struct slot slots[SLOTS];
 };
 
+/* An entry of the directory: all that a search needs. Several may be the same. */
 struct segment {
     struct group *groups;
     struct bucket *buckets;
+};
+
+/* In front of a segment's groups, in the place of one. */
+struct segment_head {
     uint32_t room; /* for so many more keys; then it grows */
     unsigned bits; /* of the directory's numbers that lead here */
 };
 
 struct sdb_table {
-    struct segment **segments;         /* the directory */
+    struct segment *segments;          /* the directory */
     uint32_t segment_mask, group_mask; /* of the two below */
     unsigned segment_bits; /* the directory has a segment for each number of so many bits */
     unsigned group_bits;   /* and a segment so many groups; until SEGMENT_BITS there is one */
@@ -78,11 +85,11 @@ struct sdb_table {
     bool borrows;
     const sdb_allocator *allocator;
     /* table_grow.c */
-    struct block *blocks;     /* all memory but for keys, the newest first */
-    struct segment *only;     /* the directory, while there is one segment */
-    struct segment **doubled; /* the next directory; NULL: it is not begun */
-    size_t copied;            /* entries of this one that it has, twice each */
-    struct segment *spare;    /* the first of those that are made, and unused */
+    struct block *blocks;    /* all memory but for keys, the newest first */
+    struct segment only;     /* the directory, while there is one segment */
+    struct segment *doubled; /* the next directory; NULL: it is not begun */
+    size_t copied;           /* entries of this one that it has, twice each */
+    struct segment spare;    /* the first of those that have memory, and are unused */
     size_t spare_count;
 };
 
@@ -99,9 +106,14 @@ static inline uint64_t hash_word(const sdb_table *t, uint64_t word)
 
 static inline uint32_t mask_of(unsigned bits) { return (uint32_t)((UINT64_C(1) << bits) - 1); }
 
-static inline struct segment *segment_of(const sdb_table *t, uint32_t hash)
+static inline const struct segment *segment_of(const sdb_table *t, uint32_t hash)
 {
-    return t->segments[hash >> SEGMENT_BITS & t->segment_mask];
+    return &t->segments[hash >> SEGMENT_BITS & t->segment_mask];
+}
+
+static inline struct segment_head *head_of(const struct segment *s)
+{
+    return (struct segment_head *)(void *)(s->groups - 1);
 }
 
 static inline struct far_key *far_key_of(const void *bytes)
@@ -110,7 +122,7 @@ static inline struct far_key *far_key_of(const void *bytes)
 }
 
 /* The lines of a bucket in which most of its keys are. */
-static inline void bring_near(const struct bucket *b)
+static INLINE void bring_near(const struct bucket *b)
 {
     __builtin_prefetch(b);
     __builtin_prefetch(&b->slots[3]);
@@ -122,10 +134,23 @@ static inline unsigned free_of(const struct group *g) { return lanes_equal(g, 0)
 
 static inline unsigned used_of(const struct group *g) { return free_of(g) ^ ALL_SLOTS; }
 
-static inline void count_passed(struct group *g, int change)
+/* Which of a group's marks is a key's: by the bits that a directory needs last. */
+static inline unsigned mark_of(uint32_t hash) { return hash >> 29; }
+
+/* A key goes past a group; and one that did has left (I1). */
+static inline void pass(const struct segment *s, size_t group, uint32_t hash)
 {
-    if (g->passed < PASSED_MOST && !MUTANT(passing_not_counted))
-        g->passed = (uint8_t)(g->passed + change);
+    uint8_t *passed = &s->buckets[group].passed;
+
+    s->groups[group].marks |= (uint8_t)(1u << mark_of(hash));
+    if (*passed < (MUTANT(passing_not_counted) ? 1 : PASSED_MOST)) ++*passed;
+}
+
+static inline void unpass(const struct segment *s, size_t group)
+{
+    uint8_t *passed = &s->buckets[group].passed;
+
+    if (*passed < PASSED_MOST && --*passed == 0) s->groups[group].marks = 0;
 }
 
 /* Gives the segment of a hash room, where it has none. */

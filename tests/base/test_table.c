@@ -241,6 +241,19 @@ START_TEST(the_next_directory_is_whole_before_it_is_needed)
 }
 END_TEST
 
+/* Or searches would go further and further in a table whose keys come and go. */
+START_TEST(keys_that_have_left_leave_no_marks)
+{
+    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    for (uint64_t i = 0; i < MANY; i++)
+        ck_assert_int_eq(sdb_table_put(table, (sdb_slice){&i, sizeof i}, table, NULL), SDB_OK);
+    for (uint64_t i = 0; i < MANY; i++) ck_assert(sdb_table_del(table, (sdb_slice){&i, sizeof i}));
+    for (uint32_t hash = 0; hash >> SEGMENT_BITS <= table->segment_mask; hash++)
+        ck_assert_uint_eq(segment_of(table, hash)->groups[hash & table->group_mask].marks, 0);
+    sdb_table_free(table);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("table");
@@ -255,6 +268,7 @@ int main(void)
     tcase_add_test(cases, a_walk_does_not_meet_what_was_removed_ahead_of_it);
     tcase_add_loop_test(cases, each_byte_of_a_key_counts, 2, 36);
     tcase_add_test(cases, the_next_directory_is_whole_before_it_is_needed);
+    tcase_add_test(cases, keys_that_have_left_leave_no_marks);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
