@@ -38,13 +38,18 @@ struct queue {
     uint32_t head, tail, count;
 };
 
+/* A slot's neighbours in its queue. */
+struct links {
+    uint32_t newer, older;
+};
+
 struct policy {
     const sdb_allocator *allocator;
     sdb_cache_policy kind;
     uint32_t capacity;
     policy_uses *uses;
     size_t stride;
-    uint32_t *newer, *older; /* neighbours in the queue */
+    struct links *links;
     uint8_t *where;
     uint32_t hand;           /* SIEVE: the next to be judged; POLICY_NONE: begin at the tail */
     uint64_t *keys;          /* S3FIFO, TINYLFU */
@@ -87,8 +92,7 @@ static sdb_status resize(struct policy *p, void *array_pointer, uint32_t count, 
 sdb_status sdb__policy_grow(struct policy *p, uint32_t capacity, policy_uses *uses)
 {
     p->uses = uses;
-    TRY(resize(p, &p->newer, capacity, sizeof *p->newer));
-    TRY(resize(p, &p->older, capacity, sizeof *p->older));
+    TRY(resize(p, &p->links, capacity, sizeof *p->links));
     TRY(resize(p, &p->where, capacity, sizeof *p->where));
     if (p->kind == SDB_CACHE_LFU) TRY(resize(p, &p->frequency, capacity, sizeof *p->frequency));
     if (p->kind == SDB_CACHE_TINYLFU) {
@@ -136,8 +140,7 @@ void sdb__policy_free(struct policy *p)
     sdb__mem_free(p->allocator, p->frequency);
     sdb__mem_free(p->allocator, p->keys);
     sdb__mem_free(p->allocator, p->where);
-    sdb__mem_free(p->allocator, p->older);
-    sdb__mem_free(p->allocator, p->newer);
+    sdb__mem_free(p->allocator, p->links);
     sdb__mem_free(p->allocator, p);
 }
 
@@ -164,16 +167,16 @@ static void uses_set(const struct policy *p, uint32_t slot, uint8_t uses)
 static void link_behind(struct policy *p, unsigned which, uint32_t newer, uint32_t slot)
 {
     struct queue *q = &p->queues[which];
-    uint32_t *from_newer = newer == POLICY_NONE ? &q->head : &p->older[newer];
+    uint32_t *from_newer = newer == POLICY_NONE ? &q->head : &p->links[newer].older;
     uint32_t older = *from_newer;
 
-    p->newer[slot] = newer;
-    p->older[slot] = older;
+    p->links[slot].newer = newer;
+    p->links[slot].older = older;
     *from_newer = slot;
     if (older == POLICY_NONE)
         q->tail = slot;
     else
-        p->newer[older] = slot;
+        p->links[older].newer = slot;
     q->count++;
     p->count++;
     p->where[slot] = (uint8_t)which;
@@ -187,17 +190,17 @@ static void link_newest(struct policy *p, unsigned which, uint32_t slot)
 static void unlink_slot(struct policy *p, uint32_t slot)
 {
     struct queue *q = &p->queues[p->where[slot]];
-    uint32_t newer = p->newer[slot], older = p->older[slot];
+    uint32_t newer = p->links[slot].newer, older = p->links[slot].older;
 
     if (p->hand == slot) p->hand = newer;
     if (newer == POLICY_NONE)
         q->head = older;
     else
-        p->older[newer] = older;
+        p->links[newer].older = older;
     if (older == POLICY_NONE)
         q->tail = newer;
     else
-        p->newer[older] = newer;
+        p->links[older].newer = newer;
     q->count--;
     p->count--;
 }
@@ -292,7 +295,7 @@ static void fold_lru(struct policy *p)
     uint32_t slot = p->queues[QUEUE_MAIN].tail;
 
     for (uint32_t left = p->queues[QUEUE_MAIN].count; left; left--) {
-        uint32_t newer = p->newer[slot];
+        uint32_t newer = p->links[slot].newer;
 
         if (uses_get(p, slot)) {
             uses_set(p, slot, 0);
@@ -361,7 +364,7 @@ static uint32_t victim_sieve(struct policy *p)
     for (uint64_t steps = (uint64_t)STEPS_EACH * q->count; steps; steps--) {
         if (!uses_get(p, slot)) break;
         uses_set(p, slot, 0);
-        slot = p->newer[slot] == POLICY_NONE ? q->tail : p->newer[slot];
+        slot = p->links[slot].newer == POLICY_NONE ? q->tail : p->links[slot].newer;
     }
     if (slot != POLICY_NONE) p->hand = slot; /* unlinking it moves the hand on */
     return slot;
@@ -441,9 +444,13 @@ uint32_t sdb__policy_victim(struct policy *p)
     case SDB_CACHE_FIFO: slot = p->queues[QUEUE_MAIN].tail; break;
     case SDB_CACHE_TINYLFU: slot = victim_tinylfu(p); break;
     }
-    if (p->keys) sdb__policy_near(p, p->keys[slot]);
     sdb__policy_take(p, slot);
     return slot;
+}
+
+uint32_t sdb__policy_after(const struct policy *p, uint32_t slot)
+{
+    return p->links[slot].newer;
 }
 
 void sdb__policy_take(struct policy *p, uint32_t slot)

@@ -83,6 +83,11 @@ void sdb__policy_fold(struct policy *policy);
 uint32_t sdb__policy_victim(struct policy *policy);
 /* The same of a slot in use that the caller has chosen. */
 void sdb__policy_take(struct policy *policy, uint32_t slot);
+/*
+ * A guess who leaves after the victim that was just named, or after a slot that is in a queue: a
+ * slot in use, or POLICY_NONE.
+ */
+uint32_t sdb__policy_after(const struct policy *policy, uint32_t slot);
 /* The victim has left its slot. */
 void sdb__policy_gone(struct policy *policy, uint32_t slot);
 /*
@@ -100,7 +105,7 @@ uint32_t sdb__policy_cost(sdb_cache_policy kind);
 
 /* "s3fifo" and so on; the first is DEFAULT's. NULL for what is no policy. */
 const char *sdb__policy_name(sdb_cache_policy kind);
-/* Has the memory brought near that inserting a key will need. */
+/* Has the memory brought near that a key needs when it comes, or leaves. */
 void sdb__policy_near(const struct policy *policy, uint64_t key);
 
 #endif

@@ -42,13 +42,17 @@ struct item {
     unsigned refs;     /* I1 */
     uint32_t slot;     /* POLICY_NONE: it has none */
     bool kept, is_making, has_value;
+    int8_t status;     /* of making it */
     uint32_t key_size;
-    struct item *next; /* of those to be freed */
     uint64_t hash;
-    uint64_t bytes;    /* with ITEM_COST and the key */
-    size_t place;      /* in the heap, if it expires */
-    char *why;         /* it could not be made: the sentence; NULL: no memory for it */
-    sdb_status status; /* and the answer */
+    union {
+        uint64_t bytes; /* with ITEM_COST and the key */
+        char *why;      /* it could not be made: the sentence; NULL: no memory for it */
+    };
+    union {
+        size_t place;      /* in the heap, if it expires */
+        struct item *next; /* of those to be freed */
+    };
     alignas(TABLE_HEAD) uint8_t head[TABLE_HEAD]; /* the table's */
     uint8_t key[];
 };
@@ -143,7 +147,7 @@ static void free_items(const sdb_cache *c, struct item *gone)
 
         if (gone->has_value && c->options.drop)
             c->options.drop(c->options.context, gone->face.value);
-        sdb__mem_free(c->allocator, gone->why);
+        if (gone->status != SDB_OK) sdb__mem_free(c->allocator, gone->why);
         sdb__mem_free(c->allocator, gone);
         gone = next;
     }
@@ -210,13 +214,35 @@ static bool fits(const struct part *p, const struct item *item, uint64_t bytes)
 
 static void expire(struct part *p, struct item **gone)
 {
-    uint64_t end_ns, now = sdb_heap_count(p->ends) ? sdb__clock_now_ns() : 0;
+    uint64_t end_ns, now;
     struct item *item;
 
+    if (!sdb_heap_count(p->ends)) return;
+    now = sdb__clock_now_ns();
     while ((item = sdb_heap_first(p->ends, &end_ns)) != NULL && end_ns <= now) {
         p->expired++;
         leave(p, item, false, gone);
     }
+}
+
+/* Hashing a short key twice costs little. */
+static void expect_key(const struct part *p, sdb_slice key)
+{
+    if (key.size <= LINE) sdb__table_near(p->items, key);
+}
+
+/* Victims were not used for long, so their memory is far: it is fetched in two steps, ahead. */
+static void expect_victims(const struct part *p, uint32_t victim)
+{
+    uint32_t slot = sdb__policy_after(p->policy, victim);
+
+    if (slot == POLICY_NONE) return;
+    expect_key(p, key_of(p->slots[slot]));
+    sdb__policy_near(p->policy, p->slots[slot]->hash);
+    slot = sdb__policy_after(p->policy, slot);
+    if (slot == POLICY_NONE) return;
+    __builtin_prefetch(p->slots[slot]);
+    __builtin_prefetch(p->slots[slot]->key);
 }
 
 /* Lets items go until the others fit, or somebody has all that are left. */
@@ -231,6 +257,7 @@ static void make_room(struct part *p, struct item **gone)
             continue;
         }
         p->evicted++;
+        expect_victims(p, victim->slot);
         leave(p, victim, true, gone);
     }
 }
@@ -257,7 +284,7 @@ static struct part *enter_part(sdb_cache *c, sdb_slice key, uint64_t *out_hash)
     *out_hash = sdb__digest(key.data, key.size, c->seed);
     p = &c->parts[(*out_hash >> 32) * c->part_count >> 32];
     lock_part(p);
-    if (key.size <= LINE) sdb__table_near(p->items, key); /* hashing it twice costs little */
+    expect_key(p, key);
     return p;
 }
 
@@ -290,14 +317,11 @@ static sdb_cached *pin(struct part *p, struct item *item)
 /* An item that its maker has. */
 static struct item *new_item(const sdb_cache *c, struct part *p, sdb_slice key, uint64_t hash)
 {
-    struct item *item = sdb__mem_zalloc(c->allocator, 1, sizeof *item + key.size);
+    struct item *item = sdb__mem_alloc(c->allocator, sizeof *item + key.size);
 
     if (!item) return NULL;
-    item->part = p;
-    item->hash = hash;
-    item->refs = 1;
-    item->slot = POLICY_NONE;
-    item->key_size = (uint32_t)key.size;
+    *item = (struct item){.part = p, .hash = hash, .refs = 1, .slot = POLICY_NONE,
+                          .key_size = (uint32_t)key.size};
     if (key.size) memcpy(item->key, key.data, key.size);
     return item;
 }
@@ -398,7 +422,7 @@ static sdb_status wait_for(struct part *p, struct item *item, struct item **gone
 
     item->refs++;
     while (item->is_making) (void)pthread_cond_wait(&p->made, &p->lock);
-    status = item->status;
+    status = (sdb_status)item->status;
     if (status == SDB_OK)
         *out_cached = &item->face;
     else
@@ -431,7 +455,7 @@ static sdb_status make(const sdb_cache *c, struct part *p, struct item *item, sd
     if (status != SDB_OK) item->why = copy_sentence(c->allocator);
     lock_part(p);
     item->is_making = false;
-    item->status = status;
+    item->status = (int8_t)status;
     item->has_value = status == SDB_OK;
     if (item->kept && status == SDB_OK)
         (void)!keep(c, p, item, bytes, 0, gone); /* if it cannot be, those who have it have it */
