@@ -10,6 +10,7 @@
 
 #include <pthread.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 /* False if there can be no more threads. Join it; it is not detached. */
 bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void *context);
@@ -21,6 +22,19 @@ bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void
  * it.
  */
 void sdb__thread_introduce(const char *name, bool gives_way);
+
+/* A number, not 0, that no other thread has while this one lives. */
+static inline uintptr_t thread_self(void)
+{
+#if defined(__x86_64__) && defined(__linux__)
+    uintptr_t self;
+
+    __asm__("mov %%fs:0, %0" : "=r"(self)); /* without a call */
+    return self;
+#else
+    return (uintptr_t)pthread_self();
+#endif
+}
 
 /*
  * How often a thread that waits for another looks in place before it sleeps: for some microseconds,

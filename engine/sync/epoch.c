@@ -9,13 +9,17 @@
  *     phase 0:  column 0  ▇▇▇ enter here      wait for column 1: who had read an old phase
  *     phase 1:  column 0  ▇▇  only leave      wait for column 0: all who were there when it began
  *
+ *   A thread that comes first to a slot owns its *seats* for good, and takes one by a plain store;
+ *   who frees makes the fence for it. All others *stand*: they count by atomic additions.
  * Invariants: I1 who has counted himself before a column was seen at zero has left; who did after
- *   it looks at pointers after it, too, and finds those that were set before, since all of this is
- *   sequentially consistent. I2 of what is retired
- *   one batch waits for those inside at a time; what comes meanwhile is the next.
- * Costs: to enter, an atomic exchange in a line that few threads share; to leave, a store. A visit
- *   within another takes an atomic addition for each. To free a batch: SLOTS lines are read twice.
- * Source: sleepable read-copy update, McKenney 2006. Not here: who sees what was changed.
+ *   it looks at pointers after it, too, and finds those that were set before: by the addition's
+ *   order, or the fence that a batch begins with. I2 of what is retired one batch waits for those
+ *   inside at a time; what comes meanwhile is the next.
+ * Costs: a store to enter, and one to leave. An atomic addition for each in a visit within another,
+ *   where no slot is left, or the system has no such fence. To free a batch: the fence, some
+ *   microseconds, and SLOTS lines are read twice.
+ * Source: sleepable read-copy update, McKenney 2006; the fence: Desnoyers et al., User-level
+ *   implementations of read-copy update, 2012. Not here: who sees what was changed.
  */
 #include <pthread.h>
 #include <stdalign.h>
@@ -23,15 +27,19 @@
 #include <sdb/lock.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
+#include "engine/sync/futex.h"
 
 #ifndef SLOTS
 #define SLOTS 64
 #endif
 enum { LINE = 64, PAUSE_NS = 20000 };
-enum { STANDS = 2 * SLOTS }; /* added to a visit that has found its seat taken */
+enum { STANDS = 2 * SLOTS }; /* added to a visit that has no seat */
+enum { SLOTS_TRIED = 4 };    /* by a thread that looks for one of its own */
 
 /* Of the threads that have this place. */
 struct slot {
@@ -43,6 +51,8 @@ struct sdb_epoch {
     const sdb_allocator *allocator;
     void *memory;          /* what the allocator gave: this is aligned within it */
     _Atomic unsigned phase;
+    bool has_seats;        /* the system can make the fence */
+    _Atomic uintptr_t owners[SLOTS]; /* thread_self(); 0: nobody yet */
     pthread_mutex_t lock;  /* what follows */
     sdb_retired *batch;    /* waits for those inside */
     sdb_retired *next;     /* was retired since then */
@@ -62,6 +72,7 @@ sdb_status sdb_epoch_new(const sdb_allocator *allocator, sdb_epoch **out_epoch)
     e = (sdb_epoch *)(((uintptr_t)memory + LINE - 1) & ~(uintptr_t)(LINE - 1));
     e->allocator = allocator;
     e->memory = memory;
+    e->has_seats = sdb__fences_begin();
     (void)pthread_mutex_init(&e->lock, NULL);
     *out_epoch = e;
     return SDB_OK;
@@ -69,25 +80,43 @@ sdb_status sdb_epoch_new(const sdb_allocator *allocator, sdb_epoch **out_epoch)
 
 /* ---- inside ------------------------------------------------------------------------------- */
 
-/* This thread's slot. */
-static unsigned own_slot(void)
+/* False: the slot is another's, or its seat is taken. */
+static INLINE bool sit_down(sdb_epoch *e, size_t slot, unsigned phase)
 {
-    static _Atomic unsigned threads;
-    static _Thread_local unsigned number; /* 0: not known yet */
+    _Atomic unsigned *seat = &e->slots[slot].seats[phase];
 
-    if (!number) number = 1 + atomic_fetch_add(&threads, 1) % SLOTS;
-    return number - 1;
+    if (atomic_load_explicit(&e->owners[slot], memory_order_relaxed) != thread_self() ||
+        atomic_load_explicit(seat, memory_order_acquire))
+        return false;
+    atomic_store_explicit(seat, 1, memory_order_relaxed);
+    atomic_signal_fence(memory_order_seq_cst); /* before any pointer is read (I1) */
+    return true;
+}
+
+/* Is a slot this thread's, or does it become so? */
+static bool own(sdb_epoch *e, unsigned slot)
+{
+    uintptr_t owner = atomic_load_explicit(&e->owners[slot], memory_order_relaxed);
+
+    return owner ? owner == thread_self()
+                 : atomic_compare_exchange_strong(&e->owners[slot], &owner, thread_self());
+}
+
+static APART unsigned enter_elsewhere(sdb_epoch *e, unsigned slot, unsigned phase)
+{
+    for (unsigned i = 0; e->has_seats && i < SLOTS_TRIED && !own(e, slot); i++)
+        slot = (slot + 1) % SLOTS;
+    if (sit_down(e, slot, phase)) return 2 * slot + phase;
+    atomic_fetch_add(&e->slots[slot].inside[phase], 1);
+    return STANDS + 2 * slot + phase;
 }
 
 unsigned sdb_epoch_enter(sdb_epoch *e)
 {
-    unsigned slot = own_slot(), phase = atomic_load(&e->phase), free = 0;
+    unsigned slot = (unsigned)(thread_self() * UINT64_C(0x9e3779b97f4a7c15) >> 58) % SLOTS;
+    unsigned phase = atomic_load(&e->phase);
 
-    /* before any pointer is read (I1) */
-    if (atomic_compare_exchange_strong(&e->slots[slot].seats[phase], &free, 1))
-        return 2 * slot + phase;
-    atomic_fetch_add(&e->slots[slot].inside[phase], 1);
-    return STANDS + 2 * slot + phase;
+    return sit_down(e, slot, phase) ? 2 * slot + phase : enter_elsewhere(e, slot, phase);
 }
 
 void sdb_epoch_leave(sdb_epoch *e, unsigned visit)
@@ -120,6 +149,7 @@ static sdb_retired *batch_locked(sdb_epoch *e)
         e->batch = e->next;
         e->next = NULL;
         e->has_turned = false;
+        if (e->batch && e->has_seats && !MUTANT(batch_without_fence)) sdb__fence_all();
     }
     if (!e->batch) return NULL;
     if (!e->has_turned) {

@@ -23,6 +23,7 @@
 #include <sdb/sync.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/inline.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -45,8 +46,7 @@ struct watcher {
 struct sdb_queue {
     const sdb_allocator *allocator;
     void *memory; /* what the allocator gave: this is aligned within it */
-    uint8_t *cells;
-    size_t cell_size, element_size;
+    size_t element_size;
     uint64_t mask;
     sdb_queue_full full;
     bool is_unfenced; /* I5 */
@@ -59,13 +59,25 @@ struct sdb_queue {
     alignas(LINE) struct bell has_room;
     struct bell has_some;
     _Atomic uint64_t dropped;
+    alignas(LINE) uint8_t cells[];
 };
+
+static INLINE size_t cell_size(size_t element_size)
+{
+    return (sizeof(struct cell) + element_size + WORD - 1) / WORD * WORD;
+}
+
+/* `size`, here and below, is q->element_size: a constant where the caller knows it. */
+static INLINE struct cell *cell_of(sdb_queue *q, uint64_t number, size_t size)
+{
+    return (struct cell *)(void *)(q->cells + (number & q->mask) * cell_size(size));
+}
 
 sdb_status sdb_queue_new(const sdb_allocator *allocator, const sdb_queue_options *options,
                          sdb_queue **out_queue)
 {
     const sdb_queue_options *o = options;
-    size_t count = 2, cell_size;
+    size_t count = 2;
     sdb_queue *q;
     void *memory;
 
@@ -80,22 +92,18 @@ sdb_status sdb_queue_new(const sdb_allocator *allocator, const sdb_queue_options
     if (o->one_to_one && o->full == SDB_QUEUE_DROP_OLDEST)
         return FAIL(SDB_INVALID, "a queue that drops the oldest is not one_to_one: who puts takes");
     while (count < o->capacity) count *= 2;
-    cell_size = (sizeof(struct cell) + o->element_size + 7) & ~(size_t)7;
     if (!allocator) allocator = &sdb__mem_default;
-    memory = sdb__mem_zalloc(allocator, 1, sizeof *q + count * cell_size + LINE);
+    memory = sdb__mem_zalloc(allocator, 1, sizeof *q + count * cell_size(o->element_size) + LINE);
     if (!memory) return SDB_NOMEM;
     q = (sdb_queue *)(((uintptr_t)memory + LINE - 1) & ~(uintptr_t)(LINE - 1));
     q->allocator = allocator;
     q->memory = memory;
-    q->cells = (uint8_t *)(q + 1);
-    q->cell_size = cell_size;
     q->element_size = o->element_size;
     q->mask = count - 1;
     q->full = o->full;
     q->is_unfenced = o->one_to_one && sdb__fences_begin();
     (void)pthread_mutex_init(&q->lock, NULL);
-    for (size_t i = 0; i < count; i++)
-        atomic_init(&((struct cell *)(void *)(q->cells + i * cell_size))->turn, i);
+    for (size_t i = 0; i < count; i++) atomic_init(&cell_of(q, i, q->element_size)->turn, i);
     *out_queue = q;
     return SDB_OK;
 }
@@ -107,20 +115,15 @@ void sdb_queue_free(sdb_queue *q)
     sdb__mem_free(q->allocator, q->memory);
 }
 
-static struct cell *cell_of(const sdb_queue *q, uint64_t number)
-{
-    return (struct cell *)(void *)(q->cells + (number & q->mask) * q->cell_size);
-}
-
 /*
  * Takes the next number of a counter, and returns its cell, if that is at turn number + `behind`.
  * NULL: it is not, or somebody was quicker.
  */
-static inline struct cell *take_cell(const sdb_queue *q, _Atomic uint64_t *counter, uint64_t behind,
-                                     uint64_t *out_number)
+static INLINE struct cell *take_cell(sdb_queue *q, _Atomic uint64_t *counter, uint64_t behind,
+                                     size_t size, uint64_t *out_number)
 {
     uint64_t number = atomic_load_explicit(counter, memory_order_relaxed);
-    struct cell *cell = cell_of(q, number);
+    struct cell *cell = cell_of(q, number, size);
 
     *out_number = number;
     if (atomic_load_explicit(&cell->turn, memory_order_acquire) != number + behind) return NULL;
@@ -131,10 +134,10 @@ static inline struct cell *take_cell(const sdb_queue *q, _Atomic uint64_t *count
     return cell;
 }
 
-static inline bool put_one(sdb_queue *q, const void *element, size_t size)
+static INLINE bool put_one(sdb_queue *q, const void *element, size_t size)
 {
     uint64_t number;
-    struct cell *cell = take_cell(q, &q->put, 0, &number);
+    struct cell *cell = take_cell(q, &q->put, 0, size, &number);
 
     if (!cell) return false;
     memcpy(cell->element, element, size);
@@ -142,20 +145,20 @@ static inline bool put_one(sdb_queue *q, const void *element, size_t size)
     return true;
 }
 
-/* `size` 0: it is dropped. */
-static inline bool take_one(sdb_queue *q, void *element, size_t size)
+/* `element` NULL: it is dropped. */
+static INLINE bool take_one(sdb_queue *q, void *element, size_t size)
 {
     uint64_t number;
-    struct cell *cell = take_cell(q, &q->taken, 1, &number);
+    struct cell *cell = take_cell(q, &q->taken, 1, size, &number);
 
     if (!cell) return false;
-    if (size) memcpy(element, cell->element, size);
+    if (element) memcpy(element, cell->element, size);
     atomic_store_explicit(&cell->turn, number + q->mask + 1, memory_order_release);
     return true;
 }
 
 /* There is something to take, or never will be. */
-static __attribute__((noinline)) void ring(sdb_queue *q, int count)
+static APART void ring(sdb_queue *q, int count)
 {
     bell_ring(&q->has_some, count);
     if (!atomic_load(&q->watcher_count)) return;
@@ -163,6 +166,8 @@ static __attribute__((noinline)) void ring(sdb_queue *q, int count)
     for (struct watcher *w = q->watchers; w; w = w->next) bell_ring(w->bell, FUTEX_ALL);
     (void)pthread_mutex_unlock(&q->lock);
 }
+
+static APART void ring_for_room(sdb_queue *q, int count) { bell_ring(&q->has_room, count); }
 
 /* Are all cells taken by writers, and none given back by readers? */
 static bool is_full(sdb_queue *q)
@@ -225,7 +230,7 @@ static bool put(sdb_queue *q, const void *element, uint64_t deadline_ns)
         if (put_one(q, element, q->element_size)) return true;
         if (wait_for(q, true, tries, &deadline_ns)) continue;
         if (q->full == SDB_QUEUE_WAIT) break;
-        if (q->full == SDB_QUEUE_DROP_OLDEST && !take_one(q, NULL, 0)) {
+        if (q->full == SDB_QUEUE_DROP_OLDEST && !take_one(q, NULL, q->element_size)) {
             wait_for_copy(tries);
             continue;
         }
@@ -235,8 +240,8 @@ static bool put(sdb_queue *q, const void *element, uint64_t deadline_ns)
     return false;
 }
 
-static __attribute__((noinline)) size_t put_all(sdb_queue *q, const uint8_t *elements, size_t count,
-                                                uint64_t deadline_ns)
+static APART size_t put_all(sdb_queue *q, const uint8_t *elements, size_t count,
+                            uint64_t deadline_ns)
 {
     size_t done = 0;
 
@@ -245,8 +250,7 @@ static __attribute__((noinline)) size_t put_all(sdb_queue *q, const uint8_t *ele
     return done;
 }
 
-static __attribute__((noinline)) size_t take_all(sdb_queue *q, uint8_t *elements, size_t most,
-                                                 uint64_t deadline_ns)
+static APART size_t take_all(sdb_queue *q, uint8_t *elements, size_t most, uint64_t deadline_ns)
 {
     size_t done = 0;
 
@@ -256,32 +260,32 @@ static __attribute__((noinline)) size_t take_all(sdb_queue *q, uint8_t *elements
         else if (done || !wait_for(q, false, tries++, &deadline_ns))
             break;
     }
-    if (done) bell_ring(&q->has_room, done < INT_MAX ? (int)done : FUTEX_ALL);
+    if (done) ring_for_room(q, done < INT_MAX ? (int)done : FUTEX_ALL);
     return done;
 }
 
 /* Mostly it is one pointer or number, and nobody waits: that takes no other call. */
 size_t sdb_queue_put(sdb_queue *q, const void *elements, size_t count, uint64_t deadline_ns)
 {
-    if (count != 1 || q->element_size != WORD || atomic_load(&q->closed) ||
-        !put_one(q, elements, WORD))
+    if (SELDOM(count != 1 || q->element_size != WORD || atomic_load(&q->closed) ||
+               !put_one(q, elements, WORD)))
         return put_all(q, elements, count, deadline_ns);
-    if (atomic_load(&q->has_some.listeners) || atomic_load(&q->watcher_count)) ring(q, 1);
+    if (bell_is_awaited(&q->has_some) || atomic_load(&q->watcher_count)) ring(q, 1);
     return 1;
 }
 
 size_t sdb_queue_take(sdb_queue *q, void *elements, size_t most, uint64_t deadline_ns)
 {
-    if (most != 1 || q->element_size != WORD || !take_one(q, elements, WORD))
+    if (SELDOM(most != 1 || q->element_size != WORD || !take_one(q, elements, WORD)))
         return take_all(q, elements, most, deadline_ns);
-    bell_ring(&q->has_room, 1);
+    if (bell_is_awaited(&q->has_room)) ring_for_room(q, 1);
     return 1;
 }
 
 void sdb_queue_close(sdb_queue *q)
 {
     atomic_store(&q->closed, true);
-    bell_ring(&q->has_room, FUTEX_ALL);
+    ring_for_room(q, FUTEX_ALL);
     ring(q, FUTEX_ALL);
 }
 

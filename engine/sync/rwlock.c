@@ -4,9 +4,8 @@
  *
  * Idea: a semaphore with PLACES places: who reads takes one, who writes takes them all. Who is
  *   preferred has the lower rank in its queue; who upgrades has the lowest, and takes the others'.
- * Invariants: I1 `is_written` is changed only by who has all places, so whoever reads it without
- *   having them all finds it false. I2 one reader at most waits for the places of the others: two
- *   would wait for each other.
+ * Invariants: I1 readers never have all places: so who has the lock and finds none free writes.
+ *   I2 one reader at most waits for the places of the others: two would wait for each other.
  * Costs: an atomic exchange to take, and one to give back. Reentrant ones: a search among those
  *   that the thread has.
  * Not here: waiting (semaphore.c).
@@ -14,6 +13,7 @@
 #include <stdatomic.h>
 #include <sdb/lock.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -23,9 +23,9 @@ enum { PLACES = 1 << 30, RANK_PREFERRED = 1 };
 
 struct sdb_rwlock {
     const sdb_allocator *allocator;
-    sdb_semaphore *places;
+    sdb_semaphore places;
     unsigned reader_rank, writer_rank;
-    bool reentrant, is_written;
+    bool reentrant;
     _Atomic bool upgrading; /* a reader waits for the others to end */
 };
 
@@ -43,7 +43,6 @@ sdb_status sdb_rwlock_new(const sdb_allocator *allocator, const sdb_rwlock_optio
 {
     sdb_rwlock_options o = SDB_RWLOCK_OPTIONS_INIT;
     sdb_rwlock *lock;
-    sdb_status status;
 
     if (!out_lock) return FAIL(SDB_INVALID, "sdb_rwlock_new: out_lock is NULL");
     if (options && options->size != sizeof o)
@@ -59,18 +58,15 @@ sdb_status sdb_rwlock_new(const sdb_allocator *allocator, const sdb_rwlock_optio
     lock->reentrant = o.reentrant != 0;
     lock->reader_rank = o.preference == SDB_PREFER_READERS ? RANK_PREFERRED : RANK_LAST;
     lock->writer_rank = o.preference == SDB_PREFER_WRITERS ? RANK_PREFERRED : RANK_LAST;
-    status = sdb_semaphore_new(allocator, PLACES, &lock->places);
-    if (status == SDB_OK)
-        *out_lock = lock;
-    else
-        sdb__mem_free(allocator, lock);
-    return status;
+    sdb__semaphore_init(&lock->places, PLACES);
+    *out_lock = lock;
+    return SDB_OK;
 }
 
 void sdb_rwlock_free(sdb_rwlock *lock)
 {
     if (!lock) return;
-    sdb_semaphore_free(lock->places);
+    sdb__semaphore_done(&lock->places);
     sdb__mem_free(lock->allocator, lock);
 }
 
@@ -79,21 +75,19 @@ static sdb_status too_late(void)
     return FAIL(SDB_TIMEOUT, "the lock was not free by the deadline");
 }
 
-static __attribute__((noinline)) sdb_status take_in_turn(sdb_rwlock *lock, bool writes,
-                                                         uint64_t deadline_ns)
+static APART sdb_status take_in_turn(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
 {
-    if (!sdb__semaphore_take_in_turn(lock->places, writes ? PLACES : 1,
+    if (!sdb__semaphore_take_in_turn(&lock->places, writes ? PLACES : 1,
                                      writes ? lock->writer_rank : lock->reader_rank, deadline_ns))
         return too_late();
-    if (writes) lock->is_written = true;
     return SDB_OK;
 }
 
 static inline sdb_status take(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
 {
-    if (!semaphore_take_at_once(lock->places, writes ? PLACES : 1))
+    if (writes ? !semaphore_take_all(&lock->places, PLACES)
+               : !semaphore_take_at_once(&lock->places, 1))
         return take_in_turn(lock, writes, deadline_ns);
-    if (writes) lock->is_written = true;
     return SDB_OK;
 }
 
@@ -104,25 +98,23 @@ static sdb_status upgrade(sdb_rwlock *lock, uint64_t deadline_ns)
     if (atomic_exchange(&lock->upgrading, true) && !MUTANT(two_upgrade))
         return FAIL(SDB_CONFLICT, "another reader wants to write, too, and waits for this one: "
                     "give the lock back, and begin again");
-    has_all = semaphore_take_at_once(lock->places, PLACES - 1) ||
-              sdb__semaphore_take_in_turn(lock->places, PLACES - 1, RANK_FIRST, deadline_ns);
-    if (has_all) lock->is_written = true;
+    has_all = semaphore_take_at_once(&lock->places, PLACES - 1) ||
+              sdb__semaphore_take_in_turn(&lock->places, PLACES - 1, RANK_FIRST, deadline_ns);
     atomic_store(&lock->upgrading, false);
     return has_all ? SDB_OK : too_late();
 }
 
 static void downgrade(sdb_rwlock *lock)
 {
-    lock->is_written = false;
-    semaphore_give(lock->places, PLACES - 1);
+    semaphore_give(&lock->places, PLACES - 1);
 }
 
 static inline void give_back(sdb_rwlock *lock)
 {
-    bool was_written = lock->is_written;
-
-    if (was_written) lock->is_written = false; /* others who read look at it */
-    semaphore_give(lock->places, was_written ? PLACES : 1);
+    if (atomic_load_explicit(&lock->places.state, memory_order_relaxed) < ONE) /* I1 */
+        semaphore_give(&lock->places, PLACES);
+    else
+        semaphore_give(&lock->places, 1);
 }
 
 /* ---- reentrant ones ----------------------------------------------------------------------- */
@@ -139,7 +131,7 @@ static struct held *held_of(const sdb_rwlock *lock)
     return free_one;
 }
 
-static sdb_status take_again(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
+static APART sdb_status take_again(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
 {
     struct held *h = held_of(lock);
     bool turns = writes && h && !h->written_at;
@@ -157,7 +149,7 @@ static sdb_status take_again(sdb_rwlock *lock, bool writes, uint64_t deadline_ns
     return SDB_OK;
 }
 
-static __attribute__((noinline)) void give_back_again(sdb_rwlock *lock)
+static APART void give_back_again(sdb_rwlock *lock)
 {
     struct held *h = held_of(lock);
 
@@ -174,17 +166,19 @@ static __attribute__((noinline)) void give_back_again(sdb_rwlock *lock)
 
 sdb_status sdb_rwlock_read(sdb_rwlock *lock, uint64_t deadline_ns)
 {
-    return lock->reentrant ? take_again(lock, false, deadline_ns) : take(lock, false, deadline_ns);
+    if (SELDOM(lock->reentrant)) return take_again(lock, false, deadline_ns);
+    return take(lock, false, deadline_ns);
 }
 
 sdb_status sdb_rwlock_write(sdb_rwlock *lock, uint64_t deadline_ns)
 {
-    return lock->reentrant ? take_again(lock, true, deadline_ns) : take(lock, true, deadline_ns);
+    if (SELDOM(lock->reentrant)) return take_again(lock, true, deadline_ns);
+    return take(lock, true, deadline_ns);
 }
 
 void sdb_rwlock_end(sdb_rwlock *lock)
 {
-    if (lock->reentrant)
+    if (SELDOM(lock->reentrant))
         give_back_again(lock);
     else
         give_back(lock);

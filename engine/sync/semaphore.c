@@ -5,13 +5,14 @@
  * Idea: one number says how many are free, and in its lowest bit whether somebody waits. As long as
  *   nobody does, taking and giving change that number and nothing else. Then all go by a queue
  *   under a lock: who gives hands over to those who wait, the first one first.
- * Invariants: I1 while the bit is set the number changes only under the lock. I2 nobody passes
+ * Invariants: I1 while the bit is set the number falls only under the lock. I2 nobody passes
  *   those of his rank in the queue, however little he wants: so who wants much has his turn.
  * Costs: an atomic exchange, 5 to 10 ns; a lock and a wake-up where somebody waits.
  */
 #include <pthread.h>
 #include <sdb/sync.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "engine/sync/futex.h"
@@ -24,6 +25,14 @@ struct waiter {
     futex has_it;
 };
 
+void sdb__semaphore_init(sdb_semaphore *s, uint64_t count)
+{
+    *s = (sdb_semaphore){.state = count * ONE};
+    (void)pthread_mutex_init(&s->lock, NULL);
+}
+
+void sdb__semaphore_done(sdb_semaphore *s) { (void)pthread_mutex_destroy(&s->lock); }
+
 sdb_status sdb_semaphore_new(const sdb_allocator *allocator, uint64_t count,
                              sdb_semaphore **out_semaphore)
 {
@@ -35,9 +44,8 @@ sdb_status sdb_semaphore_new(const sdb_allocator *allocator, uint64_t count,
     if (!allocator) allocator = &sdb__mem_default;
     s = sdb__mem_zalloc(allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;
+    sdb__semaphore_init(s, count);
     s->allocator = allocator;
-    atomic_init(&s->state, count * ONE);
-    (void)pthread_mutex_init(&s->lock, NULL);
     *out_semaphore = s;
     return SDB_OK;
 }
@@ -45,7 +53,7 @@ sdb_status sdb_semaphore_new(const sdb_allocator *allocator, uint64_t count,
 void sdb_semaphore_free(sdb_semaphore *s)
 {
     if (!s) return;
-    (void)pthread_mutex_destroy(&s->lock);
+    sdb__semaphore_done(s);
     sdb__mem_free(s->allocator, s);
 }
 
@@ -114,10 +122,9 @@ void sdb_semaphore_give(sdb_semaphore *s, uint64_t count)
     semaphore_give(s, count);
 }
 
-void sdb__semaphore_hand_over(sdb_semaphore *s, uint64_t count)
+APART void sdb__semaphore_hand_over(sdb_semaphore *s)
 {
     (void)pthread_mutex_lock(&s->lock);
-    atomic_fetch_add(&s->state, count * ONE);
     hand_over_locked(s);
     (void)pthread_mutex_unlock(&s->lock);
 }

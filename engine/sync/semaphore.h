@@ -19,10 +19,14 @@ struct sdb_semaphore {
     struct waiter *first, *last;
 };
 
-/* The two below, by way of the queue. sdb_semaphore_take has RANK_LAST. */
+/* In memory of the caller's. */
+void sdb__semaphore_init(sdb_semaphore *s, uint64_t count);
+void sdb__semaphore_done(sdb_semaphore *s);
+
+/* Taking and giving by way of the queue. sdb_semaphore_take has RANK_LAST. */
 int sdb__semaphore_take_in_turn(sdb_semaphore *s, uint64_t count, unsigned rank,
                                 uint64_t deadline_ns);
-void sdb__semaphore_hand_over(sdb_semaphore *s, uint64_t count);
+void sdb__semaphore_hand_over(sdb_semaphore *s);
 
 /* Takes them if they are free and nobody waits. */
 static inline bool semaphore_take_at_once(sdb_semaphore *s, uint64_t count)
@@ -34,13 +38,17 @@ static inline bool semaphore_take_at_once(sdb_semaphore *s, uint64_t count)
     return false;
 }
 
+/* The same of all that there are, which needs no look before. */
+static inline bool semaphore_take_all(sdb_semaphore *s, uint64_t all)
+{
+    uint64_t state = all * ONE;
+
+    return atomic_compare_exchange_strong(&s->state, &state, 0);
+}
+
 static inline void semaphore_give(sdb_semaphore *s, uint64_t count)
 {
-    uint64_t state = atomic_load_explicit(&s->state, memory_order_relaxed);
-
-    while (!(state & SOMEBODY_WAITS))
-        if (atomic_compare_exchange_weak(&s->state, &state, state + count * ONE)) return;
-    sdb__semaphore_hand_over(s, count);
+    if (atomic_fetch_add(&s->state, count * ONE) & SOMEBODY_WAITS) sdb__semaphore_hand_over(s);
 }
 
 #endif

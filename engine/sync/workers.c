@@ -176,7 +176,7 @@ static bool comes_soon(sdb_workers *w)
  */
 static void call_one(sdb_workers *w)
 {
-    if (atomic_load(&w->looking) || !atomic_load(&w->bell.listeners)) return;
+    if (atomic_load(&w->looking) || !bell_listeners(&w->bell)) return;
     if (!atomic_exchange(&w->called, true)) bell_ring(&w->bell, 1);
 }
 
@@ -240,7 +240,7 @@ static bool hire(sdb_workers *w)
  */
 static void hire_for_waiting(sdb_workers *w)
 {
-    uint64_t waiting = atomic_load(&w->waiting), listeners = atomic_load(&w->bell.listeners);
+    uint64_t waiting = atomic_load(&w->waiting), listeners = bell_listeners(&w->bell);
 
     while (waiting > listeners && atomic_load(&w->threads) < atomic_load(&w->wanted) && hire(w))
         waiting--;

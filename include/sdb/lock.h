@@ -103,7 +103,8 @@ SDB_API void sdb_cell_get(const sdb_cell *cell, void *out_value);
  *       look(atomic_load(&current));            old->retired.free = free_it;
  *       sdb_epoch_leave(epoch, visit);          sdb_epoch_retire(epoch, &old->retired);
  *
- * Entering and leaving cost some nanoseconds, and never wait. Pointers are atomic, with the default
+ * Entering and leaving cost some nanoseconds, and never wait; retiring costs some microseconds, and
+ * interrupts the other threads that run (membarrier(2)). Pointers are atomic, with the default
  * order. A visit may be long, and be within another; what is retired meanwhile is kept.
  */
 typedef struct sdb_epoch sdb_epoch;

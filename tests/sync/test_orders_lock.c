@@ -127,7 +127,7 @@ static void two_upgrade(unsigned thread)
 static void end_lock(void)
 {
     ck_assert_int_ge(written, 1);
-    ck_assert_uint_eq(sdb_semaphore_count(lock->places), PLACES);
+    ck_assert_uint_eq(sdb_semaphore_count(&lock->places), PLACES);
     sdb_rwlock_free(lock);
 }
 

@@ -122,6 +122,40 @@ START_TEST(who_has_put_one_finds_one_however_slow_others_are)
 }
 END_TEST
 
+/* ---- those who sleep ---------------------------------------------------------------------- */
+
+/* The first thread puts one for each of the others, and does not close: that would wake all. */
+static void put_for_each(unsigned thread)
+{
+    uint64_t element;
+
+    if (thread == 0)
+        explore_claim(sdb_queue_put(queue, (uint64_t[]){1, 2, 3}, ELEMENTS, SDB_FOREVER) == 3);
+    else if (sdb_queue_take(queue, &element, 1, SDB_FOREVER))
+        taken_count[element]++;
+}
+
+START_TEST(each_element_wakes_one_who_sleeps)
+{
+    const struct explore_case c = {1 + ELEMENTS, 1, begin, put_for_each, end};
+
+    ck_assert_uint_gt(explore(&c), 100);
+}
+END_TEST
+
+START_TEST(who_was_woken_and_has_not_run_is_not_woken_again)
+{
+    struct bell bell = {0};
+    uint32_t heard = bell_listen(&bell);
+
+    for (int i = 0; i < 10; i++) bell_ring(&bell, 1);
+    ck_assert_uint_eq(bell_listeners(&bell), 1);
+    bell_leave(&bell);
+    ck_assert_uint_eq(bell_listen(&bell), heard + 1);
+    ck_assert(bell_is_awaited(&bell));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("orders of queues");
@@ -131,6 +165,8 @@ int main(void)
     tcase_add_test(tcase, what_is_put_is_taken_once);
     tcase_add_test(tcase, only_a_full_queue_drops);
     tcase_add_test(tcase, who_has_put_one_finds_one_however_slow_others_are);
+    tcase_add_test(tcase, each_element_wakes_one_who_sleeps);
+    tcase_add_test(tcase, who_was_woken_and_has_not_run_is_not_woken_again);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
