@@ -13,6 +13,9 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
 #include <sdb/guard.h>
 #include <sdb/table.h>
 
@@ -79,37 +82,55 @@ static void report(const struct contest *c, struct work *work)
     }
 }
 
-/* Of many short spans of time: the longest, and how many were above SLOW_NS. */
-struct spans {
-    uint64_t end, longest, slow;
-};
+/* ---- the slowest put ---------------------------------------------------------------------- */
 
-static void end_span(struct spans *s)
+/* Fills a table, and keeps the least time that each put has taken so far. */
+static void time_puts(sdb_table *t, uint64_t count, uint32_t *least_ns)
 {
-    uint64_t begin = s->end;
+    for (uint64_t i = 0; i < count; i++) {
+        uint64_t begin = sdb_clock_ns(), ns;
 
-    s->end = sdb_clock_ns();
-    if (s->end - begin > s->longest) s->longest = s->end - begin;
-    s->slow += s->end - begin > SLOW_NS;
+        blocks_must(sdb_table_put(t, (sdb_slice){&i, sizeof i}, t, NULL) == SDB_OK);
+        ns = sdb_clock_ns() - begin;
+        if (ns < least_ns[i]) least_ns[i] = (uint32_t)ns;
+    }
 }
 
-/* The slowest puts while a table grows; and what the machine does to an empty loop in that time. */
-static void report_slowest(const struct work *w)
+static void print_slowest(const char *what, const uint32_t *ns, uint64_t count)
 {
-    const uint64_t begin = sdb_clock_ns();
-    struct spans puts = {.end = begin}, idle;
-    sdb_table *t;
+    uint32_t longest = 0, slow = 0;
 
-    blocks_must(sdb_table_new(NULL, &t) == SDB_OK);
-    for (uint64_t i = 0; i < w->count; i++, end_span(&puts))
-        blocks_must(sdb_table_put(t, (sdb_slice){&i, sizeof i}, t, NULL) == SDB_OK);
-    for (idle = (struct spans){.end = puts.end}; idle.end - puts.end < puts.end - begin;)
-        end_span(&idle);
-    printf("%-10s %-18s %8" PRIu64 "   %-10s %8" PRIu64 "\n", "growing", "longest put",
-           puts.longest, "no work", idle.longest);
-    printf("%-10s %-18s %8" PRIu64 "   %-10s %8" PRIu64 "\n", "growing", "count above 50000",
-           puts.slow, "no work", idle.slow);
+    for (uint64_t i = 0; i < count; i++) {
+        if (ns[i] > longest) longest = ns[i];
+        slow += ns[i] > SLOW_NS;
+    }
+    printf("%-10s %-18s %8" PRIu32 "   %" PRIu32 " above %d\n", "growing", what, longest, slow,
+           SLOW_NS);
+}
+
+/*
+ * Any call may be interrupted for milliseconds, but not the same one each time. Copies of this
+ * process fill copies of one table, which has one secret, and so grows at the same puts.
+ */
+static void report_slowest(uint64_t count)
+{
+    const size_t size = count * sizeof(uint32_t);
+    uint32_t *least_ns = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANON, -1, 0);
+    sdb_table *t = NULL;
+
+    blocks_must(least_ns != MAP_FAILED && sdb_table_new(NULL, &t) == SDB_OK);
+    memset(least_ns, 0xff, size);
+    for (int run = 0, status; run < RUNS; run++) {
+        if (fork() == 0) {
+            time_puts(t, count, least_ns);
+            _exit(0);
+        }
+        blocks_must(wait(&status) > 0 && status == 0);
+        if (run == 0) print_slowest("longest put, 1 run", least_ns, count);
+    }
+    print_slowest("each at its best", least_ns, count);
     sdb_table_free(t);
+    (void)munmap(least_ns, size);
 }
 
 /* False: there is not enough memory. */
@@ -141,7 +162,7 @@ int main(int argc, char **argv)
     printf("%llu keys, or operations; ns for each, medians of %d runs; the best peer beside it\n",
            (unsigned long long)work.count, RUNS);
     /* first, while the allocator has nothing to tidy up */
-    if (!only || strcmp(only, "growing") == 0) report_slowest(&work);
+    if (!only || strcmp(only, "growing") == 0) report_slowest(work.count);
     for (size_t i = 0; i < sizeof all / sizeof *all; i++)
         for (const struct contest *c = all[i]; c->name; c++)
             if (!only || strcmp(only, c->name) == 0) report(c, &work);

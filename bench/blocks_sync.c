@@ -21,6 +21,9 @@
 #if HAVE_NSYNC
 #include <nsync.h>
 #endif
+#if HAVE_URCU
+#include <urcu/urcu-memb.h>
+#endif
 #if HAVE_GLIB
 #include <glib.h>
 #endif
@@ -121,6 +124,24 @@ static void run_ck_epoch(struct work *w, double ns[OPS_MOST])
 }
 #else
 #define run_ck_epoch NULL
+#endif
+
+#if HAVE_URCU
+static void run_urcu(struct work *w, double ns[OPS_MOST])
+{
+    uint64_t begin;
+
+    urcu_memb_register_thread();
+    begin = sdb_clock_ns();
+    for (uint64_t i = 0; i < w->count; i++) {
+        urcu_memb_read_lock();
+        urcu_memb_read_unlock();
+    }
+    ns[0] = blocks_since(w, &begin);
+    urcu_memb_unregister_thread();
+}
+#else
+#define run_urcu NULL
 #endif
 
 /* ---- semaphores --------------------------------------------------------------------------- */
@@ -312,7 +333,7 @@ static void run_glib_pool(struct work *w, double ns[OPS_MOST])
 const struct contest sync_contests[] = {
     {"rwlock", {"read", "write", "read, 2 threads"}, run_rwlock,
      {{"libc", time_libc}, {"nsync", time_nsync}}},
-    {"epoch", {"enter and leave"}, run_epoch, {{"ck", run_ck_epoch}}},
+    {"epoch", {"enter and leave"}, run_epoch, {{"ck", run_ck_epoch}, {"liburcu", run_urcu}}},
     {"semaphore", {"take and give"}, run_semaphore, {{"libc", run_libc_semaphore}}},
     {"queue", {"put and take", "2 threads"}, run_queue, {{"ck", run_ck_ring}}},
     {"queue 1:1", {"put and take", "2 threads"}, run_pipe, {{"ck", run_ck_pipe}}},
