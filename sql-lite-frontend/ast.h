@@ -247,6 +247,12 @@ struct select {
     unsigned column_count;
 };
 
+/* Several sources in parentheses, without a name of their own? */
+static inline bool source_is_group(const struct source *source)
+{
+    return source->select && source->select->grouped;
+}
+
 /* The result of a compound, as its ORDER BY sees it. */
 enum { ORDER_SOURCE = -1, COMPOUND_MOST = 500 };
 

@@ -5,9 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/function.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
@@ -41,12 +39,6 @@ bool sdb__name_is_rowid(const char *name)
 {
     return sdb__name_compare(name, "rowid") == 0 || sdb__name_compare(name, "_rowid_") == 0 ||
            sdb__name_compare(name, "oid") == 0;
-}
-
-/* Several sources in parentheses, without a name of their own? */
-static bool is_group(const struct source *source)
-{
-    return source->select && source->select->grouped;
 }
 
 static bool is_called(const struct fact *fact, const char *name, bool hidden)
@@ -90,7 +82,7 @@ static unsigned find_column(struct resolver *r, struct expr *x, struct select *c
             if (!is_called(&s->columns[i], x->name, hidden) ||
                 !is_of(s, &s->columns[i], x))
                 continue;
-            if (found == s && !is_group(s)) continue; /* the first of two is meant */
+            if (found == s && !source_is_group(s)) continue; /* the first of two is meant */
             if (found && s->columns[i].merged && (s->using.first || s->natural)) continue;
             if (!count++) {
                 found = s;
@@ -282,141 +274,6 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x);
 }
 
-/* ---- sources ------------------------------------------------------------------------------ */
-
-static void resolve_view(struct resolver *r, struct source *source, const struct table *view)
-{
-    struct parse own = {.arena = r->p->arena};
-    struct resolver inner = {.p = &own, .schema = r->schema, .next_source = r->next_source,
-                             .only = MUTANT(view_reads_temporary_tables)
-                                         ? 0 : resolver_only(view->database),
-                             .view_depth = r->view_depth + 1, .unseen = r->unseen,
-                             .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
-                             .within = view->name};
-    const struct item *name = view->names.first;
-    size_t size;
-
-    if (r->view_depth > 50) {
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
-        return;
-    }
-    own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
-    if (own.status == SDB_OK) {
-        source->select = own.statement->definition->select;
-        sdb__resolve_select(&inner, source->select, NULL, NULL);
-    }
-    r->next_source = inner.next_source;
-    if (own.status != SDB_OK) {
-        if (r->p->status == SDB_OK)
-            r->p->status = sdb__status_add(own.status, "view \"%s\"", view->name);
-        return;
-    }
-    if (name && view->names.count != source->select->column_count)
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" names %u of %u columns",
-                        view->name, view->names.count, source->select->column_count);
-    for (unsigned i = 0; name && r->p->status == SDB_OK; i++, name = name->next)
-        source->select->columns[i].name = name->name;
-}
-
-static void take_table(struct resolver *r, struct source *source, struct table *table)
-{
-    source->table = table;
-    sdb__watch_source(r, source);
-    source->columns = sdb__parse_array(r->p, table->column_count + 1, sizeof *source->columns);
-    if (!source->columns) return;
-    for (unsigned i = 0; i < table->column_count; i++) {
-        const struct column *c = &table->columns[i];
-
-        source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
-                                           .of_column = (int)i,
-                                           .affinity = c->affinity, .collation = c->collation};
-    }
-    source->column_count = table->column_count;
-    if (table->without_rowid) return;
-    source->columns[source->column_count++] =
-        (struct fact){.name = "", .type = "INTEGER", .affinity = AFFINITY_INTEGER, .of = table,
-                      .of_column = table->rowid >= 0 ? table->rowid : ROWID, .hidden = true};
-}
-
-/* The columns of a select, as a source's own: others may use it, too. */
-static void take_facts(struct resolver *r, struct source *source, const struct fact *facts,
-                       unsigned count)
-{
-    source->columns = sdb__parse_array(r->p, count, sizeof *facts);
-    source->column_count = count;
-    for (unsigned i = 0; source->columns && i < count; i++) {
-        source->columns[i] = facts[i];
-        source->columns[i].used = false;
-        if (!is_group(source)) source->columns[i].table = NULL;
-    }
-    if (!is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
-}
-
-/* INDEXED BY names one of the table's. */
-static void find_index(struct resolver *r, const struct source *source, const struct table *table)
-{
-    for (const struct index *i = table->indexes; i; i = i->next)
-        if (sdb__name_compare(i->name, source->indexed_by) == 0) return;
-    sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",
-                    table->name, source->indexed_by);
-}
-
-int sdb__resolve_place(const struct resolver *r, const struct source *source)
-{
-    return source->schema ? sdb__schema_database(r->schema, source->schema) : r->only - 1;
-}
-
-static void resolve_source(struct resolver *r, struct source *source, struct select *core)
-{
-    struct table *table = NULL;
-    int place;
-
-    source->number = r->next_source++;
-    if (source->is_call) {
-        sdb__ask_call_source(r, source);
-        sdb__resolve_call_source(r, source);
-        return;
-    }
-    if (source->select) {
-        sdb__resolve_select(r, source->select, source->lateral ? core : core->outer, core->names);
-    } else if (!sdb__resolve_with(r, source, core)) {
-        place = sdb__resolve_place(r, source);
-        source->select = sdb__catalog_schema(r->p, r->schema, place, source->name);
-        if (source->select) {
-            struct resolver aside = resolver_aside(r); /* its own VALUES */
-
-            sdb__resolve_select(&aside, source->select, NULL, NULL);
-            r->next_source = aside.next_source;
-            if (r->p->status == SDB_OK) /* the last is the row's number */
-                source->select->columns[source->select->column_count - 1].hidden = true;
-        }
-        table = source->select ? NULL : sdb__schema_table(r->schema, place, source->name);
-        if (table && table == r->unseen)
-            table = sdb__schema_table(&(struct schema){.tables = table->next}, place, source->name);
-        if (!table && !source->select && sdb__catalog_function(source->name)) {
-            source->is_call = true; /* FROM pragma_table_list */
-            sdb__ask_call_source(r, source);
-            sdb__resolve_call_source(r, source);
-            return;
-        }
-        if (!table && !source->select) {
-            sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no table \"%s%s%s\"",
-                            source->schema ? source->schema : "", source->schema ? "." : "",
-                            source->name);
-            return;
-        }
-        if (table && table->is_view) resolve_view(r, source, table);
-        if (table && source->indexed_by) find_index(r, source, table);
-    }
-    if (r->p->status != SDB_OK) return;
-    if (source->with)
-        take_facts(r, source, source->with->facts, source->with->fact_count);
-    else if (source->select)
-        take_facts(r, source, source->select->columns, source->select->column_count);
-    else
-        take_table(r, source, table);
-}
-
 /* ---- joins -------------------------------------------------------------------------------- */
 
 /* The column that both sides have: the left one's source is the first that has it. */
@@ -556,7 +413,7 @@ static void resolve_core(struct resolver *r, struct select *core)
         sdb__resolve_items(r, &row->items, core);
     }
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
-        resolve_source(r, s, core);
+        sdb__resolve_source(r, s, core);
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         resolve_join(r, core, s); /* first: a column that is merged later is one and the same */
     if (r->p->status != SDB_OK) return;
@@ -659,7 +516,7 @@ struct select *sdb__resolve_table(struct resolver *r, struct source *source,
     if (r->p->status != SDB_OK) return over;
     over->from = (struct sources){source, source, 1};
     over->names = names;
-    resolve_source(r, source, over);
+    sdb__resolve_source(r, source, over);
     return over;
 }
 

@@ -80,6 +80,8 @@ const struct function *sdb__watch_any(const struct resolver *r);
 /* Resolves a select with all that is in it. What it finds wrong is p->status. */
 void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
                          const struct names *names);
+/* One of those in its FROM (resolve_source.c). */
+void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core);
 /*
  * WITH (resolve_with.c): has a source be one of its names, if it is; says what columns a name has,
  * by its first select; notes whether this one of its selects reads it; and that what stands in

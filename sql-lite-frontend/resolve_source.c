@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resolve_source.c: what a name in FROM stands for, and which columns that has (resolve.h).
+ *
+ * Idea: it is looked for among the names of WITH, the schema's own tables, tables and views, and
+ *   functions that give rows, in that order. A view's text is parsed anew for each use.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/catalog.h"
+#include "sql-lite-frontend/resolve.h"
+
+static void resolve_view(struct resolver *r, struct source *source, const struct table *view)
+{
+    struct parse own = {.arena = r->p->arena};
+    struct resolver inner = {.p = &own, .schema = r->schema, .next_source = r->next_source,
+                             .only = MUTANT(view_reads_temporary_tables)
+                                         ? 0 : resolver_only(view->database),
+                             .view_depth = r->view_depth + 1, .unseen = r->unseen,
+                             .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
+                             .within = view->name};
+    const struct item *name = view->names.first;
+    size_t size;
+
+    if (r->view_depth > 50) {
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
+        return;
+    }
+    own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
+    if (own.status == SDB_OK) {
+        source->select = own.statement->definition->select;
+        sdb__resolve_select(&inner, source->select, NULL, NULL);
+    }
+    r->next_source = inner.next_source;
+    if (own.status != SDB_OK) {
+        if (r->p->status == SDB_OK)
+            r->p->status = sdb__status_add(own.status, "view \"%s\"", view->name);
+        return;
+    }
+    if (name && view->names.count != source->select->column_count)
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" names %u of %u columns",
+                        view->name, view->names.count, source->select->column_count);
+    for (unsigned i = 0; name && r->p->status == SDB_OK; i++, name = name->next)
+        source->select->columns[i].name = name->name;
+}
+
+static void take_table(struct resolver *r, struct source *source, struct table *table)
+{
+    source->table = table;
+    sdb__watch_source(r, source);
+    source->columns = sdb__parse_array(r->p, table->column_count + 1, sizeof *source->columns);
+    if (!source->columns) return;
+    for (unsigned i = 0; i < table->column_count; i++) {
+        const struct column *c = &table->columns[i];
+
+        source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
+                                           .of_column = (int)i,
+                                           .affinity = c->affinity, .collation = c->collation};
+    }
+    source->column_count = table->column_count;
+    if (table->without_rowid) return;
+    source->columns[source->column_count++] =
+        (struct fact){.name = "", .type = "INTEGER", .affinity = AFFINITY_INTEGER, .of = table,
+                      .of_column = table->rowid >= 0 ? table->rowid : ROWID, .hidden = true};
+}
+
+/* The columns of a select, as a source's own: others may use it, too. */
+static void take_facts(struct resolver *r, struct source *source, const struct fact *facts,
+                       unsigned count)
+{
+    source->columns = sdb__parse_array(r->p, count, sizeof *facts);
+    source->column_count = count;
+    for (unsigned i = 0; source->columns && i < count; i++) {
+        source->columns[i] = facts[i];
+        source->columns[i].used = false;
+        if (!source_is_group(source)) source->columns[i].table = NULL;
+    }
+    if (!source_is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
+}
+
+/* INDEXED BY names one of the table's. */
+static void find_index(struct resolver *r, const struct source *source, const struct table *table)
+{
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (sdb__name_compare(i->name, source->indexed_by) == 0) return;
+    sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",
+                    table->name, source->indexed_by);
+}
+
+int sdb__resolve_place(const struct resolver *r, const struct source *source)
+{
+    return source->schema ? sdb__schema_database(r->schema, source->schema) : r->only - 1;
+}
+
+void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)
+{
+    struct table *table = NULL;
+    int place;
+
+    source->number = r->next_source++;
+    if (source->is_call) {
+        sdb__ask_call_source(r, source);
+        sdb__resolve_call_source(r, source);
+        return;
+    }
+    if (source->select) {
+        sdb__resolve_select(r, source->select, source->lateral ? core : core->outer, core->names);
+    } else if (!sdb__resolve_with(r, source, core)) {
+        place = sdb__resolve_place(r, source);
+        source->select = sdb__catalog_schema(r->p, r->schema, place, source->name);
+        if (source->select) {
+            struct resolver aside = resolver_aside(r); /* its own VALUES */
+
+            sdb__resolve_select(&aside, source->select, NULL, NULL);
+            r->next_source = aside.next_source;
+            if (r->p->status == SDB_OK) /* the last is the row's number */
+                source->select->columns[source->select->column_count - 1].hidden = true;
+        }
+        table = source->select ? NULL : sdb__schema_table(r->schema, place, source->name);
+        if (table && table == r->unseen)
+            table = sdb__schema_table(&(struct schema){.tables = table->next}, place, source->name);
+        if (!table && !source->select && sdb__catalog_function(source->name)) {
+            source->is_call = true; /* FROM pragma_table_list */
+            sdb__ask_call_source(r, source);
+            sdb__resolve_call_source(r, source);
+            return;
+        }
+        if (!table && !source->select) {
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no table \"%s%s%s\"",
+                            source->schema ? source->schema : "", source->schema ? "." : "",
+                            source->name);
+            return;
+        }
+        if (table && table->is_view) resolve_view(r, source, table);
+        if (table && source->indexed_by) find_index(r, source, table);
+    }
+    if (r->p->status != SDB_OK) return;
+    if (source->with)
+        take_facts(r, source, source->with->facts, source->with->fact_count);
+    else if (source->select)
+        take_facts(r, source, source->select->columns, source->select->column_count);
+    else
+        take_table(r, source, table);
+}
