@@ -69,7 +69,11 @@ static bool visit(void *context, struct expr *x)
     const char *name = x->kind == EXPR_NAME ? r->of_table ? x->table : x->name : NULL;
 
     if (x->kind == EXPR_VALUE && x->value.type == VALUE_TEXT && !r->of_table) return true;
-    return !name || sdb__name_compare(name, r->old) != 0 || sdb__rename_note(r, x->at) == SDB_OK;
+    if (!name || sdb__name_compare(name, r->old) != 0) return true;
+    r->status = r->is_alone ? FAIL(SDB_INVALID, "a CHECK or an index says %s.%s: that follows only "
+                                   "with PRAGMA legacy_alter_table = OFF", x->table, x->name)
+                            : sdb__rename_note(r, x->at);
+    return r->status == SDB_OK;
 }
 
 static sdb_status visit_items(struct renaming *r, const struct items *items)
@@ -81,7 +85,7 @@ static sdb_status visit_items(struct renaming *r, const struct items *items)
         if (x && !r->of_table && x->kind == EXPR_VALUE && x->value.type == VALUE_TEXT &&
             sdb__name_compare((const char *)x->value.data, r->old) == 0)
             TRY(sdb__rename_note(r, x->at));
-        if (i->expr && !sdb__expr_walk(i->expr, visit, r)) return SDB_NOMEM;
+        if (i->expr && !sdb__expr_walk(i->expr, visit, r)) return r->status;
         if (!i->expr && !r->of_table && i->name && sdb__name_compare(i->name, r->old) == 0)
             TRY(sdb__rename_note(r, i->at));
     }
@@ -106,7 +110,7 @@ static sdb_status visit_constraints(struct renaming *r, const char *text,
         if (refers && !r->of_table) TRY(visit_items(r, &c->target));
         if (!own) continue;
         TRY(visit_items(r, &c->columns));
-        if (c->expr && !sdb__expr_walk(c->expr, visit, r)) return SDB_NOMEM;
+        if (c->expr && !sdb__expr_walk(c->expr, visit, r)) return r->status;
     }
     return SDB_OK;
 }
@@ -235,7 +239,7 @@ static sdb_status rename_in_index(struct renaming *r, const struct index *index)
         TRY(parse(r->stmt, text, &d));
         if (r->of_table) TRY(sdb__rename_note_behind(r, text, "ON"));
         TRY(visit_items(r, &d->keys));
-        if (d->where && !sdb__expr_walk(d->where, visit, r)) return SDB_NOMEM;
+        if (d->where && !sdb__expr_walk(d->where, visit, r)) return r->status;
         TRY(sdb__rename_write(r, text, &text));
     }
     return put(r->stmt, r->table->database, index->id, "index", name,

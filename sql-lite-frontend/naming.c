@@ -20,6 +20,20 @@ void sdb__watch_column(const struct resolver *r, const struct source *source, in
         r->watch->found(r->watch, at);
 }
 
+void sdb__watch_target(const struct resolver *r, const struct source *source, int column,
+                       uint32_t at)
+{
+    if (is_watched(r, source) && r->watch->is_dropped && r->watch->column == column)
+        r->watch->is_unsure = true;
+    else
+        sdb__watch_column(r, source, column, at);
+}
+
+void sdb__watch_miss(const struct resolver *r)
+{
+    if (r->watch) r->watch->has_missed = true;
+}
+
 void sdb__watch_star(const struct resolver *r, const struct source *source, const struct expr *star)
 {
     if (star->table && !source->alias && is_watched(r, source) && r->watch->column < ROWID)

@@ -21,7 +21,7 @@ static bool find_target(struct resolver *r, const struct source *source, const s
     if (*out >= 0 && table->columns[*out].generated)
         sdb__parse_fail(r->p, SDB_INVALID, x.at, "column \"%s\" is computed: nothing can be put "
                         "into it", name->name);
-    sdb__watch_column(r, source, *out, name->at);
+    sdb__watch_target(r, source, *out, name->at);
     if (*out >= ROWID) return true;
     sdb__parse_fail(r->p, SDB_INVALID, x.at, "table \"%s\" has no column \"%s\"", table->name,
                     name->name);

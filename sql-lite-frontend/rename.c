@@ -6,6 +6,8 @@
  *   is resolved, and for each trigger a statement is planned that fires it, while somebody watches
  *   where the name stands (resolve.h). All that is done before the first definition is changed, for
  *   the schema has to be the old one.
+ * One that names what is not there stands in the way, as in SQLite: the new name might give it a
+ *   meaning that nobody intended. With PRAGMA writable_schema it is left as it is.
  * Once all are written, each that was good before has to be good still: a name may have reached a
  *   view by way of another one, or of a join by columns of one name.
  */
@@ -65,6 +67,15 @@ static sdb_status judge(struct sdb_stmt *stmt, const struct table *table,
     return sdb__nested_judge(stmt->sql, &t, trigger);
 }
 
+/* Is a view or trigger of this database in the way, after what was seen of it? */
+static bool is_in_the_way(const struct watcher *w, int database)
+{
+    const struct renaming *r = w->r;
+
+    return w->watching.has_missed && !r->is_alone && !r->stmt->sql->bears_mistakes &&
+           (database == r->table->database || database == DATABASE_TEMP);
+}
+
 static sdb_status add(struct watcher *w, struct renamed ***last, struct renamed user,
                       const char *text, bool was_good)
 {
@@ -77,9 +88,9 @@ static sdb_status add(struct watcher *w, struct renamed ***last, struct renamed 
     if (!to) return SDB_NOMEM;
     TRY(r->status);
     *to = user;
-    to->is_judged = was_good && !w->watching.has_guessed && !r->is_alone && (r->new || named);
-    w->watching.has_guessed = false;
-    if ((r->count && !r->new) || (may_mean && !r->is_alone))
+    to->is_judged = was_good && !w->watching.is_unsure && !r->is_alone && (r->new || named);
+    w->watching.is_unsure = w->watching.has_missed = false;
+    if ((r->count && !r->new) || (may_mean && !r->is_alone && !r->stmt->sql->bears_mistakes))
         return sdb__rename_refuse(user.kind, user.name, r->old);
     if (r->count) TRY(sdb__rename_write(r, text, &to->text));
     **last = to;
@@ -98,6 +109,9 @@ static sdb_status look_at_view(struct renaming *r, struct watcher *w, const stru
     TRY(sdb__parse_statement(&r->stmt->arena, view->text, strlen(view->text), &own, &size));
     sdb__resolve_select(&resolver, own.statement->definition->select, NULL, NULL);
     if (own.status == SDB_NOMEM) return SDB_NOMEM;
+    if (own.status != SDB_OK && is_in_the_way(w, view->database))
+        return sdb__status_add(own.status, "view \"%s\"", view->name);
+    if (own.status != SDB_OK && r->stmt->sql->bears_mistakes) r->count = 0;
     return add(w, last,
                (struct renamed){.database = view->database, .id = view->id, .kind = "view",
                                 .name = view->name, .table = view->name,
@@ -115,6 +129,8 @@ static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const s
     status = judge(r->stmt, table, trigger);
     r->stmt->sql->watching = NULL;
     if (status == SDB_NOMEM) return status;
+    if (status != SDB_OK && is_in_the_way(w, trigger->database)) return status;
+    if (status != SDB_OK && r->stmt->sql->bears_mistakes) r->count = 0;
     if (own && r->of_table) TRY(sdb__rename_note_behind(r, trigger->text, "ON"));
     for (const struct item *i = trigger->columns.first; own && !r->of_table && i; i = i->next)
         if (sdb__name_compare(i->name, r->old) == 0) TRY(sdb__rename_note(r, i->at));
@@ -128,7 +144,7 @@ static sdb_status look_at_trigger(struct renaming *r, struct watcher *w, const s
 
 sdb_status sdb__rename_users(struct renaming *r, struct renamed **out)
 {
-    struct watcher w = {{.table = r->table, .found = found}, r};
+    struct watcher w = {{.table = r->table, .is_dropped = !r->new, .found = found}, r};
 
     w.watching.column = r->of_table ? ROWID - 1 : sdb__table_column(r->table, r->old);
     *out = NULL;

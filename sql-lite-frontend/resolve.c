@@ -175,6 +175,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         x->kind = EXPR_VALUE;
         x->value = value_int(truth);
     } else {
+        sdb__watch_miss(r);
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "there is no column \"%s%s%s\"",
                         x->table ? x->table : "", x->table ? "." : "", x->name);
     }
@@ -317,6 +318,7 @@ static void resolve_join(struct resolver *r, struct select *core, struct source 
                 sdb__name_compare(right->columns[i].name, name->name) != 0))
             i++;
         if (i == right->column_count || !find_left(core, right, name->name, &left)) {
+            sdb__watch_miss(r);
             sdb__parse_fail(r->p, SDB_INVALID, name->at, "not both sides have a column \"%s\"",
                             name->name);
             return;
@@ -430,6 +432,7 @@ static void resolve_core(struct resolver *r, struct select *core)
     sdb__resolve_terms(r, core, &core->group, false);
     core->may_aggregate = true;
     resolve_expr(r, core->having, core);
+    sdb__resolve_windows(r, core);
     if (core->having && !core->group.count) core->aggregates = true;
     core->may_aggregate = core->aggregates || core->group.count; /* ORDER BY alone makes no group */
     core->may_window = true;

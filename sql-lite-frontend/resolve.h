@@ -18,7 +18,9 @@
 struct watching {
     const struct table *table;
     int column;                    /* below ROWID: the table itself */
-    bool has_guessed;              /* sdb__watch_any was needed */
+    bool is_dropped;               /* the column: where it is only written to is not told */
+    bool is_unsure;                /* there is such a place, or sdb__watch_any was needed */
+    bool has_missed;               /* a name means no table, or no column */
     void (*found)(struct watching *watching, uint32_t at);
 };
 
@@ -71,6 +73,10 @@ void sdb__watch_column(const struct resolver *r, const struct source *source, in
 void sdb__watch_star(const struct resolver *r, const struct source *source,
                      const struct expr *star);
 void sdb__watch_name(const struct resolver *r, const struct expr *x, const struct select *core);
+/* Of a column that INSERT or UPDATE writes to; of a name that means nothing. */
+void sdb__watch_target(const struct resolver *r, const struct source *source, int column,
+                       uint32_t at);
+void sdb__watch_miss(const struct resolver *r);
 /*
  * A function in place of one, or of a collation, that this connection has not: who watches wants
  * the names behind it, and runs nothing. NULL: nobody watches.
@@ -96,6 +102,8 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
  * (resolve_call.c). */
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core);
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core);
+/* WINDOW, used or not: what each is made of, and for whoever watches the names in it. */
+void sdb__resolve_windows(struct resolver *r, struct select *core);
 /*
  * Collations of the program's own (collate.c): within an expression whose parts are not resolved
  * yet; of terms that order or group; the key of `of` by a COLLATE.

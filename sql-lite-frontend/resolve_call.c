@@ -30,12 +30,23 @@ static void resolve_window(struct resolver *r, struct expr *x, struct select *co
     core->may_window = true;
 }
 
+void sdb__resolve_windows(struct resolver *r, struct select *core)
+{
+    for (const struct window *w = core->windows; w && r->p->status == SDB_OK; w = w->next) {
+        const struct window *whole = sdb__window_whole(r->p, w, core, 0);
+
+        if (!r->watch || r->p->status != SDB_OK) continue;
+        sdb__resolve_items(r, &whole->partition, core);
+        sdb__resolve_items(r, &whole->order, core);
+    }
+}
+
 const struct function *sdb__watch_any(const struct resolver *r)
 {
     bool exists;
 
     if (!r->watch) return NULL;
-    r->watch->has_guessed = true;
+    r->watch->is_unsure = true;
     return sdb__function_find(NULL, "char", 1, &exists); /* which takes any number of arguments */
 }
 

@@ -15,16 +15,18 @@
 static void resolve_view(struct resolver *r, struct source *source, const struct table *view)
 {
     struct parse own = {.arena = r->p->arena};
+    struct watching within = {.table = view}; /* which is no source's: no place is told */
     struct resolver inner = {.p = &own, .schema = r->schema, .next_source = r->next_source,
                              .only = MUTANT(view_reads_temporary_tables)
                                          ? 0 : resolver_only(view->database),
                              .view_depth = r->view_depth + 1, .unseen = r->unseen,
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
-                             .within = view->name};
+                             .within = view->name, .watch = r->watch ? &within : NULL};
     const struct item *name = view->names.first;
     size_t size;
 
     if (r->view_depth > 50) {
+        sdb__watch_miss(r);
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
         return;
     }
@@ -34,6 +36,8 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
         sdb__resolve_select(&inner, source->select, NULL, NULL);
     }
     r->next_source = inner.next_source;
+    if (within.has_missed) sdb__watch_miss(r);
+    if (within.is_unsure) r->watch->is_unsure = true;
     if (own.status != SDB_OK) {
         if (r->p->status == SDB_OK)
             r->p->status = sdb__status_add(own.status, "view \"%s\"", view->name);
@@ -128,6 +132,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             return;
         }
         if (!table && !source->select) {
+            sdb__watch_miss(r);
             sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no table \"%s%s%s\"",
                             source->schema ? source->schema : "", source->schema ? "." : "",
                             source->name);

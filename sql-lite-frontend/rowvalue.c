@@ -93,11 +93,24 @@ static void compare_each(struct parse *p, struct expr *x)
     x->left = NULL;
 }
 
+static bool is_no_call(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL;
+}
+
+/* x IN () is false whatever x is, which is not looked at unless it may be an aggregate. */
+static void look_for_none(struct parse *p, struct expr *x)
+{
+    if (sdb__expr_walk(x->left, is_no_call, NULL)) x->left = sdb__parse_alloc(p, sizeof *x->left);
+}
+
 void sdb__resolve_rows(struct parse *p, struct expr *x)
 {
     unsigned width;
     const struct item *left, *right;
 
+    if (x->kind == EXPR_IN && !x->select && !x->list.count) look_for_none(p, x);
     if (x->kind == EXPR_IN && x->select) take_apart(p, x);
     if (x->kind == EXPR_IN && !x->select && x->left->kind == EXPR_ROW) look_for_each(p, x);
     if (x->kind == EXPR_CASE) compare_each(p, x);

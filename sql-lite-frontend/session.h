@@ -69,6 +69,7 @@ struct sdb_sql {
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
     bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
+    bool bears_mistakes;       /* writable_schema: ALTER TABLE passes over what is not good */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
     uint32_t limits[LIMITS];   /* by sdb_limit */
     struct guard guard;        /* fn NULL: there is none */

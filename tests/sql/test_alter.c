@@ -145,6 +145,7 @@ START_TEST(views_and_triggers_mind_only_what_they_mean)
     BALKS("ALTER TABLE r ADD d AS (NULL) NOT NULL", "NOT NULL");
     GIVES("PRAGMA legacy_alter_table = ON; ALTER TABLE r RENAME TO old; CREATE TABLE r AS "
           "SELECT 5 c; SELECT * FROM part", "5");
+    DO("DROP VIEW odd; DROP VIEW pv");
     GIVES("CREATE TABLE z('a'\"b\"); CREATE INDEX za ON z(a); ALTER TABLE z RENAME a TO x; "
           "SELECT count(x) FROM z", "0");
 }
@@ -157,6 +158,42 @@ START_TEST(a_strict_table_judges_the_default_that_its_rows_get)
     BALKS("ALTER TABLE s ADD b DATE DEFAULT 'soon'", "cannot store 'soon'");
     DO("ALTER TABLE s ADD b INT DEFAULT '2'; ALTER TABLE s ADD c DECIMAL(5, 2) DEFAULT '1.5'");
     GIVES("INSERT INTO s(a) VALUES (3); SELECT * FROM s", "1|2|1.50;3|2|1.50");
+}
+END_TEST
+
+START_TEST(what_names_nothing_stands_in_the_way)
+{
+    DO("CREATE VIEW stale AS SELECT x, lost FROM child");
+    BALKS("ALTER TABLE t RENAME TO u", "view \"stale\"");
+    DO("PRAGMA writable_schema = ON; ALTER TABLE child RENAME x TO y; PRAGMA writable_schema = 0");
+    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'stale'",
+          "CREATE VIEW stale AS SELECT x, lost FROM child");
+    DO("DROP VIEW stale; CREATE VIEW ring AS SELECT 1 FROM ring");
+    BALKS("ALTER TABLE t RENAME c TO d", "view \"ring\"");
+    DO("DROP VIEW ring; DROP TABLE child; CREATE TABLE pair(m, n)");
+    BALKS("ALTER TABLE pair DROP n", "trigger \"r\"");
+    DO("CREATE TEMP TABLE apart(m); ALTER TABLE apart RENAME TO elsewhere");
+    BALKS("PRAGMA legacy_alter_table = ON; ALTER TABLE t RENAME TO u", "says t.c");
+}
+END_TEST
+
+START_TEST(a_column_that_a_trigger_only_writes_can_be_dropped)
+{
+    DO("CREATE TABLE log(what, who, day); CREATE TRIGGER note AFTER INSERT ON child BEGIN "
+       "UPDATE log SET who = 1 WHERE day; END");
+    BALKS("ALTER TABLE log DROP day", "trigger \"note\"");
+    DO("ALTER TABLE log DROP who; ALTER TABLE t RENAME TO u");
+    BALKS("INSERT INTO child VALUES ('two')", "has no column \"who\"");
+}
+END_TEST
+
+START_TEST(a_window_that_nobody_uses_follows)
+{
+    DO("CREATE VIEW v AS SELECT c IN () FROM t WINDOW w AS (ORDER BY c)");
+    GIVES("ALTER TABLE t RENAME c TO d; SELECT sql FROM sqlite_schema WHERE name = 'v'",
+          "CREATE VIEW v AS SELECT c IN () FROM t WINDOW w AS (ORDER BY d)");
+    GIVES("SELECT * FROM v; SELECT max(a) NOT IN () FROM t", "0;0;1");
+    BALKS("SELECT 1 WINDOW w AS (), later AS (absent)", "there is no window \"absent\"");
 }
 END_TEST
 
@@ -175,6 +212,9 @@ int main(void)
     tcase_add_test(cases, what_cannot_follow_is_told);
     tcase_add_test(cases, views_and_triggers_mind_only_what_they_mean);
     tcase_add_test(cases, a_strict_table_judges_the_default_that_its_rows_get);
+    tcase_add_test(cases, what_names_nothing_stands_in_the_way);
+    tcase_add_test(cases, a_column_that_a_trigger_only_writes_can_be_dropped);
+    tcase_add_test(cases, a_window_that_nobody_uses_follows);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
