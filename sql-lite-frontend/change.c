@@ -38,9 +38,9 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     bool ignored;
 
     w->eval.run->changes++;
-    w->eval.run->total_changes++;
     tell(c, old, row);
     TRY(sdb__references_note(w->references, old, row));
+    if (c->returns_own) w->eval.run->runs++; /* what its subqueries have found has changed */
     for (unsigned i = 0; c->returning && i < c->returning->result.count; i++)
         TRY(sdb__code_value(c->returned[i], &w->eval, &value));
     if (c->returning) TRY(sdb__rowlist_add(returned, w->eval.run, c->result, 0));
@@ -58,7 +58,6 @@ static sdb_status run_instead(struct changer *c, const struct value *old, const 
     if (skip) return SDB_OK;
     TRY(note_row(c, old, row, returned));
     run->changes--;
-    run->total_changes--;
     return SDB_OK;
 }
 
@@ -360,11 +359,10 @@ static sdb_status delete_all(struct changer *c)
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(sdb_del_range(txn, i->keyspace, NULL));
     run->changes = (int64_t)count;
-    run->total_changes += (int64_t)count;
     return SDB_OK;
 }
 
-sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
+static sdb_status run_all(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
     bool again = run->sql->last_changer == changer;
@@ -384,6 +382,15 @@ sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
     if (status == SDB_OK && changer->is_joined) status = keep_last(changer, &list.rows);
     if (status == SDB_OK) status = run_listed(changer, &list, returned);
     sdb__rowlist_done(&list, run);
+    return status;
+}
+
+sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
+{
+    struct run *run = changer->writer->eval.run;
+    sdb_status status = run_all(changer, returned);
+
+    run->total_changes += run->changes; /* not before: total_changes() is of those that ended */
     return status;
 }
 

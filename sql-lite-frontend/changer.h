@@ -24,6 +24,7 @@ struct changer {
     struct select *outer;   /* of a trigger whose step this is */
     struct cells *cells;
     struct select *returning;
+    bool returns_own;       /* a SELECT in it reads the table that is changed */
     struct code **returned;
     struct binding *result; /* what they compute */
     /* ON CONFLICT DO UPDATE */

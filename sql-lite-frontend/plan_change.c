@@ -133,6 +133,8 @@ static bool plan_returning(struct planner *planner, struct resolver *r, struct c
     over->from.first->alias = alias;
     if (r->p->status != SDB_OK) return false;
     c->returning = over;
+    c->returns_own = sdb__select_reads(&(struct select){.result = over->result}, c->writer->table);
+    if (c->returns_own) c->is_direct = false; /* what their plan keeps would be void, too */
     c->returned = sdb__plan_codes(planner, &over->result, 0, &scope);
     c->result = sdb__plan_alloc(planner, over->result.count, sizeof *c->result);
     for (unsigned i = 0; c->returned && c->result && i < over->result.count; i++)

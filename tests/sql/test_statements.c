@@ -554,6 +554,18 @@ START_TEST(names_of_with_see_the_rows_around)
 }
 END_TEST
 
+START_TEST(returning_sees_the_table_as_each_row_leaves_it)
+{
+    DO("CREATE TABLE purse(coin)");
+    GIVES("INSERT INTO purse VALUES (5), (7), (9) RETURNING (SELECT sum(coin) FROM purse)",
+          "5;12;21");
+    GIVES("UPDATE purse SET coin = -coin RETURNING 7 IN (SELECT coin FROM purse)", "1;0;0");
+    GIVES("DELETE FROM purse RETURNING EXISTS (SELECT 1 FROM purse)", "1;1;0");
+    DO("INSERT INTO purse VALUES (total_changes())");
+    GIVES("UPDATE purse SET coin = coin RETURNING total_changes() - coin", "1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("statements");
@@ -588,6 +600,7 @@ int main(void)
     tcase_add_test(cases, groups_are_rolled_up);
     tcase_add_test(cases, names_of_with_see_the_rows_around);
     tcase_add_test(cases, joins_by_keys_that_repeat_see_each_row_as_it_is);
+    tcase_add_test(cases, returning_sees_the_table_as_each_row_leaves_it);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
