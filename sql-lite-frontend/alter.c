@@ -406,6 +406,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */
+    TRY(sdb__ddl_judge_standard(&made->columns[made->column_count - 1]));
     sdb__text_add(&kept, name); /* the schema is read anew */
     TRY(sdb__text_keep(&kept, &stmt->arena, &name));
     status = put(stmt, database, table->id, "table", name, name, table->keyspace, text);
@@ -415,7 +416,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     }
     for (const struct constraint *c = column->constraints.first; c && status == SDB_OK;
          c = c->next) {
-        if (c->kind != CONSTRAINT_CHECK) continue;
+        if (c->kind != CONSTRAINT_CHECK || stmt->sql->ignores_checks) continue;
         status = find_row(stmt, database, name, stmt->parse.text + c->at, c->size, &broken);
         if (status == SDB_OK && broken)
             status = FAIL(SDB_CONSTRAINT, "CHECK constraint failed: %.*s", (int)c->size,

@@ -204,6 +204,23 @@ sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database, const char 
     return sdb__nested_judge(stmt->sql, &t, NULL);
 }
 
+static bool is_no_column(void *context, struct expr *x)
+{
+    (void)context;
+    if (x->kind == EXPR_VALUE) return !x->name || x->value.type != VALUE_TEXT; /* sdb__parse_word */
+    return x->kind != EXPR_NAME ||
+           (!x->table && !x->quoted &&
+            (sdb__name_compare(x->name, "true") == 0 || sdb__name_compare(x->name, "false") == 0));
+}
+
+sdb_status sdb__ddl_judge_standard(const struct column *c)
+{
+    if (c->standard && *c->standard_text == '(' && !sdb__expr_walk(c->standard, is_no_column, NULL))
+        return FAIL(SDB_INVALID, "the DEFAULT of \"%s\" names a column: a text stands in single "
+                    "quotes", c->name);
+    return SDB_OK;
+}
+
 static bool has_rules(const struct table *table)
 {
     for (unsigned i = 0; i < table->column_count; i++)
@@ -236,6 +253,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
+    for (unsigned i = 0; i < table->column_count; i++)
+        TRY(sdb__ddl_judge_standard(&table->columns[i]));
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));

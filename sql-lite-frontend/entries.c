@@ -189,6 +189,20 @@ bool sdb__entry_stays(const struct writer *w, const struct index *index, const s
 
 /* ---- verifying ---------------------------------------------------------------------------- */
 
+static sdb_status verify_checks(struct writer *w)
+{
+    struct code **code = w->checks;
+    const struct value *value;
+
+    for (const struct check *check = w->table->checks; check; check = check->next, code++) {
+        if (!*code) continue;
+        TRY(sdb__code_value(*code, &w->eval, &value));
+        if (sdb__value_truth(value) == 0)
+            return FAIL(SDB_CORRUPT, "CHECK constraint failed in %s", w->table->name);
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__writer_verify(struct writer *w)
 {
     int64_t number = w->table->without_rowid ? 0 : w->number.i;
@@ -201,7 +215,7 @@ sdb_status sdb__writer_verify(struct writer *w)
                         w->table->columns[i].name);
     for (const struct index *i = w->table->indexes; i; i = i->next, at++)
         TRY(sdb__entry_verify(w, i, at, number));
-    return SDB_OK;
+    return verify_checks(w);
 }
 
 sdb_status sdb__writer_verified(struct writer *w)

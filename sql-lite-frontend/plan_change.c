@@ -346,7 +346,33 @@ static void spare_checks(struct changer *c)
     struct code **code = c->writer->checks;
 
     for (const struct check *check = c->writer->table->checks; check; check = check->next, code++)
-        if (sdb__expr_walk(check->expr, stays_as_it_is, c)) *code = NULL;
+        if (c->writer->eval.run->sql->ignores_checks ||
+            (c->kind == STATEMENT_UPDATE && sdb__expr_walk(check->expr, stays_as_it_is, c)))
+            *code = NULL;
+}
+
+/* May a column get its DEFAULT: because it is given nothing, or in place of a NULL? */
+static bool needs_standard(const struct changer *c, unsigned number)
+{
+    const struct column *column = &c->writer->table->columns[number];
+
+    if (!column->standard || (int)number == c->writer->table->rowid) return false;
+    if (column->not_null && c->kind != STATEMENT_DELETE &&
+        (c->writer->conflict == CONFLICT_REPLACE || column->null_conflict == CONFLICT_REPLACE))
+        return true;
+    for (unsigned i = 0; i < c->target_count; i++)
+        if (c->targets[i] == (int)number) return false;
+    return c->kind == STATEMENT_INSERT;
+}
+
+/* Only those: a DEFAULT may call a function that this connection has not. */
+static void plan_standards(struct resolver *r, struct changer *c, struct select *over)
+{
+    struct writer *w = c->writer;
+
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (needs_standard(c, i))
+            w->standards[i] = sdb__writer_compile(w, r, over, w->table->columns[i].standard);
 }
 
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
@@ -398,10 +424,11 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     }
     over->names = names;
     if (!good) return NULL;
-    if (c->kind == STATEMENT_UPDATE) spare_checks(c);
+    spare_checks(c);
+    plan_standards(r, c, over);
     sdb__writer_order(c->writer, r->p);
     planner->live = true;
-    good = r->p->status == SDB_OK && c->writer->trials &&
+    good = r->p->status == SDB_OK && planner->p->status == SDB_OK && c->writer->trials &&
            plan_returning(planner, r, c, over, &change->returning);
     planner->live = false;
     if (!good) return NULL;

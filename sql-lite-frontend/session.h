@@ -69,6 +69,7 @@ struct sdb_sql {
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
     bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
+    bool ignores_checks;       /* ignore_check_constraints */
     bool bears_mistakes;       /* writable_schema: ALTER TABLE passes over what is not good */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
     uint32_t limits[LIMITS];   /* by sdb_limit */
@@ -240,6 +241,8 @@ SDB_MUST_USE sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind
 /* Do the rules of a table make sense, such as its CHECKs? SDB_INVALID: no. */
 SDB_MUST_USE sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database,
                                              const char *table);
+/* Of a new column. SDB_INVALID: its DEFAULT (…) names a column; a word alone is a text. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_standard(const struct column *c);
 /* Makes a table of the database's own, if it is not there: sqlite_sequence and the like. */
 SDB_MUST_USE sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
                                            const char *text);

@@ -30,6 +30,7 @@ static const struct toggle {
     {"query_only", offsetof(struct sdb_sql, query_only), false, false},
     {"count_changes", offsetof(struct sdb_sql, count_changes), true, false},
     {"legacy_alter_table", offsetof(struct sdb_sql, renames_alone), false, false},
+    {"ignore_check_constraints", offsetof(struct sdb_sql, ignores_checks), true, false},
     {"writable_schema", offsetof(struct sdb_sql, bears_mistakes), false, false},
     {"case_sensitive_like", offsetof(struct sdb_sql, exact_like), true, true},
 };

@@ -130,6 +130,8 @@ sdb_status sdb__value_apply(struct arena *arena, enum affinity affinity, struct 
         prefer_integer(v);
     else if (v->type == VALUE_INT)
         *v = value_real((double)v->i);
+    else if (v->r == 0)
+        v->r = 0; /* without a sign, as SQLite stores it */
     return SDB_OK;
 }
 

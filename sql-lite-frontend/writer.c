@@ -46,9 +46,6 @@ static void compile_all(struct writer *w, struct resolver *r, struct select *ove
 {
     unsigned at = 0;
 
-    for (unsigned i = 0; i < w->table->column_count; i++)
-        if (w->table->columns[i].standard && (int)i != w->table->rowid)
-            w->standards[i] = sdb__writer_compile(w, r, over, w->table->columns[i].standard);
     for (const struct check *c = w->table->checks; c; c = c->next)
         w->checks[at++] = sdb__writer_compile(w, r, over, c->expr);
     at = 0;

@@ -20,7 +20,7 @@ struct writer {
     struct value *number_at; /* where expressions see it */
     struct binding *bindings; /* to the row, for expressions over it */
     unsigned width;
-    struct code **standards; /* DEFAULT, by column; NULL: nothing */
+    struct code **standards; /* DEFAULT, by column; NULL: nothing, or it is never needed */
     struct generating {
         int column;
         struct code *code;

@@ -566,6 +566,18 @@ START_TEST(returning_sees_the_table_as_each_row_leaves_it)
 }
 END_TEST
 
+START_TEST(a_default_is_looked_at_only_where_it_is_needed)
+{
+    DO("CREATE TABLE tag(k, word NOT NULL DEFAULT (elsewhere()), r REAL DEFAULT -0.0)");
+    DO("INSERT INTO tag(k, word) VALUES (1, 'a'); UPDATE tag SET k = 2");
+    GIVES("SELECT atan2(r, -1) > 0 FROM tag; DELETE FROM tag", "1");
+    BALKS("INSERT INTO tag(k) VALUES (1)", "no function elsewhere()");
+    BALKS("CREATE TABLE sums(k, n DEFAULT (k + 1))", "names a column");
+    BALKS("ALTER TABLE tag ADD n DEFAULT (k)", "names a column");
+    DO("CREATE TABLE fine(a DEFAULT word, b DEFAULT (true), c DEFAULT (NOT false))");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("statements");
@@ -601,6 +613,7 @@ int main(void)
     tcase_add_test(cases, names_of_with_see_the_rows_around);
     tcase_add_test(cases, joins_by_keys_that_repeat_see_each_row_as_it_is);
     tcase_add_test(cases, returning_sees_the_table_as_each_row_leaves_it);
+    tcase_add_test(cases, a_default_is_looked_at_only_where_it_is_needed);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

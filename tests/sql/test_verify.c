@@ -121,6 +121,16 @@ START_TEST(a_schema_without_its_number_keeps_its_tables)
 }
 END_TEST
 
+START_TEST(a_check_that_was_ignored_is_found)
+{
+    DO("CREATE TABLE ages(n CHECK (n >= 0)); PRAGMA ignore_check_constraints = ON");
+    GIVES("INSERT INTO ages VALUES (NULL), (-3); PRAGMA quick_check", "ok");
+    DO("PRAGMA ignore_check_constraints = OFF");
+    GIVES("PRAGMA quick_check", "CHECK constraint failed in ages");
+    BALKS("INSERT INTO ages VALUES (-3)", "CHECK constraint failed");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("verify");
@@ -133,6 +143,7 @@ int main(void)
     tcase_add_loop_test(cases, an_entry_of_the_schema_that_cannot_be_is_damage, 0,
                         sizeof forged / sizeof *forged);
     tcase_add_test(cases, a_schema_without_its_number_keeps_its_tables);
+    tcase_add_test(cases, a_check_that_was_ignored_is_found);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
