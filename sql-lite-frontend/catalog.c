@@ -178,16 +178,19 @@ static void add_index(struct listing *list, int64_t number, const struct index *
 static void list_indexes(struct listing *list, struct table *table)
 {
     const struct index **indexes = table ? sdb__table_indexes(list->p->arena, table) : NULL;
-    unsigned count = 0;
+    unsigned count = 0, newer;
     struct index key;
 
     if (table && !indexes) list->p->status = SDB_NOMEM;
     if (!indexes) return;
-    for (; indexes[count]; count++) add_index(list, count, indexes[count]);
+    while (indexes[count]) count++;
+    newer = table->without_rowid ? count + 1 - table->key_number : count;
+    for (unsigned i = 0; i < newer && i < count; i++) add_index(list, i, indexes[i]);
     if (!table->without_rowid) return;
     key = table_key(table);
-    key.name = sdb__constraint_name(list->p, table, count + 1);
-    add_index(list, count, &key);
+    key.name = sdb__constraint_name(list->p, table, table->key_number);
+    add_index(list, newer, &key);
+    for (unsigned i = newer; i < count; i++) add_index(list, i + 1, indexes[i]);
 }
 
 static void list_parts(struct listing *list, const struct index *index)
@@ -205,12 +208,13 @@ static void add_part(struct listing *list, int64_t number, const struct index *i
                      const struct part *part, bool is_key)
 {
     const char *name = part->column >= 0 ? index->table->columns[part->column].name : NULL;
+    const char *collation = part->collation_text;
 
+    if (!collation && name) collation = index->table->columns[part->column].collation_text;
+    if (!collation) collation = sdb__collation_name((enum ordered_text)part->collation);
     add(list, (const struct value[]){
                   value_int(number), value_int(part->column), text(name),
-                  value_int(part->descending),
-                  text(sdb__collation_name((enum ordered_text)part->collation)),
-                  value_int(is_key)});
+                  value_int(part->descending), text(collation), value_int(is_key)});
 }
 
 static bool has_column(const struct index *index, int column)
@@ -231,7 +235,7 @@ static void list_parts_whole(struct listing *list, const struct index *index)
         add_part(list, at++, index, &index->parts[i], true);
     if (table && !table->without_rowid) {
         add_part(list, at, index, &number, false);
-    } else if (table && index->parts == table->key) {
+    } else if (table && index->keyspace == table->keyspace) {
         for (unsigned i = 0; i < table->column_count; i++) {
             const struct part rest = {.column = (int)i, .collation = table->columns[i].collation};
 
@@ -391,6 +395,36 @@ const struct row_function *sdb__catalog_function(const char *name)
     return NULL;
 }
 
+/* A primary key as it is listed: a part that is written again orders nothing. */
+static struct index listed_key(struct parse *p, struct table *table)
+{
+    struct index key = table_key(table);
+
+    key.parts = sdb__parse_array(p, table->key_count, sizeof *key.parts);
+    key.count = 0;
+    for (unsigned i = 0; key.parts && i < table->key_count; i++) {
+        const struct part *part = &table->key[i], *first = table->key;
+
+        while (first->column != part->column || first->collation != part->collation) first++;
+        if (first == part) key.parts[key.count++] = *part;
+    }
+    return key;
+}
+
+/* The table WITHOUT ROWID whose primary key is called so in the list of its indexes; or NULL. */
+static struct table *table_of_key(struct parse *p, const struct schema *schema, int database,
+                                  const char *name)
+{
+    for (struct table *t = schema->tables; t; t = t->next) {
+        const char *own = t->without_rowid ? sdb__constraint_name(p, t, t->key_number) : NULL;
+
+        if (own && (database == DATABASE_ANY || t->database == database) &&
+            sdb__name_compare(own, name) == 0)
+            return t;
+    }
+    return NULL;
+}
+
 static struct select *make_list(struct parse *p, const struct schema *schema, int kind,
                                 int database, const char *name)
 {
@@ -399,8 +433,10 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
     const struct index *index = sdb__schema_index(schema, database, name);
     struct index key;
 
+    if (!index && !table && (kind == LIST_INDEX || kind == LIST_INDEX_WHOLE))
+        table = table_of_key(p, schema, database, name);
     if (!index && table && table->without_rowid) {
-        key = table_key(table);
+        key = listed_key(p, table);
         index = &key;
     }
     switch (kind) {

@@ -4,7 +4,7 @@
  *
  * Each PRIMARY KEY and UNIQUE is an index, made when the table is: but for one INTEGER column,
  * which is the row's own number, and for a table WITHOUT ROWID, whose rows are in the order of
- * their key.
+ * their key. That counts among the indexes, and does for a UNIQUE of the same columns.
  */
 #include <stdio.h>
 #include <string.h>
@@ -37,6 +37,7 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
         if (!word && is_index && name) {
             parts[count++] = (struct part){
                 .column = EXPRESSION, .expr = item->expr, .descending = item->descending,
+                .collation_text = x->kind == EXPR_COLLATE ? x->name : NULL,
                 .collation = x->kind == EXPR_COLLATE ? x->collation : (uint8_t)ORDERED_BYTES};
             continue;
         }
@@ -52,6 +53,7 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
         }
         parts[count++] = (struct part){
             .column = column, .descending = item->descending,
+            .collation_text = x->kind == EXPR_COLLATE ? x->name : NULL,
             .collation = x->kind == EXPR_COLLATE ? x->collation : table->columns[column].collation};
     }
     *out_count = count;
@@ -122,6 +124,7 @@ static void constrain_column(struct parse *p, struct table *table, struct column
         column->stored = c->stored;
         break;
     case CONSTRAINT_COLLATE:
+        column->collation_text = c->text;
         if (sdb__collation_of(c->text, &how))
             column->collation = (uint8_t)how;
         else
@@ -258,6 +261,8 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
     if (table->without_rowid) {
         table->key = parts;
         table->key_count = count;
+        table->key_number = 1;
+        for (const struct index *i = table->indexes; i; i = i->next) table->key_number++;
         table->rowid_conflict = c->conflict;
     } else if (count == 1 && (!parts[0].descending || c->columns.count) &&
                sdb__name_compare(first->type, "INTEGER") == 0) {
@@ -270,6 +275,49 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
                             "AUTOINCREMENT is for an INTEGER PRIMARY KEY only");
         add_unique(p, table, parts, count, c);
     }
+}
+
+/* Calls the indexes of constraints by their numbers, of which the primary key's is left out. */
+static void name_indexes(struct parse *p, struct table *table)
+{
+    unsigned number = 1;
+
+    for (struct index *i = table->indexes; i; i = i->next, number++) {
+        if (number == table->key_number) number++;
+        i->name = sdb__constraint_name(p, table, number);
+    }
+}
+
+/* WITHOUT ROWID: the rows are an index of their key already. */
+static void spare_twin(struct parse *p, struct table *table)
+{
+    struct index *twin = find_same(table, table->key, table->key_count), **at = &table->indexes;
+
+    if (twin) {
+        for (; *at != twin; at = &(*at)->next) table->twin_place++;
+        *at = twin->next;
+        table->twin = twin;
+        if (table->twin_place < table->key_number) table->key_number = table->twin_place + 1;
+        if (!table->rowid_conflict) table->rowid_conflict = twin->conflict;
+    }
+    name_indexes(p, table);
+}
+
+sdb_status sdb__table_key_last(struct parse *p, struct table *table)
+{
+    struct index **at = &table->indexes;
+
+    if (table->twin) {
+        for (unsigned i = 0; i < table->twin_place; i++) at = &(*at)->next;
+        table->twin->table = table;
+        table->twin->next = *at;
+        *at = table->twin;
+        table->twin = NULL;
+    }
+    table->key_number = 1;
+    for (const struct index *i = table->indexes; i; i = i->next) table->key_number++;
+    name_indexes(p, table);
+    return p->status;
 }
 
 static void add_key(struct parse *p, struct table *table, struct part *parts, unsigned count,
@@ -361,6 +409,7 @@ static void add_keys(struct parse *p, struct table *table, const struct definiti
     }
     if (table->without_rowid && !table->key_count)
         sdb__parse_fail(p, SDB_INVALID, d->at, "a table WITHOUT ROWID needs a primary key");
+    if (table->without_rowid && p->status == SDB_OK) spare_twin(p, table);
 }
 
 sdb_status sdb__table_define(struct parse *p, const struct definition *definition,

@@ -196,6 +196,12 @@ static sdb_status make_index(struct parse *p, struct made *made, struct table *t
     const struct entry *entry = &made->entry;
 
     if (entry->text) return sdb__index_define(p, made->definition, table, &made->index);
+    if (table->without_rowid && !table->is_kept) {
+        const char *of_key = sdb__constraint_name(p, table, table->key_number);
+
+        TRY(p->status);
+        if (sdb__name_compare(of_key, entry->name) == 0) TRY(sdb__table_key_last(p, table));
+    }
     for (made->index = table->indexes; made->index; made->index = made->index->next)
         if (sdb__name_compare(made->index->name, entry->name) == 0) return SDB_OK;
     return FAIL(SDB_CORRUPT, "its table has no such constraint");

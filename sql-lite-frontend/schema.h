@@ -32,6 +32,7 @@ struct column {
     bool stored;           /* that is what it was called: all are */
     struct expr *standard; /* DEFAULT; NULL: nothing */
     const char *standard_text;
+    const char *collation_text; /* as it was written; NULL: it was not */
     struct value missing;  /* that of rows from before the column was added */
 };
 
@@ -39,6 +40,7 @@ struct column {
 struct part {
     int column; /* of the table; ROWID: its key; EXPRESSION: `expr` over its row */
     struct expr *expr;
+    const char *collation_text; /* as it was written here; NULL: it was not */
     uint8_t collation;
     bool descending;
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
@@ -102,6 +104,9 @@ struct table {
     uint8_t engine;           /* sdb_engine: of its keyspace, and those of its indexes */
     struct part *key;         /* WITHOUT ROWID: the primary key */
     unsigned key_count;
+    unsigned key_number;      /* which it has among the indexes of constraints, from 1 */
+    struct index *twin;       /* of a UNIQUE that says the same: none of `indexes`; or NULL */
+    unsigned twin_place;      /* how many of those were written before it */
     struct check *checks;
     struct index *indexes;
     struct trigger *triggers;
@@ -201,6 +206,11 @@ SDB_MUST_USE sdb_status sdb__table_define(struct parse *p, const struct definiti
                                           struct table **out);
 /* What the index of a table's constraint with that number is called. NULL: p->status. */
 const char *sdb__constraint_name(struct parse *p, const struct table *table, unsigned number);
+/*
+ * Has a table WITHOUT ROWID that was just defined be one whose primary key is counted last, and
+ * stands for no UNIQUE (docs/format/sql.md).
+ */
+SDB_MUST_USE sdb_status sdb__table_key_last(struct parse *p, struct table *table);
 SDB_MUST_USE sdb_status sdb__index_define(struct parse *p, const struct definition *definition,
                                           struct table *table, struct index **out);
 

@@ -4,9 +4,11 @@
  * connection what is wrong with the schema.
  */
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "sql-lite-frontend/record.h"
+#include "sql-lite-frontend/schema.h"
 #include "tests/sql/sql_memory.h"
 #include "tests/lib/suite.h"
 
@@ -131,6 +133,40 @@ START_TEST(a_check_that_was_ignored_is_found)
 }
 END_TEST
 
+START_TEST(the_rows_are_the_index_of_their_key)
+{
+    DO("CREATE TABLE pin(x UNIQUE, y COLLATE NoCase UNIQUE ON CONFLICT IGNORE, z UNIQUE, "
+       "PRIMARY KEY (y)) WITHOUT ROWID; INSERT INTO pin VALUES (1, 'a', 1), (2, 'A', 2)");
+    GIVES("SELECT substr(name, -1), origin FROM pragma_index_list('pin')", "3|u;2|pk;1|u");
+    GIVES("SELECT count(*) FROM sqlite_schema WHERE tbl_name = 'pin'; SELECT x FROM pin", "3;1");
+    GIVES("SELECT coll FROM pragma_index_xinfo('sqlite_autoindex_pin_2') WHERE key", "NoCase");
+    DO("CREATE TABLE echo(x, y, PRIMARY KEY (y, x, y)) WITHOUT ROWID");
+    GIVES("PRAGMA index_info(echo)", "0|1|y;1|0|x");
+}
+END_TEST
+
+START_TEST(a_key_that_was_counted_last_is_read)
+{
+    struct entry entry = {.kind = "table", .name = "pin", .table = "pin",
+                          .text = "CREATE TABLE pin(x PRIMARY KEY, y UNIQUE, UNIQUE (x)) "
+                                  "WITHOUT ROWID"};
+    char keyspace[32];
+    sdb_txn *txn;
+
+    DO("CREATE TABLE pin(x, y UNIQUE, UNIQUE (x))");
+    entry.id = (uint32_t)atoi(sql_rows(sql, "SELECT rowid FROM sqlite_schema WHERE name = 'pin'"));
+    (void)snprintf(keyspace, sizeof keyspace, "sql/pin/%u", entry.id);
+    entry.keyspace = keyspace;
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    OK(sdb__schema_put(db, txn, &entry));
+    OK(sdb_txn_commit(txn));
+    DO("INSERT INTO pin VALUES (1, 2); CREATE TABLE later(n); ALTER TABLE pin RENAME TO peg");
+    GIVES("SELECT l.origin, i.name FROM pragma_index_list('peg') l, pragma_index_info(l.name) i",
+          "pk|x;u|x;u|y");
+    GIVES("SELECT x FROM peg WHERE y = 2; PRAGMA integrity_check", "1;ok");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("verify");
@@ -144,6 +180,8 @@ int main(void)
                         sizeof forged / sizeof *forged);
     tcase_add_test(cases, a_schema_without_its_number_keeps_its_tables);
     tcase_add_test(cases, a_check_that_was_ignored_is_found);
+    tcase_add_test(cases, the_rows_are_the_index_of_their_key);
+    tcase_add_test(cases, a_key_that_was_counted_last_is_read);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
