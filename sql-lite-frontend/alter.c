@@ -41,15 +41,14 @@ static bool is_word(struct token word, const char *what)
     return sdb__name_compare(text, what) == 0;
 }
 
-/* How often a text has a name; `quoted`: in double quotes. */
-static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *name, bool quoted)
+/* How often a text has a name. */
+static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *name)
 {
     const char *end = text + strlen(text);
     unsigned count = 0;
 
     for (struct token word; (word = next_word(&text, end)).size;)
-        if (!quoted || *word.text == '"')
-            count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
+        count += sdb__name_compare(sdb__parse_name(&stmt->parse, word), name) == 0;
     return count;
 }
 
@@ -256,7 +255,7 @@ sdb_status sdb__rename_refuse(const char *kind, const char *name, const char *ol
 
 unsigned sdb__rename_count(struct renaming *r, const char *text, const char *name)
 {
-    return count_name(r->stmt, text, name, false);
+    return count_name(r->stmt, text, name);
 }
 
 /* What AUTOINCREMENT remembers goes by the table's name. */
@@ -427,6 +426,13 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
 
 /* ---- DROP COLUMN -------------------------------------------------------------------------- */
 
+static bool is_another(void *renaming, struct expr *x)
+{
+    const struct renaming *r = renaming;
+
+    return x->kind != EXPR_NAME || sdb__name_compare(x->name, r->old) != 0;
+}
+
 /* Does anything but the column itself need it? */
 static sdb_status judge_drop(struct renaming *r, int column)
 {
@@ -438,7 +444,8 @@ static sdb_status judge_drop(struct renaming *r, int column)
     for (const struct index *i = table->indexes; i; i = i->next)
         for (unsigned k = 0; k < i->count; k++)
             if (i->parts[k].column == column ||
-                (i->parts[k].expr && count_name(r->stmt, i->text, r->old, false)))
+                (i->where && !sdb__expr_walk(i->where, is_another, r)) ||
+                (i->parts[k].expr && count_name(r->stmt, i->text, r->old)))
                 return sdb__rename_refuse("index", i->name, r->old);
     for (const struct table *t = r->stmt->sql->schema->tables; t; t = t->next)
         for (const struct reference *f = t->references; f && t->database == table->database;
@@ -516,6 +523,10 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     sdb_status status;
 
     TRY(judge_table(stmt->sql, d, &r.table));
+    if (d->columns || (d->old && d->to)) {
+        TRY(sdb__rename_texts(stmt, r.table, d->columns ? d->columns->name : d->to));
+        TRY(judge_table(stmt->sql, d, &r.table)); /* the schema may have been read anew */
+    }
     if (d->columns) return add_column(stmt, r.table, d->columns);
     if (r.of_table) {
         TRY(sdb__ddl_judge_name(stmt->sql, &(struct definition){.name = d->to,
@@ -525,9 +536,6 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     } else if (d->to) {
         if (sdb__table_column(r.table, d->to) >= 0 && sdb__name_compare(d->old, d->to) != 0)
             return FAIL(SDB_INVALID, "table \"%s\" has a column \"%s\"", d->name, d->to);
-        for (const struct index *i = r.table->indexes; i; i = i->next) /* "to", meant as a text */
-            if ((i->where || i->has_expressions) && count_name(stmt, i->text, d->to, true))
-                return sdb__rename_refuse("index", i->name, d->to);
     }
     status = d->to ? rename_all(&r) : drop_column(&r);
     sdb__mem_free(stmt->run.allocator, r.places);

@@ -34,6 +34,9 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
         if (name && name->kind == EXPR_NAME && !name->table) word = name->name;
         if (name && name->kind == EXPR_VALUE && name->value.type == VALUE_TEXT)
             word = (const char *)name->value.data;
+        if (word && is_index && name->quoted && sdb__table_column(table, word) < ROWID &&
+            !sdb__name_is_rowid(word))
+            word = NULL; /* a text, as in any expression */
         if (!word && is_index && name) {
             parts[count++] = (struct part){
                 .column = EXPRESSION, .expr = item->expr, .descending = item->descending,

@@ -30,6 +30,13 @@ unsigned sdb__rename_count(struct renaming *r, const char *text, const char *nam
 /* Says that something has to go before a name can. */
 sdb_status sdb__rename_refuse(const char *kind, const char *name, const char *old);
 
+/*
+ * Before a table gets a column of that name: where its indexes say "name" and mean a text, they say
+ * so from now on. The schema may be read anew (rename_texts.c).
+ */
+SDB_MUST_USE sdb_status sdb__rename_texts(struct sdb_stmt *stmt, const struct table *table,
+                                          const char *name);
+
 /* What is to become of a view or a trigger that has the name. */
 struct renamed {
     struct renamed *next;

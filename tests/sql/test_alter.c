@@ -197,6 +197,17 @@ START_TEST(a_window_that_nobody_uses_follows)
 }
 END_TEST
 
+START_TEST(a_text_in_double_quotes_stays_one_in_an_index)
+{
+    DO("CREATE TABLE job(state, n); INSERT INTO job VALUES ('open', 1), ('done', 2)");
+    DO("CREATE INDEX due ON job(\"done\", \"Open\" COLLATE NOCASE) WHERE \"state\" = \"open\"");
+    DO("ALTER TABLE job ADD open; ALTER TABLE job RENAME n TO done");
+    GIVES("SELECT sql FROM sqlite_schema WHERE name = 'due'; PRAGMA quick_check",
+          "CREATE INDEX due ON job(+'done', +'Open' COLLATE NOCASE) WHERE \"state\" = 'open';ok");
+    BALKS("ALTER TABLE job DROP state", "index \"due\"");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -215,6 +226,7 @@ int main(void)
     tcase_add_test(cases, what_names_nothing_stands_in_the_way);
     tcase_add_test(cases, a_column_that_a_trigger_only_writes_can_be_dropped);
     tcase_add_test(cases, a_window_that_nobody_uses_follows);
+    tcase_add_test(cases, a_text_in_double_quotes_stays_one_in_an_index);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
