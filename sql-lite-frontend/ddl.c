@@ -267,12 +267,26 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     return fill_table(stmt, d);
 }
 
+/* What is stored names no other database: the next connection may have none of that name. */
+static sdb_status judge_databases(const struct sdb_stmt *stmt, const struct definition *d)
+{
+    for (int i = 0; i < 2 && d->database != DATABASE_TEMP; i++) {
+        const char *name = stmt->parse.databases[i];
+
+        if (name && sdb__schema_database(stmt->sql->schema, name) != d->database)
+            return FAIL(SDB_INVALID, "view \"%s\" cannot read database \"%s\": a TEMP view can",
+                        d->name, name);
+    }
+    return SDB_OK;
+}
+
 static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
 {
     const char *text;
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    TRY(judge_databases(stmt, d));
     TRY(keep_text(stmt, "CREATE VIEW ", &text));
     return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS);
 }

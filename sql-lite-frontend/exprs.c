@@ -25,6 +25,13 @@ const struct fact *sdb__expr_fact(const struct expr *x, const struct select *cor
     return NULL;
 }
 
+/* A SELECT that stands for a row: its columns keep their collations, unlike one value. */
+static const struct fact *picked(const struct expr *x)
+{
+    if (x->kind != EXPR_SELECT || x->among < 2) return NULL;
+    return (unsigned)x->column < x->select->column_count ? &x->select->columns[x->column] : NULL;
+}
+
 /* The first COLLATE that somebody wrote within an expression counts for what is made of it. */
 static enum ordered_text written_within(const struct expr *x, bool *out_written)
 {
@@ -43,6 +50,7 @@ enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written)
     switch (x->kind) {
     case EXPR_COLUMN: return (enum ordered_text)x->collation;
     case EXPR_COLLATE: *out_written = !x->was_column; return (enum ordered_text)x->collation;
+    case EXPR_SELECT: return picked(x) ? (enum ordered_text)picked(x)->collation : ORDERED_BYTES;
     case EXPR_CAST: return sdb__expr_collation(x->left, out_written);
     case EXPR_UNARY:
         if (x->op == OP_PLUS) return sdb__expr_collation(x->left, out_written);
@@ -64,6 +72,7 @@ enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y)
 static bool is_column(const struct expr *x)
 {
     while (x->kind == EXPR_CAST || (x->kind == EXPR_UNARY && x->op == OP_PLUS)) x = x->left;
+    if (picked(x)) return picked(x)->has_collation;
     return x->kind == EXPR_COLUMN ? !x->was_computed : x->was_column;
 }
 

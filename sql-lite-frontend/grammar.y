@@ -353,14 +353,18 @@ term(A) ::= LP(T) exprs(L) COMMA expr(X) RP. {
     A = sdb__parse_list(p, EXPR_ROW, T, NULL, sdb__parse_add(p, L, X, NOTHING));
 }
 term(A) ::= CAST(T) LP expr(X) AS type(Y) RP. { A = sdb__parse_cast(p, T, X, Y); }
-term(A) ::= ID(N) LP distinct(D) exprs_opt(L) RP filter(F) over(W). {
+%type called {struct token}
+called(A) ::= ID(A).
+called(A) ::= INDEXED(A).
+called(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(A).
+term(A) ::= called(N) LP distinct(D) exprs_opt(L) RP filter(F) over(W). {
     sdb__parse_count(p, SDB_LIMIT_FUNCTION_ARGS, L.count, PLACE(N));
     A = sdb__parse_call(p, N, L);
     A->distinct = D;
     A->filter = F;
     A->window = W;
 }
-term(A) ::= ID(N) LP distinct(D) exprs(L) ORDER BY terms(O) RP filter(F) over(W). {
+term(A) ::= called(N) LP distinct(D) exprs(L) ORDER BY terms(O) RP filter(F) over(W). {
     sdb__parse_count(p, SDB_LIMIT_FUNCTION_ARGS, L.count, PLACE(N));
     A = sdb__parse_call(p, N, sdb__parse_append(L, O));
     A->sorted = (uint16_t)O.count;
@@ -368,7 +372,7 @@ term(A) ::= ID(N) LP distinct(D) exprs(L) ORDER BY terms(O) RP filter(F) over(W)
     A->filter = F;
     A->window = W;
 }
-term(A) ::= ID(N) LP STAR RP filter(F) over(W). {
+term(A) ::= called(N) LP STAR RP filter(F) over(W). {
     A = sdb__parse_call(p, N, (struct items){0});
     A->star = true;
     A->filter = F;

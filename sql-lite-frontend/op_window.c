@@ -405,6 +405,7 @@ static sdb_status run_window(struct window_op *w, unsigned number)
     const struct windowing *window = &w->by->windows[number];
     struct section part;
 
+    if (!w->rows.count) return SDB_OK; /* nor is there a frame that could be wrong */
     TRY(offset_of(w, window->from_offset, window, "starting", &w->from_offset));
     TRY(offset_of(w, window->to_offset, window, "ending", &w->to_offset));
     TRY(sort_rows(w, window));

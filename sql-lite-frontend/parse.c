@@ -502,6 +502,9 @@ struct source *sdb__parse_source(struct parse *p, struct token schema, struct to
     source->schema = sdb__parse_name(p, schema);
     source->name = sdb__parse_name(p, name);
     source->alias = sdb__parse_name(p, alias);
+    if (!p->databases[0]) p->databases[0] = source->schema;
+    if (source->schema && sdb__name_compare(source->schema, p->databases[0]) != 0)
+        p->databases[1] = source->schema;
     if (name.size) source->at = (uint32_t)(name.text - p->text);
     return source;
 }

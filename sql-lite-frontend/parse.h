@@ -25,6 +25,7 @@ struct parse {
     struct token last;           /* the one that is read: where a mistake is */
     bool in_trigger, ended;      /* whose steps are ended by semicolons, too */
     const char *constraint_name; /* CONSTRAINT name: of the one that comes next */
+    const char *databases[2];    /* two different ones of those that stand before a table's name */
     int params;                  /* the highest number */
     struct param_name *names;    /* of parameters that have one */
     uint32_t most_bytes;         /* behind so many reading is given up */

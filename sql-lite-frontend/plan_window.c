@@ -121,10 +121,28 @@ static void add_orders(struct building *b, const struct items *items, struct ord
                                i->nulls_last, i->nulls_first};
 }
 
+static bool is_of_no_row(void *building, struct expr *x)
+{
+    const struct scope *scope = ((const struct building *)building)->scope;
+
+    for (unsigned i = 0; x->kind == EXPR_COLUMN && i < scope->count; i++)
+        if (scope->bindings[i].source == x->source) return false;
+    return true;
+}
+
+/* An offset is the same for all rows. One that is not is no number: the first row fails by it. */
+static bool add_offset(struct building *b, struct expr *x, struct code **out)
+{
+    const struct scope outside = {NULL, 0, b->scope->cells};
+
+    if (!x) return true;
+    if (!sdb__expr_walk(x, is_of_no_row, b)) x = sdb__parse_alloc(b->planner->p, sizeof *x);
+    return b->planner->p->status == SDB_OK && sdb__compile(b->planner, x, &outside, out) == SDB_OK;
+}
+
 static void add_window(struct building *b, const struct window *x)
 {
     struct windowing *w = &b->by->windows[b->by->window_count++];
-    const struct scope outside = {NULL, 0, b->scope->cells};
 
     w->partition_count = x->partition.count;
     w->order_count = x->order.count;
@@ -136,9 +154,8 @@ static void add_window(struct building *b, const struct window *x)
     w->exclude = x->exclude;
     w->from = x->from.kind;
     w->to = x->to.kind;
-    if ((x->from.offset &&
-         sdb__compile(b->planner, x->from.offset, &outside, &w->from_offset) != SDB_OK) ||
-        (x->to.offset && sdb__compile(b->planner, x->to.offset, &outside, &w->to_offset) != SDB_OK))
+    if (!add_offset(b, x->from.offset, &w->from_offset) ||
+        !add_offset(b, x->to.offset, &w->to_offset))
         return;
     if (w->unit == FRAME_RANGE && (x->from.offset || x->to.offset) && x->order.count != 1)
         sdb__parse_fail(b->planner->p, SDB_INVALID, x->at,

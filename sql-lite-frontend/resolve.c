@@ -154,7 +154,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
 {
     bool truth = sdb__name_compare(x->name, "true") == 0;
 
-    for (struct select *s = core; s; s = s->outer) {
+    for (struct select *s = core; s; s = s->resolving_group ? r->row : s->outer) {
         unsigned count = find_column(r, x, s, false);
 
         if (count > 1)
@@ -209,7 +209,7 @@ static void resolve_within(struct resolver *r, struct expr *x, struct select *co
     /* several may be of one SELECT: they are copies of its expression */
     if (!x->select->names)
         sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
-    if (r->p->status != SDB_OK) return;
+    if (r->p->status != SDB_OK || (x->kind == EXPR_IN && core && core->resolving_idle)) return;
     if (x->kind == EXPR_EXISTS) {
         if (x->select->before) return;
         x->select->order = (struct items){0}; /* neither changes whether there is a row */
@@ -429,14 +429,16 @@ static void resolve_core(struct resolver *r, struct select *core)
         sdb__resolve_items(r, &s->args, core);
     }
     resolve_expr(r, core->where, core);
+    core->resolving_group = true;
     sdb__resolve_terms(r, core, &core->group, false);
+    core->resolving_group = false;
     core->may_aggregate = true;
     resolve_expr(r, core->having, core);
     sdb__resolve_windows(r, core);
     if (core->having && !core->group.count) core->aggregates = true;
     core->may_aggregate = core->aggregates || core->group.count; /* ORDER BY alone makes no group */
     core->may_window = true;
-    if (!core->before && !core->compound) sdb__resolve_terms(r, core, &core->order, true);
+    if (!core->before && !core->compound) sdb__resolve_order(r, core);
     core->may_aggregate = core->may_window = false;
     if (r->p->status == SDB_OK) sdb__resolve_facts(r, core);
 }

@@ -132,10 +132,12 @@ void sdb__resolve_facts(struct resolver *r, struct select *core);
 void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count);
 /*
  * Terms of GROUP BY, and (`names`) of ORDER BY, which may name columns of the result (terms.c).
- * Those of a compound are columns of its result, by number, name or expression.
+ * Those of a compound are columns of its result, by number, name or expression. Of another
+ * ORDER BY those are dropped that cannot decide: there is one row, or its number stands before.
  */
 void sdb__resolve_terms(struct resolver *r, struct select *core, const struct items *terms,
                         bool names);
+void sdb__resolve_order(struct resolver *r, struct select *core);
 void sdb__resolve_compound_order(struct resolver *r, struct select *select);
 /* The database that a source is looked for in, or DATABASE_ANY, or DATABASES_MOST: none has it. */
 int sdb__resolve_place(const struct resolver *r, const struct source *source);

@@ -63,6 +63,64 @@ void sdb__resolve_terms(struct resolver *r, struct select *core, const struct it
     }
 }
 
+static bool has_one_row(const struct select *core)
+{
+    return !core->values && !core->group.count && (core->aggregates || !core->from.first);
+}
+
+/* Is it another one in each row: the number of those of the only table? */
+static bool tells_all_apart(const struct select *core, const struct expr *x)
+{
+    const struct source *s = core->from.first;
+
+    if (!s || s->next || !s->table || core->group.count || x->kind != EXPR_COLUMN) return false;
+    return x->source == s->number && (s->columns[x->column].hidden || x->column == s->table->rowid);
+}
+
+static bool is_no_window(void *context, struct expr *x)
+{
+    (void)context;
+    return !x->window;
+}
+
+/* Windows are worked out for all rows, whoever asks for them. */
+static bool has_window(const struct item *terms)
+{
+    while (terms && sdb__expr_walk(terms->expr, is_no_window, NULL)) terms = terms->next;
+    return terms != NULL;
+}
+
+/* Their names have to mean something, but they make no group. */
+static void resolve_idle(struct resolver *r, struct select *core, struct item *first)
+{
+    const bool aggregates = core->aggregates;
+
+    core->resolving_idle = true;
+    if (has_one_row(core)) core->may_aggregate = true;
+    sdb__resolve_terms(r, core, &(struct items){.first = first}, true);
+    core->resolving_idle = false;
+    core->aggregates = aggregates;
+}
+
+void sdb__resolve_order(struct resolver *r, struct select *core)
+{
+    struct item *rest = core->order.first;
+    bool is_decided = has_one_row(core);
+
+    sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
+    core->order = (struct items){0};
+    while (rest && (!is_decided || has_window(rest)) && r->p->status == SDB_OK) {
+        const struct items one = {rest, rest, 1};
+
+        rest = rest->next;
+        one.first->next = NULL;
+        sdb__resolve_terms(r, core, &one, true);
+        core->order = sdb__parse_append(core->order, one);
+        is_decided = r->p->status == SDB_OK && tells_all_apart(core, one.first->expr);
+    }
+    if (rest) resolve_idle(r, core, rest);
+}
+
 /* An expression as one of a compound's selects has it, if it has all names in it. */
 static struct expr *resolve_copy(struct resolver *r, const struct expr *x, struct select *core)
 {

@@ -443,6 +443,31 @@ START_TEST(odd_names_mean_what_they_do_in_sqlite)
 }
 END_TEST
 
+START_TEST(what_cannot_decide_an_order_is_not_run)
+{
+    DO("CREATE TABLE seat(no INTEGER PRIMARY KEY, who); INSERT INTO seat(who) VALUES ('{'), ('[')");
+    GIVES("SELECT no FROM seat ORDER BY length(who), no DESC, json(who)", "2;1");
+    GIVES("SELECT count(*) FROM seat ORDER BY json(who), who IN seat", "2");
+    DO("SELECT 7 WHERE 0 ORDER BY count(*)");
+    GIVES("SELECT b.no FROM seat a, seat b ORDER BY a.no, b.no DESC", "2;1;2;1");
+    BALKS("SELECT no FROM seat ORDER BY no, nobody", "no column \"nobody\"");
+}
+END_TEST
+
+START_TEST(names_reach_as_far_as_in_sqlite)
+{
+    DO("CREATE TABLE seat(no, who COLLATE NOCASE); INSERT INTO seat VALUES (1, 'ann')");
+    BALKS("SELECT (SELECT 1 GROUP BY no) FROM seat", "no column \"no\"");
+    GIVES("SELECT (SELECT no AS n GROUP BY n HAVING no) FROM seat", "1");
+    DO("CREATE TRIGGER sat AFTER UPDATE ON seat BEGIN SELECT 1 GROUP BY new.no; END");
+    DO("UPDATE seat SET no = 2; ATTACH ':memory:' AS hall");
+    BALKS("CREATE VIEW hall.seats AS SELECT * FROM main.seat", "cannot read database \"main\"");
+    DO("CREATE TEMP VIEW seats AS SELECT * FROM main.seat; CREATE VIEW own AS SELECT 1 IN main.n");
+    BALKS("SELECT left(who, 1) FROM seat", "there is no function left()");
+    GIVES("SELECT (SELECT no, who FROM seat) = (2, 'ANN'), (SELECT who FROM seat) = 'ANN'", "1|0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -481,6 +506,8 @@ int main(void)
     tcase_add_test(cases, a_select_behind_in_may_have_more_parentheses);
     tcase_add_test(cases, rows_that_an_upsert_updates_are_not_told_as_inserted);
     tcase_add_test(cases, odd_names_mean_what_they_do_in_sqlite);
+    tcase_add_test(cases, what_cannot_decide_an_order_is_not_run);
+    tcase_add_test(cases, names_reach_as_far_as_in_sqlite);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -131,6 +131,14 @@ START_TEST(what_needs_no_later_row_is_given_at_once)
 }
 END_TEST
 
+START_TEST(a_frame_is_wrong_only_for_a_row)
+{
+    DO("CREATE TABLE gap(n); SELECT count() OVER (ROWS n PRECEDING), count() OVER (ROWS -2 "
+       "PRECEDING) FROM gap; INSERT INTO gap VALUES (1)");
+    BALKS("SELECT count() OVER (ROWS n PRECEDING) FROM gap", "frame starting offset");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("windows");
@@ -144,6 +152,7 @@ int main(void)
     tcase_add_test(cases, windows_are_made_of_others);
     tcase_add_test(cases, rows_of_values_have_windows_of_their_own);
     tcase_add_test(cases, what_needs_no_later_row_is_given_at_once);
+    tcase_add_test(cases, a_frame_is_wrong_only_for_a_row);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
