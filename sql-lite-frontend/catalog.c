@@ -392,7 +392,7 @@ const struct row_function *sdb__catalog_function(const char *name)
 {
     for (int i = 0; i < LIST_KINDS; i++)
         if (sdb__name_compare(lists[i].name, name) == 0) return &lists[i];
-    return NULL;
+    return sdb__setting_function(name);
 }
 
 /* A primary key as it is listed: a part that is written again orders nothing. */

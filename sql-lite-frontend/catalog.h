@@ -25,6 +25,8 @@ struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
 struct row_function;
 /* pragma_table_info(table) and the like, in FROM; NULL: there is none of that name. */
 const struct row_function *sdb__catalog_function(const char *name);
+/* Those of them that tell one setting: pragma_user_version (settings.c). */
+const struct row_function *sdb__setting_function(const char *name);
 /* The columns of a view; none if it is not good any more. */
 const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
                                      const struct table *view, unsigned *out_count);

@@ -65,30 +65,34 @@ static sdb_status f_integrity(const struct call *call, const struct value *const
     return status;
 }
 
-/* setting(name, place): a number that a database keeps for programs; 0: none has been set. */
-static sdb_status f_setting(const struct call *call, const struct value *const *args,
-                            unsigned count, struct value *out)
+sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice name,
+                             struct value *out)
 {
-    int64_t place = sdb__value_integer(args[1]);
-    struct run *run = call->run;
     sdb_keyspace *keyspace;
     sdb_slice value;
     uint64_t number;
     sdb_status status;
 
-    (void)count;
     *out = value_int(0);
     if (place < 0 || place >= DATABASES_MOST || !run->txns[place]) return SDB_OK;
     status = sdb_keyspace_open(run->sql->databases[place].db, SQL_SETTINGS,
                                SDB_KEYSPACE_MUST_EXIST, &keyspace);
-    if (status == SDB_OK)
-        status = sdb_get(run->txns[place], keyspace, (sdb_slice){args[0]->data, args[0]->size},
-                         &value);
+    if (status == SDB_OK) status = sdb_get(run->txns[place], keyspace, name, &value);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     if (value.size != sizeof number) return FAIL(SDB_CORRUPT, "a setting is damaged");
     memcpy(&number, value.data, sizeof number);
     *out = value_int((int64_t)le64toh(number));
     return SDB_OK;
+}
+
+/* setting(name, place) */
+static sdb_status f_setting(const struct call *call, const struct value *const *args,
+                            unsigned count, struct value *out)
+{
+    (void)count;
+    if (args[0]->type != VALUE_TEXT) return FAIL(SDB_INVALID, "setting() wants a name");
+    return sdb__setting_read(call->run, sdb__value_integer(args[1]),
+                             (sdb_slice){args[0]->data, args[0]->size}, out);
 }
 
 const struct function sdb__functions_verify[] = {

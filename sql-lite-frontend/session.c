@@ -165,6 +165,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
     sql->allocator = sdb__db_allocator(db);
+    sql->cache_spill = true;
     sql->random = sdb__random_seed();
     sdb__limits_init(sql->limits);
     if (options)

@@ -59,6 +59,7 @@ struct sdb_sql {
     struct plans plans;
     struct doubt *doubts;      /* foreign keys that may not hold */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
+    bool cache_spill;          /* changes beyond that go to the file before the commit */
     bool references;           /* PRAGMA foreign_keys */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
@@ -207,6 +208,9 @@ bool sdb__session_is_called(const struct sdb_sql *sql);
 SDB_MUST_USE sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *statement);
 /* Numbers that the database keeps for programs: PRAGMA user_version, application_id. */
 #define SQL_SETTINGS "sql/settings"
+/* One of them, of that database; 0: it has not been set (func_verify.c). */
+SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice name,
+                                          struct value *out);
 /* Does a PRAGMA change one of them? */
 bool sdb__session_keeps(const struct statement *pragma);
 /* PRAGMA (settings.c) changes a setting of the connection, or of the database; what it answers. */

@@ -15,6 +15,7 @@
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/rowsource.h"
 
 /* ---- switches ----------------------------------------------------------------------------- */
 
@@ -28,6 +29,7 @@ static const struct toggle {
     {"recursive_triggers", offsetof(struct sdb_sql, recursive_triggers), true, false},
     {"defer_foreign_keys", offsetof(struct sdb_sql, defer_references), false, false},
     {"query_only", offsetof(struct sdb_sql, query_only), false, false},
+    {"cache_spill", offsetof(struct sdb_sql, cache_spill), false, false},
     {"count_changes", offsetof(struct sdb_sql, count_changes), true, false},
     {"legacy_alter_table", offsetof(struct sdb_sql, renames_alone), false, false},
     {"ignore_check_constraints", offsetof(struct sdb_sql, ignores_checks), true, false},
@@ -315,4 +317,68 @@ struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
         find_figure(sql->databases[place].db, name, &figure))
         return sdb__catalog_number(p, name, figure);
     return sdb__catalog_pragma(p, sql->schema, pragma);
+}
+
+/* ---- settings in FROM --------------------------------------------------------------------- */
+
+static sdb_status list_setting(struct run *run, struct rowset *rows,
+                               const struct value *const *args, unsigned count, int which);
+
+#define TOLD(number, name)                                                                         \
+    [number] = {"pragma_" name, 0, 0, (const char *const[]){name, NULL}, 2, list_setting, number,  \
+                NULL}
+static const struct row_function told[] = {
+    TOLD(0, "application_id"),
+    TOLD(1, "auto_vacuum"),
+    TOLD(2, "cache_size"),
+    TOLD(3, "cache_spill"),
+    TOLD(4, "count_changes"),
+    TOLD(5, "defer_foreign_keys"),
+    TOLD(6, "encoding"),
+    TOLD(7, "foreign_keys"),
+    TOLD(8, "freelist_count"),
+    TOLD(9, "ignore_check_constraints"),
+    TOLD(10, "journal_mode"),
+    TOLD(11, "legacy_alter_table"),
+    TOLD(12, "page_count"),
+    TOLD(13, "page_size"),
+    TOLD(14, "query_only"),
+    TOLD(15, "recursive_triggers"),
+    TOLD(16, "schema_version"),
+    TOLD(17, "soft_heap_limit"),
+    TOLD(18, "synchronous"),
+    TOLD(19, "user_version"),
+    TOLD(20, "writable_schema"),
+};
+
+/* What the PRAGMA would answer now, of database main, and the number of that one row. */
+static sdb_status list_setting(struct run *run, struct rowset *rows,
+                               const struct value *const *args, unsigned count, int which)
+{
+    const char *name = told[which].columns[0];
+    struct value row[] = {value_null(), value_int(1)};
+    struct arena arena = {.allocator = run->allocator};
+    struct parse p = {.arena = &arena};
+    const struct select *answer;
+
+    (void)args;
+    (void)count;
+    if (kept_name(name)) {
+        TRY(sdb__setting_read(run, DATABASE_MAIN, (sdb_slice){name, strlen(name)}, row));
+        return sdb__rowset_copy(rows, run, row);
+    }
+    answer = sdb__session_pragma(run->sql, &p, &(struct statement){.name = name});
+    if (p.status == SDB_OK && answer) {
+        row[0] = answer->values->items.first->expr->value;
+        p.status = sdb__rowset_copy(rows, run, row);
+    }
+    sdb__arena_done(&arena);
+    return p.status;
+}
+
+const struct row_function *sdb__setting_function(const char *name)
+{
+    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
+        if (sdb__name_compare(told[i].name, name) == 0) return &told[i];
+    return NULL;
 }

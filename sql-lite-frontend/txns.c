@@ -20,6 +20,7 @@
  */
 static uint64_t txn_bytes(const struct sdb_sql *sql)
 {
+    if (!sql->cache_spill) return UINT64_MAX;
     return (uint64_t)(sql->cache_size < 0 ? -sql->cache_size * 1024 : sql->cache_size * 4096);
 }
 

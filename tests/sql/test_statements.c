@@ -578,6 +578,20 @@ START_TEST(a_default_is_looked_at_only_where_it_is_needed)
 }
 END_TEST
 
+START_TEST(a_setting_is_a_table_too)
+{
+    for (int i = 0; i < 4; i++) { /* also once its plan is kept */
+        DO(i % 2 ? "PRAGMA user_version = 8; PRAGMA cache_spill = ON"
+                 : "PRAGMA user_version = 3; PRAGMA cache_spill = OFF");
+        GIVES("SELECT * FROM pragma_user_version, pragma_cache_spill()", i % 2 ? "8|1" : "3|0");
+    }
+    GIVES("SELECT e.rowid, encoding, page_size FROM pragma_encoding e, pragma_page_size",
+          "1|UTF-8|8192");
+    BALKS("SELECT * FROM pragma_user_version(4)", "does not take 1 arguments");
+    BALKS("SELECT setting(4, 0)", "wants a name");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("statements");
@@ -614,6 +628,7 @@ int main(void)
     tcase_add_test(cases, joins_by_keys_that_repeat_see_each_row_as_it_is);
     tcase_add_test(cases, returning_sees_the_table_as_each_row_leaves_it);
     tcase_add_test(cases, a_default_is_looked_at_only_where_it_is_needed);
+    tcase_add_test(cases, a_setting_is_a_table_too);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
