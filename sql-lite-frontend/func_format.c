@@ -233,15 +233,40 @@ static size_t part_thousands(char *text, size_t size)
     return size;
 }
 
+enum { ENDLESS_POWER = 999 };
+
+/* Infinity behind zeros has to be digits: 9e999, which is read as it. */
+static size_t write_endless(char *text, size_t room, const struct conversion *c, int precision,
+                            double r)
+{
+    size_t size = write_real(text, room, c, precision, r < 0 ? -9 : 9), at;
+
+    if (c->characters) size = shorten(text, size);
+    text[size] = '\0';
+    if (c->letter != 'f') {
+        at = strcspn(text, "eE");
+        return at + (size_t)snprintf(text + at, room - at, "%c+%d", c->letter < 'a' ? 'E' : 'e',
+                                     ENDLESS_POWER);
+    }
+    at = strcspn(text, ".");
+    memmove(text + at + ENDLESS_POWER, text + at, size - at);
+    memset(text + at, '0', ENDLESS_POWER);
+    return size + ENDLESS_POWER;
+}
+
 static sdb_status put_real(struct output *o, const struct conversion *c, double r)
 {
-    char text[520 + PRECISION_MOST];
+    char text[ENDLESS_POWER + 20 + PRECISION_MOST];
     int digits;
     int precision = c->precision < 0 ? 6 : c->precision > PRECISION_MOST ? PRECISION_MOST
                                                                         : c->precision;
     size_t size;
 
     if (r == 0) r = 0; /* without a sign */
+    if (r - r != 0 && c->zero) {
+        size = write_endless(text, sizeof text, c, precision, r);
+        return put_wide(o, c, text, size, size, text[0] != '9');
+    }
     if (r - r != 0) {
         size = (size_t)snprintf(text, sizeof text, "%sInf", r < 0 ? "-" : c->plus ? "+" : "");
         return put_wide(o, c, text, size, size, size == 4);

@@ -103,9 +103,9 @@ static bool read_list(const uint8_t **at, const uint8_t *end, int depth)
 
 static bool read_value(const uint8_t **at, const uint8_t *end, int depth)
 {
-    if (*at >= end || depth > DEPTH_JSON) return false;
+    if (*at >= end) return false;
     switch (**at) {
-    case '{': case '[': return read_list(at, end, depth);
+    case '{': case '[': return depth < DEPTH_JSON && read_list(at, end, depth);
     case '"': return read_string(at, end);
     case 't': return read_word(at, end, "true");
     case 'f': return read_word(at, end, "false");

@@ -227,6 +227,15 @@ static size_t take_digits(struct reader *r)
     return (size_t)(r->at - from);
 }
 
+/* A point or a sign with nothing of a number behind it is itself what is wrong. */
+static bool begins_number(const struct reader *r)
+{
+    uint8_t c = peek(r, 0), next = peek(r, 1);
+
+    if (c == '+' || c == '-') return is_digit(next) || next == '.' || (next | 0x20) == 'i';
+    return is_digit(c == '.' ? next : c);
+}
+
 static bool read_number(struct reader *r)
 {
     const uint8_t *from;
@@ -289,10 +298,9 @@ static bool read_value(struct reader *r, int depth)
 
     skip(r);
     c = peek(r, 0);
-    if (depth > DEPTH_JSON) return false;
-    if (c == '{' || c == '[') return read_list(r, depth);
+    if (c == '{' || c == '[') return depth < DEPTH_JSON && read_list(r, depth);
     if (c == '"' || c == '\'') return read_text(r);
-    if (is_digit(c) || (c && strchr("+-.", c))) return read_number(r);
+    if (begins_number(r)) return read_number(r);
     return read_word(r);
 }
 

@@ -100,7 +100,7 @@ static sdb_status read_element(const struct call *call, const struct element *e,
     if (e->kind <= B_FALSE)
         return sdb__grown_add(call, out, words[e->kind], strlen(words[e->kind]));
     if (e->kind < B_ARRAY) return read_scalar(call, e, out);
-    if (depth > DEPTH_JSON) return SDB_CORRUPT;
+    if (depth >= DEPTH_JSON) return SDB_CORRUPT;
     TRY(sdb__grown_add(call, out, object ? "{" : "[", 1));
     for (unsigned i = 0; at < e->end; i++, at = part.end) {
         bool name = object && i % 2 == 0;

@@ -159,6 +159,13 @@ START_TEST(pragmas_tell_what_they_were_set_to)
 }
 END_TEST
 
+START_TEST(infinity_behind_zeros_is_a_number)
+{
+    GIVES("SELECT format('%012.1E|%+0g|%5f', -9e999, 9e999, 9e999)", "-0009.0E+999|+9e+999|  Inf");
+    GIVES("SELECT length(t), t + 0 > 1e308 FROM (SELECT format('%0.2f', 9e999) t)", "1003|1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("functions");
@@ -177,6 +184,7 @@ int main(void)
     tcase_add_test(cases, quote_gives_what_reads_back);
     tcase_add_test(cases, printf_writes_digits_as_sqlite_does);
     tcase_add_test(cases, pragmas_tell_what_they_were_set_to);
+    tcase_add_test(cases, infinity_behind_zeros_is_a_number);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

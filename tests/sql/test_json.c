@@ -148,6 +148,14 @@ START_TEST(corners_are_as_sqlite_has_them)
 }
 END_TEST
 
+START_TEST(what_is_too_deep_or_no_number_is_found)
+{
+    GIVES("SELECT json_error_position('{a: -}'), json_error_position('[7,.x]')", "5|4");
+    GIVES("SELECT json_valid(t), json_valid(t, 2) FROM (SELECT format('%.*c%.*c', value, '[', "
+          "value, ']') t FROM generate_series(1000, 1001))", "1|1;0|0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -164,6 +172,7 @@ int main(void)
     tcase_add_test(cases, what_stands_in_a_document_is_rows);
     tcase_add_test(cases, a_series_gives_its_numbers_as_they_are_asked_for);
     tcase_add_test(cases, corners_are_as_sqlite_has_them);
+    tcase_add_test(cases, what_is_too_deep_or_no_number_is_found);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
