@@ -240,6 +240,22 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
     return true;
 }
 
+/* SELECT * of a table whose computed columns stand where these do: they are computed anew. */
+static bool is_copy(const struct select *select, const struct table *table)
+{
+    const struct item *item = select->result.first;
+
+    if (select->before || select->result.count != table->column_count) return false;
+    for (unsigned i = 0; item; i++, item = item->next) {
+        const struct fact *from = &select->columns[i];
+
+        if (!item->is_star || !from->of || from->of_column < 0 ||
+            !from->of->columns[from->of_column].generated != !table->columns[i].generated)
+            return false;
+    }
+    return true;
+}
+
 static bool plan_insert(struct planner *planner, struct resolver *r, struct changer *c,
                         const struct change *change, const struct names *names)
 {
@@ -265,6 +281,9 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     sdb__resolve_select(r, select, c->outer, names);
     if (r->p->status != SDB_OK) return false;
     width = select->column_count;
+    if (!change->columns.count && is_copy(select, source->table))
+        for (c->target_count = 0; c->target_count < width; c->target_count++)
+            c->targets[c->target_count] = (int)c->target_count;
     if (width != c->target_count)
         sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
                         c->target_count);

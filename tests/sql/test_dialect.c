@@ -468,6 +468,15 @@ START_TEST(names_reach_as_far_as_in_sqlite)
 }
 END_TEST
 
+START_TEST(a_table_with_computed_columns_is_copied_whole)
+{
+    DO("CREATE TABLE box(area AS (side * side), side); INSERT INTO box VALUES (3)");
+    DO("CREATE TABLE cube(area AS (6 * side * side), side); CREATE TABLE turned(a, b AS (a))");
+    GIVES("INSERT INTO cube SELECT * FROM box; SELECT * FROM cube", "54|3");
+    BALKS("INSERT INTO turned SELECT * FROM box", "2 values for 1 columns");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -508,6 +517,7 @@ int main(void)
     tcase_add_test(cases, odd_names_mean_what_they_do_in_sqlite);
     tcase_add_test(cases, what_cannot_decide_an_order_is_not_run);
     tcase_add_test(cases, names_reach_as_far_as_in_sqlite);
+    tcase_add_test(cases, a_table_with_computed_columns_is_copied_whole);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
