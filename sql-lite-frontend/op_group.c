@@ -88,7 +88,7 @@ static void forget_groups(struct group_op *g)
 
     drop_states(g);
     sdb__keyset_done(&g->keys, run);
-    for (unsigned i = 0; i < g->by.count; i++) sdb__keyset_done(&g->seen[i], run);
+    for (unsigned i = 0; g->seen && i < g->by.count; i++) sdb__keyset_done(&g->seen[i], run);
     sdb__spool_done(&g->unseen);
     sdb__mem_free(run->allocator, g->groups);
     sdb__mem_free(run->allocator, g->order);

@@ -17,6 +17,7 @@ struct window *sdb__window_whole(struct parse *p, const struct window *w,
     struct window *whole = sdb__parse_alloc(p, sizeof *whole);
     const struct window *base = core->windows;
 
+    if (p->status != SDB_OK) return whole;
     *whole = *w;
     whole->base = NULL;
     whole->partition = sdb__items_copy(p, &w->partition);
@@ -28,7 +29,7 @@ struct window *sdb__window_whole(struct parse *p, const struct window *w,
         return whole;
     }
     base = sdb__window_whole(p, base, core, depth + 1);
-    if (w->is_base) return (struct window *)base;
+    if (w->is_base || p->status != SDB_OK) return (struct window *)base;
     if (base->has_frame)
         sdb__parse_fail(p, SDB_INVALID, w->at, "window \"%s\" has a frame: another cannot "
                         "be made of it", w->base);

@@ -248,6 +248,7 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
         if (r->p->status != SDB_OK) return;
     }
     sdb__resolve_rows(r->p, x);
+    if (r->p->status != SDB_OK) return;
     sdb__collate_within(r, x);
     truth = sdb__truth_word(x);
     if (x->kind == EXPR_CALL) {

@@ -18,6 +18,7 @@ static void resolve_window(struct resolver *r, struct expr *x, struct select *co
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() OVER a window does not fit here", x->name);
     if (r->p->status != SDB_OK) return;
     x->window = sdb__window_whole(r->p, x->window, core, 0);
+    if (r->p->status != SDB_OK) return;
     x->owner = core;
     core->windowed = true;
     core->may_window = false;

@@ -111,6 +111,7 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
     const struct item *left, *right;
 
     if (x->kind == EXPR_IN && !x->select && !x->list.count) look_for_none(p, x);
+    if (p->status != SDB_OK) return;
     if (x->kind == EXPR_IN && x->select) take_apart(p, x);
     if (x->kind == EXPR_IN && !x->select && x->left->kind == EXPR_ROW) look_for_each(p, x);
     if (x->kind == EXPR_CASE) compare_each(p, x);
@@ -120,6 +121,7 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
     if (width == 1) return;
     left = row_of(p, x->left, width);
     right = row_of(p, x->right, width);
+    if (p->status != SDB_OK) return;
     if (x->op < OP_EQ || x->op > OP_IS_NOT || !left || !right)
         sdb__parse_fail(p, SDB_INVALID, x->at, "a row of values is compared with one as long");
     else

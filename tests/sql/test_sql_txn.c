@@ -331,6 +331,9 @@ static const char *const rewritten[] = {
     "SELECT a + b k, rank() OVER (ORDER BY b) r FROM (t FULL JOIN t u USING (a, b)) "
     "WHERE k AND random() BETWEEN 1 AND 2 AND a IN (SELECT b COLLATE NOCASE) ORDER BY r + 1",
     "INSERT INTO t VALUES (1, 2) ON CONFLICT (a + 1) WHERE b DO UPDATE SET (a, b) = (SELECT 1, 2)",
+    "SELECT a IN (), count() OVER (v ROWS b PRECEDING), (SELECT a, b) < (1, 2) FROM t "
+    "WINDOW w AS (ORDER BY a), v AS (w) ORDER BY b, rowid, a + 1",
+    "INSERT INTO t SELECT * FROM t RETURNING (SELECT max(a) FROM t, pragma_page_size ORDER BY b)",
     "UPDATE t SET b = (a, b) IN ((1, 2), (3, 4), (5, 6))"};
 
 /* A plan takes its memory in few large pieces: a list that grows has them end at each step. */
@@ -420,7 +423,8 @@ int main(void)
     tcase_add_test(cases, who_adds_rows_does_not_meet_others);
     tcase_add_test(cases, a_transaction_may_be_serializable);
     tcase_add_test(cases, without_memory_nothing_is_half_done);
-    tcase_add_loop_test(cases, planning_may_run_out_of_memory_anywhere, 0, 4);
+    tcase_add_loop_test(cases, planning_may_run_out_of_memory_anywhere, 0,
+                        sizeof rewritten / sizeof *rewritten);
     tcase_add_test(cases, synchronous_is_of_one_database_of_a_connection);
     tcase_add_test(cases, commits_are_as_durable_as_synchronous_says);
     suite_add_tcase(suite, cases);

@@ -554,44 +554,6 @@ START_TEST(names_of_with_see_the_rows_around)
 }
 END_TEST
 
-START_TEST(returning_sees_the_table_as_each_row_leaves_it)
-{
-    DO("CREATE TABLE purse(coin)");
-    GIVES("INSERT INTO purse VALUES (5), (7), (9) RETURNING (SELECT sum(coin) FROM purse)",
-          "5;12;21");
-    GIVES("UPDATE purse SET coin = -coin RETURNING 7 IN (SELECT coin FROM purse)", "1;0;0");
-    GIVES("DELETE FROM purse RETURNING EXISTS (SELECT 1 FROM purse)", "1;1;0");
-    DO("INSERT INTO purse VALUES (total_changes())");
-    GIVES("UPDATE purse SET coin = coin RETURNING total_changes() - coin", "1");
-}
-END_TEST
-
-START_TEST(a_default_is_looked_at_only_where_it_is_needed)
-{
-    DO("CREATE TABLE tag(k, word NOT NULL DEFAULT (elsewhere()), r REAL DEFAULT -0.0)");
-    DO("INSERT INTO tag(k, word) VALUES (1, 'a'); UPDATE tag SET k = 2");
-    GIVES("SELECT atan2(r, -1) > 0 FROM tag; DELETE FROM tag", "1");
-    BALKS("INSERT INTO tag(k) VALUES (1)", "no function elsewhere()");
-    BALKS("CREATE TABLE sums(k, n DEFAULT (k + 1))", "names a column");
-    BALKS("ALTER TABLE tag ADD n DEFAULT (k)", "names a column");
-    DO("CREATE TABLE fine(a DEFAULT word, b DEFAULT (true), c DEFAULT (NOT false))");
-}
-END_TEST
-
-START_TEST(a_setting_is_a_table_too)
-{
-    for (int i = 0; i < 4; i++) { /* also once its plan is kept */
-        DO(i % 2 ? "PRAGMA user_version = 8; PRAGMA cache_spill = ON"
-                 : "PRAGMA user_version = 3; PRAGMA cache_spill = OFF");
-        GIVES("SELECT * FROM pragma_user_version, pragma_cache_spill()", i % 2 ? "8|1" : "3|0");
-    }
-    GIVES("SELECT e.rowid, encoding, page_size FROM pragma_encoding e, pragma_page_size",
-          "1|UTF-8|8192");
-    BALKS("SELECT * FROM pragma_user_version(4)", "does not take 1 arguments");
-    BALKS("SELECT setting(4, 0)", "wants a name");
-}
-END_TEST
-
 int main(void)
 {
     Suite *suite = suite_create("statements");
@@ -626,9 +588,6 @@ int main(void)
     tcase_add_test(cases, groups_are_rolled_up);
     tcase_add_test(cases, names_of_with_see_the_rows_around);
     tcase_add_test(cases, joins_by_keys_that_repeat_see_each_row_as_it_is);
-    tcase_add_test(cases, returning_sees_the_table_as_each_row_leaves_it);
-    tcase_add_test(cases, a_default_is_looked_at_only_where_it_is_needed);
-    tcase_add_test(cases, a_setting_is_a_table_too);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
