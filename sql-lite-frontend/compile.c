@@ -238,13 +238,6 @@ static sdb_status compile_leaf(struct planner *planner, const struct expr *x,
     return SDB_OK;
 }
 
-static bool is_constant(const struct items *list)
-{
-    for (const struct item *i = list->first; i; i = i->next)
-        if (i->expr->kind != EXPR_PARAM && !sdb__expr_is_literal(i->expr)) return false;
-    return true;
-}
-
 /* x IN (many constants): x IN (VALUES …), which finds them by a hash. */
 static const struct expr *as_query(struct planner *planner, const struct expr *x)
 {
@@ -275,7 +268,8 @@ sdb_status sdb__compile(struct planner *planner, const struct expr *x, const str
     unsigned count;
     struct code *code;
 
-    if (x->kind == EXPR_IN && x->list.count > HASHED_FROM && !x->function && is_constant(&x->list))
+    if (x->kind == EXPR_IN && x->list.count > HASHED_FROM && !x->function &&
+        sdb__items_are_constant(&x->list))
         x = as_query(planner, x);
     count = x->list.count + (x->left != NULL) + (x->right != NULL);
     if (x->kind == EXPR_COLLATE) return sdb__compile(planner, x->left, scope, out);

@@ -100,6 +100,18 @@ bool sdb__expr_is_literal(const struct expr *x)
     return x->kind == EXPR_VALUE;
 }
 
+bool sdb__expr_is_constant(const struct expr *x)
+{
+    return x->kind == EXPR_PARAM || sdb__expr_is_literal(x);
+}
+
+bool sdb__items_are_constant(const struct items *items)
+{
+    for (const struct item *i = items->first; i; i = i->next)
+        if (!sdb__expr_is_constant(i->expr)) return false;
+    return true;
+}
+
 struct value sdb__expr_literal(const struct expr *x)
 {
     struct value v;

@@ -11,7 +11,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
-#include "sql-lite-frontend/spool.h"
+#include "sql-lite-frontend/spillset.h"
 
 struct among_op {
     struct op op;
@@ -19,12 +19,10 @@ struct among_op {
     struct code **codes;
     unsigned count;
     uint8_t affinity, collation;
-    struct keyset keys;
+    struct spillset set;
     struct rowset values;
-    struct spool more;
     uint32_t *order;
     size_t at;
-    struct buffer key;
     struct since since;
 };
 
@@ -32,21 +30,14 @@ static sdb_status add_value(struct among_op *a, const struct value *value)
 {
     struct eval *e = &a->op.eval;
     struct value v = *value;
-    size_t number;
+    const struct binding row = {.values = &v};
     bool is_new;
 
     if (v.type == VALUE_NULL) return SDB_OK;
-    a->key.size = 0;
+    a->set.key.size = 0;
     TRY(sdb__value_apply(&e->texts, (enum affinity)a->affinity, &v));
-    TRY(sdb__value_ordered(e->run->allocator, &a->key, &v, (enum ordered_text)a->collation));
-    if (a->more.sorter || run_is_short(e->run, a->keys.counted + a->values.counted)) {
-        const sdb_slice key = {a->key.data, a->key.size};
-
-        if (sdb__keyset_find(&a->keys, key.data, key.size) != SIZE_MAX) return SDB_OK;
-        a->more.is_distinct = true;
-        return sdb__spool_add_values(&a->more, e->run, key, &v, 1);
-    }
-    TRY(sdb__keyset_add(&a->keys, e->run, a->key.data, a->key.size, &number, &is_new));
+    TRY(sdb__value_ordered(e->run->allocator, &a->set.key, &v, (enum ordered_text)a->collation));
+    TRY(sdb__spillset_add(&a->set, e->run, a->values.counted, &row, 1, 0, &is_new));
     return is_new ? sdb__rowset_copy(&a->values, e->run, &v) : SDB_OK;
 }
 
@@ -54,9 +45,8 @@ static void forget_values(struct among_op *a)
 {
     struct run *run = a->op.eval.run;
 
-    sdb__keyset_done(&a->keys, run);
+    sdb__spillset_done(&a->set, run);
     sdb__rowset_done(&a->values, run);
-    sdb__spool_done(&a->more);
     sdb__mem_free(run->allocator, a->order);
     a->order = NULL;
     a->since.run = 0;
@@ -92,11 +82,11 @@ static sdb_status among_open(struct op *op)
     bool outer;
 
     a->at = 0;
-    if (since_holds(&a->since, op->eval.run)) return sdb__spool_seek(&a->more, NULL);
+    if (since_holds(&a->since, op->eval.run)) return sdb__spool_seek(&a->set.more, NULL);
     forget_values(a);
     outer = since_begin(&a->since, op->eval.run);
     TRY(find_values(a));
-    TRY(sdb__keyset_order(&a->keys, op->eval.run->allocator, &a->order));
+    TRY(sdb__keyset_order(&a->set.keys, op->eval.run->allocator, &a->order));
     since_made(&a->since, op->eval.run, outer);
     return SDB_OK;
 }
@@ -107,7 +97,7 @@ static sdb_status among_next(struct op *op, unsigned want)
 
     for (op->count = 0; op->count < want && a->at < a->values.count; op->count++)
         op->bindings[0].values[op->count] = *a->values.rows[a->order[a->at++]];
-    return op->count ? SDB_OK : sdb__spool_fill(&a->more, op);
+    return op->count ? SDB_OK : spool_fill(&a->set.more, op);
 }
 
 static void among_close(struct op *op)
@@ -115,7 +105,6 @@ static void among_close(struct op *op)
     struct among_op *a = (struct among_op *)op;
 
     forget_values(a);
-    sdb__buffer_done(op->eval.run->allocator, &a->key);
     a->at = 0;
 }
 
@@ -145,7 +134,7 @@ struct op *sdb__op_among(struct planner *planner, const struct source *source)
     a->collation = (uint8_t)sdb__compare_collation(x->left, &other);
     a->op.bindings[0].source = source->number;
     a->op.rows = source->among_rows;
-    sdb__keyset_init(&a->keys, planner->run);
+    sdb__spillset_init(&a->set, planner->run);
     sdb__rowset_init(&a->values, planner->run, 1);
     if (x->select) return plan_query(planner, a, x) ? &a->op : NULL;
     a->count = x->list.count;

@@ -14,11 +14,12 @@
  */
 #include <string.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/ordered_call.h"
-#include "sql-lite-frontend/spool.h"
+#include "sql-lite-frontend/spillset.h"
 
 #define LATER SIZE_MAX /* as the number of a group */
 enum { STREAMED = 256 }; /* groups that are given together, of rows that come in order */
@@ -32,8 +33,9 @@ struct group_op {
     bool *follows;         /* min and max: bare columns are of the rows that they take */
     bool any_follows;
     struct keyset keys;
-    struct keyset *seen;   /* for DISTINCT: of each function, group and value */
-    struct spool unseen;   /* values that those had no room for: function, group, arguments */
+    struct spillset seen;  /* for DISTINCT: group and function, and value; in the file with: */
+    struct value *waiting; /* a call that may have to wait: call_number, then its arguments */
+    struct binding *columns; /* to those */
     uint8_t **groups;
     size_t capacity, made;
     struct arena arena;    /* groups, and what their states point to */
@@ -88,8 +90,7 @@ static void forget_groups(struct group_op *g)
 
     drop_states(g);
     sdb__keyset_done(&g->keys, run);
-    for (unsigned i = 0; g->seen && i < g->by.count; i++) sdb__keyset_done(&g->seen[i], run);
-    sdb__spool_done(&g->unseen);
+    sdb__spillset_done(&g->seen, run);
     sdb__mem_free(run->allocator, g->groups);
     sdb__mem_free(run->allocator, g->order);
     g->groups = NULL;
@@ -146,26 +147,22 @@ static sdb_status hold(struct group_op *g)
 /* Bytes of all that is kept of groups. */
 static uint64_t held(const struct group_op *g)
 {
-    uint64_t bytes = g->counted + g->keys.counted;
-
-    for (unsigned i = 0; i < g->by.count; i++) bytes += g->seen[i].counted;
-    return bytes;
+    return g->counted + g->keys.counted + g->seen.keys.counted;
 }
 
-/* Has a call wait in the file, under the key that was made of its group and value. */
-static sdb_status put_off(struct group_op *g, unsigned function, size_t group, unsigned row)
+/* One number for a function of a group. */
+static int64_t call_number(const struct group_op *g, unsigned function, size_t group)
+{
+    return (int64_t)group * g->by.count + function;
+}
+
+/* Has g->waiting be a function's call for a row. */
+static void note_call(struct group_op *g, unsigned function, size_t group, unsigned row)
 {
     const struct aggregate *f = &g->by.aggregates[function];
-    struct run *run = g->op.eval.run;
-    struct value values[2 + ARGS_MOST];
 
-    values[0] = value_int(function);
-    values[1] = value_int((int64_t)group);
-    for (unsigned k = 0; k < f->arg_count; k++) values[2 + k] = *code_at(f->args[k], row);
-    TRY(sdb__buffer_append(run->allocator, &g->key, &function, sizeof function));
-    g->unseen.is_distinct = true;
-    return sdb__spool_add_values(&g->unseen, run, (sdb_slice){g->key.data, g->key.size}, values,
-                                 2 + f->arg_count);
+    g->waiting[0] = value_int(call_number(g, function, group));
+    for (unsigned k = 0; k < f->arg_count; k++) g->waiting[1 + k] = *code_at(f->args[k], row);
 }
 
 /* Makes the calls that have waited. */
@@ -175,16 +172,17 @@ static sdb_status catch_up(struct group_op *g)
     sdb_status status;
     sdb_slice key;
 
-    for (unsigned n = 1; (status = sdb__spool_next(&g->unseen, &key, &values)) == SDB_OK; n++) {
-        unsigned i = (unsigned)values[0].i, count = g->by.aggregates[i].arg_count;
+    for (unsigned n = 1; (status = sdb__spool_next(&g->seen.more, &key, &values)) == SDB_OK; n++) {
+        unsigned i = (unsigned)(values[0].i % g->by.count), count = g->by.aggregates[i].arg_count;
+        size_t group = (size_t)(values[0].i / g->by.count);
         const struct call call = call_of(g, i);
 
-        for (unsigned k = 0; k < count; k++) args[k] = &values[2 + k];
-        TRY(call.function->step(&call, g->groups[values[1].i] + g->offsets[i], args, count));
+        for (unsigned k = 0; k < count; k++) args[k] = &values[1 + k];
+        TRY(call.function->step(&call, g->groups[group] + g->offsets[i], args, count));
         TRY(hold(g));
         if (n % ROWS == 0) TRY(run_check(call.run));
     }
-    sdb__spool_done(&g->unseen);
+    sdb__spool_done(&g->seen.more);
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -193,20 +191,18 @@ static sdb_status is_new_value(struct group_op *g, unsigned function, size_t gro
                                bool *out_new)
 {
     const struct aggregate *f = &g->by.aggregates[function];
-    struct keyset *seen = &g->seen[function];
+    struct buffer *key = &g->seen.key;
     struct run *run = g->op.eval.run;
-    uint32_t number = (uint32_t)group;
     size_t ignored;
 
-    g->key.size = 0;
-    TRY(sdb__buffer_append(run->allocator, &g->key, &number, sizeof number));
-    TRY(sdb__value_ordered(run->allocator, &g->key, code_at(f->args[0], row),
-                           (enum ordered_text)f->collation));
-    if (f->order_count || (!g->unseen.sorter && !run_is_short(run, held(g))))
-        return sdb__keyset_add(seen, run, g->key.data, g->key.size, &ignored, out_new);
-    *out_new = false;
-    if (sdb__keyset_find(seen, g->key.data, g->key.size) != SIZE_MAX) return SDB_OK;
-    return put_off(g, function, group, row);
+    note_call(g, function, group, row);
+    TRY(sdb__buffer_reserve(run->allocator, key, VARINT_MAX));
+    key->size = sdb__varint_put(key->data, (uint64_t)g->waiting[0].i);
+    TRY(sdb__value_ordered(run->allocator, key, &g->waiting[1], (enum ordered_text)f->collation));
+    if (f->order_count)
+        return sdb__keyset_add(&g->seen.keys, run, key->data, key->size, &ignored, out_new);
+    return sdb__spillset_add(&g->seen, run, g->counted + g->keys.counted, g->columns,
+                             1 + f->arg_count, 0, out_new);
 }
 
 /* Tells a function of a row. *out_passed, of the last min or max: it has a better one already. */
@@ -375,7 +371,7 @@ static sdb_status gather(struct group_op *g)
     g->at = 0;
     while (!full) {
         if (g->row == g->child->count) {
-            status = g->is_later ? sdb__spool_fill(&g->later, g->child) : op_next(g->child, ROWS);
+            status = g->is_later ? spool_fill(&g->later, g->child) : op_next(g->child, ROWS);
             g->row = 0;
             if (status == SDB_END) {
                 g->child->count = 0;
@@ -390,7 +386,7 @@ static sdb_status gather(struct group_op *g)
         TRY(add_rows(g, &full));
     }
     g->at = 0;
-    if (g->unseen.sorter) TRY(catch_up(g));
+    if (g->seen.more.sorter) TRY(catch_up(g));
     return g->by.key_count ? sdb__keyset_order(&g->keys, g->op.eval.run->allocator, &g->order)
                            : SDB_OK;
 }
@@ -459,6 +455,20 @@ static void group_describe(const struct op *op, struct sql_text *to)
                       : g->by.streams  ? "STREAM FOR GROUP BY" : "HASH FOR GROUP BY");
 }
 
+/* Makes room for the longest call. */
+static bool plan_waiting(struct planner *planner, struct group_op *g)
+{
+    unsigned width = 0;
+
+    for (unsigned i = 0; i < g->by.count; i++)
+        if (width < 1 + g->by.aggregates[i].arg_count) width = 1 + g->by.aggregates[i].arg_count;
+    g->waiting = sdb__plan_alloc(planner, width, sizeof *g->waiting);
+    g->columns = sdb__plan_alloc(planner, width, sizeof *g->columns);
+    if (!g->waiting || !g->columns) return false;
+    for (unsigned i = 0; i < width; i++) g->columns[i].values = &g->waiting[i];
+    return true;
+}
+
 struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,
                          int number)
 {
@@ -471,16 +481,14 @@ struct op *sdb__op_group(struct planner *planner, struct op *child, const struct
     g->child = child;
     g->by = *by;
     g->offsets = sdb__plan_alloc(planner, by->count, sizeof *g->offsets);
-    g->seen = sdb__plan_alloc(planner, by->count, sizeof *g->seen);
     g->follows = sdb__plan_alloc(planner, by->count, sizeof *g->follows);
-    if (!g->offsets || !g->seen || !g->follows) return NULL;
+    if (!g->offsets || !g->follows || !plan_waiting(planner, g)) return NULL;
     for (unsigned i = 0; i < by->count; i++) {
         const char *name = by->aggregates[i].function->name;
 
         g->offsets[i] = g->size;
         g->size += state_size(&by->aggregates[i]);
         if (by->aggregates[i].order_count) g->size += (uint32_t)sizeof(struct waiting);
-        sdb__keyset_init(&g->seen[i], planner->run);
         g->follows[i] = strcmp(name, "min") == 0 || strcmp(name, "max") == 0;
         g->any_follows = g->any_follows || g->follows[i];
     }
@@ -492,5 +500,6 @@ struct op *sdb__op_group(struct planner *planner, struct op *child, const struct
     g->op.rows = by->key_count ? child->rows / 10 + 1 : 1;
     g->arena.allocator = planner->run->allocator;
     sdb__keyset_init(&g->keys, planner->run);
+    sdb__spillset_init(&g->seen, planner->run);
     return &g->op;
 }

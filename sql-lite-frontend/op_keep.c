@@ -29,11 +29,10 @@ struct keep_op {
     struct rowset rows;
     struct finder found;       /* by their keys */
     struct since read;
-    bool marks;                /* which rows were given is noted: */
-    uint8_t *given;            /* a bit each */
     size_t count;              /* of all rows, with those in the file */
-    struct op in, out;         /* the child's columns, and its own, each with one more: */
-    struct value *numbers;     /* of the rows in the batch */
+    struct value *numbers;     /* of the rows in the batch; NULL: nobody asks which were given */
+    uint8_t *given;            /* a bit each */
+    struct binding *in, *out;  /* what goes to the file, and comes back: columns, then `numbers` */
     bool rests;                /* those that were not given are next */
     size_t at;
     struct spool more;         /* rows that found no room in memory, by their keys */
@@ -50,15 +49,19 @@ static sdb_slice found_key(const struct keep_op *k)
     return (sdb_slice){k->found.key.data, k->found.key.size};
 }
 
+static unsigned spooled_width(const struct keep_op *k)
+{
+    return k->op.width + (k->numbers != NULL);
+}
+
 static sdb_status spool_row(struct keep_op *k, unsigned row)
 {
-    const struct op *from = k->marks ? &k->in : k->child;
     bool whole = true;
 
     if (k->by) TRY(sdb__finder_key(&k->found, &k->op.eval, k->by->keys, row, &whole));
-    if (!whole && !k->marks) return SDB_OK;
-    if (k->marks) k->numbers[row] = value_int((int64_t)k->count - 1);
-    return sdb__spool_add(&k->more, k->op.eval.run, found_key(k), from->bindings, from->width, row);
+    if (!whole && !k->numbers) return SDB_OK;
+    if (k->numbers) k->numbers[row] = value_int((int64_t)k->count - 1);
+    return sdb__spool_add(&k->more, k->op.eval.run, found_key(k), k->in, spooled_width(k), row);
 }
 
 static sdb_status add_row(struct keep_op *k, unsigned row)
@@ -121,7 +124,7 @@ static sdb_status ensure_read(struct keep_op *k)
     outer = since_begin(&k->read, run);
     TRY(read_child(k));
     since_made(&k->read, run, outer);
-    if (!k->marks) return SDB_OK;
+    if (!k->numbers) return SDB_OK;
     sdb__mem_free(run->allocator, k->given);
     k->given = sdb__mem_zalloc(run->allocator, k->count / 8 + 1, 1);
     return k->given ? SDB_OK : SDB_NOMEM;
@@ -162,10 +165,7 @@ static sdb_status next_more(struct keep_op *k)
     if (!k->more.sorter || k->is_none) return SDB_END;
     if (!k->at_more) TRY(sdb__spool_seek(&k->more, k->by && !k->rests ? &key : NULL));
     k->at_more = true;
-    if (!k->marks) return sdb__spool_fill(&k->more, &k->op);
-    TRY(sdb__spool_fill(&k->more, &k->out));
-    k->op.count = k->out.count;
-    return SDB_OK;
+    return sdb__spool_read(&k->more, k->out, spooled_width(k), &k->op.count);
 }
 
 /* The child's next rows. */
@@ -186,7 +186,7 @@ static sdb_status take_rows(struct keep_op *k)
     for (op->count = 0; op->count < ROWS && k->at < k->rows.count; op->count++) {
         for (unsigned i = 0; i < op->width; i++)
             op->bindings[i].values[op->count] = k->rows.rows[k->at][i];
-        if (k->marks) k->numbers[op->count].i = (int64_t)k->at;
+        if (k->numbers) k->numbers[op->count].i = (int64_t)k->at;
         k->at = k->by && !k->rests ? k->found.next[k->at] : k->at + 1;
     }
     return op->count ? SDB_OK : next_more(k);
@@ -205,33 +205,33 @@ static sdb_status keep_next(struct op *op, unsigned want)
         if (k->filter_count) sdb__arena_reset(&op->eval.texts);
         for (unsigned i = 0; i < k->filter_count && count; i++)
             TRY(sdb__code_filter(k->filters[i], &op->eval, rows, &count));
-        for (unsigned i = 0; k->marks && i < count; i++)
+        for (unsigned i = 0; k->numbers && i < count; i++)
             k->given[k->numbers[rows[i]].i / 8] |= (uint8_t)(1 << k->numbers[rows[i]].i % 8);
         if (k->filter_count) sdb__op_pack(op, rows, count);
     } while (!count);
     return SDB_OK;
 }
 
-/* Has `to` be the columns of an operator, and behind them the numbers of its rows. */
-static bool number_rows(struct planner *planner, struct op *to, const struct op *of,
-                        struct value *numbers)
+/* The columns of an operator, and behind them the numbers of its rows. */
+static struct binding *with_numbers(struct planner *planner, const struct op *of,
+                                    struct value *numbers)
 {
-    to->width = of->width + 1;
-    to->bindings = sdb__plan_alloc(planner, to->width, sizeof *to->bindings);
-    if (!to->bindings) return false;
-    for (unsigned i = 0; i < of->width; i++) to->bindings[i] = of->bindings[i];
-    to->bindings[of->width] = (struct binding){.values = numbers, .mask = UINT32_MAX};
-    return true;
+    struct binding *bindings = sdb__plan_alloc(planner, of->width + 1, sizeof *bindings);
+
+    if (!bindings) return NULL;
+    for (unsigned i = 0; i < of->width; i++) bindings[i] = of->bindings[i];
+    bindings[of->width] = (struct binding){.values = numbers, .mask = UINT32_MAX};
+    return bindings;
 }
 
 bool sdb__keep_marks(struct planner *planner, struct op *keep)
 {
     struct keep_op *k = (struct keep_op *)keep;
 
-    k->marks = true;
     k->numbers = sdb__plan_alloc(planner, ROWS, sizeof *k->numbers);
-    return k->numbers && number_rows(planner, &k->in, k->child, k->numbers) &&
-           number_rows(planner, &k->out, keep, k->numbers);
+    k->in = with_numbers(planner, k->child, k->numbers);
+    k->out = with_numbers(planner, keep, k->numbers);
+    return k->numbers && k->in && k->out;
 }
 
 sdb_status sdb__keep_reset(struct op *keep)
@@ -330,6 +330,8 @@ struct op *sdb__op_keep(struct planner *planner, struct op *child, struct cells 
     if (!k) return NULL;
     sdb__op_name(&k->op, child);
     k->child = child;
+    k->in = child->bindings;
+    k->out = k->op.bindings;
     k->cells = cells;
     k->op.stable = true;
     k->op.rows = child->rows;

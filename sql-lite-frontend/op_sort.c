@@ -10,11 +10,10 @@
  */
 #include <string.h>
 
-#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/sortkeys.h"
-#include "sql-lite-frontend/spool.h"
+#include "sql-lite-frontend/spillset.h"
 
 /* ---- ORDER BY ----------------------------------------------------------------------------- */
 
@@ -130,7 +129,7 @@ static sdb_status sort_next(struct op *op, unsigned want)
 
     (void)want;
     if (s->spool.sorter) {
-        sdb_status status = sdb__spool_fill(&s->spool, op);
+        sdb_status status = spool_fill(&s->spool, op);
 
         if (status == SDB_END) sort_close(op);
         return status;
@@ -172,22 +171,16 @@ struct distinct_op {
     struct op *child;
     const uint8_t *collations;
     unsigned compared;
-    struct keyset seen;
-    struct buffer key;
-    struct spool later;  /* rows of which `seen` has not got the keys, for want of room */
-    struct buffer last;  /* the key of the last one of those that was given */
-    bool is_later, has_last;
+    struct spillset seen;
+    bool is_later; /* rows come out of the file, where it has put them */
 };
 
 static void distinct_close(struct op *op)
 {
     struct distinct_op *d = (struct distinct_op *)op;
 
-    sdb__spool_done(&d->later);
-    sdb__buffer_done(op->eval.run->allocator, &d->last);
-    d->is_later = d->has_last = false;
-    sdb__keyset_done(&d->seen, op->eval.run);
-    sdb__buffer_done(op->eval.run->allocator, &d->key);
+    sdb__spillset_done(&d->seen, op->eval.run);
+    d->is_later = false;
 }
 
 static sdb_status distinct_open(struct op *op)
@@ -196,28 +189,15 @@ static sdb_status distinct_open(struct op *op)
     return op_open(((struct distinct_op *)op)->child);
 }
 
-/* Is the row whose key was made the first one with it that can be given now? */
+/* Is a row the first one with its key, and can be given now? */
 static sdb_status is_first(struct distinct_op *d, unsigned row, bool *out)
 {
-    struct run *run = d->op.eval.run;
-    size_t number;
+    const struct op *from = d->child;
 
-    if (!d->later.sorter && !run_is_short(run, d->seen.counted))
-        return sdb__keyset_add(&d->seen, run, d->key.data, d->key.size, &number, out);
-    *out = false;
-    if (sdb__keyset_find(&d->seen, d->key.data, d->key.size) != SIZE_MAX) return SDB_OK;
-    return sdb__spool_add(&d->later, run, (sdb_slice){d->key.data, d->key.size},
-                          d->child->bindings, d->child->width, row);
-}
-
-/* The same of those that come later: rows with the same key come one behind the other. */
-static sdb_status is_first_later(struct distinct_op *d, bool *out)
-{
-    *out = !d->has_last || compare_bytes(d->key.data, d->key.size, d->last.data, d->last.size) != 0;
-    if (!*out) return SDB_OK;
-    d->has_last = true;
-    d->last.size = 0;
-    return sdb__buffer_append(d->op.eval.run->allocator, &d->last, d->key.data, d->key.size);
+    *out = true;
+    if (d->is_later) return SDB_OK;
+    TRY(sdb__row_key(&d->seen.key, from, d->compared, d->collations, row));
+    return sdb__spillset_add(&d->seen, d->op.eval.run, 0, from->bindings, from->width, row, out);
 }
 
 /* The next batch in which rows are looked for. */
@@ -226,10 +206,10 @@ static sdb_status next_rows(struct distinct_op *d, unsigned want)
     sdb_status status = d->is_later ? SDB_END : op_next(d->child, want);
 
     if (status != SDB_END) return status;
-    if (!d->is_later) sdb__keyset_done(&d->seen, d->op.eval.run);
+    if (!d->is_later) sdb__keyset_done(&d->seen.keys, d->op.eval.run);
     d->is_later = true;
-    status = sdb__spool_fill(&d->later, d->child);
-    if (status == SDB_END) sdb__spool_done(&d->later);
+    status = spool_fill(&d->seen.more, d->child);
+    if (status == SDB_END) sdb__spool_done(&d->seen.more);
     return status;
 }
 
@@ -244,8 +224,7 @@ static sdb_status distinct_next(struct op *op, unsigned want)
         TRY(next_rows(d, want));
         count = 0;
         for (unsigned row = 0; row < d->child->count; row++) {
-            TRY(sdb__row_key(&d->key, d->child, d->compared, d->collations, row));
-            TRY(d->is_later ? is_first_later(d, &first) : is_first(d, row, &first));
+            TRY(is_first(d, row, &first));
             if (first) rows[count++] = (uint16_t)row;
         }
         sdb__op_pack(d->child, rows, count);
@@ -266,6 +245,6 @@ struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned 
     d->child = child;
     d->compared = width;
     d->collations = collations;
-    sdb__keyset_init(&d->seen, planner->run);
+    sdb__spillset_init(&d->seen, planner->run);
     return &d->op;
 }

@@ -183,20 +183,14 @@ static void flatten(struct parse *p, struct select *core)
 
 /* ---- pushing down ------------------------------------------------------------------------- */
 
-static bool is_constant(const struct expr *x)
-{
-    return x->kind == EXPR_PARAM || sdb__expr_is_literal(x);
-}
-
 /* What a term compares with constants (I2); NULL: it does something else. */
 static struct expr *compared_by(const struct expr *x)
 {
-    if (x->function || x->select) return NULL;
-    for (const struct item *i = x->list.first; i; i = i->next)
-        if (!is_constant(i->expr)) return NULL;
+    if (x->function || x->select || !sdb__items_are_constant(&x->list)) return NULL;
     if (x->kind == EXPR_IN) return x->left;
     if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS) return NULL;
-    return is_constant(x->right) ? x->left : is_constant(x->left) ? x->right : NULL;
+    if (sdb__expr_is_constant(x->right)) return x->left;
+    return sdb__expr_is_constant(x->left) ? x->right : NULL;
 }
 
 /* Is a column of a select's result one of its rows, which all rows of a group have alike? */

@@ -171,6 +171,9 @@ struct items sdb__items_copy(struct parse *p, const struct items *items);
 /* A number, text, blob or NULL as it is written, with a sign or without; then its value. */
 bool sdb__expr_is_literal(const struct expr *x);
 struct value sdb__expr_literal(const struct expr *x);
+/* Such a one, or a parameter. */
+bool sdb__expr_is_constant(const struct expr *x);
+bool sdb__items_are_constant(const struct items *items);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
 /* Has a BETWEEN that was resolved compute its left side once, where that matters. */

@@ -139,7 +139,7 @@ static sdb_status read_row(struct spool *s, sdb_slice *out_key, const struct val
     TRY(sdb__spool_open(s));
     do {
         status = sdb__sorter_next(s->sorter, out_key, &row);
-    } while (status == SDB_OK && s->is_distinct && is_noted(s, *out_key));
+    } while (status == SDB_OK && s->is_distinct && !s->has_only && is_noted(s, *out_key));
     s->is_over = status == SDB_END || (status == SDB_OK && s->has_only && !is_noted(s, *out_key));
     if (s->is_over) return SDB_END;
     TRY(status);
@@ -171,21 +171,24 @@ sdb_status sdb__spool_seek(struct spool *s, const sdb_slice *key)
     return s->is_over ? SDB_OK : status;
 }
 
-sdb_status sdb__spool_fill(struct spool *s, struct op *op)
+sdb_status sdb__spool_read(struct spool *s, const struct binding *bindings, unsigned width,
+                           unsigned *out_count)
 {
+    unsigned count;
     const struct value *values;
     sdb_slice key;
     sdb_status status = SDB_OK;
 
     sdb__arena_reset(&s->texts);
-    for (op->count = 0; op->count < ROWS; op->count++) {
-        if (op->count && s->texts.used_bytes > BATCH_MOST) break; /* they are large */
+    for (count = 0; count < ROWS; count++) {
+        if (count && s->texts.used_bytes > BATCH_MOST) break; /* they are large */
         status = read_row(s, &key, &values);
         if (status != SDB_OK) break;
-        for (unsigned i = 0; i < op->width; i++) /* others are the same for all rows */
-            if (op->bindings[i].mask) op->bindings[i].values[op->count] = values[i];
+        for (unsigned i = 0; i < width; i++) /* others are the same for all rows */
+            if (bindings[i].mask) bindings[i].values[count] = values[i];
     }
-    return status == SDB_END && op->count ? SDB_OK : status;
+    *out_count = count;
+    return status == SDB_END && count ? SDB_OK : status;
 }
 
 void sdb__spool_done(struct spool *s)

@@ -55,12 +55,19 @@ SDB_MUST_USE sdb_status sdb__spool_open(struct spool *s);
 SDB_MUST_USE sdb_status sdb__spool_next(struct spool *s, sdb_slice *out_key,
                                         const struct value **out_values);
 /*
- * Has sdb__spool_fill begin anew: with the rows that have this key, or with all of them, if it is
+ * Has sdb__spool_read begin anew: with the rows that have this key, or with all of them, if it is
  * NULL.
  */
 SDB_MUST_USE sdb_status sdb__spool_seek(struct spool *s, const sdb_slice *key);
-/* The next batch, as if `op` had given it, whose rows were put in. END. */
-SDB_MUST_USE sdb_status sdb__spool_fill(struct spool *s, struct op *op);
+/* The next batch, into columns like those that were put in. END. */
+SDB_MUST_USE sdb_status sdb__spool_read(struct spool *s, const struct binding *bindings,
+                                        unsigned width, unsigned *out_count);
+/* The same, as if `op` had given it. */
+static inline sdb_status spool_fill(struct spool *s, struct op *op)
+{
+    return sdb__spool_read(s, op->bindings, op->width, &op->count);
+}
+
 void sdb__spool_done(struct spool *s);
 
 /* Rows in the order in which they came: in memory, and behind those in the file. */

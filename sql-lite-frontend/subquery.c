@@ -12,7 +12,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
-#include "sql-lite-frontend/spool.h"
+#include "sql-lite-frontend/spillset.h"
 
 /* A column of the first row that somebody wants; of EXISTS, whether there is one. */
 struct pick {
@@ -32,12 +32,10 @@ struct subquery {
     const struct value **values; /* room for a row of IN */
     struct since since;   /* it was found */
     struct arena arena;   /* what it points to */
-    struct keyset keys;   /* of IN */
-    struct spool more;    /* those that found no room there */
+    struct spillset set;  /* of IN */
     bool has_null, any;
     bool live;            /* with the same cells it may find something else */
     struct rowlist rows;  /* of IN with several columns, for where one of them is nothing */
-    struct buffer key;
     uint8_t *affinities, *collations; /* of IN's columns */
 };
 
@@ -45,47 +43,23 @@ struct subquery {
 static sdb_status make_key(struct subquery *q, struct eval *e, const struct value *const *values,
                            bool *out_whole)
 {
-    q->key.size = 0;
+    q->set.key.size = 0;
     *out_whole = true;
     for (unsigned i = 0; i < q->width; i++) {
         struct value v = *values[i];
 
         *out_whole = *out_whole && v.type != VALUE_NULL;
         TRY(sdb__value_apply(&e->texts, (enum affinity)q->affinities[i], &v));
-        TRY(sdb__value_ordered(e->run->allocator, &q->key, &v,
+        TRY(sdb__value_ordered(e->run->allocator, &q->set.key, &v,
                                (enum ordered_text)q->collations[i]));
     }
     return SDB_OK;
 }
 
-static sdb_status add_key(struct subquery *q, struct run *run)
-{
-    const sdb_slice key = {q->key.data, q->key.size};
-    size_t number;
-    bool is_new;
-
-    if (!run_is_short(run, q->keys.counted))
-        return sdb__keyset_add(&q->keys, run, key.data, key.size, &number, &is_new);
-    if (sdb__keyset_find(&q->keys, key.data, key.size) != SIZE_MAX) return SDB_OK;
-    return sdb__spool_add_values(&q->more, run, key, NULL, 0);
-}
-
-/* Is the key that was made one of them? END: no. */
-static sdb_status find_key(struct subquery *q)
-{
-    sdb_slice key = {q->key.data, q->key.size};
-    const struct value *none;
-
-    if (sdb__keyset_find(&q->keys, key.data, key.size) != SIZE_MAX) return SDB_OK;
-    if (!q->more.sorter) return SDB_END;
-    TRY(sdb__spool_seek(&q->more, &key));
-    return sdb__spool_next(&q->more, &key, &none);
-}
-
 static sdb_status gather_keys(struct subquery *q, struct eval *e)
 {
     const struct value **values = q->values;
-    bool whole;
+    bool whole, is_new;
 
     for (unsigned row = 0; row < q->plan->count; row++) {
         for (unsigned i = 0; i < q->width; i++)
@@ -94,7 +68,7 @@ static sdb_status gather_keys(struct subquery *q, struct eval *e)
         q->any = true;
         q->has_null = q->has_null || !whole;
         if (q->width > 1) TRY(sdb__rowlist_add(&q->rows, e->run, q->plan->bindings, row));
-        if (whole) TRY(add_key(q, e->run));
+        if (whole) TRY(sdb__spillset_add(&q->set, e->run, 0, NULL, 0, 0, &is_new));
     }
     return SDB_OK;
 }
@@ -105,8 +79,7 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
     sdb_status status;
 
     q->any = q->has_null = false;
-    sdb__keyset_done(&q->keys, e->run);
-    sdb__spool_done(&q->more);
+    sdb__spillset_done(&q->set, e->run);
     sdb__rowlist_done(&q->rows, e->run);
     sdb__arena_reset(&q->arena);
     for (struct pick *p = &q->pick; p; p = p->next)
@@ -160,7 +133,7 @@ static sdb_status look_up(struct subquery *q, struct code *code, struct eval *e,
 
     for (unsigned i = 0; i < q->width; i++) values[i] = code_at(code->args[i], row);
     TRY(make_key(q, e, values, &whole));
-    status = whole ? find_key(q) : SDB_END;
+    status = whole ? sdb__spillset_find(&q->set) : SDB_END;
     *out = value_int(status == SDB_OK);
     if (status == SDB_END && (!whole || q->has_null)) {
         status = may_be_one(q, e, values);
@@ -199,10 +172,8 @@ void sdb__subqueries_close(struct subquery *list, struct run *run)
         sdb__cells_forget(&q->cells);
         sdb__arena_done(&q->arena);
         q->arena = (struct arena){.allocator = run->allocator};
-        sdb__keyset_done(&q->keys, run);
-        sdb__spool_done(&q->more);
+        sdb__spillset_done(&q->set, run);
         sdb__rowlist_done(&q->rows, run);
-        sdb__buffer_done(run->allocator, &q->key);
     }
 }
 
@@ -251,7 +222,7 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     q->pick.column = (unsigned)x->column;
     q->width = code->arg_count;
     q->arena.allocator = planner->run->allocator;
-    sdb__keyset_init(&q->keys, planner->run);
+    sdb__spillset_init(&q->set, planner->run);
     sdb__rowset_init(&q->rows.rows, planner->run, q->width);
     if (x->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
