@@ -120,9 +120,13 @@ enum { NO_ROWS = -1 };
 static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kind,
                             const char *name, const char *table, const char *text, int engine)
 {
-    struct entry entry = {stmt->sql->schema->next_ids[database]++, kind, name, table, NULL, text};
+    struct entry entry = {stmt->sql->schema->next_ids[database], kind, name, table, NULL, text};
     sdb_keyspace *keyspace;
 
+    if (!entry.id)
+        return FAIL(SDB_FULL, "the schema has an entry with the highest number: none is left for "
+                    "%s \"%s\"", kind, name);
+    stmt->sql->schema->next_ids[database]++;
     if (engine != NO_ROWS) {
         TRY(make_keyspace(stmt->sql, database, name, entry.id, engine, &keyspace));
         entry.keyspace = sdb_keyspace_name(keyspace);

@@ -24,11 +24,11 @@ static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
     return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
 }
 
-static atomic_uint_fast64_t last_version;
+static atomic_uint_fast64_t stirs;
 
 uint64_t sdb__schema_stirred(bool stir)
 {
-    return stir ? atomic_fetch_add(&last_version, 1) + 1 : atomic_load(&last_version);
+    return stir ? atomic_fetch_add(&stirs, 1) + 1 : atomic_load(&stirs);
 }
 
 sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
@@ -48,21 +48,21 @@ sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
 }
 
 /*
- * The schema is another one from now on. No number is given twice while the process lives: a
+ * The schema is another one from now on. No number is given twice while the database is open: a
  * connection may have read a schema that was rolled back.
  */
 static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace)
 {
-    uint_fast64_t before = atomic_load(&last_version), next;
     uint64_t version;
     uint8_t value[8];
     uint32_t room;
 
     TRY(sdb__schema_version(db, txn, &version));
-    do {
-        next = (before > version ? before : version) + 1;
-    } while (!atomic_compare_exchange_weak(&last_version, &before, next));
-    put_u64(value, next);
+    if (version >= INT64_MAX)
+        return FAIL(SDB_CORRUPT, "the schema's number is damaged: it cannot be raised any more. "
+                    "Copy the tables into a new database");
+    (void)sdb__schema_stirred(true);
+    put_u64(value, sdb__db_next_schema(db, version));
     return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
 }
 

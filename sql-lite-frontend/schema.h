@@ -146,7 +146,7 @@ struct schema {
     const char *paths[DATABASES_MOST];    /* NULL: it is not there yet */
     uint64_t versions[DATABASES_MOST];
     uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
-    uint32_t next_ids[DATABASES_MOST];
+    uint32_t next_ids[DATABASES_MOST];    /* 0: the highest one is taken */
     unsigned attached; /* that its connection had when it was read */
     unsigned uses; /* of the connection, and of statements that were planned for it */
     const struct own_function *functions; /* that the connection has of its own */

@@ -53,6 +53,11 @@ static sdb_status read_sequence(struct writer *w)
             if (w->sequence > w->last_number) w->last_number = w->sequence;
             break;
         }
+        if (w->sequence_row == INT64_MAX) {
+            status = FAIL(SDB_FULL, "table sqlite_sequence has a row with the highest number: none "
+                          "is left for \"%s\"", w->table->name);
+            break;
+        }
         w->sequence_row++; /* behind all others, if there is none */
     }
     sdb_cursor_close(cursor);
@@ -86,8 +91,9 @@ static sdb_status find_last(struct writer *w)
     w->last_number = status == SDB_OK && key.size == ROW_NUMBER_SIZE ? get_row_number(key.data) : 0;
     sdb_cursor_close(cursor);
     if (status < SDB_OK) return status;
+    if (w->table->autoincrement) TRY(read_sequence(w));
     w->knows_last = true;
-    return w->table->autoincrement ? read_sequence(w) : SDB_OK;
+    return SDB_OK;
 }
 
 sdb_status sdb__writer_begin(struct writer *w, bool again)

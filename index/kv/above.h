@@ -13,7 +13,9 @@ sdb_durability sdb__db_durability(const sdb_db *db); /* of commits that choose n
 const char *sdb__db_path(const sdb_db *db); /* as it was opened */
 /* Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. */
 unsigned sdb__db_count_sql(sdb_db *db, int change);
-/* Counts a statement that one of them did not have to plan, for sdb_stat. */
+/* A number above `after`, and above all that this has given since the database was opened. */
+uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
+/* Counts a statement that a connection did not have to plan, for sdb_stat. */
 void sdb__db_count_plan(sdb_db *db);
 
 /* Pages that were asked for since it was opened, by whomever. */

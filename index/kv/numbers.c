@@ -6,7 +6,8 @@
  *   would have to run again. So a keyspace remembers the last one that was taken. That counts while
  *   some transaction that took one is open, and for those that do not see what it left. Otherwise
  *   the next number is the one behind the highest, as if nothing had been rolled back or deleted.
- * Invariants: I1 nothing but speed depends on it: the same number twice is a conflict.
+ *   Those of schemas are drawn here, too: one that was rolled back is not given again.
+ * Invariants: I1 of rows, nothing but speed depends on it: the same number twice is a conflict.
  * Costs: some atomic loads and a store.
  * Not here: numbers that are never given again (sdb/sequence.h).
  */
@@ -44,5 +45,15 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
     do
         next = last > highest && last - highest < FAR ? last + 1 : highest + 1;
     while (!atomic_compare_exchange_weak(&keyspace->number, &last, next));
+    return next;
+}
+
+uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after)
+{
+    uint64_t last = atomic_load(&db->sql_schema), next;
+
+    do
+        next = (last > after ? last : after) + 1;
+    while (!atomic_compare_exchange_weak(&db->sql_schema, &last, next));
     return next;
 }

@@ -167,6 +167,45 @@ START_TEST(a_key_that_was_counted_last_is_read)
 }
 END_TEST
 
+START_TEST(the_number_of_a_schema_does_not_wrap)
+{
+    sdb_keyspace *schema = kv_keyspace(db, "sql/schema");
+
+    OK(sdb_put(NULL, schema, TEXT("\0\0\0\0"), TEXT("\xff\xff\xff\xff\xff\xff\xff\xff")));
+    BALKS("CREATE TABLE u(a)", "cannot be raised");
+    BALKS("DROP TABLE t", "cannot be raised");
+    GIVES("SELECT count(*) FROM t", "4");
+    OK(sdb_put(NULL, schema, TEXT("\0\0\0\0"), TEXT("\xfe\xff\xff\xff\xff\xff\xff\x7f")));
+    DO("CREATE TABLE u(a)");
+    BALKS("CREATE TABLE v(a)", "cannot be raised");
+    DO("CREATE TEMP TABLE x(a); CREATE TEMP TABLE y(a)"); /* other databases do not catch it */
+}
+END_TEST
+
+START_TEST(the_numbers_of_entries_do_not_wrap)
+{
+    sdb_keyspace *schema = kv_keyspace(db, "sql/schema");
+    char entry[200];
+    size_t size;
+
+    DO("CREATE VIEW v AS SELECT 1");
+    OK(sdb_get_copy(schema, TEXT("\0\0\0\x06"), entry, sizeof entry, &size));
+    OK(sdb_put(NULL, schema, TEXT("\xff\xff\xff\xff"), (sdb_slice){entry, size}));
+    DO("DROP INDEX vs"); /* which has the schema read anew */
+    for (int i = 0; i < 2; i++) BALKS("CREATE TABLE u(a)", "none is left for table \"u\"");
+    GIVES("SELECT count(*) FROM t", "4");
+}
+END_TEST
+
+START_TEST(the_rows_of_sequences_do_not_wrap)
+{
+    DO("CREATE TABLE u(a INTEGER PRIMARY KEY AUTOINCREMENT);"
+       "INSERT INTO sqlite_sequence(rowid, name, seq) VALUES(9223372036854775807, 'other', 7)");
+    BALKS("INSERT INTO u VALUES(NULL)", "sqlite_sequence has a row with the highest number");
+    GIVES("UPDATE sqlite_sequence SET name = 'u'; INSERT INTO u VALUES(NULL) RETURNING a", "8");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("verify");
@@ -182,6 +221,9 @@ int main(void)
     tcase_add_test(cases, a_check_that_was_ignored_is_found);
     tcase_add_test(cases, the_rows_are_the_index_of_their_key);
     tcase_add_test(cases, a_key_that_was_counted_last_is_read);
+    tcase_add_test(cases, the_number_of_a_schema_does_not_wrap);
+    tcase_add_test(cases, the_numbers_of_entries_do_not_wrap);
+    tcase_add_test(cases, the_rows_of_sequences_do_not_wrap);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
