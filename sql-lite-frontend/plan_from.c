@@ -14,6 +14,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/keep.h"
+#include "sql-lite-frontend/merge_join.h"
 #include "sql-lite-frontend/plan_from.h"
 #include "sql-lite-frontend/rowsource.h"
 
@@ -249,7 +250,7 @@ static struct op *build_kept(struct from *f, unsigned i, struct cells *outer, bo
  * Can source `i` be joined a batch at a time? By equations; of a LEFT JOIN, if nothing else is said
  * of both sides.
  */
-static bool can_hash(const struct from *f, unsigned i)
+static bool can_batch(const struct from *f, unsigned i)
 {
     struct expr *mine;
     bool equal = false;
@@ -305,6 +306,39 @@ static struct op *build_hash(struct from *f, struct op *left, unsigned i, bool w
     return join;
 }
 
+static const struct binding *column_of(struct from *f, const struct op *op, const struct expr *x)
+{
+    const struct scope scope = {op->bindings, op->width, NULL};
+
+    return sdb__scope_find(f->planner, &scope, x->source, x->column);
+}
+
+static struct op *build_merge(struct from *f, struct op *left, unsigned i, const struct merge *m,
+                              bool where)
+{
+    struct scope *known = sdb__plan_alloc(f->planner, 1, sizeof *known);
+    struct merging by = {.keys = sdb__plan_alloc(f->planner, m->count, sizeof *by.keys),
+                         .cells = sdb__plan_alloc(f->planner, 1, sizeof *by.cells),
+                         .count = m->count, .unique = m->unique,
+                         .outer = f->sources[i]->join & JOIN_LEFT};
+    struct op *right;
+
+    if (!known || !by.keys || !by.cells) return NULL;
+    *known = (struct scope){left->bindings, left->width, NULL};
+    by.cells->outside = known;
+    right = build_scan(f, i, &m->path, by.cells, UINT64_C(1) << i, where);
+    if (!right) return NULL;
+    for (unsigned k = 0; k < m->count; k++) {
+        const struct merged *key = &m->keys[k];
+
+        by.keys[k] = (struct merge_key){column_of(f, left, key->left),
+                                        column_of(f, right, key->right), key->part->collation,
+                                        key->part->descending};
+        key->term->done = true;
+    }
+    return sdb__op_merge(f->planner, left, right, &by);
+}
+
 static struct op *build_first(struct from *f, unsigned i, const struct choice *c)
 {
     const struct source *source = f->sources[i];
@@ -345,18 +379,23 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
     return join;
 }
 
-static struct op *build_next(struct from *f, struct op *left, unsigned i, const struct choice *c)
+/* `rows`: of the left side, about. */
+static struct op *build_next(struct from *f, struct op *left, double rows, unsigned i,
+                             const struct choice *c)
 {
-    bool late = is_late(f, i);
+    struct merge merge;
+    bool late = is_late(f, i), batches = can_batch(f, i);
+    bool merges = batches && sdb__from_merges(f, i, c, rows, &merge);
     struct code **filters;
     struct scope scope;
     struct op *join;
     unsigned count;
 
     if (!left) return NULL;
-    join = !c->by_key && can_hash(f, i) ? build_hash(f, left, i, !late)
-                                        : build_join(f, left, i, c, !late);
-    if (!join || !late || (int)i < f->last_right) return join;
+    join = merges                  ? build_merge(f, left, i, &merge, !late)
+           : batches && !c->by_key ? build_hash(f, left, i, !late)
+                                   : build_join(f, left, i, c, !late);
+    if (!join || (!late && !merges) || (int)i < f->last_right) return join;
     scope = (struct scope){join->bindings, join->width, f->cells};
     filters = take_terms(f, i, f->placed | UINT64_C(1) << i, true, &scope, &count);
     return filters ? sdb__op_filter(f->planner, join, filters, count, NULL, 0) : NULL;
@@ -430,11 +469,12 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     if (!sdb__from_take_steps(&f)) return NULL;
     for (unsigned n = 0; n < f.count && planner->p->status == SDB_OK; n++) {
         unsigned i = f.order[n];
+        double rows = f.rows;
 
         f.rows *= f.steps[n].rows;
         if (!n) core->streams = sdb__from_groups(&f, core, i, &f.steps[n]);
         if (!n) *out_ordered = sdb__from_order(&f, core, i, &f.steps[n]);
-        op = n ? build_next(&f, op, i, &f.steps[n]) : build_first(&f, i, &f.steps[n]);
+        op = n ? build_next(&f, op, rows, i, &f.steps[n]) : build_first(&f, i, &f.steps[n]);
         f.placed |= UINT64_C(1) << i;
         if (!op) return NULL;
     }

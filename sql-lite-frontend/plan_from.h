@@ -46,6 +46,18 @@ struct choice {
     double cost, rows;
 };
 
+/* How a table is merged with the rows so far. */
+struct merge {
+    struct choice path;
+    struct merged {
+        struct term *term;         /* that says that these are equal: */
+        struct expr *left, *right; /* a column of the first source, and of the table */
+        const struct part *part;   /* that has the right one */
+    } keys[PARTS_MOST];
+    unsigned count;
+    bool unique; /* no two of its rows have them the same */
+};
+
 /* What stands in an index, over a source: it is looked at again and again. */
 struct resolved {
     struct resolved *next;
@@ -112,6 +124,11 @@ int sdb__from_column(const struct expr *x, const struct source *source);
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index);
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, struct choice *out);
+/* Does the first source, which is a table, give its rows in this order? */
+bool sdb__from_comes_by(const struct from *f, const struct items *order);
+/* Is it cheaper to merge source `i` with the `rows` so far than what was chosen (plan_merge.c)? */
+bool sdb__from_merges(struct from *f, unsigned i, const struct choice *chosen, double rows,
+                      struct merge *out);
 /* Does the first source give its rows in the order of GROUP BY? */
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
                       const struct choice *c);

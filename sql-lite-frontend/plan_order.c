@@ -117,6 +117,14 @@ static bool has_order_forwards(const struct from *f, unsigned i, const struct ch
     return has_order(f, i, c, order, &backwards) && !backwards;
 }
 
+bool sdb__from_comes_by(const struct from *f, const struct items *order)
+{
+    bool backwards;
+
+    return has_order(f, f->order[0], f->steps, order, &backwards) &&
+           backwards == f->steps->backwards;
+}
+
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
                       const struct choice *c)
 {

@@ -211,6 +211,8 @@ static double count_values(const struct from *f, const struct side *side, double
     if (side->of == ROWID) return rows;
     if (side->source >= 0 && f->sources[side->source]->among) return rows;
     if (side->of < ROWID) return rows * supposed + 1;
+    if (table->without_rowid && table->key_count == 1 && table->key[0].column == side->of)
+        return rows;
     for (const struct index *index = table->indexes; index; index = index->next)
         if (index->parts[0].column == side->of && !index->where)
             return rows / sdb__estimate_alike(f->planner, table, index, 1);

@@ -369,6 +369,18 @@ START_TEST(a_failure_ends_the_statement_and_nothing_else)
 }
 END_TEST
 
+#define MERGED "SELECT a.id, b.s FROM m a LEFT JOIN m b USING(k) WHERE a.id <= 15000"
+
+START_TEST(merges_with_many_rows_of_one_key)
+{
+    ck_assert_str_eq(sql_rows(wide, "CREATE TABLE m(k INT, id, s, PRIMARY KEY(k, id)) WITHOUT "
+                                    "ROWID; INSERT INTO m SELECT iif(id > 15000, 77, id / 2), id, "
+                                    "s FROM t"), "");
+    ck_assert_ptr_nonnull(strstr(sql_rows(narrow, "EXPLAIN " MERGED), "MERGE FOR JOIN"));
+    ask(MERGED, 59998, true);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("spool");
@@ -396,6 +408,7 @@ int main(void)
     tcase_add_test(cases, the_file_has_a_limit_too);
     tcase_add_loop_test(cases, a_failure_ends_the_statement_and_nothing_else, 0,
                         3 * sizeof kinds / sizeof *kinds);
+    tcase_add_test(cases, merges_with_many_rows_of_one_key);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
