@@ -69,7 +69,7 @@ pkginclude_HEADERS = include/sdb/sdb.h include/sdb/status.h include/sdb/db.h inc
   include/sdb/lock.h include/sdb/promise.h include/sdb/filter.h \
   include/sdb/skiplist.h include/sdb/sql.h include/sdb/function.h include/sdb/access.h \
   include/sdb/arrow.h include/sdb/blocks.h \
-  include/sdb/hook.h
+  include/sdb/hook.h include/sdb/blob.h
 pkgconfig_DATA = sdb.pc
 
 # ---- floors, bottom first (LAYERS), then what stands on them -----------------------------------

@@ -355,6 +355,7 @@ static sdb_status delete_all(struct changer *c)
     uint64_t count;
 
     TRY(sdb_count(txn, table->keyspace, NULL, &count));
+    sdb__blobs_expire(run->sql, table, NULL);
     TRY(sdb_del_range(txn, table->keyspace, NULL));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(sdb_del_range(txn, i->keyspace, NULL));

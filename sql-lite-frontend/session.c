@@ -189,6 +189,7 @@ void sdb_sql_close(sdb_sql *sql)
     if (!sql) return;
     sdb__plans_done(sql);
     assert(!sql->stmts);
+    assert(!sql->blobs);
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);
     sdb__functions_free(sql);
@@ -299,6 +300,7 @@ void sdb__session_rollback(struct sdb_sql *sql)
 {
     if (!session_is_open(sql)) return;
     keep_rows(sql);
+    sdb__blobs_undo(sql);
     sdb__txns_abort(sql->txns);
     end(sql);
     sdb__session_settle(sql);
@@ -333,6 +335,7 @@ static sdb_status commit(struct sdb_sql *sql)
     memcpy(txns, sql->txns, sizeof txns);
     end(sql);
     status = sdb__txns_end(txns);
+    if (status != SDB_OK) sdb__blobs_undo(sql);
     sdb__session_settle(sql);
     if (status != SDB_OK) sdb__session_tell_rollback(sql);
     return status;

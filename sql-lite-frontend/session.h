@@ -56,6 +56,7 @@ struct sdb_sql {
     struct mark *marks;        /* the last first */
     struct loose *loose;
     struct sdb_stmt *stmts;
+    struct sdb_blob *blobs;
     struct plans plans;
     struct doubt *doubts;      /* foreign keys that may not hold */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
@@ -139,6 +140,15 @@ void sdb__plans_give(struct sdb_stmt *stmt);
 void sdb__plans_done(struct sdb_sql *sql);
 /* Frees such a one (stmt.c). */
 void sdb__stmt_destroy(struct sdb_stmt *stmt);
+
+/* ---- values that are open (blobs.c) ------------------------------------------------------- */
+
+/* A statement begins: stores what was written to them, if that matters to it. */
+SDB_MUST_USE sdb_status sdb__blobs_before(const struct sdb_stmt *s);
+/* Drops what is not stored; each looks whether its value is still there before it goes on. */
+void sdb__blobs_undo(struct sdb_sql *sql);
+/* A row of a table changes; NULL: all of them. */
+void sdb__blobs_expire(struct sdb_sql *sql, const struct table *table, const int64_t *row);
 
 /* ---- a transaction of each database (txns.c) ---------------------------------------------- */
 

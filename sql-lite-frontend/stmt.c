@@ -536,6 +536,7 @@ static sdb_status begin(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
 
+    if (s->sql->blobs) TRY(sdb__blobs_before(s));
     s->run.measures = statement->analyze;
     for (struct op *op = s->planner.ops; op && statement->analyze; op = op->made)
         op->measures = (struct measures){0};

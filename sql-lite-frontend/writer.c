@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/record.h"
 #include "sql-lite-frontend/references.h"
 #include "sql-lite-frontend/rowkey.h"
+#include "sql-lite-frontend/session.h"
 #include "sql-lite-frontend/spool.h"
 #include "sql-lite-frontend/trigger.h"
 
@@ -491,6 +492,7 @@ sdb_status sdb__writer_delete(struct writer *w, sdb_slice key, const struct valu
 
     for (const struct index *i = w->table->indexes; i; i = i->next)
         TRY(sdb__entry_del(w, i, old, number, key));
+    sdb__blobs_expire(w->eval.run->sql, w->table, &number);
     if (number == w->last_number) w->knows_last = false;
     status = sdb_del(writer_txn(w), w->table->keyspace, key);
     return status == SDB_NOTFOUND ? SDB_OK : status;
@@ -523,6 +525,7 @@ static sdb_status replace_row(struct writer *w, sdb_slice key, const struct valu
     } else {
         for (const struct index *i = w->table->indexes; i; i = i->next, at++)
             if (!w->stays[at]) TRY(sdb__entry_del(w, i, old, number, key));
+        sdb__blobs_expire(w->eval.run->sql, w->table, &number);
     }
     return put_row(w, number);
 }

@@ -74,7 +74,7 @@ typedef struct sdb_sql_options {
 /* options NULL: defaults. *out_sql is owned: sdb_sql_close, before sdb_close. */
 SDB_API SDB_MUST_USE sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options,
                                              sdb_sql **out_sql);
-/* Rolls back what is open. Its statements have been freed. NULL is allowed. */
+/* Rolls back what is open. Its statements have been freed, its blobs closed. NULL is allowed. */
 SDB_API void sdb_sql_close(sdb_sql *sql);
 
 /*

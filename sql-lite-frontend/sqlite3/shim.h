@@ -2,7 +2,7 @@
 /*
  * shim.h: libsdb-sqlite3, which programs use in the place of libsqlite3.so.0.
  *
- * Idea: SQLite's interface over sdb's public one (sdb/sql.h, sdb/function.h, sdb/access.h), and
+ * Idea: SQLite's interface over sdb's public one (sdb/sql.h, sdb/function.h and their like), and
  *   nothing else of it. What differs is hidden here: that a process has one handle of a file, which
  *   its connections share; that writers do not wait for each other; and what errors are called.
  * Invariants: I1 a connection's mutex is held while it works: any thread may use any.
@@ -58,7 +58,9 @@ struct sqlite3 {
     struct shim_text wide_message; /* as sqlite3_errmsg16 gave it */
     int wrong_at;
     bool extended, readonly;
-    bool closing;          /* it goes with its last statement, or backup */
+    bool closing;          /* it goes with its last statement, blob or backup */
+    unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
+    bool may_have_committed; /* meanwhile */
     unsigned backups;      /* that read it */
     char *pending;         /* BEGIN and SAVEPOINTs that nothing has needed yet */
     uint64_t seen;         /* database->commits when its transaction began */
@@ -160,6 +162,8 @@ enum shim_kind shim_kind_of(const char *text);
  * Not SQLITE_OK: it fails so.
  */
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
+/* The same for what is no statement. */
+int shim_txn_enter(sqlite3 *db, bool writes);
 /*
  * Behind each step: others may write if the transaction has ended, or the statement that first
  * wanted to write has not `changed` anything.

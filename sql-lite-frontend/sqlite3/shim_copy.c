@@ -393,7 +393,7 @@ int sqlite3_deserialize(sqlite3 *db, const char *schema, unsigned char *data, sq
     shim_lock(db);
     if (schema && strcmp(schema, "main") != 0) {
         code = shim_fail(db, SQLITE_ERROR, "unknown database: only \"main\" is there");
-    } else if (!sqlite3_get_autocommit(db) || shim_is_reading(db)) {
+    } else if (!sqlite3_get_autocommit(db) || shim_is_reading(db) || db->blobs) {
         code = shim_fail(db, SQLITE_BUSY, "database is locked: a statement or transaction is open");
     } else {
         path = write_temporary(data, size);

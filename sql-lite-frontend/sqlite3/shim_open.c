@@ -391,7 +391,7 @@ static void release(sqlite3 *db)
 
 void shim_let_go(sqlite3 *db)
 {
-    bool last = db->closing && !db->stmts && !db->backups;
+    bool last = db->closing && !db->stmts && !db->blobs && !db->backups;
 
     shim_unlock(db);
     if (last) release(db);
@@ -448,7 +448,7 @@ int shim_replace(sqlite3 *db, char *temporary)
 int sqlite3_close(sqlite3 *db)
 {
     if (!db) return SQLITE_OK;
-    if (db->stmts)
+    if (db->stmts || db->blobs)
         return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinalized statements");
     if (db->backups) return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinished backups");
     release(db);

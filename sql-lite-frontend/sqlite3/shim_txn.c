@@ -130,11 +130,13 @@ void shim_txn_after(sqlite3 *db, bool changed)
     bool open = db->sql && sdb_sql_txn(db->sql), took = db->took;
 
     db->took = false;
-    if (!db->sql || !db->writes || (open && (changed || !took))) return;
+    if (db->writing_blobs && !open) db->may_have_committed = true;
+    if (!db->sql || !db->writes || db->writing_blobs || (open && (changed || !took))) return;
     (void)pthread_mutex_lock(&d->mutex);
     db->writes = false;
     d->writer = NULL;
-    d->commits += changed && !open;
+    d->commits += (changed && !open) || db->may_have_committed;
+    db->may_have_committed = false;
     (void)pthread_cond_broadcast(&d->freed);
     (void)pthread_mutex_unlock(&d->mutex);
 }
@@ -170,12 +172,21 @@ static int begin_pending(sqlite3 *db)
     return shim_note(db, status);
 }
 
+int shim_txn_enter(sqlite3 *db, bool writes)
+{
+    int code;
+
+    if (writes && db->readonly)
+        return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database");
+    code = writes ? take_writer(db) : SQLITE_OK;
+    return code == SQLITE_OK ? begin_pending(db) : code;
+}
+
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
 {
     sqlite3 *db = stmt->db;
     bool writes = stmt->kind == KIND_BEGIN_NOW ||
                   (stmt->kind == KIND_OTHER && !sdb_stmt_reads_only(stmt->stmt));
-    int code = SQLITE_OK;
 
     *out_done = true;
     if (stmt->kind == KIND_TIMEOUT) {
@@ -193,8 +204,5 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
-    if (writes && db->readonly && stmt->kind == KIND_OTHER)
-        return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database");
-    if (writes && !db->readonly) code = take_writer(db);
-    return code == SQLITE_OK ? begin_pending(db) : code;
+    return shim_txn_enter(db, writes && (!db->readonly || stmt->kind == KIND_OTHER));
 }

@@ -295,8 +295,9 @@ START_TEST(values_are_read_and_written_in_parts)
     ck_assert_str_eq(part, "AB\3");
     ck_assert_str_eq(first(db, "SELECT hex(a) FROM t"), "00414203");
     RUN(db, "BEGIN; UPDATE t SET a = x'01020304' WHERE rowid = 1");
-    ck_assert_int_eq(sqlite3_blob_read(blob, part, 1, 0), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_blob_read(blob, part, 1, 0), SQLITE_ABORT);
     RUN(db, "ROLLBACK");
+    ck_assert_int_eq(sqlite3_blob_reopen(blob, 1), SQLITE_OK);
     ck_assert_int_eq(sqlite3_blob_write(blob, "C", 1, 3), SQLITE_OK);
     ck_assert_str_eq(first(db, "SELECT hex(a) FROM t"), "00414243");
     RUN(db, "DELETE FROM t");
@@ -571,6 +572,28 @@ START_TEST(a_backup_keeps_its_source_open)
 }
 END_TEST
 
+START_TEST(who_may_write_a_blob_is_the_writer)
+{
+    sqlite3_blob *blob;
+    sqlite3 *other;
+
+    ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_OK);
+    RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES('abc')");
+    ck_assert_int_eq(sqlite3_blob_open(db, "main", "t", "b", 1, 1, &blob), SQLITE_ERROR);
+    ck_assert_str_eq(sqlite3_errmsg(db), "no such column: b");
+    ck_assert_int_eq(sqlite3_blob_open(other, "main", "t", "a", 1, 1, &blob), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_blob_write(blob, "A", 1, 0), SQLITE_OK);
+    RUN(other, "BEGIN");
+    ck_assert_int_eq(sqlite3_blob_write(blob, "B", 1, 1), SQLITE_OK);
+    RUN(other, "ROLLBACK");
+    FAILS(db, "DELETE FROM t", SQLITE_BUSY, "database is locked");
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_BUSY);
+    ck_assert_int_eq(sqlite3_close_v2(other), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_blob_close(blob), SQLITE_OK);
+    ck_assert_str_eq(first(db, "DELETE FROM t RETURNING a"), "Abc");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3");
@@ -597,6 +620,7 @@ int main(void)
     tcase_add_test(cases, a_text_is_bound_in_the_encoding_that_is_said);
     tcase_add_test(cases, no_statement_has_no_values);
     tcase_add_test(cases, a_backup_keeps_its_source_open);
+    tcase_add_test(cases, who_may_write_a_blob_is_the_writer);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
