@@ -291,34 +291,46 @@ static sdb_status read_rows(struct changer *c, struct rowlist *list)
     TRY(op_open(c->rows));
     while ((status = op_next(c->rows, ROWS)) == SDB_OK)
         for (unsigned row = 0; row < from->count; row++)
-            TRY(c->is_joined ? sdb__rowset_add(&list->rows, run, from->bindings, row)
-                             : sdb__rowlist_add(list, run, from->bindings, row));
+            TRY(sdb__rowlist_add(list, run, from->bindings, row));
     op_close(c->rows);
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* UPDATE … FROM: of what a row could become, the last counts. */
-static sdb_status keep_last(struct changer *c, struct rowset *rows)
+/* Is a row of the batch about another row of the table than `last` is? */
+static bool is_another(const struct changer *c, const struct value *last, unsigned row)
 {
-    struct writer *w = c->writer;
-    struct run *run = w->eval.run;
-    struct keyset keys;
-    sdb_status status = SDB_OK;
-    size_t number;
-    bool is_new;
+    const struct table *table = c->writer->table;
+    const struct binding *old = c->rows->bindings + c->target_count;
 
-    sdb__keyset_init(&keys, run);
-    for (size_t i = 0; i < rows->count && status == SDB_OK; i++) {
-        const struct value *old = rows->rows[i] + c->target_count;
+    last += c->target_count;
+    for (unsigned i = 0; i < (table->without_rowid ? table->key_count : 1); i++) {
+        unsigned k = table->without_rowid ? (unsigned)table->key[i].column : table->column_count;
 
-        status = sdb__writer_key(w, old, old[w->table->column_count].i, &w->key);
-        if (status == SDB_OK)
-            status = sdb__keyset_add(&keys, run, w->key.data, w->key.size, &number, &is_new);
-        if (status == SDB_OK) rows->rows[number] = rows->rows[i];
+        if (sdb__value_compare(&old[k].values[row], &last[k], ORDERED_BYTES) != 0) return true;
     }
-    if (status == SDB_OK) rows->count = keys.count;
-    sdb__keyset_done(&keys, run);
-    return status;
+    return false;
+}
+
+/*
+ * UPDATE … FROM: of what a row could become, the last counts. They come sorted by its key, so all
+ * have been read by then. `last`: has the one before.
+ */
+static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowlist *returned)
+{
+    struct run *run = c->writer->eval.run;
+    sdb_status status;
+
+    TRY(op_open(c->rows));
+    while ((status = op_next(c->rows, ROWS)) == SDB_OK)
+        for (unsigned row = 0; row < c->rows->count; row++) {
+            if (last->count && is_another(c, last->rows[0], row))
+                TRY(change_row(c, last->rows[0], returned));
+            rowset_empty(last);
+            TRY(sdb__rowset_add(last, run, c->rows->bindings, row));
+        }
+    op_close(c->rows);
+    if (status != SDB_END) return status;
+    return last->count ? change_row(c, last->rows[0], returned) : SDB_OK;
 }
 
 static sdb_status run_row(struct changer *c, const struct value *row, struct binding *from,
@@ -379,9 +391,12 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     if (changer->is_all) return delete_all(changer);
     if (changer->is_direct) return run_direct(changer, returned);
     sdb__rowset_init(&list.rows, run, changer->rows->width);
-    status = read_rows(changer, &list);
-    if (status == SDB_OK && changer->is_joined) status = keep_last(changer, &list.rows);
-    if (status == SDB_OK) status = run_listed(changer, &list, returned);
+    if (changer->is_joined) {
+        status = run_joined(changer, &list.rows, returned);
+    } else {
+        status = read_rows(changer, &list);
+        if (status == SDB_OK) status = run_listed(changer, &list, returned);
+    }
     sdb__rowlist_done(&list, run);
     return status;
 }

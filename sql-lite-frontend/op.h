@@ -117,6 +117,13 @@ SDB_MUST_USE sdb_status sdb__rowset_add(struct rowset *set, struct run *run,
 SDB_MUST_USE sdb_status sdb__rowset_copy(struct rowset *set, struct run *run,
                                          const struct value *row);
 void sdb__rowset_done(struct rowset *set, struct run *run);
+/* Forgets the rows, and keeps a little room for the next ones. */
+static inline void rowset_empty(struct rowset *set)
+{
+    sdb__arena_reset(&set->arena);
+    set->count = 0;
+}
+
 /* Says how much memory is held; SDB_LIMIT if it is too much. */
 SDB_MUST_USE sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes);
 
@@ -253,7 +260,6 @@ struct aggregate {
     /* f(x ORDER BY y): y stands behind the arguments (ordered_call.h) */
     unsigned order_count;
     const struct order *orders;
-    struct binding *order_values;
 };
 /*
  * How rows are grouped. The columns of the outcome are the keys, then the aggregates, then bare

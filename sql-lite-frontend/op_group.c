@@ -34,8 +34,11 @@ struct group_op {
     bool any_follows;
     struct keyset keys;
     struct spillset seen;  /* for DISTINCT: group and function, and value; in the file with: */
-    struct value *waiting; /* a call that may have to wait: call_number, then its arguments */
+    struct value *waiting; /* a call that may have to wait: call_number, arguments, ORDER BY */
     struct binding *columns; /* to those */
+    unsigned waiting_width;
+    struct ordered_calls ordered;
+    struct arena told;     /* what functions make of those, until the next batch */
     uint8_t **groups;
     size_t capacity, made;
     struct arena arena;    /* groups, and what their states point to */
@@ -62,14 +65,8 @@ static struct call call_of(struct group_op *g, unsigned i)
 {
     const struct aggregate *f = &g->by.aggregates[i];
 
-    return (struct call){g->op.eval.run, &g->arena, f->collation, f->function};
-}
-
-/* The rows that a function with ORDER BY has yet to be told of: behind its state. */
-static struct waiting *waiting_of(const struct group_op *g, size_t group, unsigned i)
-{
-    return (struct waiting *)(void *)(g->groups[group] + g->offsets[i] +
-                                      state_size(&g->by.aggregates[i]));
+    return (struct call){g->op.eval.run, f->order_count ? &g->told : &g->arena, f->collation,
+                         f->function};
 }
 
 /* Ends what functions have gathered that nobody asked for. */
@@ -91,13 +88,15 @@ static void forget_groups(struct group_op *g)
     drop_states(g);
     sdb__keyset_done(&g->keys, run);
     sdb__spillset_done(&g->seen, run);
+    sdb__ordered_done(&g->ordered, run);
+    sdb__arena_done(&g->told);
     sdb__mem_free(run->allocator, g->groups);
     sdb__mem_free(run->allocator, g->order);
     g->groups = NULL;
     g->order = NULL;
     g->capacity = 0;
     sdb__arena_done(&g->arena);
-    g->arena = (struct arena){.allocator = run->allocator};
+    g->arena = g->told = (struct arena){.allocator = run->allocator};
     run->memory -= g->counted;
     g->counted = 0;
 }
@@ -160,9 +159,21 @@ static int64_t call_number(const struct group_op *g, unsigned function, size_t g
 static void note_call(struct group_op *g, unsigned function, size_t group, unsigned row)
 {
     const struct aggregate *f = &g->by.aggregates[function];
+    unsigned count = f->arg_count + f->order_count;
 
     g->waiting[0] = value_int(call_number(g, function, group));
-    for (unsigned k = 0; k < f->arg_count; k++) g->waiting[1 + k] = *code_at(f->args[k], row);
+    for (unsigned k = 0; 1 + k < g->waiting_width; k++)
+        g->waiting[1 + k] = k < count ? *code_at(f->args[k], row) : value_null();
+}
+
+/* Has that call wait for its turn. */
+static sdb_status wait_in_order(struct group_op *g, unsigned function, size_t group)
+{
+    uint8_t room[8];
+    sdb_slice key = g->by.key_count ? sdb__keyset_key(&g->keys, group, room) : (sdb_slice){NULL, 0};
+
+    return sdb__ordered_wait(&g->ordered, g->op.eval.run, key, function,
+                             &g->by.aggregates[function], g->columns);
 }
 
 /* Makes the calls that have waited. */
@@ -172,13 +183,18 @@ static sdb_status catch_up(struct group_op *g)
     sdb_status status;
     sdb_slice key;
 
+    sdb__keyset_done(&g->seen.keys, g->op.eval.run);
     for (unsigned n = 1; (status = sdb__spool_next(&g->seen.more, &key, &values)) == SDB_OK; n++) {
         unsigned i = (unsigned)(values[0].i % g->by.count), count = g->by.aggregates[i].arg_count;
         size_t group = (size_t)(values[0].i / g->by.count);
         const struct call call = call_of(g, i);
 
+        memcpy(g->waiting, values, g->waiting_width * sizeof *values);
         for (unsigned k = 0; k < count; k++) args[k] = &values[1 + k];
-        TRY(call.function->step(&call, g->groups[group] + g->offsets[i], args, count));
+        if (g->by.aggregates[i].order_count)
+            TRY(wait_in_order(g, i, group));
+        else
+            TRY(call.function->step(&call, g->groups[group] + g->offsets[i], args, count));
         TRY(hold(g));
         if (n % ROWS == 0) TRY(run_check(call.run));
     }
@@ -186,23 +202,18 @@ static sdb_status catch_up(struct group_op *g)
     return status == SDB_END ? SDB_OK : status;
 }
 
-/* DISTINCT: is a function to be told of this row now? */
-static sdb_status is_new_value(struct group_op *g, unsigned function, size_t group, unsigned row,
-                               bool *out_new)
+/* DISTINCT: is the call that was noted to be made now? */
+static sdb_status is_new_value(struct group_op *g, unsigned function, bool *out_new)
 {
     const struct aggregate *f = &g->by.aggregates[function];
     struct buffer *key = &g->seen.key;
     struct run *run = g->op.eval.run;
-    size_t ignored;
 
-    note_call(g, function, group, row);
     TRY(sdb__buffer_reserve(run->allocator, key, VARINT_MAX));
     key->size = sdb__varint_put(key->data, (uint64_t)g->waiting[0].i);
     TRY(sdb__value_ordered(run->allocator, key, &g->waiting[1], (enum ordered_text)f->collation));
-    if (f->order_count)
-        return sdb__keyset_add(&g->seen.keys, run, key->data, key->size, &ignored, out_new);
     return sdb__spillset_add(&g->seen, run, g->counted + g->keys.counted, g->columns,
-                             1 + f->arg_count, 0, out_new);
+                             g->waiting_width, 0, out_new);
 }
 
 /* Tells a function of a row. *out_passed, of the last min or max: it has a better one already. */
@@ -220,10 +231,11 @@ static sdb_status step(struct group_op *g, unsigned i, size_t group, unsigned ro
         return SDB_OK;
     }
     for (unsigned k = 0; k < f->arg_count; k++) args[k] = code_at(f->args[k], row);
+    if (f->distinct || f->order_count) note_call(g, i, group, row);
     if (f->distinct && !g->follows[i] && args[0]->type != VALUE_NULL)
-        TRY(is_new_value(g, i, group, row, &is_new));
+        TRY(is_new_value(g, i, &is_new));
     if (!is_new) return SDB_OK;
-    if (f->order_count) return sdb__ordered_wait(&call, waiting_of(g, group, i), f, row);
+    if (f->order_count) return wait_in_order(g, i, group);
     if (!g->follows[i]) return f->function->step(&call, state, args, f->arg_count);
     memcpy(&before, state, sizeof before); /* min and max begin with their value */
     TRY(f->function->step(&call, state, args, f->arg_count));
@@ -387,6 +399,7 @@ static sdb_status gather(struct group_op *g)
     }
     g->at = 0;
     if (g->seen.more.sorter) TRY(catch_up(g));
+    TRY(sdb__ordered_sort(&g->ordered));
     return g->by.key_count ? sdb__keyset_order(&g->keys, g->op.eval.run->allocator, &g->order)
                            : SDB_OK;
 }
@@ -414,8 +427,8 @@ static sdb_status give_group(struct group_op *g, size_t group)
         struct value out = value_null();
 
         if (g->by.aggregates[i].order_count)
-            TRY(sdb__ordered_tell(&call, waiting_of(g, group, i), &g->by.aggregates[i],
-                                  g->groups[group] + g->offsets[i]));
+            TRY(sdb__ordered_tell(&g->ordered, call_number(g, i, group), &call,
+                                  g->by.aggregates[i].arg_count, g->groups[group] + g->offsets[i]));
         TRY(call.function->finish(&call, g->groups[group] + g->offsets[i], &out));
         op->bindings[at++].values[op->count] = out;
     }
@@ -436,8 +449,11 @@ static sdb_status group_next(struct op *op, unsigned want)
         TRY(gather(g));
         count = g->keys.count;
     }
-    for (op->count = 0; op->count < ROWS && g->at < count; g->at++)
+    sdb__arena_reset(&g->told);
+    for (op->count = 0; op->count < ROWS && g->at < count; g->at++) {
+        if (op->count && g->told.used_bytes > op->eval.run->memory_most / 16) break;
         TRY(give_group(g, g->order ? g->order[g->at] : g->at));
+    }
     if (op->count) return SDB_OK;
     if (run_is_tight(op->eval.run)) {
         forget_groups(g);
@@ -460,8 +476,13 @@ static bool plan_waiting(struct planner *planner, struct group_op *g)
 {
     unsigned width = 0;
 
-    for (unsigned i = 0; i < g->by.count; i++)
-        if (width < 1 + g->by.aggregates[i].arg_count) width = 1 + g->by.aggregates[i].arg_count;
+    for (unsigned i = 0; i < g->by.count; i++) {
+        const struct aggregate *f = &g->by.aggregates[i];
+        unsigned own = f->distinct || f->order_count ? 1 + f->arg_count + f->order_count : 0;
+
+        if (width < own) width = own;
+    }
+    g->waiting_width = width;
     g->waiting = sdb__plan_alloc(planner, width, sizeof *g->waiting);
     g->columns = sdb__plan_alloc(planner, width, sizeof *g->columns);
     if (!g->waiting || !g->columns) return false;
@@ -488,7 +509,6 @@ struct op *sdb__op_group(struct planner *planner, struct op *child, const struct
 
         g->offsets[i] = g->size;
         g->size += state_size(&by->aggregates[i]);
-        if (by->aggregates[i].order_count) g->size += (uint32_t)sizeof(struct waiting);
         g->follows[i] = strcmp(name, "min") == 0 || strcmp(name, "max") == 0;
         g->any_follows = g->any_follows || g->follows[i];
     }
@@ -498,7 +518,8 @@ struct op *sdb__op_group(struct planner *planner, struct op *child, const struct
         g->op.bindings[i].column = (int)i;
     }
     g->op.rows = by->key_count ? child->rows / 10 + 1 : 1;
-    g->arena.allocator = planner->run->allocator;
+    sdb__ordered_init(&g->ordered, planner->run, by);
+    g->arena.allocator = g->told.allocator = planner->run->allocator;
     sdb__keyset_init(&g->keys, planner->run);
     sdb__spillset_init(&g->seen, planner->run);
     return &g->op;

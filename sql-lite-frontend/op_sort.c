@@ -60,24 +60,6 @@ static sdb_status compact(struct sort_op *s)
     return status;
 }
 
-/* Puts all rows into the file. */
-static sdb_status move_out(struct sort_op *s)
-{
-    struct run *run = s->op.eval.run;
-
-    s->spool.sorts = true;
-    sdb__sort_all(&s->keys); /* rows that are equal go in the order in which they came */
-    for (size_t i = 0; i < s->keys.count; i++) {
-        const struct sort_key *key = &s->keys.keys[i];
-
-        TRY(sdb__spool_add_values(&s->spool, run, (sdb_slice){key->data, key->size},
-                                  s->rows.rows[key->row], s->op.width));
-    }
-    sdb__rowset_done(&s->rows, run);
-    sdb__sort_done(&s->keys, run);
-    return SDB_OK;
-}
-
 /* Keeps a row; of more than are wanted only the first ones. */
 static sdb_status keep_row(struct sort_op *s, unsigned row)
 {
@@ -116,7 +98,7 @@ static sdb_status sort_open(struct op *op)
         for (unsigned row = 0; row < s->child->count; row++) {
             TRY(keep_row(s, row));
             if (run_is_short(op->eval.run, s->rows.counted + s->keys.counted))
-                TRY(move_out(s));
+                TRY(sdb__sort_spill(&s->keys, op->eval.run, &s->rows, &s->spool));
         }
     if (status != SDB_END) return status;
     sdb__sort_all(&s->keys);

@@ -2,77 +2,83 @@
 /* ordered_call.c */
 #include "sql-lite-frontend/ordered_call.h"
 
-#include <stdlib.h>
-#include <string.h>
-
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/sortkeys.h"
 
-struct waiting_row {
-    struct waiting_row *before;
-    size_t number, size; /* number: from 1 on; size: of the key, which lies behind the arguments */
-    struct value args[];
-};
-
-static const uint8_t *key_of(const struct waiting_row *row, unsigned arg_count)
+void sdb__ordered_init(struct ordered_calls *o, struct run *run, const struct grouping *by)
 {
-    return (const uint8_t *)(row->args + arg_count);
+    unsigned args = 0;
+
+    for (const struct aggregate *f = by->aggregates; f && f < by->aggregates + by->count; f++)
+        if (f->order_count && args < f->arg_count) args = f->arg_count;
+    *o = (struct ordered_calls){0};
+    sdb__rowset_init(&o->rows, run, 1 + args);
+    sdb__sort_init(&o->keys, run, NULL, 0);
 }
 
-sdb_status sdb__ordered_wait(const struct call *call, struct waiting *waiting,
-                             const struct aggregate *f, unsigned row)
+sdb_status sdb__ordered_wait(struct ordered_calls *o, struct run *run, sdb_slice group,
+                             unsigned function, const struct aggregate *f,
+                             const struct binding *call)
 {
-    struct sort_keys sort;
-    struct waiting_row *r = NULL;
-    sdb_status status;
+    struct buffer *key = &o->keys.made;
+    uint32_t number = htobe32(function);
 
-    sdb__sort_init(&sort, call->run, f->orders, f->order_count);
-    status = sdb__sort_make(&sort, call->run, f->order_values, row);
-    if (status == SDB_OK) {
-        r = sdb__arena_alloc(call->arena,
-                             sizeof *r + f->arg_count * sizeof *r->args + sort.made.size);
-        if (!r) status = SDB_NOMEM;
+    o->keys.orders = f->orders;
+    o->keys.order_count = f->order_count;
+    key->size = 0;
+    TRY(sdb__buffer_append(run->allocator, key, group.data, group.size));
+    TRY(sdb__buffer_append(run->allocator, key, &number, sizeof number));
+    TRY(sdb__sort_append(&o->keys, run, call + 1 + f->arg_count, 0));
+    if (o->spool.sorter)
+        return sdb__spool_add(&o->spool, run, (sdb_slice){key->data, key->size}, call,
+                              o->rows.width, 0);
+    TRY(sdb__sort_add(&o->keys, run, (uint32_t)o->rows.count));
+    TRY(sdb__rowset_add(&o->rows, run, call, 0));
+    return run_is_short(run, o->rows.counted + o->keys.counted)
+               ? sdb__sort_spill(&o->keys, run, &o->rows, &o->spool) : SDB_OK;
+}
+
+static sdb_status go_on(struct ordered_calls *o)
+{
+    sdb_status status;
+    sdb_slice key;
+
+    o->next = o->at < o->keys.count ? o->rows.rows[o->keys.keys[o->at++].row] : NULL;
+    status = o->spool.sorter ? sdb__spool_next(&o->spool, &key, &o->next) : SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__ordered_sort(struct ordered_calls *o)
+{
+    sdb__sort_all(&o->keys);
+    o->at = 0;
+    return go_on(o);
+}
+
+sdb_status sdb__ordered_tell(struct ordered_calls *o, int64_t number, const struct call *call,
+                             unsigned arg_count, void *state)
+{
+    const struct value *args[ARGS_MOST];
+    sdb_status status = SDB_OK;
+    uint64_t counted = 0; /* what the state grows to */
+
+    for (unsigned n = 1; status == SDB_OK && o->next && o->next[0].i == number; n++) {
+        for (unsigned k = 0; k < arg_count; k++) args[k] = &o->next[1 + k];
+        status = call->function->step(call, state, args, arg_count);
+        if (status == SDB_OK && o->spool.sorter)
+            status = sdb__run_hold(call->run, &counted, call->arena->used_bytes);
+        if (status == SDB_OK && n % ROWS == 0) status = run_check(call->run);
+        if (status == SDB_OK) status = go_on(o);
     }
-    if (r) {
-        *r = (struct waiting_row){waiting->last, ++waiting->count, sort.made.size};
-        waiting->last = r;
-        memcpy(r->args + f->arg_count, sort.made.data, sort.made.size);
-        for (unsigned i = 0; i < f->arg_count; i++) r->args[i] = *code_at(f->args[i], row);
-    }
-    sdb__sort_done(&sort, call->run);
-    for (unsigned i = 0; r && i < f->arg_count; i++) TRY(sdb__value_keep(call->arena, &r->args[i]));
+    call->run->memory -= counted;
     return status;
 }
 
-struct place {
-    const struct waiting_row *row;
-    const uint8_t *key;
-};
-
-static int compare(const void *a, const void *b)
+void sdb__ordered_done(struct ordered_calls *o, struct run *run)
 {
-    const struct place *x = a, *y = b;
-    int order = compare_bytes(x->key, x->row->size, y->key, y->row->size);
-
-    return order ? order : (x->row->number > y->row->number) - (x->row->number < y->row->number);
-}
-
-sdb_status sdb__ordered_tell(const struct call *call, struct waiting *waiting,
-                             const struct aggregate *f, void *state)
-{
-    struct place *places = sdb__arena_alloc(call->arena, (waiting->count + 1) * sizeof *places);
-    const struct value *args[ARGS_MOST];
-    size_t count = 0;
-
-    if (!places) return SDB_NOMEM;
-    for (const struct waiting_row *r = waiting->last; r; r = r->before)
-        places[count++] = (struct place){r, key_of(r, f->arg_count)};
-    *waiting = (struct waiting){0};
-    if (count) qsort(places, count, sizeof *places, compare);
-    for (size_t i = 0; i < count; i++) {
-        for (unsigned k = 0; k < f->arg_count; k++) args[k] = &places[i].row->args[k];
-        TRY(call->function->step(call, state, args, f->arg_count));
-    }
-    return SDB_OK;
+    if (!o->keys.orders) return; /* none has ever waited */
+    sdb__rowset_done(&o->rows, run);
+    sdb__sort_done(&o->keys, run);
+    sdb__spool_done(&o->spool);
+    o->next = NULL;
 }

@@ -120,6 +120,22 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
 }
 
+/* UPDATE … FROM: has all that one row could become come together, as it came. */
+static struct op *plan_by_keys(struct planner *planner, const struct changer *c)
+{
+    const struct table *table = c->writer->table;
+    unsigned count = table->without_rowid ? table->key_count : 1;
+    struct order *orders = sdb__plan_alloc(planner, count, sizeof *orders);
+
+    if (!orders) return NULL;
+    orders[0].column = c->target_count + table->column_count;
+    for (unsigned i = 0; table->without_rowid && i < count; i++)
+        orders[i] = (struct order){.column = c->target_count + (unsigned)table->key[i].column,
+                                   .collation = table->key[i].collation,
+                                   .descending = table->key[i].descending};
+    return sdb__op_sort(planner, c->rows, orders, count, c->rows->width);
+}
+
 static bool plan_returning(struct planner *planner, struct resolver *r, struct changer *c,
                            struct select *over, const struct items *list)
 {
@@ -439,6 +455,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         c->is_joined = change->from.count && !c->is_view;
         c->targets = find_targets(planner, r, change->table, &change->columns);
         c->rows = c->targets ? plan_old_rows(planner, r, change, names, c) : NULL;
+        if (c->rows && c->is_joined) c->rows = plan_by_keys(planner, c);
         good = c->rows != NULL;
     }
     over->names = names;

@@ -243,14 +243,10 @@ static bool order_call(struct groups *g, const struct expr *x, struct aggregate 
     unsigned at = 0;
     bool written;
 
-    a->order_values = sdb__plan_alloc(g->planner, x->sorted, sizeof *a->order_values);
-    if (!orders || !a->order_values) return false;
+    if (!orders) return false;
     a->orders = orders;
     for (const struct item *i = x->list.first; i; i = i->next, at++) {
-        const struct code *code = a->args[at];
-
         if (at < a->arg_count) continue;
-        a->order_values[a->order_count] = (struct binding){.values = code->out, .mask = code->mask};
         orders[a->order_count] =
             (struct order){a->order_count, (uint8_t)sdb__expr_collation(i->expr, &written),
                            i->descending, i->nulls_last, i->nulls_first};

@@ -72,7 +72,7 @@ sdb_status sdb__rowset_copy(struct rowset *set, struct run *run, const struct va
 
 void sdb__rowset_done(struct rowset *set, struct run *run)
 {
-    if (!set->arena.head) return; /* it has had no row */
+    if (!set->arena.head && !set->rows) return; /* it has had no row */
     sdb__arena_done(&set->arena);
     sdb__mem_free(run->allocator, set->rows);
     run->memory -= set->counted;

@@ -28,9 +28,15 @@ void sdb__sort_done(struct sort_keys *s, struct run *run)
 sdb_status sdb__sort_make(struct sort_keys *s, struct run *run, const struct binding *bindings,
                           unsigned row)
 {
+    s->made.size = 0;
+    return sdb__sort_append(s, run, bindings, row);
+}
+
+sdb_status sdb__sort_append(struct sort_keys *s, struct run *run, const struct binding *bindings,
+                            unsigned row)
+{
     const sdb_allocator *a = run->allocator;
 
-    s->made.size = 0;
     for (unsigned i = 0; i < s->order_count; i++) {
         const struct order *o = &s->orders[i];
         const struct binding *b = &bindings[o->column];
@@ -78,6 +84,19 @@ bool sdb__sort_is_before(const struct sort_keys *s, uint32_t number)
 void sdb__sort_all(struct sort_keys *s)
 {
     if (s->count) qsort(s->keys, s->count, sizeof *s->keys, compare_keys);
+}
+
+sdb_status sdb__sort_spill(struct sort_keys *s, struct run *run, struct rowset *rows,
+                           struct spool *to)
+{
+    to->sorts = true;
+    sdb__sort_all(s); /* rows that are equal go in the order in which they came */
+    for (size_t i = 0; i < s->count; i++)
+        TRY(sdb__spool_add_values(to, run, (sdb_slice){s->keys[i].data, s->keys[i].size},
+                                  rows->rows[s->keys[i].row], rows->width));
+    sdb__rowset_done(rows, run);
+    sdb__sort_done(s, run);
+    return SDB_OK;
 }
 
 static inline const struct sort_key *key_at(const struct sort_keys *s, size_t place)

@@ -6,7 +6,7 @@
 #ifndef SDB_SQL_SORTKEYS_H
 #define SDB_SQL_SORTKEYS_H
 
-#include "sql-lite-frontend/op.h"
+#include "sql-lite-frontend/spool.h"
 
 struct sort_key {
     const uint8_t *data;
@@ -32,12 +32,18 @@ void sdb__sort_done(struct sort_keys *s, struct run *run);
 /* Makes the key of a row of a batch. */
 SDB_MUST_USE sdb_status sdb__sort_make(struct sort_keys *s, struct run *run,
                                        const struct binding *bindings, unsigned row);
+/* The same, behind what `made` has. */
+SDB_MUST_USE sdb_status sdb__sort_append(struct sort_keys *s, struct run *run,
+                                         const struct binding *bindings, unsigned row);
 /* Adds it, as that of row number `number`. */
 SDB_MUST_USE sdb_status sdb__sort_add(struct sort_keys *s, struct run *run, uint32_t number);
 /* Does the one that was made come before the one at place 0? */
 bool sdb__sort_is_before(const struct sort_keys *s, uint32_t number);
 
 void sdb__sort_all(struct sort_keys *s);
+/* Puts the rows whose keys it has into the file, and leaves both empty. */
+SDB_MUST_USE sdb_status sdb__sort_spill(struct sort_keys *s, struct run *run, struct rowset *rows,
+                                        struct spool *to);
 /* Makes a heap of what is there. */
 void sdb__sort_heap(struct sort_keys *s);
 /* Adds the one that was made to a heap. */

@@ -333,6 +333,8 @@ static const char *const kinds[] = {
     "SELECT count(DISTINCT s || id), sum(DISTINCT k) FROM t",
     "SELECT count(*) FROM t WHERE id < 100 AND (k, id) IN (SELECT k, id FROM t)",
     "SELECT count(*) FROM (VALUES(1)) RIGHT JOIN t ON k = column1 AND s <> j",
+    "SELECT group_concat(DISTINCT id ORDER BY s) FROM t GROUP BY k % 50",
+    "UPDATE t SET j = o.j FROM t o WHERE t.id = o.id % 9",
     "UPDATE t SET id = -id RETURNING id < 0 LIMIT 0"
 };
 
@@ -381,6 +383,27 @@ START_TEST(merges_with_many_rows_of_one_key)
 }
 END_TEST
 
+START_TEST(changes_rows_by_those_of_others)
+{
+    GIVES_ALSO("CREATE TABLE w(s COLLATE NOCASE, id, k, PRIMARY KEY(s DESC, id)) WITHOUT ROWID;"
+               "INSERT INTO w SELECT ifnull(s, ''), id, 0 FROM t", "");
+    change("UPDATE t SET k = k * 0 + value FROM generate_series(1, 3)", "30000|450015000|90000");
+    GIVES_ALSO("UPDATE w SET k = w.k + t.k FROM t WHERE w.id = t.id / 2;"
+               "SELECT changes(), sum(k) FROM w", "15000|45000");
+}
+END_TEST
+
+START_TEST(calls_in_order)
+{
+    ask("SELECT group_concat(k % 10, '' ORDER BY s DESC), sum(id ORDER BY k) FROM t", 1, true);
+    ask("SELECT k % 99, group_concat(s || s || s ORDER BY k DESC), count(*), json_group_array("
+        "json(j) ORDER BY s) FILTER (WHERE k % 3) FROM t GROUP BY 1", 99, true);
+    ask("SELECT k, group_concat(s ORDER BY -id) FROM t GROUP BY k ORDER BY k", 10007, true);
+    ask("SELECT id % 50, group_concat(DISTINCT id % 25000 ORDER BY k, id) FROM t GROUP BY 1", 50,
+        true);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("spool");
@@ -409,6 +432,8 @@ int main(void)
     tcase_add_loop_test(cases, a_failure_ends_the_statement_and_nothing_else, 0,
                         3 * sizeof kinds / sizeof *kinds);
     tcase_add_test(cases, merges_with_many_rows_of_one_key);
+    tcase_add_test(cases, changes_rows_by_those_of_others);
+    tcase_add_test(cases, calls_in_order);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
