@@ -6,9 +6,9 @@
  *   are put in its order, and each function is asked for each row in turn. An aggregate goes on
  *   from row to row as long as its frame only grows; otherwise it begins anew.
  * When memory is short, and all windows have the same partitions, rows go through the database file
- *   (spool.h), and come back one partition at a time.
- * Costs: memory for all rows, or for a partition's. A frame whose beginning moves costs its length
- *   for each row.
+ *   (spool.h), and come back one partition at a time. What has no room even so stays in the file
+ *   while it is worked on (grid.h).
+ * Costs: a frame whose beginning moves costs its length for each row.
  * Rows are given in the order of the first window, as others do: it is the last to be run.
  */
 #include "sql-lite-frontend/window.h"
@@ -19,22 +19,18 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
-#include "sql-lite-frontend/sortkeys.h"
-#include "sql-lite-frontend/spool.h"
+#include "sql-lite-frontend/grid.h"
 
 struct window_op {
     struct op op;
     struct op *child;
     const struct windows *by;
     struct binding *kept;     /* what is kept of a row: the child's columns, then the codes' */
-    struct rowset rows;
-    uint32_t *order;          /* rows, by position */
-    uint32_t *starts, *group; /* where a group of peers begins; that of a position */
-    struct value *results;    /* by row, then by call */
-    struct arena texts, state_texts;
+    struct grid grid;
+    struct arena state_texts;
     uint8_t **states;         /* of each call's aggregate */
     struct value from_offset, to_offset; /* of the present window */
-    uint64_t counted;
+    size_t edges[2];          /* RANGE: where the last frame began, and ended */
     size_t at;
     bool has_parts;           /* all windows have the same partitions */
     struct sort_keys part;    /* makes the keys of partitions; `made`: of that which is there */
@@ -42,81 +38,6 @@ struct window_op {
     const struct value *next; /* the first row of the next partition */
     sdb_slice next_key;
 };
-
-/* Positions, from … to - 1. */
-struct frame {
-    size_t from, to;
-};
-
-struct section {
-    struct frame all;
-    size_t groups;
-};
-
-static const struct value *row_at(const struct window_op *w, size_t position)
-{
-    return w->rows.rows[w->order[position]];
-}
-
-/* ---- order -------------------------------------------------------------------------------- */
-
-static sdb_status sort_rows(struct window_op *w, const struct windowing *window)
-{
-    struct run *run = w->op.eval.run;
-    unsigned count = window->partition_count + window->order_count;
-    struct sort_keys keys;
-    uint32_t *order = NULL;
-    sdb_status status = SDB_OK;
-
-    if (!count || !w->rows.count) return SDB_OK;
-    sdb__sort_init(&keys, run, window->orders, count);
-    for (size_t i = 0; i < w->rows.count && status == SDB_OK; i++) {
-        for (unsigned k = 0; k < count; k++) {
-            unsigned column = window->orders[k].column;
-
-            w->kept[column].values = &w->rows.rows[w->order[i]][column];
-        }
-        status = sdb__sort_make(&keys, run, w->kept, 0);
-        if (status == SDB_OK) status = sdb__sort_add(&keys, run, (uint32_t)i);
-    }
-    if (status == SDB_OK) order = sdb__mem_alloc(run->allocator, w->rows.count * sizeof *order);
-    if (order) {
-        sdb__sort_all(&keys);
-        for (size_t i = 0; i < w->rows.count; i++) order[i] = w->order[keys.keys[i].row];
-        sdb__mem_free(run->allocator, w->order);
-        w->order = order;
-    }
-    sdb__sort_done(&keys, run);
-    return status == SDB_OK && !order ? SDB_NOMEM : status;
-}
-
-static bool are_peers(const struct window_op *w, const struct order *orders, unsigned count,
-                      size_t a, size_t b)
-{
-    for (unsigned i = 0; i < count; i++)
-        if (sdb__value_compare(&row_at(w, a)[orders[i].column], &row_at(w, b)[orders[i].column],
-                               (enum ordered_text)orders[i].collation) != 0)
-            return false;
-    return true;
-}
-
-/* The partition that begins at `from`, and its groups. */
-static struct section find_section(struct window_op *w, const struct windowing *window, size_t from)
-{
-    const struct order *orders = window->orders;
-    struct section part = {.all = {from, from}};
-
-    for (size_t i = from; i < w->rows.count; i++) {
-        if (i > from && !are_peers(w, orders, window->partition_count, i - 1, i)) break;
-        if (i == from || !are_peers(w, orders + window->partition_count, window->order_count,
-                                    i - 1, i))
-            w->starts[part.groups++] = (uint32_t)i;
-        w->group[i] = (uint32_t)part.groups - 1;
-        part.all.to = i + 1;
-    }
-    w->starts[part.groups] = (uint32_t)part.all.to;
-    return part;
-}
 
 /* ---- frames ------------------------------------------------------------------------------- */
 
@@ -141,43 +62,43 @@ static struct value shifted(const struct value *v, const struct value *offset, b
     return value_real(sdb__value_double(v) + (back ? -by : by));
 }
 
-/* RANGE: where rows begin that are not before (`end`: that are behind) the row's value ± offset. */
-static size_t range_edge(const struct window_op *w, const struct windowing *window,
+/* RANGE: is a row before a value (`end`: not behind it)? */
+static bool is_before(struct window_op *w, const struct order *o, size_t position,
+                      const struct value *edge, bool end)
+{
+    const struct value *v = &grid_row(&w->grid, position)[o->column];
+    int order = sdb__value_compare(v, edge, ORDERED_BYTES);
+
+    if (v->type == VALUE_NULL) return !o->nulls_last && (!o->descending || o->nulls_first);
+    return order ? (order < 0) != o->descending : end;
+}
+
+/* Where rows begin that are not so, of the row's value ± offset: not far from where they did. */
+static size_t range_edge(struct window_op *w, const struct windowing *window,
                          const struct section *part, size_t at, const struct value *offset,
                          bool preceding, bool end)
 {
     const struct order *o = &window->orders[window->partition_count];
-    const struct value *own = &row_at(w, at)[o->column];
-    bool nulls_last = o->nulls_last || (o->descending && !o->nulls_first);
-    size_t low = part->all.from, high = part->all.to;
+    const struct value *own = &grid_row(&w->grid, at)[o->column];
+    size_t place = w->edges[end];
     struct value edge;
 
-    if (!value_is_number(own)) return w->starts[w->group[at] + (end ? 1 : 0)];
+    if (!value_is_number(own)) return grid_start(&w->grid, grid_group(&w->grid, at) + end);
     edge = shifted(own, offset, preceding != o->descending);
-    while (low < high) {
-        size_t middle = low + (high - low) / 2;
-        const struct value *v = &row_at(w, middle)[o->column];
-        int order = sdb__value_compare(v, &edge, ORDERED_BYTES);
-
-        if (o->descending) order = -order;
-        if (v->type == VALUE_NULL) order = nulls_last ? 1 : -1;
-        if (order < 0 || (end && order == 0))
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    while (place > part->all.from && !is_before(w, o, place - 1, &edge, end)) place--;
+    while (place < part->all.to && is_before(w, o, place, &edge, end)) place++;
+    return w->edges[end] = place;
 }
 
 /* Where a frame begins, or (`end`) ends. */
-static size_t edge_of(const struct window_op *w, const struct windowing *window,
+static size_t edge_of(struct window_op *w, const struct windowing *window,
                       const struct section *part, size_t at, bool end)
 {
     uint8_t kind = end ? window->to : window->from;
     const struct value *offset = end ? &w->to_offset : &w->from_offset;
     bool preceding = kind == BOUND_PRECEDING;
     const struct frame groups = {0, part->groups};
-    size_t group = w->group[at];
+    size_t group = grid_group(&w->grid, at);
     int64_t by = 0;
 
     if (kind == BOUND_FIRST) return part->all.from;
@@ -193,10 +114,10 @@ static size_t edge_of(const struct window_op *w, const struct windowing *window,
         return range_edge(w, window, part, at, offset, preceding, end);
     if (preceding && (uint64_t)offset->i > group) return part->all.from;
     group = moved(group, by, &groups);
-    return w->starts[end && group < part->groups ? group + 1 : group];
+    return grid_start(&w->grid, end && group < part->groups ? group + 1 : group);
 }
 
-static struct frame frame_of(const struct window_op *w, const struct windowing *window,
+static struct frame frame_of(struct window_op *w, const struct windowing *window,
                              const struct section *part, size_t at)
 {
     struct frame frame = {edge_of(w, window, part, at, false), edge_of(w, window, part, at, true)};
@@ -205,15 +126,13 @@ static struct frame frame_of(const struct window_op *w, const struct windowing *
     return frame;
 }
 
-static bool is_excluded(const struct window_op *w, const struct windowing *window, size_t at,
+static bool is_excluded(struct window_op *w, const struct windowing *window, size_t at,
                         size_t position)
 {
-    switch (window->exclude) {
-    case EXCLUDE_CURRENT: return at == position;
-    case EXCLUDE_GROUP: return w->group[at] == w->group[position];
-    case EXCLUDE_TIES: return w->group[at] == w->group[position] && at != position;
-    default: return false;
-    }
+    if (!window->exclude) return false;
+    if (at == position) return window->exclude != EXCLUDE_TIES;
+    return window->exclude != EXCLUDE_CURRENT &&
+           grid_group(&w->grid, at) == grid_group(&w->grid, position);
 }
 
 /* ---- aggregates --------------------------------------------------------------------------- */
@@ -233,18 +152,14 @@ static void renew(struct window_op *w, const struct call *call, unsigned number)
     sdb__arena_reset(&w->state_texts);
 }
 
-static struct value *result_at(const struct window_op *w, size_t position, size_t call)
-{
-    return &w->results[w->order[position] * (size_t)w->by->call_count + call];
-}
-
 /* Tells an aggregate of a row: by its step, or its inverse. */
-static sdb_status tell(const struct window_op *w, const struct call *call, step_fn fn,
+static sdb_status tell(struct window_op *w, const struct call *call, step_fn fn,
                        unsigned number, size_t position)
 {
-    const struct value *row = row_at(w, position), *args[ARGS_MOST];
+    const struct value *row = grid_row(&w->grid, position), *args[ARGS_MOST];
     const struct windowed *c = &w->by->calls[number];
 
+    TRY(w->grid.status);
     if (c->filter >= 0 && sdb__value_truth(&row[c->filter]) != 1) return SDB_OK;
     for (unsigned i = 0; i < c->arg_count; i++) args[i] = &row[c->first + i];
     return fn(call, w->states[number], args, c->arg_count);
@@ -264,6 +179,7 @@ static sdb_status run_aggregate(struct window_op *w, const struct windowing *win
         bool again = window->exclude || frame.to < done.to ||
                      (moved && (!f->inverse || frame.from < done.from || frame.from >= done.to));
 
+        TRY(w->grid.status);
         TRY(sdb__run_stop(call.run));
         if (again) {
             renew(w, &call, number);
@@ -277,9 +193,9 @@ static sdb_status run_aggregate(struct window_op *w, const struct windowing *win
                 TRY(tell(w, &call, f->inverse, number, done.from));
             last = value_null();
             TRY(function_value(f)(&call, w->states[number], &last));
-            TRY(sdb__value_keep(&w->texts, &last));
+            TRY(sdb__grid_keep(&w->grid, &last));
         }
-        *result_at(w, at, number) = last;
+        TRY(sdb__grid_put(&w->grid, at, number, &last));
     }
     renew(w, &call, number);
     return SDB_OK;
@@ -315,7 +231,7 @@ static int64_t tile_of(size_t at, size_t count, int64_t tiles)
 }
 
 /* The n-th row of a frame; from its end, if n is below 0. SIZE_MAX: there is none. */
-static size_t nth(const struct window_op *w, const struct windowing *window,
+static size_t nth(struct window_op *w, const struct windowing *window,
                   const struct section *part, size_t at, int64_t n)
 {
     struct frame frame = frame_of(w, window, part, at);
@@ -334,27 +250,30 @@ static size_t nth(const struct window_op *w, const struct windowing *window,
 }
 
 static sdb_status run_function(struct window_op *w, const struct windowing *window,
-                               const struct section *part, unsigned number, size_t at)
+                               const struct section *part, unsigned number, size_t at,
+                               struct value *out)
 {
     const struct windowed *c = &w->by->calls[number];
-    const struct value *args = row_at(w, at) + c->first;
-    size_t count = part->all.to - part->all.from, group = w->group[at], from = SIZE_MAX;
-    struct value *out = result_at(w, at, number);
+    const struct value *args = grid_row(&w->grid, at) + c->first;
+    size_t count = part->all.to - part->all.from, group = grid_group(&w->grid, at);
+    size_t from = SIZE_MAX;
+    struct grid *s = &w->grid;
     struct value which;
     int64_t n = 1;
 
+    TRY(s->status);
     *out = value_null();
     switch (c->function->window) {
     case WINDOW_ROW_NUMBER: *out = value_int((int64_t)(at - part->all.from) + 1); return SDB_OK;
-    case WINDOW_RANK: *out = value_int((int64_t)(w->starts[group] - part->all.from) + 1);
+    case WINDOW_RANK: *out = value_int((int64_t)(grid_start(s, group) - part->all.from) + 1);
         return SDB_OK;
     case WINDOW_DENSE_RANK: *out = value_int((int64_t)group + 1); return SDB_OK;
     case WINDOW_PERCENT_RANK:
-        *out = value_real(count > 1 ? (double)(w->starts[group] - part->all.from) /
+        *out = value_real(count > 1 ? (double)(grid_start(s, group) - part->all.from) /
                                           (double)(count - 1) : 0);
         return SDB_OK;
     case WINDOW_CUME_DIST:
-        *out = value_real((double)(w->starts[group + 1] - part->all.from) / (double)count);
+        *out = value_real((double)(grid_start(s, group + 1) - part->all.from) / (double)count);
         return SDB_OK;
     case WINDOW_NTILE:
         TRY(positive(args, "the argument of ntile", &n));
@@ -378,7 +297,7 @@ static sdb_status run_function(struct window_op *w, const struct windowing *wind
         TRY(positive(&which, "the second argument of nth_value", &n));
         from = nth(w, window, part, at, n);
     }
-    if (from != SIZE_MAX) *out = row_at(w, from)[c->first];
+    if (from != SIZE_MAX) *out = grid_row(&w->grid, from)[c->first];
     return SDB_OK;
 }
 
@@ -400,26 +319,33 @@ static sdb_status offset_of(struct window_op *w, struct code *code, const struct
                 window->unit == FRAME_RANGE ? "number" : "integer");
 }
 
+static sdb_status run_call(struct window_op *w, const struct windowing *window,
+                           const struct section *part, unsigned number)
+{
+    struct value result;
+
+    w->edges[0] = w->edges[1] = part->all.from;
+    if (w->by->calls[number].function->step) return run_aggregate(w, window, part, number);
+    for (size_t at = part->all.from; at < part->all.to; at++) {
+        TRY(run_function(w, window, part, number, at, &result));
+        TRY(sdb__grid_put(&w->grid, at, number, &result));
+    }
+    return SDB_OK;
+}
+
 static sdb_status run_window(struct window_op *w, unsigned number)
 {
     const struct windowing *window = &w->by->windows[number];
     struct section part;
 
-    if (!w->rows.count) return SDB_OK; /* nor is there a frame that could be wrong */
+    if (!w->grid.count) return SDB_OK; /* nor is there a frame that could be wrong */
     TRY(offset_of(w, window->from_offset, window, "starting", &w->from_offset));
     TRY(offset_of(w, window->to_offset, window, "ending", &w->to_offset));
-    TRY(sort_rows(w, window));
-    for (size_t from = 0; from < w->rows.count; from = part.all.to) {
-        part = find_section(w, window, from);
-        for (unsigned i = 0; i < w->by->call_count; i++) {
-            if (w->by->calls[i].window != number) continue;
-            if (w->by->calls[i].function->step) {
-                TRY(run_aggregate(w, window, &part, i));
-                continue;
-            }
-            for (size_t at = from; at < part.all.to; at++)
-                TRY(run_function(w, window, &part, i, at));
-        }
+    TRY(sdb__grid_order(&w->grid, number));
+    for (size_t from = 0; from < w->grid.count; from = part.all.to) {
+        TRY(sdb__grid_section(&w->grid, from, &part));
+        for (unsigned i = 0; i < w->by->call_count; i++)
+            if (w->by->calls[i].window == number) TRY(run_call(w, window, &part, i));
     }
     return SDB_OK;
 }
@@ -435,30 +361,36 @@ static void keep_batch(struct window_op *w)
                                            false};
 }
 
+/* The same with one row, which is only read. */
+static void keep_row(struct window_op *w, const struct value *row)
+{
+    for (unsigned i = 0; i < w->grid.rows.width; i++)
+        w->kept[i].values = (struct value *)(uintptr_t)&row[i];
+}
+
 static sdb_status put_row(struct window_op *w, unsigned row)
 {
     struct run *run = w->op.eval.run;
 
     TRY(sdb__sort_make(&w->part, run, w->kept, row));
     return sdb__spool_add(&w->spool, run, (sdb_slice){w->part.made.data, w->part.made.size},
-                          w->kept, w->rows.width, row);
+                          w->kept, w->grid.rows.width, row);
 }
 
 /* Puts all rows into the file. */
 static sdb_status move_out(struct window_op *w)
 {
-    for (size_t i = 0; i < w->rows.count; i++) {
-        for (unsigned k = 0; k < w->rows.width; k++) w->kept[k].values = &w->rows.rows[i][k];
+    for (size_t i = 0; i < w->grid.count; i++) {
+        keep_row(w, w->grid.rows.rows[i]);
         TRY(put_row(w, 0));
     }
-    sdb__rowset_done(&w->rows, w->op.eval.run);
+    sdb__grid_done(&w->grid);
     keep_batch(w);
     return SDB_OK;
 }
 
 static sdb_status read_rows(struct window_op *w)
 {
-    struct run *run = w->op.eval.run;
     sdb_status status;
 
     keep_batch(w);
@@ -468,9 +400,9 @@ static sdb_status read_rows(struct window_op *w)
         for (unsigned i = 0; i < w->by->code_count; i++)
             TRY(code_run(w->by->codes[i], &w->op.eval, sdb__all_rows, w->child->count));
         for (unsigned row = 0; row < w->child->count; row++) {
-            TRY(w->spool.sorter ? put_row(w, row)
-                                : sdb__rowset_add(&w->rows, run, w->kept, row));
-            if (w->has_parts && run_is_short(run, w->rows.counted)) TRY(move_out(w));
+            TRY(w->spool.sorter ? put_row(w, row) : sdb__grid_add(&w->grid, w->kept, row));
+            if (sdb__grid_is_short(&w->grid))
+                TRY(w->has_parts ? move_out(w) : sdb__grid_spill(&w->grid));
         }
     }
     return status == SDB_END ? SDB_OK : status;
@@ -487,7 +419,9 @@ static sdb_status read_part(struct window_op *w)
     key->size = 0;
     TRY(sdb__buffer_append(run->allocator, key, w->next_key.data, w->next_key.size));
     do {
-        TRY(sdb__rowset_copy(&w->rows, run, w->next));
+        keep_row(w, w->next);
+        TRY(sdb__grid_add(&w->grid, w->kept, 0));
+        if (sdb__grid_is_short(&w->grid)) TRY(sdb__grid_spill(&w->grid));
         status = sdb__spool_next(&w->spool, &w->next_key, &w->next);
     } while (status == SDB_OK && compare_bytes(w->next_key.data, w->next_key.size, key->data,
                                                key->size) == 0);
@@ -505,17 +439,9 @@ static void forget(struct window_op *w)
 
         if (w->states && w->states[i]) renew(w, &call, i);
     }
-    sdb__rowset_done(&w->rows, run);
-    sdb__arena_done(&w->texts);
+    sdb__grid_done(&w->grid);
     sdb__arena_done(&w->state_texts);
-    w->texts = w->state_texts = (struct arena){.allocator = run->allocator};
-    sdb__mem_free(run->allocator, w->order);
-    sdb__mem_free(run->allocator, w->starts);
-    sdb__mem_free(run->allocator, w->results);
-    w->order = w->starts = w->group = NULL;
-    w->results = NULL;
-    run->memory -= w->counted;
-    w->counted = 0;
+    w->state_texts = (struct arena){.allocator = run->allocator};
 }
 
 static void window_close(struct op *op)
@@ -530,17 +456,7 @@ static void window_close(struct op *op)
 
 static sdb_status run_windows(struct window_op *w)
 {
-    struct run *run = w->op.eval.run;
-    size_t count = w->rows.count, results = (count + 1) * w->by->call_count * sizeof *w->results;
-
     w->at = 0;
-    TRY(sdb__run_hold(run, &w->counted, results + 3 * count * sizeof *w->order));
-    w->order = sdb__mem_alloc(run->allocator, (count + 1) * sizeof *w->order);
-    w->starts = sdb__mem_alloc(run->allocator, (2 * count + 2) * sizeof *w->starts);
-    w->results = sdb__mem_alloc(run->allocator, results);
-    if (!w->order || !w->starts || !w->results) return SDB_NOMEM;
-    w->group = w->starts + count + 1;
-    for (size_t i = 0; i < count; i++) w->order[i] = (uint32_t)i;
     for (unsigned i = w->by->window_count; i; i--) TRY(run_window(w, i - 1));
     return SDB_OK;
 }
@@ -554,29 +470,43 @@ static sdb_status window_open(struct op *op)
     return run_windows(w);
 }
 
+static sdb_status give_row(struct window_op *w)
+{
+    const struct value *row, *results;
+    unsigned own = w->child->width;
+    struct op *op = &w->op;
+
+    TRY(sdb__grid_take(&w->grid, w->at++, &row, &results));
+    for (unsigned i = 0; i < op->width; i++) {
+        struct value *to = &op->bindings[i].values[op->count];
+
+        *to = i < own ? row[i] : results[i - own];
+        if (w->grid.in_file) TRY(sdb__value_keep(&op->eval.texts, to));
+    }
+    op->count++;
+    return SDB_OK;
+}
+
 static sdb_status window_next(struct op *op, unsigned want)
 {
     struct window_op *w = (struct window_op *)op;
-    unsigned own = w->child->width;
     sdb_status status;
 
     (void)want;
-    if (w->at == w->rows.count && w->spool.sorter) {
+    if (w->at == w->grid.count && w->spool.sorter) {
         forget(w);
         status = read_part(w);
         if (status == SDB_END) window_close(op);
         TRY(status);
         TRY(run_windows(w));
     }
-    for (op->count = 0; op->count < ROWS && w->at < w->rows.count; op->count++, w->at++) {
-        const struct value *row = row_at(w, w->at);
-
-        for (unsigned i = 0; i < own; i++) op->bindings[i].values[op->count] = row[i];
-        for (unsigned i = 0; i < w->by->call_count; i++)
-            op->bindings[own + i].values[op->count] = *result_at(w, w->at, i);
+    sdb__arena_reset(&op->eval.texts);
+    for (op->count = 0; op->count < ROWS && w->at < w->grid.count;) {
+        TRY(give_row(w));
+        if (op->eval.texts.used_bytes > op->eval.run->memory_most / 16) break;
     }
     if (op->count) return SDB_OK;
-    if (run_is_tight(op->eval.run)) window_close(op);
+    if (w->grid.in_file || run_is_tight(op->eval.run)) window_close(op);
     return SDB_END;
 }
 
@@ -624,7 +554,7 @@ struct op *sdb__op_window(struct planner *planner, struct op *child, const struc
     w->has_parts = have_same_parts(by);
     sdb__sort_init(&w->part, planner->run, by->windows[0].orders, by->windows[0].partition_count);
     w->op.rows = child->rows;
-    sdb__rowset_init(&w->rows, planner->run, child->width + by->code_count);
-    w->texts.allocator = w->state_texts.allocator = planner->run->allocator;
+    sdb__grid_init(&w->grid, planner, by, child->width + by->code_count);
+    w->state_texts.allocator = planner->run->allocator;
     return planner->p->status == SDB_OK ? &w->op : NULL;
 }

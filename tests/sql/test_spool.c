@@ -335,6 +335,7 @@ static const char *const kinds[] = {
     "SELECT count(*) FROM (VALUES(1)) RIGHT JOIN t ON k = column1 AND s <> j",
     "SELECT group_concat(DISTINCT id ORDER BY s) FROM t GROUP BY k % 50",
     "UPDATE t SET j = o.j FROM t o WHERE t.id = o.id % 9",
+    "SELECT lag(s) OVER (ORDER BY s), sum(id) OVER (ORDER BY k RANGE 2 PRECEDING) FROM t",
     "UPDATE t SET id = -id RETURNING id < 0 LIMIT 0"
 };
 
@@ -404,6 +405,22 @@ START_TEST(calls_in_order)
 }
 END_TEST
 
+START_TEST(looks_through_one_large_partition)
+{
+    ask("SELECT id, s, rank() OVER w, dense_rank() OVER w, cume_dist() OVER w, ntile(7) OVER w, "
+        "lag(s, 9000, j) OVER w, lead(s) OVER w, nth_value(s, 5000) OVER w, max(s) OVER w, "
+        "count(*) OVER () FROM t WINDOW w AS (ORDER BY k DESC)", ROWS_IN_T, true);
+    ask("SELECT sum(id) OVER (ORDER BY nullif(k, 5) RANGE BETWEEN 2 PRECEDING AND 1 FOLLOWING), "
+        "group_concat(s) OVER (PARTITION BY j ORDER BY k GROUPS 2 PRECEDING EXCLUDE TIES), "
+        "last_value(s) OVER (PARTITION BY s ROWS 3 PRECEDING EXCLUDE CURRENT ROW) FROM t",
+        ROWS_IN_T, true);
+    ask("SELECT id, percent_rank() OVER (PARTITION BY min(max(k, 4990), 5000) ORDER BY s) FROM t",
+        ROWS_IN_T, true);
+    ask("SELECT lag(printf('%.*c', 100000, 'x') || id) OVER (ORDER BY k) FROM t WHERE id < 40", 39,
+        true);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("spool");
@@ -434,6 +451,7 @@ int main(void)
     tcase_add_test(cases, merges_with_many_rows_of_one_key);
     tcase_add_test(cases, changes_rows_by_those_of_others);
     tcase_add_test(cases, calls_in_order);
+    tcase_add_test(cases, looks_through_one_large_partition);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
