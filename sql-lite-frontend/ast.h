@@ -88,7 +88,6 @@ struct expr {
     uint8_t op;         /* enum expr_op */
     uint8_t affinity;   /* enum affinity: of a column, or what is cast to */
     uint8_t collation;  /* enum ordered_text */
-    bool has_collation; /* somebody wrote it */
     bool was_column;    /* a COLLATE that nobody wrote: it counts as a column's does */
     bool was_computed;  /* a column of groups or windows that has no collation of its own */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
@@ -104,8 +103,7 @@ struct expr {
     struct select *select;
     struct window *window; /* of a call: OVER */
     const char *schema, *table, *name;
-    const struct function *function; /* of a call, once it is resolved; or what a comparison asks
-                                      * for the places of texts (collate.c) */
+    const struct function *function; /* of a call, once it is resolved */
     struct select *owner;            /* of an aggregate: whose rows it is of */
     int source, column;
     struct value value;
@@ -117,7 +115,7 @@ static inline unsigned expr_arg_count(const struct expr *call)
     return call->list.count - call->sorted;
 }
 
-/* A collation of the program's own: `name`, of at most COLLATION_MOST bytes (collate.c). */
+/* A collation of the program's own that has no number yet (collate.h); bytes of its `name`. */
 enum { COLLATION_OWN = 255, COLLATION_MOST = 200 };
 
 static inline bool expr_collates(const struct expr *x)

@@ -222,9 +222,6 @@ sdb_status sdb__eval_cast(struct code *code, struct eval *e, const uint16_t *row
 sdb_status sdb__eval_in(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);
 sdb_status sdb__eval_call(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);
 
-/* How two values compare that are not nothing; by a collation of the program's, if it has one. */
-SDB_MUST_USE sdb_status sdb__eval_order(const struct code *code, struct eval *e,
-                                        const struct value *a, const struct value *b, int *out);
 /* Has both sides of a comparison become what its affinity asks for. */
 SDB_MUST_USE sdb_status sdb__eval_convert(struct eval *e, enum affinity affinity, struct value *a,
                                           struct value *b);

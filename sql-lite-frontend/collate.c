@@ -1,100 +1,124 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * collate.c: COLLATE with a collation of the program's own (resolve.h).
- *
- * Idea: such a collation is a function that gives a text's place in the order, as bytes
- *   (sdb/function.h). A term that orders or groups by it becomes a call of that function, so nobody
- *   else knows of it; a comparison has the function beside it, and asks it for two texts
- *   (eval_arith.c). Of the two sides of a comparison the left one has the say, if it has a COLLATE.
- * Not here: results that have such a collation, min, max and the like, IN (SELECT …), indexes:
- *   all of them are refused, for none of them would do what is meant.
- */
+/* collate.c: collations of the program's own: their names (resolve.h), and their use. */
+#include "sql-lite-frontend/collate.h"
+
 #include <stdio.h>
+#include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/function.h"
 #include "sql-lite-frontend/resolve.h"
+#include "sql-lite-frontend/session.h"
 
-/* NULL: it is not there, and r->p has failed. */
-static const struct function *function_of(struct resolver *r, const struct expr *collate)
+#define MISSING "there is no collation \"%s\""
+
+enum { OWN_MOST = COLLATION_OWN - COLLATION_FIRST_OWN };
+
+static const struct function *function_of(const struct own_function *functions, const char *name)
 {
-    char name[COLLATION_MOST + sizeof "collate "];
+    char whole[COLLATION_MOST + sizeof "collate "];
     const struct function *function;
     bool exists;
 
-    (void)snprintf(name, sizeof name, "collate %s", collate->name);
-    function = sdb__function_find(r->schema->functions, name, 1, &exists);
-    if (!function) function = sdb__watch_any(r);
-    if (!function)
-        sdb__parse_fail(r->p, SDB_INVALID, collate->at, "there is no collation \"%s\"",
-                        collate->name);
-    return function;
+    if (strlen(name) > COLLATION_MOST) return NULL;
+    (void)snprintf(whole, sizeof whole, "collate %s", name);
+    function = sdb__function_find(functions, whole, 1, &exists);
+    return function && function->scalar ? function : NULL;
 }
 
-struct expr *sdb__collate_key(struct resolver *r, const struct expr *collate, struct expr *of)
-{
-    struct expr *call = sdb__parse_alloc(r->p, sizeof *call);
+/* ---- names -------------------------------------------------------------------------------- */
 
-    *call = (struct expr){.kind = EXPR_CALL, .at = collate->at, .has_collation = true,
-                          .list = sdb__parse_add(r->p, (struct items){0}, of, (struct token){0}),
-                          .function = function_of(r, collate)};
-    if (call->function) call->name = call->function->name;
-    return call;
-}
-
-static void refuse(struct resolver *r, const struct expr *x, const char *where)
+/* Gives it one if it has none. If that fails r->p knows. */
+static uint8_t number_of(struct resolver *r, const char *name)
 {
-    if (function_of(r, x))
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s: a collation of your own, \"%s\", does not "
-                        "fit", where, x->name);
-}
+    struct collations *c = r->schema->collations;
 
-/* Does a function compare its arguments? */
-static bool compares(const struct expr *call)
-{
-    return call->distinct || sdb__name_compare(call->name, "min") == 0 ||
-           sdb__name_compare(call->name, "max") == 0 ||
-           sdb__name_compare(call->name, "nullif") == 0;
-}
-
-static struct expr *bare(struct expr *x)
-{
-    return expr_collates(x) ? x->left : x;
-}
-
-static void collate_list(struct resolver *r, struct expr *x)
-{
-    for (struct item *i = x->list.first; i; i = i->next) {
-        if (!expr_collates(i->expr)) continue;
-        if (x->kind == EXPR_CALL && compares(x)) refuse(r, i->expr, x->name);
-        i->expr = bare(i->expr); /* it says nothing there */
+    for (unsigned i = 0; i < c->count; i++)
+        if (sdb__name_compare(c->items[i].name, name) == 0)
+            return (uint8_t)(COLLATION_FIRST_OWN + i);
+    if (c->count == OWN_MOST) {
+        sdb__parse_fail(r->p, SDB_LIMIT, 0, "a connection uses at most %d collations of its own",
+                        OWN_MOST);
+        return ORDERED_BYTES;
     }
-}
-
-void sdb__collate_within(struct resolver *r, struct expr *x)
-{
-    bool is_comparison = x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT;
-
-    if (expr_collates(x)) {
-        refuse(r, x, "COLLATE");
-    } else if (is_comparison || x->kind == EXPR_IN) {
-        const struct expr *by = x->left->kind == EXPR_COLLATE || x->kind == EXPR_IN ? x->left
-                                                                                    : x->right;
-
-        if (expr_collates(by)) {
-            x->function = function_of(r, by);
-            if (x->select) refuse(r, by, "IN (SELECT …)");
-        }
-        x->left = bare(x->left);
-        x->right = bare(x->right);
-        collate_list(r, x);
-    } else if (x->kind == EXPR_CALL && !x->has_collation) {
-        collate_list(r, x);
+    if (!c->items) c->items = sdb__arena_alloc(&c->arena, OWN_MOST * sizeof *c->items);
+    name = c->items ? sdb__string_keep(&c->arena, name, strlen(name)) : NULL;
+    if (!name) {
+        r->p->status = SDB_NOMEM;
+        return ORDERED_BYTES;
     }
+    c->items[c->count] = (struct collation){.name = name};
+    return (uint8_t)(COLLATION_FIRST_OWN + c->count++);
 }
 
-void sdb__collate_items(struct resolver *r, const struct items *items)
+void sdb__collate_resolve(struct resolver *r, struct expr *x)
 {
-    for (struct item *i = items->first; i && r->p->status == SDB_OK; i = i->next)
-        if (expr_collates(i->expr)) i->expr = sdb__collate_key(r, i->expr, i->expr->left);
+    if (!expr_collates(x)) return;
+    if (function_of(r->schema->functions, x->name) || sdb__watch_any(r))
+        x->collation = number_of(r, x->name);
+    else
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, MISSING, x->name);
+}
+
+uint8_t sdb__collate_column(struct resolver *r, const struct column *column)
+{
+    return column->collation == COLLATION_OWN ? number_of(r, column->collation_text)
+                                              : column->collation;
+}
+
+sdb_status sdb__collate_judge(const struct schema *schema, const struct column *column)
+{
+    if (column->collation != COLLATION_OWN ||
+        function_of(schema->functions, column->collation_text))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, MISSING, column->collation_text);
+}
+
+/* ---- texts -------------------------------------------------------------------------------- */
+
+/* What is compared instead of a text; it may point into the arena. */
+static sdb_status place_of(struct run *run, struct arena *arena, const struct value *text,
+                           unsigned collation, struct value *out)
+{
+    struct collation *c;
+
+    assert(collation - COLLATION_FIRST_OWN < run->sql->collations.count);
+    c = &run->sql->collations.items[collation - COLLATION_FIRST_OWN];
+    *out = value_null();
+    if (!c->function) c->function = function_of(run->sql->functions, c->name);
+    if (!c->function) return FAIL(SDB_INVALID, MISSING, c->name);
+    return c->function->scalar(&(struct call){run, arena, ORDERED_BYTES, c->function}, &text, 1,
+                               out);
+}
+
+sdb_status sdb__collate_compare(struct run *run, const struct value *a, const struct value *b,
+                                unsigned collation, int *out)
+{
+    struct arena arena = {.allocator = run->allocator};
+    struct value x = *a, y = *b;
+    sdb_status status = SDB_OK;
+
+    if (a->type == VALUE_TEXT && b->type == VALUE_TEXT) {
+        status = place_of(run, &arena, a, collation, &x);
+        if (status == SDB_OK) status = place_of(run, &arena, b, collation, &y);
+    }
+    if (status == SDB_OK) *out = sdb__value_compare(&x, &y, ORDERED_BYTES);
+    sdb__arena_done(&arena);
+    return status;
+}
+
+sdb_status sdb__collate_key(struct run *run, struct buffer *to, const struct value *v,
+                            unsigned collation)
+{
+    const uint8_t tag = ORDERED_TAG_TEXT; /* whatever its place is (I1) */
+    struct arena arena = {.allocator = run->allocator};
+    struct value place = *v;
+    sdb_status status = SDB_OK;
+
+    if (v->type == VALUE_TEXT) {
+        TRY(sdb__buffer_append(run->allocator, to, &tag, sizeof tag));
+        status = place_of(run, &arena, v, collation, &place);
+    }
+    if (status == SDB_OK) status = sdb__value_ordered(run->allocator, to, &place, ORDERED_BYTES);
+    sdb__arena_done(&arena);
+    return status;
 }

@@ -83,7 +83,8 @@ static void fold(struct planner *planner, struct code *code)
 sdb_status sdb__code_finish(struct planner *planner, struct code *code, code_fn loop,
                             enum when when)
 {
-    bool constant = when == WHEN_PLANNED, single = when != WHEN_EACH_ROW;
+    bool constant = when == WHEN_PLANNED && !collation_is_own(code->collation);
+    bool single = when != WHEN_EACH_ROW;
 
     for (unsigned i = 0; i < code->arg_count; i++) {
         constant = constant && code->args[i]->constant;
@@ -114,10 +115,8 @@ static sdb_status compile_binary(struct planner *planner, const struct expr *x,
     if (x->op >= OP_EQ && x->op <= OP_IS_NOT) {
         code->affinity = (uint8_t)sdb__compare_affinity(x->left, x->right);
         code->collation = (uint8_t)sdb__compare_collation(x->left, x->right);
-        code->data = x->function;
     }
-    TRY(sdb__code_finish(planner, code, sdb__eval_binary((enum expr_op)x->op),
-                         code->data ? WHEN_EACH_BATCH : WHEN_PLANNED));
+    TRY(sdb__code_finish(planner, code, sdb__eval_binary((enum expr_op)x->op), WHEN_PLANNED));
     if (x->op >= OP_EQ && x->op <= OP_IS_NOT && code->mask)
         code->filter = sdb__eval_filter((enum expr_op)x->op);
     return SDB_OK;
@@ -204,11 +203,9 @@ static sdb_status compile_operation(struct planner *planner, const struct expr *
     default:
         code->affinity = (uint8_t)sdb__expr_affinity(x->left);
         code->collation = (uint8_t)sdb__compare_collation(x->left, x->left);
-        code->data = x->function;
         TRY(sdb__compile(planner, x->left, scope, &code->args[0]));
         TRY(compile_list(planner, &x->list, scope, code->args + 1));
-        return sdb__code_finish(planner, code, sdb__eval_in,
-                                code->data ? WHEN_EACH_BATCH : WHEN_PLANNED);
+        return sdb__code_finish(planner, code, sdb__eval_in, WHEN_PLANNED);
     }
 }
 
@@ -268,8 +265,7 @@ sdb_status sdb__compile(struct planner *planner, const struct expr *x, const str
     unsigned count;
     struct code *code;
 
-    if (x->kind == EXPR_IN && x->list.count > HASHED_FROM && !x->function &&
-        sdb__items_are_constant(&x->list))
+    if (x->kind == EXPR_IN && x->list.count > HASHED_FROM && sdb__items_are_constant(&x->list))
         x = as_query(planner, x);
     count = x->list.count + (x->left != NULL) + (x->right != NULL);
     if (x->kind == EXPR_COLLATE) return sdb__compile(planner, x->left, scope, out);

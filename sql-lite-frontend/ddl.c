@@ -257,8 +257,10 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
-    for (unsigned i = 0; i < table->column_count; i++)
+    for (unsigned i = 0; i < table->column_count; i++) {
         TRY(sdb__ddl_judge_standard(&table->columns[i]));
+        TRY(sdb__collate_judge(stmt->sql->schema, &table->columns[i]));
+    }
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));

@@ -13,6 +13,13 @@
 #include "sql-lite-frontend/resolve.h"
 #include "sql-lite-frontend/strict.h"
 
+/* Decision 042. */
+static void refuse_collation(struct parse *p, uint32_t at, const char *name)
+{
+    sdb__parse_fail(p, SDB_INVALID, at, "keys and indexes cannot have the collation \"%s\": say "
+                    "COLLATE BINARY, NOCASE or RTRIM there", name);
+}
+
 /* The parts of a key: columns by name, perhaps with a collation; of an index, expressions, too. */
 static struct part *parts_of(struct parse *p, const struct table *table, const struct items *list,
                              bool is_index, unsigned *out_count)
@@ -27,8 +34,7 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
         int column;
 
         if (expr_collates(x)) {
-            sdb__parse_fail(p, SDB_INVALID, x->at, "there is no collation \"%s\" for what is "
-                            "stored: BINARY, NOCASE, RTRIM", x->name);
+            refuse_collation(p, x->at, x->name);
             return NULL;
         }
         if (name && name->kind == EXPR_NAME && !name->table) word = name->name;
@@ -58,6 +64,8 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
             .column = column, .descending = item->descending,
             .collation_text = x->kind == EXPR_COLLATE ? x->name : NULL,
             .collation = x->kind == EXPR_COLLATE ? x->collation : table->columns[column].collation};
+        if (parts[count - 1].collation == COLLATION_OWN)
+            refuse_collation(p, x->at, table->columns[column].collation_text);
     }
     *out_count = count;
     return parts;
@@ -128,10 +136,7 @@ static void constrain_column(struct parse *p, struct table *table, struct column
         break;
     case CONSTRAINT_COLLATE:
         column->collation_text = c->text;
-        if (sdb__collation_of(c->text, &how))
-            column->collation = (uint8_t)how;
-        else
-            sdb__parse_fail(p, SDB_INVALID, c->at, "there is no collation \"%s\"", c->text);
+        column->collation = sdb__collation_of(c->text, &how) ? (uint8_t)how : COLLATION_OWN;
         break;
     default: break;
     }
@@ -395,6 +400,8 @@ static void add_keys(struct parse *p, struct table *table, const struct definiti
             if (!part) return;
             *part = (struct part){.column = number, .descending = k->descending,
                                   .collation = table->columns[number].collation};
+            if (part->collation == COLLATION_OWN)
+                refuse_collation(p, k->at, table->columns[number].collation_text);
             add_key(p, table, part, 1, k);
         }
     for (const struct constraint *k = d->constraints.first; k; k = k->next) {

@@ -141,23 +141,6 @@ sdb_status sdb__eval_convert(struct eval *e, enum affinity affinity, struct valu
     return sdb__value_apply(&e->texts, AFFINITY_TEXT, b);
 }
 
-sdb_status sdb__eval_order(const struct code *code, struct eval *e, const struct value *a,
-                           const struct value *b, int *out)
-{
-    const struct function *places = code->data;
-    const struct call call = {e->run, &e->texts, ORDERED_BYTES, places};
-    struct value x = value_null(), y = value_null();
-
-    if (!places || a->type != VALUE_TEXT || b->type != VALUE_TEXT) {
-        *out = sdb__value_compare(a, b, (enum ordered_text)code->collation);
-        return SDB_OK;
-    }
-    TRY(places->scalar(&call, &a, 1, &x));
-    TRY(places->scalar(&call, &b, 1, &y));
-    *out = sdb__value_compare(&x, &y, ORDERED_BYTES);
-    return SDB_OK;
-}
-
 /* The sides of a comparison, run; a value that is the same for all rows is made a number once. */
 struct sides {
     const struct code *left, *right;
@@ -200,7 +183,7 @@ static sdb_status order_others(const struct sides *s, const struct code *c, stru
     } else if (c->affinity == AFFINITY_TEXT) {
         TRY(sdb__eval_convert(e, AFFINITY_TEXT, &x, &y));
     }
-    return sdb__eval_order(c, e, &x, &y, out);
+    return collate_compare(e->run, &x, &y, c->collation, out);
 }
 
 /* How a row's values stand to each other: below 0, 0, above 0 or UNKNOWN. */

@@ -146,7 +146,7 @@ sdb_status sdb__eval_in(struct code *c, struct eval *e, const uint16_t *rows, un
                 } else {
                     TRY(sdb__eval_convert(e, (enum affinity)c->affinity, &x, &y));
                 }
-                TRY(sdb__eval_order(c, e, &x, &y, &order));
+                TRY(collate_compare(e->run, &x, &y, c->collation, &order));
                 if (order == 0) {
                     *out = value_int(1);
                     continue;

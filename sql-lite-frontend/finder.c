@@ -37,8 +37,7 @@ sdb_status sdb__finder_key(struct finder *f, struct eval *e, struct code **codes
 
         *out_whole = v.type != VALUE_NULL;
         TRY(sdb__value_apply(&e->texts, (enum affinity)f->by->affinities[i], &v));
-        TRY(sdb__value_ordered(e->run->allocator, &f->key, &v,
-                               (enum ordered_text)f->by->collations[i]));
+        TRY(collate_key(e->run, &f->key, &v, f->by->collations[i]));
     }
     return SDB_OK;
 }

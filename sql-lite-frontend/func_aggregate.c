@@ -163,12 +163,13 @@ struct best {
 static sdb_status step_best(STEP, int sign)
 {
     struct best *b = state;
+    int order = sign;
 
     (void)count;
     if (args[0]->type == VALUE_NULL) return SDB_OK;
-    if (b->value.type != VALUE_NULL &&
-        sign * sdb__value_compare(args[0], &b->value, (enum ordered_text)call->collation) <= 0)
-        return SDB_OK;
+    if (b->value.type != VALUE_NULL)
+        TRY(collate_compare(call->run, args[0], &b->value, call->collation, &order));
+    if (sign * order <= 0) return SDB_OK;
     b->value = *args[0];
     return sdb__value_keep(call->arena, &b->value);
 }

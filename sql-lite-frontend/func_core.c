@@ -30,9 +30,11 @@ static sdb_status f_abs(ARGS)
 
 static sdb_status f_nullif(ARGS)
 {
+    int order;
+
     (void)count;
-    if (sdb__value_compare(args[0], args[1], (enum ordered_text)call->collation) != 0)
-        *out = *args[0];
+    TRY(collate_compare(call->run, args[0], args[1], call->collation, &order));
+    if (order) *out = *args[0];
     return SDB_OK;
 }
 
@@ -47,30 +49,29 @@ static sdb_status f_grouping(ARGS)
 }
 
 /* Of several; nothing if one is nothing. Of equal ones max gives the first, min the last. */
-static void choose(ARGS, int sign)
+static sdb_status choose(ARGS, int sign)
 {
     const struct value *best = args[0];
 
     for (unsigned i = 0; i < count; i++) {
         int order;
 
-        if (args[i]->type == VALUE_NULL) return;
-        order = sign * sdb__value_compare(args[i], best, (enum ordered_text)call->collation);
-        if (order > 0 || (order == 0 && sign < 0)) best = args[i];
+        if (args[i]->type == VALUE_NULL) return SDB_OK;
+        TRY(collate_compare(call->run, args[i], best, call->collation, &order));
+        if (sign * order > 0 || (order == 0 && sign < 0)) best = args[i];
     }
     *out = *best;
+    return SDB_OK;
 }
 
 static sdb_status f_max(ARGS)
 {
-    choose(call, args, count, out, 1);
-    return SDB_OK;
+    return choose(call, args, count, out, 1);
 }
 
 static sdb_status f_min(ARGS)
 {
-    choose(call, args, count, out, -1);
-    return SDB_OK;
+    return choose(call, args, count, out, -1);
 }
 
 static sdb_status f_round(ARGS)

@@ -219,6 +219,7 @@ sdb_status sdb_sql_define(sdb_sql *sql, const sdb_function *function)
         return status;
     }
     if (!f->removed) done(&f->own);
+    for (unsigned i = 0; i < sql->collations.count; i++) sql->collations.items[i].function = NULL;
     name = f->own.name;
     sdb__mem_free(sql->allocator, (char *)f->own.columns);
     f->own = *function;

@@ -9,7 +9,7 @@
 #ifndef SDB_SQL_FUNCTION_H
 #define SDB_SQL_FUNCTION_H
 
-#include "sql-lite-frontend/code.h"
+#include "sql-lite-frontend/collate.h"
 #include "sql-lite-frontend/json.h"
 
 enum { ARGS_MOST = 127 };

@@ -33,15 +33,19 @@ static sdb_status make_key(struct grid *s, struct value *row)
     return sdb__sort_make(&s->keys, s->run, s->columns, 0);
 }
 
-static enum edge edge_between(const struct grid *s, const struct value *a, const struct value *b)
+static sdb_status find_edge(const struct grid *s, const struct value *a, const struct value *b,
+                            enum edge *out)
 {
-    for (unsigned i = 0; i < s->keys.order_count; i++) {
+    *out = EDGE_NONE;
+    for (unsigned i = 0; i < s->keys.order_count && *out == EDGE_NONE; i++) {
         const struct order *o = &s->keys.orders[i];
+        int order;
 
-        if (sdb__value_compare(&a[o->column], &b[o->column], (enum ordered_text)o->collation) != 0)
-            return i < s->by->windows[s->window].partition_count ? EDGE_PARTITION : EDGE_GROUP;
+        TRY(collate_compare(s->run, &a[o->column], &b[o->column], o->collation, &order));
+        if (order)
+            *out = i < s->by->windows[s->window].partition_count ? EDGE_PARTITION : EDGE_GROUP;
     }
-    return EDGE_NONE;
+    return SDB_OK;
 }
 
 /* ---- in memory ---------------------------------------------------------------------------- */
@@ -82,20 +86,21 @@ static sdb_status order_in_memory(struct grid *s)
     return SDB_OK;
 }
 
-static struct section section_in_memory(struct grid *s, size_t from)
+static sdb_status section_in_memory(struct grid *s, size_t from, struct section *out)
 {
     size_t to, groups = 0;
 
     for (to = from; to < s->count; to++) {
-        enum edge edge =
-            to == from ? EDGE_GROUP : edge_between(s, grid_row(s, to - 1), grid_row(s, to));
+        enum edge edge = EDGE_GROUP;
 
+        if (to > from) TRY(find_edge(s, grid_row(s, to - 1), grid_row(s, to), &edge));
         if (edge == EDGE_PARTITION) break;
         if (edge == EDGE_GROUP) s->starts[groups++] = (uint32_t)to;
         s->group[to] = (uint32_t)groups - 1;
     }
     s->starts[groups] = (uint32_t)to;
-    return (struct section){{from, to}, groups};
+    *out = (struct section){{from, to}, groups};
+    return SDB_OK;
 }
 
 /* ---- in the file -------------------------------------------------------------------------- */
@@ -144,9 +149,10 @@ static sdb_status add_edge(struct grid *s, enum edge edge)
 /* Lays out the next row that was sorted. s->wide: the one before, and then this one. */
 static sdb_status place_row(struct grid *s, const struct value *row)
 {
-    enum edge edge = s->placed.count ? edge_between(s, s->wide, row) : EDGE_PARTITION;
+    enum edge edge = EDGE_PARTITION;
     struct value *group = &s->wide[wide_width(s) - 1];
 
+    if (s->placed.count) TRY(find_edge(s, s->wide, row, &edge));
     if (edge != EDGE_NONE) {
         *group = value_int(edge == EDGE_GROUP ? group->i + 1 : 0);
         TRY(add_edge(s, edge));
@@ -272,10 +278,7 @@ sdb_status sdb__grid_section(struct grid *s, size_t from, struct section *out)
 {
     const struct value *edge;
 
-    if (!s->in_file) {
-        *out = section_in_memory(s, from);
-        return SDB_OK;
-    }
+    if (!s->in_file) return section_in_memory(s, from, out);
     s->edge = s->next_edge;
     do {
         TRY(sdb__rowfile_get(&s->edges, ++s->next_edge, &edge));

@@ -36,7 +36,7 @@ static sdb_status add_value(struct among_op *a, const struct value *value)
     if (v.type == VALUE_NULL) return SDB_OK;
     a->set.key.size = 0;
     TRY(sdb__value_apply(&e->texts, (enum affinity)a->affinity, &v));
-    TRY(sdb__value_ordered(e->run->allocator, &a->set.key, &v, (enum ordered_text)a->collation));
+    TRY(collate_key(e->run, &a->set.key, &v, a->collation));
     TRY(sdb__spillset_add(&a->set, e->run, a->values.counted, &row, 1, 0, &is_new));
     return is_new ? sdb__rowset_copy(&a->values, e->run, &v) : SDB_OK;
 }

@@ -211,7 +211,7 @@ static sdb_status is_new_value(struct group_op *g, unsigned function, bool *out_
 
     TRY(sdb__buffer_reserve(run->allocator, key, VARINT_MAX));
     key->size = sdb__varint_put(key->data, (uint64_t)g->waiting[0].i);
-    TRY(sdb__value_ordered(run->allocator, key, &g->waiting[1], (enum ordered_text)f->collation));
+    TRY(collate_key(run, key, &g->waiting[1], f->collation));
     return sdb__spillset_add(&g->seen, run, g->counted + g->keys.counted, g->columns,
                              g->waiting_width, 0, out_new);
 }
@@ -268,8 +268,7 @@ static sdb_status find_group(struct group_op *g, unsigned row, size_t *out_group
     if (g->by.key_count) {
         g->key.size = 0;
         for (unsigned i = 0; i < g->by.key_count; i++)
-            TRY(sdb__value_ordered(run->allocator, &g->key, code_at(g->by.keys[i], row),
-                                   (enum ordered_text)g->by.collations[i]));
+            TRY(collate_key(run, &g->key, code_at(g->by.keys[i], row), g->by.collations[i]));
         if (has_no_room(g)) {
             *out_group = LATER;
             *out_full = g->is_later || g->by.streams;

@@ -75,7 +75,7 @@ static struct value *place_of(const struct scan_op *of, const struct scan_op *co
 /* May another thread run it? */
 static bool is_portable(const struct code *code)
 {
-    bool portable = !code->queries;
+    bool portable = !code->queries && !collation_is_own(code->collation);
 
     if (code->data)
         portable = portable && code->loop == sdb__eval_call &&

@@ -394,7 +394,6 @@ struct expr *sdb__parse_collate(struct parse *p, struct expr *x, struct token na
                         "the name of a collation has at most %d bytes", COLLATION_MOST);
     y->left = x;
     y->collation = y->name && sdb__collation_of(y->name, &how) ? (uint8_t)how : COLLATION_OWN;
-    y->has_collation = true;
     put_over(p, y, x);
     return y;
 }

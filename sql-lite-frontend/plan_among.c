@@ -44,7 +44,7 @@ static bool is_list(const struct from *f, const struct term *term)
     const struct source *source;
     int column;
 
-    if (x->kind != EXPR_IN || x->function || term->only >= 0 || term->outside || term->runs ||
+    if (x->kind != EXPR_IN || term->only >= 0 || term->outside || term->runs ||
         !term->needs || term->needs & (term->needs - 1) || x->left->kind != EXPR_COLUMN)
         return false;
     source = f->sources[__builtin_ctzll(term->needs)];

@@ -114,8 +114,7 @@ static const struct expr *known_side(const struct from *f, const struct term *te
         *op = OP_IS;
         return sdb__from_column(x->left, f->sources[i]) == column ? &nothing : NULL;
     }
-    if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS || x->op == OP_NE || x->function)
-        return NULL;
+    if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS || x->op == OP_NE) return NULL;
     for (int side = 0; side < 2; side++) {
         struct expr *mine = side ? x->right : x->left, *other = side ? x->left : x->right;
 
@@ -294,8 +293,7 @@ bool sdb__from_equation(const struct from *f, const struct term *term, unsigned 
 {
     struct expr *x = term->expr;
 
-    if (x->kind != EXPR_BINARY || x->op != OP_EQ || x->function || !may_lead(f, term, i))
-        return false;
+    if (x->kind != EXPR_BINARY || x->op != OP_EQ || !may_lead(f, term, i)) return false;
     if (term->only >= 0 && term->only != (int)i) return false;
     for (int side = 0; side < 2; side++) {
         *out_mine = side ? x->right : x->left;

@@ -61,7 +61,7 @@ static bool become(struct expr *x, const struct groups *g, unsigned column)
 
         *below = *x;
         *x = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)collation, .left = below,
-                           .has_collation = true, .at = x->at, .name = x->name};
+                           .at = x->at, .name = x->name};
         x = below;
     }
     x->was_computed = !sdb__expr_has_collation(x);

@@ -48,7 +48,7 @@ uint64_t sdb__from_needs(const struct from *f, const struct expr *x)
 static bool is_no_call(void *context, struct expr *x)
 {
     (void)context;
-    return x->kind != EXPR_CALL && !x->function;
+    return x->kind != EXPR_CALL && !collation_is_own(x->collation);
 }
 
 bool sdb__from_calls(const struct expr *x)
@@ -106,7 +106,7 @@ static bool add_listed(struct parse *p, struct expr *x, const struct expr **colu
 
     if (is_op(x, OP_OR))
         return add_listed(p, x->left, column, list) && add_listed(p, x->right, column, list);
-    if (!is_op(x, OP_EQ) || x->function) return false;
+    if (!is_op(x, OP_EQ)) return false;
     mine = x->left->kind == EXPR_COLUMN ? x->left : x->right;
     other = x->left->kind == EXPR_COLUMN ? x->right : x->left;
     if (mine->kind != EXPR_COLUMN || (other->kind != EXPR_VALUE && other->kind != EXPR_PARAM) ||
@@ -172,7 +172,7 @@ static const struct expr *equal_column(const struct term *term, int side, struct
 {
     struct expr *x = term->expr;
 
-    if (!is_op(x, OP_EQ) || x->function || term->only >= 0) return NULL;
+    if (!is_op(x, OP_EQ) || term->only >= 0) return NULL;
     *out_other = side ? x->left : x->right;
     return (side ? x->right : x->left)->kind == EXPR_COLUMN ? (side ? x->right : x->left) : NULL;
 }

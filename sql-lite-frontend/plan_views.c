@@ -186,7 +186,7 @@ static void flatten(struct parse *p, struct select *core)
 /* What a term compares with constants (I2); NULL: it does something else. */
 static struct expr *compared_by(const struct expr *x)
 {
-    if (x->function || x->select || !sdb__items_are_constant(&x->list)) return NULL;
+    if (x->select || !sdb__items_are_constant(&x->list)) return NULL;
     if (x->kind == EXPR_IN) return x->left;
     if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS) return NULL;
     if (sdb__expr_is_constant(x->right)) return x->left;

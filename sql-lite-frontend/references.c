@@ -127,14 +127,12 @@ static bool is_about(const struct table *child, const struct reference *referenc
 static void add_child_column(struct sql_text *t, const struct link *l, unsigned i)
 {
     const struct column *own = &l->child->columns[l->reference->columns[i]];
-    uint8_t collation = own->collation;
+    const struct column *by = l->is_mismatch ? own : &l->parent->columns[l->parent_columns[i]];
 
-    if (!l->is_mismatch)
-        collation = l->parent->columns[l->parent_columns[i]].collation;
     sdb__text_name(t, own->name);
-    if (collation == own->collation) return;
+    if (strcmp(column_collation(by), column_collation(own)) == 0) return;
     sdb__text_add(t, " COLLATE ");
-    sdb__text_add(t, sdb__collation_name((enum ordered_text)collation));
+    sdb__text_name(t, column_collation(by));
 }
 
 static void add_parameter(struct sql_text *t, unsigned number)
@@ -349,6 +347,7 @@ static bool is_same(const struct link *l, const struct value *a, const struct va
     for (unsigned i = 0; i < l->reference->count; i++) {
         uint8_t how = l->parent->columns[l->parent_columns[i]].collation;
 
+        if (how == COLLATION_OWN) how = ORDERED_BYTES; /* which its key cannot have */
         if (sdb__value_compare(&a[i], &b[i], (enum ordered_text)how) != 0) return false;
     }
     return true;

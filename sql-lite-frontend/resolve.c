@@ -198,7 +198,7 @@ static void take_collation(struct parse *p, struct expr *x)
     if (!other || sdb__expr_collation(left, &own) == how || own) return;
     x->left = sdb__parse_alloc(p, sizeof *left);
     *x->left = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
-                             .has_collation = true, .at = left->at};
+                             .at = left->at};
 }
 
 static void resolve_within(struct resolver *r, struct expr *x, struct select *core)
@@ -249,10 +249,10 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     }
     sdb__resolve_rows(r->p, x);
     if (r->p->status != SDB_OK) return;
-    sdb__collate_within(r, x);
+    sdb__collate_resolve(r, x);
     truth = sdb__truth_word(x);
     if (x->kind == EXPR_CALL) {
-        if (!x->has_collation && !sdb__ask_plain(r, SDB_CALL, x->name, x->at)) {
+        if (!sdb__ask_plain(r, SDB_CALL, x->name, x->at)) {
             *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
             return;
         }

@@ -105,12 +105,13 @@ void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *c
 /* WINDOW, used or not: what each is made of, and for whoever watches the names in it. */
 void sdb__resolve_windows(struct resolver *r, struct select *core);
 /*
- * Collations of the program's own (collate.c): within an expression whose parts are not resolved
- * yet; of terms that order or group; the key of `of` by a COLLATE.
+ * Collations of the program's own (collate.h): gives a COLLATE its number, if `x` is one; that of
+ * a column; is that of a new column there? SDB_INVALID: no.
  */
-void sdb__collate_within(struct resolver *r, struct expr *x);
-void sdb__collate_items(struct resolver *r, const struct items *items);
-struct expr *sdb__collate_key(struct resolver *r, const struct expr *collate, struct expr *of);
+void sdb__collate_resolve(struct resolver *r, struct expr *x);
+uint8_t sdb__collate_column(struct resolver *r, const struct column *column);
+SDB_MUST_USE sdb_status sdb__collate_judge(const struct schema *schema,
+                                           const struct column *column);
 /* An expression over one table, such as a CHECK, or what a column is set to. */
 void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over);
 /* A select over a table alone, for sdb__resolve_over: its source. */

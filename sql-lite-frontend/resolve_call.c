@@ -22,8 +22,6 @@ static void resolve_window(struct resolver *r, struct expr *x, struct select *co
     x->owner = core;
     core->windowed = true;
     core->may_window = false;
-    sdb__collate_items(r, &x->window->partition);
-    sdb__collate_items(r, &x->window->order);
     sdb__resolve_items(r, &x->window->partition, core);
     sdb__resolve_items(r, &x->window->order, core);
     sdb__resolve_over(r, x->window->from.offset, core);

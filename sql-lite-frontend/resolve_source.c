@@ -60,8 +60,8 @@ static void take_table(struct resolver *r, struct source *source, struct table *
         const struct column *c = &table->columns[i];
 
         source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
-                                           .of_column = (int)i,
-                                           .affinity = c->affinity, .collation = c->collation};
+                                           .of_column = (int)i, .affinity = c->affinity,
+                                           .collation = sdb__collate_column(r, c)};
     }
     source->column_count = table->column_count;
     if (table->without_rowid) return;

@@ -86,8 +86,7 @@ sdb_status sdb__row_key(struct buffer *key, const struct op *from, unsigned widt
     for (unsigned i = 0; i < width; i++) {
         const struct binding *b = &from->bindings[i];
 
-        TRY(sdb__value_ordered(from->eval.run->allocator, key, &b->values[row & b->mask],
-                               (enum ordered_text)collations[i]));
+        TRY(collate_key(from->eval.run, key, &b->values[row & b->mask], collations[i]));
     }
     return SDB_OK;
 }

@@ -133,8 +133,8 @@ void sdb__resolve_between(struct parse *p, struct expr *x)
     struct items bounds = {0};
 
     if (x->kind != EXPR_BINARY || x->op != OP_AND || x->left->op != OP_GE ||
-        x->right->op != OP_LE || x->left->left != x->right->left || x->left->function ||
-        x->right->function || sdb__expr_is_steady(x->left->left, true))
+        x->right->op != OP_LE || x->left->left != x->right->left ||
+        sdb__expr_is_steady(x->left->left, true))
         return;
     bounds = sdb__parse_add(p, bounds, x->left->right, (struct token){0});
     bounds = sdb__parse_add(p, bounds, x->right->right, (struct token){0});

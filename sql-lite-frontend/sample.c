@@ -239,7 +239,7 @@ static bool is_known(void *context, struct expr *x)
 
     if (x->select || x->kind == EXPR_PARAM || x->window) return false;
     if (x->kind == EXPR_COLUMN) return x->source == k->source;
-    if (x->kind != EXPR_CALL) return !x->function;
+    if (x->kind != EXPR_CALL) return !collation_is_own(x->collation);
     return x->function && x->function->scalar && x->function->purity == PURE &&
            sdb__function_own(k->planner->schema->functions, x->name, x->list.count, false,
                              &exists) !=

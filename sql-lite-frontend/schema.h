@@ -36,6 +36,12 @@ struct column {
     struct value missing;  /* that of rows from before the column was added */
 };
 
+static inline const char *column_collation(const struct column *column)
+{
+    return column->collation == COLLATION_OWN
+               ? column->collation_text : sdb__collation_name((enum ordered_text)column->collation);
+}
+
 /* A column of an index. */
 struct part {
     int column; /* of the table; ROWID: its key; EXPRESSION: `expr` over its row */
@@ -150,6 +156,7 @@ struct schema {
     unsigned attached; /* that its connection had when it was read */
     unsigned uses; /* of the connection, and of statements that were planned for it */
     const struct own_function *functions; /* that the connection has of its own */
+    struct collations *collations;        /* likewise */
 };
 
 /* One of a connection's databases; its place among them is its number. */

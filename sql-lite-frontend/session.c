@@ -56,6 +56,7 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
         schema->attached = sql->attached;
     }
     sql->schema->functions = sql->functions;
+    sql->schema->collations = &sql->collations;
     return SDB_OK;
 }
 
@@ -164,7 +165,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (!db || !out_sql) return FAIL(SDB_INVALID, "sdb_sql_open: an argument is NULL");
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
-    sql->allocator = sdb__db_allocator(db);
+    sql->allocator = sql->collations.arena.allocator = sdb__db_allocator(db);
     sql->cache_spill = true;
     sql->random = sdb__random_seed();
     sdb__limits_init(sql->limits);
@@ -193,6 +194,7 @@ void sdb_sql_close(sdb_sql *sql)
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);
     sdb__functions_free(sql);
+    sdb__arena_done(&sql->collations.arena);
     sdb__samples_free(sql->samples, sql->allocator);
     sdb_ids_free(sql->ids);
     sdb__schema_free(sql->schema, sql->allocator);

@@ -80,6 +80,7 @@ struct sdb_sql {
     int64_t changes, total_changes, last_rowid;
     const struct changer *last_changer; /* that has written last in the transaction; NULL: ? */
     struct own_function *functions; /* func_own.c */
+    struct collations collations;
     int running;               /* statements that are within a step */
     uint64_t random;
     sdb_sql_options options;

@@ -47,7 +47,7 @@ sdb_status sdb__sort_append(struct sort_keys *s, struct run *run, const struct b
 
         TRY(sdb__buffer_append(a, &s->made, &group, 1));
         from = s->made.size;
-        TRY(sdb__value_ordered(a, &s->made, v, (enum ordered_text)o->collation));
+        TRY(collate_key(run, &s->made, v, o->collation));
         if (o->descending) sdb__ordered_turn(&s->made, from);
     }
     return SDB_OK;

@@ -27,7 +27,7 @@ sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
         return (sdb_origin){fact->of->schema, fact->of->name, "rowid", "BINARY"};
     of = &fact->of->columns[fact->of_column];
     return (sdb_origin){fact->of->schema, fact->of->name, of->name,
-                        sdb__collation_name((enum ordered_text)of->collation)};
+                        column_collation(of)};
 }
 
 static const struct value *value_at(const sdb_stmt *s, unsigned column)

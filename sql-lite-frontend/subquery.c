@@ -50,8 +50,7 @@ static sdb_status make_key(struct subquery *q, struct eval *e, const struct valu
 
         *out_whole = *out_whole && v.type != VALUE_NULL;
         TRY(sdb__value_apply(&e->texts, (enum affinity)q->affinities[i], &v));
-        TRY(sdb__value_ordered(e->run->allocator, &q->set.key, &v,
-                               (enum ordered_text)q->collations[i]));
+        TRY(collate_key(e->run, &q->set.key, &v, q->collations[i]));
     }
     return SDB_OK;
 }
@@ -115,10 +114,12 @@ static sdb_status may_be_one(struct subquery *q, struct eval *e, const struct va
         alike = true;
         for (unsigned i = 0; i < q->width && alike; i++) {
             struct value x = *values[i], y = row[i];
+            int order;
 
             if (x.type == VALUE_NULL || y.type == VALUE_NULL) continue;
             TRY(sdb__eval_convert(e, (enum affinity)q->affinities[i], &x, &y));
-            alike = sdb__value_compare(&x, &y, (enum ordered_text)q->collations[i]) == 0;
+            TRY(collate_compare(e->run, &x, &y, q->collations[i], &order));
+            alike = order == 0;
         }
     }
     return SDB_OK;

@@ -49,11 +49,7 @@ void sdb__resolve_terms(struct resolver *r, struct select *core, const struct it
         struct expr *plain = i->expr->kind == EXPR_COLLATE ? i->expr->left : i->expr;
         struct expr *x = result_term(r, core, plain, names);
 
-        if (expr_collates(i->expr)) {
-            i->expr = sdb__collate_key(r, i->expr, x ? x : plain);
-            if (!x) sdb__resolve_over(r, i->expr, core);
-            continue;
-        }
+        sdb__collate_resolve(r, i->expr);
         if (x && plain == i->expr)
             i->expr = x;
         else if (x)
@@ -170,12 +166,7 @@ void sdb__resolve_compound_order(struct resolver *r, struct select *select)
         int column = -1;
         int64_t place;
 
-        if (expr_collates(i->expr)) {
-            (void)sdb__collate_key(r, i->expr, x); /* first of all it has to be there */
-            sdb__parse_fail(r->p, SDB_INVALID, x->at, "ORDER BY of a compound: a collation of your "
-                            "own, \"%s\", does not fit: put a SELECT around it", i->expr->name);
-            return;
-        }
+        sdb__collate_resolve(r, i->expr);
         if (is_place(x, &place) && place >= 1 && place <= select->column_count)
             column = (int)place - 1;
         if (column < 0) column = find_in_result(r, x, select);

@@ -181,7 +181,7 @@ void shim_collations_forget(sqlite3 *db)
 
 /* ---- definitions -------------------------------------------------------------------------- */
 
-/* COLLATE name: the text's label. What is no text orders as ever. */
+/* COLLATE name: the text's label. */
 static sdb_status give_label(sdb_call *call)
 {
     struct shim_collation *c = sdb_call_context(call);
@@ -189,13 +189,6 @@ static sdb_status give_label(sdb_call *call)
     const struct met *met;
     uint32_t *digits;
 
-    switch (sdb_arg_type(call, 0)) {
-    case SDB_NULL: return SDB_OK;
-    case SDB_INTEGER: sdb_give_int(call, sdb_arg_int(call, 0)); return SDB_OK;
-    case SDB_REAL: sdb_give_real(call, sdb_arg_real(call, 0)); return SDB_OK;
-    case SDB_BLOB: sdb_give_blob(call, text.data, text.size); return SDB_OK;
-    default: break;
-    }
     met = find(c, (int)text.size, text.data);
     digits = met ? malloc(met->digits * sizeof *digits) : NULL;
     if (!digits) return sdb_call_fail(call, SDB_NOMEM, "out of memory");

@@ -41,6 +41,8 @@ static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, siz
     return s;
 }
 
+enum { ASKED_MOST = 100 }; /* collations, for one statement */
+
 /* Has the program make the collation that a statement failed for. */
 static bool ask_for_collation(sqlite3 *db)
 {
@@ -61,7 +63,7 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     int code;
 
     code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
-    for (int asked = 0; code != SQLITE_OK && asked < 100 && ask_for_collation(db); asked++)
+    for (int asked = 0; code != SQLITE_OK && asked < ASKED_MOST && ask_for_collation(db); asked++)
         code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
     if (code != SQLITE_OK) {
         size_t at = sdb_sql_wrong_at(db->sql);
@@ -141,6 +143,19 @@ static void tell_time(sqlite3_stmt *s)
         (void)db->trace(SQLITE_TRACE_PROFILE, db->trace_context, s, &took);
 }
 
+/* The collation of a column is missed only when the statement runs: then it begins anew. */
+static sdb_status step_asking(sqlite3_stmt *s)
+{
+    sdb_status status = sdb_stmt_step(s->stmt);
+
+    for (int asked = 0; status == SDB_INVALID && !s->has_row && asked < ASKED_MOST; asked++) {
+        (void)shim_note(s->db, status);
+        if (!ask_for_collation(s->db)) break;
+        status = sdb_stmt_step(s->stmt);
+    }
+    return status;
+}
+
 static int step(sqlite3_stmt *s)
 {
     sqlite3 *db = s->db;
@@ -163,7 +178,7 @@ static int step(sqlite3_stmt *s)
         if (done) return SQLITE_DONE;
     }
     db->steps++;
-    status = sdb_stmt_step(s->stmt);
+    status = step_asking(s);
     db->steps--;
     s->has_row = status == SDB_OK;
     s->code = shim_note(db, status == SDB_END ? SDB_OK : status);

@@ -310,23 +310,15 @@ START_TEST(a_collation_is_a_function_that_gives_what_is_compared)
     GIVES("SELECT s AS x FROM w ORDER BY x COLLATE Ends DESC LIMIT 2", "cb;ab");
     GIVES("SELECT count(*) FROM w WHERE n COLLATE ends = '2' AND s COLLATE BINARY < 'c' COLLATE "
           "ends", "1");
-    GIVES("SELECT s COLLATE ends FROM w", "SDB_INVALID: line 1, column 8: COLLATE: a collation of "
-          "your own, \"ends\", does not fit");
+    GIVES("SELECT s COLLATE ends FROM w ORDER BY 1", "aa;ba;ab;cb");
     GIVES("SELECT s FROM w WHERE s COLLATE ends < 'ab' ORDER BY n", "ba;aa");
     GIVES("SELECT s FROM w WHERE 'aa' < s COLLATE ends AND s COLLATE ends BETWEEN 'ba' AND 'ab'",
           "ab;ba");
     GIVES("SELECT count(*) FROM w WHERE s COLLATE ends IN ('ab', 'cb', s || 'x')", "2");
     GIVES("SELECT group_concat(s) OVER (ORDER BY s COLLATE ends) FROM w WHERE n > 2", "aa;aa,cb");
     GIVES("SELECT s, count(*) FROM w GROUP BY s COLLATE ends", "aa|1;ba|1;ab|1;cb|1");
-    GIVES("SELECT max(s COLLATE ends) FROM w",
-          "SDB_INVALID: line 1, column 12: max: a collation of your own, \"ends\", does not fit");
-    GIVES("SELECT s COLLATE ends IN (SELECT 'x') FROM w", "SDB_INVALID: line 1, column 8: "
-          "IN (SELECT …): a collation of your own, \"ends\", does not fit");
-    GIVES("CREATE INDEX i ON w(s COLLATE ends)", "SDB_INVALID: line 1, column 21: there is no "
-          "collation \"ends\" for what is stored: BINARY, NOCASE, RTRIM");
-    GIVES("SELECT s FROM w UNION SELECT 'z' ORDER BY s COLLATE ends", "SDB_INVALID: line 1, column "
-          "43: ORDER BY of a compound: a collation of your own, \"ends\", does not fit: put a "
-          "SELECT around it");
+    GIVES("SELECT max(s COLLATE ends) FROM w WHERE n < 4", "ab");
+    GIVES("SELECT s FROM w UNION SELECT 'z' ORDER BY s COLLATE ends", "aa;ba;ab;cb;z");
 }
 END_TEST
 

@@ -594,6 +594,28 @@ START_TEST(who_may_write_a_blob_is_the_writer)
 }
 END_TEST
 
+static int by_size(void *context, int a_size, const void *a, int b_size, const void *b)
+{
+    (void)context;
+    (void)a;
+    (void)b;
+    return a_size - b_size;
+}
+
+static void make_by_size(void *context, sqlite3 *in, int encoding, const char *name)
+{
+    ck_assert_int_eq(sqlite3_create_collation(in, name, encoding, context, by_size), SQLITE_OK);
+}
+
+START_TEST(the_collation_of_a_column_is_asked_for)
+{
+    ck_assert_int_eq(sqlite3_collation_needed(db, NULL, make_by_size), SQLITE_OK);
+    RUN(db, "CREATE TABLE t(s COLLATE size); INSERT INTO t VALUES('aaa'), ('z'), ('bb')");
+    ck_assert_int_eq(sqlite3_create_collation(db, "size", SQLITE_UTF8, NULL, NULL), SQLITE_OK);
+    ck_assert_str_eq(first(db, "SELECT s FROM t ORDER BY s"), "z");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3");
@@ -621,6 +643,7 @@ int main(void)
     tcase_add_test(cases, no_statement_has_no_values);
     tcase_add_test(cases, a_backup_keeps_its_source_open);
     tcase_add_test(cases, who_may_write_a_blob_is_the_writer);
+    tcase_add_test(cases, the_collation_of_a_column_is_asked_for);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
