@@ -30,10 +30,10 @@ static uint64_t word_of(const void *data, size_t size)
     return size <= HEAD ? head_of(data, size) : sdb__digest(data, size, 0);
 }
 
-/* Where a key's search begins. */
+/* Where a key's search begins. Keys may differ in the word's highest bytes alone. */
 static uint64_t place_of(uint64_t word, size_t size)
 {
-    uint64_t place = (word + size) * UINT64_C(0x9e3779b97f4a7c15);
+    uint64_t place = ((word ^ word >> 32) + size) * UINT64_C(0x9e3779b97f4a7c15);
 
     return place ^ place >> 32;
 }

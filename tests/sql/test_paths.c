@@ -178,6 +178,14 @@ START_TEST(groups_that_come_in_order_are_given_as_they_end)
 }
 END_TEST
 
+START_TEST(keys_that_differ_at_their_end_are_spread)
+{
+    /* in a few slots of a hash they would take minutes */
+    GIVES("SELECT count(*) FROM (SELECT DISTINCT value + (1 << 50) "
+          "FROM generate_series(1, 1000000))", "1000000");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("paths");
@@ -193,6 +201,7 @@ int main(void)
     tcase_add_test(cases, a_statement_may_say_which_index_it_wants);
     tcase_add_test(cases, a_join_tells_a_scan_which_rows_it_wants);
     tcase_add_test(cases, groups_that_come_in_order_are_given_as_they_end);
+    tcase_add_test(cases, keys_that_differ_at_their_end_are_spread);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
