@@ -240,7 +240,7 @@ struct select {
     bool streams;           /* rows come in the order of their groups; the planner's */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
-    bool resolving_group;   /* which sees no rows around it but a trigger's */
+    bool resolving_group;   /* which sees no rows around it */
     bool resolving_idle;    /* terms of ORDER BY that will not be run */
     struct select *outer;   /* around it */
     struct with *of;        /* the name whose rows it makes; NULL: none */

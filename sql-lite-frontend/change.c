@@ -27,6 +27,24 @@ static void tell(const struct changer *c, const struct value *old, const struct 
 }
 
 /*
+ * What subqueries of RETURNING have found of the table is void with each row, but not what those of
+ * ON CONFLICT have. So they have runs of their own, which are counted from the top.
+ */
+static sdb_status return_row(struct changer *c, struct rowlist *returned)
+{
+    struct eval *e = &c->writer->eval;
+    const uint64_t runs = e->run->runs;
+    const struct value *value;
+    sdb_status status = SDB_OK;
+
+    if (c->returns_own) e->run->runs = UINT64_MAX - c->returns++;
+    for (unsigned i = 0; status == SDB_OK && i < c->returning->result.count; i++)
+        status = sdb__code_value(c->returned[i], e, &value);
+    e->run->runs = runs;
+    return status == SDB_OK ? sdb__rowlist_add(returned, e->run, c->result, 0) : status;
+}
+
+/*
  * Counts a row, keeps what RETURNING says of it, and does what triggers and foreign keys do after
  * it. `old`, `row`: as sdb__references_note has them.
  */
@@ -34,16 +52,12 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
                            struct rowlist *returned)
 {
     struct writer *w = c->writer;
-    const struct value *value;
     bool ignored;
 
     w->eval.run->changes++;
     tell(c, old, row);
     TRY(sdb__references_note(w->references, old, row));
-    if (c->returns_own) w->eval.run->runs++; /* what its subqueries have found has changed */
-    for (unsigned i = 0; c->returning && i < c->returning->result.count; i++)
-        TRY(sdb__code_value(c->returned[i], &w->eval, &value));
-    if (c->returning) TRY(sdb__rowlist_add(returned, w->eval.run, c->result, 0));
+    if (c->returning) TRY(return_row(c, returned));
     return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
 }
 

@@ -25,6 +25,7 @@ struct changer {
     struct cells *cells;
     struct select *returning;
     bool returns_own;       /* a SELECT in it reads the table that is changed */
+    uint64_t returns;       /* how often it was computed then */
     struct code **returned;
     struct binding *result; /* what they compute */
     /* ON CONFLICT DO UPDATE */

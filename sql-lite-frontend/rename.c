@@ -103,7 +103,7 @@ static sdb_status look_at_view(struct renaming *r, struct watcher *w, const stru
 {
     struct parse own;
     struct resolver resolver = {.p = &own, .schema = r->stmt->sql->schema, .watch = &w->watching,
-                                .only = resolver_only(view->database)};
+                                .only = resolver_only(view->database), .within = view->name};
     size_t size;
 
     TRY(sdb__parse_statement(&r->stmt->arena, view->text, strlen(view->text), &own, &size));

@@ -4,6 +4,7 @@
  *
  * Idea: "c" is a text while the table has no column c. An index whose entries were made of that
  *   text would be wrong once there is one, so its definition is written anew with 'c'.
+ *   One that says rowid, true or false stands in the way of a column of that name.
  * Not here: views, triggers and the table's own rules, which mean the column from then on.
  */
 #include <string.h>
@@ -21,7 +22,7 @@ static bool look(void *context, struct expr *x)
 {
     struct search *s = context;
 
-    if (x->kind == EXPR_NAME && x->quoted && x->at >= s->from &&
+    if (x->kind == EXPR_NAME && x->at >= s->from &&
         (!s->found || x->at < s->found->at) && sdb__name_compare(x->name, s->name) == 0)
         s->found = x;
     return true;
@@ -68,12 +69,20 @@ static sdb_status write_anew(struct sdb_stmt *stmt, const struct index *index, c
     return sdb__schema_put(stmt->sql->databases[database].db, stmt->run.txns[database], &entry);
 }
 
+static bool is_text_always(const struct index *index, const char *name)
+{
+    const struct expr *x = find_next(index, name, 0);
+
+    while (x && x->quoted) x = find_next(index, name, x->at + 1);
+    return !x && !sdb__name_is_rowid(name);
+}
+
 sdb_status sdb__rename_texts(struct sdb_stmt *stmt, const struct table *table, const char *name)
 {
     if (sdb__table_column(table, name) >= 0) return SDB_OK;
     for (const struct index *i = table->indexes; i; i = i->next) {
         if (!find_next(i, name, 0)) continue;
-        if (sdb__name_is_rowid(name)) return sdb__rename_refuse("index", i->name, name);
+        if (!is_text_always(i, name)) return sdb__rename_refuse("index", i->name, name);
         TRY(write_anew(stmt, i, name));
     }
     return sdb__session_schema(stmt->sql, stmt->run.txns);

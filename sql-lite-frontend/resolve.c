@@ -154,7 +154,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
 {
     bool truth = sdb__name_compare(x->name, "true") == 0;
 
-    for (struct select *s = core; s; s = s->resolving_group ? r->row : s->outer) {
+    for (struct select *s = core; s; s = s->resolving_group ? NULL : s->outer) {
         unsigned count = find_column(r, x, s, false);
 
         if (count > 1)
@@ -430,7 +430,7 @@ static void resolve_core(struct resolver *r, struct select *core)
         sdb__resolve_items(r, &s->args, core);
     }
     resolve_expr(r, core->where, core);
-    core->resolving_group = true;
+    core->resolving_group = !resolver_is_stored(r);
     sdb__resolve_terms(r, core, &core->group, false);
     core->resolving_group = false;
     core->may_aggregate = true;

@@ -44,6 +44,12 @@ struct resolver {
     struct select *row; /* of a trigger: new and old, which all that it does may name */
 };
 
+/* Is the text a view's or a trigger's? What files may have in those is never refused later. */
+static inline bool resolver_is_stored(const struct resolver *r)
+{
+    return r->within != NULL;
+}
+
 /* For what stands in a table's definition: nobody watches that, or is asked. */
 static inline struct resolver resolver_aside(const struct resolver *r)
 {

@@ -33,6 +33,7 @@ static void resolve_window(struct resolver *r, struct expr *x, struct select *co
 
 void sdb__resolve_windows(struct resolver *r, struct select *core)
 {
+    if (resolver_is_stored(r) && !r->watch) return;
     for (const struct window *w = core->windows; w && r->p->status == SDB_OK; w = w->next) {
         const struct window *whole = sdb__window_whole(r->p, w, core, 0);
 

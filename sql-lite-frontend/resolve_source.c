@@ -84,9 +84,17 @@ static void take_facts(struct resolver *r, struct source *source, const struct f
     if (!source_is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
 }
 
-/* INDEXED BY names one of the table's. */
-static void find_index(struct resolver *r, const struct source *source, const struct table *table)
+/* INDEXED BY names one of the table's; or its own key, which is to say NOT INDEXED. */
+static void find_index(struct resolver *r, struct source *source, const struct table *table)
 {
+    const char *key =
+        table->without_rowid ? sdb__constraint_name(r->p, table, table->key_number) : NULL;
+
+    if (key && sdb__name_compare(key, source->indexed_by) == 0) {
+        source->indexed_by = NULL;
+        source->not_indexed = true;
+        return;
+    }
     for (const struct index *i = table->indexes; i; i = i->next)
         if (sdb__name_compare(i->name, source->indexed_by) == 0) return;
     sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",
@@ -132,7 +140,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             return;
         }
         if (!table && !source->select) {
-            sdb__watch_miss(r);
+            if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
             sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no table \"%s%s%s\"",
                             source->schema ? source->schema : "", source->schema ? "." : "",
                             source->name);

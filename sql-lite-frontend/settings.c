@@ -301,9 +301,8 @@ struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
                                    *(const bool *)((const char *)sql + toggle->at));
     if (is_limit(name))
         return sdb__catalog_number(p, "soft_heap_limit", (int64_t)limit_of(sql, pragma->expr));
-    if (!pragma->expr && sdb__name_compare(name, "schema_version") == 0)
-        return sdb__catalog_number(p, "schema_version",
-                                   (int64_t)sql->schema->versions[DATABASE_MAIN]);
+    if (!pragma->expr && place < DATABASES_MOST && sdb__name_compare(name, "schema_version") == 0)
+        return sdb__catalog_number(p, "schema_version", (int64_t)sql->schema->versions[place]);
     if (!pragma->expr && sdb__name_compare(name, "encoding") == 0)
         return sdb__catalog_text(p, "encoding", "UTF-8");
     if (sdb__name_compare(name, "journal_mode") == 0) /* whatever is asked for */

@@ -77,16 +77,19 @@ static bool tells_all_apart(const struct select *core, const struct expr *x)
     return x->source == s->number && (s->columns[x->column].hidden || x->column == s->table->rowid);
 }
 
-static bool is_no_window(void *context, struct expr *x)
+static bool is_idle(void *context, struct expr *x)
 {
-    (void)context;
-    return !x->window;
+    const struct select *core = context;
+
+    if (x->window) return false;
+    if (!core->aggregates || x->kind != EXPR_CALL || x->list.count != 1) return true;
+    return sdb__name_compare(x->name, "min") != 0 && sdb__name_compare(x->name, "max") != 0;
 }
 
-/* Windows are worked out for all rows, whoever asks for them. */
-static bool has_window(const struct item *terms)
+/* Windows are worked out whoever asks for them; min() and max() choose the row of bare columns. */
+static bool has_effect(struct select *core, const struct item *terms)
 {
-    while (terms && sdb__expr_walk(terms->expr, is_no_window, NULL)) terms = terms->next;
+    while (terms && sdb__expr_walk(terms->expr, is_idle, core)) terms = terms->next;
     return terms != NULL;
 }
 
@@ -109,7 +112,7 @@ void sdb__resolve_order(struct resolver *r, struct select *core)
 
     sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
     core->order = (struct items){0};
-    while (rest && (!is_decided || has_window(rest)) && r->p->status == SDB_OK) {
+    while (rest && (!is_decided || has_effect(core, rest)) && r->p->status == SDB_OK) {
         const struct items one = {rest, rest, 1};
 
         rest = rest->next;

@@ -208,6 +208,27 @@ START_TEST(a_text_in_double_quotes_stays_one_in_an_index)
 }
 END_TEST
 
+START_TEST(no_column_takes_a_word_from_an_index)
+{
+    DO("CREATE INDEX late ON t(c) WHERE rowid > 1 AND true");
+    BALKS("ALTER TABLE t ADD rowid", "index \"late\"");
+    BALKS("ALTER TABLE t RENAME up TO 'true'", "index \"late\"");
+}
+END_TEST
+
+START_TEST(each_database_tells_the_version_of_its_own_schema)
+{
+    GIVES("ATTACH ':memory:' AS other; PRAGMA other.schema_version", "0");
+}
+END_TEST
+
+START_TEST(a_view_may_group_by_an_outer_column)
+{
+    DO("CREATE VIEW v AS SELECT (SELECT 7 FROM child GROUP BY x > b) FROM t");
+    GIVES("ALTER TABLE t RENAME b TO d; SELECT * FROM v", "7;7");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -227,6 +248,9 @@ int main(void)
     tcase_add_test(cases, a_column_that_a_trigger_only_writes_can_be_dropped);
     tcase_add_test(cases, a_window_that_nobody_uses_follows);
     tcase_add_test(cases, a_text_in_double_quotes_stays_one_in_an_index);
+    tcase_add_test(cases, no_column_takes_a_word_from_an_index);
+    tcase_add_test(cases, each_database_tells_the_version_of_its_own_schema);
+    tcase_add_test(cases, a_view_may_group_by_an_outer_column);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

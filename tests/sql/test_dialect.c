@@ -515,6 +515,20 @@ START_TEST(a_setting_is_a_table_too)
 }
 END_TEST
 
+START_TEST(an_order_of_one_row_chooses_its_bare_columns)
+{
+    GIVES("SELECT value, count(*) FROM json_each('[2,3,1]') ORDER BY max(value)", "3|3");
+}
+END_TEST
+
+START_TEST(returning_does_not_change_what_is_stored)
+{
+    DO("CREATE TABLE score(n UNIQUE); INSERT INTO score VALUES (1), (2), (3)");
+    GIVES("INSERT INTO score VALUES (1), (2) ON CONFLICT DO UPDATE SET n = n + (SELECT max(n) "
+          "FROM score) RETURNING n, (SELECT sum(n) FROM score)", "4|9;5|12");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -559,6 +573,8 @@ int main(void)
     tcase_add_test(cases, returning_sees_the_table_as_each_row_leaves_it);
     tcase_add_test(cases, a_default_is_looked_at_only_where_it_is_needed);
     tcase_add_test(cases, a_setting_is_a_table_too);
+    tcase_add_test(cases, an_order_of_one_row_chooses_its_bare_columns);
+    tcase_add_test(cases, returning_does_not_change_what_is_stored);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -178,6 +178,14 @@ START_TEST(groups_that_come_in_order_are_given_as_they_end)
 }
 END_TEST
 
+START_TEST(the_key_of_a_table_can_be_asked_for_by_name)
+{
+    DO("CREATE TABLE w(a PRIMARY KEY, b UNIQUE, UNIQUE(a)) WITHOUT ROWID;"
+       "INSERT INTO w VALUES (1, 9), (2, 8)");
+    GIVES("SELECT a FROM w INDEXED BY sqlite_autoindex_w_1 WHERE b > 0", "1;2");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("paths");
@@ -193,6 +201,7 @@ int main(void)
     tcase_add_test(cases, a_statement_may_say_which_index_it_wants);
     tcase_add_test(cases, a_join_tells_a_scan_which_rows_it_wants);
     tcase_add_test(cases, groups_that_come_in_order_are_given_as_they_end);
+    tcase_add_test(cases, the_key_of_a_table_can_be_asked_for_by_name);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
