@@ -13,6 +13,8 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/pager/superblock.h"
+#include "index/kv/above.h"
 #include "sql-lite-frontend/function.h"
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/references.h"
@@ -221,6 +223,15 @@ sdb_status sdb__ddl_judge_standard(const struct column *c)
     return SDB_OK;
 }
 
+/* Would it have other indexes, or other names for them, if its key were counted last? */
+static bool counts_key(const struct table *table)
+{
+    unsigned count = 0;
+
+    for (const struct index *i = table->indexes; i; i = i->next) count++;
+    return table->without_rowid && (table->twin || table->key_number <= count);
+}
+
 static bool has_rules(const struct table *table)
 {
     for (unsigned i = 0; i < table->column_count; i++)
@@ -256,6 +267,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     for (unsigned i = 0; i < table->column_count; i++)
         TRY(sdb__ddl_judge_standard(&table->columns[i]));
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
+    if (counts_key(table))
+        TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));
     if (table->autoincrement)

@@ -29,9 +29,10 @@ enum {
     FEATURE_DICTIONARIES = 8, /* pages may be packed with dictionaries, which the catalog has */
     FEATURE_DENSE = 16,       /* packed pages may be packed in their dense form */
     FEATURE_LSM = 32,         /* keyspaces may be log-structured merge trees */
+    FEATURE_SQL_KEYS = 64,    /* keys of tables WITHOUT ROWID may count among their indexes */
     /* those that this library knows */
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
-                          FEATURE_DENSE | FEATURE_LSM,
+                          FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536

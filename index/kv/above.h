@@ -16,6 +16,12 @@ unsigned sdb__db_count_sql(sdb_db *db, int change);
 /* Counts a statement that one of them did not have to plan, for sdb_stat. */
 void sdb__db_count_plan(sdb_db *db);
 
+/*
+ * From now on only those who know `feature` (engine/pager/superblock.h) open the file: for what
+ * the log does not show to be new. The first time that takes a checkpoint.
+ */
+SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
+
 /* Pages that were asked for since it was opened, by whomever. */
 uint64_t sdb__db_pages(const sdb_db *db);
 

@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "index/kv/lsm.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
@@ -155,6 +156,21 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
     atomic_store(&db->last_checkpoint_ms, (sdb__clock_now_ns() - begun) / 1000000);
     status = sdb__pager_shrink_file(db->pager);
     return name || kind == CHECKPOINT_PLAIN ? SDB_OK : status;
+}
+
+sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
+{
+    bool has;
+
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    has = sdb__pager_superblock(db->pager)->features & feature;
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    if (has || db->readonly) return SDB_OK;
+    (void)pthread_mutex_lock(&db->commit_lock);
+    sdb__pager_need_feature(db->pager, feature);
+    db->changed = true;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return sdb__db_checkpoint(db, false);
 }
 
 /* Bytes of log that a crash now would replay. */

@@ -64,4 +64,19 @@ static const char golden_sql[] __attribute__((unused)) =
     "(9223372036854775807, '', -0.125); DELETE FROM t WHERE id = 5;"
     "INSERT INTO w VALUES(1, 'x', 300), (2, 'x', 'y'), (1, 'a', 70000);";
 
+/*
+ * What makes keys2.sdb. keys1.sdb cannot be made again: it has the same in the older form, and
+ *
+ *     CREATE TABLE word(a, b DEFAULT (a));
+ *     CREATE VIEW far AS SELECT x FROM other.t;
+ *     CREATE VIEW idle AS SELECT 7 WINDOW w AS (absent);
+ *     CREATE TRIGGER r AFTER INSERT ON word BEGIN
+ *       UPDATE word SET a = (SELECT 8 GROUP BY a); END;
+ */
+static const char golden_keys[] __attribute__((unused)) =
+    "CREATE TABLE early(a PRIMARY KEY, b UNIQUE, c UNIQUE, d) WITHOUT ROWID;"
+    "CREATE TABLE twin(a, b UNIQUE, c, UNIQUE(a), UNIQUE(c), PRIMARY KEY(a)) WITHOUT ROWID;"
+    "INSERT INTO early VALUES(1, 2, 3, 0), (4, 5, 6, 0);"
+    "INSERT INTO twin SELECT a, b, c FROM early;";
+
 #endif

@@ -270,14 +270,14 @@ static void make_expiring(const char *path, const char *copy, sdb_options option
     need(sdb_close(db));
 }
 
-static void make_sql(const char *path, sdb_options options)
+static void make_sql(const char *path, const char *text, sdb_options options)
 {
     sdb_sql *sql;
     sdb_db *db;
 
     need(sdb_open(path, &options, &db));
     need(sdb_sql_open(db, NULL, &sql));
-    need(sdb_sql_exec(sql, golden_sql, NULL, NULL));
+    need(sdb_sql_exec(sql, text, NULL, NULL));
     sdb_sql_close(sql);
     need(sdb_close(db));
 }
@@ -313,6 +313,8 @@ int main(int count, char **arguments)
     (void)snprintf(copy, sizeof copy, "%s/expiry1.log", arguments[1]);
     if (!is_there(path)) make_expiring(path, copy, options);
     (void)snprintf(path, sizeof path, "%s/sql1.sdb", arguments[1]);
-    if (!is_there(path)) make_sql(path, options);
+    if (!is_there(path)) make_sql(path, golden_sql, options);
+    (void)snprintf(path, sizeof path, "%s/keys2.sdb", arguments[1]);
+    if (!is_there(path)) make_sql(path, golden_keys, options);
     return 0;
 }

@@ -4,6 +4,7 @@
  * where the format says.
  */
 #include "tests/golden/golden_content.h"
+#include "tests/golden/golden_file.h"
 #include "tests/kv/kv_fixture.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -18,39 +19,6 @@
 #include "index/kv/lsm.h"
 #include "index/kv/ops.h"
 #include "wal/wal_format.h"
-
-enum { ROOM = 256 * 1024 };
-
-/* Reads a golden file whole; its size. */
-static size_t read_golden(const char *name, uint8_t *to)
-{
-    const char *top = getenv("srcdir");
-    char path[512];
-    size_t size;
-    FILE *file;
-
-    (void)snprintf(path, sizeof path, "%s/tests/golden/%s", top ? top : ".", name);
-    file = fopen(path, "rb");
-    ck_assert_msg(file != NULL, "%s is missing", path);
-    size = fread(to, 1, ROOM, file);
-    (void)fclose(file);
-    ck_assert_uint_gt(size, 0);
-    ck_assert_uint_lt(size, ROOM);
-    return size;
-}
-
-/* Writes a file on a disk. */
-static void place(struct io *io, const char *name, const uint8_t *bytes, size_t size)
-{
-    struct io_file *file;
-    struct io_queue *queue;
-
-    OK(sdb__io_open(io, name, IO_OPEN_WRITE | IO_OPEN_CREATE, &file));
-    OK(sdb__io_queue_new(io, 1, &queue));
-    OK(sdb__io_write(queue, file, bytes, size, 0));
-    sdb__io_queue_free(queue);
-    sdb__io_close(file);
-}
 
 /* The next keys of a cursor are the numbers. */
 static void expect_numbers(sdb_cursor *cursor)
