@@ -145,6 +145,7 @@ struct source {
     bool lateral;               /* a select that sees the rows of those before it */
     uint8_t join;               /* enum join_kind */
     bool natural, not_indexed;
+    bool insists; /* on `indexed_by`: the table is not read in its place */
     const char *indexed_by;
     struct expr *on;
     struct items using;         /* names */

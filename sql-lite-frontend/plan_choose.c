@@ -71,18 +71,6 @@ int sdb__from_column(const struct expr *x, const struct source *source)
                                                                                  : x->column;
 }
 
-/* a < b, seen from b */
-static enum expr_op turned(enum expr_op op)
-{
-    switch (op) {
-    case OP_LT: return OP_GT;
-    case OP_LE: return OP_GE;
-    case OP_GT: return OP_LT;
-    case OP_GE: return OP_LE;
-    default: return op;
-    }
-}
-
 /* Would the column's values be compared as they are, and the other side take its affinity? */
 static bool keeps_column(const struct expr *column, const struct expr *other)
 {
@@ -131,14 +119,6 @@ static const struct expr *known_side(const struct from *f, const struct term *te
 
 /* ---- choosing ----------------------------------------------------------------------------- */
 
-/* WHERE does not lead to rows on the right of a LEFT JOIN: that there are none counts, too. */
-static bool may_lead(const struct from *f, const struct term *term, unsigned i)
-{
-    return !term->done &&
-           (term->only == (int)i ||
-            (!(f->sources[i]->join & JOIN_LEFT) && (int)i > f->last_right && term->only < 0));
-}
-
 /* What the terms say of column `column`: equality, or bounds and a pattern. */
 static void look_at_part(const struct from *f, unsigned i, const struct part *part,
                          struct choice *c, bool *out_equal)
@@ -151,7 +131,7 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
     for (unsigned t = 0; t < f->term_count && !*out_equal; t++) {
         const struct expr *known, *matched = sdb__from_matched(f->terms[t].expr);
 
-        if (!may_lead(f, &f->terms[t], i)) continue;
+        if (!term_may_lead(f, &f->terms[t], i)) continue;
         if (matched && !c->pattern && (collation == ORDERED_BYTES || collation == ORDERED_NOCASE) &&
             is_part(matched, f->sources[i], column, own)) {
             c->pattern = sdb__from_pattern(f->planner, f->terms[t].expr);
@@ -179,47 +159,16 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
     c->pattern = NULL;
 }
 
-/* What x IS NOT NULL is about; NULL: it is something else. */
-static const struct expr *not_null(const struct expr *x)
-{
-    if (x->kind == EXPR_UNARY && x->op == OP_NOT_NULL) return x->left;
-    return x->kind == EXPR_BINARY && x->op == OP_IS_NOT && x->right->kind == EXPR_VALUE &&
-                   x->right->value.type == VALUE_NULL ? x->left : NULL;
-}
-
-/* Is something that was compared never nothing? */
-static bool compares(const struct expr *term, const struct expr *x)
-{
-    if (term->kind == EXPR_IN) return sdb__expr_same(term->left, x);
-    return term->kind == EXPR_BINARY && term->op >= OP_EQ && term->op <= OP_GE &&
-           (sdb__expr_same(term->left, x) || sdb__expr_same(term->right, x));
-}
-
-/* Do the terms say what the WHERE of a partial index does, so that it has all rows they want? */
-static bool is_said(const struct from *f, unsigned i, const struct expr *where)
-{
-    const struct expr *something = not_null(where);
-
-    if (where->kind == EXPR_BINARY && where->op == OP_AND)
-        return is_said(f, i, where->left) && is_said(f, i, where->right);
-    for (unsigned t = 0; t < f->term_count; t++)
-        if (may_lead(f, &f->terms[t], i) &&
-            (sdb__expr_same(f->terms[t].expr, where) ||
-             (something && compares(f->terms[t].expr, something))))
-            return true;
-    return false;
-}
-
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index)
 {
     const struct source *source = f->sources[i];
-    const struct expr *where;
+    struct expr *where;
 
     if (source->indexed_by && (!index || sdb__name_compare(index->name, source->indexed_by) != 0))
         return false;
     if (!index) return true;
     where = index->where ? over_source(f, source, index->where) : NULL;
-    return !source->not_indexed && (!index->where || (where && is_said(f, i, where)));
+    return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
 }
 
 /* What the terms say of the parts of a key behind those that are skipped. False: nothing. */
@@ -294,7 +243,7 @@ bool sdb__from_equation(const struct from *f, const struct term *term, unsigned 
 {
     struct expr *x = term->expr;
 
-    if (x->kind != EXPR_BINARY || x->op != OP_EQ || x->function || !may_lead(f, term, i))
+    if (x->kind != EXPR_BINARY || x->op != OP_EQ || x->function || !term_may_lead(f, term, i))
         return false;
     if (term->only >= 0 && term->only != (int)i) return false;
     for (int side = 0; side < 2; side++) {

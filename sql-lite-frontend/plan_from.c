@@ -413,6 +413,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
                             "the ON of an outer join names a table that stands behind it");
     if (f.count > 2) sdb__from_conclude(&f);
+    sdb__from_judge_indexed(&f, core);
     once = take_terms(&f, SOURCES_MOST, 0, true, &none, &count);
     if (!once) return NULL;
     if (!f.count) return build_gate(&f, sdb__op_one(planner), once, count);

@@ -108,6 +108,33 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
                      struct expr **out_mine);
 /* The column that an expression is, of a source; below ROWID: it is none. */
 int sdb__from_column(const struct expr *x, const struct source *source);
+
+/* a < b, seen from b */
+static inline enum expr_op turned(enum expr_op op)
+{
+    switch (op) {
+    case OP_LT: return OP_GT;
+    case OP_LE: return OP_GE;
+    case OP_GT: return OP_LT;
+    case OP_GE: return OP_LE;
+    default: return op;
+    }
+}
+
+/* WHERE does not lead to rows on the right of a LEFT JOIN: that there are none counts, too. */
+static inline bool term_may_lead(const struct from *f, const struct term *term, unsigned i)
+{
+    return !term->done &&
+           (term->only == (int)i ||
+            (!(f->sources[i]->join & JOIN_LEFT) && (int)i > f->last_right && term->only < 0));
+}
+
+/* x = 1 OR x = 2: x IN (1, 2), which may lead to rows, and is sooner tried. Others stay. */
+struct expr *sdb__from_as_list(struct parse *p, struct expr *x);
+/* Is `where` true of all rows of source `i` that the terms want (plan_partial.c)? */
+bool sdb__from_says(const struct from *f, unsigned i, struct expr *where);
+/* Has the statement fail if it is INDEXED BY an index that may lack some. */
+void sdb__from_judge_indexed(const struct from *f, const struct select *core);
 /* May an index be used (NULL: the table's key), and has it all wanted rows of source `i`? */
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index);
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */

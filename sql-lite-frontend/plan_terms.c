@@ -117,8 +117,7 @@ static bool add_listed(struct parse *p, struct expr *x, const struct expr **colu
     return true;
 }
 
-/* x = 1 OR x = 2: x IN (1, 2), which may lead to rows, and is sooner tried. */
-static struct expr *as_list(struct parse *p, struct expr *x)
+struct expr *sdb__from_as_list(struct parse *p, struct expr *x)
 {
     const struct expr *column = NULL;
     struct items list = {0};
@@ -142,7 +141,7 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
         sdb__from_say(f, x->right, only);
         return;
     }
-    x = as_list(f->planner->p, x);
+    x = sdb__from_as_list(f->planner->p, x);
     if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) add_said(f, x, only);
     terms = f->terms;
     if (f->term_count == f->capacity) {

@@ -95,6 +95,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
         source->not_indexed = true;
         return;
     }
+    source->insists = !resolver_is_stored(r);
     for (const struct index *i = table->indexes; i; i = i->next)
         if (sdb__name_compare(i->name, source->indexed_by) == 0) return;
     sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",

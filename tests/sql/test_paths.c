@@ -186,6 +186,46 @@ START_TEST(the_key_of_a_table_can_be_asked_for_by_name)
 }
 END_TEST
 
+static const struct fit {
+    const char *index, *query;
+    bool fits;
+} fits[] = {
+    {"b > 1", "1 < b", true},
+    {"b ISNULL", "likely(b IS NULL)", true},
+    {"b > 1", "coalesce(b > 1, 1)", false},
+    {"b > 1", "iif(b > 1, 0, 1)", false},
+    {"b > 1", "1 > b", false},
+    {"b = 1 OR b = 2", "b = 1 OR b = 2", true},
+    {"b = 1 OR a = 2", "a = 2", true},
+    {"b = 1 AND a = 2", "a = 2", false},
+    {"b NOT NULL", "-b + 1 NOT IN (0, 7)", true},
+    {"b NOT NULL", "b NOT IN (SELECT 1 WHERE 0)", false},
+    {"b NOT NULL", "b IS NOT 1", false},
+    {"b NOT NULL", "b OR a", false},
+};
+
+START_TEST(a_partial_index_that_is_asked_for_has_to_fit)
+{
+    char text[200];
+
+    DO("CREATE TABLE t(a, b)");
+    (void)snprintf(text, sizeof text, "CREATE INDEX i ON t(a) WHERE %s;"
+                   "EXPLAIN SELECT * FROM t INDEXED BY i WHERE %s", fits[_i].index, fits[_i].query);
+    HAS(sql_rows(sql, text), fits[_i].fits ? "INDEX i" : "no query solution");
+}
+END_TEST
+
+START_TEST(it_fits_a_left_join_only_if_that_has_to_find_a_row)
+{
+    DO("CREATE TABLE t(a, b); CREATE INDEX i ON t(a) WHERE b IS NULL;"
+       "INSERT INTO t VALUES (1, NULL), (2, 2)");
+    BALKS("SELECT 1 FROM t u LEFT JOIN t INDEXED BY i USING (a) WHERE t.b IS NULL", "may lack");
+    GIVES("SELECT a FROM t u LEFT JOIN t INDEXED BY i USING (a) WHERE t.b IS NULL AND t.a", "1");
+    GIVES("SELECT count(*) FROM t INDEXED BY i", "2");
+    GIVES("CREATE VIEW v AS SELECT a FROM t INDEXED BY i; SELECT * FROM v", "1;2");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("paths");
@@ -202,6 +242,9 @@ int main(void)
     tcase_add_test(cases, a_join_tells_a_scan_which_rows_it_wants);
     tcase_add_test(cases, groups_that_come_in_order_are_given_as_they_end);
     tcase_add_test(cases, the_key_of_a_table_can_be_asked_for_by_name);
+    tcase_add_loop_test(cases, a_partial_index_that_is_asked_for_has_to_fit, 0,
+                        sizeof fits / sizeof *fits);
+    tcase_add_test(cases, it_fits_a_left_join_only_if_that_has_to_find_a_row);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
