@@ -11,6 +11,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/changer.h"
+#include "sql-lite-frontend/quota.h"
 #include "sql-lite-frontend/session.h"
 #include "sql-lite-frontend/spool.h"
 
@@ -54,6 +55,7 @@ static sdb_status note_row(struct changer *c, const struct value *old, const str
     struct writer *w = c->writer;
     bool ignored;
 
+    if (w->eval.run->quota) TRY(sdb__quota_judge(w->eval.run));
     w->eval.run->changes++;
     tell(c, old, row);
     TRY(sdb__references_note(w->references, old, row));

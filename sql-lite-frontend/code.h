@@ -57,6 +57,7 @@ struct run {
     bool ignored;                 /* a trigger has said that the row is to be left alone */
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */
+    const struct quota *quota;    /* NULL: it may write as much as it likes */
 };
 
 /* May it have a text or blob of that size? SDB_LIMIT: no. */

@@ -60,6 +60,7 @@ struct sdb_sql {
     struct doubt *doubts;      /* foreign keys that may not hold */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
     bool cache_spill;          /* changes beyond that go to the file before the commit */
+    bool has_quota;            /* one of its databases was given a `pages_most` */
     bool references;           /* PRAGMA foreign_keys */
     unsigned settings;         /* raised when a statement has to be planned anew */
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */

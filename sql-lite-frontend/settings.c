@@ -15,6 +15,7 @@
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/quota.h"
 #include "sql-lite-frontend/rowsource.h"
 
 /* ---- switches ----------------------------------------------------------------------------- */
@@ -200,7 +201,7 @@ static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma
     return SDB_OK;
 }
 
-/* ---- memory ------------------------------------------------------------------------------- */
+/* ---- memory and room ---------------------------------------------------------------------- */
 
 static bool is_limit(const char *name)
 {
@@ -223,6 +224,19 @@ static void set_cache(struct sdb_sql *sql, const struct expr *x)
     sql->cache_size = size > INT32_MAX || size < -INT32_MAX ? 0 : size;
 }
 
+static sdb_status set_quota(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int64_t wanted = number_of(pragma->expr, 0);
+    int place = place_of(sql, pragma);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    if (wanted < 1) return SDB_OK;
+    sql->databases[place].pages_most = sdb__quota_pages(&sql->databases[place], wanted);
+    sql->has_quota = true;
+    sql->settings++; /* so this statement is planned anew, and tells what was set */
+    return SDB_OK;
+}
+
 sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
 {
     const struct toggle *toggle = find_toggle(pragma->name);
@@ -231,6 +245,7 @@ sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
     if (sdb__name_compare(pragma->name, "wal_checkpoint") == 0) return checkpoint(sql, pragma);
     if (!pragma->expr) return SDB_OK;
     if (sdb__name_compare(pragma->name, "synchronous") == 0) return set_level(sql, pragma);
+    if (sdb__name_compare(pragma->name, "max_page_count") == 0) return set_quota(sql, pragma);
     if (sdb__session_keeps(pragma)) return keep_setting(sql, pragma);
     if (sdb__name_compare(pragma->name, "cache_size") == 0) set_cache(sql, pragma->expr);
     if (is_limit(pragma->name)) sql->options.memory_bytes = limit_of(sql, pragma->expr);
@@ -272,10 +287,14 @@ static bool find_figure(sdb_db *db, const char *name, int64_t *out)
     static const char *const names[] = {"page_size", "page_count", "freelist_count", "cache_size",
                                         "auto_vacuum"};
     sdb_stats s = {.size = sizeof s};
+    uint64_t content_bytes;
     size_t i = 0;
 
     while (i < 5 && sdb__name_compare(name, names[i]) != 0) i++;
     if (i == 5 || !db || sdb_stat(db, &s) != SDB_OK) return false;
+    content_bytes = sdb__db_content_pages(db, 0) * s.page_size; /* some may be in the cache only */
+    if (s.used_bytes < content_bytes) s.used_bytes = content_bytes;
+    if (s.file_bytes < s.used_bytes) s.file_bytes = s.used_bytes;
     switch (i) {
     case 0: *out = s.page_size; break;
     case 1: *out = (int64_t)(s.file_bytes / s.page_size); break;
@@ -303,6 +322,9 @@ struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
         return sdb__catalog_number(p, "soft_heap_limit", (int64_t)limit_of(sql, pragma->expr));
     if (!pragma->expr && place < DATABASES_MOST && sdb__name_compare(name, "schema_version") == 0)
         return sdb__catalog_number(p, "schema_version", (int64_t)sql->schema->versions[place]);
+    if (place < DATABASES_MOST && sdb__name_compare(name, "max_page_count") == 0)
+        return sdb__catalog_number(p, "max_page_count",
+                                   sdb__quota_pages(&sql->databases[place], 0));
     if (!pragma->expr && sdb__name_compare(name, "encoding") == 0)
         return sdb__catalog_text(p, "encoding", "UTF-8");
     if (sdb__name_compare(name, "journal_mode") == 0) /* whatever is asked for */
@@ -348,6 +370,7 @@ static const struct row_function told[] = {
     TOLD(18, "synchronous"),
     TOLD(19, "user_version"),
     TOLD(20, "writable_schema"),
+    TOLD(21, "max_page_count"),
 };
 
 /* What the PRAGMA would answer now, of database main, and the number of that one row. */

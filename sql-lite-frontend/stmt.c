@@ -18,6 +18,7 @@
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/changer.h"
+#include "sql-lite-frontend/quota.h"
 #include "sql-lite-frontend/session.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
@@ -319,7 +320,7 @@ static sdb_status settle(struct sdb_stmt *s, bool all, sdb_status status)
 }
 
 /* What a statement that writes does, in run.txns. */
-static sdb_status write(struct sdb_stmt *s)
+static sdb_status write_freely(struct sdb_stmt *s)
 {
     sdb_status status;
 
@@ -336,6 +337,20 @@ static sdb_status write(struct sdb_stmt *s)
     sdb__change_close(s->changer);
     if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
     return s->sql->depth ? status : settle(s, false, status);
+}
+
+/* The same, as far as its databases may grow. */
+static sdb_status write(struct sdb_stmt *s)
+{
+    struct quota quota;
+    sdb_status status, judged;
+
+    if (!s->sql->has_quota) return write_freely(s);
+    s->run.quota = sdb__quota_begin(s, &quota);
+    status = write_freely(s);
+    judged = s->run.quota && stays(s, status) ? sdb__quota_judge(&s->run) : SDB_OK;
+    s->run.quota = NULL;
+    return judged == SDB_OK ? status : judged;
 }
 
 /* A transaction of its own. */

@@ -99,6 +99,7 @@ struct map {
     struct space space;
     struct map_entry directory, directory_next; /* like stored and next of a chunk */
     uint64_t pages, extents; /* ids in use */
+    uint64_t extent_blocks;  /* what the extents take */
     uint64_t packed, packed_blocks; /* packed pages, and what they take */
 };
 
@@ -117,6 +118,7 @@ static inline void map_count(struct map *map, uint64_t place, int sign)
     if (place == 0) return;
     if (!place_is_page(place)) {
         map->extents += by;
+        map->extent_blocks += by * place_blocks(place);
         return;
     }
     map->pages += by;

@@ -374,6 +374,17 @@ uint64_t sdb__pager_asked(struct pager *p)
     return asked;
 }
 
+uint64_t sdb__pager_content_bytes(struct pager *p)
+{
+    uint64_t whole, blocks;
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    whole = p->next_id - 1 - p->free_id_count - p->map.extents - p->map.packed;
+    blocks = p->map.packed_blocks + p->map.extent_blocks;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return whole * p->at.page_size + blocks * SPACE_BLOCK;
+}
+
 void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
 {
     struct pager_stats s = {0};

@@ -360,6 +360,8 @@ struct pager_stats {
     uint64_t read_ahead; /* of the misses, pages that readahead.h asked for */
 };
 void sdb__pager_stats(struct pager *pager, struct pager_stats *out_stats);
+/* What all pages and extents take in the file; a page that is not there yet counts whole. */
+uint64_t sdb__pager_content_bytes(struct pager *pager);
 /* Pages that were asked for since it was opened. */
 uint64_t sdb__pager_asked(struct pager *pager);
 /* Pages that this thread had to read, and perhaps some others; only grows. */

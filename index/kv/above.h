@@ -22,6 +22,11 @@ void sdb__db_count_plan(sdb_db *db);
  */
 SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
 
+/* The size of all that is committed, written to the file or not, and of `more_bytes`, in pages. */
+uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes);
+/* Frees now what was deleted or dropped, and would be freed soon. */
+SDB_MUST_USE sdb_status sdb__db_tidy(sdb_db *db);
+
 /* Pages that were asked for since it was opened, by whomever. */
 uint64_t sdb__db_pages(const sdb_db *db);
 
@@ -60,6 +65,7 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest);
 /* Has a transaction keep this much in memory before it spills, if that is more than the option. */
 void sdb__txn_hold(sdb_txn *txn, uint64_t bytes);
 bool sdb__txn_has_changed(const sdb_txn *txn);
+uint64_t sdb__txn_written_bytes(const sdb_txn *txn); /* of all its operations */
 /* A number that readers of a database have in common who see the same commits; 0: it may write. */
 uint64_t sdb__txn_sight(const sdb_txn *txn);
 /*

@@ -29,6 +29,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "index/kv/database.h"
 #include "index/kv/dict.h"
 #include "index/kv/lsm.h"
@@ -311,6 +312,11 @@ sdb_status sdb__keyspaces_tidy(sdb_db *db)
     status = free_all(db);
 
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
+}
+
+sdb_status sdb__db_tidy(sdb_db *db)
+{
+    return sdb__keyspaces_tidy(db);
 }
 
 sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace)

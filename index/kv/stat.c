@@ -86,6 +86,13 @@ static void add_archive(sdb_db *db, sdb_stats *s)
     s->archive_outages = b.opened;
 }
 
+uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes)
+{
+    uint64_t page_size = sdb__pager_page_size(db->pager);
+
+    return (sdb__pager_content_bytes(db->pager) + more_bytes + page_size - 1) / page_size;
+}
+
 void sdb__db_count_plan(sdb_db *db)
 {
     atomic_fetch_add_explicit(&db->plan_hits, 1, memory_order_relaxed);

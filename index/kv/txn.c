@@ -256,6 +256,11 @@ uint64_t sdb__txn_sight(const sdb_txn *txn)
     return txn->flags ? 0 : txn->snapshot.commit;
 }
 
+uint64_t sdb__txn_written_bytes(const sdb_txn *txn)
+{
+    return txn->writes.bytes;
+}
+
 bool sdb__txn_has_changed(const sdb_txn *txn)
 {
     return txn->writes.count > 0;
