@@ -143,6 +143,7 @@ struct source {
     bool lateral;               /* a select that sees the rows of those before it */
     uint8_t join;               /* enum join_kind */
     bool natural, not_indexed;
+    bool insists; /* on `indexed_by`: the table is not read in its place */
     const char *indexed_by;
     struct expr *on;
     struct items using;         /* names */
@@ -238,7 +239,7 @@ struct select {
     bool streams;           /* rows come in the order of their groups; the planner's */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
-    bool resolving_group;   /* which sees no rows around it but a trigger's */
+    bool resolving_group;   /* which sees no rows around it */
     bool resolving_idle;    /* terms of ORDER BY that will not be run */
     struct select *outer;   /* around it */
     struct with *of;        /* the name whose rows it makes; NULL: none */
