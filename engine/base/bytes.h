@@ -76,6 +76,10 @@ static inline int compare_bytes(const void *a, size_t a_size, const void *b, siz
             memcpy(&y, q + at, WORD);
         }
         if (x != y) return be64toh(x) < be64toh(y) ? -1 : 1;
+    } else if (common >= WORD / 2) { /* two halves, which may overlap */
+        x = get_u32(p) | (uint64_t)get_u32(p + common - 4) << 32;
+        y = get_u32(q) | (uint64_t)get_u32(q + common - 4) << 32;
+        if (x != y) return __builtin_bswap64(x) < __builtin_bswap64(y) ? -1 : 1;
     } else {
         while (i < common && p[i] == q[i]) i++;
         if (i < common) return p[i] < q[i] ? -1 : 1;

@@ -92,6 +92,16 @@ enum btree_step { BTREE_DONE, BTREE_MISSING, BTREE_HARD };
 enum btree_step sdb__btree_get_step(const struct btree *tree, struct bytes key,
                                     btree_visit_fn visit, void *context, uint64_t *out_missing,
                                     sdb_status *out_status);
+/*
+ * Gets of several keys that wait for memory together. The first finds their leaves, as far as that
+ * needs no disk and no latch, and has the cells brought near. The second is sdb__btree_get, which
+ * begins at such a leaf unless it has changed since.
+ */
+void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, unsigned count,
+                            struct optimistic *out_leaves);
+SDB_MUST_USE sdb_status sdb__btree_get_expected(const struct btree *tree,
+                                                const struct optimistic *leaf, struct bytes key,
+                                                btree_visit_fn visit, void *context);
 /* Sets a key's value. What happens to an extent of the old value is the visitor's business. */
 SDB_MUST_USE sdb_status sdb__btree_put(const struct btree *tree, struct bytes key,
                                        const struct btree_value *value, btree_visit_fn visit,

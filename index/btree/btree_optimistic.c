@@ -123,22 +123,19 @@ bool sdb__btree_latch_leaf(const struct btree *tree, uint64_t root, struct bytes
     return false;
 }
 
-/* One try at a get. False: something changed meanwhile. */
-static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn visit,
-                    void *context, struct absent absent, sdb_status *out_status)
+/* Visits what a key has in a leaf. False: it is not the key's, or changed meanwhile. */
+static inline bool try_leaf(const struct btree *tree, const struct optimistic *leaf,
+                            struct bytes key, btree_visit_fn visit, void *context,
+                            sdb_status *out_status)
 {
     uint8_t copy[INLINE_MOST];
-    struct optimistic leaf;
     struct bytes payload = {copy, 0};
     struct btree_value value;
     enum node_kind kind = NODE_INLINE;
-    struct node n;
-    unsigned slot;
+    struct node n = seen_node(tree, leaf);
     bool found;
+    unsigned slot = sdb__node_search(n, key, &found);
 
-    if (!descend(tree, tree->root, key, false, 0, absent, &leaf)) return false;
-    n = seen_node(tree, &leaf);
-    slot = sdb__node_search(n, key, &found);
     /* A key that is here belongs here. */
     if (!found && !sdb__btree_holds(n, key, false)) return false;
     if (found) {
@@ -146,10 +143,20 @@ static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn v
         memcpy(copy, payload.data, payload.size);
         payload.data = copy;
     }
-    if (!sdb__optimistic_holds(tree->pager, &leaf)) return false;
+    if (!sdb__optimistic_holds(tree->pager, leaf)) return false;
     value = cell_value(kind, payload);
     *out_status = visit(context, found ? &value : NULL);
-    return sdb__optimistic_holds(tree->pager, &leaf);
+    return sdb__optimistic_holds(tree->pager, leaf);
+}
+
+/* One try at a get. False: something changed meanwhile. */
+static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn visit,
+                    void *context, struct absent absent, sdb_status *out_status)
+{
+    struct optimistic leaf;
+
+    return descend(tree, tree->root, key, false, 0, absent, &leaf) &&
+           try_leaf(tree, &leaf, key, visit, context, out_status);
 }
 
 /* The same with room for a leaf. Nobody is going to change one of a plain tree that he has read. */
@@ -185,4 +192,49 @@ enum btree_step sdb__btree_get_step(const struct btree *tree, struct bytes key,
         if (*out_missing != PAGE_NONE) return BTREE_MISSING;
     }
     return BTREE_HARD;
+}
+
+/* ---- several keys ------------------------------------------------------------------------- */
+
+/* Looks at a key's leaf without reading it. *parent: that of the key before, and then its own. */
+static bool see_below(const struct btree *tree, struct bytes key, struct optimistic *parent,
+                      struct optimistic *out_leaf)
+{
+    uint64_t missing;
+    struct node n;
+
+    if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return false;
+    if ((parent->id == PAGE_NONE || !sdb__btree_holds(seen_node(tree, parent), key, false)) &&
+        !sdb__btree_see_inner(tree, key, false, &missing, parent))
+        return false;
+    n = seen_node(tree, parent);
+    return sdb__optimistic_begin(tree->pager, node_child(n, sdb__node_route(n, key, false)),
+                                 out_leaf) &&
+           sdb__optimistic_holds(tree->pager, parent);
+}
+
+void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, unsigned count,
+                            struct optimistic *out_leaves)
+{
+    struct optimistic parent = {.id = PAGE_NONE};
+    unsigned seen = 0;
+
+    while (seen < count && see_below(tree, keys[seen], &parent, &out_leaves[seen])) seen++;
+    for (unsigned i = 0; i < seen; i++) {
+        struct node n = seen_node(tree, &out_leaves[i]);
+
+        node_ask(n, sdb__node_guess(n, keys[i]));
+        if (node_level(n) != 0 || node_tree(n) != tree->id) out_leaves[i].id = PAGE_NONE;
+    }
+    for (unsigned i = seen; i < count; i++) out_leaves[i].id = PAGE_NONE;
+    sdb__optimistic_count(tree->pager, seen);
+}
+
+sdb_status sdb__btree_get_expected(const struct btree *tree, const struct optimistic *leaf,
+                                   struct bytes key, btree_visit_fn visit, void *context)
+{
+    sdb_status status;
+
+    if (leaf->id != PAGE_NONE && try_leaf(tree, leaf, key, visit, context, &status)) return status;
+    return sdb__btree_get(tree, key, visit, context);
 }

@@ -53,11 +53,23 @@ void sdb__node_init(struct node n, unsigned level, uint32_t tree, uint64_t id, s
         memcpy(n.data + n.size - lower.size - upper_size, upper->data, upper_size);
 }
 
-/* The first slot from `low` on, before `high`, whose head is >= head. Without branches to guess. */
+/*
+ * The first slot from `low` on, before `high`, whose head is >= head. Without branches to guess;
+ * and by quarters, so that three slots are waited for at a time.
+ */
 static unsigned search_heads(struct node n, uint32_t head, unsigned low, unsigned high)
 {
     unsigned count = high - low;
 
+    while (count >= 4) {
+        const unsigned quarter = count / 4;
+        const size_t step = (size_t)quarter * NODE_SLOT;
+        const uint8_t *at = node_slot(n, low + quarter - 1);
+
+        low += quarter * (unsigned)((get_u32(at) < head) + (get_u32(at + step) < head) +
+                                    (get_u32(at + 2 * step) < head));
+        count -= 3 * quarter;
+    }
     while (count > 1) {
         unsigned half = count / 2;
 
@@ -165,7 +177,9 @@ unsigned sdb__node_search(struct node n, struct bytes key, bool *out_found)
     order = compare_bytes(key.data, common, node_lower(n).data, common);
     if (order != 0 || key.size < prefix) /* before or behind every key here */
         return order <= 0 ? 0 : count;
-    return ties ? search_tie(n, suffix, low, out_found) : low;
+    /* of a short suffix, head and size say all */
+    *out_found = ties && suffix.size <= 4 && node_suffix(n, low).size == suffix.size;
+    return ties && !*out_found ? search_tie(n, suffix, low, out_found) : low;
 }
 
 unsigned sdb__node_guess(struct node n, struct bytes key)

@@ -110,16 +110,15 @@ static inline size_t node_fence_bytes(struct node n)
 /* A suffix' first four bytes as a number that orders as they do. */
 static inline uint32_t node_head(struct bytes suffix)
 {
-    uint8_t first[4] = {0};
-
     if (suffix.size >= 4) {
         uint32_t v;
 
         memcpy(&v, suffix.data, 4);
         return be32toh(v);
     }
-    if (suffix.size) memcpy(first, suffix.data, suffix.size);
-    return (uint32_t)first[0] << 24 | (uint32_t)first[1] << 16 | (uint32_t)first[2] << 8;
+    return (suffix.size > 0 ? (uint32_t)suffix.data[0] << 24 : 0) |
+           (suffix.size > 1 ? (uint32_t)suffix.data[1] << 16 : 0) |
+           (suffix.size > 2 ? (uint32_t)suffix.data[2] << 8 : 0);
 }
 
 /* The same of the first eight. */

@@ -40,6 +40,15 @@ SDB_MUST_USE sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out);
 /* The threads that read large tables, beside the caller's. END: there are none. */
 SDB_MUST_USE sdb_status sdb__db_scanners(sdb_db *db, sdb_workers **out);
 
+/*
+ * sdb_get of several keys of eight bytes, quicker than one by one. `take` is told each value in
+ * turn, which is borrowed until it returns, and leaves the transaction alone. It ends with the
+ * first answer that is not SDB_OK, a get's or take's.
+ */
+typedef sdb_status (*take_fn)(void *context, sdb_slice key, sdb_slice value);
+SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
+                                      unsigned count, take_fn take, void *context);
+
 /* Removes a key that is known to be there: it is not looked for. */
 SDB_MUST_USE sdb_status sdb__del_known(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key);
 

@@ -3,7 +3,8 @@
  * placed.c
  *
  * Idea: most keys differ in their first eight bytes. By these and the keyspace the list is parted,
- *   a byte at a time and where it is, until few are left to compare.
+ *   a byte at a time and where it is, until few are left to compare. Where many begin alike, the
+ *   next eight bytes stand in for their heads meanwhile.
  * Invariants: I1 the order is total: no two operations are equal in it, so what qsort makes of them
  *   is the same everywhere.
  * Costs: 40 bytes an operation. Not here: applying (apply_sorted.c, recover_batch.c).
@@ -14,7 +15,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { FEW = 16, BYTES = 12 };
+#include "engine/base/inline.h"
+
+enum { FEW = 16, BYTES = 12, LEVELS_MOST = 32 /* a KiB of stack each */ };
 
 struct placed sdb__placed_make(const struct op *op, const uint8_t *at, size_t size, uint32_t rank)
 {
@@ -69,7 +72,7 @@ static void insert_few(struct placed *placed, size_t count)
 }
 
 /* Puts all where their byte belongs; out_ends: where each value's end. */
-static void part(struct placed *placed, size_t count, unsigned place, uint32_t out_ends[256])
+static APART void part(struct placed *placed, size_t count, unsigned place, uint32_t out_ends[256])
 {
     uint32_t next[256], sum = 0;
 
@@ -94,9 +97,24 @@ static void part(struct placed *placed, size_t count, unsigned place, uint32_t o
         }
 }
 
-/* Goes down a level for each byte that differs: twelve at most. */
-static void sort(struct placed *placed, size_t count)
+/*
+ * Has the heads of keys that have `skip` bytes in common be their next ones. False: none has any.
+ */
+static bool take_heads(struct placed *placed, size_t count, size_t skip)
 {
+    bool has_more = false;
+
+    for (struct placed *p = placed; p < placed + count; p++) {
+        p->head = node_word_behind((struct bytes){p->key, p->key_size}, skip);
+        has_more |= p->key_size > skip;
+    }
+    return has_more;
+}
+
+/* Goes down a level for each byte that differs. Heads are of what stands behind `skip` bytes. */
+static void sort(struct placed *placed, size_t count, size_t skip, unsigned level)
+{
+    const uint64_t head = placed->head;
     uint32_t ends[256], from = 0;
     unsigned place;
 
@@ -105,13 +123,16 @@ static void sort(struct placed *placed, size_t count)
         return;
     }
     place = differing_byte(placed, count);
-    if (place == BYTES) {
+    if (level < LEVELS_MOST && place < BYTES) {
+        part(placed, count, place, ends);
+        for (unsigned b = 0; b < 256; from = ends[b++])
+            if (ends[b] - from > 1) sort(placed + from, ends[b] - from, skip, level + 1);
+    } else if (level < LEVELS_MOST && take_heads(placed, count, skip + sizeof head)) {
+        sort(placed, count, skip + sizeof head, level + 1);
+    } else {
         qsort(placed, count, sizeof *placed, compare_placed);
-        return;
     }
-    part(placed, count, place, ends);
-    for (unsigned b = 0; b < 256; from = ends[b++])
-        if (ends[b] - from > 1) sort(placed + from, ends[b] - from);
+    for (size_t i = 0; place == BYTES && i < count; i++) placed[i].head = head;
 }
 
 void sdb__placed_sort(struct placed *placed, size_t count)
@@ -120,7 +141,7 @@ void sdb__placed_sort(struct placed *placed, size_t count)
 
     while (in_order < count && compare_placed(&placed[in_order - 1], &placed[in_order]) < 0)
         in_order++;
-    if (in_order < count) sort(placed, count);
+    if (in_order < count) sort(placed, count, 0, 0);
 }
 
 bool sdb__placed_same_key(const struct placed *a, const struct placed *b)

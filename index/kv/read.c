@@ -12,6 +12,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "index/kv/lsm.h"
 #include "index/kv/merge.h"
 #include "index/kv/range.h"
@@ -387,4 +388,48 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
         status = sdb__btree_get(&keyspace->tree, bytes_of(key), sdb__copy_value, &c);
     }
     return sdb__copy_end(&c, status, out_size);
+}
+
+/* ---- several keys ------------------------------------------------------------------------- */
+
+enum { EXPECTED_MOST = 16 }; /* leaves that are waited for together */
+
+/* sdb_get in a B+tree of which the transaction has changed nothing. */
+static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace, const struct optimistic *leaf,
+                               struct bytes key, sdb_slice *out_value)
+{
+    struct reading r = {.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
+                        .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
+                        .value = &txn->value};
+
+    TRY(sdb__btree_get_expected(&keyspace->tree, leaf, key, take_value, &r));
+    if (r.is_extent) TRY(read_extent(keyspace, key, &r));
+    if (!MUTANT(expected_key_not_noted)) reads_add_key(&txn->reads, keyspace->tree.id, key);
+    *out_value = slice_of(view(&txn->value));
+    return r.found ? SDB_OK : SDB_NOTFOUND;
+}
+
+sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8], unsigned count,
+                         take_fn take, void *context)
+{
+    struct optimistic leaves[EXPECTED_MOST];
+    struct bytes next[EXPECTED_MOST];
+    sdb_slice value;
+    bool expects;
+
+    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+    expects = count > 1 && !keyspace->lsm && !writes_may_have(&txn->writes, keyspace->tree.id) &&
+              !writes_has_ranges(&txn->writes);
+    for (unsigned n; count; keys += n, count -= n) {
+        n = count < EXPECTED_MOST ? count : EXPECTED_MOST;
+        for (unsigned i = 0; i < n; i++) next[i] = (struct bytes){keys[i], sizeof *keys};
+        if (expects) sdb__btree_expect_keys(&keyspace->tree, next, n, leaves);
+        for (unsigned i = 0; i < n; i++) {
+            TRY(expects ? get_expected(txn, keyspace, &leaves[i], next[i], &value)
+                        : sdb__txn_get(txn, keyspace, slice_of(next[i]), &value, NULL));
+            TRY(take(context, slice_of(next[i]), value));
+        }
+    }
+    return SDB_OK;
 }

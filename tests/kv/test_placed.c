@@ -8,7 +8,7 @@
 #include "engine/base/clock.h"
 #include "index/kv/placed.h"
 
-enum { MOST = 5000, KEY_MOST = 12, ROUNDS = 400 };
+enum { MOST = 5000, KEY_MOST = 300, ROUNDS = 400 };
 
 struct made {
     uint8_t key[KEY_MOST];
@@ -34,14 +34,15 @@ START_TEST(the_order_is_that_of_the_keys)
     static bool seen[MOST];
     uint64_t random = suite_seed("test_placed", 5) + (uint64_t)_i;
     size_t count = random_below(&random, _i % 2 ? MOST : 40) + 1;
-    size_t alike = random_below(&random, KEY_MOST), values = _i % 3 ? 256 : 2;
+    size_t longest = _i % 5 == 0 ? KEY_MOST : _i % 5 == 1 ? 30 : 12;
+    size_t alike = random_below(&random, longest), values = _i % 3 ? 256 : 2;
     uint32_t keyspaces = _i % 4 ? 3 : 100000;
 
     for (uint32_t i = 0; i < count; i++) {
         struct made *key = &keys[i];
         struct op op = {.keyspace = (uint32_t)random_below(&random, keyspaces)};
 
-        key->size = random_below(&random, KEY_MOST + 1);
+        key->size = random_below(&random, longest + 1);
         for (size_t k = 0; k < key->size; k++)
             key->key[k] = k < alike ? 7 : (uint8_t)random_below(&random, values);
         op.key = (struct bytes){key->key, key->size};
@@ -53,6 +54,8 @@ START_TEST(the_order_is_that_of_the_keys)
         ck_assert(!seen[placed[i].rank]);
         seen[placed[i].rank] = true;
         ck_assert_ptr_eq(placed[i].key, keys[placed[i].rank].key);
+        if (placed[i].head != node_word((struct bytes){placed[i].key, placed[i].key_size}))
+            ck_abort_msg("the head of %zu is not its own", i);
         ck_assert(i == 0 || compare(&placed[i - 1], &placed[i]) < 0);
     }
 }

@@ -123,6 +123,57 @@ START_TEST(merges_conflict_with_them)
 }
 END_TEST
 
+/* ---- by their keys ------------------------------------------------------------------------ */
+
+struct getting {
+    unsigned count;
+    bool meddles; /* another changes the row that comes next, whose leaf has been found */
+};
+
+static uint64_t row_at(unsigned i) { return i * 37 % ROWS * 2; }
+
+static sdb_status expect_row(void *context, sdb_slice key, sdb_slice value)
+{
+    struct getting *g = context;
+    uint64_t row = row_at(g->count++);
+
+    ck_assert_uint_eq(be64toh(get_u64(key.data)), row);
+    ck_assert(kv_is(value, row % 4 ? "odd" : "even"));
+    if (g->meddles) put(NULL, row_at(g->count), "longer than it was, so that leaves are split");
+    return SDB_OK;
+}
+
+/* How many rows there were before the first that is missing. */
+static unsigned get_each(sdb_txn *txn, bool meddles)
+{
+    static uint8_t keys[ROWS + 1][8];
+    struct getting g = {.meddles = meddles};
+
+    for (unsigned i = 0; i <= ROWS; i++) memcpy(keys[i], key_of(i < ROWS ? row_at(i) : 1).data, 8);
+    IS(sdb__get_each(txn, rows, keys, ROWS + 1, expect_row, &g), SDB_NOTFOUND);
+    return g.count;
+}
+
+START_TEST(rows_got_together_are_the_snapshots_and_count_as_read)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE);
+
+    ck_assert_uint_eq(get_each(txn, _i), ROWS);
+    put(txn, 100000, "what was read");
+    IS(sdb_txn_commit(txn), _i ? SDB_CONFLICT : SDB_OK);
+}
+END_TEST
+
+START_TEST(own_changes_count_among_them)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+
+    OK(sdb_del(txn, rows, key_of(row_at(20))));
+    ck_assert_uint_eq(get_each(txn, false), 20);
+    sdb_txn_abort(txn);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("taking");
@@ -132,6 +183,8 @@ int main(void)
     tcase_add_test(cases, they_are_those_that_come_one_by_one);
     tcase_add_test(cases, a_serializable_transaction_has_read_them_and_what_is_between);
     tcase_add_test(cases, merges_conflict_with_them);
+    tcase_add_loop_test(cases, rows_got_together_are_the_snapshots_and_count_as_read, 0, 2);
+    tcase_add_test(cases, own_changes_count_among_them);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
