@@ -43,11 +43,13 @@ static uint64_t run(const char *text, unsigned *out_rows)
     if (sqlite3_prepare_v2(db, text, -1, &stmt, NULL) != SQLITE_OK) fail(text);
     while ((answer = sqlite3_step(stmt)) == SQLITE_ROW) {
         for (int i = 0; i < sqlite3_column_count(stmt); i++) {
-            const char *cell = (const char *)sqlite3_column_text(stmt, i);
             char real[64];
+            const char *cell = real;
 
-            (void)snprintf(real, sizeof real, "%.11g", sqlite3_column_double(stmt, i));
-            if (sqlite3_column_type(stmt, i) == SQLITE_FLOAT) cell = real;
+            if (sqlite3_column_type(stmt, i) == SQLITE_FLOAT)
+                (void)snprintf(real, sizeof real, "%.11g", sqlite3_column_double(stmt, i));
+            else
+                cell = (const char *)sqlite3_column_text(stmt, i);
             digest = add(digest, cell ? cell : "NULL");
         }
         ++*out_rows;

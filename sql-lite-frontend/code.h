@@ -181,6 +181,7 @@ struct cells {
     struct cell *first;
     const struct scope *outside;
     struct arena kept; /* what `last` of the cells points to */
+    bool runs_once; /* its query will need none, so it gains nothing by keeping rows */
 };
 
 /* Where an expression's columns are looked for: in a batch, then in the rows outside. */

@@ -6,6 +6,7 @@
  * texts that a collation does not tell apart. So an index covers columns whose type says which one
  * is meant, and texts compared by their bytes.
  */
+#include "engine/base/inline.h"
 #include "sql-lite-frontend/op.h"
 
 static bool is_readable(const struct column *column, const struct part *part)
@@ -32,26 +33,34 @@ bool sdb__index_covers(const struct source *source, const struct index *index)
     return true;
 }
 
-bool sdb__index_read(const struct index *index, unsigned part, const uint8_t *at, size_t size,
-                     struct arena *arena, struct value *out)
+static APART size_t read_other(const struct part *p, const uint8_t *at, size_t size,
+                               struct arena *arena, struct value *out)
+{
+    struct ordered_value v;
+    uint8_t *room;
+
+    size = sdb__ordered_size(at, size, p->descending);
+    room = sdb__arena_alloc(arena, size);
+    switch (room ? sdb__ordered_read(at, size, p->descending, room, &v) : ORDERED_BAD) {
+    case ORDERED_NOTHING: *out = value_null(); return size;
+    case ORDERED_TEXT: *out = value_text(room, v.size); return size;
+    case ORDERED_OTHER: *out = value_blob(room, v.size); return size;
+    default: return 0;
+    }
+}
+
+size_t sdb__index_read(const struct index *index, unsigned part, const uint8_t *at, size_t size,
+                       struct arena *arena, struct value *out)
 {
     const struct part *p = &index->parts[part];
     bool is_real = index->table->columns[p->column].affinity == AFFINITY_REAL;
     struct ordered_value v;
-    uint8_t *room = NULL;
+    size_t read = sdb__ordered_number(at, size, p->descending, &v);
 
-    if (!sdb__ordered_is_number(at, size, p->descending)) {
-        room = sdb__arena_alloc(arena, size);
-        if (!room) return false;
-    }
-    switch (sdb__ordered_read(at, size, p->descending, room, &v)) {
-    case ORDERED_NOTHING: *out = value_null(); return true;
-    case ORDERED_WHOLE:
-        *out = is_real ? value_real((double)v.whole) : value_int(v.whole);
-        return true;
-    case ORDERED_REAL: *out = value_real(v.real); return is_real || v.real != -0x1p63;
-    case ORDERED_TEXT: *out = value_text(room, v.size); return true;
-    case ORDERED_OTHER: *out = value_blob(room, v.size); return true;
-    default: return false;
-    }
+    if (!read) return read_other(p, at, size, arena, out);
+    if (!v.is_whole && !is_real && v.real == -0x1p63) return 0; /* or is it the least integer? */
+    *out = !v.is_whole ? value_real(v.real)
+           : is_real   ? value_real((double)v.whole)
+                       : value_int(v.whole);
+    return read;
 }

@@ -3,19 +3,22 @@
  * eval_arith.c: operators that count, compare, or put together.
  *
  * Each has a loop of its own, made from one function in which the operator is a constant. What
- * happens with integers is tried first; what is left is done by the value.
+ * happens with numbers, and with texts that their bytes order, is tried first; what is left is done
+ * by the value.
  */
 #include <limits.h>
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/bytes.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/code.h"
 #include "sql-lite-frontend/function.h"
 
 /* ---- numbers ------------------------------------------------------------------------------ */
 
-static struct value count_reals(enum expr_op op, double a, double b)
+static INLINE struct value count_reals(enum expr_op op, double a, double b)
 {
     switch (op) {
     case OP_ADD: return value_real(a + b);
@@ -80,7 +83,12 @@ static struct value count_bits(enum expr_op op, const struct value *a, const str
     }
 }
 
-static struct value count(enum expr_op op, const struct value *a, const struct value *b)
+static INLINE double real_of(const struct value *number)
+{
+    return number->type == VALUE_INT ? (double)number->i : number->r;
+}
+
+static APART struct value count(enum expr_op op, const struct value *a, const struct value *b)
 {
     struct value x, y, r;
 
@@ -90,11 +98,10 @@ static struct value count(enum expr_op op, const struct value *a, const struct v
     y = sdb__value_number(b);
     if (op == OP_REM) return remainder_of(&x, &y);
     if (x.type == VALUE_INT && y.type == VALUE_INT && count_ints(op, x.i, y.i, &r)) return r;
-    return count_reals(op, x.type == VALUE_INT ? (double)x.i : x.r,
-                       y.type == VALUE_INT ? (double)y.i : y.r);
+    return count_reals(op, real_of(&x), real_of(&y));
 }
 
-static inline sdb_status loop_count(enum expr_op op, struct code *c, struct eval *e,
+static INLINE sdb_status loop_count(enum expr_op op, struct code *c, struct eval *e,
                                     const uint16_t *rows, unsigned n)
 {
     const struct code *left = c->args[0], *right = c->args[1];
@@ -105,9 +112,10 @@ static inline sdb_status loop_count(enum expr_op op, struct code *c, struct eval
         const struct value *a = code_at(left, rows[k]), *b = code_at(right, rows[k]);
         struct value *out = &c->out[rows[k]];
 
-        if (op > OP_DIV || a->type != VALUE_INT || b->type != VALUE_INT ||
-            !count_ints(op, a->i, b->i, out))
+        if (op > OP_DIV || !value_is_number(a) || !value_is_number(b))
             *out = count(op, a, b);
+        else if (a->type != VALUE_INT || b->type != VALUE_INT || !count_ints(op, a->i, b->i, out))
+            *out = count_reals(op, real_of(a), real_of(b));
     }
     return SDB_OK;
 }
@@ -147,21 +155,27 @@ struct sides {
     struct code once;
     struct value same;
     bool nulls_too, numbers;
+    bool by_bytes; /* two texts are compared as they are */
 };
 
-static sdb_status run_sides(struct sides *s, enum expr_op op, const struct code *c, struct eval *e,
-                            const uint16_t *rows, unsigned n)
+/* The left one has been run. */
+static INLINE sdb_status run_sides(struct sides *s, enum expr_op op, const struct code *c,
+                                   struct code *right, struct eval *e, const uint16_t *rows,
+                                   unsigned n)
 {
-    TRY(code_run(c->args[0], e, rows, n));
-    TRY(code_run(c->args[1], e, rows, n));
-    *s = (struct sides){.left = c->args[0], .right = c->args[1],
-                        .once = {.out = &s->same, .settled = true},
-                        .nulls_too = op == OP_IS || op == OP_IS_NOT,
-                        .numbers = c->affinity >= AFFINITY_NUMERIC};
-    if (!s->numbers || !n || s->right->mask) return SDB_OK;
-    s->same = *code_at(s->right, 0);
-    TRY(code_settle(s->right, e, &s->same));
-    s->right = &s->once;
+    TRY(code_run(right, e, rows, n));
+    s->left = c->args[0];
+    s->right = right;
+    s->nulls_too = op == OP_IS || op == OP_IS_NOT;
+    s->numbers = c->affinity >= AFFINITY_NUMERIC;
+    if (s->numbers && n && !right->mask && right->out->type == VALUE_TEXT) {
+        s->same = *right->out;
+        TRY(code_settle(right, e, &s->same));
+        s->once = (struct code){.out = &s->same, .settled = true};
+        s->right = &s->once;
+    }
+    s->by_bytes = c->collation == ORDERED_BYTES &&
+                  (!s->numbers || (s->left->settled && s->right->settled));
     return SDB_OK;
 }
 
@@ -170,8 +184,8 @@ enum { UNKNOWN = INT_MIN }; /* as an order: one of the two is nothing */
 /* A whole number that a double has exactly. */
 static inline bool is_exact(int64_t i) { return i >= -(INT64_C(1) << 53) && i <= INT64_C(1) << 53; }
 
-static sdb_status order_others(const struct sides *s, const struct code *c, struct eval *e,
-                               const struct value *a, const struct value *b, int *out)
+static APART sdb_status order_others(const struct sides *s, const struct code *c, struct eval *e,
+                                     const struct value *a, const struct value *b, int *out)
 {
     struct value x = *a, y = *b;
 
@@ -186,9 +200,25 @@ static sdb_status order_others(const struct sides *s, const struct code *c, stru
     return collate_compare(e->run, &x, &y, c->collation, out);
 }
 
-/* How a row's values stand to each other: below 0, 0, above 0 or UNKNOWN. */
-static inline sdb_status order_row(const struct sides *s, const struct code *c, struct eval *e,
-                                   unsigned row, int *out)
+/* Most differ in their first eight bytes; and if only equality counts, in the first or last. */
+static INLINE int order_texts(enum expr_op op, const struct value *a, const struct value *b)
+{
+    if (op == OP_EQ || op == OP_NE) {
+        if (!a->size || !b->size) return a->size != b->size;
+        if ((a->size ^ b->size) | (uint8_t)(*a->data ^ *b->data) |
+            (uint8_t)(a->data[a->size - 1] ^ b->data[b->size - 1]))
+            return 1;
+    } else if (a->size >= 8 && b->size >= 8) {
+        uint64_t x = __builtin_bswap64(get_u64(a->data)), y = __builtin_bswap64(get_u64(b->data));
+
+        if (x != y) return (x > y) - (x < y);
+    }
+    return compare_bytes(a->data, a->size, b->data, b->size);
+}
+
+/* How a row's values stand to each other: below 0, 0, above 0 or UNKNOWN; as far as op asks. */
+static INLINE sdb_status order_row(enum expr_op op, const struct sides *s, const struct code *c,
+                                   struct eval *e, unsigned row, int *out)
 {
     const struct value *a = code_at(s->left, row), *b = code_at(s->right, row);
 
@@ -198,40 +228,73 @@ static inline sdb_status order_row(const struct sides *s, const struct code *c, 
         *out = (a->r > b->r) - (a->r < b->r);
     else if (a->type == VALUE_REAL && b->type == VALUE_INT && is_exact(b->i))
         *out = (a->r > (double)b->i) - (a->r < (double)b->i);
+    else if (a->type == VALUE_INT && b->type == VALUE_REAL && is_exact(a->i))
+        *out = ((double)a->i > b->r) - ((double)a->i < b->r);
+    else if (a->type == VALUE_TEXT && b->type == VALUE_TEXT && s->by_bytes)
+        *out = order_texts(op, a, b);
     else
         return order_others(s, c, e, a, b, out);
     return SDB_OK;
 }
 
-static inline sdb_status loop_compare(enum expr_op op, struct code *c, struct eval *e,
+static INLINE sdb_status loop_compare(enum expr_op op, struct code *c, struct eval *e,
                                       const uint16_t *rows, unsigned n)
 {
     struct sides sides;
     int order;
 
-    TRY(run_sides(&sides, op, c, e, rows, n));
+    TRY(code_run(c->args[0], e, rows, n));
+    TRY(run_sides(&sides, op, c, c->args[1], e, rows, n));
     for (unsigned k = 0; k < n; k++) {
-        TRY(order_row(&sides, c, e, rows[k], &order));
+        TRY(order_row(op, &sides, c, e, rows[k], &order));
         c->out[rows[k]] = order == UNKNOWN ? value_null() : value_int(is_so(op, order));
     }
     return SDB_OK;
 }
 
 /* The same for a condition: only the rows of which it is true are left. */
-static inline sdb_status loop_filter(enum expr_op op, struct code *c, struct eval *e,
+static INLINE sdb_status loop_filter(enum expr_op op, struct code *c, struct eval *e,
                                      uint16_t *rows, unsigned *count)
 {
     struct sides sides;
     unsigned left = 0;
     int order;
 
-    TRY(run_sides(&sides, op, c, e, rows, *count));
+    TRY(code_run(c->args[0], e, rows, *count));
+    TRY(run_sides(&sides, op, c, c->args[1], e, rows, *count));
     for (unsigned k = 0; k < *count; k++) {
-        TRY(order_row(&sides, c, e, rows[k], &order));
+        TRY(order_row(op, &sides, c, e, rows[k], &order));
         rows[left] = rows[k];
-        left += order != UNKNOWN && is_so(op, order);
+        left += (unsigned)(order != UNKNOWN) & is_so(op, order);
     }
     *count = left;
+    return SDB_OK;
+}
+
+/* args: x, and the list. What is found early spares the rest. */
+sdb_status sdb__eval_in(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
+{
+    uint16_t open[ROWS];
+    struct sides sides;
+    int order;
+
+    TRY(code_run(c->args[0], e, rows, n));
+    for (unsigned k = 0; k < n; k++) c->out[rows[k]] = value_int(0);
+    for (unsigned i = 1; n && i < c->arg_count; i++) {
+        unsigned left = 0;
+
+        TRY(run_sides(&sides, OP_EQ, c, c->args[i], e, rows, n));
+        for (unsigned k = 0; k < n; k++) {
+            TRY(order_row(OP_EQ, &sides, c, e, rows[k], &order));
+            if (order == UNKNOWN) c->out[rows[k]] = value_null();
+            if (order == 0)
+                c->out[rows[k]] = value_int(1);
+            else
+                open[left++] = rows[k];
+        }
+        rows = open;
+        n = left;
+    }
     return SDB_OK;
 }
 

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * eval_logic.c: what decides for which rows something runs: AND, OR, CASE, IN, calls, conditions.
+ * eval_logic.c: what decides for which rows something runs: AND, OR, CASE, calls, conditions.
  */
 #include <string.h>
 
@@ -12,6 +12,11 @@ const uint16_t sdb__all_rows[ROWS] = {
     EIGHT(0),  EIGHT(8),  EIGHT(16), EIGHT(24), EIGHT(32), EIGHT(40),  EIGHT(48),  EIGHT(56),
     EIGHT(64), EIGHT(72), EIGHT(80), EIGHT(88), EIGHT(96), EIGHT(104), EIGHT(112), EIGHT(120),
 };
+
+static inline int truth_of(const struct value *v)
+{
+    return v->type == VALUE_INT ? v->i != 0 : sdb__value_truth(v);
+}
 
 static struct value of_truth(int truth)
 {
@@ -27,7 +32,7 @@ static sdb_status run_junction(struct code *c, struct eval *e, const uint16_t *r
 
     TRY(code_run(c->args[0], e, rows, n));
     for (unsigned k = 0; k < n; k++) {
-        int truth = sdb__value_truth(code_at(c->args[0], rows[k]));
+        int truth = truth_of(code_at(c->args[0], rows[k]));
 
         c->out[rows[k]] = of_truth(truth);
         if (truth != decides) open[left++] = rows[k];
@@ -36,7 +41,7 @@ static sdb_status run_junction(struct code *c, struct eval *e, const uint16_t *r
     TRY(code_run(c->args[1], e, open, left));
     for (unsigned k = 0; k < left; k++) {
         struct value *out = &c->out[open[k]];
-        int truth = sdb__value_truth(code_at(c->args[1], open[k]));
+        int truth = truth_of(code_at(c->args[1], open[k]));
 
         if (truth == decides || out->type != VALUE_NULL) *out = of_truth(truth);
     }
@@ -64,7 +69,7 @@ sdb_status sdb__eval_case(struct code *c, struct eval *e, const uint16_t *rows, 
 
         TRY(code_run(c->args[i], e, open, n));
         for (unsigned k = 0; k < n; k++)
-            if (sdb__value_truth(code_at(c->args[i], open[k])) == 1)
+            if (truth_of(code_at(c->args[i], open[k])) == 1)
                 taken[count++] = open[k];
             else
                 open[left++] = open[k];
@@ -114,51 +119,6 @@ sdb_status sdb__eval_cast(struct code *c, struct eval *e, const uint16_t *rows, 
     return SDB_OK;
 }
 
-/* args: x, and the list. What is found early spares the rest. */
-sdb_status sdb__eval_in(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
-{
-    bool numbers = c->affinity >= AFFINITY_NUMERIC;
-    uint16_t open[ROWS];
-    int order;
-
-    TRY(code_run(c->args[0], e, rows, n));
-    memcpy(open, rows, n * sizeof *rows);
-    for (unsigned k = 0; k < n; k++) c->out[rows[k]] = value_int(0);
-    for (unsigned i = 1; n && i < c->arg_count; i++) {
-        const struct code *other = c->args[i];
-        struct value same;
-        unsigned left = 0;
-
-        TRY(code_run(c->args[i], e, open, n));
-        same = *code_at(other, 0);
-        if (numbers && !other->mask) TRY(code_settle(other, e, &same));
-        for (unsigned k = 0; k < n; k++) {
-            struct value x = *code_at(c->args[0], open[k]);
-            struct value y = other->mask ? *code_at(other, open[k]) : same;
-            struct value *out = &c->out[open[k]];
-
-            if (x.type == VALUE_NULL || y.type == VALUE_NULL) {
-                *out = value_null();
-            } else {
-                if (numbers) {
-                    TRY(code_settle(c->args[0], e, &x));
-                    if (other->mask) TRY(code_settle(other, e, &y));
-                } else {
-                    TRY(sdb__eval_convert(e, (enum affinity)c->affinity, &x, &y));
-                }
-                TRY(collate_compare(e->run, &x, &y, c->collation, &order));
-                if (order == 0) {
-                    *out = value_int(1);
-                    continue;
-                }
-            }
-            open[left++] = open[k];
-        }
-        n = left;
-    }
-    return SDB_OK;
-}
-
 sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
 {
     const struct function *function = c->data;
@@ -192,8 +152,10 @@ sdb_status sdb__code_filter(struct code *code, struct eval *e, uint16_t *rows, u
 
     if (code->filter) return code->filter(code, e, rows, count);
     TRY(code_run(code, e, rows, *count));
-    for (unsigned k = 0; k < *count; k++)
-        if (sdb__value_truth(code_at(code, rows[k])) == 1) rows[left++] = rows[k];
+    for (unsigned k = 0; k < *count; k++) {
+        rows[left] = rows[k];
+        left += truth_of(code_at(code, rows[k])) == 1;
+    }
     *count = left;
     return SDB_OK;
 }

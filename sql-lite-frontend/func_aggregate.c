@@ -51,7 +51,7 @@ struct sum {
     bool is_real, overflow;
 };
 
-static void add_real(struct sum *s, double x)
+static inline void add_real(struct sum *s, double x)
 {
     double sum = s->real + x;
 
@@ -121,7 +121,22 @@ static sdb_status step_sum(STEP)
 static void steps_sum(void *const *states, const struct code *arg, const uint16_t *rows,
                       unsigned count)
 {
-    for (unsigned i = 0; i < count; i++) add_to_sum(states[i], code_at(arg, rows[i]));
+    for (unsigned i = 0; i < count; i++) {
+        const struct value *v = code_at(arg, rows[i]);
+        struct sum *s = states[i];
+        int64_t sum;
+
+        if (v->type == VALUE_REAL && s->is_real) {
+            add_real(s, v->r);
+            s->rows++;
+        } else if (v->type == VALUE_INT && !s->is_real && !s->overflow &&
+                   !__builtin_add_overflow(s->whole, v->i, &sum)) {
+            s->whole = sum;
+            s->rows++;
+        } else {
+            add_to_sum(s, v);
+        }
+    }
 }
 
 static sdb_status finish_sum(FINISH)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/lanes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/function.h"
 
@@ -365,18 +366,33 @@ static bool in_set(const uint8_t **p, const uint8_t *end, uint32_t c)
     return false;
 }
 
-/* From s on, the first place where the pattern at p can begin: its letter, if it is one, tells. */
+/* The character that a pattern wants at p, if it is one of ASCII; or 0. */
+static uint8_t letter_at(const uint8_t *p, const uint8_t *p_end, const struct marks *m)
+{
+    uint8_t c = p < p_end && *p < 0x80 ? *p : 0;
+
+    return c == m->any || c == m->one || c == m->escape || (c == '[' && m->sets) ? 0 : c;
+}
+
+/* From s on, the first place where the pattern at p may begin, by its first two letters. */
 static const uint8_t *skip_to(const uint8_t *p, const uint8_t *p_end, const uint8_t *s,
                               const uint8_t *s_end, const struct marks *m)
 {
-    uint8_t letter = p < p_end && *p < 0x80 ? *p : 0, other = letter;
+    const uint8_t first = letter_at(p, p_end, m), second = first ? letter_at(p + 1, p_end, m) : 0;
+    const uint8_t small = m->nocase ? 0x20 : 0, a = first | small, b = second | small;
 
-    if (!letter || letter == m->any || letter == m->one || letter == m->escape ||
-        (letter == '[' && m->sets))
-        return s;
-    if (m->nocase && (letter | 0x20) >= 'a' && (letter | 0x20) <= 'z') other = letter ^ 0x20;
-    while (s < s_end && *s != letter && *s != other) s++;
-    return s;
+    if (!first) return p == p_end ? s_end : s;
+    for (; s_end - s > (ptrdiff_t)sizeof(lanes); s += sizeof(lanes)) {
+        unsigned found = lanes_bits((lanes)((lanes_at(s) | small) == a));
+
+        if (second) found &= lanes_bits((lanes)((lanes_at(s + 1) | small) == b));
+        if (found) return s + __builtin_ctz(found);
+    }
+    if (!second)
+        while (s < s_end && (*s | small) != a) s++;
+    else
+        while (s_end - s > 1 && (((s[0] | small) ^ a) | ((s[1] | small) ^ b))) s++;
+    return second && s_end - s <= 1 ? s_end : s;
 }
 
 /*

@@ -313,9 +313,12 @@ double sdb__estimate_alike(struct planner *planner, const struct table *table,
 bool sdb__index_covers(const struct source *source, const struct index *index);
 /* The part of an index out of which a column can be read; -1: there is none. */
 int sdb__index_part(const struct index *index, int column);
-/* Reads a part, which has `size` bytes. False: the row has to be asked. */
-bool sdb__index_read(const struct index *index, unsigned part, const uint8_t *at, size_t size,
-                     struct arena *arena, struct value *out);
+/*
+ * Reads the part with which the rest of a key begins, and returns its size; texts go to the arena.
+ * 0: the row has to tell.
+ */
+size_t sdb__index_read(const struct index *index, unsigned part, const uint8_t *at, size_t size,
+                       struct arena *arena, struct value *out);
 /*
  * FROM and WHERE: columns are those of the sources that are used. *out_ordered: their rows come as
  * ORDER BY wants them.
@@ -363,6 +366,8 @@ SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struc
                                             const struct code *before, struct code **out);
 /* Takes what it can of the selects in a core's FROM into it (plan_views.c). False: p has failed. */
 bool sdb__plan_views(struct parse *p, struct select *core);
+/* Has the select of an EXISTS read no columns for its result. p->status. */
+void sdb__plan_exists(struct parse *p, struct select *core);
 void sdb__subqueries_close(struct subquery *list, struct run *run);
 
 #endif

@@ -83,6 +83,7 @@ static void find_pairs(struct hash_op *h, unsigned most, struct pairs *p)
 
         if (row != NO_ROW) {
             p->right[p->count] = h->rows[row];
+            __builtin_prefetch(h->rows[row]);
             h->next[h->at] = h->behind[row];
             h->matched = true;
         } else if (more) {

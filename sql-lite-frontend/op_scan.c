@@ -64,23 +64,36 @@ static bool take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
     const struct index *index = s->path.index;
     const uint8_t *at = entry.data, *end = at + entry.size;
     struct op *op = &s->op;
+    unsigned i = 0;
 
-    for (unsigned i = 0; i < s->part_count; i++) {
-        size_t size = sdb__ordered_size(at, (size_t)(end - at), index->parts[i].descending);
+    if (s->has_entry) { /* the parts that are known are those of the first row */
+        for (; i < s->path.equal_count && i < s->part_count; i++) {
+            struct value *values = s->parts[i] < 0 ? NULL : op->bindings[s->parts[i]].values;
 
-        if (s->parts[i] >= 0 &&
-            !sdb__index_read(index, i, at, size, &op->eval.texts,
-                             &op->bindings[s->parts[i]].values[op->count]))
-            return false;
-        at += size;
+            if (values) values[op->count] = values[0];
+        }
+        at += s->equal_size < entry.size ? s->equal_size : entry.size;
+    }
+    for (size_t size; i < s->part_count; i++, at += size) {
+        size = s->parts[i] < 0
+                   ? sdb__ordered_size(at, (size_t)(end - at), index->parts[i].descending)
+                   : sdb__index_read(index, i, at, (size_t)(end - at), &op->eval.texts,
+                                     &op->bindings[s->parts[i]].values[op->count]);
+        if (!size) return false;
     }
     if (s->number >= 0) {
         if (key.size != ROW_NUMBER_SIZE) return false;
         op->bindings[s->number].values[op->count] = value_int(get_row_number(key.data));
     }
-    for (unsigned i = 0; i < s->wanted_count; i++) s->at[i]++;
-    op->count++;
+    if (op->count++ == 0) s->has_entry = !s->path.skipped;
     return true;
+}
+
+static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
+                          : sdb_cursor_next(s->cursor, key, value));
+    return path_jumps(&s->path) ? sdb__scan_jump(s, key, value) : SDB_OK;
 }
 
 /* The next row's key and record; record->data NULL: it is in the batch already. */
@@ -95,9 +108,7 @@ static sdb_status next_row(struct scan_op *s, sdb_slice *key, sdb_slice *record)
         *key = (sdb_slice){s->lower.data, s->lower.size};
         if (s->path.index) TRY(sdb_get(txn, s->path.index->keyspace, *key, record));
     } else {
-        TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, record)
-                              : sdb_cursor_next(s->cursor, key, record));
-        if (path_jumps(&s->path)) TRY(sdb__scan_jump(s, key, record));
+        TRY(step(s, key, record));
     }
     if (s->path.index) {
         entry = *key;
@@ -135,8 +146,10 @@ static sdb_status keep_texts(struct scan_op *s, const void *record)
 }
 
 /* Reads the columns that are wanted of a row, where the batch has them next. */
-static sdb_status read_row(struct scan_op *s, sdb_slice record)
+static inline sdb_status read_row(struct scan_op *s, sdb_slice record)
 {
+    for (unsigned i = 0; i < s->wanted_count; i++)
+        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
     return sdb__record_get(record.data, record.size, s->wanted, s->wanted_count, s->missing, s->at)
                ? SDB_OK : damaged(s);
 }
@@ -149,16 +162,15 @@ static sdb_status take_rows(struct scan_op *s)
     uint8_t keys[ROWS][ROW_NUMBER_SIZE];
     unsigned count = sdb__cursor_take(s->cursor, records, keys, s->size - op->count);
 
-    for (unsigned k = 0; k < count; k++) {
-        TRY(read_row(s, records[k]));
-        for (unsigned i = 0; i < s->wanted_count; i++) {
-            s->lent = s->lent || value_is_bytes(s->at[i]);
-            s->at[i]++;
-        }
-        if (s->number >= 0)
-            op->bindings[s->number].values[op->count] = value_int(get_row_number(keys[k]));
-        op->count++;
-    }
+    for (unsigned i = 0; i < s->wanted_count; i++) s->at[i]++;
+    if (!sdb__records_get(records, count, s->wanted, s->wanted_count, s->missing, s->at))
+        return damaged(s);
+    for (unsigned i = 0; i < s->wanted_count && !s->lent; i++)
+        for (unsigned k = 0; k < count; k++)
+            if (value_is_bytes(&s->at[i][k])) s->lent = true;
+    for (unsigned k = 0; s->number >= 0 && k < count; k++)
+        op->bindings[s->number].values[op->count + k] = value_int(get_row_number(keys[k]));
+    op->count += count;
     if (count) s->last = get_row_number(keys[count - 1]);
     if (count && s->lent && !MUTANT(leaf_left_behind_a_text))
         s->full = !sdb__cursor_holds(s->cursor, records[count - 1].data);
@@ -166,13 +178,13 @@ static sdb_status take_rows(struct scan_op *s)
 }
 
 /* Puts a row into the batch. */
-static sdb_status take_row(struct scan_op *s, sdb_slice key, sdb_slice record)
+static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
 {
+    struct scan_op *s = scan;
     struct op *op = &s->op;
 
     TRY(read_row(s, record));
     TRY(keep_texts(s, record.data));
-    for (unsigned i = 0; i < s->wanted_count; i++) s->at[i]++;
     if (!s->table->without_rowid) {
         if (key.size != ROW_NUMBER_SIZE) return damaged(s);
         s->last = get_row_number(key.data);
@@ -180,6 +192,26 @@ static sdb_status take_row(struct scan_op *s, sdb_slice key, sdb_slice record)
     if (s->number >= 0) op->bindings[s->number].values[op->count] = value_int(s->last);
     op->count++;
     return SDB_OK;
+}
+
+/* Reads the entries of an index first, and then their rows together. */
+static sdb_status fetch_rows(struct scan_op *s)
+{
+    uint8_t keys[ROWS][ROW_NUMBER_SIZE];
+    sdb_status status = SDB_OK;
+    sdb_slice key, value;
+    unsigned count = 0;
+
+    while (count < s->size && (status = step(s, &key, &value)) == SDB_OK) {
+        key = entry_row_key(key, value);
+        if (key.size != ROW_NUMBER_SIZE) return damaged(s);
+        memcpy(keys[count++], key.data, ROW_NUMBER_SIZE);
+    }
+    if (status < SDB_OK) return status;
+    s->done = status != SDB_OK;
+    status = sdb__get_each(table_txn(s->op.eval.run, s->table), s->table->keyspace, keys, count,
+                           take_row, s);
+    return status == SDB_NOTFOUND ? damaged(s) : status;
 }
 
 static sdb_status fill(struct scan_op *s)
@@ -191,9 +223,9 @@ static sdb_status fill(struct scan_op *s)
 
     op->count = 0;
     sdb__arena_reset(&op->eval.texts);
-    for (unsigned i = 0; i < s->wanted_count; i++)
-        s->at[i] = op->bindings[s->places[i]].values;
-    s->lent = s->full = false;
+    s->lent = s->full = s->has_entry = false;
+    if (s->cursor && s->path.index && !s->parts && !s->table->without_rowid && !s->done)
+        TRY(fetch_rows(s));
     while (op->count < size && !s->done && !s->full) {
         sdb_status status = next_row(s, &key, &record);
 

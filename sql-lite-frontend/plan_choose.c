@@ -300,7 +300,7 @@ static double count_uses(const struct from *f, unsigned i)
     double uses = f->placed ? fmax(fmin(f->rows, f->wanted), 1) : 1;
     struct expr *mine;
 
-    if (!f->cells) return uses;
+    if (!f->cells || f->cells->runs_once) return uses;
     for (unsigned t = 0; t < f->term_count; t++)
         if (f->terms[t].outside && f->terms[t].needs == UINT64_C(1) << i &&
             !sdb__from_finds(f, &f->terms[t], i, &mine))

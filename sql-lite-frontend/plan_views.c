@@ -139,6 +139,17 @@ static bool note_use(void *sources, struct expr *x)
     return true;
 }
 
+/* Has a source's columns be its own (I3), and none of them used. */
+static bool forget_uses(struct parse *p, struct source *s)
+{
+    struct fact *facts = sdb__parse_array(p, s->column_count, sizeof *facts);
+
+    if (!facts) return false;
+    s->columns = memcpy(facts, s->columns, s->column_count * sizeof *facts);
+    for (unsigned k = 0; k < s->column_count; k++) facts[k].used = false;
+    return true;
+}
+
 /* Has the sources of the select at *at take its place; returns what leads on behind them. */
 static struct source **splice(struct parse *p, struct select *core, struct source **at)
 {
@@ -150,13 +161,8 @@ static struct source **splice(struct parse *p, struct select *core, struct sourc
         first->on = both(p, s->select->where, s->on);
     else /* what the view says comes first: it may guard what it computes */
         core->where = both(p, both(p, s->select->where, s->on), core->where);
-    for (struct source *i = first; i; last = i, i = i->next) { /* I3 */
-        struct fact *facts = sdb__parse_array(p, i->column_count, sizeof *facts);
-
-        if (!facts) return at;
-        i->columns = memcpy(facts, i->columns, i->column_count * sizeof *facts);
-        for (unsigned k = 0; k < i->column_count; k++) facts[k].used = false;
-    }
+    for (struct source *i = first; i; last = i, i = i->next)
+        if (!forget_uses(p, i)) return at;
     last->next = s->next;
     *at = first;
     if (!s->next) core->from.last = last;
@@ -236,6 +242,16 @@ static void prune(struct parse *p, const struct source *s)
     if (!keeps_rows(s->select) || s->select->before) return;
     for (struct item *i = s->select->result.first; i; i = i->next)
         if (!fact++->used) i->expr = sdb__parse_alloc(p, sizeof *i->expr);
+}
+
+void sdb__plan_exists(struct parse *p, struct select *core)
+{
+    struct source *s = core->from.first;
+
+    if (!keeps_rows(core) || core->before || !s || s->next || !s->table) return;
+    for (struct item *i = core->result.first; i; i = i->next)
+        i->expr = sdb__parse_alloc(p, sizeof *i->expr);
+    if (p->status == SDB_OK && forget_uses(p, s)) walk_core(core, note_use, s);
 }
 
 bool sdb__plan_views(struct parse *p, struct select *core)

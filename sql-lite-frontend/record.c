@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 
 enum {
@@ -20,16 +21,16 @@ enum {
     KIND_END = 256
 };
 
-enum { LONG = 255 };
+enum { LONG = UINT16_MAX, QUICK_COLUMNS = 127 };
 #define TEN(n) (n), (n) + 1, (n) + 2, (n) + 3, (n) + 4, (n) + 5, (n) + 6, (n) + 7, (n) + 8, (n) + 9
 #define SIXTY(n) TEN(n), TEN((n) + 10), TEN((n) + 20), TEN((n) + 30), TEN((n) + 40), TEN((n) + 50)
 
 /* Bytes that the data of a kind takes; LONG: they begin with how many they are. */
-static const uint8_t sizes[] = {
+static const uint16_t sizes[] = {
     0, 0, 0, 1, 2, 3, 4, 5, 6, 7, 8, 8, LONG, LONG, /* up to KIND_LONG_BLOB */
     SIXTY(0), SIXTY(60), TEN(120), TEN(130), TEN(140), TEN(150), TEN(160), 170, 171, 172, 173,
     174, 175, 176, 177, SIXTY(0), 60, 61, 62, 63};
-_Static_assert(sizeof sizes == KIND_END, "each kind has a size");
+_Static_assert(sizeof sizes / sizeof *sizes == KIND_END, "each kind has a size");
 
 /* How many bytes an integer needs. */
 static unsigned int_size(int64_t i)
@@ -54,18 +55,13 @@ static uint8_t kind_of(const struct value *v)
     }
 }
 
-/* Writes a value's data at `at`; returns its end. */
+/* Writes a value's data at `at`, where a number has eight bytes of room; returns its end. */
 static uint8_t *put_data(uint8_t *at, uint8_t kind, const struct value *v)
 {
-    uint8_t wide[8];
-
     if (kind < KIND_INT) return at;
     if (kind <= KIND_REAL) { /* an integer's bytes, or a double's */
-        size_t size = kind == KIND_REAL ? 8u : (size_t)(kind - KIND_INT + 1);
-
-        put_u64(wide, (uint64_t)v->i);
-        memcpy(at, wide, size);
-        return at + size;
+        put_u64(at, (uint64_t)v->i);
+        return at + sizes[kind];
     }
     if (kind <= KIND_LONG_BLOB) at += sdb__varint_put(at, v->size);
     if (v->size) memcpy(at, v->data, v->size);
@@ -134,8 +130,9 @@ static inline struct value get_value(uint8_t kind, const uint8_t *at, size_t siz
                                                        : value_text(at, size);
 }
 
-bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
-                     const struct value *missing, struct value *const *out)
+/* sdb__record_get of any record, into out[…][row]. */
+static APART bool get_any(const void *record, size_t size, const uint16_t *wanted, unsigned count,
+                          const struct value *missing, struct value *const *out, size_t row)
 {
     const uint8_t *kinds = record, *end = kinds + size, *at;
     unsigned next = 0;
@@ -156,9 +153,67 @@ bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, un
         data = data_size(kinds[i], at, end, &head);
         if (data > (size_t)(end - at) - head) return false;
         at += head;
-        if (wanted[next] == i) *out[next++] = get_value(kinds[i], at, data);
+        if (wanted[next] == i) out[next++][row] = get_value(kinds[i], at, data);
         at += data;
     }
-    for (; next < count; next++) *out[next] = missing[wanted[next]];
+    for (; next < count; next++) out[next][row] = missing[wanted[next]];
+    return true;
+}
+
+/*
+ * The number, or nothing, whose data ends behind `end` of at least eight bytes. Without a branch
+ * for its kind: that changes from row to row.
+ */
+static INLINE struct value get_number(uint8_t kind, const uint8_t *record, size_t end)
+{
+    uint64_t last = end >= 8 ? get_u64(record + end - 8) : get_u64(record) << 8 * (8 - end);
+    int64_t i = (int64_t)last >> (64u - 8 * sizes[kind]) % 64;
+    struct value v = {.i = (i & -(int64_t)(kind >= KIND_INT)) | (kind == KIND_ONE),
+                      .type = (uint8_t)((kind != KIND_NULL) + (kind == KIND_REAL))};
+
+    _Static_assert(VALUE_NULL == 0 && VALUE_INT == 1 && VALUE_REAL == 2, "types are counted");
+    return SELDOM(v.r != v.r) && kind == KIND_REAL ? value_null() : v;
+}
+
+/*
+ * Most records have all that is wanted, and nothing long before it. What is, seems to end behind
+ * a record that is smaller than LONG.
+ */
+static INLINE bool get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
+                       const struct value *missing, struct value *const *out, size_t row)
+{
+    const uint8_t *bytes = record;
+    size_t column = 0, end;
+
+    if (SELDOM(size < 8 || size >= LONG || *bytes > QUICK_COLUMNS || *bytes >= size ||
+               (count && wanted[count - 1] >= *bytes)))
+        return get_any(record, size, wanted, count, missing, out, row);
+    end = 1 + (size_t)*bytes;
+    for (size_t i = 0; i < count; i++) {
+        uint8_t kind;
+
+        do end += sizes[kind = bytes[++column]];
+        while (column <= wanted[i]);
+        if (SELDOM(end > size)) return get_any(record, size, wanted, count, missing, out, row);
+        if (kind <= KIND_REAL)
+            out[i][row] = get_number(kind, bytes, end);
+        else
+            out[i][row] = (struct value){.data = bytes + end - sizes[kind], .size = sizes[kind],
+                                         .type = kind < KIND_BLOB ? VALUE_TEXT : VALUE_BLOB};
+    }
+    return true;
+}
+
+bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
+                     const struct value *missing, struct value *const *out)
+{
+    return get(record, size, wanted, count, missing, out, 0);
+}
+
+bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,
+                      unsigned count, const struct value *missing, struct value *const *out)
+{
+    for (size_t k = 0; k < rows; k++)
+        if (!get(records[k].data, records[k].size, wanted, count, missing, out, k)) return false;
     return true;
 }

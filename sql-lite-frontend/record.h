@@ -28,5 +28,8 @@ SDB_MUST_USE sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *t
  */
 bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
                      const struct value *missing, struct value *const *out);
+/* The same of several: those of the k-th go to out[0][k], out[1][k] … */
+bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,
+                      unsigned count, const struct value *missing, struct value *const *out);
 
 #endif

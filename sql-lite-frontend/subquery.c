@@ -202,6 +202,16 @@ static sdb_status prepare_in(struct planner *planner, struct subquery *q, const 
     return SDB_OK;
 }
 
+/* Is it no column of a row outside? */
+static bool is_inside(void *cells, struct expr *x)
+{
+    if (x->kind != EXPR_COLUMN) return true;
+    for (const struct cells *c = cells; c && c->outside; c = c->outside->cells)
+        for (unsigned i = 0; i < c->outside->count; i++)
+            if (c->outside->bindings[i].source == x->source) return false;
+    return true;
+}
+
 sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
                                  const struct scope *scope, struct code *code)
 {
@@ -228,8 +238,12 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     if (x->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);
+    if (x->kind == EXPR_EXISTS) sdb__plan_exists(planner->p, select);
+    TRY(planner->p->status);
     group = sdb__group_begin(planner, "", "");
     if (!group) return planner->p->status;
+    q->cells.runs_once = sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = select},
+                                             is_inside, &q->cells);
     q->plan = sdb__plan_select(planner, select, &q->cells, planner->next_source++);
     sdb__group_end(planner, group);
     if (!q->plan) return planner->p->status;

@@ -17,38 +17,45 @@ enum {
     TAG_BYTES = ORDERED_TAG_BYTES
 };
 
-/* Appends a number's bytes: tag, w, and what follows. */
-static sdb_status add_number(const sdb_allocator *a, struct buffer *to, bool negative, uint8_t tag,
-                             const uint8_t *rest, size_t size)
-{
-    uint8_t bytes[ORDERED_NUMBER_MOST];
-
-    bytes[0] = negative ? (uint8_t)(2 * TAG_ZERO - tag) : tag;
-    for (size_t i = 0; i < size; i++) bytes[i + 1] = negative ? (uint8_t)~rest[i] : rest[i];
-    return sdb__buffer_append(a, to, bytes, size + 1);
-}
-
-static void put_bits(uint8_t to[8], double v)
+static uint64_t bits_of(double v)
 {
     uint64_t bits;
 
     memcpy(&bits, &v, sizeof bits);
-    bits = htobe64(bits);
-    memcpy(to, &bits, sizeof bits);
+    return bits;
+}
+
+static void put_big(uint8_t to[8], uint64_t word)
+{
+    word = htobe64(word);
+    memcpy(to, &word, sizeof word);
+}
+
+/* Appends a number: its tag, the last `size` bytes of w, and `bits` of a double unless 0. */
+static inline sdb_status add_number(const sdb_allocator *a, struct buffer *to, bool negative,
+                                    unsigned tag, uint64_t w, unsigned size, uint64_t bits)
+{
+    const uint64_t turn = negative ? UINT64_MAX : 0;
+    uint8_t *at;
+
+    TRY(sdb__buffer_reserve(a, to, to->size + ORDERED_NUMBER_MOST));
+    at = to->data + to->size;
+    to->size += 1 + size + (bits ? sizeof bits : 0);
+    *at = (uint8_t)(negative ? 2 * TAG_ZERO - tag : tag);
+    put_big(at + 1, (w ^ turn) << (64 - 8 * size) % 64);
+    if (bits) put_big(at + 1 + size, bits ^ turn);
+    return SDB_OK;
 }
 
 /* `whole` < 2^63; fraction 0: none. */
-static sdb_status add_parts(const sdb_allocator *a, struct buffer *to, bool negative,
-                            uint64_t whole, double fraction)
+static inline sdb_status add_parts(const sdb_allocator *a, struct buffer *to, bool negative,
+                                   uint64_t whole, double fraction)
 {
-    uint64_t w = whole * 2 + (fraction != 0), big = htobe64(w);
+    uint64_t w = whole * 2 + (fraction != 0);
     unsigned size = w ? (unsigned)(71 - __builtin_clzll(w)) / 8 : 0;
-    uint8_t rest[16];
 
-    memcpy(rest, (const uint8_t *)&big + 8 - size, size);
-    if (fraction != 0) put_bits(rest + size, fraction);
-    return add_number(a, to, negative, (uint8_t)(TAG_ZERO + size), rest,
-                      size + (fraction != 0 ? 8u : 0u));
+    return add_number(a, to, negative, TAG_ZERO + size, w, size,
+                      fraction != 0 ? bits_of(fraction) : 0);
 }
 
 sdb_status sdb__ordered_nothing(const sdb_allocator *a, struct buffer *to)
@@ -66,19 +73,16 @@ sdb_status sdb__ordered_int(const sdb_allocator *a, struct buffer *to, int64_t v
 
 sdb_status sdb__ordered_real(const sdb_allocator *a, struct buffer *to, double v)
 {
-    double size = fabs(v), whole;
-    uint8_t rest[8];
+    double size = fabs(v);
+    int64_t whole;
 
     if (isnan(v)) return sdb__ordered_nothing(a, to);
-    if (size >= 0x1p63) {
-        put_bits(rest, size);
-        return add_number(a, to, v < 0, TAG_HUGE, rest, sizeof rest);
-    }
-    whole = floor(size);
-    return add_parts(a, to, v < 0, (uint64_t)whole, size - whole);
+    if (size >= 0x1p63) return add_number(a, to, v < 0, TAG_HUGE, 0, 0, bits_of(size));
+    whole = (int64_t)size;
+    return add_parts(a, to, v < 0, (uint64_t)whole, size - (double)whole);
 }
 
-/* Copies bytes so that their end can be seen. */
+/* Copies bytes so that none of them looks like their end. */
 static size_t escape(uint8_t *to, const uint8_t *data, size_t size, enum ordered_text how)
 {
     size_t at = 0;
@@ -90,22 +94,24 @@ static size_t escape(uint8_t *to, const uint8_t *data, size_t size, enum ordered
         to[at++] = c;
         if (!c) to[at++] = 0xff;
     }
-    to[at++] = 0;
-    to[at++] = 1;
     return at;
 }
 
 static sdb_status add_bytes(const sdb_allocator *a, struct buffer *to, uint8_t tag,
                             const uint8_t *data, size_t size, enum ordered_text how)
 {
-    size_t zeros = 0;
+    enum { FEW = 8 }; /* bytes that are not worth a call */
+    bool is_plain = size > FEW && how != ORDERED_NOCASE && !memchr(data, 0, size);
+    uint8_t *at;
 
-    for (const uint8_t *at = data, *end = data + size;
-         at < end && (at = memchr(at, 0, (size_t)(end - at))) != NULL; at++)
-        zeros++;
-    TRY(sdb__buffer_reserve(a, to, to->size + size + zeros + 3));
-    to->data[to->size++] = tag;
-    to->size += escape(to->data + to->size, data, size, how);
+    TRY(sdb__buffer_reserve(a, to, to->size + (is_plain ? size : 2 * size) + 3));
+    at = to->data + to->size;
+    *at++ = tag;
+    if (is_plain) memcpy(at, data, size);
+    at += is_plain ? size : escape(at, data, size, how);
+    *at++ = 0;
+    *at++ = 1;
+    to->size = (size_t)(at - to->data);
     return SDB_OK;
 }
 
@@ -156,11 +162,6 @@ size_t sdb__ordered_size(const uint8_t *at, size_t size, bool turned)
     return part < size ? part : size;
 }
 
-bool sdb__ordered_is_number(const uint8_t *at, size_t size, bool turned)
-{
-    return size && (at[0] ^ (turned ? 0xff : 0)) < TAG_TEXT;
-}
-
 static double get_bits(const uint8_t *at, uint8_t turn)
 {
     uint64_t bits;
@@ -172,43 +173,44 @@ static double get_bits(const uint8_t *at, uint8_t turn)
     return v;
 }
 
-static enum ordered_kind read_number(const uint8_t *at, size_t size, uint8_t tag, uint8_t turn,
-                                     struct ordered_value *out)
+size_t sdb__ordered_number(const uint8_t *at, size_t size, bool turned, struct ordered_value *out)
 {
-    bool negative = tag < TAG_ZERO;
+    const uint8_t tag = size ? at[0] ^ (turned ? 0xff : 0) : 0;
+    const bool negative = tag < TAG_ZERO;
+    const uint8_t turn = turned != negative ? 0xff : 0;
     size_t bytes = (size_t)(negative ? TAG_ZERO - tag : tag - TAG_ZERO);
-    double real = 0;
     uint64_t w = 0;
 
-    if (negative) turn ^= 0xff;
-    if (bytes == TAG_HUGE - TAG_ZERO) {
-        if (size != 9) return ORDERED_BAD;
-        real = get_bits(at + 1, turn);
-    } else {
-        if (bytes > 8 || size <= bytes) return ORDERED_BAD;
-        for (size_t i = 1; i <= bytes; i++) w = w << 8 | (uint8_t)(at[i] ^ turn);
-        out->whole = (int64_t)(w >> 1);
-        if (negative) out->whole = -out->whole;
-        if (!(w & 1)) return size == bytes + 1 ? ORDERED_WHOLE : ORDERED_BAD;
-        if (size != bytes + 9) return ORDERED_BAD;
-        real = (double)(w >> 1) + get_bits(at + 1 + bytes, turn);
+    if (bytes == TAG_HUGE - TAG_ZERO) { /* as if all of it were a fraction */
+        bytes = 0;
+        w = 1;
     }
-    out->real = negative ? -real : real;
-    return ORDERED_REAL;
+    if (bytes > 8 || size <= bytes) return 0;
+    for (size_t i = 1; i <= bytes; i++) w = w << 8 | (uint8_t)(at[i] ^ turn);
+    out->is_whole = !(w & 1);
+    out->whole = (int64_t)(w >> 1);
+    if (out->is_whole) {
+        if (negative) out->whole = -out->whole;
+        return 1 + bytes;
+    }
+    if (size < bytes + 9) return 0;
+    out->real = (double)out->whole + get_bits(at + 1 + bytes, turn);
+    if (negative) out->real = -out->real;
+    return bytes + 9;
 }
 
 enum ordered_kind sdb__ordered_read(const uint8_t *at, size_t size, bool turned, uint8_t *to,
                                     struct ordered_value *out)
 {
     uint8_t turn = turned ? 0xff : 0, tag = size ? at[0] ^ turn : 0;
+    size_t count = 0;
 
     if (tag == TAG_NOTHING) return ORDERED_NOTHING;
-    if (tag > TAG_NOTHING && tag <= TAG_HUGE) return read_number(at, size, tag, turn, out);
+    if (size && sdb__ordered_number(at, size, turned, out) == size)
+        return out->is_whole ? ORDERED_WHOLE : ORDERED_REAL;
     if ((tag != TAG_TEXT && tag != TAG_BYTES) || size < 3) return ORDERED_BAD;
-    out->size = 0;
-    for (size_t i = 1; i < size - 2; i++) {
-        to[out->size++] = at[i] ^ turn;
-        if ((at[i] ^ turn) == 0) i++; /* ff */
-    }
+    for (size_t i = 1; i < size - 2; i++)
+        if ((to[count++] = at[i] ^ turn) == 0) i++; /* ff */
+    out->size = count;
     return tag == TAG_TEXT ? ORDERED_TEXT : ORDERED_OTHER;
 }

@@ -57,12 +57,13 @@ struct ordered_value {
         double real;
         size_t size; /* of text and other bytes */
     };
+    bool is_whole; /* of a number */
 };
 /* Reads a part of `size` bytes. Text and other bytes go to `to`, where there is room for `size`. */
 enum ordered_kind sdb__ordered_read(const uint8_t *at, size_t size, bool turned, uint8_t *to,
                                     struct ordered_value *out);
-/* Is a part a number, or nothing? */
-bool sdb__ordered_is_number(const uint8_t *at, size_t size, bool turned);
+/* Reads the number with which `size` bytes begin: how many it has. 0: they begin with none. */
+size_t sdb__ordered_number(const uint8_t *at, size_t size, bool turned, struct ordered_value *out);
 /* Has what stands from byte `from` on in the other order. */
 void sdb__ordered_turn(struct buffer *buffer, size_t from);
 

@@ -183,8 +183,8 @@ START_TEST(a_record_gives_back_what_was_put)
     uint64_t random = suite_seed("test_numbers", sdb__random_seed());
     struct buffer record = {0};
 
-    for (unsigned round = 0; round < ROUNDS; round++) {
-        unsigned count = 1 + (unsigned)random_below(&random, VALUES), asked = 0;
+    for (unsigned round = 0; round < 50 * ROUNDS; round++) {
+        unsigned count = 1 + (unsigned)random_below(&random, round % 4 ? 8 : VALUES), asked = 0;
 
         for (unsigned i = 0; i < count; i++) values[i] = some_value(&random, plain, rooms[i]);
         record.size = 0;
@@ -194,6 +194,9 @@ START_TEST(a_record_gives_back_what_was_put)
                 out[asked] = &found[i];
                 wanted[asked++] = (uint16_t)i;
             }
+        ck_assert(sdb__record_get(record.data, record.size, wanted, asked, missing, out));
+        for (unsigned i = 0; i < asked; i++) ck_assert(is_same(out[i], &values[wanted[i]]));
+        memset(found, 0, sizeof found);
         missing[count + 1] = value_int(7);
         out[asked] = &last[0]; /* a column that came later */
         wanted[asked] = (uint16_t)(count + 1);

@@ -234,6 +234,23 @@ START_TEST(it_fits_a_left_join_only_if_that_has_to_find_a_row)
 }
 END_TEST
 
+START_TEST(exists_reads_no_columns_for_its_result)
+{
+    DO("CREATE TABLE t(a INT, b); CREATE INDEX i ON t(a); INSERT INTO t VALUES (1, 2)");
+    HAS(sql_rows(sql, "EXPLAIN SELECT EXISTS (SELECT * FROM t WHERE a = 1)"), "COVERING INDEX i");
+    GIVES("SELECT EXISTS (SELECT b AS c FROM t WHERE a = 1 AND c = 2)", "1");
+}
+END_TEST
+
+START_TEST(a_pattern_is_found_at_any_place_of_a_long_text)
+{
+    GIVES("WITH t(x) AS (SELECT hex(zeroblob(a.value / 2)) || iif(a.value % 2, 'a', '') || 'aB' || "
+          "hex(zeroblob(b.value)) FROM generate_series(0, 39) a, generate_series(0, 9) b) "
+          "SELECT sum(x LIKE '%Ab%'), sum(x LIKE '%ab'), sum(x LIKE '%b%'), sum(x GLOB '*aB*'), "
+          "sum(x GLOB '*ab*'), sum(x LIKE '%ba%') FROM t", "400|40|400|400|0|0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("paths");
@@ -254,6 +271,8 @@ int main(void)
     tcase_add_loop_test(cases, a_partial_index_that_is_asked_for_has_to_fit, 0,
                         sizeof fits / sizeof *fits);
     tcase_add_test(cases, it_fits_a_left_join_only_if_that_has_to_find_a_row);
+    tcase_add_test(cases, exists_reads_no_columns_for_its_result);
+    tcase_add_test(cases, a_pattern_is_found_at_any_place_of_a_long_text);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
