@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_node.c: claims about one page of a B+tree (index/btree/node.h), against a sorted array. */
-#include "index/btree/node.h"
+#include "index/btree/node.c" /* for what a search does between two looks at a page */
 
 #include <check.h>
 #include <stdlib.h>
@@ -595,6 +595,20 @@ START_TEST(keys_outside_the_fences_are_rejected)
 }
 END_TEST
 
+/* Who reads without a latch has seen a key with the head of his own; then it is removed. */
+START_TEST(a_search_outlives_the_only_key_that_it_has_seen)
+{
+    const struct bytes key = {(const uint8_t *)"only one", 8};
+    bool found = false;
+
+    begin(4096, 0, 0, true);
+    sdb__node_insert(s.node, 0, key, NODE_INLINE, key);
+    sdb__node_remove(s.node, 0);
+    ck_assert_uint_le(search_tie(s.node, key, 0, &found), 1);
+    end();
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("node");
@@ -612,6 +626,7 @@ int main(void)
     tcase_add_test(tcase, each_kind_of_damage_has_a_name);
     tcase_add_test(tcase, a_cell_within_another_is_rejected);
     tcase_add_test(tcase, keys_outside_the_fences_are_rejected);
+    tcase_add_test(tcase, a_search_outlives_the_only_key_that_it_has_seen);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
