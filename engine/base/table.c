@@ -247,7 +247,11 @@ sdb_status sdb_table_put(sdb_table *t, sdb_slice key, void *value, void **out_ol
         slot_at(p)->value = value;
         return SDB_OK;
     }
-    if (!head_of(p.segment)->room) TRY(sdb__table_grow(t, (uint32_t)w.hash));
+    if (!head_of(p.segment)->room)
+        TRY(sdb__table_grow(t, (uint32_t)w.hash));
+    else if (SELDOM(!t->later.count || t->later.untouched) && t->count >= PREPARE_FROM &&
+             t->count % PREPARE_EACH == 0)
+        sdb__table_prepare(t);
     slot.key.word = w.word;
     if (key.size >= FAR && (slot.key.far = make_far(t, key, w.hash)) == NULL) return SDB_NOMEM;
     enter(t, &w, slot);

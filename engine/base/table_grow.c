@@ -13,8 +13,9 @@
  * Invariants: those of table_inner.h. I4 entry i < `copied` of the directory is entry i of either
  *   half of `doubled`.
  * Costs: 18 bytes a slot, of which three to six eighths are used. A step looks at 720 entries, and
- *   touches 17 KB that are new. Old directories are kept, since giving pages back takes longer than
- *   that; all together they are below a hundredth of the table.
+ *   writes to 17 KB. Getting these from the system takes longer than that, so in a large table
+ *   earlier puts do it, a page each; up to 4 MB are kept ready. Old directories are kept, since
+ *   giving pages back takes longer still; all together they are below a hundredth of the table.
  * Source: Fagin et al., Extendible Hashing, 1979.
  * Not here: finding keys (table.c), shrinking.
  */
@@ -31,6 +32,7 @@ enum { FULL_EIGHTHS = 6 }; /* of a segment's slots: then it grows */
 enum { FIRST_BITS = 1 };   /* not 0, which says that a walk has not begun */
 enum { COPIED_EACH = 32 }; /* entries of the directory, with each parting */
 enum { AHEAD = 4 };        /* buckets that are fetched before their turn */
+enum { PAGE = 4096 };      /* bytes that the system gives at a first touch, at least */
 enum { SPARE_PART = 8, SPARE_MOST = 128 }; /* segments made at once: of the directory's size */
 
 /* ---- memory ------------------------------------------------------------------------------- */
@@ -51,7 +53,7 @@ static void *take(sdb_table *t, size_t size)
 }
 
 /* Several are made together, so that their tags lie in few pages. */
-static sdb_status make_spares(sdb_table *t, size_t groups)
+static sdb_status make_spares(sdb_table *t, size_t groups, struct spares *out)
 {
     size_t count = t->segment_mask / SPARE_PART + 1;
     size_t size = groups * sizeof(struct bucket) + (1 + groups) * sizeof(struct group);
@@ -60,18 +62,34 @@ static sdb_status make_spares(sdb_table *t, size_t groups)
     if (count > SPARE_MOST) count = SPARE_MOST;
     buckets = take(t, count * size);
     if (!buckets) return SDB_NOMEM;
-    t->spare = (struct segment){(struct group *)(void *)(buckets + count * groups) + 1, buckets};
-    t->spare_count = count;
+    *out = (struct spares){{(struct group *)(void *)(buckets + count * groups) + 1, buckets},
+                           count, count * size};
     return SDB_OK;
+}
+
+void sdb__table_prepare(sdb_table *t)
+{
+    struct spares *s = &t->later;
+
+    if (!s->count) {
+        (void)!make_spares(t, 1 << SEGMENT_BITS, s); /* who needs them asks again, and is told */
+    } else if (s->untouched) {
+        ((volatile char *)s->first.buckets)[s->untouched - 1] = 0;
+        s->untouched -= s->untouched < PAGE ? s->untouched : PAGE;
+    }
 }
 
 /* An empty segment. */
 static sdb_status new_segment(sdb_table *t, uint32_t groups, struct segment *out)
 {
-    if (!t->spare_count) TRY(make_spares(t, groups));
-    *out = t->spare;
-    if (--t->spare_count)
-        t->spare = (struct segment){out->groups + groups + 1, out->buckets + groups};
+    if (!t->spares.count) {
+        if (!t->later.count) TRY(make_spares(t, groups, &t->later));
+        t->spares = t->later;
+        t->later.count = 0;
+    }
+    *out = t->spares.first;
+    if (--t->spares.count)
+        t->spares.first = (struct segment){out->groups + groups + 1, out->buckets + groups};
     *head_of(out) = (struct segment_head){groups * SLOTS * FULL_EIGHTHS / 8, 0};
     memset(out->groups, 0, groups * sizeof *out->groups);
     for (uint32_t group = 0; group < groups; group++) out->buckets[group].passed = 0;

@@ -74,6 +74,13 @@ struct segment_head {
     unsigned bits; /* of the directory's numbers that lead here */
 };
 
+/* Segments that have memory, and are unused. */
+struct spares {
+    struct segment first;
+    size_t count;
+    size_t untouched; /* the first so many of their bytes may have no pages yet */
+};
+
 struct sdb_table {
     struct segment *segments;          /* the directory */
     uint32_t segment_mask, group_mask; /* of the two below */
@@ -89,8 +96,8 @@ struct sdb_table {
     struct segment only;     /* the directory, while there is one segment */
     struct segment *doubled; /* the next directory; NULL: it is not begun */
     size_t copied;           /* entries of this one that it has, twice each */
-    struct segment spare;    /* the first of those that have memory, and are unused */
-    size_t spare_count;
+    struct spares spares;    /* those that are taken next */
+    struct spares later;     /* and then */
 };
 
 /* Both halves of a product in one. */
@@ -155,5 +162,8 @@ static inline void unpass(const struct segment *s, size_t group)
 
 /* Gives the segment of a hash room, where it has none. */
 SDB_MUST_USE sdb_status sdb__table_grow(sdb_table *t, uint32_t hash);
+/* Takes one step towards the memory of later segments: every few puts into a large table. */
+enum { PREPARE_EACH = 4, PREPARE_FROM = 1 << 15 /* keys */ };
+void sdb__table_prepare(sdb_table *t);
 
 #endif

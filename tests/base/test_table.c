@@ -241,6 +241,34 @@ START_TEST(the_next_directory_is_whole_before_it_is_needed)
 }
 END_TEST
 
+/* So a put either parts a segment, or waits for the system; and for one page only. */
+START_TEST(the_memory_of_a_segment_is_there_before_it_is_needed)
+{
+    uint64_t random = 1;
+    unsigned taken = 0;
+
+    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    /* by chance many segments in a row may be full, in a table as small as this */
+    for (unsigned i = 0; i < SECRET; i++) table->secret[i] = random_next(&random);
+    for (uint64_t i = 0; i < MANY; i++) {
+        const struct spares later = table->later;
+        const struct block *blocks = table->blocks;
+        const struct bucket *next = table->spares.count ? NULL : later.first.buckets;
+        uint64_t changes = table->changes;
+
+        ck_assert_int_eq(sdb_table_put(table, (sdb_slice){&i, sizeof i}, table, NULL), SDB_OK);
+        if (i < 2 * PREPARE_FROM) continue;
+        if (table->changes == changes && table->blocks == blocks)
+            ck_assert_uint_le(later.untouched - table->later.untouched, 4096);
+        if (table->changes == changes || !next) continue;
+        ck_assert(later.count && !later.untouched);
+        taken++;
+    }
+    ck_assert_uint_gt(taken, 4);
+    sdb_table_free(table);
+}
+END_TEST
+
 /* Or searches would go further and further in a table whose keys come and go. */
 START_TEST(keys_that_have_left_leave_no_marks)
 {
@@ -268,6 +296,7 @@ int main(void)
     tcase_add_test(cases, a_walk_does_not_meet_what_was_removed_ahead_of_it);
     tcase_add_loop_test(cases, each_byte_of_a_key_counts, 2, 36);
     tcase_add_test(cases, the_next_directory_is_whole_before_it_is_needed);
+    tcase_add_test(cases, the_memory_of_a_segment_is_there_before_it_is_needed);
     tcase_add_test(cases, keys_that_have_left_leave_no_marks);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
