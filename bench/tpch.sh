@@ -6,6 +6,7 @@
 # (schema_sqlite.sql, and q_sqlite/q01.sql …). By environment:
 #   RUNS     of each query (3). 0: answers are compared, and nothing is timed: as TAP
 #   INDEXES  yes: both have nine indexes beside their keys; without, SQLite takes minutes (yes)
+#   TABLES   a folder with other tables than those, of any scale: what `dbgen -s 1` has written
 #   SQLITE   its library (libsqlite3.so.0)
 set -u
 LC_ALL=C
@@ -15,11 +16,21 @@ folder=$(cd "${2:?usage: tpch.sh BUILD FOLDER}" && pwd) || exit 1
 runs=${RUNS:-3}
 indexes=${INDEXES:-yes}
 sqlite=${SQLITE:-libsqlite3.so.0}
+tables=${TABLES:+$(cd "$TABLES" && pwd)} || exit 1
+names='region nation part supplier partsupp customer orders lineitem'
 temp=$(mktemp -d "${DB:-${TMPDIR:-/tmp}}/sdb-tpch.XXXXXX") || exit 1
 trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 cd "$temp" || exit 1
-zstd -dc "$folder/queries.tar.zst" | tar x && zstd -dc "$folder/sf0.1.tar.zst" | tar x || exit 1
+zstd -dc "$folder/queries.tar.zst" | tar x || exit 1
+if [ -n "$tables" ]; then # dbgen ends each line with a separator
+    mkdir tables && for table in $names; do
+        sed 's/|$//' "$tables/$table.tbl" >"tables/$table.tbl" || exit 1
+    done
+else
+    zstd -dc "$folder/sf0.1.tar.zst" | tar x && mv sf0.1 tables || exit 1
+fi
+scale=$(awk 'END { print NR / 10000 }' tables/supplier.tbl)
 
 cat >indexes.sql <<'END'
 CREATE INDEX l_part ON lineitem(l_partkey, l_suppkey);
@@ -35,9 +46,7 @@ END
 {
     cat schema_sqlite.sql
     echo BEGIN\;
-    for table in region nation part supplier partsupp customer orders lineitem; do
-        echo ".import sf0.1/$table.tbl $table"
-    done
+    for table in $names; do echo ".import tables/$table.tbl $table"; done
     echo COMMIT\;
 } >load.sql
 
@@ -74,7 +83,7 @@ if [ "$runs" = 0 ]; then
     echo "1..$(grep -vc '^#' sqlite.out)"
     exit 0
 fi
-echo "# TPC-H, scale 0.1, indexes: $indexes; medians of $runs runs, ms; $(nproc) processors"
+echo "# TPC-H, scale $scale, indexes: $indexes; medians of $runs runs, ms; $(nproc) processors"
 echo "| | sdb | SQLite | ratio | answers |"
 echo "|---|--:|--:|--:|---|"
 grep -v '^#' sqlite.out >theirs
