@@ -9,7 +9,7 @@
  * that take their place, and is not split for them.
  * Invariants: I1 operations on the same key keep their order, so the outcome is that of applying
  *   them as they stand in the log.
- * Costs: 40 bytes an operation while it lasts, and a sort.
+ * Costs: 40 bytes an operation while it lasts, and a sort; neither for puts that are in order.
  * Deleted ranges come first, if the set is indexed: what they cover is superseded then, and what is
  *   left came behind them.
  * Not here: operations with large values (their extents are handed out in log order), loads (their
@@ -23,6 +23,30 @@
 #include "index/kv/placed.h"
 
 enum { NEIGHBOURS = 64 };
+
+/* Are they puts whose keys rise, as those of new rows do? Then a list would change nothing. */
+static bool is_in_order(const struct write_set *w)
+{
+    struct bytes last = {NULL, 0};
+    uint32_t keyspace = 0;
+
+    for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next) {
+        const uint8_t *at = chunk->data, *end = at + chunk->used;
+
+        while (at < end) {
+            struct op op = {0};
+
+            at += sdb__op_read(at, end, &op);
+            if (op.code != OP_PUT || op.keyspace < keyspace ||
+                (op.keyspace == keyspace &&
+                 compare_bytes(op.key.data, op.key.size, last.data, last.size) < 0))
+                return false;
+            keyspace = op.keyspace;
+            last = op.key;
+        }
+    }
+    return true;
+}
 
 /* Lists the operations that count. False: one of them is for no key of its own. */
 static bool list(const struct write_set *w, struct placed *placed, size_t *out_count)
@@ -92,7 +116,8 @@ sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *w, uint64_t com
     sdb_status status = SDB_OK;
     size_t count;
 
-    if (w->count <= UINT32_MAX && w->large == 0 && (w->range_ops == 0 || w->indexed))
+    if (w->count <= UINT32_MAX && w->large == 0 && (w->range_ops == 0 || w->indexed) &&
+        !is_in_order(w))
         placed = sdb__mem_alloc(db->allocator, w->count * sizeof *placed);
     if (!placed) return SDB_END;
     if (!list(w, placed, &count)) {

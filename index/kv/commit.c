@@ -181,7 +181,9 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
 
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;
     if (v.snapshot && reads && reads->active) TRY(validate_reads(db, reads, snapshot->commit));
-    TRY(each_op(w, validate_op, &v));
+    /* without a commit since a transaction began, the keyspaces that took its changes are there */
+    if (!w->indexed || !snapshot || v.snapshot || v.keys != UINT64_MAX)
+        TRY(each_op(w, validate_op, &v));
     *out_keys = v.keys;
     return SDB_OK;
 }

@@ -81,8 +81,10 @@ static size_t find_handle(const sdb_db *db, uint32_t id)
 
 sdb_keyspace *sdb__keyspace_by_id(sdb_db *db, uint32_t id)
 {
-    size_t at = find_handle(db, id);
+    size_t at = id - (CATALOG_TREE + 1); /* as long as no number is missing before it */
 
+    if (at < db->keyspace_count && db->keyspaces[at]->tree.id == id) return db->keyspaces[at];
+    at = find_handle(db, id);
     return at < db->keyspace_count && db->keyspaces[at]->tree.id == id ? db->keyspaces[at] : NULL;
 }
 

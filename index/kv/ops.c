@@ -64,7 +64,7 @@ static bool read_timed(struct op *op)
     return op->value.size == 0 && (form == OP_FORM_REAP || op->key.size == 0);
 }
 
-size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct op *out_op)
+size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct op *out_op)
 {
     const uint8_t *from = at;
     uint64_t field[3];

@@ -81,8 +81,27 @@ static inline const struct bytes *op_upper(const struct op *op)
     return op->value.size ? &op->value : NULL;
 }
 
-/* Reads the operation at `at`; returns its whole size, 0 when it is not one. */
-size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct op *out_op);
+size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct op *out_op);
+
+/*
+ * Reads the operation at `at`; returns its whole size, 0 when it is not one. Each is read several
+ * times on its way into a tree, and most are puts or deletions whose numbers take a byte each.
+ */
+static inline size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct op *out_op)
+{
+    enum { HEAD = 4 };
+    size_t size;
+
+    if (end - at < HEAD || get_u32(at) & 0x80808000 || !op_replaces((enum op_code)(*at & 0x7f)))
+        return sdb__op_read_any(at, end, out_op);
+    size = (size_t)HEAD + at[2] + at[3];
+    if (size > (size_t)(end - at)) return 0;
+    *out_op = (struct op){.code = (enum op_code)(*at & 0x7f),
+                          .superseded = (*at & OP_SUPERSEDED) != 0, .keyspace = at[1],
+                          .key = {at + HEAD, at[2]}, .value = {at + HEAD + at[2], at[3]}};
+    return size;
+}
+
 /* True when more bytes could make an operation of these, which are not (yet) one. */
 bool sdb__op_is_begun(const uint8_t *at, const uint8_t *end);
 

@@ -19,13 +19,6 @@
 
 enum { FEW = 16, BYTES = 12, LEVELS_MOST = 32 /* a KiB of stack each */ };
 
-struct placed sdb__placed_make(const struct op *op, const uint8_t *at, size_t size, uint32_t rank)
-{
-    return (struct placed){.head = node_word(op->key), .at = at, .key = op->key.data,
-                           .size = (uint32_t)size, .key_size = (uint32_t)op->key.size,
-                           .keyspace = op->keyspace, .rank = rank};
-}
-
 static int compare_placed(const void *left, const void *right)
 {
     const struct placed *a = left, *b = right;

@@ -18,7 +18,13 @@ struct placed {
 };
 
 /* Lists one operation, which takes `size` bytes at `at`. */
-struct placed sdb__placed_make(const struct op *op, const uint8_t *at, size_t size, uint32_t rank);
+static inline struct placed sdb__placed_make(const struct op *op, const uint8_t *at, size_t size,
+                                             uint32_t rank)
+{
+    return (struct placed){.head = node_word(op->key), .at = at, .key = op->key.data,
+                           .size = (uint32_t)size, .key_size = (uint32_t)op->key.size,
+                           .keyspace = op->keyspace, .rank = rank};
+}
 
 /* Orders by keyspace, key, rank; where the rank is the same too, by address. */
 void sdb__placed_sort(struct placed *placed, size_t count);

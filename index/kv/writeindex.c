@@ -26,7 +26,9 @@ struct write_entry *sdb__write_index_find(const struct write_index *index, uint3
     const size_t place = hash & (index->capacity - 1);
     struct write_entry *e;
 
-    if (!index->count || !(index->marks[place] & mark_of(hash))) return NULL;
+    if (!index->count) return NULL;
+    __builtin_prefetch(&index->buckets[place]); /* what is not there is often added next */
+    if (!(index->marks[place] & mark_of(hash))) return NULL;
     e = index->buckets[place];
     while (e && (e->hash != hash || e->keyspace != keyspace || e->key_size != key.size ||
                  (key.size && memcmp(e->key, key.data, key.size) != 0)))

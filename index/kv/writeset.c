@@ -5,15 +5,18 @@
  * Idea: operations are encoded once, in the log's form, into chunks; an index leads to the
  * newest one of each key. An operation that a later one replaces is only marked, and unmarked again
  * when a savepoint is rolled back. Puts and deletions wait for the index until somebody asks; if
- * nobody does, a commit applies one after the other, as it does with those of a batch.
+ * nobody does, a commit applies one after the other, as it does with those of a batch. A large set
+ * passes over those on keyspaces that it was never asked for, as the indexes of a table are not.
+ * Should it be after all, the index is made anew, and passes over nothing from then on.
  * Invariants: I1 an operation lies whole in one chunk and does not move. I2 of the operations of an
  *   indexed key, the newest and what lies below merges is not superseded, and the index leads to
  *   it. I3 an operation that a later
- *   range covers is superseded, and the index does not lead to it.
+ *   range covers is superseded, and the index does not lead to it. I4 while operations are passed
+ *   over, no merge and no range is in memory.
  * Costs: a copy of key and value; for an indexed set one look into a table. A range has the entries
  *   be put in order, moves the ranges behind it, and removes the entries in it.
- * Not here: spilling (writeset_spill.c); merging superseded operations away (unless they are
- *   spilled, they are logged too).
+ * Not here: reading (writeset_find.c); spilling (writeset_spill.c); merging superseded operations
+ *   away (unless they are spilled, they are logged too).
  */
 #include "index/kv/writeset.h"
 
@@ -78,8 +81,8 @@ void sdb__writes_empty(struct write_set *w)
         w->first->used = 0;
     }
     w->last = w->first;
-    w->undo_count = w->range_ops = w->late_count = 0;
-    w->late_keyspaces = 0;
+    w->undo_count = w->range_ops = w->late_count = w->passed_count = 0;
+    w->late_keyspaces = w->passed_keyspaces = 0;
     w->marks_known = w->mark_count;
     sdb__write_index_empty(&w->index, w->allocator);
     sdb__arena_reset(&w->nodes);
@@ -92,7 +95,7 @@ void sdb__writes_reset(struct write_set *w)
     sdb__spill_free(w->spill);
     w->spill = NULL;
     w->count = w->spilled = 0;
-    w->bytes = 0;
+    w->bytes = w->asked_keyspaces = 0;
     w->large = w->merges = 0;
 }
 
@@ -243,13 +246,15 @@ static void know_marks(struct write_set *w, size_t count)
         w->marks[w->marks_known++].undo_count = w->undo_count;
 }
 
-/* Has the index know all operations. */
-static sdb_status index_all(struct write_set *w)
+/* Has the index know the operations that wait, but for those that it may pass over. */
+static sdb_status index_late(struct write_set *w)
 {
+    const uint64_t wanted = w->count - w->spilled < PASSED_FROM ? UINT64_MAX : w->asked_keyspaces;
+
     while (w->late_count) {
         uint8_t *at = w->late->data + w->late_at;
         struct index_place place;
-        struct op op;
+        struct op op = {0};
         size_t size;
 
         if (w->late_at == w->late->used) {
@@ -259,8 +264,13 @@ static sdb_status index_all(struct write_set *w)
         }
         size = sdb__op_read(at, w->late->data + w->late->used, &op);
         know_marks(w, w->count - w->late_count);
-        TRY(prepare_index(w, &op, &place));
-        set_index(w, &place, at);
+        if (wanted & writes_bit(op.keyspace)) {
+            TRY(prepare_index(w, &op, &place));
+            set_index(w, &place, at);
+        } else {
+            w->passed_keyspaces |= writes_bit(op.keyspace);
+            w->passed_count++;
+        }
         w->late_at += size;
         w->late_count--;
     }
@@ -269,15 +279,44 @@ static sdb_status index_all(struct write_set *w)
     return SDB_OK;
 }
 
-/* May operations on a keyspace be missing in the index? */
-static inline bool is_late(const struct write_set *w, uint32_t keyspace)
+/*
+ * Has all operations in memory wait again: what savepoints undo has to be in the order of the
+ * operations, so those that were passed over cannot just be added.
+ */
+static void unindex(struct write_set *w)
 {
-    return w->late_count && w->late_keyspaces >> (keyspace & 63) & 1;
+    const uint64_t keyspaces = w->index.keyspaces;
+
+    assert(!w->merges && !w->range_ops);
+    for (struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
+        for (uint8_t *at = chunk->data, *end = at + chunk->used; at < end;) {
+            struct op op;
+
+            if (!MUTANT(index_anew_keeps_marks)) *at &= (uint8_t)~OP_SUPERSEDED;
+            at += sdb__op_read(at, end, &op);
+        }
+    sdb__write_index_empty(&w->index, w->allocator);
+    sdb__arena_reset(&w->nodes);
+    w->index.keyspaces = w->late_keyspaces = keyspaces;
+    w->asked_keyspaces = UINT64_MAX;
+    w->passed_keyspaces = 0;
+    w->undo_count = w->marks_known = w->passed_count = w->late_at = 0;
+    w->late_count = w->count - w->spilled;
+    w->late = w->first;
+}
+
+/* Has the index know all operations on keyspaces with these bits. */
+static sdb_status index_all(struct write_set *w, uint64_t keyspaces)
+{
+    w->asked_keyspaces |= keyspaces;
+    if (w->passed_keyspaces & keyspaces) unindex(w);
+    return index_late(w);
 }
 
 sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace)
 {
-    return is_late(w, keyspace) ? index_all(w) : SDB_OK;
+    w->asked_keyspaces |= writes_bit(keyspace);
+    return writes_are_late(w, keyspace) ? index_all(w, writes_bit(keyspace)) : SDB_OK;
 }
 
 /* May the index learn of it later? What merges and ranges come upon has to be known at once. */
@@ -290,7 +329,7 @@ static bool may_wait(const struct write_set *w, const struct op *op)
 static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
 {
     write_index_note(&w->index, keyspace);
-    w->late_keyspaces |= UINT64_C(1) << (keyspace & 63);
+    w->late_keyspaces |= writes_bit(keyspace);
     if (w->late_count++) return;
     w->late = w->last;
     w->late_at = (size_t)(at - w->last->data);
@@ -304,7 +343,7 @@ sdb_status sdb__writes_add_timed(struct write_set *w, const struct op *op, bool 
 
     TRY(make_room(w, OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size));
     if (w->indexed && !waits) {
-        TRY(index_all(w));
+        TRY(index_all(w, UINT64_MAX));
         TRY(prepare_index(w, op, &place));
     }
     at = write_op(w, op);
@@ -433,7 +472,7 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
         w->range_ops++;
         return SDB_OK;
     }
-    TRY(index_all(w));
+    TRY(index_all(w, UINT64_MAX));
     TRY(sdb__mem_reserve(w->allocator, &w->ranges, &w->range_capacity, w->range_ops + 1,
                          sizeof *w->ranges));
     if (write_index_may_have(&w->index, keyspace))
@@ -459,128 +498,7 @@ static void drop_ranges(struct write_set *w, size_t count)
     if (w->indexed) set_reach(w, 0);
 }
 
-/* ---- reading ------------------------------------------------------------------------------ */
-
-bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct bytes key,
-                        struct write_range *out_range)
-{
-    const struct write_range *range = w->range_ops ? sdb__writes_covering(w, keyspace, key) : NULL;
-    const struct spill_range *spilled;
-
-    if (range) {
-        *out_range = *range;
-        return true;
-    }
-    if (!w->spill || !w->indexed) return false;
-    spilled = sdb__spill_covering(w->spill, keyspace, key);
-    if (!spilled) return false;
-    *out_range = (struct write_range){.keyspace = keyspace, .lower = spilled->lower,
-                                      .upper = spilled->upper, .has_upper = spilled->has_upper};
-    return true;
-}
-
-sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace, struct bytes key,
-                            struct op *out_op)
-{
-    const struct write_link *link = sdb__writes_chain(w, keyspace, key);
-    struct write_range range;
-
-    if (link) {
-        *out_op = sdb__writes_op(link->at);
-        return SDB_OK;
-    }
-    if (w->spill && w->indexed && !(w->range_ops && sdb__writes_covering(w, keyspace, key))) {
-        sdb_status status = sdb__spill_find(w->spill, keyspace, key, out_op);
-
-        if (status != SDB_END) return status;
-    }
-    if (!sdb__writes_covers(w, keyspace, key, &range)) return SDB_END;
-    *out_op = (struct op){.code = OP_DEL, .keyspace = keyspace, .key = key};
-    return SDB_OK;
-}
-
-const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
-                                           struct bytes key)
-{
-    struct write_entry *entry = NULL;
-
-    assert(!is_late(w, keyspace));
-    if (write_index_may_have(&w->index, keyspace))
-        entry = sdb__write_index_find(&w->index, keyspace, key, sdb__write_hash(keyspace, key));
-    return entry ? &entry->link : NULL;
-}
-
-/* Gives the entry in memory, unless it lies behind the spilled one in the direction of the move. */
-static bool give_own(const struct skip_node *entry, const struct op *spilled, int direction,
-                     struct op *out_op)
-{
-    if (!entry || direction * compare_bytes(entry->key, entry->key_size, spilled->key.data,
-                                            spilled->key.size) > 0)
-        return false;
-    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
-    return true;
-}
-
-sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes key, bool behind,
-                            struct op *out_op)
-{
-    struct skip_node *entry = NULL;
-    sdb_status status = SDB_END;
-
-    if (write_index_may_have(&w->index, keyspace)) {
-        TRY(sdb__writes_ready(w, keyspace));
-        TRY(sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes));
-        entry = sdb__skip_seek(&w->index.list, keyspace, key.data, key.size);
-    }
-    if (entry && behind && entry->group == keyspace &&
-        compare_bytes(entry->key, entry->key_size, key.data, key.size) == 0)
-        entry = skip_next(entry);
-    if (entry && entry->group != keyspace) entry = NULL;
-    while (w->spill) {
-        const struct write_range *range;
-
-        status = sdb__spill_seek(w->spill, keyspace, key, behind, out_op);
-        if (status != SDB_OK || give_own(entry, out_op, 1, out_op)) break;
-        range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
-        if (!range) break;
-        status = SDB_END;
-        if (!range->has_upper) break;
-        key = range->upper;
-        behind = false;
-    }
-    if (status != SDB_END) return status;
-    if (!entry) return SDB_END;
-    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
-    return SDB_OK;
-}
-
-sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace, const struct bytes *key,
-                                   struct op *out_op)
-{
-    struct skip_node *entry = NULL;
-    sdb_status status = SDB_END;
-
-    if (write_index_may_have(&w->index, keyspace)) {
-        TRY(sdb__writes_ready(w, keyspace));
-        TRY(sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes));
-        entry = key ? sdb__skip_seek_before(&w->index.list, keyspace, key->data, key->size)
-                    : sdb__skip_seek_before(&w->index.list, keyspace + 1, NULL, 0);
-    }
-    if (entry && entry->group != keyspace) entry = NULL;
-    while (w->spill) {
-        const struct write_range *range;
-
-        status = sdb__spill_seek_before(w->spill, keyspace, key, out_op);
-        if (status != SDB_OK || give_own(entry, out_op, -1, out_op)) break;
-        range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
-        if (!range) break;
-        key = &range->lower;
-    }
-    if (status != SDB_END) return status;
-    if (!entry) return SDB_END;
-    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
-    return SDB_OK;
-}
+/* ---- savepoints --------------------------------------------------------------------------- */
 
 sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial)
 {
@@ -608,6 +526,7 @@ static void take_back(struct write_set *w, const struct write_mark *mark)
     size_t indexed = w->count - w->late_count;
 
     w->late_count = mark->count > indexed ? mark->count - indexed : 0;
+    if (w->passed_count > mark->count - w->spilled) w->passed_count = mark->count - w->spilled;
     drop_ranges(w, mark->range_ops);
     while (w->undo_count > mark->undo_count) {
         struct write_undo undo = w->undo[--w->undo_count];

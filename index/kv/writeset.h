@@ -60,6 +60,9 @@ struct write_mark {
     size_t large, range_ops, merges;
 };
 
+/* An index of fewer operations stays in the processor's caches: it takes all of them. */
+enum { PASSED_FROM = 1024 };
+
 struct write_set {
     const sdb_allocator *allocator;
     bool indexed;
@@ -78,6 +81,9 @@ struct write_set {
     uint64_t late_keyspaces;  /* bit keyspace % 64: some of them may be on it */
     struct write_chunk *late; /* the first of them, if there are any */
     size_t late_at;
+    uint64_t asked_keyspaces;  /* bits likewise: the set was asked for keys of it */
+    uint64_t passed_keyspaces; /* operations on it before the late ones are not in the index */
+    size_t passed_count;       /* how many those are, at most */
     struct arena nodes;
     struct write_undo *undo; /* only kept while there is a savepoint */
     size_t undo_count, undo_capacity;
@@ -155,10 +161,16 @@ SDB_MUST_USE sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace,
                                          struct bytes key, bool behind, struct op *out_op);
 SDB_MUST_USE sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace,
                                                 const struct bytes *key, struct op *out_op);
+static inline uint64_t writes_bit(uint32_t keyspace) { return UINT64_C(1) << (keyspace & 63); }
+/* May operations on a keyspace be missing in the index? */
+static inline bool writes_are_late(const struct write_set *w, uint32_t keyspace)
+{
+    return ((w->late_count ? w->late_keyspaces : 0) | w->passed_keyspaces) & writes_bit(keyspace);
+}
 /* True when there are entries, or ranges. */
 static inline bool writes_has_entries(const struct write_set *w)
 {
-    return w->index.count || w->late_count || w->spill;
+    return w->index.count || w->late_count || w->passed_count || w->spill;
 }
 /* False when there are none of a keyspace. */
 static inline bool writes_may_have(const struct write_set *w, uint32_t keyspace)
