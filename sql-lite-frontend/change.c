@@ -146,13 +146,20 @@ static void set_targets(struct writer *w, const struct value *values, const int 
     }
 }
 
+/* The key of a row that was read: borrowed until the next one is asked for. */
+static sdb_status key_of(struct writer *w, const struct value *old, sdb_slice *out)
+{
+    TRY(sdb__writer_key(w, old, old[w->table->column_count].i, &w->old_key));
+    *out = (sdb_slice){w->old_key.data, w->old_key.size};
+    return SDB_OK;
+}
+
 static sdb_status update_row(struct changer *c, const struct value *old, const struct value *values,
                              const int *targets, unsigned count, struct rowlist *returned)
 {
     struct writer *w = c->writer;
-    struct buffer key = {0};
     enum written written;
-    sdb_status status;
+    sdb_slice key;
     bool skip;
 
     TRY(hold_row(c, &old, &skip));
@@ -164,12 +171,9 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
     if (c->triggers) set_targets(w, values, targets, count); /* on the row that they left */
-    status = sdb__writer_key(w, old, old[w->table->column_count].i, &key);
-    if (status == SDB_OK)
-        status = sdb__writer_update(w, (sdb_slice){key.data, key.size}, old, &written);
-    if (status == SDB_OK && written == WRITTEN_ROW) status = note_row(c, old, w->row, returned);
-    sdb__buffer_done(w->eval.run->allocator, &key);
-    return status;
+    TRY(key_of(w, old, &key));
+    TRY(sdb__writer_update(w, key, old, &written));
+    return written == WRITTEN_ROW ? note_row(c, old, w->row, returned) : SDB_OK;
 }
 
 /* Another row is where this one was to go. */
@@ -244,8 +248,7 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
 {
     struct writer *w = c->writer;
     const struct value *old = row + c->target_count;
-    struct buffer key = {0};
-    sdb_status status;
+    sdb_slice key;
     bool skip;
 
     sdb__arena_reset(&w->eval.texts);
@@ -257,11 +260,9 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
     if (c->is_view) return run_instead(c, c->old, NULL, returned);
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
-    status = sdb__writer_key(w, old, old[w->table->column_count].i, &key);
-    if (status == SDB_OK) status = sdb__writer_delete(w, (sdb_slice){key.data, key.size}, old);
-    if (status == SDB_OK) status = note_row(c, old, NULL, returned);
-    sdb__buffer_done(w->eval.run->allocator, &key);
-    return status;
+    TRY(key_of(w, old, &key));
+    TRY(sdb__writer_delete(w, key, old));
+    return note_row(c, old, NULL, returned);
 }
 
 /* CREATE INDEX: enters a row that is there. */
@@ -391,21 +392,13 @@ static sdb_status delete_all(struct changer *c)
     return SDB_OK;
 }
 
-static sdb_status run_all(struct changer *changer, struct rowlist *returned)
+/* Those that have to be kept meanwhile. */
+static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
 {
     struct run *run = changer->writer->eval.run;
-    bool again = run->sql->last_changer == changer;
     struct rowlist list = {0};
     sdb_status status;
 
-    run->changes = changer->upserted = 0;
-    run->sql->last_changer = changer;
-    changer->is_stale = false;
-    TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));
-    if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
-        TRY(sdb__number_use(changer->writer, 0));
-    if (changer->is_all) return delete_all(changer);
-    if (changer->is_direct) return run_direct(changer, returned);
     sdb__rowset_init(&list.rows, run, changer->rows->width);
     if (changer->is_joined) {
         status = run_joined(changer, &list.rows, returned);
@@ -415,6 +408,21 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     }
     sdb__rowlist_done(&list, run);
     return status;
+}
+
+static sdb_status run_all(struct changer *changer, struct rowlist *returned)
+{
+    struct run *run = changer->writer->eval.run;
+    bool again = run->sql->last_changer == changer;
+
+    run->changes = changer->upserted = 0;
+    run->sql->last_changer = changer;
+    changer->is_stale = false;
+    TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));
+    if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
+        TRY(sdb__number_use(changer->writer, 0));
+    if (changer->is_all) return delete_all(changer);
+    return changer->is_direct ? run_direct(changer, returned) : run_kept(changer, returned);
 }
 
 sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)

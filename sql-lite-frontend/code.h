@@ -146,8 +146,14 @@ static inline sdb_status code_run(struct code *code, struct eval *e, const uint1
 }
 
 /* For expressions that need no row, or one: the value of row 0. */
-SDB_MUST_USE sdb_status sdb__code_value(struct code *code, struct eval *e,
-                                        const struct value **out);
+SDB_MUST_USE static inline sdb_status sdb__code_value(struct code *code, struct eval *e,
+                                                      const struct value **out)
+{
+    sdb_status status = code_run(code, e, sdb__all_rows, 1);
+
+    if (status == SDB_OK) *out = code->out;
+    return status;
+}
 /*
  * Keeps in `rows` those for which a condition is true; returns how many are left in *count.
  */

@@ -139,13 +139,6 @@ sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, 
     return SDB_OK;
 }
 
-sdb_status sdb__code_value(struct code *code, struct eval *e, const struct value **out)
-{
-    TRY(code_run(code, e, sdb__all_rows, 1));
-    *out = code_at(code, 0);
-    return SDB_OK;
-}
-
 sdb_status sdb__code_filter(struct code *code, struct eval *e, uint16_t *rows, unsigned *count)
 {
     unsigned left = 0;

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/function.h"
 #include "sql-lite-frontend/session.h"
@@ -54,7 +55,7 @@ const char *sdb_stmt_param_name(const sdb_stmt *stmt, unsigned number)
     return NULL;
 }
 
-sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)
+static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct value value)
 {
     struct buffer *bound;
 
@@ -73,31 +74,36 @@ sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value v
     return SDB_OK;
 }
 
+sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)
+{
+    return bind(stmt, number, value);
+}
+
 sdb_status sdb_stmt_bind_null(sdb_stmt *stmt, unsigned number)
 {
-    return sdb__stmt_bind(stmt, number, value_null());
+    return bind(stmt, number, value_null());
 }
 
 sdb_status sdb_stmt_bind_int(sdb_stmt *stmt, unsigned number, int64_t value)
 {
-    return sdb__stmt_bind(stmt, number, value_int(value));
+    return bind(stmt, number, value_int(value));
 }
 
 sdb_status sdb_stmt_bind_real(sdb_stmt *stmt, unsigned number, double value)
 {
-    return sdb__stmt_bind(stmt, number, value_real(value));
+    return bind(stmt, number, value_real(value));
 }
 
 sdb_status sdb_stmt_bind_text(sdb_stmt *stmt, unsigned number, const char *text, size_t size)
 {
     TRY(run_judge_size(&stmt->run, size));
-    return sdb__stmt_bind(stmt, number, value_text(text, size));
+    return bind(stmt, number, value_text(text, size));
 }
 
 sdb_status sdb_stmt_bind_blob(sdb_stmt *stmt, unsigned number, const void *data, size_t size)
 {
     TRY(run_judge_size(&stmt->run, size));
-    return sdb__stmt_bind(stmt, number, value_blob(data, size));
+    return bind(stmt, number, value_blob(data, size));
 }
 
 /* ---- its text, with them -------------------------------------------------------------------- */

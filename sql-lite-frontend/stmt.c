@@ -264,9 +264,12 @@ int sdb_stmt_reads_only(const sdb_stmt *stmt)
 
 /* ---- running ------------------------------------------------------------------------------ */
 
+/* In halves: of all at once gcc makes a string instruction, which takes long to start. */
 static void forget_txns(struct sdb_stmt *s)
 {
-    memset(s->run.txns, 0, sizeof s->run.txns);
+    static_assert(DATABASES_MOST % 2 == 0, "two halves are all");
+    memset(s->run.txns, 0, sizeof s->run.txns / 2);
+    memset(s->run.txns + DATABASES_MOST / 2, 0, sizeof s->run.txns / 2);
 }
 
 static void take_txns(struct sdb_stmt *s)
@@ -642,7 +645,8 @@ sdb_status sdb_stmt_step(sdb_stmt *stmt)
 
 void sdb_stmt_reset(sdb_stmt *stmt)
 {
-    sdb__stmt_stop(stmt, false);
+    /* one that has run to its end was stopped then */
+    if (stmt->state != STMT_READY || stmt->steps) sdb__stmt_stop(stmt, false);
 }
 
 sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)

@@ -115,7 +115,7 @@ static void prefer_integer(struct value *v)
     if (v->type == VALUE_REAL && is_whole(v->r, &i)) *v = value_int(i);
 }
 
-sdb_status sdb__value_apply(struct arena *arena, enum affinity affinity, struct value *v)
+sdb_status sdb__value_turn(struct arena *arena, enum affinity affinity, struct value *v)
 {
     struct value number;
 

@@ -103,9 +103,18 @@ SDB_MUST_USE sdb_status sdb__value_to_text(struct arena *arena, const struct val
                                            struct value *out);
 /* The same for programs: {NULL, 0} if it is nothing, or there is no memory. */
 sdb_slice sdb__value_slice(struct arena *arena, const struct value *v);
-/* Turns *v into what an affinity would have, if it can be. SDB_NOMEM. */
-SDB_MUST_USE sdb_status sdb__value_apply(struct arena *arena, enum affinity affinity,
-                                         struct value *v);
+SDB_MUST_USE sdb_status sdb__value_turn(struct arena *arena, enum affinity affinity,
+                                        struct value *v);
+/* Turns *v into what an affinity would have, if it can be: most are that already. SDB_NOMEM. */
+SDB_MUST_USE static inline sdb_status sdb__value_apply(struct arena *arena, enum affinity affinity,
+                                                       struct value *v)
+{
+    if (affinity == AFFINITY_TEXT   ? v->type == VALUE_TEXT
+        : affinity == AFFINITY_REAL ? v->type == VALUE_REAL && v->r != 0 /* which may have a sign */
+                                    : v->type == VALUE_INT)
+        return SDB_OK;
+    return sdb__value_turn(arena, affinity, v);
+}
 /* CAST: turns it in any case. */
 SDB_MUST_USE sdb_status sdb__value_cast(struct arena *arena, enum affinity affinity,
                                         struct value *v);

@@ -120,6 +120,7 @@ void sdb__writer_done(struct writer *w)
     sdb__buffer_done(a, &w->key);
     sdb__buffer_done(a, &w->record);
     sdb__buffer_done(a, &w->entry);
+    sdb__buffer_done(a, &w->old_key);
     sdb__buffer_done(a, &w->other_key);
     w->knows_last = false;
 }
@@ -181,12 +182,13 @@ static sdb_status judge(struct writer *w, bool *out_skip)
     TRY(sdb__writer_generate(w));
     for (unsigned i = 0; i < w->table->column_count; i++) {
         const struct column *c = &w->table->columns[i];
-        enum conflict how = policy(w, c->null_conflict);
+        enum conflict how;
 
         if ((int)i == w->table->rowid) continue;
         TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
         if (w->table->strict) TRY(judge_type(w, c, &w->row[i]));
         if (!c->not_null || w->row[i].type != VALUE_NULL) continue;
+        how = policy(w, c->null_conflict);
         if (how == CONFLICT_REPLACE && w->standards[i]) {
             TRY(sdb__code_value(w->standards[i], &w->eval, &value));
             w->row[i] = *value;

@@ -35,6 +35,7 @@ struct writer {
     struct references *references; /* that its rows may break; NULL: none */
     struct eval eval;
     struct buffer key, record, entry;
+    struct buffer old_key;   /* of the row that is updated or deleted */
     /* of the row that is in the way */
     struct buffer other_key;
     struct value *other;     /* its values; then its number */

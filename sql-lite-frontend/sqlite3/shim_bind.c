@@ -8,13 +8,11 @@
 
 /* ---- parameters --------------------------------------------------------------------------- */
 
-/* What binding answers: there is no such parameter, or the statement runs. */
-static int note(sqlite3_stmt *stmt, int number, sdb_status status)
+/* There is no such parameter, or the statement runs. */
+static int note_failure(sqlite3_stmt *stmt, int number, sdb_status status)
 {
-    sqlite3 *db = stmt ? stmt->db : NULL;
+    sqlite3 *db = stmt->db;
 
-    if (!stmt) return SQLITE_MISUSE;
-    if (status == SDB_OK) return SQLITE_OK;
     shim_lock(db);
     (void)shim_note(db, status);
     if (number < 1 || (unsigned)number > sdb_stmt_params(stmt->stmt))
@@ -23,6 +21,13 @@ static int note(sqlite3_stmt *stmt, int number, sdb_status status)
         db->code = SQLITE_MISUSE;
     shim_unlock(db);
     return shim_code(db);
+}
+
+/* What binding answers. */
+static inline int note(sqlite3_stmt *stmt, int number, sdb_status status)
+{
+    if (!stmt) return SQLITE_MISUSE;
+    return status == SDB_OK ? SQLITE_OK : note_failure(stmt, number, status);
 }
 
 int sqlite3_bind_null(sqlite3_stmt *stmt, int number)
