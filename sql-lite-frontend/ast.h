@@ -353,7 +353,7 @@ struct definition {
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict;
     uint8_t engine;                 /* sdb_engine */
-    struct column_definition *columns, *last_column;
+    struct column_definition *columns;
     struct constraints constraints;
     struct items keys;              /* of an index; or a view's column names */
     struct expr *where;

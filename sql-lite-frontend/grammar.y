@@ -34,6 +34,19 @@ static bool is_word(struct parse *p, struct token token, const char *word)
 {
     return sdb__name_compare(sdb__parse_name(p, token), word) == 0;
 }
+
+/* What this makes stays as long as its schema, of thousands of tables: so it makes no source. */
+static struct statement *new_table(struct parse *p, struct token schema, struct token name,
+                                   bool temporary, bool lenient)
+{
+    struct source named;
+    struct statement *s;
+
+    sdb__parse_named(p, &named, schema, name);
+    s = sdb__parse_definition(p, STATEMENT_CREATE_TABLE, &named, lenient);
+    s->definition->temporary = temporary;
+    return s;
+}
 }
 
 %syntax_error {
@@ -639,19 +652,15 @@ if_exists(A) ::= . { A = false; }
 if_exists(A) ::= IF EXISTS. { A = true; }
 
 %type table {struct statement *}
-table(A) ::= CREATE temporary(X) TABLE unless(U) full_name(F). {
-    A = sdb__parse_definition(p, STATEMENT_CREATE_TABLE, F, U);
-    A->definition->temporary = X;
+table(A) ::= CREATE temporary(X) TABLE unless(U) name(N). { A = new_table(p, NOTHING, N, X, U); }
+table(A) ::= CREATE temporary(X) TABLE unless(U) name(S) DOT name(N). {
+    A = new_table(p, S, N, X, U);
 }
-%type columns {struct definition *}
-columns(A) ::= column(C). {
-    A = NEW(struct definition);
-    A->columns = A->last_column = C;
-}
-columns(A) ::= columns(D) COMMA column(C). {
-    A = D;
-    A->last_column->next = C;
-    A->last_column = C;
+%type columns {struct column_list}
+columns(A) ::= column(C). { A = (struct column_list){C, C}; }
+columns(A) ::= columns(L) COMMA column(C). {
+    L.last->next = C;
+    A = (struct column_list){L.first, C};
 }
 %type column {struct column_definition *}
 column(A) ::= name(N) type(T) constraints(L). {
@@ -798,8 +807,7 @@ table_constraint(A) ::= CHECK(T) LP(B) expr(X) RP(E) on_conflict. {
 
 statement(A) ::= table(T) LP columns(C) table_constraints(L) RP options(O). {
     A = T;
-    A->definition->columns = C->columns;
-    A->definition->last_column = C->last_column;
+    A->definition->columns = C.first;
     A->definition->constraints = L;
     A->definition->without_rowid = O & 1;
     A->definition->strict = O & 2;

@@ -493,18 +493,23 @@ struct items sdb__parse_set_row(struct parse *p, struct items names, struct expr
     return names;
 }
 
+void sdb__parse_named(struct parse *p, struct source *to, struct token schema, struct token name)
+{
+    to->schema = sdb__parse_name(p, schema);
+    to->name = sdb__parse_name(p, name);
+    to->at = name.size ? (uint32_t)(name.text - p->text) : 0;
+    if (!p->databases[0]) p->databases[0] = to->schema;
+    if (to->schema && sdb__name_compare(to->schema, p->databases[0]) != 0)
+        p->databases[1] = to->schema;
+}
+
 struct source *sdb__parse_source(struct parse *p, struct token schema, struct token name,
                                  struct token alias)
 {
     struct source *source = sdb__parse_alloc(p, sizeof *source);
 
-    source->schema = sdb__parse_name(p, schema);
-    source->name = sdb__parse_name(p, name);
+    sdb__parse_named(p, source, schema, name);
     source->alias = sdb__parse_name(p, alias);
-    if (!p->databases[0]) p->databases[0] = source->schema;
-    if (source->schema && sdb__name_compare(source->schema, p->databases[0]) != 0)
-        p->databases[1] = source->schema;
-    if (name.size) source->at = (uint32_t)(name.text - p->text);
     return source;
 }
 
@@ -680,8 +685,9 @@ sdb_status sdb__parse_within(struct arena *arena, const char *text, size_t size,
 {
     if (size > UINT32_MAX / 2)
         return FAIL(SDB_LIMIT, "a statement has at most 2 GiB; this one has %zu bytes", size);
-    *parse = (struct parse){.arena = arena, .text = text, .at = text, .end = text + size,
-                            .wrong_at = NOWHERE, .most_bytes = most_bytes};
+    parse_init(parse, arena, text);
+    parse->end = text + size;
+    parse->most_bytes = most_bytes;
     sdb__grammar_run(parse);
     TRY(parse->status);
     if (!parse->statement) {

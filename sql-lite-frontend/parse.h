@@ -10,6 +10,8 @@
 #define SDB_SQL_PARSE_H
 
 #include <setjmp.h>
+#include <stddef.h>
+#include <string.h>
 
 #include "sql-lite-frontend/ast.h"
 #include "sql-lite-frontend/sql_limit.h"
@@ -33,7 +35,7 @@ struct parse {
         uint32_t count, at;
     } peaks[LIMITS];             /* the most that it has of what may be limited, and where */
     const uint32_t *limits;      /* that it is held to; NULL: none */
-    uint64_t spare[64];          /* what is given when there is no memory */
+    uint64_t spare[64];          /* what is given when there is no memory; the last */
 };
 
 /* A parameter that is written :name, @name or $name. */
@@ -44,6 +46,15 @@ struct param_name {
 };
 
 #define NOWHERE UINT32_MAX /* as wrong_at */
+
+/* The spare node, which is most of it, is cleared when it is given. */
+static inline void parse_init(struct parse *p, struct arena *arena, const char *text)
+{
+    memset(p, 0, offsetof(struct parse, spare));
+    p->arena = arena;
+    p->text = p->at = text;
+    p->wrong_at = NOWHERE;
+}
 
 enum { PARAM_MOST = 32766, DEPTH_MOST = 1000 };
 
@@ -74,6 +85,10 @@ sdb_status sdb__parse_point(const char *text, size_t size, uint32_t at, sdb_stat
 
 struct limits {
     struct expr *count, *offset;
+};
+
+struct column_list {
+    struct column_definition *first, *last;
 };
 
 /* LIKE, IN, INDEXED: perhaps with NOT before it. */
@@ -150,6 +165,8 @@ struct expr *sdb__parse_pick(struct parse *p, const struct expr *select, unsigne
 struct items sdb__parse_set_row(struct parse *p, struct items names, struct expr *x);
 /* SELECT * FROM sources */
 struct select *sdb__parse_all_of(struct parse *p, struct token at, struct sources sources);
+/* Sets `schema`, `name` and `at`: all that sdb__parse_definition wants of a source. */
+void sdb__parse_named(struct parse *p, struct source *to, struct token schema, struct token name);
 struct source *sdb__parse_source(struct parse *p, struct token schema, struct token name,
                                  struct token alias);
 /* INDEXED BY name, NOT INDEXED, or neither. */

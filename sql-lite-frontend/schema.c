@@ -246,17 +246,16 @@ static sdb_status take_trigger(struct schema *schema, int database, const struct
 static sdb_status take_table(struct schema *schema, int database, struct parse *p,
                              struct made *made, const struct made *before)
 {
-    struct table *table = sdb__arena_alloc(&schema->arena, sizeof *table), *fresh;
+    struct table *table;
 
-    if (!table) return SDB_NOMEM;
     if (before) {
+        table = sdb__arena_alloc(&schema->arena, sizeof *table);
+        if (!table) return SDB_NOMEM;
         *table = *before->table;
         table->indexes = NULL; /* they have entries of their own */
         table->triggers = NULL;
     } else {
-        TRY(sdb__table_define(p, made->definition, &fresh));
-        *table = *fresh;
-        for (struct index *i = table->indexes; i; i = i->next) i->table = table;
+        TRY(sdb__table_define(p, made->definition, &table));
     }
     table->is_kept = before != NULL;
     table->id = made->entry.id;
@@ -288,9 +287,10 @@ static sdb_status take_entry(sdb_db *db, struct schema *schema, int database, st
 {
     const struct entry *entry = &made->entry;
     sdb_keyspace *keyspace = NULL;
-    struct parse p = {.arena = &schema->parsed->arena, .text = entry->text};
+    struct parse p;
     size_t size;
 
+    parse_init(&p, &schema->parsed->arena, entry->text);
     if (before) {
         made->definition = before->definition;
     } else if (entry->text) {

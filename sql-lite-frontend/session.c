@@ -94,7 +94,13 @@ static bool is_known(const struct schema *schema, int database, const char *name
     return false;
 }
 
-/* The next keyspace of a table or an index: only they have a number behind their name. */
+/* Is a keyspace of a table or an index? Only they have a number behind their name. */
+static bool has_rows(const char *name)
+{
+    return strncmp(name, "sql/", 4) == 0 && strchr(name + 4, '/');
+}
+
+/* The next one that is. */
 static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1])
 {
     sdb_status status;
@@ -102,24 +108,21 @@ static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1]
     do {
         status = sdb_keyspace_next(db, name, name);
         if (status == SDB_OK && strncmp(name, "sql/", 4) != 0) status = SDB_END;
-    } while (status == SDB_OK && !strchr(name + 4, '/'));
+    } while (status == SDB_OK && !has_rows(name));
     return status;
 }
 
 /* Has a database as many of them as the schema names? All of those are there. */
 static bool is_swept(const struct sdb_sql *sql, int database)
 {
-    char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
-    unsigned left = 0;
+    size_t named = 0;
 
     for (const struct table *t = sql->schema->tables; t; t = t->next) {
         if (t->database != database) continue;
-        left += t->keyspace != NULL;
-        for (const struct index *i = t->indexes; i; i = i->next) left += i->keyspace != NULL;
+        named += t->keyspace != NULL;
+        for (const struct index *i = t->indexes; i; i = i->next) named += i->keyspace != NULL;
     }
-    while (next_keyspace(sql->databases[database].db, name) == SDB_OK)
-        if (left-- == 0) return false;
-    return true;
+    return sdb__keyspaces_count(sql->databases[database].db, has_rows) <= named;
 }
 
 sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)

@@ -66,17 +66,24 @@ static const uint8_t letters[27] = {
 
 enum { LETTER = 1, DIGIT = 2, BLANK = 4, HEX = 8 };
 
-static unsigned kind_of(char c)
-{
-    unsigned char u = (unsigned char)c, low = u | 0x20;
+#define WITHIN(c, low, high) ((c) >= (low) && (c) <= (high))
+#define KIND(c)                                                                                    \
+    (WITHIN(c, '0', '9')                                        ? DIGIT | HEX                      \
+     : WITHIN((c) | 0x20, 'a', 'f')                             ? LETTER | HEX                     \
+     : WITHIN((c) | 0x20, 'a', 'z') || (c) == '_' || (c) > 0x7f ? LETTER                           \
+     : (c) == ' ' || WITHIN(c, '\t', '\r')                      ? BLANK : 0)
+#define KINDS_4(c) KIND(c), KIND((c) + 1), KIND((c) + 2), KIND((c) + 3)
+#define KINDS_16(c) KINDS_4(c), KINDS_4((c) + 4), KINDS_4((c) + 8), KINDS_4((c) + 12)
+#define KINDS_64(c) KINDS_16(c), KINDS_16((c) + 16), KINDS_16((c) + 32), KINDS_16((c) + 48)
 
-    if (u >= '0' && u <= '9') return DIGIT | HEX;
-    if (low >= 'a' && low <= 'f') return LETTER | HEX;
-    if ((low >= 'a' && low <= 'z') || u == '_' || u >= 0x80) return LETTER;
-    return c == ' ' || (c >= '\t' && c <= '\r') ? BLANK : 0;
+static inline unsigned kind_of(char c)
+{
+    static const uint8_t kinds[256] = {KINDS_64(0), KINDS_64(64), KINDS_64(128), KINDS_64(192)};
+
+    return kinds[(unsigned char)c];
 }
 
-static uint32_t run(const char *at, const char *end, uint32_t size, unsigned kinds)
+static inline uint32_t run(const char *at, const char *end, uint32_t size, unsigned kinds)
 {
     while (at + size < end && kind_of(at[size]) & kinds) size++;
     return size;
@@ -85,12 +92,14 @@ static uint32_t run(const char *at, const char *end, uint32_t size, unsigned kin
 static int find_keyword(const char *text, uint32_t size)
 {
     unsigned letter = ((unsigned char)text[0] | 0x20u) - 'a';
+    char last = (char)(text[size - 1] & ~0x20);
 
-    if (letter >= 26 || size >= sizeof keywords[0].text) return TK_ID;
+    if (letter >= 26 || size < 2 || size >= sizeof keywords[0].text) return TK_ID;
     for (unsigned i = letters[letter]; i < letters[letter + 1]; i++) {
         const char *word = keywords[i].text;
         uint32_t at = 1;
 
+        if (word[size - 1] != last) continue; /* few have the same at both ends */
         while (at < size && (text[at] & ~0x20) == word[at] && word[at]) at++;
         if (at == size && !word[at]) return keywords[i].code;
     }

@@ -6,7 +6,7 @@
  *   it. A key that is taken out leaves its place in the circle used until its turn comes.
  * Invariants: I1 a table entry names a filled place of the circle, and no two name the same key.
  *   I2 the table is at most half full, and no free entry lies between a key's home and the key.
- * Costs: O(1) expected; no memory after init.
+ * Costs: O(1) expected, but the first key clears the table; no memory after init.
  * Source: linear probing with deletion by moving back, Knuth, TAOCP 3, 6.4, algorithm R.
  * Not here: who is remembered, and what it is good for (policy.c).
  */
@@ -25,7 +25,7 @@ sdb_status sdb__ghost_init(struct ghost *ghost, const sdb_allocator *allocator, 
     while (size < 2 * capacity) size *= 2;
     g.mask = size - 1;
     g.ring = sdb__mem_alloc(allocator, capacity * sizeof *g.ring);
-    g.table = sdb__mem_zalloc(allocator, size, sizeof *g.table);
+    g.table = sdb__mem_alloc(allocator, size * sizeof *g.table);
     if (!g.ring || !g.table) {
         sdb__ghost_done(&g, allocator);
         return SDB_NOMEM;
@@ -86,6 +86,8 @@ void sdb__ghost_add(struct ghost *ghost, uint64_t key)
 {
     uint32_t at;
 
+    /* not before: a cache from which nothing ever leaves is spared the memory */
+    if (!ghost->filled) memset(ghost->table, 0, (ghost->mask + (size_t)1) * sizeof *ghost->table);
     (void)sdb__ghost_take(ghost, key); /* I1: it is remembered at its newest place */
     if (ghost->filled == ghost->capacity) {
         at = find(ghost, ghost->ring[ghost->next]);

@@ -10,6 +10,7 @@
  * Not here: page frames (engine/pager maps them), alignment above 16 bytes.
  */
 #include "engine/base/mem.h"
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 
 #include <stdalign.h>
@@ -146,17 +147,11 @@ static struct arena_block *block_new(struct arena *arena, size_t capacity)
     return block;
 }
 
-void *sdb__arena_alloc(struct arena *arena, size_t size)
+static APART void *piece_of_new_block(struct arena *arena, size_t need)
 {
     struct arena_block *head = arena->head, *block;
-    size_t need = (size + 7) & ~(size_t)7, capacity;
+    size_t capacity = head ? head->capacity * 2 : ARENA_FIRST;
 
-    if (head && head->capacity - head->used >= need) {
-        void *piece = head->data + head->used;
-        head->used += need;
-        return piece;
-    }
-    capacity = head ? head->capacity * 2 : ARENA_FIRST;
     if (capacity > ARENA_MOST) capacity = ARENA_MOST;
     if (capacity < need) capacity = need;
     block = block_new(arena, capacity);
@@ -170,6 +165,16 @@ void *sdb__arena_alloc(struct arena *arena, size_t size)
         arena->head = block;
     }
     return block->data;
+}
+
+void *sdb__arena_alloc(struct arena *arena, size_t size)
+{
+    struct arena_block *head = arena->head;
+    size_t need = (size + 7) & ~(size_t)7;
+
+    if (!head || head->capacity - head->used < need) return piece_of_new_block(arena, need);
+    head->used += need;
+    return head->data + head->used - need;
 }
 
 void sdb__arena_empty(struct arena *arena)

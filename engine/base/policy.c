@@ -21,6 +21,7 @@
 
 #include <assert.h>
 #include <stdbool.h>
+#include <string.h>
 
 #include "engine/base/ghost.h"
 #include "engine/base/mem.h"
@@ -105,7 +106,9 @@ sdb_status sdb__policy_grow(struct policy *p, uint32_t capacity, policy_uses *us
         TRY(resize(p, &p->keys, capacity, sizeof *p->keys));
         TRY(sdb__ghost_grow(&p->ghost, p->allocator, capacity > small ? capacity - small : 1));
     }
-    for (; p->capacity < capacity; p->capacity++) p->where[p->capacity] = IS_UNUSED;
+    if (capacity <= p->capacity) return SDB_OK;
+    memset(p->where + p->capacity, IS_UNUSED, capacity - p->capacity);
+    p->capacity = capacity;
     return SDB_OK;
 }
 

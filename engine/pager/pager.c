@@ -78,14 +78,16 @@ static sdb_status make_frames(struct pager *p)
         (void)madvise(p->at.arena, p->arena_bytes, MADV_HUGEPAGE);
         p->arena_had = 0;
     }
-    p->frames = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->frames);
+    /* mapped like their pages: who opens a file to read a few of them pays for no others */
+    p->frames = map_memory(p->frame_count * sizeof *p->frames);
+    if (!p->frames) return FAIL(SDB_NOMEM, "no address space for %u frames", p->frame_count);
     p->at.uses = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->at.uses);
     p->free_frames = sdb__mem_alloc(p->allocator, p->frame_count * sizeof *p->free_frames);
     p->missed = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->missed);
-    if (!p->frames || !p->at.uses || !p->free_frames || !p->missed) return SDB_NOMEM;
+    if (!p->at.uses || !p->free_frames || !p->missed) return SDB_NOMEM;
     TRY(sdb__policy_new(p->allocator, p->options.cache_policy, p->frame_count, p->at.uses, 1,
                         &p->policy));
-    for (uint32_t i = 0; i < p->frame_count; i++) p->free_frames[i] = p->frame_count - 1 - i;
+    for (uint32_t *at = p->free_frames, left = p->frame_count; left;) *at++ = --left;
     p->free_count = p->frame_count;
     p->frame_limit = p->frame_count;
     return SDB_OK;
@@ -281,7 +283,7 @@ void sdb__pager_close(struct pager *p)
     sdb__mem_free(p->allocator, p->free_frames);
     sdb__mem_free(p->allocator, (void *)p->missed);
     sdb__mem_free(p->allocator, (void *)p->at.uses);
-    sdb__mem_free(p->allocator, p->frames);
+    if (p->frames) (void)munmap(p->frames, p->frame_count * sizeof *p->frames);
     if (p->at.arena)
         (void)munmap(p->at.arena - OPTIMISTIC_APRON, p->arena_bytes + 2 * (size_t)OPTIMISTIC_APRON);
     if (p->at.words)

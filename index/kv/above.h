@@ -49,6 +49,9 @@ typedef sdb_status (*take_fn)(void *context, sdb_slice key, sdb_slice value);
 SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
                                       unsigned count, take_fn take, void *context);
 
+/* Of how many keyspaces `counts` says so. It is called under a lock, also with empty names. */
+size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name));
+
 /* Removes a key that is known to be there: it is not looked for. */
 SDB_MUST_USE sdb_status sdb__del_known(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key);
 

@@ -72,7 +72,7 @@ struct sdb_keyspace {
     _Atomic int64_t number;   /* the last one that was taken (numbers.c) */
     _Atomic uint64_t dropped; /* the commit that dropped it; 0: it is there */
     bool freed;               /* its pages are gone, or leaked; under commit_lock */
-    char name[SDB_KEYSPACE_NAME_MAX + 1];
+    char name[];              /* empty: it has none */
 };
 
 /* A dictionary that the catalog has (dict.h). */

@@ -14,6 +14,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "index/kv/database.h"
 #include "index/kv/dict.h"
 #include "index/kv/lsm.h"
@@ -113,7 +114,7 @@ uint32_t sdb__keyspace_packing(sdb_db *db, uint32_t id, const struct dictionary 
 static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, struct bytes name,
                              uint32_t packing, sdb_keyspace *large, sdb_keyspace **out)
 {
-    sdb_keyspace *keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace);
+    sdb_keyspace *keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace + name.size + 1);
     sdb_status status = keyspace ? SDB_OK : SDB_NOMEM;
 
     if (status == SDB_OK) {
@@ -520,15 +521,15 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
 
     put_u32(options, packing);
     TRY(sdb__db_alive(db));
-    TRY(check_name(name));
     for (;;) {
-        keyspace = find_by_name(db, name);
+        keyspace = name ? find_by_name(db, name) : NULL;
         if (keyspace && (flags & SDB_KEYSPACE_MUST_MAKE))
             return FAIL(SDB_EXISTS, "there is a keyspace \"%s\" already", name);
         if (keyspace) {
             *out_keyspace = keyspace;
             return SDB_OK;
         }
+        TRY(check_name(name)); /* one that is found was judged when it came */
         if (flags & SDB_KEYSPACE_MUST_EXIST)
             return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
         if (db->readonly)
@@ -582,6 +583,17 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
                   (struct bytes){NULL, 0}, 0));
     return sdb__keyspaces_tidy(keyspace->db);
+}
+
+size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name))
+{
+    size_t count = 0;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (size_t i = 0; i < db->keyspace_count; i++)
+        count += !atomic_load(&db->keyspaces[i]->dropped) && counts(db->keyspaces[i]->name);
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return count;
 }
 
 const char *sdb_keyspace_name(const sdb_keyspace *keyspace)
