@@ -920,6 +920,7 @@ term(A) ::= RAISE(T) LP IGNORE RP. { A = sdb__parse_raise(p, T, CONFLICT_IGNORE,
 term(A) ::= RAISE(T) LP resolution(R) COMMA expr(X) RP. { A = sdb__parse_raise(p, T, R, X); }
 
 statement(A) ::= VACUUM. { A = sdb__parse_plain(p, STATEMENT_VACUUM, NOTHING); }
+statement(A) ::= VACUUM name(N). { A = sdb__parse_plain(p, STATEMENT_VACUUM, N); }
 statement(A) ::= ANALYZE. {
     struct source all = {0};
 

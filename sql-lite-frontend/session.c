@@ -405,6 +405,16 @@ static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
     return sdb__txns_rollback(sql->txns, mark->savepoints);
 }
 
+static sdb_status vacuum(struct sdb_sql *sql, const char *name)
+{
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
+    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++)
+        if (d->name && sdb__name_compare(d->name, name) == 0) /* temp may not be there yet */
+            return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK;
+    return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+}
+
 bool sdb__session_is_called(const struct sdb_sql *sql)
 {
     unsigned count = 0;
@@ -419,10 +429,7 @@ sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *stateme
         return FAIL(SDB_BUSY, "a function cannot end or mark the transaction of the statement that "
                     "calls it");
     switch (statement->kind) {
-    case STATEMENT_VACUUM:
-        if (session_is_open(sql))
-            return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
-        return sdb_vacuum(sql->databases[DATABASE_MAIN].db, 0, NULL, NULL);
+    case STATEMENT_VACUUM: return vacuum(sql, statement->name ? statement->name : "main");
     case STATEMENT_BEGIN:
         if (session_is_open(sql))
             return FAIL(SDB_INVALID, "a transaction is open already: COMMIT, ROLLBACK");

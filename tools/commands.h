@@ -47,7 +47,7 @@ int cmd_help(struct tool *tool, const struct args *args);
      ACCEPT(COMPRESSION) | ACCEPT(ENGINE) | ACCEPT(TTL) | ACCEPT(JSON))
 #define ACCEPT_EXPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(SEPARATOR) | ACCEPT(NO_HEADER) | ACCEPT(COLUMNS) |      \
-     ACCEPT(DOCUMENTS) | ACCEPT(FORCE) | ACCEPT(JSON))
+     ACCEPT(SQLITE) | ACCEPT(DOCUMENTS) | ACCEPT(FORCE) | ACCEPT(JSON))
 
 /*
  * keyspace NULL: those that the dump names. *db NULL: tool->path is opened into it, once the source

@@ -344,6 +344,10 @@ static int take_options(struct export *job, const char *keyspace)
     const char *format = args_text(args, OPTION_FORMAT), *text = args_text(args, OPTION_SEPARATOR);
     bool table;
 
+    if (args_has(args, OPTION_SQLITE)) {
+        if (format) return tool_misuse(job->tool, "--sqlite and --format both say the format");
+        format = "sqlite";
+    }
     job->format = format ? rows_format_named(format) : rows_format_guess(job->target);
     if (job->format == FORMAT_NONE)
         return tool_misuse(job->tool,

@@ -44,6 +44,7 @@ struct shell {
     bool timer;
     bool echo;  /* commands are printed before they run */
     bool plans; /* and the plans of statements */
+    bool plans_as_rows; /* EXPLAIN is not drawn as a tree: .explain off */
     bool expert; /* the next one does not run: .expert */
     bool bail; /* a script ends at its first error */
     bool interactive;

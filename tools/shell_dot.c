@@ -163,6 +163,17 @@ static int run_eqp(struct shell *shell, const struct args *args)
     return shell_switch(shell, args, &shell->plans);
 }
 
+/* SQLite's "auto" is for EXPLAIN alone, and its "on" for all rows: here only plans are trees. */
+static int run_explain(struct shell *shell, const struct args *args)
+{
+    bool is_auto = args->count && strcmp(args->operand[0].text, "auto") == 0;
+    bool on = is_auto || !shell->plans_as_rows;
+    int done = is_auto ? STATUS_DONE : shell_switch(shell, args, &on);
+
+    shell->plans_as_rows = !on;
+    return done;
+}
+
 static int run_expert(struct shell *shell, const struct args *args)
 {
     int done;
@@ -276,6 +287,9 @@ const struct shell_command shell_dot_commands[] = {
       "Print how long each command took", NULL, 0, 0, 1, NULL}, run_timer, false},
     {{".eqp", "[on|off]",
       "Print the plan of each statement before it runs", NULL, 0, 0, 1, NULL}, run_eqp, false},
+    {{".explain", "[on|off|auto]",
+      "Draw what EXPLAIN gives as a tree, or print it as rows", NULL, 0, 0, 1, NULL}, run_explain,
+     false},
     {{".expert", "[STATEMENT]",
       "Say which indexes would help a statement, or the next one, which does not run",
       "The schema and some thousand rows of its tables are copied into memory for that.", 0, 0, 1,

@@ -35,7 +35,7 @@ bool shell_is_sql(const char *text, size_t size)
                                          "replace", "pragma", "release", "reindex", "end",
                                          "vacuum", "analyze", "attach", "detach", NULL};
     static const char *const defining[] = {"table", "index", "unique", "view", "temp", "temporary",
-                                           "trigger", NULL};
+                                           "trigger", "virtual", NULL};
     static const char *const shared[] = {"begin", "commit", "rollback", "savepoint", NULL};
     char first[16], second[16];
     const char *end = text + size, *at = next_word(text, end, first, sizeof first);
@@ -189,7 +189,8 @@ int shell_sql(struct shell *shell, const char *text)
         if (stmt && shell->expert) {
             shell->expert = false;
             done = shell_expert(shell, text, size);
-        } else if (stmt && is_plan(stmt, text) && shell->style.mode != SHEET_JSON) {
+        } else if (stmt && is_plan(stmt, text) && !shell->plans_as_rows &&
+                   shell->style.mode != SHEET_JSON) {
             done = shell_plan_show(shell, stmt);
         } else if (stmt) {
             if (shell->plans) done = explain_first(shell, text, size);

@@ -41,6 +41,11 @@ run "$sdb" export a.sdb b.db --force
 is "$status:$(ls)" "0:a.db
 a.sdb
 b.db" "unless that is asked for; nothing else is left"
+run "$sdb" export --sqlite a.sdb plain
+is "$status:$(sqlite3 plain .dump)" "0:$(sqlite3 b.db .dump)" "--sqlite says what no ending does"
+rm -f plain
+run "$sdb" export --sqlite --format csv a.sdb plain
+like "$status:$err" "2:*both say the format*" "but not beside --format"
 run "$sdb" export a.sdb a.sdb --format sqlite --force
 like "$status:$err" "1:*is the database itself" "nor the database itself"
 

@@ -132,6 +132,22 @@ run "$sdb" t.sdb "CREATE INDEX by_name ON v(name)" ".indexes v" "EXPLAIN QUERY P
 is "$out" "by_name
 QUERY PLAN
 \`--SCAN v" "a plan is a tree"
+run "$sdb" t.sdb ".explain off" .explain "EXPLAIN SELECT * FROM v" ".explain auto" \
+    "EXPLAIN SELECT * FROM v"
+is "$out" "off
+1|0|0|SCAN v
+QUERY PLAN
+\`--SCAN v" "or, after .explain off, rows"
+run "$sdb" t.sdb "CREATE VIRTUAL TABLE n USING fts5(a)"
+like "$status:$err" '1:*"VIRTUAL" does not fit here*' "a virtual table is refused as SQL"
+"$sdb" o.sdb "CREATE TABLE n AS SELECT randomblob(999) FROM generate_series(1, 999)"
+"$sdb" o.sdb "CREATE TABLE stays(a); DROP TABLE n"
+run "$sdb" t.sdb "ATTACH 'o.sdb' AS o; VACUUM; VACUUM temp"
+is "$status:$(($(wc -c <o.sdb) > 500000))" 0:1 "VACUUM is not of attached databases"
+run "$sdb" t.sdb "ATTACH 'o.sdb' AS o; VACUUM o"
+is "$status:$(($(wc -c <o.sdb) > 500000))" 0:0 "unless it names one"
+run "$sdb" t.sdb "VACUUM o"
+like "$status:$err" '1:*there is no database "o"*' "that is there"
 run "$sdb" t.sdb ".eqp on" "SELECT count(*) FROM v"
 like "$out" "QUERY PLAN
 *SCAN v*
