@@ -94,7 +94,13 @@ static bool is_known(const struct schema *schema, int database, const char *name
     return false;
 }
 
-/* The next keyspace of a table or an index: only they have a number behind their name. */
+/* Is a keyspace of a table or an index? Only they have a number behind their name. */
+static bool has_rows(const char *name)
+{
+    return strncmp(name, "sql/", 4) == 0 && strchr(name + 4, '/');
+}
+
+/* The next one that is. */
 static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1])
 {
     sdb_status status;
@@ -102,24 +108,21 @@ static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1]
     do {
         status = sdb_keyspace_next(db, name, name);
         if (status == SDB_OK && strncmp(name, "sql/", 4) != 0) status = SDB_END;
-    } while (status == SDB_OK && !strchr(name + 4, '/'));
+    } while (status == SDB_OK && !has_rows(name));
     return status;
 }
 
 /* Has a database as many of them as the schema names? All of those are there. */
 static bool is_swept(const struct sdb_sql *sql, int database)
 {
-    char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
-    unsigned left = 0;
+    size_t named = 0;
 
     for (const struct table *t = sql->schema->tables; t; t = t->next) {
         if (t->database != database) continue;
-        left += t->keyspace != NULL;
-        for (const struct index *i = t->indexes; i; i = i->next) left += i->keyspace != NULL;
+        named += t->keyspace != NULL;
+        for (const struct index *i = t->indexes; i; i = i->next) named += i->keyspace != NULL;
     }
-    while (next_keyspace(sql->databases[database].db, name) == SDB_OK)
-        if (left-- == 0) return false;
-    return true;
+    return sdb__keyspaces_count(sql->databases[database].db, has_rows) <= named;
 }
 
 sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)
@@ -402,6 +405,16 @@ static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
     return sdb__txns_rollback(sql->txns, mark->savepoints);
 }
 
+static sdb_status vacuum(struct sdb_sql *sql, const char *name)
+{
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
+    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++)
+        if (d->name && sdb__name_compare(d->name, name) == 0) /* temp may not be there yet */
+            return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK;
+    return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+}
+
 bool sdb__session_is_called(const struct sdb_sql *sql)
 {
     unsigned count = 0;
@@ -416,10 +429,7 @@ sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *stateme
         return FAIL(SDB_BUSY, "a function cannot end or mark the transaction of the statement that "
                     "calls it");
     switch (statement->kind) {
-    case STATEMENT_VACUUM:
-        if (session_is_open(sql))
-            return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
-        return sdb_vacuum(sql->databases[DATABASE_MAIN].db, 0, NULL, NULL);
+    case STATEMENT_VACUUM: return vacuum(sql, statement->name ? statement->name : "main");
     case STATEMENT_BEGIN:
         if (session_is_open(sql))
             return FAIL(SDB_INVALID, "a transaction is open already: COMMIT, ROLLBACK");
