@@ -160,6 +160,7 @@ THREAD_TESTS = \
   tests/kv/test_train \
   tests/pager/test_readahead \
   tests/prop/prop_recovery \
+  tests/sql/test_cache_size \
   tests/sql/test_parallel \
   tests/sync/test_cache_things \
   tests/sync/test_fan \

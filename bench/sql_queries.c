@@ -110,7 +110,7 @@ int main(int argc, char **argv)
         return 2;
     }
     if (sqlite3_open(argv[1], &db) != SQLITE_OK) fail(argv[1]);
-    if (sqlite3_exec(db, "PRAGMA cache_size = -262144; PRAGMA mmap_size = 1073741824", NULL, NULL,
+    if (sqlite3_exec(db, "PRAGMA cache_size = -2097152; PRAGMA mmap_size = 2147418112", NULL, NULL,
                      NULL) != SQLITE_OK)
         fail("its settings");
     (void)printf("# %s\n", sqlite3_sourceid());

@@ -189,6 +189,12 @@ static inline bool session_is_open(const struct sdb_sql *sql)
     return sql->txns[DATABASE_MAIN] != NULL;
 }
 
+/* PRAGMA cache_size is told SQLite's pages, or KiB as a number below zero. */
+static inline uint64_t cache_size_bytes(int64_t size)
+{
+    return (uint64_t)(size < 0 ? -size * 1024 : size * 4096);
+}
+
 /* Who is asked what a statement may do that is planned now; NULL: nobody. */
 static inline const struct guard *session_guard(const struct sdb_sql *sql)
 {

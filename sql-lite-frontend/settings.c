@@ -217,11 +217,17 @@ static uint64_t limit_of(const struct sdb_sql *sql, const struct expr *x)
     return limit ? (uint64_t)limit : STATEMENT_MEMORY;
 }
 
-static void set_cache(struct sdb_sql *sql, const struct expr *x)
+/* The pages that are read have a cache that all connections share: none takes from the others. */
+static sdb_status set_cache(struct sdb_sql *sql, const struct statement *pragma)
 {
-    int64_t size = number_of(x, 0);
+    int64_t size = number_of(pragma->expr, 0);
+    int place = place_of(sql, pragma);
 
-    sql->cache_size = size > INT32_MAX || size < -INT32_MAX ? 0 : size;
+    if (size > INT32_MAX || size < -INT32_MAX) size = 0;
+    if (place < DATABASES_MOST && sql->databases[place].db)
+        TRY(sdb__db_grow_cache(sql->databases[place].db, cache_size_bytes(size)));
+    sql->cache_size = size;
+    return SDB_OK;
 }
 
 static sdb_status set_quota(struct sdb_sql *sql, const struct statement *pragma)
@@ -247,7 +253,7 @@ sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
     if (sdb__name_compare(pragma->name, "synchronous") == 0) return set_level(sql, pragma);
     if (sdb__name_compare(pragma->name, "max_page_count") == 0) return set_quota(sql, pragma);
     if (sdb__session_keeps(pragma)) return keep_setting(sql, pragma);
-    if (sdb__name_compare(pragma->name, "cache_size") == 0) set_cache(sql, pragma->expr);
+    if (sdb__name_compare(pragma->name, "cache_size") == 0) return set_cache(sql, pragma);
     if (is_limit(pragma->name)) sql->options.memory_bytes = limit_of(sql, pragma->expr);
     /* as others have it: not within a transaction, which may have broken some */
     if (!toggle || (at == &sql->references && session_is_open(sql))) return SDB_OK;

@@ -14,14 +14,10 @@
 #include "index/kv/above.h"
 #include "sql-lite-frontend/session.h"
 
-/*
- * PRAGMA cache_size is told pages, or KiB as a number below zero. The pages that are read have a
- * cache that all connections share; so this is what a transaction's own changes may take.
- */
+/* What a transaction's own changes may take. */
 static uint64_t txn_bytes(const struct sdb_sql *sql)
 {
-    if (!sql->cache_spill) return UINT64_MAX;
-    return (uint64_t)(sql->cache_size < 0 ? -sql->cache_size * 1024 : sql->cache_size * 4096);
+    return sql->cache_spill ? cache_size_bytes(sql->cache_size) : UINT64_MAX;
 }
 
 sdb_status sdb__txns_begin(const struct sdb_sql *sql, unsigned flags, sdb_txn **txns)

@@ -291,6 +291,7 @@ int args_opening(struct tool *tool, const struct args *args)
         options->cache_bytes / (uint64_t)sysconf(_SC_PAGESIZE) > (uint64_t)sysconf(_SC_PHYS_PAGES))
         return tool_misuse(tool, "--cache %s is more than the memory of this machine",
                            args_text(args, OPTION_CACHE));
+    if (!args_has(args, OPTION_CACHE)) options->cache_most_bytes = UINT64_MAX;
     if (take_size(tool, args, OPTION_TXN_MEMORY, &options->txn_memory_bytes))
         return STATUS_MISUSED;
     if (take_size(tool, args, OPTION_PAGE_SIZE, &page_size)) return STATUS_MISUSED;

@@ -10,8 +10,8 @@
  *                    frame_limit      in use just then: it goes later
  *
  * Invariants: I1 frame_limit frames, what is kept about them, the page map, the state words in use
- *   and what is lent take no more than cache_bytes, as long as POOL_FRAMES_LEAST are left. I2 no
- *   frame below the limit is retired, and none from there on is free.
+ *   and what is lent take no more than budget_bytes, as long as POOL_FRAMES_LEAST are left. I2
+ *   no frame below the limit is retired, and none from there on is free.
  * Costs: a pass over the free frames when the limit falls, which it does in steps of a thousandth.
  * Not here: who has the frames below the limit (pool.c).
  */
@@ -36,7 +36,7 @@ void sdb__pool_measure_locked(struct pager *p)
 static uint32_t find_limit(const struct pager *p)
 {
     uint64_t other = atomic_load_explicit(&p->other_bytes, memory_order_relaxed) + p->lent_bytes;
-    uint64_t left = other < p->options.cache_bytes ? p->options.cache_bytes - other : 0;
+    uint64_t left = other < p->budget_bytes ? p->budget_bytes - other : 0;
     uint64_t fitting = left / frame_cost(p);
     uint32_t limit = fitting < p->frame_count ? (uint32_t)fitting : p->frame_count;
 
@@ -47,7 +47,7 @@ static uint32_t find_limit(const struct pager *p)
 void sdb__pool_retire_locked(struct pager *p, uint32_t first, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) p->frames[first + i].is_retired = true;
-    atomic_fetch_add_explicit(&p->retired, count, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&p->live, count, memory_order_relaxed);
     /* it stays mapped; the system takes pages of its own size, which may be larger than a frame */
     if (p->at.page_size % (uint64_t)sysconf(_SC_PAGESIZE) == 0)
         (void)madvise(frame_data(p, first), (size_t)count * p->at.page_size, MADV_DONTNEED);
@@ -82,7 +82,7 @@ void sdb__pool_fit_locked(struct pager *p)
     for (uint32_t frame = limit; frame-- > before;) {
         if (!p->frames[frame].is_retired) continue;
         p->frames[frame].is_retired = false;
-        atomic_fetch_sub_explicit(&p->retired, 1, memory_order_relaxed);
+        atomic_fetch_add_explicit(&p->live, 1, memory_order_relaxed);
         p->free_frames[p->free_count++] = frame;
     }
     if (limit < before) retire_free(p);

@@ -60,10 +60,11 @@ static sdb_status list_dirty(struct pager *p, uint64_t **out_ids, size_t *out_co
 {
     size_t count = 0;
     uint64_t epoch = atomic_load(&p->epoch), *ids;
+    uint32_t frames = p->frame_count; /* what is added from now on has nothing so old */
 
-    ids = sdb__mem_alloc(p->allocator, p->frame_count * sizeof *ids);
+    ids = sdb__mem_alloc(p->allocator, frames * sizeof *ids);
     if (!ids) return SDB_NOMEM;
-    for (uint32_t i = 0; i < p->frame_count; i++) {
+    for (uint32_t i = 0; i < frames; i++) {
         struct frame *f = &p->frames[i];
         uint64_t id = atomic_load_explicit(&f->id, memory_order_relaxed);
 

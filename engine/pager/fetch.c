@@ -123,7 +123,7 @@ sdb_status sdb__fetch_latched(struct pager *p, uint64_t id, uint64_t word, uint6
 static bool was_missed(struct pager *p, uint64_t id)
 {
     uint64_t mixed = random_next(&id);
-    _Atomic uint8_t *at = &p->missed[(mixed >> 32) * p->frame_count >> 32];
+    _Atomic uint8_t *at = &p->missed[(mixed >> 32) * p->missed_count >> 32];
     uint8_t mark = (uint8_t)mixed | 1;
 
     return atomic_exchange_explicit(at, mark, memory_order_relaxed) == mark &&

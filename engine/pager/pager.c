@@ -2,12 +2,11 @@
 /*
  * pager.c: opening, closing, pins, figures.
  *
- * Idea: address space is reserved for all the state words there could be and for all frames of the
- * cache; the system gives memory to what is touched, which for a huge page takes so long (it is
- * cleared) that a thread of the database's, if it has any, has it done ahead of the writers.
+ * Idea: address space is reserved for all the state words there could be; the system gives memory
+ * to what is touched.
  * Invariants: I1 a pager that was opened writes nothing until a page is evicted or a checkpoint is
  * made.
- * Costs: opening reads the page map. Not here: what the pages mean.
+ * Costs: opening reads the page map. Not here: frames (frames.c), what the pages mean.
  */
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
@@ -24,92 +23,23 @@ enum { SHRINK_PIECE = IO_BURST, SHRINK_PAUSE_NS = 100000 };
 
 static const uint64_t words_wanted = UINT64_C(1) << 30, words_least = UINT64_C(1) << 16;
 
-static void *map_memory(size_t bytes)
-{
-    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-
-    return memory == MAP_FAILED ? NULL : memory;
-}
-
-static bool populate(void *memory, size_t bytes)
-{
-#ifdef MADV_POPULATE_WRITE
-    return madvise(memory, bytes, MADV_POPULATE_WRITE) == 0;
-#else
-    (void)memory;
-    (void)bytes;
-    return false;
-#endif
-}
-
 /* Reserves state words: `wanted`, or as many as the address space that we may have allows. */
 static sdb_status reserve_words(struct pager *p, uint64_t wanted)
 {
     uint64_t least = wanted < words_least ? wanted : words_least;
 
     for (p->at.word_limit = wanted; p->at.word_limit >= least; p->at.word_limit /= 2) {
-        void *memory = map_memory((size_t)p->at.word_limit * sizeof *p->at.words);
+        void *memory = mmap(NULL, (size_t)p->at.word_limit * sizeof *p->at.words,
+                            PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1,
+                            0);
 
-        if (memory) {
+        if (memory != MAP_FAILED) {
             p->at.words = memory;
             return SDB_OK;
         }
     }
     return FAIL(SDB_NOMEM, "no address space for %llu page state words",
                 (unsigned long long)least);
-}
-
-static sdb_status make_frames(struct pager *p)
-{
-    uint64_t count = p->options.cache_bytes / frame_cost(p);
-
-    if (count < POOL_FRAMES_LEAST) count = POOL_FRAMES_LEAST;
-    if (count > WORD_FRAME_MASK - 1) count = WORD_FRAME_MASK - 1;
-    p->frame_count = (uint32_t)count;
-    p->arena_bytes = (size_t)count * p->at.page_size;
-    p->at.arena = map_memory(p->arena_bytes + 2 * (size_t)OPTIMISTIC_APRON);
-    if (!p->at.arena)
-        return FAIL(SDB_NOMEM, "no address space for a cache of %zu bytes: ask for less",
-                    p->arena_bytes);
-    p->at.arena += OPTIMISTIC_APRON;
-    p->arena_had = p->arena_bytes;
-    if (p->arena_bytes >= ARENA_AHEAD) {
-        (void)madvise(p->at.arena, p->arena_bytes, MADV_HUGEPAGE);
-        p->arena_had = 0;
-    }
-    /* mapped like their pages: who opens a file to read a few of them pays for no others */
-    p->frames = map_memory(p->frame_count * sizeof *p->frames);
-    if (!p->frames) return FAIL(SDB_NOMEM, "no address space for %u frames", p->frame_count);
-    p->at.uses = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->at.uses);
-    p->free_frames = sdb__mem_alloc(p->allocator, p->frame_count * sizeof *p->free_frames);
-    p->missed = sdb__mem_zalloc(p->allocator, p->frame_count, sizeof *p->missed);
-    if (!p->at.uses || !p->free_frames || !p->missed) return SDB_NOMEM;
-    TRY(sdb__policy_new(p->allocator, p->options.cache_policy, p->frame_count, p->at.uses, 1,
-                        &p->policy));
-    for (uint32_t *at = p->free_frames, left = p->frame_count; left;) *at++ = --left;
-    p->free_count = p->frame_count;
-    p->frame_limit = p->frame_count;
-    return SDB_OK;
-}
-
-bool sdb__pager_wants_memory(const struct pager *p)
-{
-    return atomic_load_explicit(&p->wants_memory, memory_order_relaxed);
-}
-
-/* One huge page a call: the address space is locked meanwhile against maps being made. */
-void sdb__pager_prepare_memory(struct pager *p)
-{
-    size_t had = atomic_load_explicit(&p->arena_had, memory_order_relaxed);
-    size_t live = (size_t)frames_live(p) * p->at.page_size;
-
-    if (!atomic_exchange_explicit(&p->wants_memory, false, memory_order_relaxed)) return;
-    if (had + HUGE_PAGE <= live && populate(p->at.arena + had, HUGE_PAGE))
-        had += HUGE_PAGE;
-    else /* there is no more to come, or the system cannot */
-        had = p->arena_bytes;
-    atomic_store_explicit(&p->arena_had, had, memory_order_relaxed);
 }
 
 static sdb_status pager_new(const struct pager_options *options, uint32_t page_size,
@@ -127,7 +57,7 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     (void)pthread_mutex_init(&p->queue_lock, NULL);
     status = sdb__map_init(&p->map, p->allocator, page_size);
     if (status == SDB_OK) status = reserve_words(p, words);
-    if (status == SDB_OK) status = make_frames(p);
+    if (status == SDB_OK) status = sdb__pool_init(p);
     if (status != SDB_OK) {
         sdb__pager_close(p);
         return status;
@@ -236,6 +166,7 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
 
     options.readonly = true;
     options.cache_bytes = cache_bytes;
+    options.cache_most_bytes = 0;
     options.dictionaries = dictionaries;
     options.packing = NULL;
     TRY(sdb__kept_use(parent, name, &kept));
@@ -279,13 +210,7 @@ void sdb__pager_close(struct pager *p)
     sdb__mem_free(p->allocator, p->queues);
     sdb__pack_rooms_done(&p->rooms);
     sdb__mem_free(p->allocator, p->free_ids);
-    sdb__policy_free(p->policy);
-    sdb__mem_free(p->allocator, p->free_frames);
-    sdb__mem_free(p->allocator, (void *)p->missed);
-    sdb__mem_free(p->allocator, (void *)p->at.uses);
-    if (p->frames) (void)munmap(p->frames, p->frame_count * sizeof *p->frames);
-    if (p->at.arena)
-        (void)munmap(p->at.arena - OPTIMISTIC_APRON, p->arena_bytes + 2 * (size_t)OPTIMISTIC_APRON);
+    sdb__pool_done(p);
     if (p->at.words)
         (void)munmap((void *)p->at.words, (size_t)p->at.word_limit * sizeof *p->at.words);
     sdb__map_done(&p->map);

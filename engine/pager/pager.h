@@ -61,6 +61,7 @@ struct pager_options {
     struct io_file *file;        /* borrowed until close */
     const sdb_allocator *allocator;
     uint64_t cache_bytes; /* frames, page map, state words */
+    uint64_t cache_most_bytes; /* what sdb__pager_grow may make of that */
     sdb_cache_policy cache_policy;
     bool readonly;
     /*
@@ -346,6 +347,12 @@ void sdb__pager_unlend(struct pager *pager, uint64_t bytes);
 
 /* Milliseconds since 1970, for what people read; never for order. */
 uint64_t sdb__pager_now_ms(void);
+
+/*
+ * Gives the cache so many bytes from now on, or cache_most_bytes, if that is more than it has.
+ * SDB_NOMEM: it stays as it is. Any thread may, at any time.
+ */
+SDB_MUST_USE sdb_status sdb__pager_grow(struct pager *pager, uint64_t cache_bytes);
 
 struct pager_stats {
     uint64_t file_bytes, used_bytes;

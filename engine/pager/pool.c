@@ -305,7 +305,7 @@ static void look_ahead(struct pager *p, uint32_t frame)
     size_t end = ((size_t)frame + 1) * p->at.page_size + ARENA_AHEAD / 2;
 
     if (end > atomic_load_explicit(&p->arena_had, memory_order_relaxed) &&
-        end < p->arena_bytes)
+        end < (size_t)p->frame_count * p->at.page_size)
         atomic_store_explicit(&p->wants_memory, true, memory_order_relaxed);
 }
 

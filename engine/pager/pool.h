@@ -44,20 +44,22 @@ struct pager {
     struct pager_options options;
     const sdb_allocator *allocator;
 
-    size_t arena_bytes;
-    _Atomic size_t arena_had; /* bytes at its beginning that have been asked of the system */
+    _Atomic size_t arena_had; /* so much of the arena has been asked of the system, in bytes */
     _Atomic bool wants_memory; /* frames are taken that lie close to the end of these */
     struct frame *frames;
-    uint32_t frame_count;
+    _Atomic uint32_t frame_count;
+    uint32_t frames_most;    /* for which there are addresses */
+    uint32_t missed_count;
     _Atomic bool is_full;    /* no more frames are free than an eviction leaves */
-    _Atomic uint8_t *missed; /* frame_count marks of pages that were glanced at (fetch.c) */
+    _Atomic uint8_t *missed; /* marks of pages that were glanced at (fetch.c) */
 
     pthread_mutex_t pool_lock;
     uint32_t *free_frames; /* free_count of them */
     uint32_t free_count;
     _Atomic uint32_t frame_limit; /* frames from here on are retired as soon as they are free */
     uint32_t overdue;         /* frames that were asked for while some of these were in use */
-    _Atomic uint32_t retired; /* frames given up, for the page map's memory and what is lent */
+    _Atomic uint32_t live;    /* frames not given up for the page map's memory and what is lent */
+    uint64_t budget_bytes;    /* options.cache_bytes, or what it has grown to */
     uint64_t lent_bytes;      /* of the budget: sdb__pager_lend */
     _Atomic uint64_t other_bytes; /* memory beside frames that counts as cache; under map_lock */
     struct policy *policy;  /* of the frames that are not free */
@@ -119,7 +121,7 @@ SDB_MUST_USE sdb_status sdb__pool_judge_id(const struct pager *p, uint64_t id);
 /* Frames that are there: free or holding a page. */
 static inline uint32_t frames_live(const struct pager *p)
 {
-    return p->frame_count - atomic_load_explicit(&p->retired, memory_order_relaxed);
+    return atomic_load_explicit(&p->live, memory_order_relaxed);
 }
 
 /* Bytes of memory that a frame takes, its page and what is kept about it. */
@@ -214,6 +216,12 @@ void sdb__pool_give_id_locked(struct pager *p, uint64_t id);
  */
 bool sdb__pool_try_shared(struct pager *p, uint64_t id, bool wait, uint32_t *out_frame);
 void sdb__pool_release_shared(struct pager *p, uint64_t id);
+
+/* ---- frames.c ------------------------------------------------------------------------------- */
+
+/* Makes the frames that the options ask for, all free; and ends them, also after a failure. */
+SDB_MUST_USE sdb_status sdb__pool_init(struct pager *p);
+void sdb__pool_done(struct pager *p);
 
 /* ---- budget.c ------------------------------------------------------------------------------- */
 

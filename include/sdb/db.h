@@ -228,13 +228,18 @@ typedef struct sdb_options {
      * all processors, at most 16. With SDB_OPEN_NO_THREADS there is one.
      */
     unsigned scan_threads;
+    /*
+     * So large SQL may make the cache, by PRAGMA cache_size, but no larger than half of the
+     * machine's memory; until then this costs addresses only. Default: it stays at cache_bytes.
+     */
+    uint64_t cache_most_bytes;
 } sdb_options;
 
 #ifdef __cplusplus
 #define SDB_OPTIONS_INIT                                                                           \
     sdb_options{sizeof(sdb_options), 0, 0, 0, 0, 0, SDB_DURABILITY_DEFAULT, 0, SDB_BACKEND_AUTO,   \
                 nullptr, nullptr, nullptr, 0, SDB_CACHE_DEFAULT, 0, nullptr, 0, nullptr, 0,        \
-                SDB_COMPRESSION_NONE, 0, 0, 0, 0}
+                SDB_COMPRESSION_NONE, 0, 0, 0, 0, 0}
 #else
 #define SDB_OPTIONS_INIT ((sdb_options){.size = sizeof(sdb_options)})
 #endif

@@ -29,6 +29,8 @@ uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes);
 /* Frees now what was deleted or dropped, and would be freed soon. */
 SDB_MUST_USE sdb_status sdb__db_tidy(sdb_db *db);
 
+/* Has the cache so large from now on, if that is more, as far as cache_most_bytes allows. */
+SDB_MUST_USE sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes);
 /* Pages that were asked for since it was opened, by whomever. */
 uint64_t sdb__db_pages(const sdb_db *db);
 

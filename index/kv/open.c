@@ -61,6 +61,14 @@ static unsigned default_threads(long part, unsigned most)
     return count < 1 ? 1 : count > (long)most ? most : (unsigned)count;
 }
 
+/* Programs ask for more than there is, to say "all"; the kernel's cache of the file needs some. */
+static uint64_t within_memory(uint64_t bytes)
+{
+    uint64_t half = (uint64_t)sysconf(_SC_PHYS_PAGES) / 2 * (uint64_t)sysconf(_SC_PAGESIZE);
+
+    return bytes < half ? bytes : half;
+}
+
 sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
 {
     sdb_options o = {0};
@@ -73,6 +81,7 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
     o.size = sizeof o;
     if (!o.page_size) o.page_size = 8192;
     if (!o.cache_bytes) o.cache_bytes = 256 * megabyte;
+    if (o.cache_most_bytes) o.cache_most_bytes = within_memory(o.cache_most_bytes);
     if (!o.checkpoint_bytes) o.checkpoint_bytes = 256 * megabyte;
     if (!o.log_limit_bytes) o.log_limit_bytes = default_log_limit(o.checkpoint_bytes);
     if (!o.version_bytes) o.version_bytes = 1024 * megabyte;
@@ -248,6 +257,7 @@ static struct pager_options pager_options(sdb_db *db)
 {
     return (struct pager_options){.io = db->io, .file = db->file, .allocator = db->allocator,
                                   .cache_bytes = db->options.cache_bytes,
+                                  .cache_most_bytes = db->options.cache_most_bytes,
                                   .cache_policy = db->options.cache_policy,
                                   .readonly = db->readonly, .verify = sdb__node_verify,
                                   .packing = sdb__packing_of_page, .packing_context = db,
@@ -553,6 +563,11 @@ sdb_status sdb_checkpoint(sdb_db *db)
 }
 
 /* ---- for the floors above ----------------------------------------------------------------- */
+
+sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes)
+{
+    return sdb__pager_grow(db->pager, bytes);
+}
 
 uint64_t sdb__db_pages(const sdb_db *db)
 {

@@ -14,6 +14,9 @@
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 
+/* PRAGMA cache_size may ask for so much: there are addresses for a thousand such databases. */
+#define CACHE_MOST_BYTES (UINT64_C(64) << 30)
+
 static pthread_mutex_t databases_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct database *databases;
 
@@ -160,6 +163,7 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     if (!d) return shim_note(db, SDB_NOMEM);
     /* many are opened for a moment, which needs no threads */
     if (place->memory) options.flags = SDB_OPEN_NO_THREADS;
+    if (!place->memory) options.cache_most_bytes = CACHE_MOST_BYTES;
     if (place->must_exist && !place->memory) options.flags |= SDB_OPEN_MUST_EXIST;
     /* others may want to write: who does not is kept from it by his connection */
     code = note_open(db, sdb_open(place->memory ? ":memory:" : path, &options, &d->db));

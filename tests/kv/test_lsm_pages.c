@@ -125,7 +125,7 @@ START_TEST(damage_is_told_though_the_page_would_not_stay)
     OK(get(KEYS / 2)); /* what leads to its leaf is in memory now */
     id = sdb__lsm_missing(space->lsm, (struct bytes){key_of(KEYS / 2, 8, room).data, 8});
     ck_assert_uint_ne(id, PAGE_NONE);
-    for (uint32_t i = 0; i < db->pager->frame_count; i++) db->pager->missed[i] = 0;
+    for (uint32_t i = 0; i < db->pager->missed_count; i++) db->pager->missed[i] = 0;
     turn_bit(id);
     SAYS(reads[_i](KEYS / 2), SDB_CORRUPT, "checksum");
     turn_bit(id);

@@ -1,0 +1,177 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_cache_size.c: a cache that PRAGMA cache_size makes larger while the database is in use. */
+#include <pthread.h>
+#include <stdatomic.h>
+#include <stdio.h>
+
+#include "tests/lib/sparing.h"
+#include "tests/sql/sql_fixture.h"
+
+#define READ_ALL() GIVES("SELECT count(*), sum(length(a)) FROM t", "6000|4200000")
+
+static struct io *io;
+static sdb_options options;
+static sdb_db *db;
+static sdb_sql *sql;
+
+/* A table of four times the cache. */
+static void begin(uint64_t most_bytes, const sdb_allocator *allocator)
+{
+    io = kv_disk(1);
+    options = kv_options(4096);
+    options.cache_most_bytes = most_bytes;
+    options.allocator = allocator;
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE t(a); INSERT INTO t SELECT randomblob(700) FROM generate_series(1, 6000)");
+}
+
+static void end(void)
+{
+    sdb_sql_close(sql);
+    db = kv_lose_power(io, &options, db);
+    OK(sdb_sql_open(db, NULL, &sql));
+    READ_ALL();
+    sdb_sql_close(sql);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+
+static uint64_t cache_bytes(void)
+{
+    sdb_stats stats = kv_stats(db);
+
+    return stats.cache_limit_bytes + stats.cache_other_bytes;
+}
+
+static void expect_cache(uint64_t bytes)
+{
+    ck_assert_uint_le(cache_bytes(), bytes);
+    ck_assert_uint_gt(cache_bytes(), bytes / 10 * 9);
+}
+
+/* Of reading the table a second time. */
+static uint64_t misses(void)
+{
+    uint64_t before;
+
+    READ_ALL();
+    before = kv_stats(db).page_misses;
+    READ_ALL();
+    return kv_stats(db).page_misses - before;
+}
+
+/* _i: the policy */
+START_TEST(what_did_not_fit_stays_in_memory_afterwards)
+{
+    begin(64 * MIB, NULL);
+    sdb_sql_close(sql);
+    options.cache_policy = (sdb_cache_policy)_i;
+    db = kv_lose_power(io, &options, db);
+    OK(sdb_sql_open(db, NULL, &sql));
+    ck_assert_uint_gt(misses(), 500);
+    DO("PRAGMA cache_size = -20480");
+    expect_cache(20 * MIB);
+    ck_assert_uint_eq(misses(), 0);
+    DO("UPDATE t SET a = randomblob(700)");
+    OK(sdb_checkpoint(db)); /* of pages in the new frames, too */
+    end();
+}
+END_TEST
+
+START_TEST(it_grows_as_far_as_is_allowed_and_never_shrinks)
+{
+    begin(8 * MIB, NULL);
+    DO("PRAGMA main.cache_size = 512");
+    expect_cache(2 * MIB);
+    GIVES("PRAGMA cache_size = 10; PRAGMA cache_size", "10");
+    expect_cache(2 * MIB);
+    DO("ATTACH ':memory:' AS o; PRAGMA o.cache_size = -4096; PRAGMA temp.cache_size = -4096");
+    expect_cache(2 * MIB);
+    DO("PRAGMA cache_size = -2000000000");
+    expect_cache(8 * MIB);
+    end();
+}
+END_TEST
+
+START_TEST(it_stays_unless_the_program_allows_more)
+{
+    begin(0, NULL);
+    DO("PRAGMA cache_size = -20480");
+    expect_cache(MIB);
+    end();
+}
+END_TEST
+
+START_TEST(without_memory_it_works_on_as_it_was)
+{
+    struct sparing sparing = {.refusals = -1};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    int refused = 0;
+
+    begin(64 * MIB, &allocator);
+    for (;;) {
+        sparing.refusals = refused + 1;
+        if (sdb_sql_exec(sql, "PRAGMA cache_size = -20480", NULL, NULL) == SDB_OK) break;
+        sparing.refusals = -1;
+        refused++;
+        READ_ALL();
+    }
+    sparing.refusals = -1;
+    ck_assert_int_gt(refused, 4);
+    ck_assert_uint_eq(misses(), 0);
+    end();
+    ck_assert_int_eq(sparing.out, 0);
+}
+END_TEST
+
+static _Atomic bool is_over;
+
+static void *change_and_checkpoint(void *context)
+{
+    sdb_sql *own;
+
+    MUST(sdb_sql_open(db, NULL, &own));
+    while (!atomic_load(&is_over)) {
+        MUST(sdb_sql_exec(own, "UPDATE t SET a = randomblob(700) WHERE rowid % 9 = 0", NULL, NULL));
+        MUST(sdb_checkpoint(db));
+    }
+    sdb_sql_close(own);
+    return context;
+}
+
+START_TEST(it_grows_under_readers_writers_and_checkpoints)
+{
+    pthread_t other;
+    char text[64];
+
+    begin(64 * MIB, NULL);
+    atomic_store(&is_over, false);
+    ck_assert_int_eq(pthread_create(&other, NULL, change_and_checkpoint, NULL), 0);
+    for (int kib = 1024; kib < 6000; kib += 101) {
+        (void)snprintf(text, sizeof text, "PRAGMA cache_size = -%d", kib);
+        DO(text);
+        READ_ALL();
+    }
+    atomic_store(&is_over, true);
+    (void)pthread_join(other, NULL);
+    end();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("cache size");
+    TCase *cases = tcase_create("cache size");
+
+    tcase_set_timeout(cases, 60);
+    tcase_add_loop_test(cases, what_did_not_fit_stays_in_memory_afterwards, SDB_CACHE_S3FIFO,
+                        SDB_CACHE_TINYLFU + 1);
+    tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_never_shrinks);
+    tcase_add_test(cases, it_stays_unless_the_program_allows_more);
+    tcase_add_test(cases, without_memory_it_works_on_as_it_was);
+    tcase_add_test(cases, it_grows_under_readers_writers_and_checkpoints);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
