@@ -58,6 +58,9 @@ static inline bool op_is_keyed(enum op_code code)
 /* True when what the key had before is of no account: earlier operations on it may be left out. */
 static inline bool op_replaces(enum op_code code) { return code == OP_PUT || code == OP_DEL; }
 
+/* For a set of keyspaces in one word, in which several may have the same bit. */
+static inline uint64_t keyspace_bit(uint32_t keyspace) { return UINT64_C(1) << (keyspace & 63); }
+
 /* True when an operation leaves its key without a value for whoever reads at `now_ms`. */
 static inline bool op_is_gone(const struct op *op, uint64_t now_ms)
 {

@@ -55,6 +55,7 @@ struct spill_run {
     struct buffer bytes;
     uint32_t *starts;   /* of its operations */
     size_t ops, starts_capacity;
+    size_t near;        /* the operation that a search has found last */
 };
 
 /* A deleted range. Bounds lie in the arena `bounds`. */
@@ -71,6 +72,7 @@ struct spill {
     struct spill_run *runs; /* from old to new */
     size_t run_count, run_capacity;
     uint64_t next_seq;      /* from 1 */
+    uint64_t keyspaces;     /* keyspace_bit of each that has had an operation in a run */
     uint64_t bytes;         /* that the runs take in the file */
     _Atomic uint64_t *written; /* a counter of the database's */
     /* forgotten sequence numbers: [from, to), ascending, apart */

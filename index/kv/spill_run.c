@@ -130,6 +130,7 @@ sdb_status sdb__spill_write(struct spill_writer *w, const struct spill_entry *en
     }
     if (w->run->keys)
         sdb__live_add(w->run->keys, spill_hash(entry->op.keyspace, entry->op.key));
+    w->s->keyspaces |= keyspace_bit(entry->op.keyspace);
     w->ops++;
     w->bytes += entry->size;
     w->merges += entry->op.code == OP_MERGE;
@@ -250,13 +251,21 @@ sdb_status sdb__spill_back(struct spill *s, struct spill_run *run, struct spill_
     return SDB_OK;
 }
 
+/* Where a search looks next. Cursors ask for what is close to the last answer: there twice. */
+static size_t next_look(size_t low, size_t high, size_t near, unsigned looks)
+{
+    if (looks >= 2) return (low + high) / 2;
+    return near < low ? low : near < high ? near : high - 1;
+}
+
 sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t keyspace,
                             struct bytes key, struct spill_place *out_place)
 {
     size_t low = 0, high = run->count, block;
 
-    while (low < high) { /* the first block whose fence is >= key: it begins in the one before */
-        size_t middle = (low + high) / 2;
+    /* the first block whose fence is >= key: it begins in the one before */
+    for (unsigned looks = 0; low < high; looks++) {
+        size_t middle = next_look(low, high, run->loaded, looks);
         const struct spill_block *b = &run->blocks[middle];
 
         if (compare_place(b->keyspace, b->fence, keyspace, key) < 0)
@@ -267,8 +276,10 @@ sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t key
     block = low ? low - 1 : 0;
     if (run->count == 0) return SDB_END;
     TRY(load(s, run, block));
-    for (low = 0, high = run->ops; low < high;) {
-        size_t middle = (low + high) / 2;
+    low = 0;
+    high = run->ops;
+    for (unsigned looks = 0; low < high; looks++) {
+        size_t middle = next_look(low, high, run->near, looks);
         struct spill_entry entry = entry_at(run, middle);
 
         if (compare_place(entry.op.keyspace, entry.op.key, keyspace, key) < 0)
@@ -276,6 +287,7 @@ sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t key
         else
             high = middle;
     }
+    run->near = low;
     *out_place = (struct spill_place){block, low};
     return SDB_OK;
 }

@@ -264,11 +264,11 @@ static sdb_status index_late(struct write_set *w)
         }
         size = sdb__op_read(at, w->late->data + w->late->used, &op);
         know_marks(w, w->count - w->late_count);
-        if (wanted & writes_bit(op.keyspace)) {
+        if (wanted & keyspace_bit(op.keyspace)) {
             TRY(prepare_index(w, &op, &place));
             set_index(w, &place, at);
         } else {
-            w->passed_keyspaces |= writes_bit(op.keyspace);
+            w->passed_keyspaces |= keyspace_bit(op.keyspace);
             w->passed_count++;
         }
         w->late_at += size;
@@ -315,8 +315,8 @@ static sdb_status index_all(struct write_set *w, uint64_t keyspaces)
 
 sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace)
 {
-    w->asked_keyspaces |= writes_bit(keyspace);
-    return writes_are_late(w, keyspace) ? index_all(w, writes_bit(keyspace)) : SDB_OK;
+    w->asked_keyspaces |= keyspace_bit(keyspace);
+    return writes_are_late(w, keyspace) ? index_all(w, keyspace_bit(keyspace)) : SDB_OK;
 }
 
 /* May the index learn of it later? What merges and ranges come upon has to be known at once. */
@@ -329,7 +329,7 @@ static bool may_wait(const struct write_set *w, const struct op *op)
 static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
 {
     write_index_note(&w->index, keyspace);
-    w->late_keyspaces |= writes_bit(keyspace);
+    w->late_keyspaces |= keyspace_bit(keyspace);
     if (w->late_count++) return;
     w->late = w->last;
     w->late_at = (size_t)(at - w->last->data);

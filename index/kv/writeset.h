@@ -161,11 +161,10 @@ SDB_MUST_USE sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace,
                                          struct bytes key, bool behind, struct op *out_op);
 SDB_MUST_USE sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace,
                                                 const struct bytes *key, struct op *out_op);
-static inline uint64_t writes_bit(uint32_t keyspace) { return UINT64_C(1) << (keyspace & 63); }
 /* May operations on a keyspace be missing in the index? */
 static inline bool writes_are_late(const struct write_set *w, uint32_t keyspace)
 {
-    return ((w->late_count ? w->late_keyspaces : 0) | w->passed_keyspaces) & writes_bit(keyspace);
+    return ((w->late_count ? w->late_keyspaces : 0) | w->passed_keyspaces) & keyspace_bit(keyspace);
 }
 /* True when there are entries, or ranges. */
 static inline bool writes_has_entries(const struct write_set *w)
@@ -175,7 +174,8 @@ static inline bool writes_has_entries(const struct write_set *w)
 /* False when there are none of a keyspace. */
 static inline bool writes_may_have(const struct write_set *w, uint32_t keyspace)
 {
-    return w->spill || write_index_may_have(&w->index, keyspace);
+    return (w->spill && (w->spill->keyspaces & keyspace_bit(keyspace))) ||
+           write_index_may_have(&w->index, keyspace);
 }
 static inline bool writes_has_ranges(const struct write_set *w)
 {

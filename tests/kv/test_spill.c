@@ -632,6 +632,29 @@ START_TEST(many_threads_spill_at_once)
 }
 END_TEST
 
+/* As when an index is made: one keyspace is read, and another one filled. */
+START_TEST(who_reads_what_he_has_not_changed_reads_nothing_of_what_was_spilled)
+{
+    sdb_keyspace *other = kv_keyspace(db, "b");
+    sdb_slice key;
+    sdb_cursor *cursor;
+    sdb_txn *txn;
+    uint64_t read_bytes, count = 0;
+
+    for (uint64_t n = 0; n < 20; n++) OK(sdb_put(NULL, other, key_of(n), TEXT("there")));
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    for (uint64_t n = 0; n < KEYS; n++) OK(sdb_put(txn, keyspace, key_of(n), TEXT("new")));
+    ck_assert_uint_gt(spilled(), 0);
+    read_bytes = kv_stats(db).bytes_read;
+    OK(sdb_cursor_open(txn, other, NULL, &cursor));
+    while (sdb_cursor_next(cursor, &key, NULL) == SDB_OK) count++;
+    sdb_cursor_close(cursor);
+    ck_assert_uint_eq(count, 20);
+    ck_assert_uint_eq(kv_stats(db).bytes_read, read_bytes);
+    sdb_txn_abort(txn);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("spill");
@@ -651,6 +674,7 @@ int main(void)
     tcase_add_test(cases, refused_memory_never_leaves_a_half);
     tcase_add_test(cases, the_change_stream_tells_all_of_a_spilled_commit);
     tcase_add_test(cases, a_value_of_its_own_may_be_put_again);
+    tcase_add_test(cases, who_reads_what_he_has_not_changed_reads_nothing_of_what_was_spilled);
     suite_add_tcase(suite, cases);
     tcase_add_checked_fixture(threads, setup, teardown);
     tcase_set_timeout(threads, 300);
