@@ -60,7 +60,7 @@ static bool lacks_segment_locked(const struct wal *wal)
 }
 
 /* Makes the segment behind the last one, or waits until somebody has. */
-static sdb_status add_segment_locked(struct wal *wal)
+static sdb_status add_segment_locked(struct wal *wal, uint64_t coming)
 {
     struct wal_segment *tail = wal->tail, *segment;
     sdb_status status;
@@ -70,7 +70,7 @@ static sdb_status add_segment_locked(struct wal *wal)
     if (wal->tail != tail) return SDB_OK;
     wal->making = true;
     pthread_mutex_unlock(&wal->mutex);
-    status = sdb__wal_segment_make(wal, tail->number + 1, wal_segment_end(tail), &segment);
+    status = sdb__wal_segment_make(wal, tail->number + 1, wal_segment_end(tail), coming, &segment);
     pthread_mutex_lock(&wal->mutex);
     wal->making = false;
     pthread_cond_broadcast(&wal->changed);
@@ -100,7 +100,7 @@ sdb_status sdb__wal_prepare(struct wal *wal)
     sdb__wal_map_prepare(wal); /* first: it is needed sooner, and had in less time */
     pthread_mutex_lock(&wal->mutex);
     if (lacks_segment_locked(wal) && !wal->making && !wal->dead)
-        status = add_segment_locked(wal);
+        status = add_segment_locked(wal, 0);
     pthread_mutex_unlock(&wal->mutex);
     return status;
 }
@@ -119,7 +119,7 @@ static sdb_status reserve_locked(struct wal *wal, uint64_t left)
             left -= payload;
             continue;
         }
-        if (segment == wal->tail) TRY(add_segment_locked(wal));
+        if (segment == wal->tail) TRY(add_segment_locked(wal, left));
         segment = segment->next;
         room = segment->file_bytes - WAL_SEGMENT_HEADER;
     }

@@ -60,7 +60,7 @@ static sdb_status fill_handle(struct wal *wal, const struct wal_options *options
     TRY(sdb__io_queue_new(wal->io, WAL_DEPTH, &wal->sync_queue));
     TRY(sdb__io_queue_new(wal->io, WAL_DEPTH, &wal->make_queue));
     TRY(prepare_folder(wal));
-    TRY(sdb__wal_segment_make(wal, 1, options->first_lsn, &wal->head));
+    TRY(sdb__wal_segment_make(wal, 1, options->first_lsn, 0, &wal->head));
     wal->settled = wal->current = wal->tail = wal->head;
     wal->wants_segment = true;
     wal->stats.segments = 1;

@@ -133,9 +133,12 @@ static inline uint64_t wal_segment_end(const struct wal_segment *segment)
 /* Path of a segment. SDB_LIMIT when the folder's path is longer than WAL_FOLDER_MAX. */
 SDB_MUST_USE sdb_status sdb__wal_segment_path(const char *folder, uint64_t number,
                                               char out_path[WAL_PATH_MAX]);
-/* Makes segment `number`, anew or from a spare, durable when it returns. The maker's. */
+/*
+ * Makes segment `number`, anew or from a spare, durable when it returns. `coming`: about so many
+ * bytes will be written to it at once; may be more than it takes. The maker's.
+ */
 SDB_MUST_USE sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t first_lsn,
-                                              struct wal_segment **out_segment);
+                                              uint64_t coming, struct wal_segment **out_segment);
 /*
  * Removes all segment files of a folder, of whatever log. SDB_BUSY: nothing, for a log in it is
  * open. *out_foreign: there is something else.

@@ -4,10 +4,11 @@
  *
  * Idea: a segment is paid for once. It is written full of zeros and synced before its first record,
  *   so that a commit changes neither its size nor its block map; trimmed, it gets a new name and
- *   header and serves again. Where commits do not wait for the disk, the space is only allocated,
- *   and each block is written once, with its records. If these are stored through a map, zeros are
- *   written after the sync, into the page cache: records overwrite them before they reach the disk,
- *   and the first store to a page that was not written costs the kernel up to ten times as much.
+ *   header and serves again. Where commits do not wait for the disk, and as far as the body reaches
+ *   for which it is made, the space is only allocated, and each block is written once, with its
+ *   records. If these are stored through a map, zeros are written after the sync, into the page
+ *   cache: records overwrite them before they reach the disk, and the first store to a page that
+ *   was not written costs the kernel up to ten times as much.
  * Invariants: I1 a segment in the list is durable: bytes, size, header and name. I2 number n + 1 is
  *   begun only when n is durable, so after a crash at most the last one is unfinished. I3 a reused
  *   file has its new name before its new header: whichever of the two survives a crash alone, name
@@ -67,10 +68,10 @@ static sdb_status open_locked(struct io *io, const char *path, unsigned flags,
                 "deleted or replaced: close it first", path);
 }
 
-/* Zeros from the header's end to the file's. */
-static sdb_status write_zeros(struct wal *wal, struct wal_segment *segment)
+/* Zeros up to the file's end, from so many bytes behind the header's. */
+static sdb_status write_zeros(struct wal *wal, struct wal_segment *segment, uint64_t skipped)
 {
-    uint64_t at = WAL_SEGMENT_HEADER;
+    uint64_t at = WAL_SEGMENT_HEADER + skipped / WAL_SEGMENT_HEADER * WAL_SEGMENT_HEADER;
     uint8_t *zeros = sdb__mem_zalloc(wal->allocator, 1, ZERO_BYTES);
     sdb_status status = SDB_OK;
 
@@ -119,7 +120,7 @@ static sdb_status finish(struct wal *wal, struct wal_segment *segment)
     return MUTANT(segment_name_not_synced) ? SDB_OK : sdb__io_folder_sync(wal->io, wal->folder);
 }
 
-static sdb_status fill_new(struct wal *wal, struct wal_segment *segment)
+static sdb_status fill_new(struct wal *wal, struct wal_segment *segment, uint64_t coming)
 {
     char path[WAL_PATH_MAX];
     uint64_t size;
@@ -131,11 +132,11 @@ static sdb_status fill_new(struct wal *wal, struct wal_segment *segment)
     if (size) TRY(sdb__io_truncate(segment->file, 0)); /* left by an attempt that failed */
     TRY(allocate(wal, segment, &allocated));
     if (!allocated || !atomic_load(&wal->mapping)) {
-        TRY(write_zeros(wal, segment));
+        TRY(write_zeros(wal, segment, allocated ? coming : 0));
         return finish(wal, segment);
     }
     TRY(finish(wal, segment));
-    return atomic_load(&wal->storing) ? write_zeros(wal, segment) : SDB_OK;
+    return atomic_load(&wal->storing) ? write_zeros(wal, segment, 0) : SDB_OK;
 }
 
 /*
@@ -160,7 +161,7 @@ static sdb_status give_up(struct wal *wal, struct wal_segment *segment, sdb_stat
 }
 
 static sdb_status make_new(struct wal *wal, uint64_t number, uint64_t first_lsn,
-                           uint64_t file_bytes, struct wal_segment **out_segment)
+                           uint64_t file_bytes, uint64_t coming, struct wal_segment **out_segment)
 {
     struct wal_segment *segment = sdb__mem_zalloc(wal->allocator, 1, sizeof *segment);
     sdb_status status;
@@ -169,7 +170,7 @@ static sdb_status make_new(struct wal *wal, uint64_t number, uint64_t first_lsn,
     segment->number = number;
     segment->first_lsn = first_lsn;
     segment->file_bytes = file_bytes;
-    status = fill_new(wal, segment);
+    status = fill_new(wal, segment, coming);
     if (status != SDB_OK) return give_up(wal, segment, status);
     *out_segment = segment;
     return SDB_OK;
@@ -200,7 +201,7 @@ static sdb_status make_reused(struct wal *wal, struct wal_segment *spare, uint64
 }
 
 sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t first_lsn,
-                                 struct wal_segment **out_segment)
+                                 uint64_t coming, struct wal_segment **out_segment)
 {
     struct wal_segment *spare = NULL;
     uint64_t file_bytes;
@@ -214,7 +215,7 @@ sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t firs
     }
     pthread_mutex_unlock(&wal->mutex);
     if (spare) return make_reused(wal, spare, number, first_lsn, out_segment);
-    TRY(make_new(wal, number, first_lsn, file_bytes, out_segment));
+    TRY(make_new(wal, number, first_lsn, file_bytes, coming, out_segment));
     pthread_mutex_lock(&wal->mutex);
     wal->made_bytes = file_bytes;
     pthread_mutex_unlock(&wal->mutex);

@@ -103,6 +103,23 @@ START_TEST(segments_double_up_to_the_limit)
 }
 END_TEST
 
+/* Behind it they are there, so that the next commit changes no more of the file than its bytes. */
+START_TEST(no_zeros_are_written_where_a_large_body_is_about_to_be)
+{
+    const uint64_t body = 2200000, first = 262144, all = first + 524288 + 2 * 1048576;
+    struct io_stats stats;
+
+    f.segment_bytes = 1 << 20;
+    fixture_begin(&f);
+    fixture_add(&f, body);
+    fixture_sync(&f);
+    sdb__io_stats(f.io, &stats);
+    ck_assert_uint_ge(stats.written_bytes, all);
+    ck_assert_uint_le(stats.written_bytes, all + first + 4 * WAL_SEGMENT_HEADER);
+    fixture_replay_all(&f, 0);
+}
+END_TEST
+
 START_TEST(empty_log_replays_to_nothing)
 {
     f.first_lsn = 800;
@@ -118,7 +135,7 @@ START_TEST(prepared_empty_segment_is_the_end)
     fixture_add(&f, 65536);
     fixture_sync(&f);
     /* a body that needs two segments more, which are made and then not used */
-    OK(sdb__wal_segment_make(f.wal, 2, wal_segment_end(f.wal->tail), &f.wal->tail->next));
+    OK(sdb__wal_segment_make(f.wal, 2, wal_segment_end(f.wal->tail), 0, &f.wal->tail->next));
     f.wal->tail = f.wal->tail->next;
     f.wal->stats.segments++;
     fixture_replay_all(&f, 0);
@@ -588,6 +605,7 @@ int main(void)
     tcase_add_test(t, bodies_meet_every_room_at_a_segments_end);
     tcase_add_test(t, random_bodies_come_back_from_any_start);
     tcase_add_test(t, segments_double_up_to_the_limit);
+    tcase_add_test(t, no_zeros_are_written_where_a_large_body_is_about_to_be);
     tcase_add_test(t, empty_log_replays_to_nothing);
     tcase_add_test(t, prepared_empty_segment_is_the_end);
     tcase_add_test(t, log_that_ends_where_its_segment_does);
