@@ -122,6 +122,12 @@ SDB_MUST_USE sdb_status sdb__spill_run_new(struct spill *s, struct spill_run *ou
 /* Gives a run's space and memory back. */
 void sdb__spill_run_done(struct spill *s, struct spill_run *run);
 
+/* False when no run has an operation on a key of the keyspace. */
+static inline bool spill_may_have(const struct spill *s, uint32_t keyspace)
+{
+    return s->keyspaces & keyspace_bit(keyspace);
+}
+
 /* What a run's filter knows a key by. */
 static inline uint64_t spill_hash(uint32_t keyspace, struct bytes key)
 {

@@ -56,6 +56,7 @@ sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
 {
     const uint64_t hash = spill_hash(keyspace, key);
 
+    if (!spill_may_have(s, keyspace)) return SDB_END;
     for (size_t i = s->run_count; i--;) {
         struct spill_place place;
         struct spill_entry entry;
@@ -150,6 +151,7 @@ static sdb_status nearest(struct spill *s, uint32_t keyspace, const struct bytes
     bool found = false; /* its key is in `target` */
     struct spill_entry entry;
 
+    if (!spill_may_have(s, keyspace)) return SDB_END;
     for (size_t i = 0; i < s->run_count; i++) {
         struct spill_run *run = &s->runs[i];
         sdb_status status = forward ? first_in(s, run, keyspace, *key, behind, &entry)

@@ -174,7 +174,7 @@ static inline bool writes_has_entries(const struct write_set *w)
 /* False when there are none of a keyspace. */
 static inline bool writes_may_have(const struct write_set *w, uint32_t keyspace)
 {
-    return (w->spill && (w->spill->keyspaces & keyspace_bit(keyspace))) ||
+    return (w->spill && spill_may_have(w->spill, keyspace)) ||
            write_index_may_have(&w->index, keyspace);
 }
 static inline bool writes_has_ranges(const struct write_set *w)
