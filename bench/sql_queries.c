@@ -18,6 +18,9 @@
 
 enum { TEXT_MOST = 65536, RUNS_MOST = 99 };
 
+/* Sums of prices may end in a 5 as their twelfth digit: that is rounded up in any order. */
+#define NUDGE (1 + 3e-13)
+
 static sqlite3 *db;
 
 static void fail(const char *what)
@@ -47,7 +50,7 @@ static uint64_t run(const char *text, unsigned *out_rows)
             const char *cell = real;
 
             if (sqlite3_column_type(stmt, i) == SQLITE_FLOAT)
-                (void)snprintf(real, sizeof real, "%.11g", sqlite3_column_double(stmt, i));
+                (void)snprintf(real, sizeof real, "%.11g", sqlite3_column_double(stmt, i) * NUDGE);
             else
                 cell = (const char *)sqlite3_column_text(stmt, i);
             digest = add(digest, cell ? cell : "NULL");

@@ -65,6 +65,7 @@ fi
 if [ "$indexes" = yes ]; then
     sqlite3 lite.db <indexes.sql && "$build/sdb" t.sdb <indexes.sql || exit 1
 fi
+sqlite3 lite.db ANALYZE || exit 1 # its best plans need that; sdb takes samples by itself
 run "" sdb t.sdb
 run "$sqlite" sqlite lite.db
 if cmp -s sdb.out sqlite.out || [ "$(head -n 1 sdb.out)" = "$(head -n 1 sqlite.out)" ]; then
