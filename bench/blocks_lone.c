@@ -159,7 +159,18 @@ static void run_pool(struct work *w, double ns[OPS_MOST])
     sdb_pool_free(pool);
 }
 
+/* What no block can be quicker than, and a library whose code is in its header can. */
+static void run_call(struct work *w, double ns[OPS_MOST])
+{
+    sdb_table *t;
+
+    MUST(sdb_table_new(NULL, &t));
+    TIME(w, ns[0], w->sum += sdb_table_count(t) + sdb_table_count(t));
+    sdb_table_free(t);
+}
+
 const struct contest lone_contests[] = {
+    {"calls", {"two, for nothing"}, .ours = run_call},
     {"heap", {"put", "take"}, .ours = run_heap},
     {"minmax", {"put", "take"}, .ours = run_minmax},
     {"pairing", {"put", "take"}, .ours = run_pairing},
