@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/spillset.h"
 
 #define LATER SIZE_MAX /* as the number of a group */
+enum { NEAR_GROUPS = 32768 }; /* so many stay in the processor's caches */
 enum { STREAMED = 256 }; /* groups that are given together, of rows that come in order */
 
 struct group_op {
@@ -243,6 +244,14 @@ static sdb_status step(struct group_op *g, unsigned i, size_t group, unsigned ro
     return SDB_OK;
 }
 
+static sdb_status make_key(struct group_op *g, unsigned row)
+{
+    g->key.size = 0;
+    for (unsigned i = 0; i < g->by.key_count; i++)
+        TRY(collate_key(g->op.eval.run, &g->key, code_at(g->by.keys[i], row), g->by.collations[i]));
+    return SDB_OK;
+}
+
 /* Is there no room for the group whose key was made? */
 static bool has_no_room(const struct group_op *g)
 {
@@ -266,9 +275,7 @@ static sdb_status find_group(struct group_op *g, unsigned row, size_t *out_group
 
     *out_group = 0;
     if (g->by.key_count) {
-        g->key.size = 0;
-        for (unsigned i = 0; i < g->by.key_count; i++)
-            TRY(collate_key(run, &g->key, code_at(g->by.keys[i], row), g->by.collations[i]));
+        TRY(make_key(g, row));
         if (has_no_room(g)) {
             *out_group = LATER;
             *out_full = g->is_later || g->by.streams;
@@ -301,6 +308,20 @@ static bool is_like_last(const struct group_op *g, unsigned row)
             return false;
     }
     return true;
+}
+
+/* Where groups are very many, has the places of the batch's waited for together. */
+static sdb_status foresee_groups(struct group_op *g)
+{
+    if (g->keys.count < NEAR_GROUPS) return SDB_OK;
+    for (unsigned i = 0; i < g->by.key_count; i++)
+        if (collation_is_own(g->by.collations[i])) return SDB_OK; /* whose keys take long to make */
+    for (unsigned row = 0; row < g->child->count; row++) {
+        if (row && is_like_last(g, row)) continue;
+        TRY(make_key(g, row));
+        sdb__keyset_look(&g->keys, g->key.data, g->key.size);
+    }
+    return SDB_OK;
 }
 
 static sdb_status take_bare(struct group_op *g, size_t group, unsigned row)
@@ -393,6 +414,7 @@ static sdb_status gather(struct group_op *g)
             }
             TRY(status);
             TRY(run_codes(g));
+            TRY(foresee_groups(g));
         }
         TRY(add_rows(g, &full));
     }

@@ -23,6 +23,9 @@
 #include "sql-lite-frontend/sieve.h"
 #include "sql-lite-frontend/spool.h"
 
+enum { FORESEEN = 16, LINKS_FORESEEN = 32 }; /* left rows; and kept ones of each */
+enum { NEAR_KEYS = 8192 };                   /* so few stay in the processor's caches */
+
 struct hash_op {
     struct op op;
     struct op *left, *keep;
@@ -33,6 +36,7 @@ struct hash_op {
     struct sieve sieve;
     struct eval probing;        /* of by->probes, until the next left batch */
     unsigned at;                /* the left row that is being joined */
+    unsigned foreseen;          /* left rows whose chains are near */
     bool matched;               /* it went with some */
     bool in_file, file_begun;   /* rows that found no room in memory are next */
     unsigned file_at;
@@ -52,9 +56,32 @@ static sdb_status hash_open(struct op *op)
     return op_open(h->left);
 }
 
+/*
+ * A chain of kept rows is read link by link, each far from the last one. Those of the next left
+ * rows are gone along side by side first, so that they are waited for together.
+ */
+static void foresee_chains(struct hash_op *h)
+{
+    unsigned count = h->left->count - h->at < FORESEEN ? h->left->count - h->at : FORESEEN;
+    uint32_t links[FORESEEN];
+
+    memcpy(links, h->next + h->at, count * sizeof *links);
+    for (unsigned steps = 0; count && steps < LINKS_FORESEEN; steps++) {
+        unsigned left = 0;
+
+        for (unsigned i = 0; i < count; i++) {
+            if (links[i] == NO_ROW) continue;
+            __builtin_prefetch(h->rows[links[i]]);
+            links[left++] = h->behind[links[i]];
+        }
+        count = left;
+    }
+    h->foreseen = h->at + FORESEEN;
+}
+
 static sdb_status next_left(struct hash_op *h, unsigned want)
 {
-    h->at = h->left->count = 0;
+    h->at = h->foreseen = h->left->count = 0;
     TRY(op_next(h->left, want));
     sdb__arena_reset(&h->probing.texts);
     for (unsigned i = 0; i < h->by->count; i++)
@@ -76,12 +103,15 @@ _Static_assert(ROWS <= UINT8_MAX + 1, "a left row's number is a byte");
 /* Finds pairs, up to `most`, until the left batch is over or the file has to be asked. */
 static void find_pairs(struct hash_op *h, unsigned most, struct pairs *p)
 {
+    const struct finder *finder = sdb__keep_finder(h->keep);
     bool more = sdb__keep_has_more(h->keep);
+    bool are_far = finder->used + finder->keys.count > NEAR_KEYS;
 
     for (p->count = 0; h->at < h->left->count && p->count < most;) {
         uint32_t row = h->next[h->at];
 
         if (row != NO_ROW) {
+            if (are_far && h->at >= h->foreseen && h->behind[row] != NO_ROW) foresee_chains(h);
             p->right[p->count] = h->rows[row];
             __builtin_prefetch(h->rows[row]);
             h->next[h->at] = h->behind[row];

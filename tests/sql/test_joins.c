@@ -51,6 +51,23 @@ START_TEST(a_hash_finds_what_is_equal)
 }
 END_TEST
 
+/* So many that they are fetched ahead; some keys have more rows than that is done for. */
+START_TEST(rows_that_share_keys_among_very_many_come_once_and_in_order)
+{
+    const char *join = "SELECT count(*), count(b.n), sum(b.n), sum(b.n > coalesce(before, 0)) FROM "
+                       "(SELECT b.n, lag(b.n) OVER (PARTITION BY a.k) AS before FROM a LEFT JOIN b "
+                       "ON a.k = b.k) AS b";
+
+    DO("CREATE TABLE a AS SELECT value AS k FROM generate_series(0, 49999);"
+       "CREATE TABLE b AS SELECT value AS n, iif(value % 100, value % 40000, value % 700) AS k "
+       "FROM generate_series(1, 120000)");
+    PLAN_HAS(join, "HASH FOR JOIN");
+    GIVES(join, "130393|120000|7200060000|120000");
+    GIVES("SELECT count(*), sum(c), max(c) FROM (SELECT count(*) AS c FROM b GROUP BY k, k + 1)",
+          "39607|120000|172");
+}
+END_TEST
+
 /* Few rows of each batch find another one: their texts stay when the next batch is read. */
 START_TEST(texts_of_rows_that_seldom_match_are_right)
 {
@@ -233,6 +250,7 @@ int main(void)
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_test(cases, a_hash_finds_what_is_equal);
     tcase_add_test(cases, texts_of_rows_that_seldom_match_are_right);
+    tcase_add_test(cases, rows_that_share_keys_among_very_many_come_once_and_in_order);
     tcase_add_test(cases, a_list_leads_to_rows);
     tcase_add_test(cases, each_side_of_an_or_leads_to_rows);
     tcase_add_test(cases, a_list_of_parameters_is_read_when_it_runs);
