@@ -272,6 +272,7 @@ struct grouping {
     struct aggregate *aggregates;
     unsigned key_count, count, bare_count;
     bool streams;        /* rows come in the order of their keys */
+    bool has_total;      /* all keys are a ROLLUP's, and its level: there is a group of no rows */
 };
 /* `number`: of the source that the groups are. */
 struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,

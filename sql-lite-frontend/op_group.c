@@ -394,6 +394,19 @@ static sdb_status run_codes(struct group_op *g)
     return SDB_OK;
 }
 
+/* Of no rows: at the level where no key counts, so that each is nothing. */
+static sdb_status add_total(struct group_op *g)
+{
+    unsigned level = g->by.key_count - 1;
+    size_t group;
+    bool is_new;
+
+    TRY(sdb__keyset_add(&g->keys, g->op.eval.run, "", 0, &group, &is_new));
+    TRY(new_group(g, group));
+    values_of(g, group)[level] = value_int(level);
+    return SDB_OK;
+}
+
 /* Groups rows until there are no more, or no more room. */
 static sdb_status gather(struct group_op *g)
 {
@@ -419,6 +432,7 @@ static sdb_status gather(struct group_op *g)
         TRY(add_rows(g, &full));
     }
     g->at = 0;
+    if (g->by.has_total && !g->keys.count && !g->later.sorter) TRY(add_total(g));
     if (g->seen.more.sorter) TRY(catch_up(g));
     TRY(sdb__ordered_sort(&g->ordered));
     return g->by.key_count ? sdb__keyset_order(&g->keys, g->op.eval.run->allocator, &g->order)

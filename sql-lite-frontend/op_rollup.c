@@ -6,7 +6,7 @@
  *   times, with a level: the number of keys, from the last one on, that do not count there. The
  *   level is a key itself, for NULL may also be what a row has.
  * Costs: as if there were so many times as many rows; they are read once.
- * Not here: a total of no rows, of which the standard has one.
+ * Not here: the total of no rows (op_group.c).
  */
 #include "engine/base/status.h"
 #include "sql-lite-frontend/op.h"

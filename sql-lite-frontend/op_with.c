@@ -8,12 +8,15 @@
  *   With an ORDER BY, which is that of a queue, a step is made of the one row that is its first.
  *   A select that does not read itself is read batch by batch.
  * Costs: memory for all rows that were read. When that is short, and they have one reader alone,
- *   those are forgotten that it has had.
+ *   those are forgotten that it has had; if they have several, all the rest is read at once, into
+ *   the database file.
+ * Not here: the same for a select that reads itself.
  */
 #include <assert.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/resolve.h"
+#include "sql-lite-frontend/rowfile.h"
 #include "sql-lite-frontend/sortkeys.h"
 
 struct shared {
@@ -22,6 +25,7 @@ struct shared {
     const uint8_t *collations;
     bool distinct;            /* UNION: each row once */
     struct rowset rows;
+    struct rowfile rest;      /* behind those */
     struct keyset seen;
     struct buffer key;
     size_t from, to;          /* the rows of the last step */
@@ -73,11 +77,28 @@ static sdb_status take_first(struct shared *s)
     return SDB_OK;
 }
 
+/* Has all rows that are still to come wait in the file. */
+static sdb_status read_rest(struct shared *s)
+{
+    struct op *from = s->first;
+    sdb_status status;
+
+    /* how large they are going to be is not known: twice as large as so far, say */
+    sdb__rowfile_init(&s->rest, from->eval.run, s->rows.width,
+                      2 * s->rows.counted / s->rows.count);
+    while ((status = op_next(from, ROWS)) == SDB_OK)
+        for (unsigned row = 0; row < from->count; row++)
+            TRY(sdb__rowfile_add_row(&s->rest, from->bindings, row));
+    s->done = status == SDB_END;
+    return s->done ? SDB_OK : status;
+}
+
 /* The next batch of what does not read itself. */
 static sdb_status read_more(struct shared *s)
 {
     sdb_status status;
 
+    if (s->readers > 1 && run_is_short(s->first->eval.run, s->rows.counted)) return read_rest(s);
     if (!s->begun) TRY(op_open(s->first));
     s->begun = true;
     status = op_next(s->first, ROWS);
@@ -140,6 +161,7 @@ static sdb_status forget(struct with_op *w)
 static void begin_anew(struct shared *s, const struct op *op)
 {
     sdb__rowset_done(&s->rows, op->eval.run);
+    sdb__rowfile_done(&s->rest);
     sdb__keyset_done(&s->seen, op->eval.run);
     sdb__sort_done(&s->queue, op->eval.run);
     sdb__mem_free(op->eval.run->allocator, s->given);
@@ -180,6 +202,24 @@ static sdb_status with_open(struct op *op)
     return SDB_OK;
 }
 
+static sdb_status give_rest(struct with_op *w, unsigned want)
+{
+    struct shared *s = w->shared;
+    struct op *op = &w->op;
+    const struct value *row;
+
+    sdb__arena_reset(&op->eval.texts);
+    for (op->count = 0; op->count < want && w->at - s->rows.count < s->rest.count; op->count++) {
+        if (op->eval.texts.used_bytes > op->eval.run->memory_most / 16 && op->count) break;
+        TRY(sdb__rowfile_get(&s->rest, w->at++ - s->rows.count, &row));
+        for (unsigned i = 0; i < op->width; i++) {
+            op->bindings[i].values[op->count] = row[i];
+            TRY(sdb__value_keep(&op->eval.texts, &op->bindings[i].values[op->count]));
+        }
+    }
+    return op->count ? SDB_OK : SDB_END;
+}
+
 static sdb_status with_next(struct op *op, unsigned want)
 {
     struct with_op *w = (struct with_op *)op;
@@ -191,6 +231,7 @@ static sdb_status with_next(struct op *op, unsigned want)
         TRY(forget(w));
         TRY(step(s));
     }
+    if (s->rest.count && w->at >= s->rows.count) return give_rest(w, want);
     end = w->inner ? s->to : ordered ? s->given_count : s->rows.count;
     for (op->count = 0; op->count < want && w->at < end; op->count++, w->at++)
         for (unsigned i = 0; i < op->width; i++)

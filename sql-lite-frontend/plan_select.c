@@ -290,6 +290,7 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
     struct scope scope = {.cells = cells};
     struct groups g = {.planner = planner, .core = core, .scope = &scope,
                        .by.streams = core->streams,
+                       .by.has_total = core->rolled && core->rolled == core->group.count,
                        .number = planner->next_source++, .levels = planner->next_source++};
 
     if (core->rolled) child = sdb__op_rollup(planner, child, core->rolled, g.levels);

@@ -31,6 +31,14 @@ sdb_status sdb__rowfile_add(struct rowfile *f, const struct value *row)
                                  f->pages[0].rows.width);
 }
 
+sdb_status sdb__rowfile_add_row(struct rowfile *f, const struct binding *bindings, unsigned row)
+{
+    uint64_t key = htobe64(f->count++ / f->page_rows);
+
+    return sdb__spool_add(&f->spool, f->run, (sdb_slice){&key, sizeof key}, bindings,
+                          f->pages[0].rows.width, row);
+}
+
 static bool has_row(const struct row_page *page, size_t number)
 {
     return number - page->first < page->rows.count;
@@ -74,5 +82,5 @@ void sdb__rowfile_done(struct rowfile *f)
 {
     for (unsigned i = 0; i < f->page_count; i++) sdb__rowset_done(&f->pages[i].rows, f->run);
     sdb__spool_done(&f->spool);
-    f->page_count = 0;
+    f->count = f->page_count = 0;
 }

@@ -104,6 +104,19 @@ START_TEST(sorts)
 }
 END_TEST
 
+START_TEST(names_of_with_that_are_read_several_times)
+{
+    ask("WITH c AS (SELECT *, json(j) AS v FROM t) SELECT id, s, json_array(v) FROM c UNION ALL "
+        "SELECT k, j, s FROM c", 2 * ROWS_IN_T, true);
+    /* the one reads all of it while the other stands in the middle, in memory or in the file */
+    ask("WITH c AS (SELECT * FROM t) SELECT id, (SELECT max(s) FROM c WHERE +k < o.id), s FROM c o "
+        "WHERE id % 4000 = 3", (ROWS_IN_T + 3997) / 4000, true);
+    ask("SELECT (WITH c AS (SELECT * FROM t WHERE id > o.id) SELECT (SELECT sum(k) FROM c) || "
+        "(SELECT max(s) FROM c)) FROM t o WHERE id IN (1, 9, 1000000)", 2, true);
+    ask("WITH c AS (SELECT * FROM t) SELECT (SELECT s FROM c), (SELECT k FROM c)", 1, false);
+}
+END_TEST
+
 START_TEST(finds_what_is_distinct)
 {
     ask("SELECT count(*), sum(id), sum(k) FROM (SELECT DISTINCT id, k FROM t)", 1, true);
@@ -334,6 +347,7 @@ static const char *const kinds[] = {
     "SELECT count(*) FROM t WHERE id < 100 AND (k, id) IN (SELECT k, id FROM t)",
     "SELECT count(*) FROM (VALUES(1)) RIGHT JOIN t ON k = column1 AND s <> j",
     "SELECT group_concat(DISTINCT id ORDER BY s) FROM t GROUP BY k % 50",
+    "WITH c AS (SELECT * FROM t) SELECT (SELECT max(s) FROM c), (SELECT sum(k) FROM c)",
     "UPDATE t SET j = o.j FROM t o WHERE t.id = o.id % 9",
     "SELECT lag(s) OVER (ORDER BY s), sum(id) OVER (ORDER BY k RANGE 2 PRECEDING) FROM t",
     "UPDATE t SET id = -id RETURNING id < 0 LIMIT 0"
@@ -429,6 +443,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, sorts);
+    tcase_add_test(cases, names_of_with_that_are_read_several_times);
     tcase_add_test(cases, finds_what_is_distinct);
     tcase_add_test(cases, groups);
     tcase_add_test(cases, changes_what_there_was);

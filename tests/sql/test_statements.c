@@ -523,7 +523,11 @@ START_TEST(groups_are_rolled_up)
           "SDB_INVALID: line 1, column 8: GROUPING is of something in GROUP BY");
     GIVES("SELECT count(*) FROM (SELECT region, kind, n FROM sale GROUP BY ROLLUP(1, 2, 3) EXCEPT "
           "SELECT region, kind, n FROM sale)", "6");
-    GIVES("SELECT region FROM sale WHERE n > 99 GROUP BY ROLLUP(region)", "");
+    GIVES("SELECT region, kind, n, count(*), sum(n), group_concat(n ORDER BY n), GROUPING(kind) "
+          "FROM sale WHERE n > 99 GROUP BY ROLLUP(region, kind)", "NULL|NULL|NULL|0|NULL|NULL|1");
+    GIVES("SELECT region FROM sale WHERE n > 99 GROUP BY kind, ROLLUP(region)", "");
+    GIVES("SELECT (SELECT count(*) FROM (SELECT 1 FROM sale WHERE n > o.n GROUP BY ROLLUP(region)))"
+          " FROM sale o", "3;3;3;2;1");
 }
 END_TEST
 
