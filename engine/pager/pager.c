@@ -269,7 +269,7 @@ static sdb_status shrink_some(struct pager *p, bool *out_done)
     wanted = p->map.space.end * SPACE_BLOCK;
     status = sdb__io_size(p->options.file, &bytes);
     *out_done = status != SDB_OK || bytes <= wanted + SHRINK_PIECE;
-    if (status == SDB_OK && bytes > wanted)
+    if (status == SDB_OK && bytes != wanted && bytes + SPACE_BLOCK > wanted)
         status = sdb__io_truncate(p->options.file, *out_done ? wanted : bytes - SHRINK_PIECE);
     (void)pthread_mutex_unlock(&p->map_lock);
     return status;

@@ -264,7 +264,10 @@ SDB_MUST_USE sdb_status sdb__pager_announce_log(struct pager *pager, uint64_t lo
 void sdb__pager_pin(struct pager *pager, struct superblock *out_superblock);
 void sdb__pager_unpin(struct pager *pager);
 
-/* Gives free blocks at the end of the file back to the file system. */
+/*
+ * Gives free blocks at the end of the file back to the file system, or makes the last one whole:
+ * programs for SQLite tell a database by a size that is a multiple of 512.
+ */
 SDB_MUST_USE sdb_status sdb__pager_shrink_file(struct pager *pager);
 
 /* ---- moving ------------------------------------------------------------------------------- */

@@ -93,6 +93,23 @@ START_TEST(clean_close_leaves_one_file)
 }
 END_TEST
 
+/* Though what is written last, a large value or the map's directory, ends anywhere. */
+START_TEST(a_closed_file_is_of_whole_blocks)
+{
+    static const char large[100001];
+    struct stat about;
+
+    for (size_t size = 20001; size < sizeof large; size *= 2) {
+        OK(sdb_open(path, &options, &db));
+        OK(sdb_put(NULL, kv_keyspace(db, "a"), TEXT("key"), (sdb_slice){large, size}));
+        OK(sdb_close(db));
+        db = NULL;
+        ck_assert_int_eq(stat(path, &about), 0);
+        ck_assert_int_eq(about.st_size % 512, 0);
+    }
+}
+END_TEST
+
 START_TEST(readers_share_a_file_and_change_nothing)
 {
     sdb_db *second;
@@ -548,6 +565,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_test(cases, second_open_is_busy_and_names_the_process);
     tcase_add_test(cases, clean_close_leaves_one_file);
+    tcase_add_test(cases, a_closed_file_is_of_whole_blocks);
     tcase_add_test(cases, readers_share_a_file_and_change_nothing);
     tcase_add_test(cases, flags_say_whether_a_file_is_made_or_found);
     tcase_add_test(cases, newer_format_is_refused_with_its_number);
