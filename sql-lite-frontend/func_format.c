@@ -168,9 +168,15 @@ static bool is_between(double r, int precision, bool has_exponent)
 {
     enum { MORE = 40 }; /* digits: a number that is not has others than zeros among them */
     char text[400 + PRECISION_MOST + MORE];
-    size_t size = (size_t)snprintf(text, sizeof text, has_exponent ? "%.*e" : "%.*f",
-                                   precision + MORE, r);
+    double places = precision, scaled;
+    size_t size;
 
+    /* each place behind the point halves once: so nearly all numbers have too many, or too few */
+    if (r == 0) return false;
+    if (has_exponent) places -= floor(log10(fabs(r))); /* which may be off by one */
+    scaled = ldexp(r, (int)places - 1);
+    if (scaled == floor(scaled) || 8 * scaled != floor(8 * scaled)) return false;
+    size = (size_t)snprintf(text, sizeof text, has_exponent ? "%.*e" : "%.*f", precision + MORE, r);
     if (has_exponent) size = strcspn(text, "e");
     return text[size - MORE] == '5' && strspn(text + size - MORE + 1, "0") == MORE - 1;
 }
@@ -191,28 +197,27 @@ static char *find_digits(char *text, int *out_count)
 static size_t write_real(char *text, size_t room, const struct conversion *c, int precision,
                          double r)
 {
-    char form[12];
+    char form[8] = "%", *at = form + 1;
 
-    (void)snprintf(form, sizeof form, "%%%s%s%s.*%c", c->plus ? "+" : "", c->blank ? " " : "",
-                   c->alternate ? "#" : "", c->letter);
+    if (c->plus || c->blank) *at++ = c->plus ? '+' : ' ';
+    if (c->alternate) *at++ = '#';
+    memcpy(at, (char[]){'.', '*', c->letter}, 3);
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
     return (size_t)snprintf(text, room, form, precision, r);
 #pragma GCC diagnostic pop
 }
 
-/* A number with more digits than it has: rounded to those, and zeros. */
-static size_t write_rounded(char *text, size_t room, const struct conversion *c, int precision,
-                            double r)
+/* Has a number that was written with more digits than it has be rounded to those, and zeros. */
+static size_t write_rounded(char *text, size_t size, size_t room, const struct conversion *c,
+                            int precision, double r)
 {
     char digits[40];
-    size_t size;
     int count;
 
-    (void)snprintf(digits, sizeof digits, "%.*e", DIGITS_MOST - 1, r);
-    r = strtod(digits, NULL);
-    size = write_real(text, room, c, precision, r);
-    (void)snprintf(digits, sizeof digits, "%.*e", DIGITS_MOST - 1, r < 0 ? -r : r);
+    (void)snprintf(digits, sizeof digits, "%.*e", DIGITS_MOST - 1, fabs(r));
+    if (digits[0] == '1' && *find_digits(text, &count) == '9') /* that makes it a place longer */
+        size = write_real(text, room, c, precision, r * (1 + 4 * DBL_EPSILON));
     digits[1] = digits[0]; /* over the point */
     for (char *at = find_digits(text, &count), *from = digits + 1; *at && (*at | 0x20) != 'e'; at++)
         if (*at >= '0' && *at <= '9') *at = from <= digits + DIGITS_MOST ? *from++ : '0';
@@ -280,7 +285,7 @@ static sdb_status put_real(struct output *o, const struct conversion *c, double 
     if (c->characters)
         size = shorten(text, size);
     else if (digits > DIGITS_MOST)
-        size = write_rounded(text, sizeof text, c, precision, r);
+        size = write_rounded(text, size, sizeof text, c, precision, r);
     if (c->commas && c->letter == 'f') size = part_thousands(text, size);
     return put_wide(o, c, text, size, size, size && strchr("+- ", text[0]) ? 1 : 0);
 }

@@ -3,10 +3,10 @@
  * numeral.c: numbers as people write them.
  *
  * Idea: up to 19 digits are an integer, and within 10^±22 one multiplication by an exact power of
- * ten gives the nearest double (Clinger 1990). What is longer goes to the C library, in the locale
- * "C": a program's own may have a comma where SQL has a point.
+ * ten gives the nearest double (Clinger 1990). What is longer goes to the C library, without its
+ * point: a program's locale may have a comma there. The other way round, a real that needs no
+ * exponent to speak of times a power of five is exact in 128 bits, and so are its digits.
  */
-#include <locale.h>
 #include <math.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -78,11 +78,9 @@ static const uint8_t *read_exponent(const uint8_t *at, const uint8_t *end, struc
 /* By the C library, from the digits that count: behind so many none changes the outcome. */
 static double read_long(const uint8_t *text, size_t size, int power)
 {
-    locale_t c = newlocale(LC_ALL_MASK, "C", (locale_t)0);
     char copy[LONGEST + 16];
     bool point = false;
     int kept = 0;
-    double r;
 
     for (size_t i = 0; i < size && (text[i] | 0x20) != 'e'; i++) {
         if (text[i] == '.') {
@@ -95,9 +93,7 @@ static double read_long(const uint8_t *text, size_t size, int power)
         }
     }
     (void)snprintf(copy + kept, 16, "e%d", power);
-    r = strtod_l(copy, NULL, c);
-    freelocale(c);
-    return r;
+    return strtod(copy, NULL);
 }
 
 static double make_real(const struct digits *d, const uint8_t *text, size_t size)
@@ -145,18 +141,60 @@ enum numeral sdb__numeral_read(const void *text, size_t size, struct value *out)
     return at == end ? NUMERAL_WHOLE : NUMERAL_PART;
 }
 
-size_t sdb__numeral_write(char to[NUMERAL_MOST], double r)
+/* ---- writing ------------------------------------------------------------------------------ */
+
+enum { DIGITS = 15 };
+
+/* r ≥ 0 as a whole number of DIGITS digits, the first of which stands for 10^*out_power; or 0. */
+static uint64_t round_quickly(double r, int *out_power)
 {
-    enum { DIGITS = 15 };
-    char text[40], digits[DIGITS];
-    int count = 0, power, at = 0;
+#ifdef __SIZEOF_INT128__
+    __extension__ typedef unsigned __int128 wide;
+    const uint64_t limit = UINT64_C(1000000000000000);
+    int binary, power = DIGITS - 1, shift;
+    wide product, half;
+    uint64_t whole;
+
+    if (!(r >= 1e-7 && r < 1e15)) return 0;
+    product = (uint64_t)(frexp(r, &binary) * 0x1p53);
+    for (shift = 53 - binary; product >> shift < limit / 10; shift--, power--) product *= 5;
+    whole = (uint64_t)(product >> shift);
+    half = (wide)1 << (shift - 1);
+    whole += (product & (2 * half - 1)) + (whole & 1) > half; /* of two, to the even one */
+    *out_power = power + (whole == limit);
+    return whole == limit ? whole / 10 : whole;
+#else
+    (void)r;
+    (void)out_power;
+    return 0;
+#endif
+}
+
+/* The first digits of r ≥ 0, rounded; returns the power of ten that the very first stands for. */
+static int find_digits(double r, char digits[DIGITS])
+{
+    int count = DIGITS, power;
+    uint64_t whole = round_quickly(r, &power);
+    char text[40];
     const char *e;
 
-    if (isinf(r)) return (size_t)snprintf(to, NUMERAL_MOST, r < 0 ? "-Inf" : "Inf");
-    (void)snprintf(text, sizeof text, "%.*e", DIGITS - 1, fabs(r));
+    if (whole) {
+        for (; count--; whole /= 10) digits[count] = (char)('0' + whole % 10);
+        return power;
+    }
+    (void)snprintf(text, sizeof text, "%.*e", DIGITS - 1, r);
     for (e = text; *e != 'e'; e++)
-        if (is_digit((uint8_t)*e)) digits[count++] = *e; /* whatever the locale has as a point */
-    power = (int)strtol(e + 1, NULL, 10);
+        if (is_digit((uint8_t)*e)) *digits++ = *e; /* whatever the locale has as a point */
+    return (int)strtol(e + 1, NULL, 10);
+}
+
+size_t sdb__numeral_write(char to[NUMERAL_MOST], double r)
+{
+    char digits[DIGITS];
+    int count = DIGITS, power, at = 0;
+
+    if (isinf(r)) return (size_t)snprintf(to, NUMERAL_MOST, r < 0 ? "-Inf" : "Inf");
+    power = find_digits(fabs(r), digits);
     while (count > 1 && digits[count - 1] == '0') count--;
     if (r < 0) to[at++] = '-';
     if (power < -4 || power >= DIGITS) { /* 1.5e+20 */

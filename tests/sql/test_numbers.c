@@ -137,6 +137,26 @@ START_TEST(a_real_number_is_read_as_the_library_reads_it)
 }
 END_TEST
 
+/* Any, those halfway between two of fifteen digits, and those next to a power of ten. */
+START_TEST(a_real_number_has_the_digits_that_the_library_gives_it)
+{
+    uint64_t seed = sdb__random_seed(), random = seed;
+    char ours[NUMERAL_MOST + 1], theirs[40];
+
+    printf("seed %llu\n", (unsigned long long)seed);
+    for (int i = 0; i < 300000; i++) {
+        double ten = pow(10, (double)random_below(&random, 30) - 11);
+        double r = i % 3 == 0   ? (double)random_next(&random) * 0x1p-64 * ten
+                   : i % 3 == 1 ? (double)random_below(&random, UINT64_C(1) << 51) / (2 << i % 5)
+                                : ten * (1 + ((double)random_below(&random, 19) - 9) * 0x1p-53);
+
+        ours[sdb__numeral_write(ours, r)] = '\0';
+        (void)snprintf(theirs, sizeof theirs, "%.14e", r);
+        if (strtod(ours, NULL) != strtod(theirs, NULL)) ck_abort_msg("%s, not %s", ours, theirs);
+    }
+}
+END_TEST
+
 START_TEST(numbers_are_read_and_written_as_others_do)
 {
     static const struct {
@@ -245,6 +265,7 @@ int main(void)
     tcase_add_loop_test(cases, bytes_are_ordered_as_values_are, 0, ORDERED_DECIMAL + 1);
     tcase_add_test(cases, a_part_that_is_turned_over_is_ordered_the_other_way);
     tcase_add_test(cases, a_real_number_is_read_as_the_library_reads_it);
+    tcase_add_test(cases, a_real_number_has_the_digits_that_the_library_gives_it);
     tcase_add_test(cases, numbers_are_read_and_written_as_others_do);
     tcase_add_test(cases, a_record_gives_back_what_was_put);
     tcase_add_test(cases, a_damaged_record_is_noticed_or_harmless);
