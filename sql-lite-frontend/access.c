@@ -193,6 +193,12 @@ static const char *text_of(const struct resolver *r, const struct expr *x)
     return copy;
 }
 
+/* Of VACUUM INTO, where a name does not stand for itself. */
+static const char *path_of(const struct resolver *r, const struct expr *x)
+{
+    return x->kind == EXPR_NAME ? NULL : text_of(r, x);
+}
+
 static bool ask_statement(const struct resolver *r, const struct statement *s)
 {
     switch (s->kind) {
@@ -208,7 +214,10 @@ static bool ask_statement(const struct resolver *r, const struct statement *s)
     case STATEMENT_REINDEX: return ask(r, SDB_REINDEX, s->name, NULL, s->schema, 0);
     case STATEMENT_ANALYZE:
         return ask(r, SDB_ANALYZE, s->definition->name, NULL, s->definition->schema, 0);
-    case STATEMENT_VACUUM: return ask(r, SDB_PRAGMA, "vacuum", NULL, NULL, 0);
+    case STATEMENT_VACUUM:
+        return ask(r, SDB_PRAGMA, "vacuum", NULL, NULL, 0) &&
+               (!s->select ||
+                ask(r, SDB_ATTACH, path_of(r, s->select->result.first->expr), NULL, NULL, 0));
     case STATEMENT_PRAGMA:
         return ask(r, SDB_PRAGMA, s->name, text_of(r, s->expr), s->schema, 0);
     case STATEMENT_ATTACH:

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * attach.c: the databases of a connection: the one that it was opened on, the temporary one, and
- * those of ATTACH.
+ * those of ATTACH; and their copies, by VACUUM INTO.
  *
  * Idea: they are all alike, and stand at places whose numbers tables know (schema.h). The temporary
  *   one is in memory, made with the first definition that is for it, and ends with the connection.
@@ -36,6 +36,13 @@ static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb
     if (o->attach) return o->attach(o->context, path, out);
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(0, out);
     return sdb_open(path, NULL, out);
+}
+
+static sdb_status close_database(const struct sdb_sql *sql, sdb_db *db)
+{
+    if (!sql->options.detach) return sdb_close(db);
+    sql->options.detach(sql->options.context, db);
+    return SDB_OK;
 }
 
 /* ---- an open transaction ------------------------------------------------------------------ */
@@ -116,7 +123,6 @@ static void forget_loose(struct sdb_sql *sql, int place)
 static sdb_status leave(struct sdb_sql *sql, int place)
 {
     const struct database d = sql->databases[place];
-    sdb_status status = SDB_OK;
 
     forget_loose(sql, place);
     sdb_txn_abort(sql->txns[place]);
@@ -126,11 +132,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     if (d.is_counted) (void)sdb__db_count_sql(d.db, -1);
     sdb__mem_free(sql->allocator, d.name);
     if (place == DATABASE_MAIN || !d.db) return SDB_OK; /* whoever opened that closes it */
-    if (place == DATABASE_TEMP || !sql->options.detach)
-        status = sdb_close(d.db);
-    else
-        sql->options.detach(sql->options.context, d.db);
-    return status;
+    return place == DATABASE_TEMP ? sdb_close(d.db) : close_database(sql, d.db);
 }
 
 sdb_status sdb__databases_begin(struct sdb_sql *sql, sdb_db *db)
@@ -244,4 +246,73 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
         return FAIL(SDB_BUSY, "database \"%s\" is in use: end what reads it, and the transaction "
                     "that has changed it", name);
     return leave(sql, place);
+}
+
+/* ---- VACUUM INTO -------------------------------------------------------------------------- */
+
+static sdb_status judge_target(const sdb_db *db, const char *path)
+{
+    if (strcmp(sdb__db_path(db), ":memory:") == 0)
+        return FAIL(SDB_INVALID, "VACUUM INTO makes a file: \"%s\" is none", path);
+    if (!sdb__db_is_unused(db))
+        return FAIL(SDB_INVALID, "output file already exists: %s; remove it, or name another",
+                    path);
+    if (sdb__db_is_readonly(db)) return FAIL(SDB_READONLY, "%s may only be read", path);
+    return SDB_OK;
+}
+
+/*
+ * The file is opened as ATTACH would: a program that refuses paths there, or leads them elsewhere,
+ * does so here without knowing of this. *out_path is where it is: sdb__mem_free.
+ */
+static sdb_status find_target(const struct sdb_sql *sql, const char *path, char **out_path)
+{
+    sdb_status status;
+    sdb_db *db;
+
+    TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
+    TRY(open_database(sql, path, &db));
+    status = judge_target(db, path);
+    if (status == SDB_OK) {
+        *out_path = sdb__mem_strdup(sql->allocator, sdb__db_path(db));
+        if (*out_path) return close_database(sql, db);
+        status = SDB_NOMEM;
+    }
+    ASIDE(close_database(sql, db));
+    return status;
+}
+
+struct copying {
+    struct run *run;
+    sdb_status stopped; /* why the statement may not go on */
+};
+
+static int may_copy(void *context, uint64_t done, uint64_t total)
+{
+    struct copying *c = context;
+
+    (void)done;
+    (void)total;
+    c->stopped = run_check(c->run);
+    return c->stopped != SDB_OK;
+}
+
+sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
+{
+    struct sdb_sql *sql = run->sql;
+    struct copying copying = {run, SDB_OK};
+    int place = sdb__schema_database(sql->schema, name);
+    char *target = NULL;
+    sdb_status status;
+
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
+    if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+    TRY(sdb__session_may_write(sql));
+    if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
+    status = find_target(sql, path, &target);
+    if (status == SDB_OK) status = sdb__db_remove_unused(sql->allocator, target);
+    if (status == SDB_OK) status = sdb_backup(sql->databases[place].db, target, may_copy, &copying);
+    sdb__mem_free(sql->allocator, target);
+    return copying.stopped == SDB_OK ? status : copying.stopped;
 }

@@ -919,8 +919,20 @@ steps(A) ::= steps(L) step(S) SEMI. { A = sdb__parse_step(p, L, S); }
 term(A) ::= RAISE(T) LP IGNORE RP. { A = sdb__parse_raise(p, T, CONFLICT_IGNORE, NULL); }
 term(A) ::= RAISE(T) LP resolution(R) COMMA expr(X) RP. { A = sdb__parse_raise(p, T, R, X); }
 
-statement(A) ::= VACUUM. { A = sdb__parse_plain(p, STATEMENT_VACUUM, NOTHING); }
-statement(A) ::= VACUUM name(N). { A = sdb__parse_plain(p, STATEMENT_VACUUM, N); }
+statement(A) ::= VACUUM into(S). {
+    A = sdb__parse_plain(p, STATEMENT_VACUUM, NOTHING);
+    A->select = S;
+}
+statement(A) ::= VACUUM name(N) into(S). {
+    A = sdb__parse_plain(p, STATEMENT_VACUUM, N);
+    A->select = S;
+}
+%type into {struct select *}
+into(A) ::= . { A = NULL; }
+into(A) ::= INTO expr(X). {
+    A = NEW(struct select);
+    A->result = sdb__parse_add(p, (struct items){0}, X, NOTHING);
+}
 statement(A) ::= ANALYZE. {
     struct source all = {0};
 

@@ -104,7 +104,7 @@ struct sdb_stmt {
     struct run run;
     struct op *rows;           /* that it gives; NULL: it gives none, or `returned` */
     struct changer *changer;
-    struct op *databases;      /* ATTACH, DETACH: a row with what they are told */
+    struct op *databases;      /* ATTACH, DETACH, VACUUM INTO: a row with what they are told */
     struct rowlist returned;
     const struct fact *columns;
     unsigned column_count;
@@ -173,6 +173,8 @@ void sdb__databases_end(struct sdb_sql *sql);
 SDB_MUST_USE sdb_status sdb__attach_temporary(struct sdb_sql *sql);
 SDB_MUST_USE sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name);
 SDB_MUST_USE sdb_status sdb__detach(struct sdb_sql *sql, const char *name);
+/* VACUUM name INTO path, for the statement of `run`. */
+SDB_MUST_USE sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path);
 
 /* ---- transactions (session.c) ------------------------------------------------------------- */
 

@@ -37,9 +37,15 @@ static bool is_change(const struct sdb_stmt *s)
            s->parse.statement->kind <= STATEMENT_DELETE;
 }
 
+/* VACUUM INTO */
+static bool is_copy(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind == STATEMENT_VACUUM && s->parse.statement->select;
+}
+
 static bool is_attachment(const struct sdb_stmt *s)
 {
-    return s->parse.statement->kind == STATEMENT_ATTACH ||
+    return s->parse.statement->kind == STATEMENT_ATTACH || is_copy(s) ||
            s->parse.statement->kind == STATEMENT_DETACH;
 }
 
@@ -258,7 +264,7 @@ int sdb_stmt_reads_only(const sdb_stmt *stmt)
 {
     const struct statement *statement = stmt->parse.statement;
 
-    return statement->kind == STATEMENT_SELECT || is_attachment(stmt) ||
+    return statement->kind == STATEMENT_SELECT || (is_attachment(stmt) && !is_copy(stmt)) ||
            (statement->kind == STATEMENT_PRAGMA && !sdb__session_keeps(statement));
 }
 
@@ -471,12 +477,14 @@ static sdb_status begin_reading(struct sdb_stmt *s)
     return op_open(s->rows);
 }
 
-/* What ATTACH or DETACH is told, as a text of its own: sdb__mem_free. */
+/* What ATTACH, DETACH or VACUUM INTO is told, as a text of its own: sdb__mem_free. */
 static sdb_status read_word(struct sdb_stmt *s, unsigned column, char **out)
 {
     const struct binding *b = &s->databases->bindings[column];
     sdb_slice text = sdb__value_slice(&s->texts, &b->values[0]);
 
+    if (is_copy(s) && b->values[0].type != VALUE_TEXT)
+        return FAIL(SDB_INVALID, "non-text filename: VACUUM INTO wants the name of a file");
     if (b->values[0].type == VALUE_NULL)
         return FAIL(SDB_INVALID, "a database has a name, and is somewhere: NULL is neither");
     *out = sdb__mem_zalloc(s->sql->allocator, 1, text.size + 1);
@@ -497,13 +505,16 @@ static sdb_status run_attachment(struct sdb_stmt *s)
         return SDB_OK;
     }
     if (status == SDB_OK && sdb__session_is_called(s->sql))
-        status = FAIL(SDB_BUSY, "a function cannot attach or detach databases");
+        status = FAIL(SDB_BUSY, "a function cannot attach or detach databases, nor copy them");
     if (status == SDB_OK) status = op_open(s->databases);
     if (status == SDB_OK) status = op_next(s->databases, 1);
     if (status == SDB_OK) status = read_word(s, 0, &first);
     if (status == SDB_OK && attaches) status = read_word(s, 1, &name);
     sdb__stmt_stop(s, false);
-    if (status == SDB_OK)
+    if (status == SDB_OK && is_copy(s))
+        status = sdb__vacuum_into(&s->run, s->parse.statement->name ? s->parse.statement->name
+                                                                    : "main", first);
+    else if (status == SDB_OK)
         status = attaches ? sdb__attach(s->sql, first, name) : sdb__detach(s->sql, first);
     sdb__mem_free(s->sql->allocator, first);
     sdb__mem_free(s->sql->allocator, name);

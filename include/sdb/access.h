@@ -55,7 +55,7 @@ typedef enum sdb_action {
     SDB_SELECT = 21,
     SDB_TRANSACTION = 22,  /* "BEGIN", "COMMIT", "ROLLBACK" */
     SDB_UPDATE = 23,       /* table, column */
-    SDB_ATTACH = 24,       /* path; NULL: it is worked out later */
+    SDB_ATTACH = 24,       /* path, also of VACUUM INTO; NULL: it is worked out later */
     SDB_DETACH = 25,       /* database; NULL: it is worked out later */
     SDB_ALTER_TABLE = 26,  /* database, table */
     SDB_REINDEX = 27,      /* which has nothing to do */

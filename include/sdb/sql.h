@@ -49,6 +49,8 @@ typedef struct sdb_sql_options {
     /*
      * How ATTACH opens a database, and DETACH closes it: for programs that have several handles of
      * their own. `path` is what ATTACH was told. Default: sdb_open, sdb_close. One needs the other.
+     * VACUUM INTO opens and closes its file so, too; the copy takes the place of that handle's
+     * file, if nothing was ever committed to it and nobody has it open any more.
      */
     sdb_status (*attach)(void *context, const char *path, sdb_db **out_db);
     void (*detach)(void *context, sdb_db *db);
@@ -153,7 +155,7 @@ SDB_API void sdb_stmt_free(sdb_stmt *stmt); /* NULL is allowed */
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_step(sdb_stmt *stmt);
 /* Ends it before its last row. Parameters stay. */
 SDB_API void sdb_stmt_reset(sdb_stmt *stmt);
-/* Does it leave the database as it is? */
+/* Does it leave the database as it is, and write no copy of it? */
 SDB_API int sdb_stmt_reads_only(const sdb_stmt *stmt);
 
 /*

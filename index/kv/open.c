@@ -612,6 +612,27 @@ sdb_status sdb__db_scanners(sdb_db *db, sdb_workers **out)
     return SDB_OK;
 }
 
+bool sdb__db_is_unused(const sdb_db *db)
+{
+    return sdb__snapshot_visible(db) == 0;
+}
+
+/* It is held open for reading meanwhile: so nobody commits between the look and the removal. */
+sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
+    sdb_db *db;
+
+    options.flags = SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS;
+    options.allocator = allocator;
+    TRY(sdb_open(path, &options, &db));
+    status = sdb__db_is_unused(db) ? sdb__io_remove(db->io, path)
+                                   : FAIL(SDB_EXISTS, "%s is there, and has been written to", path);
+    ASIDE(sdb_close(db));
+    return status;
+}
+
 unsigned sdb__db_count_sql(sdb_db *db, int change)
 {
     return atomic_fetch_add(&db->sql_connections, (unsigned)change);

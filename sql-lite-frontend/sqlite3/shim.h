@@ -95,7 +95,8 @@ struct sqlite3 {
 /* What a statement does to the transaction, by its first words. */
 enum shim_kind {
     KIND_OTHER, KIND_TIMEOUT, KIND_BEGIN, KIND_BEGIN_NOW, KIND_COMMIT, KIND_ROLLBACK,
-    KIND_SAVEPOINT, KIND_TO_SAVEPOINT /* RELEASE, ROLLBACK TO */
+    KIND_SAVEPOINT, KIND_TO_SAVEPOINT /* RELEASE, ROLLBACK TO */,
+    KIND_COPY /* VACUUM INTO, which writes, but waits for no writer */
 };
 
 struct sqlite3_stmt {

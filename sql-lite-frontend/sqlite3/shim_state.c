@@ -49,6 +49,8 @@ static const struct phrase phrases[] = {
     {"not authorized", "not authorized"},
     {"the number of a row of table", "datatype mismatch"},
     {"string or blob too big:", "string or blob too big"},
+    {"output file already exists:", "output file already exists"},
+    {"non-text filename:", "non-text filename"},
     {"too many SQL variables:", "too many SQL variables"},
 };
 

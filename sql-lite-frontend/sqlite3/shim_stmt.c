@@ -167,7 +167,8 @@ static int step(sqlite3_stmt *s)
         trace(s);
         if (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE) s->begun_ns = now_ns();
         /* short statements would never ask: they read too few rows */
-        if (db->progress && s->kind == KIND_OTHER && db->progress(db->progress_context))
+        if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) &&
+            db->progress(db->progress_context))
             return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
         s->code = shim_txn_before(s, &done);
         if (s->code != SQLITE_OK) {
@@ -328,7 +329,8 @@ char *sqlite3_expanded_sql(sqlite3_stmt *stmt)
 
 int sqlite3_stmt_readonly(sqlite3_stmt *stmt)
 {
-    return !stmt || stmt->kind != KIND_OTHER || sdb_stmt_reads_only(stmt->stmt);
+    return !stmt || (stmt->kind != KIND_OTHER && stmt->kind != KIND_COPY) ||
+           sdb_stmt_reads_only(stmt->stmt);
 }
 
 int sqlite3_stmt_busy(sqlite3_stmt *stmt)

@@ -64,6 +64,11 @@ enum shim_kind shim_kind_of(const char *text)
     if (takes_word(&text, "begin"))
         return takes_word(&text, "immediate") || takes_word(&text, "exclusive") ? KIND_BEGIN_NOW
                                                                                 : KIND_BEGIN;
+    if (takes_word(&text, "vacuum")) {
+        if (takes_word(&text, "into")) return KIND_COPY;
+        text += strcspn(text, " \t\r\n;"); /* the database's name */
+        return takes_word(&text, "into") ? KIND_COPY : KIND_OTHER;
+    }
     if (takes_word(&text, "savepoint")) return KIND_SAVEPOINT;
     if (takes_word(&text, "release")) return KIND_TO_SAVEPOINT;
     if (takes_word(&text, "commit") || takes_word(&text, "end")) return KIND_COMMIT;

@@ -143,6 +143,37 @@ START_TEST(writers_wait_for_each_other)
 }
 END_TEST
 
+START_TEST(a_copy_is_made_beside_a_writer)
+{
+    char *copy = sqlite3_mprintf("%s/copy.db", folder);
+    char *text = sqlite3_mprintf("VACUUM INTO %Q", copy);
+    sqlite3_stmt *stmt;
+    sqlite3 *other;
+
+    RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES(1); BEGIN; INSERT INTO t VALUES(2)");
+    ck_assert_int_eq(sqlite3_open_v2(path, &other, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_exec(other, text, NULL, NULL, NULL), SQLITE_ERROR);
+    ck_assert_int_ne(access(copy, F_OK), 0);
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_open(copy, &other), SQLITE_OK); /* SQLite would leave it empty */
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_prepare_v2(other, text, -1, &stmt, NULL), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_stmt_readonly(stmt), 0);
+    ck_assert_int_eq(sqlite3_step(stmt), SQLITE_DONE);
+    ck_assert_int_eq(sqlite3_finalize(stmt), SQLITE_OK);
+    FAILS(other, text, SQLITE_ERROR, "output file already exists");
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+    RUN(db, "COMMIT");
+    ck_assert_int_eq(sqlite3_open(copy, &other), SQLITE_OK);
+    ck_assert_str_eq(first(other, "SELECT group_concat(a) FROM t"), "1");
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+    ck_assert_int_eq(unlink(copy), 0);
+    sqlite3_free(text);
+    sqlite3_free(copy);
+}
+END_TEST
+
 START_TEST(who_has_read_before_another_wrote_cannot_write)
 {
     sqlite3 *other;
@@ -625,6 +656,7 @@ int main(void)
     tcase_add_test(cases, values_go_in_and_come_out);
     tcase_add_test(cases, errors_have_the_words_that_programs_look_for);
     tcase_add_loop_test(cases, writers_wait_for_each_other, 0, 2);
+    tcase_add_test(cases, a_copy_is_made_beside_a_writer);
     tcase_add_test(cases, who_has_read_before_another_wrote_cannot_write);
     tcase_add_test(cases, a_connection_for_reading_does_not_write);
     tcase_add_test(cases, another_process_and_another_file_are_refused);
