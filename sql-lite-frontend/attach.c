@@ -68,6 +68,7 @@ static sdb_status join(struct sdb_sql *sql, int place)
     sdb_status status;
 
     if (!session_is_open(sql) || sql->txns[place]) return SDB_OK;
+    database_see(&sql->databases[place]);
     TRY(sdb_txn_begin(db, sdb__db_is_readonly(db) ? SDB_TXN_READ : sdb__session_writing(sql),
                       &sql->txns[place]));
     status = SDB_OK;

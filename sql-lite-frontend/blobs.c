@@ -222,7 +222,7 @@ static sdb_status put_alone(void *context, bool *out_again)
     status = visit(b, txns, put);
     if (status == SDB_OK) status = sdb__session_may_commit(b->sql, txns);
     *out_again = status == SDB_OK;
-    if (status == SDB_OK) return sdb__txns_end(txns);
+    if (status == SDB_OK) return sdb__txns_end(b->sql, txns);
     sdb__txns_abort(txns);
     return status;
 }

@@ -3,9 +3,11 @@
 #include "sql-lite-frontend/catalog.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/own.h"
 #include "sql-lite-frontend/references.h"
 #include "sql-lite-frontend/rowsource.h"
 #include "sql-lite-frontend/session.h"
@@ -305,6 +307,71 @@ static void list_references(struct listing *list, const struct table *table)
     }
 }
 
+/* ---- what the library and the connection have --------------------------------------------- */
+
+/* The name of the collation that a function of the program's stands for; NULL: it is none. */
+static const char *collation_of(const struct own_function *f)
+{
+    const size_t size = strlen("collate ");
+
+    return strncasecmp(f->own.name, "collate ", size) == 0 ? f->own.name + size : NULL;
+}
+
+/* A row for each number of arguments, or one with -1 for any. */
+static void add_function(struct listing *list, const struct function *f, bool is_built_in)
+{
+    enum { DETERMINISTIC = 0x800 }; /* SQLite's flag */
+    const char *type = f->scalar ? "s" : f->window || function_value(f) ? "w" : "a";
+    bool any = f->most == ARGS_MOST && f->least < f->most;
+
+    for (int count = any ? -1 : f->least; count <= (any ? -1 : f->most); count++)
+        add(list, (const struct value[]){
+                      text(f->name), value_int(is_built_in), text(type), text("utf8"),
+                      value_int(count),
+                      value_int(f->scalar && f->purity != IMPURE ? DETERMINISTIC : 0)});
+}
+
+/* Not those that only stand for a PRAGMA, or for RAISE. */
+static void list_functions(struct listing *list, const struct schema *schema)
+{
+    for (const struct function *const *some = sdb__functions_all; *some; some++)
+        for (const struct function *f = *some; f->name && *some != sdb__functions_verify; f++)
+            if (strcmp(f->name, "raise") != 0) add_function(list, f, true);
+    for (const struct own_function *f = schema->functions; f; f = f->next)
+        if (!f->removed && !f->own.rows && !collation_of(f))
+            add_function(list, &f->function, false);
+}
+
+static void list_collations(struct listing *list, const struct schema *schema)
+{
+    int64_t at = 0;
+
+    for (const struct own_function *f = schema->functions; f; f = f->next)
+        if (!f->removed && collation_of(f))
+            add(list, (const struct value[]){value_int(at++), text(collation_of(f))});
+    for (int i = COLLATION_FIRST_OWN; i-- > 0;)
+        add(list, (const struct value[]){value_int(at++),
+                                         text(sdb__collation_name((enum ordered_text)i))});
+}
+
+/* Functions that stand in FROM are modules in SQLite. */
+static void list_modules(struct listing *list, const struct schema *schema)
+{
+    static const char *const built_in[] = {"generate_series", "json_each", "json_tree"};
+
+    for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
+        add(list, (const struct value[]){text(built_in[i])});
+    for (const struct own_function *f = schema->functions; f; f = f->next)
+        if (!f->removed && f->own.rows) add(list, (const struct value[]){text(f->own.name)});
+}
+
+static void list_names(struct listing *list, const char *(*name)(int64_t number))
+{
+    for (int64_t i = 0; name(i); i++) add(list, (const struct value[]){text(name(i))});
+}
+
+/* ---- answers ------------------------------------------------------------------------------ */
+
 static const char *argument(const struct statement *pragma)
 {
     const struct expr *x = pragma->expr;
@@ -326,7 +393,7 @@ struct select *sdb__catalog_plan(struct parse *p, const struct plan_line *lines,
     return end(&list);
 }
 
-static struct select *one_value(struct parse *p, const char *name, struct value value)
+struct select *sdb__catalog_value(struct parse *p, const char *name, struct value value)
 {
     const char **names = sdb__parse_alloc(p, sizeof *names);
     struct listing list;
@@ -337,14 +404,9 @@ static struct select *one_value(struct parse *p, const char *name, struct value 
     return end(&list);
 }
 
-struct select *sdb__catalog_number(struct parse *p, const char *name, int64_t number)
-{
-    return one_value(p, name, value_int(number));
-}
-
 struct select *sdb__catalog_text(struct parse *p, const char *name, const char *text)
 {
-    return one_value(p, name, value_text(text, strlen(text)));
+    return sdb__catalog_value(p, name, value_text(text, strlen(text)));
 }
 
 static struct select *check(struct parse *p, const char *table, bool whole)
@@ -357,9 +419,10 @@ static struct select *check(struct parse *p, const char *table, bool whole)
     return sdb__text_select(p, &t);
 }
 
-/* Those that list what the schema has; each is a function in FROM, too. */
+/* Those that list what there is; each is a function in FROM, too. */
 enum list_kind { LIST_TABLE, LIST_TABLE_WHOLE, LIST_INDEXES, LIST_INDEX, LIST_INDEX_WHOLE,
-                 LIST_REFERENCES, LIST_TABLES, LIST_DATABASES, LIST_KINDS };
+                 LIST_REFERENCES, LIST_TABLES, LIST_DATABASES, LIST_FUNCTIONS, LIST_COLLATIONS,
+                 LIST_MODULES, LIST_PRAGMAS, LIST_TRAITS, LIST_KINDS };
 
 static const char *const columns[] = {"cid", "name", "type", "notnull", "dflt_value", "pk",
                                       "hidden"};
@@ -368,8 +431,11 @@ static const char *const parts[] = {"seqno", "cid", "name", "desc", "coll", "key
 static const char *const references[] = {"id", "seq", "table", "from", "to", "on_update",
                                          "on_delete", "match"};
 static const char *const tables[] = {"schema", "name", "type", "ncol", "wr", "strict"};
-
 static const char *const databases[] = {"seq", "name", "file"};
+static const char *const functions[] = {"name", "builtin", "type", "enc", "narg", "flags"};
+static const char *const collations[] = {"seq", "name"};
+static const char *const named[] = {"name"};
+static const char *const traits[] = {"compile_options"};
 
 static sdb_status list_rows(struct run *run, struct rowset *rows, const struct value *const *args,
                             unsigned count, int kind);
@@ -386,6 +452,13 @@ static const struct row_function lists[LIST_KINDS] = {
     [LIST_TABLES] = {"pragma_table_list", 0, 2, tables, 6, list_rows, LIST_TABLES, NULL},
     [LIST_DATABASES] = {"pragma_database_list", 0, 0, databases, 3, list_rows,
                         LIST_DATABASES, NULL},
+    [LIST_FUNCTIONS] = {"pragma_function_list", 0, 0, functions, 6, list_rows,
+                        LIST_FUNCTIONS, NULL},
+    [LIST_COLLATIONS] = {"pragma_collation_list", 0, 0, collations, 2, list_rows,
+                         LIST_COLLATIONS, NULL},
+    [LIST_MODULES] = {"pragma_module_list", 0, 0, named, 1, list_rows, LIST_MODULES, NULL},
+    [LIST_PRAGMAS] = {"pragma_pragma_list", 0, 0, named, 1, list_rows, LIST_PRAGMAS, NULL},
+    [LIST_TRAITS] = {"pragma_compile_options", 0, 0, traits, 1, list_rows, LIST_TRAITS, NULL},
 };
 
 const struct row_function *sdb__catalog_function(const char *name)
@@ -447,6 +520,11 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
     case LIST_INDEX_WHOLE: list_parts_whole(&list, index); break;
     case LIST_REFERENCES: list_references(&list, table); break;
     case LIST_DATABASES: list_databases(&list, schema); break;
+    case LIST_FUNCTIONS: list_functions(&list, schema); break;
+    case LIST_COLLATIONS: list_collations(&list, schema); break;
+    case LIST_MODULES: list_modules(&list, schema); break;
+    case LIST_PRAGMAS: list_names(&list, sdb__pragma_name); break;
+    case LIST_TRAITS: list_names(&list, sdb_sql_trait); break;
     default: list_tables(&list, schema, database, name);
     }
     return end(&list);
@@ -502,5 +580,5 @@ struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
         return check(p, argument(pragma), false);
     if (sdb__name_compare(pragma->name, "foreign_key_check") == 0)
         return sdb__references_check(p, schema, argument(pragma));
-    return NULL; /* as others do, one that is not known is nothing to fail for */
+    return NULL;
 }

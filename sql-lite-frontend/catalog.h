@@ -15,8 +15,8 @@ enum { PLAN_WIDTH = 4 };
 extern const char *const sdb__plan_names[PLAN_WIDTH];
 struct plan_line;
 struct select *sdb__catalog_plan(struct parse *p, const struct plan_line *lines, unsigned count);
-/* VALUES with one number, or text. */
-struct select *sdb__catalog_number(struct parse *p, const char *name, int64_t number);
+/* VALUES with one value, or text. */
+struct select *sdb__catalog_value(struct parse *p, const char *name, struct value value);
 struct select *sdb__catalog_text(struct parse *p, const char *name, const char *text);
 /* VALUES with what a PRAGMA answers; NULL: nothing. */
 struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
@@ -27,6 +27,8 @@ struct row_function;
 const struct row_function *sdb__catalog_function(const char *name);
 /* Those of them that tell one setting: pragma_user_version (settings.c). */
 const struct row_function *sdb__setting_function(const char *name);
+/* The names of all pragmas, by numbers from 0; NULL: there are no more (settings.c). */
+const char *sdb__pragma_name(int64_t number);
 /* The columns of a view; none if it is not good any more. */
 const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
                                      const struct table *view, unsigned *out_count);

@@ -4,7 +4,7 @@
  *
  * integrity_check: whether the file is sound, and each row in the indexes of its table, once and as
  * it should be. A line for each problem; of a table the first one. quick_check leaves the file out.
- * user_version, application_id: see session.h.
+ * setting: those that are told when the statement runs (settings.c).
  */
 #include <string.h>
 
@@ -91,7 +91,7 @@ static sdb_status f_setting(const struct call *call, const struct value *const *
 {
     (void)count;
     if (args[0]->type != VALUE_TEXT) return FAIL(SDB_INVALID, "setting() wants a name");
-    return sdb__setting_read(call->run, sdb__value_integer(args[1]),
+    return sdb__setting_tell(call->run, sdb__value_integer(args[1]),
                              (sdb_slice){args[0]->data, args[0]->size}, out);
 }
 

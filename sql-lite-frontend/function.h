@@ -138,6 +138,9 @@ extern const struct function sdb__functions_time[];
 extern const struct function sdb__functions_aggregate[];
 extern const struct function sdb__functions_percentile[];
 extern const struct function sdb__functions_id[];
+extern const struct function sdb__functions_traits[];
 extern const struct function sdb__functions_verify[];
+/* All of those; it ends with NULL. */
+extern const struct function *const sdb__functions_all[];
 
 #endif

@@ -339,7 +339,7 @@ static sdb_status commit(struct sdb_sql *sql)
     keep_rows(sql);
     memcpy(txns, sql->txns, sizeof txns);
     end(sql);
-    status = sdb__txns_end(txns);
+    status = sdb__txns_end(sql, txns);
     if (status != SDB_OK) sdb__blobs_undo(sql);
     sdb__session_settle(sql);
     if (status != SDB_OK) sdb__session_tell_rollback(sql);

@@ -5,6 +5,7 @@
 
 #include <sdb/hook.h>
 
+#include "index/kv/above.h"
 #include "sql-lite-frontend/change.h"
 #include "sql-lite-frontend/references.h"
 
@@ -154,10 +155,26 @@ void sdb__blobs_expire(struct sdb_sql *sql, const struct table *table, const int
 
 /* ---- a transaction of each database (txns.c) ---------------------------------------------- */
 
+/*
+ * Notes what others have committed: before a transaction begins, since they count after their
+ * commits. So what data_version tells is never newer than the rows that are read with it.
+ */
+static inline void database_see(struct database *d)
+{
+    d->seen_commits = sdb__db_sql_commits(d->db) - d->own_commits;
+}
+
+/* The connection has committed a change to it. */
+static inline void database_count(struct database *d)
+{
+    sdb__db_count_sql_commit(d->db);
+    d->own_commits++;
+}
+
 /* `flags` as of sdb_txn_begin; who is open for reading only is read. */
-SDB_MUST_USE sdb_status sdb__txns_begin(const struct sdb_sql *sql, unsigned flags, sdb_txn **txns);
+SDB_MUST_USE sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns);
 /* They end in any case, and are NULL then. */
-SDB_MUST_USE sdb_status sdb__txns_end(sdb_txn **txns);
+SDB_MUST_USE sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns);
 void sdb__txns_abort(sdb_txn **txns);
 /* Savepoints of all of them. */
 SDB_MUST_USE sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints);
@@ -231,7 +248,10 @@ SDB_MUST_USE sdb_status sdb__session_run(struct sdb_sql *sql, const struct state
 /* One of them, of that database; 0: it has not been set (func_verify.c). */
 SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice name,
                                           struct value *out);
-/* Does a PRAGMA change one of them? */
+/* That, or another one that is told when a PRAGMA runs; NULL: there is none (settings.c). */
+SDB_MUST_USE sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
+                                          struct value *out);
+/* Does a PRAGMA change one that is kept? */
 bool sdb__session_keeps(const struct statement *pragma);
 /* PRAGMA (settings.c) changes a setting of the connection, or of the database; what it answers. */
 SDB_MUST_USE sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma);

@@ -3,8 +3,13 @@
  * settings.c: what PRAGMA sets and tells: switches of the connection, numbers that a database keeps
  * for programs, how durable its commits are, and a few figures of its file.
  *
- * One that is not known is passed over, as in SQLite: programs set many that mean nothing here.
+ * Idea: one table has all pragmas, with who sets and who tells each; statements, the tables
+ *   pragma_… and PRAGMA pragma_list go by it. One that is not in it is passed over, as in SQLite.
+ * Invariants: I1 what is told holds. A setting that sdb cannot obey has nobody who sets it, so the
+ *   value that it was given is kept nowhere.
+ * Not here: the rows of those that list or check something (catalog.c).
  */
+#include <limits.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,32 +23,38 @@
 #include "sql-lite-frontend/quota.h"
 #include "sql-lite-frontend/rowsource.h"
 
-/* ---- switches ----------------------------------------------------------------------------- */
-
-static const struct toggle {
-    const char *name;
-    size_t at;     /* in struct sdb_sql */
-    bool plans;    /* statements that were planned before it was turned are planned anew */
-    bool is_quiet; /* it does not tell what it is */
-} toggles[] = {
-    {"foreign_keys", offsetof(struct sdb_sql, references), true, false},
-    {"recursive_triggers", offsetof(struct sdb_sql, recursive_triggers), true, false},
-    {"defer_foreign_keys", offsetof(struct sdb_sql, defer_references), false, false},
-    {"query_only", offsetof(struct sdb_sql, query_only), false, false},
-    {"cache_spill", offsetof(struct sdb_sql, cache_spill), false, false},
-    {"count_changes", offsetof(struct sdb_sql, count_changes), true, false},
-    {"legacy_alter_table", offsetof(struct sdb_sql, renames_alone), false, false},
-    {"ignore_check_constraints", offsetof(struct sdb_sql, ignores_checks), true, false},
-    {"writable_schema", offsetof(struct sdb_sql, bears_mistakes), false, false},
-    {"case_sensitive_like", offsetof(struct sdb_sql, exact_like), true, true},
+enum {
+    PLANS = 1 << 0,       /* a switch: statements that were planned before it was turned are anew */
+    ANSWERS = 1 << 1,     /* it gives its row when it is set, too */
+    OF_DATABASE = 1 << 2, /* it gives none for a database that is not there */
+    WHEN_RUN = 1 << 3,    /* it is told when its statement runs: it may change without a new plan */
+    KEPT = 1 << 4,        /* in the file */
+    LISTS = 1 << 5        /* catalog.c has its rows */
 };
 
-static const struct toggle *find_toggle(const char *name)
-{
-    for (size_t i = 0; i < sizeof toggles / sizeof *toggles; i++)
-        if (sdb__name_compare(name, toggles[i].name) == 0) return &toggles[i];
-    return NULL;
-}
+struct pragma;
+
+/* What a statement asks. */
+struct asking {
+    const struct pragma *pragma;
+    const struct sdb_sql *sql;
+    const struct database *database; /* NULL: there is no such one */
+    const struct expr *given;        /* NULL: nothing is set */
+};
+
+struct pragma {
+    const char *name;
+    unsigned flags;
+    struct value (*tell)(const struct asking *a); /* a NULL, or none: there is no row */
+    sdb_status (*set)(struct sdb_sql *sql, const struct statement *pragma);
+    int64_t number;   /* for those two: where a switch is in struct sdb_sql, which figure … */
+    const char *word;
+    struct row_function table; /* if it tells one value */
+};
+
+static const struct pragma *find_pragma(const char *name);
+
+/* ---- switches ----------------------------------------------------------------------------- */
 
 /* The number that a PRAGMA is told; `otherwise`: it is told something else, or nothing. */
 static int64_t number_of(const struct expr *x, int64_t otherwise)
@@ -70,6 +81,23 @@ static bool is_on(const struct expr *x)
            sdb__name_compare(word, "yes") == 0 || strtol(word, NULL, 10) != 0;
 }
 
+static struct value tell_switch(const struct asking *a)
+{
+    return value_int(*(const bool *)((const char *)a->sql + a->pragma->number));
+}
+
+static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const struct pragma *which = find_pragma(pragma->name);
+    bool *at = (bool *)((char *)sql + which->number);
+
+    /* as others have it: not within a transaction, which may have broken some */
+    if (at == &sql->references && session_is_open(sql)) return SDB_OK;
+    if (which->flags & PLANS && *at != is_on(pragma->expr)) sql->settings++;
+    *at = is_on(pragma->expr);
+    return SDB_OK;
+}
+
 sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 {
     if (sql->query_only && !sql->depth)
@@ -80,19 +108,11 @@ sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 
 /* ---- numbers that a database keeps -------------------------------------------------------- */
 
-/* The name of a number that the database keeps; NULL: it is another setting. */
-static const char *kept_name(const char *name)
-{
-    static const char *const names[] = {"user_version", "application_id"};
-
-    for (int i = 0; i < 2; i++)
-        if (sdb__name_compare(name, names[i]) == 0) return names[i];
-    return NULL;
-}
-
 bool sdb__session_keeps(const struct statement *pragma)
 {
-    return pragma->expr && kept_name(pragma->name);
+    const struct pragma *which = pragma->expr ? find_pragma(pragma->name) : NULL;
+
+    return which && which->flags & KEPT;
 }
 
 /* The database whose number a PRAGMA is about. */
@@ -109,19 +129,21 @@ static sdb_status no_database(const struct statement *pragma)
 /* Outside of a transaction it is a commit of its own, as durable as the connection wants them. */
 static sdb_status put_setting(struct sdb_sql *sql, int place, const char *name, uint64_t number)
 {
-    const struct database *d = &sql->databases[place];
+    struct database *d = &sql->databases[place];
     sdb_keyspace *keyspace;
 
     TRY(sdb_keyspace_open(d->db, SQL_SETTINGS, 0, &keyspace));
     TRY(sdb_put(sql->txns[place], keyspace, (sdb_slice){name, strlen(name)},
                 (sdb_slice){&number, sizeof number}));
-    if (sql->txns[place] || !d->durability || d->durability == SDB_DURABILITY_NONE) return SDB_OK;
+    if (sql->txns[place]) return SDB_OK;
+    database_count(d);
+    if (!d->durability || d->durability == SDB_DURABILITY_NONE) return SDB_OK;
     return sdb_sync(d->db);
 }
 
 static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *pragma)
 {
-    const char *name = kept_name(pragma->name);
+    const char *name = find_pragma(pragma->name)->name;
     const struct expr *x = pragma->expr;
     int place = place_of(sql, pragma);
     struct value v = sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_null();
@@ -162,13 +184,14 @@ static int64_t find_level(const struct expr *x)
 }
 
 /* Until the connection has chosen one it is that which the database was opened with. */
-static int level_of(const struct database *d)
+static struct value tell_level(const struct asking *a)
 {
+    const struct database *d = a->database;
     sdb_durability durability = d->durability || !d->db ? d->durability : sdb__db_durability(d->db);
 
     for (int i = 0; i < LEVELS; i++)
-        if (levels[i].durability == durability) return d->is_extra ? LEVEL_EXTRA : i;
-    return LEVEL_OFF;
+        if (levels[i].durability == durability) return value_int(d->is_extra ? LEVEL_EXTRA : i);
+    return value_int(LEVEL_OFF);
 }
 
 static sdb_status set_level(struct sdb_sql *sql, const struct statement *pragma)
@@ -203,11 +226,6 @@ static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma
 
 /* ---- memory and room ---------------------------------------------------------------------- */
 
-static bool is_limit(const char *name)
-{
-    return sdb__name_compare(name, "soft_heap_limit") == 0;
-}
-
 /* What a limit will be that PRAGMA soft_heap_limit is told; others leave it. */
 static uint64_t limit_of(const struct sdb_sql *sql, const struct expr *x)
 {
@@ -215,6 +233,17 @@ static uint64_t limit_of(const struct sdb_sql *sql, const struct expr *x)
 
     if (limit < 0) return sql->options.memory_bytes;
     return limit ? (uint64_t)limit : STATEMENT_MEMORY;
+}
+
+static struct value tell_limit(const struct asking *a)
+{
+    return value_int((int64_t)limit_of(a->sql, a->given));
+}
+
+static sdb_status set_limit(struct sdb_sql *sql, const struct statement *pragma)
+{
+    sql->options.memory_bytes = limit_of(sql, pragma->expr);
+    return SDB_OK;
 }
 
 /* The pages that are read have a cache that all connections share: none takes from the others. */
@@ -243,38 +272,202 @@ static sdb_status set_quota(struct sdb_sql *sql, const struct statement *pragma)
     return SDB_OK;
 }
 
+static struct value tell_quota(const struct asking *a)
+{
+    return value_int(sdb__quota_pages(a->database, 0));
+}
+
+/* ---- figures ------------------------------------------------------------------------------ */
+
+enum figure { PAGE_BYTES, PAGES, FREE_PAGES, CACHE_KIB, CHECKPOINT_PAGES, LOG_BYTES, HELPERS };
+
+/* What is known of a database's file, and how it was opened. */
+static struct value tell_figure(const struct asking *a)
+{
+    sdb_db *db = a->database ? a->database->db : NULL;
+    sdb_stats s = {.size = sizeof s};
+    const sdb_options *o;
+    uint64_t content_bytes, due_bytes;
+
+    if (!db || sdb_stat(db, &s) != SDB_OK) return value_null();
+    o = sdb__db_options(db);
+    due_bytes = o->log_limit_bytes / 2;
+    if (due_bytes > o->checkpoint_bytes) due_bytes = o->checkpoint_bytes;
+    content_bytes = sdb__db_content_pages(db, 0) * s.page_size; /* some may be in the cache only */
+    if (s.used_bytes < content_bytes) s.used_bytes = content_bytes;
+    if (s.file_bytes < s.used_bytes) s.file_bytes = s.used_bytes;
+    switch (a->pragma->number) {
+    case PAGE_BYTES: return value_int(s.page_size);
+    case PAGES: return value_int((int64_t)(s.file_bytes / s.page_size));
+    case FREE_PAGES: return value_int((int64_t)((s.file_bytes - s.used_bytes) / s.page_size));
+    case CACHE_KIB:
+        return value_int(-(int64_t)((s.cache_limit_bytes + s.cache_other_bytes) / 1024));
+    case CHECKPOINT_PAGES: /* not 0, which would say that there are none */
+        return value_int((int64_t)((due_bytes + s.page_size - 1) / s.page_size));
+    case LOG_BYTES:
+        return value_int(o->log_limit_bytes > INT64_MAX ? -1 : (int64_t)o->log_limit_bytes);
+    default: return value_int(o->scan_threads - 1);
+    }
+}
+
+static struct value tell_cache(const struct asking *a)
+{
+    return a->sql->cache_size ? value_int(a->sql->cache_size) : tell_figure(a);
+}
+
+static struct value tell_schema_version(const struct asking *a)
+{
+    return value_int((int64_t)a->sql->schema->versions[a->database - a->sql->databases]);
+}
+
+static struct value tell_fixed(const struct asking *a)
+{
+    const char *word = a->pragma->word;
+
+    return word ? value_text(word, strlen(word)) : value_int(a->pragma->number);
+}
+
+/* ---- other connections -------------------------------------------------------------------- */
+
+static struct value tell_data_version(const struct asking *a)
+{
+    return value_int((int64_t)a->database->seen_commits + 1);
+}
+
+static struct value tell_timeout(const struct asking *a)
+{
+    const sdb_sql_options *o = &a->sql->options;
+
+    return value_int(o->busy_timeout ? o->busy_timeout(o->context, -1) : 0);
+}
+
+static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const sdb_sql_options *o = &sql->options;
+    int64_t ms = number_of(pragma->expr, 0);
+
+    if (o->busy_timeout)
+        (void)o->busy_timeout(o->context, ms < 0 ? 0 : ms < INT_MAX ? (int)ms : INT_MAX);
+    return SDB_OK;
+}
+
+/* ---- all of them -------------------------------------------------------------------------- */
+
+#define AT(field) offsetof(struct sdb_sql, field)
+#define SWITCH(field) .tell = tell_switch, .set = set_switch, .number = AT(field)
+#define FIGURE(which) .tell = tell_figure, .number = which
+#define FIXED(value) .tell = tell_fixed, .number = value /* docs/sql.md says why it is so */
+#define WORD(value) .tell = tell_fixed, .word = value
+
+#define PRAGMAS(X)                                                                                 \
+    X(analysis_limit, ANSWERS, FIXED(0))                                                           \
+    X(application_id, KEPT | WHEN_RUN, .set = keep_setting)                                        \
+    X(auto_vacuum, 0, FIXED(0))                                                                    \
+    X(automatic_index, 0, FIXED(1))                                                                \
+    X(busy_timeout, ANSWERS | WHEN_RUN, .tell = tell_timeout, .set = set_timeout)                  \
+    X(cache_size, 0, .tell = tell_cache, .set = set_cache, .number = CACHE_KIB)                    \
+    X(cache_spill, 0, SWITCH(cache_spill))                                                         \
+    X(case_sensitive_like, PLANS, .set = set_switch, .number = AT(exact_like))                     \
+    X(checkpoint_fullfsync, 0, FIXED(0))                                                           \
+    X(collation_list, LISTS, .tell = NULL)                                                         \
+    X(compile_options, LISTS, .tell = NULL)                                                        \
+    X(count_changes, PLANS, SWITCH(count_changes))                                                 \
+    X(data_version, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_data_version)                   \
+    X(database_list, LISTS, .tell = NULL)                                                          \
+    X(defer_foreign_keys, 0, SWITCH(defer_references))                                             \
+    X(empty_result_callbacks, 0, FIXED(0))                                                         \
+    X(encoding, 0, WORD("UTF-8"))                                                                  \
+    X(foreign_key_check, LISTS, .tell = NULL)                                                      \
+    X(foreign_key_list, LISTS, .tell = NULL)                                                       \
+    X(foreign_keys, PLANS, SWITCH(references))                                                     \
+    X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
+    X(full_column_names, 0, FIXED(0))                                                              \
+    X(fullfsync, 0, FIXED(0))                                                                      \
+    X(function_list, LISTS, .tell = NULL)                                                          \
+    X(hard_heap_limit, ANSWERS, FIXED(0))                                                          \
+    X(ignore_check_constraints, PLANS, SWITCH(ignores_checks))                                     \
+    X(index_info, LISTS, .tell = NULL)                                                             \
+    X(index_list, LISTS, .tell = NULL)                                                             \
+    X(index_xinfo, LISTS, .tell = NULL)                                                            \
+    X(integrity_check, LISTS, .tell = NULL)                                                        \
+    X(journal_mode, ANSWERS, WORD("wal"))                                                          \
+    X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES))                                \
+    X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
+    X(locking_mode, ANSWERS, WORD("normal"))                                                       \
+    X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
+    X(mmap_size, ANSWERS, FIXED(0))                                                                \
+    X(module_list, LISTS, .tell = NULL)                                                            \
+    X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
+    X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \
+    X(pragma_list, LISTS, .tell = NULL)                                                            \
+    X(query_only, 0, SWITCH(query_only))                                                           \
+    X(quick_check, LISTS, .tell = NULL)                                                            \
+    X(read_uncommitted, 0, FIXED(0))                                                               \
+    X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
+    X(reverse_unordered_selects, 0, FIXED(0))                                                      \
+    X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
+    X(secure_delete, ANSWERS, FIXED(0))                                                            \
+    X(short_column_names, 0, FIXED(1))                                                             \
+    X(soft_heap_limit, ANSWERS, .tell = tell_limit, .set = set_limit)                              \
+    X(synchronous, OF_DATABASE, .tell = tell_level, .set = set_level)                              \
+    X(table_info, LISTS, .tell = NULL)                                                             \
+    X(table_list, LISTS, .tell = NULL)                                                             \
+    X(table_xinfo, LISTS, .tell = NULL)                                                            \
+    X(temp_store, 0, FIXED(2))                                                                     \
+    X(threads, OF_DATABASE | ANSWERS, FIGURE(HELPERS))                                             \
+    X(trusted_schema, 0, FIXED(1))                                                                 \
+    X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
+    X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
+    X(wal_checkpoint, 0, .set = checkpoint)                                                        \
+    X(writable_schema, 0, SWITCH(bears_mistakes))
+
+#define AS_NUMBER(id, ...) PRAGMA_##id,
+enum { PRAGMAS(AS_NUMBER) PRAGMA_COUNT };
+
+static sdb_status list_setting(struct run *run, struct rowset *rows,
+                               const struct value *const *args, unsigned count, int which);
+
+/* The column is called as the pragma is, but for one, as in SQLite. */
+#define AS_ENTRY(id, how, ...)                                                                     \
+    {.name = #id, .flags = how, __VA_ARGS__,                                                       \
+     .table = {"pragma_" #id, 0, 0,                                                                \
+               (const char *const[]){PRAGMA_##id == PRAGMA_busy_timeout ? "timeout" : #id, NULL},  \
+               2, list_setting, PRAGMA_##id, NULL}},
+static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
+
+static const struct pragma *find_pragma(const char *name)
+{
+    for (int i = 0; i < PRAGMA_COUNT; i++)
+        if (sdb__name_compare(name, pragmas[i].name) == 0) return &pragmas[i];
+    return NULL;
+}
+
+const char *sdb__pragma_name(int64_t number)
+{
+    return number < PRAGMA_COUNT ? pragmas[number].name : NULL;
+}
+
 sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
 {
-    const struct toggle *toggle = find_toggle(pragma->name);
-    bool *at = toggle ? (bool *)((char *)sql + toggle->at) : NULL;
+    const struct pragma *which = find_pragma(pragma->name);
 
-    if (sdb__name_compare(pragma->name, "wal_checkpoint") == 0) return checkpoint(sql, pragma);
-    if (!pragma->expr) return SDB_OK;
-    if (sdb__name_compare(pragma->name, "synchronous") == 0) return set_level(sql, pragma);
-    if (sdb__name_compare(pragma->name, "max_page_count") == 0) return set_quota(sql, pragma);
-    if (sdb__session_keeps(pragma)) return keep_setting(sql, pragma);
-    if (sdb__name_compare(pragma->name, "cache_size") == 0) return set_cache(sql, pragma);
-    if (is_limit(pragma->name)) sql->options.memory_bytes = limit_of(sql, pragma->expr);
-    /* as others have it: not within a transaction, which may have broken some */
-    if (!toggle || (at == &sql->references && session_is_open(sql))) return SDB_OK;
-    if (toggle->plans && *at != is_on(pragma->expr)) sql->settings++;
-    *at = is_on(pragma->expr);
-    return SDB_OK;
+    if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
+    return which->set(sql, pragma);
 }
 
 /* ---- answers ------------------------------------------------------------------------------ */
 
-/* SELECT setting('name', place) AS name */
-static struct select *ask_setting(struct parse *p, const char *name, int place)
+/* SELECT setting('name', place) AS column */
+static struct select *ask_setting(struct parse *p, const struct pragma *which, int place)
 {
     struct sql_text t = {.allocator = p->arena->allocator};
     char number[16];
 
     sdb__text_add(&t, "SELECT setting(");
-    sdb__text_quote(&t, name, '\'');
+    sdb__text_quote(&t, which->name, '\'');
     (void)snprintf(number, sizeof number, ", %d) AS ", place);
     sdb__text_add(&t, number);
-    sdb__text_name(&t, name);
+    sdb__text_name(&t, which->table.columns[0]);
     return sdb__text_select(p, &t);
 }
 
@@ -287,126 +480,68 @@ static struct select *tell_checkpoint(struct parse *p)
     return sdb__text_select(p, &t);
 }
 
-/* What is known of a database's file. False: it is no such figure. */
-static bool find_figure(sdb_db *db, const char *name, int64_t *out)
+static struct value tell(const struct sdb_sql *sql, const struct pragma *which, int64_t place,
+                         const struct expr *given)
 {
-    static const char *const names[] = {"page_size", "page_count", "freelist_count", "cache_size",
-                                        "auto_vacuum"};
-    sdb_stats s = {.size = sizeof s};
-    uint64_t content_bytes;
-    size_t i = 0;
+    const struct asking a = {which, sql,
+                             place >= 0 && place < DATABASES_MOST ? &sql->databases[place] : NULL,
+                             given};
 
-    while (i < 5 && sdb__name_compare(name, names[i]) != 0) i++;
-    if (i == 5 || !db || sdb_stat(db, &s) != SDB_OK) return false;
-    content_bytes = sdb__db_content_pages(db, 0) * s.page_size; /* some may be in the cache only */
-    if (s.used_bytes < content_bytes) s.used_bytes = content_bytes;
-    if (s.file_bytes < s.used_bytes) s.file_bytes = s.used_bytes;
-    switch (i) {
-    case 0: *out = s.page_size; break;
-    case 1: *out = (int64_t)(s.file_bytes / s.page_size); break;
-    case 2: *out = (int64_t)((s.file_bytes - s.used_bytes) / s.page_size); break;
-    case 3: *out = -(int64_t)((s.cache_limit_bytes + s.cache_other_bytes) / 1024); break; /* KiB */
-    default: *out = 0; /* free space goes back by itself, and pages are not moved for it */
-    }
-    return true;
+    if (!which->tell || (which->flags & OF_DATABASE && !a.database)) return value_null();
+    return which->tell(&a);
 }
 
 struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
                                    const struct statement *pragma)
 {
-    const struct toggle *toggle = find_toggle(pragma->name);
-    const char *name = pragma->name;
+    const struct pragma *which = find_pragma(pragma->name);
     int place = place_of(sql, pragma);
-    int64_t figure;
+    struct value value;
 
-    if (!pragma->expr && kept_name(name)) return ask_setting(p, kept_name(name), place);
-    if (toggle && (pragma->expr || toggle->is_quiet)) return NULL;
-    if (toggle)
-        return sdb__catalog_number(p, toggle->name,
-                                   *(const bool *)((const char *)sql + toggle->at));
-    if (is_limit(name))
-        return sdb__catalog_number(p, "soft_heap_limit", (int64_t)limit_of(sql, pragma->expr));
-    if (!pragma->expr && place < DATABASES_MOST && sdb__name_compare(name, "schema_version") == 0)
-        return sdb__catalog_number(p, "schema_version", (int64_t)sql->schema->versions[place]);
-    if (place < DATABASES_MOST && sdb__name_compare(name, "max_page_count") == 0)
-        return sdb__catalog_number(p, "max_page_count",
-                                   sdb__quota_pages(&sql->databases[place], 0));
-    if (!pragma->expr && sdb__name_compare(name, "encoding") == 0)
-        return sdb__catalog_text(p, "encoding", "UTF-8");
-    if (sdb__name_compare(name, "journal_mode") == 0) /* whatever is asked for */
-        return sdb__catalog_text(p, "journal_mode", "wal");
-    if (sdb__name_compare(name, "wal_checkpoint") == 0) return tell_checkpoint(p);
-    if (!pragma->expr && place < DATABASES_MOST && sdb__name_compare(name, "synchronous") == 0)
-        return sdb__catalog_number(p, "synchronous", level_of(&sql->databases[place]));
-    if (!pragma->expr && sql->cache_size && sdb__name_compare(name, "cache_size") == 0)
-        return sdb__catalog_number(p, "cache_size", sql->cache_size);
-    if (!pragma->expr && place < DATABASES_MOST &&
-        find_figure(sql->databases[place].db, name, &figure))
-        return sdb__catalog_number(p, name, figure);
-    return sdb__catalog_pragma(p, sql->schema, pragma);
+    if (!which) return NULL;
+    if (which->flags & LISTS) return sdb__catalog_pragma(p, sql->schema, pragma);
+    if (which->set == checkpoint) return tell_checkpoint(p);
+    if (pragma->expr && !(which->flags & ANSWERS)) return NULL;
+    if (which->flags & OF_DATABASE && place == DATABASES_MOST) return NULL;
+    if (which->flags & WHEN_RUN) return ask_setting(p, which, place);
+    value = tell(sql, which, place, pragma->expr);
+    return value.type == VALUE_NULL ? NULL : sdb__catalog_value(p, which->table.columns[0], value);
+}
+
+sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
+                             struct value *out)
+{
+    *out = value_null();
+    for (const struct pragma *i = pragmas; i < pragmas + PRAGMA_COUNT; i++) {
+        if (!(i->flags & WHEN_RUN) || strlen(i->name) != name.size ||
+            memcmp(i->name, name.data, name.size) != 0)
+            continue;
+        if (i->flags & KEPT) return sdb__setting_read(run, place, name, out);
+        *out = tell(run->sql, i, place, NULL);
+    }
+    return SDB_OK;
 }
 
 /* ---- settings in FROM --------------------------------------------------------------------- */
-
-static sdb_status list_setting(struct run *run, struct rowset *rows,
-                               const struct value *const *args, unsigned count, int which);
-
-#define TOLD(number, name)                                                                         \
-    [number] = {"pragma_" name, 0, 0, (const char *const[]){name, NULL}, 2, list_setting, number,  \
-                NULL}
-static const struct row_function told[] = {
-    TOLD(0, "application_id"),
-    TOLD(1, "auto_vacuum"),
-    TOLD(2, "cache_size"),
-    TOLD(3, "cache_spill"),
-    TOLD(4, "count_changes"),
-    TOLD(5, "defer_foreign_keys"),
-    TOLD(6, "encoding"),
-    TOLD(7, "foreign_keys"),
-    TOLD(8, "freelist_count"),
-    TOLD(9, "ignore_check_constraints"),
-    TOLD(10, "journal_mode"),
-    TOLD(11, "legacy_alter_table"),
-    TOLD(12, "page_count"),
-    TOLD(13, "page_size"),
-    TOLD(14, "query_only"),
-    TOLD(15, "recursive_triggers"),
-    TOLD(16, "schema_version"),
-    TOLD(17, "soft_heap_limit"),
-    TOLD(18, "synchronous"),
-    TOLD(19, "user_version"),
-    TOLD(20, "writable_schema"),
-    TOLD(21, "max_page_count"),
-};
 
 /* What the PRAGMA would answer now, of database main, and the number of that one row. */
 static sdb_status list_setting(struct run *run, struct rowset *rows,
                                const struct value *const *args, unsigned count, int which)
 {
-    const char *name = told[which].columns[0];
-    struct value row[] = {value_null(), value_int(1)};
-    struct arena arena = {.allocator = run->allocator};
-    struct parse p = {.arena = &arena};
-    const struct select *answer;
+    const char *name = pragmas[which].name;
+    struct value row[] = {tell(run->sql, &pragmas[which], DATABASE_MAIN, NULL), value_int(1)};
 
     (void)args;
     (void)count;
-    if (kept_name(name)) {
+    if (pragmas[which].flags & KEPT)
         TRY(sdb__setting_read(run, DATABASE_MAIN, (sdb_slice){name, strlen(name)}, row));
-        return sdb__rowset_copy(rows, run, row);
-    }
-    answer = sdb__session_pragma(run->sql, &p, &(struct statement){.name = name});
-    if (p.status == SDB_OK && answer) {
-        row[0] = answer->values->items.first->expr->value;
-        p.status = sdb__rowset_copy(rows, run, row);
-    }
-    sdb__arena_done(&arena);
-    return p.status;
+    return row[0].type == VALUE_NULL ? SDB_OK : sdb__rowset_copy(rows, run, row);
 }
 
 const struct row_function *sdb__setting_function(const char *name)
 {
-    for (size_t i = 0; i < sizeof told / sizeof *told; i++)
-        if (sdb__name_compare(told[i].name, name) == 0) return &told[i];
+    for (const struct pragma *i = pragmas; i < pragmas + PRAGMA_COUNT; i++)
+        if ((i->tell || i->flags & KEPT) && sdb__name_compare(i->table.name, name) == 0)
+            return &i->table;
     return NULL;
 }

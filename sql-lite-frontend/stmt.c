@@ -386,7 +386,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     if (status == SDB_OK || s->failed) {
         status = sdb__session_may_commit(sql, s->run.txns);
         *out_again = status == SDB_OK;
-        if (status == SDB_OK) return sdb__txns_end(s->run.txns);
+        if (status == SDB_OK) return sdb__txns_end(sql, s->run.txns);
         s->failed = false;
     }
     sdb__txns_abort(s->run.txns);

@@ -20,7 +20,7 @@ static uint64_t txn_bytes(const struct sdb_sql *sql)
     return sql->cache_spill ? cache_size_bytes(sql->cache_size) : UINT64_MAX;
 }
 
-sdb_status sdb__txns_begin(const struct sdb_sql *sql, unsigned flags, sdb_txn **txns)
+sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns)
 {
     sdb_status status = SDB_OK;
 
@@ -28,8 +28,9 @@ sdb_status sdb__txns_begin(const struct sdb_sql *sql, unsigned flags, sdb_txn **
     for (int i = 0; i < DATABASES_MOST && status == SDB_OK; i++) {
         sdb_db *db = sql->databases[i].db;
 
-        if (db)
-            status = sdb_txn_begin(db, sdb__db_is_readonly(db) ? SDB_TXN_READ : flags, &txns[i]);
+        if (!db) continue;
+        database_see(&sql->databases[i]);
+        status = sdb_txn_begin(db, sdb__db_is_readonly(db) ? SDB_TXN_READ : flags, &txns[i]);
         if (!txns[i]) continue;
         sdb__txn_hold(txns[i], txn_bytes(sql));
         if (sql->databases[i].durability)
@@ -39,14 +40,20 @@ sdb_status sdb__txns_begin(const struct sdb_sql *sql, unsigned flags, sdb_txn **
     return status;
 }
 
-sdb_status sdb__txns_end(sdb_txn **txns)
+sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)
 {
-    size_t count = 0;
+    struct database *changed[DATABASES_MOST];
+    size_t count = 0, changes = 0;
     sdb_status status;
 
-    for (int i = 0; i < DATABASES_MOST; i++)
-        if (txns[i]) txns[count++] = txns[i];
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        if (!txns[i]) continue;
+        if (sdb__txn_has_changed(txns[i])) changed[changes++] = &sql->databases[i];
+        txns[count++] = txns[i];
+    }
     status = sdb__txns_commit(txns, count);
+    /* after another failure some may be committed, and one too many only has others read anew */
+    while (changes && status != SDB_CONFLICT) database_count(changed[--changes]);
     memset(txns, 0, DATABASES_MOST * sizeof *txns);
     return status;
 }

@@ -61,16 +61,22 @@ typedef struct sdb_sql_options {
      * them as they are. Default 1 MiB; 1: none is kept.
      */
     uint64_t plan_bytes;
+    /*
+     * For programs that have their writers wait for each other, as sdb does not: it is told what
+     * PRAGMA busy_timeout sets (-1: nothing), with `context`, and answers what holds. Default: 0.
+     */
+    int (*busy_timeout)(void *context, int ms);
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
-    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0}
+    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif
 
 #define SDB_SQL_DIALECT "3.40.1" /* the version of SQLite that it speaks as */
+#define SDB_SQL_SOURCE "sdb" /* what sqlite_source_id() gives: none of SQLite's */
 #define SDB_SQL_WHOLE SIZE_MAX /* as the size of a text: up to its NUL */
 
 /* options NULL: defaults. *out_sql is owned: sdb_sql_close, before sdb_close. */
@@ -110,6 +116,13 @@ SDB_API void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *c
 
 /* Does a text end where a statement does: with a semicolon that ends one, or with nothing begun? */
 SDB_API int sdb_sql_is_whole(const char *text, size_t size);
+
+/*
+ * What holds of sdb, in the words of SQLite's PRAGMA compile_options ("THREADSAFE=1"), by numbers
+ * from 0; NULL: there are no more. And whether one does; "SQLITE_" and "=…" may be left out.
+ */
+SDB_API const char *sdb_sql_trait(int64_t number);
+SDB_API int sdb_sql_has_trait(const char *name, size_t size);
 
 /* ---- limits ------------------------------------------------------------------------------- */
 

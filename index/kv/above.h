@@ -8,6 +8,7 @@
 #include <sdb/sync.h>
 
 const sdb_allocator *sdb__db_allocator(const sdb_db *db);
+const sdb_options *sdb__db_options(const sdb_db *db); /* with their defaults filled in */
 bool sdb__db_is_readonly(const sdb_db *db);
 sdb_durability sdb__db_durability(const sdb_db *db); /* of commits that choose none */
 const char *sdb__db_path(const sdb_db *db); /* as it was opened */
@@ -17,6 +18,9 @@ bool sdb__db_is_unused(const sdb_db *db);
 SDB_MUST_USE sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path);
 /* Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. */
 unsigned sdb__db_count_sql(sdb_db *db, int change);
+/* Counts a commit of theirs that has changed something; how many there were. */
+void sdb__db_count_sql_commit(sdb_db *db);
+uint64_t sdb__db_sql_commits(const sdb_db *db);
 /* A number above `after`, and above all that this has given since the database was opened. */
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
 /* Counts a statement that a connection did not have to plan, for sdb_stat. */

@@ -225,6 +225,7 @@ struct sdb_db {
 
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */
     _Atomic unsigned sql_connections; /* the SQL front end's */
+    _Atomic uint64_t sql_commits;     /* likewise: sdb__db_count_sql_commit */
     _Atomic uint64_t sql_schema;      /* likewise: sdb__db_next_schema */
     _Atomic uint64_t plan_hits;       /* of all of them */
     _Atomic unsigned numbering;       /* open transactions that have taken numbers (numbers.c) */

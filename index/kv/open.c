@@ -579,6 +579,11 @@ const sdb_allocator *sdb__db_allocator(const sdb_db *db)
     return db->allocator;
 }
 
+const sdb_options *sdb__db_options(const sdb_db *db)
+{
+    return &db->options;
+}
+
 const char *sdb__db_path(const sdb_db *db)
 {
     return db->path;
@@ -636,4 +641,14 @@ sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *pat
 unsigned sdb__db_count_sql(sdb_db *db, int change)
 {
     return atomic_fetch_add(&db->sql_connections, (unsigned)change);
+}
+
+void sdb__db_count_sql_commit(sdb_db *db)
+{
+    atomic_fetch_add_explicit(&db->sql_commits, 1, memory_order_release);
+}
+
+uint64_t sdb__db_sql_commits(const sdb_db *db)
+{
+    return atomic_load_explicit(&db->sql_commits, memory_order_acquire);
 }

@@ -25,7 +25,7 @@ const char *sqlite3_libversion(void)
 
 const char *sqlite3_sourceid(void)
 {
-    return "sdb";
+    return SDB_SQL_SOURCE;
 }
 
 int sqlite3_threadsafe(void)
@@ -52,13 +52,12 @@ int sqlite3_config(int what, ...)
 
 const char *sqlite3_compileoption_get(int number)
 {
-    return number == 0 ? "THREADSAFE=1" : NULL;
+    return sdb_sql_trait(number);
 }
 
 int sqlite3_compileoption_used(const char *name)
 {
-    if (name && sqlite3_strnicmp(name, "SQLITE_", 7) == 0) name += 7;
-    return name && sqlite3_stricmp(name, sqlite3_compileoption_get(0)) == 0;
+    return name && sdb_sql_has_trait(name, SDB_SQL_WHOLE);
 }
 
 int sqlite3_sleep(int ms)

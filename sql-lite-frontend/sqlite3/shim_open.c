@@ -314,6 +314,14 @@ static void detach(void *context, sdb_db *of)
 
 /* ---- connections -------------------------------------------------------------------------- */
 
+static int busy_timeout(void *context, int ms)
+{
+    sqlite3 *db = context;
+
+    if (ms >= 0) (void)sqlite3_busy_timeout(db, ms);
+    return db->busy_ms;
+}
+
 static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
 {
     sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
@@ -321,6 +329,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
 
     options.attach = attach;
     options.detach = detach;
+    options.busy_timeout = busy_timeout;
     options.context = db;
     status = sdb_sql_open(database->db, &options, out);
     if (status == SDB_OK) shim_watch(db, *out);

@@ -11,8 +11,6 @@
  */
 #include <ctype.h>
 #include <errno.h>
-#include <limits.h>
-#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 #include <time.h>
@@ -50,17 +48,10 @@ static bool takes_word(const char **at, const char *word)
     return true;
 }
 
-/* The number in PRAGMA busy_timeout = n; NULL: it is another statement. */
-static const char *timeout_in(const char *text)
-{
-    if (!takes_word(&text, "pragma") || !takes_word(&text, "busy_timeout")) return NULL;
-    text = skip_blank(text);
-    return *text == '=' || *text == '(' ? text + strspn(text, "=( \t\r\n'\"") : NULL;
-}
-
 enum shim_kind shim_kind_of(const char *text)
 {
-    if (timeout_in(text)) return KIND_TIMEOUT;
+    if (takes_word(&text, "pragma"))
+        return takes_word(&text, "busy_timeout") ? KIND_TIMEOUT : KIND_OTHER;
     if (takes_word(&text, "begin"))
         return takes_word(&text, "immediate") || takes_word(&text, "exclusive") ? KIND_BEGIN_NOW
                                                                                 : KIND_BEGIN;
@@ -193,12 +184,8 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
     bool writes = stmt->kind == KIND_BEGIN_NOW ||
                   (stmt->kind == KIND_OTHER && !sdb_stmt_reads_only(stmt->stmt));
 
-    *out_done = true;
-    if (stmt->kind == KIND_TIMEOUT) {
-        long ms = strtol(timeout_in(stmt->text), NULL, 10);
-
-        return sqlite3_busy_timeout(db, ms < INT_MAX ? (int)ms : INT_MAX);
-    }
+    *out_done = stmt->kind != KIND_TIMEOUT;
+    if (stmt->kind == KIND_TIMEOUT) return SQLITE_OK; /* it needs no snapshot: BEGIN still waits */
     if (stmt->kind == KIND_BEGIN && !db->pending && !sdb_sql_txn(db->sql))
         return put_off(db, "BEGIN");
     if (stmt->kind == KIND_SAVEPOINT && !sdb_sql_txn(db->sql)) return put_off(db, stmt->text);

@@ -143,13 +143,34 @@ START_TEST(writers_wait_for_each_other)
 }
 END_TEST
 
+START_TEST(pragmas_tell_what_calls_do)
+{
+    sqlite3 *other;
+
+    ck_assert_int_eq(sqlite3_busy_timeout(db, 70), SQLITE_OK);
+    ck_assert_str_eq(first(db, "PRAGMA busy_timeout"), "70");
+    ck_assert_str_eq(first(db, "PRAGMA main.busy_timeout = '80'"), "80");
+    ck_assert_str_eq(first(db, "PRAGMA busy_timeout(-1)"), "0");
+    ck_assert_str_eq(first(db, "PRAGMA compile_options"), sqlite3_compileoption_get(0));
+    ck_assert_str_eq(first(db, "SELECT sqlite_source_id()"), sqlite3_sourceid());
+    ck_assert_int_eq(sqlite3_compileoption_used("SQLITE_THREADSAFE"), 1);
+    ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_OK);
+    RUN(db, "BEGIN; PRAGMA busy_timeout = 1"); /* which has not read anything */
+    RUN(other, "CREATE TABLE t(a)");
+    RUN(db, "INSERT INTO t SELECT timeout FROM pragma_busy_timeout; COMMIT");
+    ck_assert_str_eq(first(db, "SELECT data_version || a FROM pragma_data_version, t"), "21");
+    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+}
+END_TEST
+
 START_TEST(a_copy_is_made_beside_a_writer)
 {
-    char *copy = sqlite3_mprintf("%s/copy.db", folder);
-    char *text = sqlite3_mprintf("VACUUM INTO %Q", copy);
+    char copy[64], text[80];
     sqlite3_stmt *stmt;
     sqlite3 *other;
 
+    (void)snprintf(text, sizeof text, "VACUUM INTO '%s'",
+                   sqlite3_snprintf(sizeof copy, copy, "%s/copy.db", folder));
     RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES(1); BEGIN; INSERT INTO t VALUES(2)");
     ck_assert_int_eq(sqlite3_open_v2(path, &other, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
     ck_assert_int_eq(sqlite3_exec(other, text, NULL, NULL, NULL), SQLITE_ERROR);
@@ -164,13 +185,10 @@ START_TEST(a_copy_is_made_beside_a_writer)
     ck_assert_int_eq(sqlite3_finalize(stmt), SQLITE_OK);
     FAILS(other, text, SQLITE_ERROR, "output file already exists");
     ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
-    RUN(db, "COMMIT");
     ck_assert_int_eq(sqlite3_open(copy, &other), SQLITE_OK);
     ck_assert_str_eq(first(other, "SELECT group_concat(a) FROM t"), "1");
     ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
     ck_assert_int_eq(unlink(copy), 0);
-    sqlite3_free(text);
-    sqlite3_free(copy);
 }
 END_TEST
 
@@ -656,6 +674,7 @@ int main(void)
     tcase_add_test(cases, values_go_in_and_come_out);
     tcase_add_test(cases, errors_have_the_words_that_programs_look_for);
     tcase_add_loop_test(cases, writers_wait_for_each_other, 0, 2);
+    tcase_add_test(cases, pragmas_tell_what_calls_do);
     tcase_add_test(cases, a_copy_is_made_beside_a_writer);
     tcase_add_test(cases, who_has_read_before_another_wrote_cannot_write);
     tcase_add_test(cases, a_connection_for_reading_does_not_write);

@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_pragmas.c: what programs ask of the library and its settings, and that it is true. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <sdb/function.h>
+
+#include "tests/lib/sparing.h"
+#include "tests/sql/sql_memory.h"
+
+static long version_of(sdb_sql *of)
+{
+    return strtol(sql_rows(of, "PRAGMA data_version"), NULL, 10);
+}
+
+START_TEST(data_version_changes_with_the_commits_of_others)
+{
+    static const char *const changes[] = {
+        "CREATE TABLE t(a)", "INSERT INTO t VALUES('a')", "BEGIN; UPDATE t SET a = 'b'; COMMIT",
+        "PRAGMA user_version = 3", "CREATE INDEX i ON t(a)", "DROP TABLE t"};
+    sdb_sql *other;
+    long own, seen;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    own = version_of(sql);
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++) {
+        seen = version_of(other);
+        DO(changes[i]);
+        ck_assert_int_ne(version_of(other), seen);
+        ck_assert_int_eq(version_of(sql), own);
+    }
+    DO("CREATE TABLE t(a)");
+    seen = version_of(other);
+    DO("BEGIN; INSERT INTO t VALUES(1); ROLLBACK; BEGIN; SELECT * FROM t; COMMIT;"
+       "CREATE TEMP TABLE own(a); INSERT INTO own VALUES(1)");
+    ck_assert_int_eq(version_of(other), seen);
+    sdb_sql_close(other);
+}
+END_TEST
+
+START_TEST(data_version_is_as_old_as_the_rows_that_are_seen)
+{
+    sdb_sql *other;
+    sdb_stmt *early;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    DO("CREATE TABLE t(a); ATTACH ':memory:' AS m");
+    OK(sdb_stmt_prepare(sql, "PRAGMA data_version", SDB_SQL_WHOLE, &early, NULL));
+    GIVES("BEGIN; PRAGMA data_version", "1");
+    OK(sdb_sql_exec(other, "INSERT INTO t VALUES(1)", NULL, NULL));
+    GIVES("SELECT count(*) FROM t; PRAGMA data_version; COMMIT", "0;1");
+    OK(sdb_stmt_step(early));
+    ck_assert_int_eq(sdb_stmt_int(early, 0), 2);
+    sdb_stmt_free(early);
+    GIVES("SELECT * FROM pragma_data_version; PRAGMA m.data_version; PRAGMA temp.data_version",
+          "2;1;1");
+    sdb_sql_close(other);
+}
+END_TEST
+
+START_TEST(what_cannot_be_obeyed_is_not_echoed)
+{
+    GIVES("PRAGMA mmap_size = 1000000; PRAGMA secure_delete = ON; PRAGMA busy_timeout = 50;"
+          "PRAGMA locking_mode = EXCLUSIVE; PRAGMA analysis_limit = 9; PRAGMA hard_heap_limit = 9",
+          "0;0;0;normal;0;0");
+    DO("PRAGMA temp_store = FILE; PRAGMA automatic_index = OFF; PRAGMA trusted_schema = OFF;"
+       "PRAGMA read_uncommitted = ON; PRAGMA full_column_names = ON; PRAGMA no_such");
+    GIVES("PRAGMA temp_store; PRAGMA automatic_index; PRAGMA trusted_schema;"
+          "PRAGMA read_uncommitted; PRAGMA full_column_names", "2;1;1;0;0");
+    GIVES("SELECT timeout, temp_store FROM pragma_busy_timeout, pragma_temp_store", "0|2");
+}
+END_TEST
+
+START_TEST(the_log_is_told_as_the_database_was_opened)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    close_memory();
+    options.page_size = 4096;
+    options.checkpoint_bytes = (_i ? 64 : 1) * MIB;
+    options.log_limit_bytes = 8 * MIB;
+    options.scan_threads = 3;
+    OK(sdb_open(":memory:", &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    GIVES("PRAGMA wal_autocheckpoint = 5", _i ? "1024" : "256");
+    GIVES("PRAGMA journal_size_limit = 5; PRAGMA threads = 5", "8388608;2");
+}
+END_TEST
+
+/* Runs the statement that each row of a query is. */
+static int run_row(void *context, sdb_stmt *row)
+{
+    char text[200];
+    sdb_slice given = sdb_stmt_text(row, 0);
+    sdb_stmt *stmt;
+
+    (void)snprintf(text, sizeof text, "%.*s", (int)given.size, (const char *)given.data);
+    OK(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
+    ck_assert_msg(sdb_stmt_columns(stmt) > 0, "%s gives nothing", text);
+    ck_assert_int_ge(sdb_stmt_step(stmt), SDB_OK);
+    sdb_stmt_free(stmt);
+    ++*(int *)context;
+    return 0;
+}
+
+START_TEST(what_is_listed_is_there)
+{
+    int count = 0;
+
+    OK(sdb_sql_exec(sql, "SELECT 'PRAGMA ' || name FROM pragma_pragma_list "
+                    "WHERE name <> 'case_sensitive_like';"
+                    "SELECT 'SELECT * FROM ' || name || '(1) LIMIT 1' FROM pragma_module_list;"
+                    "SELECT 'SELECT 1 COLLATE ' || name FROM pragma_collation_list",
+                    run_row, &count));
+    ck_assert_int_gt(count, 60);
+    GIVES("SELECT * FROM pragma_function_list WHERE name IN ('max', 'random', 'rank', 'round', "
+          "'setting', 'raise') ORDER BY name, narg",
+          "max|1|s|utf8|-1|2048;max|1|w|utf8|1|0;random|1|s|utf8|0|0;rank|1|w|utf8|0|0;"
+          "round|1|s|utf8|1|2048;round|1|s|utf8|2|2048");
+}
+END_TEST
+
+static sdb_status nothing(sdb_call *call)
+{
+    (void)call;
+    return SDB_OK;
+}
+
+START_TEST(what_a_program_defines_is_listed_while_it_is_there)
+{
+    const sdb_function own[] = {
+        {sizeof *own, "each", SDB_ARGS_ANY, SDB_FUNCTION_PURE, .each = nothing},
+        {sizeof *own, "many", 2, .step = nothing, .finish = nothing},
+        {sizeof *own, "collate odd", 1, .each = nothing},
+        {sizeof *own, "lines", 1, .rows = nothing, .columns = "a"}};
+    const char *lists = "SELECT name, type, narg FROM pragma_function_list WHERE NOT builtin "
+                        "ORDER BY 1; PRAGMA collation_list; PRAGMA module_list";
+
+    for (int i = 0; i < 4; i++) OK(sdb_sql_define(sql, &own[i]));
+    GIVES(lists, "each|s|-1;many|a|2;0|odd;1|DECIMAL;2|RTRIM;3|NOCASE;4|BINARY;"
+          "generate_series;json_each;json_tree;lines");
+    for (int i = 0; i < 4; i++)
+        OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof *own, own[i].name, own[i].args}));
+    GIVES(lists, "0|DECIMAL;1|RTRIM;2|NOCASE;3|BINARY;generate_series;json_each;json_tree");
+}
+END_TEST
+
+START_TEST(compile_options_have_the_limits_that_hold)
+{
+    static const char *const names[] = {
+        "LENGTH", "SQL_LENGTH", "COLUMN", "EXPR_DEPTH", "COMPOUND_SELECT", "FUNCTION_ARG",
+        "ATTACHED", "LIKE_PATTERN_LENGTH", "VARIABLE_NUMBER", "TRIGGER_DEPTH"}; /* by sdb_limit */
+    char text[100];
+
+    for (unsigned i = 0; i < sizeof names / sizeof *names; i++) {
+        (void)snprintf(text, sizeof text, "SELECT sqlite_compileoption_used('MAX_%s=%" PRIu64 "')",
+                       names[i], sdb_sql_limit(sql, (sdb_limit)i));
+        GIVES(text, "1");
+    }
+    GIVES("SELECT sqlite_compileoption_used(column1) FROM (VALUES('sqlite_threadsafe'), "
+          "('THREAD'), ('THREADSAFE=0'), ('ENABLE_FTS5'), (''), (NULL))", "1;0;0;0;0;NULL");
+    GIVES("SELECT sqlite_compileoption_get(value) FROM generate_series(-1, 99) "
+          "EXCEPT SELECT compile_options FROM pragma_compile_options", "NULL");
+    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_MATH_FUNCTIONS|sdb");
+}
+END_TEST
+
+START_TEST(without_memory_they_fail)
+{
+    struct sparing sparing = {0};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    close_memory();
+    options.flags = SDB_OPEN_NO_THREADS;
+    options.allocator = &allocator;
+    OK(sdb_open(":memory:", &options, &db));
+    OK(sdb_sql_open(db, NULL, &sql));
+    for (int refused = 1; sparing.refusals <= 0; refused++) {
+        sdb_status status;
+
+        sparing.refusals = refused;
+        status = sdb_sql_exec(sql, "PRAGMA function_list; PRAGMA data_version; PRAGMA temp_store;"
+                              "SELECT * FROM pragma_pragma_list, pragma_locking_mode;"
+                              "SELECT sqlite_compileoption_used(1.5)", NULL, NULL);
+        ck_assert(status == SDB_OK || (status == SDB_NOMEM && sparing.refusals <= 0));
+    }
+    sparing.refusals = 0;
+    close_memory();
+    ck_assert_int_eq(sparing.out, 0);
+    open_memory();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("pragmas");
+    TCase *cases = tcase_create("pragmas");
+
+    tcase_set_timeout(cases, 60);
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_add_test(cases, data_version_changes_with_the_commits_of_others);
+    tcase_add_test(cases, data_version_is_as_old_as_the_rows_that_are_seen);
+    tcase_add_test(cases, what_cannot_be_obeyed_is_not_echoed);
+    tcase_add_loop_test(cases, the_log_is_told_as_the_database_was_opened, 0, 2);
+    tcase_add_test(cases, what_is_listed_is_there);
+    tcase_add_test(cases, what_a_program_defines_is_listed_while_it_is_there);
+    tcase_add_test(cases, compile_options_have_the_limits_that_hold);
+    tcase_add_test(cases, without_memory_they_fail);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
