@@ -96,7 +96,8 @@ bool sdb__ask_plain(const struct resolver *r, sdb_action action, const char *det
 
 void sdb__ask_call_source(const struct resolver *r, const struct source *source)
 {
-    if (sdb__catalog_function(source->name)) /* pragma_table_info(t) */
+    /* pragma_table_info(t) */
+    if (sdb__catalog_function(source->name) || sdb__catalog_is_check(source->name))
         (void)ask(r, SDB_PRAGMA, source->name + strlen("pragma_"), NULL, source->schema,
                   source->at);
 }

@@ -77,15 +77,17 @@ int sdb__catalog_of(int database, const char *name)
     return DATABASE_ANY;
 }
 
+/* The last is the number of a row. */
+static const char *const schema_columns[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
+
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
                                    const char *name)
 {
-    static const char *const names[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
     struct listing list;
 
     database = sdb__catalog_of(database, name);
     if (database == DATABASE_ANY || database == DATABASES_MOST) return NULL;
-    list = begin(p, names, 6);
+    list = begin(p, schema_columns, 6);
     for (const struct table *t = schema->tables; t; t = t->next) {
         bool own = t->database == database;
 
@@ -141,6 +143,40 @@ static int64_t place_in_key(const struct table *table, unsigned column)
     return table->columns[column].is_key;
 }
 
+/* The types of STRICT tables are told in capitals, all others as they were written. */
+static struct value type_of(const char *type)
+{
+    static const char *const known[] = {"ANY", "BLOB", "INT", "INTEGER", "REAL", "TEXT"};
+
+    for (size_t i = 0; type && i < sizeof known / sizeof *known; i++)
+        if (sdb__name_compare(type, known[i]) == 0) return text(known[i]);
+    return text(type ? type : "");
+}
+
+/* Without the brackets of DEFAULT (…): programs put their own around it. */
+static struct value standard_of(struct parse *p, const struct column *c)
+{
+    const char *at = c->standard_text, *end, *copy;
+
+    if (!at || *at != '(') return text(at);
+    end = at + strlen(at) - 1;
+    at += 1 + strspn(at + 1, " \t\r\n");
+    while (end > at && strchr(" \t\r\n", end[-1])) end--;
+    copy = sdb__string_keep(p->arena, at, (size_t)(end - at));
+    if (!copy) p->status = SDB_NOMEM;
+    return text(copy);
+}
+
+/* Those of sqlite_schema, which is no table. */
+static void list_own_columns(struct listing *list)
+{
+    for (unsigned i = 0; *schema_columns[i]; i++)
+        add(list, (const struct value[]){
+                      value_int(i), text(schema_columns[i]),
+                      text(strcmp(schema_columns[i], "rootpage") == 0 ? "INT" : "TEXT"),
+                      value_int(0), text(NULL), value_int(0), value_int(0)});
+}
+
 /* `all`: those that are computed, too, and which those are. */
 static void list_columns(struct listing *list, const struct schema *schema,
                          const struct table *table, bool all)
@@ -152,8 +188,7 @@ static void list_columns(struct listing *list, const struct schema *schema,
         facts = sdb__catalog_view(list->p, schema, table, &count);
         for (unsigned i = 0; i < count; i++)
             add(list, (const struct value[]){
-                          value_int(i), text(facts[i].name),
-                          text(facts[i].type ? facts[i].type : ""), value_int(0),
+                          value_int(i), text(facts[i].name), type_of(facts[i].type), value_int(0),
                           text(NULL), value_int(0), value_int(0)});
         return;
     }
@@ -161,8 +196,8 @@ static void list_columns(struct listing *list, const struct schema *schema,
         const struct column *c = &table->columns[i];
 
         if (c->generated && !all) continue;
-        add(list, (const struct value[]){value_int(i), text(c->name), text(c->type),
-                                         value_int(c->not_null), text(c->standard_text),
+        add(list, (const struct value[]){value_int(count++), text(c->name), type_of(c->type),
+                                         value_int(c->not_null), standard_of(list->p, c),
                                          value_int(place_in_key(table, i)),
                                          value_int(!c->generated ? 0 : c->stored ? 3 : 2)});
     }
@@ -285,17 +320,19 @@ static void list_databases(struct listing *list, const struct schema *schema)
     }
 }
 
-/* The last that was written has number 0. */
+/* The last that was written has number 0, and comes first. */
 static void list_references(struct listing *list, const struct table *table)
 {
     static const char *const actions[] = {"NO ACTION", "RESTRICT", "CASCADE", "SET NULL",
                                           "SET DEFAULT"};
-    unsigned number = table ? sdb__references_count(table) : 0;
+    unsigned count = table ? sdb__references_count(table) : 0;
 
-    for (const struct reference *r = table ? table->references : NULL; r; r = r->next) {
-        const struct item *target = r->target.first;
+    for (unsigned number = 0; number < count; number++) {
+        const struct reference *r = table->references;
+        const struct item *target;
 
-        number--;
+        for (unsigned i = number + 1; i < count; i++) r = r->next;
+        target = r->target.first;
         for (unsigned i = 0; i < r->count; i++) {
             add(list, (const struct value[]){
                           value_int(number), value_int(i), text(r->parent),
@@ -409,10 +446,21 @@ struct select *sdb__catalog_text(struct parse *p, const char *name, const char *
     return sdb__catalog_value(p, name, value_text(text, strlen(text)));
 }
 
-static struct select *check(struct parse *p, const char *table, bool whole)
+/* The query that one of the pragmas …_check stands for; `table` "": of all. */
+static struct select *check(struct parse *p, const struct schema *schema, const char *pragma,
+                            const char *table)
 {
     struct sql_text t = {.allocator = p->arena->allocator};
+    bool whole = sdb__name_compare(pragma, "integrity_check") == 0;
 
+    if (sdb__name_compare(pragma, "foreign_key_check") == 0) {
+        /* no rows would say that a table is sound whose name is misspelt */
+        if (!*table || sdb__schema_table(schema, DATABASE_ANY, table) ||
+            sdb__catalog_of(DATABASE_ANY, table) != DATABASE_ANY)
+            return sdb__references_check(p, schema, table);
+        sdb__parse_fail(p, SDB_INVALID, 0, "there is no table \"%s\"", table);
+        return NULL;
+    }
     sdb__text_add(&t, "SELECT integrity_check(");
     sdb__text_quote(&t, table, '\'');
     sdb__text_add(&t, whole ? ", 1) AS integrity_check" : ", 0) AS quick_check");
@@ -512,6 +560,9 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
         key = listed_key(p, table);
         index = &key;
     }
+    if ((kind == LIST_TABLE || kind == LIST_TABLE_WHOLE) && database != DATABASES_MOST &&
+        sdb__catalog_of(database, name) != DATABASE_ANY)
+        list_own_columns(&list);
     switch (kind) {
     case LIST_TABLE: list_columns(&list, schema, table, false); break;
     case LIST_TABLE_WHOLE: list_columns(&list, schema, table, true); break;
@@ -574,11 +625,25 @@ struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
         if (sdb__name_compare(lists[i].name + strlen("pragma_"), pragma->name) == 0)
             return make_list(p, schema, i, sdb__schema_database(schema, pragma->schema),
                              argument(pragma));
-    if (sdb__name_compare(pragma->name, "integrity_check") == 0)
-        return check(p, argument(pragma), true);
-    if (sdb__name_compare(pragma->name, "quick_check") == 0)
-        return check(p, argument(pragma), false);
-    if (sdb__name_compare(pragma->name, "foreign_key_check") == 0)
-        return sdb__references_check(p, schema, argument(pragma));
+    return check(p, schema, pragma->name, argument(pragma));
+}
+
+bool sdb__catalog_is_check(const char *name)
+{
+    return sdb__name_compare(name, "pragma_foreign_key_check") == 0 ||
+           sdb__name_compare(name, "pragma_integrity_check") == 0 ||
+           sdb__name_compare(name, "pragma_quick_check") == 0;
+}
+
+struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
+                                  const struct source *source)
+{
+    struct expr *x = source->args.first ? source->args.first->expr : NULL;
+
+    if (source->args.count <= 1 && (!x || sdb__expr_is_literal(x)))
+        return check(p, schema, source->name + strlen("pragma_"),
+                     argument(&(struct statement){.expr = x}));
+    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() takes nothing, or the name of a table, which "
+                    "has to be written out", source->name);
     return NULL;
 }

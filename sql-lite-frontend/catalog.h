@@ -21,6 +21,13 @@ struct select *sdb__catalog_text(struct parse *p, const char *name, const char *
 /* VALUES with what a PRAGMA answers; NULL: nothing. */
 struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
                                    const struct statement *pragma);
+/*
+ * Is it pragma_foreign_key_check or another of the checks? In FROM they are queries, so that they
+ * read in the statement's transaction. NULL: p has failed.
+ */
+bool sdb__catalog_is_check(const char *name);
+struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
+                                  const struct source *source);
 
 struct row_function;
 /* pragma_table_info(table) and the like, in FROM; NULL: there is none of that name. */

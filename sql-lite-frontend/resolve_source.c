@@ -107,12 +107,32 @@ int sdb__resolve_place(const struct resolver *r, const struct source *source)
     return source->schema ? sdb__schema_database(r->schema, source->schema) : r->only - 1;
 }
 
+/* FROM pragma_foreign_key_check: as for the PRAGMA, nobody is asked for what that reads. */
+static void resolve_check(struct resolver *r, struct source *source)
+{
+    struct resolver aside = resolver_aside(r);
+
+    sdb__ask_call_source(r, source);
+    if (r->p->status == SDB_OK) source->select = sdb__catalog_check(r->p, r->schema, source);
+    if (r->p->status != SDB_OK) return;
+    source->is_call = false;
+    source->args = (struct items){0};
+    sdb__resolve_select(&aside, source->select, NULL, NULL);
+    r->next_source = aside.next_source;
+    if (r->p->status == SDB_OK)
+        take_facts(r, source, source->select->columns, source->select->column_count);
+}
+
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)
 {
     struct table *table = NULL;
     int place;
 
     source->number = r->next_source++;
+    if (source->is_call && sdb__catalog_is_check(source->name)) {
+        resolve_check(r, source);
+        return;
+    }
     if (source->is_call) {
         sdb__ask_call_source(r, source);
         sdb__resolve_call_source(r, source);
@@ -134,6 +154,10 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         table = source->select ? NULL : sdb__schema_table(r->schema, place, source->name);
         if (table && table == r->unseen)
             table = sdb__schema_table(&(struct schema){.tables = table->next}, place, source->name);
+        if (!table && !source->select && sdb__catalog_is_check(source->name)) {
+            resolve_check(r, source);
+            return;
+        }
         if (!table && !source->select && sdb__catalog_function(source->name)) {
             source->is_call = true; /* FROM pragma_table_list */
             sdb__ask_call_source(r, source);

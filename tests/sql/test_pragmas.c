@@ -2,6 +2,7 @@
 /* test_pragmas.c: what programs ask of the library and its settings, and that it is true. */
 #include <inttypes.h>
 #include <stdio.h>
+#include <sdb/access.h>
 #include <sdb/function.h>
 
 #include "tests/lib/sparing.h"
@@ -164,6 +165,45 @@ START_TEST(compile_options_have_the_limits_that_hold)
 }
 END_TEST
 
+START_TEST(tables_are_described_as_sqlite_does)
+{
+    DO("CREATE TABLE t(a integer REFERENCES p, g AS (a), b Text DEFAULT ( 1 + 2 ) REFERENCES q,"
+       "c int(3) DEFAULT '(x)'); CREATE VIEW v AS SELECT a FROM t");
+    GIVES("SELECT cid, name, type, dflt_value FROM pragma_table_info('t')",
+          "0|a|INTEGER|NULL;1|b|TEXT|1 + 2;2|c|int(3)|'(x)'");
+    GIVES("SELECT cid FROM pragma_table_xinfo('t') WHERE name = 'b'; PRAGMA table_info(v)",
+          "2;0|a|INTEGER|0|NULL|0");
+    GIVES("SELECT id, \"table\" FROM pragma_foreign_key_list('t')", "0|q;1|p");
+    GIVES("SELECT name, type FROM pragma_table_info('sqlite_master')",
+          "type|TEXT;name|TEXT;tbl_name|TEXT;rootpage|INT;sql|TEXT");
+}
+END_TEST
+
+static sdb_verdict no_pragmas(void *context, const sdb_access *access)
+{
+    (void)context;
+    return access->action == SDB_PRAGMA ? SDB_DENY : SDB_ALLOW;
+}
+
+START_TEST(checks_are_tables_too)
+{
+    DO("CREATE TABLE p(a PRIMARY KEY); CREATE TABLE c(a REFERENCES p); INSERT INTO c VALUES(5);"
+       "CREATE VIEW v AS SELECT parent FROM pragma_foreign_key_check('c')");
+    GIVES("SELECT * FROM pragma_foreign_key_check; SELECT * FROM pragma_foreign_key_check('p')",
+          "c|1|p|0");
+    GIVES("SELECT c.a FROM c JOIN pragma_foreign_key_check() k ON k.rowid = c.rowid", "5");
+    GIVES("ALTER TABLE p RENAME TO q; SELECT * FROM v, v w", "q|q");
+    GIVES("SELECT integrity_check, quick_check FROM pragma_integrity_check, "
+          "pragma_quick_check('c')", "ok|ok");
+    GIVES("DELETE FROM c WHERE rowid IN (SELECT rowid FROM pragma_foreign_key_check) RETURNING a;"
+          "SELECT * FROM v", "5");
+    BALKS("PRAGMA foreign_key_check(typo)", "there is no table \"typo\"");
+    BALKS("SELECT * FROM c, pragma_foreign_key_check(c.a)", "written out");
+    sdb_sql_on_access(sql, no_pragmas, NULL);
+    BALKS("SELECT * FROM pragma_foreign_key_check", "SDB_DENIED");
+}
+END_TEST
+
 START_TEST(without_memory_they_fail)
 {
     struct sparing sparing = {0};
@@ -175,12 +215,15 @@ START_TEST(without_memory_they_fail)
     options.allocator = &allocator;
     OK(sdb_open(":memory:", &options, &db));
     OK(sdb_sql_open(db, NULL, &sql));
+    DO("CREATE TABLE t(a DEFAULT (1) REFERENCES p)");
+    sparing.refusals = 0;
     for (int refused = 1; sparing.refusals <= 0; refused++) {
         sdb_status status;
 
         sparing.refusals = refused;
         status = sdb_sql_exec(sql, "PRAGMA function_list; PRAGMA data_version; PRAGMA temp_store;"
                               "SELECT * FROM pragma_pragma_list, pragma_locking_mode;"
+                              "PRAGMA table_info(t); SELECT * FROM pragma_foreign_key_check;"
                               "SELECT sqlite_compileoption_used(1.5)", NULL, NULL);
         ck_assert(status == SDB_OK || (status == SDB_NOMEM && sparing.refusals <= 0));
     }
@@ -205,6 +248,8 @@ int main(void)
     tcase_add_test(cases, what_is_listed_is_there);
     tcase_add_test(cases, what_a_program_defines_is_listed_while_it_is_there);
     tcase_add_test(cases, compile_options_have_the_limits_that_hold);
+    tcase_add_test(cases, tables_are_described_as_sqlite_does);
+    tcase_add_test(cases, checks_are_tables_too);
     tcase_add_test(cases, without_memory_they_fail);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -118,8 +118,8 @@ START_TEST(what_came_before_is_found_when_asked)
     GIVES("PRAGMA foreign_key_check", "song|2|artist|1;song|1|artist|0");
     GIVES("PRAGMA foreign_key_check(artist)", "");
     GIVES("PRAGMA foreign_key_list(song)",
-          "1|0|artist|artist|NULL|NO ACTION|NO ACTION|NONE;"
-          "0|0|artist|a2|name|NO ACTION|NO ACTION|NONE");
+          "0|0|artist|a2|name|NO ACTION|NO ACTION|NONE;"
+          "1|0|artist|artist|NULL|NO ACTION|NO ACTION|NONE");
 }
 END_TEST
 
