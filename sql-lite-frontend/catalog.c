@@ -3,9 +3,11 @@
 #include "sql-lite-frontend/catalog.h"
 
 #include <string.h>
+#include <strings.h>
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/own.h"
 #include "sql-lite-frontend/references.h"
 #include "sql-lite-frontend/rowsource.h"
 #include "sql-lite-frontend/session.h"
@@ -75,15 +77,17 @@ int sdb__catalog_of(int database, const char *name)
     return DATABASE_ANY;
 }
 
+/* The last is the number of a row. */
+static const char *const schema_columns[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
+
 struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema, int database,
                                    const char *name)
 {
-    static const char *const names[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
     struct listing list;
 
     database = sdb__catalog_of(database, name);
     if (database == DATABASE_ANY || database == DATABASES_MOST) return NULL;
-    list = begin(p, names, 6);
+    list = begin(p, schema_columns, 6);
     for (const struct table *t = schema->tables; t; t = t->next) {
         bool own = t->database == database;
 
@@ -139,6 +143,40 @@ static int64_t place_in_key(const struct table *table, unsigned column)
     return table->columns[column].is_key;
 }
 
+/* The types of STRICT tables are told in capitals, all others as they were written. */
+static struct value type_of(const char *type)
+{
+    static const char *const known[] = {"ANY", "BLOB", "INT", "INTEGER", "REAL", "TEXT"};
+
+    for (size_t i = 0; type && i < sizeof known / sizeof *known; i++)
+        if (sdb__name_compare(type, known[i]) == 0) return text(known[i]);
+    return text(type ? type : "");
+}
+
+/* Without the brackets of DEFAULT (…): programs put their own around it. */
+static struct value standard_of(struct parse *p, const struct column *c)
+{
+    const char *at = c->standard_text, *end, *copy;
+
+    if (!at || *at != '(') return text(at);
+    end = at + strlen(at) - 1;
+    at += 1 + strspn(at + 1, " \t\r\n");
+    while (end > at && strchr(" \t\r\n", end[-1])) end--;
+    copy = sdb__string_keep(p->arena, at, (size_t)(end - at));
+    if (!copy) p->status = SDB_NOMEM;
+    return text(copy);
+}
+
+/* Those of sqlite_schema, which is no table. */
+static void list_own_columns(struct listing *list)
+{
+    for (unsigned i = 0; *schema_columns[i]; i++)
+        add(list, (const struct value[]){
+                      value_int(i), text(schema_columns[i]),
+                      text(strcmp(schema_columns[i], "rootpage") == 0 ? "INT" : "TEXT"),
+                      value_int(0), text(NULL), value_int(0), value_int(0)});
+}
+
 /* `all`: those that are computed, too, and which those are. */
 static void list_columns(struct listing *list, const struct schema *schema,
                          const struct table *table, bool all)
@@ -150,8 +188,7 @@ static void list_columns(struct listing *list, const struct schema *schema,
         facts = sdb__catalog_view(list->p, schema, table, &count);
         for (unsigned i = 0; i < count; i++)
             add(list, (const struct value[]){
-                          value_int(i), text(facts[i].name),
-                          text(facts[i].type ? facts[i].type : ""), value_int(0),
+                          value_int(i), text(facts[i].name), type_of(facts[i].type), value_int(0),
                           text(NULL), value_int(0), value_int(0)});
         return;
     }
@@ -159,8 +196,8 @@ static void list_columns(struct listing *list, const struct schema *schema,
         const struct column *c = &table->columns[i];
 
         if (c->generated && !all) continue;
-        add(list, (const struct value[]){value_int(i), text(c->name), text(c->type),
-                                         value_int(c->not_null), text(c->standard_text),
+        add(list, (const struct value[]){value_int(count++), text(c->name), type_of(c->type),
+                                         value_int(c->not_null), standard_of(list->p, c),
                                          value_int(place_in_key(table, i)),
                                          value_int(!c->generated ? 0 : c->stored ? 3 : 2)});
     }
@@ -283,17 +320,19 @@ static void list_databases(struct listing *list, const struct schema *schema)
     }
 }
 
-/* The last that was written has number 0. */
+/* The last that was written has number 0, and comes first. */
 static void list_references(struct listing *list, const struct table *table)
 {
     static const char *const actions[] = {"NO ACTION", "RESTRICT", "CASCADE", "SET NULL",
                                           "SET DEFAULT"};
-    unsigned number = table ? sdb__references_count(table) : 0;
+    unsigned count = table ? sdb__references_count(table) : 0;
 
-    for (const struct reference *r = table ? table->references : NULL; r; r = r->next) {
-        const struct item *target = r->target.first;
+    for (unsigned number = 0; number < count; number++) {
+        const struct reference *r = table->references;
+        const struct item *target;
 
-        number--;
+        for (unsigned i = number + 1; i < count; i++) r = r->next;
+        target = r->target.first;
         for (unsigned i = 0; i < r->count; i++) {
             add(list, (const struct value[]){
                           value_int(number), value_int(i), text(r->parent),
@@ -304,6 +343,71 @@ static void list_references(struct listing *list, const struct table *table)
         }
     }
 }
+
+/* ---- what the library and the connection have --------------------------------------------- */
+
+/* The name of the collation that a function of the program's stands for; NULL: it is none. */
+static const char *collation_of(const struct own_function *f)
+{
+    const size_t size = strlen("collate ");
+
+    return strncasecmp(f->own.name, "collate ", size) == 0 ? f->own.name + size : NULL;
+}
+
+/* A row for each number of arguments, or one with -1 for any. */
+static void add_function(struct listing *list, const struct function *f, bool is_built_in)
+{
+    enum { DETERMINISTIC = 0x800 }; /* SQLite's flag */
+    const char *type = f->scalar ? "s" : f->window || function_value(f) ? "w" : "a";
+    bool any = f->most == ARGS_MOST && f->least < f->most;
+
+    for (int count = any ? -1 : f->least; count <= (any ? -1 : f->most); count++)
+        add(list, (const struct value[]){
+                      text(f->name), value_int(is_built_in), text(type), text("utf8"),
+                      value_int(count),
+                      value_int(f->scalar && f->purity != IMPURE ? DETERMINISTIC : 0)});
+}
+
+/* Not those that only stand for a PRAGMA, or for RAISE. */
+static void list_functions(struct listing *list, const struct schema *schema)
+{
+    for (const struct function *const *some = sdb__functions_all; *some; some++)
+        for (const struct function *f = *some; f->name && *some != sdb__functions_verify; f++)
+            if (strcmp(f->name, "raise") != 0) add_function(list, f, true);
+    for (const struct own_function *f = schema->functions; f; f = f->next)
+        if (!f->removed && !f->own.rows && !collation_of(f))
+            add_function(list, &f->function, false);
+}
+
+static void list_collations(struct listing *list, const struct schema *schema)
+{
+    int64_t at = 0;
+
+    for (const struct own_function *f = schema->functions; f; f = f->next)
+        if (!f->removed && collation_of(f))
+            add(list, (const struct value[]){value_int(at++), text(collation_of(f))});
+    for (int i = COLLATION_FIRST_OWN; i-- > 0;)
+        add(list, (const struct value[]){value_int(at++),
+                                         text(sdb__collation_name((enum ordered_text)i))});
+}
+
+/* Functions that stand in FROM are modules in SQLite. */
+static void list_modules(struct listing *list, const struct schema *schema)
+{
+    static const char *const built_in[] = {"generate_series", "json_each", "json_tree"};
+
+    for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
+        add(list, (const struct value[]){text(built_in[i])});
+    for (const struct own_function *f = schema->functions; f; f = f->next)
+        if (!f->removed && f->own.rows) add(list, (const struct value[]){text(f->own.name)});
+}
+
+static void list_names(struct listing *list, const char *(*name)(int64_t number))
+{
+    for (int64_t i = 0; name(i); i++) add(list, (const struct value[]){text(name(i))});
+}
+
+/* ---- answers ------------------------------------------------------------------------------ */
 
 static const char *argument(const struct statement *pragma)
 {
@@ -326,7 +430,7 @@ struct select *sdb__catalog_plan(struct parse *p, const struct plan_line *lines,
     return end(&list);
 }
 
-static struct select *one_value(struct parse *p, const char *name, struct value value)
+struct select *sdb__catalog_value(struct parse *p, const char *name, struct value value)
 {
     const char **names = sdb__parse_alloc(p, sizeof *names);
     struct listing list;
@@ -337,29 +441,36 @@ static struct select *one_value(struct parse *p, const char *name, struct value 
     return end(&list);
 }
 
-struct select *sdb__catalog_number(struct parse *p, const char *name, int64_t number)
-{
-    return one_value(p, name, value_int(number));
-}
-
 struct select *sdb__catalog_text(struct parse *p, const char *name, const char *text)
 {
-    return one_value(p, name, value_text(text, strlen(text)));
+    return sdb__catalog_value(p, name, value_text(text, strlen(text)));
 }
 
-static struct select *check(struct parse *p, const char *table, bool whole)
+/* The query that one of the pragmas …_check stands for; `table` "": of all. */
+static struct select *check(struct parse *p, const struct schema *schema, const char *pragma,
+                            const char *table)
 {
     struct sql_text t = {.allocator = p->arena->allocator};
+    bool whole = sdb__name_compare(pragma, "integrity_check") == 0;
 
+    if (sdb__name_compare(pragma, "foreign_key_check") == 0) {
+        /* no rows would say that a table is sound whose name is misspelt */
+        if (!*table || sdb__schema_table(schema, DATABASE_ANY, table) ||
+            sdb__catalog_of(DATABASE_ANY, table) != DATABASE_ANY)
+            return sdb__references_check(p, schema, table);
+        sdb__parse_fail(p, SDB_INVALID, 0, "there is no table \"%s\"", table);
+        return NULL;
+    }
     sdb__text_add(&t, "SELECT integrity_check(");
     sdb__text_quote(&t, table, '\'');
     sdb__text_add(&t, whole ? ", 1) AS integrity_check" : ", 0) AS quick_check");
     return sdb__text_select(p, &t);
 }
 
-/* Those that list what the schema has; each is a function in FROM, too. */
+/* Those that list what there is; each is a function in FROM, too. */
 enum list_kind { LIST_TABLE, LIST_TABLE_WHOLE, LIST_INDEXES, LIST_INDEX, LIST_INDEX_WHOLE,
-                 LIST_REFERENCES, LIST_TABLES, LIST_DATABASES, LIST_KINDS };
+                 LIST_REFERENCES, LIST_TABLES, LIST_DATABASES, LIST_FUNCTIONS, LIST_COLLATIONS,
+                 LIST_MODULES, LIST_PRAGMAS, LIST_TRAITS, LIST_KINDS };
 
 static const char *const columns[] = {"cid", "name", "type", "notnull", "dflt_value", "pk",
                                       "hidden"};
@@ -368,8 +479,11 @@ static const char *const parts[] = {"seqno", "cid", "name", "desc", "coll", "key
 static const char *const references[] = {"id", "seq", "table", "from", "to", "on_update",
                                          "on_delete", "match"};
 static const char *const tables[] = {"schema", "name", "type", "ncol", "wr", "strict"};
-
 static const char *const databases[] = {"seq", "name", "file"};
+static const char *const functions[] = {"name", "builtin", "type", "enc", "narg", "flags"};
+static const char *const collations[] = {"seq", "name"};
+static const char *const named[] = {"name"};
+static const char *const traits[] = {"compile_options"};
 
 static sdb_status list_rows(struct run *run, struct rowset *rows, const struct value *const *args,
                             unsigned count, int kind);
@@ -386,6 +500,13 @@ static const struct row_function lists[LIST_KINDS] = {
     [LIST_TABLES] = {"pragma_table_list", 0, 2, tables, 6, list_rows, LIST_TABLES, NULL},
     [LIST_DATABASES] = {"pragma_database_list", 0, 0, databases, 3, list_rows,
                         LIST_DATABASES, NULL},
+    [LIST_FUNCTIONS] = {"pragma_function_list", 0, 0, functions, 6, list_rows,
+                        LIST_FUNCTIONS, NULL},
+    [LIST_COLLATIONS] = {"pragma_collation_list", 0, 0, collations, 2, list_rows,
+                         LIST_COLLATIONS, NULL},
+    [LIST_MODULES] = {"pragma_module_list", 0, 0, named, 1, list_rows, LIST_MODULES, NULL},
+    [LIST_PRAGMAS] = {"pragma_pragma_list", 0, 0, named, 1, list_rows, LIST_PRAGMAS, NULL},
+    [LIST_TRAITS] = {"pragma_compile_options", 0, 0, traits, 1, list_rows, LIST_TRAITS, NULL},
 };
 
 const struct row_function *sdb__catalog_function(const char *name)
@@ -439,6 +560,9 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
         key = listed_key(p, table);
         index = &key;
     }
+    if ((kind == LIST_TABLE || kind == LIST_TABLE_WHOLE) && database != DATABASES_MOST &&
+        sdb__catalog_of(database, name) != DATABASE_ANY)
+        list_own_columns(&list);
     switch (kind) {
     case LIST_TABLE: list_columns(&list, schema, table, false); break;
     case LIST_TABLE_WHOLE: list_columns(&list, schema, table, true); break;
@@ -447,6 +571,11 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
     case LIST_INDEX_WHOLE: list_parts_whole(&list, index); break;
     case LIST_REFERENCES: list_references(&list, table); break;
     case LIST_DATABASES: list_databases(&list, schema); break;
+    case LIST_FUNCTIONS: list_functions(&list, schema); break;
+    case LIST_COLLATIONS: list_collations(&list, schema); break;
+    case LIST_MODULES: list_modules(&list, schema); break;
+    case LIST_PRAGMAS: list_names(&list, sdb__pragma_name); break;
+    case LIST_TRAITS: list_names(&list, sdb_sql_trait); break;
     default: list_tables(&list, schema, database, name);
     }
     return end(&list);
@@ -496,11 +625,25 @@ struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
         if (sdb__name_compare(lists[i].name + strlen("pragma_"), pragma->name) == 0)
             return make_list(p, schema, i, sdb__schema_database(schema, pragma->schema),
                              argument(pragma));
-    if (sdb__name_compare(pragma->name, "integrity_check") == 0)
-        return check(p, argument(pragma), true);
-    if (sdb__name_compare(pragma->name, "quick_check") == 0)
-        return check(p, argument(pragma), false);
-    if (sdb__name_compare(pragma->name, "foreign_key_check") == 0)
-        return sdb__references_check(p, schema, argument(pragma));
-    return NULL; /* as others do, one that is not known is nothing to fail for */
+    return check(p, schema, pragma->name, argument(pragma));
+}
+
+bool sdb__catalog_is_check(const char *name)
+{
+    return sdb__name_compare(name, "pragma_foreign_key_check") == 0 ||
+           sdb__name_compare(name, "pragma_integrity_check") == 0 ||
+           sdb__name_compare(name, "pragma_quick_check") == 0;
+}
+
+struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
+                                  const struct source *source)
+{
+    struct expr *x = source->args.first ? source->args.first->expr : NULL;
+
+    if (source->args.count <= 1 && (!x || sdb__expr_is_literal(x)))
+        return check(p, schema, source->name + strlen("pragma_"),
+                     argument(&(struct statement){.expr = x}));
+    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() takes nothing, or the name of a table, which "
+                    "has to be written out", source->name);
+    return NULL;
 }

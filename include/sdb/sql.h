@@ -49,6 +49,8 @@ typedef struct sdb_sql_options {
     /*
      * How ATTACH opens a database, and DETACH closes it: for programs that have several handles of
      * their own. `path` is what ATTACH was told. Default: sdb_open, sdb_close. One needs the other.
+     * VACUUM INTO opens and closes its file so, too; the copy takes the place of that handle's
+     * file, if nothing was ever committed to it and nobody has it open any more.
      */
     sdb_status (*attach)(void *context, const char *path, sdb_db **out_db);
     void (*detach)(void *context, sdb_db *db);
@@ -59,16 +61,22 @@ typedef struct sdb_sql_options {
      * them as they are. Default 1 MiB; 1: none is kept.
      */
     uint64_t plan_bytes;
+    /*
+     * For programs that have their writers wait for each other, as sdb does not: it is told what
+     * PRAGMA busy_timeout sets (-1: nothing), with `context`, and answers what holds. Default: 0.
+     */
+    int (*busy_timeout)(void *context, int ms);
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
-    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0}
+    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif
 
 #define SDB_SQL_DIALECT "3.40.1" /* the version of SQLite that it speaks as */
+#define SDB_SQL_SOURCE "sdb" /* what sqlite_source_id() gives: none of SQLite's */
 #define SDB_SQL_WHOLE SIZE_MAX /* as the size of a text: up to its NUL */
 
 /* options NULL: defaults. *out_sql is owned: sdb_sql_close, before sdb_close. */
@@ -108,6 +116,13 @@ SDB_API void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *c
 
 /* Does a text end where a statement does: with a semicolon that ends one, or with nothing begun? */
 SDB_API int sdb_sql_is_whole(const char *text, size_t size);
+
+/*
+ * What holds of sdb, in the words of SQLite's PRAGMA compile_options ("THREADSAFE=1"), by numbers
+ * from 0; NULL: there are no more. And whether one does; "SQLITE_" and "=…" may be left out.
+ */
+SDB_API const char *sdb_sql_trait(int64_t number);
+SDB_API int sdb_sql_has_trait(const char *name, size_t size);
 
 /* ---- limits ------------------------------------------------------------------------------- */
 
@@ -153,7 +168,7 @@ SDB_API void sdb_stmt_free(sdb_stmt *stmt); /* NULL is allowed */
 SDB_API SDB_MUST_USE sdb_status sdb_stmt_step(sdb_stmt *stmt);
 /* Ends it before its last row. Parameters stay. */
 SDB_API void sdb_stmt_reset(sdb_stmt *stmt);
-/* Does it leave the database as it is? */
+/* Does it leave the database as it is, and write no copy of it? */
 SDB_API int sdb_stmt_reads_only(const sdb_stmt *stmt);
 
 /*

@@ -579,6 +579,11 @@ const sdb_allocator *sdb__db_allocator(const sdb_db *db)
     return db->allocator;
 }
 
+const sdb_options *sdb__db_options(const sdb_db *db)
+{
+    return &db->options;
+}
+
 const char *sdb__db_path(const sdb_db *db)
 {
     return db->path;
@@ -612,7 +617,38 @@ sdb_status sdb__db_scanners(sdb_db *db, sdb_workers **out)
     return SDB_OK;
 }
 
+bool sdb__db_is_unused(const sdb_db *db)
+{
+    return sdb__snapshot_visible(db) == 0;
+}
+
+/* It is held open for reading meanwhile: so nobody commits between the look and the removal. */
+sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
+    sdb_db *db;
+
+    options.flags = SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS;
+    options.allocator = allocator;
+    TRY(sdb_open(path, &options, &db));
+    status = sdb__db_is_unused(db) ? sdb__io_remove(db->io, path)
+                                   : FAIL(SDB_EXISTS, "%s is there, and has been written to", path);
+    ASIDE(sdb_close(db));
+    return status;
+}
+
 unsigned sdb__db_count_sql(sdb_db *db, int change)
 {
     return atomic_fetch_add(&db->sql_connections, (unsigned)change);
+}
+
+void sdb__db_count_sql_commit(sdb_db *db)
+{
+    atomic_fetch_add_explicit(&db->sql_commits, 1, memory_order_release);
+}
+
+uint64_t sdb__db_sql_commits(const sdb_db *db)
+{
+    return atomic_load_explicit(&db->sql_commits, memory_order_acquire);
 }
