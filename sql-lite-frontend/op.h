@@ -245,8 +245,9 @@ struct order {
 /* Sorts; gives the first `width` columns. */
 struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
                         unsigned count, unsigned width);
+/* `in_order`: rows that are equal come one behind the other. */
 struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned width,
-                            const uint8_t *collations);
+                            const uint8_t *collations, bool in_order);
 struct op *sdb__op_compound(struct planner *planner, struct op *left, struct op *right,
                             enum compound kind, const uint8_t *collations);
 

@@ -23,7 +23,7 @@
 
 #define LATER SIZE_MAX /* as the number of a group */
 enum { NEAR_GROUPS = 32768 }; /* so many stay in the processor's caches */
-enum { STREAMED = 256 }; /* groups that are given together, of rows that come in order */
+enum { STREAMED = 256 }; /* most groups that are given together, of rows that come in order */
 
 struct group_op {
     struct op op;
@@ -49,6 +49,7 @@ struct group_op {
     size_t at;
     struct spool later;    /* rows of groups that had no room */
     bool is_later, is_over; /* they are being read; there are no more rows at all */
+    unsigned streamed;     /* so many this time: few at first, for no more may be wanted */
     unsigned row;          /* of the child's batch, the next one */
 };
 
@@ -257,7 +258,7 @@ static bool has_no_room(const struct group_op *g)
 {
     const struct run *run = g->op.eval.run;
     /* once a group has rows in the file, all that are new have, though others have let go since */
-    bool full = g->by.streams ? g->keys.count >= (run_is_tight(run) ? 1 : STREAMED)
+    bool full = g->by.streams ? g->keys.count >= (run_is_tight(run) ? 1 : g->streamed)
                               : (!g->is_later && g->later.sorter) ||
                                     (run_is_tight(run) && run_is_short(run, held(g)));
 
@@ -414,6 +415,7 @@ static sdb_status gather(struct group_op *g)
     sdb_status status;
 
     g->at = 0;
+    g->streamed = g->streamed < STREAMED ? 4 * g->streamed : STREAMED;
     while (!full) {
         if (g->row == g->child->count) {
             status = g->is_later ? spool_fill(&g->later, g->child) : op_next(g->child, ROWS);
@@ -444,6 +446,7 @@ static sdb_status group_open(struct op *op)
     struct group_op *g = (struct group_op *)op;
 
     group_close(op);
+    g->streamed = 1;
     if (!g->by.key_count) TRY(new_group(g, 0));
     TRY(op_open(g->child));
     return gather(g);

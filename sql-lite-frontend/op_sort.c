@@ -4,12 +4,14 @@
  *
  * Idea: see sortkeys.h. With a LIMIT only as many rows are kept, in a heap with the last of them
  *   at its top: most of the others are compared with that one, and forgotten.
- * DISTINCT gives its rows as they come: others do, and people rely on it.
+ * DISTINCT gives its rows as they come: others do, and people rely on it. Of rows that come in
+ *   order it remembers the last one alone.
  * What finds no room in memory goes on in the database file (spool.h): all rows of ORDER BY; of
  *   DISTINCT those that are new by then, which come at the end, in the order of their columns.
  */
 #include <string.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/sortkeys.h"
@@ -154,6 +156,8 @@ struct distinct_op {
     const uint8_t *collations;
     unsigned compared;
     struct spillset seen;
+    bool in_order; /* equal rows are neighbours */
+    struct buffer last; /* then the key of the last one */
     bool is_later; /* rows come out of the file, where it has put them */
 };
 
@@ -162,6 +166,7 @@ static void distinct_close(struct op *op)
     struct distinct_op *d = (struct distinct_op *)op;
 
     sdb__spillset_done(&d->seen, op->eval.run);
+    sdb__buffer_done(op->eval.run->allocator, &d->last);
     d->is_later = false;
 }
 
@@ -174,12 +179,19 @@ static sdb_status distinct_open(struct op *op)
 /* Is a row the first one with its key, and can be given now? */
 static sdb_status is_first(struct distinct_op *d, unsigned row, bool *out)
 {
+    const struct buffer *key = &d->seen.key;
     const struct op *from = d->child;
+    struct run *run = d->op.eval.run;
 
     *out = true;
     if (d->is_later) return SDB_OK;
     TRY(sdb__row_key(&d->seen.key, from, d->compared, d->collations, row));
-    return sdb__spillset_add(&d->seen, d->op.eval.run, 0, from->bindings, from->width, row, out);
+    if (!d->in_order)
+        return sdb__spillset_add(&d->seen, run, 0, from->bindings, from->width, row, out);
+    *out = compare_bytes(key->data, key->size, d->last.data, d->last.size) != 0;
+    if (!*out) return SDB_OK;
+    d->last.size = 0;
+    return sdb__buffer_append(run->allocator, &d->last, key->data, key->size);
 }
 
 /* The next batch in which rows are looked for. */
@@ -216,7 +228,7 @@ static sdb_status distinct_next(struct op *op, unsigned want)
 }
 
 struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned width,
-                            const uint8_t *collations)
+                            const uint8_t *collations, bool in_order)
 {
     static const struct op_kind kind = {.name = "distinct", distinct_open, distinct_next,
                                          distinct_close};
@@ -226,6 +238,7 @@ struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned 
     sdb__op_pass(&d->op, child);
     d->child = child;
     d->compared = width;
+    d->in_order = in_order;
     d->collations = collations;
     sdb__spillset_init(&d->seen, planner->run);
     return &d->op;

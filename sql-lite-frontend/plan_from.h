@@ -156,9 +156,9 @@ bool sdb__from_comes_by(const struct from *f, const struct items *order);
 /* Is it cheaper to merge source `i` with the `rows` so far than what was chosen (plan_merge.c)? */
 bool sdb__from_merges(struct from *f, unsigned i, const struct choice *chosen, double rows,
                       struct merge *out);
-/* Does the first source give its rows in the order of GROUP BY? */
+/* Does the first source give its rows in the order of GROUP BY? `c` may become one that does. */
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
-                      const struct choice *c);
+                      struct choice *c);
 /*
  * Has the first source give its rows as ORDER BY wants them, if it can for little: then `c` may be
  * another path.

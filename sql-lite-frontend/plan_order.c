@@ -4,10 +4,11 @@
  *
  * Idea: a key or an index has its rows in an order, which may be followed either way. If the path
  *   that was chosen has the one that is wanted, it costs nothing. With a LIMIT another path may be
- *   better than the one that was chosen: it is left as soon as there are enough rows.
+ *   better than the one that was chosen: it is left as soon as there are enough rows, or enough
+ *   groups of them for GROUP BY or DISTINCT.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
- * Not here: orders of DISTINCT, or of expressions in an index; another path for GROUP BY's sake.
+ * Not here: orders of expressions in an index; orders that a path has only the beginning of.
  */
 #include <math.h>
 
@@ -92,23 +93,6 @@ double sdb__from_limit(const struct select *core)
     return rows + 1;
 }
 
-/* Is a path better that is left after `limit` rows, beside that which was chosen without one? */
-static void consider(const struct from *f, const struct select *core, unsigned i,
-                     struct index *index, double limit, const struct choice *chosen,
-                     struct choice *best)
-{
-    struct choice c;
-    double left;
-
-    if (!sdb__from_has_rows(f, i, index)) return;
-    sdb__from_path(f, i, index, &c);
-    if (!has_order(f, i, &c, &core->order, &c.backwards)) return;
-    left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
-    c.cost *= fmin(limit / fmax(left, 1), 1);
-    c.rows = chosen->rows;
-    if (c.cost < best->cost) *best = c;
-}
-
 static bool has_order_forwards(const struct from *f, unsigned i, const struct choice *c,
                                const struct items *order)
 {
@@ -125,37 +109,95 @@ bool sdb__from_comes_by(const struct from *f, const struct items *order)
            backwards == f->steps->backwards;
 }
 
-bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
+/* Does one list name all that the other does? */
+static bool has_all(const struct items *list, const struct items *of)
+{
+    for (const struct item *wanted = of->first; wanted; wanted = wanted->next) {
+        const struct item *i = list->first;
+
+        while (i && !sdb__expr_same(i->expr, wanted->expr)) i = i->next;
+        if (!i) return false;
+    }
+    return true;
+}
+
+/* About how many rows of a path go into one of the result. */
+static double rows_each(const struct from *f, const struct select *core, unsigned i,
+                        const struct choice *c)
+{
+    const struct table *table = f->sources[i]->table;
+    bool unique;
+    unsigned count = count_parts(table, c, &unique);
+    unsigned parts = c->equal_count + (core->group.count ? core->group.count : core->order.count);
+
+    if ((!core->group.count && !core->distinct) || !count) return 1;
+    return sdb__estimate_alike(f->planner, table, c->index, parts < count ? parts : count);
+}
+
+/* Is a path better that is left after `limit` results, beside that which was chosen without one? */
+static void consider(const struct from *f, const struct select *core, unsigned i,
+                     struct index *index, const struct choice *chosen, struct choice *best)
+{
+    struct choice c;
+    double left;
+
+    if (!sdb__from_has_rows(f, i, index)) return;
+    sdb__from_path(f, i, index, &c);
+    if (!has_order(f, i, &c, &core->order, &c.backwards) ||
+        (core->group.count && (c.backwards || !has_order_forwards(f, i, &c, &core->group))))
+        return;
+    left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
+    c.cost *= fmin(sdb__from_limit(core) * rows_each(f, core, i, &c) / fmax(left, 1), 1);
+    c.rows = chosen->rows;
+    if (c.cost < best->cost) *best = c;
+}
+
+/* Makes `c` a path in the order of ORDER BY, if a LIMIT makes that better. */
+static bool take_limited(const struct from *f, const struct select *core, unsigned i,
+                         struct choice *c)
+{
+    struct choice best = *c;
+
+    if (sdb__from_limit(core) <= 0 || f->count > 1) return false;
+    consider(f, core, i, NULL, c, &best);
+    for (struct index *index = f->sources[i]->table->indexes; index; index = index->next)
+        consider(f, core, i, index, c, &best);
+    if (best.cost >= c->cost) return false;
+    *c = best;
+    return true;
+}
+
+/* May an order of the first source's rows be that of the result? */
+static bool may_order(const struct from *f, const struct select *core, unsigned i,
                       const struct choice *c)
+{
+    return core->order.count && !core->before && !core->windowed && f->last_right < 0 &&
+           f->sources[i]->table && !c->hash;
+}
+
+bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i, struct choice *c)
 {
     if (!core->group.count || core->rolled || f->last_right >= 0 || !f->sources[i]->table ||
         c->hash)
         return false;
     for (const struct item *key = core->group.first; key; key = key->next)
         if (!sdb__expr_is_steady(key->expr, true)) return false;
-    return has_order_forwards(f, i, c, &core->group) || MUTANT(any_rows_stream);
+    if (has_order_forwards(f, i, c, &core->group) || MUTANT(any_rows_stream)) return true;
+    return may_order(f, core, i, c) && !core->having && !core->distinct &&
+           take_limited(f, core, i, c);
 }
 
 bool sdb__from_order(const struct from *f, const struct select *core, unsigned i, struct choice *c)
 {
-    const struct table *table = f->sources[i]->table;
-    double limit = sdb__from_limit(core);
-    struct choice best = *c;
+    bool backwards;
 
-    if (!core->order.count || core->before || core->windowed || core->distinct ||
-        f->last_right >= 0 || !table || c->hash)
-        return false;
+    if (!may_order(f, core, i, c)) return false;
     if (core->aggregates || core->group.count)
-        return core->streams && has_order_forwards(f, i, c, &core->order);
-    if (has_order(f, i, c, &core->order, &best.backwards)) {
-        *c = best;
-        return true;
-    }
-    if (limit <= 0 || f->count > 1) return false;
-    consider(f, core, i, NULL, limit, c, &best);
-    for (struct index *index = table->indexes; index; index = index->next)
-        consider(f, core, i, index, limit, c, &best);
-    if (best.cost >= c->cost) return false;
-    *c = best;
+        return core->streams && !core->distinct && has_order_forwards(f, i, c, &core->order);
+    if (core->distinct && !(has_all(&core->result, &core->order) &&
+                            (has_all(&core->order, &core->result) || MUTANT(equal_rows_apart))))
+        return false;
+    if (!has_order(f, i, c, &core->order, &backwards)) return take_limited(f, core, i, c);
+    c->backwards = backwards;
     return true;
 }

@@ -409,7 +409,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     if (!plan_results(planner, core, &scope, &r)) return NULL;
     op = sdb__op_project(planner, op, r.codes, ordered ? r.width : r.all);
     if (core->distinct)
-        op = sdb__op_distinct(planner, op, r.width, collations_of(planner, core, true));
+        op = sdb__op_distinct(planner, op, r.width, collations_of(planner, core, true), ordered);
     if (core->order.count && !core->before && !ordered)
         op = sdb__op_sort(planner, op, r.orders, core->order.count, r.width);
     return op;

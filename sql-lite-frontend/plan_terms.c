@@ -98,6 +98,22 @@ static void add_said(struct from *f, struct expr *x, int only)
     }
 }
 
+/*
+ * a > x OR (a = x AND b > y), which (a, b) > (x, y) is, says a >= x: that is where an index has the
+ * next page of a list.
+ */
+static void add_bound(struct from *f, const struct expr *x, int only)
+{
+    struct parse *p = f->planner->p;
+    const struct expr *first = x->left, *equal;
+
+    if (!is_op(first, OP_GT) && !is_op(first, OP_LT)) return;
+    equal = sdb__parse_binary(p, OP_EQ, first->left, first->right);
+    if (p->status != SDB_OK || !says(x->right, equal)) return;
+    sdb__from_say(f, sdb__parse_binary(p, first->op == OP_GT ? OP_GE : OP_LE, first->left,
+                                       first->right), only);
+}
+
 /* Adds what one column equals on each side of an OR. False: it says something else. */
 static bool add_listed(struct parse *p, struct expr *x, const struct expr **column,
                        struct items *list)
@@ -142,7 +158,10 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
         return;
     }
     x = sdb__from_as_list(f->planner->p, x);
-    if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) add_said(f, x, only);
+    if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) {
+        add_said(f, x, only);
+        add_bound(f, x, only);
+    }
     terms = f->terms;
     if (f->term_count == f->capacity) {
         f->capacity = f->capacity ? 2 * f->capacity : 16;

@@ -178,6 +178,47 @@ START_TEST(groups_that_come_in_order_are_given_as_they_end)
 }
 END_TEST
 
+static const struct {
+    const char *text; /* of x, which is t with or without its indexes */
+    bool is_near;     /* the beginning of an index has its rows */
+} pages[] = {
+    {"SELECT * FROM x WHERE (a, b) > (500, 3) ORDER BY a, b, id LIMIT 9", true},
+    {"SELECT * FROM x WHERE (a, b, id) <= ('500', 3, 9000) ORDER BY a DESC, b DESC, id DESC "
+     "LIMIT 9", true},
+    {"SELECT * FROM x WHERE a > 500 OR (a = 500 AND b > 3) ORDER BY a, b, id LIMIT 9", true},
+    {"SELECT count(*) FROM x WHERE a > 500 OR (a = 7 AND b > 3)", false},
+    {"SELECT count(*) FROM x WHERE s > 'K5' OR (s COLLATE NOCASE = 'K5' COLLATE RTRIM)", false},
+    {"SELECT DISTINCT a FROM x ORDER BY a LIMIT 5", true},
+    {"SELECT DISTINCT b, a FROM x ORDER BY a DESC, b DESC LIMIT 5 OFFSET 9", true},
+    {"SELECT lower(s) FROM (SELECT DISTINCT s FROM x ORDER BY s LIMIT 5)", true},
+    {"SELECT count(*) FROM (SELECT DISTINCT a, id % 2 FROM x WHERE a < 9 ORDER BY a)", true},
+    {"SELECT count(*) FROM (SELECT DISTINCT b FROM x WHERE a < 9 ORDER BY a, b)", true},
+    {"SELECT a, count(*), sum(id) FROM x GROUP BY a ORDER BY a LIMIT 3", true},
+    {"SELECT a, b, count(*) FROM x GROUP BY a, b ORDER BY a, b LIMIT 40", true},
+    {"SELECT a, count(*) FROM x GROUP BY a ORDER BY a DESC LIMIT 3", false},
+    {"SELECT DISTINCT count(*) FROM x GROUP BY a ORDER BY a LIMIT 3", false}};
+
+START_TEST(a_page_of_a_list_is_read_without_the_others)
+{
+    char text[200], plan[220], wanted[1000];
+    const char *at;
+
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a INT, b, s TEXT COLLATE NOCASE);"
+       "INSERT INTO t SELECT value, nullif(value * 7919 % 1001, 3), value % 6, "
+       "iif(value % 2, 'k', 'K') || (value % 999) FROM generate_series(1, 30000);"
+       "CREATE INDEX ab ON t(a, b); CREATE INDEX s ON t(s)");
+    (void)snprintf(text, sizeof text, "WITH x AS (SELECT * FROM t NOT INDEXED) %s", pages[_i].text);
+    (void)snprintf(wanted, sizeof wanted, "%s", sql_rows(sql, text));
+    ck_assert_msg(*wanted && !strstr(wanted, "SDB_"), "%s", wanted);
+    (void)snprintf(text, sizeof text, "WITH x AS (SELECT * FROM t) %s", pages[_i].text);
+    GIVES(text, wanted);
+    if (!pages[_i].is_near) return;
+    (void)snprintf(plan, sizeof plan, "EXPLAIN ANALYZE %s", text);
+    at = strstr(sql_rows(sql, plan), strstr(text, "WHERE") ? "SEARCH t USING" : "SCAN t USING");
+    ck_assert_msg(at && atol(strstr(at, "rows=") + 5) < 1000, "%s", sql_rows(sql, plan));
+}
+END_TEST
+
 START_TEST(keys_that_differ_at_their_end_are_spread)
 {
     /* in a few slots of a hash they would take minutes */
@@ -266,6 +307,8 @@ int main(void)
     tcase_add_test(cases, a_statement_may_say_which_index_it_wants);
     tcase_add_test(cases, a_join_tells_a_scan_which_rows_it_wants);
     tcase_add_test(cases, groups_that_come_in_order_are_given_as_they_end);
+    tcase_add_loop_test(cases, a_page_of_a_list_is_read_without_the_others, 0,
+                        sizeof pages / sizeof *pages);
     tcase_add_test(cases, keys_that_differ_at_their_end_are_spread);
     tcase_add_test(cases, the_key_of_a_table_can_be_asked_for_by_name);
     tcase_add_loop_test(cases, a_partial_index_that_is_asked_for_has_to_fit, 0,
