@@ -71,6 +71,7 @@ struct sqlite3 {
     void *busy_context;
     int (*progress)(void *);
     void *progress_context;
+    int progress_steps, progress_left; /* instructions between two calls; until the next */
     int (*authorize)(void *, int, const char *, const char *, const char *, const char *);
     void *authorize_context;
     void (*profile)(void *, const char *, sqlite3_uint64);
@@ -117,6 +118,8 @@ struct sqlite3_stmt {
 
 /* Has a connection of sdb's ask and tell who asked this one for it. */
 void shim_watch(sqlite3 *db, sdb_sql *sql);
+/* Some work was done: calls the handler of `db`, which has one, if that is due. Not 0: stop. */
+int shim_progress(void *db);
 /* What a call answers, with the sentence for sqlite3_errmsg. */
 int shim_note(sqlite3 *db, sdb_status status);
 int shim_fail(sqlite3 *db, int code, const char *message);

@@ -263,9 +263,22 @@ static sdb_verdict authorize(void *context, const sdb_access *access)
                                      access->detail, access->database, access->within);
 }
 
+/* There are no instructions to be counted: each time that sdb asks stands for so many. */
+enum { INSTRUCTIONS_EACH = 100 };
+
+int shim_progress(void *context)
+{
+    sqlite3 *db = context;
+
+    db->progress_left -= INSTRUCTIONS_EACH;
+    if (db->progress_left > 0) return 0;
+    db->progress_left = db->progress_steps;
+    return db->progress(db->progress_context);
+}
+
 void shim_watch(sqlite3 *db, sdb_sql *sql)
 {
-    sdb_sql_on_progress(sql, db->progress, db->progress_context);
+    sdb_sql_on_progress(sql, db->progress ? shim_progress : NULL, db);
     sdb_sql_on_access(sql, db->authorize ? authorize : NULL, db);
     shim_hook(db, sql);
 }
@@ -275,6 +288,7 @@ void sqlite3_progress_handler(sqlite3 *db, int steps, int (*fn)(void *), void *c
     shim_lock(db);
     db->progress = steps > 0 ? fn : NULL;
     db->progress_context = context;
+    db->progress_steps = db->progress_left = steps;
     shim_watch(db, db->sql);
     shim_unlock(db);
 }

@@ -167,8 +167,7 @@ static int step(sqlite3_stmt *s)
         trace(s);
         if (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE) s->begun_ns = now_ns();
         /* short statements would never ask: they read too few rows */
-        if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) &&
-            db->progress(db->progress_context))
+        if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) && shim_progress(db))
             return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
         s->code = shim_txn_before(s, &done);
         if (s->code != SQLITE_OK) {

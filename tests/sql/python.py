@@ -45,4 +45,9 @@ for row in db.execute("SELECT id FROM book"):  # changed while it is read
     db.execute("UPDATE book SET id = id + 10 WHERE id = ?", (row["id"],))
     db.commit()
 print("changed:", [row[0] for row in db.execute("SELECT id FROM book")])
+calls = []
+for steps in 100, 10000:
+    db.set_progress_handler(lambda: calls.append(steps), steps)
+    db.execute("SELECT sum(value) FROM generate_series(1, 100000)").fetchall()
+print("progress:", 0 < calls.count(10000) == calls.count(100) // 100)
 db.close()

@@ -36,6 +36,7 @@ says "rolled back: 0" "rolls back"
 says "function: ONE!" "calls its own functions"
 says "collation: [[]True, True, True]" "orders by its own collation, however the texts come"
 says "changed: [[]11, 12, 13]" "commits while it reads"
+says "progress: True" "progress is told as seldom as was asked for"
 run "$sdb" app.db "SELECT count(*) FROM book"
 is "$out" 3 "leaves a database that sdb reads"
 
