@@ -3,18 +3,7 @@
 # terminal.sh: the shell on a terminal: prompts, Ctrl-C, Ctrl-D, history, completion.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
-if ! script -qec true /dev/null >/dev/null 2>&1 </dev/null; then
-    skip "there is no script(1) to make a terminal with"
-    done_testing
-fi
-HOME=$work
-TERM=xterm
-export HOME TERM
-unset XDG_STATE_HOME
-# libedit forgets to free the names of functions that were added to it.
-echo 'leak:wcsdup' >suppressions
-LSAN_OPTIONS=suppressions=$work/suppressions:print_suppressions=0
-export LSAN_OPTIONS
+need_terminal
 
 # on_terminal FILE: the shell on FILE, on a terminal of its own. `exec`, since what script(1) starts
 # takes Ctrl-C too, and some shells then end with 130 whatever the command ended with.

@@ -6,18 +6,7 @@
 # stands behind a prompt is typed once that prompt has come. … stands for anything within a line.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
-if ! script -qec true /dev/null >/dev/null 2>&1 </dev/null; then
-    skip "there is no script(1) to make a terminal with"
-    done_testing
-fi
-HOME=$work
-TERM=xterm
-export HOME TERM
-unset XDG_STATE_HOME
-# libedit forgets to free the names of functions that were added to it.
-echo 'leak:wcsdup' >suppressions
-LSAN_OPTIONS=suppressions=$work/suppressions:print_suppressions=0
-export LSAN_OPTIONS
+need_terminal
 prompt='^(sdb[*]?|[.][.][.])> '
 
 awk '/^```/ { inside = $0 == "```console"; next }

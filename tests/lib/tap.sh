@@ -7,6 +7,7 @@
 #   like "$err" "*not a database*" "says why"   matches a shell pattern
 #   ok "leaves one file" test ! -e t.sdb-wal    the command succeeds
 #   skip "why"                              counts as skipped, not as passed
+#   need_terminal                           for those that type into the shell
 #   done_testing
 #
 # Each test starts in an empty folder of its own, $work, which goes away when all claims held.
@@ -116,4 +117,21 @@ done_testing()
     echo "1..$claims"
     planned=yes
     exit "$((broken != 0))"
+}
+
+# need_terminal: readies all for the shell under script(1); without that the test ends, skipped.
+need_terminal()
+{
+    if ! script -qec true /dev/null >/dev/null 2>&1 </dev/null; then
+        skip "there is no script(1) to make a terminal with"
+        done_testing
+    fi
+    HOME=$work
+    TERM=xterm
+    export HOME TERM
+    unset XDG_STATE_HOME
+    # libedit forgets to free the names of functions that were added to it.
+    echo 'leak:wcsdup' >suppressions
+    LSAN_OPTIONS=suppressions=$work/suppressions:print_suppressions=0
+    export LSAN_OPTIONS
 }

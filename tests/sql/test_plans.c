@@ -152,7 +152,7 @@ START_TEST(rows_come_in_the_order_of_a_path)
         "SELECT id FROM t ORDER BY a, b DESC", "SELECT id FROM t ORDER BY a LIMIT -1",
         "SELECT id FROM t ORDER BY b NULLS LAST LIMIT 3", "SELECT id FROM t ORDER BY -b LIMIT 3",
         "SELECT id FROM t ORDER BY s COLLATE NOCASE LIMIT 3",
-        "SELECT DISTINCT b FROM t ORDER BY b LIMIT 3",
+        "SELECT DISTINCT a, b FROM t ORDER BY b LIMIT 3",
         "SELECT t.id FROM t JOIN t u ON u.a = t.id ORDER BY t.id, u.b",
         "SELECT t.id FROM t, t u WHERE t.id = 7 ORDER BY t.a, u.b",
         "SELECT t.id FROM t RIGHT JOIN t u ON u.id = t.b ORDER BY t.id"};
@@ -171,6 +171,7 @@ START_TEST(rows_come_in_the_order_of_a_path)
     ORDERED("SELECT id FROM t ORDER BY id DESC LIMIT 2", "20011;20010");
     ORDERED("SELECT id FROM t WHERE id < 9 ORDER BY id DESC LIMIT 2 OFFSET 1", "7;6");
     ORDERED("SELECT b, id FROM t ORDER BY b LIMIT 3", "NULL|20011;1|1031;2|2062");
+    ORDERED("SELECT DISTINCT b FROM t ORDER BY b LIMIT 3", "NULL;1;2");
     ORDERED("SELECT b FROM t ORDER BY b DESC LIMIT 2", "20010;20009");
     ORDERED("SELECT a, b FROM t ORDER BY a DESC, b DESC LIMIT 2", "49|20009;49|19978");
     ORDERED("SELECT b FROM t WHERE a = 7 ORDER BY a DESC, b LIMIT 2", "28;102");
