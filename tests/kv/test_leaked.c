@@ -321,6 +321,25 @@ START_TEST(a_dictionary_that_is_nowhere_does_not_keep_its_keyspace)
 }
 END_TEST
 
+/* The last checkpoint has it; only the log says that it is gone. */
+START_TEST(what_was_dropped_before_a_crash_stays_dropped)
+{
+    struct io *io = kv_disk(1);
+    const sdb_options options = kv_options(4096);
+    sdb_db *db = kv_open(io, &options);
+    sdb_keyspace *keyspace = kv_keyspace(db, "gone");
+
+    put(keyspace, "key", 3, TEXT("value"));
+    OK(sdb_checkpoint(db));
+    OK(sdb_keyspace_drop(keyspace));
+    db = kv_lose_power(io, &options, db);
+    IS(sdb_keyspace_open(db, "gone", SDB_KEYSPACE_MUST_EXIST, &keyspace), SDB_NOTFOUND);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("leaked");
@@ -332,6 +351,7 @@ int main(void)
     tcase_add_loop_test(tcase, opening_and_closing_writes_no_more_for_damage_in_remains, 0, 2);
     tcase_add_test(tcase, dictionaries_outlive_leaked_pages);
     tcase_add_test(tcase, a_dictionary_that_is_nowhere_does_not_keep_its_keyspace);
+    tcase_add_test(tcase, what_was_dropped_before_a_crash_stays_dropped);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }
