@@ -125,7 +125,8 @@ static struct sync begin_sync_locked(struct wal *wal)
 {
     assert(!wal->syncing);
     wal->syncing = true;
-    wal->crowd = wal->waiting > wal->crowd ? wal->waiting : (wal->crowd + wal->waiting) / 2;
+    wal->crowd = wal->waiting;
+    wal->waiting = 0;
     return (struct sync){.first = wal->settled, .last = wal->current, .end = wal->position,
                          .begun = sdb__clock_now_ns(),
                          .is_paced = wal->position - wal->durable > IO_BURST};
@@ -136,6 +137,7 @@ static void end_sync_locked(struct wal *wal, const struct sync *sync, sdb_status
     wal->stats.syncs += sync->count;
     wal->sync_ns = sdb__clock_now_ns() - sync->begun;
     wal->syncing = false;
+    wal->crowd += wal->waiting;
     if (status == SDB_OK || MUTANT(failed_sync_forgotten)) wal->durable = sync->end;
 }
 
@@ -199,7 +201,7 @@ static void sync_written_locked(struct wal *wal)
 }
 
 /*
- * Before leading a sync: lets those run who were served by the last ones and have not come back
+ * Before leading a sync: lets those run who were served by the last one and have not come back
  * yet, for a part of the time that a sync takes. *until: 0, when the waiting begins. True: look
  * again.
  */
@@ -226,9 +228,9 @@ static sdb_status reach(struct wal *wal, uint64_t lsn, bool sync)
     sdb_status status;
 
     pthread_mutex_lock(&wal->mutex);
-    if (sync) wal->waiting++;
     wal->mapping = wal->mapping || !sync;
     if (lsn > wal->end) lsn = wal->end;
+    if (sync && lsn > wal->durable) wal->waiting++;
     for (;;) {
         status = sdb__wal_group_alive_locked(wal);
         if (status != SDB_OK) break;
@@ -241,7 +243,6 @@ static sdb_status reach(struct wal *wal, uint64_t lsn, bool sync)
         else if (!sync || !gather_locked(wal, &until))
             sdb__wal_group_lead_locked(wal, sync);
     }
-    if (sync) wal->waiting--;
     pthread_mutex_unlock(&wal->mutex);
     return status;
 }

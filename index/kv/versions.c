@@ -9,10 +9,14 @@
  *     snapshot at 5;  commits 6: a=1→2, 7: a=2→3, b: none→9
  *     a: (6, "1") → (7, "2")      b: (7, absent)        the snapshot reads a = 1, no b
  *
+ * Few keys have versions, and all who read would meet those who commit at the list's lock. So its
+ * keys are tallied by their hashes (a counting Bloom filter with one probe), and who finds 0 there
+ * takes no lock.
  * Invariants: I1 commits along a key's versions, and along the queue, never decrease. I2 a key
- *   without versions is not in the list.
- * Costs: one allocation a version (and one a key); O(log n) to find. Nothing at all while nobody
- * reads old data.
+ *   without versions is not in the list. I3 a key is tallied before its leaf is let go, so whoever
+ *   sees the changed leaf sees that.
+ * Costs: one allocation a version (and one a key); O(log n) to find, a hash for a key that has none
+ * while there are some thousand. Nothing at all while nobody reads old data.
  * Source: the newest-to-oldest split of Neumann et al., SIGMOD 2015, with before-images kept beside
  * the tree.
  * Not here: deciding which commits leave versions (snapshot.c).
@@ -22,9 +26,13 @@
 #include <assert.h>
 #include <string.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
+
+enum { SPINS = 128 };
 
 /* Behind the skip node of a key: its versions, then its bytes. */
 struct version_key {
@@ -47,6 +55,21 @@ void sdb__versions_done(struct versions *v)
     (void)pthread_rwlock_destroy(&v->lock);
 }
 
+/* The lock is held for far less time than it takes to fall asleep and be woken. */
+static void lock_to_read(struct versions *v)
+{
+    for (unsigned i = 0; i < SPINS; i++, pause_briefly())
+        if (pthread_rwlock_tryrdlock(&v->lock) == 0) return;
+    (void)pthread_rwlock_rdlock(&v->lock);
+}
+
+static void lock_to_write(struct versions *v)
+{
+    for (unsigned i = 0; i < SPINS; i++, pause_briefly())
+        if (pthread_rwlock_trywrlock(&v->lock) == 0) return;
+    (void)pthread_rwlock_wrlock(&v->lock);
+}
+
 static struct version_key *key_of(struct skip_node *node)
 {
     return (struct version_key *)(void *)((char *)node + skip_node_size(node->levels));
@@ -55,6 +78,27 @@ static struct version_key *key_of(struct skip_node *node)
 static size_t key_bytes(const struct skip_node *node)
 {
     return skip_node_size(node->levels) + sizeof(struct version_key) + node->key_size;
+}
+
+static _Atomic uint32_t *tally_of(struct versions *v, uint32_t keyspace, struct bytes key)
+{
+    return &v->tallies[sdb__digest(key.data, key.size, keyspace) % VERSION_TALLIES];
+}
+
+/* Under the lock, so nobody else writes. */
+static void tally_locked(struct versions *v, const struct skip_node *node, int change)
+{
+    _Atomic uint32_t *tally = tally_of(v, node->group, (struct bytes){node->key, node->key_size});
+
+    atomic_store_explicit(tally,
+                          atomic_load_explicit(tally, memory_order_relaxed) + (uint32_t)change,
+                          memory_order_release);
+}
+
+static inline bool may_have(struct versions *v, uint32_t keyspace, struct bytes key)
+{
+    return atomic_load_explicit(&v->count, memory_order_acquire) &&
+           atomic_load_explicit(tally_of(v, keyspace, key), memory_order_acquire);
 }
 
 /* Finds or makes the list's entry for a key. */
@@ -77,6 +121,7 @@ static struct version_key *get_key(struct versions *v, uint32_t keyspace, struct
     sdb__skip_name(node, keyspace, bytes, key.size);
     *k = (struct version_key){.node = node};
     (void)sdb__skip_insert_at(&v->keys, node, &path);
+    tally_locked(v, node, 1);
     atomic_fetch_add_explicit(&v->bytes, key_bytes(node), memory_order_relaxed);
     return k;
 }
@@ -84,6 +129,7 @@ static struct version_key *get_key(struct versions *v, uint32_t keyspace, struct
 static void drop_key(struct versions *v, struct version_key *key)
 {
     atomic_fetch_sub_explicit(&v->bytes, key_bytes(key->node), memory_order_relaxed);
+    tally_locked(v, key->node, -1);
     sdb__skip_remove(&v->keys, key->node);
     sdb__mem_free(v->allocator, key->node);
 }
@@ -116,6 +162,12 @@ static sdb_status make_version(struct versions *v, uint64_t commit, const struct
     return SDB_OK;
 }
 
+static void set_oldest_locked(struct versions *v, struct version *version)
+{
+    v->oldest = version;
+    if (version) atomic_store_explicit(&v->oldest_commit, version->commit, memory_order_relaxed);
+}
+
 sdb_status sdb__versions_add(struct versions *v, uint32_t keyspace, struct bytes key,
                              uint64_t commit, const struct btree_value *old)
 {
@@ -123,7 +175,7 @@ sdb_status sdb__versions_add(struct versions *v, uint32_t keyspace, struct bytes
     struct version_key *k;
     sdb_status status;
 
-    (void)pthread_rwlock_wrlock(&v->lock);
+    lock_to_write(v);
     k = get_key(v, keyspace, key);
     status = k ? make_version(v, commit, old, &version) : SDB_NOMEM;
     if (status == SDB_OK) {
@@ -137,7 +189,7 @@ sdb_status sdb__versions_add(struct versions *v, uint32_t keyspace, struct bytes
         if (v->newest)
             v->newest->next = version;
         else
-            v->oldest = version;
+            set_oldest_locked(v, version);
         v->newest = version;
         atomic_fetch_add_explicit(&v->count, 1, memory_order_release);
         atomic_fetch_add_explicit(&v->bytes, sizeof *version + version->size,
@@ -151,15 +203,17 @@ sdb_status sdb__versions_add(struct versions *v, uint32_t keyspace, struct bytes
 
 void sdb__versions_prune(struct versions *v, uint64_t limit)
 {
-    if (atomic_load_explicit(&v->count, memory_order_acquire) == 0) return;
-    (void)pthread_rwlock_wrlock(&v->lock);
     if (MUTANT(version_pruned_too_early)) limit += limit < UINT64_MAX;
+    if (atomic_load_explicit(&v->count, memory_order_acquire) == 0 ||
+        atomic_load_explicit(&v->oldest_commit, memory_order_relaxed) > limit)
+        return;
+    lock_to_write(v);
     while (v->oldest && v->oldest->commit <= limit) {
         struct version *version = v->oldest;
         struct version_key *key = version->key;
 
         assert(key->oldest == version);
-        v->oldest = version->next;
+        set_oldest_locked(v, version->next);
         if (!v->oldest) v->newest = NULL;
         key->oldest = version->newer;
         if (!key->oldest) drop_key(v, key);
@@ -178,8 +232,8 @@ uint64_t sdb__versions_newest(struct versions *v, uint32_t keyspace, struct byte
     struct skip_node *node;
     uint64_t commit = 0;
 
-    if (atomic_load_explicit(&v->count, memory_order_acquire) == 0) return 0;
-    (void)pthread_rwlock_rdlock(&v->lock);
+    if (!may_have(v, keyspace, key)) return 0;
+    lock_to_read(v);
     node = sdb__skip_find(&v->keys, keyspace, key.data, key.size);
     if (node) commit = key_of(node)->newest->commit;
     (void)pthread_rwlock_unlock(&v->lock);
@@ -193,7 +247,7 @@ bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes l
     bool touched = false;
 
     if (atomic_load_explicit(&v->count, memory_order_acquire) == 0) return false;
-    (void)pthread_rwlock_rdlock(&v->lock);
+    lock_to_read(v);
     for (node = sdb__skip_seek(&v->keys, keyspace, lower.data, lower.size);
          node && node->group == keyspace && !touched; node = skip_next(node)) {
         if (upper && compare_bytes(node->key, node->key_size, upper->data, upper->size) >= 0)
@@ -219,9 +273,8 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
     struct skip_node *node;
     sdb_status status;
 
-    if (atomic_load_explicit(&v->count, memory_order_acquire) == 0)
-        return fn(context, key, NULL);
-    (void)pthread_rwlock_rdlock(&v->lock);
+    if (!may_have(v, keyspace, key)) return fn(context, key, NULL);
+    lock_to_read(v);
     node = sdb__skip_find(&v->keys, keyspace, key.data, key.size);
     status = fn(context, key, node ? pick(node, snapshot) : NULL);
     (void)pthread_rwlock_unlock(&v->lock);
@@ -242,7 +295,7 @@ sdb_status sdb__versions_walk(struct versions *v, uint32_t keyspace, struct byte
     struct skip_node *node;
 
     if (atomic_load_explicit(&v->count, memory_order_acquire) == 0) return SDB_OK;
-    (void)pthread_rwlock_rdlock(&v->lock);
+    lock_to_read(v);
     for (node = sdb__skip_seek(&v->keys, keyspace, lower.data, lower.size);
          status == SDB_OK && node && node->group == keyspace && begins_with(node, prefix);
          node = skip_next(node)) {

@@ -34,6 +34,8 @@ struct version {
     uint8_t data[];
 };
 
+enum { VERSION_TALLIES = 8192 };
+
 struct versions {
     const sdb_allocator *allocator;
     struct pager *pager;
@@ -41,6 +43,8 @@ struct versions {
     struct skiplist keys; /* group: keyspace */
     struct version *oldest, *newest;
     _Atomic uint64_t count, bytes;
+    _Atomic uint64_t oldest_commit; /* that has left one, while there are some */
+    _Atomic uint32_t tallies[VERSION_TALLIES]; /* keys in the list, by their hashes */
 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager);
@@ -64,8 +68,8 @@ bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes l
                            const struct bytes *upper, uint64_t since);
 
 /*
- * What the key had for a snapshot: called under the store's lock, with NULL when the tree's value
- * is right. What it says is the answer.
+ * What the key had for a snapshot: called with a version under the store's lock, or with NULL when
+ * the tree's value is right. What it says is the answer.
  */
 typedef sdb_status (*version_fn)(void *context, struct bytes key, const struct version *version);
 sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct bytes key,
