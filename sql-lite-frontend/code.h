@@ -58,6 +58,9 @@ struct run {
     struct watch *watch;
     bool measures;                /* EXPLAIN ANALYZE: each operator notes what it does */
     const struct quota *quota;    /* NULL: it may write as much as it likes */
+    uint64_t work, morsel_work;   /* so far; and after which others help (parallel.h) */
+    struct parallel *parallels;   /* those operators */
+    bool is_twin;                 /* it is one of those who help (twin.h) */
 };
 
 /* May it have a text or blob of that size? SDB_LIMIT: no. */

@@ -17,7 +17,7 @@ struct near {
 enum { NEAR = 1024 }; /* of these */
 enum { SEEN = 4096, LOOK_EACH = 1024, LOOK_MOST = 16 * 1024 };
 enum { WORTH_PART = 4 };      /* of all searches: so many have to be for something known */
-enum { BYTES_MOST = 4 * 1024 * 1024 };
+enum { BYTES_MOST = 4 << 20, TWIN_BYTES_MOST = 512 << 10 /* there are many of those */ };
 
 /* Puts what the cells have into m->key, as it is: 1 and 1.0 are searched for each by itself. */
 static sdb_status make_key(struct memo *m, const sdb_allocator *a, const struct cells *cells)
@@ -146,5 +146,6 @@ void sdb__memo_add(struct memo *m, const struct op *op, bool has_row)
 
     if (m->state != MEMO_KEEPS || m->full) return;
     ASIDE(status = add(m, op, has_row));
-    m->full = status != SDB_OK || m->rows.counted + m->keys.counted > BYTES_MOST;
+    m->full = status != SDB_OK || m->rows.counted + m->keys.counted >
+                                      (op->eval.run->is_twin ? TWIN_BYTES_MOST : BYTES_MOST);
 }

@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/twin.h"
 
 void *sdb__plan_alloc(struct planner *planner, size_t count, size_t size)
 {
@@ -109,7 +110,7 @@ void sdb__op_pack(struct op *op, const uint16_t *rows, unsigned count)
     op->count = count;
 }
 
-static void close_nothing(struct op *op)
+void sdb__op_nothing(struct op *op)
 {
     (void)op;
 }
@@ -140,7 +141,7 @@ static sdb_status one_next(struct op *op, unsigned want)
 
 struct op *sdb__op_one(struct planner *planner)
 {
-    static const struct op_kind kind = {.name = "one row", one_open, one_next, close_nothing};
+    static const struct op_kind kind = {.name = "one row", one_open, one_next, sdb__op_nothing};
     struct op *op = sdb__op_new(planner, &kind, sizeof(struct one_op), 0, false);
 
     if (op) op->rows = 1;
@@ -178,7 +179,8 @@ static sdb_status values_next(struct op *op, unsigned want)
 
 struct op *sdb__op_values(struct planner *planner, struct select *core, const struct scope *scope)
 {
-    static const struct op_kind kind = {.name = "values", values_open, values_next, close_nothing};
+    static const struct op_kind kind = {.name = "values", values_open, values_next,
+                                         sdb__op_nothing};
     unsigned width = core->values->items.count, at = 0;
     struct values_op *v = sdb__op_new(planner, &kind, sizeof *v, width, true);
 
@@ -236,10 +238,20 @@ static sdb_status filter_next(struct op *op, unsigned want)
     return SDB_OK;
 }
 
+static struct op *filter_twin(const struct op *op, struct twin *t)
+{
+    const struct filter_op *f = (const struct filter_op *)op;
+    struct op *child = sdb__twin_op(t, f->child);
+
+    return sdb__op_filter(&t->planner, child, sdb__twin_codes(t, f->filters, f->count), f->count,
+                          sdb__twin_codes(t, f->once, f->once_count), f->once_count);
+}
+
 struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code **filters,
                           unsigned count, struct code **once, unsigned once_count)
 {
-    static const struct op_kind kind = {.name = "filter", filter_open, filter_next, close_nothing};
+    static const struct op_kind kind = {.name = "filter", filter_open, filter_next, sdb__op_nothing,
+                                         .twin = filter_twin};
     struct filter_op *f;
 
     if (!child || count + once_count == 0) return child;
@@ -280,11 +292,19 @@ static sdb_status project_next(struct op *op, unsigned want)
     return SDB_OK;
 }
 
+static struct op *project_twin(const struct op *op, struct twin *t)
+{
+    const struct project_op *p = (const struct project_op *)op;
+    struct op *child = sdb__twin_op(t, p->child);
+
+    return sdb__op_project(&t->planner, child, sdb__twin_codes(t, p->codes, op->width), op->width);
+}
+
 struct op *sdb__op_project(struct planner *planner, struct op *child, struct code **codes,
                            unsigned count)
 {
     static const struct op_kind kind = {.name = "project", project_open, project_next,
-                                         close_nothing};
+                                         sdb__op_nothing, .twin = project_twin};
     struct project_op *p = child ? sdb__op_new(planner, &kind, sizeof *p, count, false) : NULL;
 
     if (!p) return NULL;
@@ -360,10 +380,20 @@ static sdb_status limit_next(struct op *op, unsigned want)
     return SDB_OK;
 }
 
+static struct op *limit_twin(const struct op *op, struct twin *t)
+{
+    const struct limit_op *l = (const struct limit_op *)op;
+    struct op *child = sdb__twin_op(t, l->child);
+
+    return sdb__op_limit(&t->planner, child, sdb__twin_code(t, l->count),
+                         sdb__twin_code(t, l->offset));
+}
+
 struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code *count,
                          struct code *offset)
 {
-    static const struct op_kind kind = {.name = "limit", limit_open, limit_next, close_nothing};
+    static const struct op_kind kind = {.name = "limit", limit_open, limit_next, sdb__op_nothing,
+                                         .twin = limit_twin};
     struct limit_op *l;
 
     if (!child || (!count && !offset)) return child;

@@ -21,6 +21,7 @@
 
 struct op;
 struct sql_text;
+struct twin;
 
 /* The one in which a table is read and written, with its indexes. */
 static inline sdb_txn *table_txn(const struct run *run, const struct table *table)
@@ -36,6 +37,8 @@ struct op_kind {
     void (*close)(struct op *op);
     /* For EXPLAIN; NULL: it is nothing to speak of. */
     void (*describe)(const struct op *op, struct sql_text *to);
+    /* The same once more, for another thread (twin.h); NULL: there can be none. */
+    struct op *(*twin)(const struct op *op, struct twin *t);
 };
 
 /* Operators that EXPLAIN puts under a line of their own: a query within another. */
@@ -95,6 +98,8 @@ static inline sdb_status op_next(struct op *op, unsigned want)
 }
 
 static inline void op_close(struct op *op) { op->kind->close(op); }
+/* Closes one that holds nothing. */
+void sdb__op_nothing(struct op *op);
 
 /* ---- rows that are kept ------------------------------------------------------------------- */
 

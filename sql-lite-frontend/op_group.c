@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/ordered_call.h"
 #include "sql-lite-frontend/spillset.h"
+#include "sql-lite-frontend/twin.h"
 
 #define LATER SIZE_MAX /* as the number of a group */
 enum { NEAR_GROUPS = 32768 }; /* so many stay in the processor's caches */
@@ -509,6 +510,28 @@ static void group_describe(const struct op *op, struct sql_text *to)
                       : g->by.streams  ? "STREAM FOR GROUP BY" : "HASH FOR GROUP BY");
 }
 
+/* Of one group, whose state does not grow: counts, sums, the least and the greatest. */
+static struct op *group_twin(const struct op *op, struct twin *t)
+{
+    const struct group_op *g = (const struct group_op *)op;
+    struct op *child = g->by.key_count ? sdb__twin_refuse(t) : sdb__twin_op(t, g->child);
+    struct grouping by = g->by;
+
+    by.bare = sdb__twin_codes(t, by.bare, by.bare_count);
+    by.aggregates = sdb__plan_alloc(&t->planner, by.count, sizeof *by.aggregates);
+    for (unsigned i = 0; by.aggregates && i < by.count; i++) {
+        struct aggregate *f = &by.aggregates[i];
+
+        *f = g->by.aggregates[i];
+        if (f->distinct || f->order_count || collation_is_own(f->collation) ||
+            f->function->purity != PURE || !(f->function->steps || g->follows[i]))
+            return sdb__twin_refuse(t);
+        f->args = sdb__twin_codes(t, f->args, f->arg_count);
+        f->filter = sdb__twin_code(t, f->filter);
+    }
+    return sdb__op_group(&t->planner, child, &by, 0);
+}
+
 /* Makes room for the longest call. */
 static bool plan_waiting(struct planner *planner, struct group_op *g)
 {
@@ -532,7 +555,7 @@ struct op *sdb__op_group(struct planner *planner, struct op *child, const struct
                          int number)
 {
     static const struct op_kind kind = {.name = "group", group_open, group_next, group_close,
-                                         group_describe};
+                                         group_describe, group_twin};
     unsigned width = by->key_count + by->count + by->bare_count;
     struct group_op *g = child ? sdb__op_new(planner, &kind, sizeof *g, width, true) : NULL;
 

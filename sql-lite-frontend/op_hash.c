@@ -32,7 +32,8 @@ struct hash_op {
     const struct hashing *by;
     struct code **filters;
     unsigned filter_count;
-    bool outer, sifts;
+    bool outer;
+    struct op *sifted;          /* the scan that uses the sieve; NULL: none does */
     struct sieve sieve;
     struct eval probing;        /* of by->probes, until the next left batch */
     unsigned at;                /* the left row that is being joined */
@@ -46,13 +47,19 @@ struct hash_op {
     const uint32_t *behind;     /* by kept row */
 };
 
+static void drop_sieve(struct hash_op *h)
+{
+    if (h->sieve.lines) op_close(h->sifted); /* threads may be reading for it */
+    if (h->sifted) sdb__sieve_done(&h->sieve, h->op.eval.run);
+}
+
 static sdb_status hash_open(struct op *op)
 {
     struct hash_op *h = (struct hash_op *)op;
 
     h->at = h->left->count = 0;
     h->is_over = h->in_file = h->file_begun = h->matched = false;
-    sdb__sieve_done(&h->sieve, op->eval.run);
+    drop_sieve(h);
     return op_open(h->left);
 }
 
@@ -87,7 +94,7 @@ static sdb_status next_left(struct hash_op *h, unsigned want)
     for (unsigned i = 0; i < h->by->count; i++)
         TRY(code_run(h->by->probes[i], &h->probing, sdb__all_rows, h->left->count));
     TRY(sdb__keep_find(h->keep, &h->probing, h->left->count, h->next, &h->rows, &h->behind));
-    if (!h->sifts || h->sieve.lines || sdb__keep_has_more(h->keep) || run_is_tight(h->probing.run))
+    if (!h->sifted || h->sieve.lines || sdb__keep_has_more(h->keep) || run_is_tight(h->probing.run))
         return SDB_OK;
     return sdb__sieve_fill(&h->sieve, h->probing.run, sdb__keep_finder(h->keep));
 }
@@ -256,7 +263,7 @@ static void hash_close(struct op *op)
 {
     struct hash_op *h = (struct hash_op *)op;
 
-    sdb__sieve_done(&h->sieve, op->eval.run);
+    drop_sieve(h);
     sdb__arena_done(&h->probing.texts);
     h->probing.texts = (struct arena){.allocator = op->eval.run->allocator};
     h->at = h->left->count = 0;
@@ -266,7 +273,7 @@ static void hash_close(struct op *op)
 static void hash_describe(const struct op *op, struct sql_text *to)
 {
     sdb__text_add(to, "HASH FOR JOIN");
-    if (((const struct hash_op *)op)->sifts) sdb__text_add(to, " WITH BLOOM FILTER");
+    if (((const struct hash_op *)op)->sifted) sdb__text_add(to, " WITH BLOOM FILTER");
 }
 
 struct op *sdb__op_hash(struct planner *planner, struct op *left, struct op *keep,
@@ -304,6 +311,6 @@ void sdb__hash_sift(struct op *join, struct op *scan, int column)
     struct hash_op *h = (struct hash_op *)join;
     enum affinity affinity = (enum affinity)h->by->affinities[0];
 
-    if (affinity != AFFINITY_TEXT && affinity != AFFINITY_REAL) /* which change a number */
-        h->sifts = sdb__scan_sift(scan, &h->sieve, column);
+    if (affinity == AFFINITY_TEXT || affinity == AFFINITY_REAL) return; /* which change a number */
+    if (sdb__scan_sift(scan, &h->sieve, column)) h->sifted = scan;
 }

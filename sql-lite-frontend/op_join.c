@@ -6,6 +6,7 @@
  *   gives only what fits: it is a scan by an index, or rows that are kept (op_keep.c). So any
  *   condition will do, and the order of the left side stays. Where it gives one row at most, a
  *   search by a unique key, it is asked once, and what it gave may be remembered (memo.h).
+ *   Many searches are made by several threads, each for some rows of the left side (parallel.h).
  * Invariants: I1 rows of a batch come of one batch of the left side, whose texts they point to.
  * Not here: joins by equations alone, which are made a batch at a time (op_hash.c).
  */
@@ -15,6 +16,7 @@
 #include "sql-lite-frontend/keep.h"
 #include "sql-lite-frontend/memo.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/parallel.h"
 #include "sql-lite-frontend/spool.h"
 
 struct join_op {
@@ -33,12 +35,14 @@ struct join_op {
     bool matched;
     bool resting;       /* RIGHT: the left side is over, and what it did not meet is given */
     bool is_over;
+    struct effort effort; /* of the right side, by left rows */
 };
 
 static sdb_status join_open(struct op *op)
 {
     struct join_op *j = (struct join_op *)op;
 
+    effort_end(&j->effort);
     j->has_left = j->has_right = false;
     j->at = j->left->count = 0;
     j->resting = j->is_over = false;
@@ -46,15 +50,21 @@ static sdb_status join_open(struct op *op)
     return op_open(j->left);
 }
 
+/* Has the left batch have a row that was not joined yet. END. */
+static sdb_status ready_left(struct join_op *j, unsigned want)
+{
+    if (j->at < j->left->count) return SDB_OK;
+    j->at = j->left->count = 0;
+    return op_next(j->left, want);
+}
+
 /* The next row of the left side. END also if a batch has to be given before it can be read. */
 static sdb_status next_left(struct join_op *j, unsigned want)
 {
-    if (j->at >= j->left->count) {
-        if (j->op.count) return SDB_END;
-        j->at = j->left->count = 0;
-        TRY(op_next(j->left, want));
-    }
+    if (j->at >= j->left->count && j->op.count) return SDB_END;
+    TRY(ready_left(j, want));
     cells_set(&j->cells, j->at);
+    j->effort.size++;
     j->has_left = true;
     j->matched = false;
     j->known = NULL;
@@ -70,8 +80,10 @@ static sdb_status next_left(struct join_op *j, unsigned want)
 /* The right side's next batch, for the present left row. */
 static sdb_status next_right(struct join_op *j, unsigned want)
 {
+    uint64_t before = j->op.eval.run->work;
     sdb_status status = j->asked ? SDB_END : op_next(j->right, want);
 
+    j->effort.work += j->op.eval.run->work - before;
     if (status < SDB_OK) return status;
     j->has_right = status == SDB_OK;
     j->right_at = 0;
@@ -117,17 +129,68 @@ static sdb_status give_rest(struct join_op *j)
     return SDB_OK;
 }
 
+/* ---- by several threads ------------------------------------------------------------------- */
+
+static sdb_status cut_left(struct op *op, struct morsel *morsel, uint64_t size)
+{
+    struct join_op *j = (struct join_op *)op;
+
+    while (size && !sdb__morsel_is_full(morsel)) {
+        unsigned count;
+
+        TRY(ready_left(j, ROWS));
+        count = j->left->count - j->at < size ? j->left->count - j->at : (unsigned)size;
+        TRY(sdb__morsel_add(morsel, j->left->bindings, j->at, count));
+        j->at += count;
+        size -= count;
+    }
+    return SDB_OK;
+}
+
+static struct op *twin_with(const struct op *op, struct twin *t, struct op *left)
+{
+    const struct join_op *j = (const struct join_op *)op;
+    struct cells *cells;
+    struct op *join = sdb__op_join(&t->planner, sdb__twin_columns(t, j->left, left), NULL, j->kind,
+                                   j->right->width, &cells);
+
+    if (!join) return NULL;
+    sdb__twin_cells(t, &j->cells, cells);
+    sdb__join_right(join, sdb__twin_op(t, j->right));
+    return join;
+}
+
+static struct op *join_twin(const struct op *op, struct twin *t)
+{
+    return twin_with(op, t, sdb__twin_op(t, ((const struct join_op *)op)->left));
+}
+
+/* Between two left rows. What is remembered is found sooner than it could be handed out. */
+static bool wants_help(const struct join_op *j)
+{
+    return effort_is_due(&j->effort, j->op.eval.run) && j->memo.state != MEMO_KEEPS;
+}
+
+/* ---- the operator ------------------------------------------------------------------------- */
+
 static sdb_status join_next(struct op *op, unsigned want)
 {
+    static const struct sharing sharing = {cut_left, twin_with};
     struct join_op *j = (struct join_op *)op;
     sdb_status status = SDB_OK;
 
+    if (j->effort.parallel) return sdb__parallel_next(j->effort.parallel);
     op->count = 0;
     sdb__arena_reset(&op->eval.texts);
     if (j->resting) return give_rest(j);
     if (j->is_over) return SDB_END;
     sdb__memo_begin(&j->memo, op->eval.run);
     while (op->count < ROWS) {
+        if (!j->has_left && wants_help(j)) {
+            if (op->count) break;
+            sdb__parallel_begin(&j->effort, op, &sharing, j->left->width);
+            if (j->effort.parallel) return sdb__parallel_next(j->effort.parallel);
+        }
         if (!j->has_left) {
             status = next_left(j, want);
             if (status == SDB_END && op->count) return SDB_OK;
@@ -162,6 +225,7 @@ static void join_close(struct op *op)
 {
     struct join_op *j = (struct join_op *)op;
 
+    effort_end(&j->effort);
     j->has_left = false;
     sdb__memo_done(&j->memo, op->eval.run);
 }
@@ -169,7 +233,8 @@ static void join_close(struct op *op)
 struct op *sdb__op_join(struct planner *planner, struct op *left, struct cells *outer,
                         enum join_kind kind, unsigned right_width, struct cells **out_cells)
 {
-    static const struct op_kind join = {.name = "join", join_open, join_next, join_close};
+    static const struct op_kind join = {.name = "join", join_open, join_next, join_close,
+                                         .twin = join_twin};
     struct join_op *j;
 
     if (!left) return NULL;

@@ -14,10 +14,7 @@
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "sql-lite-frontend/record.h"
-#include "sql-lite-frontend/rowkey.h"
 #include "sql-lite-frontend/scan.h"
-
-enum { HELPED_FROM = 16384 }; /* rows */
 
 /* ---- opening and closing ------------------------------------------------------------------ */
 
@@ -25,8 +22,7 @@ static void scan_close(struct op *op)
 {
     struct scan_op *s = (struct scan_op *)op;
 
-    sdb__parallel_end(s->parallel);
-    s->parallel = NULL;
+    effort_end(&s->effort);
     sdb_cursor_close(s->cursor);
     s->cursor = NULL;
     s->done = true;
@@ -39,14 +35,13 @@ static sdb_status scan_open(struct op *op)
 {
     struct scan_op *s = (struct scan_op *)op;
 
-    sdb__parallel_end(s->parallel);
-    s->parallel = NULL;
+    effort_end(&s->effort);
     sdb_cursor_close(s->cursor);
     s->cursor = NULL;
-    s->seen = s->passed = 0;
     s->size = 1;
-    for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
     sdb__arena_reset(&op->eval.texts);
+    if (s->feed) return sdb__scan_begin_fed(s);
+    for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
     return sdb__scan_begin(s);
 }
 
@@ -194,38 +189,46 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
     return SDB_OK;
 }
 
-/* Reads the entries of an index first, and then their rows together. */
-static sdb_status fetch_rows(struct scan_op *s)
+sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
+                             unsigned *out_count)
 {
-    uint8_t keys[ROWS][ROW_NUMBER_SIZE];
     sdb_status status = SDB_OK;
     sdb_slice key, value;
     unsigned count = 0;
 
-    while (count < s->size && (status = step(s, &key, &value)) == SDB_OK) {
+    while (count < most && (status = step(s, &key, &value)) == SDB_OK) {
         key = entry_row_key(key, value);
         if (key.size != ROW_NUMBER_SIZE) return damaged(s);
         memcpy(keys[count++], key.data, ROW_NUMBER_SIZE);
     }
     if (status < SDB_OK) return status;
     s->done = status != SDB_OK;
+    *out_count = count;
+    return SDB_OK;
+}
+
+/* Reads the entries of an index first, and then their rows together. */
+static sdb_status fetch_rows(struct scan_op *s)
+{
+    uint8_t keys[ROWS][ROW_NUMBER_SIZE];
+    sdb_status status;
+    unsigned count;
+
+    TRY(s->feed ? sdb__scan_numbers_fed(s, keys, &count)
+                : sdb__scan_numbers(s, s->size, keys, &count));
+    s->op.eval.run->work += (uint64_t)count * WORK_FETCH;
     status = sdb__get_each(table_txn(s->op.eval.run, s->table), s->table->keyspace, keys, count,
                            take_row, s);
     return status == SDB_NOTFOUND ? damaged(s) : status;
 }
 
-static sdb_status fill(struct scan_op *s)
+static sdb_status read_rows(struct scan_op *s)
 {
     struct op *op = &s->op;
     unsigned size = s->size;
-    bool bulk = s->cursor && !s->path.index && !s->path.backwards && !s->table->without_rowid;
+    bool bulk = scan_is_plain(s);
     sdb_slice key, record;
 
-    op->count = 0;
-    sdb__arena_reset(&op->eval.texts);
-    s->lent = s->full = s->has_entry = false;
-    if (s->cursor && s->path.index && !s->parts && !s->table->without_rowid && !s->done)
-        TRY(fetch_rows(s));
     while (op->count < size && !s->done && !s->full) {
         sdb_status status = next_row(s, &key, &record);
 
@@ -237,46 +240,58 @@ static sdb_status fill(struct scan_op *s)
         else if (bulk && op->count < size && !s->full)
             TRY(take_rows(s));
     }
-    s->seen += op->count;
+    op->eval.run->work += op->count;
+    return SDB_OK;
+}
+
+/* The next rows that the path leads to. END. */
+static sdb_status fill(struct scan_op *s)
+{
+    struct op *op = &s->op;
+
+    op->count = 0;
+    if (s->done) return SDB_END;
+    sdb__arena_reset(&op->eval.texts);
+    s->lent = s->full = s->has_entry = false;
+    if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
+    TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
+    s->effort.size += op->count;
     return op->count ? SDB_OK : SDB_END;
 }
 
-/* Who has read so many rows will read more, as a rule: others may help. */
-static sdb_status get_help(struct scan_op *s)
+/* Leaves those of them that pass. */
+static sdb_status filter(struct scan_op *s)
 {
-    sdb_status status = SDB_END;
+    struct op *op = &s->op;
+    unsigned count = op->count;
+    uint16_t rows[ROWS];
 
-    if (s->cursor && !s->path.index && !s->path.backwards && !s->table->without_rowid)
-        ASIDE(status = sdb__parallel_begin(s, &s->parallel));
-    s->alone = status != SDB_OK; /* it goes on by itself, whatever the reason is */
-    return status;
+    memcpy(rows, sdb__all_rows, count * sizeof *rows);
+    for (unsigned i = 0; i < s->sieve_count; i++) sdb__sift(&s->sieves[i], op, rows, &count);
+    for (unsigned i = 0; i < s->filter_count && count; i++)
+        TRY(sdb__code_filter(s->filters[i], &op->eval, rows, &count));
+    sdb__op_pack(op, rows, count);
+    return SDB_OK;
 }
 
 static sdb_status scan_next(struct op *op, unsigned want)
 {
     struct scan_op *s = (struct scan_op *)op;
-    uint16_t rows[ROWS];
-    unsigned count;
+    struct run *run = op->eval.run;
 
-    if (s->seen > HELPED_FROM && !s->alone && !s->parallel) (void)get_help(s);
-    if (s->parallel) return sdb__parallel_next(s->parallel, op);
     if (s->size < want) s->size = want;
-    do {
-        if (!s->helps) TRY(run_check(op->eval.run)); /* many batches may pass before one row does */
+    for (;;) {
+        uint64_t before = run->work;
+
+        if (effort_is_due(&s->effort, run) && !s->effort.parallel) sdb__scan_share(s);
+        if (s->effort.parallel) return sdb__parallel_next(s->effort.parallel);
         TRY(fill(s));
-        count = op->count;
-        if (s->filter_count || s->sieve_count) {
-            memcpy(rows, sdb__all_rows, count * sizeof *rows);
-            for (unsigned i = 0; i < s->sieve_count; i++)
-                sdb__sift(&s->sieves[i], op, rows, &count);
-            for (unsigned i = 0; i < s->filter_count && count; i++)
-                TRY(sdb__code_filter(s->filters[i], &op->eval, rows, &count));
-            sdb__op_pack(op, rows, count);
-        }
+        if (s->filter_count || s->sieve_count) TRY(filter(s));
+        s->effort.work += run->work - before;
         s->size = s->size * 4 < ROWS ? s->size * 4 : ROWS;
-    } while (!count && !s->helps);
-    s->passed += count;
-    return SDB_OK;
+        if (op->count) return SDB_OK;
+        TRY(run_check(run)); /* many batches may pass before one row does */
+    }
 }
 
 /* ---- making one --------------------------------------------------------------------------- */
@@ -335,7 +350,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
                         struct code **filters, unsigned filter_count)
 {
     static const struct op_kind kind = {.name = "scan", scan_open, scan_next, scan_close,
-                                         scan_describe};
+                                         scan_describe, sdb__scan_twin};
     const struct table *table = source->table;
     struct scan_op *s = sdb__op_new(planner, &kind, sizeof *s, 0, false);
 

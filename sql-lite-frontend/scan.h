@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * scan.h: reading a table (op_scan.c), the keys that a path leads to (scan_keys.c), by several
- * threads if it is large (op_parallel.c).
+ * threads if there are many (scan_share.c).
  */
 #ifndef SDB_SQL_SCAN_H
 #define SDB_SQL_SCAN_H
 
+#include "sql-lite-frontend/parallel.h"
+#include "sql-lite-frontend/rowkey.h"
 #include "sql-lite-frontend/sieve.h"
 
 /* What a part of a key begins with: at each place one of two bytes, which may be the same. */
@@ -41,13 +43,22 @@ struct scan_op {
     bool has_entry;            /* its first row is of an entry that begins as all others do */
     bool lent;                 /* texts of the batch are the cursor's */
     bool full;                 /* and it is about to let go of them */
-    uint64_t seen, passed;     /* rows that were read since it was opened; and given */
-    int64_t last;              /* the number of the last one */
-    struct parallel *parallel; /* which goes on; NULL: it does not */
-    bool alone;                /* it never will */
-    /* It is read for another one, on whatever thread: a batch may be empty, and nobody is asked. */
-    bool helps;
+    int64_t last;              /* the number of the last row that was read */
+    struct effort effort;      /* by rows that were read */
+    struct op *feed;           /* of a twin: a range of numbers; with an index, each of them */
 };
+
+/* Does it go from the entries of an index to rows by their numbers? */
+static inline bool scan_fetches(const struct scan_op *s)
+{
+    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid;
+}
+
+/* Does it read rows in the order of their numbers? */
+static inline bool scan_is_plain(const struct scan_op *s)
+{
+    return !s->path.index && !s->path.one && !s->path.backwards && !s->table->without_rowid;
+}
 
 /* Computes what its path needs, and opens its cursor, unless there is at most one row. */
 SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
@@ -55,11 +66,16 @@ SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
 SDB_MUST_USE sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value);
 /* Opens it for rows with the numbers from `low` to `high`. */
 SDB_MUST_USE sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high);
+/* Of one that fetches: the keys of its next rows, up to `most`, unless s->done. */
+SDB_MUST_USE sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most,
+                                          uint8_t (*keys)[ROW_NUMBER_SIZE], unsigned *out_count);
 
-/* Has several threads read what comes behind the last row. END: that is not possible here. */
-SDB_MUST_USE sdb_status sdb__parallel_begin(struct scan_op *s, struct parallel **out);
-/* The next rows of those that pass the scan's filters, in order, as its batch. END. */
-SDB_MUST_USE sdb_status sdb__parallel_next(struct parallel *p, struct op *op);
-void sdb__parallel_end(struct parallel *p); /* NULL is allowed */
+/* Has other threads go on with it, if they can: s->effort. */
+void sdb__scan_share(struct scan_op *s);
+struct op *sdb__scan_twin(const struct op *op, struct twin *t);
+/* For a twin with a feed, what sdb__scan_begin and sdb__scan_numbers do for others. */
+SDB_MUST_USE sdb_status sdb__scan_begin_fed(struct scan_op *s);
+SDB_MUST_USE sdb_status sdb__scan_numbers_fed(struct scan_op *s, uint8_t (*keys)[ROW_NUMBER_SIZE],
+                                              unsigned *out_count);
 
 #endif

@@ -20,7 +20,6 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/resolve.h"
-#include "sql-lite-frontend/rowkey.h"
 #include "sql-lite-frontend/scan.h"
 
 /* ---- ranges ------------------------------------------------------------------------------- */
@@ -301,11 +300,6 @@ sdb_status sdb__scan_begin(struct scan_op *s)
 
 sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high)
 {
-    sdb_cursor_close(s->cursor);
-    s->cursor = NULL;
-    s->done = false;
-    s->seen = 0;
-    s->size = ROWS;
     s->has_lower = true;
     s->has_upper = high < INT64_MAX;
     TRY(set_number(s, &s->lower, low));

@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
+#include "sql-lite-frontend/parallel.h"
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/sample.h"
 
@@ -177,6 +178,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
                options->size < sizeof sql->options ? options->size : sizeof sql->options);
     if (!sql->options.memory_bytes) sql->options.memory_bytes = STATEMENT_MEMORY;
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
+    if (!sql->options.morsel_rows) sql->options.morsel_rows = WORK_MORSEL;
     if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;
     status = sdb__databases_begin(sql, db);
     if (status != SDB_OK) {

@@ -5,8 +5,8 @@
  *
  * Idea: a row that will find none is left out where it is read, by whichever thread does that,
  *   before its conditions are tried, and before other joins look for it and copy it.
- * Invariants: I1 only whole numbers are left out, and none that the join has. I2 it changes only
- *   while the scan is not being asked, so threads read it without a lock.
+ * Invariants: I1 only whole numbers are left out, and none that the join has. I2 threads read it
+ *   without a lock: it is whole when `lines` is set, and the scan is closed before it goes.
  * Costs: 2 to 4 bytes a number, some 3 ns a row. One that lets most rows pass is given up.
  * Source: Zhu et al., Looking ahead makes query plans robust, VLDB 2017.
  * Not here: joins by texts or by several columns, and those that have rows in the file.
@@ -20,7 +20,7 @@ enum { SIEVES_MOST = 4 }; /* of a scan */
 
 /* The join's. Zeroed: all passes. */
 struct sieve {
-    uint8_t *lines;
+    uint8_t *_Atomic lines;
     uint64_t mask; /* their count, less one */
     uint64_t counted;
 };

@@ -18,6 +18,7 @@
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/changer.h"
+#include "sql-lite-frontend/parallel.h"
 #include "sql-lite-frontend/quota.h"
 #include "sql-lite-frontend/session.h"
 
@@ -195,7 +196,8 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
     if (status == SDB_OK) status = keep_text(s, text, *out_size);
     s->run = (struct run){.sql = sql, .allocator = sql->allocator,
                           .memory_most = sql->options.memory_bytes, .random = &sql->random,
-                          .watch = &sql->watch, .limits = sql->limits};
+                          .watch = &sql->watch, .limits = sql->limits,
+                          .morsel_work = sql->options.morsel_rows};
     if (status == SDB_OK) status = sdb__params_begin(s);
     if (status == SDB_OK) status = sdb__session_look(sql);
     s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
@@ -629,7 +631,8 @@ static sdb_status step(struct sdb_stmt *s)
         if (s->parse.statement->analyze) TRY(tell_measures(s));
         s->state = STMT_ROWS;
     }
-    return next_row(s);
+    TRY(next_row(s));
+    return s->run.parallels ? sdb__parallel_rest(&s->run) : SDB_OK;
 }
 
 sdb_status sdb_stmt_step(sdb_stmt *stmt)

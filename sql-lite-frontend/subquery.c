@@ -5,6 +5,7 @@
  * Idea: its plan takes what it needs of the rows outside from cells. For each row of the batch they
  *   are set, and the plan is run if they differ from what they were; so one that needs nothing runs
  *   once, and one that needs a column in which values repeat runs once for each run of them.
+ * The twin of one that needs nothing has no plan: it reads what the original has found.
  * For IN the rows are kept as keys, in the file if memory is short, and the others are looked up.
  */
 #include <string.h>
@@ -13,6 +14,7 @@
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
 #include "sql-lite-frontend/spillset.h"
+#include "sql-lite-frontend/twin.h"
 
 /* A column of the first row that somebody wants; of EXISTS, whether there is one. */
 struct pick {
@@ -33,6 +35,7 @@ struct subquery {
     struct since since;   /* it was found */
     struct arena arena;   /* what it points to */
     struct spillset set;  /* of IN */
+    const struct keyset *lent; /* of a twin: the original's, in its place */
     bool has_null, any;
     bool live;            /* with the same cells it may find something else */
     struct rowlist rows;  /* of IN with several columns, for where one of them is nothing */
@@ -125,6 +128,14 @@ static sdb_status may_be_one(struct subquery *q, struct eval *e, const struct va
     return SDB_OK;
 }
 
+/* END: it is not there. */
+static sdb_status find_key(struct subquery *q)
+{
+    if (!q->lent) return sdb__spillset_find(&q->set);
+    return sdb__keyset_find(q->lent, q->set.key.data, q->set.key.size) != SIZE_MAX ? SDB_OK
+                                                                                   : SDB_END;
+}
+
 static sdb_status look_up(struct subquery *q, struct code *code, struct eval *e, unsigned row,
                           struct value *out)
 {
@@ -134,7 +145,7 @@ static sdb_status look_up(struct subquery *q, struct code *code, struct eval *e,
 
     for (unsigned i = 0; i < q->width; i++) values[i] = code_at(code->args[i], row);
     TRY(make_key(q, e, values, &whole));
-    status = whole ? sdb__spillset_find(&q->set) : SDB_END;
+    status = whole ? find_key(q) : SDB_END;
     *out = value_int(status == SDB_OK);
     if (status == SDB_END && (!whole || q->has_null)) {
         status = may_be_one(q, e, values);
@@ -178,6 +189,54 @@ void sdb__subqueries_close(struct subquery *list, struct run *run)
     }
 }
 
+/* With `width` values before IN. */
+static struct subquery *new_subquery(struct planner *planner, uint8_t kind, unsigned width)
+{
+    struct subquery *q = sdb__plan_alloc(planner, 1, sizeof *q);
+
+    if (!q) return NULL;
+    q->kind = kind;
+    q->width = width;
+    q->values = sdb__plan_alloc(planner, width, sizeof *q->values);
+    q->arena.allocator = planner->run->allocator;
+    sdb__spillset_init(&q->set, planner->run);
+    sdb__rowset_init(&q->rows.rows, planner->run, width);
+    q->next = planner->subqueries;
+    planner->subqueries = q;
+    return q->values ? q : NULL;
+}
+
+/* Has it found, for good, what other threads can read? */
+static bool can_lend(const struct subquery *q, const struct run *run)
+{
+    return q->since.run == run->runs && !q->since.of_step && q->width <= 1 &&
+           !q->set.more.sorter && !(q->width && collation_is_own(q->collations[0]));
+}
+
+void *sdb__twin_subquery(struct twin *t, const struct code *of, const struct code *code)
+{
+    const struct subquery *original = of->data;
+    struct subquery *q = new_subquery(&t->planner, original->kind, original->width);
+
+    if (!q || original->live || original->pick.next ||
+        (original->cells.first ? q->kind == EXPR_IN : !can_lend(original, &t->run)))
+        return sdb__twin_refuse(t);
+    q->pick = (struct pick){.column = original->pick.column, .out = code->out};
+    if (original->cells.first) {
+        sdb__twin_cells(t, &original->cells, &q->cells);
+        q->plan = sdb__twin_op(t, original->plan);
+        return q;
+    }
+    q->since = original->since;
+    q->pick.found = original->pick.found;
+    q->lent = &original->set.keys;
+    q->has_null = original->has_null;
+    q->any = original->any;
+    q->affinities = original->affinities;
+    q->collations = original->collations;
+    return q;
+}
+
 /* How the columns of IN are compared with what stands before it. */
 static sdb_status prepare_in(struct planner *planner, struct subquery *q, const struct expr *x)
 {
@@ -188,8 +247,7 @@ static sdb_status prepare_in(struct planner *planner, struct subquery *q, const 
     while (first->before) first = first->before;
     q->affinities = sdb__plan_alloc(planner, q->width, 1);
     q->collations = sdb__plan_alloc(planner, q->width, 1);
-    q->values = sdb__plan_alloc(planner, q->width, sizeof *q->values);
-    if (!q->affinities || !q->collations || !q->values) return planner->p->status;
+    if (!q->affinities || !q->collations) return planner->p->status;
     for (unsigned i = 0; i < q->width; i++) {
         const struct expr other = {.kind = EXPR_COLUMN, .affinity = first->columns[i].affinity,
                                    .collation = first->columns[i].collation};
@@ -215,7 +273,7 @@ static bool is_inside(void *cells, struct expr *x)
 sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
                                  const struct scope *scope, struct code *code)
 {
-    struct subquery *q = sdb__plan_alloc(planner, 1, sizeof *q);
+    struct subquery *q = new_subquery(planner, x->kind, code->arg_count);
     struct scope *outside = sdb__plan_alloc(planner, 1, sizeof *outside);
     static const char *const titles[2][2] = {
         {"SCALAR SUBQUERY", "CORRELATED SCALAR SUBQUERY"},
@@ -227,14 +285,9 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     if (!q || !outside) return planner->p->status;
     *outside = *scope;
     q->cells.outside = outside;
-    q->kind = x->kind;
     q->live = planner->live ||
               !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = x->select}, true);
     q->pick.column = (unsigned)x->column;
-    q->width = code->arg_count;
-    q->arena.allocator = planner->run->allocator;
-    sdb__spillset_init(&q->set, planner->run);
-    sdb__rowset_init(&q->rows.rows, planner->run, q->width);
     if (x->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);
@@ -248,8 +301,6 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     sdb__group_end(planner, group);
     if (!q->plan) return planner->p->status;
     group->text = titles[x->kind == EXPR_IN][q->cells.first != NULL];
-    q->next = planner->subqueries;
-    planner->subqueries = q;
     for (const struct cell *cell = q->cells.first; cell; cell = cell->next)
         single = single && !cell->from->mask && !q->live;
     for (unsigned i = 0; i < code->arg_count; i++) single = single && !code->args[i]->mask;

@@ -224,7 +224,7 @@ typedef struct sdb_options {
      */
     unsigned merge_threads;
     /*
-     * Threads that read a large table for one statement of SQL, with the one that runs it; default
+     * Threads that scan and join for one statement of SQL, with the one that runs it; default
      * all processors, at most 16. With SDB_OPEN_NO_THREADS there is one.
      */
     unsigned scan_threads;
@@ -463,7 +463,7 @@ typedef struct sdb_stats {
     uint64_t merge_parts;   /* of merges, which they have taken */
     uint64_t checkpoint_age_ms; /* since the last checkpoint, by the system's clock */
     uint64_t space_per_mille;   /* file_bytes without hole_bytes, in 1000 of used_bytes; 0: none */
-    uint64_t scan_helpers, scan_parts; /* as those of merges, for SQL's scans of large tables */
+    uint64_t scan_helpers, scan_parts; /* threads that help SQL; morsels that it was cut into */
     uint64_t plan_hits;       /* statements of SQL that were prepared by taking a kept one */
     uint64_t archive_outages; /* times that the archive was left alone, since it kept failing */
 } sdb_stats;

@@ -66,11 +66,16 @@ typedef struct sdb_sql_options {
      * PRAGMA busy_timeout sets (-1: nothing), with `context`, and answers what holds. Default: 0.
      */
     int (*busy_timeout)(void *context, int ms);
+    /*
+     * A scan or join that has worked as long as it takes to read so many rows in order is gone on
+     * with by scan_threads (sdb/db.h), each of which is given that much at a time; default 4096.
+     */
+    uint64_t morsel_rows;
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
-    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr}
+    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr, 0}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif

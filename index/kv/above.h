@@ -25,6 +25,8 @@ uint64_t sdb__db_sql_commits(const sdb_db *db);
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
 /* Counts a statement that a connection did not have to plan, for sdb_stat. */
 void sdb__db_count_plan(sdb_db *db);
+/* Likewise a piece of work that it has offered to other threads. */
+void sdb__db_count_morsel(sdb_db *db);
 
 /*
  * From now on only those who know `feature` (engine/pager/superblock.h) open the file: for what
@@ -47,7 +49,7 @@ uint64_t sdb__db_pages(const sdb_db *db);
  * this one may write.
  */
 SDB_MUST_USE sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out);
-/* The threads that read large tables, beside the caller's. END: there are none. */
+/* The threads that scan and join, beside the caller's. END: there are none. */
 SDB_MUST_USE sdb_status sdb__db_scanners(sdb_db *db, sdb_workers **out);
 
 /*

@@ -93,6 +93,11 @@ uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes)
     return (sdb__pager_content_bytes(db->pager) + more_bytes + page_size - 1) / page_size;
 }
 
+void sdb__db_count_morsel(sdb_db *db)
+{
+    atomic_fetch_add_explicit(&db->morsels, 1, memory_order_relaxed);
+}
+
 void sdb__db_count_plan(sdb_db *db)
 {
     atomic_fetch_add_explicit(&db->plan_hits, 1, memory_order_relaxed);
@@ -125,6 +130,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     s.plan_hits = atomic_load(&db->plan_hits);
     add_helpers(atomic_load(&db->mergers), &s.merge_helpers, &s.merge_parts);
     add_helpers(atomic_load(&db->scanners), &s.scan_helpers, &s.scan_parts);
+    s.scan_parts = atomic_load(&db->morsels); /* whoever has worked on them */
     add_archive(db, &s);
     s.recovered_commits = db->recovered_commits;
     s.recovery_ms = db->recovery_ms;

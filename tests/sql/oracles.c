@@ -630,6 +630,15 @@ static void play_round(void)
     tlp_groups(x, y, dice(3));
 }
 
+/* Has other threads help with these few rows. */
+static void share_soon(void)
+{
+    const sdb_sql_options options = {.size = sizeof options, .morsel_rows = 50};
+
+    sdb_sql_close(sql);
+    OK(sdb_sql_open(db, &options, &sql));
+}
+
 START_TEST(queries_that_must_agree_do)
 {
     uint64_t first = suite_seed("oracles", 1), schemas = kv_number("SCHEMAS", 8);
@@ -637,6 +646,7 @@ START_TEST(queries_that_must_agree_do)
     for (seed = first; seed - first < schemas; seed++) {
         shake(seed, 0);
         open_memory();
+        if (seed % 2) share_soon();
         make_schema();
         for (int i = 0; i < ROUNDS; i++) play_round();
         close_memory();

@@ -1,14 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_parallel.c: a table that is read by several threads gives what one thread reads, in the same
- * order, whoever writes meanwhile.
+ * test_parallel.c: scans and joins by several threads give what one thread does, in the same order,
+ * whoever writes meanwhile.
  */
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
+#include <sdb/function.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
+#include "index/kv/above.h"
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_fixture.h"
 
@@ -59,6 +62,195 @@ static void ask(const char *text)
     ck_assert_msg(digests[0] == digests[1], "%s", text);
     ck_assert_msg(digests[0] != 0 || text[0] != 'S', "%s: no rows", text);
 }
+
+/* The same, and other threads are offered a part in it, or none. */
+static void ask_if_helped(const char *text, bool wanted)
+{
+    uint64_t before = kv_stats(dbs[1]).scan_parts;
+
+    ask(text);
+    ck_assert_msg((kv_stats(dbs[1]).scan_parts > before) == wanted, "%s: %s", text,
+                  wanted ? "nobody helped" : "it was helped");
+}
+
+/* Orders, of which a third has no lines; `few` is too small to be shared by itself. */
+static void make_shop(void)
+{
+    ask("CREATE TABLE few(id INTEGER PRIMARY KEY, name); CREATE TABLE orders(id INTEGER PRIMARY "
+        "KEY, day INT, who INT, note TEXT); CREATE TABLE line(of INT, n INT, price, what TEXT);"
+        "INSERT INTO few SELECT value, 'name ' || value FROM generate_series(0, 19);"
+        "INSERT INTO orders SELECT value, value * 7 % 100, value % 20, 'note ' || value "
+        "FROM generate_series(1, 9000);"
+        "INSERT INTO line SELECT id, value, (id + value) % 97 * 0.1, 'what ' || (id * value) "
+        "FROM orders, generate_series(1, 2) WHERE id % 3;"
+        "CREATE INDEX by_day ON orders(day); CREATE INDEX by_who ON orders(who);"
+        "CREATE INDEX by_order ON line(of, n)");
+}
+
+/* Morsels as they are, or so small that there are thousands. */
+static void choose_morsels(bool small)
+{
+    const sdb_sql_options options = {.size = sizeof options, .morsel_rows = small ? 300 : 0};
+
+    sdb_sql_close(sqls[1]);
+    OK(sdb_sql_open(dbs[1], &options, &sqls[1]));
+}
+
+START_TEST(joins_and_searches_are_shared)
+{
+    static const char *const queries[] = {
+        "SELECT id, note FROM orders INDEXED BY by_day WHERE day > 20 AND note LIKE '%1%'",
+        "SELECT note FROM orders INDEXED BY by_day WHERE day < 90 ORDER BY day DESC LIMIT 5000",
+        "SELECT name, note FROM few CROSS JOIN orders INDEXED BY by_who ON who = few.id",
+        "SELECT value, what FROM generate_series(1, 9000) LEFT JOIN line INDEXED BY by_order "
+        "ON of = value AND price > n",
+        "SELECT k, s, note FROM (SELECT 7 AS k, 'left ' || value AS s, value FROM "
+        "generate_series(1, 9000) LIMIT 8000) CROSS JOIN orders ON id = value + k - 7 AND day > k "
+        "AND note < s || 'x' = 0",
+        "SELECT sum(price * day), group_concat(what) FROM few CROSS JOIN orders INDEXED BY by_who "
+        "ON who = few.id CROSS JOIN line INDEXED BY by_order ON of = orders.id",
+        "SELECT name, (SELECT sum(id) FROM orders NOT INDEXED WHERE 'name ' || who = name AND "
+        "day + 0 > few.id) FROM few WHERE id < 3"};
+
+    choose_morsels(_i);
+    make_shop();
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) ask_if_helped(queries[i], true);
+}
+END_TEST
+
+START_TEST(conditions_with_queries_within_are_shared)
+{
+    static const char *const conditions[] = {
+        "EXISTS (SELECT 1 FROM line WHERE of = o.id AND price > 5)",
+        "(SELECT avg(price) FROM line WHERE of = o.id) > 4",
+        "(SELECT max(what) || n FROM line WHERE of = o.id) LIKE '%2'",
+        "(SELECT what FROM line WHERE of = o.id LIMIT 1 OFFSET 1) > note",
+        "day > (SELECT avg(id) FROM few)",
+        "note > (SELECT max(name) FROM few)",
+        "day IN (SELECT id * 3 FROM few)",
+        "(day NOT IN (SELECT nullif(id, 5) FROM few)) IS NULL",
+        "day IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18)",
+        "EXISTS (SELECT 1 FROM line WHERE of = o.id AND "
+        "NOT EXISTS (SELECT 1 FROM line l WHERE l.of = o.id + line.n AND l.price < o.who))",
+        "CASE day + 1 WHEN 0 THEN 0 WHEN 7 THEN 1 END",
+        "day + who BETWEEN 50 AND 60"};
+    char text[400];
+
+    choose_morsels(_i);
+    make_shop();
+    for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
+        (void)snprintf(text, sizeof text, "SELECT id, note FROM orders o NOT INDEXED WHERE "
+                       "(%s) IS NOT (id %% 500 = 0) AND id < 8990", conditions[i]);
+        ask_if_helped(text, true);
+    }
+}
+END_TEST
+
+static pthread_t own_thread;
+
+static sdb_status tell_thread(sdb_call *call)
+{
+    sdb_give_int(call, pthread_equal(pthread_self(), own_thread) != 0);
+    return SDB_OK;
+}
+
+START_TEST(what_has_no_twin_stays_with_its_thread)
+{
+    const sdb_function here = {.size = sizeof here, .name = "here", .args = 1,
+                               .flags = SDB_FUNCTION_PURE, .each = tell_thread};
+
+    own_thread = pthread_self();
+    for (int i = 0; i < 2; i++) OK(sdb_sql_define(sqls[i], &here));
+    make_shop();
+    ask_if_helped("SELECT count(*) FROM orders WHERE here(id)", false);
+    ask_if_helped("SELECT count(*) FROM orders WHERE random() IS NOT id", false);
+    ask_if_helped("SELECT id FROM orders o WHERE (SELECT group_concat(n) FROM line WHERE of = o.id)"
+                  " > '1'", false);
+    ask_if_helped("SELECT id FROM orders o WHERE who IN (SELECT n FROM line WHERE of = o.id)",
+                  false);
+    ask_if_helped("UPDATE orders SET day = day + 1 WHERE note LIKE '%7'", false);
+    ask_if_helped("BEGIN; DELETE FROM orders WHERE day = 5; SELECT sum(day + id) FROM orders "
+                  "WHERE note > ''; COMMIT", false);
+}
+END_TEST
+
+/* Between two steps the program may do anything: here what the threads read is taken away. */
+START_TEST(nothing_runs_between_two_steps)
+{
+    sdb_stmt *stmt;
+    uint64_t pages;
+    unsigned rows = 0;
+
+    choose_morsels(true);
+    make_shop();
+    OK(sdb_stmt_prepare(sqls[1], "SELECT note, what FROM orders CROSS JOIN line INDEXED BY by_order"
+                        " ON of = id", SDB_SQL_WHOLE, &stmt, NULL));
+    while (sdb_stmt_step(stmt) == SDB_OK) {
+        if (++rows % 500) continue;
+        pages = sdb__db_pages(dbs[1]);
+        sdb__clock_sleep_ns(500000);
+        ck_assert_uint_eq(sdb__db_pages(dbs[1]), pages);
+        if (rows == 10000) ck_assert_str_eq(sql_rows(sqls[1], "DELETE FROM line"), "");
+    }
+    ck_assert_uint_eq(rows, 12000);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(a_join_fails_where_one_thread_does)
+{
+    static const char *const joins[] = {
+        "generate_series(1, 9000) CROSS JOIN line INDEXED BY by_order ON of = value AND "
+        "abs(n - 1 - (value = 7001) * 9223372036854775807 - (value = 7001)) >= 0",
+        "generate_series(1, 9000) CROSS JOIN line INDEXED BY by_order ON of = value WHERE "
+        "abs(-(value = 7001) * 9223372036854775807 - 1) > 0"};
+    char text[400];
+
+    choose_morsels(_i);
+    make_shop();
+    for (int i = 0; i < 2; i++) {
+        (void)snprintf(text, sizeof text, "SELECT what FROM %s LIMIT 9000", joins[i]);
+        ask_if_helped(text, true);
+        (void)snprintf(text, sizeof text, "SELECT max(what) FROM %s", joins[i]);
+        ck_assert_str_eq(sql_rows(sqls[1], text), "SDB_LIMIT: integer overflow");
+    }
+}
+END_TEST
+
+/* Whichever allocation fails, on whichever thread: the answer is right, or it is told. */
+START_TEST(without_memory_there_is_no_wrong_answer)
+{
+    static const char query[] =
+        "SELECT count(*) || max(what) FROM orders o CROSS JOIN line INDEXED BY by_order ON of = id "
+        "WHERE id < 300 AND (SELECT count(*) FROM few WHERE few.id = o.who) AND "
+        "day IN (SELECT id * 3 FROM few)";
+    struct kv_ledger ledger = {.left = -1, .once = _i};
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    const sdb_options options = {.size = sizeof options, .allocator = &allocator,
+                                 .scan_threads = 2};
+    char wanted[100];
+
+    sdb_sql_close(sqls[1]);
+    OK(sdb_close(dbs[1]));
+    OK(sdb_open(":memory:", &options, &dbs[1]));
+    sqls[1] = NULL;
+    choose_morsels(true);
+    make_shop();
+    ask_if_helped(query, true);
+    (void)snprintf(wanted, sizeof wanted, "%s", sql_rows(sqls[0], query));
+    for (long n = 0, left = -1; left < 10; n++) {
+        const char *given;
+
+        atomic_store(&ledger.left, n);
+        given = sql_rows(sqls[1], query);
+        left = atomic_exchange(&ledger.left, -1);
+        if (!strstr(given, "SDB_NOMEM")) ck_assert_str_eq(given, wanted);
+    }
+    teardown();
+    ck_assert_int_eq(atomic_load(&ledger.out), 0);
+    setup();
+}
+END_TEST
 
 START_TEST(many_threads_read_what_one_does)
 {
@@ -172,6 +364,12 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, many_threads_read_what_one_does);
+    tcase_add_loop_test(cases, joins_and_searches_are_shared, 0, 2);
+    tcase_add_loop_test(cases, conditions_with_queries_within_are_shared, 0, 2);
+    tcase_add_test(cases, what_has_no_twin_stays_with_its_thread);
+    tcase_add_test(cases, nothing_runs_between_two_steps);
+    tcase_add_loop_test(cases, a_join_fails_where_one_thread_does, 0, 2);
+    tcase_add_loop_test(cases, without_memory_there_is_no_wrong_answer, 0, 2);
     tcase_add_test(cases, nothing_is_read_before_its_time);
     tcase_add_test(cases, a_scan_that_gives_nothing_can_be_ended);
     tcase_add_test(cases, all_threads_see_the_same_moment);
