@@ -237,6 +237,7 @@ struct select {
     bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
     bool aggregates, windowed;
     bool streams;           /* rows come in the order of their groups; the planner's */
+    unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
     bool resolving_group;   /* which sees no rows around it */

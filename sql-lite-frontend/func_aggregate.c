@@ -46,8 +46,9 @@ static sdb_status finish_count(FINISH)
  * Summen".
  */
 struct sum {
-    double real, left_out;
+    double real;
     int64_t whole, rows;
+    double left_out; /* apart: gcc would add both as a pair, and have each row wait for this one */
     bool is_real, overflow;
 };
 

@@ -325,6 +325,7 @@ struct limit_op {
     struct op *child;
     struct code *count, *offset;
     int64_t left, skip; /* left: below 0: no limit */
+    bool skips;
 };
 
 static sdb_status number_of(struct op *op, struct code *code, int64_t standard, int64_t *out)
@@ -349,6 +350,11 @@ static sdb_status limit_open(struct op *op)
 
     TRY(number_of(op, l->count, -1, &l->left));
     TRY(number_of(op, l->offset, 0, &l->skip));
+    if (!l->skips) {
+        if (l->left > 0 && l->skip > 0 && __builtin_add_overflow(l->left, l->skip, &l->left))
+            l->left = -1;
+        l->skip = 0;
+    }
     l->child->most = l->left < 0 ? 0 : (uint64_t)l->left + (uint64_t)(l->skip > 0 ? l->skip : 0);
     return l->left ? op_open(l->child) : SDB_OK;
 }
@@ -386,11 +392,11 @@ static struct op *limit_twin(const struct op *op, struct twin *t)
     struct op *child = sdb__twin_op(t, l->child);
 
     return sdb__op_limit(&t->planner, child, sdb__twin_code(t, l->count),
-                         sdb__twin_code(t, l->offset));
+                         sdb__twin_code(t, l->offset), l->skips);
 }
 
 struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code *count,
-                         struct code *offset)
+                         struct code *offset, bool skips)
 {
     static const struct op_kind kind = {.name = "limit", limit_open, limit_next, sdb__op_nothing,
                                          .twin = limit_twin};
@@ -403,5 +409,6 @@ struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code 
     l->child = child;
     l->count = count;
     l->offset = offset;
+    l->skips = skips;
     return &l->op;
 }

@@ -230,8 +230,9 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
                           unsigned count, struct code **once, unsigned once_count);
 struct op *sdb__op_project(struct planner *planner, struct op *child, struct code **codes,
                            unsigned count);
+/* `skips` false: the rows before the offset are given, too. */
 struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code *count,
-                         struct code *offset);
+                         struct code *offset, bool skips);
 
 /*
  * Joins a right side of `right_width` columns, which sdb__join_right is told next: it finds the
@@ -247,9 +248,9 @@ struct order {
     uint8_t collation;
     bool descending, nulls_last, nulls_first;
 };
-/* Sorts; gives the first `width` columns. */
+/* Sorts rows that come by the first `presorted` orders; gives the first `width` columns. */
 struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
-                        unsigned count, unsigned width);
+                        unsigned count, unsigned presorted, unsigned width);
 /* `in_order`: rows that are equal come one behind the other. */
 struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned width,
                             const uint8_t *collations, bool in_order);

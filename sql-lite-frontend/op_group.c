@@ -348,6 +348,17 @@ static sdb_status step_all(struct group_op *g, unsigned i, const size_t *groups,
     return SDB_OK;
 }
 
+/* Adds the batch to the only group, which has had its first row. */
+static sdb_status add_batch(struct group_op *g)
+{
+    static const size_t only[ROWS];
+
+    for (unsigned i = 0; i < g->by.count; i++)
+        TRY(step_all(g, i, only, sdb__all_rows, g->child->count));
+    g->row = g->child->count;
+    return hold(g);
+}
+
 /* Groups the batch from g->row on; *out_full as find_group has it. */
 static sdb_status add_rows(struct group_op *g, bool *out_full)
 {
@@ -355,6 +366,7 @@ static sdb_status add_rows(struct group_op *g, bool *out_full)
     uint16_t rows[ROWS];
     unsigned count = 0;
 
+    if (!g->by.key_count && g->at && !g->any_follows) return add_batch(g);
     while (g->row < g->child->count) {
         bool is_new = false, passed = false;
 

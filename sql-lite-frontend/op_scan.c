@@ -91,33 +91,32 @@ static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *valu
     return path_jumps(&s->path) ? sdb__scan_jump(s, key, value) : SDB_OK;
 }
 
-/* The next row's key and record; record->data NULL: it is in the batch already. */
-static sdb_status next_row(struct scan_op *s, sdb_slice *key, sdb_slice *record)
+/* The next key that the path leads to, of the table or the index, and its value. END, NOTFOUND. */
+static sdb_status next_key(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
-    sdb_slice entry;
-    sdb_txn *txn = table_txn(s->op.eval.run, s->table);
-    sdb_status status;
+    if (!s->path.one) return step(s, key, value);
+    s->done = true;
+    *key = (sdb_slice){s->lower.data, s->lower.size};
+    return sdb_get(table_txn(s->op.eval.run, s->table),
+                   s->path.index ? s->path.index->keyspace : s->table->keyspace, *key, value);
+}
 
-    if (s->path.one) {
-        s->done = true;
-        *key = (sdb_slice){s->lower.data, s->lower.size};
-        if (s->path.index) TRY(sdb_get(txn, s->path.index->keyspace, *key, record));
-    } else {
-        TRY(step(s, key, record));
-    }
-    if (s->path.index) {
-        entry = *key;
-        *key = entry_row_key(*key, *record);
-        if (!key->size) return damaged(s);
-        if (s->parts && take_entry(s, entry, *key)) {
-            record->data = NULL;
-            return SDB_OK;
-        }
-    } else if (!s->path.one) {
-        return SDB_OK;
-    }
-    status = sdb_get(txn, s->table->keyspace, *key, record);
-    return status == SDB_NOTFOUND && s->path.index ? damaged(s) : status;
+/* Entries of an index. */
+struct entries {
+    sdb_slice keys[ROWS], values[ROWS];
+    uint8_t room[32 * ROWS];
+};
+
+/* The next ones that are at hand, up to `most`; or else the next one. END, NOTFOUND. */
+static sdb_status next_entries(struct scan_op *s, unsigned most, struct entries *e,
+                               unsigned *out_count)
+{
+    *out_count = 0;
+    if (s->cursor && most > 1 && !path_jumps(&s->path))
+        *out_count = sdb__cursor_list(s->cursor, e->keys, e->values, most, e->room, sizeof e->room);
+    if (*out_count) return SDB_OK;
+    *out_count = 1;
+    return next_key(s, e->keys, e->values);
 }
 
 /*
@@ -172,6 +171,19 @@ static sdb_status take_rows(struct scan_op *s)
     return SDB_OK;
 }
 
+/* The same where no column is wanted, as by count(*). */
+static sdb_status skip_rows(struct scan_op *s)
+{
+    sdb_slice key;
+    unsigned count = sdb__cursor_skip(s->cursor, s->size - s->op.count, &key);
+
+    if (!count) return take_rows(s);
+    if (key.size != ROW_NUMBER_SIZE) return damaged(s);
+    s->last = get_row_number(key.data);
+    s->op.count += count;
+    return SDB_OK;
+}
+
 /* Puts a row into the batch. */
 static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
 {
@@ -193,14 +205,16 @@ sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[R
                              unsigned *out_count)
 {
     sdb_status status = SDB_OK;
-    sdb_slice key, value;
-    unsigned count = 0;
+    unsigned count = 0, some;
+    struct entries e;
 
-    while (count < most && (status = step(s, &key, &value)) == SDB_OK) {
-        key = entry_row_key(key, value);
-        if (key.size != ROW_NUMBER_SIZE) return damaged(s);
-        memcpy(keys[count++], key.data, ROW_NUMBER_SIZE);
-    }
+    while (count < most && (status = next_entries(s, most - count, &e, &some)) == SDB_OK)
+        for (unsigned i = 0; i < some; i++) {
+            const sdb_slice key = entry_row_key(e.keys[i], e.values[i]);
+
+            if (key.size != ROW_NUMBER_SIZE) return damaged(s);
+            memcpy(keys[count++], key.data, ROW_NUMBER_SIZE);
+        }
     if (status < SDB_OK) return status;
     s->done = status != SDB_OK;
     *out_count = count;
@@ -222,23 +236,46 @@ static sdb_status fetch_rows(struct scan_op *s)
     return status == SDB_NOTFOUND ? damaged(s) : status;
 }
 
+/* Puts the rows of the next entries into the batch: as those have them, if they can tell. */
+static sdb_status read_entries(struct scan_op *s)
+{
+    struct entries e;
+    unsigned count;
+
+    TRY(next_entries(s, s->size - s->op.count, &e, &count));
+    for (unsigned i = 0; i < count; i++) {
+        sdb_slice key = entry_row_key(e.keys[i], e.values[i]), record;
+        sdb_status status;
+
+        if (!key.size) return damaged(s);
+        if (s->parts && take_entry(s, e.keys[i], key)) continue;
+        status = sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key, &record);
+        TRY(status == SDB_NOTFOUND ? damaged(s) : status);
+        TRY(take_row(s, key, record));
+    }
+    return SDB_OK;
+}
+
+/* Puts the next row of the table into the batch, and those that are at hand behind it. */
+static sdb_status read_records(struct scan_op *s)
+{
+    sdb_slice key, record;
+
+    TRY(next_key(s, &key, &record));
+    TRY(take_row(s, key, record));
+    if (!scan_is_plain(s) || s->op.count == s->size || s->full) return SDB_OK;
+    return s->op.width ? take_rows(s) : skip_rows(s);
+}
+
 static sdb_status read_rows(struct scan_op *s)
 {
     struct op *op = &s->op;
-    unsigned size = s->size;
-    bool bulk = scan_is_plain(s);
-    sdb_slice key, record;
 
-    while (op->count < size && !s->done && !s->full) {
-        sdb_status status = next_row(s, &key, &record);
+    while (op->count < s->size && !s->done && !s->full) {
+        sdb_status status = s->path.index ? read_entries(s) : read_records(s);
 
-        if (status == SDB_END || status == SDB_NOTFOUND)
-            s->done = true;
-        else if (status != SDB_OK ||
-                 (record.data && (status = take_row(s, key, record)) != SDB_OK))
-            return status;
-        else if (bulk && op->count < size && !s->full)
-            TRY(take_rows(s));
+        if (status < SDB_OK) return status;
+        if (status != SDB_OK) s->done = true;
     }
     op->eval.run->work += op->count;
     return SDB_OK;

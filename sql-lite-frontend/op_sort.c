@@ -3,7 +3,8 @@
  * op_sort.c: what needs rows in an order, or each of them once: ORDER BY, DISTINCT.
  *
  * Idea: see sortkeys.h. With a LIMIT only as many rows are kept, in a heap with the last of them
- *   at its top: most of the others are compared with that one, and forgotten.
+ *   at its top: most of the others are compared with that one, and forgotten. Where rows come by
+ *   the first terms of the order, it ends with one that is behind that one by those.
  * DISTINCT gives its rows as they come: others do, and people rely on it. Of rows that come in
  *   order it remembers the last one alone.
  * What finds no room in memory goes on in the database file (spool.h): all rows of ORDER BY; of
@@ -12,6 +13,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/nested.h"
 #include "sql-lite-frontend/sortkeys.h"
@@ -25,6 +27,7 @@ struct sort_op {
     struct rowset rows;
     struct sort_keys keys;
     struct spool spool;    /* all rows, once it has any */
+    unsigned presorted;    /* terms by which they come */
     size_t at;
 };
 
@@ -88,20 +91,40 @@ static sdb_status keep_row(struct sort_op *s, unsigned row)
     return s->rows.count >= 4 * most + 1000 ? compact(s) : SDB_OK;
 }
 
+/* END: no row that comes behind the batch can be among those that are wanted. */
+static sdb_status may_go_on(struct sort_op *s)
+{
+    struct sort_keys *keys = &s->keys;
+    unsigned all = keys->order_count;
+    sdb_status status;
+
+    if (!s->presorted || !keys->last_first || s->spool.sorter) return SDB_OK;
+    keys->order_count = s->presorted;
+    status = sdb__sort_make(keys, s->op.eval.run, s->child->bindings, s->child->count - 1);
+    keys->order_count = all;
+    TRY(status);
+    return keys->made.size <= keys->keys[0].size && !MUTANT(ties_left_unread) &&
+                   memcmp(keys->made.data, keys->keys[0].data, keys->made.size) == 0
+               ? SDB_OK : SDB_END;
+}
+
 static sdb_status sort_open(struct op *op)
 {
     struct sort_op *s = (struct sort_op *)op;
+    unsigned want = s->presorted && op->most && op->most < ROWS ? (unsigned)op->most + 1 : ROWS;
     sdb_status status;
 
     sort_close(op);
     s->at = 0;
     TRY(op_open(s->child));
-    while ((status = op_next(s->child, ROWS)) == SDB_OK)
+    while ((status = op_next(s->child, want)) == SDB_OK) {
         for (unsigned row = 0; row < s->child->count; row++) {
             TRY(keep_row(s, row));
             if (run_is_short(op->eval.run, s->rows.counted + s->keys.counted))
                 TRY(sdb__sort_spill(&s->keys, op->eval.run, &s->rows, &s->spool));
         }
+        if ((status = may_go_on(s)) != SDB_OK) break;
+    }
     if (status != SDB_END) return status;
     sdb__sort_all(&s->keys);
     return SDB_OK;
@@ -128,12 +151,12 @@ static sdb_status sort_next(struct op *op, unsigned want)
 
 static void sort_describe(const struct op *op, struct sql_text *to)
 {
-    (void)op;
-    sdb__text_add(to, "SORT FOR ORDER BY");
+    sdb__text_add(to, ((const struct sort_op *)op)->presorted ? "SORT FOR RIGHT PART OF ORDER BY"
+                                                              : "SORT FOR ORDER BY");
 }
 
 struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
-                        unsigned count, unsigned width)
+                        unsigned count, unsigned presorted, unsigned width)
 {
     static const struct op_kind kind = {.name = "sort", sort_open, sort_next, sort_close,
                                          sort_describe};
@@ -143,6 +166,7 @@ struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct 
     sdb__op_name(&s->op, child);
     s->op.rows = child->rows;
     s->child = child;
+    s->presorted = presorted;
     sdb__sort_init(&s->keys, planner->run, orders, count);
     sdb__rowset_init(&s->rows, planner->run, width);
     return &s->op;

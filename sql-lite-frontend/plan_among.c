@@ -115,6 +115,8 @@ static struct select *plan_side(struct from *f, const struct source *source, str
     if (moving.within || p->status != SDB_OK) return NULL;
     g.sources[0] = own;
     sdb__from_say(&g, s->where, -1);
+    for (unsigned i = 0; i < f->count; i++) /* how wide a range is, only a sample tells */
+        if (f->sources[i] == source && f->samples[i]) sdb__from_sample(&g);
     sdb__from_alone(&g, 0, &c);
     if (!c.by_key && g.term_count == 1 && is_list(&g, g.terms)) /* which the plan will find */
         c = (struct choice){.by_key = true, .rows = list_rows(g.terms->expr),

@@ -133,7 +133,7 @@ static struct op *plan_by_keys(struct planner *planner, const struct changer *c)
         orders[i] = (struct order){.column = c->target_count + (unsigned)table->key[i].column,
                                    .collation = table->key[i].collation,
                                    .descending = table->key[i].descending};
-    return sdb__op_sort(planner, c->rows, orders, count, c->rows->width);
+    return sdb__op_sort(planner, c->rows, orders, count, 0, c->rows->width);
 }
 
 static bool plan_returning(struct planner *planner, struct resolver *r, struct changer *c,

@@ -161,10 +161,9 @@ bool sdb__from_groups(const struct from *f, const struct select *core, unsigned 
                       struct choice *c);
 /*
  * Has the first source give its rows as ORDER BY wants them, if it can for little: then `c` may be
- * another path.
+ * another path. If not, it may be by some of its terms: core->presorted.
  */
-bool sdb__from_order(const struct from *f, const struct select *core, unsigned i,
-                     struct choice *c);
+bool sdb__from_order(const struct from *f, struct select *core, unsigned i, struct choice *c);
 
 /*
  * Of the rows of source `i`, the part that is left by what is said of it alone, but for the terms

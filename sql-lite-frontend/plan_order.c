@@ -5,10 +5,11 @@
  * Idea: a key or an index has its rows in an order, which may be followed either way. If the path
  *   that was chosen has the one that is wanted, it costs nothing. With a LIMIT another path may be
  *   better than the one that was chosen: it is left as soon as there are enough rows, or enough
- *   groups of them for GROUP BY or DISTINCT.
+ *   groups of them for GROUP BY or DISTINCT. That holds for a path that has only the first terms of
+ *   ORDER BY, too: its rows are sorted, but none is read behind those that tie with the last one.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
- * Not here: orders of expressions in an index; orders that a path has only the beginning of.
+ * Not here: orders of expressions in an index.
  */
 #include <math.h>
 
@@ -44,38 +45,50 @@ static bool is_own(const struct from *f, unsigned i, const struct item *rest)
     return true;
 }
 
-/* Does a path of source `i` have the rows in this order? *out_backwards: from its end on. */
-static bool has_order(const struct from *f, unsigned i, const struct choice *c,
-                      const struct items *order, bool *out_backwards)
+/* How far a path has an order. */
+struct match {
+    bool whole, backwards;
+    unsigned terms, parts; /* the first so many of the order, by so many of the key */
+};
+
+static struct match whole_if(struct match m, bool whole)
+{
+    m.whole = whole;
+    return m;
+}
+
+static struct match match_order(const struct from *f, unsigned i, const struct choice *c,
+                                const struct items *order)
 {
     const struct table *table = f->sources[i]->table;
     const struct part *parts = c->index ? c->index->parts : table->key;
-    bool unique, first = true;
-    unsigned count = count_parts(table, c, &unique), at = c->equal_count;
+    bool unique;
+    unsigned count = count_parts(table, c, &unique);
+    struct match m = {.parts = c->equal_count};
 
-    *out_backwards = false;
-    if (c->skipped) return false;
-    if (c->one) return is_own(f, i, order->first);
-    for (const struct item *o = order->first; o; o = o->next) {
+    if (c->skipped) return m;
+    if (c->one) return whole_if(m, is_own(f, i, order->first));
+    for (const struct item *o = order->first; o; o = o->next, m.terms++) {
         const struct expr *x = o->expr->kind == EXPR_COLLATE ? o->expr->left : o->expr;
         int column = sdb__from_column(x, f->sources[i]);
-        const struct part *part = at < count ? &parts[at] : NULL;
+        const struct part *part = m.parts < count ? &parts[m.parts] : NULL;
         bool turned, same = false;
 
-        if (column < ROWID || (o->descending ? o->nulls_first : o->nulls_last)) return false;
+        if (column < ROWID || (o->descending ? o->nulls_first : o->nulls_last)) return m;
         for (unsigned k = 0; k < c->equal_count && !same; k++)
             same = is_item(table, &parts[k], column, o);
         if (same) continue; /* I1 */
-        if (!part && unique) return is_own(f, i, o);
-        if ((!part && table->without_rowid) || !is_item(table, part, column, o)) return false;
+        if (!part && unique) return whole_if(m, is_own(f, i, o));
+        if ((!part && table->without_rowid) || !is_item(table, part, column, o)) return m;
         turned = o->descending != (part && part->descending);
-        if ((!first && turned != *out_backwards) || (turned && c->pattern)) return false;
-        *out_backwards = turned;
-        first = false;
-        if (!part) return is_own(f, i, o->next); /* there is but one row with each number */
-        at++;
+        if ((m.parts > c->equal_count && turned != m.backwards) || (turned && c->pattern)) return m;
+        m.backwards = turned;
+        m.parts++;
+        if (part) continue;
+        m.terms++;
+        return whole_if(m, is_own(f, i, o->next)); /* there is but one row with each number */
     }
-    return true;
+    return whole_if(m, true);
 }
 
 double sdb__from_limit(const struct select *core)
@@ -96,17 +109,16 @@ double sdb__from_limit(const struct select *core)
 static bool has_order_forwards(const struct from *f, unsigned i, const struct choice *c,
                                const struct items *order)
 {
-    bool backwards;
+    const struct match m = match_order(f, i, c, order);
 
-    return has_order(f, i, c, order, &backwards) && !backwards;
+    return m.whole && !m.backwards;
 }
 
 bool sdb__from_comes_by(const struct from *f, const struct items *order)
 {
-    bool backwards;
+    const struct match m = match_order(f, f->order[0], f->steps, order);
 
-    return has_order(f, f->order[0], f->steps, order, &backwards) &&
-           backwards == f->steps->backwards;
+    return m.whole && m.backwards == f->steps->backwards;
 }
 
 /* Does one list name all that the other does? */
@@ -134,20 +146,36 @@ static double rows_each(const struct from *f, const struct select *core, unsigne
     return sdb__estimate_alike(f->planner, table, c->index, parts < count ? parts : count);
 }
 
+/* Can the rows of a path be left early, though they have to be sorted? */
+static bool is_presorted(const struct select *core, const struct choice *c, const struct match *m)
+{
+    return m->parts > c->equal_count && !core->group.count && !core->distinct &&
+           sdb__from_limit(core) > 0;
+}
+
 /* Is a path better that is left after `limit` results, beside that which was chosen without one? */
 static void consider(const struct from *f, const struct select *core, unsigned i,
                      struct index *index, const struct choice *chosen, struct choice *best)
 {
+    const struct table *table = f->sources[i]->table;
     struct choice c;
-    double left;
+    struct match m;
+    double left, part;
 
     if (!sdb__from_has_rows(f, i, index)) return;
     sdb__from_path(f, i, index, &c);
-    if (!has_order(f, i, &c, &core->order, &c.backwards) ||
+    m = match_order(f, i, &c, &core->order);
+    c.backwards = m.backwards;
+    if ((!m.whole && !is_presorted(core, &c, &m)) ||
         (core->group.count && (c.backwards || !has_order_forwards(f, i, &c, &core->group))))
         return;
     left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
-    c.cost *= fmin(sdb__from_limit(core) * rows_each(f, core, i, &c) / fmax(left, 1), 1);
+    part = sdb__from_limit(core) * rows_each(f, core, i, &c) / fmax(left, 1);
+    if (!m.whole && (index || table->without_rowid)) /* and those that tie with the last one */
+        part += sdb__estimate_alike(f->planner, table, index,
+                                    index && m.parts > index->count ? index->count : m.parts) /
+                fmax(c.rows, 1);
+    c.cost *= fmin(part, 1);
     c.rows = chosen->rows;
     if (c.cost < best->cost) *best = c;
 }
@@ -187,17 +215,20 @@ bool sdb__from_groups(const struct from *f, const struct select *core, unsigned 
            take_limited(f, core, i, c);
 }
 
-bool sdb__from_order(const struct from *f, const struct select *core, unsigned i, struct choice *c)
+bool sdb__from_order(const struct from *f, struct select *core, unsigned i, struct choice *c)
 {
-    bool backwards;
+    struct match m;
 
+    core->presorted = 0;
     if (!may_order(f, core, i, c)) return false;
     if (core->aggregates || core->group.count)
         return core->streams && !core->distinct && has_order_forwards(f, i, c, &core->order);
     if (core->distinct && !(has_all(&core->result, &core->order) &&
                             (has_all(&core->order, &core->result) || MUTANT(equal_rows_apart))))
         return false;
-    if (!has_order(f, i, c, &core->order, &backwards)) return take_limited(f, core, i, c);
-    c->backwards = backwards;
-    return true;
+    m = match_order(f, i, c, &core->order);
+    if (!m.whole && take_limited(f, core, i, c)) m = match_order(f, i, c, &core->order);
+    if (!m.whole && is_presorted(core, c, &m)) core->presorted = m.terms;
+    if (m.whole || core->presorted) c->backwards = m.backwards;
+    return m.whole;
 }

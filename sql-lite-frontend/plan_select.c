@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/op.h"
 #include "sql-lite-frontend/resolve.h"
@@ -351,8 +352,8 @@ static uint8_t *collations_of(struct planner *planner, const struct select *core
     return list;
 }
 
-struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct select *select,
-                           struct cells *cells)
+static struct op *plan_limit(struct planner *planner, struct op *op, const struct select *select,
+                             struct cells *cells, bool skips)
 {
     const struct scope scope = {NULL, 0, cells};
     struct code *limit = NULL, *offset = NULL;
@@ -361,7 +362,13 @@ struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct 
     if ((select->limit && sdb__compile(planner, select->limit, &scope, &limit) != SDB_OK) ||
         (select->offset && sdb__compile(planner, select->offset, &scope, &offset) != SDB_OK))
         return NULL;
-    return sdb__op_limit(planner, op, limit, offset);
+    return sdb__op_limit(planner, op, limit, offset, skips);
+}
+
+struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct select *select,
+                           struct cells *cells)
+{
+    return plan_limit(planner, op, select, cells, true);
 }
 
 /* What results are made of; of a table whose largest row is asked for, only that. */
@@ -411,17 +418,102 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     if (core->distinct)
         op = sdb__op_distinct(planner, op, r.width, collations_of(planner, core, true), ordered);
     if (core->order.count && !core->before && !ordered)
-        op = sdb__op_sort(planner, op, r.orders, core->order.count, r.width);
+        op = sdb__op_sort(planner, op, r.orders, core->order.count, core->presorted, r.width);
     return op;
 }
 
-static struct op *plan_chain(struct planner *planner, struct select *last, struct cells *cells)
-{
-    struct op *left = last->before ? plan_chain(planner, last->before, cells) : NULL;
-    struct op *right;
+/* ---- compounds ---------------------------------------------------------------------------- */
 
-    if (last->before && !left) return NULL;
-    right = plan_core(planner, last, cells);
+/*
+ * What ORDER BY and LIMIT of a compound want. Of each side of a UNION those are its own first rows
+ * at most, to which a key or an index may lead.
+ */
+struct firsts {
+    const struct order *orders; /* NULL: all rows are wanted */
+    unsigned count;
+    struct expr *limit, *offset;
+    bool distinct; /* equal rows count once */
+};
+
+/* Is it the same whenever it is computed, and costs nothing? */
+static bool is_given(const struct expr *x)
+{
+    return !x || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM;
+}
+
+/* The order in a side's own terms; empty: it has none that compare the same way. */
+static struct items own_order(struct parse *p, const struct select *side, const struct firsts *of)
+{
+    struct items order = {0};
+    bool written;
+
+    for (const struct order *o = of->orders; o < of->orders + of->count; o++) {
+        const struct item *i = side->result.first;
+
+        for (unsigned k = 0; k < o->column; k++) i = i->next;
+        if (sdb__expr_collation(i->expr, &written) != o->collation &&
+            !MUTANT(side_ordered_its_own_way))
+            return (struct items){0};
+        order = sdb__parse_add(p, order, i->expr, (struct token){0});
+        if (p->status != SDB_OK) return (struct items){0};
+        order.last->descending = o->descending;
+        order.last->nulls_first = o->nulls_first;
+        order.last->nulls_last = o->nulls_last;
+    }
+    return order;
+}
+
+static struct op *plan_side(struct planner *planner, struct select *side, struct cells *cells,
+                            const struct firsts *firsts)
+{
+    const struct select was = *side;
+    struct items order = {0};
+    struct op *op;
+
+    if (firsts->orders && !side->values && !side->aggregates && !side->group.count &&
+        !side->windowed)
+        order = own_order(planner->p, side, firsts);
+    if (!order.count) return planner->p->status == SDB_OK ? plan_core(planner, side, cells) : NULL;
+    side->before = NULL;
+    side->order = order;
+    side->limit = firsts->limit;
+    side->offset = firsts->offset;
+    side->distinct = side->distinct || firsts->distinct;
+    op = plan_limit(planner, plan_core(planner, side, cells), side, cells, false);
+    side->before = was.before;
+    side->order = was.order;
+    side->limit = was.limit;
+    side->offset = was.offset;
+    side->distinct = was.distinct;
+    return op;
+}
+
+/* Do rows tie only if they are equal, byte by byte? */
+static bool is_total(const struct firsts *firsts, const struct select *of)
+{
+    for (unsigned column = 0; column < of->column_count; column++) {
+        unsigned k = 0;
+
+        while (k < firsts->count && firsts->orders[k].column != column) k++;
+        if (k == firsts->count || firsts->orders[k].collation != ORDERED_BYTES ||
+            of->columns[column].collation != ORDERED_BYTES)
+            return false;
+    }
+    return true;
+}
+
+static struct op *plan_chain(struct planner *planner, struct select *last, struct cells *cells,
+                             struct firsts firsts)
+{
+    struct op *left = NULL, *right;
+
+    if (last->before && last->compound != COMPOUND_UNION_ALL) {
+        firsts.distinct = !MUTANT(side_limited_with_doubles);
+        if (last->compound != COMPOUND_UNION || !firsts.orders || !is_total(&firsts, last))
+            firsts.orders = NULL;
+    }
+    if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
+    right = plan_side(planner, last, cells, &firsts);
     return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
                                    collations_of(planner, last, false))
                 : right;
@@ -446,18 +538,20 @@ const struct order *sdb__plan_orders(struct planner *planner, const struct selec
 struct op *sdb__plan_select(struct planner *planner, struct select *select, struct cells *cells,
                             int number)
 {
+    const struct order *orders = NULL;
+    struct firsts firsts = {0};
     struct op *op;
 
     for (struct with *with = select->with; with; with = with->next) {
         with->around = cells;
         if (with->reaches) with->shared = NULL; /* that was made for others */
     }
-    op = plan_chain(planner, select, cells);
-    if (op && select->before && select->order.count) {
-        const struct order *orders = sdb__plan_orders(planner, select);
-
-        op = orders ? sdb__op_sort(planner, op, orders, select->order.count, op->width) : NULL;
-    }
+    if (select->before && select->order.count && !(orders = sdb__plan_orders(planner, select)))
+        return NULL;
+    if (orders && select->limit && is_given(select->limit) && is_given(select->offset))
+        firsts = (struct firsts){orders, select->order.count, select->limit, select->offset, false};
+    op = plan_chain(planner, select, cells, firsts);
+    if (op && orders) op = sdb__op_sort(planner, op, orders, select->order.count, 0, op->width);
     op = sdb__plan_limit(planner, op, select, cells);
     for (unsigned i = 0; op && i < op->width; i++) {
         op->bindings[i].source = number;

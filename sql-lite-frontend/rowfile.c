@@ -23,9 +23,15 @@ void sdb__rowfile_init(struct rowfile *f, struct run *run, unsigned width, size_
     for (unsigned i = 0; i < f->page_count; i++) sdb__rowset_init(&f->pages[i].rows, run, width);
 }
 
+/* Counts a row that is added; returns the key of its page. */
+static uint64_t next_key(struct rowfile *f)
+{
+    return htobe64(f->count++ / f->page_rows);
+}
+
 sdb_status sdb__rowfile_add(struct rowfile *f, const struct value *row)
 {
-    uint64_t key = htobe64(f->count++ / f->page_rows);
+    uint64_t key = next_key(f);
 
     return sdb__spool_add_values(&f->spool, f->run, (sdb_slice){&key, sizeof key}, row,
                                  f->pages[0].rows.width);
@@ -33,7 +39,7 @@ sdb_status sdb__rowfile_add(struct rowfile *f, const struct value *row)
 
 sdb_status sdb__rowfile_add_row(struct rowfile *f, const struct binding *bindings, unsigned row)
 {
-    uint64_t key = htobe64(f->count++ / f->page_rows);
+    uint64_t key = next_key(f);
 
     return sdb__spool_add(&f->spool, f->run, (sdb_slice){&key, sizeof key}, bindings,
                           f->pages[0].rows.width, row);

@@ -80,6 +80,11 @@ bool sdb__cursor_holds(const sdb_cursor *cursor, const void *data);
  */
 unsigned sdb__cursor_take(sdb_cursor *cursor, sdb_slice *values, uint8_t (*keys)[8],
                           unsigned most);
+/* The same with keys of any size, put into `room`; values are borrowed until it moves. */
+unsigned sdb__cursor_list(sdb_cursor *cursor, sdb_slice *keys, sdb_slice *values, unsigned most,
+                          uint8_t *room, size_t room_size);
+/* The same for whoever counts them: only the last key is told. */
+unsigned sdb__cursor_skip(sdb_cursor *cursor, unsigned most, sdb_slice *out_key);
 
 /*
  * A number for a new key of a keyspace whose highest one, as the transaction sees it, is `highest`

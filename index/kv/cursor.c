@@ -14,6 +14,7 @@
  */
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "index/kv/merge.h"
@@ -389,6 +390,26 @@ static bool is_plain(const sdb_cursor *c)
     return c->on_scan && c->direction && !has_own(c) && !c->scan.lsm;
 }
 
+static bool goes_on_plainly(const sdb_cursor *c)
+{
+    return is_plain(c) && c->direction > 0 && c->where == AT_ENTRY;
+}
+
+/* How many of some keys, which are in order, come before the end of its range. */
+static unsigned count_inside(const sdb_cursor *c, const sdb_slice *keys, unsigned count)
+{
+    if (!count || !is_outside(c, bytes_of(keys[count - 1]))) return count;
+    for (unsigned low = 0; low < count;) {
+        unsigned middle = (low + count) / 2;
+
+        if (is_outside(c, bytes_of(keys[middle])))
+            count = middle;
+        else
+            low = middle + 1;
+    }
+    return count;
+}
+
 /* What sdb__cursor_take has told, before the scan passes it. */
 static void note_taken(const sdb_cursor *c, uint8_t (*keys)[SHORT_KEY], unsigned count)
 {
@@ -407,21 +428,44 @@ unsigned sdb__cursor_take(sdb_cursor *c, sdb_slice *values, uint8_t (*keys)[8], 
     struct bytes found[TAKEN_MOST];
     unsigned count;
 
-    if (!is_plain(c) || c->direction < 0 || c->where != AT_ENTRY) return 0;
+    if (!goes_on_plainly(c)) return 0;
     count = sdb__scan_look(&c->scan, found, keys, most < TAKEN_MOST ? most : TAKEN_MOST);
-    if (count && is_outside(c, (struct bytes){keys[count - 1], SHORT_KEY}))
-        for (unsigned low = 0; low < count;) {
-            unsigned middle = (low + count) / 2;
-
-            if (is_outside(c, (struct bytes){keys[middle], SHORT_KEY}))
-                count = middle;
-            else
-                low = middle + 1;
-        }
+    if (count && is_outside(c, (struct bytes){keys[count - 1], SHORT_KEY})) {
+        for (unsigned i = 0; i < count; i++) values[i] = (sdb_slice){keys[i], SHORT_KEY};
+        count = count_inside(c, values, count);
+    }
     for (unsigned i = 0; i < count; i++) values[i] = slice_of(found[i]);
     if (!count) return 0;
     note_taken(c, keys, count);
     sdb__scan_pass(&c->scan, count);
+    return count;
+}
+
+/* May it pass entries without noting that they were read? */
+static bool may_pass(const sdb_cursor *c)
+{
+    return goes_on_plainly(c) &&
+           (MUTANT(passed_keys_not_noted) || (!c->txn->reads.active && !c->txn->reads.sees));
+}
+
+unsigned sdb__cursor_list(sdb_cursor *c, sdb_slice *keys, sdb_slice *values, unsigned most,
+                          uint8_t *room, size_t room_size)
+{
+    unsigned count;
+
+    if (!may_pass(c)) return 0;
+    count = count_inside(c, keys, sdb__scan_list(&c->scan, keys, values, most, room, room_size));
+    if (count) sdb__scan_pass(&c->scan, count);
+    return count;
+}
+
+unsigned sdb__cursor_skip(sdb_cursor *c, unsigned most, sdb_slice *out_key)
+{
+    unsigned count = may_pass(c) ? sdb__scan_count(&c->scan, most) : 0;
+
+    if (!count) return 0;
+    sdb__scan_pass(&c->scan, count);
+    *out_key = slice_of(view(&c->scan.key));
     return count;
 }
 
@@ -528,7 +572,8 @@ sdb_status sdb_count(sdb_txn *txn, sdb_keyspace *keyspace, const sdb_range *rang
 
     if (!out_count) return FAIL(SDB_INVALID, "sdb_count: out_count is NULL");
     TRY(sdb_cursor_open(txn, keyspace, range, &cursor));
-    while ((status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK) count++;
+    while ((status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK)
+        count += 1 + sdb__cursor_skip(cursor, UINT16_MAX, &key);
     sdb_cursor_close(cursor);
     if (status != SDB_END) return status;
     *out_count = count;

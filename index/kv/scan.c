@@ -25,7 +25,6 @@
  */
 #include "index/kv/scan.h"
 
-#include <assert.h>
 #include <limits.h>
 #include <string.h>
 
@@ -219,7 +218,7 @@ static sdb_status load_next(struct scan *scan, struct btree_place place, bool be
     return load(scan, place, before, false, next_cells(scan));
 }
 
-/* Makes `key` the entry's key: that of a slot. Leaves room for the next one's (put_bytes). */
+/* Makes `key` the entry's key: that of a slot. Leaves room for the next one's (scan_step.c). */
 static sdb_status set_slot_key(struct scan *scan, unsigned slot, struct buffer *key)
 {
     struct node n = scan->leaf.node;
@@ -254,19 +253,10 @@ static bool slot_is_gone(const struct scan *scan, unsigned slot)
     return is_gone(node_take_expiry(&kind, &payload), scan->snapshot->now_ms);
 }
 
-/* The key that was written to `previous` becomes the entry's. */
-static void take_key(struct scan *scan)
-{
-    struct buffer key = scan->previous;
-
-    scan->previous = scan->key;
-    scan->key = key;
-}
-
 static sdb_status stand_at_slot(struct scan *scan, unsigned slot)
 {
     TRY(set_slot_key(scan, slot, &scan->previous));
-    take_key(scan);
+    scan_take_key(scan);
     scan->from_version = NULL;
     scan->at = slot;
     return SDB_OK;
@@ -283,7 +273,7 @@ static sdb_status stand_at_version(struct scan *scan, const struct scan_version 
     scan->previous.size = 0;
     TRY(sdb__buffer_append(allocator_of(scan), &scan->previous, version->key.data,
                            version->key.size));
-    take_key(scan);
+    scan_take_key(scan);
     scan->from_version = version;
     return SDB_OK;
 }
@@ -407,116 +397,6 @@ sdb_status sdb__scan_next(struct scan *scan)
     }
 }
 
-/* Copies what is mostly short, and stands in a copied leaf: LEAF_SLACK bytes at least. */
-static inline uint8_t *put_bytes(uint8_t *to, struct bytes from)
-{
-    memcpy(to, from.data, LEAF_SLACK);
-    if (from.size > LEAF_SLACK)
-        memcpy(to + LEAF_SLACK, from.data + LEAF_SLACK, from.size - LEAF_SLACK);
-    return to + from.size;
-}
-
-/* Is slot `slot`, which comes next, all that there is to say of its key? *out_value: its value. */
-static inline bool is_plain(const struct scan *scan, bool before, unsigned slot,
-                            struct bytes *out_value)
-{
-    const struct btree_leaf *leaf = &scan->leaf;
-    enum node_kind kind;
-
-    if (before ? scan->slot <= leaf->from || scan->version > 0
-               : slot >= leaf->to || (scan->version < scan->version_count &&
-                                      !MUTANT(step_passes_versions)))
-        return false;
-    *out_value = node_payload(leaf->node, slot, &kind);
-    return kind == NODE_INLINE && leaf->outer_size + node_prefix_size(leaf->node) +
-                                          node_suffix(leaf->node, slot).size + LEAF_SLACK <=
-                                      scan->previous.capacity;
-}
-
-bool sdb__scan_can_step(const struct scan *scan, bool before)
-{
-    struct bytes value;
-
-    return is_plain(scan, before, scan->slot - before, &value);
-}
-
-unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (*keys)[SHORT_KEY],
-                        unsigned most)
-{
-    const struct btree_leaf *leaf = &scan->leaf;
-    const size_t outer = leaf->outer_size, prefix = node_prefix_size(leaf->node);
-    const struct node node = leaf->node;
-    uint8_t beginning[SHORT_KEY] = {0};
-    uint64_t own; /* the bits of a key that are its suffix */
-    unsigned count = 0;
-
-    if (scan->version < scan->version_count || outer + prefix > SHORT_KEY ||
-        scan->previous.capacity < SHORT_KEY + LEAF_SLACK)
-        return 0;
-    if (outer) memcpy(beginning, leaf->outer, outer);
-    if (prefix) memcpy(beginning + outer, node_lower(leaf->node).data, prefix);
-    own = outer + prefix < SHORT_KEY ? UINT64_MAX << 8 * (outer + prefix) : 0;
-    for (unsigned slot = scan->slot; slot < leaf->to && count < most; slot++, count++) {
-        struct bytes suffix = node_suffix(node, slot);
-        enum node_kind kind;
-
-        values[count] = node_payload(node, slot, &kind);
-        if (kind != NODE_INLINE || outer + prefix + suffix.size != SHORT_KEY) break;
-        /* what lies before a cell is of its page, too */
-        put_u64(keys[count], get_u64(beginning) | (get_u64(suffix.data - outer - prefix) & own));
-    }
-    return count;
-}
-
-void sdb__scan_pass(struct scan *scan, unsigned count)
-{
-    struct bytes value;
-
-    scan->slot += count - 1;
-    if (!sdb__scan_step(scan, false, &value)) assert(0); /* as sdb__scan_look has seen */
-}
-
-/* Makes the key of a slot the entry's; there is room for it. */
-static inline void take_plain_key(struct scan *scan, const struct btree_leaf *leaf, unsigned slot)
-{
-    struct bytes beginning = {node_lower(leaf->node).data, node_prefix_size(leaf->node)};
-    struct bytes suffix = node_suffix(leaf->node, slot);
-    uint8_t *end = scan->previous.data;
-
-    if (leaf->outer_size) memcpy(end, leaf->outer, leaf->outer_size);
-    end = put_bytes(put_bytes(end + leaf->outer_size, beginning), suffix);
-    scan->previous.size = (size_t)(end - scan->previous.data);
-    take_key(scan);
-}
-
-/* A step of the one tree that has the next keys. */
-static __attribute__((noinline)) bool follow(struct scan *scan, bool before,
-                                             struct bytes *out_value)
-{
-    struct scan *leader = scan->leader;
-
-    if (scan->previous.capacity < leader->previous.capacity ||
-        !sdb__scan_step(leader, before, out_value))
-        return false;
-    take_plain_key(scan, &leader->leaf, leader->at);
-    return true;
-}
-
-bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
-{
-    unsigned slot = scan->slot - before;
-    struct bytes payload;
-
-    if (!is_plain(scan, before, slot, &payload))
-        return scan->leader && follow(scan, before, out_value);
-    take_plain_key(scan, &scan->leaf, slot);
-    scan->from_version = NULL;
-    scan->at = slot;
-    scan->slot = before ? slot : slot + 1;
-    *out_value = payload;
-    return true;
-}
-
 /*
  * Goes to the end of the layer whose cell's key is place.key, or, if the layer has gone meanwhile,
  * to where it was in the leaf around it, behind all versions that would be in it.
@@ -613,7 +493,7 @@ sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree)
         TRY(sdb__buffer_reserve(allocator_of(scan), &scan->previous, room));
     if (tree->key.size) memcpy(scan->previous.data, tree->key.data, tree->key.size);
     scan->previous.size = tree->key.size;
-    take_key(scan);
+    scan_take_key(scan);
     return SDB_OK;
 }
 

@@ -54,6 +54,15 @@ struct scan {
     unsigned at;
 };
 
+/* The key that was written to `previous` becomes the entry's. */
+static inline void scan_take_key(struct scan *scan)
+{
+    struct buffer key = scan->previous;
+
+    scan->previous = scan->key;
+    scan->key = key;
+}
+
 void sdb__scan_init(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot);
 /* Sets a scan up for another keyspace or snapshot of the same database, keeping its memory. */
 void sdb__scan_reset(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot);
@@ -92,6 +101,11 @@ enum { SHORT_KEY = 8 };
  */
 unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (*keys)[SHORT_KEY],
                         unsigned most);
+/* The same with keys of any size, which are put together in `room`, as many as fit. */
+unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *values, unsigned most,
+                        uint8_t *room, size_t room_size);
+/* How many of them there are, if the copy lies below the upper limit. */
+unsigned sdb__scan_count(const struct scan *scan, unsigned most);
 /* Goes to the last of `count` (at least 1) of these. */
 void sdb__scan_pass(struct scan *scan, unsigned count);
 

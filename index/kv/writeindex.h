@@ -70,12 +70,12 @@ void sdb__write_index_empty(struct write_index *index, const sdb_allocator *a);
 
 static inline void write_index_note(struct write_index *index, uint32_t keyspace)
 {
-    index->keyspaces |= UINT64_C(1) << (keyspace & 63);
+    index->keyspaces |= keyspace_bit(keyspace);
 }
 
 static inline bool write_index_may_have(const struct write_index *index, uint32_t keyspace)
 {
-    return index->keyspaces >> (keyspace & 63) & 1;
+    return index->keyspaces & keyspace_bit(keyspace);
 }
 
 /* The entry of a node of the list. */

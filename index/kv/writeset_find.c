@@ -73,6 +73,13 @@ static bool give_own(const struct skip_node *entry, const struct op *spilled, in
     return true;
 }
 
+/* Has the list have the keys of a keyspace, in order. */
+static sdb_status ready_list(struct write_set *w, uint32_t keyspace)
+{
+    TRY(sdb__writes_ready(w, keyspace));
+    return sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes);
+}
+
 sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes key, bool behind,
                             struct op *out_op)
 {
@@ -80,8 +87,7 @@ sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes
     sdb_status status = SDB_END;
 
     if (write_index_may_have(&w->index, keyspace)) {
-        TRY(sdb__writes_ready(w, keyspace));
-        TRY(sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes));
+        TRY(ready_list(w, keyspace));
         entry = sdb__skip_seek(&w->index.list, keyspace, key.data, key.size);
     }
     if (entry && behind && entry->group == keyspace &&
@@ -113,8 +119,7 @@ sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace, const
     sdb_status status = SDB_END;
 
     if (write_index_may_have(&w->index, keyspace)) {
-        TRY(sdb__writes_ready(w, keyspace));
-        TRY(sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes));
+        TRY(ready_list(w, keyspace));
         entry = key ? sdb__skip_seek_before(&w->index.list, keyspace, key->data, key->size)
                     : sdb__skip_seek_before(&w->index.list, keyspace + 1, NULL, 0);
     }
