@@ -344,6 +344,12 @@ static sdb_status number_of(struct op *op, struct code *code, int64_t standard, 
     return SDB_OK;
 }
 
+/* That it may still ask for, if there is a limit. */
+static uint64_t limit_rows(const struct limit_op *l)
+{
+    return (uint64_t)l->left + (uint64_t)(l->skip > 0 ? l->skip : 0);
+}
+
 static sdb_status limit_open(struct op *op)
 {
     struct limit_op *l = (struct limit_op *)op;
@@ -355,7 +361,7 @@ static sdb_status limit_open(struct op *op)
             l->left = -1;
         l->skip = 0;
     }
-    l->child->most = l->left < 0 ? 0 : (uint64_t)l->left + (uint64_t)(l->skip > 0 ? l->skip : 0);
+    l->child->most = l->left < 0 ? 0 : limit_rows(l);
     return l->left ? op_open(l->child) : SDB_OK;
 }
 
@@ -365,7 +371,7 @@ static sdb_status limit_next(struct op *op, unsigned want)
     uint16_t rows[ROWS];
 
     do {
-        int64_t need = l->left < 0 ? ROWS : l->left + (l->skip > 0 ? l->skip : 0);
+        uint64_t need = l->left < 0 ? ROWS : limit_rows(l);
 
         if (!l->left) return SDB_END;
         TRY(op_next(l->child, need < want || l->skip > 0 ? (unsigned)(need < ROWS ? need : ROWS)

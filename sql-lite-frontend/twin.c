@@ -126,7 +126,7 @@ struct code *sdb__twin_code(struct twin *t, struct code *of)
     if (!code) return NULL;
     *code = *of;
     code->args = sdb__twin_codes(t, of->args, of->arg_count);
-    if (of->run) { /* others may read what it has computed: the second half of BETWEEN does */
+    if (of->run) { /* others may read what it has computed: the second WHEN of a CASE does */
         code->out = sdb__plan_alloc(&t->planner, of->mask ? ROWS : 1, sizeof *code->out);
         (void)note(t, of->out, MUTANT(twin_reads_its_original) ? of->out : code->out, of->mask);
     } else if ((place = find(t, of->out, of->mask)) != NULL) {

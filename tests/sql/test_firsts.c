@@ -18,7 +18,7 @@ static void fill(void)
 {
     DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a INT, b TEXT, c, word TEXT COLLATE NOCASE);"
        "INSERT INTO t SELECT value, nullif(value * 7 % 300, 0), 'b' || (value * 11 % 101), "
-       "value % 3, char(65 + value % 26 + value % 2 * 32) FROM generate_series(1, 30000);"
+       "value % 3, char(65 + value % 26 + value % 3 / 2 * 32) FROM generate_series(1, 30000);"
        "CREATE INDEX by_a ON t(a); CREATE INDEX by_c ON t(c, b DESC); CREATE INDEX w ON t(word);"
        "CREATE TABLE plain(id INT, a INT, b TEXT, c, word TEXT COLLATE NOCASE);"
        "INSERT INTO plain SELECT * FROM t");
