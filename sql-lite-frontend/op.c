@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/twin.h"
 
@@ -374,8 +375,9 @@ static sdb_status limit_next(struct op *op, unsigned want)
         uint64_t need = l->left < 0 ? ROWS : limit_rows(l);
 
         if (!l->left) return SDB_END;
-        TRY(op_next(l->child, need < want || l->skip > 0 ? (unsigned)(need < ROWS ? need : ROWS)
-                                                         : want));
+        if (need > ROWS) need = ROWS;
+        TRY(op_read(l->child, need < want || l->skip > 0 ? (unsigned)need : want,
+                    MUTANT(joined_beyond_a_limit)));
         op->count = l->child->count;
         if (l->skip >= op->count) {
             l->skip -= op->count;

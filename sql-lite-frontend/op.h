@@ -97,6 +97,24 @@ static inline sdb_status op_next(struct op *op, unsigned want)
     return run->measures ? sdb__op_measure(op, want) : op->kind->next(op, want);
 }
 
+/*
+ * op_next for an operator that decides how many rows are read below it, and does not only hand on
+ * what its own reader wants. `drains`: it will read all of them; if not, it may stop at any.
+ */
+static inline sdb_status op_read(struct op *op, unsigned want, bool drains)
+{
+    struct run *run = op->eval.run;
+    bool outer = run->drains;
+    sdb_status status;
+
+    run->drains = drains;
+    status = op_next(op, want);
+    run->drains = outer;
+    return status;
+}
+
+static inline sdb_status op_drain(struct op *op) { return op_read(op, ROWS, true); }
+
 static inline void op_close(struct op *op) { op->kind->close(op); }
 /* Closes one that holds nothing. */
 void sdb__op_nothing(struct op *op);

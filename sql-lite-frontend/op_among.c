@@ -64,7 +64,7 @@ static sdb_status find_values(struct among_op *a)
     }
     if (!a->query) return SDB_OK;
     TRY(op_open(a->query));
-    while ((status = op_next(a->query, ROWS)) == SDB_OK) {
+    while ((status = op_drain(a->query)) == SDB_OK) {
         const struct binding *from = &a->query->bindings[0];
 
         sdb__arena_reset(&e->texts);

@@ -107,7 +107,7 @@ static sdb_status read_side(struct compound_op *c, struct op *side, uint8_t *met
     size_t number;
 
     TRY(op_open(side));
-    while ((status = op_next(side, ROWS)) == SDB_OK)
+    while ((status = op_drain(side)) == SDB_OK)
         for (unsigned row = 0; row < side->count; row++) {
             TRY(sdb__row_key(&c->key, side, side->width, c->collations, row));
             if (c->spool.sorter) {

@@ -431,7 +431,8 @@ static sdb_status gather(struct group_op *g)
     g->streamed = g->streamed < STREAMED ? 4 * g->streamed : STREAMED;
     while (!full) {
         if (g->row == g->child->count) {
-            status = g->is_later ? spool_fill(&g->later, g->child) : op_next(g->child, ROWS);
+            status = g->is_later     ? spool_fill(&g->later, g->child)
+                     : g->by.streams ? op_next(g->child, ROWS) : op_drain(g->child);
             g->row = 0;
             if (status == SDB_END) {
                 g->child->count = 0;

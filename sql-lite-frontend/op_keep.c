@@ -94,7 +94,7 @@ static sdb_status read_child(struct keep_op *k)
     forget_rows(k);
     if (k->by && !run_is_tight(run)) TRY(sdb__finder_expect(&k->found, run, k->child->rows));
     TRY(op_open(k->child));
-    while ((status = op_next(k->child, ROWS)) == SDB_OK) {
+    while ((status = op_drain(k->child)) == SDB_OK) {
         sdb__arena_reset(&k->op.eval.texts);
         for (unsigned i = 0; k->by && i < k->by->count; i++)
             TRY(code_run(k->by->keys[i], &k->op.eval, sdb__all_rows, k->child->count));

@@ -79,7 +79,7 @@ static bool fits_copied(const struct merge_op *m)
 
 static sdb_status read_right(struct merge_op *m)
 {
-    sdb_status status = op_next(m->right, FIRST_BATCH);
+    sdb_status status = op_read(m->right, FIRST_BATCH, false);
 
     m->first = 0;
     m->right_is_over = status == SDB_END;

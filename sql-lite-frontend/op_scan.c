@@ -287,8 +287,8 @@ static sdb_status fill(struct scan_op *s)
     struct op *op = &s->op;
 
     op->count = 0;
-    if (s->done) return SDB_END;
     sdb__arena_reset(&op->eval.texts);
+    if (s->done) return SDB_END;
     s->lent = s->full = s->has_entry = false;
     if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
     TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));

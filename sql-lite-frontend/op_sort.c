@@ -117,7 +117,7 @@ static sdb_status sort_open(struct op *op)
     sort_close(op);
     s->at = 0;
     TRY(op_open(s->child));
-    while ((status = op_next(s->child, want)) == SDB_OK) {
+    while ((status = op_read(s->child, want, !s->presorted)) == SDB_OK) {
         for (unsigned row = 0; row < s->child->count; row++) {
             TRY(keep_row(s, row));
             if (run_is_short(op->eval.run, s->rows.counted + s->keys.counted))

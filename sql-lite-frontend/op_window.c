@@ -395,7 +395,7 @@ static sdb_status read_rows(struct window_op *w)
 
     keep_batch(w);
     TRY(op_open(w->child));
-    while ((status = op_next(w->child, ROWS)) == SDB_OK) {
+    while ((status = op_drain(w->child)) == SDB_OK) {
         sdb__arena_reset(&w->op.eval.texts);
         for (unsigned i = 0; i < w->by->code_count; i++)
             TRY(code_run(w->by->codes[i], &w->op.eval, sdb__all_rows, w->child->count));

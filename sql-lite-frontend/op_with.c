@@ -86,7 +86,7 @@ static sdb_status read_rest(struct shared *s)
     /* how large they are going to be is not known: twice as large as so far, say */
     sdb__rowfile_init(&s->rest, from->eval.run, s->rows.width,
                       2 * s->rows.counted / s->rows.count);
-    while ((status = op_next(from, ROWS)) == SDB_OK)
+    while ((status = op_drain(from)) == SDB_OK)
         for (unsigned row = 0; row < from->count; row++)
             TRY(sdb__rowfile_add_row(&s->rest, from->bindings, row));
     s->done = status == SDB_END;
@@ -123,7 +123,7 @@ static sdb_status step(struct shared *s)
     s->busy = true;
     run->steps++;
     status = op_open(op);
-    while (status == SDB_OK && (status = op_next(op, ROWS)) == SDB_OK) status = add_rows(s, op);
+    while (status == SDB_OK && (status = op_drain(op)) == SDB_OK) status = add_rows(s, op);
     s->busy = false;
     if (status != SDB_END) return status;
     s->begun = true;

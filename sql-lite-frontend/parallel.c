@@ -42,6 +42,7 @@ enum { IDLE, BUSY, AWAITED };
 /* All but `state` is his who runs it, unless that is IDLE. */
 struct morsel {
     futex state;
+    struct parallel *of;
     sdb_task task;
     struct twin twin;
     struct op *op;
@@ -63,6 +64,8 @@ struct parallel {
     size_t at;                            /* in the rows of the first */
     uint64_t size;                        /* of the next that is cut */
     struct outcome cutting;
+    _Atomic bool is_heavy;                /* I4 */
+    bool was_heavy;                       /* the first has been */
 };
 
 static void note_outcome(struct outcome *outcome, sdb_status status)
@@ -193,6 +196,11 @@ bool sdb__morsel_is_full(const struct morsel *m)
     return store_bytes(&m->in) >= MORSEL_BYTES;
 }
 
+static bool is_heavy(const struct morsel *m)
+{
+    return store_bytes(&m->in) + store_bytes(&m->out) > 8 * (size_t)MORSEL_BYTES;
+}
+
 /* Finds its next rows, on whatever thread (I3). */
 static void work(struct morsel *m)
 {
@@ -204,6 +212,7 @@ static void work(struct morsel *m)
            (status = op_next(m->op, ROWS)) == SDB_OK)
         status = store_add(&m->out, m->op->bindings, 0, m->op->count);
     note_outcome(&m->outcome, status);
+    if (is_heavy(m)) atomic_store(&m->of->is_heavy, true);
 }
 
 /* The pool outlives its tasks, and they have no deadline: `status` is OK. */
@@ -212,7 +221,7 @@ static void help(void *context, sdb_status status)
     struct morsel *m = context;
 
     (void)status;
-    work(m);
+    if (!atomic_load(&m->of->is_heavy)) work(m); /* else it is left for when it is wanted */
     if (atomic_exchange(&m->state, IDLE) == AWAITED) sdb__futex_wake(&m->state, 1);
 }
 
@@ -253,7 +262,7 @@ static void free_morsel(struct morsel *m)
 }
 
 /* END: the operator can have no twin. */
-static sdb_status new_morsel(const struct parallel *p, struct morsel **out)
+static sdb_status new_morsel(struct parallel *p, struct morsel **out)
 {
     static const struct op_kind kind = {.name = "feed", feed_open, feed_next, sdb__op_nothing};
     const struct run *run = p->op->eval.run;
@@ -262,6 +271,7 @@ static sdb_status new_morsel(const struct parallel *p, struct morsel **out)
     sdb_status status;
 
     if (!m) return SDB_NOMEM;
+    m->of = p;
     sdb__twin_init(&m->twin, run);
     store_init(&m->in, &m->twin, p->width);
     store_init(&m->out, &m->twin, p->op->width);
@@ -301,11 +311,12 @@ static sdb_status hand_out(struct parallel *p)
             break;
         }
         m = p->morsels[p->used];
-        store_empty(&m->in);
         note_outcome(&p->cutting, p->how->cut(p->op, m, m->size = p->size));
         if (ends_all(p->cutting.status)) return p->cutting.status;
+        if (is_heavy(m)) p->room = 1;
         if (!m->in.count) continue;
         m->is_begun = false;
+        m->outcome.status = SDB_OK;
         m->twin.run.work = 0;
         m->task = (sdb_task){.run = help, .context = m};
         atomic_store(&m->state, BUSY);
@@ -320,9 +331,15 @@ static sdb_status hand_out(struct parallel *p)
 /* Works on those that nobody has begun, until morsel `m` is done. */
 static sdb_status await(struct parallel *p, struct morsel *m)
 {
-    for (unsigned i = 0; i < p->used && !is_idle(m); i++)
-        if (!is_idle(p->morsels[i]) && sdb_workers_cancel(p->workers, &p->morsels[i]->task))
-            TRY(work_here(p, p->morsels[i]));
+    for (unsigned i = 0; i < p->used && !is_idle(m); i++) {
+        struct morsel *other = p->morsels[i];
+
+        if (is_idle(other) || !sdb_workers_cancel(p->workers, &other->task)) continue;
+        if (atomic_load(&p->is_heavy))
+            atomic_store(&other->state, IDLE);
+        else
+            TRY(work_here(p, other));
+    }
     while (!is_idle(m) && !wait_for(m)) TRY(run_check(p->op->eval.run));
     return SDB_OK;
 }
@@ -338,7 +355,11 @@ static void retire(struct parallel *p)
 
     p->size = fitting_size(run, m->size, m->twin.run.work);
     p->room = p->room < p->most ? p->room + 1 : p->most;
-    if (store_bytes(&m->in) + store_bytes(&m->out) > 8 * (size_t)MORSEL_BYTES) p->room = 1;
+    if (p->used == 1) atomic_store(&p->is_heavy, p->was_heavy);
+    if (atomic_load(&p->is_heavy)) p->room = 1;
+    p->was_heavy = false;
+    store_empty(&m->in);
+    store_empty(&m->out);
     memmove(p->morsels, p->morsels + 1, --p->used * sizeof *p->morsels);
     p->morsels[p->used] = m;
 }
@@ -356,6 +377,7 @@ sdb_status sdb__parallel_next(struct parallel *p)
         if (m->outcome.status < SDB_OK && !MUTANT(morsel_fails_unheard))
             return tell_outcome(&m->outcome);
         p->at = 0;
+        p->was_heavy = p->was_heavy || is_heavy(m);
         if (m->outcome.status == SDB_OK && !MUTANT(morsel_not_gone_on_with))
             TRY(work_here(p, m));
         else
@@ -391,6 +413,12 @@ void sdb__parallel_end(struct parallel *p)
     sdb__mem_free(run->allocator, p);
 }
 
+/* Is its work that of its rows? Then the twin is its operator and the feed, and no other. */
+static bool is_bounded(const struct morsel *m)
+{
+    return m->twin.planner.ops == m->op && !m->op->made->made;
+}
+
 static sdb_status begin(struct effort *effort, struct op *op, const struct sharing *how,
                         unsigned width)
 {
@@ -408,11 +436,16 @@ static sdb_status begin(struct effort *effort, struct op *op, const struct shari
     p = sdb__mem_alloc(run->allocator, sizeof *p);
     if (!p) return SDB_NOMEM;
     *p = (struct parallel){.next = run->parallels, .op = op, .how = how, .width = width, .db = db,
-                           .workers = workers, .room = 2 * threads, .most = MORSELS_EACH * threads,
+                           .workers = workers, .room = run->drains ? 2 * threads : 2,
+                           .most = MORSELS_EACH * threads,
                            .size = fitting_size(run, effort->size, effort->work)};
     if (p->most > MORSELS_MOST) p->most = MORSELS_MOST;
     if (p->room > p->most) p->room = p->most;
     status = new_morsel(p, &p->morsels[0]);
+    if (status == SDB_OK && !run->drains && !is_bounded(p->morsels[0])) {
+        free_morsel(p->morsels[0]);
+        status = SDB_END;
+    }
     if (status == SDB_OK)
         effort->parallel = run->parallels = p;
     else

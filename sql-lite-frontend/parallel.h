@@ -8,14 +8,19 @@
  *   or by the statement's when it would wait; what that gives is kept, and given in the order in
  *   which they were cut. So nobody above can tell the difference, and while he works on some rows
  *   the next are being found.
+ *   That is work in vain if he stops early, and who joins rows may find none for ever. So unless he
+ *   will read all (run.drains), only scans without queries within are shared, whose morsels are
+ *   bounded by their rows; later, and by few morsels at first.
  *
  *     morsels   | being given | done | running | waiting | waiting | free | free | free |
  *
  * Invariants: I1 what fails, in cutting too, fails when the reader comes there. I2 nothing runs
  *   while the statement does not (sdb__parallel_rest). I3 a morsel that has given MORSEL_BYTES
- *   stops, and is gone on with when the rest is wanted.
- * Costs: rows are copied once more, their texts twice; four twins for each thread, with up to half
- *   a megabyte of rows each, which do not count towards the statement's memory.
+ *   stops, and is gone on with when the rest is wanted. I4 once a batch was many times that, no
+ *   helper begins another until rows are smaller again.
+ * Costs: rows are copied once more, their texts twice. Four twins for each thread, with half a
+ *   megabyte of rows each; where rows are large, two batches for each thread. That does not count
+ *   towards the statement's memory.
  * Source: Leis et al., Morsel-driven parallelism, SIGMOD 2014; but an operator at a time, and in
  *   order, as by the exchange of Graefe's Volcano, SIGMOD 1990: so sums of reals do not depend on
  *   the threads.
@@ -50,7 +55,8 @@ struct effort {
 
 static inline bool effort_is_due(const struct effort *effort, const struct run *run)
 {
-    return effort->work >= run->morsel_work && !run->is_twin && !effort->alone;
+    return effort->work / (run->drains ? 1 : 4) >= run->morsel_work && !run->is_twin &&
+           !effort->alone;
 }
 
 /*

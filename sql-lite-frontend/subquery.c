@@ -77,7 +77,7 @@ static sdb_status gather_keys(struct subquery *q, struct eval *e)
 
 static sdb_status run_plan(struct subquery *q, struct eval *e)
 {
-    bool outer = since_begin(&q->since, e->run);
+    bool outer = since_begin(&q->since, e->run), all = q->kind == EXPR_IN;
     sdb_status status;
 
     q->any = q->has_null = false;
@@ -87,8 +87,8 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
     for (struct pick *p = &q->pick; p; p = p->next)
         p->found = q->kind == EXPR_SELECT ? value_null() : value_int(0);
     TRY(op_open(q->plan));
-    while ((status = op_next(q->plan, q->kind == EXPR_IN ? ROWS : 1)) == SDB_OK) {
-        if (q->kind == EXPR_IN) {
+    while ((status = op_read(q->plan, all ? ROWS : 1, all)) == SDB_OK) {
+        if (all) {
             TRY(gather_keys(q, e));
             continue;
         }

@@ -3,9 +3,11 @@
  * test_parallel.c: scans and joins by several threads give what one thread does, in the same order,
  * whoever writes meanwhile.
  */
+#include <malloc.h>
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sdb/function.h>
 
@@ -20,23 +22,38 @@ enum { ROWS_IN_T = 60000, ACCOUNTS = 40000, SUM = 100 * ACCOUNTS };
 static sdb_db *dbs[2]; /* read by one thread, and by four */
 static sdb_sql *sqls[2];
 
+static void open_one(int i, const sdb_allocator *allocator, unsigned threads)
+{
+    const sdb_options options = {.size = sizeof options, .allocator = allocator,
+                                 .scan_threads = threads};
+
+    OK(sdb_open(":memory:", &options, &dbs[i]));
+    OK(sdb_sql_open(dbs[i], NULL, &sqls[i]));
+}
+
+static void close_one(int i)
+{
+    sdb_sql_close(sqls[i]);
+    OK(sdb_close(dbs[i]));
+}
+
 static void setup(void)
 {
-    sdb_options options = SDB_OPTIONS_INIT;
-
-    for (int i = 0; i < 2; i++) {
-        options.scan_threads = i ? 4 : 1;
-        OK(sdb_open(":memory:", &options, &dbs[i]));
-        OK(sdb_sql_open(dbs[i], NULL, &sqls[i]));
-    }
+    open_one(0, NULL, 1);
+    open_one(1, NULL, 4);
 }
 
 static void teardown(void)
 {
-    for (int i = 0; i < 2; i++) {
-        sdb_sql_close(sqls[i]);
-        OK(sdb_close(dbs[i]));
-    }
+    close_one(0);
+    close_one(1);
+}
+
+/* Makes the second one anew. */
+static void reopen(const sdb_allocator *allocator, unsigned threads)
+{
+    close_one(1);
+    open_one(1, allocator, threads);
 }
 
 static int add_row(void *context, sdb_stmt *stmt)
@@ -73,6 +90,15 @@ static void ask_if_helped(const char *text, bool wanted)
                   wanted ? "nobody helped" : "it was helped");
 }
 
+/* The same for a reader who will want all rows: a window does, and this one keeps their order. */
+static void ask_for_all(const char *text)
+{
+    char all[600];
+
+    (void)snprintf(all, sizeof all, "SELECT *, count(*) OVER () FROM (%s)", text);
+    ask_if_helped(all, true);
+}
+
 /* Orders, of which a third has no lines; `few` is too small to be shared by itself. */
 static void make_shop(void)
 {
@@ -100,7 +126,7 @@ START_TEST(joins_and_searches_are_shared)
 {
     static const char *const queries[] = {
         "SELECT id, note FROM orders INDEXED BY by_day WHERE day > 20 AND note LIKE '%1%'",
-        "SELECT note FROM orders INDEXED BY by_day WHERE day < 90 ORDER BY day DESC LIMIT 5000",
+        "SELECT note FROM orders INDEXED BY by_day WHERE day < 90",
         "SELECT name, note FROM few CROSS JOIN orders INDEXED BY by_who ON who = few.id",
         "SELECT value, what FROM generate_series(1, 9000) LEFT JOIN line INDEXED BY by_order "
         "ON of = value AND price > n",
@@ -114,7 +140,7 @@ START_TEST(joins_and_searches_are_shared)
 
     choose_morsels(_i);
     make_shop();
-    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) ask_if_helped(queries[i], true);
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) ask_for_all(queries[i]);
 }
 END_TEST
 
@@ -141,7 +167,7 @@ START_TEST(conditions_with_queries_within_are_shared)
     for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
         (void)snprintf(text, sizeof text, "SELECT id, note FROM orders o NOT INDEXED WHERE "
                        "coalesce(%s, 0) AND id < 3000", conditions[i]);
-        ask_if_helped(text, true);
+        ask_for_all(text);
     }
 }
 END_TEST
@@ -183,8 +209,7 @@ START_TEST(nothing_runs_between_two_steps)
 
     choose_morsels(true);
     make_shop();
-    OK(sdb_stmt_prepare(sqls[1], "SELECT note, what FROM orders CROSS JOIN line INDEXED BY by_order"
-                        " ON of = id", SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_prepare(sqls[1], "SELECT what FROM line WHERE n > 0", SDB_SQL_WHOLE, &stmt, NULL));
     while (sdb_stmt_step(stmt) == SDB_OK) {
         if (++rows % 500) continue;
         pages = sdb__db_pages(dbs[1]);
@@ -193,11 +218,12 @@ START_TEST(nothing_runs_between_two_steps)
         if (rows == 10000) ck_assert_str_eq(sql_rows(sqls[1], "DELETE FROM line"), "");
     }
     ck_assert_uint_eq(rows, 12000);
+    ck_assert_uint_gt(kv_stats(dbs[1]).scan_parts, 10);
     sdb_stmt_free(stmt);
 }
 END_TEST
 
-START_TEST(a_join_fails_where_one_thread_does)
+START_TEST(a_join_fails_as_with_one_thread)
 {
     static const char *const joins[] = {
         "generate_series(1, 9000) CROSS JOIN line INDEXED BY by_order ON of = value AND "
@@ -208,11 +234,58 @@ START_TEST(a_join_fails_where_one_thread_does)
 
     make_shop();
     for (int i = 0; i < 2; i++) {
-        (void)snprintf(text, sizeof text, "SELECT what FROM %s LIMIT 9000", joins[i]);
-        ask_if_helped(text, true);
         (void)snprintf(text, sizeof text, "SELECT max(what) FROM %s", joins[i]);
         ck_assert_str_eq(sql_rows(sqls[1], text), "SDB_LIMIT: integer overflow");
     }
+}
+END_TEST
+
+/* The rows that it does not want may take any time, or never come. */
+START_TEST(nothing_is_joined_for_a_reader_who_may_stop)
+{
+    choose_morsels(true);
+    make_shop();
+    ask_if_helped("SELECT max(note) FROM (SELECT note FROM generate_series(1, 3000000) CROSS JOIN "
+                  "orders ON id = value WHERE value + 0 <= 1000 LIMIT 1 OFFSET 500)", false);
+    ask_if_helped("SELECT count(*) FROM few WHERE EXISTS (SELECT 1 FROM orders o WHERE who = "
+                  "few.id AND (SELECT max(of) FROM line WHERE of = o.id) > 8000)", false);
+    ask_if_helped("SELECT id FROM orders WHERE note LIKE '%8000' LIMIT 1", true);
+}
+END_TEST
+
+static _Atomic long large_now, large_most; /* pieces of memory */
+
+static void *count_large(void *context, void *memory, size_t size)
+{
+    enum { LARGE = 3 << 20 };
+    long now, most = atomic_load(&large_most);
+
+    (void)context;
+    if (memory && malloc_usable_size(memory) >= LARGE) atomic_fetch_sub(&large_now, 1);
+    if (!size) {
+        free(memory);
+        return NULL;
+    }
+    memory = realloc(memory, size);
+    if (!memory || malloc_usable_size(memory) < LARGE) return memory;
+    now = atomic_fetch_add(&large_now, 1) + 1;
+    while (most < now && !atomic_compare_exchange_weak(&large_most, &most, now)) continue;
+    return memory;
+}
+
+/* A batch of these is copied in one piece: by each thread, and by the reader for himself. */
+START_TEST(large_rows_do_not_pile_up)
+{
+    const sdb_allocator allocator = {count_large, NULL};
+
+    reopen(&allocator, 4);
+    ask("CREATE TABLE b(id INTEGER PRIMARY KEY, x); INSERT INTO b SELECT value, "
+        "iif(value, 'x', zeroblob(50000)) FROM generate_series(0, 1000)");
+    ask_if_helped("SELECT sum(length(x)) FROM generate_series(1, 6000) CROSS JOIN b "
+                  "ON id = iif(value > 800, 0, value) AND length(x) < value + 50000", true);
+    ck_assert_int_gt(atomic_load(&large_most), 0);
+    ck_assert_int_le(atomic_load(&large_most), 4 + 1);
+    reopen(NULL, 4);
 }
 END_TEST
 
@@ -225,14 +298,9 @@ START_TEST(without_memory_there_is_no_wrong_answer)
         "day IN (SELECT id * 3 FROM few)";
     struct kv_ledger ledger = {.left = -1, .once = _i};
     const sdb_allocator allocator = kv_ledger_allocator(&ledger);
-    const sdb_options options = {.size = sizeof options, .allocator = &allocator,
-                                 .scan_threads = 2};
     char wanted[100];
 
-    sdb_sql_close(sqls[1]);
-    OK(sdb_close(dbs[1]));
-    OK(sdb_open(":memory:", &options, &dbs[1]));
-    sqls[1] = NULL;
+    reopen(&allocator, 2);
     choose_morsels(true);
     make_shop();
     ask_if_helped(query, true);
@@ -245,9 +313,8 @@ START_TEST(without_memory_there_is_no_wrong_answer)
         left = atomic_exchange(&ledger.left, -1);
         if (!strstr(given, "SDB_NOMEM")) ck_assert_str_eq(given, wanted);
     }
-    teardown();
+    reopen(NULL, 2);
     ck_assert_int_eq(atomic_load(&ledger.out), 0);
-    setup();
 }
 END_TEST
 
@@ -367,7 +434,9 @@ int main(void)
     tcase_add_test(cases, conditions_with_queries_within_are_shared);
     tcase_add_test(cases, what_has_no_twin_stays_with_its_thread);
     tcase_add_test(cases, nothing_runs_between_two_steps);
-    tcase_add_test(cases, a_join_fails_where_one_thread_does);
+    tcase_add_test(cases, a_join_fails_as_with_one_thread);
+    tcase_add_test(cases, nothing_is_joined_for_a_reader_who_may_stop);
+    tcase_add_test(cases, large_rows_do_not_pile_up);
     tcase_add_loop_test(cases, without_memory_there_is_no_wrong_answer, 0, 2);
     tcase_add_test(cases, nothing_is_read_before_its_time);
     tcase_add_test(cases, a_scan_that_gives_nothing_can_be_ended);
