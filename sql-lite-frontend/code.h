@@ -227,6 +227,8 @@ filter_fn sdb__eval_filter(enum expr_op op);
 code_fn sdb__eval_unary(enum expr_op op);
 sdb_status sdb__eval_and(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);
 sdb_status sdb__eval_or(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);
+sdb_status sdb__filter_and(struct code *code, struct eval *e, uint16_t *rows, unsigned *count);
+sdb_status sdb__filter_or(struct code *code, struct eval *e, uint16_t *rows, unsigned *count);
 sdb_status sdb__eval_case(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);
 sdb_status sdb__eval_coalesce(struct code *code, struct eval *e, const uint16_t *rows,
                               unsigned count);

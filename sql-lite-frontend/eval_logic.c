@@ -58,6 +58,37 @@ sdb_status sdb__eval_or(struct code *c, struct eval *e, const uint16_t *rows, un
     return run_junction(c, e, rows, n, 1);
 }
 
+/* As conditions they need no values: nothing is as good as false. */
+sdb_status sdb__filter_and(struct code *c, struct eval *e, uint16_t *rows, unsigned *count)
+{
+    TRY(sdb__code_filter(c->args[0], e, rows, count));
+    return *count ? sdb__code_filter(c->args[1], e, rows, count) : SDB_OK;
+}
+
+sdb_status sdb__filter_or(struct code *c, struct eval *e, uint16_t *rows, unsigned *count)
+{
+    uint16_t open[ROWS];
+    bool passes[ROWS] = {false};
+    unsigned left;
+
+    for (unsigned side = 0; side < 2; side++) {
+        left = 0;
+        for (unsigned k = 0; k < *count; k++) {
+            open[left] = rows[k];
+            left += !passes[rows[k]];
+        }
+        if (left) TRY(sdb__code_filter(c->args[side], e, open, &left));
+        for (unsigned k = 0; k < left; k++) passes[open[k]] = true;
+    }
+    left = 0;
+    for (unsigned k = 0; k < *count; k++) {
+        rows[left] = rows[k];
+        left += passes[rows[k]];
+    }
+    *count = left;
+    return SDB_OK;
+}
+
 /* args: when, then, when, then …, and perhaps one for what is left. */
 sdb_status sdb__eval_case(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
 {
