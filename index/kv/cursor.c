@@ -203,7 +203,7 @@ static sdb_status arrive(sdb_cursor *c, const struct op *op, sdb_slice *out_key,
 static bool has_own(const sdb_cursor *c)
 {
     return writes_may_have(&c->txn->writes, c->keyspace->tree.id) ||
-           writes_has_ranges(&c->txn->writes);
+           writes_may_cover(&c->txn->writes, c->keyspace->tree.id);
 }
 
 /* Moves the scan out of ranges that the transaction has deleted. */
@@ -212,7 +212,7 @@ static void skip_deleted(sdb_cursor *c)
     const struct write_set *writes = &c->txn->writes;
     struct write_range range;
 
-    while (c->scan_status == SDB_OK && writes_has_ranges(writes) &&
+    while (c->scan_status == SDB_OK && writes_may_cover(writes, c->keyspace->tree.id) &&
            sdb__writes_covers(writes, c->keyspace->tree.id, view(&c->scan.key), &range)) {
         if (c->direction < 0)
             c->scan_status = sdb__scan_seek_before(&c->scan, &range.lower);

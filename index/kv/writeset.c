@@ -95,7 +95,7 @@ void sdb__writes_reset(struct write_set *w)
     sdb__spill_free(w->spill);
     w->spill = NULL;
     w->count = w->spilled = 0;
-    w->bytes = w->asked_keyspaces = 0;
+    w->bytes = w->asked_keyspaces = w->range_keyspaces = 0;
     w->large = w->merges = 0;
 }
 
@@ -467,6 +467,7 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
     uint8_t *at;
 
     TRY(make_room(w, OP_HEAD_MOST + lower.size + op.value.size));
+    w->range_keyspaces |= keyspace_bit(keyspace);
     if (!w->indexed) {
         (void)write_op(w, &op);
         w->range_ops++;

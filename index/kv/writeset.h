@@ -73,6 +73,7 @@ struct write_set {
     uint64_t bytes; /* of all operations */
     size_t large;   /* operations whose values are too long for a leaf, at most */
     size_t range_ops; /* operations that delete a range */
+    uint64_t range_keyspaces; /* keyspace_bit of all, also spilled and rolled back */
     size_t merges;  /* operations that merge */
     struct write_range *ranges; /* indexed: range_ops of them, by keyspace and lower bound */
     size_t range_capacity;
@@ -177,9 +178,10 @@ static inline bool writes_may_have(const struct write_set *w, uint32_t keyspace)
     return (w->spill && spill_may_have(w->spill, keyspace)) ||
            write_index_may_have(&w->index, keyspace);
 }
-static inline bool writes_has_ranges(const struct write_set *w)
+/* False when it has deleted no range of a keyspace. */
+static inline bool writes_may_cover(const struct write_set *w, uint32_t keyspace)
 {
-    return w->range_ops || (w->spill && w->spill->range_count);
+    return w->range_keyspaces & keyspace_bit(keyspace);
 }
 
 SDB_MUST_USE sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial);
