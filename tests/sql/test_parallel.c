@@ -156,8 +156,8 @@ START_TEST(conditions_with_queries_within_are_shared)
         "day IN (SELECT id * 3 FROM few)",
         "(day NOT IN (SELECT nullif(id, 5) FROM few)) IS NULL",
         "day IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18)",
-        "EXISTS (SELECT 1 FROM line WHERE of = o.id AND "
-        "NOT EXISTS (SELECT 1 FROM line l WHERE l.of = o.id + line.n AND l.price < o.who))",
+        ("EXISTS (SELECT 1 FROM line WHERE of = o.id AND "
+         "NOT EXISTS (SELECT 1 FROM line l WHERE l.of = o.id + line.n AND l.price < o.who))"),
         "CASE day + 1 WHEN 0 THEN 0 WHEN 7 THEN 1 END",
         "day + who BETWEEN 50 AND 60"};
     char text[400];
