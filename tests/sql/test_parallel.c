@@ -91,12 +91,12 @@ static void ask_if_helped(const char *text, bool wanted)
 }
 
 /* The same for a reader who will want all rows: a window does, and this one keeps their order. */
-static void ask_for_all(const char *text)
+static void ask_for_all(const char *text, bool wanted)
 {
     char all[600];
 
     (void)snprintf(all, sizeof all, "SELECT *, count(*) OVER () FROM (%s)", text);
-    ask_if_helped(all, true);
+    ask_if_helped(all, wanted);
 }
 
 /* Orders, of which a third has no lines; `few` is too small to be shared by itself. */
@@ -140,7 +140,7 @@ START_TEST(joins_and_searches_are_shared)
 
     choose_morsels(_i);
     make_shop();
-    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) ask_for_all(queries[i]);
+    for (size_t i = 0; i < sizeof queries / sizeof *queries; i++) ask_for_all(queries[i], true);
 }
 END_TEST
 
@@ -167,7 +167,7 @@ START_TEST(conditions_with_queries_within_are_shared)
     for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
         (void)snprintf(text, sizeof text, "SELECT id, note FROM orders o NOT INDEXED WHERE "
                        "coalesce(%s, 0) AND id < 3000", conditions[i]);
-        ask_for_all(text);
+        ask_for_all(text, true);
     }
 }
 END_TEST
@@ -184,16 +184,19 @@ START_TEST(what_has_no_twin_stays_with_its_thread)
 {
     const sdb_function here = {.size = sizeof here, .name = "here", .args = 1,
                                .flags = SDB_FUNCTION_PURE, .each = tell_thread};
+    static const char *const within[] = {
+        "SELECT id FROM orders o WHERE (SELECT group_concat(n) FROM line WHERE of = o.id) > '1'",
+        "SELECT id FROM orders o WHERE who IN (SELECT n FROM line WHERE of = o.id)"};
 
     own_thread = pthread_self();
     for (int i = 0; i < 2; i++) OK(sdb_sql_define(sqls[i], &here));
     make_shop();
     ask_if_helped("SELECT count(*) FROM orders WHERE here(id)", false);
     ask_if_helped("SELECT count(*) FROM orders WHERE random() IS NOT id", false);
-    ask_if_helped("SELECT id FROM orders o WHERE (SELECT group_concat(n) FROM line WHERE of = o.id)"
-                  " > '1'", false);
-    ask_if_helped("SELECT id FROM orders o WHERE who IN (SELECT n FROM line WHERE of = o.id)",
-                  false);
+    for (size_t i = 0; i < sizeof within / sizeof *within; i++) {
+        ask_if_helped(within[i], false);
+        ask_for_all(within[i], false); /* where no reader stands in the way */
+    }
     ask_if_helped("UPDATE orders SET day = day + 1 WHERE note LIKE '%7'", false);
     ask_if_helped("BEGIN; DELETE FROM orders WHERE day = 5; SELECT sum(day + id) FROM orders "
                   "WHERE note > ''; COMMIT", false);
