@@ -163,6 +163,16 @@ SDB_MUST_USE static inline sdb_status sdb__code_value(struct code *code, struct 
  */
 SDB_MUST_USE sdb_status sdb__code_filter(struct code *code, struct eval *e, uint16_t *rows,
                                          unsigned *count);
+/* The same of several: each is tried on what those before it have left, if they have left any. */
+SDB_MUST_USE static inline sdb_status codes_filter(struct code *const *codes, unsigned code_count,
+                                                   struct eval *e, uint16_t *rows, unsigned *count)
+{
+    sdb_status status = SDB_OK;
+
+    for (unsigned i = 0; i < code_count && *count && status == SDB_OK; i++)
+        status = sdb__code_filter(codes[i], e, rows, count);
+    return status;
+}
 
 /* ---- where columns come from -------------------------------------------------------------- */
 
@@ -222,7 +232,7 @@ SDB_MUST_USE sdb_status sdb__compile(struct planner *planner, const struct expr 
 
 /* The loops of sdb__compile, by kind. */
 code_fn sdb__eval_binary(enum expr_op op);
-/* The same as a condition, of a comparison. */
+/* The same as a condition; NULL: it has no loop of its own for that. */
 filter_fn sdb__eval_filter(enum expr_op op);
 code_fn sdb__eval_unary(enum expr_op op);
 sdb_status sdb__eval_and(struct code *code, struct eval *e, const uint16_t *rows, unsigned count);

@@ -117,10 +117,7 @@ static sdb_status compile_binary(struct planner *planner, const struct expr *x,
         code->collation = (uint8_t)sdb__compare_collation(x->left, x->right);
     }
     TRY(sdb__code_finish(planner, code, sdb__eval_binary((enum expr_op)x->op), WHEN_PLANNED));
-    if (!code->mask) return SDB_OK;
-    if (x->op >= OP_EQ && x->op <= OP_IS_NOT) code->filter = sdb__eval_filter((enum expr_op)x->op);
-    if (x->op == OP_AND) code->filter = sdb__filter_and;
-    if (x->op == OP_OR) code->filter = sdb__filter_or;
+    if (code->mask) code->filter = sdb__eval_filter((enum expr_op)x->op);
     return SDB_OK;
 }
 

@@ -428,7 +428,7 @@ filter_fn sdb__eval_filter(enum expr_op op)
     static const filter_fn filters[] = {
         [OP_EQ] = keep_OP_EQ, [OP_NE] = keep_OP_NE, [OP_LT] = keep_OP_LT, [OP_LE] = keep_OP_LE,
         [OP_GT] = keep_OP_GT, [OP_GE] = keep_OP_GE, [OP_IS] = keep_OP_IS,
-        [OP_IS_NOT] = keep_OP_IS_NOT};
+        [OP_IS_NOT] = keep_OP_IS_NOT, [OP_AND] = sdb__filter_and, [OP_OR] = sdb__filter_or};
 
-    return filters[op];
+    return (size_t)op < sizeof filters / sizeof *filters ? filters[op] : NULL;
 }

@@ -61,8 +61,7 @@ sdb_status sdb__eval_or(struct code *c, struct eval *e, const uint16_t *rows, un
 /* As conditions they need no values: nothing is as good as false. */
 sdb_status sdb__filter_and(struct code *c, struct eval *e, uint16_t *rows, unsigned *count)
 {
-    TRY(sdb__code_filter(c->args[0], e, rows, count));
-    return *count ? sdb__code_filter(c->args[1], e, rows, count) : SDB_OK;
+    return codes_filter(c->args, 2, e, rows, count);
 }
 
 sdb_status sdb__filter_or(struct code *c, struct eval *e, uint16_t *rows, unsigned *count)

@@ -231,8 +231,7 @@ static sdb_status filter_next(struct op *op, unsigned want)
         sdb__arena_reset(&op->eval.texts);
         count = f->child->count;
         memcpy(rows, sdb__all_rows, count * sizeof *rows);
-        for (unsigned i = 0; i < f->count && count; i++)
-            TRY(sdb__code_filter(f->filters[i], &op->eval, rows, &count));
+        TRY(codes_filter(f->filters, f->count, &op->eval, rows, &count));
         sdb__op_pack(f->child, rows, count);
     } while (!count);
     op->count = count;

@@ -204,8 +204,7 @@ static sdb_status filter(struct hash_op *h, unsigned from)
 
     if (!count || !h->filter_count) return SDB_OK;
     memcpy(rows, sdb__all_rows, sizeof rows);
-    for (unsigned i = 0; i < h->filter_count && count; i++)
-        TRY(sdb__code_filter(h->filters[i], &h->op.eval, rows + from, &count));
+    TRY(codes_filter(h->filters, h->filter_count, &h->op.eval, rows + from, &count));
     sdb__op_pack(&h->op, rows, from + count);
     return SDB_OK;
 }

@@ -203,8 +203,7 @@ static sdb_status keep_next(struct op *op, unsigned want)
         count = op->count;
         memcpy(rows, sdb__all_rows, count * sizeof *rows);
         if (k->filter_count) sdb__arena_reset(&op->eval.texts);
-        for (unsigned i = 0; i < k->filter_count && count; i++)
-            TRY(sdb__code_filter(k->filters[i], &op->eval, rows, &count));
+        TRY(codes_filter(k->filters, k->filter_count, &op->eval, rows, &count));
         for (unsigned i = 0; k->numbers && i < count; i++)
             k->given[k->numbers[rows[i]].i / 8] |= (uint8_t)(1 << k->numbers[rows[i]].i % 8);
         if (k->filter_count) sdb__op_pack(op, rows, count);

@@ -305,8 +305,7 @@ static sdb_status filter(struct scan_op *s)
 
     memcpy(rows, sdb__all_rows, count * sizeof *rows);
     for (unsigned i = 0; i < s->sieve_count; i++) sdb__sift(&s->sieves[i], op, rows, &count);
-    for (unsigned i = 0; i < s->filter_count && count; i++)
-        TRY(sdb__code_filter(s->filters[i], &op->eval, rows, &count));
+    TRY(codes_filter(s->filters, s->filter_count, &op->eval, rows, &count));
     sdb__op_pack(op, rows, count);
     return SDB_OK;
 }

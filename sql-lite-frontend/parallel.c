@@ -60,7 +60,7 @@ struct parallel {
     sdb_db *db;
     sdb_workers *workers; /* its */
     struct morsel *morsels[MORSELS_MOST]; /* first those in use, in order; NULL: not made yet */
-    unsigned used, room, most;            /* room: so many may be for now */
+    unsigned used, room, most;            /* room: so many may be in use */
     size_t at;                            /* in the rows of the first */
     uint64_t size;                        /* of the next that is cut */
     struct outcome cutting;

@@ -466,14 +466,15 @@ static struct items own_order(struct parse *p, const struct select *side, const 
 static struct op *plan_side(struct planner *planner, struct select *side, struct cells *cells,
                             const struct firsts *firsts)
 {
-    const struct select was = *side;
     struct items order = {0};
+    struct select was;
     struct op *op;
 
     if (firsts->orders && !side->values && !side->aggregates && !side->group.count &&
         !side->windowed)
         order = own_order(planner->p, side, firsts);
     if (!order.count) return planner->p->status == SDB_OK ? plan_core(planner, side, cells) : NULL;
+    was = *side;
     side->before = NULL;
     side->order = order;
     side->limit = firsts->limit;

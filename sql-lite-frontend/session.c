@@ -17,8 +17,8 @@
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "sql-lite-frontend/catalog.h"
-#include "sql-lite-frontend/parallel.h"
 #include "sql-lite-frontend/nested.h"
+#include "sql-lite-frontend/parallel.h"
 #include "sql-lite-frontend/sample.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */

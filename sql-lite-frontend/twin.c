@@ -33,7 +33,6 @@ void sdb__twin_init(struct twin *t, const struct run *of)
 
 void sdb__twin_done(struct twin *t)
 {
-    if (!t->arena.allocator) return;
     sdb__ops_done(t->planner.ops);
     sdb__subqueries_close(t->planner.subqueries, &t->run);
     for (unsigned i = 0; i < DATABASES_MOST; i++) sdb_txn_abort(t->run.txns[i]);

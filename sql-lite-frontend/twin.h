@@ -37,7 +37,7 @@ struct twin {
 };
 
 void sdb__twin_init(struct twin *t, const struct run *of);
-/* Closes all that was made. Also of one that is zeroed. */
+/* Closes all that was made. */
 void sdb__twin_done(struct twin *t);
 /* There can be none; returns NULL. */
 void *sdb__twin_refuse(struct twin *t);

@@ -202,8 +202,7 @@ static sdb_status arrive(sdb_cursor *c, const struct op *op, sdb_slice *out_key,
 /* True when the transaction may have changes that the cursor must merge in. */
 static bool has_own(const sdb_cursor *c)
 {
-    return writes_may_have(&c->txn->writes, c->keyspace->tree.id) ||
-           writes_may_cover(&c->txn->writes, c->keyspace->tree.id);
+    return writes_may_change(&c->txn->writes, c->keyspace->tree.id);
 }
 
 /* Moves the scan out of ranges that the transaction has deleted. */

@@ -419,8 +419,7 @@ sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8
 
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
-    expects = count > 1 && !keyspace->lsm && !writes_may_have(&txn->writes, keyspace->tree.id) &&
-              !writes_may_cover(&txn->writes, keyspace->tree.id);
+    expects = count > 1 && !keyspace->lsm && !writes_may_change(&txn->writes, keyspace->tree.id);
     for (unsigned n; count; keys += n, count -= n) {
         n = count < EXPECTED_MOST ? count : EXPECTED_MOST;
         for (unsigned i = 0; i < n; i++) next[i] = (struct bytes){keys[i], sizeof *keys};

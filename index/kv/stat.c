@@ -69,13 +69,12 @@ static void add_pager(sdb_db *db, sdb_stats *s)
 }
 
 /* What threads that help know; NULL: none was needed yet. */
-static void add_helpers(sdb_workers *helpers, uint64_t *out_threads, uint64_t *out_parts)
+static sdb_workers_stats ask_helpers(sdb_workers *helpers)
 {
     sdb_workers_stats w = {.size = sizeof w};
 
     if (helpers) sdb_workers_stat(helpers, &w);
-    *out_threads = w.threads;
-    *out_parts = w.begun;
+    return w;
 }
 
 static void add_archive(sdb_db *db, sdb_stats *s)
@@ -106,6 +105,7 @@ void sdb__db_count_plan(sdb_db *db)
 sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
 {
     sdb_stats s = {.size = sizeof s};
+    sdb_workers_stats mergers;
 
     if (!db || !out_stats) return FAIL(SDB_INVALID, "sdb_stat: an argument is NULL");
     if (out_stats->size < sizeof(size_t))
@@ -128,8 +128,10 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     s.leaked_trees = atomic_load(&db->leaked);
     s.merge_waits = atomic_load(&db->merge_waits);
     s.plan_hits = atomic_load(&db->plan_hits);
-    add_helpers(atomic_load(&db->mergers), &s.merge_helpers, &s.merge_parts);
-    add_helpers(atomic_load(&db->scanners), &s.scan_helpers, &s.scan_parts);
+    mergers = ask_helpers(atomic_load(&db->mergers));
+    s.merge_helpers = mergers.threads;
+    s.merge_parts = mergers.begun;
+    s.scan_helpers = ask_helpers(atomic_load(&db->scanners)).threads;
     s.scan_parts = atomic_load(&db->morsels); /* whoever has worked on them */
     add_archive(db, &s);
     s.recovered_commits = db->recovered_commits;

@@ -32,7 +32,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 
-enum { SPINS = 128 };
+enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which was slower */
 
 /* Behind the skip node of a key: its versions, then its bytes. */
 struct version_key {

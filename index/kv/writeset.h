@@ -183,6 +183,11 @@ static inline bool writes_may_cover(const struct write_set *w, uint32_t keyspace
 {
     return w->range_keyspaces & keyspace_bit(keyspace);
 }
+/* False when the transaction reads a keyspace as it was committed. */
+static inline bool writes_may_change(const struct write_set *w, uint32_t keyspace)
+{
+    return writes_may_have(w, keyspace) || writes_may_cover(w, keyspace);
+}
 
 SDB_MUST_USE sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial);
 /* Forgets a mark, and those behind it: what came since stays. */
