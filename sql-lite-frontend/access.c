@@ -44,8 +44,8 @@ static bool ask(const struct resolver *r, sdb_action action, const char *what, c
 
 static const char *database_of(const struct resolver *r, const struct source *source)
 {
-    const struct table *table = sdb__schema_table(r->schema, sdb__resolve_place(r, source),
-                                                  source->name);
+    const struct table *table = schema_use(r->p, r->schema, sdb__resolve_place(r, source),
+                                           source->name);
 
     return table ? table->schema : source->schema ? source->schema : "main";
 }

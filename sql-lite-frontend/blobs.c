@@ -42,7 +42,7 @@ struct sdb_blob {
 /* A handle's row, as a transaction sees it. */
 struct found {
     struct arena arena;
-    const struct table *table;
+    struct table *table;
     int column;
     uint8_t key[ROW_NUMBER_SIZE];
     struct value *values;
@@ -86,7 +86,7 @@ static sdb_status find_column(const struct sdb_blob *b, struct found *f)
 
     if (database == DATABASES_MOST)
         return FAIL(SDB_INVALID, "there is no database \"%s\"", b->database);
-    f->table = sdb__schema_table(schema, database, b->table);
+    TRY(sdb__schema_use(schema, database, b->table, &f->table));
     if (!f->table) return FAIL(SDB_INVALID, "there is no table \"%s\"", b->table);
     if (f->table->is_view) return FAIL(SDB_INVALID, "cannot open view: %s", b->table);
     if (f->table->without_rowid)

@@ -87,6 +87,7 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
 
     database = sdb__catalog_of(database, name);
     if (database == DATABASE_ANY || database == DATABASES_MOST) return NULL;
+    if (!schema_complete(p, schema)) return NULL;
     list = begin(p, schema_columns, 6);
     for (const struct table *t = schema->tables; t; t = t->next) {
         bool own = t->database == database;
@@ -600,6 +601,7 @@ static sdb_status list_rows(struct run *run, struct rowset *rows, const struct v
     sdb_status status = count ? name_of(&arena, args[0], &name) : SDB_OK;
 
     if (status == SDB_OK && count > 1) status = name_of(&arena, args[1], &place);
+    if (status == SDB_OK) status = sdb__schema_parse(run->sql->schema, NULL);
     if (status == SDB_OK) {
         select = make_list(&p, run->sql->schema, kind,
                            sdb__schema_database(run->sql->schema, place), name);
@@ -621,6 +623,7 @@ static sdb_status list_rows(struct run *run, struct rowset *rows, const struct v
 struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
                                    const struct statement *pragma)
 {
+    if (!schema_complete(p, schema)) return NULL;
     for (int i = 0; i < LIST_KINDS; i++)
         if (sdb__name_compare(lists[i].name + strlen("pragma_"), pragma->name) == 0)
             return make_list(p, schema, i, sdb__schema_database(schema, pragma->schema),
@@ -640,6 +643,7 @@ struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
 {
     struct expr *x = source->args.first ? source->args.first->expr : NULL;
 
+    if (!schema_complete(p, schema)) return NULL;
     if (source->args.count <= 1 && (!x || sdb__expr_is_literal(x)))
         return check(p, schema, source->name + strlen("pragma_"),
                      argument(&(struct statement){.expr = x}));

@@ -22,6 +22,7 @@ static void add_problem(void *context, const char *problem)
 
 static sdb_status verify_tables(struct run *run, const char *name, struct sql_text *problems)
 {
+    TRY(sdb__schema_parse(run->sql->schema, NULL));
     for (const struct table *i = run->sql->schema->tables; i; i = i->next) {
         sdb_status status;
 

@@ -151,9 +151,9 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             if (r->p->status == SDB_OK) /* the last is the row's number */
                 source->select->columns[source->select->column_count - 1].hidden = true;
         }
-        table = source->select ? NULL : sdb__schema_table(r->schema, place, source->name);
-        if (table && table == r->unseen)
-            table = sdb__schema_table(&(struct schema){.tables = table->next}, place, source->name);
+        table = source->select ? NULL : schema_use(r->p, r->schema, place, source->name);
+        if (r->p->status != SDB_OK) return;
+        if (table && table == r->unseen) table = sdb__table_named(table->next, place, source->name);
         if (!table && !source->select && sdb__catalog_is_check(source->name)) {
             resolve_check(r, source);
             return;

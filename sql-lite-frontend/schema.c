@@ -2,8 +2,10 @@
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
 #include "sql-lite-frontend/schema.h"
 
+#include <assert.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sdb/trie.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
@@ -109,6 +111,8 @@ static sdb_status keep_text(struct arena *arena, const struct value *v, const ch
 /* What an entry was made into. */
 struct made {
     struct entry entry;
+    sdb_keyspace *keyspace;
+    enum { UNPARSED, PARSING, PARSED } state;
     const struct definition *definition; /* NULL: it has no text */
     struct table *table;                 /* one of these */
     struct index *index;
@@ -163,8 +167,10 @@ static sdb_status keep_entry(struct arena *arena, const struct value fields[FIEL
     return keep_text(arena, &fields[FIELD_TEXT], &out->text);
 }
 
-static sdb_status bad_entry(const struct entry *entry)
+/* Says of which entry a mistake is. */
+static sdb_status blame(sdb_status status, const struct entry *entry)
 {
+    if (status == SDB_OK || status == SDB_NOMEM) return status;
     return sdb__status_add(SDB_CORRUPT, "the schema's entry of %s \"%s\"", entry->kind,
                            entry->name);
 }
@@ -234,6 +240,8 @@ static sdb_status take_trigger(struct schema *schema, int database, const struct
 
     if ((!table && database != DATABASE_TEMP) || !d->steps)
         return FAIL(SDB_CORRUPT, "its table is missing, or what it does");
+    if (database != DATABASE_TEMP && sdb__name_compare(d->on, made->entry.table) != 0)
+        return FAIL(SDB_CORRUPT, "its text is of another table");
     trigger = sdb__arena_alloc(&schema->arena, sizeof *trigger);
     if (!trigger) return SDB_NOMEM;
     while (*list && (*list)->database == DATABASE_TEMP) list = &(*list)->next; /* SQLite's order */
@@ -282,11 +290,10 @@ static bool defines(const struct statement *statement, const char *kind)
 }
 
 /* `before`: what the same entry was made into; NULL: it is new, or another one by now. */
-static sdb_status take_entry(sdb_db *db, struct schema *schema, int database, struct made *made,
+static sdb_status take_entry(struct schema *schema, int database, struct made *made,
                              const struct made *before)
 {
     const struct entry *entry = &made->entry;
-    sdb_keyspace *keyspace = NULL;
     struct parse p;
     size_t size;
 
@@ -299,31 +306,41 @@ static sdb_status take_entry(sdb_db *db, struct schema *schema, int database, st
         if (!defines(p.statement, entry->kind) || p.params)
             return FAIL(SDB_CORRUPT, "its text does not define it");
     }
-    if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")))
-        return FAIL(SDB_CORRUPT, "tables and indexes have a keyspace, and nothing else has");
-    if (entry->keyspace)
-        TRY(sdb_keyspace_open(db, entry->keyspace, SDB_KEYSPACE_MUST_EXIST, &keyspace));
     if (strcmp(entry->kind, "index") == 0) {
         TRY(take_index(schema, database, &p, made, before));
         made->index->id = entry->id;
-        made->index->keyspace = keyspace;
+        made->index->keyspace = made->keyspace;
         return SDB_OK;
     }
     if (!entry->text) return FAIL(SDB_CORRUPT, "it has no text");
     if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
     TRY(take_table(schema, database, &p, made, before));
-    made->table->keyspace = keyspace;
+    made->table->keyspace = made->keyspace;
     return SDB_OK;
 }
 
-/* Makes of an entry what it says. *at: how far it has come in the list of the schema before. */
+/* Judges what can be without its text, and finds its keyspace. */
+static sdb_status open_entry(sdb_db *db, struct made *made)
+{
+    const struct entry *entry = &made->entry;
+
+    if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")))
+        return FAIL(SDB_CORRUPT, "tables and indexes have a keyspace, and nothing else has");
+    if (strcmp(entry->kind, "index") != 0 && strcmp(entry->kind, "trigger") != 0 &&
+        sdb__name_compare(entry->name, entry->table) != 0)
+        return FAIL(SDB_CORRUPT, "it has two names");
+    if (!entry->keyspace) return SDB_OK;
+    return sdb_keyspace_open(db, entry->keyspace, SDB_KEYSPACE_MUST_EXIST, &made->keyspace);
+}
+
+/* Notes an entry. *at: how far it has come in the list of the schema before. */
 static sdb_status read_entry(sdb_db *db, struct schema *schema, int database, sdb_slice key,
                              sdb_slice value, const struct made_list *old, size_t *at)
 {
     struct made_list *list = &schema->made[database];
     const struct made *before = NULL;
     struct value fields[FIELDS];
-    struct made made = {0};
+    struct made made = {.state = schema->is_whole ? PARSED : UNPARSED};
     sdb_status status;
 
     TRY(read_fields(key, value, &made.entry.id, fields));
@@ -338,9 +355,10 @@ static sdb_status read_entry(sdb_db *db, struct schema *schema, int database, sd
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
-    status = take_entry(db, schema, database, &made, before);
+    status = open_entry(db, &made);
+    if (status == SDB_OK && schema->is_whole) status = take_entry(schema, database, &made, before);
     list->items[list->count++] = made;
-    return status == SDB_OK || status == SDB_NOMEM ? status : bad_entry(&made.entry);
+    return blame(status, &made.entry);
 }
 
 /* The indexes of constraints come with their table, their keyspaces with entries of their own. */
@@ -422,14 +440,16 @@ static sdb_status read_databases(const struct database *databases, sdb_txn *cons
 }
 
 sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *txns,
-                            const sdb_allocator *allocator, const struct schema *before,
-                            struct schema **out)
+                            unsigned attached, const sdb_allocator *allocator,
+                            const struct schema *before, struct schema **out)
 {
     struct schema *schema = sdb__mem_zalloc(allocator, 1, sizeof *schema);
     sdb_status status = SDB_NOMEM;
 
     if (!schema) return SDB_NOMEM;
-    if (before && is_worn(before->parsed)) before = NULL;
+    schema->attached = attached;
+    schema->is_whole = before && before->is_whole;
+    if (!schema->is_whole || before->attached != attached || is_worn(before->parsed)) before = NULL;
     schema->arena.allocator = allocator;
     schema->uses = 1;
     schema->parsed = before ? before->parsed : new_parsed(allocator);
@@ -455,89 +475,58 @@ void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator)
         sdb__arena_done(&schema->parsed->arena);
         sdb__mem_free(allocator, schema->parsed);
     }
+    sdb_trie_free(schema->used);
     sdb__arena_done(&schema->arena);
     sdb__mem_free(allocator, schema);
 }
 
-/* ---- finding ------------------------------------------------------------------------------ */
-
-int sdb__schema_database(const struct schema *schema, const char *name)
+size_t sdb__schema_keyspaces(const struct schema *schema, int database)
 {
-    int number = 0;
-
-    if (!name) return DATABASE_ANY;
-    while (number < DATABASES_MOST &&
-           (!schema->names[number] || sdb__name_compare(schema->names[number], name) != 0))
-        number++;
-    return number;
-}
-
-static bool is_in(int database, int wanted)
-{
-    return wanted == DATABASE_ANY || wanted == database;
-}
-
-struct table *sdb__schema_table(const struct schema *schema, int database, const char *name)
-{
-    struct table *table = schema->tables;
-
-    while (table && (!is_in(table->database, database) ||
-                     sdb__name_compare(table->name, name) != 0))
-        table = table->next;
-    return table;
-}
-
-struct table *sdb__schema_fires(const struct schema *schema, int database,
-                                const struct definition *trigger)
-{
-    if (trigger->on_schema)
-        database = sdb__schema_database(schema, trigger->on_schema);
-    else if (database == DATABASE_TEMP)
-        database = DATABASE_ANY;
-    return sdb__schema_table(schema, database, trigger->on);
-}
-
-struct index *sdb__schema_index(const struct schema *schema, int database, const char *name)
-{
-    for (struct table *table = schema->tables; table; table = table->next)
-        for (struct index *index = table->indexes; index; index = index->next)
-            if (is_in(table->database, database) && sdb__name_compare(index->name, name) == 0)
-                return index;
-    return NULL;
-}
-
-static struct trigger *find_trigger(struct trigger *t, int database, const char *name)
-{
-    while (t && (!is_in(t->database, database) || sdb__name_compare(t->name, name) != 0))
-        t = t->next;
-    return t;
-}
-
-struct trigger *sdb__schema_trigger(const struct schema *schema, int database, const char *name)
-{
-    struct trigger *found = find_trigger(schema->strays, database, name);
-
-    for (struct table *table = schema->tables; table && !found; table = table->next)
-        found = find_trigger(table->triggers, database, name);
-    return found;
-}
-
-const struct index **sdb__table_indexes(struct arena *arena, const struct table *table)
-{
-    const struct index **list;
+    const struct made_list *list = &schema->made[database];
     size_t count = 0;
 
-    for (const struct index *i = table->indexes; i; i = i->next) count++;
-    list = sdb__arena_alloc(arena, (count + 1) * sizeof(const struct index *));
-    if (!list) return NULL;
-    list[count] = NULL;
-    for (const struct index *i = table->indexes; i; i = i->next) list[--count] = i;
-    return list;
+    for (size_t i = 0; i < list->count; i++) count += list->items[i].keyspace != NULL;
+    return count;
 }
 
-int sdb__table_column(const struct table *table, const char *name)
+/* ---- parsing later -------------------------------------------------------------------------- */
+
+/* Is an entry a table of that name, or something of one? */
+static bool is_of(const struct entry *entry, const char *name)
 {
-    for (unsigned i = 0; i < table->column_count; i++)
-        if (sdb__name_compare(table->columns[i].name, name) == 0) return (int)i;
-    return ROWID - 1;
+    return sdb__name_compare(MUTANT(table_is_parsed_alone) ? entry->name : entry->table, name) == 0;
+}
+
+static sdb_status take_all_of(struct schema *schema, const char *name)
+{
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            struct made *made = &schema->made[database].items[i];
+
+            if (made->state != UNPARSED || (name && !is_of(&made->entry, name))) continue;
+            made->state = PARSING;
+            TRY(blame(take_entry(schema, database, made, NULL), &made->entry));
+        }
+    return judge_constraints(schema);
+}
+
+sdb_status sdb__schema_parse(const struct schema *read, const char *name)
+{
+    struct schema *schema = (struct schema *)read; /* it says what it did */
+    sdb_status status;
+
+    if (schema->is_whole) return SDB_OK;
+    assert(!schema->made[DATABASE_TEMP].count); /* who has defined that made it whole */
+    status = take_all_of(schema, name);
+    schema->is_whole = !name && status == SDB_OK;
+    schema->parsed->whole = schema->parsed->arena.used_bytes;
+    schema->tables = schema->last = NULL; /* they were added as they were named */
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            struct made *made = &schema->made[database].items[i];
+
+            if (made->state == PARSING) made->state = status == SDB_OK ? PARSED : UNPARSED;
+            if (made->state == PARSED && made->table) add_table(schema, made->table);
+        }
+    return status;
 }

@@ -8,8 +8,12 @@
  *   Rows and index entries are in keyspaces of their own.
  *   What an entry that has not changed since was made into is taken over from the schema before:
  *   else each of a thousand CREATE TABLE would parse all others again.
- * Invariants: I1 a schema that has been read does not change: whoever defines something reads it
- *   anew. I2 the entry with key 0 has a number that each change of the schema raises.
+ *   Most connections only query and change a few of their tables. So a text is parsed when its
+ *   table is first named, until somebody needs them all: then the schema is *whole*, and so are
+ *   those that the connection reads behind it.
+ * Invariants: I1 what a schema says does not change: whoever defines something reads it anew. A
+ *   table is parsed with its indexes and triggers, and with those of its name in other databases,
+ *   or not at all. I2 the entry with key 0 has a number that each change of the schema raises.
  *   I3 a keyspace that no entry names is of nobody: of a definition that was rolled back, or
  *   dropped. It is removed by the next connection that is the only one.
  */
@@ -146,7 +150,9 @@ struct schema {
         struct made *items; /* of each entry, in their order */
         size_t count, capacity;
     } made[DATABASES_MOST];
-    struct table *tables, *last;          /* temporary ones first: they hide others */
+    struct table *tables, *last;          /* that are parsed; temporary ones first: they hide */
+    bool is_whole;                        /* all are */
+    struct sdb_trie *used;                /* schema_find.c; NULL: no name has been yet */
     struct trigger *strays;               /* temporary ones, whose tables are detached */
     const char *names[DATABASES_MOST];    /* of the databases; NULL: there is none */
     const char *paths[DATABASES_MOST];    /* NULL: it is not there yet */
@@ -172,13 +178,18 @@ struct database {
 };
 
 /*
- * Reads the schemas of DATABASES_MOST databases as their transactions see them. `before`: one of
- * the same databases, or NULL. *out is owned: sdb__schema_free, once for each use.
+ * Reads the schemas of DATABASES_MOST databases as their transactions see them. `before`: the one
+ * that the connection has had, or NULL; `attached`: as it has it now. *out is owned:
+ * sdb__schema_free, once for each use.
  */
 SDB_MUST_USE sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *txns,
-                                         const sdb_allocator *allocator,
+                                         unsigned attached, const sdb_allocator *allocator,
                                          const struct schema *before, struct schema **out);
 void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator);
+/* Parses the tables of a name; NULL: makes it whole. If that fails it is as it was (I1). */
+SDB_MUST_USE sdb_status sdb__schema_parse(const struct schema *schema, const char *name);
+/* How many keyspaces its entries of a database name. */
+size_t sdb__schema_keyspaces(const struct schema *schema, int database);
 /* The number that says which schema `txn` sees; 0: there is none. */
 SDB_MUST_USE sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version);
 /*
@@ -189,8 +200,12 @@ uint64_t sdb__schema_stirred(bool stir);
 
 /* The number of a database; DATABASE_ANY: name is NULL; DATABASES_MOST: there is none. */
 int sdb__schema_database(const struct schema *schema, const char *name);
-/* In one database, or the first that is found in any. */
+/* The table of a name in one database, or the first that is found in any; NULL: there is none. */
+SDB_MUST_USE sdb_status sdb__schema_use(const struct schema *schema, int database, const char *name,
+                                        struct table **out);
+/* The same of a schema that is whole, or of a name that has been used; and among `from` on. */
 struct table *sdb__schema_table(const struct schema *schema, int database, const char *name);
+struct table *sdb__table_named(struct table *from, int database, const char *name);
 /* The table that a trigger in that database is of. */
 struct table *sdb__schema_fires(const struct schema *schema, int database,
                                 const struct definition *trigger);
@@ -199,6 +214,23 @@ struct index *sdb__schema_index(const struct schema *schema, int database, const
 /* A table's indexes, the newest first, and NULL behind them. NULL: there is no memory. */
 const struct index **sdb__table_indexes(struct arena *arena, const struct table *table);
 int sdb__table_column(const struct table *table, const char *name); /* ROWID - 1: there is none */
+
+/* Has a schema be whole for who plans. False: `p` has failed. */
+static inline bool schema_complete(struct parse *p, const struct schema *schema)
+{
+    if (p->status == SDB_OK) p->status = sdb__schema_parse(schema, NULL);
+    return p->status == SDB_OK;
+}
+
+/* sdb__schema_use for who plans; NULL also if `p` has failed. */
+static inline struct table *schema_use(struct parse *p, const struct schema *schema, int database,
+                                       const char *name)
+{
+    struct table *table = NULL;
+
+    if (p->status == SDB_OK) p->status = sdb__schema_use(schema, database, name, &table);
+    return table;
+}
 
 /* What an entry says. */
 struct entry {

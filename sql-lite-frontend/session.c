@@ -44,17 +44,15 @@ static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *ou
 
 sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
 {
-    const struct schema *before = sql->schema;
     struct schema *schema;
     bool same;
 
     TRY(is_current(sql, txns, &same));
     if (!same) {
-        if (before && before->attached != sql->attached) before = NULL; /* numbers are others */
-        TRY(sdb__schema_read(sql->databases, txns, sql->allocator, before, &schema));
+        TRY(sdb__schema_read(sql->databases, txns, sql->attached, sql->allocator, sql->schema,
+                             &schema));
         sdb__schema_free(sql->schema, sql->allocator);
         sql->schema = schema;
-        schema->attached = sql->attached;
     }
     sql->schema->functions = sql->functions;
     sql->schema->collations = &sql->collations;
@@ -86,6 +84,7 @@ sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *
 /* Is a keyspace in the schema? */
 static bool is_known(const struct schema *schema, int database, const char *name)
 {
+    assert(schema->is_whole);
     for (const struct table *t = schema->tables; t; t = t->next) {
         if (t->database != database) continue;
         if (t->keyspace && strcmp(sdb_keyspace_name(t->keyspace), name) == 0) return true;
@@ -116,14 +115,8 @@ static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1]
 /* Has a database as many of them as the schema names? All of those are there. */
 static bool is_swept(const struct sdb_sql *sql, int database)
 {
-    size_t named = 0;
-
-    for (const struct table *t = sql->schema->tables; t; t = t->next) {
-        if (t->database != database) continue;
-        named += t->keyspace != NULL;
-        for (const struct index *i = t->indexes; i; i = i->next) named += i->keyspace != NULL;
-    }
-    return sdb__keyspaces_count(sql->databases[database].db, has_rows) <= named;
+    return sdb__keyspaces_count(sql->databases[database].db, has_rows) <=
+           sdb__schema_keyspaces(sql->schema, database);
 }
 
 sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)
@@ -134,6 +127,7 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)
     sdb_status status;
 
     if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
+    TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
     while ((status = next_keyspace(db, name)) == SDB_OK) {
         if (is_known(sql->schema, database, name)) continue;
         TRY(sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));

@@ -139,6 +139,8 @@ static sdb_status plan(struct sdb_stmt *s)
     s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
     s->sql->schema->uses++; /* it has the tables that the plan reads */
     if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
+    if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
+        (void)schema_complete(&s->parse, s->sql->schema);
     s->is_ignored = s->parse.status != SDB_OK || !sdb__ask_statement(&r, statement);
     if (s->is_ignored) {
         /* it will do nothing, if it may at all */

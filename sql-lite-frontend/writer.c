@@ -76,7 +76,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     w->planner = planner;
     w->table = table;
     if (table->autoincrement)
-        w->sequences = sdb__schema_table(r->schema, table->database, "sqlite_sequence");
+        w->sequences = schema_use(planner->p, r->schema, table->database, "sqlite_sequence");
     w->width = source->column_count;
     w->conflict = conflict;
     w->upserts = upserts;

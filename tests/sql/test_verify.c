@@ -92,6 +92,8 @@ static const char *const forged[][6] = {
     {"table", "u", "u", "sql/u/9", "CREATE TABLE u(a)", "sql/u/9"},
     {"table", "u", "u", "sql/t/1", "DROP TABLE u", "does not define"},
     {"index", "u", "t", "sql/t/1", "CREATE TABLE u(a)", "does not define"},
+    {"view", "v", "u", NULL, "CREATE VIEW v AS SELECT 1", "two names"},
+    {"trigger", "g", "u", NULL, "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1; END", "another"},
     {"view", "u", "u", NULL, "CREATE VIEW u AS SELECT ?9", "does not define"},
     {"table", "u", "u", "sql/t/1", "CREATE TABLE u(a UNIQUE)", "no entry of index"}};
 
@@ -99,7 +101,8 @@ START_TEST(an_entry_of_the_schema_that_cannot_be_is_damage)
 {
     struct buffer record = {0};
     struct value fields[5];
-    sdb_sql *other;
+    sdb_sql *other = NULL;
+    sdb_status status;
 
     for (int i = 0; i < 5; i++) {
         const char *text = forged[_i][i];
@@ -110,7 +113,10 @@ START_TEST(an_entry_of_the_schema_that_cannot_be_is_damage)
     OK(sdb_put(NULL, kv_keyspace(db, "sql/schema"), TEXT("\0\0\0\x09"),
                (sdb_slice){record.data, record.size}));
     sdb__buffer_done(&sdb__mem_default, &record);
-    SAYS(sdb_sql_open(db, NULL, &other), SDB_CORRUPT, forged[_i][5]);
+    status = sdb_sql_open(db, NULL, &other);
+    if (status == SDB_OK) status = sdb_sql_exec(other, "SELECT * FROM t, u", NULL, NULL);
+    SAYS(status, SDB_CORRUPT, forged[_i][5]);
+    sdb_sql_close(other);
 }
 END_TEST
 
