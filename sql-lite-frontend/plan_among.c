@@ -6,18 +6,20 @@
  * Idea: the different values are one more source, joined by an equation. So whatever leads to rows
  *   by x = y leads there by a list, too: a key, an index, or one of some columns of which others
  *   are known; and the order of joins decides whether it is worth it. If not, the term is tried on
- *   the rows as before.
+ *   the rows as before; on very few of them, by searching the table whose keys the list is.
  * Invariants: I1 each value comes once (op_among.c), so each row does.
  * Costs: for each such term the joins are ordered once more.
- * Not here: lists that rows matter to, and those of several columns.
+ * Not here: lists that rows matter to; more than one column of (x, y) IN ….
  */
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan_from.h"
 
 enum { QUERY_ROWS = 25, AMONG_MOST = 4, LIST_COST = 20 /* of a value that is searched for */ };
+enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row that may be left */
 #define WORTH 40.0 /* what a plan costs, in rows, that another one is looked for */
 
 /* Is x the beginning of a key, as far as one can tell without looking at the rest? */
@@ -37,22 +39,88 @@ static double list_rows(const struct expr *in)
     return in->select ? QUERY_ROWS : in->list.count;
 }
 
+/* The table to whose rows a term may lead, whatever the others are; NULL: there is none. */
+static struct source *table_of(const struct from *f, const struct term *term)
+{
+    struct source *source;
+
+    if (term->only >= 0 || term->outside || term->runs || !term->needs ||
+        term->needs & (term->needs - 1))
+        return NULL;
+    source = f->sources[__builtin_ctzll(term->needs)];
+    return source->table && !(source->join & JOIN_LEFT) ? source : NULL;
+}
+
 /* Is it x IN … of a table's column, whose values are the same for all rows? */
 static bool is_list(const struct from *f, const struct term *term)
 {
     const struct expr *x = term->expr;
-    const struct source *source;
-    int column;
+    const struct source *source = x->kind == EXPR_IN ? table_of(f, term) : NULL;
+    int column = source ? sdb__from_column(x->left, source) : ROWID - 1;
 
-    if (x->kind != EXPR_IN || term->only >= 0 || term->outside || term->runs ||
-        !term->needs || term->needs & (term->needs - 1) || x->left->kind != EXPR_COLUMN)
-        return false;
-    source = f->sources[__builtin_ctzll(term->needs)];
-    if (!source->table || source->join & JOIN_LEFT) return false;
-    for (const struct item *i = x->list.first; i; i = i->next)
+    for (const struct item *i = x->list.first; i && column >= ROWID; i = i->next)
         if (sdb__from_needs(f, i->expr) || i->expr->select) return false;
-    column = sdb__from_column(x->left, source);
     return column >= ROWID && may_lead(source->table, column);
+}
+
+/* Does a key with all rows begin with a column, and compare it as `collation` does? */
+static bool begins_key(const struct table *table, int column, enum ordered_text collation)
+{
+    const struct part *key = table->without_rowid ? table->key : NULL;
+
+    if (column < ROWID) return false;
+    if (column == ROWID || (key && key->column == column && key->collation == collation))
+        return true;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (!index->where && index->parts->column == column && index->parts->collation == collation)
+            return true;
+    return false;
+}
+
+/* ---- several columns ------------------------------------------------------------------------ */
+
+/* SELECT that column FROM (select) */
+static struct select *column_of(struct from *f, const struct select *select, int column)
+{
+    struct parse *p = f->planner->p;
+    struct source *source = sdb__parse_alloc(p, sizeof *source);
+    struct select *s = sdb__parse_alloc(p, sizeof *s);
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+    struct fact *facts = sdb__parse_array(p, select->column_count, sizeof *facts);
+    const struct select *first = select;
+
+    if (p->status != SDB_OK) return NULL;
+    while (first->before) first = first->before;
+    memcpy(facts, first->columns, select->column_count * sizeof *facts);
+    for (unsigned i = 0; i < select->column_count; i++) facts[i].used = true;
+    *source = (struct source){.select = sdb__select_copy(p, select), .columns = facts,
+                              .column_count = select->column_count, .at = select->at,
+                              .number = f->planner->next_source++};
+    *x = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .column = column,
+                       .affinity = facts[column].affinity, .collation = facts[column].collation};
+    *s = (struct select){.result = sdb__parse_add(p, s->result, x, (struct token){0}),
+                         .from = {source, source, 1}, .columns = &facts[column], .column_count = 1};
+    return p->status == SDB_OK ? s : NULL;
+}
+
+/* (x, y) IN (SELECT a, b …) says x IN (SELECT a …), if x begins a key. NULL: none of them does. */
+static struct expr *as_column(struct from *f, const struct term *term)
+{
+    const struct expr *x = term->expr;
+    const struct source *source = x->kind == EXPR_IN && x->select ? table_of(f, term) : NULL;
+    struct expr *in;
+    int at = 0;
+
+    if (!source || x->left->kind != EXPR_ROW || !sdb__expr_is_steady(x, true)) return NULL;
+    for (const struct item *i = x->left->list.first; i; i = i->next, at++) {
+        if (!begins_key(source->table, sdb__from_column(i->expr, source), i->expr->collation))
+            continue;
+        in = sdb__parse_alloc(f->planner->p, sizeof *in);
+        *in = (struct expr){.kind = EXPR_IN, .left = i->expr, .select = column_of(f, x->select, at),
+                            .at = x->at};
+        return in->select ? in : NULL;
+    }
+    return NULL;
 }
 
 /* ---- OR ----------------------------------------------------------------------------------- */
@@ -75,8 +143,7 @@ static bool move(void *context, struct expr *x)
     return true;
 }
 
-/* The number of a row: the column behind all others. */
-static struct expr *number_of(struct parse *p, const struct source *source)
+struct expr *sdb__from_number(struct parse *p, const struct source *source)
 {
     struct expr *x = sdb__parse_alloc(p, sizeof *x);
 
@@ -101,7 +168,7 @@ static struct select *plan_side(struct from *f, const struct source *source, str
     *own = (struct source){.table = source->table, .name = source->name, .alias = source->alias,
                            .number = source->number, .column_count = source->column_count,
                            .at = source->at};
-    only.result = sdb__parse_add(p, only.result, number_of(p, source), (struct token){0});
+    only.result = sdb__parse_add(p, only.result, sdb__from_number(p, source), (struct token){0});
     s = sdb__select_copy(p, &only);
     own = moving.to = s->from.first;
     own->columns = sdb__plan_alloc(f->planner, source->column_count, sizeof *own->columns);
@@ -150,22 +217,17 @@ static bool plan_sides(struct from *f, const struct source *source, struct expr 
 static struct expr *as_rows(struct from *f, const struct term *term, double most, double *out_rows)
 {
     struct parse *p = f->planner->p;
-    struct source *source;
+    struct source *source = is_op(term->expr, OP_OR) ? table_of(f, term) : NULL;
     struct select *all = NULL;
     double cost = 0;
     struct expr *in;
 
     *out_rows = 0;
-    if (!is_op(term->expr, OP_OR) || term->only >= 0 || term->outside || term->runs ||
-        !term->needs || term->needs & (term->needs - 1))
-        return NULL;
-    source = f->sources[__builtin_ctzll(term->needs)];
-    if (!source->table || source->table->without_rowid || source->join & JOIN_LEFT ||
-        source->indexed_by || source->not_indexed ||
+    if (!source || source->table->without_rowid || source->indexed_by || source->not_indexed ||
         !plan_sides(f, source, term->expr, &all, &cost, out_rows) || cost > most)
         return NULL;
     in = sdb__parse_alloc(p, sizeof *in);
-    *in = (struct expr){.kind = EXPR_IN, .select = all, .left = number_of(p, source),
+    *in = (struct expr){.kind = EXPR_IN, .select = all, .left = sdb__from_number(p, source),
                         .at = term->expr->at};
     source->columns[source->table->column_count].used = true;
     return in;
@@ -202,9 +264,9 @@ static bool add_source(struct from *f, struct expr *x, double rows)
 /* What a term says as x IN …; NULL: it does not. *out_rows: of how many values, about. */
 static struct expr *as_list(struct from *f, const struct term *term, double cost, double *out_rows)
 {
-    struct expr *x = term->expr;
+    struct expr *x = is_list(f, term) ? term->expr : as_column(f, term);
 
-    if (!is_list(f, term)) return as_rows(f, term, cost, out_rows);
+    if (!x) return as_rows(f, term, cost, out_rows);
     *out_rows = list_rows(x);
     return x;
 }
@@ -224,7 +286,7 @@ double sdb__from_try_lists(struct from *f, double cost)
         list = f->terms[t].done ? NULL : as_list(f, &f->terms[t], cost, &rows);
         if (!list) continue;
         memcpy(order, f->order, sizeof order);
-        f->terms[t].done = true;
+        f->terms[t].done = f->terms[t].expr->left->kind != EXPR_ROW; /* the list says all of it */
         if (!add_source(f, list, rows)) return cost;
         with = sdb__from_order_joins(f);
         if (with >= 0 && with < cost) {
@@ -238,4 +300,64 @@ double sdb__from_try_lists(struct from *f, double cost)
         f->term_count = term_count;
     }
     return cost;
+}
+
+/* ---- the other way round -------------------------------------------------------------------- */
+
+/* Is it column IN (SELECT key FROM table), of a table with more than so many rows? */
+static bool may_search(const struct expr *x, double rows)
+{
+    const struct select *s = x->kind == EXPR_IN ? x->select : NULL;
+    const struct source *source = s ? s->from.first : NULL;
+    const struct expr *key;
+
+    if (!source || !source->table || source->next || source->indexed_by || source->not_indexed ||
+        s->where || s->before || s->limit || !select_keeps_rows(s) || x->left->kind != EXPR_COLUMN)
+        return false;
+    key = s->result.first->expr;
+    return begins_key(source->table, sdb__from_column(key, source),
+                      sdb__compare_collation(x->left, key)) &&
+           (double)sdb__estimate_rows(source->table) > rows;
+}
+
+/* EXISTS (SELECT key FROM table WHERE column = key); OP_IS_NULL: key IS NULL; OP_NONE: any. */
+static struct expr *search(struct parse *p, const struct expr *in, enum expr_op op)
+{
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+    struct select *s = sdb__select_copy(p, in->select);
+
+    if (p->status != SDB_OK) return x;
+    s->order = (struct items){0};
+    if (op == OP_EQ) s->where = sdb__parse_binary(p, op, in->left, s->result.first->expr);
+    if (op == OP_IS_NULL) s->where = expr_unary(p, op, s->result.first->expr);
+    *x = (struct expr){.kind = EXPR_EXISTS, .select = s, .at = in->at};
+    return x;
+}
+
+/* Is x IN … true, or NULL? */
+static struct expr *search_doubts(struct parse *p, const struct expr *in)
+{
+    struct expr *found = search(p, in, OP_EQ);
+
+    if (MUTANT(not_in_overlooks_null)) return found;
+    return sdb__parse_binary(
+        p, OP_OR, sdb__parse_binary(p, OP_OR, found, search(p, in, OP_IS_NULL)),
+        sdb__parse_binary(p, OP_AND, expr_unary(p, OP_IS_NULL, in->left), search(p, in, OP_NONE)));
+}
+
+void sdb__from_try_searches(struct from *f)
+{
+    struct parse *p = f->planner->p;
+    double rows = 1;
+
+    if (f->cells || f->planner->live || f->last_right >= 0) return;
+    for (unsigned n = 0; n < f->count; n++) rows *= f->steps[n].rows;
+    for (struct term *term = f->terms; term && term < f->terms + f->term_count; term++) {
+        bool negated = term->expr->kind == EXPR_UNARY && term->expr->op == OP_NOT;
+        const struct expr *in = negated ? term->expr->left : term->expr;
+
+        if (term->done || term->only >= 0 || !may_search(in, fmax(rows, 1) * SEARCH_COST)) continue;
+        term->expr = negated ? expr_unary(p, OP_NOT, search_doubts(p, in)) : search(p, in, OP_EQ);
+        term->runs = true;
+    }
 }

@@ -6,8 +6,8 @@
  *   as all it needs is there; but one that runs a query for each row comes last of all.
  * A RIGHT or FULL JOIN keeps the rows of its right side, and gives those at last that no row on the
  *   left went with. WHERE is not looked at before the last of these.
- * Invariants: I1 behind a LEFT JOIN, and up to a RIGHT one, the order is that of the text. I2 a
- *   term that led to rows is tried on them all the same, unless it may say something else.
+ * Invariants: I1 the order is one that outer joins allow (plan_joins.c). I2 a term that led to rows
+ *   is tried on them all the same, unless it may say something else.
  * Not here: more than 64 tables.
  */
 #include <math.h>
@@ -467,7 +467,9 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
                         "what a function in FROM or LATERAL needs stands before it");
         return NULL;
     }
+    sdb__from_try_order(&f, core, cost);
     if (!sdb__from_take_steps(&f)) return NULL;
+    sdb__from_try_searches(&f);
     for (unsigned n = 0; n < f.count && planner->p->status == SDB_OK; n++) {
         unsigned i = f.order[n];
         double rows = f.rows;

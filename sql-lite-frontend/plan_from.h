@@ -77,6 +77,7 @@ struct from {
     unsigned term_count, capacity;
     double rows;         /* so far */
     double wanted;       /* that are asked for, if there is a LIMIT */
+    double yield;        /* of a join: rows for each of the first source; 0: nobody has asked */
     struct sample *samples[SOURCES_MOST]; /* while the order is chosen; may be NULL */
     unsigned sampled[SOURCES_MOST];       /* rows in each */
     struct choice *own;  /* each source by itself, whatever the others are */
@@ -92,6 +93,20 @@ struct from {
 static inline bool is_op(const struct expr *x, enum expr_op op)
 {
     return x->kind == EXPR_BINARY && x->op == op;
+}
+
+static inline struct expr *expr_unary(struct parse *p, enum expr_op op, struct expr *of)
+{
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+
+    *x = (struct expr){.kind = EXPR_UNARY, .op = (uint8_t)op, .left = of, .at = of->at};
+    return x;
+}
+
+/* Does it give one row for each that its WHERE leaves? */
+static inline bool select_keeps_rows(const struct select *s)
+{
+    return !s->values && !s->distinct && !s->aggregates && !s->group.count && !s->windowed;
 }
 
 /* About how many rows a LIMIT lets through; 0: there is none. */
@@ -141,6 +156,28 @@ static inline bool term_may_lead(const struct from *f, const struct term *term, 
             (!(f->sources[i]->join & JOIN_LEFT) && (int)i > f->last_right && term->only < 0));
 }
 
+/* ---- NULL (plan_outer.c) ------------------------------------------------------------------ */
+
+/* What is supposed to be NULL: an expression; or, without one, all columns of a source. */
+struct absent {
+    const struct expr *expr;
+    int source;
+};
+
+/* Is x NULL then; is it at least never true? */
+bool sdb__expr_is_null(const struct expr *x, struct absent a);
+bool sdb__expr_rejects(const struct expr *x, struct absent a);
+/* What x IS NOT NULL is about; NULL: it is something else. */
+const struct expr *sdb__expr_not_null(const struct expr *x);
+/* Without likely() and its like around it. */
+const struct expr *sdb__expr_bare(const struct expr *x);
+/* Has outer joins add no rows that would be left out anyway. */
+void sdb__plan_outer(const struct select *core);
+
+/* ---- paths and orders --------------------------------------------------------------------- */
+
+/* The number of a table's row: the column behind all others. */
+struct expr *sdb__from_number(struct parse *p, const struct source *source);
 /* x = 1 OR x = 2: x IN (1, 2), which may lead to rows, and is sooner tried. Others stay. */
 struct expr *sdb__from_as_list(struct parse *p, struct expr *x);
 /* Is `where` true of all rows of source `i` that the terms want (plan_partial.c)? */
@@ -187,6 +224,16 @@ void sdb__from_alone(struct from *f, unsigned i, struct choice *out);
  * arguments of each other, or p has failed.
  */
 double sdb__from_order_joins(struct from *f);
+/*
+ * A cheap order that begins with source `first`, whose path is *out_path; what it costs, and
+ * *out_rows, what it gives. Below 0: there is none.
+ */
+double sdb__from_order_behind(struct from *f, unsigned first, uint8_t *order,
+                              struct choice *out_path, double *out_rows);
+/* Has the table of ORDER BY come first, if a LIMIT makes that cost less than `cost`. */
+void sdb__from_try_order(struct from *f, const struct select *core, double cost);
+/* Has x IN (SELECT key FROM table) search that table, if the steps leave few rows. */
+void sdb__from_try_searches(struct from *f);
 /* Has lists of values lead to rows where that is less than `cost`; returns what it costs then. */
 double sdb__from_try_lists(struct from *f, double cost);
 /* The way to each source's rows in that order: f->steps. */

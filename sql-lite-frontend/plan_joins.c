@@ -7,8 +7,9 @@
  *   that comes to much, rows are sampled, and the cheapest order of all is found: the best one for
  *   a set of sources is the best one for one source less, and that one. Sets that already cost more
  *   than the whole does otherwise are left out.
- * Invariants: I1 behind a LEFT JOIN, and up to a RIGHT one, the order is that of the text; so it is
- *   with CROSS JOIN. I2 a function comes behind the sources of its arguments.
+ * Invariants: I1 the right side of a LEFT JOIN comes behind all that is written before it. Up to a
+ *   RIGHT one the order is that of the text; nothing passes a CROSS JOIN, either way. I2 a function
+ *   comes behind the sources of its arguments.
  * Costs: for n sources n² choices; 2ⁿ × n at most, of a query that takes longer than those.
  * Source: Selinger et al., Access path selection, SIGMOD 1979.
  * Not here: joins of joins: one side is always a single source.
@@ -16,6 +17,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan_from.h"
 
@@ -50,11 +52,12 @@ static uint64_t find_next(const struct from *f)
     for (unsigned i = f->named; i < f->count; i++) /* lists of values: whenever it is best */
         if (!(f->placed >> i & 1) && (!f->placed || is_joined(f, i))) joined |= UINT64_C(1) << i;
     for (unsigned i = 0; i < f->named; i++) {
-        bool fixed = f->sources[i]->join != JOIN_INNER || (int)i <= f->last_right;
+        bool fixed = f->sources[i]->join & JOIN_CROSS || (int)i <= f->last_right;
 
         if (f->placed >> i & 1) continue;
         if (args_need(f, i) & ~f->placed) continue;
         if (fixed && next) break; /* those before it come first */
+        if (f->sources[i]->join & JOIN_LEFT && next && !MUTANT(left_join_comes_early)) continue;
         next |= UINT64_C(1) << i;
         if (is_joined(f, i)) joined |= UINT64_C(1) << i;
         if (fixed) break;
@@ -118,6 +121,20 @@ static double order_simply(struct from *f, unsigned first, uint8_t *order)
         order[n] = (uint8_t)i;
         cost = take(f, i, &c, cost);
     }
+    return cost;
+}
+
+double sdb__from_order_behind(struct from *f, unsigned first, uint8_t *order,
+                              struct choice *out_path, double *out_rows)
+{
+    double cost;
+
+    begin(f);
+    if (!(find_next(f) >> first & 1)) return -1;
+    sdb__from_consider(f, first, out_path);
+    cost = order_simply(f, first, order);
+    *out_rows = f->rows;
+    begin(f);
     return cost;
 }
 

@@ -7,16 +7,19 @@
  *   better than the one that was chosen: it is left as soon as there are enough rows, or enough
  *   groups of them for GROUP BY or DISTINCT. That holds for a path that has only the first terms of
  *   ORDER BY, too: its rows are sorted, but none is read behind those that tie with the last one.
+ *   Of a join, the table that has the order may be made the first one for that.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
  * Not here: orders of expressions in an index.
  */
 #include <math.h>
+#include <string.h>
 
 #include "engine/base/mutant.h"
 #include "sql-lite-frontend/plan_from.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
+#define DOUBT 2.0 /* rows that are wanted may all lie far behind: it has to be so much better */
 
 /* The parts of a path's key; *out_unique: no two rows have all of them the same. */
 static unsigned count_parts(const struct table *table, const struct choice *c, bool *out_unique)
@@ -35,6 +38,13 @@ static bool is_item(const struct table *table, const struct part *part, int colu
     if (part->expr || (part->column == table->rowid ? ROWID : part->column) != column) return false;
     return column == ROWID ||
            (int)part->collation == (int)sdb__expr_collation(item->expr, &written);
+}
+
+/* Does an item want NULL at the other end from where a key has it? */
+static bool moves_nulls(const struct table *table, int column, const struct item *item)
+{
+    return (item->descending ? item->nulls_first : item->nulls_last) && column != ROWID &&
+           !table->columns[column].not_null;
 }
 
 /* Is all that is left of ORDER BY the same for a row of source `i`, whatever it is joined with? */
@@ -74,7 +84,7 @@ static struct match match_order(const struct from *f, unsigned i, const struct c
         const struct part *part = m.parts < count ? &parts[m.parts] : NULL;
         bool turned, same = false;
 
-        if (column < ROWID || (o->descending ? o->nulls_first : o->nulls_last)) return m;
+        if (column < ROWID || moves_nulls(table, column, o)) return m;
         for (unsigned k = 0; k < c->equal_count && !same; k++)
             same = is_item(table, &parts[k], column, o);
         if (same) continue; /* I1 */
@@ -170,6 +180,7 @@ static void consider(const struct from *f, const struct select *core, unsigned i
         (core->group.count && (c.backwards || !has_order_forwards(f, i, &c, &core->group))))
         return;
     left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
+    if (f->count > 1) left *= f->yield;
     part = sdb__from_limit(core) * rows_each(f, core, i, &c) / fmax(left, 1);
     if (!m.whole && (index || table->without_rowid)) /* and those that tie with the last one */
         part += sdb__estimate_alike(f->planner, table, index,
@@ -180,16 +191,22 @@ static void consider(const struct from *f, const struct select *core, unsigned i
     if (c.cost < best->cost) *best = c;
 }
 
+static void consider_all(const struct from *f, const struct select *core, unsigned i,
+                         const struct choice *chosen, struct choice *best)
+{
+    consider(f, core, i, NULL, chosen, best);
+    for (struct index *index = f->sources[i]->table->indexes; index; index = index->next)
+        consider(f, core, i, index, chosen, best);
+}
+
 /* Makes `c` a path in the order of ORDER BY, if a LIMIT makes that better. */
 static bool take_limited(const struct from *f, const struct select *core, unsigned i,
                          struct choice *c)
 {
     struct choice best = *c;
 
-    if (sdb__from_limit(core) <= 0 || f->count > 1) return false;
-    consider(f, core, i, NULL, c, &best);
-    for (struct index *index = f->sources[i]->table->indexes; index; index = index->next)
-        consider(f, core, i, index, c, &best);
+    if (sdb__from_limit(core) <= 0 || (f->count > 1 && f->yield <= 0)) return false;
+    consider_all(f, core, i, c, &best);
     if (best.cost >= c->cost) return false;
     *c = best;
     return true;
@@ -201,6 +218,40 @@ static bool may_order(const struct from *f, const struct select *core, unsigned 
 {
     return core->order.count && !core->before && !core->windowed && f->last_right < 0 &&
            f->sources[i]->table && !c->hash;
+}
+
+/* What a join costs that begins with source `i`, in the order of ORDER BY, and is left early. */
+static double cost_in_order(struct from *f, const struct select *core, unsigned i, uint8_t *order)
+{
+    struct choice first, best = {.cost = INFINITY};
+    double rows, part, cost = sdb__from_order_behind(f, i, order, &first, &rows);
+
+    if (cost < 0 || !may_order(f, core, i, &first)) return INFINITY;
+    f->yield = rows / fmax(first.rows, 0.01);
+    consider_all(f, core, i, &first, &best);
+    if (best.cost >= INFINITY) return INFINITY;
+    part = fmin(sdb__from_limit(core) / rows, 1);
+    f->wanted = fmax(first.rows * part, 1); /* for so few it does not pay to keep other tables */
+    cost = sdb__from_order_behind(f, i, order, &first, &rows);
+    return cost < 0 ? INFINITY : best.cost + (cost - first.cost) * part;
+}
+
+void sdb__from_try_order(struct from *f, const struct select *core, double cost)
+{
+    uint8_t order[SOURCES_MOST];
+    uint64_t needs;
+
+    if (f->count < 2 || !core->order.count || sdb__from_limit(core) <= 0 || core->aggregates ||
+        core->group.count || core->distinct)
+        return;
+    needs = sdb__from_needs(f, core->order.first->expr);
+    if (!needs || needs & (needs - 1)) return;
+    if (cost_in_order(f, core, (unsigned)__builtin_ctzll(needs), order) * DOUBT < cost) {
+        memcpy(f->order, order, f->count);
+    } else {
+        f->wanted = INFINITY;
+        f->yield = 0;
+    }
 }
 
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i, struct choice *c)

@@ -11,72 +11,12 @@
  */
 #include "sql-lite-frontend/plan_from.h"
 
-/* What is supposed to be NULL: an expression; or, without one, all columns of a source. */
-struct absent {
-    const struct expr *expr;
-    int source;
-};
-
-/* What x IS NOT NULL is about; NULL: it is something else. */
-static const struct expr *not_null(const struct expr *x)
-{
-    if (x->kind == EXPR_UNARY && x->op == OP_NOT_NULL) return x->left;
-    return is_op(x, OP_IS_NOT) && x->right->kind == EXPR_VALUE &&
-                   x->right->value.type == VALUE_NULL ? x->left : NULL;
-}
-
-/* The same of x IS NULL. */
+/* What x IS NULL is about; NULL: it is something else. */
 static const struct expr *null_of(const struct expr *x)
 {
     if (x->kind == EXPR_UNARY && x->op == OP_IS_NULL) return x->left;
     return is_op(x, OP_IS) && x->right->kind == EXPR_VALUE && x->right->value.type == VALUE_NULL
                ? x->left : NULL;
-}
-
-/* Without likely() and its like around it. */
-static const struct expr *bare(const struct expr *x)
-{
-    bool exists;
-
-    while (x->kind == EXPR_CALL && !x->function->loop && /* as coalesce() and iif() have */
-           x->function->scalar == sdb__function_find(NULL, "likely", 1, &exists)->scalar)
-        x = x->list.first->expr;
-    return x;
-}
-
-static bool is_null(const struct expr *x, struct absent a)
-{
-    if (a.expr ? sdb__expr_same(x, a.expr) : x->kind == EXPR_COLUMN && x->source == a.source)
-        return true;
-    switch (x->kind) {
-    case EXPR_CAST: case EXPR_COLLATE: return is_null(x->left, a);
-    case EXPR_UNARY: return x->op < OP_IS_NULL && is_null(x->left, a);
-    case EXPR_IN: return !x->select && x->list.count && is_null(x->left, a);
-    case EXPR_CASE: return x->op == OP_AND && is_null(x->left, a); /* BETWEEN */
-    case EXPR_BINARY:
-        if (x->op == OP_AND || x->op == OP_OR) return is_null(x->left, a) && is_null(x->right, a);
-        return x->op != OP_IS && x->op != OP_IS_NOT &&
-               (is_null(x->left, a) || is_null(x->right, a));
-    default: return false;
-    }
-}
-
-static bool is_never_true(const struct expr *x, struct absent a)
-{
-    bool asks = x->kind == EXPR_UNARY && (x->op == OP_IS_TRUE || x->op == OP_IS_FALSE);
-
-    return is_null(x, a) || ((asks || x->kind == EXPR_IN || not_null(x)) && is_null(x->left, a));
-}
-
-/* Is it a LEFT JOIN of which WHERE leaves only rows that have found one? */
-static bool is_inner_after_all(const struct from *f, unsigned i)
-{
-    const struct absent row = {NULL, f->sources[i]->number};
-
-    if (!(f->sources[i]->join & JOIN_LEFT) || f->last_right >= 0) return false;
-    for (unsigned t = 0; t < f->term_count; t++)
-        if (f->terms[t].only < 0 && is_never_true(bare(f->terms[t].expr), row)) return true;
-    return false;
 }
 
 /* a < b and b > a */
@@ -90,17 +30,16 @@ static bool is_turned(const struct expr *x, const struct expr *y)
 
 static bool has_term(const struct from *f, unsigned i, const struct expr *x)
 {
-    const struct absent value = {not_null(x), 0};
-    bool is_inner = is_inner_after_all(f, i);
+    const struct absent value = {sdb__expr_not_null(x), 0};
 
     for (unsigned t = 0; t < f->term_count; t++) {
         const struct term *term = &f->terms[t];
-        const struct expr *said = bare(term->expr);
+        const struct expr *said = sdb__expr_bare(term->expr);
 
-        if (!term_may_lead(f, term, i) && !(is_inner && term->only < 0)) continue;
-        if (sdb__expr_same(said, bare(x)) || is_turned(said, x) ||
+        if (!term_may_lead(f, term, i)) continue;
+        if (sdb__expr_same(said, sdb__expr_bare(x)) || is_turned(said, x) ||
             (null_of(x) && sdb__expr_same(null_of(said), null_of(x))) ||
-            (value.expr && is_never_true(said, value)))
+            (value.expr && sdb__expr_rejects(said, value)))
             return true;
     }
     return false;

@@ -4,7 +4,7 @@
  *
  * Idea: one that only picks and computes is *flattened*: its tables become the outer query's, and
  *   its columns what they are made of. Into others comparisons with constants are *pushed down*,
- *   and what nobody reads of them is not computed.
+ *   and what nobody reads of them is not computed. So is HAVING, below its groups.
  *
  *     SELECT x FROM (SELECT a + 1 AS x, k FROM t) WHERE k = 7     SELECT a + 1 FROM t WHERE k = 7
  *
@@ -52,18 +52,12 @@ static bool has_join(const struct select *core, unsigned kinds)
     return false;
 }
 
-/* Does it give one row for each that its WHERE leaves? */
-static bool keeps_rows(const struct select *s)
-{
-    return !s->values && !s->distinct && !s->aggregates && !s->group.count && !s->windowed;
-}
-
 /* ---- flattening --------------------------------------------------------------------------- */
 
 static bool is_flat(const struct select *s)
 {
-    return keeps_rows(s) && s->from.first && !s->before && !s->order.count && !s->limit &&
-           !s->with && !has_join(s, JOIN_RIGHT);
+    return select_keeps_rows(s) && s->from.first && !s->before && !s->limit && !s->with &&
+           !has_join(s, JOIN_RIGHT);
 }
 
 static bool is_small(void *nodes, struct expr *x)
@@ -88,7 +82,19 @@ static bool is_better_apart(const struct select *core, const struct source *s)
             (has_join(inner, fixed) || has_join(core, fixed)));
 }
 
-/* Where a LEFT JOIN has no row only columns of its table are nothing by themselves. */
+/* Can the order of the select in a core's FROM become its own, or give way to that? */
+static bool takes_order(const struct select *core)
+{
+    return core->from.count == 1 && select_keeps_rows(core) && !core->before;
+}
+
+/* Where a LEFT JOIN has no row of `table`, is what is made of it NULL, or can it be made so? */
+static bool may_be_absent(const struct expr *x, const struct source *table)
+{
+    return sdb__expr_is_null(x, (struct absent){NULL, table->number}) ||
+           (!table->table->without_rowid && sdb__expr_affinity(x) == AFFINITY_NONE);
+}
+
 static bool may_flatten(const struct select *core, const struct source *s)
 {
     const struct select *inner = s->select;
@@ -99,13 +105,12 @@ static bool may_flatten(const struct select *core, const struct source *s)
     if (core->from.count + inner->from.count > SOURCES_MOST / 2 || is_better_apart(core, s))
         return false;
     if (is_left && (first->next || !first->table)) return false;
+    if (inner->order.count && !takes_order(core)) return false;
     for (const struct item *i = inner->result.first; i; i = i->next) {
         unsigned nodes = 0;
 
         if (!fact++->used) continue;
-        if (is_left && sdb__from_column(i->expr, first) < ROWID &&
-            !MUTANT(computed_where_no_row_is))
-            return false;
+        if (is_left && !may_be_absent(i->expr, first)) return false;
         if (!sdb__expr_walk(i->expr, is_small, &nodes)) return false;
     }
     return sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = s->select}, true);
@@ -116,6 +121,23 @@ struct replacing {
     const struct source *source;
 };
 
+/* x, if a LEFT JOIN has found a row of `table`; otherwise NULL. */
+static struct expr *if_present(struct parse *p, struct expr *x, const struct source *table)
+{
+    static const struct token nameless = {NULL, 0};
+    struct expr *there, *made;
+    struct items when = {0};
+
+    if (sdb__expr_is_null(x, (struct absent){NULL, table->number}) ||
+        MUTANT(computed_where_no_row_is))
+        return x;
+    there = expr_unary(p, OP_NOT_NULL, sdb__from_number(p, table));
+    made = sdb__parse_alloc(p, sizeof *made);
+    when = sdb__parse_add(p, sdb__parse_add(p, when, there, nameless), x, nameless);
+    *made = (struct expr){.kind = EXPR_CASE, .list = when, .at = x->at};
+    return made;
+}
+
 static bool replace_column(void *context, struct expr *x)
 {
     const struct replacing *r = context;
@@ -123,6 +145,8 @@ static bool replace_column(void *context, struct expr *x)
 
     if (x->kind != EXPR_COLUMN || x->source != r->source->number) return true;
     made = sdb__expr_copy(r->p, result_at(r->source->select, x->column));
+    if (r->p->status == SDB_OK && r->source->join & JOIN_LEFT)
+        made = if_present(r->p, made, r->source->select->from.first);
     if (r->p->status != SDB_OK) return false;
     if (made->kind == EXPR_COLUMN)
         *x = *made;
@@ -156,6 +180,7 @@ static struct source **splice(struct parse *p, struct select *core, struct sourc
     struct source *s = *at, *first = s->select->from.first, *last = first;
 
     walk_core(core, replace_column, &(struct replacing){p, s});
+    if (!core->order.count) core->order = s->select->order;
     first->join = s->join;
     if (s->join & JOIN_LEFT)
         first->on = both(p, s->select->where, s->on);
@@ -173,6 +198,7 @@ static struct source **splice(struct parse *p, struct select *core, struct sourc
 
 static void flatten(struct parse *p, struct select *core)
 {
+    sdb__plan_outer(core);
     for (struct source **at = &core->from.first, *s; p->status == SDB_OK && (s = *at) != NULL;) {
         bool may;
 
@@ -199,30 +225,60 @@ static struct expr *compared_by(const struct expr *x)
     return sdb__expr_is_constant(x->left) ? x->right : NULL;
 }
 
-/* Is a column of a select's result one of its rows, which all rows of a group have alike? */
+/* The column that a term compares with constants as it is itself compared; NULL: there is none. */
+static const struct expr *column_of(const struct expr *x)
+{
+    const struct expr *column = compared_by(x);
+
+    if (!column || column->kind != EXPR_COLUMN) return NULL;
+    return x->kind == EXPR_IN || sdb__compare_collation(x->left, x->right) == column->collation
+               ? column : NULL;
+}
+
+static bool is_among(const struct items *list, const struct expr *x)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        if (sdb__expr_same(i->expr, x)) return true;
+    return false;
+}
+
+static bool is_parted_by(void *column, struct expr *x)
+{
+    return !x->window || is_among(&x->window->partition, column) || MUTANT(any_column_parts);
+}
+
+/* Do all windows of a select have the rows of a partition alike in a column? */
+static bool parts_windows(const struct select *core, struct expr *column)
+{
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_parted_by, column)) return false;
+    for (const struct item *i = core->order.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_parted_by, column)) return false;
+    return true;
+}
+
+/* Is a column of a select's result one of its rows, which all that go together have alike? */
 static bool passes_through(const struct select *core, const struct expr *column)
 {
-    const struct expr *own;
+    struct expr *own;
 
-    if (core->values || core->windowed || core->rolled || core->limit) return false;
+    if (core->values || core->rolled || core->limit) return false;
     own = result_at(core, column->column);
     if (own->kind != EXPR_COLUMN || own->affinity != column->affinity ||
-        own->collation != column->collation)
+        own->collation != column->collation || (core->windowed && !parts_windows(core, own)))
         return false;
-    for (const struct item *i = core->group.first; i; i = i->next)
-        if (sdb__expr_same(i->expr, own)) return true;
-    return !core->aggregates && !core->group.count;
+    return is_among(&core->group, own) || (!core->aggregates && !core->group.count);
 }
 
 static void push_down(struct parse *p, const struct source *s, const struct expr *x)
 {
-    const struct expr *column = x && p->status == SDB_OK ? compared_by(x) : NULL;
+    const struct expr *column = x && p->status == SDB_OK ? column_of(x) : NULL;
 
     if (x && p->status == SDB_OK && is_op(x, OP_AND)) {
         push_down(p, s, x->left);
         push_down(p, s, x->right);
     }
-    if (!column || column->kind != EXPR_COLUMN || column->source != s->number) return;
+    if (!column || column->source != s->number) return;
     for (const struct select *core = s->select; core; core = core->before)
         if (!passes_through(core, column)) return;
     for (struct select *core = s->select; core; core = core->before) {
@@ -234,12 +290,23 @@ static void push_down(struct parse *p, const struct source *s, const struct expr
     }
 }
 
+/* Has WHERE say what HAVING does of the keys of groups. */
+static void push_having(struct parse *p, struct select *core, const struct expr *x)
+{
+    if (is_op(x, OP_AND)) {
+        push_having(p, core, x->left);
+        push_having(p, core, x->right);
+    } else if (p->status == SDB_OK && column_of(x) && is_among(&core->group, column_of(x))) {
+        core->where = both(p, core->where, sdb__expr_copy(p, x));
+    }
+}
+
 /* Has what nobody reads be nothing. */
 static void prune(struct parse *p, const struct source *s)
 {
     const struct fact *fact = s->columns;
 
-    if (!keeps_rows(s->select) || s->select->before) return;
+    if (!select_keeps_rows(s->select) || s->select->before) return;
     for (struct item *i = s->select->result.first; i; i = i->next)
         if (!fact++->used) i->expr = sdb__parse_alloc(p, sizeof *i->expr);
 }
@@ -248,7 +315,7 @@ void sdb__plan_exists(struct parse *p, struct select *core)
 {
     struct source *s = core->from.first;
 
-    if (!keeps_rows(core) || core->before || !s || s->next || !s->table) return;
+    if (!select_keeps_rows(core) || core->before || !s || s->next || !s->table) return;
     for (struct item *i = core->result.first; i; i = i->next)
         i->expr = sdb__parse_alloc(p, sizeof *i->expr);
     if (p->status == SDB_OK && forget_uses(p, s)) walk_core(core, note_use, s);
@@ -256,7 +323,9 @@ void sdb__plan_exists(struct parse *p, struct select *core)
 
 bool sdb__plan_views(struct parse *p, struct select *core)
 {
-    flatten(p, core);
+    if (core->having && !core->rolled) push_having(p, core, core->having);
+    if (p->status == SDB_OK) flatten(p, core);
+    if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (const struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
         push_down(p, s, s->on);

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_rewrites.c: a query that the planner turns into another one gives what it does where that is
+ * not possible, and reads few rows.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "tests/lib/suite.h"
+#include "tests/sql/sql_memory.h"
+
+enum { TEXT = 800, READ_MOST = 300 /* rows, of tables with 6000 */ };
+
+#define COUNT(list) (sizeof(list) / sizeof *(list))
+
+static void setup(void)
+{
+    open_memory();
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a INT, b TEXT NOT NULL, w TEXT COLLATE NOCASE);"
+       "INSERT INTO t SELECT value, nullif(value % 100, 7), 'b' || (value * 7 % 6007), "
+       "char(65 + value % 2 * 32) FROM generate_series(1, 6000);"
+       "CREATE TABLE u(id INTEGER PRIMARY KEY, t INT, x);"
+       "INSERT INTO u SELECT value, nullif(value * 2, 12), value % 5 FROM generate_series(1, 6000);"
+       "CREATE TABLE none(id INTEGER PRIMARY KEY);"
+       "CREATE INDEX by_b ON t(b); CREATE INDEX by_t ON u(t);"
+       "CREATE VIEW sorted AS SELECT id, a FROM t ORDER BY b DESC");
+}
+
+/* What stands in braces keeps the planner from it, and is only there if it is `walled`. */
+static const char *ask(const char *before, const char *query, bool walled)
+{
+    char text[TEXT], *end = stpcpy(text, before);
+    bool within = false;
+
+    for (; *query; query++) {
+        if (*query == '{' || *query == '}') within = *query == '{';
+        else if (walled || !within) *end++ = *query;
+    }
+    *end = '\0';
+    return sql_rows(sql, text);
+}
+
+static void expect_same(const char *query)
+{
+    char *wanted = strdup(ask("", query, true));
+
+    ck_assert_msg(!strstr(wanted, "SDB_"), "%s: %s", query, wanted);
+    ck_assert_msg(strcmp(ask("", query, false), wanted) == 0, "%s", query);
+    free(wanted);
+}
+
+/* The rows that all scans and searches of a query give. */
+static long rows_read(const char *query)
+{
+    long rows = 0;
+
+    for (const char *at = ask("EXPLAIN ANALYZE ", query, false); (at = strchr(at + 1, 'S'));)
+        if (!strncmp(at, "SCAN ", 5) || !strncmp(at, "SEARCH ", 7))
+            rows += atol(strstr(at, "rows=") + 5);
+    return rows;
+}
+
+static const char *const read_little[] = {
+    /* outer joins that are none */
+    "SELECT * FROM t LEFT JOIN u ON u.t = t.id WHERE {coalesce(}u.id = 5{, 0)}",
+    "SELECT * FROM t LEFT JOIN u ON u.t = t.id WHERE {coalesce(}u.id = 5 OR u.id = 6{, 0)}",
+    "SELECT * FROM t FULL JOIN u ON u.t = t.id WHERE {coalesce(}t.id = 5{, 0)}",
+    "SELECT * FROM t RIGHT JOIN u ON u.t = t.id WHERE {coalesce(}t.id = 4{, 0)}",
+    ("SELECT * FROM t LEFT JOIN u ON u.t = t.id LEFT JOIN t v ON v.id = u.id "
+     "WHERE {coalesce(}v.id = 9{, 0)}"),
+    ("SELECT * FROM (SELECT t.id, u.id n FROM t LEFT JOIN u ON u.t = t.id{ LIMIT -1}) "
+     "WHERE n = 5"),
+    /* an inner join before one that stays outer */
+    "SELECT * FROM u LEFT JOIN t v ON v.id = u.t {CROSS }JOIN t ON t.id = u.id WHERE t.b = 'b42'",
+    /* the table with the order first */
+    "SELECT * FROM t JOIN u ON u.t = t.id ORDER BY {+}u.id LIMIT 3",
+    "SELECT * FROM u JOIN t ON u.t = t.id ORDER BY {+}t.b LIMIT 3 OFFSET 9",
+    "SELECT * FROM t LEFT JOIN u ON u.t = t.id ORDER BY {+}t.b DESC, u.x LIMIT 4",
+    "SELECT * FROM t ORDER BY {+}b NULLS LAST LIMIT 3",
+    /* views */
+    "SELECT * FROM {(SELECT * FROM }sorted{ LIMIT -1)} LIMIT 3",
+    "SELECT * FROM {(SELECT * FROM }sorted{ LIMIT -1)} WHERE id < 9 ORDER BY a DESC",
+    ("SELECT * FROM u LEFT JOIN (SELECT id, a + 1, 'there', coalesce(a, 0) FROM t{ LIMIT -1}) v "
+     "ON v.id = u.t WHERE u.id < 9"),
+    "SELECT t, count(*) FROM u GROUP BY t HAVING {+}t IN (4, 6) AND count(*) > 0",
+    ("SELECT * FROM (SELECT t, rank() OVER (PARTITION BY x, t ORDER BY id), "
+     "sum(x) OVER (PARTITION BY t) FROM u{ LIMIT -1}) WHERE t = 8"),
+    /* lists */
+    "SELECT * FROM t WHERE ({+}id, a) IN (VALUES (5, 5), (6, 0), (5, 5), (107, NULL), (8, 8))",
+    "SELECT * FROM t WHERE (a, {+}b) IN (SELECT id, 'b' || id * 7 FROM u WHERE id < 9) ORDER BY 1",
+    "SELECT * FROM t WHERE id = 4 AND a IN (SELECT {+}t FROM u)",
+    "SELECT * FROM t WHERE id = 5 AND a IN (SELECT {+}t FROM u)",
+    "SELECT * FROM t WHERE id = 5 AND a NOT IN (SELECT {+}t FROM u)",
+    "SELECT * FROM t WHERE id = 100 AND a NOT IN (SELECT {+}id FROM u)",
+    "SELECT * FROM t WHERE id = 7 AND a NOT IN (SELECT {+}id FROM u)"};
+
+START_TEST(few_rows_are_read_for_the_same_answer)
+{
+    for (size_t i = 0; i < COUNT(read_little); i++) {
+        expect_same(read_little[i]);
+        ck_assert_msg(rows_read(read_little[i]) < READ_MOST, "%s", read_little[i]);
+    }
+}
+END_TEST
+
+START_TEST(an_outer_join_stays_where_its_rows_may_be_wanted)
+{
+    static const char *const conditions[] = {
+        "u.id IS NULL", "u.id = 5 OR t.id = 7", "u.x IS NOT 3", "NOT u.x NOTNULL",
+        "u.x IS NOT TRUE",
+        "u.x NOT IN (SELECT id FROM none)", "NOT (u.x = 1 AND t.a = 3)", "3 NOT BETWEEN u.x AND 2"};
+    char query[TEXT];
+
+    for (size_t i = 0; i < COUNT(conditions); i++) {
+        (void)snprintf(query, sizeof query, "SELECT count(*), sum(t.id) FROM t LEFT JOIN u ON "
+                       "u.t = t.id WHERE {coalesce(}%s{, 0)}", conditions[i]);
+        expect_same(query);
+    }
+    GIVES("SELECT count(*) FROM t LEFT JOIN u ON u.t = t.id LEFT JOIN t v ON v.id = u.id", "6000");
+    GIVES("SELECT count(*) FROM t LEFT JOIN u ON u.id = 0", "6000");
+    GIVES("SELECT count(*) FROM t FULL JOIN u ON u.t = t.id WHERE u.id > 0", "6000");
+}
+END_TEST
+
+START_TEST(a_condition_stays_where_it_would_change_what_is_computed)
+{
+    expect_same("SELECT * FROM (SELECT t, count(*) OVER (PARTITION BY t), "
+                "count(*) OVER (PARTITION BY x) FROM u{ LIMIT -1}) WHERE t = 8");
+    expect_same("SELECT count(*) FROM t GROUP BY w HAVING {+}w >= 'A' COLLATE BINARY AND "
+                "{+}w <> 'A' COLLATE BINARY");
+    expect_same("SELECT group_concat(id) FROM {(SELECT * FROM }sorted{ LIMIT -1)} WHERE id > 850 "
+                "AND id < 870");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("rewrites");
+    TCase *cases = tcase_create("rewrites");
+
+    tcase_add_checked_fixture(cases, setup, close_memory);
+    tcase_set_timeout(cases, 120);
+    tcase_add_test(cases, few_rows_are_read_for_the_same_answer);
+    tcase_add_test(cases, an_outer_join_stays_where_its_rows_may_be_wanted);
+    tcase_add_test(cases, a_condition_stays_where_it_would_change_what_is_computed);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
