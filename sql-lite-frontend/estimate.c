@@ -19,16 +19,19 @@ enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
 
 /*
  * Counted anew from time to time only, for that takes as long as the rest of a plan; but always of
- * a table that was small: it may have been filled since, and a plan for few rows never ends with
- * many.
+ * a table that was small, if anything was committed: it may have been filled since, and a plan for
+ * few rows never ends with many.
  */
 uint64_t sdb__estimate_rows(struct table *table)
 {
-    uint64_t rows = 1000;
+    uint64_t now = table->keyspace ? 1 + sdb__keyspace_commits(table->keyspace) : 0;
 
+    if (now && now == table->counted) return table->rows;
     if (table->asked++ % COUNTED_EACH && table->rows > SMALL) return table->rows;
-    ASIDE(sdb_count_approx(table->keyspace, NULL, &rows));
-    return rows;
+    table->rows = 1000;
+    table->counted = now;
+    ASIDE(sdb_count_approx(table->keyspace, NULL, &table->rows));
+    return table->rows;
 }
 
 double sdb__estimate_partial(const struct index *index)

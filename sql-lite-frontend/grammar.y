@@ -17,6 +17,8 @@
 #pragma GCC diagnostic ignored "-Wunused-parameter"
 #pragma GCC diagnostic ignored "-Wmissing-prototypes"
 #pragma GCC diagnostic ignored "-Wunused-variable"
+#undef NDEBUG
+#define NDEBUG /* lemon would check its own tables for each word, and offer to trace them */
 #include <assert.h>
 #include <string.h>
 #include <sdb/sql.h>

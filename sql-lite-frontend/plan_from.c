@@ -409,9 +409,9 @@ static struct op *build_gate(struct from *f, struct op *op, struct code **once, 
 
 static void take_size(struct planner *planner, struct table *table)
 {
-    table->rows = sdb__estimate_rows(table);
-    if (planner->sized_count < SIZED_MOST)
-        planner->sized[planner->sized_count++] = (struct sized){table, table->rows};
+    const struct sized sized = {table, sdb__estimate_rows(table)};
+
+    if (planner->sized_count < SIZED_MOST) planner->sized[planner->sized_count++] = sized;
 }
 
 bool sdb__planner_outgrown(const struct planner *planner)

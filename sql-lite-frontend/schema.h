@@ -125,7 +125,8 @@ struct table {
     struct items names;       /* a view's column names, if they are given */
     sdb_keyspace *keyspace;
     uint64_t rows;            /* about */
-    unsigned asked;           /* how often that was looked at since it was counted */
+    unsigned asked;           /* how often that was looked at behind a commit */
+    uint64_t counted;         /* 1 + sdb__keyspace_commits by then; 0: it never was */
 };
 
 /* The primary key of a WITHOUT ROWID table as the index that it is. */

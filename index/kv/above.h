@@ -41,6 +41,8 @@ SDB_MUST_USE sdb_status sdb__db_tidy(sdb_db *db);
 
 /* Has the cache so large from now on, if that is more, as far as cache_most_bytes allows. */
 SDB_MUST_USE sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes);
+/* A number that is another one once anything has been committed to the keyspace's database. */
+uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace);
 /* Pages that were asked for since it was opened, by whomever. */
 uint64_t sdb__db_pages(const sdb_db *db);
 

@@ -9,6 +9,7 @@
  * deleted or replaced in them. Not here: what a transaction sees, exactly (sdb_count).
  */
 #include "engine/base/status.h"
+#include "index/kv/above.h"
 #include "index/kv/lsm.h"
 #include "index/kv/range.h"
 
@@ -26,6 +27,11 @@ static sdb_status add_tree(void *context, const struct btree *tree)
     TRY(sdb__btree_estimate(tree, e->lower, e->upper, &count));
     e->count += count;
     return SDB_OK;
+}
+
+uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace)
+{
+    return atomic_load_explicit(&keyspace->db->commits, memory_order_relaxed);
 }
 
 sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)

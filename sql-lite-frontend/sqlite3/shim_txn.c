@@ -50,6 +50,7 @@ static bool takes_word(const char **at, const char *word)
 
 enum shim_kind shim_kind_of(const char *text)
 {
+    if (takes_word(&text, "select")) return KIND_OTHER; /* as most are */
     if (takes_word(&text, "pragma"))
         return takes_word(&text, "busy_timeout") ? KIND_TIMEOUT : KIND_OTHER;
     if (takes_word(&text, "begin"))
