@@ -454,7 +454,7 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
                               struct upsert **out_upsert)
 {
     int64_t number = 0;
-    bool taken = false, skip;
+    bool taken = false, skip, is_last;
     sdb_slice value;
     sdb_status status;
 
@@ -475,12 +475,14 @@ sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
         if (status < SDB_OK) return status;
         taken = status == SDB_OK;
     }
+    is_last = w->knows_last && number >= w->last_number && !w->references && !w->removal;
     status = look_for_others(w, number, (sdb_slice){NULL, 0}, taken, out_upsert);
     if (status == SDB_END) {
         if (*out_upsert && (*out_upsert)->sets.count) *out_written = WRITTEN_IN_THE_WAY;
         return *out_written == WRITTEN_IN_THE_WAY ? read_other(w) : SDB_OK;
     }
     TRY(status);
+    if (is_last) w->knows_last = true; /* also if it has replaced the last one */
     TRY(put_row(w, number));
     w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
     *out_written = WRITTEN_ROW;

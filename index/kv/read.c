@@ -394,7 +394,7 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
 
 enum { EXPECTED_MOST = 16 }; /* leaves that are waited for together */
 
-/* sdb_get in a B+tree of which the transaction has changed nothing. */
+/* sdb_get in a B+tree, of a key that the transaction has not changed. */
 static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace, const struct optimistic *leaf,
                                struct bytes key, sdb_slice *out_value)
 {
@@ -409,26 +409,53 @@ static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace, const struc
     return r.found ? SDB_OK : SDB_NOTFOUND;
 }
 
+/* A bit for each key that the tree has to tell, not the transaction's own changes. */
+static unsigned find_unchanged(const struct write_set *w, uint32_t keyspace,
+                               const struct bytes *keys, unsigned count)
+{
+    uint32_t hashes[EXPECTED_MOST];
+    unsigned unchanged = 0;
+
+    if (!writes_may_change(w, keyspace) || MUTANT(changed_key_expected)) return (1u << count) - 1;
+    if (w->spill || writes_may_cover(w, keyspace)) return 0;
+    for (unsigned i = 0; i < count; i++) hashes[i] = sdb__write_hash(keyspace, keys[i]);
+    sdb__write_index_expect(&w->index, hashes, count);
+    for (unsigned i = 0; i < count; i++)
+        if (!sdb__write_index_find(&w->index, keyspace, keys[i], hashes[i])) unchanged |= 1u << i;
+    return unchanged;
+}
+
+/* sdb__get_each of up to EXPECTED_MOST keys. */
+static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
+                               unsigned count, take_fn take, void *context)
+{
+    struct optimistic leaves[EXPECTED_MOST];
+    struct bytes all[EXPECTED_MOST], some[EXPECTED_MOST];
+    unsigned expected = 0, n = 0;
+    sdb_slice value;
+
+    for (unsigned i = 0; i < count; i++) all[i] = (struct bytes){keys[i], sizeof *keys};
+    if (count > 1 && !keyspace->lsm)
+        expected = find_unchanged(&txn->writes, keyspace->tree.id, all, count);
+    for (unsigned i = 0; i < count; i++)
+        if (expected >> i & 1) some[n++] = all[i];
+    if (n) sdb__btree_expect_keys(&keyspace->tree, some, n, leaves);
+    for (unsigned i = 0, k = 0; i < count; i++) {
+        TRY(expected >> i & 1 ? get_expected(txn, keyspace, &leaves[k++], all[i], &value)
+                              : sdb__txn_get(txn, keyspace, slice_of(all[i]), &value, NULL));
+        TRY(take(context, slice_of(all[i]), value));
+    }
+    return SDB_OK;
+}
+
 sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8], unsigned count,
                          take_fn take, void *context)
 {
-    struct optimistic leaves[EXPECTED_MOST];
-    struct bytes next[EXPECTED_MOST];
-    sdb_slice value;
-    bool expects;
-
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
-    expects = count > 1 && !keyspace->lsm && !writes_may_change(&txn->writes, keyspace->tree.id);
     for (unsigned n; count; keys += n, count -= n) {
         n = count < EXPECTED_MOST ? count : EXPECTED_MOST;
-        for (unsigned i = 0; i < n; i++) next[i] = (struct bytes){keys[i], sizeof *keys};
-        if (expects) sdb__btree_expect_keys(&keyspace->tree, next, n, leaves);
-        for (unsigned i = 0; i < n; i++) {
-            TRY(expects ? get_expected(txn, keyspace, &leaves[i], next[i], &value)
-                        : sdb__txn_get(txn, keyspace, slice_of(next[i]), &value, NULL));
-            TRY(take(context, slice_of(next[i]), value));
-        }
+        TRY(get_together(txn, keyspace, keys, n, take, context));
     }
     return SDB_OK;
 }

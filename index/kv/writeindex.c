@@ -36,6 +36,22 @@ struct write_entry *sdb__write_index_find(const struct write_index *index, uint3
     return e;
 }
 
+void sdb__write_index_expect(const struct write_index *index, const uint32_t *hashes,
+                             unsigned count)
+{
+    const size_t mask = index->capacity - 1;
+
+    if (index->capacity <= BUCKETS_KEPT) return; /* it is near */
+    for (unsigned i = 0; i < count; i++) __builtin_prefetch(index->buckets[hashes[i] & mask]);
+    for (unsigned i = 0; i < count; i++) {
+        const struct write_entry *e = index->buckets[hashes[i] & mask];
+
+        if (!e) continue;
+        __builtin_prefetch(e->hash == hashes[i] ? (const void *)e->key : e->chain);
+        if (e->hash == hashes[i]) __builtin_prefetch(e->link.at);
+    }
+}
+
 static void link_entry(struct write_index *index, struct write_entry *entry)
 {
     const size_t place = entry->hash & (index->capacity - 1);

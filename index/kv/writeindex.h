@@ -54,6 +54,9 @@ struct write_index {
 uint32_t sdb__write_hash(uint32_t keyspace, struct bytes key);
 struct write_entry *sdb__write_index_find(const struct write_index *index, uint32_t keyspace,
                                           struct bytes key, uint32_t hash);
+/* Has what finding the keys with these hashes will look at brought near, side by side. */
+void sdb__write_index_expect(const struct write_index *index, const uint32_t *hashes,
+                             unsigned count);
 /* Makes room for one more entry, so that adding it cannot fail. SDB_NOMEM. */
 SDB_MUST_USE sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocator *a);
 /* Adds an entry, whose link is set, for a key that has none. The key is borrowed. */

@@ -168,6 +168,8 @@ START_TEST(own_changes_count_among_them)
 {
     sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
 
+    for (unsigned i = 0; i < 3000; i++) put(txn, 100001 + 2 * i, "enough for a large index");
+    put(txn, row_at(3), row_at(3) % 4 ? "odd" : "even");
     OK(sdb_del(txn, rows, key_of(row_at(20))));
     ck_assert_uint_eq(get_each(txn, false), 20);
     sdb_txn_abort(txn);
