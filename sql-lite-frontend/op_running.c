@@ -3,8 +3,8 @@
  * op_running.c: functions OVER windows that need no row but those before theirs.
  *
  * Idea: row_number() OVER (), and aggregates over ROWS from the first to the present one, of rows
- *   that are neither parted nor ordered, are known as soon as their row is read. So nothing is kept
- *   (op_window.c keeps all), rows come at once, and there may be no end of them.
+ *   that are not parted and come in their order, are known as soon as their row is read. So nothing
+ *   is kept (op_window.c keeps all), rows come at once, and there may be no end of them.
  * Costs: a step for each call and row.
  */
 #include <string.h>
@@ -20,22 +20,6 @@ struct running_op {
     struct arena arena;  /* what they point to */
     int64_t row;         /* how many there were */
 };
-
-bool sdb__windows_run(const struct windows *by)
-{
-    for (unsigned i = 0; i < by->window_count; i++)
-        if (by->windows[i].partition_count || by->windows[i].order_count) return false;
-    for (unsigned i = 0; i < by->call_count; i++) {
-        const struct windowed *c = &by->calls[i];
-        const struct windowing *w = &by->windows[c->window];
-
-        if (c->function->window == WINDOW_ROW_NUMBER) continue;
-        if (!c->function->step || w->unit != FRAME_ROWS || w->exclude || w->from != BOUND_FIRST ||
-            w->to != BOUND_CURRENT)
-            return false;
-    }
-    return true;
-}
 
 static struct call call_of(struct running_op *r, unsigned i)
 {

@@ -34,8 +34,20 @@ static bool may_lead(const struct table *table, int column)
     return found;
 }
 
+/* The table of which a select gives all rows; NULL: it does something else. */
+static const struct source *whole_table(const struct select *s)
+{
+    const struct source *source = s ? s->from.first : NULL;
+
+    return source && source->table && !source->next && !s->where && !s->before && !s->limit &&
+                   select_keeps_rows(s) ? source : NULL;
+}
+
 static double list_rows(const struct expr *in)
 {
+    const struct source *all = whole_table(in->select);
+
+    if (all) return (double)sdb__estimate_rows(all->table);
     return in->select ? QUERY_ROWS : in->list.count;
 }
 
@@ -267,7 +279,7 @@ static struct expr *as_list(struct from *f, const struct term *term, double cost
     struct expr *x = is_list(f, term) ? term->expr : as_column(f, term);
 
     if (!x) return as_rows(f, term, cost, out_rows);
-    *out_rows = list_rows(x);
+    *out_rows = list_rows(term->expr);
     return x;
 }
 
@@ -307,17 +319,14 @@ double sdb__from_try_lists(struct from *f, double cost)
 /* Is it column IN (SELECT key FROM table), of a table with more than so many rows? */
 static bool may_search(const struct expr *x, double rows)
 {
-    const struct select *s = x->kind == EXPR_IN ? x->select : NULL;
-    const struct source *source = s ? s->from.first : NULL;
+    const struct source *source = x->kind == EXPR_IN ? whole_table(x->select) : NULL;
     const struct expr *key;
 
-    if (!source || !source->table || source->next || source->indexed_by || source->not_indexed ||
-        s->where || s->before || s->limit || !select_keeps_rows(s) || x->left->kind != EXPR_COLUMN)
+    if (!source || source->indexed_by || source->not_indexed || x->left->kind != EXPR_COLUMN)
         return false;
-    key = s->result.first->expr;
+    key = x->select->result.first->expr;
     return begins_key(source->table, sdb__from_column(key, source),
-                      sdb__compare_collation(x->left, key)) &&
-           (double)sdb__estimate_rows(source->table) > rows;
+                      sdb__compare_collation(x->left, key)) && list_rows(x) > rows;
 }
 
 /* EXISTS (SELECT key FROM table WHERE column = key); OP_IS_NULL: key IS NULL; OP_NONE: any. */

@@ -378,6 +378,7 @@ static struct op *plan_rows(struct planner *planner, struct select *core, struct
     struct select end;
     struct op *op;
 
+    if (core->windowed) return sdb__plan_windows_from(planner, core, cells, out_ordered);
     if (!sdb__plan_ends(planner, core, &end))
         return sdb__plan_from(planner, core, cells, out_ordered);
     op = sdb__plan_from(planner, &end, cells, out_ordered);

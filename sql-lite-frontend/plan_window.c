@@ -84,6 +84,68 @@ static bool same_window(const struct window *a, const struct window *b)
            (!a->to.offset || sdb__expr_same(a->to.offset, b->to.offset));
 }
 
+/* ---- rows that need not be kept ------------------------------------------------------------- */
+
+/* Is what a call gives known when its row is read, if rows come in the order of its window? */
+static bool runs(const struct expr *x)
+{
+    const struct window *w = x->window;
+
+    return !w->partition.count &&
+           (x->function->window == WINDOW_ROW_NUMBER ||
+            (x->function->step && w->unit == FRAME_ROWS && !w->exclude &&
+             w->from.kind == BOUND_FIRST && w->to.kind == BOUND_CURRENT));
+}
+
+/* The order in which that holds of all calls; NULL: there is none. */
+static const struct items *running_order(const struct gathering *g)
+{
+    static const struct items none;
+
+    for (unsigned i = 0; i < g->count; i++)
+        if (!runs(g->found[i]) ||
+            !same_items(&g->found[i]->window->order, &g->found[0]->window->order))
+            return NULL;
+    return g->count ? &g->found[0]->window->order : &none;
+}
+
+static bool gather_all(struct gathering *g)
+{
+    g->found = sdb__plan_alloc(g->planner, CALLS_MOST, sizeof *g->found);
+    if (!g->found) return false;
+    for (const struct item *i = g->core->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, gather, g)) return false;
+    for (const struct item *i = g->core->order.first; i && !g->core->before; i = i->next)
+        if (!sdb__expr_walk(i->expr, gather, g)) return false;
+    return true;
+}
+
+struct op *sdb__plan_windows_from(struct planner *planner, struct select *core, struct cells *cells,
+                                  bool *out_ordered)
+{
+    struct gathering g = {.planner = planner, .core = core};
+    const struct items *order;
+    struct select rows = *core;
+    struct op *op;
+    bool is_same;
+
+    if (!gather_all(&g)) return NULL;
+    order = running_order(&g);
+    if (!order || !order->count || core->aggregates || core->group.count || core->distinct ||
+        core->before)
+        return sdb__plan_from(planner, core, cells, out_ordered);
+    is_same = same_items(&core->order, order);
+    rows.windowed = false;
+    rows.order = *order;
+    /* a path that has only the first term would be read to its end */
+    if (order->count > 1 || (core->order.count && !is_same)) rows.limit = NULL;
+    op = sdb__plan_from(planner, &rows, cells, out_ordered);
+    for (unsigned i = 0; i < g.count && *out_ordered; i++)
+        g.found[i]->window->order = (struct items){0};
+    *out_ordered = *out_ordered && is_same;
+    return op;
+}
+
 /* ---- codes -------------------------------------------------------------------------------- */
 
 struct building {
@@ -195,13 +257,10 @@ struct op *sdb__plan_windows(struct planner *planner, struct select *core, struc
     struct windows *by = sdb__plan_alloc(planner, 1, sizeof *by);
     struct building b = {planner, &scope, by, child->width, NULL};
     int number = planner->next_source++;
+    const struct items *order;
 
-    g.found = sdb__plan_alloc(planner, CALLS_MOST, sizeof *g.found);
-    if (!by || !g.found) return NULL;
-    for (const struct item *i = core->result.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, gather, &g)) return NULL;
-    for (const struct item *i = core->order.first; i && !core->before; i = i->next)
-        if (!sdb__expr_walk(i->expr, gather, &g)) return NULL;
+    if (!by || !gather_all(&g)) return NULL;
+    order = running_order(&g);
     by->codes = sdb__plan_alloc(planner, count_codes(&g), sizeof(struct code *));
     b.kept = sdb__plan_alloc(planner, count_codes(&g), sizeof *b.kept);
     by->windows = sdb__plan_alloc(planner, g.count, sizeof *by->windows);
@@ -218,6 +277,6 @@ struct op *sdb__plan_windows(struct planner *planner, struct select *core, struc
     for (unsigned i = 0; i < g.count; i++)
         *g.found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
                                     .was_computed = true, .at = g.found[i]->at};
-    return sdb__windows_run(by) ? sdb__op_running(planner, child, by, number)
-                                : sdb__op_window(planner, child, by, number);
+    return order && !order->count ? sdb__op_running(planner, child, by, number)
+                                  : sdb__op_window(planner, child, by, number);
 }

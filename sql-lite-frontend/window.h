@@ -32,10 +32,12 @@ struct windows {
 /* The columns of `child`, and behind them what the calls give: columns 0 … of source `number`. */
 struct op *sdb__op_window(struct planner *planner, struct op *child, const struct windows *by,
                           int number);
-/* Is what they give known when their row is read? Then such an operator gives the same. */
-bool sdb__windows_run(const struct windows *by);
+/* The same where what they give is known when their row is read. */
 struct op *sdb__op_running(struct planner *planner, struct op *child, const struct windows *by,
                            int number);
+/* sdb__plan_from of a core with windows; their rows come in order, if that spares keeping them. */
+struct op *sdb__plan_windows_from(struct planner *planner, struct select *core, struct cells *cells,
+                                  bool *out_ordered);
 /* Has the windowed calls of a core be columns of such an operator. */
 struct op *sdb__plan_windows(struct planner *planner, struct select *core, struct op *child,
                              struct cells *cells);

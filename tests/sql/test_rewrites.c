@@ -85,6 +85,10 @@ static const char *const read_little[] = {
     "SELECT t, count(*) FROM u GROUP BY t HAVING {+}t IN (4, 6) AND count(*) > 0",
     ("SELECT * FROM (SELECT t, rank() OVER (PARTITION BY x, t ORDER BY id), "
      "sum(x) OVER (PARTITION BY t) FROM u{ LIMIT -1}) WHERE t = 8"),
+    /* windows */
+    "SELECT id, row_number() OVER (ORDER BY {+}b DESC) FROM t LIMIT 5 OFFSET 20",
+    ("SELECT b, sum(a) OVER w, row_number() OVER w FROM t WINDOW w AS (ORDER BY {+}id "
+     "ROWS UNBOUNDED PRECEDING) ORDER BY id LIMIT 9"),
     /* lists */
     "SELECT * FROM t WHERE ({+}id, a) IN (VALUES (5, 5), (6, 0), (5, 5), (107, NULL), (8, 8))",
     "SELECT * FROM t WHERE (a, {+}b) IN (SELECT id, 'b' || id * 7 FROM u WHERE id < 9) ORDER BY 1",
@@ -128,6 +132,11 @@ START_TEST(a_condition_stays_where_it_would_change_what_is_computed)
                 "count(*) OVER (PARTITION BY x) FROM u{ LIMIT -1}) WHERE t = 8");
     expect_same("SELECT count(*) FROM t GROUP BY w HAVING {+}w >= 'A' COLLATE BINARY AND "
                 "{+}w <> 'A' COLLATE BINARY");
+    expect_same("SELECT row_number() OVER (ORDER BY {+}b) FROM t ORDER BY a, id LIMIT 5");
+    expect_same("SELECT count(*) OVER (ORDER BY {+}t), row_number() OVER (ORDER BY {+}t) FROM u "
+                "WHERE t < 9");
+    expect_same("SELECT row_number() OVER (ORDER BY {+}id), row_number() OVER (ORDER BY {+}b) "
+                "FROM t ORDER BY id LIMIT 5");
     expect_same("SELECT group_concat(id) FROM {(SELECT * FROM }sorted{ LIMIT -1)} WHERE id > 850 "
                 "AND id < 870");
 }
