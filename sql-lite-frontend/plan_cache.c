@@ -85,7 +85,7 @@ sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
         sdb__stmt_destroy(s);
         return status;
     }
-    sdb__db_count_plan(sql->databases[DATABASE_MAIN].db);
+    sdb__db_count_plan(sql->databases[DATABASE_MAIN].db, true);
     *out_stmt = s;
     return SDB_OK;
 }

@@ -152,6 +152,7 @@ static const struct fact facts[] = {
     FACT(scan_helpers, "threads that scan", UNIT_NUMBER),
     FACT(scan_parts, "parts they scanned", UNIT_NUMBER),
     FACT(plan_hits, "plans used again", UNIT_NUMBER),
+    FACT(plan_misses, "plans made anew", UNIT_NUMBER),
     FACT(archive_outages, "archive outages", UNIT_NUMBER),
     FACT(pages, "tree pages", UNIT_NUMBER),
     FACT(extents, "large values", UNIT_NUMBER),

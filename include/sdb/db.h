@@ -466,6 +466,7 @@ typedef struct sdb_stats {
     uint64_t scan_helpers, scan_parts; /* threads that help SQL; morsels that it was cut into */
     uint64_t plan_hits;       /* statements of SQL that were prepared by taking a kept one */
     uint64_t archive_outages; /* times that the archive was left alone, since it kept failing */
+    uint64_t plan_misses;     /* queries and changes that were prepared by planning them */
 } sdb_stats;
 
 /* Fills *out_stats, as far as its `size` says it reaches. */

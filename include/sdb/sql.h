@@ -69,6 +69,7 @@ typedef struct sdb_sql_options {
     /*
      * A scan or join that has worked as long as it takes to read so many rows in order is gone on
      * with by scan_threads (sdb/db.h), each of which is given that much at a time; default 4096.
+     * Where its reader may stop early, it has to have worked four times as long.
      */
     uint64_t morsel_rows;
 } sdb_sql_options;

@@ -23,8 +23,8 @@ void sdb__db_count_sql_commit(sdb_db *db);
 uint64_t sdb__db_sql_commits(const sdb_db *db);
 /* A number above `after`, and above all that this has given since the database was opened. */
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after);
-/* Counts a statement that a connection did not have to plan, for sdb_stat. */
-void sdb__db_count_plan(sdb_db *db);
+/* Counts a statement that a connection has kept, or had to plan, for sdb_stat. */
+void sdb__db_count_plan(sdb_db *db, bool was_kept);
 /* Likewise a piece of work that it has offered to other threads. */
 void sdb__db_count_morsel(sdb_db *db);
 

@@ -227,7 +227,7 @@ struct sdb_db {
     _Atomic unsigned sql_connections; /* the SQL front end's */
     _Atomic uint64_t sql_commits;     /* likewise: sdb__db_count_sql_commit */
     _Atomic uint64_t sql_schema;      /* likewise: sdb__db_next_schema */
-    _Atomic uint64_t plan_hits;       /* of all of them */
+    _Atomic uint64_t plan_hits, plan_misses; /* of all of them */
     _Atomic uint64_t morsels;         /* likewise */
     _Atomic unsigned numbering;       /* open transactions that have taken numbers (numbers.c) */
     _Atomic uint64_t numbered;        /* who sees this commit sees what those left that ended */

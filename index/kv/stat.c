@@ -97,9 +97,9 @@ void sdb__db_count_morsel(sdb_db *db)
     atomic_fetch_add_explicit(&db->morsels, 1, memory_order_relaxed);
 }
 
-void sdb__db_count_plan(sdb_db *db)
+void sdb__db_count_plan(sdb_db *db, bool was_kept)
 {
-    atomic_fetch_add_explicit(&db->plan_hits, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(was_kept ? &db->plan_hits : &db->plan_misses, 1, memory_order_relaxed);
 }
 
 sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
@@ -128,6 +128,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     s.leaked_trees = atomic_load(&db->leaked);
     s.merge_waits = atomic_load(&db->merge_waits);
     s.plan_hits = atomic_load(&db->plan_hits);
+    s.plan_misses = atomic_load(&db->plan_misses);
     mergers = ask_helpers(atomic_load(&db->mergers));
     s.merge_helpers = mergers.threads;
     s.merge_parts = mergers.begun;

@@ -425,6 +425,40 @@ START_TEST(all_threads_see_the_same_moment)
 }
 END_TEST
 
+/* Freed each time, so that from the third on it is one that was kept. */
+static int64_t sum_above(int i, int least, const char *note)
+{
+    sdb_stmt *stmt;
+    int64_t sum;
+
+    OK(sdb_stmt_prepare(sqls[i], "SELECT sum(c.x + o.day) FROM far.copy c CROSS JOIN main.orders o "
+                        "ON o.id = c.id WHERE c.x > ? AND o.note <> ?", SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_bind_int(stmt, 1, least));
+    OK(sdb_stmt_bind_text(stmt, 2, note, strlen(note)));
+    OK(sdb_stmt_step(stmt));
+    sum = sdb_stmt_int(stmt, 0);
+    sdb_stmt_free(stmt);
+    return sum;
+}
+
+START_TEST(threads_have_the_parameters_and_databases_of_each_run)
+{
+    make_shop();
+    ask("ATTACH ':memory:' AS far; CREATE TABLE far.copy(id INT, x); INSERT INTO copy "
+        "SELECT value * 7 % 9000, value % 10 FROM generate_series(1, 40000)");
+    for (int run = 0; run < 5; run++) {
+        uint64_t before = kv_stats(dbs[1]).scan_parts;
+        char note[20];
+
+        (void)snprintf(note, sizeof note, "note %d", 63 + 70 * run);
+        ck_assert_int_eq(sum_above(1, run, note), sum_above(0, run, note));
+        ck_assert_uint_gt(kv_stats(dbs[1]).scan_parts, before);
+        ask("UPDATE copy SET x = x + 1 WHERE rowid > 39990");
+    }
+    ck_assert_uint_ge(kv_stats(dbs[1]).plan_hits, 3);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("parallel");
@@ -444,6 +478,7 @@ int main(void)
     tcase_add_test(cases, nothing_is_read_before_its_time);
     tcase_add_test(cases, a_scan_that_gives_nothing_can_be_ended);
     tcase_add_test(cases, all_threads_see_the_same_moment);
+    tcase_add_test(cases, threads_have_the_parameters_and_databases_of_each_run);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

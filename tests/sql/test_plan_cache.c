@@ -23,6 +23,7 @@ START_TEST(what_comes_again_is_kept_and_sees_what_has_changed)
         GIVES("SELECT (SELECT max(a) FROM t)", ((char[]){(char)('0' + i), 0}));
     }
     ck_assert_uint_eq(kv_stats(db).plan_hits, 2 * 7);
+    ck_assert_uint_eq(kv_stats(db).plan_misses, 2 * 2);
 }
 END_TEST
 
