@@ -112,10 +112,25 @@ static void put_idle(sdb_pool *p, struct place place)
     (void)pthread_mutex_unlock(&p->lock);
 }
 
+/* Takes one out of `places`, which are *count; the others keep their order. */
+static struct place remove_place(struct place *places, unsigned *count, unsigned i)
+{
+    struct place place = places[i];
+
+    for (--*count; i < *count; i++) places[i] = places[i + 1];
+    return place;
+}
+
+/* Of one that was idle at that time. */
+static bool is_old(const sdb_pool *p, const struct place *place, uint64_t now)
+{
+    return now - place->opened_ns >= p->options.life_ns ||
+           now - place->since_ns >= p->options.idle_ns;
+}
+
 static bool is_good(const sdb_pool *p, const struct place *place, uint64_t now)
 {
-    return now - place->opened_ns < p->options.life_ns &&
-           now - place->since_ns < p->options.idle_ns &&
+    return !is_old(p, place, now) &&
            (!p->options.is_sound || p->options.is_sound(p->options.context, place->thing));
 }
 
@@ -193,20 +208,19 @@ void sdb_pool_give(sdb_pool *p, void *thing, int broken)
 
 /* ---- all of them -------------------------------------------------------------------------- */
 
-/* Takes out the one that has been idle longest, if it was too old at a time. False: it was not. */
+/* Takes out an idle one that was too old at a time. False: there is none. */
 static bool take_old(sdb_pool *p, uint64_t now, struct place *out)
 {
+    unsigned i = 0;
     bool found;
 
     (void)pthread_mutex_lock(&p->lock);
-    found = p->idle_count && p->idle[0].since_ns <= now &&
-            (now - p->idle[0].since_ns >= p->options.idle_ns ||
-             now - p->idle[0].opened_ns >= p->options.life_ns);
+    /* any may be the one: their order says nothing of when they were opened */
+    while (i < p->idle_count && (p->idle[i].since_ns > now || !is_old(p, &p->idle[i], now))) i++;
+    found = i < p->idle_count;
     if (found) {
-        *out = p->idle[0];
-        p->idle_count--;
+        *out = remove_place(p->idle, &p->idle_count, i);
         p->moving++;
-        for (unsigned i = 0; i < p->idle_count; i++) p->idle[i] = p->idle[i + 1];
     }
     (void)pthread_mutex_unlock(&p->lock);
     return found;

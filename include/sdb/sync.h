@@ -303,8 +303,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_pool_take(sdb_pool *pool, uint64_t deadline_
 /* Gives it back; `broken` not 0: to be closed. */
 SDB_API void sdb_pool_give(sdb_pool *pool, void *thing, int broken);
 /*
- * Closes what has not been used for long, and opens what is missing to `least`: to be called from
- * time to time.
+ * Closes what is not out and is past idle_ns or life_ns, and opens what is missing to `least`: to
+ * be called from time to time.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_pool_tend(sdb_pool *pool);
 
