@@ -19,7 +19,7 @@
 
 enum { MOST = 8, IDLE_S = 600, LIFE_S = 1800 };
 
-/* A place for a thing: idle ones stand in front, in the order in which they came back. */
+/* A place for a thing: idle ones, and those that are out, stand in the order of since_ns. */
 struct place {
     void *thing;
     uint64_t opened_ns, since_ns; /* since when it is idle, or out */
@@ -195,8 +195,7 @@ void sdb_pool_give(sdb_pool *p, void *thing, int broken)
         (void)pthread_mutex_unlock(&p->lock);
         return;
     }
-    place = p->out[i];
-    p->out[i] = p->out[--p->out_count];
+    place = remove_place(p->out, &p->out_count, i);
     p->moving++;
     (void)pthread_mutex_unlock(&p->lock);
     if (broken || (p->options.reset && !p->options.reset(p->options.context, thing)))
@@ -261,15 +260,26 @@ sdb_status sdb_pool_tend(sdb_pool *p)
 
 void sdb_pool_stat(sdb_pool *p, sdb_pool_stats *out)
 {
-    uint64_t now, longest = 0;
+    uint64_t longest;
     sdb_pool_stats s;
 
     (void)pthread_mutex_lock(&p->lock);
-    now = sdb__clock_now_ns();
-    for (unsigned i = 0; i < p->out_count; i++)
-        if (now - p->out[i].since_ns > longest) longest = now - p->out[i].since_ns;
+    longest = p->out_count ? sdb__clock_now_ns() - p->out[0].since_ns : 0;
     s = (sdb_pool_stats){sizeof s, p->idle_count + p->out_count, p->out_count, longest,
                          p->opened, p->closed, p->taken, p->timeouts};
     (void)pthread_mutex_unlock(&p->lock);
     sdb__mem_give(out, &s, sizeof s);
+}
+
+unsigned sdb_pool_overdue(sdb_pool *p, uint64_t out_ns, unsigned most, sdb_pool_loan *out_loans)
+{
+    unsigned i;
+    uint64_t now;
+
+    (void)pthread_mutex_lock(&p->lock);
+    now = sdb__clock_now_ns();
+    for (i = 0; i < p->out_count && now - p->out[i].since_ns >= out_ns; i++)
+        if (i < most) out_loans[i] = (sdb_pool_loan){p->out[i].thing, now - p->out[i].since_ns};
+    (void)pthread_mutex_unlock(&p->lock);
+    return i;
 }

@@ -311,11 +311,23 @@ SDB_API SDB_MUST_USE sdb_status sdb_pool_tend(sdb_pool *pool);
 typedef struct sdb_pool_stats {
     size_t size;        /* sizeof(sdb_pool_stats), set by the caller */
     unsigned open, out; /* things that there are; those that are in use */
-    uint64_t out_ns;    /* how long the one is out that has been longest: is it forgotten? */
+    uint64_t out_ns;    /* how long the one is out that has been longest: sdb_pool_overdue */
     uint64_t opened, closed, taken, timeouts; /* ever */
 } sdb_pool_stats;
 
 SDB_API void sdb_pool_stat(sdb_pool *pool, sdb_pool_stats *out_stats);
+
+typedef struct sdb_pool_loan {
+    void *thing;     /* to know it by: it may be given back, and closed, at any time */
+    uint64_t out_ns; /* how long it has been out */
+} sdb_pool_loan;
+
+/*
+ * Which have been forgotten? How many things have been out for `out_ns` or longer. Up to `most` of
+ * them are written to out_loans (NULL if that is 0), the one that was taken first in front.
+ */
+SDB_API unsigned sdb_pool_overdue(sdb_pool *pool, uint64_t out_ns, unsigned most,
+                                  sdb_pool_loan *out_loans);
 
 #ifdef __cplusplus
 }

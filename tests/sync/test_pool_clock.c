@@ -85,6 +85,26 @@ START_TEST(tending_closes_an_old_one_between_younger_ones)
 }
 END_TEST
 
+START_TEST(what_is_out_too_long_is_named_the_longest_first)
+{
+    sdb_pool_loan loans[3] = {{0}};
+    struct thing *out[4];
+
+    make(0);
+    for (int i = 0; i < 4; i++, clock_ns += 10) out[i] = take();
+    sdb_pool_give(pool, out[0], 0);
+    ck_assert_uint_eq(sdb_pool_overdue(pool, 31, 3, loans), 0);
+    ck_assert_uint_eq(sdb_pool_overdue(pool, 0, 0, NULL), 3);
+    ck_assert_uint_eq(sdb_pool_overdue(pool, 20, 1, loans), 2);
+    ck_assert_ptr_null(loans[1].thing);
+    ck_assert_ptr_eq(take(), out[0]); /* its time begins anew */
+    ck_assert_uint_eq(sdb_pool_overdue(pool, 20, 3, loans), 2);
+    ck_assert(loans[0].thing == out[1] && loans[0].out_ns == 30);
+    ck_assert(loans[1].thing == out[2] && loans[1].out_ns == 20);
+    for (int i = 0; i < 4; i++) sdb_pool_give(pool, out[i], 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("pool_clock");
@@ -93,6 +113,7 @@ int main(void)
     tcase_set_timeout(cases, 30);
     tcase_add_checked_fixture(cases, NULL, teardown);
     tcase_add_test(cases, tending_closes_an_old_one_between_younger_ones);
+    tcase_add_test(cases, what_is_out_too_long_is_named_the_longest_first);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
