@@ -7,7 +7,7 @@
  *   others give goes round.
  * Invariants: I1 a task is in the queue that it names as long as `waits`; both change under that
  *   queue's lock. I2 who gives adds to `waiting` before he rings the bell (bell.h). I3 what a queue
- *   holds is taken by others when its thread has left.
+ *   holds is taken by others when its thread has left, or never came.
  * Costs: some 50 ns to give and to take; a wake-up if somebody sleeps. Idle threads cost nothing.
  * Source: work stealing, Blumofe & Leiserson 1999, from locked queues instead of theirs. Not here:
  *   waiting for a task's end (fan.c does).
@@ -260,26 +260,30 @@ sdb_status sdb_workers_new(const sdb_allocator *allocator, const sdb_workers_opt
         return FAIL(SDB_INVALID, "sdb_workers_new: options.size is %zu, not %zu: begin with "
                     "SDB_WORKERS_OPTIONS_INIT", options->size, sizeof o);
     if (options) o = *options;
-    if (o.threads > SDB_WORKERS_MOST)
+    if (o.threads > SDB_WORKERS_MOST || o.threads_most > SDB_WORKERS_MOST)
         return FAIL(SDB_INVALID, "a pool has %d threads at most, not %u", SDB_WORKERS_MOST,
-                    o.threads);
+                    o.threads > o.threads_most ? o.threads : o.threads_most);
+    if (o.threads_most && o.threads > o.threads_most)
+        return FAIL(SDB_INVALID, "%u threads are more than threads_most, %u", o.threads,
+                    o.threads_most);
     if (!o.threads) {
         long processors = sysconf(_SC_NPROCESSORS_ONLN);
+        unsigned most = o.threads_most ? o.threads_most : SDB_WORKERS_MOST;
 
-        o.threads = processors < 1 ? 1 : processors > SDB_WORKERS_MOST ? SDB_WORKERS_MOST
-                                                                       : (unsigned)processors;
+        o.threads = processors < 1 ? 1 : processors > (long)most ? most : (unsigned)processors;
     }
+    if (!o.threads_most) o.threads_most = o.threads;
     if (!allocator) allocator = &sdb__mem_default;
-    memory = sdb__mem_zalloc(allocator, 1, sizeof *w + o.threads * sizeof(struct seat) + LINE);
+    memory = sdb__mem_zalloc(allocator, 1, sizeof *w + o.threads_most * sizeof *w->seats + LINE);
     if (!memory) return SDB_NOMEM;
     w = (sdb_workers *)(((uintptr_t)memory + LINE - 1) & ~(uintptr_t)(LINE - 1));
     w->allocator = allocator;
     w->memory = memory;
     w->waiting_most = o.waiting_most;
-    w->seat_count = o.threads;
+    w->seat_count = o.threads_most;
     atomic_init(&w->wanted, o.threads);
     (void)pthread_mutex_init(&w->lock, NULL);
-    for (unsigned i = 0; i < o.threads; i++) {
+    for (unsigned i = 0; i < w->seat_count; i++) {
         (void)pthread_mutex_init(&w->seats[i].lock, NULL);
         w->seats[i].workers = w;
     }

@@ -32,12 +32,17 @@ typedef struct sdb_workers_options {
     size_t size;           /* sizeof(sdb_workers_options) */
     unsigned threads;      /* at most SDB_WORKERS_MOST; 0: one for each processor */
     uint64_t waiting_most; /* tasks that may wait; 0: any number */
+    /*
+     * What sdb_workers_resize may raise `threads` to, at most SDB_WORKERS_MOST; 0: no more than
+     * they are. Each has its queue from the start: some 200 bytes, and a look by who seeks a task.
+     */
+    unsigned threads_most;
 } sdb_workers_options;
 
 enum { SDB_WORKERS_MOST = 256 };
 
 #ifdef __cplusplus
-#define SDB_WORKERS_OPTIONS_INIT sdb_workers_options{sizeof(sdb_workers_options), 0, 0}
+#define SDB_WORKERS_OPTIONS_INIT sdb_workers_options{sizeof(sdb_workers_options), 0, 0, 0}
 #else
 #define SDB_WORKERS_OPTIONS_INIT ((sdb_workers_options){.size = sizeof(sdb_workers_options)})
 #endif
@@ -86,8 +91,8 @@ SDB_API int sdb_workers_help(sdb_workers *workers);
 /* Waits until nothing waits or runs. Not from a task. */
 SDB_API void sdb_workers_drain(sdb_workers *workers);
 /*
- * From now on there are at most so many threads, 1 to what it was made with. Those that are too
- * many end their task first.
+ * From now on there are at most so many threads: 1 to options.threads_most, or the nearest that is.
+ * Those that are too many end their task first.
  */
 SDB_API void sdb_workers_resize(sdb_workers *workers, unsigned threads);
 
@@ -116,7 +121,7 @@ typedef struct sdb_fan {
     size_t count; /* of parts; their indexes begin with 0 */
     sdb_fan_fn part;
     void *context;
-    unsigned most_at_once; /* 0: as many as there are threads, and the caller's */
+    unsigned most_at_once; /* 0: as many as there can be threads, and the caller's */
     int all;               /* not 0: a part that fails does not keep others from beginning */
     /*
      * What came of each part that was begun, in the order of their indexes, one at a time, on any

@@ -168,6 +168,33 @@ START_TEST(as_many_run_at_once_as_may)
 }
 END_TEST
 
+START_TEST(a_pool_grows_beyond_what_it_began_with)
+{
+    sdb_workers_options options = SDB_WORKERS_OPTIONS_INIT;
+    sdb_task task[THREADS];
+
+    options.threads = 1;
+    options.threads_most = THREADS;
+    ck_assert_int_eq(sdb_workers_new(NULL, &options, &workers), SDB_OK);
+    for (int i = 0; i < THREADS; i++) { /* one thread serves all queues */
+        task[i] = (sdb_task){.run = mark, .context = (void *)ran};
+        give(&task[i]);
+    }
+    sdb_workers_drain(workers);
+    atomic_store(&together, 0);
+    for (int i = 0; i < THREADS; i++) {
+        task[i] = (sdb_task){.run = wait_for_all};
+        give(&task[i]);
+    }
+    ck_assert_uint_eq(stats().threads, 1);
+    sdb_workers_resize(workers, THREADS + 1);
+    ck_assert_uint_eq(stats().most, THREADS);
+    sdb_workers_drain(workers);
+    ck_assert_uint_eq(stats().threads, THREADS);
+    sdb_workers_free(workers);
+}
+END_TEST
+
 /* ---- behind a gate: one thread, and it is busy ---------------------------------------------- */
 
 static _Atomic int gate; /* 1: the thread stands in it; 2: it may go on */
@@ -295,6 +322,12 @@ START_TEST(what_makes_no_sense_is_refused)
 
     options.threads = SDB_WORKERS_MOST + 1;
     ck_assert_int_eq(sdb_workers_new(NULL, &options, &workers), SDB_INVALID);
+    options.threads = 2;
+    options.threads_most = 1;
+    ck_assert_int_eq(sdb_workers_new(NULL, &options, &workers), SDB_INVALID);
+    options.threads_most = SDB_WORKERS_MOST + 1;
+    ck_assert_int_eq(sdb_workers_new(NULL, &options, &workers), SDB_INVALID);
+    options.threads_most = 0;
     options.size = 1;
     ck_assert_int_eq(sdb_workers_new(NULL, &options, &workers), SDB_INVALID);
     ck_assert_int_eq(sdb_workers_new(NULL, NULL, &workers), SDB_OK);
@@ -318,6 +351,7 @@ int main(void)
     tcase_add_test(cases, every_task_runs_once);
     tcase_add_test(cases, no_wake_up_is_lost);
     tcase_add_test(cases, as_many_run_at_once_as_may);
+    tcase_add_test(cases, a_pool_grows_beyond_what_it_began_with);
     tcase_add_test(cases, tasks_give_tasks_and_may_free_themselves);
     tcase_add_test(cases, the_most_urgent_come_first_and_the_late_are_told);
     tcase_add_test(cases, a_task_that_has_not_begun_can_be_taken_back);
