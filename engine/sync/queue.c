@@ -41,6 +41,7 @@ struct cell {
 struct watcher {
     struct watcher *next;
     struct bell *bell;
+    bool wants_room;
 };
 
 struct sdb_queue {
@@ -53,11 +54,12 @@ struct sdb_queue {
     _Atomic bool closed;
     pthread_mutex_t lock; /* watchers */
     struct watcher *watchers;
-    _Atomic unsigned watcher_count;
+    _Atomic unsigned watcher_count; /* of those who want an element */
     alignas(LINE) _Atomic uint64_t put; /* the next writer's number */
     alignas(LINE) _Atomic uint64_t taken; /* the next reader's */
     alignas(LINE) struct bell has_room;
     struct bell has_some;
+    _Atomic unsigned room_watcher_count; /* in the line that who takes looks at anyway */
     _Atomic uint64_t dropped;
     alignas(LINE) uint8_t cells[];
 };
@@ -157,17 +159,26 @@ static INLINE bool take_one(sdb_queue *q, void *element, size_t size)
     return true;
 }
 
+static void ring_watchers(sdb_queue *q, bool for_room)
+{
+    (void)pthread_mutex_lock(&q->lock);
+    for (struct watcher *w = q->watchers; w; w = w->next)
+        if (w->wants_room == for_room) bell_ring(w->bell, FUTEX_ALL);
+    (void)pthread_mutex_unlock(&q->lock);
+}
+
 /* There is something to take, or never will be. */
 static APART void ring(sdb_queue *q, int count)
 {
     bell_ring(&q->has_some, count);
-    if (!atomic_load(&q->watcher_count)) return;
-    (void)pthread_mutex_lock(&q->lock);
-    for (struct watcher *w = q->watchers; w; w = w->next) bell_ring(w->bell, FUTEX_ALL);
-    (void)pthread_mutex_unlock(&q->lock);
+    if (atomic_load(&q->watcher_count)) ring_watchers(q, false);
 }
 
-static APART void ring_for_room(sdb_queue *q, int count) { bell_ring(&q->has_room, count); }
+static APART void ring_for_room(sdb_queue *q, int count)
+{
+    bell_ring(&q->has_room, count);
+    if (atomic_load(&q->room_watcher_count)) ring_watchers(q, true);
+}
 
 /* Are all cells taken by writers, and none given back by readers? */
 static bool is_full(sdb_queue *q)
@@ -278,7 +289,7 @@ size_t sdb_queue_take(sdb_queue *q, void *elements, size_t most, uint64_t deadli
 {
     if (SELDOM(most != 1 || q->element_size != WORD || !take_one(q, elements, WORD)))
         return take_all(q, elements, most, deadline_ns);
-    if (bell_is_awaited(&q->has_room)) ring_for_room(q, 1);
+    if (bell_is_awaited(&q->has_room) || atomic_load(&q->room_watcher_count)) ring_for_room(q, 1);
     return 1;
 }
 
@@ -304,16 +315,20 @@ uint64_t sdb_queue_dropped(const sdb_queue *queue)
 
 /* ---- one of several ----------------------------------------------------------------------- */
 
-/* The first of them, from one on that changes, that has something, or is closed. */
-static int find_ready(sdb_queue *const *queues, unsigned count)
+/* The first of them, from one on that changes, for which nobody would have to wait. */
+static int find_ready(sdb_queue *const *queues, unsigned count, uint64_t putting)
 {
     static _Thread_local unsigned from;
 
     from++;
     for (unsigned i = 0; i < count; i++) {
         unsigned at = (from + i) % count;
+        bool wants_room = putting >> at & 1;
+        sdb_queue *q = queues[at];
 
-        if (sdb_queue_count(queues[at]) || atomic_load(&queues[at]->closed)) return (int)at;
+        if (is_ready(q, wants_room) || atomic_load(&q->closed) ||
+            (wants_room && q->full != SDB_QUEUE_WAIT))
+            return (int)at;
     }
     return -1;
 }
@@ -323,7 +338,7 @@ static void watch(sdb_queue *q, struct watcher *w)
     (void)pthread_mutex_lock(&q->lock);
     w->next = q->watchers;
     q->watchers = w;
-    atomic_fetch_add(&q->watcher_count, 1);
+    atomic_fetch_add(w->wants_room ? &q->room_watcher_count : &q->watcher_count, 1);
     (void)pthread_mutex_unlock(&q->lock);
 }
 
@@ -334,28 +349,34 @@ static void unwatch(sdb_queue *q, struct watcher *w)
     (void)pthread_mutex_lock(&q->lock);
     while (*at != w) at = &(*at)->next;
     *at = w->next;
-    atomic_fetch_sub(&q->watcher_count, 1);
+    atomic_fetch_sub(w->wants_room ? &q->room_watcher_count : &q->watcher_count, 1);
     (void)pthread_mutex_unlock(&q->lock);
 }
 
 int sdb_queue_select(sdb_queue *const *queues, unsigned count, uint64_t deadline_ns)
 {
+    return sdb_queue_select_both(queues, count, 0, deadline_ns);
+}
+
+int sdb_queue_select_both(sdb_queue *const *queues, unsigned count, uint64_t putting,
+                          uint64_t deadline_ns)
+{
     struct watcher watchers[SDB_QUEUE_SELECT_MOST];
     struct bell bell = {0};
-    int ready = count && count <= SDB_QUEUE_SELECT_MOST ? find_ready(queues, count) : -1;
+    int ready = count && count <= SDB_QUEUE_SELECT_MOST ? find_ready(queues, count, putting) : -1;
     bool in_time = deadline_ns != 0, is_unfenced = false;
 
     if (ready >= 0 || !in_time || !count || count > SDB_QUEUE_SELECT_MOST) return ready;
     for (unsigned i = 0; i < count; i++) {
         is_unfenced |= queues[i]->is_unfenced;
-        watchers[i].bell = &bell;
+        watchers[i] = (struct watcher){.bell = &bell, .wants_room = putting >> i & 1};
         watch(queues[i], &watchers[i]);
     }
     while (ready < 0 && in_time) {
         uint32_t heard = bell_listen(&bell);
 
         if (is_unfenced) sdb__fence_all();
-        ready = find_ready(queues, count);
+        ready = find_ready(queues, count, putting);
         if (ready < 0) in_time = bell_wait(&bell, heard, deadline_ns);
         bell_leave(&bell);
     }

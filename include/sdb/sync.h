@@ -234,6 +234,13 @@ SDB_API uint64_t sdb_queue_dropped(const sdb_queue *queue);
  * several are ready it is not always the same one.
  */
 SDB_API int sdb_queue_select(sdb_queue *const *queues, unsigned count, uint64_t deadline_ns);
+/*
+ * The same for who takes from some and puts into others: where bit i of `putting` is set,
+ * queues[i] is ready when it has room, drops, or is closed. Put with deadline 0. A queue may be
+ * there twice.
+ */
+SDB_API int sdb_queue_select_both(sdb_queue *const *queues, unsigned count, uint64_t putting,
+                                  uint64_t deadline_ns);
 
 /*
  * A queue of one type, which the compiler checks. SDB_CHANNEL(orders, struct order) makes the type

@@ -143,6 +143,37 @@ START_TEST(each_element_wakes_one_who_sleeps)
 }
 END_TEST
 
+/* The second thread takes one, and no more: that alone has to wake the first. */
+static void select_room(unsigned thread)
+{
+    uint64_t element;
+
+    if (thread == 1) {
+        explore_claim(sdb_queue_take(queue, &element, 1, SDB_FOREVER) == 1);
+        return;
+    }
+    for (element = 1; element <= ELEMENTS; element++) {
+        explore_claim(sdb_queue_select_both(&queue, 1, 1, SDB_FOREVER) == 0);
+        explore_claim(sdb_queue_put(queue, &element, 1, 0) == 1);
+    }
+}
+
+static void end_with_two(void)
+{
+    ck_assert_uint_eq(sdb_queue_count(queue), 2);
+    sdb_queue_free(queue);
+}
+
+/* _i: one to one. */
+START_TEST(room_wakes_who_selects_for_it)
+{
+    const struct explore_case c = {2, 2, begin, select_room, end_with_two};
+
+    one_to_one = _i;
+    ck_assert_uint_gt(explore(&c), 100);
+}
+END_TEST
+
 START_TEST(who_was_woken_and_has_not_run_is_not_woken_again)
 {
     struct bell bell = {0};
@@ -166,6 +197,7 @@ int main(void)
     tcase_add_test(tcase, only_a_full_queue_drops);
     tcase_add_test(tcase, who_has_put_one_finds_one_however_slow_others_are);
     tcase_add_test(tcase, each_element_wakes_one_who_sleeps);
+    tcase_add_loop_test(tcase, room_wakes_who_selects_for_it, 0, 2);
     tcase_add_test(tcase, who_was_woken_and_has_not_run_is_not_woken_again);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);

@@ -168,6 +168,27 @@ START_TEST(one_of_several_is_found)
 }
 END_TEST
 
+START_TEST(one_that_has_room_is_found)
+{
+    sdb_queue *full = make(sizeof(int), 2, SDB_QUEUE_WAIT), *queues[SDB_QUEUE_SELECT_MOST];
+    sdb_queue *drops = make(sizeof(int), 2, SDB_QUEUE_DROP_OLDEST);
+    const unsigned count = SDB_QUEUE_SELECT_MOST, last = count - 1;
+    int words[2] = {0};
+
+    for (unsigned i = 0; i < count; i++) queues[i] = full;
+    ck_assert_int_eq(sdb_queue_select_both(queues, count, UINT64_C(1) << last, 0), last);
+    ck_assert_uint_eq(sdb_queue_put(full, words, 2, 0) + sdb_queue_put(drops, words, 2, 0), 4);
+    ck_assert_int_eq(sdb_queue_select_both(queues, 2, 3, sdb_clock_ns() + SDB_MS_NS), -1);
+    ck_assert_int_eq(sdb_queue_select_both(queues, 2, 1, 0), 1); /* to take from */
+    queues[1] = drops;
+    ck_assert_int_eq(sdb_queue_select_both(queues, 2, 3, 0), 1);
+    sdb_queue_close(full);
+    ck_assert_int_eq(sdb_queue_select_both(queues, 1, 1, 0), 0);
+    sdb_queue_free(full);
+    sdb_queue_free(drops);
+}
+END_TEST
+
 START_TEST(what_makes_no_sense_is_refused)
 {
     sdb_queue_options options = SDB_QUEUE_OPTIONS_INIT;
@@ -197,6 +218,7 @@ int main(void)
     tcase_add_loop_test(cases, no_wake_up_is_lost, 0, 2);
     tcase_add_test(cases, a_full_queue_does_as_it_was_told);
     tcase_add_test(cases, one_of_several_is_found);
+    tcase_add_test(cases, one_that_has_room_is_found);
     tcase_add_test(cases, what_makes_no_sense_is_refused);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
