@@ -12,6 +12,7 @@
  *
  * Invariants: I1 the part that is to be told next is done, or running in a seat, or free to be
  *   taken: nobody who waits for the window holds it up. I2 `ended` is called under `lock`.
+ *   I3 the part that stops a run is noted as failed: those that give up after it need not be.
  * Costs: an atomic addition a part; with `ended` a short lock. Not here: threads (workers.c).
  */
 #include <pthread.h>
@@ -74,11 +75,16 @@ static void tell_locked(struct run *r)
 
 static void end_part(struct run *r, size_t index, sdb_status status)
 {
+    bool gave_up = false;
+
     if (status == SDB_OK && !r->fan->ended) return;
-    if (status != SDB_OK && !r->fan->all) atomic_store(&r->stopped, true);
+    if (status != SDB_OK && !r->fan->all)
+        gave_up = atomic_exchange(&r->stopped, true) && status == SDB_CANCELLED; /* I3 */
     (void)pthread_mutex_lock(&r->lock);
-    if (status != SDB_OK) note_failure_locked(r, index, status);
-    if (r->fan->ended) {
+    if (status != SDB_OK && !gave_up) note_failure_locked(r, index, status);
+    if (r->fan->ended && r->fan->any_order) {
+        r->fan->ended(r->fan->context, index, status);
+    } else if (r->fan->ended) {
         r->window[index % WINDOW].status = status;
         r->window[index % WINDOW].is_done = true;
         tell_locked(r);
@@ -91,26 +97,34 @@ static void wait_for_turn(struct run *r, size_t index)
 {
     uint32_t told;
 
-    while (r->fan->ended && (uint32_t)index - (told = atomic_load(&r->turns)) >= WINDOW)
+    if (!r->fan->ended || r->fan->any_order) return;
+    while ((uint32_t)index - (told = atomic_load(&r->turns)) >= WINDOW)
         (void)sdb__futex_wait(&r->turns, told, FUTEX_FOREVER);
 }
 
 /*
- * How many parts are on this thread's stack. One that helps the pool may be given a task of a run
- * that waits for it: then it does not join in.
+ * The run of the innermost part on this thread's stack. One that helps the pool may be given a task
+ * of a run that waits for it: then it does not join in.
  */
-static _Thread_local unsigned within;
+static _Thread_local struct run *within;
+
+int sdb_fan_is_stopped(void)
+{
+    return within && atomic_load(&within->stopped);
+}
 
 static void take_parts(struct run *r, unsigned seat)
 {
+    struct run *outer = within;
+
     while (!atomic_load_explicit(&r->stopped, memory_order_relaxed)) {
         size_t index = atomic_fetch_add(&r->next, 1);
 
         if (index >= r->fan->count) return;
         wait_for_turn(r, index);
-        within++;
+        within = r;
         end_part(r, index, r->fan->part(r->fan->context, index, seat));
-        within--;
+        within = outer;
     }
 }
 

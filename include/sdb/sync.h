@@ -128,10 +128,11 @@ typedef struct sdb_fan {
      * thread. Parts that are far ahead of it wait, so that results do not pile up. May be NULL.
      */
     void (*ended)(void *context, size_t index, sdb_status status);
+    int any_order; /* not 0: `ended` is told of each as it ends, and none waits for a slow one */
 } sdb_fan;
 
 #ifdef __cplusplus
-#define SDB_FAN_INIT sdb_fan{sizeof(sdb_fan), 0, nullptr, nullptr, 0, 0, nullptr}
+#define SDB_FAN_INIT sdb_fan{sizeof(sdb_fan), 0, nullptr, nullptr, 0, 0, nullptr, 0}
 #else
 #define SDB_FAN_INIT ((sdb_fan){.size = sizeof(sdb_fan)})
 #endif
@@ -143,6 +144,12 @@ typedef struct sdb_fan {
  * May be called from a task or a part: nobody waits for a thread to be free.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_fan_run(sdb_workers *workers, const sdb_fan *fan);
+/*
+ * For a part that takes long, on its own thread. 1: another part of the same run has failed, and
+ * `all` is not set. It may give up then with SDB_CANCELLED, which is told to `ended` but is not the
+ * answer of the run. 0 outside of parts.
+ */
+SDB_API int sdb_fan_is_stopped(void);
 /* How many seats a run can have. */
 SDB_API unsigned sdb_fan_seats(const sdb_workers *workers, const sdb_fan *fan);
 

@@ -120,6 +120,76 @@ START_TEST(nobody_begins_while_a_failure_is_told)
 }
 END_TEST
 
+static _Atomic size_t others_told;
+
+static sdb_status first_is_last(void *context, size_t index, unsigned seat)
+{
+    while (index == 0 && others_told < PARTS - 1) (void)sched_yield();
+    return part(context, index, seat);
+}
+
+static void tell_any(void *context, size_t index, sdb_status status)
+{
+    (void)context;
+    if (atomic_fetch_add(&ran[index], 1) != 1) abort(); /* it has run, and was not told before */
+    failures_told += status != SDB_OK;
+    others_told += index != 0;
+    told++;
+}
+
+START_TEST(in_any_order_nobody_waits_for_a_slow_part)
+{
+    size_t fails = 5000;
+    sdb_fan fan = fan_of(PARTS, &fails);
+
+    fan.part = first_is_last;
+    fan.ended = tell_any;
+    fan.any_order = fan.all = 1;
+    ck_assert_int_eq(sdb_fan_run(workers, &fan), SDB_FULL);
+    ck_assert_str_eq(sdb_errmsg(), "part 4999");
+    ck_assert_uint_eq(told, PARTS);
+    ck_assert_uint_eq(failures_told, PARTS / 5000);
+}
+END_TEST
+
+static sdb_status give_up(void *context, size_t index, unsigned seat)
+{
+    (void)context;
+    (void)seat;
+    if (sdb_fan_is_stopped()) abort(); /* what other runs do is nothing to this one */
+    return FAIL(SDB_CANCELLED, "part %zu gives up", index);
+}
+
+/* Part 1 fails; part 0 goes on until it hears of that, and has parts of its own. */
+static sdb_status outlast(void *context, size_t index, unsigned seat)
+{
+    sdb_fan fan = fan_of(2, context);
+
+    (void)seat;
+    if (index == 1) return FAIL(SDB_FULL, "part 1");
+    while (!sdb_fan_is_stopped()) (void)sched_yield();
+    fan.part = give_up;
+    fan.all = 1;
+    if (sdb_fan_run(NULL, &fan) != SDB_CANCELLED || !sdb_fan_is_stopped()) abort();
+    return FAIL(SDB_CANCELLED, "part 0");
+}
+
+START_TEST(parts_hear_of_a_failure_and_who_gives_up_does_not_hide_it)
+{
+    sdb_fan fan = fan_of(2, NULL);
+
+    fan.part = outlast;
+    fan.ended = tell;
+    ck_assert_int_eq(sdb_fan_run(workers, &fan), SDB_FULL);
+    ck_assert_str_eq(sdb_errmsg(), "part 1");
+    ck_assert_uint_eq(failures_told, 2);
+    ck_assert(!sdb_fan_is_stopped());
+    fan.part = give_up; /* of its own accord: that is a failure */
+    fan.ended = NULL;
+    ck_assert_int_eq(sdb_fan_run(NULL, &fan), SDB_CANCELLED);
+}
+END_TEST
+
 /* As many fans within parts as there are threads, and more. */
 static sdb_status nest(void *context, size_t index, unsigned seat)
 {
@@ -212,6 +282,8 @@ int main(void)
     tcase_add_loop_test(cases, every_part_runs_once, 0, 4);
     tcase_add_test(cases, the_first_part_that_fails_has_the_word);
     tcase_add_test(cases, nobody_begins_while_a_failure_is_told);
+    tcase_add_test(cases, in_any_order_nobody_waits_for_a_slow_part);
+    tcase_add_test(cases, parts_hear_of_a_failure_and_who_gives_up_does_not_hide_it);
     tcase_add_test(cases, parts_have_parts_and_nobody_waits_for_a_free_thread);
     tcase_add_test(cases, a_part_may_help_those_who_wait_for_it);
     tcase_add_test(cases, no_more_run_at_once_than_may);
