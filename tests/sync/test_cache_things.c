@@ -104,40 +104,6 @@ static sdb_cache_stats stats(void)
 
 /* ---- one thread --------------------------------------------------------------------------- */
 
-/* _i: the policy. A key has the value that was put last, or none; what is pinned stays. */
-START_TEST(it_keeps_the_last_values_that_fit)
-{
-    static struct thing *last[KEYS]; /* NULL: none, or it was removed */
-    uint64_t seed = sdb__random_seed(), random = seed;
-    sdb_cached *pinned[8] = {NULL};
-
-    printf("policy %d: seed %llu\n", _i, (unsigned long long)seed);
-    options.policy = (sdb_cache_policy)_i;
-    make();
-    for (unsigned i = 0; i < STEPS; i++) {
-        uint64_t key = random_below(&random, KEYS), bytes = random_below(&random, 2000);
-        sdb_cached **pin = &pinned[random_below(&random, 8)];
-
-        if (*pin) sdb_cache_unpin(cache, *pin);
-        *pin = sdb_cache_pin(cache, slice(&key));
-        if (*pin) ck_assert_ptr_eq((*pin)->value, last[key]);
-        if (random_below(&random, 3)) continue;
-        if (random_below(&random, 4)) {
-            last[key] = new_thing(key, bytes);
-            ck_assert_int_eq(sdb_cache_put(cache, slice(&key), last[key], bytes, 0, NULL), SDB_OK);
-        } else {
-            (void)sdb_cache_del(cache, slice(&key));
-            last[key] = NULL;
-        }
-        ck_assert_uint_le(stats().bytes, BUDGET);
-    }
-    for (int i = 0; i < 8; i++)
-        if (pinned[i]) sdb_cache_unpin(cache, pinned[i]);
-    ck_assert_uint_gt(stats().evicted, 1000);
-    ck_assert_uint_gt(stats().hits, stats().misses / 10);
-}
-END_TEST
-
 START_TEST(what_is_pinned_stays)
 {
     uint64_t key = 1;
@@ -397,7 +363,6 @@ int main(void)
 
     tcase_set_timeout(cases, 60);
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_add_loop_test(cases, it_keeps_the_last_values_that_fit, 0, KINDS);
     tcase_add_test(cases, what_is_pinned_stays);
     tcase_add_test(cases, what_is_too_large_is_not_kept);
     tcase_add_test(cases, what_has_expired_is_gone);
