@@ -207,6 +207,13 @@ crash-soak: tests/crash/crash_explorer$(EXEEXT) tests/crash/kill9$(EXEEXT) \
   tests/crash/churn$(EXEEXT) tests/crash/crash_ddl$(EXEEXT)
 	@sh $(srcdir)/tests/crash/soak.sh
 
+# make wake-soak WAKE_OPERATIONS=1000000: so many on each thing that threads sleep on.
+WAKE_OPERATIONS = 100000000
+wake-soak: tests/sync/test_queue$(EXEEXT) tests/sync/test_semaphore$(EXEEXT) \
+  tests/sync/test_workers$(EXEEXT)
+	@for test in $^; do \
+	  CK_RUN_CASE=wakes WAKE_OPERATIONS=$(WAKE_OPERATIONS) ./$$test || exit 1; done
+
 check-suites: all bench/cache_sim $(SUITE_TOOLS)
 	@sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
 
@@ -230,4 +237,4 @@ clean-local:
 	rm -rf $(CLEAN_FOLDERS)
 
 .PHONY: lint check-asan check-tsan coverage fuzz-smoke run-fuzzers mutants run-mutants crash-soak \
-  check-threads check-suites list-tests list-package-tests list-thread-tests
+  wake-soak check-threads check-suites list-tests list-package-tests list-thread-tests

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "tests/lib/suite.h"
+#include "tests/sync/wakes.h"
 #include <sdb/guard.h>
 #include <sdb/sync.h>
 
@@ -95,10 +96,10 @@ static void *answer_all(void *unused)
     return unused;
 }
 
-/* QUEUE_PAIRS=25000000 makes it a hundred million operations of each kind of queue. */
+/* _i: one to one. */
 START_TEST(no_wake_up_is_lost)
 {
-    const int pairs = getenv("QUEUE_PAIRS") ? atoi(getenv("QUEUE_PAIRS")) : PAIRS;
+    const int pairs = wakes_rounds(4, PAIRS);
     pthread_t thread;
 
     one_to_one = _i;
@@ -215,7 +216,7 @@ int main(void)
 
     tcase_set_timeout(cases, 30);
     tcase_add_loop_test(cases, each_element_comes_out_once_and_in_order, 0, 3);
-    tcase_add_loop_test(cases, no_wake_up_is_lost, 0, 2);
+    tcase_add_loop_test(wakes_case(suite), no_wake_up_is_lost, 0, 2);
     tcase_add_test(cases, a_full_queue_does_as_it_was_told);
     tcase_add_test(cases, one_of_several_is_found);
     tcase_add_test(cases, one_that_has_room_is_found);

@@ -6,6 +6,7 @@
 
 #include "engine/base/clock.h"
 #include "tests/lib/suite.h"
+#include "tests/sync/wakes.h"
 #include <sdb/guard.h>
 #include <sdb/sync.h>
 
@@ -119,6 +120,38 @@ START_TEST(threads_never_have_more_than_there_is)
 }
 END_TEST
 
+static sdb_semaphore *back;
+static int rounds, answers;
+
+static void *answer_all(void *unused)
+{
+    for (int i = 0; i < rounds; i++) {
+        if (!sdb_semaphore_take(semaphore, 1, SDB_FOREVER)) abort();
+        answers++;
+        sdb_semaphore_give(back, 1);
+    }
+    return unused;
+}
+
+/* Each time the other has just gone to sleep, or is about to. */
+START_TEST(no_wake_up_is_lost)
+{
+    pthread_t thread;
+
+    rounds = wakes_rounds(4, ROUNDS / 4);
+    make(0);
+    ck_assert_int_eq(sdb_semaphore_new(NULL, 0, &back), SDB_OK);
+    ck_assert_int_eq(pthread_create(&thread, NULL, answer_all, NULL), 0);
+    for (int i = 1; i <= rounds; i++) {
+        sdb_semaphore_give(semaphore, 1);
+        if (!sdb_semaphore_take(back, 1, SDB_FOREVER) || answers != i) ck_abort_msg("round %d", i);
+    }
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    sdb_semaphore_free(semaphore);
+    sdb_semaphore_free(back);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("semaphore");
@@ -129,6 +162,7 @@ int main(void)
     tcase_add_test(cases, who_wants_much_has_his_turn);
     tcase_add_test(cases, who_gives_up_lets_those_behind_him_go_on);
     tcase_add_test(cases, threads_never_have_more_than_there_is);
+    tcase_add_test(wakes_case(suite), no_wake_up_is_lost);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "tests/lib/suite.h"
+#include "tests/sync/wakes.h"
 #include <sdb/guard.h>
 #include <sdb/sync.h>
 
@@ -82,9 +83,10 @@ END_TEST
 START_TEST(no_wake_up_is_lost)
 {
     _Atomic unsigned char count = 0;
+    const int rounds = wakes_rounds(2, ALONE);
 
     make(2, 0);
-    for (int i = 0; i < ALONE; i++) {
+    for (int i = 0; i < rounds; i++) {
         sdb_task task = {.run = mark, .context = (void *)&count};
 
         atomic_store(&count, 0);
@@ -349,7 +351,7 @@ int main(void)
 
     tcase_set_timeout(cases, 30);
     tcase_add_test(cases, every_task_runs_once);
-    tcase_add_test(cases, no_wake_up_is_lost);
+    tcase_add_test(wakes_case(suite), no_wake_up_is_lost);
     tcase_add_test(cases, as_many_run_at_once_as_may);
     tcase_add_test(cases, a_pool_grows_beyond_what_it_began_with);
     tcase_add_test(cases, tasks_give_tasks_and_may_free_themselves);
