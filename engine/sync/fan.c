@@ -20,6 +20,7 @@
 #include <string.h>
 #include <sdb/sync.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/sync/futex.h"
 #include "engine/sync/workers.h"
@@ -81,7 +82,8 @@ static void end_part(struct run *r, size_t index, sdb_status status)
     if (status != SDB_OK && !r->fan->all)
         gave_up = atomic_exchange(&r->stopped, true) && status == SDB_CANCELLED; /* I3 */
     (void)pthread_mutex_lock(&r->lock);
-    if (status != SDB_OK && !gave_up) note_failure_locked(r, index, status);
+    if (status != SDB_OK && (!gave_up || MUTANT(giving_up_hides_the_failure)))
+        note_failure_locked(r, index, status);
     if (r->fan->ended && r->fan->any_order) {
         r->fan->ended(r->fan->context, index, status);
     } else if (r->fan->ended) {

@@ -15,6 +15,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 enum { MOST = 8, IDLE_S = 600, LIFE_S = 1800 };
@@ -216,7 +217,7 @@ static bool take_old(sdb_pool *p, uint64_t now, struct place *out)
     (void)pthread_mutex_lock(&p->lock);
     /* any may be the one: their order says nothing of when they were opened */
     while (i < p->idle_count && (p->idle[i].since_ns > now || !is_old(p, &p->idle[i], now))) i++;
-    found = i < p->idle_count;
+    found = i < p->idle_count && !(i && MUTANT(old_thing_hides_behind_a_young_one));
     if (found) {
         *out = remove_place(p->idle, &p->idle_count, i);
         p->moving++;

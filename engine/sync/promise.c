@@ -22,6 +22,7 @@
 #include <sdb/promise.h>
 
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/sync/futex.h"
 #include "engine/sync/promise.h"
@@ -107,7 +108,8 @@ static bool is_called(const sdb_promise *p, sdb_status status)
 {
     if (!p->fn) return false;
     if (p->when == SDB_THEN_ENDED) return true;
-    return (status == SDB_OK) == (p->when == SDB_THEN_KEPT) && !sdb_promise_has_ended(p);
+    return (status == SDB_OK) == (p->when == SDB_THEN_KEPT) &&
+           (!sdb_promise_has_ended(p) || MUTANT(cancelled_promise_followed));
 }
 
 static void follow(sdb_promise *p, sdb_promise *before);

@@ -14,6 +14,7 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/sync/futex.h"
 #include "engine/sync/semaphore.h"
@@ -93,7 +94,8 @@ int sdb__semaphore_take_in_turn(sdb_semaphore *s, uint64_t count, unsigned rank,
     struct waiter w = {.wants = count, .rank = rank};
     bool in_time = deadline_ns != 0, has_it;
 
-    if (!in_time && rank == RANK_LAST) return 0;
+    if (MUTANT(newcomer_passes_who_waits)) w.rank = in_time ? rank : RANK_FIRST;
+    if (!in_time && w.rank == RANK_LAST) return 0;
     (void)pthread_mutex_lock(&s->lock);
     atomic_fetch_or(&s->state, SOMEBODY_WAITS);
     link_locked(s, &w);

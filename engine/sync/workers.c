@@ -19,6 +19,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/sync/bell.h"
@@ -134,7 +135,7 @@ static void run(sdb_workers *w, const sdb_task *task)
     bool late = task->deadline_ns && sdb__clock_now_ns() > task->deadline_ns;
 
     atomic_fetch_add_explicit(&w->begun, 1, memory_order_relaxed);
-    task->run(task->context, late ? SDB_TIMEOUT : SDB_OK);
+    task->run(task->context, late && !MUTANT(late_task_not_told) ? SDB_TIMEOUT : SDB_OK);
     finish(w);
 }
 

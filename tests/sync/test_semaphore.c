@@ -5,6 +5,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/clock.h"
+#include "engine/sync/semaphore.h"
 #include "tests/lib/suite.h"
 #include "tests/sync/wakes.h"
 #include <sdb/guard.h>
@@ -35,21 +36,19 @@ START_TEST(what_is_free_is_taken_and_no_more)
 }
 END_TEST
 
-static _Atomic int has_two;
+static _Atomic int has_two, has_returned;
 
 static void *take_two(void *deadline)
 {
     if (sdb_semaphore_take(semaphore, 2, *(const uint64_t *)deadline)) atomic_store(&has_two, 1);
+    atomic_store(&has_returned, 1);
     return NULL;
 }
 
-/* Waits until somebody waits: then nothing is to be had, though one is free. */
+/* Waits until somebody waits, or has given up before this thread had its turn. */
 static void wait_for_waiter(void)
 {
-    while (sdb_semaphore_take(semaphore, 1, 0)) {
-        sdb_semaphore_give(semaphore, 1);
-        (void)sched_yield();
-    }
+    while (!(atomic_load(&semaphore->state) & SOMEBODY_WAITS) && !has_returned) (void)sched_yield();
     ck_assert_uint_eq(sdb_semaphore_count(semaphore), 1);
 }
 
@@ -61,6 +60,7 @@ START_TEST(who_wants_much_has_his_turn)
     make(1);
     ck_assert_int_eq(pthread_create(&thread, NULL, take_two, &forever), 0);
     wait_for_waiter();
+    ck_assert(!sdb_semaphore_take(semaphore, 1, 0)); /* though one is free */
     ck_assert_int_eq(has_two, 0);
     sdb_semaphore_give(semaphore, 1);
     ck_assert_int_eq(pthread_join(thread, NULL), 0);
