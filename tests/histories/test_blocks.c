@@ -25,11 +25,34 @@ static sdb_semaphore *semaphore;
 static sdb_cache *cache;
 static sdb_shared_trie *trie;
 static sdb_skiplist *list;
+static sdb_rwlock *lock;
+static sdb_pool *pool;
+
+static struct wgl_op ops[THREADS * OPS];
+/* What each thread has of the lock, and of the pool. */
+static enum hold { NOTHING, READS, WRITES } holds[THREADS];
+static void *things[THREADS];
+
+/* A thing says whether somebody has it. */
+static sdb_status open_thing(void *context, void **out_thing)
+{
+    (void)context;
+    *out_thing = calloc(1, sizeof(atomic_bool));
+    return *out_thing ? SDB_OK : SDB_NOMEM;
+}
+
+static void close_thing(void *context, void *thing)
+{
+    (void)context;
+    free(thing);
+}
 
 static void begin_all(void)
 {
     sdb_queue_options options = SDB_QUEUE_OPTIONS_INIT;
     sdb_cache_options few = SDB_CACHE_OPTIONS_INIT;
+    const sdb_pool_options too_few = {.size = sizeof too_few, .most = THREADS - 1,
+                                      .open = open_thing, .close = close_thing};
 
     options.element_size = sizeof(uint64_t);
     options.capacity = CAPACITY;
@@ -39,6 +62,8 @@ static void begin_all(void)
     OK(sdb_cache_new(NULL, &few, &cache));
     OK(sdb_shared_trie_new(NULL, &trie));
     OK(sdb_skiplist_new(NULL, &list));
+    OK(sdb_rwlock_new(NULL, NULL, &lock));
+    OK(sdb_pool_new(NULL, &too_few, &pool));
 }
 
 static void end_all(void)
@@ -48,6 +73,14 @@ static void end_all(void)
     sdb_cache_free(cache);
     sdb_shared_trie_free(trie);
     sdb_skiplist_free(list);
+    for (unsigned i = 0; i < THREADS; i++) {
+        if (holds[i]) sdb_rwlock_end(lock);
+        if (things[i]) sdb_pool_give(pool, things[i], 0);
+        holds[i] = NOTHING;
+        things[i] = NULL;
+    }
+    sdb_rwlock_free(lock);
+    sdb_pool_free(pool);
 }
 
 /* ---- each block, and what it should answer -------------------------------------------------- */
@@ -142,6 +175,63 @@ static uint32_t model_set(uint32_t *state, const struct wgl_op *op)
     return old;
 }
 
+/* What a thread does depends on what it has: so `out` says what that was, too. */
+enum { REFUSED, GRANTED, ENDED, DOWNGRADED, SHARED };
+
+static uint32_t use_lock(const struct wgl_op *op)
+{
+    enum hold *hold = &holds[(op - ops) / OPS];
+
+    if (*hold == WRITES && op->f == GET) {
+        sdb_rwlock_downgrade(lock);
+        *hold = READS;
+        return DOWNGRADED;
+    }
+    if (*hold) {
+        sdb_rwlock_end(lock);
+        *hold = NOTHING;
+        return ENDED;
+    }
+    if ((op->f == PUT ? sdb_rwlock_write : sdb_rwlock_read)(lock, 0) != SDB_OK) return REFUSED;
+    *hold = op->f == PUT ? WRITES : READS;
+    return GRANTED;
+}
+
+/* How many read; more than there are: one writes. */
+static uint32_t model_lock(uint32_t *state, const struct wgl_op *op)
+{
+    const uint32_t written = THREADS + 1;
+
+    if (op->out == DOWNGRADED && *state == written) return *state = 1, DOWNGRADED;
+    if (op->out == ENDED && *state) return *state -= *state == written ? written : 1, ENDED;
+    if (op->f == PUT ? *state != 0 : *state == written) return REFUSED;
+    *state += op->f == PUT ? written : 1;
+    return GRANTED;
+}
+
+static uint32_t use_pool(const struct wgl_op *op)
+{
+    void **thing = &things[(op - ops) / OPS];
+
+    if (!*thing) {
+        if (sdb_pool_take(pool, 0, thing) != SDB_OK) return REFUSED;
+        return atomic_exchange((atomic_bool *)*thing, true) ? SHARED : GRANTED;
+    }
+    atomic_store((atomic_bool *)*thing, false);
+    sdb_pool_give(pool, *thing, op->a == 0);
+    *thing = NULL;
+    return ENDED;
+}
+
+/* How many are out. */
+static uint32_t model_pool(uint32_t *state, const struct wgl_op *op)
+{
+    if (op->out == ENDED && *state) return --*state, ENDED;
+    if (*state == THREADS - 1) return REFUSED;
+    ++*state;
+    return GRANTED;
+}
+
 static const struct block {
     const char *name;
     uint32_t (*use)(const struct wgl_op *op);
@@ -150,11 +240,12 @@ static const struct block {
               {"semaphore", use_semaphore, model_semaphore},
               {"cache", use_cache, model_map},
               {"shared trie", use_trie, model_map},
-              {"skip list", use_list, model_set}}, *block;
+              {"skip list", use_list, model_set},
+              {"read-write lock", use_lock, model_lock},
+              {"pool", use_pool, model_pool}}, *block;
 
 /* ---- histories ------------------------------------------------------------------------------ */
 
-static struct wgl_op ops[THREADS * OPS];
 static _Atomic uint64_t ticks;
 
 static void *record(void *context)
