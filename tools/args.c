@@ -38,7 +38,7 @@ static const struct {
     [OPTION_SEPARATOR] = {"separator", "C", "what stands between columns: one byte, or tab"},
     [OPTION_NO_HEADER] = {"no-header", NULL, "no first row with names: columns are 1, 2, ..."},
     [OPTION_COLUMNS] = {"columns", "all|A,B,...", "csv, tsv: spread JSON values over columns"},
-    [OPTION_SQLITE] = {"sqlite", NULL, "as --format sqlite"},
+    [OPTION_SQLITE] = {"sqlite", NULL, "write what SQLite reads"},
     [OPTION_DOCUMENTS] = {"documents", NULL, "jsonl: each line is a value, which must be JSON"},
     [OPTION_KEEP_GOING] = {"keep-going", NULL, "skip bad rows and say how many there were"},
     [OPTION_BATCH] = {"batch", "N", "commit each N rows: then it is not all or nothing"},

@@ -48,7 +48,8 @@ static const char export_details[] =
     "            UTF-8. With --documents the values alone.\n"
     "  lines     The keys alone.\n"
     "  dump      Binary, with checksums. Without KEYSPACE all keyspaces.\n"
-    "  sqlite    A file of SQLite's, with all tables and what stands on them.\n"
+    "  sqlite    A file of SQLite's, with all tables and what stands on them; --sqlite says the\n"
+    "            same. ENGINE is left out, and sdb's own types become INT or TEXT.\n"
     "A file that is there is not replaced without --force.";
 static const char bench_details[] =
     "Makes a database in a folder of its own in DIR (the current folder), and removes it at the\n"

@@ -224,7 +224,10 @@ const struct shell_command shell_dot_commands[] = {
     {{".dump", "[TABLE]",
       "Print statements that make the tables anew, with their rows",
       "SQLite's shell reads them, and this one reads those of SQLite's:\n"
-      "    sqlite3 old.db .dump | sdb new.sdb", 0, 0, 1, NULL}, shell_dump_run, false},
+      "    sqlite3 old.db .dump | sdb new.sdb\n"
+      "SQLite knows no ENGINE, nor sdb's own types in STRICT tables: --sqlite leaves the first\n"
+      "out, and writes INT for BOOLEAN, TEXT for DATE, TIMESTAMP, DECIMAL and UUID.",
+      ACCEPT(SQLITE), 0, 1, NULL}, shell_dump_run, false},
     {{".keyspaces", "",
       "List the keyspaces", NULL, ACCEPT(COUNT), 0, 0, NULL}, run_keyspaces, false},
     {{".stat", "[KEYSPACE]", "Print sizes and counters, or how a keyspace is stored", NULL, 0, 0, 1,

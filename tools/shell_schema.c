@@ -3,13 +3,15 @@
  * shell_schema.c: what tables there are, and all of them as SQL.
  *
  * Idea: a dump is made by SQL itself: a SELECT for each table puts its INSERTs together. SQLite's
- *   shell reads it, and this one reads SQLite's.
+ *   shell reads it (with --sqlite also where tables have what only sdb has), and this one reads
+ *   SQLite's.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/bytebuf.h"
 #include "tools/commands.h"
+#include "tools/plaintable.h"
 #include "tools/shell.h"
 
 static char statement_end[] = ";\n";
@@ -148,6 +150,7 @@ struct dumping {
     struct shell *shell;
     struct bytebuf select;
     const char *table;
+    bool for_sqlite;
     int done;
 };
 
@@ -194,11 +197,28 @@ static int dump_rows(struct dumping *d, const char *table)
     return done;
 }
 
+static int print_plain(const struct dumping *d, sdb_slice sql)
+{
+    struct bytebuf own = {0}, plain = {0};
+    int done = STATUS_DONE;
+
+    bytebuf_add(&own, sql.data, sql.size);
+    plaintable_write(&plain, bytebuf_text(&own));
+    if (own.failed || plain.failed)
+        done = tool_fail(d->shell->tool, "there is no memory for a definition");
+    else
+        (void)printf("%s;\n", bytebuf_text(&plain));
+    bytebuf_done(&own);
+    bytebuf_done(&plain);
+    return done;
+}
+
 /* A definition, and a table's rows behind it. */
 static int dump_one(void *context, sdb_stmt *row)
 {
     struct dumping *d = context;
     sdb_slice name = sdb_stmt_text(row, 1), sql = sdb_stmt_text(row, 2);
+    bool is_table = ((const char *)sdb_stmt_text(row, 0).data)[1] == 'a';
     struct bytebuf table = {0};
 
     bytebuf_add(&table, name.data, name.size);
@@ -206,17 +226,18 @@ static int dump_one(void *context, sdb_stmt *row)
         (void)puts("DELETE FROM sqlite_sequence;"); /* the first table that needs it makes it */
     else if (strcmp(bytebuf_text(&table), "sqlite_stat1") == 0)
         (void)puts("ANALYZE sqlite_schema;"); /* which does no more than to make it */
+    else if (is_table && d->for_sqlite)
+        d->done = print_plain(d, sql);
     else
         (void)printf("%.*s;\n", (int)sql.size, (const char *)sql.data);
-    if (((const char *)sdb_stmt_text(row, 0).data)[1] == 'a') /* a table */
-        d->done = dump_rows(d, bytebuf_text(&table));
+    if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
     bytebuf_done(&table);
     return d->done;
 }
 
 int shell_dump_run(struct shell *shell, const struct args *args)
 {
-    struct dumping d = {.shell = shell};
+    struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
     int done;
 
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");

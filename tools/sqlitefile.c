@@ -2,9 +2,10 @@
 /*
  * sqlitefile.c
  *
- * Idea: both sides speak the same SQL, so a definition is copied as it is written, and rows by a
- *   SELECT on one side and an INSERT on the other. Indexes, views and triggers come behind the
- *   rows: the first are made faster then, the last must not see them come.
+ * Idea: both sides speak the same SQL, so a definition is copied as it is written (but for what
+ *   only sdb's tables have: plaintable.h), and rows by a SELECT on one side and an INSERT on the
+ *   other. Indexes, views and triggers come behind the rows: the first are made faster then, the
+ *   last must not see them come.
  * Invariants: I1 each side has one transaction.
  * Costs: memory for the definitions, and a row.
  * Not here: virtual tables, which are named and left out, with the tables that are theirs.
@@ -18,6 +19,7 @@
 #include <sdb/sql.h>
 
 #include "tools/bytebuf.h"
+#include "tools/plaintable.h"
 #include "tools/progress.h"
 
 #if HAVE_SQLITE_FILES
@@ -372,6 +374,18 @@ static int copy_number(struct copy *c, const char *name)
     return run(c, text);
 }
 
+static int define_plain(const struct copy *c, const char *table)
+{
+    struct bytebuf text = {0};
+    int done;
+
+    plaintable_write(&text, table);
+    done = text.failed ? tool_fail(c->tool, "there is no memory for the definitions")
+                       : run(c, bytebuf_text(&text));
+    bytebuf_done(&text);
+    return done;
+}
+
 static int copy_object(struct copy *c, const struct object *o)
 {
     bool table = strcmp(o->type, "table") == 0;
@@ -388,7 +402,7 @@ static int copy_object(struct copy *c, const struct object *o)
         tool_note("sdb: the %s %s is left out: it needs %s", o->type, o->name, virtual);
         return STATUS_DONE;
     }
-    done = run(c, o->sql);
+    done = table && !c->import ? define_plain(c, o->sql) : run(c, o->sql);
     if (done || !table) return done;
     c->tables++;
     return copy_rows(c, o->name);
@@ -522,6 +536,6 @@ int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool j
 int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool force, bool json)
 {
     (void)db, (void)target, (void)force, (void)json;
-    return fail_without(tool, "sdb FILE.sdb .dump | sqlite3 FILE.sqlite");
+    return fail_without(tool, "sdb FILE.sdb .dump --sqlite | sqlite3 FILE.sqlite");
 }
 #endif

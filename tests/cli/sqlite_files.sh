@@ -94,4 +94,39 @@ like "$status:$err" "0:*the trigger note is left out: it needs mail" \
     "a trigger that needs a virtual table is left out, too"
 is "$("$sdb" s.sdb "INSERT INTO posts VALUES(1)" "SELECT name FROM mail_accounts")" "ada" \
     "but no table that is only named like one of its own"
+
+# What only sdb has; and what only looks like it.
+"$sdb" own.sdb <<'END'
+CREATE TABLE a(x DATE, engine DECIMAL(4, 2)) ENGINE = LSM;
+CREATE TABLE "b("(ok BOOLEAN PRIMARY KEY, /* , x UUID) */ date date DEFAULT ', y UUID)',
+    [a t] TIMESTAMP, "it""s" UUID DEFAULT (uuid()), -- it's (
+    price DECIMAL (30, 21) CHECK([price] BETWEEN 2 AND 100),
+    CONSTRAINT uuid CHECK(date(date) NOT NULL AND "b(".price < 10), CHECK('price' = 'price'))
+    ENGINE = lsm_tiered, STRICT, WITHOUT ROWID;
+CREATE TABLE c(ok BOOLEAN PRIMARY KEY) STRICT;
+INSERT INTO "b(" VALUES(true, '2026-01-31', '2026-01-02T03:04',
+    x'000000000000000000000000000000ab', '9.100000000000000000001');
+INSERT INTO c VALUES(false);
+END
+run "$sdb" export --sqlite own.sdb own.db
+is "$status:$err" "0:" "tables with an engine and types of sdb's are exported"
+is "$(sqlite3 own.db "SELECT sql FROM sqlite_schema WHERE name = 'a'")" \
+    "CREATE TABLE a(x DATE, engine DECIMAL(4, 2))" "without the engine; it keeps its types"
+is "$(sqlite3 own.db "SELECT group_concat(type), max(dflt_value) FROM pragma_table_info('b(');
+    SELECT wr, strict FROM pragma_table_list('b('); SELECT * FROM \"b(\"; PRAGMA quick_check")" \
+    "INT,TEXT,TEXT,TEXT,TEXT|uuid()
+1|1
+1|2026-01-31|2026-01-02 03:04:00|00000000-0000-0000-0000-0000000000ab|9.100000000000000000001
+ok" "a STRICT one has the types that its values are stored as, and all their digits"
+run sqlite3 own.db 'UPDATE "b(" SET price = 10.5'
+like "$err" "*CHECK constraint failed*" "a CHECK takes a decimal for a number there, too"
+run sqlite3 own.db "INSERT INTO c VALUES(1); SELECT rowid, ok FROM c"
+is "$out" "1|0
+2|1" "a BOOLEAN key does not become the number of its row"
+"$sdb" own.sdb .dump --sqlite | sqlite3 dumped.db
+is "$(sqlite3 dumped.db "INSERT INTO c VALUES(1)" .dump)" "$(sqlite3 own.db .dump)" \
+    ".dump --sqlite makes the same of them"
+"$sdb" own.sdb .dump | "$sdb" again.sdb
+like "$("$sdb" again.sdb .schema)" "*ENGINE = LSM;*ok BOOLEAN*DECIMAL (30, 21)*lsm_tiered*" \
+    "a plain .dump loses nothing"
 done_testing
