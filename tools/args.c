@@ -77,6 +77,8 @@ static const struct {
     [OPTION_LSN] = {"lsn", "LSN", "from this place in the log, a next_lsn printed before"},
     [OPTION_CSV] = {"csv", NULL, "commas between cells, whatever .separator says"},
     [OPTION_SKIP] = {"skip", "N", "pass over the first N lines"},
+    [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
+                           "a statement of SQL fails after so long, as 500ms or 30s"},
     [OPTION_VERSION] = {"version", NULL, "print the version"},
     [OPTION_HELP] = {"help", NULL, "print this help"},
 };

@@ -72,6 +72,7 @@ enum option_id {
     OPTION_LSN,
     OPTION_CSV,
     OPTION_SKIP,
+    OPTION_TIME_LIMIT,
     OPTION_VERSION,
     OPTION_HELP,
     OPTION_TOTAL

@@ -15,6 +15,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "tools/commands.h"
 #include "tools/data.h"
@@ -413,13 +414,36 @@ out:
     return done;
 }
 
+/* `sdb import app.sqlite`: the name of a new database beside it. */
+static int name_after(const struct tool *tool, const struct args *args, struct bytebuf *out_path)
+{
+    const char *source = args->operand[0].text, *format = args_text(args, OPTION_FORMAT);
+    const char *slash = strrchr(source, '/'), *dot = strrchr(slash ? slash : source, '.');
+
+    if ((format ? rows_format_named(format) : rows_format_guess(source)) != FORMAT_SQLITE)
+        return tool_misuse(tool, "import wants FILE [KEYSPACE] SOURCE; only a file of SQLite's "
+                           "may stand alone");
+    bytebuf_add(out_path, source, dot ? (size_t)(dot - source) : strlen(source));
+    bytebuf_add_text(out_path, ".sdb");
+    if (out_path->failed) return tool_fail(tool, "there is no memory for a name");
+    if (access(bytebuf_text(out_path), F_OK) != 0) return STATUS_DONE;
+    return tool_fail(tool, "%s is there already; to import into it, name it before %s",
+                     bytebuf_text(out_path), source);
+}
+
 int cmd_import(struct tool *tool, const struct args *args)
 {
     const char *keyspace = args->count > 2 ? args->operand[1].text : NULL;
     sdb_db *db = NULL; /* opened when the source was found good: a bad one makes no database */
+    struct bytebuf path = {0};
     int done = args_opening(tool, args);
 
-    tool->path = args->operand[0].text;
+    if (!done && args->count == 1) done = name_after(tool, args, &path);
+    tool->path = args->count == 1 ? bytebuf_text(&path) : args->operand[0].text;
     if (!done) done = import_into(tool, &db, args, keyspace, args->operand[args->count - 1].text);
-    return tool_close(tool, db, done);
+    done = tool_close(tool, db, done);
+    if (!done && args->count == 1) tool_note("sdb: the new database is %s", tool->path);
+    tool->path = NULL;
+    bytebuf_done(&path);
+    return done;
 }

@@ -48,13 +48,19 @@ static bool parse(const char *text, uint64_t *out_ms)
     return false;
 }
 
-int lifetime_option(const struct tool *tool, const struct args *args, uint64_t *out_ms)
+int lifetime_duration(const struct tool *tool, const struct args *args, enum option_id id,
+                      uint64_t *out_ms)
 {
-    const char *text = args_text(args, OPTION_TTL);
+    const char *text = args_text(args, id);
 
     if (!text || parse(text, out_ms)) return STATUS_DONE;
-    return tool_misuse(tool, "--ttl: '%s' is not a duration like 500ms, 30s, 15m, 12h or 7d, or "
-                       "none", text);
+    return tool_misuse(tool, "--%s: '%s' is not a duration like 500ms, 30s, 15m, 12h or 7d, or "
+                       "none", args_option_name(id), text);
+}
+
+int lifetime_option(const struct tool *tool, const struct args *args, uint64_t *out_ms)
+{
+    return lifetime_duration(tool, args, OPTION_TTL, out_ms);
 }
 
 uint64_t lifetime_end(uint64_t ms)

@@ -9,7 +9,10 @@
 
 #include "tools/args.h"
 
-/* The duration of --ttl in milliseconds, 0 for none; left alone when it was not given. */
+/* The duration of an option in milliseconds, 0 for none; left alone when it was not given. */
+int lifetime_duration(const struct tool *tool, const struct args *args, enum option_id id,
+                      uint64_t *out_ms);
+/* That of --ttl. */
 int lifetime_option(const struct tool *tool, const struct args *args, uint64_t *out_ms);
 /* When what lives so long from now on expires; 0 for 0. */
 uint64_t lifetime_end(uint64_t ms);

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "tools/commands.h"
+#include "tools/lifetime.h"
 #include "tools/shell.h"
 #include "tools/startup.h"
 
@@ -32,7 +33,8 @@ static const char import_details[] =
     "            value, or the field --value. Without, lines are what an export writes.\n"
     "  lines     Each line is a key, its number the value.\n"
     "  dump      What export wrote. Without KEYSPACE all its keyspaces under their own names.\n"
-    "  sqlite    A file of SQLite's: its tables, indexes, views and triggers.\n"
+    "  sqlite    A file of SQLite's: its tables, indexes, views and triggers. FILE may be left\n"
+    "            out: app.sqlite then makes app.sdb, if that is not there.\n"
     "All or nothing: if a row is bad, it is named with its line, and nothing is imported.\n"
     "A key that is there already gets the new value; of rows with the same key the last counts.\n"
     "With --ttl all values expire so long after the import began to put them, whatever the\n"
@@ -76,7 +78,7 @@ static const struct command shell_command = {"",
                                              "FILE [COMMAND...]",
                                              "Open a database in the shell",
                                              shell_details,
-                                             ACCEPT_OPENING | ACCEPT(VERSION),
+                                             ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(VERSION),
                                              1,
                                              -1,
                                              NULL};
@@ -119,7 +121,7 @@ const struct command commands[] = {
      NULL, ACCEPT(REWRITE) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2,
      cmd_kv_train},
     {"import", "FILE [KEYSPACE] SOURCE",
-     "Read entries from a file", import_details, ACCEPT_IMPORT | ACCEPT_OPENING, 2, 3, cmd_import},
+     "Read entries from a file", import_details, ACCEPT_IMPORT | ACCEPT_OPENING, 1, 3, cmd_import},
     {"export", "FILE [KEYSPACE] TARGET",
      "Write entries to a file",
      export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 3, cmd_export},
@@ -344,6 +346,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         done = cmd_version(tool, &args);
     } else if (!done) {
         done = args_opening(tool, &args);
+        if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
         path = args.operand[0].text;
         if (!done && !may_be_file(path))
             done = no_such_name(tool, path);

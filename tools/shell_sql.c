@@ -38,18 +38,20 @@ bool shell_is_sql(const char *text, size_t size)
                                            "trigger", "virtual", NULL};
     static const char *const shared[] = {"begin", "commit", "rollback", "savepoint", NULL};
     char first[16], second[16];
-    const char *end = text + size, *at = next_word(text, end, first, sizeof first);
+    const char *end = text + size, *rest = next_word(text, end, first, sizeof first);
+    const char *at = next_word(rest, end, second, sizeof second);
 
-    at = next_word(at, end, second, sizeof second);
     if (!*first)
         return (at < end && *at == ';') ||
                (size > 1 && (memcmp(text, "--", 2) == 0 || memcmp(text, "/*", 2) == 0));
     if (strcmp(first, "create") == 0 || strcmp(first, "drop") == 0 || strcmp(first, "alter") == 0)
         return is_one_of(second, defining) ||
                (!*second && memchr(text, '\n', size)); /* the next line says what */
+    if (strcmp(first, "explain") == 0 && !*second)
+        return at < end ? *at == '(' : memchr(text, '\n', size) != NULL;
     if (strcmp(first, "explain") == 0)
-        return is_one_of(second, always) || strcmp(second, "query") == 0 ||
-               (at < end && *at == '(');
+        return strcmp(second, "query") == 0 || (at < end && *at == '(') ||
+               (strcmp(second, first) != 0 && shell_is_sql(rest, (size_t)(end - rest)));
     /* the shell has commands of these names, which do the same */
     if (is_one_of(first, shared)) return memchr(text, ';', size) != NULL;
     return is_one_of(first, always);
@@ -74,10 +76,12 @@ static void end_waiting(struct shell *shell)
 
 int shell_sql_open(struct shell *shell)
 {
+    sdb_sql_options options = SDB_SQL_OPTIONS_INIT;
     sdb_status status = SDB_OK;
 
+    options.time_ms = shell->tool->statement_ms;
     if (!shell->sql) {
-        status = sdb_sql_open(shell->db, NULL, &shell->sql);
+        status = sdb_sql_open(shell->db, &options, &shell->sql);
         if (status == SDB_OK) status = shell_functions(shell->sql);
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);

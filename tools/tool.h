@@ -24,6 +24,7 @@ struct tool {
     uint64_t line;       /* of the script that runs; 0: none */
     const char *script;  /* its file, if .read reads it; NULL: it does not */
     sdb_options options; /* for sdb_open */
+    uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
     const char *snapshot; /* the one to read; NULL: the database as it is */
     sdb_db *beneath;      /* what that was opened from */
 };

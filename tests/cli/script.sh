@@ -108,4 +108,19 @@ for level in full group none; do
 done
 run "$sdb" --backend posix --cache 8M s.sdb .stat
 like "$out" "I/O backend	posix*cache limit	7.? MiB*" "--backend and --cache"
+
+run "$sdb" plans.sdb "CREATE TABLE t(a)" "EXPLAIN CREATE TABLE u(a)" "EXPLAIN DROP TABLE t" \
+    "explain alter table t add b" "EXPLAIN BEGIN;" .schema
+is "$status:$err:$out" "0::CREATE TABLE t(a);" "definitions are explained, and not run"
+like "$(printf 'EXPLAIN\nSELECT * FROM t;\n' | "$sdb" plans.sdb)" "*SCAN t" \
+    "what is explained may begin in the next line"
+run "$sdb" plans.sdb "put drop k v" "explain drop k"
+is "$status:$err" "0:" "the command explain is still there for a keyspace of such a name"
+endless="WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT count(*) FROM n"
+run "$sdb" --time-limit 20ms plans.sdb "$endless"
+like "$status:$err" "1:*took longer than it may*" "--time-limit ends a statement"
+run "$sdb" --time-limit 1h plans.sdb "SELECT count(*) FROM generate_series(1, 9999)"
+is "$status:$out" 0:9999 "but none that is within it"
+run "$sdb" --time-limit 20 plans.sdb "SELECT 1"
+like "$status:$err" "2:*--time-limit: '20' is not a duration*" "it wants a unit"
 done_testing

@@ -57,6 +57,15 @@ echo "this is no database, whatever its name says" >bad.db
 run "$sdb" import new.sdb bad.db
 like "$status:$err" "1:*bad.db: file is not a database" "what is no file of SQLite's is refused"
 ok "and makes none" test ! -e new.sdb
+mkdir in.here
+cp a.db in.here/app.1.sqlite
+run "$sdb" import in.here/app.1.sqlite
+is "$status:$("$sdb" in.here/app.1.sdb "SELECT count(*) FROM goods")" 0:2 \
+    "a file that stands alone makes a database of its name"
+run "$sdb" import in.here/app.1.sqlite
+like "$status:$err" "1:*app.1.sdb is there already*" "but goes into none that is there"
+run "$sdb" import list.csv
+like "$status:$err" "2:*only a file of SQLite's may stand alone*" "other files want a database"
 run "$sdb" import new.sdb users a.db
 is "$status" 2 "tables go into no keyspace"
 sqlite3 v.db "CREATE TABLE t(a); INSERT INTO t VALUES(1);
