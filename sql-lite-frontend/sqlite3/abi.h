@@ -16,6 +16,7 @@ typedef struct sqlite3_value sqlite3_value;
 typedef struct sqlite3_context sqlite3_context;
 typedef struct sqlite3_blob sqlite3_blob;
 typedef struct sqlite3_backup sqlite3_backup;
+typedef struct sqlite3_mutex sqlite3_mutex;
 typedef long long sqlite3_int64;
 typedef unsigned long long sqlite3_uint64;
 typedef void (*sqlite3_free_fn)(void *);
@@ -57,6 +58,8 @@ enum { SQLITE_TRACE_STMT = 1, SQLITE_TRACE_PROFILE = 2, SQLITE_TRACE_ROW = 4,
 
 enum { SQLITE_UTF8 = 1, SQLITE_UTF16LE, SQLITE_UTF16BE, SQLITE_UTF16 };
 enum { SQLITE_DETERMINISTIC = 0x800 };
+enum { SQLITE_CHECKPOINT_PASSIVE = 0, SQLITE_CHECKPOINT_TRUNCATE = 3 };
+enum { SQLITE_MUTEX_FAST, SQLITE_MUTEX_RECURSIVE, SQLITE_MUTEX_STATIC_MAIN };
 enum { SQLITE_SERIALIZE_NOCOPY = 1, SQLITE_DESERIALIZE_FREEONCLOSE = 1 };
 
 /* ---- connections (shim_open.c, shim_state.c) ---------------------------------------------- */
@@ -116,6 +119,9 @@ ABI int sqlite3_db_config(sqlite3 *db, int what, ...);
 ABI int sqlite3_db_status(sqlite3 *db, int what, int *now, int *most, int reset);
 ABI int sqlite3_file_control(sqlite3 *db, const char *schema, int what, void *argument);
 ABI void *sqlite3_trace(sqlite3 *db, void (*fn)(void *, const char *), void *context);
+ABI int sqlite3_wal_checkpoint(sqlite3 *db, const char *schema);
+ABI int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *out_frames,
+                                  int *out_written);
 
 /* ---- statements (shim_stmt.c, shim_bind.c) ------------------------------------------------ */
 
@@ -129,12 +135,16 @@ ABI int sqlite3_step(sqlite3_stmt *stmt);
 ABI int sqlite3_reset(sqlite3_stmt *stmt);
 ABI int sqlite3_finalize(sqlite3_stmt *stmt);
 ABI int sqlite3_exec(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context, char **error);
+ABI int sqlite3_get_table(sqlite3 *db, const char *text, char ***out_cells, int *out_rows,
+                          int *out_columns, char **error);
+ABI void sqlite3_free_table(char **cells);
 ABI sqlite3 *sqlite3_db_handle(sqlite3_stmt *stmt);
 ABI sqlite3_stmt *sqlite3_next_stmt(sqlite3 *db, sqlite3_stmt *stmt);
 ABI const char *sqlite3_sql(sqlite3_stmt *stmt);
 ABI char *sqlite3_expanded_sql(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_readonly(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_busy(sqlite3_stmt *stmt);
+ABI int sqlite3_stmt_isexplain(sqlite3_stmt *stmt);
 
 ABI int sqlite3_bind_blob(sqlite3_stmt *stmt, int number, const void *data, int size,
                           sqlite3_free_fn done);
@@ -149,6 +159,8 @@ ABI int sqlite3_bind_text(sqlite3_stmt *stmt, int number, const char *text, int 
 ABI int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite3_uint64 size,
                             sqlite3_free_fn done, unsigned char encoding);
 ABI int sqlite3_bind_zeroblob(sqlite3_stmt *stmt, int number, int size);
+ABI int sqlite3_bind_zeroblob64(sqlite3_stmt *stmt, int number, sqlite3_uint64 size);
+ABI int sqlite3_bind_value(sqlite3_stmt *stmt, int number, const sqlite3_value *value);
 ABI int sqlite3_bind_parameter_count(sqlite3_stmt *stmt);
 ABI int sqlite3_bind_parameter_index(sqlite3_stmt *stmt, const char *name);
 ABI const char *sqlite3_bind_parameter_name(sqlite3_stmt *stmt, int number);
@@ -165,6 +177,7 @@ ABI double sqlite3_column_double(sqlite3_stmt *stmt, int column);
 ABI const unsigned char *sqlite3_column_text(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_column_blob(sqlite3_stmt *stmt, int column);
 ABI int sqlite3_column_bytes(sqlite3_stmt *stmt, int column);
+ABI sqlite3_value *sqlite3_column_value(sqlite3_stmt *stmt, int column);
 
 ABI const char *sqlite3_column_database_name(sqlite3_stmt *stmt, int column);
 ABI const char *sqlite3_column_table_name(sqlite3_stmt *stmt, int column);
@@ -177,6 +190,11 @@ ABI int sqlite3_open16(const void *name, sqlite3 **out);
 ABI const void *sqlite3_errmsg16(sqlite3 *db);
 ABI int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **out,
                              const void **tail);
+ABI int sqlite3_prepare16(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **out,
+                          const void **tail);
+ABI int sqlite3_prepare16_v3(sqlite3 *db, const void *text, int bytes, unsigned flags,
+                             sqlite3_stmt **out, const void **tail);
+ABI int sqlite3_complete16(const void *text);
 ABI int sqlite3_bind_text16(sqlite3_stmt *stmt, int number, const void *text, int bytes,
                             sqlite3_free_fn done);
 ABI const void *sqlite3_column_text16(sqlite3_stmt *stmt, int column);
@@ -184,8 +202,14 @@ ABI int sqlite3_column_bytes16(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_column_name16(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_column_decltype16(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_column_table_name16(sqlite3_stmt *stmt, int column);
+ABI const void *sqlite3_column_database_name16(sqlite3_stmt *stmt, int column);
+ABI const void *sqlite3_column_origin_name16(sqlite3_stmt *stmt, int column);
+ABI const void *sqlite3_value_text16(sqlite3_value *value);
+ABI int sqlite3_value_bytes16(sqlite3_value *value);
+ABI void sqlite3_result_text16(sqlite3_context *context, const void *text, int bytes,
+                               sqlite3_free_fn done);
 
-/* ---- functions (shim_function.c) ---------------------------------------------------------- */
+/* ---- functions (shim_function.c, shim_value.c) ----------------------------------------------- */
 
 ABI int sqlite3_create_function(sqlite3 *db, const char *name, int args, int flags, void *context,
                                 sqlite3_call_fn each, sqlite3_call_fn step,
@@ -216,6 +240,9 @@ ABI double sqlite3_value_double(sqlite3_value *value);
 ABI const unsigned char *sqlite3_value_text(sqlite3_value *value);
 ABI const void *sqlite3_value_blob(sqlite3_value *value);
 ABI int sqlite3_value_bytes(sqlite3_value *value);
+ABI int sqlite3_value_numeric_type(sqlite3_value *value);
+ABI sqlite3_value *sqlite3_value_dup(const sqlite3_value *value);
+ABI void sqlite3_value_free(sqlite3_value *value);
 
 ABI void sqlite3_result_null(sqlite3_context *context);
 ABI void sqlite3_result_int(sqlite3_context *context, int value);
@@ -225,6 +252,12 @@ ABI void sqlite3_result_text(sqlite3_context *context, const char *text, int siz
                              sqlite3_free_fn done);
 ABI void sqlite3_result_blob(sqlite3_context *context, const void *data, int size,
                              sqlite3_free_fn done);
+ABI void sqlite3_result_text64(sqlite3_context *context, const char *text, sqlite3_uint64 size,
+                               sqlite3_free_fn done, unsigned char encoding);
+ABI void sqlite3_result_blob64(sqlite3_context *context, const void *data, sqlite3_uint64 size,
+                               sqlite3_free_fn done);
+ABI void sqlite3_result_zeroblob(sqlite3_context *context, int size);
+ABI int sqlite3_result_zeroblob64(sqlite3_context *context, sqlite3_uint64 size);
 ABI void sqlite3_result_value(sqlite3_context *context, sqlite3_value *value);
 ABI void sqlite3_result_error(sqlite3_context *context, const char *text, int size);
 ABI void sqlite3_result_error_code(sqlite3_context *context, int code);
@@ -269,6 +302,16 @@ ABI int sqlite3_strlike(const char *pattern, const char *text, unsigned escape);
 ABI int sqlite3_strglob(const char *pattern, const char *text);
 ABI int sqlite3_complete(const char *text);
 ABI void sqlite3_randomness(int size, void *to);
+ABI int sqlite3_keyword_count(void);
+ABI int sqlite3_keyword_name(int number, const char **out_name, int *out_size);
+ABI int sqlite3_keyword_check(const char *word, int size);
+
+ABI sqlite3_mutex *sqlite3_mutex_alloc(int kind);
+ABI void sqlite3_mutex_free(sqlite3_mutex *mutex);
+ABI void sqlite3_mutex_enter(sqlite3_mutex *mutex);
+ABI int sqlite3_mutex_try(sqlite3_mutex *mutex);
+ABI void sqlite3_mutex_leave(sqlite3_mutex *mutex);
+ABI sqlite3_mutex *sqlite3_db_mutex(sqlite3 *db);
 
 extern ABI const char sqlite3_version[];
 ABI const char *sqlite3_libversion(void);

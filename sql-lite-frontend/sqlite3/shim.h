@@ -47,6 +47,17 @@ struct shim_text {
     size_t capacity;
 };
 
+/* An argument of the call that is at work, or a copy (shim_value.c). */
+struct sqlite3_value {
+    sdb_call *call; /* NULL: it is a copy */
+    unsigned arg;
+    sdb_type type;  /* of a copy, as the next three */
+    int64_t integer;
+    double real;
+    size_t size;
+    struct shim_text text, wide; /* a copy always has the first; else once they were asked for */
+};
+
 struct sqlite3 {
     struct database *database;
     sdb_sql *sql;
@@ -111,7 +122,8 @@ struct sqlite3_stmt {
     uint64_t begun_ns;       /* the run that is to be timed; 0: none */
     struct shim_text *texts; /* of columns */
     struct shim_text *wides; /* the same in UTF-16, with their names and others (shim_text16.c) */
-    unsigned text_count, wide_count;
+    sqlite3_value *values;   /* the same as sqlite3_column_value gave them */
+    unsigned text_count, wide_count, value_count;
 };
 
 /* ---- errors (shim_state.c) ---------------------------------------------------------------- */
@@ -177,6 +189,11 @@ void shim_txn_after(sqlite3 *db, bool changed);
 /* Binds a text in one of the encodings of UTF-16 (shim_text16.c). */
 sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_t bytes,
                         int encoding);
+/* The same as a function's result. `bytes` is at most INT_MAX. */
+void shim_result_16(sqlite3_context *context, const void *text, size_t bytes, int encoding);
+/* Of a value, as text or blob, without a NUL; and its end (shim_value.c). */
+sdb_slice shim_value_bytes(sqlite3_value *value);
+void shim_value_done(sqlite3_value *value);
 /* Copies a text into one that grows; NULL: no memory. */
 const char *shim_keep(struct shim_text *to, const void *data, size_t size);
 static inline int shim_type(sdb_type type)

@@ -94,12 +94,25 @@ int sqlite3_bind_blob(sqlite3_stmt *stmt, int number, const void *data, int size
     return sqlite3_bind_blob64(stmt, number, data, size < 0 ? 0 : (sqlite3_uint64)size, done);
 }
 
+int sqlite3_bind_zeroblob64(sqlite3_stmt *stmt, int number, sqlite3_uint64 size)
+{
+    void *zeros;
+
+    if (!stmt) return SQLITE_MISUSE;
+    if (size > sdb_sql_limit(stmt->db->sql, SDB_LIMIT_VALUE_BYTES)) {
+        shim_lock(stmt->db);
+        (void)shim_fail(stmt->db, SQLITE_TOOBIG, sqlite3_errstr(SQLITE_TOOBIG));
+        shim_unlock(stmt->db);
+        return SQLITE_TOOBIG;
+    }
+    zeros = shim_new(size + 1);
+    if (!zeros) return note(stmt, number, SDB_NOMEM);
+    return sqlite3_bind_blob64(stmt, number, zeros, size, free);
+}
+
 int sqlite3_bind_zeroblob(sqlite3_stmt *stmt, int number, int size)
 {
-    void *zeros = shim_new(size > 0 ? (size_t)size : 1);
-
-    if (!zeros) return note(stmt, number, SDB_NOMEM);
-    return sqlite3_bind_blob(stmt, number, zeros, size, free);
+    return sqlite3_bind_zeroblob64(stmt, number, size < 0 ? 0 : (sqlite3_uint64)size);
 }
 
 int sqlite3_bind_parameter_count(sqlite3_stmt *stmt)

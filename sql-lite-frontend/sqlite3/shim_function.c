@@ -2,9 +2,9 @@
 /*
  * shim_function.c: functions of a program (sqlite3_create_function), as sdb/function.h has them.
  *
- * A sqlite3_value is an argument of the call that is at work; text that it was asked for stays
- * until the function returns.
+ * Text that an argument was asked for stays until the function returns.
  */
+#include <limits.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -18,12 +18,6 @@ struct program {
     sqlite3_call_fn each, step, inverse;
     sqlite3_outcome_fn finish, value;
     sqlite3_free_fn done;
-};
-
-struct sqlite3_value {
-    sdb_call *call;
-    unsigned arg;
-    struct shim_text text;
 };
 
 struct sqlite3_context {
@@ -42,11 +36,11 @@ static sdb_status call_with(sdb_call *call, const struct program *p, sqlite3_cal
     sqlite3_value *args[ARGS_MOST];
 
     for (unsigned i = 0; i < count; i++) {
-        values[i] = (struct sqlite3_value){call, i, {NULL, 0}};
+        values[i] = (struct sqlite3_value){.call = call, .arg = i};
         args[i] = &values[i];
     }
     fn(&context, (int)count, args);
-    for (unsigned i = 0; i < count; i++) free(values[i].text.data);
+    for (unsigned i = 0; i < count; i++) shim_value_done(&values[i]);
     return context.status;
 }
 
@@ -194,47 +188,6 @@ void sqlite3_set_auxdata(sqlite3_context *context, int arg, void *data, sqlite3_
     if (done) done(data);
 }
 
-int sqlite3_value_type(sqlite3_value *value)
-{
-    return shim_type(sdb_arg_type(value->call, value->arg));
-}
-
-sqlite3_int64 sqlite3_value_int64(sqlite3_value *value)
-{
-    return sdb_arg_int(value->call, value->arg);
-}
-
-int sqlite3_value_int(sqlite3_value *value)
-{
-    return (int)sqlite3_value_int64(value);
-}
-
-double sqlite3_value_double(sqlite3_value *value)
-{
-    return sdb_arg_real(value->call, value->arg);
-}
-
-const unsigned char *sqlite3_value_text(sqlite3_value *value)
-{
-    sdb_slice text;
-
-    if (sdb_arg_type(value->call, value->arg) == SDB_NULL) return NULL;
-    text = sdb_arg_text(value->call, value->arg);
-    return (const unsigned char *)shim_keep(&value->text, text.data, text.size);
-}
-
-const void *sqlite3_value_blob(sqlite3_value *value)
-{
-    sdb_slice text = sdb_arg_text(value->call, value->arg);
-
-    return text.size ? text.data : NULL;
-}
-
-int sqlite3_value_bytes(sqlite3_value *value)
-{
-    return (int)sdb_arg_text(value->call, value->arg).size;
-}
-
 /* ---- what it gives ------------------------------------------------------------------------ */
 
 void sqlite3_result_null(sqlite3_context *context)
@@ -257,33 +210,74 @@ void sqlite3_result_double(sqlite3_context *context, double value)
     sdb_give_real(context->call, value);
 }
 
+void sqlite3_result_text64(sqlite3_context *context, const char *text, sqlite3_uint64 size,
+                           sqlite3_free_fn done, unsigned char encoding)
+{
+    if (!text)
+        sdb_give_null(context->call);
+    else if (size > INT_MAX)
+        sqlite3_result_error_toobig(context);
+    else if (encoding >= SQLITE_UTF16LE && encoding <= SQLITE_UTF16)
+        shim_result_16(context, text, size, encoding);
+    else
+        sdb_give_text(context->call, text, size);
+    shim_done(done, text);
+}
+
 void sqlite3_result_text(sqlite3_context *context, const char *text, int size, sqlite3_free_fn done)
 {
-    if (text)
-        sdb_give_text(context->call, text, size < 0 ? strlen(text) : (size_t)size);
-    else
+    sqlite3_result_text64(context, text, size < 0 && text ? strlen(text) : (sqlite3_uint64)size,
+                          done, SQLITE_UTF8);
+}
+
+void sqlite3_result_blob64(sqlite3_context *context, const void *data, sqlite3_uint64 size,
+                           sqlite3_free_fn done)
+{
+    if (!data)
         sdb_give_null(context->call);
-    shim_done(done, text);
+    else if (size > INT_MAX)
+        sqlite3_result_error_toobig(context);
+    else
+        sdb_give_blob(context->call, data, size);
+    shim_done(done, data);
 }
 
 void sqlite3_result_blob(sqlite3_context *context, const void *data, int size, sqlite3_free_fn done)
 {
-    if (data)
-        sdb_give_blob(context->call, data, size < 0 ? 0 : (size_t)size);
-    else
-        sdb_give_null(context->call);
-    shim_done(done, data);
+    sqlite3_result_blob64(context, data, size < 0 ? 0 : (sqlite3_uint64)size, done);
+}
+
+int sqlite3_result_zeroblob64(sqlite3_context *context, sqlite3_uint64 size)
+{
+    void *zeros;
+
+    if (size > sdb_sql_limit(context->program->db->sql, SDB_LIMIT_VALUE_BYTES)) {
+        sqlite3_result_error_toobig(context);
+        return SQLITE_TOOBIG;
+    }
+    zeros = shim_new(size + 1);
+    if (!zeros) {
+        sqlite3_result_error_nomem(context);
+        return SQLITE_NOMEM;
+    }
+    sqlite3_result_blob64(context, zeros, size, free);
+    return SQLITE_OK;
+}
+
+void sqlite3_result_zeroblob(sqlite3_context *context, int size)
+{
+    (void)sqlite3_result_zeroblob64(context, size < 0 ? 0 : (sqlite3_uint64)size);
 }
 
 void sqlite3_result_value(sqlite3_context *context, sqlite3_value *value)
 {
-    sdb_slice text = sdb_arg_text(value->call, value->arg);
+    sdb_slice text = shim_value_bytes(value);
 
-    switch (sdb_arg_type(value->call, value->arg)) {
-    case SDB_INTEGER: sqlite3_result_int64(context, sqlite3_value_int64(value)); break;
-    case SDB_REAL: sqlite3_result_double(context, sqlite3_value_double(value)); break;
-    case SDB_TEXT: sdb_give_text(context->call, text.data, text.size); break;
-    case SDB_BLOB: sdb_give_blob(context->call, text.data, text.size); break;
+    switch (sqlite3_value_type(value)) {
+    case SQLITE_INTEGER: sqlite3_result_int64(context, sqlite3_value_int64(value)); break;
+    case SQLITE_FLOAT: sqlite3_result_double(context, sqlite3_value_double(value)); break;
+    case SQLITE_TEXT: sdb_give_text(context->call, text.data, text.size); break;
+    case SQLITE_BLOB: sdb_give_blob(context->call, text.data, text.size); break;
     default: sdb_give_null(context->call);
     }
 }

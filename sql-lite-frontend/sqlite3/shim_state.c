@@ -416,6 +416,33 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
     return code;
 }
 
+/* All modes do the same, and no frames are counted: as PRAGMA wal_checkpoint. */
+int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *out_frames,
+                              int *out_written)
+{
+    char *text;
+    int code;
+
+    if (out_frames) *out_frames = -1;
+    if (out_written) *out_written = -1;
+    if (!db || !db->sql || mode < SQLITE_CHECKPOINT_PASSIVE || mode > SQLITE_CHECKPOINT_TRUNCATE)
+        return SQLITE_MISUSE;
+    text = schema && *schema ? sqlite3_mprintf("PRAGMA \"%w\".wal_checkpoint", schema)
+                             : sqlite3_mprintf("PRAGMA wal_checkpoint");
+    shim_lock(db);
+    code = text ? sqlite3_exec(db, text, NULL, NULL, NULL) : shim_note(db, SDB_NOMEM);
+    shim_unlock(db);
+    sqlite3_free(text);
+    if (code == SQLITE_OK && out_frames) *out_frames = 0;
+    if (code == SQLITE_OK && out_written) *out_written = 0;
+    return code;
+}
+
+int sqlite3_wal_checkpoint(sqlite3 *db, const char *schema)
+{
+    return sqlite3_wal_checkpoint_v2(db, schema, SQLITE_CHECKPOINT_PASSIVE, NULL, NULL);
+}
+
 enum { STATUS_CACHE = 1 };
 
 /* Of what SQLite counts the memory for pages, which all connections share; sdb_stat has more. */

@@ -15,6 +15,8 @@ static void free_stmt(sqlite3_stmt *s)
     free(s->texts);
     for (unsigned i = 0; i < s->wide_count; i++) free(s->wides[i].data);
     free(s->wides);
+    for (unsigned i = 0; i < s->value_count; i++) shim_value_done(&s->values[i]);
+    free(s->values);
     free(s->text);
     free(s);
 }

@@ -129,6 +129,30 @@ int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt 
     return code;
 }
 
+int sqlite3_prepare16(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **out,
+                      const void **tail)
+{
+    return sqlite3_prepare16_v2(db, text, bytes, out, tail);
+}
+
+/* Its flags are hints, of which sqlite3_prepare_v3 needs none either. */
+int sqlite3_prepare16_v3(sqlite3 *db, const void *text, int bytes, unsigned flags,
+                         sqlite3_stmt **out, const void **tail)
+{
+    (void)flags;
+    return sqlite3_prepare16_v2(db, text, bytes, out, tail);
+}
+
+int sqlite3_complete16(const void *text)
+{
+    size_t size;
+    char *own = to_8(text, count_units(text, SIZE_MAX), SQLITE_UTF16, &size);
+    int whole = own ? sqlite3_complete(own) : SQLITE_NOMEM;
+
+    free(own);
+    return whole;
+}
+
 sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_t bytes,
                         int encoding)
 {
@@ -152,7 +176,7 @@ int sqlite3_bind_text16(sqlite3_stmt *stmt, int number, const void *text, int by
 }
 
 /* What is kept of a column in this form. */
-enum wide { WIDE_TEXT, WIDE_NAME, WIDE_DECLARED, WIDE_TABLE, WIDES };
+enum wide { WIDE_TEXT, WIDE_NAME, WIDE_DECLARED, WIDE_TABLE, WIDE_DATABASE, WIDE_ORIGIN, WIDES };
 
 static const void *keep_wide(sqlite3_stmt *stmt, int column, enum wide what, const char *text,
                              size_t size)
@@ -209,6 +233,52 @@ const void *sqlite3_column_decltype16(sqlite3_stmt *stmt, int column)
 const void *sqlite3_column_table_name16(sqlite3_stmt *stmt, int column)
 {
     return keep_word(stmt, column, WIDE_TABLE, sqlite3_column_table_name(stmt, column));
+}
+
+const void *sqlite3_column_database_name16(sqlite3_stmt *stmt, int column)
+{
+    return keep_word(stmt, column, WIDE_DATABASE, sqlite3_column_database_name(stmt, column));
+}
+
+const void *sqlite3_column_origin_name16(sqlite3_stmt *stmt, int column)
+{
+    return keep_word(stmt, column, WIDE_ORIGIN, sqlite3_column_origin_name(stmt, column));
+}
+
+/* ---- functions ---------------------------------------------------------------------------- */
+
+const void *sqlite3_value_text16(sqlite3_value *value)
+{
+    const char *text = (const char *)sqlite3_value_text(value);
+
+    return text ? keep_16(&value->wide, text, shim_value_bytes(value).size) : NULL;
+}
+
+int sqlite3_value_bytes16(sqlite3_value *value)
+{
+    sdb_slice text = shim_value_bytes(value);
+
+    if (!text.size || sqlite3_value_type(value) == SQLITE_BLOB) return (int)text.size;
+    return 2 * (int)to_16(text.data, text.size, NULL);
+}
+
+void shim_result_16(sqlite3_context *context, const void *text, size_t bytes, int encoding)
+{
+    size_t size;
+    char *own = to_8(text, bytes / 2, encoding, &size);
+
+    if (own)
+        sqlite3_result_text64(context, own, size, free, SQLITE_UTF8);
+    else
+        sqlite3_result_error_nomem(context);
+}
+
+void sqlite3_result_text16(sqlite3_context *context, const void *text, int bytes,
+                           sqlite3_free_fn done)
+{
+    size_t size = bytes < 0 && text ? 2 * count_units(text, SIZE_MAX) : (size_t)bytes;
+
+    sqlite3_result_text64(context, text, size, done, SQLITE_UTF16);
 }
 
 /* ---- connections -------------------------------------------------------------------------- */

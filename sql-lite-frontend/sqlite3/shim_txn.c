@@ -71,6 +71,14 @@ enum shim_kind shim_kind_of(const char *text)
     return takes_word(&text, "to") ? KIND_TO_SAVEPOINT : KIND_ROLLBACK;
 }
 
+int sqlite3_stmt_isexplain(sqlite3_stmt *stmt)
+{
+    const char *text = stmt ? stmt->text : "";
+
+    while (*(text = skip_blank(text)) == ';') text++;
+    return !takes_word(&text, "explain") ? 0 : takes_word(&text, "query") ? 2 : 1;
+}
+
 /* ---- the writer --------------------------------------------------------------------------- */
 
 static struct timespec in_ms(int ms)

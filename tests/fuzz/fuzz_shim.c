@@ -44,6 +44,7 @@ static const char *const texts[] = {
 static struct world {
     sqlite3 *dbs[CONNECTIONS];
     sqlite3_stmt *stmts[STATEMENTS];
+    sqlite3_value *value; /* a copy of the column that was read last */
     sqlite3_blob *blob;
     sqlite3_backup *backup;
     sqlite3 *target; /* of the backup: nobody else may use it meanwhile */
@@ -106,6 +107,10 @@ static void scalar(sqlite3_context *context, int count, sqlite3_value **args)
     sqlite3_result_value(context, args[0]);
     if (way == 1) sqlite3_result_error(context, "no", -1);
     if (way == 2) sqlite3_result_blob(context, lend(0), sizeof(int), take_back);
+    if (way == 4) sqlite3_result_zeroblob(context, sqlite3_value_numeric_type(args[0]) * 10);
+    if (way == 5) sqlite3_result_text16(context, sqlite3_value_text16(args[0]), -1, SQLITE_STATIC);
+    if (way == 6 && world.value) sqlite3_result_value(context, world.value);
+    if (way == 7) sqlite3_result_text64(context, lend(0), UINT64_MAX, take_back, SQLITE_UTF16);
 }
 
 static void gather(sqlite3_context *context, int count, sqlite3_value **args)
@@ -175,10 +180,25 @@ static int see_row(void *context, int count, char **values, char **names)
 
 /* ---- calls -------------------------------------------------------------------------------- */
 
+static void get_table(struct call c)
+{
+    char **cells, *error;
+    int rows, columns;
+
+    (void)sqlite3_get_table(*c.db, text_of(c.number), &cells, &rows, &columns, &error);
+    for (int i = 0; i < (rows + 1) * columns; i++) touch(cells[i], -1);
+    sqlite3_free_table(cells);
+    sqlite3_free(error);
+}
+
 static void call_exec(struct call c)
 {
     char *error;
 
+    if (c.number / 50 == 3) {
+        get_table(c);
+        return;
+    }
     (void)sqlite3_exec(*c.db, text_of(c.number), see_row, c.number > 200 ? &world : NULL, &error);
     sqlite3_free(error);
 }
@@ -219,6 +239,7 @@ static void call_bind(struct call c)
     case 5: (void)sqlite3_bind_zeroblob(*c.stmt, at, size * 100); break;
     default: (void)sqlite3_bind_null(*c.stmt, at);
     }
+    if (c.number >= 245 && world.value) (void)sqlite3_bind_value(*c.stmt, at, world.value);
 }
 
 static void call_column(struct call c)
@@ -238,6 +259,11 @@ static void call_column(struct call c)
     touch(sqlite3_column_text16(s, at), size + 2);
     touch(sqlite3_column_name16(s, at), 2);
     for (size_t i = 0; i < COUNT(names); i++) touch(names[i](s, at), -1);
+    sqlite3_value_free(world.value);
+    world.value = sqlite3_value_dup(sqlite3_column_value(s, at));
+    if (sqlite3_value_type(world.value) != sqlite3_column_type(s, at)) abort();
+    (void)sqlite3_value_numeric_type(world.value);
+    touch(sqlite3_value_text(world.value), sqlite3_value_bytes(world.value) + 1);
 }
 
 static void call_ask(struct call c)
@@ -256,6 +282,7 @@ static void call_ask(struct call c)
                                         &collation, NULL, NULL, NULL);
     touch(type, -1);
     touch(collation, -1);
+    if (c.number > 200) (void)sqlite3_wal_checkpoint(*c.db, c.number % 2 ? "x" : NULL);
 }
 
 /* Number 3 takes them away. */
@@ -388,6 +415,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     for (int i = 0; i < CONNECTIONS; i++) (void)sqlite3_close_v2(world.dbs[i]);
     for (int i = 0; i < STATEMENTS; i++) (void)sqlite3_finalize(world.stmts[i]);
     (void)sqlite3_blob_close(world.blob);
+    sqlite3_value_free(world.value);
     if (sqlite3_exec(witness, "CREATE TABLE z(a); PRAGMA integrity_check", is_unsound, NULL, NULL))
         abort();
     if (sqlite3_close(witness) != SQLITE_OK || world.lent) abort();
