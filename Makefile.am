@@ -214,6 +214,13 @@ wake-soak: tests/sync/test_queue$(EXEEXT) tests/sync/test_semaphore$(EXEEXT) \
 	@for test in $^; do \
 	  CK_RUN_CASE=wakes WAKE_OPERATIONS=$(WAKE_OPERATIONS) ./$$test || exit 1; done
 
+# make sql-soak SEED=2: 100,000 queries made by chance, beside SQLite. It fails without that.
+sql-soak: tests/sql/random_queries$(EXEEXT)
+	@srcdir='$(srcdir)' builddir=. QUERIES=$(or $(QUERIES),100000) NEEDS_SQLITE=1 \
+	  sh $(srcdir)/tests/sql/random_queries.sh
+
+soak: sql-soak crash-soak wake-soak
+
 check-suites: all bench/cache_sim $(SUITE_TOOLS)
 	@sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
 
@@ -237,4 +244,5 @@ clean-local:
 	rm -rf $(CLEAN_FOLDERS)
 
 .PHONY: lint check-asan check-tsan coverage fuzz-smoke run-fuzzers mutants run-mutants crash-soak \
-  wake-soak check-threads check-suites list-tests list-package-tests list-thread-tests
+  sql-soak wake-soak soak check-threads check-suites list-tests list-package-tests \
+  list-thread-tests

@@ -10,7 +10,8 @@
  *   that their columns did not ask for. After each EACH queries there are other tables. Rows are
  *   compared without their order, for it is left open; LIMIT stands only behind an order that
  *   leaves nothing open. Queries whose outcome depends on the order of rows are not made: columns
- *   beside GROUP BY, texts put together, sums that overflow. Of those that fail only that counts.
+ *   beside GROUP BY, texts put together, sums that overflow, windows that count rows in an order
+ *   that has ties. Of those that fail only that counts.
  */
 #include <stdbool.h>
 #include <stdint.h>
@@ -33,6 +34,7 @@ struct scope {
 };
 
 static int next_alias;
+static unsigned names; /* of WITH, that can be read: w0, w1, … */
 static bool only_tells; /* statements are printed instead of run */
 
 /* ---- expressions -------------------------------------------------------------------------- */
@@ -157,8 +159,8 @@ static void condition(const struct scope *s, int deep)
 
 static void from(struct scope *s, const struct scope *outer, int most);
 
-/* A SELECT in FROM: of columns, some computed; or of groups. */
-static void derived(const struct scope *outer, int depth)
+/* A SELECT in FROM or WITH, of `most` tables: of columns, some computed; or of groups. */
+static void derived(const struct scope *outer, int depth, int most)
 {
     struct scope inner = {.outer = outer, .depth = depth};
     bool groups = dice(5) == 0;
@@ -171,7 +173,7 @@ static void derived(const struct scope *outer, int depth)
             groups && i ? "count" : computes ? "ifnull" : "", next_alias, dice(COLUMNS),
             computes && !(groups && i) ? ", 'b'" : "", i);
     }
-    from(&inner, outer, dice(4) ? 1 : 2);
+    from(&inner, outer, most);
     if (dice(2)) {
         add(" WHERE ");
         condition(&inner, 1);
@@ -183,8 +185,10 @@ static void source(struct scope *s, const struct scope *outer)
 {
     int alias = next_alias++;
 
-    if (s->depth < DEEP && dice(6) == 0) {
-        derived(outer, s->depth + 1);
+    if (names && dice(2)) {
+        add("w%u", dice(names));
+    } else if (s->depth < DEEP && dice(6) == 0) {
+        derived(outer, s->depth + 1, dice(4) ? 1 : 2);
     } else {
         add("t%u", dice(TABLES));
     }
@@ -285,6 +289,123 @@ static void query(int width, bool first)
     }
 }
 
+/* ---- WITH --------------------------------------------------------------------------------- */
+
+/* Rows lead to others of their table. Both SELECTs have the same affinities: SQL leaves it open. */
+static void recursion(void)
+{
+    unsigned table = dice(TABLES);
+    struct scope s = {.aliases = {next_alias++}, .count = 1, .depth = DEEP};
+    int a = s.aliases[0];
+
+    add("(SELECT c0, c1, c2, 0 AS c3 FROM t%u AS a%d WHERE ", table, a);
+    comparison(&s, 0);
+    add(" UNION ALL SELECT t.c0, t.c1, t.c2, w.c3 + 1 FROM w%u AS w JOIN t%u AS t", names, table);
+    add(" ON t.c0 = w.c%u + 1", dice(3));
+    add(" WHERE w.c3 < %u)", 1 + dice(3));
+}
+
+/* One or two names, of which the second may read the first; each is about as large as a table. */
+static void with(void)
+{
+    static const char *const ways[] = {"", "", "MATERIALIZED ", "NOT MATERIALIZED "};
+
+    for (unsigned count = 1 + dice(2); names < count; names++) {
+        add("%sw%u AS %s", names ? ", " : "WITH RECURSIVE ", names, ways[dice(4)]);
+        if (dice(3))
+            derived(NULL, DEEP, 1);
+        else
+            recursion();
+    }
+    add(" ");
+}
+
+/* ---- windows ------------------------------------------------------------------------------ */
+
+/* One that does not end before it begins. RANGE has distances only in an order of one term. */
+static void frame(bool by_rows, bool one_term)
+{
+    static const char *const bounds[] = {"UNBOUNDED PRECEDING", "2 PRECEDING", "1 PRECEDING",
+                                         "CURRENT ROW",         "1 FOLLOWING", "3 FOLLOWING",
+                                         "UNBOUNDED FOLLOWING"};
+    static const char *const without[] = {"CURRENT ROW", "GROUP", "TIES"};
+    unsigned begin = dice(6), end = begin ? begin + dice(7 - begin) : 1 + dice(6);
+
+    add(" %s BETWEEN %s AND %s", by_rows ? "ROWS" : one_term && dice(2) ? "RANGE" : "GROUPS",
+        bounds[begin], bounds[end]);
+    if (dice(4) == 0) add(" EXCLUDE %s", without[dice(3)]);
+}
+
+/* Who tells one row from its peers has an order that ends with the numbers of the rows. */
+static void window(const struct scope *s)
+{
+    static const struct {
+        const char *begins, *ends; /* around a column; NULL: there is none */
+        bool by_rows;
+    } calls[] = {{"rank()", NULL, false},      {"dense_rank()", NULL, false},
+                 {"cume_dist()", NULL, false}, {"percent_rank()", NULL, false},
+                 {"row_number()", NULL, true}, {"ntile(3)", NULL, true},
+                 {"lag(", ")", true},          {"lead(", ", 2, 'b')", true},
+                 {"first_value(", ")", true},  {"last_value(", ")", true},
+                 {"nth_value(", ", 2)", true}, {"count(", ")", false},
+                 {"total(", ")", false},       {"avg(", ")", false},
+                 {"min(", ")", false},         {"max(", ")", false}};
+    enum { FRAMED = 8, AGGREGATES = 11, EXTREMES = 14 }; /* the first of them */
+    unsigned which = dice(sizeof calls / sizeof *calls), terms = 1 + dice(2);
+    bool by_rows = calls[which].by_rows || dice(3) == 0;
+
+    add("%s", calls[which].begins);
+    if (calls[which].ends) {
+        column(s);
+        add("%s", calls[which].ends);
+    }
+    /* SQLite 3.40 gives min and max of rows that their FILTER refuses, once a frame moves */
+    if (which >= AGGREGATES && which < EXTREMES && dice(4) == 0) {
+        add(" FILTER (WHERE ");
+        comparison(s, 0);
+        add(")");
+    }
+    add(" OVER (");
+    if (dice(2)) {
+        add("PARTITION BY ");
+        column(s);
+    }
+    for (unsigned i = 0; i < terms; i++) {
+        add(i ? ", " : " ORDER BY ");
+        column(s);
+        if (dice(3) == 0) add(" DESC");
+        if (dice(5) == 0) add(dice(2) ? " NULLS FIRST" : " NULLS LAST");
+    }
+    for (int i = 0; by_rows && i < s->count; i++) add(", a%d.rowid", s->aliases[i]);
+    if (which >= FRAMED && dice(4)) frame(by_rows, terms == 1);
+    add(")");
+}
+
+/* A column, and windows beside it; of tables, whose rows have numbers. */
+static void query_with_windows(int width)
+{
+    struct scope s = {.aliases = {next_alias, next_alias + 1}, .count = dice(3) ? 1 : 2};
+
+    next_alias += 2;
+    add("SELECT ");
+    for (int i = 0; i < width; i++) {
+        if (i) add(", ");
+        (i || width == 1 ? window : column)(&s);
+    }
+    add(" FROM t%u AS a%d", dice(TABLES), s.aliases[0]);
+    if (s.count == 2) {
+        add(dice(2) ? " JOIN " : " LEFT JOIN ");
+        add("t%u AS a%d", dice(TABLES), s.aliases[1]);
+        add(" ON a%d.c%u", s.aliases[0], dice(COLUMNS));
+        add(" = a%d.c%u", s.aliases[1], dice(COLUMNS));
+    }
+    if (dice(2)) return;
+    add(" WHERE ");
+    condition(&s, 2);
+}
+
+/* ---- all of a query ----------------------------------------------------------------------- */
+
 static void make_query(void)
 {
     static const char *const compounds[] = {" UNION ", " UNION ALL ", " EXCEPT ", " INTERSECT "};
@@ -292,7 +413,12 @@ static void make_query(void)
 
     size = 0;
     next_alias = 0;
-    query(width, true);
+    names = 0;
+    if (dice(6) == 0) with();
+    if (dice(6) == 0)
+        query_with_windows(width);
+    else
+        query(width, true);
     if (dice(8) == 0) {
         add("%s", compounds[dice(4)]);
         query(width, false);

@@ -3,7 +3,7 @@
 # random_queries.sh: queries made by chance give what they give with SQLite.
 #
 # QUERIES is how many (4000), SEED what they are made from: then another one each time is worth it,
-#   make check TESTS=tests/sql/random_queries.sh QUERIES=100000 SEED=$(date +%s)
+#   make sql-soak SEED=$(date +%s)
 # of which some in a million differ, for SQLite gives a value as what it became to be compared.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
@@ -18,6 +18,7 @@ printf '%s\n' "$out" >ours
 run env LD_PRELOAD="$sqlite" "$program" "$seed" "$queries"
 printf '%s\n' "$out" >theirs
 if [ "$status" -ne 0 ] || [ "$(head -n 1 ours)" = "$(head -n 1 theirs)" ]; then
+    [ -z "${NEEDS_SQLITE:-}" ] || tap_claim 1 "$sqlite answers"
     skip "there is no SQLite to ask"
     done_testing
     exit
@@ -25,5 +26,9 @@ fi
 sed -i 1d ours theirs
 is "$(diff ours theirs | grep '^[<>]' | head -n 10)" "" "and give what SQLite does"
 ok "most of them give something" test "$(grep -vc '^0	' ours)" -gt $((queries / 3))
+for kind in ' OVER (' 'FROM w[01] AS a' 'AS w JOIN'; do
+    ok "so do many with '$kind'" \
+        test "$(grep '^[1-9]' ours | grep -c "$kind")" -gt $((queries / 100))
+done
 ok "few of them fail" test "$(grep -c '^failed' ours)" -lt $((queries / 100))
 done_testing
