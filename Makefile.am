@@ -171,6 +171,8 @@ THREAD_TESTS = \
   tests/sync/test_semaphore \
   tests/sync/test_workers \
   tests/wal/test_wal_threads
+THREAD_TESTS += tests/sql/test_databases tests/sql/test_sql_txn tests/sql/test_sqlite3 \
+  tests/sql/test_sqlite3_values
 if HAVE_LIBURING
 THREAD_TESTS += tests/io/test_uring
 endif

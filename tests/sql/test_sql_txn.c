@@ -407,6 +407,13 @@ START_TEST(commits_are_as_durable_as_synchronous_says)
 }
 END_TEST
 
+/* One case has one thread, and would take that sanitizer ten times as long as all others. */
+#ifdef __SANITIZE_THREAD__
+enum { LOOKS_FOR_RACES = 1 };
+#else
+enum { LOOKS_FOR_RACES = 0 };
+#endif
+
 int main(void)
 {
     Suite *suite = suite_create("sql_txn");
@@ -427,8 +434,9 @@ int main(void)
     tcase_add_test(cases, who_adds_rows_does_not_meet_others);
     tcase_add_test(cases, a_transaction_may_be_serializable);
     tcase_add_test(cases, without_memory_nothing_is_half_done);
-    tcase_add_loop_test(cases, planning_may_run_out_of_memory_anywhere, 0,
-                        sizeof rewritten / sizeof *rewritten);
+    if (!LOOKS_FOR_RACES)
+        tcase_add_loop_test(cases, planning_may_run_out_of_memory_anywhere, 0,
+                            sizeof rewritten / sizeof *rewritten);
     tcase_add_test(cases, synchronous_is_of_one_database_of_a_connection);
     tcase_add_test(cases, commits_are_as_durable_as_synchronous_says);
     suite_add_tcase(suite, cases);
