@@ -75,9 +75,8 @@ static bool is_it(const struct decimal *d, __int128 wanted, unsigned places)
 
 START_TEST(sums_products_and_keys_agree_with_integers)
 {
-    uint64_t seed = sdb__random_seed(), state = seed;
+    uint64_t state = suite_seed("decimal", sdb__random_seed());
 
-    printf("seed %" PRIu64 "\n", seed);
     for (int i = 0; i < 200000; i++) {
         uint8_t keys[2][DECIMAL_KEY];
         struct decimal sum, product, a, b;

@@ -29,10 +29,9 @@ static const next_fn makers[] = {sdb__uuid7_next, sdb__ulid_next};
 START_TEST(each_is_greater_though_the_clock_goes_back)
 {
     struct id_state state = {0};
-    uint64_t seed = sdb__random_seed(), random = seed, now = start;
+    uint64_t random = suite_seed("ids", sdb__random_seed()), now = start;
     sdb_id last = {{0}}, id;
 
-    printf("seed %llu\n", (unsigned long long)seed);
     for (unsigned i = 0; i < MANY; i++) {
         uint8_t bits[16];
 

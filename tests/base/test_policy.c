@@ -250,14 +250,10 @@ static void pair_drop(struct pair *p, uint32_t key)
 
 START_TEST(every_policy_chooses_as_its_model_does)
 {
-    const char *text = getenv("SEED");
-    uint64_t seed = text && *text ? strtoull(text, NULL, 0) : 20231, random;
+    uint64_t random = suite_seed(sdb__policy_name((sdb_cache_policy)_i), 20231);
     struct pair pair;
 
-    printf("%s: SEED=%llu\n", sdb__policy_name((sdb_cache_policy)_i), (unsigned long long)seed);
-    (void)fflush(stdout);
     pair_init(&pair, (sdb_cache_policy)_i);
-    random = seed;
     for (unsigned step = 0; step < STEPS; step++) {
         /* Few keys often, all of them rarely, and now and then a scan. */
         uint32_t key = (uint32_t)(random_below(&random, 3) ? random_below(&random, SLOTS / 2)

@@ -59,11 +59,10 @@ static struct skip_node *expected(size_t at, int way)
 
 START_TEST(it_has_what_was_inserted_and_not_removed)
 {
-    uint64_t seed = sdb__random_seed(), random = seed;
-    struct skiplist list = {.random = seed};
+    uint64_t random = suite_seed("skiplist", sdb__random_seed());
+    struct skiplist list = {.random = random};
     size_t count = 0;
 
-    printf("seed %llu\n", (unsigned long long)seed);
     make_keys(&random);
     for (unsigned i = 0; i < STEPS; i++) {
         size_t at = random_below(&random, KEYS);
@@ -161,10 +160,9 @@ static void expect_sound(void)
 
 START_TEST(of_many_who_add_a_key_one_does)
 {
-    uint64_t seed = sdb__random_seed(), random = seed, seeds[THREADS];
+    uint64_t random = suite_seed("skiplist", sdb__random_seed()), seeds[THREADS];
     pthread_t threads[THREADS];
 
-    printf("seed %llu\n", (unsigned long long)seed);
     make_keys(&random);
     for (int round = 0; round < 5; round++) {
         added = 0;

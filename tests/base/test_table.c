@@ -34,6 +34,13 @@ static void make_model(uint64_t *random)
     }
 }
 
+/* A table whose hashes, too, are the same when the seed is. */
+static void make_table(uint64_t *random)
+{
+    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    for (unsigned i = 0; i < SECRET; i++) table->secret[i] = random_next(random);
+}
+
 static sdb_slice slice(const struct entry *e)
 {
     return (sdb_slice){e->key, e->size};
@@ -68,11 +75,10 @@ static void expect_all(void)
 /* _i: keys are borrowed */
 START_TEST(it_answers_as_a_list_does)
 {
-    uint64_t seed = sdb__random_seed(), random = seed;
+    uint64_t random = suite_seed("table", sdb__random_seed());
 
-    printf("seed %llu\n", (unsigned long long)seed);
     make_model(&random);
-    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    make_table(&random);
     if (_i) sdb__table_borrow(table);
     for (unsigned i = 0; i < STEPS; i++) {
         struct entry *e = &model[random_below(&random, KEYS)];
@@ -95,15 +101,14 @@ END_TEST
 START_TEST(a_walk_meets_what_stays_once)
 {
     enum { STAY = 1000 };
-    uint64_t seed = sdb__random_seed(), random = seed;
+    uint64_t random = suite_seed("table", sdb__random_seed());
     sdb_table_walk walk = {0};
     size_t begin = (size_t)_i * STAY / 4, next = begin > STAY ? begin : STAY;
     sdb_slice key;
     void *value;
 
-    printf("seed %llu\n", (unsigned long long)seed);
     make_model(&random);
-    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
+    make_table(&random);
     for (size_t i = 0; i < begin; i++) put(&model[i], &model[i]);
     while (sdb_table_next(table, &walk, &key, &value)) {
         struct entry *met = value;
@@ -247,9 +252,8 @@ START_TEST(the_memory_of_a_segment_is_there_before_it_is_needed)
     uint64_t random = 1;
     unsigned taken = 0;
 
-    ck_assert_int_eq(sdb_table_new(NULL, &table), SDB_OK);
     /* by chance many segments in a row may be full, in a table as small as this */
-    for (unsigned i = 0; i < SECRET; i++) table->secret[i] = random_next(&random);
+    make_table(&random);
     for (uint64_t i = 0; i < MANY; i++) {
         const struct spares later = table->later;
         const struct block *blocks = table->blocks;

@@ -160,9 +160,8 @@ static void change(uint64_t *random, bool more)
 
 START_TEST(it_answers_as_a_sorted_list_does)
 {
-    uint64_t seed = sdb__random_seed(), random = seed, count = 0;
+    uint64_t random = suite_seed("trie", sdb__random_seed()), count = 0;
 
-    printf("way %d: seed %llu\n", _i, (unsigned long long)seed);
     make_model(_i, &random);
     ck_assert_int_eq(sdb_trie_new(NULL, &trie), SDB_OK);
     for (unsigned i = 0; i < STEPS; i++) {

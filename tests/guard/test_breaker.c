@@ -2,6 +2,7 @@
 /* test_breaker.c: when a breaker opens, whom it lets through, and what closes it again. */
 #include <string.h>
 
+#include "engine/base/clock.h"
 #include "tests/lib/suite.h"
 #include <sdb/guard.h>
 
@@ -250,11 +251,157 @@ START_TEST(options_that_make_no_sense_are_refused)
 }
 END_TEST
 
+/* ---- against a list of the calls that have ended ------------------------------------------ */
+
+enum { ROUNDS = 2000, STEPS = 500, ON_THEIR_WAY = 8 };
+
+static struct model {
+    sdb_breaker_state state;
+    uint64_t since_ns, refused, opened;
+    unsigned changes, probes_begun, at_once, count;
+    struct { unsigned ticket, changes; } begun[ON_THEIR_WAY];
+    struct { uint64_t at_ns; bool failed, slow; } ended[STEPS]; /* in this state */
+} model;
+
+static void model_change(sdb_breaker_state to)
+{
+    model.state = to;
+    model.since_ns = now;
+    model.opened += to == SDB_BREAKER_OPEN;
+    model.changes++;
+    model.probes_begun = model.count = 0;
+}
+
+/* The calls that are judged now. A window in time moves on by tenths. */
+static sdb_breaker_stats model_judged(void)
+{
+    uint64_t tenth = options.window_ns / 10 + 1;
+    sdb_breaker_stats s = {0};
+
+    for (unsigned i = model.count; i-- > 0; s.calls++) {
+        bool is_old = options.window_ns ? now / tenth - model.ended[i].at_ns / tenth >= 10
+                                        : s.calls == options.calls;
+
+        if (is_old && model.state == SDB_BREAKER_CLOSED) break;
+        s.failed += model.ended[i].failed;
+        s.slow += model.ended[i].slow;
+    }
+    return s;
+}
+
+static void enter_both(void)
+{
+    bool is_over = now - model.since_ns >= options.open_ns, lets;
+    uint64_t wait;
+    unsigned ticket = sdb_breaker_enter(breaker, now, &wait);
+
+    if (model.state == SDB_BREAKER_OPEN && is_over) model_change(SDB_BREAKER_HALF_OPEN);
+    if (model.probes_begun == options.probes && is_over) {
+        model.probes_begun = 0;
+        model.since_ns = now;
+    }
+    lets = model.state != SDB_BREAKER_OPEN && model.probes_begun < options.probes &&
+           (!options.most_at_once || model.at_once < options.most_at_once);
+    ck_assert(lets == (ticket != 0));
+    ck_assert_uint_eq(wait,
+                      model.state == SDB_BREAKER_OPEN ? model.since_ns + options.open_ns - now : 0);
+    model.refused += !lets;
+    if (!lets) return;
+    model.probes_begun += model.state == SDB_BREAKER_HALF_OPEN;
+    model.begun[model.at_once].ticket = ticket;
+    model.begun[model.at_once++].changes = model.changes;
+}
+
+static void leave_both(size_t which, uint64_t took_ns, bool failed)
+{
+    bool is_late = model.begun[which].changes != model.changes;
+    bool probing = model.state == SDB_BREAKER_HALF_OPEN;
+    unsigned least = probing ? options.probes : options.least_calls;
+    sdb_breaker_stats s;
+
+    sdb_breaker_leave(breaker, model.begun[which].ticket, now, took_ns, failed);
+    model.begun[which] = model.begun[--model.at_once];
+    if (is_late) return;
+    model.ended[model.count].at_ns = now;
+    model.ended[model.count].failed = failed;
+    model.ended[model.count++].slow = options.slow_ns && took_ns >= options.slow_ns;
+    s = model_judged();
+    if (!probing && !options.window_ns && least > options.calls) least = options.calls;
+    if (s.calls < least) return;
+    if (s.failed * 100 / s.calls >= options.failed_percent ||
+        s.slow * 100 / s.calls >= options.slow_percent)
+        model_change(SDB_BREAKER_OPEN);
+    else if (probing)
+        model_change(SDB_BREAKER_CLOSED);
+}
+
+static void expect_as_model(void)
+{
+    const sdb_breaker_stats s = stats(), judged = model_judged();
+
+    ck_assert_int_eq(s.state, model.state);
+    ck_assert_uint_eq(s.at_once, model.at_once);
+    ck_assert_uint_eq(s.calls, judged.calls);
+    ck_assert_uint_eq(s.failed, judged.failed);
+    ck_assert_uint_eq(s.slow, judged.slow);
+    ck_assert_uint_eq(s.refused, model.refused);
+    ck_assert_uint_eq(s.opened, model.opened);
+}
+
+static unsigned up_to(uint64_t *random, unsigned most)
+{
+    return 1 + (unsigned)random_below(random, most);
+}
+
+/* _i: the window is one in time. Each round has other options, and a service that is as bad. */
+START_TEST(it_decides_as_a_list_of_all_calls_does)
+{
+    uint64_t random = suite_seed("breaker", sdb__random_seed()), opened = 0;
+
+    for (unsigned round = 0; round < ROUNDS; round++) {
+        unsigned bad_percent = up_to(&random, 100);
+
+        options.calls = up_to(&random, 20);
+        options.window_ns = _i ? up_to(&random, 200) : 0;
+        options.least_calls = up_to(&random, 12);
+        options.failed_percent = up_to(&random, 100);
+        options.slow_percent = up_to(&random, 100);
+        options.slow_ns = random_below(&random, 10);
+        options.open_ns = up_to(&random, 40);
+        options.probes = up_to(&random, 12);
+        options.most_at_once = up_to(&random, ON_THEIR_WAY) - 1;
+        model = (struct model){0};
+        changes = 0;
+        last_to = SDB_BREAKER_CLOSED;
+        make();
+        for (unsigned i = 0; i < STEPS; i++) {
+            now += random_below(&random, random_below(&random, 100) ? 3 : 300);
+            if (random_below(&random, ON_THEIR_WAY) >= model.at_once) {
+                enter_both();
+            } else {
+                size_t which = random_below(&random, model.at_once);
+                uint64_t took_ns = random_below(&random, 10);
+
+                leave_both(which, took_ns, up_to(&random, 100) <= bad_percent);
+            }
+            ck_assert_uint_eq(changes, model.changes);
+            ck_assert_int_eq(last_to, model.state);
+            /* not always: looking moves the window on, and it has to move without that */
+            if (random_below(&random, 4) == 0) expect_as_model();
+        }
+        opened += model.opened;
+        teardown();
+    }
+    ck_assert_uint_gt(opened, ROUNDS);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("breaker");
     TCase *cases = tcase_create("breaker");
 
+    tcase_set_timeout(cases, 20);
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_test(cases, it_opens_when_half_of_enough_calls_have_failed);
     tcase_add_test(cases, slow_calls_open_it_too);
@@ -268,6 +415,7 @@ int main(void)
     tcase_add_test(cases, probes_that_never_return_do_not_keep_it_closed_off);
     tcase_add_test(cases, calls_are_judged_by_their_answers);
     tcase_add_test(cases, options_that_make_no_sense_are_refused);
+    tcase_add_loop_test(cases, it_decides_as_a_list_of_all_calls_does, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -3,15 +3,13 @@
  * test_rate.c: what each kind of limit promises, over random times: held against all that has
  * passed before, and against what it says of the future.
  */
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/clock.h"
 #include "engine/guard/rate.h"
 #include "tests/lib/suite.h"
 
-enum { STEPS = 3000, COUNT = 10, KINDS = SDB_RATE_LOG + 1 };
+enum { STEPS = 1000000, COUNT = 10, KINDS = SDB_RATE_LOG + 1 };
 
 static const uint64_t periods[] = {1, 7, 1000, 999983, SDB_SECOND_NS};
 
@@ -21,6 +19,11 @@ enum { PERIODS = sizeof periods / sizeof periods[0] };
 struct history {
     uint64_t times[STEPS], costs[STEPS];
     size_t count;
+    /*
+     * BUCKET: what has not come in again at the last of these times, in tokens × period. Each that
+     * passes pays to the nanosecond, so that lies between two bounds.
+     */
+    uint64_t owed_least, owed_most;
 };
 
 /* How many passed from a time on. */
@@ -32,26 +35,46 @@ static uint64_t since(const struct history *h, uint64_t begin)
     return sum;
 }
 
-/* Is what a rate promises kept, at the time of the last one? */
-static void expect_kept(const sdb_rate *rate, const struct history *h)
+/* Of the kinds that count: how many stand against one who comes now. */
+static uint64_t counted(const sdb_rate *rate, const struct history *h, uint64_t now)
 {
-    uint64_t now = h->times[h->count - 1], sum = 0;
+    uint64_t period = rate->period_ns, begin = now - now % period, used, before;
 
-    if (rate->kind == SDB_RATE_WINDOW)
-        ck_assert_uint_le(since(h, now - now % rate->period_ns), rate->count);
-    if (rate->kind == SDB_RATE_LOG)
-        ck_assert_uint_le(since(h, now - rate->period_ns + 1), rate->count);
-    if (rate->kind == SDB_RATE_SLIDING)
-        ck_assert_uint_le(since(h, now - rate->period_ns + 1), 2 * rate->count);
-    for (size_t i = h->count; i-- && rate->kind == SDB_RATE_BUCKET;) {
-        uint64_t comes_in = (now - h->times[i]) * rate->count / rate->period_ns;
+    if (rate->kind == SDB_RATE_LOG) return since(h, now - period + 1);
+    used = since(h, begin);
+    if (rate->kind == SDB_RATE_WINDOW) return used;
+    before = since(h, begin - period) - used;
+    return used + (before * (begin + period - now) + period - 1) / period;
+}
 
-        sum += h->costs[i];
-        /* of each that passes less than a nanosecond is not paid */
-        if (sum > rate->burst + comes_in + 1 + sum * rate->count / rate->period_ns)
-            ck_abort_msg("%llu since %llu", (unsigned long long)sum,
-                         (unsigned long long)h->times[i]);
+static uint64_t less(uint64_t a, uint64_t b) { return a > b ? a - b : 0; }
+
+static void expect_bucket(const sdb_rate *rate, struct history *h, uint64_t cost, uint64_t now,
+                          bool passed)
+{
+    uint64_t come_in = h->count ? (now - h->times[h->count - 1]) * rate->count : 0;
+    uint64_t least = less(h->owed_least, come_in) + cost * rate->period_ns - rate->count;
+    uint64_t most = less(h->owed_most, come_in) + cost * rate->period_ns + rate->count;
+
+    if (!passed) {
+        ck_assert_uint_gt(most + rate->count, rate->burst * rate->period_ns);
+        return;
     }
+    ck_assert_uint_le(least, rate->burst * rate->period_ns);
+    h->owed_least = least;
+    h->owed_most = most;
+}
+
+/* Its turn comes when the one before has had its time. */
+static void expect_queue(const sdb_rate *rate, const struct history *h, uint64_t now, bool passed,
+                         uint64_t wait_ns)
+{
+    uint64_t turn = 0;
+
+    if (h->count)
+        turn = h->times[h->count - 1] + h->costs[h->count - 1] * rate->period_ns / rate->count;
+    ck_assert(passed == (less(turn, now) <= rate->burst * rate->period_ns / rate->count));
+    if (passed) ck_assert_uint_eq(wait_ns, less(turn, now));
 }
 
 /* Tries a copy of the state out. */
@@ -84,16 +107,14 @@ static void expect_true(const sdb_rate *rate, const struct rate_state *state, ui
 START_TEST(a_limit_holds_and_says_the_truth)
 {
     static struct history history;
-    uint64_t log[COUNT], random = sdb__random_seed(), seed = random, now = UINT64_C(1) << 50;
+    uint64_t log[COUNT], random = suite_seed("rate", sdb__random_seed()), now = UINT64_C(1) << 50;
     uint64_t period = periods[_i % PERIODS];
     const sdb_rate rate = {.kind = (sdb_rate_kind)(_i / PERIODS), .count = COUNT,
                            .period_ns = period, .burst = 5};
     struct rate_state state = {.log = log};
 
     if (period < COUNT && rate.kind <= SDB_RATE_QUEUE) return; /* more than 10^9 a second */
-    printf("kind %d, period %llu: seed %llu\n", rate.kind, (unsigned long long)period,
-           (unsigned long long)seed);
-    history.count = 0;
+    history.count = history.owed_least = history.owed_most = 0;
     for (unsigned i = 0; i < STEPS; i++) {
         uint64_t cost = 1 + random_below(&random, 3);
         sdb_rate_answer answer;
@@ -103,12 +124,15 @@ START_TEST(a_limit_holds_and_says_the_truth)
         if (random_below(&random, 100) == 0) now += 3 * period;
         passed = sdb__rate_take(&rate, &state, cost, now, UINT64_MAX, &answer);
         expect_true(&rate, &state, cost, now, passed, &answer);
-        if (!passed && rate.kind == SDB_RATE_LOG) /* for a reason */
-            ck_assert_uint_gt(since(&history, now - period + 1) + cost, COUNT);
+        if (rate.kind == SDB_RATE_BUCKET)
+            expect_bucket(&rate, &history, cost, now, passed);
+        else if (rate.kind == SDB_RATE_QUEUE)
+            expect_queue(&rate, &history, now, passed, answer.wait_ns);
+        else
+            ck_assert(passed == (counted(&rate, &history, now) + cost <= COUNT));
         if (!passed) continue;
         history.times[history.count] = now + answer.wait_ns;
         history.costs[history.count++] = cost;
-        expect_kept(&rate, &history);
     }
     ck_assert_uint_gt(history.count, STEPS / 10);
     ck_assert_uint_lt(history.count, STEPS);
@@ -187,6 +211,7 @@ int main(void)
     Suite *suite = suite_create("rate");
     TCase *cases = tcase_create("rate");
 
+    tcase_set_timeout(cases, 20);
     tcase_add_loop_test(cases, a_limit_holds_and_says_the_truth, 0, KINDS * PERIODS);
     tcase_add_test(cases, a_queue_lets_them_go_one_after_the_other);
     tcase_add_test(cases, a_clock_that_is_set_back_costs_a_burst_at_most);

@@ -2,6 +2,7 @@
 /* test_retry.c: how pauses grow, how chance spreads them, and when it is over. */
 #include <string.h>
 
+#include "engine/base/clock.h"
 #include "tests/lib/suite.h"
 #include <sdb/guard.h>
 
@@ -115,6 +116,110 @@ START_TEST(a_budget_bounds_the_retries_of_all_together)
 }
 END_TEST
 
+/* ---- against numbers that are too wide to overflow ---------------------------------------- */
+
+__extension__ typedef unsigned __int128 wide;
+
+enum { STEPS = 1000000, CALLERS = 4, FAILED_MOST = 60, SAVED = 3 };
+
+struct caller {
+    sdb_retry retry;
+    sdb_retry_options options;
+    uint64_t begun_ns, now_ns, last_ns;
+    unsigned failed;
+};
+
+/* Of any size from 1 to the most there is, the small ones as often as the large. */
+static uint64_t any_time(uint64_t *random)
+{
+    uint64_t shift = random_below(random, 64), ns = random_next(random) >> shift;
+
+    return ns ? ns : UINT64_MAX;
+}
+
+static void begin_anew(struct caller *c, sdb_retry_budget *budget, uint64_t *random)
+{
+    *c = (struct caller){.options = SDB_RETRY_OPTIONS_INIT};
+    c->options.backoff = (sdb_backoff)random_below(random, SDB_BACKOFF_NONE + 1);
+    c->options.jitter = (sdb_jitter)random_below(random, SDB_JITTER_NONE + 1);
+    c->options.first_ns = c->last_ns = any_time(random);
+    c->options.most_ns = any_time(random);
+    c->options.within_ns = any_time(random);
+    c->options.tries = (unsigned)random_below(random, 12);
+    c->options.budget = random_below(random, 4) ? NULL : budget;
+    c->begun_ns = c->now_ns = random_next(random);
+    sdb_retry_begin(&c->retry, &c->options, c->now_ns, random_next(random));
+}
+
+/* Where the next pause lies, as sdb/guard.h says. */
+static void bound_pause(const struct caller *c, uint64_t *out_least, uint64_t *out_most)
+{
+    const sdb_retry_options *o = &c->options;
+    wide times[] = {(wide)1 << (c->failed - 1), c->failed, 1, 1, 0}, before = 0, pause;
+
+    for (unsigned i = 1; i < c->failed; i++) {
+        times[SDB_BACKOFF_FIBONACCI] += before;
+        before = times[SDB_BACKOFF_FIBONACCI] - before;
+    }
+    pause = times[o->backoff] * o->first_ns;
+    if (o->jitter == SDB_JITTER_DECORRELATED) pause = (wide)3 * c->last_ns;
+    *out_least = *out_most = pause < o->most_ns ? (uint64_t)pause : o->most_ns;
+    if (o->jitter == SDB_JITTER_FULL) *out_least = 0;
+    if (o->jitter == SDB_JITTER_EQUAL) *out_least /= 2;
+    if (o->jitter == SDB_JITTER_DECORRELATED && o->first_ns < *out_most) *out_least = o->first_ns;
+}
+
+/* A try fails: is there another? *tenths: of retries, in the budget. */
+static bool fail_once(struct caller *c, unsigned *tenths)
+{
+    const sdb_retry_options *o = &c->options;
+    wide gone = c->now_ns - c->begun_ns;
+    bool may = ++c->failed != o->tries && (!o->budget || *tenths >= 10);
+    uint64_t least, most, wait;
+
+    bound_pause(c, &least, &most);
+    if (!sdb_retry_again(&c->retry, c->now_ns, &wait)) {
+        ck_assert(!may || gone + most > o->within_ns);
+        return false;
+    }
+    ck_assert(may);
+    ck_assert_uint_ge(wait, least);
+    ck_assert_uint_le(wait, most);
+    ck_assert(gone + wait <= o->within_ns);
+    if (o->budget) *tenths -= 10;
+    c->last_ns = wait;
+    c->now_ns += wait;
+    return true;
+}
+
+START_TEST(each_pause_and_each_end_is_as_the_options_say)
+{
+    uint64_t random = suite_seed("retry", sdb__random_seed());
+    sdb_retry_budget budget = {.most = SAVED};
+    unsigned tenths = 10 * SAVED, retries = 0;
+    struct caller callers[CALLERS];
+
+    for (unsigned i = 0; i < CALLERS; i++) begin_anew(&callers[i], &budget, &random);
+    for (unsigned i = 0; i < STEPS; i++) {
+        struct caller *c = &callers[random_below(&random, CALLERS)];
+        uint64_t well_percent = i / 10000 % 2 ? 95 : 5; /* the budget fills and empties, by turns */
+
+        c->now_ns += random_below(&random, 3);
+        if (c->failed == FAILED_MOST || random_below(&random, 100) < well_percent) {
+            sdb_retry_done(&c->retry);
+            tenths += c->options.budget && tenths < 10 * SAVED;
+        } else if (fail_once(c, &tenths)) {
+            retries++;
+            continue;
+        }
+        begin_anew(c, &budget, &random);
+    }
+    ck_assert_uint_gt(retries, STEPS / 10);
+}
+END_TEST
+
+/* ---- calls -------------------------------------------------------------------------------- */
+
 /* Fails until `left` is 0. */
 struct flaky {
     unsigned left, calls;
@@ -178,6 +283,7 @@ int main(void)
     tcase_add_loop_test(cases, chance_spreads_them_over_all_there_is, 0, 4);
     tcase_add_test(cases, there_is_an_end_in_tries_and_in_time);
     tcase_add_test(cases, a_budget_bounds_the_retries_of_all_together);
+    tcase_add_test(cases, each_pause_and_each_end_is_as_the_options_say);
     tcase_add_test(cases, a_call_is_made_until_it_ends_well);
     tcase_add_test(cases, waiting_can_be_cancelled);
     suite_add_tcase(suite, cases);
