@@ -202,6 +202,36 @@ START_TEST(without_memory_it_stays_as_it_was)
 }
 END_TEST
 
+/* _i: the kind. */
+START_TEST(without_memory_none_is_read)
+{
+    struct sparing sparing = {.refusals = 1};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    sdb_filter *again = NULL;
+    sdb_status status;
+    uint8_t *bytes;
+    size_t size;
+    int n = 1;
+
+    make(_i, 300, 0.01);
+    add(0, _i == SDB_FILTER_BLOOM ? 1000 : 300); /* that one has two parts then */
+    size = sdb_filter_size(filter);
+    bytes = malloc(size);
+    OK(sdb_filter_save(filter, bytes));
+    while ((status = sdb_filter_load(&allocator, (sdb_slice){bytes, size}, &again)) != SDB_OK) {
+        ck_assert_int_eq(status, SDB_NOMEM);
+        ck_assert_ptr_null(again);
+        ck_assert_int_eq(sparing.out, 0);
+        sparing.refusals = ++n;
+    }
+    ck_assert_int_eq(n, _i == SDB_FILTER_BLOOM ? 4 : 3);
+    sdb_filter_free(again);
+    ck_assert_int_eq(sparing.out, 0);
+    free(bytes);
+    sdb_filter_free(filter);
+}
+END_TEST
+
 /* Whoever is asked for more room than there can be would write somewhere else. */
 START_TEST(a_file_cannot_say_that_it_is_larger_than_it_is)
 {
@@ -278,6 +308,7 @@ int main(void)
     tcase_add_test(tcase, the_same_key_many_times);
     tcase_add_loop_test(tcase, it_is_read_as_it_was_written, 0, KINDS);
     tcase_add_loop_test(tcase, without_memory_it_stays_as_it_was, 0, KINDS);
+    tcase_add_loop_test(tcase, without_memory_none_is_read, 0, KINDS);
     tcase_add_loop_test(tcase, a_file_cannot_say_that_it_is_larger_than_it_is, 0, KINDS);
     tcase_add_test(tcase, what_cannot_be_is_refused);
     tcase_add_test(tcase, vectors_find_the_bits_that_plain_code_sets);

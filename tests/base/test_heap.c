@@ -116,6 +116,9 @@ START_TEST(without_memory_nothing_changes)
 
     ck_assert_int_eq(sdb_heap_new(&allocator, SDB_HEAP_NO_PLACE, &heap), SDB_NOMEM);
     ck_assert_int_eq(sdb_heap_new(&allocator, SDB_HEAP_NO_PLACE, &heap), SDB_OK);
+    sparing.refusals = 1;
+    ck_assert_int_eq(sdb_heap_put_all(heap, (uint64_t[]){1}, (void *[]){things}, 1), SDB_NOMEM);
+    ck_assert_uint_eq(sdb_heap_count(heap), 0);
     for (uint64_t i = 0; i < THINGS; i++) {
         sparing.refusals = 1;
         if (sdb_heap_put(heap, i, things) == SDB_OK) continue;

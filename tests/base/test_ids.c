@@ -7,6 +7,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/ids.h"
+#include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 
 enum { MANY = 20000, THREADS = 4 };
@@ -261,6 +262,28 @@ START_TEST(what_is_no_identifier_is_refused_with_the_place)
 }
 END_TEST
 
+START_TEST(a_generator_needs_memory_only_to_be_made)
+{
+    struct sparing sparing = {.refusals = 1};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    sdb_ids *own = NULL;
+    uint64_t snowflake;
+    sdb_id id;
+
+    ck_assert_int_eq(sdb_ids_new(&allocator, 0, &own), SDB_NOMEM);
+    ck_assert_ptr_null(own);
+    sparing.refusals = 2;
+    ck_assert_int_eq(sdb_ids_new(&allocator, 0, &own), SDB_OK);
+    sdb_uuid4_make(own, &id);
+    sdb_uuid7_make(own, &id);
+    sdb_ulid_make(own, &id);
+    ck_assert_int_eq(sdb_snowflake_make(own, &snowflake), SDB_OK);
+    ck_assert_int_eq(sparing.refusals, 1);
+    sdb_ids_free(own);
+    ck_assert_int_eq(sparing.out, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("ids");
@@ -276,6 +299,7 @@ int main(void)
     tcase_add_test(cases, a_name_always_has_the_same_uuid);
     tcase_add_test(cases, other_ways_to_write_them_are_read_too);
     tcase_add_test(cases, what_is_no_identifier_is_refused_with_the_place);
+    tcase_add_test(cases, a_generator_needs_memory_only_to_be_made);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/ghost.h"
 #include "engine/base/mem.h"
+#include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 
 #define OK(call) ck_assert_int_eq(call, SDB_OK)
@@ -386,29 +387,39 @@ END_TEST
 
 /* ---- without memory ---- */
 
-static void *refuse_later(void *context, void *memory, size_t size)
-{
-    long *left = context;
-
-    if (size && (*left)-- <= 0) return NULL;
-    return sdb__mem_default.resize(sdb__mem_default.context, memory, size);
-}
-
 START_TEST(refused_memory_leaves_nothing_behind)
 {
-    long left;
-    sdb_allocator mean = {refuse_later, &left};
-    policy_uses uses[SLOTS];
+    struct sparing sparing = {0};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    policy_uses uses[MANY];
     struct policy *policy;
 
     for (int kind = 0; kind < KINDS; kind++) {
-        for (long granted = 0;; granted++) {
-            left = granted;
-            if (sdb__policy_new(&mean, (sdb_cache_policy)kind, SLOTS, uses, 1, &policy) == SDB_OK)
+        int n;
+
+        for (n = 1;; n++) {
+            sparing.refusals = n;
+            if (sdb__policy_new(&allocator, (sdb_cache_policy)kind, SLOTS, uses, 1, &policy) ==
+                SDB_OK)
                 break;
-            ck_assert_int_lt(granted, 10);
+            ck_assert_int_eq(sparing.out, 0);
         }
+        ck_assert_int_gt(n, 3);
+        for (uint32_t i = 0; i < SLOTS; i++) sdb__policy_insert(policy, i, i);
+        for (n = 1;; n++) {
+            sparing.refusals = n;
+            if (sdb__policy_grow(policy, MANY, uses) == SDB_OK) break;
+        }
+        ck_assert_int_gt(n, 2);
+        for (uint32_t i = 0; i < SLOTS; i++) { /* all are still there */
+            uint32_t slot = sdb__policy_victim(policy);
+
+            ck_assert_uint_lt(slot, SLOTS);
+            sdb__policy_gone(policy, slot);
+        }
+        ck_assert_uint_eq(sdb__policy_victim(policy), POLICY_NONE);
         sdb__policy_free(policy);
+        ck_assert_int_eq(sparing.out, 0);
     }
     sdb__policy_free(NULL);
     ck_assert_ptr_null(sdb__policy_name((sdb_cache_policy)KINDS));

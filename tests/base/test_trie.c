@@ -203,12 +203,13 @@ END_TEST
 
 START_TEST(without_memory_nothing_changes)
 {
-    struct sparing sparing = {.refusals = -1};
+    struct sparing sparing = {.refusals = 1};
     const sdb_allocator allocator = sparing_allocator(&sparing);
     uint64_t random = 5;
     unsigned refused = 0;
 
     make_model(0, &random);
+    ck_assert_int_eq(sdb_trie_new(&allocator, &trie), SDB_NOMEM);
     ck_assert_int_eq(sdb_trie_new(&allocator, &trie), SDB_OK);
     for (size_t i = 0; i < model_count; i++)
         for (int n = 1;; n++) {
@@ -223,6 +224,8 @@ START_TEST(without_memory_nothing_changes)
             refused++;
         }
     ck_assert_uint_gt(refused, model_count);
+    sparing.refusals = 1;
+    ck_assert_int_eq(sdb_trie_near(trie, slice(model), 1, note_near, NULL), SDB_NOMEM);
     for (size_t i = 0; i < model_count; i++) {
         sparing.refusals = 1; /* what could be smaller stays as it is */
         ck_assert_ptr_eq(sdb_trie_del(trie, slice(&model[i])), model);

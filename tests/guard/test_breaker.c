@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 #include <sdb/guard.h>
 
@@ -251,6 +252,24 @@ START_TEST(options_that_make_no_sense_are_refused)
 }
 END_TEST
 
+START_TEST(it_needs_memory_only_to_be_made)
+{
+    struct sparing sparing = {.refusals = 1};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+
+    ck_assert_int_eq(sdb_breaker_new(&allocator, &options, &breaker), SDB_NOMEM);
+    ck_assert_ptr_null(breaker);
+    sparing.refusals = 2;
+    ck_assert_int_eq(sdb_breaker_new(&allocator, &options, &breaker), SDB_OK);
+    calls("xxxx");
+    now += SDB_SECOND_NS;
+    calls("....");
+    ck_assert_int_eq(sparing.refusals, 1);
+    teardown();
+    ck_assert_int_eq(sparing.out, 0);
+}
+END_TEST
+
 /* ---- against a list of the calls that have ended ------------------------------------------ */
 
 enum { ROUNDS = 2000, STEPS = 500, ON_THEIR_WAY = 8 };
@@ -415,6 +434,7 @@ int main(void)
     tcase_add_test(cases, probes_that_never_return_do_not_keep_it_closed_off);
     tcase_add_test(cases, calls_are_judged_by_their_answers);
     tcase_add_test(cases, options_that_make_no_sense_are_refused);
+    tcase_add_test(cases, it_needs_memory_only_to_be_made);
     tcase_add_loop_test(cases, it_decides_as_a_list_of_all_calls_does, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

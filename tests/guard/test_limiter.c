@@ -4,6 +4,7 @@
 #include <stdatomic.h>
 #include <string.h>
 
+#include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 #include <sdb/guard.h>
 
@@ -176,6 +177,41 @@ START_TEST(only_so_many_lie_within_each_other)
 }
 END_TEST
 
+START_TEST(without_memory_there_is_no_limiter)
+{
+    const sdb_rate rates[] = {{SDB_RATE_LOG, 2, SDB_SECOND_NS, 0},
+                              {SDB_RATE_BUCKET, 5, SDB_SECOND_NS, 0},
+                              {SDB_RATE_LOG, 9, 60 * SDB_SECOND_NS, 0}};
+    struct sparing sparing = {0};
+    const sdb_allocator allocator = sparing_allocator(&sparing);
+    sdb_limiter *outer = NULL, *inner = NULL;
+    long held;
+
+    for (int n = 1; n <= 3; n++) { /* itself, and two logs */
+        sparing.refusals = n;
+        ck_assert_int_eq(sdb_limiter_new(&allocator, rates, 3, &outer), SDB_NOMEM);
+        ck_assert_ptr_null(outer);
+        ck_assert_int_eq(sparing.out, 0);
+    }
+    ck_assert_int_eq(sdb_limiter_new(&allocator, rates, 3, &outer), SDB_OK);
+    held = sparing.out;
+    ck_assert_int_eq(held, 3);
+    for (int n = 1; n <= 3; n++) {
+        sparing.refusals = n;
+        ck_assert_int_eq(sdb_limiter_within(outer, rates, 3, &inner), SDB_NOMEM);
+        ck_assert_ptr_null(inner);
+        ck_assert_int_eq(sparing.out, held);
+    }
+    ck_assert_int_eq(sdb_limiter_within(outer, rates, 3, &inner), SDB_OK);
+    sparing.refusals = 1;
+    for (int i = 0; i < 3; i++) ck_assert_int_eq(sdb_limiter_take(inner, 1, 1, NULL), i < 2);
+    ck_assert_int_eq(sparing.refusals, 1); /* taking asks for none */
+    sdb_limiter_free(inner);
+    sdb_limiter_free(outer);
+    ck_assert_int_eq(sparing.out, 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("limiter");
@@ -189,6 +225,7 @@ int main(void)
     tcase_add_test(cases, rates_that_make_no_sense_are_refused);
     tcase_add_test(cases, limiters_within_one_share_it_and_pay_for_no_refusal);
     tcase_add_test(cases, only_so_many_lie_within_each_other);
+    tcase_add_test(cases, without_memory_there_is_no_limiter);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
