@@ -140,7 +140,11 @@ check-asan:
 
 # Those with threads; the others take long under it and have nothing to tell it.
 THREAD_TESTS = \
+  tests/base/test_ids \
+  tests/base/test_skiplist \
   tests/btree/test_btree \
+  tests/guard/test_breaker \
+  tests/guard/test_limiter \
   tests/histories/test_blocks \
   tests/histories/test_histories \
   tests/io/test_io_queue \

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_breaker.c: when a breaker opens, whom it lets through, and what closes it again. */
+#include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
 
 #include "engine/base/clock.h"
@@ -270,6 +272,85 @@ START_TEST(it_needs_memory_only_to_be_made)
 }
 END_TEST
 
+/* ---- shared ------------------------------------------------------------------------------- */
+
+enum { THREADS = 4, TRIES = 10000 };
+
+static _Atomic unsigned let_in, inside, told[SDB_BREAKER_HALF_OPEN + 1];
+
+static void count_change(void *context, sdb_breaker_state from, sdb_breaker_state to)
+{
+    (void)context;
+    ck_assert_int_ne(from, to);
+    ck_assert_uint_ge(stats().opened, 1); /* it may be asked: no lock is held */
+    told[to]++;
+}
+
+/* Calls that all fail. Counting orders nothing: the breaker's own lock has to. */
+static void *fail_many(void *unused)
+{
+    for (int i = 0; i < TRIES; i++) {
+        unsigned ticket = sdb_breaker_enter(breaker, now, NULL), others;
+
+        if (!ticket) continue;
+        atomic_fetch_add_explicit(&let_in, 1, memory_order_relaxed);
+        others = atomic_fetch_add_explicit(&inside, 1, memory_order_relaxed);
+        ck_assert_uint_lt(others, options.most_at_once);
+        ck_assert_uint_le(stats().at_once, options.most_at_once);
+        atomic_fetch_sub_explicit(&inside, 1, memory_order_relaxed);
+        sdb_breaker_leave(breaker, ticket, now, 0, 1);
+    }
+    return unused;
+}
+
+/* How many of their calls were let through. */
+static unsigned run_threads(void)
+{
+    uint64_t refused = stats().refused;
+    pthread_t threads[THREADS];
+
+    let_in = 0;
+    for (int i = 0; i < THREADS; i++)
+        ck_assert_int_eq(pthread_create(&threads[i], NULL, fail_many, NULL), 0);
+    for (int i = 0; i < THREADS; i++) ck_assert_int_eq(pthread_join(threads[i], NULL), 0);
+    ck_assert_uint_eq(stats().refused - refused + let_in, THREADS * TRIES);
+    ck_assert_uint_eq(stats().at_once, 0);
+    return let_in;
+}
+
+START_TEST(threads_keep_to_the_bulkhead_and_each_call_is_counted)
+{
+    unsigned passed;
+
+    options.most_at_once = 2;
+    options.window_ns = SDB_SECOND_NS;
+    options.least_calls = THREADS * TRIES + 1;
+    make();
+    passed = run_threads();
+    ck_assert_uint_eq(stats().calls, passed);
+    ck_assert_uint_eq(stats().failed, passed);
+}
+END_TEST
+
+START_TEST(threads_open_it_once_and_share_its_probes)
+{
+    unsigned passed;
+
+    options.most_at_once = THREADS;
+    options.calls = options.least_calls = TRIES;
+    options.changed = count_change;
+    make();
+    passed = run_threads();
+    ck_assert_uint_ge(passed, TRIES);
+    ck_assert_uint_lt(passed, TRIES + THREADS); /* the others may have been on their way */
+    now += SDB_SECOND_NS;
+    ck_assert_uint_eq(run_threads(), options.probes);
+    ck_assert_uint_eq(told[SDB_BREAKER_OPEN], 2);
+    ck_assert_uint_eq(told[SDB_BREAKER_HALF_OPEN], 1);
+    ck_assert_uint_eq(told[SDB_BREAKER_CLOSED], 0);
+}
+END_TEST
+
 /* ---- against a list of the calls that have ended ------------------------------------------ */
 
 enum { ROUNDS = 2000, STEPS = 500, ON_THEIR_WAY = 8 };
@@ -435,6 +516,8 @@ int main(void)
     tcase_add_test(cases, calls_are_judged_by_their_answers);
     tcase_add_test(cases, options_that_make_no_sense_are_refused);
     tcase_add_test(cases, it_needs_memory_only_to_be_made);
+    tcase_add_test(cases, threads_keep_to_the_bulkhead_and_each_call_is_counted);
+    tcase_add_test(cases, threads_open_it_once_and_share_its_probes);
     tcase_add_loop_test(cases, it_decides_as_a_list_of_all_calls_does, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

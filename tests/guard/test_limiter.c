@@ -116,8 +116,8 @@ START_TEST(a_call_waits_for_its_turn_if_it_has_the_patience)
             ck_assert_int_eq(sdb_limiter_call(limiter, 60 * SDB_SECOND_NS,
                                               (sdb_call){count_call, &calls}), SDB_NOTFOUND);
         ck_assert_uint_ge(sdb_clock_ns() - begun, 30 * SDB_MS_NS);
-        ck_assert(sdb_limiter_take(limiter, i ? 1000 : 0, sdb_clock_ns(), NULL));
-        if (i == 0) while (!sdb_limiter_take(limiter, 1, sdb_clock_ns(), NULL)) continue;
+        /* an hour ahead: for the limiter no time passes then, however slow this thread is */
+        ck_assert(sdb_limiter_take(limiter, 1, sdb_clock_ns() + 3600 * SDB_SECOND_NS, NULL));
         ck_assert_int_eq(sdb_limiter_call(limiter, i ? SDB_MS_NS : 0,
                                           (sdb_call){count_call, &calls}), SDB_LIMIT);
         ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "the limit is reached"));
