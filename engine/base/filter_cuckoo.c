@@ -13,6 +13,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/filterpart.h"
+#include "engine/base/mutant.h"
 
 enum { SLOTS = 4, MOVES = 500, BITS_LEAST = 6, BITS_MOST = 16 };
 
@@ -98,6 +99,7 @@ static void add_tag(struct filter_part *part, uint64_t at, uint64_t tag)
         if (replace(part, at, 0, tag)) return;
         tag = exchange(part, at, (int)random_below(&random, SLOTS), tag);
     }
+    if (MUTANT(stray_tag_dropped)) return;
     part->stray = at;
     part->stray_tag = (uint32_t)tag;
 }

@@ -13,6 +13,7 @@
 #include <sdb/heap.h>
 
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 struct entry {
@@ -107,6 +108,7 @@ sdb_status sdb_heap_put_all(sdb_heap *h, const uint64_t *ranks, void *const *thi
     }
     h->count += count;
     for (size_t place = h->count; place-- > 0;) {
+        if (!place && MUTANT(first_of_many_not_sunk)) break;
         h->held = h->entries[place];
         set(h, heap_sink(&rules, h, h->count, place), &h->held);
     }

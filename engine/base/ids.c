@@ -25,6 +25,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/md.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 #define EPOCH_MS UINT64_C(1577836800000) /* 2020-01-01 */
@@ -59,7 +60,7 @@ void sdb__uuid7_pack(uint64_t ms, uint32_t count, const uint8_t random[16], sdb_
 
 void sdb__uuid7_next(struct id_state *s, uint64_t now_ms, const uint8_t random[16], sdb_id *out)
 {
-    if (now_ms > s->uuid_ms) {
+    if (now_ms > s->uuid_ms || (now_ms < s->uuid_ms && MUTANT(uuid_follows_the_clock_back))) {
         s->uuid_ms = now_ms;
         s->uuid_count = get_u32(random) & INT32_MAX;
     } else if (++s->uuid_count == 0) {

@@ -26,6 +26,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/md.h"
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
 enum { KETAMA_DIGESTS = 40 };      /* of a node of middle weight, with four points each */
@@ -308,7 +309,8 @@ static sdb_status enter_nodes(sdb_ring *r, const sdb_ring_node *nodes)
             status = FAIL(SDB_INVALID, "node %zu of a ring has no name", i);
     }
     sdb_table_free(names);
-    qsort(r->members, r->count, sizeof *r->members, compare_members);
+    if (!MUTANT(nodes_stay_as_given))
+        qsort(r->members, r->count, sizeof *r->members, compare_members);
     return status;
 }
 

@@ -18,6 +18,7 @@
 #include <pthread.h>
 
 #include "engine/base/mem.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/guard/guarded.h"
 
@@ -208,7 +209,7 @@ void sdb_breaker_leave(sdb_breaker *b, unsigned ticket, uint64_t now_ns, uint64_
     (void)pthread_mutex_lock(&b->lock);
     from = b->state;
     b->at_once--;
-    if (ticket == b->epoch) {
+    if (ticket == b->epoch || MUTANT(late_call_judged)) {
         count_call(b, now_ns, failed != 0, slow);
         judge(b, now_ns);
     }

@@ -18,6 +18,8 @@
  */
 #include "engine/guard/rate.h"
 
+#include "engine/base/mutant.h"
+
 __extension__ typedef unsigned __int128 wide;
 
 #define LONGEST_NS (UINT64_C(1) << 62)
@@ -136,7 +138,7 @@ static bool take_sliding(const sdb_rate *r, struct rate_state *s, uint64_t cost,
     passed = now % period;
     begin = now - passed;
     if (s->at != begin) {
-        s->before = begin - s->at == period ? s->used : 0;
+        s->before = begin - s->at == period && !MUTANT(window_before_forgotten) ? s->used : 0;
         s->used = 0;
         s->at = begin;
     }

@@ -9,6 +9,7 @@
  *   Finagle and gRPC. Not here: sleeping (guarded.c).
  */
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "engine/guard/guarded.h"
 
 enum { FIRST_MS = 10, MOST_S = 10, WITHIN_S = 30, BUDGET = 10 };
@@ -91,7 +92,8 @@ int sdb_retry_again(sdb_retry *r, uint64_t now_ns, uint64_t *out_wait_ns)
     r->failed++;
     if (r->options.tries && r->failed >= r->options.tries) return 0;
     wait = choose_pause(r);
-    if (gone > r->options.within_ns || wait > r->options.within_ns - gone) return 0;
+    if (gone > r->options.within_ns) return 0;
+    if (wait > r->options.within_ns - gone && !MUTANT(pause_passes_the_deadline)) return 0;
     if (r->options.budget && !spend(r->options.budget)) return 0;
     *out_wait_ns = wait;
     return 1;

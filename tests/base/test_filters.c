@@ -105,7 +105,7 @@ START_TEST(a_full_one_says_so_and_loses_nothing)
     uint64_t count = 0;
 
     make(SDB_FILTER_CUCKOO, 1000, 0.01);
-    while (sdb_filter_add(filter, key_of(&count)) == SDB_OK) count++;
+    while (count < 2000 && sdb_filter_add(filter, key_of(&count)) == SDB_OK) count++;
     ck_assert_uint_gt(count, 1000);
     ck_assert_uint_lt(count, 1100);
     ck_assert_uint_eq(count_there(0, count), count);
