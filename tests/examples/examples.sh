@@ -90,6 +90,24 @@ try()
     rm -f program program-static
 }
 
+# under_valgrind NAME TIME…: an example, once for each word
+under_valgrind()
+{
+    example=$1
+    shift
+    # shellcheck disable=SC2046,SC2086
+    run $(variable CC) -g "$examples/$example" -o program $flags
+    mkdir -p run && cd run || exit 1
+    for time; do
+        run timeout 120 valgrind -q --error-exitcode=9 --leak-check=full \
+            --errors-for-leak-kinds=all "$work/program"
+        is "$status:$out" "0:$(promised "$examples/$example")" \
+            "valgrind finds nothing in $example, the $time time"
+        [ "$status" -eq 0 ] || tap_show valgrind "$err"
+    done
+    cd .. && rm -rf run program
+}
+
 warnings='-Wall -Wextra -Wshadow -Wconversion -Werror'
 for source in "$top"/examples/*.c; do
     # shellcheck disable=SC2046,SC2086
@@ -113,13 +131,11 @@ elif ! command -v valgrind >/dev/null; then
 elif [ ! -e "$lib/libsdb.so" ]; then
     skip "valgrind: there is no shared library"
 else
-    # shellcheck disable=SC2046,SC2086
-    run $(variable CC) -g "$examples/01-hello.c" -o hello $flags
-    for time in first second; do
-        run timeout 120 valgrind -q --error-exitcode=9 --leak-check=full \
-            --errors-for-leak-kinds=all ./hello
-        is "$status:$out" "0:hello, alice" "valgrind finds nothing in 01-hello.c, the $time time"
-        [ "$status" -eq 0 ] || tap_show valgrind "$err"
+    under_valgrind 01-hello.c first second
+    # The blocks; but not workers and promises, which take two seconds each under it.
+    for block in 06-guard 07-ids 09-tables 10-ring 12-routes 13-pipeline 14-connections \
+        17-front-door; do
+        under_valgrind "$block.c" first
     done
 fi
 done_testing
