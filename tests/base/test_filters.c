@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_filters.c: what was added is there, and of the rest so much as theory says. */
+#include <math.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -44,26 +45,37 @@ static uint64_t count_there(uint64_t from, uint64_t to)
     return count;
 }
 
-/* _i: the kind, and the rate. */
-START_TEST(it_is_wrong_as_often_as_it_says)
+/* How often a filter that has all its keys is wrong, by the papers. */
+static double theory_of(int kind, double asked)
+{
+    double tags = 64;
+
+    if (kind == SDB_FILTER_BLOOM) return asked * 0.75; /* the rest: to grow */
+    if (kind == SDB_FILTER_COUNTING) return asked;
+    if (kind == SDB_FILTER_FUSE) return asked < 1.0 / 256 ? 1.0 / 65536 : 1.0 / 256;
+    /* two buckets of four tags, 95 % of them there; tags have 6, 8, 10 … bits */
+    while (8 * 0.95 / tags > asked) tags *= 4;
+    return 1 - pow(1 - 1 / (tags - 1), 8 * 0.95);
+}
+
+/*
+ * _i: the kind, and the rate. Keys and hashes are the same each time. So many are asked for that a
+ * thousand at least should be found: chance makes 3 % of that.
+ */
+START_TEST(it_is_wrong_as_often_as_theory_says)
 {
     int kind = _i % KINDS;
-    double asked = rates[_i / KINDS], found;
+    double asked = rates[_i / KINDS], theory = theory_of(kind, asked), found;
+    uint64_t others = (uint64_t)fmax(OTHERS, 1000 / theory);
 
     make(kind, KEYS, asked);
     add(0, KEYS);
     ck_assert_uint_eq(count_there(0, KEYS), KEYS);
-    found = (double)count_there(KEYS, KEYS + OTHERS) / OTHERS;
-    printf("%s: asked %g, found %.6f, %.2f bits a key\n", names[kind], asked, found,
-           8.0 * (double)sdb_filter_size(filter) / KEYS);
-    ck_assert(found <= asked * 1.1);
-    if (kind == SDB_FILTER_BLOOM) ck_assert(found >= asked * 0.75 * 0.9); /* the rest: to grow */
-    if (kind == SDB_FILTER_COUNTING) ck_assert(found >= asked * 0.9);
-    if (kind == SDB_FILTER_FUSE) {
-        double theory = asked < 1.0 / 256 ? 1.0 / 65536 : 1.0 / 256;
-
-        ck_assert(found < theory * 1.35 && found > theory * 0.65);
-    }
+    found = (double)count_there(KEYS, KEYS + others) / (double)others;
+    printf("%s: asked %g, theory %.3g, found %.3g, %.2f bits a key\n", names[kind], asked, theory,
+           found, 8.0 * (double)sdb_filter_size(filter) / KEYS);
+    ck_assert(theory <= asked);
+    ck_assert(found >= theory * 0.9 && found <= theory * 1.1);
     sdb_filter_free(filter);
 }
 END_TEST
@@ -298,10 +310,12 @@ END_TEST
 int main(void)
 {
     Suite *suite = suite_create("filters");
-    TCase *tcase = tcase_create("filters");
+    TCase *tcase = tcase_create("filters"), *theory = tcase_create("theory");
 
+    tcase_set_timeout(theory, 30);
+    tcase_add_loop_test(theory, it_is_wrong_as_often_as_theory_says, 0, KINDS * 3);
+    suite_add_tcase(suite, theory);
     tcase_set_timeout(tcase, 30);
-    tcase_add_loop_test(tcase, it_is_wrong_as_often_as_it_says, 0, KINDS * 3);
     tcase_add_test(tcase, it_grows_and_is_no_more_often_wrong);
     tcase_add_loop_test(tcase, keys_go_again, SDB_FILTER_CUCKOO, KINDS);
     tcase_add_test(tcase, a_full_one_says_so_and_loses_nothing);
