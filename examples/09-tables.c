@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * 09-tables.c: the most frequent words of a text, by a table and a heap; and a cache of what takes
- * long to find out.
+ * 09-tables.c: the most frequent words of a text, by a table and a heap; alarms in a heap that
+ * needs no memory; and a cache of what takes long to find out.
  *
  *     cc 09-tables.c $(pkg-config --cflags --libs sdb) -o tables && ./tables
  *
@@ -10,6 +10,8 @@
  *     6 words
  *     the: 3
  *     and: 2
+ *     after 2 minutes: bread
+ *     after 4 minutes: tea
  *     counting the divisors of 5040
  *     60 divisors, 60 divisors
  */
@@ -70,6 +72,30 @@ static void count_words(const char *text)
     sdb_table_free(table);
 }
 
+struct alarm {
+    sdb_pairing_node node; /* the first member: a pointer to it is one to the alarm */
+    const char *name;
+};
+
+/* The nodes are within the alarms, so none of this can fail, and nothing is freed. */
+static void ring_alarms(void)
+{
+    struct alarm tea = {.name = "tea"}, eggs = {.name = "eggs"}, bread = {.name = "bread"};
+    sdb_pairing alarms = {NULL};
+
+    sdb_pairing_put(&alarms, &tea.node, 4);
+    sdb_pairing_put(&alarms, &eggs.node, 7);
+    sdb_pairing_put(&alarms, &bread.node, 40);
+    sdb_pairing_move(&alarms, &bread.node, 2); /* it is nearly done */
+    sdb_pairing_remove(&alarms, &eggs.node);   /* nobody wants any */
+    while (alarms.first) {
+        struct alarm *next = (struct alarm *)alarms.first;
+
+        printf("after %d minutes: %s\n", (int)next->node.rank, next->name);
+        sdb_pairing_remove(&alarms, &next->node);
+    }
+}
+
 static sdb_status count_divisors(void *context, sdb_slice key, void **out_value,
                                  uint64_t *out_bytes)
 {
@@ -100,6 +126,7 @@ int main(void)
     sdb_cache *cache;
 
     count_words("the cat and the dog and the old bird");
+    ring_alarms();
 
     options.drop = drop;
     must(sdb_cache_new(NULL, &options, &cache));
