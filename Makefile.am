@@ -173,6 +173,7 @@ THREAD_TESTS = \
   tests/sync/test_promise \
   tests/sync/test_queue \
   tests/sync/test_semaphore \
+  tests/sync/test_sync_memory \
   tests/sync/test_workers \
   tests/wal/test_wal_threads
 THREAD_TESTS += tests/sql/test_databases tests/sql/test_sql_txn tests/sql/test_sqlite3 \
