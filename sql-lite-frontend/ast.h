@@ -183,6 +183,18 @@ struct sources {
 enum compound { COMPOUND_NONE, COMPOUND_UNION_ALL, COMPOUND_UNION, COMPOUND_EXCEPT,
                 COMPOUND_INTERSECT };
 
+/*
+ * How far down something is in a statement (nesting.c): in queries; and in all that takes room on
+ * the stack, which operations, joins, windows and the SELECTs of a compound do, too.
+ */
+struct nesting {
+    uint32_t queries, steps;
+};
+
+enum { QUERIES_MOST = 100, STEPS_MOST = 2000 };
+/* How often views are read, or one SELECT is copied: each level may have the one below twice. */
+enum { COPIES_MOST = 10000 };
+
 /* A name for a SELECT, given before the statement. */
 struct with {
     struct with *next;
@@ -194,6 +206,7 @@ struct with {
     /* found out by resolve.c */
     struct fact *facts;   /* NULL: it has not been resolved */
     unsigned fact_count, uses;
+    struct nesting height; /* of its select, above whoever reads it */
     bool busy, recursive; /* it is being resolved; it reads itself: */
     bool reaches;         /* it needs rows that are around the statement it belongs to */
     struct cells *around; /* those, if it does; the planner's */
@@ -213,6 +226,7 @@ struct names {
     const struct names *outer;
     struct with *with;
     struct select *around; /* the select whose rows they may read; NULL: there is none */
+    unsigned copies;       /* of the select, which all of them share */
 };
 
 struct select {

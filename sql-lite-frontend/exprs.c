@@ -214,6 +214,7 @@ struct walk {
     void *context;
     bool deep;
     struct with **withs; /* of WITH, that it was in, the last first; NULL: it goes into none */
+    const struct table *table; /* it ends where that is read, in any name of WITH; may be NULL */
 };
 
 static bool walk_expr(const struct walk *w, struct expr *x);
@@ -230,7 +231,7 @@ static bool walk_select(const struct walk *w, struct select *s);
 /* What a name of WITH needs of rows around it; once, though it is read by others, or by itself. */
 static bool walk_with(const struct walk *w, struct with *with)
 {
-    if (!with || !with->reaches || !w->withs || with->walked) return true;
+    if (!with || (!with->reaches && !w->table) || !w->withs || with->walked) return true;
     with->walked = *w->withs ? *w->withs : with;
     *w->withs = with;
     return walk_select(w, with->select);
@@ -240,7 +241,8 @@ static bool walk_select(const struct walk *w, struct select *s)
 {
     for (; s; s = s->before) {
         for (struct source *f = s->from.first; f; f = f->next)
-            if (!walk_expr(w, f->on) || !walk_items(w, &f->args) ||
+            if ((w->table && f->table == w->table) || !walk_expr(w, f->on) ||
+                !walk_items(w, &f->args) ||
                 (f->select && !walk_select(w, f->select)) || !walk_with(w, f->with))
                 return false;
         for (struct rows *row = s->values; row; row = row->next)
@@ -266,13 +268,13 @@ static bool walk_expr(const struct walk *w, struct expr *x)
 
 bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context)
 {
-    return walk_expr(&(struct walk){fn, context, false, NULL}, x);
+    return walk_expr(&(struct walk){fn, context, false, NULL, NULL}, x);
 }
 
-bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context)
+static bool walk_deep(struct expr *x, expr_fn fn, void *context, const struct table *table)
 {
     struct with *withs = NULL;
-    bool whole = walk_expr(&(struct walk){fn, context, true, &withs}, x);
+    bool whole = walk_expr(&(struct walk){fn, context, true, &withs, table}, x);
 
     while (withs) {
         struct with *before = withs->walked == withs ? NULL : withs->walked;
@@ -281,6 +283,11 @@ bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context)
         withs = before;
     }
     return whole;
+}
+
+bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context)
+{
+    return walk_deep(x, fn, context, NULL);
 }
 
 static bool is_no_select(void *context, struct expr *x)
@@ -304,43 +311,18 @@ bool sdb__expr_is_steady(const struct expr *x, bool deep)
                                                          NULL);
 }
 
-struct reading {
-    const struct table *table;
-    bool found;
-};
-
-/* Looks at the selects in an expression: walking has their expressions, not what they read. */
-static bool look_within(void *context, struct expr *x)
+static bool go_on(void *context, struct expr *x)
 {
-    struct reading *r = context;
-
-    r->found = r->found || (x->select && sdb__select_reads(x->select, r->table));
-    return !r->found;
-}
-
-static bool with_reads(struct with *with, const struct table *table)
-{
-    bool found;
-
-    if (with->busy) return false; /* it reads itself */
-    with->busy = true;
-    found = sdb__select_reads(with->select, table);
-    with->busy = false;
-    return found;
+    (void)context;
+    (void)x;
+    return true;
 }
 
 bool sdb__select_reads(const struct select *select, const struct table *table)
 {
-    struct reading r = {table, false};
+    struct expr whole = {.kind = EXPR_EXISTS, .select = (struct select *)(uintptr_t)select};
 
-    for (const struct select *s = select; s; s = s->before)
-        for (const struct source *f = s->from.first; f; f = f->next)
-            if (f->table == table || (f->select && sdb__select_reads(f->select, table)) ||
-                (f->with && with_reads(f->with, table)))
-                return true;
-    (void)walk_select(&(struct walk){look_within, &r, true, NULL},
-                      (struct select *)(uintptr_t)select);
-    return r.found;
+    return !walk_deep(&whole, go_on, NULL, table);
 }
 
 /* ---- a select, copied --------------------------------------------------------------------- */
@@ -393,9 +375,15 @@ static struct rows *copy_rows(struct parse *p, const struct rows *rows)
 
 struct select *sdb__select_copy(struct parse *p, const struct select *select)
 {
-    struct select *s = sdb__parse_alloc(p, sizeof *s);
+    struct names *names = (struct names *)(uintptr_t)select->names;
+    struct select *s;
 
+    if (p->status == SDB_OK && names && !select->before && ++names->copies > COPIES_MOST)
+        sdb__parse_fail(p, SDB_LIMIT, NOWHERE, "queries are nested too deeply: one would be "
+                        "planned more than %d times; have some be MATERIALIZED", COPIES_MOST);
+    s = sdb__parse_alloc(p, sizeof *s);
     *s = *select;
+    if (p->status != SDB_OK) return s;
     if (select->before) s->before = sdb__select_copy(p, select->before);
     s->result = copy_items(p, &select->result, true);
     s->from = copy_sources(p, &select->from);
@@ -407,6 +395,6 @@ struct select *sdb__select_copy(struct parse *p, const struct select *select)
     s->limit = copy(p, select->limit, true);
     s->offset = copy(p, select->offset, true);
     if (p->status == SDB_OK) /* else the lists may be circles of the spare node */
-        (void)walk_select(&(struct walk){change_owner, &(struct owners){select, s}, true, NULL}, s);
+        (void)walk_select(&(struct walk){.fn = change_owner, &(struct owners){select, s}, true}, s);
     return s;
 }

@@ -232,21 +232,17 @@ static void count_columns(struct resolver *r, struct expr *x, struct select *cor
         }
 }
 
-static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
+static void resolve_operation(struct resolver *r, struct expr *x, struct select *core)
 {
     bool may = core && core->may_aggregate, may_window = core && core->may_window, is_aggregate;
     const struct expr *truth;
 
-    if (!x || r->p->status != SDB_OK) return;
-    if (x->kind == EXPR_NAME) {
-        resolve_name(r, x, core);
-        return;
-    }
     if (x->kind == EXPR_BINARY || x->kind == EXPR_IN) {
         count_columns(r, x->left, core);
         count_columns(r, x->right, core);
         if (r->p->status != SDB_OK) return;
     }
+    if (x->op == OP_AND) sdb__resolve_between(r->p, x, false);
     sdb__resolve_rows(r->p, x);
     if (r->p->status != SDB_OK) return;
     sdb__collate_resolve(r, x);
@@ -273,7 +269,20 @@ static void resolve_expr(struct resolver *r, struct expr *x, struct select *core
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) resolve_within(r, x, core);
-    if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x);
+    if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
+}
+
+static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
+    if (x->kind == EXPR_NAME) {
+        resolve_name(r, x, core);
+        return;
+    }
+    r->at.steps++;
+    if (r->at.steps <= r->deepest.steps || sdb__nesting_reach(r, (struct nesting){0}, x->at))
+        resolve_operation(r, x, core);
+    r->at.steps--;
 }
 
 /* ---- joins -------------------------------------------------------------------------------- */
@@ -458,19 +467,43 @@ static void take_names(struct select *select, const struct select *first)
     }
 }
 
-void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
-                         const struct names *names)
+static bool count_window(void *count, struct expr *x)
+{
+    *(uint32_t *)count += x->window != NULL;
+    return true;
+}
+
+/* One of a compound, with so many behind it: each lies above it, as do its joins and windows. */
+static void resolve_part(struct resolver *r, struct select *core, unsigned behind)
+{
+    const struct nesting before = sdb__nesting_begin(r);
+    const uint32_t steps = behind + 2 * core->from.count; /* a join has much on the stack */
+    struct nesting height;
+
+    r->at.steps += steps;
+    if (sdb__nesting_reach(r, (struct nesting){0}, core->at)) resolve_core(r, core);
+    r->at.steps -= steps;
+    height = sdb__nesting_end(r, before);
+    if (r->p->status != SDB_OK || !core->windowed) return;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, count_window, &height.steps);
+    for (const struct item *i = core->order.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, count_window, &height.steps);
+    (void)sdb__nesting_reach(r, height, core->at);
+}
+
+static void resolve_compound(struct resolver *r, struct select *select, struct select *outer,
+                             const struct names *names)
 {
     struct names *own = sdb__parse_array(r->p, 1, sizeof *own);
     struct with *with = r->with;
-    struct select *first = select;
-    struct select *chain[COMPOUND_MOST];
+    struct select *first = select, **chain = &select;
     unsigned count = 0;
 
     if (!own) return;
     if (!select->values && !select->is_part) (void)sdb__ask_plain(r, SDB_SELECT, NULL, select->at);
     r->with = NULL;
-    *own = (struct names){names, select->with, outer};
+    *own = (struct names){names, select->with, outer, 0};
     for (struct select *s = select; s; s = s->before) {
         if (count == COMPOUND_MOST) {
             sdb__parse_fail(r->p, SDB_LIMIT, s->at, "a compound has at most %d SELECTs",
@@ -480,12 +513,15 @@ void sdb__resolve_select(struct resolver *r, struct select *select, struct selec
         s->outer = outer;
         s->names = own;
         s->of = with;
-        chain[count++] = first = s;
+        first = s;
+        count++;
     }
+    if (count > 1 && !(chain = sdb__parse_array(r->p, count, sizeof *chain))) return;
+    for (unsigned i = 0; i < count; i++) chain[i] = i ? chain[i - 1]->before : select;
     while (count-- && r->p->status == SDB_OK) { /* the first one first */
         unsigned uses = with ? with->uses : 0;
 
-        resolve_core(r, chain[count]);
+        resolve_part(r, chain[count], count);
         if (with) sdb__with_note(r, with, chain[count], with->uses > uses);
         if (r->p->status != SDB_OK) return;
         if (chain[count]->column_count != first->column_count)
@@ -507,6 +543,14 @@ void sdb__resolve_select(struct resolver *r, struct select *select, struct selec
         resolve_expr(r, select->offset, over);
     }
     for (const struct select *s = select; s && !s->is_part; s = s->before) sdb__ask_rows(r, s);
+}
+
+void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
+                         const struct names *names)
+{
+    r->at.queries++;
+    resolve_compound(r, select, outer, names);
+    r->at.queries--;
 }
 
 void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over)

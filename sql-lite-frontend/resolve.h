@@ -35,7 +35,10 @@ struct resolver {
     const struct schema *schema;
     int next_source;
     int only; /* 1 + the database in which all names are; 0: any */
-    int view_depth;
+    struct nesting at, deepest; /* where it is; how far down it has been */
+    unsigned view_count;        /* that were read */
+    const struct open_view *views; /* within which it is, the innermost first */
+    bool has_named;             /* the view in which a mistake is */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */
     const struct guard *guard; /* NULL: nobody */
@@ -92,6 +95,14 @@ const struct function *sdb__watch_any(const struct resolver *r);
 /* Resolves a select with all that is in it. What it finds wrong is p->status. */
 void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
                          const struct names *names);
+/*
+ * How deep things lie (nesting.c). Notes that there is something `height` below where `r` is;
+ * false: that is too deep, or p had failed.
+ */
+bool sdb__nesting_reach(struct resolver *r, struct nesting height, uint32_t at);
+/* Begins to measure what is resolved next; ends that, given what the first returned: its height. */
+struct nesting sdb__nesting_begin(struct resolver *r);
+struct nesting sdb__nesting_end(struct resolver *r, struct nesting before);
 /* One of those in its FROM (resolve_source.c). */
 void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core);
 /*
@@ -183,8 +194,8 @@ bool sdb__expr_is_constant(const struct expr *x);
 bool sdb__items_are_constant(const struct items *items);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
-/* Has a BETWEEN that was resolved compute its left side once, where that matters. */
-void sdb__resolve_between(struct parse *p, struct expr *x);
+/* Has a BETWEEN compute its left side once, where that matters; resolved or not. */
+void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved);
 /*
  * x IS TRUE: the word that may be meant so, or NULL; if it is no column, what `x` means is whether
  * its left side is true.

@@ -12,6 +12,25 @@
 #include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/resolve.h"
 
+struct open_view {
+    const struct open_view *outer;
+    const struct table *view;
+};
+
+static bool may_open(struct resolver *r, const struct source *source, const struct table *view)
+{
+    for (const struct open_view *v = r->views; v; v = v->outer)
+        if (v->view == view) {
+            sdb__watch_miss(r);
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
+            return false;
+        }
+    if (r->view_count < COPIES_MOST) return true;
+    sdb__parse_fail(r->p, SDB_LIMIT, source->at, "too many references to views: more than %d, "
+                    "with those in views; put some rows into a table", COPIES_MOST);
+    return false;
+}
+
 static void resolve_view(struct resolver *r, struct source *source, const struct table *view)
 {
     struct parse own = {.arena = r->p->arena};
@@ -19,30 +38,34 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     struct resolver inner = {.p = &own, .schema = r->schema, .next_source = r->next_source,
                              .only = MUTANT(view_reads_temporary_tables)
                                          ? 0 : resolver_only(view->database),
-                             .view_depth = r->view_depth + 1, .unseen = r->unseen,
+                             .at = r->at, .view_count = r->view_count + 1,
+                             .views = &(struct open_view){r->views, view}, .unseen = r->unseen,
                              .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
                              .within = view->name, .watch = r->watch ? &within : NULL};
     const struct item *name = view->names.first;
     size_t size;
 
-    if (r->view_depth > 50) {
-        sdb__watch_miss(r);
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
-        return;
-    }
+    if (!may_open(r, source, view)) return;
+    (void)sdb__nesting_begin(&inner);
     own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
     if (own.status == SDB_OK) {
         source->select = own.statement->definition->select;
         sdb__resolve_select(&inner, source->select, NULL, NULL);
     }
     r->next_source = inner.next_source;
+    r->view_count = inner.view_count;
     if (within.has_missed) sdb__watch_miss(r);
     if (within.is_unsure) r->watch->is_unsure = true;
     if (own.status != SDB_OK) {
+        bool is_named = !r->views || !inner.has_named; /* all between would crowd out the reason */
+
         if (r->p->status == SDB_OK)
-            r->p->status = sdb__status_add(own.status, "view \"%s\"", view->name);
+            r->p->status = is_named ? sdb__status_add(own.status, "view \"%s\"", view->name)
+                                    : own.status;
+        r->has_named = true;
         return;
     }
+    (void)sdb__nesting_reach(r, sdb__nesting_end(&inner, r->at), source->at);
     if (name && view->names.count != source->select->column_count)
         sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" names %u of %u columns",
                         view->name, view->names.count, source->select->column_count);

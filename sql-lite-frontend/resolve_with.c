@@ -41,6 +41,8 @@ void sdb__with_reaches(const struct select *from, const struct select *to)
 static void resolve(struct resolver *r, struct source *source, struct with *with,
                     const struct names *names)
 {
+    struct nesting before;
+
     source->with = with;
     with->uses++;
     if (with->busy && !with->facts) {
@@ -53,7 +55,9 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     if (with->facts) return;
     with->busy = true;
     r->with = with;
+    before = sdb__nesting_begin(r);
     sdb__resolve_select(r, with->select, names->around ? names->around : r->row, names);
+    with->height = sdb__nesting_end(r, before);
     with->busy = false;
     sdb__with_publish(r, with, with->select);
 }
@@ -64,6 +68,7 @@ bool sdb__resolve_with(struct resolver *r, struct source *source, const struct s
         for (struct with *w = names->with; w; w = w->next)
             if (sdb__name_compare(w->name, source->name) == 0) {
                 resolve(r, source, w, names);
+                (void)sdb__nesting_reach(r, w->height, source->at);
                 if (w->reaches) sdb__with_reaches(core, names->around);
                 return true;
             }

@@ -128,13 +128,26 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
         *x = *compare_rows(p, (enum expr_op)x->op, left, right);
 }
 
-void sdb__resolve_between(struct parse *p, struct expr *x)
+/* As it is read, it is two comparisons that share their left side. */
+static bool is_no_between(void *context, struct expr *x)
+{
+    (void)context;
+    if (x->op != OP_AND) return true;
+    return x->kind == EXPR_BINARY && (x->left->op != OP_GE || x->right->op != OP_LE ||
+                                      x->left->left != x->right->left);
+}
+
+void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved)
 {
     struct items bounds = {0};
+    struct expr *left;
 
-    if (x->kind != EXPR_BINARY || x->op != OP_AND || x->left->op != OP_GE ||
-        x->right->op != OP_LE || x->left->left != x->right->left ||
-        sdb__expr_is_steady(x->left->left, true))
+    if (x->kind != EXPR_BINARY || is_no_between(NULL, x)) return;
+    left = x->left->left;
+    if (!is_resolved && (left->kind == EXPR_ROW || left->kind == EXPR_SELECT)) return;
+    /* of one within another, each would double the work of all who go through the tree */
+    if (sdb__expr_walk_deep(left, is_no_between, NULL) &&
+        (!is_resolved || sdb__expr_is_steady(left, true)))
         return;
     bounds = sdb__parse_add(p, bounds, x->left->right, (struct token){0});
     bounds = sdb__parse_add(p, bounds, x->right->right, (struct token){0});

@@ -30,6 +30,8 @@ static const struct limit {
                                 "as the highest number of a parameter; use fewer"},
     [SDB_LIMIT_TRIGGER_DEPTH] = {DEPTH_MOST, "too many levels of trigger recursion",
                                  "levels of triggers and foreign keys' actions; end them sooner"},
+    [SDB_LIMIT_QUERY_DEPTH] = {QUERIES_MOST, "queries are nested too deeply",
+                               "levels of views, WITH and subqueries; put some rows into a table"},
 };
 
 void sdb__limits_init(uint32_t *limits)

@@ -15,7 +15,7 @@
 
 #include <sdb/sql.h>
 
-enum { LIMITS = SDB_LIMIT_TRIGGER_DEPTH + 1 };
+enum { LIMITS = SDB_LIMIT_QUERY_DEPTH + 1 };
 
 /* Has all LIMITS of them be as high as they may. */
 void sdb__limits_init(uint32_t *limits);

@@ -143,7 +143,8 @@ typedef enum sdb_limit {
     SDB_LIMIT_ATTACHED = 6,       /* databases, beside main and temp: 10 */
     SDB_LIMIT_PATTERN_BYTES = 7,  /* of LIKE and GLOB: 50,000 */
     SDB_LIMIT_PARAM_NUMBER = 8,   /* the highest: 32,766 */
-    SDB_LIMIT_TRIGGER_DEPTH = 9   /* triggers and foreign keys' actions within each other: 1000 */
+    SDB_LIMIT_TRIGGER_DEPTH = 9,  /* triggers and foreign keys' actions within each other: 1000 */
+    SDB_LIMIT_QUERY_DEPTH = 10    /* views, names of WITH and subqueries within each other: 100 */
 } sdb_limit;
 
 /*

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_sql_limits.c: limits that a connection has lowered hold, and leave its schema alone. */
+#include <pthread.h>
+#include <stdio.h>
+
 #include "tests/sql/sql_memory.h"
 
 #define SCHEMA                                                                                     \
@@ -52,6 +55,8 @@ static const struct need {
     {SDB_LIMIT_PARAM_NUMBER, 8, "SELECT ?7, :next"},
     {SDB_LIMIT_TRIGGER_DEPTH, 1, "DELETE FROM kid"},
     {SDB_LIMIT_TRIGGER_DEPTH, 2, "DELETE FROM t"},
+    {SDB_LIMIT_QUERY_DEPTH, 2, "SELECT (SELECT a FROM v)"},
+    {SDB_LIMIT_QUERY_DEPTH, 2, "WITH x AS (SELECT 1), y AS (SELECT * FROM x) SELECT * FROM x, y"},
 };
 
 START_TEST(a_limit_allows_so_much_and_no_more)
@@ -132,6 +137,104 @@ START_TEST(what_is_stored_is_read_whatever_they_are)
 }
 END_TEST
 
+/* ---- queries within each other ------------------------------------------------------------ */
+
+static char script[400000];
+
+/* c0 … c`last`, views or names of WITH, each `body` with the one before for @; and then `end`. */
+static const char *chain(bool of_views, const char *body, int last, const char *end)
+{
+    FILE *to = fmemopen(script, sizeof script, "w");
+
+    ck_assert_ptr_nonnull(to);
+    (void)fputs(of_views ? "CREATE VIEW c0 AS SELECT 1 a;" : "WITH c0 AS (SELECT 1 a)", to);
+    for (int i = 1; i <= last; i++) {
+        (void)fprintf(to, of_views ? "CREATE VIEW c%d AS " : ", c%d AS (", i);
+        for (const char *at = body; *at; at++)
+            (void)(*at == '@' ? fprintf(to, "c%d", i - 1) : fputc(*at, to));
+        (void)fputc(of_views ? ';' : ')', to);
+    }
+    (void)fprintf(to, " %s c%d", end, last);
+    ck_assert_int_eq(fclose(to), 0);
+    return script;
+}
+
+/* `first`, and so many times `more`. */
+static const char *repeated(const char *first, const char *more, int count)
+{
+    static char text[10000];
+    int size = snprintf(text, sizeof text, "%s", first);
+
+    while (count--) size += snprintf(text + size, sizeof text - (size_t)size, "%s", more);
+    return text;
+}
+
+static void *give_one(void *text)
+{
+    GIVES(text, "1");
+    return NULL;
+}
+
+START_TEST(a_hundred_levels_run_on_a_small_stack)
+{
+    static const char *const bodies[] = {
+        "SELECT a FROM @", "SELECT max(a) a FROM @ GROUP BY a ORDER BY 1",
+        "SELECT x.a FROM t x JOIN @ y ON x.a = y.a LIMIT 5", "SELECT sum(a) OVER () a FROM @"};
+#if defined __OPTIMIZE__ && !defined __SANITIZE_ADDRESS__ && !defined __SANITIZE_THREAD__ &&       \
+    !defined __clang__
+    const size_t stack_bytes = 512 << 10;
+#else
+    const size_t stack_bytes = 8 << 20; /* frames are of other sizes there */
+#endif
+    pthread_attr_t attributes;
+    pthread_t thread;
+
+    DO("CREATE TABLE t(a); INSERT INTO t VALUES (1)");
+    (void)chain(_i % 2, bodies[_i / 2], 99, "SELECT * FROM");
+    ck_assert_int_eq(pthread_attr_init(&attributes), 0);
+    ck_assert_int_eq(pthread_attr_setstacksize(&attributes, stack_bytes), 0);
+    ck_assert_int_eq(pthread_create(&thread, &attributes, give_one, script), 0);
+    ck_assert_int_eq(pthread_join(thread, NULL), 0);
+    ck_assert_int_eq(pthread_attr_destroy(&attributes), 0);
+}
+END_TEST
+
+START_TEST(more_levels_are_refused)
+{
+    BALKS(chain(_i, "SELECT a FROM @", _i ? 100 : 5000, "SELECT * FROM"),
+          "queries are nested too deeply: the connection allows 100 levels");
+}
+END_TEST
+
+START_TEST(what_is_deep_at_each_level_adds_up)
+{
+    const char *body = _i / 2 ? repeated("SELECT a FROM @", " UNION SELECT 1", 400)
+                              : repeated("SELECT (SELECT 1 FROM @)", " + 0", 400);
+
+    BALKS(chain(_i % 2, body, 6, "SELECT * FROM"), "more than 2000 operations");
+}
+END_TEST
+
+START_TEST(what_doubles_at_each_level_is_done_once_or_refused)
+{
+    DO("CREATE TABLE t(a)");
+    DO(chain(false, "SELECT x.a FROM @ x, @ y", 90, "INSERT INTO t SELECT * FROM"));
+    GIVES(chain(false, "SELECT (SELECT a FROM @) BETWEEN 1 AND 2 a", 3, "SELECT * FROM"), "1");
+    GIVES(repeated("SELECT 2", " BETWEEN 1 AND 2", 100), "1");
+    BALKS(chain(false, "SELECT (SELECT a FROM @) a WHERE a AND a", 40, "SELECT * FROM"),
+          "planned more than 10000 times");
+    BALKS(chain(true, "SELECT x.a FROM @ x, @ y", 60, "SELECT * FROM"),
+          "too many references to views");
+}
+END_TEST
+
+START_TEST(a_view_that_reads_itself_is_told_so)
+{
+    BALKS("CREATE VIEW x AS SELECT * FROM y; CREATE VIEW y AS SELECT * FROM x; SELECT * FROM x",
+          "view \"x\" reads itself");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sql limits");
@@ -143,6 +246,11 @@ int main(void)
     tcase_add_loop_test(cases, what_was_prepared_before_is_held_to_it, 0, 6);
     tcase_add_test(cases, parameters_are_held_to_it);
     tcase_add_test(cases, what_is_stored_is_read_whatever_they_are);
+    tcase_add_loop_test(cases, a_hundred_levels_run_on_a_small_stack, 0, 8);
+    tcase_add_loop_test(cases, more_levels_are_refused, 0, 2);
+    tcase_add_loop_test(cases, what_is_deep_at_each_level_adds_up, 0, 4);
+    tcase_add_test(cases, what_doubles_at_each_level_is_done_once_or_refused);
+    tcase_add_test(cases, a_view_that_reads_itself_is_told_so);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
