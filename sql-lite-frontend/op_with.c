@@ -9,29 +9,29 @@
  *   A select that does not read itself is read batch by batch.
  * Costs: memory for all rows that were read. When that is short, and they have one reader alone,
  *   those are forgotten that it has had; if they have several, all the rest is read at once, into
- *   the database file.
- * Not here: the same for a select that reads itself.
+ *   the database file. What reads itself goes on there step by step (recursion.h).
  */
 #include <assert.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/recursion.h"
 #include "sql-lite-frontend/resolve.h"
 #include "sql-lite-frontend/rowfile.h"
-#include "sql-lite-frontend/sortkeys.h"
+
+enum { COPIES_BYTES = 1 << 16 }; /* of rows that a queue has given, and still has itself */
 
 struct shared {
     struct op *first, *again; /* again: NULL: it does not read itself */
     struct cells *cells;      /* what they need of rows around the statement; NULL: nothing */
     const uint8_t *collations;
     bool distinct;            /* UNION: each row once */
-    struct rowset rows;
-    struct rowfile rest;      /* behind those */
-    struct keyset seen;
+    struct given rows;
+    struct rowfile rest;      /* behind those, if it does not read itself */
+    struct seen seen;
     struct buffer key;
+    struct value *row;        /* room for one */
     size_t from, to;          /* the rows of the last step */
-    struct sort_keys queue;   /* ORDER BY: rows that have still to be given, and read */
-    uint32_t *given;          /* and those that were, in their order */
-    size_t given_count, given_capacity;
+    struct waiting queue;     /* ORDER BY: rows that have still to be given, and read */
     struct select bounds;     /* LIMIT and OFFSET: for each use from outside */
     uint64_t run_in;
     unsigned readers;         /* uses from outside; one that is opened again counts twice */
@@ -46,34 +46,36 @@ struct with_op {
     size_t at;
 };
 
-static sdb_status add_rows(struct shared *s, const struct op *from)
+static bool is_ordered(const struct shared *s) { return s->queue.heap.order_count > 0; }
+
+static sdb_status add_row(struct shared *s, const struct op *from, unsigned row)
 {
     struct run *run = from->eval.run;
-    size_t number;
+    struct rowset *room = s->again ? given_room(&s->rows, run) : &s->rows.first;
+
+    if (is_ordered(s)) return sdb__waiting_add(&s->queue, run, from->bindings, row);
+    if (room) {
+        TRY(sdb__rowset_add(room, run, from->bindings, row));
+        s->rows.count++;
+        return SDB_OK;
+    }
+    for (unsigned i = 0; i < s->rows.first.width; i++)
+        s->row[i] = from->bindings[i].values[row & from->bindings[i].mask];
+    return sdb__given_add(&s->rows, run, s->row);
+}
+
+static sdb_status add_rows(struct shared *s, const struct op *from)
+{
     bool is_new = true;
 
     for (unsigned row = 0; row < from->count; row++) {
         if (s->distinct) {
             TRY(sdb__row_key(&s->key, from, from->width, s->collations, row));
-            TRY(sdb__keyset_add(&s->seen, run, s->key.data, s->key.size, &number, &is_new));
+            TRY(sdb__seen_add(&s->seen, from->eval.run, (sdb_slice){s->key.data, s->key.size},
+                              &is_new));
         }
-        if (!is_new) continue;
-        TRY(sdb__rowset_add(&s->rows, run, from->bindings, row));
-        if (!s->queue.order_count) continue;
-        TRY(sdb__sort_make(&s->queue, run, from->bindings, row));
-        TRY(sdb__sort_push(&s->queue, run, (uint32_t)s->rows.count - 1));
+        if (is_new) TRY(add_row(s, from, row));
     }
-    return SDB_OK;
-}
-
-static sdb_status take_first(struct shared *s)
-{
-    s->done = !s->queue.count;
-    if (s->done) return SDB_OK;
-    TRY(sdb__mem_reserve(s->first->eval.run->allocator, &s->given, &s->given_capacity,
-                         s->given_count + 1, sizeof *s->given));
-    s->from = s->given[s->given_count++] = sdb__sort_pop(&s->queue);
-    s->to = s->from + 1;
     return SDB_OK;
 }
 
@@ -84,8 +86,8 @@ static sdb_status read_rest(struct shared *s)
     sdb_status status;
 
     /* how large they are going to be is not known: twice as large as so far, say */
-    sdb__rowfile_init(&s->rest, from->eval.run, s->rows.width,
-                      2 * s->rows.counted / s->rows.count);
+    sdb__rowfile_init(&s->rest, from->eval.run, s->rows.first.width,
+                      2 * s->rows.first.counted / s->rows.count);
     while ((status = op_drain(from)) == SDB_OK)
         for (unsigned row = 0; row < from->count; row++)
             TRY(sdb__rowfile_add_row(&s->rest, from->bindings, row));
@@ -98,7 +100,8 @@ static sdb_status read_more(struct shared *s)
 {
     sdb_status status;
 
-    if (s->readers > 1 && run_is_short(s->first->eval.run, s->rows.counted)) return read_rest(s);
+    if (s->readers > 1 && run_is_short(s->first->eval.run, s->rows.first.counted))
+        return read_rest(s);
     if (!s->begun) TRY(op_open(s->first));
     s->begun = true;
     status = op_next(s->first, ROWS);
@@ -127,7 +130,8 @@ static sdb_status step(struct shared *s)
     s->busy = false;
     if (status != SDB_END) return status;
     s->begun = true;
-    if (s->queue.order_count) return take_first(s);
+    if (is_ordered(s)) status = sdb__waiting_give(&s->queue, run, &s->rows);
+    if (status != SDB_OK && status != SDB_END) return status;
     s->from = from;
     s->to = s->rows.count;
     s->done = s->from == s->to;
@@ -142,31 +146,24 @@ static sdb_status forget(struct with_op *w)
     struct shared *s = w->shared;
     struct run *run = w->op.eval.run;
     size_t kept = s->again ? s->to - s->from : 0;
-    struct rowset rows = s->rows;
-    sdb_status status = SDB_OK;
+    bool is_short = run_is_tight(run) && s->rows.first.counted >= run->memory_most / 16;
 
-    if (s->readers != 1 || s->queue.order_count || run->memory < run->memory_most / 2 ||
-        rows.counted < run->memory_most / 16 || rows.count < 2 * kept)
+    if (is_ordered(s) && s->rows.first.counted > COPIES_BYTES) is_short = true;
+    if (s->readers != 1 || (!is_short && s->rows.count == s->rows.first.count) ||
+        s->rows.count < 2 * kept)
         return SDB_OK;
-    sdb__rowset_init(&s->rows, run, rows.width);
-    for (size_t i = rows.count - kept; i < rows.count && status == SDB_OK; i++)
-        status = sdb__rowset_copy(&s->rows, run, rows.rows[i]);
-    sdb__rowset_done(&rows, run);
     s->forgot = true;
     s->from = 0;
     s->to = w->at = kept;
-    return status;
+    return sdb__given_forget(&s->rows, run, kept);
 }
 
 static void begin_anew(struct shared *s, const struct op *op)
 {
-    sdb__rowset_done(&s->rows, op->eval.run);
+    sdb__given_done(&s->rows, op->eval.run);
     sdb__rowfile_done(&s->rest);
-    sdb__keyset_done(&s->seen, op->eval.run);
-    sdb__sort_done(&s->queue, op->eval.run);
-    sdb__mem_free(op->eval.run->allocator, s->given);
-    s->given = NULL;
-    s->given_count = s->given_capacity = 0;
+    sdb__seen_done(&s->seen, op->eval.run);
+    sdb__waiting_done(&s->queue, op->eval.run);
     sdb__buffer_done(op->eval.run->allocator, &s->key);
     s->run_in = 0;
 }
@@ -202,16 +199,18 @@ static sdb_status with_open(struct op *op)
     return SDB_OK;
 }
 
-static sdb_status give_rest(struct with_op *w, unsigned want)
+/* Rows before `end` that do not stay where they are. */
+static sdb_status give_rest(struct with_op *w, unsigned want, size_t end)
 {
     struct shared *s = w->shared;
     struct op *op = &w->op;
     const struct value *row;
 
     sdb__arena_reset(&op->eval.texts);
-    for (op->count = 0; op->count < want && w->at - s->rows.count < s->rest.count; op->count++) {
+    for (op->count = 0; op->count < want && w->at < end; op->count++, w->at++) {
         if (op->eval.texts.used_bytes > op->eval.run->memory_most / 16 && op->count) break;
-        TRY(sdb__rowfile_get(&s->rest, w->at++ - s->rows.count, &row));
+        TRY(s->again ? sdb__given_get(&s->rows, w->at, &row)
+                     : sdb__rowfile_get(&s->rest, w->at - s->rows.count, &row));
         for (unsigned i = 0; i < op->width; i++) {
             op->bindings[i].values[op->count] = row[i];
             TRY(sdb__value_keep(&op->eval.texts, &op->bindings[i].values[op->count]));
@@ -224,19 +223,19 @@ static sdb_status with_next(struct op *op, unsigned want)
 {
     struct with_op *w = (struct with_op *)op;
     struct shared *s = w->shared;
-    bool ordered = s->queue.order_count && !w->inner;
+    const struct rowset *first = &s->rows.first;
     size_t end;
 
-    while (!w->inner && !s->done && w->at == (ordered ? s->given_count : s->rows.count)) {
+    while (!w->inner && !s->done && w->at == s->rows.count) {
         TRY(forget(w));
         TRY(step(s));
     }
-    if (s->rest.count && w->at >= s->rows.count) return give_rest(w, want);
-    end = w->inner ? s->to : ordered ? s->given_count : s->rows.count;
+    end = w->inner ? s->to : s->rows.count + s->rest.count;
+    if (w->at >= first->count) return w->at < end ? give_rest(w, want, end) : SDB_END;
+    if (end > first->count) end = first->count;
     for (op->count = 0; op->count < want && w->at < end; op->count++, w->at++)
         for (unsigned i = 0; i < op->width; i++)
-            op->bindings[i].values[op->count] =
-                s->rows.rows[ordered ? s->given[w->at] : w->at][i];
+            op->bindings[i].values[op->count] = first->rows[w->at][i];
     return op->count ? SDB_OK : SDB_END;
 }
 
@@ -264,7 +263,10 @@ static sdb_status plan_steps(struct planner *planner, const struct with *with, s
         return planner->p->status;
     }
     if (last->order.count) orders = sdb__plan_orders(planner, last);
-    sdb__sort_init(&s->queue, planner->run, orders, orders ? last->order.count : 0);
+    sdb__waiting_init(&s->queue, planner->run, with->fact_count, orders,
+                      orders ? last->order.count : 0);
+    s->row = sdb__plan_alloc(planner, with->fact_count, sizeof *s->row);
+    if (!s->row) return planner->p->status;
     s->bounds.limit = last->limit;
     s->bounds.offset = last->offset;
     last->limit = last->offset = NULL;
@@ -293,8 +295,8 @@ static sdb_status plan_parts(struct planner *planner, struct with *with)
     with->shared = s;
     s->collations = collations;
     for (unsigned i = 0; i < with->fact_count; i++) collations[i] = with->facts[i].collation;
-    sdb__rowset_init(&s->rows, planner->run, with->fact_count);
-    sdb__keyset_init(&s->seen, planner->run);
+    sdb__given_init(&s->rows, planner->run, with->fact_count);
+    sdb__keyset_init(&s->seen.keys, planner->run);
     if (with->recursive) {
         for (struct select *i = with->select; i != with->again; i = i->before)
             again = again->before;

@@ -206,6 +206,47 @@ START_TEST(reads_once_what_has_one_reader)
 }
 END_TEST
 
+#define RECURSIVE(start, how, step) "WITH RECURSIVE r(n, s) AS (" start " " how " " step ") "
+
+START_TEST(a_recursion_remembers_what_it_has_seen)
+{
+    ask(RECURSIVE("SELECT 1, 0", "UNION", "SELECT n + 1, s FROM r WHERE n < 30000")
+        "SELECT n FROM r", 30000, true);
+    ask(RECURSIVE("SELECT 0, 0", "UNION", "SELECT (n * column1 + 1) % 20011, 0 FROM r, "
+                  "(VALUES(1), (7), (300))") "SELECT n FROM r", 20011, true);
+    ask(RECURSIVE("SELECT 0, ''", "UNION", "SELECT n % 40 + 1, printf('%.*c', 70000, 'x') || "
+                  "(n % 40) FROM r") "SELECT n FROM r", 41, true);
+}
+END_TEST
+
+START_TEST(a_step_of_a_recursion_is_larger_than_the_memory)
+{
+    ask(RECURSIVE("SELECT id, s FROM t", "UNION ALL",
+                  "SELECT n + 30000, s || 'y' FROM r WHERE n <= 45000") "SELECT * FROM r",
+        75000, true);
+}
+END_TEST
+
+/* Many are equal in that order, and come as they were made. */
+START_TEST(the_queue_of_a_recursion_keeps_its_order)
+{
+    ask(RECURSIVE("SELECT id, s FROM t", "UNION ALL", "SELECT n + 30000, substr(s, 2) FROM r "
+                  "WHERE n <= 15000 ORDER BY 2 DESC") "SELECT * FROM r", 45000, true);
+    ck_assert_ptr_nonnull(strstr(
+        sql_rows(narrow, RECURSIVE("SELECT id, printf('%.*c', 70000, 'x') FROM t", "UNION ALL",
+                                   "SELECT * FROM r WHERE 0 ORDER BY 2") "SELECT n FROM r"),
+        "SDB_LIMIT: rows cannot wait outside of memory"));
+}
+END_TEST
+
+START_TEST(a_recursion_has_several_readers_and_need_not_end)
+{
+    ask(RECURSIVE("SELECT 1, 'x'", "UNION", "SELECT n + 1, hex(n) FROM r ORDER BY 1")
+        "SELECT * FROM (SELECT * FROM r LIMIT 20000) UNION ALL "
+        "SELECT * FROM (SELECT * FROM r LIMIT 25000)", 45000, true);
+}
+END_TEST
+
 /* Operators above each other share the memory; and keys may be longer than those of keyspaces. */
 START_TEST(many_of_them_work_together)
 {
@@ -337,6 +378,8 @@ END_TEST
 
 /* One of each kind, all of which spill. */
 static const char *const kinds[] = {
+    RECURSIVE("SELECT id, s FROM t WHERE id < 4000", "UNION",
+              "SELECT n + 1, s FROM r WHERE n % 9 = 0 ORDER BY 2") "SELECT * FROM r",
     "SELECT id, s FROM t ORDER BY k",
     "SELECT count(*) FROM (SELECT DISTINCT id, k FROM t)",
     "SELECT sum(c) FROM (SELECT k, count(*) AS c FROM t GROUP BY k, s)",
@@ -448,6 +491,10 @@ int main(void)
     tcase_add_test(cases, groups);
     tcase_add_test(cases, changes_what_there_was);
     tcase_add_test(cases, reads_once_what_has_one_reader);
+    tcase_add_test(cases, a_recursion_remembers_what_it_has_seen);
+    tcase_add_test(cases, a_step_of_a_recursion_is_larger_than_the_memory);
+    tcase_add_test(cases, the_queue_of_a_recursion_keeps_its_order);
+    tcase_add_test(cases, a_recursion_has_several_readers_and_need_not_end);
     tcase_add_test(cases, joins);
     tcase_add_test(cases, joins_to_the_right);
     tcase_add_test(cases, counts_what_is_distinct);
