@@ -92,6 +92,7 @@ struct expr {
     bool was_computed;  /* a column of groups or windows that has no collation of its own */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
+    uint8_t strict;     /* the type of a STRICT table that its values have (strict.h); 0: none */
     uint16_t depth;     /* of the tree below it */
     union {
         uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
@@ -165,6 +166,7 @@ struct fact {
     const char *schema, *table; /* of a join in parentheses: whose column it is */
     const char *type;   /* as it was declared; may be NULL */
     uint8_t affinity, collation;
+    uint8_t strict;     /* as of an expression */
     uint8_t own_collation; /* of a compound's select: without those before it */
     bool has_collation; /* a column has one, and what somebody wrote */
     const struct table *of; /* and a column of that: what it is in the end; NULL: something else */

@@ -102,6 +102,8 @@ bool sdb__expr_is_literal(const struct expr *x)
 
 bool sdb__expr_is_constant(const struct expr *x)
 {
+    if (x->kind == EXPR_CALL && x->strict && x->list.count == 1 && x->function->scalar)
+        x = x->list.first->expr; /* a parameter, as a STRICT table would store it */
     return x->kind == EXPR_PARAM || sdb__expr_is_literal(x);
 }
 

@@ -239,8 +239,10 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         struct upserting *to = &c->upserts[at];
         struct resolver aside;
 
+        r->is_definition = true; /* it is an index's, said again */
         for (struct item *i = u->target.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->target_where, over);
+        r->is_definition = false;
         aside = resolver_aside(r);
         match_index(&aside, c->writer, over, u);
         for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);

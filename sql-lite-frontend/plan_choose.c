@@ -30,7 +30,7 @@ enum { ROW_BYTES = 64, VALUE_BYTES = 24 }; /* of a row that is kept */
 static struct expr *resolve_over(const struct from *f, const struct source *source,
                                  const struct expr *of)
 {
-    struct resolver r = {.p = f->planner->p, .schema = f->planner->schema};
+    struct resolver r = {.p = f->planner->p, .schema = f->planner->schema, .is_definition = true};
     struct source *copy = sdb__parse_alloc(r.p, sizeof *copy);
     struct select *over = sdb__parse_alloc(r.p, sizeof *over);
     struct expr *x = sdb__expr_copy(r.p, of);

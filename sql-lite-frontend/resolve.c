@@ -58,6 +58,7 @@ static void take_column(struct expr *x, const struct source *source, unsigned co
     x->column = (int)column;
     x->affinity = fact->affinity;
     x->collation = fact->collation;
+    x->strict = fact->strict;
     x->name = fact->hidden ? "rowid" : fact->name;
 }
 
@@ -269,12 +270,14 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) resolve_within(r, x, core);
+    if (r->p->status == SDB_OK && !r->is_definition) sdb__resolve_strict(r, x);
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
 }
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
 {
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
+    if (x->strict) return; /* it was resolved: BETWEEN has its left side twice */
     if (x->kind == EXPR_NAME) {
         resolve_name(r, x, core);
         return;
@@ -578,6 +581,7 @@ void sdb__resolve_apart(struct source *row)
         struct fact *fact = &row->columns[i];
 
         fact->merged = true;
+        fact->strict = STRICT_NONE;
         if (!fact->hidden && (int)i != number) fact->affinity = AFFINITY_NONE;
     }
 }

@@ -39,6 +39,7 @@ struct resolver {
     unsigned view_count;        /* that were read */
     const struct open_view *views; /* within which it is, the innermost first */
     bool has_named;             /* the view in which a mistake is */
+    bool is_definition; /* of a table or an index: files have what that has computed */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */
     const struct guard *guard; /* NULL: nobody */
@@ -60,6 +61,7 @@ static inline struct resolver resolver_aside(const struct resolver *r)
 
     aside.watch = NULL;
     aside.guard = NULL;
+    aside.is_definition = true;
     return aside;
 }
 
@@ -194,6 +196,8 @@ bool sdb__expr_is_constant(const struct expr *x);
 bool sdb__items_are_constant(const struct items *items);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
+/* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
+void sdb__resolve_strict(struct resolver *r, struct expr *x);
 /* Has a BETWEEN compute its left side once, where that matters; resolved or not. */
 void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved);
 /*

@@ -84,6 +84,7 @@ static void take_table(struct resolver *r, struct source *source, struct table *
 
         source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
                                            .of_column = (int)i, .affinity = c->affinity,
+                                           .strict = c->strict.type,
                                            .collation = sdb__collate_column(r, c)};
     }
     source->column_count = table->column_count;

@@ -62,6 +62,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         }
         fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
         fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
+        fact->strict = i->expr->strict;
         fact->own_collation = fact->collation;
         fact->has_collation = sdb__expr_has_collation(i->expr) && !is_number(from);
         if (core->before && count < core->before->column_count &&

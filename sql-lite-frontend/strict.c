@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
+#include <time.h>
 #include <sdb/id.h>
 
 #include "engine/base/decimal.h"
@@ -54,30 +55,83 @@ static sdb_status take_date(struct strict type, struct arena *arena, struct valu
     return v->size == DATE_SIZE && is_date(v->data) ? SDB_OK : SDB_END;
 }
 
+/* Hinnant, "chrono-Compatible Low-Level Date Algorithms": years begin in March, 400 earlier. */
+int32_t sdb__strict_days(const uint8_t *text)
+{
+    int month = two_digits(text + 5);
+    int year = 100 * two_digits(text) + two_digits(text + 2) + 400 - (month < 3);
+
+    return 365 * year + year / 4 - year / 100 + year / 400 + (153 * ((month + 9) % 12) + 2) / 5 +
+           two_digits(text + 8) - 1 - 719468 - 146097;
+}
+
+int32_t sdb__strict_seconds(const uint8_t *text)
+{
+    return 3600 * two_digits(text + 11) + 60 * two_digits(text + 14) + two_digits(text + 17);
+}
+
+static bool is_minute(const uint8_t *text)
+{
+    return is_like(text, "00:00") && two_digits(text) < 24 && two_digits(text + 3) < 60;
+}
+
+/* Takes Z, +02:00, +0200 or +02 off the end of a time. Returns its minutes before UTC. */
+static int take_zone(const uint8_t *text, uint32_t *size)
+{
+    uint8_t zone[] = "00:00";
+    uint32_t at = MINUTE_SIZE, rest;
+
+    while (at < *size && text[at] != 'Z' && text[at] != '+' && text[at] != '-') at++;
+    if (at >= *size) return 0;
+    rest = *size - at - 1;
+    if (text[at] == 'Z' ? rest != 0 : rest != 2 && rest != 4 && rest != 5) return 0;
+    memcpy(zone, text + at + 1, rest == 4 ? 2 : rest);
+    if (rest == 4) memcpy(zone + 3, text + at + 3, 2);
+    if (!is_minute(zone)) return 0;
+    *size = at;
+    return (text[at] == '-' ? -1 : 1) * (60 * two_digits(zone) + two_digits(zone + 3));
+}
+
+/* Has a TIMESTAMP be so many minutes earlier. False: its year is none of four digits then. */
+static bool move_back(char *text, int minutes)
+{
+    const uint8_t *own = (const uint8_t *)text;
+    time_t at = (time_t)sdb__strict_days(own) * 86400 + sdb__strict_seconds(own) - 60 * minutes;
+    char moved[64];
+    struct tm t;
+
+    if (!gmtime_r(&at, &t) || t.tm_year < -1900 || t.tm_year > 9999 - 1900) return false;
+    (void)snprintf(moved, sizeof moved, "%04d-%02d-%02d %02d:%02d", t.tm_year + 1900, t.tm_mon + 1,
+                   t.tm_mday, t.tm_hour, t.tm_min);
+    memcpy(text, moved, MINUTE_SIZE);
+    return true;
+}
+
 static sdb_status take_timestamp(struct strict type, struct arena *arena, struct value *v)
 {
-    const uint8_t *text = v->data, *end = text + v->size;
+    const uint8_t *text = v->data;
+    uint32_t size = v->size;
+    const int zone = take_zone(text, &size);
     char *own;
 
     (void)type;
-    if (v->size < MINUTE_SIZE || v->size > TIMESTAMP_MOST || !is_date(text) ||
-        (text[DATE_SIZE] != ' ' && text[DATE_SIZE] != 'T') || !is_like(text + 11, "00:00") ||
-        two_digits(text + 11) > 23 || two_digits(text + 14) > 59)
+    if (size < DATE_SIZE || size > TIMESTAMP_MOST || !is_date(text)) return SDB_END;
+    if (size > DATE_SIZE && (size < MINUTE_SIZE || !is_minute(text + 11) ||
+                             (text[DATE_SIZE] != ' ' && text[DATE_SIZE] != 'T')))
         return SDB_END;
-    if (v->size > MINUTE_SIZE &&
-        (v->size < SECOND_SIZE || !is_like(text + MINUTE_SIZE, ":00") ||
-         two_digits(text + 17) > 59))
+    if (size > MINUTE_SIZE &&
+        (size < SECOND_SIZE || !is_like(text + MINUTE_SIZE, ":00") || two_digits(text + 17) > 59))
         return SDB_END;
-    if (v->size > SECOND_SIZE && (v->size == SECOND_SIZE + 1 || text[SECOND_SIZE] != '.'))
-        return SDB_END;
-    for (const uint8_t *at = text + SECOND_SIZE + 1; at < end; at++)
-        if (!is_like(at, "0")) return SDB_END;
+    if (size > SECOND_SIZE && (size == SECOND_SIZE + 1 || text[SECOND_SIZE] != '.')) return SDB_END;
+    for (uint32_t at = SECOND_SIZE + 1; at < size; at++)
+        if (!is_like(text + at, "0")) return SDB_END;
     own = sdb__arena_alloc(arena, TIMESTAMP_MOST);
     if (!own) return SDB_NOMEM;
-    memcpy(own + MINUTE_SIZE, ":00", 3);
-    memcpy(own, text, v->size);
+    memcpy(own + DATE_SIZE, " 00:00:00", SECOND_SIZE - DATE_SIZE);
+    memcpy(own, text, size);
     own[DATE_SIZE] = ' ';
-    *v = value_text(own, v->size < SECOND_SIZE ? SECOND_SIZE : v->size);
+    if (zone && !move_back(own, zone)) return SDB_END;
+    *v = value_text(own, size < SECOND_SIZE ? SECOND_SIZE : size);
     return SDB_OK;
 }
 
@@ -119,7 +173,7 @@ static sdb_status take_decimal(struct strict type, struct arena *arena, struct v
     return SDB_OK;
 }
 
-/* By number; 0 is none. */
+/* By enum strict_type. */
 static const struct {
     const char *name;
     enum affinity affinity;

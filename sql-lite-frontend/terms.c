@@ -127,7 +127,9 @@ static struct expr *resolve_copy(struct resolver *r, const struct expr *x, struc
     struct parse before = *r->p;
     bool aside = sdb__status_aside(true);
 
+    core->may_aggregate = core->aggregates; /* it may be one of those that it has */
     sdb__resolve_over(r, copy, core);
+    core->may_aggregate = false;
     (void)sdb__status_aside(aside);
     if (r->p->status == SDB_INVALID) *r->p = before;
     return copy;

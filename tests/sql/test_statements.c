@@ -411,10 +411,10 @@ START_TEST(a_strict_table_has_types_that_mean_something)
         static const char *const wrong[] = {
             "done) VALUES(2", "done) VALUES('x'", "day) VALUES('2023-02-29'",
             "day) VALUES('2023-1-1'",
-            "day) VALUES(5", "at) VALUES('2023-01-01'", "at) VALUES('2023-01-01 24:00'",
+            "day) VALUES(5", "at) VALUES('2023-01-01Z'", "at) VALUES('2023-01-01 24:00'",
             "at) VALUES('2023-01-01 20:00:0'", "at) VALUES('2023-01-01 20:00:00.'",
             "id) VALUES('0189ab00ffff-7abc-8def-0011223344556'", "id) VALUES(x'01'",
-            "at) VALUES('2023-01-01 20:00:00Z'"};
+            "at) VALUES('2023-01-01 20:00:00+2'"};
         char text[200];
 
         (void)snprintf(text, sizeof text, "INSERT INTO t(%s)", wrong[i]);
