@@ -17,28 +17,31 @@
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/parse.h"
+#include "sql-lite-frontend/session.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of a column in a batch */ };
+enum { DECIMAL128_MOST = 38 }; /* digits */
 
 static const sdb_allocator *const memory = &sdb__mem_default;
 
 /* A column that is being made. */
-struct column {
-    char format; /* l, g, u, z; 0: nothing was there yet */
+struct array {
+    char format; /* l, g, u, z; b, D (a date), t (a timestamp), d; 0: nothing was there yet */
+    struct strict strict; /* of those four */
     char *name;
     uint8_t *there;   /* a bit a row */
-    int64_t *numbers; /* or reals */
+    int64_t *numbers; /* or reals, bits, days; two for a decimal */
     int32_t *ends;    /* of texts, one more than rows */
     char *bytes;
     size_t size, capacity;
     int64_t nulls;
+    struct arena texts; /* a value as its type stores it */
 };
 
 struct reader {
     sdb_stmt *stmt;
     uint64_t rows;
-    struct column *columns;
+    struct array *columns;
     unsigned count;
     struct ArrowArray first; /* read ahead, for the types */
     bool has_first, is_over;
@@ -47,26 +50,28 @@ struct reader {
 
 /* ---- a batch ------------------------------------------------------------------------------ */
 
-static void forget_column(struct column *c)
+static void forget_column(struct array *c)
 {
     sdb__mem_free(memory, c->there);
     sdb__mem_free(memory, c->numbers);
     sdb__mem_free(memory, c->ends);
     sdb__mem_free(memory, c->bytes);
-    *c = (struct column){.format = c->format, .name = c->name};
+    if (c->texts.allocator) sdb__arena_done(&c->texts);
+    *c = (struct array){.format = c->format, .strict = c->strict, .name = c->name};
 }
 
-static sdb_status begin_column(struct column *c, uint64_t rows)
+static sdb_status begin_column(struct array *c, uint64_t rows)
 {
     c->there = sdb__mem_zalloc(memory, rows / 8 + 1, 1);
-    c->numbers = sdb__mem_zalloc(memory, rows + 1, sizeof *c->numbers);
+    c->numbers = sdb__mem_zalloc(memory, rows + 1, (c->format == 'd' ? 2 : 1) * sizeof *c->numbers);
     c->ends = sdb__mem_zalloc(memory, rows + 2, sizeof *c->ends);
+    c->texts.allocator = memory;
     c->capacity = 64;
     c->bytes = sdb__mem_alloc(memory, c->capacity);
     return c->there && c->numbers && c->ends && c->bytes ? SDB_OK : SDB_NOMEM;
 }
 
-static sdb_status add_bytes(struct column *c, sdb_slice text)
+static sdb_status add_bytes(struct array *c, sdb_slice text)
 {
     if (text.size > INT32_MAX - c->size)
         return FAIL(SDB_LIMIT, "column \"%s\" has a value of more than 1 GiB", c->name);
@@ -88,7 +93,7 @@ static char format_of(sdb_type type)
 }
 
 /* Whole numbers were followed by a real one: all are reals. */
-static void widen(struct column *c, uint64_t rows)
+static void widen(struct array *c, uint64_t rows)
 {
     double *reals = (double *)(void *)c->numbers;
 
@@ -96,10 +101,66 @@ static void widen(struct column *c, uint64_t rows)
     c->format = 'g';
 }
 
+/* Since 1970. False: it has a part of one. */
+static bool to_microseconds(const struct value *v, int64_t *out)
+{
+    enum { FRACTION = 20, BEYOND = FRACTION + 6 }; /* where those digits begin */
+
+    *out = (int64_t)sdb__strict_days(v->data) * 86400 + sdb__strict_seconds(v->data);
+    for (uint32_t i = FRACTION; i < BEYOND; i++)
+        *out = 10 * *out + (i < v->size ? v->data[i] - '0' : 0);
+    for (uint32_t i = BEYOND; i < v->size; i++)
+        if (v->data[i] != '0') return false;
+    return true;
+}
+
+/* Its digits without the point, as a number of 128 bits. */
+static void to_decimal128(const struct value *v, int64_t *out)
+{
+    __extension__ __int128 n = 0;
+
+    for (uint32_t i = 0; i < v->size; i++)
+        if (v->data[i] >= '0') n = 10 * n + (v->data[i] - '0');
+    if (v->data[0] == '-') n = -n;
+    memcpy(out, &n, sizeof n);
+}
+
+/* Of a STRICT table's type. A compound, or a damaged file, may have others in such a column. */
+static sdb_status add_strict(const struct reader *r, unsigned number, uint64_t row)
+{
+    struct array *c = &r->columns[number];
+    const sdb_type type = sdb_stmt_type(r->stmt, number);
+    struct value v = value_int(sdb_stmt_int(r->stmt, number));
+    sdb_status status;
+    int32_t days;
+
+    if (c->format != 'b') {
+        const sdb_slice text = sdb_stmt_text(r->stmt, number);
+
+        if (!text.data) return SDB_NOMEM;
+        v = value_text(text.data, text.size);
+    }
+    sdb__arena_reset(&c->texts);
+    status = type == SDB_BLOB || (c->format == 'b' && type != SDB_INTEGER)
+                 ? SDB_END : sdb__strict_take(c->strict, &c->texts, &v);
+    if (status == SDB_OK && c->format == 't' && !to_microseconds(&v, &c->numbers[row]))
+        status = SDB_END;
+    if (status == SDB_END)
+        return FAIL(SDB_INVALID, "column \"%s\" has a value that its type in Arrow cannot hold: "
+                    "CAST it", c->name);
+    TRY(status);
+    if (c->format == 'b') ((uint8_t *)c->numbers)[row / 8] |= (uint8_t)(v.i << row % 8);
+    if (c->format == 'd') to_decimal128(&v, &c->numbers[2 * row]);
+    if (c->format != 'D') return SDB_OK;
+    days = sdb__strict_days(v.data);
+    memcpy((char *)c->numbers + row * sizeof days, &days, sizeof days);
+    return SDB_OK;
+}
+
 /* Adds the present row's value as row `row`. `settled`: others have been told the type. */
 static sdb_status add_value(const struct reader *r, unsigned number, uint64_t row, bool settled)
 {
-    struct column *c = &r->columns[number];
+    struct array *c = &r->columns[number];
     sdb_type type = sdb_stmt_type(r->stmt, number);
     double real;
 
@@ -116,6 +177,7 @@ static sdb_status add_value(const struct reader *r, unsigned number, uint64_t ro
         return FAIL(SDB_INVALID, "column \"%s\" has values of several types, and Arrow's have one: "
                     "CAST it", c->name);
     c->there[row / 8] |= (uint8_t)(1u << row % 8);
+    if (c->strict.type) return add_strict(r, number, row);
     if (c->format == 'l') {
         c->numbers[row] = sdb_stmt_int(r->stmt, number);
     } else if (c->format == 'g') {
@@ -182,7 +244,7 @@ static sdb_status begin_array(struct ArrowArray *array, uint64_t rows, int64_t b
 }
 
 /* Hands a column's memory over. */
-static sdb_status end_column(struct column *c, uint64_t rows, struct ArrowArray *out)
+static sdb_status end_column(struct array *c, uint64_t rows, struct ArrowArray *out)
 {
     bool texts = c->format == 'u' || c->format == 'z';
 
@@ -231,14 +293,17 @@ static void release_schema(struct ArrowSchema *schema)
     schema->release = NULL;
 }
 
-/* `format` stays: it is a constant. */
 static sdb_status begin_schema(struct ArrowSchema *schema, const char *format, const char *name,
                                unsigned children)
 {
-    *schema = (struct ArrowSchema){.format = format, .flags = children ? 0 : ARROW_FLAG_NULLABLE,
-                                   .release = release_schema,
-                                   .private_data = sdb__mem_strdup(memory, name)};
-    schema->name = schema->private_data;
+    const size_t format_size = strlen(format) + 1, name_size = strlen(name) + 1;
+    char *both = sdb__mem_alloc(memory, format_size + name_size);
+
+    *schema = (struct ArrowSchema){.flags = children ? 0 : ARROW_FLAG_NULLABLE,
+                                   .release = release_schema, .private_data = both};
+    if (!both) return SDB_NOMEM;
+    schema->format = memcpy(both, format, format_size);
+    schema->name = memcpy(both + format_size, name, name_size);
     schema->children = sdb__mem_zalloc(memory, children + 1u, sizeof *schema->children);
     for (; schema->children && schema->n_children < children; schema->n_children++) {
         struct ArrowSchema *child = sdb__mem_zalloc(memory, 1, sizeof *child);
@@ -246,7 +311,7 @@ static sdb_status begin_schema(struct ArrowSchema *schema, const char *format, c
         if (!child) return SDB_NOMEM;
         schema->children[schema->n_children] = child;
     }
-    return schema->name && schema->children ? SDB_OK : SDB_NOMEM;
+    return schema->children ? SDB_OK : SDB_NOMEM;
 }
 
 /* ---- the stream --------------------------------------------------------------------------- */
@@ -261,15 +326,18 @@ static int answer(struct reader *r, sdb_status status)
 
 static int get_schema(struct ArrowArrayStream *stream, struct ArrowSchema *out)
 {
-    static const char *const formats[] = {"l", "g", "u", "z"};
     struct reader *r = stream->private_data;
     sdb_status status = begin_schema(out, "+s", "", r->count);
 
     for (unsigned i = 0; i < r->count && status == SDB_OK; i++) {
-        unsigned f = 0;
+        const struct array *c = &r->columns[i];
+        char own[16] = {c->format};
 
-        while (*formats[f] != r->columns[i].format) f++;
-        status = begin_schema(out->children[i], formats[f], r->columns[i].name, 0);
+        if (c->format == 'd')
+            (void)snprintf(own, sizeof own, "d:%d,%d", c->strict.precision, c->strict.places);
+        if (c->format == 'D' || c->format == 't')
+            (void)snprintf(own, sizeof own, "%s", c->format == 'D' ? "tdD" : "tsu:");
+        status = begin_schema(out->children[i], own, c->name, 0);
     }
     if (status != SDB_OK) release_schema(out);
     return answer(r, status);
@@ -321,6 +389,21 @@ static char declared_format(const char *type)
     }
 }
 
+/* So does the type of a STRICT table. A DECIMAL has to say its digits, and have few enough. */
+static void take_strict(struct array *c, const struct fact *fact)
+{
+    struct strict type = {.type = fact->strict};
+
+    if (type.type == STRICT_DECIMAL) {
+        if (fact->of) type = fact->of->columns[fact->of_column].strict;
+        if (!type.precision || type.precision > DECIMAL128_MOST) return;
+    } else if (type.type < STRICT_BOOLEAN || type.type == STRICT_UUID) {
+        return;
+    }
+    c->strict = type;
+    c->format = "bDtd"[type.type - STRICT_BOOLEAN];
+}
+
 static sdb_status begin(struct reader *r)
 {
     r->columns = sdb__mem_zalloc(memory, r->count + 1u, sizeof *r->columns);
@@ -328,6 +411,7 @@ static sdb_status begin(struct reader *r)
     for (unsigned i = 0; i < r->count; i++) {
         r->columns[i].name = sdb__mem_strdup(memory, sdb_stmt_name(r->stmt, i));
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
+        take_strict(&r->columns[i], &r->stmt->columns[i]);
         if (!r->columns[i].name) return SDB_NOMEM;
     }
     TRY(read_batch(r, false, &r->first));

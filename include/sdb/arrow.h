@@ -13,6 +13,8 @@
  *   - Arrow's columns have one type. It is that of the declaration: INTEGER is int64, REAL float64,
  *     TEXT utf8, BLOB binary. Of what has none it is what the first batch holds. A value that does
  *     not fit ends the reading with a sentence that names the column: CAST it.
+ *   - Of STRICT tables BOOLEAN is boolean, DATE date32, TIMESTAMP timestamp[us], and DECIMAL(p, s)
+ *     decimal128 if p is at most 38. Other decimals, and UUID, are utf8.
  *   - The stream reads the statement, and belongs to its thread. Release it before the statement is
  *     freed. Batches are on their own: any thread may keep one for as long as it likes.
  */

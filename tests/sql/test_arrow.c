@@ -104,6 +104,40 @@ START_TEST(a_column_has_one_type)
 }
 END_TEST
 
+START_TEST(types_of_strict_tables_are_those_of_arrow)
+{
+    static const char *const formats[] = {"b", "tdD", "tsu:", "d:30,2", "u", "u"};
+    static const int32_t days[] = {-1, 0, 19783};
+    static const int64_t times[] = {-500000, 0, 1709251260000000};
+    __extension__ const __int128 prices[] = {-150, 0, (__int128)1234567890123456789 * 100 + 1};
+    struct ArrowArrayStream stream;
+    struct ArrowSchema schema;
+    struct ArrowArray batch;
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE t(done BOOLEAN, day DATE, at TIMESTAMP, price DECIMAL(30, 2), any DECIMAL, "
+       "id UUID) STRICT; INSERT INTO t VALUES (0, '1969-12-31', '1969-12-31 23:59:59.5', -1.5, 1, "
+       "NULL), (NULL, NULL, NULL, NULL, NULL, NULL), (1, '2024-03-01', '2024-03-01 00:01', "
+       "'1234567890123456789.01', 2, uuid());"
+       "INSERT INTO t(at) VALUES ('2024-03-01 00:00:00.1234567')");
+    stream = begin("SELECT * FROM t", 3, &stmt);
+    ck_assert_int_eq(stream.get_schema(&stream, &schema), 0);
+    for (int i = 0; i < 6; i++) ck_assert_str_eq(schema.children[i]->format, formats[i]);
+    schema.release(&schema);
+    ck_assert_int_eq(stream.get_next(&stream, &batch), 0);
+    ck_assert(is_there(batch.children[0], 0) && !is_there(batch.children[0], 1));
+    ck_assert_int_eq(*(const uint8_t *)batch.children[0]->buffers[1], 4);
+    ck_assert_mem_eq(batch.children[1]->buffers[1], days, sizeof days);
+    ck_assert_mem_eq(batch.children[2]->buffers[1], times, sizeof times);
+    ck_assert_mem_eq(batch.children[3]->buffers[1], prices, sizeof prices);
+    batch.release(&batch);
+    ck_assert_int_ne(stream.get_next(&stream, &batch), 0);
+    ck_assert_ptr_nonnull(strstr(stream.get_last_error(&stream), "\"at\" has a value that"));
+    stream.release(&stream);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("arrow");
@@ -112,6 +146,7 @@ int main(void)
     tcase_add_checked_fixture(cases, open_memory, close_memory);
     tcase_add_test(cases, rows_become_columns);
     tcase_add_test(cases, a_column_has_one_type);
+    tcase_add_test(cases, types_of_strict_tables_are_those_of_arrow);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
