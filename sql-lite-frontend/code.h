@@ -45,7 +45,8 @@ struct run {
     unsigned param_count;
     uint64_t memory, memory_most; /* bytes that operators hold, and may */
     uint64_t runs;                /* how often it was begun: what was found out before is void */
-    uint64_t steps;               /* of recursions: so is what was made of the step before */
+    uint64_t steps;               /* that recursions have begun */
+    uint64_t step;                /* the innermost at work: what was made of another is void, too */
     bool of_step;                 /* what is being made is made of such a step's rows */
     int64_t changes, total_changes, last_rowid;
     int64_t told;                 /* what changes() says: those of the last statement that ended */
@@ -78,7 +79,7 @@ struct since {
 
 static inline bool since_holds(const struct since *since, struct run *run)
 {
-    if (since->run != run->runs || (since->of_step && since->step != run->steps)) return false;
+    if (since->run != run->runs || (since->of_step && since->step != run->step)) return false;
     run->of_step |= since->of_step;
     return true;
 }
@@ -95,7 +96,7 @@ static inline bool since_begin(struct since *since, struct run *run)
 
 static inline void since_made(struct since *since, struct run *run, bool outer)
 {
-    *since = (struct since){run->runs, run->steps, run->of_step};
+    *since = (struct since){run->runs, run->step, run->of_step};
     run->of_step |= outer;
 }
 

@@ -13,6 +13,7 @@
  */
 #include <assert.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/recursion.h"
 #include "sql-lite-frontend/resolve.h"
@@ -109,10 +110,28 @@ static sdb_status read_more(struct shared *s)
     return status == SDB_OK ? add_rows(s, s->first) : s->done ? SDB_OK : status;
 }
 
+/* Adds the rows of one step. What is kept outside of it is not made of the step before. */
+static sdb_status run_step(struct shared *s, struct op *op)
+{
+    struct run *run = op->eval.run;
+    const uint64_t outer = run->step;
+    const bool of_outer = run->of_step;
+    sdb_status status;
+
+    s->busy = true;
+    run->step = ++run->steps;
+    status = op_open(op);
+    while (status == SDB_OK && (status = op_drain(op)) == SDB_OK) status = add_rows(s, op);
+    s->busy = false;
+    if (MUTANT(step_outlives_its_recursion)) return status;
+    run->step = outer;
+    run->of_step = of_outer;
+    return status;
+}
+
 /* Makes more rows, or finds out that there are none. */
 static sdb_status step(struct shared *s)
 {
-    struct op *op = s->begun ? s->again : s->first;
     struct run *run = s->first->eval.run;
     size_t from = s->rows.count;
     sdb_status status;
@@ -123,11 +142,7 @@ static sdb_status step(struct shared *s)
         return SDB_OK;
     }
     if (s->busy) return FAIL(SDB_INVALID, "a name of WITH reads itself more than once");
-    s->busy = true;
-    run->steps++;
-    status = op_open(op);
-    while (status == SDB_OK && (status = op_drain(op)) == SDB_OK) status = add_rows(s, op);
-    s->busy = false;
+    status = run_step(s, s->begun ? s->again : s->first);
     if (status != SDB_END) return status;
     s->begun = true;
     if (is_ordered(s)) status = sdb__waiting_give(&s->queue, run, &s->rows);

@@ -153,7 +153,7 @@ START_TEST(conditions_with_queries_within_are_shared)
         "(SELECT what FROM line WHERE of = o.id LIMIT 1 OFFSET 1) > note",
         "day > (SELECT avg(id) FROM few)",
         "note > (SELECT max(name) FROM few)",
-        "day IN (SELECT id * 3 FROM few)",
+        "+day IN (SELECT id * 3 FROM few)",
         "(day NOT IN (SELECT nullif(id, 5) FROM few)) IS NULL",
         "day IN (1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, 15, 16, 17, 18)",
         ("EXISTS (SELECT 1 FROM line WHERE of = o.id AND "
@@ -298,7 +298,7 @@ START_TEST(without_memory_there_is_no_wrong_answer)
     static const char query[] =
         "SELECT count(*) || max(what) FROM orders o CROSS JOIN line INDEXED BY by_order ON of = id "
         "WHERE id < 300 AND (SELECT count(*) FROM few WHERE few.id = o.who) AND "
-        "day IN (SELECT id * 3 FROM few)";
+        "+day IN (SELECT id * 3 FROM few)";
     struct kv_ledger ledger = {.left = -1, .once = _i};
     const sdb_allocator allocator = kv_ledger_allocator(&ledger);
     char wanted[100];

@@ -205,6 +205,20 @@ START_TEST(explaining_does_nothing_else)
 }
 END_TEST
 
+START_TEST(one_recursion_leaves_alone_what_is_kept_of_another)
+{
+    DO("CREATE TABLE two(a); INSERT INTO two VALUES (1), (2)");
+    GIVES("WITH w(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM w WHERE a < 1), "
+          "v(b) AS (SELECT 1 UNION ALL SELECT b + 1 FROM v WHERE b < 2) "
+          "SELECT two.a, w.a, (SELECT count(*) FROM v WHERE b = w.a) FROM two FULL JOIN w USING (a)",
+          "1|1|1;2|NULL|0");
+    GIVES("WITH w(a) AS (SELECT 5 UNION ALL SELECT a FROM w WHERE 0), "
+          "v(b, n) AS (SELECT '7', 0 UNION ALL SELECT b, n + 1 FROM v WHERE n < 2) "
+          "SELECT min(b) FROM w FULL JOIN two ON w.a = two.a JOIN v ON coalesce(n = w.a - 5, 0) "
+          "GROUP BY w.a", "7");
+}
+END_TEST
+
 START_TEST(recursion_goes_as_far_as_it_is_read)
 {
     DO("CREATE TABLE f(id INTEGER PRIMARY KEY, up, name); "
@@ -576,6 +590,7 @@ int main(void)
     tcase_add_test(cases, a_prepared_statement_follows_the_schema);
     tcase_add_test(cases, triggers_do_their_part_with_the_statement);
     tcase_add_test(cases, explaining_does_nothing_else);
+    tcase_add_test(cases, one_recursion_leaves_alone_what_is_kept_of_another);
     tcase_add_test(cases, recursion_goes_as_far_as_it_is_read);
     tcase_add_test(cases, rows_are_compared_as_a_whole);
     tcase_add_test(cases, the_first_of_many_are_those_of_all);
