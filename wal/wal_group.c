@@ -29,6 +29,7 @@
 #include "engine/base/status.h"
 
 enum { GATHER_PART = 2, GATHER_NS = 2000000 }; /* of a sync's time, and at most so long */
+enum { LOST_NS = 1000000, BUSY_NS = 100000000 }; /* by yielding; then nobody does for so long */
 
 void sdb__wal_group_reason(char out_reason[512])
 {
@@ -201,13 +202,14 @@ static void sync_written_locked(struct wal *wal)
 }
 
 /*
- * Before leading a sync: lets those run who were served by the last one and have not come back
- * yet, for a part of the time that a sync takes. *until: 0, when the waiting begins. True: look
- * again.
+ * Before leading a sync: waits for those who were served by the last one and have not come back
+ * yet, for a part of the time that a sync takes; the last of them leads. Yielding is quicker than
+ * sleeping, unless a busy program takes the processor for milliseconds. *until: 0, when the waiting
+ * begins. True: look again.
  */
 static bool gather_locked(struct wal *wal, uint64_t *until)
 {
-    uint64_t now;
+    uint64_t now, lost;
 
     if (wal->waiting >= wal->crowd) return false;
     now = sdb__clock_now_ns();
@@ -215,9 +217,15 @@ static bool gather_locked(struct wal *wal, uint64_t *until)
         *until = now + (wal->sync_ns / GATHER_PART < GATHER_NS ? wal->sync_ns / GATHER_PART
                                                                 : GATHER_NS);
     if (now >= *until) return false;
+    if (now < wal->busy_until_ns) {
+        (void)wal_wait_locked(wal, *until); /* each by his own time: others may be gone by then */
+        return true;
+    }
     pthread_mutex_unlock(&wal->mutex);
     (void)sched_yield();
+    lost = sdb__clock_now_ns() - now;
     pthread_mutex_lock(&wal->mutex);
+    if (lost > LOST_NS) wal->busy_until_ns = now + BUSY_NS;
     return true;
 }
 

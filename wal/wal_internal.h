@@ -118,10 +118,20 @@ struct wal {
     unsigned waiting;  /* threads that have come for a sync since the last one began */
     unsigned crowd;    /* those whom the last one served, and who came while it ran */
     uint64_t sync_ns;  /* what it took */
+    uint64_t busy_until_ns; /* so long the processors are taken to be others', too */
     struct wal_buffer buffers[2];
     unsigned active;
     struct wal_stats stats;
 };
+
+/* Waits for `changed`. False: the deadline, of sdb__clock_now_ns, has come. */
+static inline bool wal_wait_locked(struct wal *wal, uint64_t deadline_ns)
+{
+    const struct timespec until = {(time_t)(deadline_ns / 1000000000u),
+                                   (long)(deadline_ns % 1000000000u)};
+
+    return pthread_cond_timedwait(&wal->changed, &wal->mutex, &until) == 0;
+}
 
 static inline uint64_t wal_segment_end(const struct wal_segment *segment)
 {

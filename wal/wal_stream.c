@@ -22,9 +22,8 @@
 #include "wal/wal_stream.h"
 
 #include <assert.h>
-#include <errno.h>
 #include <string.h>
-#include <time.h>
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -306,18 +305,10 @@ void sdb__wal_stream_rewind(struct wal_stream *s)
 
 void sdb__wal_stream_wait(struct wal *wal, uint64_t lsn, uint64_t timeout_ms)
 {
-    struct timespec until;
+    uint64_t now = sdb__clock_now_ns(), most_ms = (UINT64_MAX - now) / 1000000;
+    uint64_t until = now + (timeout_ms < most_ms ? timeout_ms : most_ms) * 1000000;
 
-    (void)clock_gettime(CLOCK_MONOTONIC, &until);
-    until.tv_sec += (time_t)(timeout_ms / 1000);
-    until.tv_nsec += (long)(timeout_ms % 1000) * 1000000;
-    if (until.tv_nsec >= 1000000000) {
-        until.tv_nsec -= 1000000000;
-        until.tv_sec++;
-    }
     pthread_mutex_lock(&wal->mutex);
-    while (!wal->dead && wal->durable <= lsn &&
-           pthread_cond_timedwait(&wal->changed, &wal->mutex, &until) != ETIMEDOUT)
-        continue;
+    while (!wal->dead && wal->durable <= lsn && wal_wait_locked(wal, until)) continue;
     pthread_mutex_unlock(&wal->mutex);
 }

@@ -85,6 +85,33 @@ START_TEST(those_who_wait_are_carried_by_one_batch)
 }
 END_TEST
 
+/* Has the last sync have served so many, and have taken long. `busy`: who waits for them sleeps. */
+static void expect_crowd(unsigned count, bool busy)
+{
+    pthread_mutex_lock(&f.wal->mutex);
+    f.wal->crowd = count;
+    f.wal->sync_ns = 1000000000;
+    f.wal->busy_until_ns = busy ? UINT64_MAX : 0;
+    pthread_mutex_unlock(&f.wal->mutex);
+}
+
+START_TEST(nobody_waits_for_ever_for_those_who_do_not_come_back)
+{
+    pthread_t threads[THREADS];
+
+    fixture_begin(&f);
+    for (int round = 0; round < 40; round++) {
+        int count = 1 + round % THREADS;
+
+        expect_crowd(THREADS + 1, _i);
+        for (int i = 0; i < count; i++)
+            ck_assert_int_eq(pthread_create(&threads[i], NULL, commit_one, NULL), 0);
+        for (int i = 0; i < count; i++) pthread_join(threads[i], NULL);
+    }
+    fixture_replay_all(&f, 0);
+}
+END_TEST
+
 START_TEST(appends_go_on_while_a_leader_writes)
 {
     struct wal_stats stats;
@@ -411,6 +438,7 @@ int main(void)
     tcase_set_timeout(t, 120);
     tcase_add_checked_fixture(t, setup, teardown);
     tcase_add_test(t, those_who_wait_are_carried_by_one_batch);
+    tcase_add_loop_test(t, nobody_waits_for_ever_for_those_who_do_not_come_back, 0, 2);
     tcase_add_test(t, appends_go_on_while_a_leader_writes);
     tcase_add_test(t, a_sync_of_what_is_written_keeps_nobody_waiting);
     tcase_add_test(t, append_waits_for_a_leader_when_buffers_are_full);
