@@ -330,7 +330,7 @@ struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct 
 bool sdb__planner_outgrown(const struct planner *planner);
 /* Nor is it if a pattern has got a beginning by its parameter, or has lost it. */
 bool sdb__planner_misled(const struct planner *planner);
-/* About how many rows a table has (table->rows), and how many have the same first columns of a key. */
+/* About how many rows a table has (table->rows), and how many share the first columns of a key. */
 uint64_t sdb__estimate_rows(struct table *table);
 double sdb__estimate_partial(const struct index *index); /* rows in it */
 double sdb__estimate_alike(struct planner *planner, const struct table *table,

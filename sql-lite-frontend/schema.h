@@ -13,7 +13,8 @@
  *   those that the connection reads behind it.
  * Invariants: I1 what a schema says does not change: whoever defines something reads it anew. A
  *   table is parsed with its indexes and triggers, and with those of its name in other databases,
- *   or not at all. I2 the entry with key 0 has a number that each change of the schema raises.
+ *   or not at all.
+ *   I2 the entry with key 0 has a number that each change of the schema raises.
  *   I3 a keyspace that no entry names is of nobody: of a definition that was rolled back, or
  *   dropped. It is removed by the next connection that is the only one.
  */

@@ -99,7 +99,8 @@ void sdb__db_count_morsel(sdb_db *db)
 
 void sdb__db_count_plan(sdb_db *db, bool was_kept)
 {
-    atomic_fetch_add_explicit(was_kept ? &db->plan_hits : &db->plan_misses, 1, memory_order_relaxed);
+    atomic_fetch_add_explicit(was_kept ? &db->plan_hits : &db->plan_misses, 1,
+                              memory_order_relaxed);
 }
 
 sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)

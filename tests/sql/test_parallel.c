@@ -432,7 +432,8 @@ static int64_t sum_above(int i, int least, const char *note)
     int64_t sum;
 
     OK(sdb_stmt_prepare(sqls[i], "SELECT sum(c.x + o.day) FROM far.copy c CROSS JOIN main.orders o "
-                        "ON o.id = c.id WHERE c.x > ? AND o.note <> ?", SDB_SQL_WHOLE, &stmt, NULL));
+                        "ON o.id = c.id WHERE c.x > ? AND o.note <> ?", SDB_SQL_WHOLE, &stmt,
+                        NULL));
     OK(sdb_stmt_bind_int(stmt, 1, least));
     OK(sdb_stmt_bind_text(stmt, 2, note, strlen(note)));
     OK(sdb_stmt_step(stmt));

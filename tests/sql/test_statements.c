@@ -210,8 +210,8 @@ START_TEST(one_recursion_leaves_alone_what_is_kept_of_another)
     DO("CREATE TABLE two(a); INSERT INTO two VALUES (1), (2)");
     GIVES("WITH w(a) AS (SELECT 1 UNION ALL SELECT a + 1 FROM w WHERE a < 1), "
           "v(b) AS (SELECT 1 UNION ALL SELECT b + 1 FROM v WHERE b < 2) "
-          "SELECT two.a, w.a, (SELECT count(*) FROM v WHERE b = w.a) FROM two FULL JOIN w USING (a)",
-          "1|1|1;2|NULL|0");
+          "SELECT two.a, w.a, (SELECT count(*) FROM v WHERE b = w.a) FROM two "
+          "FULL JOIN w USING (a)", "1|1|1;2|NULL|0");
     GIVES("WITH w(a) AS (SELECT 5 UNION ALL SELECT a FROM w WHERE 0), "
           "v(b, n) AS (SELECT '7', 0 UNION ALL SELECT b, n + 1 FROM v WHERE n < 2) "
           "SELECT min(b) FROM w FULL JOIN two ON w.a = two.a JOIN v ON coalesce(n = w.a - 5, 0) "
