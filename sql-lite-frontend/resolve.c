@@ -190,16 +190,29 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
 }
 
 /* a IN (SELECT b COLLATE c): a COLLATE c IN … */
-static void take_collation(struct parse *p, struct expr *x)
+static void take_collation(struct parse *p, struct expr **at, const struct expr *result)
 {
     bool own, other;
-    enum ordered_text how = sdb__expr_collation(x->select->result.first->expr, &other);
-    struct expr *left = x->left;
+    enum ordered_text how = sdb__expr_collation(result, &other);
+    struct expr *left = *at;
 
     if (!other || sdb__expr_collation(left, &own) == how || own) return;
-    x->left = sdb__parse_alloc(p, sizeof *left);
-    *x->left = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
-                             .at = left->at};
+    *at = sdb__parse_alloc(p, sizeof *left);
+    **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
+                         .at = left->at};
+}
+
+/* The same for each value of a row. */
+static void take_collations(struct parse *p, struct expr *x)
+{
+    const struct item *result = x->select->result.first;
+
+    if (x->left->kind != EXPR_ROW) {
+        take_collation(p, &x->left, result->expr);
+        return;
+    }
+    for (struct item *i = x->left->list.first; i && result; i = i->next, result = result->next)
+        take_collation(p, &i->expr, result->expr);
 }
 
 static void resolve_within(struct resolver *r, struct expr *x, struct select *core)
@@ -218,8 +231,8 @@ static void resolve_within(struct resolver *r, struct expr *x, struct select *co
     } else if (x->select->column_count != count)
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "this SELECT has %u columns, not %u",
                         x->select->column_count, count);
-    else if (x->kind == EXPR_IN && count == 1 && !x->select->values)
-        take_collation(r->p, x);
+    else if (x->kind == EXPR_IN && !x->select->values)
+        take_collations(r->p, x);
 }
 
 /* Has a SELECT instead of a row know how many columns its stars are. */

@@ -137,6 +137,7 @@ START_TEST(a_condition_stays_where_it_would_change_what_is_computed)
                 "WHERE t < 9");
     expect_same("SELECT row_number() OVER (ORDER BY {+}id), row_number() OVER (ORDER BY {+}b) "
                 "FROM t ORDER BY id LIMIT 5");
+    GIVES("SELECT id FROM t WHERE (a, b) IN (SELECT 5, 'B35' COLLATE NOCASE)", "5");
     expect_same("SELECT group_concat(id) FROM {(SELECT * FROM }sorted{ LIMIT -1)} WHERE id > 850 "
                 "AND id < 870");
 }
