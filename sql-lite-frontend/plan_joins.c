@@ -57,7 +57,9 @@ static uint64_t find_next(const struct from *f)
         if (f->placed >> i & 1) continue;
         if (args_need(f, i) & ~f->placed) continue;
         if (fixed && next) break; /* those before it come first */
-        if (f->sources[i]->join & JOIN_LEFT && next && !MUTANT(left_join_comes_early)) continue;
+        if (f->sources[i]->join & JOIN_LEFT && ~f->placed & ((UINT64_C(1) << i) - 1) &&
+            !MUTANT(left_join_comes_early))
+            continue;
         next |= UINT64_C(1) << i;
         if (is_joined(f, i)) joined |= UINT64_C(1) << i;
         if (fixed) break;

@@ -121,7 +121,10 @@ START_TEST(an_outer_join_stays_where_its_rows_may_be_wanted)
         expect_same(query);
     }
     GIVES("SELECT count(*) FROM t LEFT JOIN u ON u.t = t.id LEFT JOIN t v ON v.id = u.id", "6000");
-    GIVES("SELECT count(*) FROM t LEFT JOIN u ON u.id = 0", "6000");
+    /* it would be cheaper to begin with u */
+    GIVES("SELECT t.id FROM t LEFT JOIN u ON u.id = 0 WHERE t.id = coalesce(u.t, 7)", "7");
+    GIVES("SELECT count(*) FROM json_each(t.a) j LEFT JOIN u ON u.id = 0 JOIN t "
+          "WHERE t.id = coalesce(u.t, 8)", "1");
     GIVES("SELECT count(*) FROM t FULL JOIN u ON u.t = t.id WHERE u.id > 0", "6000");
 }
 END_TEST
