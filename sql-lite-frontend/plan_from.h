@@ -103,6 +103,13 @@ static inline struct expr *expr_unary(struct parse *p, enum expr_op op, struct e
     return x;
 }
 
+static inline bool items_have(const struct items *list, const struct expr *x)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        if (sdb__expr_same(i->expr, x)) return true;
+    return false;
+}
+
 /* Does it give one row for each that its WHERE leaves? */
 static inline bool select_keeps_rows(const struct select *s)
 {

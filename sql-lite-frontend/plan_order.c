@@ -134,12 +134,8 @@ bool sdb__from_comes_by(const struct from *f, const struct items *order)
 /* Does one list name all that the other does? */
 static bool has_all(const struct items *list, const struct items *of)
 {
-    for (const struct item *wanted = of->first; wanted; wanted = wanted->next) {
-        const struct item *i = list->first;
-
-        while (i && !sdb__expr_same(i->expr, wanted->expr)) i = i->next;
-        if (!i) return false;
-    }
+    for (const struct item *wanted = of->first; wanted; wanted = wanted->next)
+        if (!items_have(list, wanted->expr)) return false;
     return true;
 }
 

@@ -235,16 +235,9 @@ static const struct expr *column_of(const struct expr *x)
                ? column : NULL;
 }
 
-static bool is_among(const struct items *list, const struct expr *x)
-{
-    for (const struct item *i = list->first; i; i = i->next)
-        if (sdb__expr_same(i->expr, x)) return true;
-    return false;
-}
-
 static bool is_parted_by(void *column, struct expr *x)
 {
-    return !x->window || is_among(&x->window->partition, column) || MUTANT(any_column_parts);
+    return !x->window || items_have(&x->window->partition, column) || MUTANT(any_column_parts);
 }
 
 /* Do all windows of a select have the rows of a partition alike in a column? */
@@ -267,7 +260,7 @@ static bool passes_through(const struct select *core, const struct expr *column)
     if (own->kind != EXPR_COLUMN || own->affinity != column->affinity ||
         own->collation != column->collation || (core->windowed && !parts_windows(core, own)))
         return false;
-    return is_among(&core->group, own) || (!core->aggregates && !core->group.count);
+    return items_have(&core->group, own) || (!core->aggregates && !core->group.count);
 }
 
 static void push_down(struct parse *p, const struct source *s, const struct expr *x)
@@ -293,10 +286,12 @@ static void push_down(struct parse *p, const struct source *s, const struct expr
 /* Has WHERE say what HAVING does of the keys of groups. */
 static void push_having(struct parse *p, struct select *core, const struct expr *x)
 {
+    const struct expr *column = p->status == SDB_OK ? column_of(x) : NULL;
+
     if (is_op(x, OP_AND)) {
         push_having(p, core, x->left);
         push_having(p, core, x->right);
-    } else if (p->status == SDB_OK && column_of(x) && is_among(&core->group, column_of(x))) {
+    } else if (column && items_have(&core->group, column)) {
         core->where = both(p, core->where, sdb__expr_copy(p, x));
     }
 }

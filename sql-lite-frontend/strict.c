@@ -10,6 +10,7 @@
 
 #include "engine/base/decimal.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/calendar.h"
 #include "sql-lite-frontend/token.h"
 
 enum { DATE_SIZE = 10, MINUTE_SIZE = 16, SECOND_SIZE = 19, TIMESTAMP_MOST = 29 };
@@ -55,14 +56,10 @@ static sdb_status take_date(struct strict type, struct arena *arena, struct valu
     return v->size == DATE_SIZE && is_date(v->data) ? SDB_OK : SDB_END;
 }
 
-/* Hinnant, "chrono-Compatible Low-Level Date Algorithms": years begin in March, 400 earlier. */
 int32_t sdb__strict_days(const uint8_t *text)
 {
-    int month = two_digits(text + 5);
-    int year = 100 * two_digits(text) + two_digits(text + 2) + 400 - (month < 3);
-
-    return 365 * year + year / 4 - year / 100 + year / 400 + (153 * ((month + 9) % 12) + 2) / 5 +
-           two_digits(text + 8) - 1 - 719468 - 146097;
+    return (int32_t)days_of(100 * two_digits(text) + two_digits(text + 2), two_digits(text + 5),
+                            two_digits(text + 8));
 }
 
 int32_t sdb__strict_seconds(const uint8_t *text)
