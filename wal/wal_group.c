@@ -79,6 +79,17 @@ static sdb_status write_runs(struct wal *wal, const struct wal_buffer *buffer, b
     return SDB_OK;
 }
 
+/*
+ * Where commits wait for the disk, a buffer is written without a sync only because a large body has
+ * filled it: the disk may begin with that while the rest is appended, and applied.
+ */
+static void send_ahead(struct wal *wal, const struct wal_buffer *buffer)
+{
+    if (atomic_load_explicit(&wal->mapping, memory_order_relaxed)) return;
+    for (const struct wal_run *run = buffer->runs; run < buffer->runs + buffer->run_count; run++)
+        sdb__io_will_sync(run->segment->file, run->offset, run->size);
+}
+
 /* Notes which segments have something that a sync has to make durable. */
 static void mark_locked(struct wal *wal, bool sync)
 {
@@ -158,6 +169,7 @@ void sdb__wal_group_lead_locked(struct wal *wal, bool syncs)
     pthread_mutex_unlock(&wal->mutex);
 
     status = write_runs(wal, buffer, syncs && !sync.is_paced, &sync.count);
+    if (status == SDB_OK && !syncs) send_ahead(wal, buffer);
     for (unsigned i = 0; sync.is_paced && i < buffer->run_count; i++)
         buffer->runs[i].segment->syncing = true;
     if (status == SDB_OK && syncs) status = sync_marked(wal, &sync);

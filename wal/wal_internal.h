@@ -114,7 +114,7 @@ struct wal {
     struct wal_segment *preparing; /* whose file is being mapped */
     struct wal_segment *head, *settled, *current, *tail;
     struct wal_segment *spares[WAL_SPARES]; /* closed */
-    uint64_t made_bytes; /* size of the segment made last: the next new one has twice that */
+    uint64_t made_bytes; /* least size of the segment made last: of the next new one, half */
     unsigned waiting;  /* threads that have come for a sync since the last one began */
     unsigned crowd;    /* those whom the last one served, and who came while it ran */
     uint64_t sync_ns;  /* what it took */

@@ -200,6 +200,15 @@ static sdb_status make_reused(struct wal *wal, struct wal_segment *spare, uint64
     return SDB_OK;
 }
 
+/* Of a new one: that of its turn, or what holds all that is coming and a little more. */
+static uint64_t size_for(const struct wal *wal, uint64_t in_turn, uint64_t coming)
+{
+    uint64_t holding = (coming / WAL_SEGMENT_LEAST + 2) * WAL_SEGMENT_LEAST;
+
+    if (coming < in_turn) return in_turn;
+    return holding < wal->segment_bytes ? holding : wal->segment_bytes;
+}
+
 sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t first_lsn,
                                  uint64_t coming, struct wal_segment **out_segment)
 {
@@ -215,7 +224,7 @@ sdb_status sdb__wal_segment_make(struct wal *wal, uint64_t number, uint64_t firs
     }
     pthread_mutex_unlock(&wal->mutex);
     if (spare) return make_reused(wal, spare, number, first_lsn, out_segment);
-    TRY(make_new(wal, number, first_lsn, file_bytes, coming, out_segment));
+    TRY(make_new(wal, number, first_lsn, size_for(wal, file_bytes, coming), coming, out_segment));
     pthread_mutex_lock(&wal->mutex);
     wal->made_bytes = file_bytes;
     pthread_mutex_unlock(&wal->mutex);

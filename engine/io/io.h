@@ -150,6 +150,11 @@ SDB_MUST_USE sdb_status sdb__io_map(struct io_file *file, uint64_t offset, size_
 void sdb__io_unmap(uint8_t *memory, size_t size); /* NULL is allowed */
 /* Has the system begin to read what it has not of a file's first bytes, which will be mapped. */
 void sdb__io_will_map(struct io_file *file, uint64_t size);
+/*
+ * Has it begin to give the disk bytes that were written, so that a sync finds less to do. Nothing
+ * is durable by that, and what fails is told by the sync.
+ */
+void sdb__io_will_sync(struct io_file *file, uint64_t offset, uint64_t size);
 
 /* ---- queues ------------------------------------------------------------------------------- */
 

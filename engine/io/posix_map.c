@@ -85,6 +85,15 @@ void sdb__io_will_map(struct io_file *file, uint64_t size)
         (void)posix_fadvise(posix->fd, (off_t)at, PIECE, POSIX_FADV_WILLNEED);
 }
 
+/* Without the flags that wait, it takes no error away from the next fdatasync. */
+void sdb__io_will_sync(struct io_file *file, uint64_t offset, uint64_t size)
+{
+    const struct posix_file *posix = (const struct posix_file *)(const void *)file;
+
+    if (file->io->backend->map == sdb__posix_map)
+        (void)sync_file_range(posix->fd, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
+}
+
 void sdb__io_unmap(uint8_t *memory, size_t size)
 {
     if (memory) (void)munmap(memory, size);

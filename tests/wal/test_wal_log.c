@@ -83,30 +83,49 @@ START_TEST(random_bodies_come_back_from_any_start)
 }
 END_TEST
 
-START_TEST(segments_double_up_to_the_limit)
+/* The log has all that was added, in files of these sizes. */
+static void expect_segments(const uint64_t *sizes, uint64_t count)
 {
-    static const uint64_t sizes[] = {262144, 524288, 1048576, 1048576};
     struct wal_stats stats;
+    size_t size;
 
-    f.segment_bytes = 1 << 20;
-    fixture_begin(&f);
-    fixture_add(&f, 2200000);
     fixture_sync(&f);
     sdb__wal_stats(f.wal, &stats);
-    ck_assert_uint_eq(stats.segments, 4);
-    for (uint64_t n = 1; n <= 4; n++) {
-        size_t size;
+    ck_assert_uint_eq(stats.segments, count);
+    for (uint64_t n = 1; n <= count; n++) {
         free(fixture_read_file(f.io, fixture_path(n), &size));
         ck_assert_uint_eq(size, sizes[n - 1]);
     }
     fixture_replay_all(&f, 0);
+}
+
+START_TEST(segments_double_up_to_the_limit)
+{
+    static const uint64_t sizes[] = {262144, 524288, 1048576, 1048576};
+
+    f.segment_bytes = 1 << 20;
+    fixture_begin(&f);
+    for (int i = 0; i < 22; i++) fixture_add(&f, 100000);
+    expect_segments(sizes, 4);
+}
+END_TEST
+
+START_TEST(a_large_body_gets_a_segment_that_holds_it)
+{
+    static const uint64_t sizes[] = {262144, 12 * 262144, 1048576};
+
+    f.segment_bytes = 1 << 24;
+    fixture_begin(&f);
+    fixture_add(&f, 3000000);
+    fixture_add(&f, 600000);
+    expect_segments(sizes, 3);
 }
 END_TEST
 
 /* Behind it they are there, so that the next commit changes no more of the file than its bytes. */
 START_TEST(no_zeros_are_written_where_a_large_body_is_about_to_be)
 {
-    const uint64_t body = 2200000, first = 262144, all = first + 524288 + 2 * 1048576;
+    const uint64_t body = 2200000, first = 262144, all = first + 2 * 1048576;
     struct io_stats stats;
 
     f.segment_bytes = 1 << 20;
@@ -605,6 +624,7 @@ int main(void)
     tcase_add_test(t, bodies_meet_every_room_at_a_segments_end);
     tcase_add_test(t, random_bodies_come_back_from_any_start);
     tcase_add_test(t, segments_double_up_to_the_limit);
+    tcase_add_test(t, a_large_body_gets_a_segment_that_holds_it);
     tcase_add_test(t, no_zeros_are_written_where_a_large_body_is_about_to_be);
     tcase_add_test(t, empty_log_replays_to_nothing);
     tcase_add_test(t, prepared_empty_segment_is_the_end);
