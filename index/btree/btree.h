@@ -97,11 +97,16 @@ enum btree_step sdb__btree_get_step(const struct btree *tree, struct bytes key,
  * needs no disk and no latch, and has the cells brought near. The second is sdb__btree_get, which
  * begins at such a leaf unless it has changed since.
  */
+struct btree_expected {
+    struct optimistic leaf; /* PAGE_NONE: it is not known */
+    unsigned slot;          /* a guess */
+};
 void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, unsigned count,
-                            struct optimistic *out_leaves);
+                            struct btree_expected *out_places);
 SDB_MUST_USE sdb_status sdb__btree_get_expected(const struct btree *tree,
-                                                const struct optimistic *leaf, struct bytes key,
-                                                btree_visit_fn visit, void *context);
+                                                const struct btree_expected *place,
+                                                struct bytes key, btree_visit_fn visit,
+                                                void *context);
 /* Sets a key's value. What happens to an extent of the old value is the visitor's business. */
 SDB_MUST_USE sdb_status sdb__btree_put(const struct btree *tree, struct bytes key,
                                        const struct btree_value *value, btree_visit_fn visit,

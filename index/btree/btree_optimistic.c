@@ -16,10 +16,12 @@
 #include <stdalign.h>
 #include <string.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/btree/btree_inner.h"
 
-enum { TRIES = 16, INLINE_MOST = 0x3fff };
+enum { TRIES = 16, INLINE_MOST = 0x3fff, NO_GUESS = UINT16_MAX };
+enum { STEP_MOST = 8 }; /* between keys that are taken for neighbours */
 enum { GLANCED_MOST = 16384 }; /* bytes of a page that is read to the stack */
 
 /* What becomes of a page that is not in memory. Without either it is brought in. */
@@ -123,8 +125,11 @@ bool sdb__btree_latch_leaf(const struct btree *tree, uint64_t root, struct bytes
     return false;
 }
 
-/* Visits what a key has in a leaf. False: it is not the key's, or changed meanwhile. */
-static inline bool try_leaf(const struct btree *tree, const struct optimistic *leaf,
+/*
+ * Visits what a key has in a leaf; `slot`: where it may be, or NO_GUESS. False: the leaf is not the
+ * key's, or changed meanwhile.
+ */
+static inline bool try_leaf(const struct btree *tree, const struct optimistic *leaf, unsigned slot,
                             struct bytes key, btree_visit_fn visit, void *context,
                             sdb_status *out_status)
 {
@@ -133,9 +138,9 @@ static inline bool try_leaf(const struct btree *tree, const struct optimistic *l
     struct btree_value value;
     enum node_kind kind = NODE_INLINE;
     struct node n = seen_node(tree, leaf);
-    bool found;
-    unsigned slot = sdb__node_search(n, key, &found);
+    bool found = node_has_at(n, slot, key) || (slot != NO_GUESS && MUTANT(guessed_slot_trusted));
 
+    if (!found) slot = sdb__node_search(n, key, &found);
     /* A key that is here belongs here. */
     if (!found && !sdb__btree_holds(n, key, false)) return false;
     if (found) {
@@ -156,7 +161,7 @@ static bool try_get(const struct btree *tree, struct bytes key, btree_visit_fn v
     struct optimistic leaf;
 
     return descend(tree, tree->root, key, false, 0, absent, &leaf) &&
-           try_leaf(tree, &leaf, key, visit, context, out_status);
+           try_leaf(tree, &leaf, NO_GUESS, key, visit, context, out_status);
 }
 
 /* The same with room for a leaf. Nobody is going to change one of a plain tree that he has read. */
@@ -205,36 +210,85 @@ static bool see_below(const struct btree *tree, struct bytes key, struct optimis
 
     if (key.size > btree_key_most(sdb__pager_page_size(tree->pager))) return false;
     if ((parent->id == PAGE_NONE || !sdb__btree_holds(seen_node(tree, parent), key, false)) &&
-        !sdb__btree_see_inner(tree, key, false, &missing, parent))
+        !sdb__btree_see_inner(tree, key, false, &missing, parent)) {
+        parent->id = PAGE_NONE;
         return false;
+    }
     n = seen_node(tree, parent);
     return sdb__optimistic_begin(tree->pager, node_child(n, sdb__node_route(n, key, false)),
                                  out_leaf) &&
            sdb__optimistic_holds(tree->pager, parent);
 }
 
+/*
+ * By how much a key's last byte is above that of the key before it, if all else is the same, and
+ * that is little: as where an index leads to rows that were written together. Else 0.
+ */
+static unsigned step_to(const struct bytes *keys, unsigned i)
+{
+    size_t last = keys[i].size - 1;
+    unsigned step;
+
+    if (!i || !keys[i].size || keys[i - 1].size != keys[i].size) return 0;
+    step = (unsigned)(keys[i].data[last] - keys[i - 1].data[last]);
+    return step <= STEP_MOST && compare_bytes(keys[i].data, last, keys[i - 1].data, last) == 0
+               ? step : 0;
+}
+
+/* Takes a key to lie so many slots behind the one before it, if that leaf has them. */
+static bool follow(const struct btree *tree, struct btree_expected *place, unsigned step)
+{
+    const struct btree_expected *before = place - 1;
+
+    if (before->leaf.id == PAGE_NONE ||
+        before->slot + step >= node_count(seen_node(tree, &before->leaf)))
+        return false;
+    *place = (struct btree_expected){before->leaf, before->slot + step};
+    node_ask(seen_node(tree, &place->leaf), place->slot);
+    return true;
+}
+
+/* Where in the page that was seen a key will be. */
+static void guess_slot(const struct btree *tree, struct bytes key, struct btree_expected *place)
+{
+    struct node n = seen_node(tree, &place->leaf);
+
+    place->slot = sdb__node_guess(n, key);
+    node_ask(n, place->slot);
+    if (node_level(n) != 0 || node_tree(n) != tree->id) place->leaf.id = PAGE_NONE;
+}
+
 void sdb__btree_expect_keys(const struct btree *tree, const struct bytes *keys, unsigned count,
-                            struct optimistic *out_leaves)
+                            struct btree_expected *out_places)
 {
     struct optimistic parent = {.id = PAGE_NONE};
     unsigned seen = 0;
 
-    while (seen < count && see_below(tree, keys[seen], &parent, &out_leaves[seen])) seen++;
-    for (unsigned i = 0; i < seen; i++) {
-        struct node n = seen_node(tree, &out_leaves[i]);
-
-        node_ask(n, sdb__node_guess(n, keys[i]));
-        if (node_level(n) != 0 || node_tree(n) != tree->id) out_leaves[i].id = PAGE_NONE;
+    for (; seen < count; seen++) { /* the slot keeps the step meanwhile */
+        out_places[seen].slot = step_to(keys, seen);
+        if (!out_places[seen].slot && !see_below(tree, keys[seen], &parent, &out_places[seen].leaf))
+            break;
     }
-    for (unsigned i = seen; i < count; i++) out_leaves[i].id = PAGE_NONE;
+    for (unsigned i = 0; i < seen; i++) {
+        struct btree_expected *place = &out_places[i];
+
+        if (place->slot && follow(tree, place, place->slot)) continue;
+        if (!place->slot || see_below(tree, keys[i], &parent, &place->leaf))
+            guess_slot(tree, keys[i], place);
+        else
+            place->leaf.id = PAGE_NONE;
+    }
+    for (unsigned i = seen; i < count; i++) out_places[i].leaf.id = PAGE_NONE;
     sdb__optimistic_count(tree->pager, seen);
 }
 
-sdb_status sdb__btree_get_expected(const struct btree *tree, const struct optimistic *leaf,
+sdb_status sdb__btree_get_expected(const struct btree *tree, const struct btree_expected *place,
                                    struct bytes key, btree_visit_fn visit, void *context)
 {
     sdb_status status;
 
-    if (leaf->id != PAGE_NONE && try_leaf(tree, leaf, key, visit, context, &status)) return status;
+    if (place->leaf.id != PAGE_NONE &&
+        try_leaf(tree, &place->leaf, place->slot, key, visit, context, &status))
+        return status;
     return sdb__btree_get(tree, key, visit, context);
 }

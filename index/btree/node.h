@@ -211,6 +211,19 @@ unsigned sdb__node_search(struct node n, struct bytes key, bool *out_found);
  */
 unsigned sdb__node_guess(struct node n, struct bytes key);
 
+/* Is there a slot i, and is that its key? */
+static inline bool node_has_at(struct node n, unsigned i, struct bytes key)
+{
+    const size_t prefix = node_prefix_size(n);
+    struct bytes suffix;
+
+    if (i >= node_count(n)) return false;
+    suffix = node_suffix(n, i);
+    return prefix + suffix.size == key.size &&
+           compare_bytes(key.data, prefix, node_lower(n).data, prefix) == 0 &&
+           compare_bytes(key.data + prefix, suffix.size, suffix.data, suffix.size) == 0;
+}
+
 /* The slot of an inner node that leads to `key`; with `before`, to the largest keys below it. */
 unsigned sdb__node_route(struct node n, struct bytes key, bool before);
 

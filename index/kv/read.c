@@ -395,14 +395,15 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
 enum { EXPECTED_MOST = 16 }; /* leaves that are waited for together */
 
 /* sdb_get in a B+tree, of a key that the transaction has not changed. */
-static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace, const struct optimistic *leaf,
-                               struct bytes key, sdb_slice *out_value)
+static sdb_status get_expected(sdb_txn *txn, sdb_keyspace *keyspace,
+                               const struct btree_expected *place, struct bytes key,
+                               sdb_slice *out_value)
 {
     struct reading r = {.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
                         .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
                         .value = &txn->value};
 
-    TRY(sdb__btree_get_expected(&keyspace->tree, leaf, key, take_value, &r));
+    TRY(sdb__btree_get_expected(&keyspace->tree, place, key, take_value, &r));
     if (r.is_extent) TRY(read_extent(keyspace, key, &r));
     if (!MUTANT(expected_key_not_noted)) reads_add_key(&txn->reads, keyspace->tree.id, key);
     *out_value = slice_of(view(&txn->value));
@@ -429,7 +430,7 @@ static unsigned find_unchanged(const struct write_set *w, uint32_t keyspace,
 static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
                                unsigned count, take_fn take, void *context)
 {
-    struct optimistic leaves[EXPECTED_MOST];
+    struct btree_expected places[EXPECTED_MOST];
     struct bytes all[EXPECTED_MOST], some[EXPECTED_MOST];
     unsigned expected = 0, n = 0;
     sdb_slice value;
@@ -439,9 +440,9 @@ static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*k
         expected = find_unchanged(&txn->writes, keyspace->tree.id, all, count);
     for (unsigned i = 0; i < count; i++)
         if (expected >> i & 1) some[n++] = all[i];
-    if (n) sdb__btree_expect_keys(&keyspace->tree, some, n, leaves);
+    if (n) sdb__btree_expect_keys(&keyspace->tree, some, n, places);
     for (unsigned i = 0, k = 0; i < count; i++) {
-        TRY(expected >> i & 1 ? get_expected(txn, keyspace, &leaves[k++], all[i], &value)
+        TRY(expected >> i & 1 ? get_expected(txn, keyspace, &places[k++], all[i], &value)
                               : sdb__txn_get(txn, keyspace, slice_of(all[i]), &value, NULL));
         TRY(take(context, slice_of(all[i]), value));
     }

@@ -176,6 +176,38 @@ START_TEST(own_changes_count_among_them)
 }
 END_TEST
 
+static sdb_status expect_own_number(void *count, sdb_slice key, sdb_slice value)
+{
+    ck_assert(value.size == key.size && memcmp(value.data, key.data, key.size) == 0);
+    ++*(unsigned *)count;
+    return SDB_OK;
+}
+
+/* Over the ends of leaves, and of bytes, and where numbers are left out. */
+START_TEST(rows_that_are_neighbours_get_their_own_values)
+{
+    enum { MANY = 5000, FIRST = 1 << 20 };
+    static uint8_t keys[MANY][8];
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    unsigned count = 0, got = 0;
+
+    for (uint64_t row = FIRST; row < FIRST + MANY; row++) {
+        if (row % 97 < 3) continue;
+        OK(sdb_put(txn, rows, key_of(row), key_of(row)));
+        if (row % (uint64_t)_i == 0) memcpy(keys[count++], key_of(row).data, 8);
+    }
+    OK(sdb_txn_commit(txn));
+    txn = kv_begin(db, SDB_TXN_READ);
+    OK(sdb__get_each(txn, rows, keys, count, expect_own_number, &got));
+    ck_assert_uint_eq(got, count);
+    memcpy(keys[0], key_of(FIRST / 97 * 97 + 96).data, 8);
+    memcpy(keys[1], key_of(FIRST / 97 * 97 + 97).data, 8);
+    IS(sdb__get_each(txn, rows, keys, 2, expect_own_number, &got), SDB_NOTFOUND);
+    ck_assert_uint_eq(got, count + 1);
+    sdb_txn_abort(txn);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("taking");
@@ -187,6 +219,7 @@ int main(void)
     tcase_add_test(cases, merges_conflict_with_them);
     tcase_add_loop_test(cases, rows_got_together_are_the_snapshots_and_count_as_read, 0, 2);
     tcase_add_test(cases, own_changes_count_among_them);
+    tcase_add_loop_test(cases, rows_that_are_neighbours_get_their_own_values, 1, 10);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
