@@ -95,14 +95,10 @@ static sdb_status keep_row(struct sort_op *s, unsigned row)
 static sdb_status may_go_on(struct sort_op *s)
 {
     struct sort_keys *keys = &s->keys;
-    unsigned all = keys->order_count;
-    sdb_status status;
 
     if (!s->presorted || !keys->last_first || s->spool.sorter) return SDB_OK;
-    keys->order_count = s->presorted;
-    status = sdb__sort_make(keys, s->op.eval.run, s->child->bindings, s->child->count - 1);
-    keys->order_count = all;
-    TRY(status);
+    TRY(sdb__sort_make_first(keys, s->op.eval.run, s->child->bindings, s->child->count - 1,
+                             s->presorted));
     return keys->made.size <= keys->keys[0].size && !MUTANT(ties_left_unread) &&
                    memcmp(keys->made.data, keys->keys[0].data, keys->made.size) == 0
                ? SDB_OK : SDB_END;

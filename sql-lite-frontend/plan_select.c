@@ -378,7 +378,6 @@ static struct op *plan_rows(struct planner *planner, struct select *core, struct
     struct select end;
     struct op *op;
 
-    if (core->windowed) return sdb__plan_windows_from(planner, core, cells, out_ordered);
     if (!sdb__plan_ends(planner, core, &end))
         return sdb__plan_from(planner, core, cells, out_ordered);
     op = sdb__plan_from(planner, &end, cells, out_ordered);
@@ -390,6 +389,7 @@ static struct op *plan_rows(struct planner *planner, struct select *core, struct
 /* One SELECT, or VALUES. */
 static struct op *plan_core(struct planner *planner, struct select *core, struct cells *cells)
 {
+    struct gathering calls = {.planner = planner, .core = core};
     struct results r = {0};
     struct scope scope = {NULL, 0, cells};
     struct code *having = NULL, **filters;
@@ -398,7 +398,9 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
 
     if (core->values) return sdb__op_values(planner, core, &scope);
     if (!sdb__plan_views(planner->p, core)) return NULL;
-    op = plan_rows(planner, core, cells, &ordered);
+    if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
+    op = core->windowed ? sdb__plan_windows_from(&calls, cells, &ordered)
+                        : plan_rows(planner, core, cells, &ordered);
     if (!op) return NULL;
     if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells);
     if (!op) return NULL;
@@ -410,7 +412,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
         op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
     }
     if (core->windowed) {
-        op = op ? sdb__plan_windows(planner, core, op, cells) : NULL;
+        op = op ? sdb__plan_windows(&calls, op, cells) : NULL;
         if (!op) return NULL;
         scope = (struct scope){op->bindings, op->width, cells};
     }

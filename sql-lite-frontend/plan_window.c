@@ -41,13 +41,6 @@ struct window *sdb__window_whole(struct parse *p, const struct window *w,
     return whole;
 }
 
-struct gathering {
-    struct planner *planner;
-    const struct select *core;
-    struct expr **found;
-    unsigned count;
-};
-
 static bool gather(void *context, struct expr *x)
 {
     struct gathering *g = context;
@@ -61,6 +54,17 @@ static bool gather(void *context, struct expr *x)
         return false;
     }
     g->found[g->count++] = x;
+    return true;
+}
+
+bool sdb__windows_gather(struct gathering *g)
+{
+    g->found = sdb__plan_alloc(g->planner, CALLS_MOST, sizeof *g->found);
+    if (!g->found) return false;
+    for (const struct item *i = g->core->result.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, gather, g)) return false;
+    for (const struct item *i = g->core->order.first; i && !g->core->before; i = i->next)
+        if (!sdb__expr_walk(i->expr, gather, g)) return false;
     return true;
 }
 
@@ -109,28 +113,15 @@ static const struct items *running_order(const struct gathering *g)
     return g->count ? &g->found[0]->window->order : &none;
 }
 
-static bool gather_all(struct gathering *g)
+struct op *sdb__plan_windows_from(const struct gathering *g, struct cells *cells, bool *out_ordered)
 {
-    g->found = sdb__plan_alloc(g->planner, CALLS_MOST, sizeof *g->found);
-    if (!g->found) return false;
-    for (const struct item *i = g->core->result.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, gather, g)) return false;
-    for (const struct item *i = g->core->order.first; i && !g->core->before; i = i->next)
-        if (!sdb__expr_walk(i->expr, gather, g)) return false;
-    return true;
-}
-
-struct op *sdb__plan_windows_from(struct planner *planner, struct select *core, struct cells *cells,
-                                  bool *out_ordered)
-{
-    struct gathering g = {.planner = planner, .core = core};
-    const struct items *order;
+    struct planner *planner = g->planner;
+    struct select *core = g->core;
+    const struct items *order = running_order(g);
     struct select rows = *core;
     struct op *op;
     bool is_same;
 
-    if (!gather_all(&g)) return NULL;
-    order = running_order(&g);
     if (!order || !order->count || core->aggregates || core->group.count || core->distinct ||
         core->before)
         return sdb__plan_from(planner, core, cells, out_ordered);
@@ -140,8 +131,8 @@ struct op *sdb__plan_windows_from(struct planner *planner, struct select *core, 
     /* a path that has only the first term would be read to its end */
     if (order->count > 1 || (core->order.count && !is_same)) rows.limit = NULL;
     op = sdb__plan_from(planner, &rows, cells, out_ordered);
-    for (unsigned i = 0; i < g.count && *out_ordered; i++)
-        g.found[i]->window->order = (struct items){0};
+    for (unsigned i = 0; i < g->count && *out_ordered; i++)
+        g->found[i]->window->order = (struct items){0};
     *out_ordered = *out_ordered && is_same;
     return op;
 }
@@ -249,34 +240,32 @@ static unsigned count_codes(const struct gathering *g)
     return count;
 }
 
-struct op *sdb__plan_windows(struct planner *planner, struct select *core, struct op *child,
-                             struct cells *cells)
+struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct cells *cells)
 {
+    struct planner *planner = g->planner;
     const struct scope scope = {child->bindings, child->width, cells};
-    struct gathering g = {.planner = planner, .core = core};
     struct windows *by = sdb__plan_alloc(planner, 1, sizeof *by);
     struct building b = {planner, &scope, by, child->width, NULL};
     int number = planner->next_source++;
-    const struct items *order;
+    const struct items *order = running_order(g);
 
-    if (!by || !gather_all(&g)) return NULL;
-    order = running_order(&g);
-    by->codes = sdb__plan_alloc(planner, count_codes(&g), sizeof(struct code *));
-    b.kept = sdb__plan_alloc(planner, count_codes(&g), sizeof *b.kept);
-    by->windows = sdb__plan_alloc(planner, g.count, sizeof *by->windows);
-    by->calls = sdb__plan_alloc(planner, g.count, sizeof *by->calls);
+    if (!by) return NULL;
+    by->codes = sdb__plan_alloc(planner, count_codes(g), sizeof(struct code *));
+    b.kept = sdb__plan_alloc(planner, count_codes(g), sizeof *b.kept);
+    by->windows = sdb__plan_alloc(planner, g->count, sizeof *by->windows);
+    by->calls = sdb__plan_alloc(planner, g->count, sizeof *by->calls);
     if (!by->codes || !b.kept || !by->windows || !by->calls) return NULL;
-    for (unsigned i = 0; i < g.count && planner->p->status == SDB_OK; i++) {
+    for (unsigned i = 0; i < g->count && planner->p->status == SDB_OK; i++) {
         unsigned same = 0;
 
-        while (same < i && !same_window(g.found[same]->window, g.found[i]->window)) same++;
-        if (same == i) add_window(&b, g.found[i]->window);
-        add_call(&b, g.found[i], same == i ? by->window_count - 1 : by->calls[same].window);
+        while (same < i && !same_window(g->found[same]->window, g->found[i]->window)) same++;
+        if (same == i) add_window(&b, g->found[i]->window);
+        add_call(&b, g->found[i], same == i ? by->window_count - 1 : by->calls[same].window);
     }
     if (planner->p->status != SDB_OK) return NULL;
-    for (unsigned i = 0; i < g.count; i++)
-        *g.found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
-                                    .was_computed = true, .at = g.found[i]->at};
+    for (unsigned i = 0; i < g->count; i++)
+        *g->found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
+                                    .was_computed = true, .at = g->found[i]->at};
     return order && !order->count ? sdb__op_running(planner, child, by, number)
                                   : sdb__op_window(planner, child, by, number);
 }

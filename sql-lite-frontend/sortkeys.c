@@ -25,19 +25,12 @@ void sdb__sort_done(struct sort_keys *s, struct run *run)
     sdb__sort_init(s, run, s->orders, s->order_count);
 }
 
-sdb_status sdb__sort_make(struct sort_keys *s, struct run *run, const struct binding *bindings,
-                          unsigned row)
-{
-    s->made.size = 0;
-    return sdb__sort_append(s, run, bindings, row);
-}
-
-sdb_status sdb__sort_append(struct sort_keys *s, struct run *run, const struct binding *bindings,
-                            unsigned row)
+static sdb_status append_terms(struct sort_keys *s, struct run *run, const struct binding *bindings,
+                               unsigned row, unsigned terms)
 {
     const sdb_allocator *a = run->allocator;
 
-    for (unsigned i = 0; i < s->order_count; i++) {
+    for (unsigned i = 0; i < terms; i++) {
         const struct order *o = &s->orders[i];
         const struct binding *b = &bindings[o->column];
         const struct value *v = &b->values[row & b->mask];
@@ -51,6 +44,25 @@ sdb_status sdb__sort_append(struct sort_keys *s, struct run *run, const struct b
         if (o->descending) sdb__ordered_turn(&s->made, from);
     }
     return SDB_OK;
+}
+
+sdb_status sdb__sort_make(struct sort_keys *s, struct run *run, const struct binding *bindings,
+                          unsigned row)
+{
+    return sdb__sort_make_first(s, run, bindings, row, s->order_count);
+}
+
+sdb_status sdb__sort_make_first(struct sort_keys *s, struct run *run,
+                                const struct binding *bindings, unsigned row, unsigned terms)
+{
+    s->made.size = 0;
+    return append_terms(s, run, bindings, row, terms);
+}
+
+sdb_status sdb__sort_append(struct sort_keys *s, struct run *run, const struct binding *bindings,
+                            unsigned row)
+{
+    return append_terms(s, run, bindings, row, s->order_count);
 }
 
 sdb_status sdb__sort_add(struct sort_keys *s, struct run *run, uint32_t number)

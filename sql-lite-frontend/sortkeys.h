@@ -32,7 +32,11 @@ void sdb__sort_done(struct sort_keys *s, struct run *run);
 /* Makes the key of a row of a batch. */
 SDB_MUST_USE sdb_status sdb__sort_make(struct sort_keys *s, struct run *run,
                                        const struct binding *bindings, unsigned row);
-/* The same, behind what `made` has. */
+/* The same by the first `terms` of the order alone: what that key begins with. */
+SDB_MUST_USE sdb_status sdb__sort_make_first(struct sort_keys *s, struct run *run,
+                                             const struct binding *bindings, unsigned row,
+                                             unsigned terms);
+/* The whole key, behind what `made` has. */
 SDB_MUST_USE sdb_status sdb__sort_append(struct sort_keys *s, struct run *run,
                                          const struct binding *bindings, unsigned row);
 /* Adds it, as that of row number `number`. */

@@ -29,17 +29,26 @@ struct windows {
     unsigned code_count, window_count, call_count;
 };
 
+/* The windowed calls of a core, each once. */
+struct gathering {
+    struct planner *planner;
+    struct select *core;
+    struct expr **found;
+    unsigned count;
+};
+
 /* The columns of `child`, and behind them what the calls give: columns 0 … of source `number`. */
 struct op *sdb__op_window(struct planner *planner, struct op *child, const struct windows *by,
                           int number);
 /* The same where what they give is known when their row is read. */
 struct op *sdb__op_running(struct planner *planner, struct op *child, const struct windows *by,
                            int number);
-/* sdb__plan_from of a core with windows; their rows come in order, if that spares keeping them. */
-struct op *sdb__plan_windows_from(struct planner *planner, struct select *core, struct cells *cells,
+/* Finds those of g->core. False: planner->p knows. */
+bool sdb__windows_gather(struct gathering *g);
+/* sdb__plan_from of their core; its rows come in order, if that spares keeping them. */
+struct op *sdb__plan_windows_from(const struct gathering *g, struct cells *cells,
                                   bool *out_ordered);
-/* Has the windowed calls of a core be columns of such an operator. */
-struct op *sdb__plan_windows(struct planner *planner, struct select *core, struct op *child,
-                             struct cells *cells);
+/* Has them be columns of such an operator. */
+struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct cells *cells);
 
 #endif
