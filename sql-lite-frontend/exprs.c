@@ -298,7 +298,10 @@ static bool is_no_select(void *context, struct expr *x)
     return !x->select;
 }
 
-bool sdb__expr_has_select(struct expr *x) { return !sdb__expr_walk(x, is_no_select, NULL); }
+bool sdb__expr_has_select(const struct expr *x)
+{
+    return !sdb__expr_walk((struct expr *)(uintptr_t)x, is_no_select, NULL);
+}
 
 static bool is_pure(void *context, struct expr *x)
 {

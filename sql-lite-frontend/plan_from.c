@@ -7,7 +7,7 @@
  * A RIGHT or FULL JOIN keeps the rows of its right side, and gives those at last that no row on the
  *   left went with. WHERE is not looked at before the last of these.
  * Invariants: I1 the order is one that outer joins allow (plan_joins.c). I2 a term that led to rows
- *   is tried on them all the same, unless it may say something else.
+ *   is tried on them all the same, unless it may say something else, or runs a query.
  * Not here: more than 64 tables.
  */
 #include <math.h>
@@ -81,10 +81,13 @@ static struct code **compile_known(struct from *f, const struct choice *c,
     return codes;
 }
 
-/* A term that has led to rows by something like random() would not say the same again (I2). */
+/*
+ * A term that has led to rows by something like random() would not say the same again; one that
+ * has by a query would have that planned and run a second time (I2).
+ */
 static void spend(struct from *f, const struct expr *known, const struct term *by)
 {
-    if (!known || sdb__expr_is_steady(known, true)) return;
+    if (!known || (sdb__expr_is_steady(known, false) && !sdb__expr_has_select(known))) return;
     for (unsigned t = 0; t < f->term_count; t++) f->terms[t].done |= f->terms[t].expr == by->expr;
 }
 

@@ -180,7 +180,7 @@ bool sdb__expr_has_collation(const struct expr *x);
 enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y);
 enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y);
 
-bool sdb__expr_has_select(struct expr *x); /* NULL has none */
+bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
 /* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
 bool sdb__expr_is_steady(const struct expr *x, bool deep);
 /* Do they mean the same? Selects never do. */

@@ -9,7 +9,8 @@
  *
  *     LIKE 'ab%'     Aaron -> Ab     Abel Abner     Adam -> aB     aback abbey     ace: the end
  *
- * Invariants: I1 no key is left out that fits; rows are tried on their conditions all the same.
+ * Invariants: I1 no key is left out that fits. I2 none is given that is not equal to what is known,
+ *   or lies beyond a bound; but one may be that does not match the pattern.
  * Costs: two searches for each value of what is skipped, and for each way in which keys spell the
  *   beginning of a pattern; never more searches than there are keys.
  * Source: Leslie et al., Efficient search of multidimensional B-trees, VLDB 1995.
@@ -28,10 +29,10 @@
 static bool lowest_number(const struct value *v, bool included, int64_t *out)
 {
     if (v->type == VALUE_REAL) {
-        double r = included ? ceil(v->r) : floor(v->r) + 1;
+        double r = included ? ceil(v->r) : floor(v->r);
 
         if (r >= 0x1p63) return false;
-        *out = r < -0x1p63 ? INT64_MIN : (int64_t)r;
+        *out = r < -0x1p63 ? INT64_MIN : (int64_t)r + !included;
         return true;
     }
     if (v->type != VALUE_INT) return false; /* text comes behind all numbers */
@@ -44,11 +45,10 @@ static bool highest_number(const struct value *v, bool included, int64_t *out)
     *out = INT64_MAX;
     if (v->type == VALUE_NULL) return false;
     if (v->type == VALUE_REAL) {
-        double r = included ? floor(v->r) : ceil(v->r) - 1;
+        double r = included ? floor(v->r) : ceil(v->r);
 
         if (r < -0x1p63) return false;
-        if (r < 0x1p63) *out = (int64_t)r;
-        return true;
+        return r >= 0x1p63 || !__builtin_sub_overflow((int64_t)r, !included, out);
     }
     if (v->type != VALUE_INT) return true;
     *out = v->i;

@@ -146,6 +146,26 @@ START_TEST(a_condition_stays_where_it_would_change_what_is_computed)
 }
 END_TEST
 
+START_TEST(a_query_that_leads_to_rows_is_run_once)
+{
+    static const char *const queries[] = {
+        "SELECT b FROM t WHERE {+}id = (SELECT sum(x) / 4 FROM u)",
+        "SELECT id FROM t WHERE {+}b IS (SELECT 'b' || sum(x) / 4 FROM u)",
+        "SELECT id FROM t WHERE {+}id > (SELECT sum(x) / 2 - 2.5 FROM u)",
+        "SELECT count(*) FROM t WHERE {+}b < (SELECT 'b' || sum(x) / 12 FROM u)"};
+
+    for (size_t i = 0; i < COUNT(queries); i++) {
+        expect_same(queries[i]);
+        ck_assert_msg(rows_read(queries[i]) < 6000 + READ_MOST, "%s", queries[i]);
+    }
+    DO("INSERT INTO none VALUES(-9223372036854775808), (0), (9223372036854775807)");
+    GIVES("SELECT count(*) FROM none WHERE id < (SELECT -9223372036854775808.0)", "0");
+    GIVES("SELECT count(*) FROM none WHERE id > (SELECT -9223372036854775808.0)", "2");
+    GIVES("SELECT count(*) FROM none WHERE id < (SELECT 9223372036854775808.0)", "3");
+    GIVES("SELECT count(*) FROM none WHERE id > (SELECT NULL)", "0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("rewrites");
@@ -156,6 +176,7 @@ int main(void)
     tcase_add_test(cases, few_rows_are_read_for_the_same_answer);
     tcase_add_test(cases, an_outer_join_stays_where_its_rows_may_be_wanted);
     tcase_add_test(cases, a_condition_stays_where_it_would_change_what_is_computed);
+    tcase_add_test(cases, a_query_that_leads_to_rows_is_run_once);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
