@@ -197,13 +197,16 @@ enum { QUERIES_MOST = 100, STEPS_MOST = 2000 };
 /* How often views are read, or one SELECT is copied: each level may have the one below twice. */
 enum { COPIES_MOST = 10000 };
 
+/* AS, AS MATERIALIZED, AS NOT MATERIALIZED. */
+enum keeping { KEEP_IF_SHARED, KEEP_ALWAYS, KEEP_NEVER };
+
 /* A name for a SELECT, given before the statement. */
 struct with {
     struct with *next;
     const char *name;
     struct items columns; /* names; may be none */
     struct select *select;
-    bool materialized;
+    uint8_t keeping;      /* enum keeping */
     uint32_t at;
     /* found out by resolve.c */
     struct fact *facts;   /* NULL: it has not been resolved */
@@ -220,7 +223,8 @@ struct with {
 /* Are its rows made once, and kept for those who read them? */
 static inline bool with_is_kept(const struct with *with)
 {
-    return with->uses > 1 || with->recursive || with->materialized;
+    return with->recursive || with->keeping == KEEP_ALWAYS ||
+           (with->keeping == KEEP_IF_SHARED && with->uses > 1);
 }
 
 /* The names that a select may use: its own, then those around it. */

@@ -217,6 +217,7 @@ struct walk {
     bool deep;
     struct with **withs; /* of WITH, that it was in, the last first; NULL: it goes into none */
     const struct table *table; /* it ends where that is read, in any name of WITH; may be NULL */
+    source_fn source;          /* may be NULL */
 };
 
 static bool walk_expr(const struct walk *w, struct expr *x);
@@ -243,8 +244,8 @@ static bool walk_select(const struct walk *w, struct select *s)
 {
     for (; s; s = s->before) {
         for (struct source *f = s->from.first; f; f = f->next)
-            if ((w->table && f->table == w->table) || !walk_expr(w, f->on) ||
-                !walk_items(w, &f->args) ||
+            if ((w->table && f->table == w->table) || (w->source && !w->source(w->context, f)) ||
+                !walk_expr(w, f->on) || !walk_items(w, &f->args) ||
                 (f->select && !walk_select(w, f->select)) || !walk_with(w, f->with))
                 return false;
         for (struct rows *row = s->values; row; row = row->next)
@@ -270,13 +271,13 @@ static bool walk_expr(const struct walk *w, struct expr *x)
 
 bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context)
 {
-    return walk_expr(&(struct walk){fn, context, false, NULL, NULL}, x);
+    return walk_expr(&(struct walk){.fn = fn, .context = context}, x);
 }
 
 static bool walk_deep(struct expr *x, expr_fn fn, void *context, const struct table *table)
 {
     struct with *withs = NULL;
-    bool whole = walk_expr(&(struct walk){fn, context, true, &withs, table}, x);
+    bool whole = walk_expr(&(struct walk){fn, context, true, &withs, table, NULL}, x);
 
     while (withs) {
         struct with *before = withs->walked == withs ? NULL : withs->walked;
@@ -328,6 +329,11 @@ bool sdb__select_reads(const struct select *select, const struct table *table)
     struct expr whole = {.kind = EXPR_EXISTS, .select = (struct select *)(uintptr_t)select};
 
     return !walk_deep(&whole, go_on, NULL, table);
+}
+
+bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context)
+{
+    return walk_select(&(struct walk){fn ? fn : go_on, context, true, .source = source}, select);
 }
 
 /* ---- a select, copied --------------------------------------------------------------------- */

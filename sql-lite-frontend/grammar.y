@@ -152,16 +152,16 @@ with_list(A) ::= with_item(A).
 with_list(A) ::= with_list(L) COMMA with_item(X). { A = sdb__parse_with(p, L, X); }
 with_item(A) ::= name(N) names_opt(L) AS materialized(M) LP select(S) RP. {
     A = NEW(struct with);
-    A->materialized = M;
+    A->keeping = M;
     A->name = sdb__parse_name(p, N);
     A->at = PLACE(N);
     A->columns = L;
     A->select = S;
 }
-%type materialized {bool}
-materialized(A) ::= . { A = false; }
-materialized(A) ::= MATERIALIZED. { A = true; }
-materialized(A) ::= NOT MATERIALIZED. { A = false; }
+%type materialized {uint8_t}
+materialized(A) ::= . { A = KEEP_IF_SHARED; }
+materialized(A) ::= MATERIALIZED. { A = KEEP_ALWAYS; }
+materialized(A) ::= NOT MATERIALIZED. { A = KEEP_NEVER; }
 
 compound(A) ::= core(A).
 compound(A) ::= compound(B) compound_word(W) core(S). {

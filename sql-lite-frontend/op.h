@@ -391,7 +391,7 @@ SDB_MUST_USE sdb_status sdb__compile_subquery(struct planner *planner, const str
 SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,
                                             const struct code *before, struct code **out);
 /* Takes what it can of the selects in a core's FROM into it (plan_views.c). False: p has failed. */
-bool sdb__plan_views(struct parse *p, struct select *core);
+bool sdb__plan_views(struct planner *planner, struct select *core);
 /* Has the select of an EXISTS read no columns for its result. p->status. */
 void sdb__plan_exists(struct parse *p, struct select *core);
 void sdb__subqueries_close(struct subquery *list, struct run *run);

@@ -397,7 +397,7 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     bool ordered;
 
     if (core->values) return sdb__op_values(planner, core, &scope);
-    if (!sdb__plan_views(planner->p, core)) return NULL;
+    if (!sdb__plan_views(planner, core)) return NULL;
     if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
     op = core->windowed ? sdb__plan_windows_from(&calls, cells, &ordered)
                         : plan_rows(planner, core, cells, &ordered);

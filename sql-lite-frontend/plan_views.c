@@ -10,7 +10,8 @@
  *
  * Invariants: I1 what takes a column's place is compared as the column was. I2 a term that is
  *   pushed down cannot tell apart values that grouping takes for equal; it stays outside, too.
- *   I3 facts of columns belong to all copies of a select: who changes them has his own.
+ *   I3 facts of columns belong to all copies of a select: who changes them has his own. I4 no two
+ *   uses of a name of WITH have a source with the same number.
  * Costs: two walks through the query for each select in its FROM.
  * Source: Pirahesh et al., Extensible/Rule Based Query Rewrite Optimization in Starburst, 1992.
  * Not here: queries with a RIGHT JOIN; pushing down what a join, or a row outside, says.
@@ -50,6 +51,66 @@ static bool has_join(const struct select *core, unsigned kinds)
     for (const struct source *s = core->from.first; s; s = s->next)
         if (s->join & kinds) return true;
     return false;
+}
+
+/* ---- names of WITH ------------------------------------------------------------------------ */
+
+/* A copy of a select whose sources get new numbers (I4). */
+struct numbering {
+    struct planner *planner;
+    struct select *copy;
+    int first; /* of the new ones */
+    int from, to;
+};
+
+static bool move_source(void *context, struct source *s)
+{
+    const struct numbering *n = context;
+
+    if (s->number == n->from) s->number = n->to;
+    return true;
+}
+
+static bool move_column(void *context, struct expr *x)
+{
+    const struct numbering *n = context;
+
+    if (x->kind == EXPR_COLUMN && x->source == n->from) x->source = n->to;
+    return true;
+}
+
+static bool renumber(void *context, struct source *s)
+{
+    struct numbering *n = context;
+
+    if (s->with) s->with->uses++; /* it is read by each copy */
+    if (s->number >= n->first) return true;
+    n->from = s->number;
+    n->to = n->planner->next_source++;
+    return sdb__select_walk(n->copy, move_source, move_column, n);
+}
+
+/* A name that needs rows around it knows them by their numbers, and is the same for all copies. */
+static bool needs_no_rows(void *context, struct source *s)
+{
+    (void)context;
+    return !s->with || !s->with->reaches;
+}
+
+/* Has a name of WITH whose rows are not kept be a select like any other in FROM. */
+static void unfold(struct planner *planner, struct source *s)
+{
+    const struct with *with = s->with;
+    struct numbering n = {.planner = planner, .first = planner->next_source};
+
+    if (with_is_kept(with) ||
+        (with->uses > 1 && !sdb__select_walk(with->select, needs_no_rows, NULL, NULL)))
+        return;
+    /* a copy for a single use, too: the query that reads it may be planned again */
+    s->select = n.copy = sdb__select_copy(planner->p, with->select);
+    s->with = NULL;
+    if (with->uses > 1 && planner->p->status == SDB_OK)
+        (void)sdb__select_walk(n.copy, renumber, NULL, &n);
 }
 
 /* ---- flattening --------------------------------------------------------------------------- */
@@ -196,19 +257,18 @@ static struct source **splice(struct parse *p, struct select *core, struct sourc
     return &last->next;
 }
 
-static void flatten(struct parse *p, struct select *core)
+static void flatten(struct planner *planner, struct select *core)
 {
+    struct parse *p = planner->p;
+
     sdb__plan_outer(core);
     for (struct source **at = &core->from.first, *s; p->status == SDB_OK && (s = *at) != NULL;) {
         bool may;
 
-        if (s->with && !with_is_kept(s->with)) { /* the query that reads it may be planned again */
-            s->select = sdb__select_copy(p, s->with->select);
-            s->with = NULL;
-        }
+        if (s->with) unfold(planner, s);
         may = p->status == SDB_OK && s->select && !s->with && !s->lateral && !core->rolled &&
               is_flat(s->select) && !has_join(core, JOIN_RIGHT);
-        if (may) flatten(p, s->select);
+        if (may) flatten(planner, s->select);
         at = may && p->status == SDB_OK && may_flatten(core, s) ? splice(p, core, at) : &s->next;
     }
 }
@@ -316,10 +376,12 @@ void sdb__plan_exists(struct parse *p, struct select *core)
     if (p->status == SDB_OK && forget_uses(p, s)) walk_core(core, note_use, s);
 }
 
-bool sdb__plan_views(struct parse *p, struct select *core)
+bool sdb__plan_views(struct planner *planner, struct select *core)
 {
+    struct parse *p = planner->p;
+
     if (core->having && !core->rolled) push_having(p, core, core->having);
-    if (p->status == SDB_OK) flatten(p, core);
+    if (p->status == SDB_OK) flatten(planner, core);
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (const struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;

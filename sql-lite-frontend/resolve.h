@@ -224,5 +224,8 @@ typedef bool (*expr_fn)(void *context, struct expr *x);
 bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context);
 /* The same with all that is in selects in it, too. */
 bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
+/* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
+typedef bool (*source_fn)(void *context, struct source *source);
+bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);
 
 #endif

@@ -61,6 +61,15 @@ static long rows_read(const char *query)
 }
 
 static const char *const read_little[] = {
+    /* a name that is read twice, and is not to be kept */
+    ("WITH w AS {/*}NOT{*/} MATERIALIZED (SELECT id, a + 1 n FROM t) "
+     "SELECT * FROM w x, w y WHERE x.id = 50 AND y.id = x.n"),
+    ("WITH w AS {/*}NOT{*/} MATERIALIZED (SELECT t.id, x FROM t, u WHERE u.t = t.id) "
+     "SELECT id, (SELECT id + x FROM w i WHERE i.id = w.id + 2) FROM w WHERE id = 8"),
+    ("WITH w AS {/*}NOT{*/} MATERIALIZED (SELECT t, count(*) n FROM u GROUP BY t) "
+     "SELECT * FROM w WHERE t = 4 UNION ALL SELECT * FROM w WHERE t = 8"),
+    ("WITH v AS {/*}NOT{*/} MATERIALIZED (SELECT * FROM t), w AS NOT MATERIALIZED "
+     "(SELECT id, a FROM v) SELECT * FROM w x, w y WHERE x.id = 150 AND y.id = x.a"),
     /* outer joins that are none */
     "SELECT * FROM t LEFT JOIN u ON u.t = t.id WHERE {coalesce(}u.id = 5{, 0)}",
     "SELECT * FROM t LEFT JOIN u ON u.t = t.id WHERE {coalesce(}u.id = 5 OR u.id = 6{, 0)}",
@@ -166,6 +175,17 @@ START_TEST(a_query_that_leads_to_rows_is_run_once)
 }
 END_TEST
 
+START_TEST(what_several_uses_of_a_name_read_is_still_computed_once)
+{
+    GIVES("WITH r AS (SELECT random() n FROM t WHERE id = 1), w AS NOT MATERIALIZED "
+          "(SELECT n FROM r) SELECT x.n = y.n FROM w x, w y", "1");
+    GIVES("WITH w AS NOT MATERIALIZED (SELECT id FROM t WHERE id < 4 AND (WITH i AS (SELECT a) "
+          "SELECT * FROM i) > 1) SELECT x.id, y.id FROM w x, w y WHERE x.id < y.id", "2|3");
+    GIVES("WITH w(n) AS NOT MATERIALIZED (SELECT 1 UNION SELECT n + 1 FROM w WHERE n < 3) "
+          "SELECT count(*) FROM w x, w y", "9");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("rewrites");
@@ -177,6 +197,7 @@ int main(void)
     tcase_add_test(cases, an_outer_join_stays_where_its_rows_may_be_wanted);
     tcase_add_test(cases, a_condition_stays_where_it_would_change_what_is_computed);
     tcase_add_test(cases, a_query_that_leads_to_rows_is_run_once);
+    tcase_add_test(cases, what_several_uses_of_a_name_read_is_still_computed_once);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
