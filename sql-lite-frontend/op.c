@@ -267,6 +267,48 @@ struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code
     return &f->op;
 }
 
+/* ---- one after the other ------------------------------------------------------------------ */
+
+struct both_op {
+    struct op op;
+    struct op *first, *second, *now;
+};
+
+static sdb_status both_open(struct op *op)
+{
+    struct both_op *b = (struct both_op *)op;
+
+    op_close(b->second);
+    b->now = b->first;
+    return op_open(b->now);
+}
+
+static sdb_status both_next(struct op *op, unsigned want)
+{
+    struct both_op *b = (struct both_op *)op;
+    sdb_status status = op_next(b->now, want);
+
+    if (status == SDB_END && b->now == b->first) {
+        b->now = b->second;
+        TRY(op_open(b->now));
+        status = op_next(b->now, want);
+    }
+    op->count = b->now->count;
+    return status;
+}
+
+struct op *sdb__op_both(struct planner *planner, struct op *first, struct op *second)
+{
+    static const struct op_kind kind = {.name = "both", both_open, both_next, sdb__op_nothing};
+    struct both_op *b = first && second ? sdb__op_new(planner, &kind, sizeof *b, 0, false) : NULL;
+
+    if (!b) return NULL;
+    sdb__op_pass(&b->op, first);
+    b->first = first;
+    b->second = second;
+    return &b->op;
+}
+
 /* ---- results ------------------------------------------------------------------------------ */
 
 struct project_op {

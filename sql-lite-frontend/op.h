@@ -166,6 +166,7 @@ struct path {
     struct code *lower, *upper; /* of the part behind them; NULL: open */
     const struct pattern *pattern; /* which that part matches; NULL: none is known */
     bool lower_included, upper_included, backwards;
+    bool not_null;             /* that part is something, though it may have no bounds */
     bool one;                  /* it leads to one row at most */
     bool covers;               /* the index has all that is wanted */
 };
@@ -238,6 +239,8 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
 /* The bindings of a scan, before it is made: for its filters. */
 struct binding *sdb__scan_bindings(struct planner *planner, const struct source *source,
                                    unsigned *out_count);
+/* The rows of one, then those of another that has the same bindings. */
+struct op *sdb__op_both(struct planner *planner, struct op *first, struct op *second);
 /* The different values of source->among. */
 struct op *sdb__op_among(struct planner *planner, const struct source *source);
 /* One row without columns. */

@@ -29,8 +29,9 @@ static const char *column_name(const struct table *table, const struct path *pat
 void sdb__explain_scan(struct sql_text *t, const char *name, const struct table *table,
                        const struct path *path)
 {
-    bool found = path->equal_count || path->lower || path->upper || path->pattern;
-    const bool bounded[] = {path->lower || path->pattern, path->upper || path->pattern};
+    const bool bounded[] = {path->lower || path->pattern || path->not_null,
+                            path->upper || path->pattern};
+    bool found = path->equal_count || bounded[0] || bounded[1];
     unsigned at = path->skipped + path->equal_count;
 
     sdb__text_add(t, found ? "SEARCH " : "SCAN ");

@@ -71,10 +71,11 @@ static struct code **take_terms(struct from *f, unsigned i, uint64_t there, bool
     return f->planner->p->status == SDB_OK ? codes : NULL;
 }
 
+/* With room for one more. */
 static struct code **compile_known(struct from *f, const struct choice *c,
                                    const struct scope *scope)
 {
-    struct code **codes = sdb__plan_alloc(f->planner, c->equal_count, sizeof *codes);
+    struct code **codes = sdb__plan_alloc(f->planner, c->equal_count + 1, sizeof *codes);
 
     for (unsigned i = 0; codes && i < c->equal_count; i++)
         codes[i] = compile(f, c->equal[i], scope);
@@ -89,6 +90,22 @@ static void spend(struct from *f, const struct expr *known, const struct term *b
 {
     if (!known || (sdb__expr_is_steady(known, false) && !sdb__expr_has_select(known))) return;
     for (unsigned t = 0; t < f->term_count; t++) f->terms[t].done |= f->terms[t].expr == by->expr;
+}
+
+/* Two scans: of the rows that have something in the next part of the key, and of the others. */
+static struct op *build_apart(struct from *f, struct source *source, const struct path *path,
+                              enum nulls nulls, struct code **filters, unsigned count)
+{
+    static const struct expr nothing = {.kind = EXPR_VALUE};
+    struct path paths[2] = {*path, *path}, *null = &paths[nulls == NULLS_BEHIND];
+    struct op *first;
+
+    paths[nulls != NULLS_BEHIND].not_null = true;
+    null->is |= UINT32_C(1) << null->equal_count;
+    null->equal[null->equal_count++] = compile(f, &nothing, &(struct scope){0});
+    first = sdb__op_scan(f->planner, source, &paths[0], filters, count);
+    return sdb__op_both(f->planner, first,
+                        sdb__op_scan(f->planner, source, &paths[1], filters, count));
 }
 
 /* A table's rows by a path, which begins with what `outer` has. */
@@ -116,7 +133,8 @@ static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
     spend(f, c->upper, c->upper_by);
     filters = take_terms(f, c->whole ? SOURCES_MOST : i, there, where, &scope, &count);
     if (!filters) return NULL;
-    op = sdb__op_scan(f->planner, source, &path, filters, count);
+    op = c->nulls ? build_apart(f, source, &path, (enum nulls)c->nulls, filters, count)
+                  : sdb__op_scan(f->planner, source, &path, filters, count);
     if (op) op->rows = c->rows;
     return op;
 }
@@ -348,6 +366,7 @@ static struct op *build_first(struct from *f, unsigned i, const struct choice *c
     uint64_t there = UINT64_C(1) << i;
 
     if (c->hash) return build_kept(f, i, f->cells, !is_late(f, i));
+    if (c->nulls) return build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->table) return f->scan = build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->is_call) return build_call(f, i, f->cells, there, !is_late(f, i));
     return build_filtered(f, i, f->cells, there, !is_late(f, i));

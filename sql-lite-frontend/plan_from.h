@@ -30,6 +30,9 @@ struct term {
  */
 enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_ALL };
 
+/* Where rows come that have nothing in the part of a key behind those that are known. */
+enum nulls { NULLS_IN_PLACE, NULLS_BEFORE, NULLS_BEHIND };
+
 /* How a source's rows may be found, and what that costs for each row so far. */
 struct choice {
     struct index *index;
@@ -43,6 +46,7 @@ struct choice {
     bool lower_included, upper_included, one, by_key, hash;
     bool whole; /* no row is left out: whoever reads them judges */
     bool backwards;
+    uint8_t nulls; /* enum nulls */
     double cost, rows;
 };
 

@@ -7,10 +7,11 @@
  *   better than the one that was chosen: it is left as soon as there are enough rows, or enough
  *   groups of them for GROUP BY or DISTINCT. That holds for a path that has only the first terms of
  *   ORDER BY, too: its rows are sorted, but none is read behind those that tie with the last one.
+ *   Where NULL is wanted at the other end, its rows are read apart from the others.
  *   Of a join, the table that has the order may be made the first one for that.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
- * Not here: orders of expressions in an index.
+ * Not here: orders of expressions in an index; NULL at the other end of a later part.
  */
 #include <math.h>
 #include <string.h>
@@ -58,6 +59,7 @@ static bool is_own(const struct from *f, unsigned i, const struct item *rest)
 /* How far a path has an order. */
 struct match {
     bool whole, backwards;
+    uint8_t nulls;         /* enum nulls */
     unsigned terms, parts; /* the first so many of the order, by so many of the key */
 };
 
@@ -65,6 +67,17 @@ static struct match whole_if(struct match m, bool whole)
 {
     m.whole = whole;
     return m;
+}
+
+/* Can NULL be where an item wants it, in the next part of the key? */
+static bool place_nulls(const struct choice *c, const struct item *item, struct match *m)
+{
+    if (m->parts > c->equal_count) return false;
+    if (c->lower || c->upper || c->pattern) return true; /* there is none */
+    for (unsigned k = 0; k < c->equal_count; k++)
+        if (!sdb__expr_is_steady(c->equal[k], true)) return false; /* it is computed twice */
+    m->nulls = item->descending ? NULLS_BEFORE : NULLS_BEHIND;
+    return true;
 }
 
 static struct match match_order(const struct from *f, unsigned i, const struct choice *c,
@@ -84,7 +97,7 @@ static struct match match_order(const struct from *f, unsigned i, const struct c
         const struct part *part = m.parts < count ? &parts[m.parts] : NULL;
         bool turned, same = false;
 
-        if (column < ROWID || moves_nulls(table, column, o)) return m;
+        if (column < ROWID) return m;
         for (unsigned k = 0; k < c->equal_count && !same; k++)
             same = is_item(table, &parts[k], column, o);
         if (same) continue; /* I1 */
@@ -92,6 +105,7 @@ static struct match match_order(const struct from *f, unsigned i, const struct c
         if ((!part && table->without_rowid) || !is_item(table, part, column, o)) return m;
         turned = o->descending != (part && part->descending);
         if ((m.parts > c->equal_count && turned != m.backwards) || (turned && c->pattern)) return m;
+        if (moves_nulls(table, column, o) && !place_nulls(c, o, &m)) return m;
         m.backwards = turned;
         m.parts++;
         if (part) continue;
@@ -121,7 +135,7 @@ static bool has_order_forwards(const struct from *f, unsigned i, const struct ch
 {
     const struct match m = match_order(f, i, c, order);
 
-    return m.whole && !m.backwards;
+    return m.whole && !m.backwards && !m.nulls;
 }
 
 bool sdb__from_comes_by(const struct from *f, const struct items *order)
@@ -173,7 +187,8 @@ static void consider(const struct from *f, const struct select *core, unsigned i
     m = match_order(f, i, &c, &core->order);
     c.backwards = m.backwards;
     if ((!m.whole && !is_presorted(core, &c, &m)) ||
-        (core->group.count && (c.backwards || !has_order_forwards(f, i, &c, &core->group))))
+        (core->group.count &&
+         (c.backwards || m.nulls || !has_order_forwards(f, i, &c, &core->group))))
         return;
     left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
     if (f->count > 1) left *= f->yield;
@@ -276,6 +291,8 @@ bool sdb__from_order(const struct from *f, struct select *core, unsigned i, stru
     m = match_order(f, i, c, &core->order);
     if (!m.whole && take_limited(f, core, i, c)) m = match_order(f, i, c, &core->order);
     if (!m.whole && is_presorted(core, c, &m)) core->presorted = m.terms;
-    if (m.whole || core->presorted) c->backwards = m.backwards;
+    if (!m.whole && !core->presorted) return false;
+    c->backwards = m.backwards;
+    c->nulls = m.nulls;
     return m.whole;
 }

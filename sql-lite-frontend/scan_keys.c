@@ -168,7 +168,7 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     if (path->one) return SDB_OK;
     s->equal_size = prefix->size;
     TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
-    if (path->lower || path->upper)
+    if (path->lower || path->upper || path->not_null)
         TRY(open_range(s, &parts[path->equal_count]));
     else
         go_behind(&s->upper);

@@ -73,6 +73,11 @@ static const char *const read_little[] = {
     "SELECT id FROM # WHERE c = 1 ORDER BY c, b DESC, a, id DESC",
     "SELECT id FROM # ORDER BY c DESC, b, a % 7, id",
     "SELECT id FROM # WHERE a > 100 AND c < 2 ORDER BY a, id DESC",
+    "SELECT id, a FROM # ORDER BY a NULLS LAST, id",
+    "SELECT id, b FROM # WHERE c < 2 ORDER BY a DESC NULLS FIRST, id DESC",
+    "SELECT id FROM # ORDER BY a DESC NULLS FIRST, b, id",
+    "SELECT id FROM # WHERE a < 200 ORDER BY a DESC NULLS FIRST, id DESC",
+    "SELECT id FROM # WHERE c = 1 ORDER BY c NULLS LAST, b DESC NULLS FIRST, id",
     "SELECT id FROM # UNION ALL SELECT a FROM # ORDER BY 1",
     "SELECT id, b FROM # UNION ALL SELECT id, c FROM # UNION ALL SELECT 5, 5 ORDER BY 1 DESC, 2",
     "SELECT id FROM # WHERE c = 1 UNION SELECT id FROM # WHERE c < 2 ORDER BY 1 DESC",
@@ -106,6 +111,25 @@ START_TEST(they_are_the_first_ones_where_that_takes_more)
         "SELECT count(*) FROM # GROUP BY b UNION ALL SELECT a FROM # WHERE a > 297 ORDER BY 1"};
 
     fill();
+    for (size_t i = 0; i < COUNT(queries); i++) expect_firsts(queries[i]);
+}
+END_TEST
+
+START_TEST(null_is_at_the_end_where_it_is_wanted)
+{
+    static const char *const queries[] = {
+        "SELECT id FROM # WHERE id % 300 < 1 OR id = 7 ORDER BY a NULLS LAST, id",
+        "SELECT DISTINCT a FROM # ORDER BY a DESC NULLS FIRST",
+        "SELECT a, count(*) FROM # WHERE id % 300 < 9 GROUP BY a ORDER BY a NULLS LAST",
+        "SELECT id FROM # WHERE c = 1 AND id < 350 ORDER BY b NULLS LAST, id DESC",
+        "SELECT id FROM # WHERE c = 1 ORDER BY b DESC NULLS FIRST, id",
+        "SELECT id FROM # ORDER BY c, b DESC NULLS FIRST, id",
+        "SELECT x.id, y.b FROM # x JOIN # y ON y.id = x.id ORDER BY x.a DESC NULLS FIRST, x.id",
+        ("SELECT (SELECT id FROM # WHERE c = o.c ORDER BY b DESC NULLS FIRST, id) FROM # o "
+         "WHERE id < 5 ORDER BY id")};
+
+    fill();
+    DO("UPDATE t SET b = NULL WHERE id % 1000 = 7; UPDATE plain SET b = NULL WHERE id % 1000 = 7");
     for (size_t i = 0; i < COUNT(queries); i++) expect_firsts(queries[i]);
 }
 END_TEST
@@ -178,6 +202,7 @@ int main(void)
     tcase_set_timeout(orders, 240);
     tcase_add_test(orders, the_first_rows_are_found_without_the_others);
     tcase_add_test(orders, they_are_the_first_ones_where_that_takes_more);
+    tcase_add_test(orders, null_is_at_the_end_where_it_is_wanted);
     tcase_add_test(orders, a_limit_of_a_compound_may_be_anything);
     suite_add_tcase(suite, orders);
     tcase_add_checked_fixture(counts, open_memory, close_memory);

@@ -150,7 +150,7 @@ START_TEST(rows_come_in_the_order_of_a_path)
 {
     static const char *const sorted[] = {
         "SELECT id FROM t ORDER BY a, b DESC", "SELECT id FROM t ORDER BY a LIMIT -1",
-        "SELECT id FROM t ORDER BY b NULLS LAST LIMIT 3", "SELECT id FROM t ORDER BY -b LIMIT 3",
+        "SELECT id FROM t ORDER BY b NULLS LAST", "SELECT id FROM t ORDER BY -b LIMIT 3",
         "SELECT id FROM t ORDER BY s COLLATE NOCASE LIMIT 3",
         "SELECT DISTINCT a, b FROM t ORDER BY b LIMIT 3",
         "SELECT t.id FROM t JOIN t u ON u.a = t.id ORDER BY t.id, u.b",
