@@ -277,6 +277,13 @@ struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned 
                             const uint8_t *collations, bool in_order);
 struct op *sdb__op_compound(struct planner *planner, struct op *left, struct op *right,
                             enum compound kind, const uint8_t *collations);
+/*
+ * EXCEPT or INTERSECT of sides that come in an order of all their columns, which compares bytes;
+ * the left one has each row once. It reads no more of them than it needs.
+ */
+struct op *sdb__op_compound_in_order(struct planner *planner, struct op *left, struct op *right,
+                                     enum compound kind, const struct order *orders,
+                                     unsigned count);
 
 /* An aggregate to be computed. */
 struct aggregate {

@@ -386,8 +386,12 @@ static struct op *plan_rows(struct planner *planner, struct select *core, struct
     return op;
 }
 
-/* One SELECT, or VALUES. */
-static struct op *plan_core(struct planner *planner, struct select *core, struct cells *cells)
+/*
+ * One SELECT, or VALUES. With `out_ordered` its ORDER BY and DISTINCT are wishes, which hold if a
+ * key or an index has that order: then it becomes true.
+ */
+static struct op *plan_core(struct planner *planner, struct select *core, struct cells *cells,
+                            bool *out_ordered)
 {
     struct gathering calls = {.planner = planner, .core = core};
     struct results r = {0};
@@ -418,6 +422,8 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
     }
     if (!plan_results(planner, core, &scope, &r)) return NULL;
     op = sdb__op_project(planner, op, r.codes, ordered ? r.width : r.all);
+    if (out_ordered) *out_ordered = ordered;
+    if (out_ordered && !ordered) return op;
     if (core->distinct)
         op = sdb__op_distinct(planner, op, r.width, collations_of(planner, core, true), ordered);
     if (core->order.count && !core->before && !ordered)
@@ -429,7 +435,8 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
 
 /*
  * What ORDER BY and LIMIT of a compound want. Of each side of a UNION those are its own first rows
- * at most, to which a key or an index may lead.
+ * at most, to which a key or an index may lead. The sides of EXCEPT and INTERSECT are merged, if
+ * they come in that order.
  */
 struct firsts {
     const struct order *orders; /* NULL: all rows are wanted */
@@ -466,8 +473,9 @@ static struct items own_order(struct parse *p, const struct select *side, const 
     return order;
 }
 
+/* Its first rows; with `out_ordered` all of them, in that order if it comes so (plan_core). */
 static struct op *plan_side(struct planner *planner, struct select *side, struct cells *cells,
-                            const struct firsts *firsts)
+                            const struct firsts *firsts, bool *out_ordered)
 {
     struct items order = {0};
     struct select was;
@@ -476,14 +484,16 @@ static struct op *plan_side(struct planner *planner, struct select *side, struct
     if (firsts->orders && !side->values && !side->aggregates && !side->group.count &&
         !side->windowed)
         order = own_order(planner->p, side, firsts);
-    if (!order.count) return planner->p->status == SDB_OK ? plan_core(planner, side, cells) : NULL;
+    if (planner->p->status != SDB_OK) return NULL;
+    if (!order.count) return plan_core(planner, side, cells, NULL);
     was = *side;
     side->before = NULL;
     side->order = order;
     side->limit = firsts->limit;
     side->offset = firsts->offset;
     side->distinct = side->distinct || firsts->distinct;
-    op = plan_limit(planner, plan_core(planner, side, cells), side, cells, false);
+    op = plan_core(planner, side, cells, out_ordered);
+    if (!out_ordered) op = plan_limit(planner, op, side, cells, false);
     side->before = was.before;
     side->order = was.order;
     side->limit = was.limit;
@@ -492,32 +502,77 @@ static struct op *plan_side(struct planner *planner, struct select *side, struct
     return op;
 }
 
-/* Do rows tie only if they are equal, byte by byte? */
-static bool is_total(const struct firsts *firsts, const struct select *of)
+/*
+ * Has rows tie only if they are equal, byte by byte: columns that the order lacks come behind it,
+ * as they do in what a compound gives. With other collations all rows are wanted.
+ */
+static void make_total(struct planner *planner, struct firsts *firsts, const struct select *of)
 {
-    for (unsigned column = 0; column < of->column_count; column++) {
+    struct order *orders =
+        sdb__plan_alloc(planner, firsts->count + of->column_count, sizeof *orders);
+
+    if (orders) memcpy(orders, firsts->orders, firsts->count * sizeof *orders);
+    for (unsigned column = 0; orders && column < of->column_count; column++) {
         unsigned k = 0;
 
-        while (k < firsts->count && firsts->orders[k].column != column) k++;
-        if (k == firsts->count || firsts->orders[k].collation != ORDERED_BYTES ||
-            of->columns[column].collation != ORDERED_BYTES)
-            return false;
+        while (k < firsts->count && orders[k].column != column) k++;
+        if (k == firsts->count) orders[firsts->count++] = (struct order){.column = column};
+        if (orders[k].collation != ORDERED_BYTES || of->columns[column].collation != ORDERED_BYTES)
+            orders = NULL;
     }
-    return true;
+    firsts->orders = orders;
+}
+
+/* Is all of it EXCEPT and INTERSECT? */
+static bool may_merge(const struct select *last)
+{
+    while (last->before && last->compound >= COMPOUND_EXCEPT) last = last->before;
+    return !last->before;
+}
+
+/*
+ * All rows of such a compound. *out_ordered: they come in order, since those of the first side do;
+ * another side is sorted for that if it is the smaller one.
+ */
+static struct op *plan_merged(struct planner *planner, struct select *last, struct cells *cells,
+                              const struct firsts *firsts, bool *out_ordered)
+{
+    enum compound how = (enum compound)last->compound;
+    struct op *left, *right;
+    bool ordered = false;
+
+    if (!last->before) return plan_side(planner, last, cells, firsts, out_ordered);
+    left = plan_merged(planner, last->before, cells, firsts, out_ordered);
+    if (!left) return NULL;
+    right = plan_side(planner, last, cells, *out_ordered ? firsts : &(struct firsts){0}, &ordered);
+    if (!right) return NULL;
+    *out_ordered = *out_ordered && (ordered || right->rows < left->rows);
+    if (!*out_ordered)
+        return sdb__op_compound(planner, left, right, how, collations_of(planner, last, false));
+    if (!ordered)
+        right = sdb__op_sort(planner, right, firsts->orders, firsts->count, 0, right->width);
+    return sdb__op_compound_in_order(planner, left, right, how, firsts->orders, firsts->count);
 }
 
 static struct op *plan_chain(struct planner *planner, struct select *last, struct cells *cells,
                              struct firsts firsts)
 {
     struct op *left = NULL, *right;
+    bool ordered = false;
 
     if (last->before && last->compound != COMPOUND_UNION_ALL) {
         firsts.distinct = !MUTANT(side_limited_with_doubles);
-        if (last->compound != COMPOUND_UNION || !firsts.orders || !is_total(&firsts, last))
-            firsts.orders = NULL;
+        if (last->compound != COMPOUND_UNION && !may_merge(last)) firsts.orders = NULL;
+        if (firsts.orders) make_total(planner, &firsts, last);
+    }
+    if (firsts.orders && last->before && last->compound >= COMPOUND_EXCEPT) {
+        const struct select bounds = {.limit = firsts.limit, .offset = firsts.offset};
+        struct op *all = plan_merged(planner, last, cells, &firsts, &ordered);
+
+        return ordered ? plan_limit(planner, all, &bounds, cells, false) : all;
     }
     if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
-    right = plan_side(planner, last, cells, &firsts);
+    right = plan_side(planner, last, cells, &firsts, NULL);
     return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
                                    collations_of(planner, last, false))
                 : right;
