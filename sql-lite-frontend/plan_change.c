@@ -151,7 +151,9 @@ static bool plan_returning(struct planner *planner, struct resolver *r, struct c
     c->returning = over;
     c->returns_own = sdb__select_reads(&(struct select){.result = over->result}, c->writer->table);
     if (c->returns_own) c->is_direct = false; /* what their plan keeps would be void, too */
+    planner->next_source = r->next_source;
     c->returned = sdb__plan_codes(planner, &over->result, 0, &scope);
+    r->next_source = planner->next_source;
     c->result = sdb__plan_alloc(planner, over->result.count, sizeof *c->result);
     for (unsigned i = 0; c->returned && c->result && i < over->result.count; i++)
         c->result[i] = (struct binding){0, (int)i, c->returned[i]->out, 0, false};
@@ -250,10 +252,12 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         if (r->p->status != SDB_OK) return false;
         to->upsert = u;
         to->targets = find_targets(planner, r, there, &u->sets);
+        planner->next_source = r->next_source;
         to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
         if (!to->targets || !to->codes ||
             (u->where && sdb__compile(planner, u->where, &scope, &to->where) != SDB_OK))
             return false;
+        r->next_source = planner->next_source;
     }
     return true;
 }

@@ -529,6 +529,19 @@ START_TEST(returning_does_not_change_what_is_stored)
 }
 END_TEST
 
+START_TEST(queries_in_an_upsert_and_in_returning_see_the_row)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES(1, 100);"
+       "CREATE TABLE u(x, y); INSERT INTO u VALUES(1, 10), (1, 20), (2, 30)");
+    GIVES("INSERT INTO t VALUES(1, 2000) ON CONFLICT DO UPDATE SET a = "
+          "(SELECT sum(y) + excluded.a + t.a FROM u GROUP BY x) RETURNING a", "2130");
+    GIVES("INSERT INTO t VALUES(1, 5) ON CONFLICT DO UPDATE SET a = "
+          "(SELECT count(*) + excluded.id + t.id FROM u) RETURNING a", "5");
+    GIVES("UPDATE t SET a = 7 RETURNING (WITH w AS NOT MATERIALIZED (SELECT * FROM u) "
+          "SELECT sum(p.y * q.x) + a FROM w p, w q WHERE p.x < q.x)", "67");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -575,6 +588,7 @@ int main(void)
     tcase_add_test(cases, a_setting_is_a_table_too);
     tcase_add_test(cases, an_order_of_one_row_chooses_its_bare_columns);
     tcase_add_test(cases, returning_does_not_change_what_is_stored);
+    tcase_add_test(cases, queries_in_an_upsert_and_in_returning_see_the_row);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
