@@ -217,6 +217,7 @@ struct with {
     struct cells *around; /* those, if it does; the planner's */
     struct select *again; /* the first of its selects that does, as do all behind it */
     void *shared;         /* what several uses of it have in common; the planner's */
+    struct with *copy;    /* while the select that it belongs to is copied; otherwise NULL */
     struct with *walked;  /* the one that a walk was in before; NULL: it was not in this one */
 };
 

@@ -274,11 +274,15 @@ bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context)
     return walk_expr(&(struct walk){.fn = fn, .context = context}, x);
 }
 
-static bool walk_deep(struct expr *x, expr_fn fn, void *context, const struct table *table)
+/* Goes into selects, and into names of WITH. */
+static bool walk_deep(struct expr *x, struct walk w)
 {
     struct with *withs = NULL;
-    bool whole = walk_expr(&(struct walk){fn, context, true, &withs, table, NULL}, x);
+    bool whole;
 
+    w.deep = true;
+    w.withs = &withs;
+    whole = walk_expr(&w, x);
     while (withs) {
         struct with *before = withs->walked == withs ? NULL : withs->walked;
 
@@ -290,7 +294,7 @@ static bool walk_deep(struct expr *x, expr_fn fn, void *context, const struct ta
 
 bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context)
 {
-    return walk_deep(x, fn, context, NULL);
+    return walk_deep(x, (struct walk){.fn = fn, .context = context});
 }
 
 static bool is_no_select(void *context, struct expr *x)
@@ -328,7 +332,7 @@ bool sdb__select_reads(const struct select *select, const struct table *table)
 {
     struct expr whole = {.kind = EXPR_EXISTS, .select = (struct select *)(uintptr_t)select};
 
-    return !walk_deep(&whole, go_on, NULL, table);
+    return !walk_deep(&whole, (struct walk){.fn = go_on, .table = table});
 }
 
 bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context)
@@ -349,6 +353,37 @@ static bool change_owner(void *context, struct expr *x)
 
     if (x->owner == owners->old) x->owner = owners->new;
     return true;
+}
+
+static bool change_with(void *context, struct source *s)
+{
+    (void)context;
+    if (s->with && s->with->copy) s->with = s->with->copy;
+    return true;
+}
+
+/*
+ * Names that need rows around them belong to the copy: who plans a query around them rewrites what
+ * they read of it. The others are the same for all copies, and need not be in the list.
+ */
+static struct with *copy_withs(struct parse *p, struct with *list)
+{
+    struct with *copies = NULL;
+
+    for (struct with *with = list; with && p->status == SDB_OK; with = with->next) {
+        struct with *own = with->reaches ? sdb__parse_array(p, 1, sizeof *own) : NULL;
+
+        if (!own) continue;
+        *own = *with;
+        own->next = copies;
+        own->shared = NULL;
+        own->again = own->select = sdb__select_copy(p, with->select);
+        for (const struct select *i = with->select; i != with->again && p->status == SDB_OK;
+             i = i->before)
+            own->again = own->again->before;
+        copies = with->copy = own;
+    }
+    return copies ? copies : list;
 }
 
 static struct sources copy_sources(struct parse *p, const struct sources *from)
@@ -405,7 +440,11 @@ struct select *sdb__select_copy(struct parse *p, const struct select *select)
     s->order = copy_items(p, &select->order, true);
     s->limit = copy(p, select->limit, true);
     s->offset = copy(p, select->offset, true);
+    s->with = copy_withs(p, select->with);
     if (p->status == SDB_OK) /* else the lists may be circles of the spare node */
-        (void)walk_select(&(struct walk){.fn = change_owner, &(struct owners){select, s}, true}, s);
+        (void)walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = s},
+                        (struct walk){.fn = change_owner, .context = &(struct owners){select, s},
+                                      .source = change_with});
+    for (struct with *with = select->with; with; with = with->next) with->copy = NULL;
     return s;
 }

@@ -542,6 +542,17 @@ START_TEST(queries_in_an_upsert_and_in_returning_see_the_row)
 }
 END_TEST
 
+START_TEST(a_name_that_reads_groups_may_be_planned_twice)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY, a); INSERT INTO t VALUES(1, 1), (2, 1);"
+       "CREATE TABLE u(x); INSERT INTO u VALUES(1), (1), (2)");
+    GIVES("SELECT id FROM t WHERE (id, a) = (SELECT (WITH w AS (SELECT x k) "
+          "SELECT max(p.k) FROM w p, w), x FROM u GROUP BY x)", "1");
+    GIVES("SELECT id FROM t WHERE (id, a) = (SELECT (WITH w(k) AS (SELECT x UNION SELECT k + 1 "
+          "FROM w WHERE k < 2) SELECT max(k) FROM w), x FROM u GROUP BY x)", "2");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -589,6 +600,7 @@ int main(void)
     tcase_add_test(cases, an_order_of_one_row_chooses_its_bare_columns);
     tcase_add_test(cases, returning_does_not_change_what_is_stored);
     tcase_add_test(cases, queries_in_an_upsert_and_in_returning_see_the_row);
+    tcase_add_test(cases, a_name_that_reads_groups_may_be_planned_twice);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
