@@ -259,6 +259,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
 
         TRY(sdb__parse_statement(&stmt->arena, stmt->text, stmt->size, &first, &size));
         r.p = &first;
+        r.at.queries = 1; /* its columns are called as those of a query in FROM */
         sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
         TRY(first.status);
         TRY(text_of_select(stmt, d->name, first.statement->definition->select, &text));

@@ -7,11 +7,14 @@
 
 static const char *result_name(struct resolver *r, const struct item *item)
 {
+    const struct expr *x = item->expr;
     uint32_t size = item->size;
     char *name;
 
     if (item->name) return item->name;
-    if (item->expr->kind == EXPR_COLUMN && item->expr->name) return item->expr->name;
+    /* a query that another one reads has its columns called as they are without COLLATE */
+    while (x->kind == EXPR_COLLATE && (r->at.queries > 1 || r->views)) x = x->left;
+    if (x->kind == EXPR_COLUMN && x->name) return x->name;
     while (size && strchr(" \t\r\n", r->p->text[item->at + size - 1])) size--;
     name = sdb__parse_array(r->p, size + 1, 1);
     if (name) memcpy(name, r->p->text + item->at, size);

@@ -553,6 +553,17 @@ START_TEST(a_name_that_reads_groups_may_be_planned_twice)
 }
 END_TEST
 
+START_TEST(a_column_keeps_its_name_under_collate)
+{
+    DO("CREATE TABLE t(a); INSERT INTO t VALUES('x');"
+       "CREATE VIEW v AS SELECT t.a COLLATE NOCASE FROM t;"
+       "CREATE TABLE c AS SELECT a COLLATE NOCASE FROM t");
+    GIVES("SELECT a FROM (SELECT a COLLATE NOCASE FROM t) WHERE a = 'X'", "x");
+    GIVES("SELECT a FROM v WHERE a = 'X'; SELECT a FROM c", "x;x");
+    GIVES("SELECT name FROM pragma_table_info('v')", "a");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -601,6 +612,7 @@ int main(void)
     tcase_add_test(cases, returning_does_not_change_what_is_stored);
     tcase_add_test(cases, queries_in_an_upsert_and_in_returning_see_the_row);
     tcase_add_test(cases, a_name_that_reads_groups_may_be_planned_twice);
+    tcase_add_test(cases, a_column_keeps_its_name_under_collate);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
