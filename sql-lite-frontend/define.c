@@ -278,6 +278,8 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
         table->rowid_conflict = c->conflict;
         table->autoincrement = c->autoincrement;
     } else {
+        for (unsigned i = 0; i < count && table->strict; i++)
+            table->columns[parts[i].column].not_null = true;
         if (c->autoincrement)
             sdb__parse_fail(p, SDB_INVALID, c->at,
                             "AUTOINCREMENT is for an INTEGER PRIMARY KEY only");

@@ -407,7 +407,8 @@ END_TEST
 
 START_TEST(a_strict_table_has_types_that_mean_something)
 {
-    DO("CREATE TABLE t(id UUID PRIMARY KEY, done BOOLEAN, day DATE, at TIMESTAMP) STRICT");
+    DO("CREATE TABLE t(id UUID PRIMARY KEY DEFAULT (uuid()), done BOOLEAN, day DATE, at TIMESTAMP)"
+       " STRICT");
     DO("INSERT INTO t VALUES('0189AB00-ffff-7ABC-8def-001122334455', TRUE, '2024-02-29', "
        "'2026-12-23T07:30'), (x'000102030405060708090a0b0c0d0e0f', '0', NULL, "
        "'2026-12-23 07:30:59.125')");

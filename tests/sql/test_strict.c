@@ -139,6 +139,16 @@ START_TEST(they_are_compared_and_ordered_as_numbers)
 }
 END_TEST
 
+START_TEST(a_primary_key_is_never_null)
+{
+    DO("CREATE TABLE k(a TEXT, b INT, PRIMARY KEY(a, b)) STRICT;"
+       "CREATE TABLE n(a INTEGER PRIMARY KEY) STRICT");
+    BALKS("INSERT INTO k VALUES('a', NULL)", "SDB_CONSTRAINT");
+    GIVES("SELECT \"notnull\" FROM pragma_table_info('k')", "1;1");
+    GIVES("INSERT INTO n VALUES(NULL) RETURNING a", "1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("strict");
@@ -152,6 +162,7 @@ int main(void)
     tcase_add_test(cases, a_timestamp_is_stored_in_utc);
     tcase_add_test(cases, sums_of_decimals_are_exact);
     tcase_add_test(cases, they_are_compared_and_ordered_as_numbers);
+    tcase_add_test(cases, a_primary_key_is_never_null);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
