@@ -157,7 +157,7 @@ static struct op *build_call(struct from *f, unsigned i, struct cells *outer, ui
     return filters ? sdb__op_filter(f->planner, op, filters, count, NULL, 0) : NULL;
 }
 
-/* Rows of a select, a view or a name of WITH. */
+/* Rows of a select, a view or a name of WITH; all those of a function. */
 static struct op *build_select(struct from *f, struct source *source, struct cells *outer)
 {
     struct op *op;
@@ -172,7 +172,9 @@ static struct op *build_select(struct from *f, struct source *source, struct cel
         return op;
     }
     name = source->alias ? source->alias : source->name ? source->name : "(subquery)";
-    if (source->with) {
+    if (source->is_call) {
+        op = sdb__op_call(f->planner, source, &(struct scope){NULL, 0, outer});
+    } else if (source->with) {
         op = sdb__op_with(f->planner, source->with, source->number, !f->cells, outer);
     } else {
         group = sdb__group_begin(f->planner, "CO-ROUTINE ", name);
@@ -372,6 +374,14 @@ static struct op *build_first(struct from *f, unsigned i, const struct choice *c
     return build_filtered(f, i, f->cells, there, !is_late(f, i));
 }
 
+/* Are its rows made of those of other sources? */
+static bool is_lateral(const struct from *f, const struct source *source)
+{
+    for (const struct item *arg = source->args.first; arg; arg = arg->next)
+        if (sdb__from_needs(f, arg->expr)) return true;
+    return source->lateral;
+}
+
 /* Joins source `i`, whose rows are looked for anew for each row on the left. */
 static struct op *build_join(struct from *f, struct op *left, unsigned i, const struct choice *c,
                              bool where)
@@ -386,16 +396,17 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
         width += !source->table || source->columns[k].used;
     join = sdb__op_join(f->planner, left, f->cells, (enum join_kind)source->join, width, &cells);
     if (!join) return NULL;
-    if ((source->is_call || source->lateral) && source->join & JOIN_RIGHT) {
+    if (source->join & JOIN_RIGHT && is_lateral(f, source)) {
         sdb__parse_fail(f->planner->p, SDB_INVALID, source->at,
                         "%s: its rows belong to those on the left: RIGHT does not fit",
                         source->lateral ? "LATERAL" : source->name);
         return NULL;
     }
-    right = source->is_call ? build_call(f, i, cells, there, where)
-            : source->lateral ? build_filtered(f, i, cells, there, where)
-            : c->by_key && !(source->join & JOIN_RIGHT)
-                ? build_scan(f, i, c, cells, there, where) : build_kept(f, i, cells, where);
+    right = source->join & JOIN_RIGHT ? build_kept(f, i, cells, where)
+            : source->is_call         ? build_call(f, i, cells, there, where)
+            : source->lateral         ? build_filtered(f, i, cells, there, where)
+            : c->by_key               ? build_scan(f, i, c, cells, there, where)
+                                      : build_kept(f, i, cells, where);
     if (!right) return NULL;
     sdb__join_right(join, right);
     return join;

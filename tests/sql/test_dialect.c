@@ -564,6 +564,17 @@ START_TEST(a_column_keeps_its_name_under_collate)
 }
 END_TEST
 
+START_TEST(a_function_may_be_the_side_that_a_join_keeps)
+{
+    DO("CREATE TABLE t(a); INSERT INTO t VALUES(1), (3)");
+    GIVES("SELECT a, value FROM t FULL JOIN json_each('[1, 7]') ON value = a ORDER BY 1, 2",
+          "NULL|7;1|1;3|NULL");
+    GIVES("SELECT (SELECT count(*) FROM t RIGHT JOIN generate_series(1, o.a) ON value = t.a) "
+          "FROM t o", "1;3");
+    BALKS("SELECT * FROM t RIGHT JOIN generate_series(1, a)", "RIGHT does not fit");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -613,6 +624,7 @@ int main(void)
     tcase_add_test(cases, queries_in_an_upsert_and_in_returning_see_the_row);
     tcase_add_test(cases, a_name_that_reads_groups_may_be_planned_twice);
     tcase_add_test(cases, a_column_keeps_its_name_under_collate);
+    tcase_add_test(cases, a_function_may_be_the_side_that_a_join_keeps);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
