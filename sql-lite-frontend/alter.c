@@ -405,7 +405,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     TRY(sdb__text_keep(&t, &stmt->arena, &text));
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &made)); /* will the schema take it? */
-    TRY(sdb__ddl_judge_standard(&made->columns[made->column_count - 1]));
+    TRY(sdb__ddl_judge_column(stmt->sql, &made->columns[made->column_count - 1]));
     TRY(sdb__collate_judge(stmt->sql->schema, &made->columns[made->column_count - 1]));
     sdb__text_add(&kept, name); /* the schema is read anew */
     TRY(sdb__text_keep(&kept, &stmt->arena, &name));

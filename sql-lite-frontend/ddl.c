@@ -42,10 +42,11 @@ static sdb_status make_keyspace(struct sdb_sql *sql, int database, const char *n
     return sdb__session_loosen(sql, database, *out);
 }
 
-static sdb_status name_taken(const struct definition *d, const char *kind)
+/* IF NOT EXISTS takes a table for a view, but neither of them for an index. */
+static sdb_status name_taken(const struct definition *d, const char *kind, bool is_index)
 {
-    return d->lenient ? SDB_END
-                      : FAIL(SDB_INVALID, "there is already %s named \"%s\"", kind, d->name);
+    if (d->lenient && is_index == (d->on != NULL)) return SDB_END;
+    return FAIL(SDB_INVALID, "there is already %s named \"%s\"", kind, d->name);
 }
 
 sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d)
@@ -56,8 +57,9 @@ sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definitio
         return FAIL(SDB_LIMIT, "a name has at most %d bytes", NAME_MOST);
     if (strncmp(d->name, "sqlite_", 7) == 0)
         return FAIL(SDB_INVALID, "names that begin with sqlite_ are taken: \"%s\"", d->name);
-    if (table) return name_taken(d, table->is_view ? "a view" : "a table");
-    if (sdb__schema_index(sql->schema, d->database, d->name)) return name_taken(d, "an index");
+    if (table) return name_taken(d, table->is_view ? "a view" : "a table", false);
+    if (sdb__schema_index(sql->schema, d->database, d->name))
+        return name_taken(d, "an index", true);
     return SDB_OK;
 }
 
@@ -219,8 +221,23 @@ static bool is_no_column(void *context, struct expr *x)
             (sdb__name_compare(x->name, "true") == 0 || sdb__name_compare(x->name, "false") == 0));
 }
 
-sdb_status sdb__ddl_judge_standard(const struct column *c)
+/* What is in an index, or a computed column, must always say the same of a row. */
+static bool is_steady(void *context, struct expr *x)
 {
+    const struct sdb_sql *sql = context;
+    const struct function *f;
+    bool exists;
+
+    if (x->kind != EXPR_CALL) return true;
+    f = sdb__function_find(sql->functions, x->name, expr_arg_count(x), &exists);
+    return !f || f->purity != IMPURE;
+}
+
+sdb_status sdb__ddl_judge_column(struct sdb_sql *sql, const struct column *c)
+{
+    if (!sdb__expr_walk(c->generated, is_steady, sql))
+        return FAIL(SDB_INVALID, "column \"%s\" is computed by a function that is not "
+                    "deterministic", c->name);
     if (c->standard && *c->standard_text == '(' && !sdb__expr_walk(c->standard, is_no_column, NULL))
         return FAIL(SDB_INVALID, "the DEFAULT of \"%s\" names a column: a text stands in single "
                     "quotes", c->name);
@@ -270,7 +287,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     TRY(sdb__table_define(&own, own.statement->definition, &table));
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
     for (unsigned i = 0; i < table->column_count; i++) {
-        TRY(sdb__ddl_judge_standard(&table->columns[i]));
+        TRY(sdb__ddl_judge_column(stmt->sql, &table->columns[i]));
         TRY(sdb__collate_judge(stmt->sql->schema, &table->columns[i]));
     }
     TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
@@ -355,18 +372,6 @@ static sdb_status keep_name(struct sdb_stmt *stmt, const char **name)
     if (!copy) return SDB_NOMEM;
     *name = memcpy(copy, *name, strlen(*name) + 1);
     return SDB_OK;
-}
-
-/* A rule for what is in an index must always say the same of a row. */
-static bool is_steady(void *context, struct expr *x)
-{
-    const struct sdb_sql *sql = context;
-    const struct function *f;
-    bool exists;
-
-    if (x->kind != EXPR_CALL) return true;
-    f = sdb__function_find(sql->functions, x->name, expr_arg_count(x), &exists);
-    return !f || f->purity != IMPURE;
 }
 
 static sdb_status unsteady(const char *name)

@@ -277,6 +277,11 @@ static sdb_status plan_steps(struct planner *planner, const struct with *with, s
                         "\"%s\" reads itself: that needs UNION or UNION ALL", with->name);
         return planner->p->status;
     }
+    for (const struct select *i = last; i != again->before; i = i->before)
+        if (i->aggregates || i->group.count || i->windowed)
+            sdb__parse_fail(planner->p, SDB_INVALID, i->at, "\"%s\" reads itself: a SELECT that "
+                            "does can have no aggregates and windows", with->name);
+    TRY(planner->p->status);
     if (last->order.count) orders = sdb__plan_orders(planner, last);
     sdb__waiting_init(&s->queue, planner->run, with->fact_count, orders,
                       orders ? last->order.count : 0);

@@ -215,6 +215,9 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
 
     for (struct upsert *u = change->upsert; u; u = u->next) c->upsert_count++;
     if (!c->upsert_count) return true;
+    if (c->is_view)
+        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
+                        "\"%s\" is a view: it has no keys for ON CONFLICT", table->name);
     if (r->p->status != SDB_OK) return false;
     *there = *change->table;
     *excluded = (struct source){.schema = change->table->schema, .name = change->table->name,

@@ -285,8 +285,11 @@ SDB_MUST_USE sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind
 /* Do the rules of a table make sense, such as its CHECKs? SDB_INVALID: no. */
 SDB_MUST_USE sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database,
                                              const char *table);
-/* Of a new column. SDB_INVALID: its DEFAULT (…) names a column; a word alone is a text. */
-SDB_MUST_USE sdb_status sdb__ddl_judge_standard(const struct column *c);
+/*
+ * Of a new column. SDB_INVALID: it is computed by something like random(); or its DEFAULT (…) names
+ * a column, where a word alone is a text.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_judge_column(struct sdb_sql *sql, const struct column *c);
 /* Makes a table of the database's own, if it is not there: sqlite_sequence and the like. */
 SDB_MUST_USE sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
                                            const char *text);

@@ -575,6 +575,21 @@ START_TEST(a_function_may_be_the_side_that_a_join_keeps)
 }
 END_TEST
 
+START_TEST(what_would_not_do_what_it_says_is_refused)
+{
+    DO("CREATE TABLE t(a); CREATE INDEX i ON t(a); CREATE VIEW v AS SELECT a FROM t;"
+       "CREATE TRIGGER g INSTEAD OF INSERT ON v BEGIN INSERT INTO t VALUES(new.a); END;"
+       "CREATE INDEX IF NOT EXISTS i ON t(a); CREATE TABLE IF NOT EXISTS v(a)");
+    BALKS("CREATE UNIQUE INDEX IF NOT EXISTS t ON t(a)", "already a table");
+    BALKS("CREATE TABLE IF NOT EXISTS i(a)", "already an index");
+    BALKS("CREATE TABLE n(a, b AS (a + random()))", "not deterministic");
+    BALKS("ALTER TABLE t ADD COLUMN b AS (random())", "not deterministic");
+    BALKS("INSERT INTO v VALUES(1) ON CONFLICT DO NOTHING", "no keys for ON CONFLICT");
+    BALKS("WITH r(n) AS (SELECT 1 UNION ALL SELECT max(n) + 1 FROM r WHERE n < 3) "
+          "SELECT * FROM r LIMIT 9", "no aggregates");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -625,6 +640,7 @@ int main(void)
     tcase_add_test(cases, a_name_that_reads_groups_may_be_planned_twice);
     tcase_add_test(cases, a_column_keeps_its_name_under_collate);
     tcase_add_test(cases, a_function_may_be_the_side_that_a_join_keeps);
+    tcase_add_test(cases, what_would_not_do_what_it_says_is_refused);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
