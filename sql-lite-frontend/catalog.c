@@ -77,6 +77,18 @@ int sdb__catalog_of(int database, const char *name)
     return DATABASE_ANY;
 }
 
+/*
+ * The trigger of a table that was made behind `last`, or first (NULL). The newest fires first: who
+ * makes them anew as they are listed has them fire in the same order.
+ */
+static const struct trigger *made_next(const struct table *table, const struct trigger *last)
+{
+    const struct trigger *next = NULL;
+
+    for (const struct trigger *r = table->triggers; r != last; r = r->next) next = r;
+    return next;
+}
+
 /* The last is the number of a row. */
 static const char *const schema_columns[] = {"type", "name", "tbl_name", "rootpage", "sql", ""};
 
@@ -100,7 +112,7 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
                                               value_int(i->id), text(i->text),
                                               value_int(i->id)});
-        for (const struct trigger *r = t->triggers; r; r = r->next)
+        for (const struct trigger *r = NULL; (r = made_next(t, r)) != NULL;)
             if (r->database == database)
                 add(&list, (const struct value[]){text("trigger"), text(r->name), text(t->name),
                                                   value_int(0), text(r->text),

@@ -107,9 +107,9 @@ START_TEST(views_and_triggers_follow)
        "UPDATE t SET b = new.b WHERE b = old.b; INSERT INTO q(b) SELECT b FROM t; END");
     DO("ALTER TABLE t RENAME b TO z; ALTER TABLE t RENAME TO u; ALTER TABLE child RENAME TO kid");
     GIVES("SELECT sql FROM sqlite_schema WHERE name IN ('v', 'g', 'r')",
+          "CREATE TRIGGER r AFTER DELETE ON \"u\" BEGIN DELETE FROM \"kid\"; END;"
           "CREATE TRIGGER g AFTER UPDATE OF z ON \"u\" WHEN new.z <> 'b' BEGIN "
           "UPDATE \"u\" SET z = new.z WHERE z = old.z; INSERT INTO q(b) SELECT z FROM \"u\"; END;"
-          "CREATE TRIGGER r AFTER DELETE ON \"u\" BEGIN DELETE FROM \"kid\"; END;"
           "CREATE VIEW v(n) AS SELECT \"u\".z || main.\"u\".a FROM \"u\" JOIN q ON q.b = \"u\".z "
           "WHERE \"u\".z IN (SELECT z FROM \"u\" AS b)");
     DO("INSERT INTO q VALUES('two')");

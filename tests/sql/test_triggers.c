@@ -148,6 +148,14 @@ START_TEST(many_triggers_that_change_their_own_table_are_planned_as_they_fire)
 }
 END_TEST
 
+START_TEST(they_are_listed_as_they_were_made)
+{
+    DO("CREATE TABLE listed(a); CREATE TRIGGER one AFTER INSERT ON listed BEGIN SELECT 1; END;"
+       "CREATE TRIGGER two AFTER INSERT ON listed BEGIN SELECT 2; END");
+    GIVES("SELECT name FROM sqlite_schema WHERE tbl_name = 'listed'", "listed;one;two");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("triggers");
@@ -165,6 +173,7 @@ int main(void)
     tcase_add_test(cases, triggers_see_what_is_there_when_they_fire);
     tcase_add_test(cases, a_sequence_is_there_from_the_first_insert_until_the_drop);
     tcase_add_test(cases, many_triggers_that_change_their_own_table_are_planned_as_they_fire);
+    tcase_add_test(cases, they_are_listed_as_they_were_made);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
