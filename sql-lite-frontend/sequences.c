@@ -136,7 +136,7 @@ static sdb_status next_number(struct writer *w, int64_t *out)
     if (!w->knows_last) TRY(find_last(w));
     if (w->last_number == INT64_MAX) return free_number(w, out);
     *out = sdb__number_next(writer_txn(w), w->table->keyspace,
-                            w->last_number < 0 ? 0 : w->last_number);
+                            w->last_number < 0 && w->table->autoincrement ? 0 : w->last_number);
     return SDB_OK;
 }
 
@@ -159,6 +159,7 @@ sdb_status sdb__number_take(struct writer *w, int64_t *out, bool *out_taken)
     *out = given->i;
     if (w->goes_on && !w->knows_last) TRY(find_last(w));
     w->goes_on = true;
+    if (*out < 0 && !w->last_number) w->knows_last = false; /* that may be of an empty table */
     return w->knows_last && *out > w->last_number ? SDB_OK : is_taken(w, *out, out_taken);
 }
 

@@ -43,7 +43,7 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
     }
     last = atomic_load(&keyspace->number);
     do
-        next = last > highest && last - highest < FAR ? last + 1 : highest + 1;
+        next = last > highest && (uint64_t)last - (uint64_t)highest < FAR ? last + 1 : highest + 1;
     while (!atomic_compare_exchange_weak(&keyspace->number, &last, next));
     return next;
 }

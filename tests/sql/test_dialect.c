@@ -590,6 +590,16 @@ START_TEST(what_would_not_do_what_it_says_is_refused)
 }
 END_TEST
 
+START_TEST(a_new_row_is_numbered_behind_a_negative_one)
+{
+    DO("CREATE TABLE t(id INTEGER PRIMARY KEY);"
+       "CREATE TABLE a(id INTEGER PRIMARY KEY AUTOINCREMENT)");
+    GIVES("INSERT INTO t VALUES(-5), (NULL) RETURNING id", "-5;-4");
+    GIVES("INSERT INTO t VALUES(NULL) RETURNING id", "-3");
+    GIVES("INSERT INTO a VALUES(-5), (NULL) RETURNING id", "-5;1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -641,6 +651,7 @@ int main(void)
     tcase_add_test(cases, a_column_keeps_its_name_under_collate);
     tcase_add_test(cases, a_function_may_be_the_side_that_a_join_keeps);
     tcase_add_test(cases, what_would_not_do_what_it_says_is_refused);
+    tcase_add_test(cases, a_new_row_is_numbered_behind_a_negative_one);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
