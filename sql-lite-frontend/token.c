@@ -166,11 +166,30 @@ static int read_number(const char *at, const char *end, uint32_t *out_size)
     return *out_size == size ? code : TOKEN_WRONG;
 }
 
-/* ?, ?12, :name, @name, $name */
+/* Goes on in a name, in which a $ is a letter. */
+static uint32_t run_name(const char *at, const char *end, uint32_t size)
+{
+    while ((size = run(at, end, size, DIGIT | LETTER)) < end - at && at[size] == '$') size++;
+    return size;
+}
+
+/* ?, ?12, :name, @name, $name; and as Tcl has them: $space::name(index) */
 static int read_variable(const char *at, const char *end, uint32_t *out_size)
 {
-    *out_size = run(at, end, 1, *at == '?' ? DIGIT : DIGIT | LETTER);
-    return *out_size == 1 && *at != '?' ? TOKEN_WRONG : TK_VARIABLE;
+    uint32_t size = *at == '?' ? run(at, end, 1, DIGIT) : run_name(at, end, 1);
+
+    *out_size = size;
+    if (*at == '?') return TK_VARIABLE;
+    while (end - at > size + 1 && at[size] == ':' && at[size + 1] == ':')
+        size = run_name(at, end, size + 2);
+    if (size == 1) return TOKEN_WRONG;
+    if (at + size < end && at[size] == '(') {
+        while (at + size < end && at[size] && at[size] != ')' && !(kind_of(at[size]) & BLANK))
+            size++;
+        if (at + size == end || at[size++] != ')') return TOKEN_WRONG;
+    }
+    *out_size = size;
+    return TK_VARIABLE;
 }
 
 /* Comments end with their line, or with their mark, or with the text. */
@@ -244,7 +263,7 @@ int sdb__token_read(const char *at, const char *end, uint32_t *out_size)
         return code;
     }
     if (kind & LETTER) {
-        *out_size = run(at, end, 1, LETTER | DIGIT);
+        *out_size = run_name(at, end, 1);
         return find_keyword(at, *out_size);
     }
     switch (*at) {

@@ -600,6 +600,14 @@ START_TEST(a_new_row_is_numbered_behind_a_negative_one)
 }
 END_TEST
 
+START_TEST(a_name_may_have_a_dollar)
+{
+    DO("CREATE TABLE v$t(a$b$); INSERT INTO v$t VALUES(1)");
+    GIVES("SELECT v$t.a$b$, $a::b(c), :x$y FROM v$t", "1|NULL|NULL");
+    BALKS("SELECT $a(b c)", "SDB_INVALID");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -652,6 +660,7 @@ int main(void)
     tcase_add_test(cases, a_function_may_be_the_side_that_a_join_keeps);
     tcase_add_test(cases, what_would_not_do_what_it_says_is_refused);
     tcase_add_test(cases, a_new_row_is_numbered_behind_a_negative_one);
+    tcase_add_test(cases, a_name_may_have_a_dollar);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
