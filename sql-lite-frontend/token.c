@@ -263,6 +263,9 @@ int sdb__token_read(const char *at, const char *end, uint32_t *out_size)
         return code;
     }
     if (kind & LETTER) {
+        *out_size = 3; /* of a byte order mark, with which some editors begin a file */
+        if (*at == '\xef' && end - at >= 3 && at[1] == '\xbb' && at[2] == '\xbf')
+            return TOKEN_BLANK;
         *out_size = run_name(at, end, 1);
         return find_keyword(at, *out_size);
     }

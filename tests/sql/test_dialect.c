@@ -608,6 +608,12 @@ START_TEST(a_name_may_have_a_dollar)
 }
 END_TEST
 
+START_TEST(a_byte_order_mark_is_a_blank)
+{
+    GIVES("\xef\xbb\xbfSELECT 1; \xef\xbb\xbf", "1");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("dialect");
@@ -661,6 +667,7 @@ int main(void)
     tcase_add_test(cases, what_would_not_do_what_it_says_is_refused);
     tcase_add_test(cases, a_new_row_is_numbered_behind_a_negative_one);
     tcase_add_test(cases, a_name_may_have_a_dollar);
+    tcase_add_test(cases, a_byte_order_mark_is_a_blank);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
