@@ -337,6 +337,10 @@ static const char *const rewritten[] = {
     ("SELECT * FROM t LEFT JOIN (SELECT 1 one, a FROM t) v ON v.a = t.b WHERE t.rowid = 1 AND "
      "t.a NOT IN (SELECT rowid FROM big) GROUP BY t.a HAVING t.a = 1"),
     "SELECT * FROM big WHERE (rowid, a) IN (SELECT a, b FROM (SELECT * FROM t ORDER BY a))",
+    "WITH w AS NOT MATERIALIZED (SELECT a FROM t WHERE b) SELECT (WITH r(n) AS (SELECT w.a UNION "
+    "SELECT n FROM r) SELECT n FROM r) FROM w, w v RIGHT JOIN json_each('1')",
+    ("SELECT a FROM big EXCEPT SELECT a FROM t INTERSECT SELECT rowid FROM big "
+     "ORDER BY 1 NULLS LAST LIMIT 1"),
     "UPDATE t SET b = (a, b) IN ((1, 2), (3, 4), (5, 6))"};
 
 /* A plan takes its memory in few large pieces: a list that grows has them end at each step. */
@@ -356,7 +360,8 @@ START_TEST(planning_may_run_out_of_memory_anywhere)
     OK(sdb_sql_open(db, NULL, &sql));
     DO("CREATE TABLE t(a, b); CREATE UNIQUE INDEX i ON t(a + 1) WHERE b;"
        "CREATE TRIGGER g AFTER UPDATE ON t WHEN new.a BEGIN DELETE FROM t; END; SELECT 1 FROM t;"
-       "CREATE TABLE big AS SELECT value a FROM generate_series(1, 1000)");
+       "CREATE TABLE big AS SELECT value a FROM generate_series(1, 1000);"
+       "CREATE INDEX by_a ON big(a)");
     for (size_t size = strlen("WITH p(a"); size < 2400; size += strlen(",a")) {
         (void)snprintf(text + size, sizeof text - size, ",a) AS (SELECT 1)%s%s",
                        has_with ? "," : " ", statement + 4 * has_with);
