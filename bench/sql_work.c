@@ -19,7 +19,7 @@
 
 #include "sql-lite-frontend/sqlite3/abi.h"
 
-enum { TABLES = 1000, DURABLE = 2000 };
+enum { TABLES = 1000, DURABLE = 5000 };
 
 static sqlite3 *db;
 static int rows;
@@ -183,10 +183,12 @@ int main(int argc, char **argv)
     measure_parsing();
     many("SELECT by key", "SELECT value FROM t WHERE id = ?", 2 * rows, 0, false);
     many("SELECT by index", "SELECT name FROM t WHERE kind = ? % 1000 LIMIT 1", rows, 0, false);
-    many("SELECT 100 rows by key", "SELECT value FROM t WHERE id BETWEEN ? AND ?", rows / 50, 100,
+    many("SELECT 100 rows by key", "SELECT value FROM t WHERE id BETWEEN ? AND ?", rows / 5, 100,
          false);
-    many("SELECT sum of 100 rows by index", "SELECT sum(value) FROM t WHERE kind = ?1 % 1000 AND "
-         "?2 > 0", rows / 50, 1, false);
+    many("SELECT 100 rows by index", "SELECT name FROM t WHERE kind >= ? % 999 ORDER BY kind "
+         "LIMIT 100", rows / 20, 0, false);
+    many("SELECT sum of a range of an index", "SELECT sum(value) FROM t WHERE kind = ? % 1000",
+         rows / 5, 0, false);
     many("UPDATE by key", "UPDATE t SET value = value + 1 WHERE id = ?", rows, 0, true);
     whole("scan and filter", "SELECT count(*) FROM t WHERE value * 2 > 100 AND kind <> 5", 10);
     whole("LIKE", "SELECT count(*) FROM t WHERE name LIKE '%77%'", 5);
