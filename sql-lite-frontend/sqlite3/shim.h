@@ -134,6 +134,11 @@ void shim_watch(sqlite3 *db, sdb_sql *sql);
 int shim_progress(void *db);
 /* What a call answers, with the sentence for sqlite3_errmsg. */
 int shim_note(sqlite3 *db, sdb_status status);
+static inline void shim_note_ok(sqlite3 *db)
+{
+    db->code = SQLITE_OK;
+    db->wrong_at = -1;
+}
 int shim_fail(sqlite3 *db, int code, const char *message);
 /* Runs a statement that tidies up; what went wrong before (`code`) stays the last error. */
 void shim_tidy(sqlite3 *db, int code, const char *text);

@@ -182,6 +182,10 @@ static int step(sqlite3_stmt *s)
     db->steps++;
     status = step_asking(s);
     db->steps--;
+    if (status == SDB_OK && s->has_row) { /* a further row changes nothing of the transaction */
+        shim_note_ok(db);
+        return SQLITE_ROW;
+    }
     s->has_row = status == SDB_OK;
     s->code = shim_note(db, status == SDB_END ? SDB_OK : status);
     if (!s->has_row) tell_time(s);
