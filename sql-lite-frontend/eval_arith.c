@@ -12,6 +12,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/inline.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/code.h"
 #include "sql-lite-frontend/function.h"
@@ -180,6 +181,7 @@ static INLINE sdb_status run_sides(struct sides *s, enum expr_op op, const struc
 }
 
 enum { UNKNOWN = INT_MIN }; /* as an order: one of the two is nothing */
+enum { MARKED_LEAST = 4 };  /* rows, for which the marks of a list are made */
 
 /* A whole number that a double has exactly. */
 static inline bool is_exact(int64_t i) { return i >= -(INT64_C(1) << 53) && i <= INT64_C(1) << 53; }
@@ -271,6 +273,44 @@ static INLINE sdb_status loop_filter(enum expr_op op, struct code *c, struct eva
     return SDB_OK;
 }
 
+/* A byte that equal integers, or equal texts, have in common, and most others do not. */
+static inline uint8_t mark_of(const struct value *v)
+{
+    if (v->type == VALUE_INT) return (uint8_t)(v->i ^ v->i >> 8);
+    return v->size ? (uint8_t)(v->size + 16u * v->data[0] + v->data[v->size - 1]) : 0;
+}
+
+/*
+ * Where a list has integers alone, or texts that are compared as they are: the rows that may be in
+ * it, by their marks, into `open`. False: it has other things.
+ */
+static bool sift_by_marks(const struct code *c, const uint16_t *rows, unsigned *count,
+                          uint16_t *open)
+{
+    const bool by_bytes = (c->collation == ORDERED_BYTES && c->affinity < AFFINITY_NUMERIC) ||
+                          MUTANT(all_texts_marked);
+    bool marked[UINT8_MAX + 1] = {false};
+    uint8_t type = VALUE_NULL;
+    unsigned left = 0;
+
+    for (unsigned i = 1; i < c->arg_count; i++) {
+        const struct code *item = c->args[i];
+
+        if (item->run || item->mask || (i > 1 && item->out->type != type)) return false;
+        type = item->out->type;
+        if (type != VALUE_INT && (type != VALUE_TEXT || !by_bytes)) return false;
+        marked[mark_of(item->out)] = true;
+    }
+    for (unsigned k = 0; k < *count; k++) {
+        const struct value *v = code_at(c->args[0], rows[k]);
+
+        open[left] = rows[k];
+        left += v->type != type || marked[mark_of(v)];
+    }
+    *count = left;
+    return true;
+}
+
 /* args: x, and the list. What is found early spares the rest. */
 sdb_status sdb__eval_in(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
 {
@@ -280,6 +320,7 @@ sdb_status sdb__eval_in(struct code *c, struct eval *e, const uint16_t *rows, un
 
     TRY(code_run(c->args[0], e, rows, n));
     for (unsigned k = 0; k < n; k++) c->out[rows[k]] = value_int(0);
+    if (n >= MARKED_LEAST && c->arg_count > 2 && sift_by_marks(c, rows, &n, open)) rows = open;
     for (unsigned i = 1; n && i < c->arg_count; i++) {
         unsigned left = 0;
 

@@ -279,6 +279,7 @@ static sdb_status both_open(struct op *op)
     struct both_op *b = (struct both_op *)op;
 
     op_close(b->second);
+    b->first->most = b->second->most = op->most;
     b->now = b->first;
     return op_open(b->now);
 }
@@ -319,7 +320,10 @@ struct project_op {
 
 static sdb_status project_open(struct op *op)
 {
-    return op_open(((struct project_op *)op)->child);
+    struct op *child = ((struct project_op *)op)->child;
+
+    child->most = op->most;
+    return op_open(child);
 }
 
 static sdb_status project_next(struct op *op, unsigned want)

@@ -52,6 +52,7 @@ struct group_op {
     bool is_later, is_over; /* they are being read; there are no more rows at all */
     unsigned streamed;     /* so many this time: few at first, for no more may be wanted */
     unsigned row;          /* of the child's batch, the next one */
+    bool repeats[ROWS];    /* of its rows, those that are of the same group as the one before */
 };
 
 static uint32_t state_size(const struct aggregate *f)
@@ -297,19 +298,27 @@ static sdb_status find_group(struct group_op *g, unsigned row, size_t *out_group
     return SDB_OK;
 }
 
-/* Is a row of the same group as the one before it, as far as can be seen at once? */
-static bool is_like_last(const struct group_op *g, unsigned row)
+static inline bool is_identical(const struct value *v, const struct value *other)
 {
-    for (unsigned i = 0; i < g->by.key_count; i++) {
-        const struct value *v = code_at(g->by.keys[i], row);
-        const struct value *last = code_at(g->by.keys[i], row - 1);
+    if (v->type != other->type) return false;
+    if (!value_is_bytes(v)) return v->type == VALUE_NULL || v->i == other->i;
+    return v->size == other->size && compare_bytes(v->data, v->size, other->data, v->size) == 0;
+}
 
-        if (v->type != last->type) return false;
-        if (value_is_bytes(v) ? v->size != last->size || memcmp(v->data, last->data, v->size) != 0
-                              : v->type != VALUE_NULL && v->i != last->i)
-            return false;
+/* Which rows of the batch have the group of the one before, as far as can be seen at once. */
+static void find_repeats(struct group_op *g)
+{
+    const unsigned count = g->child->count;
+
+    memset(g->repeats, g->by.key_count != 0, sizeof g->repeats);
+    g->repeats[0] = false;
+    for (unsigned i = 0; i < g->by.key_count; i++) {
+        const struct value *v = g->by.keys[i]->out;
+
+        if (!g->by.keys[i]->mask) continue; /* it is the same for all */
+        for (unsigned row = 1; row < count; row++)
+            g->repeats[row] = g->repeats[row] && is_identical(&v[row], &v[row - 1]);
     }
-    return true;
 }
 
 /* Where groups are very many, has the places of the batch's waited for together. */
@@ -319,7 +328,7 @@ static sdb_status foresee_groups(struct group_op *g)
     for (unsigned i = 0; i < g->by.key_count; i++)
         if (collation_is_own(g->by.collations[i])) return SDB_OK; /* whose keys take long to make */
     for (unsigned row = 0; row < g->child->count; row++) {
-        if (row && is_like_last(g, row)) continue;
+        if (g->repeats[row]) continue;
         TRY(make_key(g, row));
         sdb__keyset_look(&g->keys, g->key.data, g->key.size);
     }
@@ -370,7 +379,7 @@ static sdb_status add_rows(struct group_op *g, bool *out_full)
     while (g->row < g->child->count) {
         bool is_new = false, passed = false;
 
-        if (count && rows[count - 1] + 1u == g->row && g->by.key_count && is_like_last(g, g->row))
+        if (count && rows[count - 1] + 1u == g->row && g->repeats[g->row])
             groups[count] = groups[count - 1];
         else
             TRY(find_group(g, g->row, &groups[count], &is_new, out_full));
@@ -396,6 +405,7 @@ static sdb_status run_codes(struct group_op *g)
     sdb__arena_reset(&e->texts);
     for (unsigned i = 0; i < g->by.key_count; i++)
         TRY(code_run(g->by.keys[i], e, sdb__all_rows, count));
+    find_repeats(g);
     for (unsigned i = 0; i < g->by.bare_count; i++)
         TRY(code_run(g->by.bare[i], e, sdb__all_rows, count));
     for (unsigned i = 0; i < g->by.count; i++) {

@@ -4,7 +4,7 @@
  *
  * Idea: a path leads to keys (scan_keys.c). Their rows are read a batch at a time; only columns
  *   that something needs are taken out of them, and conditions are tried on the whole batch. Where
- *   few pass, the next batch is larger.
+ *   few pass, the next batch is larger; near the end of a LIMIT it is smaller.
  * Costs: of a row some 50 ns and 5 for each column; through an index a search in the table more,
  *   unless the index has all that is wanted (covering.c).
  */
@@ -39,6 +39,7 @@ static sdb_status scan_open(struct op *op)
     sdb_cursor_close(s->cursor);
     s->cursor = NULL;
     s->size = 1;
+    s->given = 0;
     sdb__arena_reset(&op->eval.texts);
     if (s->feed) return sdb__scan_begin_fed(s);
     for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
@@ -310,6 +311,18 @@ static sdb_status filter(struct scan_op *s)
     return SDB_OK;
 }
 
+/* Four times the last one; below a LIMIT no more than the rest of that seems to take. */
+static unsigned next_size(const struct scan_op *s)
+{
+    unsigned size = s->size * 4 < ROWS ? s->size * 4 : ROWS;
+    uint64_t rest = s->op.most - s->given;
+
+    if (!s->given || s->given >= s->op.most || rest >= size || MUTANT(read_beyond_a_limit))
+        return size;
+    rest = rest * s->effort.size / s->given;
+    return rest < size ? (unsigned)rest : size;
+}
+
 static sdb_status scan_next(struct op *op, unsigned want)
 {
     struct scan_op *s = (struct scan_op *)op;
@@ -324,7 +337,8 @@ static sdb_status scan_next(struct op *op, unsigned want)
         TRY(fill(s));
         if (s->filter_count || s->sieve_count) TRY(filter(s));
         s->effort.work += run->work - before;
-        s->size = s->size * 4 < ROWS ? s->size * 4 : ROWS;
+        s->given += op->count;
+        s->size = next_size(s);
         if (op->count) return SDB_OK;
         TRY(run_check(run)); /* many batches may pass before one row does */
     }

@@ -7,11 +7,13 @@
  * A RIGHT or FULL JOIN keeps the rows of its right side, and gives those at last that no row on the
  *   left went with. WHERE is not looked at before the last of these.
  * Invariants: I1 the order is one that outer joins allow (plan_joins.c). I2 a term that led to rows
- *   is tried on them all the same, unless it may say something else, or runs a query.
+ *   is tried on them, too, unless the keys have said it all, it may say something else, or it
+ *   runs a query.
  * Not here: more than 64 tables.
  */
 #include <math.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/keep.h"
 #include "sql-lite-frontend/merge_join.h"
@@ -83,13 +85,34 @@ static struct code **compile_known(struct from *f, const struct choice *c,
 }
 
 /*
- * A term that has led to rows by something like random() would not say the same again; one that
- * has by a query would have that planned and run a second time (I2).
+ * Is a term true of all rows whose keys lie where it says? The path has the column's affinity
+ * applied to what is known, and so must the comparison. `at`: the part of the key.
  */
-static void spend(struct from *f, const struct expr *known, const struct term *by)
+static bool keys_say_all(const struct choice *c, unsigned at, const struct expr *known,
+                         const struct expr *x)
 {
-    if (!known || (sdb__expr_is_steady(known, false) && !sdb__expr_has_select(known))) return;
-    for (unsigned t = 0; t < f->term_count; t++) f->terms[t].done |= f->terms[t].expr == by->expr;
+    enum affinity mine;
+
+    if (c->skipped || c->pattern || x->kind != EXPR_BINARY) return false;
+    if (!c->parts) return true;
+    if (c->parts[at].expr || c->parts[at].collation != ORDERED_BYTES) return false;
+    mine = sdb__expr_affinity(x->left == known ? x->right : x->left);
+    return mine >= AFFINITY_NUMERIC || mine == sdb__compare_affinity(x->left, x->right) ||
+           MUTANT(converted_bound_trusted);
+}
+
+/*
+ * Has a term that led to rows not be tried (I2). One with random() would not say the same again;
+ * one with a query would have that planned and run a second time.
+ */
+static void spend(struct from *f, const struct choice *c, unsigned at, const struct expr *known,
+                  const struct term *by)
+{
+    if (!known || (!keys_say_all(c, at, known, by->expr) && sdb__expr_is_steady(known, false) &&
+                   !sdb__expr_has_select(known)))
+        return;
+    for (struct term *t = f->terms; t < f->terms + f->term_count; t++)
+        t->done |= t->expr == by->expr && t->only == by->only;
 }
 
 /* Two scans: of the rows that have something in the next part of the key, and of the others. */
@@ -128,9 +151,9 @@ static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
     path.equal = compile_known(f, c, &known);
     if (c->lower) path.lower = compile(f, c->lower, &known);
     if (c->upper) path.upper = compile(f, c->upper, &known);
-    for (unsigned k = 0; k < c->equal_count; k++) spend(f, c->equal[k], c->equal_by[k]);
-    spend(f, c->lower, c->lower_by);
-    spend(f, c->upper, c->upper_by);
+    for (unsigned k = 0; k < c->equal_count; k++) spend(f, c, k, c->equal[k], c->equal_by[k]);
+    spend(f, c, c->equal_count, c->lower, c->lower_by);
+    spend(f, c, c->equal_count, c->upper, c->upper_by);
     filters = take_terms(f, c->whole ? SOURCES_MOST : i, there, where, &scope, &count);
     if (!filters) return NULL;
     op = c->nulls ? build_apart(f, source, &path, (enum nulls)c->nulls, filters, count)

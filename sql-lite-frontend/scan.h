@@ -40,6 +40,7 @@ struct scan_op {
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
     unsigned size;             /* of the next batch */
+    uint64_t given;            /* rows, since it was opened */
     bool has_entry;            /* its first row is of an entry that begins as all others do */
     bool lent;                 /* texts of the batch are the cursor's */
     bool full;                 /* and it is about to let go of them */

@@ -86,8 +86,8 @@ static sdb_status open_numbers(struct scan_op *s)
 
     if (path->equal_count) {
         TRY(bound_value(s, path->equal[0], AFFINITY_INTEGER, &v));
-        s->done = v.type != VALUE_INT;
-        return set_number(s, &s->lower, v.i);
+        s->done = !lowest_number(&v, true, &low) || !highest_number(&v, true, &high) || low != high;
+        return set_number(s, &s->lower, low);
     }
     if (path->lower) {
         TRY(bound_value(s, path->lower, AFFINITY_INTEGER, &v));

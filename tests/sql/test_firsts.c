@@ -204,6 +204,15 @@ START_TEST(what_was_counted_has_been_read)
 }
 END_TEST
 
+START_TEST(no_row_is_fetched_behind_a_limit)
+{
+    fill();
+    ck_assert_int_eq(rows_read("SELECT b FROM # WHERE a > 7 ORDER BY a", " LIMIT 100"), 100);
+    ck_assert_int_eq(rows_read("SELECT b FROM # WHERE a > 7 ORDER BY a", " LIMIT 9 OFFSET 21"), 30);
+    ck_assert_int_lt(rows_read("SELECT b FROM # WHERE id % 2", " LIMIT 50"), 55);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("firsts");
@@ -215,6 +224,7 @@ int main(void)
     tcase_add_test(orders, they_are_the_first_ones_where_that_takes_more);
     tcase_add_test(orders, null_is_at_the_end_where_it_is_wanted);
     tcase_add_test(orders, a_limit_of_a_compound_may_be_anything);
+    tcase_add_test(orders, no_row_is_fetched_behind_a_limit);
     suite_add_tcase(suite, orders);
     tcase_add_checked_fixture(counts, open_memory, close_memory);
     tcase_set_timeout(counts, 60);
