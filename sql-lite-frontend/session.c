@@ -221,6 +221,23 @@ int64_t sdb_sql_last_rowid(const sdb_sql *sql)
     return sql->last_rowid;
 }
 
+void sdb_sql_set_last_rowid(sdb_sql *sql, int64_t number)
+{
+    sql->last_rowid = number;
+    for (struct sdb_stmt *s = sql->running ? sql->stmts : NULL; s; s = s->next)
+        if (s->steps) s->run.last_rowid = number; /* a function of theirs says so */
+}
+
+const char *sdb_sql_database(const sdb_sql *sql, unsigned number, sdb_db **out_db)
+{
+    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
+        if (!d->name || number--) continue;
+        if (out_db) *out_db = d->db;
+        return d->name;
+    }
+    return NULL;
+}
+
 size_t sdb_sql_wrong_at(const sdb_sql *sql)
 {
     return sql->wrong_at;

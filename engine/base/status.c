@@ -15,6 +15,7 @@
 #include <string.h>
 
 static _Thread_local char message[512];
+static _Thread_local int system_error;
 static _Thread_local bool is_aside;
 
 const char *sdb_status_name(sdb_status status)
@@ -46,6 +47,11 @@ const char *sdb_errmsg(void)
     return message;
 }
 
+int sdb_errno(void)
+{
+    return system_error;
+}
+
 bool sdb__status_aside(bool aside)
 {
     bool before = is_aside;
@@ -63,7 +69,14 @@ sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
+    system_error = 0;
     errno = saved;
+    return status;
+}
+
+sdb_status sdb__status_system(int error, sdb_status status)
+{
+    if (!is_aside) system_error = error;
     return status;
 }
 

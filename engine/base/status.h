@@ -39,6 +39,9 @@ bool sdb__status_aside(bool aside);
 sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
     __attribute__((format(printf, 2, 3), cold));
 
+/* Behind FAIL, which gave `status`: the system said so, with this errno. Returns `status`. */
+sdb_status sdb__status_system(int error, sdb_status status);
+
 /* Puts "`what`: " before the sentence already recorded for this thread; returns `status`. */
 sdb_status sdb__status_add(sdb_status status, const char *format, ...)
     __attribute__((format(printf, 2, 3), cold));

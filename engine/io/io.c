@@ -432,9 +432,11 @@ sdb_status sdb__io_fail(const struct io_op *op)
         return FAIL(SDB_CANCELLED,
                     "cannot %s %s: an operation that had to come before it has failed", verb, path);
     if (op->kind == IO_SYNC)
-        return FAIL(op->status, "cannot sync %s: %s; %s", path, strerror(op->error), advice(op));
-    return FAIL(op->status, "cannot %s %zu bytes at offset %llu of %s: %s; %s", verb, op->size,
-                (unsigned long long)op->offset, path, strerror(op->error), advice(op));
+        (void)FAIL(op->status, "cannot sync %s: %s; %s", path, strerror(op->error), advice(op));
+    else
+        (void)FAIL(op->status, "cannot %s %zu bytes at offset %llu of %s: %s; %s", verb, op->size,
+                   (unsigned long long)op->offset, path, strerror(op->error), advice(op));
+    return sdb__status_system(op->error, op->status);
 }
 
 /* ---- plain calls ---- */

@@ -90,7 +90,8 @@ static sdb_status fail_name(const char *verb, const char *path, int error)
     const char *advice;
     sdb_status status = judge_name(error, &advice);
 
-    return FAIL(status, "cannot %s %s: %s; %s", verb, path, strerror(error), advice);
+    (void)FAIL(status, "cannot %s %s: %s; %s", verb, path, strerror(error), advice);
+    return sdb__status_system(error, status);
 }
 
 /* ---- files ---- */
@@ -344,7 +345,8 @@ sdb_status sdb__posix_rename(struct io *io, const char *from, const char *to)
         const char *advice;
         sdb_status status = judge_name(error, &advice);
 
-        return FAIL(status, "cannot rename %s to %s: %s; %s", from, to, strerror(error), advice);
+        (void)FAIL(status, "cannot rename %s to %s: %s; %s", from, to, strerror(error), advice);
+        return sdb__status_system(error, status);
     }
     return SDB_OK;
 }

@@ -107,6 +107,14 @@ SDB_API int64_t sdb_sql_changes(const sdb_sql *sql);
 SDB_API int64_t sdb_sql_total_changes(const sdb_sql *sql);
 /* The number of the row that was inserted last; 0: none was. */
 SDB_API int64_t sdb_sql_last_rowid(const sdb_sql *sql);
+/* Has that, and last_insert_rowid(), give another number until the next row is inserted. */
+SDB_API void sdb_sql_set_last_rowid(sdb_sql *sql, int64_t number);
+/*
+ * What its databases are called, by numbers from 0: "main", "temp", then those of ATTACH. NULL:
+ * there are no more. *out_db (NULL is allowed) is the handle; NULL of temp until that is needed.
+ * Both are borrowed until the database is detached.
+ */
+SDB_API const char *sdb_sql_database(const sdb_sql *sql, unsigned number, sdb_db **out_db);
 /*
  * Where in its text the last statement that could not be prepared is wrong, in bytes;
  * SDB_SQL_WHOLE: at no place in particular.

@@ -99,6 +99,11 @@ SDB_API const char *sdb_status_text(sdb_status status);
  * Borrowed until the thread's next call into sdb.
  */
 SDB_API const char *sdb_errmsg(void);
+/*
+ * The errno that goes with that sentence, if the system refused this thread a call on a file. 0: it
+ * did not, or it was another thread that met the failure.
+ */
+SDB_API int sdb_errno(void);
 
 #ifdef __cplusplus
 }

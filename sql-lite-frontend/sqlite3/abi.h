@@ -17,6 +17,7 @@ typedef struct sqlite3_context sqlite3_context;
 typedef struct sqlite3_blob sqlite3_blob;
 typedef struct sqlite3_backup sqlite3_backup;
 typedef struct sqlite3_mutex sqlite3_mutex;
+typedef struct sqlite3_str sqlite3_str;
 typedef long long sqlite3_int64;
 typedef unsigned long long sqlite3_uint64;
 typedef void (*sqlite3_free_fn)(void *);
@@ -56,13 +57,14 @@ enum {
 enum { SQLITE_TRACE_STMT = 1, SQLITE_TRACE_PROFILE = 2, SQLITE_TRACE_ROW = 4,
        SQLITE_TRACE_CLOSE = 8 };
 
-enum { SQLITE_UTF8 = 1, SQLITE_UTF16LE, SQLITE_UTF16BE, SQLITE_UTF16 };
+enum { SQLITE_UTF8 = 1, SQLITE_UTF16LE, SQLITE_UTF16BE, SQLITE_UTF16, SQLITE_UTF16_ALIGNED = 8 };
+enum { SQLITE_CONFIG_LOG = 16 };
 enum { SQLITE_DETERMINISTIC = 0x800 };
 enum { SQLITE_CHECKPOINT_PASSIVE = 0, SQLITE_CHECKPOINT_TRUNCATE = 3 };
 enum { SQLITE_MUTEX_FAST, SQLITE_MUTEX_RECURSIVE, SQLITE_MUTEX_STATIC_MAIN };
 enum { SQLITE_SERIALIZE_NOCOPY = 1, SQLITE_DESERIALIZE_FREEONCLOSE = 1 };
 
-/* ---- connections (shim_open.c, shim_state.c) ---------------------------------------------- */
+/* ---- connections (shim_open.c, shim_state.c, shim_uri.c) ---------------------------------- */
 
 ABI int sqlite3_open(const char *name, sqlite3 **out);
 ABI int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs);
@@ -74,6 +76,7 @@ ABI int sqlite3_extended_errcode(sqlite3 *db);
 ABI const char *sqlite3_errmsg(sqlite3 *db);
 ABI const char *sqlite3_errstr(int code);
 ABI int sqlite3_error_offset(sqlite3 *db);
+ABI int sqlite3_system_errno(sqlite3 *db);
 ABI int sqlite3_extended_result_codes(sqlite3 *db, int on);
 ABI int sqlite3_busy_timeout(sqlite3 *db, int ms);
 ABI int sqlite3_busy_handler(sqlite3 *db, int (*fn)(void *, int), void *context);
@@ -82,6 +85,7 @@ ABI sqlite3_int64 sqlite3_changes64(sqlite3 *db);
 ABI int sqlite3_total_changes(sqlite3 *db);
 ABI sqlite3_int64 sqlite3_total_changes64(sqlite3 *db);
 ABI sqlite3_int64 sqlite3_last_insert_rowid(sqlite3 *db);
+ABI void sqlite3_set_last_insert_rowid(sqlite3 *db, sqlite3_int64 number);
 ABI int sqlite3_get_autocommit(sqlite3 *db);
 ABI void sqlite3_interrupt(sqlite3 *db);
 ABI int sqlite3_limit(sqlite3 *db, int which, int value);
@@ -111,6 +115,11 @@ ABI int sqlite3_create_module_v2(sqlite3 *db, const char *name, const void *modu
                                  sqlite3_free_fn done);
 ABI int sqlite3_declare_vtab(sqlite3 *db, const char *text);
 ABI const char *sqlite3_db_filename(sqlite3 *db, const char *schema);
+ABI const char *sqlite3_db_name(sqlite3 *db, int number);
+ABI const char *sqlite3_uri_key(const char *name, int number);
+ABI const char *sqlite3_uri_parameter(const char *name, const char *key);
+ABI int sqlite3_uri_boolean(const char *name, const char *key, int otherwise);
+ABI sqlite3_int64 sqlite3_uri_int64(const char *name, const char *key, sqlite3_int64 otherwise);
 ABI int sqlite3_db_readonly(sqlite3 *db, const char *schema);
 ABI int sqlite3_enable_load_extension(sqlite3 *db, int on);
 ABI int sqlite3_enable_shared_cache(int on);
@@ -145,6 +154,7 @@ ABI char *sqlite3_expanded_sql(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_readonly(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_busy(sqlite3_stmt *stmt);
 ABI int sqlite3_stmt_isexplain(sqlite3_stmt *stmt);
+ABI int sqlite3_expired(sqlite3_stmt *stmt);
 
 ABI int sqlite3_bind_blob(sqlite3_stmt *stmt, int number, const void *data, int size,
                           sqlite3_free_fn done);
@@ -205,9 +215,23 @@ ABI const void *sqlite3_column_table_name16(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_column_database_name16(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_column_origin_name16(sqlite3_stmt *stmt, int column);
 ABI const void *sqlite3_value_text16(sqlite3_value *value);
+ABI const void *sqlite3_value_text16le(sqlite3_value *value);
+ABI const void *sqlite3_value_text16be(sqlite3_value *value);
 ABI int sqlite3_value_bytes16(sqlite3_value *value);
 ABI void sqlite3_result_text16(sqlite3_context *context, const void *text, int bytes,
                                sqlite3_free_fn done);
+ABI void sqlite3_result_text16le(sqlite3_context *context, const void *text, int bytes,
+                                 sqlite3_free_fn done);
+ABI void sqlite3_result_text16be(sqlite3_context *context, const void *text, int bytes,
+                                 sqlite3_free_fn done);
+ABI void sqlite3_result_error16(sqlite3_context *context, const void *text, int bytes);
+ABI int sqlite3_create_function16(sqlite3 *db, const void *name, int args, int flags, void *context,
+                                  sqlite3_call_fn each, sqlite3_call_fn step,
+                                  sqlite3_outcome_fn finish);
+ABI int sqlite3_create_collation16(sqlite3 *db, const void *name, int encoding, void *context,
+                                   int (*compare)(void *, int, const void *, int, const void *));
+ABI int sqlite3_collation_needed16(sqlite3 *db, void *context,
+                                   void (*fn)(void *, sqlite3 *, int, const void *));
 
 /* ---- functions (shim_function.c, shim_value.c) ----------------------------------------------- */
 
@@ -241,6 +265,7 @@ ABI const unsigned char *sqlite3_value_text(sqlite3_value *value);
 ABI const void *sqlite3_value_blob(sqlite3_value *value);
 ABI int sqlite3_value_bytes(sqlite3_value *value);
 ABI int sqlite3_value_numeric_type(sqlite3_value *value);
+ABI int sqlite3_value_encoding(sqlite3_value *value);
 ABI sqlite3_value *sqlite3_value_dup(const sqlite3_value *value);
 ABI void sqlite3_value_free(sqlite3_value *value);
 
@@ -292,6 +317,7 @@ ABI void *sqlite3_malloc64(sqlite3_uint64 size);
 ABI void *sqlite3_realloc(void *memory, int size);
 ABI void *sqlite3_realloc64(void *memory, sqlite3_uint64 size);
 ABI void sqlite3_free(void *memory);
+ABI sqlite3_uint64 sqlite3_msize(void *memory);
 ABI char *sqlite3_mprintf(const char *format, ...);
 ABI char *sqlite3_vmprintf(const char *format, va_list list);
 ABI char *sqlite3_snprintf(int size, char *to, const char *format, ...);
@@ -305,6 +331,18 @@ ABI void sqlite3_randomness(int size, void *to);
 ABI int sqlite3_keyword_count(void);
 ABI int sqlite3_keyword_name(int number, const char **out_name, int *out_size);
 ABI int sqlite3_keyword_check(const char *word, int size);
+
+ABI sqlite3_str *sqlite3_str_new(sqlite3 *db);
+ABI char *sqlite3_str_finish(sqlite3_str *str);
+ABI void sqlite3_str_append(sqlite3_str *str, const char *text, int size);
+ABI void sqlite3_str_appendall(sqlite3_str *str, const char *text);
+ABI void sqlite3_str_appendchar(sqlite3_str *str, int count, char c);
+ABI void sqlite3_str_appendf(sqlite3_str *str, const char *format, ...);
+ABI void sqlite3_str_vappendf(sqlite3_str *str, const char *format, va_list list);
+ABI void sqlite3_str_reset(sqlite3_str *str);
+ABI int sqlite3_str_errcode(sqlite3_str *str);
+ABI int sqlite3_str_length(sqlite3_str *str);
+ABI char *sqlite3_str_value(sqlite3_str *str);
 
 ABI sqlite3_mutex *sqlite3_mutex_alloc(int kind);
 ABI void sqlite3_mutex_free(sqlite3_mutex *mutex);
@@ -320,7 +358,6 @@ ABI const char *sqlite3_sourceid(void);
 ABI int sqlite3_threadsafe(void);
 ABI int sqlite3_initialize(void);
 ABI int sqlite3_shutdown(void);
-ABI int sqlite3_config(int what, ...);
 ABI int sqlite3_sleep(int ms);
 ABI sqlite3_int64 sqlite3_memory_used(void);
 ABI sqlite3_int64 sqlite3_memory_highwater(int reset);
@@ -328,6 +365,12 @@ ABI sqlite3_int64 sqlite3_soft_heap_limit64(sqlite3_int64 size);
 ABI const char *sqlite3_compileoption_get(int number);
 ABI int sqlite3_compileoption_used(const char *name);
 ABI int sqlite3_status(int what, int *now, int *most, int reset);
+ABI int sqlite3_status64(int what, sqlite3_int64 *now, sqlite3_int64 *most, int reset);
+ABI int sqlite3_release_memory(int size);
+ABI int sqlite3_global_recover(void);
+ABI void sqlite3_thread_cleanup(void);
+ABI int sqlite3_memory_alarm(void (*fn)(void *, sqlite3_int64, int), void *context,
+                             sqlite3_int64 size);
 
 /* What programs take from the system's interface: clock and names. Files cannot be opened by it. */
 typedef struct sqlite3_vfs sqlite3_vfs;
@@ -351,5 +394,13 @@ struct sqlite3_vfs {
     int (*day_ms)(sqlite3_vfs *, sqlite3_int64 *);
 };
 ABI sqlite3_vfs *sqlite3_vfs_find(const char *name);
+
+/* ---- for all connections (shim_process.c) ------------------------------------------------- */
+
+ABI int sqlite3_config(int what, ...);
+ABI void sqlite3_log(int code, const char *format, ...);
+ABI int sqlite3_auto_extension(void (*fn)(void));
+ABI int sqlite3_cancel_auto_extension(void (*fn)(void));
+ABI void sqlite3_reset_auto_extension(void);
 
 #endif

@@ -9,7 +9,7 @@
  *   I2 of the connections of a database one writes at a time (shim_txn.c), so that no COMMIT meets
  *   another's change: programs do not expect that.
  * Costs: beside sdb_stmt_step some 30 ns for a step; text is copied once, for its NUL.
- * Absent: own collations in indexes, virtual tables, extensions. docs/compatibility.md.
+ * Absent: own collations in indexes, virtual tables, extensions in files. docs/compatibility.md.
  */
 #ifndef SDB_SQLITE3_SHIM_H
 #define SDB_SQLITE3_SHIM_H
@@ -18,6 +18,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 #include <sys/types.h>
 #include <sdb/function.h>
 #include <sdb/hook.h>
@@ -63,11 +64,13 @@ struct sqlite3 {
     sdb_sql *sql;
     pthread_mutex_t mutex; /* recursive: functions may use their connection */
     int flags;             /* of sqlite3_open_v2: ATTACH opens as the connection was */
+    char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     struct attached *attached;
     int code;              /* of the last call, with what is more exact in its upper bytes */
     char message[1000];
     struct shim_text wide_message; /* as sqlite3_errmsg16 gave it */
     int wrong_at;
+    int system_error;      /* errno, of the last failure that was about a file */
     bool extended, readonly;
     bool closing;          /* it goes with its last statement, blob or backup */
     unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
@@ -92,6 +95,7 @@ struct sqlite3 {
     void (*rolled_back)(void *);
     void *updated_context, *commits_context, *rolled_back_context;
     void (*needed)(void *, sqlite3 *, int, const char *); /* of a collation that is not there */
+    void (*needed16)(void *, sqlite3 *, int, const void *); /* or this one */
     void *needed_context;
     struct shim_collation *collations;
     unsigned steps;        /* that are being done: functions may run statements, too */
@@ -176,6 +180,19 @@ void shim_let_go(sqlite3 *db);
  */
 int shim_replace(sqlite3 *db, char *temporary);
 
+/* Calls what sqlite3_auto_extension was given, up to the first that fails (shim_process.c). */
+int shim_start_extensions(sqlite3 *db);
+
+/* A name with its options, of a URI from its path on (shim_uri.c). Owned: free. NULL: no memory. */
+char *shim_uri_read(const char *at);
+/* The same of a path, with the options of another such name; NULL: with none. */
+char *shim_uri_name(const char *path, const char *with);
+/* What follows the NUL of a text. */
+static inline const char *shim_behind(const char *text)
+{
+    return text + strlen(text) + 1;
+}
+
 /* The kind of a statement (shim_txn.c). */
 enum shim_kind shim_kind_of(const char *text);
 /*
@@ -196,6 +213,8 @@ sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_
                         int encoding);
 /* The same as a function's result. `bytes` is at most INT_MAX. */
 void shim_result_16(sqlite3_context *context, const void *text, size_t bytes, int encoding);
+/* Copies a text of UTF-8 into one of those encodings, with a NUL. NULL: no memory. */
+const void *shim_keep_16(struct shim_text *to, sdb_slice text, int encoding, size_t *out_bytes);
 /* Of a value, as text or blob, without a NUL; and its end (shim_value.c). */
 sdb_slice shim_value_bytes(sqlite3_value *value);
 void shim_value_done(sqlite3_value *value);

@@ -32,7 +32,7 @@ struct met {
     unsigned digits;
     uint32_t *label;
     int size;
-    char text[];
+    char text[]; /* at an even address, for UTF-16 */
 };
 
 struct shim_collation {
@@ -41,6 +41,7 @@ struct shim_collation {
     int (*compare)(void *, int, const void *, int, const void *);
     void *context;
     sqlite3_free_fn done;
+    int encoding; /* in which it wants them */
     struct met *root;
     uint32_t random, count; /* texts that ever were in the tree */
 };
@@ -186,10 +187,16 @@ static sdb_status give_label(sdb_call *call)
 {
     struct shim_collation *c = sdb_call_context(call);
     const sdb_slice text = sdb_arg_text(call, 0);
-    const struct met *met;
+    const struct met *met = NULL;
+    struct shim_text wide = {0};
     uint32_t *digits;
+    size_t bytes;
 
-    met = find(c, (int)text.size, text.data);
+    if (c->encoding == SQLITE_UTF8)
+        met = find(c, (int)text.size, text.data);
+    else if (shim_keep_16(&wide, text, c->encoding, &bytes) && bytes <= INT32_MAX)
+        met = find(c, (int)bytes, wide.data);
+    free(wide.data);
     digits = met ? malloc(met->digits * sizeof *digits) : NULL;
     if (!digits) return sdb_call_fail(call, SDB_NOMEM, "out of memory");
     for (unsigned i = 0; i < met->digits; i++) digits[i] = htonl(met->label[i]);
@@ -227,16 +234,19 @@ int sqlite3_create_collation_v2(sqlite3 *db, const char *name, int encoding, voi
     int code;
 
     if (!db || !db->sql || !name) return SQLITE_MISUSE;
-    if (compare && (encoding != SQLITE_UTF8 || is_builtin(name) || strlen(name) > 200))
-        return shim_fail(db, SQLITE_ERROR, "a collation is of UTF-8, has a name of at most 200 "
-                         "bytes, and does not replace BINARY, NOCASE, RTRIM or DECIMAL");
+    if (encoding == SQLITE_UTF16_ALIGNED) encoding = SQLITE_UTF16;
+    if (encoding < SQLITE_UTF8 || encoding > SQLITE_UTF16)
+        return shim_fail(db, SQLITE_MISUSE, "a collation is of UTF-8 or of UTF-16");
+    if (compare && (is_builtin(name) || strlen(name) > 200))
+        return shim_fail(db, SQLITE_ERROR, "a collation has a name of at most 200 bytes, and does "
+                         "not replace BINARY, NOCASE, RTRIM or DECIMAL");
     (void)snprintf(own, sizeof own, "collate %.200s", name);
     function.name = own;
     shim_lock(db);
     if (compare) {
         c = shim_new(sizeof *c);
         if (c) *c = (struct shim_collation){.db = db, .compare = compare, .context = context,
-                                            .random = 1};
+                                            .encoding = encoding, .random = 1};
         function.each = give_label;
         function.context = c;
         function.done = free_collation;

@@ -83,6 +83,18 @@ int sqlite3_collation_needed(sqlite3 *db, void *context,
 {
     shim_lock(db);
     db->needed = fn;
+    db->needed16 = NULL;
+    db->needed_context = context;
+    shim_unlock(db);
+    return SQLITE_OK;
+}
+
+int sqlite3_collation_needed16(sqlite3 *db, void *context,
+                               void (*fn)(void *, sqlite3 *, int, const void *))
+{
+    shim_lock(db);
+    db->needed = NULL;
+    db->needed16 = fn;
     db->needed_context = context;
     shim_unlock(db);
     return SQLITE_OK;

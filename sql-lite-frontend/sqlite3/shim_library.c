@@ -43,10 +43,21 @@ int sqlite3_shutdown(void)
     return SQLITE_OK;
 }
 
-/* Allocators, threads and page caches are sdb's own. */
-int sqlite3_config(int what, ...)
+/* These three do nothing in SQLite either, since long. */
+int sqlite3_global_recover(void)
 {
-    (void)what;
+    return SQLITE_OK;
+}
+
+void sqlite3_thread_cleanup(void)
+{
+}
+
+int sqlite3_memory_alarm(void (*fn)(void *, sqlite3_int64, int), void *context, sqlite3_int64 size)
+{
+    (void)fn;
+    (void)context;
+    (void)size;
     return SQLITE_OK;
 }
 
@@ -104,16 +115,31 @@ sqlite3_int64 sqlite3_soft_heap_limit64(sqlite3_int64 size)
     return 0;
 }
 
-enum { STATUS_MEMORY = 0 };
+/* How much was freed: nothing, as in an SQLite without ENABLE_MEMORY_MANAGEMENT. */
+int sqlite3_release_memory(int size)
+{
+    (void)size;
+    return 0;
+}
+
+enum { STATUS_MEMORY = 0, STATUSES = 10 };
 
 /* What else SQLite counts there is of its own allocator. */
-int sqlite3_status(int what, int *now, int *most, int reset)
+int sqlite3_status64(int what, sqlite3_int64 *now, sqlite3_int64 *most, int reset)
 {
     (void)reset;
-    *now = *most = 0;
-    if (what == STATUS_MEMORY)
-        *now = *most = sqlite3_memory_used() < INT_MAX ? (int)sqlite3_memory_used() : INT_MAX;
+    if (what < 0 || what >= STATUSES || !now || !most) return SQLITE_MISUSE;
+    *now = *most = what == STATUS_MEMORY ? sqlite3_memory_used() : 0;
     return SQLITE_OK;
+}
+
+int sqlite3_status(int what, int *now, int *most, int reset)
+{
+    sqlite3_int64 wide, ignored;
+    int code = now && most ? sqlite3_status64(what, &wide, &ignored, reset) : SQLITE_MISUSE;
+
+    if (code == SQLITE_OK) *now = *most = wide < INT_MAX ? (int)wide : INT_MAX;
+    return code;
 }
 
 /* ---- the system --------------------------------------------------------------------------- */

@@ -5,7 +5,6 @@
  * Idea: sdb has one handle of a file in a process, SQLite any number of connections: those of one
  *   file share a handle, which is closed with the last of them.
  */
-#include <ctype.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -22,32 +21,11 @@ static struct database *databases;
 
 /* Where a database is, as sqlite3_open_v2 was told. */
 struct place {
-    char *name;
+    char *name; /* with its options (shim_uri.c) */
     bool memory, joined, readonly, must_exist;
 };
 
 /* ---- names -------------------------------------------------------------------------------- */
-
-static int digit_of(int c)
-{
-    return isdigit(c) ? c - '0' : isxdigit(c) ? (c | 0x20) - 'a' + 10 : -1;
-}
-
-/* Copies up to one of the characters of `end`, with %XX as what it stands for. */
-static char *take_part(const char **at, const char *end)
-{
-    size_t most = strcspn(*at, end), size = 0;
-    char *part = shim_new(most + 1);
-
-    for (const char *stop = *at + most; part && *at < stop; (*at)++) {
-        bool coded = **at == '%' && stop - *at > 2 && digit_of((*at)[1]) >= 0 &&
-                     digit_of((*at)[2]) >= 0;
-
-        part[size++] = coded ? (char)(digit_of((*at)[1]) * 16 + digit_of((*at)[2])) : **at;
-        if (coded) *at += 2;
-    }
-    return part;
-}
 
 /* "mode=ro": false: nobody knows this mode. */
 static bool take_option(struct place *place, const char *name, const char *value)
@@ -65,28 +43,18 @@ static bool take_option(struct place *place, const char *name, const char *value
 /* file:[//host]/path?option=value&…#… (sqlite.org/uri) */
 static int read_uri(sqlite3 *db, const char *at, struct place *place)
 {
-    int code = SQLITE_OK;
-
     at += strlen("file:");
     if (strncmp(at, "//", 2) == 0) {
         at += 2;
         if (strncmp(at, "localhost/", 10) == 0) at += 9;
         if (*at != '/') return shim_fail(db, SQLITE_ERROR, "invalid uri authority");
     }
-    place->name = take_part(&at, "?#");
-    while (place->name && (*at == '?' || *at == '&') && code == SQLITE_OK) {
-        char *name, *value;
-
-        at++;
-        name = take_part(&at, "=&#");
-        if (*at == '=') at++;
-        value = take_part(&at, "&#");
-        if (name && value && !take_option(place, name, value))
-            code = shim_fail(db, SQLITE_ERROR, "no such access mode");
-        free(name);
-        free(value);
-    }
-    return place->name ? code : shim_note(db, SDB_NOMEM);
+    place->name = shim_uri_read(at);
+    if (!place->name) return shim_note(db, SDB_NOMEM);
+    for (at = shim_behind(place->name); *at; at = shim_behind(shim_behind(at)))
+        if (!take_option(place, at, shim_behind(at)))
+            return shim_fail(db, SQLITE_ERROR, "no such access mode");
+    return SQLITE_OK;
 }
 
 static int read_place(sqlite3 *db, const char *name, int flags, struct place *place)
@@ -100,7 +68,7 @@ static int read_place(sqlite3 *db, const char *name, int flags, struct place *pl
     if (flags & SQLITE_OPEN_URI && strncmp(name, "file:", 5) == 0) {
         code = read_uri(db, name, place);
     } else {
-        place->name = strdup(name);
+        place->name = shim_uri_name(name, NULL);
         if (!place->name) code = shim_note(db, SDB_NOMEM);
     }
     if (code == SQLITE_OK && (!*place->name || strcmp(place->name, ":memory:") == 0))
@@ -148,6 +116,7 @@ static int note_open(sqlite3 *db, sdb_status status)
     if (status == SDB_OK || status == SDB_NOMEM) return code;
     if (status == SDB_INVALID && strstr(db->message, "not an sdb database")) code = SQLITE_NOTADB;
     else if (status != SDB_BUSY && status != SDB_CORRUPT) code = SQLITE_CANTOPEN;
+    db->system_error = sdb_errno();
     (void)sqlite3_snprintf(sizeof why, why, "%s: %s", sqlite3_errstr(code), db->message);
     return shim_fail(db, code, why);
 }
@@ -274,12 +243,21 @@ static void leave_database(struct database *d)
     (void)pthread_mutex_unlock(&databases_mutex);
 }
 
+/* What sqlite3_db_filename gives of it: of one in memory an empty name. */
+static int name_database(sqlite3 *db, const struct place *place, const struct database *d,
+                         char **out)
+{
+    *out = shim_uri_name(place->memory ? "" : d->name, place->name);
+    return *out ? SQLITE_OK : shim_note(db, SDB_NOMEM);
+}
+
 /* ---- ATTACH ------------------------------------------------------------------------------- */
 
 /* One that a connection has beside its own. */
 struct attached {
     struct attached *next;
     struct database *database;
+    char *filename;
 };
 
 static sdb_status attach(void *context, const char *path, sdb_db **out_db)
@@ -290,8 +268,10 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     int code = a ? read_place(db, path, db->flags, &place) : shim_note(db, SDB_NOMEM);
 
     if (code == SQLITE_OK) code = find_database(db, &place, &a->database);
+    if (code == SQLITE_OK) code = name_database(db, &place, a->database, &a->filename);
     free(place.name);
     if (code != SQLITE_OK) {
+        if (a && a->database) leave_database(a->database);
         free(a);
         return sdb_call_fail(NULL, code == SQLITE_BUSY ? SDB_BUSY : SDB_INVALID, db->message);
     }
@@ -309,7 +289,45 @@ static void detach(void *context, sdb_db *of)
     a = *at;
     *at = a->next;
     leave_database(a->database);
+    free(a->filename);
     free(a);
+}
+
+const char *sqlite3_db_name(sqlite3 *db, int number)
+{
+    const char *name;
+
+    if (!db || !db->sql || number < 0) return NULL;
+    shim_lock(db);
+    name = sdb_sql_database(db->sql, (unsigned)number, NULL);
+    shim_unlock(db);
+    return name;
+}
+
+static const char *filename_of(const sqlite3 *db, const char *schema)
+{
+    static const char nameless[2]; /* and without options */
+    const char *name;
+    sdb_db *handle;
+
+    for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++) {
+        if (schema && sqlite3_stricmp(name, schema) != 0) continue;
+        for (const struct attached *a = i ? db->attached : NULL; a; a = a->next)
+            if (a->database->db == handle) return a->filename;
+        return !i && db->filename ? db->filename : nameless;
+    }
+    return NULL;
+}
+
+const char *sqlite3_db_filename(sqlite3 *db, const char *schema)
+{
+    const char *name;
+
+    if (!db || !db->sql) return NULL;
+    shim_lock(db);
+    name = filename_of(db, schema);
+    shim_unlock(db);
+    return name;
 }
 
 /* ---- connections -------------------------------------------------------------------------- */
@@ -342,10 +360,12 @@ static int open_connection(sqlite3 *db, const char *name, int flags)
     int code = read_place(db, name, flags, &place);
 
     if (code == SQLITE_OK) code = find_database(db, &place, &db->database);
+    if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);
     db->flags = flags;
     db->readonly = place.readonly || flags & SQLITE_OPEN_READONLY;
     free(place.name);
-    return code == SQLITE_OK ? open_sql(db, db->database, &db->sql) : code;
+    if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
+    return code == SQLITE_OK ? shim_start_extensions(db) : code;
 }
 
 int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
@@ -366,7 +386,7 @@ int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
         (void)shim_fail(db, SQLITE_ERROR, "no such vfs");
         return SQLITE_ERROR;
     }
-    (void)open_connection(db, name, flags);
+    if (open_connection(db, name, flags) != SQLITE_OK) sqlite3_log(db->code, "%s", db->message);
     return shim_code(db);
 }
 
@@ -382,6 +402,8 @@ static void leave(sqlite3 *db)
     db->sql = NULL;
     sqlite3_free(db->pending);
     db->pending = NULL;
+    free(db->filename);
+    db->filename = NULL;
     if (!db->database) return;
     (void)pthread_mutex_lock(&db->database->mutex);
     if (db->database->writer == db) db->database->writer = NULL;

@@ -125,6 +125,7 @@ int shim_note(sqlite3 *db, sdb_status status)
     db->code = code_of(status, message);
     db->wrong_at = -1;
     if (status == SDB_OK) return SQLITE_OK;
+    if (status == SDB_IO || status == SDB_FULL) db->system_error = sdb_errno();
     for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
         if (rephrase(&phrases[i], message, db->message, sizeof db->message)) return db->code;
     (void)sqlite3_snprintf(sizeof db->message, db->message, "%s",
@@ -195,6 +196,11 @@ int sqlite3_error_offset(sqlite3 *db)
     return db && db->code != SQLITE_OK ? db->wrong_at : -1;
 }
 
+int sqlite3_system_errno(sqlite3 *db)
+{
+    return db ? db->system_error : 0;
+}
+
 int sqlite3_extended_result_codes(sqlite3 *db, int on)
 {
     db->extended = on != 0;
@@ -226,6 +232,13 @@ int sqlite3_total_changes(sqlite3 *db)
 sqlite3_int64 sqlite3_last_insert_rowid(sqlite3 *db)
 {
     return sdb_sql_last_rowid(db->sql);
+}
+
+void sqlite3_set_last_insert_rowid(sqlite3 *db, sqlite3_int64 number)
+{
+    shim_lock(db);
+    sdb_sql_set_last_rowid(db->sql, number);
+    shim_unlock(db);
 }
 
 int sqlite3_get_autocommit(sqlite3 *db)
@@ -359,12 +372,6 @@ int sqlite3_trace_v2(sqlite3 *db, unsigned mask, int (*fn)(unsigned, void *, voi
     db->trace_context = context;
     shim_unlock(db);
     return SQLITE_OK;
-}
-
-const char *sqlite3_db_filename(sqlite3 *db, const char *schema)
-{
-    if (schema && strcmp(schema, "main") != 0) return NULL;
-    return db->database->name && *db->database->name == '/' ? db->database->name : "";
 }
 
 int sqlite3_db_readonly(sqlite3 *db, const char *schema)

@@ -49,11 +49,21 @@ enum { ASKED_MOST = 100 }; /* collations, for one statement */
 static bool ask_for_collation(sqlite3 *db)
 {
     static const char begins[] = "no such collation sequence: ";
+    struct shim_text wide = {0};
     char name[256];
+    size_t bytes;
 
-    if (!db->needed || strncmp(db->message, begins, sizeof begins - 1) != 0) return false;
+    if (strncmp(db->message, begins, sizeof begins - 1) != 0) return false;
     (void)sqlite3_snprintf(sizeof name, name, "%s", db->message + sizeof begins - 1);
-    db->needed(db->needed_context, db, SQLITE_UTF8, name);
+    if (db->needed) {
+        db->needed(db->needed_context, db, SQLITE_UTF8, name);
+        return true;
+    }
+    if (!db->needed16 ||
+        !shim_keep_16(&wide, (sdb_slice){name, strlen(name)}, SQLITE_UTF16, &bytes))
+        return false;
+    db->needed16(db->needed_context, db, SQLITE_UTF8, wide.data);
+    free(wide.data);
     return true;
 }
 
@@ -71,6 +81,7 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
         size_t at = sdb_sql_wrong_at(db->sql);
 
         db->wrong_at = at == SDB_SQL_WHOLE ? -1 : (int)at;
+        sqlite3_log(db->code, "%s in \"%.*s\"", db->message, size < 500 ? (int)size : 500, text);
         return shim_code(db);
     }
     if (tail) *tail = text + used;
@@ -205,6 +216,8 @@ int sqlite3_step(sqlite3_stmt *stmt)
     if (!stmt) return SQLITE_MISUSE;
     shim_lock(db);
     code = step(stmt);
+    if (code != SQLITE_ROW && code != SQLITE_DONE)
+        sqlite3_log(db->code, "%s in \"%.500s\"", db->message, stmt->text);
     shim_unlock(db);
     return code;
 }
@@ -336,6 +349,12 @@ int sqlite3_stmt_readonly(sqlite3_stmt *stmt)
 {
     return !stmt || (stmt->kind != KIND_OTHER && stmt->kind != KIND_COPY) ||
            sdb_stmt_reads_only(stmt->stmt);
+}
+
+/* None has to be prepared anew by the program: each sees to that itself. */
+int sqlite3_expired(sqlite3_stmt *stmt)
+{
+    return !stmt;
 }
 
 int sqlite3_stmt_busy(sqlite3_stmt *stmt)

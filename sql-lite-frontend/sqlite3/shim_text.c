@@ -7,6 +7,7 @@
  */
 #include <ctype.h>
 #include <fnmatch.h>
+#include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -43,44 +44,56 @@ void sqlite3_free(void *memory)
     free(memory);
 }
 
+sqlite3_uint64 sqlite3_msize(void *memory)
+{
+    return memory ? malloc_usable_size(memory) : 0;
+}
+
 /* ---- printf ------------------------------------------------------------------------------- */
 
+enum { TEXT_MOST = 1 << 30 }; /* bytes, as of a value */
+
 /* What has been written: into memory that grows, or as much as fits. */
-struct output {
+struct sqlite3_str {
     char *data;
     size_t size, capacity;
-    bool fixed, failed;
+    size_t most; /* that it may grow to */
+    bool fixed;
+    int code;    /* not SQLITE_OK: it could not grow, and stays empty */
 };
 
 /* Room for `size` bytes and a NUL; less is there if it cannot grow. */
-static size_t reserve(struct output *o, size_t size)
+static size_t reserve(sqlite3_str *o, size_t size)
 {
     size_t left = o->capacity - o->size, more = 2 * (o->size + size) + 64;
     char *larger;
 
     if (size < left) return size;
-    if (!o->fixed && !o->failed) {
-        larger = realloc(o->data, more);
-        if (larger) {
-            o->data = larger;
-            o->capacity = more;
-            return size;
-        }
-        o->failed = true;
+    if (o->fixed) return left - 1;
+    if (o->code != SQLITE_OK) return 0;
+    if (more > o->most) more = o->most + 1;
+    larger = o->size + size <= o->most ? realloc(o->data, more) : NULL;
+    if (!larger) {
+        o->code = o->size + size <= o->most ? SQLITE_NOMEM : SQLITE_TOOBIG;
+        sqlite3_str_reset(o);
+        return 0;
     }
-    return left ? left - 1 : 0;
+    o->data = larger;
+    o->capacity = more;
+    return size;
 }
 
-static void add(struct output *o, const char *data, size_t size)
+static void add(sqlite3_str *o, const char *data, size_t size)
 {
     size = reserve(o, size);
-    if (size) memcpy(o->data + o->size, data, size);
+    if (!size) return;
+    memcpy(o->data + o->size, data, size);
     o->size += size;
 }
 
-static void fill(struct output *o, int count)
+static void fill(sqlite3_str *o, int count)
 {
-    while (count-- > 0) add(o, " ", 1);
+    sqlite3_str_appendchar(o, count, ' ');
 }
 
 struct directive {
@@ -91,7 +104,7 @@ struct directive {
 };
 
 /* A number, by the C library: `spec` is made of the directive's parts. */
-static void add_number(struct output *o, const struct directive *d, char conversion, va_list *list)
+static void add_number(sqlite3_str *o, const struct directive *d, char conversion, va_list *list)
 {
     char spec[48], room[512];
     bool real = strchr("eEfgG", conversion) != NULL, is_signed = strchr("di", conversion) != NULL;
@@ -116,7 +129,7 @@ static void add_number(struct output *o, const struct directive *d, char convers
 }
 
 /* Text as it is, or with some of its quotes doubled. */
-static void add_text(struct output *o, const struct directive *d, const char *text, char conversion)
+static void add_text(sqlite3_str *o, const struct directive *d, const char *text, char conversion)
 {
     char quote = conversion == 'w' ? '"' : strchr("qQ", conversion) ? '\'' : '\0';
     bool nothing = !text, enclosed = conversion == 'Q' && text;
@@ -174,7 +187,7 @@ static const char *read_directive(const char *at, struct directive *d, va_list *
     return at;
 }
 
-static void format_all(struct output *o, const char *at, va_list *list)
+static void format_all(sqlite3_str *o, const char *at, va_list *list)
 {
     while (*at) {
         size_t plain = strcspn(at, "%");
@@ -209,17 +222,11 @@ static void format_all(struct output *o, const char *at, va_list *list)
 
 char *sqlite3_vmprintf(const char *format, va_list list)
 {
-    struct output o = {0};
-    va_list own;
+    sqlite3_str o = {.most = TEXT_MOST};
 
-    va_copy(own, list);
-    format_all(&o, format, &own);
-    va_end(own);
-    if (reserve(&o, 0) || !o.data || o.failed) {
-        free(o.data);
-        return NULL;
-    }
-    o.data[o.size] = '\0';
+    sqlite3_str_vappendf(&o, format, list);
+    (void)reserve(&o, 0); /* an empty one has its NUL, too */
+    if (o.data) o.data[o.size] = '\0';
     return o.data;
 }
 
@@ -236,13 +243,10 @@ char *sqlite3_mprintf(const char *format, ...)
 
 char *sqlite3_vsnprintf(int size, char *to, const char *format, va_list list)
 {
-    struct output o = {.data = to, .capacity = size > 0 ? (size_t)size : 0, .fixed = true};
-    va_list own;
+    sqlite3_str o = {.data = to, .capacity = size > 0 ? (size_t)size : 0, .fixed = true};
 
     if (size <= 0) return to;
-    va_copy(own, list);
-    format_all(&o, format, &own);
-    va_end(own);
+    sqlite3_str_vappendf(&o, format, list);
     to[o.size] = '\0';
     return to;
 }
@@ -255,6 +259,92 @@ char *sqlite3_snprintf(int size, char *to, const char *format, ...)
     (void)sqlite3_vsnprintf(size, to, format, list);
     va_end(list);
     return to;
+}
+
+/* ---- texts that are built in pieces ------------------------------------------------------- */
+
+static sqlite3_str no_memory = {.code = SQLITE_NOMEM}; /* no call writes to it */
+
+sqlite3_str *sqlite3_str_new(sqlite3 *db)
+{
+    sqlite3_str *str = shim_new(sizeof *str);
+
+    if (!str) return &no_memory;
+    str->most = db && db->sql ? sdb_sql_limit(db->sql, SDB_LIMIT_VALUE_BYTES) : TEXT_MOST;
+    return str;
+}
+
+char *sqlite3_str_finish(sqlite3_str *str)
+{
+    char *text = sqlite3_str_value(str);
+
+    if (!str || str == &no_memory) return NULL;
+    if (!text) free(str->data);
+    free(str);
+    return text;
+}
+
+void sqlite3_str_append(sqlite3_str *str, const char *text, int size)
+{
+    if (size > 0) add(str, text, (size_t)size);
+}
+
+void sqlite3_str_appendall(sqlite3_str *str, const char *text)
+{
+    add(str, text, strlen(text));
+}
+
+void sqlite3_str_appendchar(sqlite3_str *str, int count, char c)
+{
+    size_t size = count > 0 ? reserve(str, (size_t)count) : 0;
+
+    if (!size) return;
+    memset(str->data + str->size, c, size);
+    str->size += size;
+}
+
+void sqlite3_str_vappendf(sqlite3_str *str, const char *format, va_list list)
+{
+    va_list own;
+
+    va_copy(own, list);
+    format_all(str, format, &own);
+    va_end(own);
+}
+
+void sqlite3_str_appendf(sqlite3_str *str, const char *format, ...)
+{
+    va_list list;
+
+    va_start(list, format);
+    sqlite3_str_vappendf(str, format, list);
+    va_end(list);
+}
+
+/* An error stays. */
+void sqlite3_str_reset(sqlite3_str *str)
+{
+    if (!str->data) return;
+    free(str->data);
+    str->data = NULL;
+    str->size = str->capacity = 0;
+}
+
+int sqlite3_str_errcode(sqlite3_str *str)
+{
+    return str ? str->code : SQLITE_NOMEM;
+}
+
+int sqlite3_str_length(sqlite3_str *str)
+{
+    return str ? (int)str->size : 0;
+}
+
+char *sqlite3_str_value(sqlite3_str *str)
+{
+    if (!str || !str->size) return NULL;
+    str->data[str->size] = '\0';
+    return str->data;
 }
 
 /* ---- comparisons -------------------------------------------------------------------------- */

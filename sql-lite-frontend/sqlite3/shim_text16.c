@@ -53,6 +53,12 @@ static size_t count_units(const uint16_t *text, size_t most)
     return count;
 }
 
+/* As a program tells them: below 0, up to a NUL. */
+static size_t bytes_of(const void *text, int bytes)
+{
+    return bytes < 0 && text ? 2 * count_units(text, SIZE_MAX) : (size_t)bytes;
+}
+
 /* The text need not be aligned. */
 static uint32_t unit_at(const void *text, size_t i, int encoding)
 {
@@ -94,11 +100,29 @@ static char *to_8(const void *text, size_t count, int encoding, size_t *out_size
     return to;
 }
 
-static const void *keep_16(struct shim_text *to, const char *text, size_t size)
+/* The same of a value: a mark at its start says the order of its bytes, and is no part of it. */
+static char *value_to_8(const void *text, size_t count, int encoding, size_t *out_size)
 {
-    size_t count = to_16(text, size, NULL);
+    uint32_t first = count ? unit_at(text, 0, SQLITE_UTF16BE) : 0;
 
-    if (!shim_keep(to, "", 0)) return NULL;
+    if (first != 0xfeff && first != 0xfffe) return to_8(text, count, encoding, out_size);
+    return to_8((const char *)text + 2, count - 1,
+                first == 0xfeff ? SQLITE_UTF16BE : SQLITE_UTF16LE, out_size);
+}
+
+/* The same of one that ends with a NUL; NULL also if it is NULL. */
+static char *word_to_8(const void *word)
+{
+    size_t size;
+
+    return word ? to_8(word, count_units(word, SIZE_MAX), SQLITE_UTF16, &size) : NULL;
+}
+
+const void *shim_keep_16(struct shim_text *to, sdb_slice text, int encoding, size_t *out_bytes)
+{
+    size_t count = text.size ? to_16(text.data, text.size, NULL) : 0;
+    uint16_t *units;
+
     if (to->capacity < 2 * count + 2) {
         char *larger = realloc(to->data, 4 * count + 4);
 
@@ -106,9 +130,18 @@ static const void *keep_16(struct shim_text *to, const char *text, size_t size)
         to->data = larger;
         to->capacity = 4 * count + 4;
     }
-    (void)to_16(text, size, (uint16_t *)(void *)to->data);
-    ((uint16_t *)(void *)to->data)[count] = 0;
-    return to->data;
+    units = (uint16_t *)(void *)to->data;
+    if (count) (void)to_16(text.data, text.size, units);
+    for (size_t i = 0; encoding != SQLITE_UTF16 && i < count; i++)
+        units[i] = (uint16_t)unit_at(units, i, encoding); /* turns it if that is not the host's */
+    units[count] = 0;
+    *out_bytes = 2 * count;
+    return units;
+}
+
+static const void *keep_16(struct shim_text *to, const char *text, size_t size, int encoding)
+{
+    return shim_keep_16(to, (sdb_slice){text, size}, encoding, &size);
 }
 
 /* ---- statements --------------------------------------------------------------------------- */
@@ -145,8 +178,7 @@ int sqlite3_prepare16_v3(sqlite3 *db, const void *text, int bytes, unsigned flag
 
 int sqlite3_complete16(const void *text)
 {
-    size_t size;
-    char *own = to_8(text, count_units(text, SIZE_MAX), SQLITE_UTF16, &size);
+    char *own = word_to_8(text);
     int whole = own ? sqlite3_complete(own) : SQLITE_NOMEM;
 
     free(own);
@@ -161,7 +193,7 @@ sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_
     char *own;
 
     if (bytes > INT32_MAX) return sdb_stmt_bind_text(stmt, number, text, bytes); /* refused */
-    own = to_8(text, bytes / 2, encoding, &size);
+    own = value_to_8(text, bytes / 2, encoding, &size);
     status = own ? sdb_stmt_bind_text(stmt, number, own, size) : SDB_NOMEM;
     free(own);
     return status;
@@ -170,9 +202,7 @@ sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_
 int sqlite3_bind_text16(sqlite3_stmt *stmt, int number, const void *text, int bytes,
                         sqlite3_free_fn done)
 {
-    size_t size = bytes < 0 && text ? 2 * count_units(text, SIZE_MAX) : (size_t)bytes;
-
-    return sqlite3_bind_text64(stmt, number, text, size, done, SQLITE_UTF16);
+    return sqlite3_bind_text64(stmt, number, text, bytes_of(text, bytes), done, SQLITE_UTF16);
 }
 
 /* What is kept of a column in this form. */
@@ -196,7 +226,7 @@ static const void *keep_wide(sqlite3_stmt *stmt, int column, enum wide what, con
         }
     }
     at = WIDES * (unsigned)column + what;
-    wide = at < stmt->wide_count ? keep_16(&stmt->wides[at], text, size) : NULL;
+    wide = at < stmt->wide_count ? keep_16(&stmt->wides[at], text, size, SQLITE_UTF16) : NULL;
     shim_unlock(stmt->db);
     return wide;
 }
@@ -247,11 +277,26 @@ const void *sqlite3_column_origin_name16(sqlite3_stmt *stmt, int column)
 
 /* ---- functions ---------------------------------------------------------------------------- */
 
-const void *sqlite3_value_text16(sqlite3_value *value)
+static const void *value_16(sqlite3_value *value, int encoding)
 {
     const char *text = (const char *)sqlite3_value_text(value);
 
-    return text ? keep_16(&value->wide, text, shim_value_bytes(value).size) : NULL;
+    return text ? keep_16(&value->wide, text, shim_value_bytes(value).size, encoding) : NULL;
+}
+
+const void *sqlite3_value_text16(sqlite3_value *value)
+{
+    return value_16(value, SQLITE_UTF16);
+}
+
+const void *sqlite3_value_text16le(sqlite3_value *value)
+{
+    return value_16(value, SQLITE_UTF16LE);
+}
+
+const void *sqlite3_value_text16be(sqlite3_value *value)
+{
+    return value_16(value, SQLITE_UTF16BE);
 }
 
 int sqlite3_value_bytes16(sqlite3_value *value)
@@ -265,7 +310,7 @@ int sqlite3_value_bytes16(sqlite3_value *value)
 void shim_result_16(sqlite3_context *context, const void *text, size_t bytes, int encoding)
 {
     size_t size;
-    char *own = to_8(text, bytes / 2, encoding, &size);
+    char *own = value_to_8(text, bytes / 2, encoding, &size);
 
     if (own)
         sqlite3_result_text64(context, own, size, free, SQLITE_UTF8);
@@ -276,17 +321,61 @@ void shim_result_16(sqlite3_context *context, const void *text, size_t bytes, in
 void sqlite3_result_text16(sqlite3_context *context, const void *text, int bytes,
                            sqlite3_free_fn done)
 {
-    size_t size = bytes < 0 && text ? 2 * count_units(text, SIZE_MAX) : (size_t)bytes;
+    sqlite3_result_text64(context, text, bytes_of(text, bytes), done, SQLITE_UTF16);
+}
 
-    sqlite3_result_text64(context, text, size, done, SQLITE_UTF16);
+void sqlite3_result_text16le(sqlite3_context *context, const void *text, int bytes,
+                             sqlite3_free_fn done)
+{
+    sqlite3_result_text64(context, text, bytes_of(text, bytes), done, SQLITE_UTF16LE);
+}
+
+void sqlite3_result_text16be(sqlite3_context *context, const void *text, int bytes,
+                             sqlite3_free_fn done)
+{
+    sqlite3_result_text64(context, text, bytes_of(text, bytes), done, SQLITE_UTF16BE);
+}
+
+void sqlite3_result_error16(sqlite3_context *context, const void *text, int bytes)
+{
+    size_t size;
+    char *own = to_8(text, text ? bytes_of(text, bytes) / 2 : 0, SQLITE_UTF16, &size);
+
+    if (own)
+        sqlite3_result_error(context, own, -1);
+    else
+        sqlite3_result_error_nomem(context);
+    free(own);
+}
+
+int sqlite3_create_function16(sqlite3 *db, const void *name, int args, int flags, void *context,
+                              sqlite3_call_fn each, sqlite3_call_fn step, sqlite3_outcome_fn finish)
+{
+    char *own = word_to_8(name);
+    int code = db && name && !own
+                   ? shim_note(db, SDB_NOMEM)
+                   : sqlite3_create_function(db, own, args, flags, context, each, step, finish);
+
+    free(own);
+    return code;
+}
+
+int sqlite3_create_collation16(sqlite3 *db, const void *name, int encoding, void *context,
+                               int (*compare)(void *, int, const void *, int, const void *))
+{
+    char *own = word_to_8(name);
+    int code = db && name && !own ? shim_note(db, SDB_NOMEM)
+                                  : sqlite3_create_collation(db, own, encoding, context, compare);
+
+    free(own);
+    return code;
 }
 
 /* ---- connections -------------------------------------------------------------------------- */
 
 int sqlite3_open16(const void *name, sqlite3 **out)
 {
-    size_t size;
-    char *own = name ? to_8(name, count_units(name, SIZE_MAX), SQLITE_UTF16, &size) : NULL;
+    char *own = word_to_8(name);
     int code = name && !own ? SQLITE_NOMEM : sqlite3_open(own, out);
 
     free(own);
@@ -297,7 +386,8 @@ const void *sqlite3_errmsg16(sqlite3 *db)
 {
     const char *message = sqlite3_errmsg(db);
     static const uint16_t nothing[1];
-    const void *wide = db ? keep_16(&db->wide_message, message, strlen(message)) : NULL;
+    const void *wide = db ? keep_16(&db->wide_message, message, strlen(message), SQLITE_UTF16)
+                          : NULL;
 
     return wide ? wide : nothing;
 }

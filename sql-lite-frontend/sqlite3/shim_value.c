@@ -67,6 +67,13 @@ int sqlite3_value_bytes(sqlite3_value *value)
     return (int)shim_value_bytes(value).size;
 }
 
+/* That in which it is at hand: there is no other. */
+int sqlite3_value_encoding(sqlite3_value *value)
+{
+    (void)value;
+    return SQLITE_UTF8;
+}
+
 /* ---- copies ------------------------------------------------------------------------------- */
 
 /* False: there is no memory, and `to` is as it was. */

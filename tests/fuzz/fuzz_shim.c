@@ -111,6 +111,10 @@ static void scalar(sqlite3_context *context, int count, sqlite3_value **args)
     if (way == 5) sqlite3_result_text16(context, sqlite3_value_text16(args[0]), -1, SQLITE_STATIC);
     if (way == 6 && world.value) sqlite3_result_value(context, world.value);
     if (way == 7) sqlite3_result_text64(context, lend(0), UINT64_MAX, take_back, SQLITE_UTF16);
+    if (way == 8)
+        sqlite3_result_text16le(context, sqlite3_value_text16be(args[0]), -1, SQLITE_STATIC);
+    if (way == 9) sqlite3_result_error16(context, sqlite3_value_text16le(args[0]), -1);
+    if (way == 10) sqlite3_set_last_insert_rowid(sqlite3_context_db_handle(context), way);
 }
 
 static void gather(sqlite3_context *context, int count, sqlite3_value **args)
@@ -151,6 +155,24 @@ static void updated(void *context, int how, const char *schema, const char *tabl
     (void)context, (void)how, (void)row;
     touch(schema, -1);
     touch(table, -1);
+}
+
+static void logged(void *context, int code, const char *message)
+{
+    (void)context, (void)code;
+    touch(message, -1);
+}
+
+static void needed(void *context, sqlite3 *db, int encoding, const void *name)
+{
+    (void)sqlite3_create_collation16(db, name, encoding + 2, context, compare);
+}
+
+/* The first thing that a new connection does. */
+static int start(sqlite3 *db, char **error, const void *routines)
+{
+    (void)error, (void)routines;
+    return sqlite3_collation_needed16(db, &world, needed);
 }
 
 static void traced(void *context, const char *text)
@@ -266,6 +288,26 @@ static void call_column(struct call c)
     touch(sqlite3_value_text(world.value), sqlite3_value_bytes(world.value) + 1);
 }
 
+/* The names of all its databases, as far as the connection's limit lets a text have them. */
+static void list_databases(struct call c)
+{
+    sqlite3_str *str = sqlite3_str_new(*c.db);
+    const char *name, *key;
+
+    for (int i = 0; (name = sqlite3_db_name(*c.db, i)); i++) {
+        const char *file = sqlite3_db_filename(*c.db, name);
+
+        sqlite3_str_appendf(str, "%*Q", c.number - 128, name);
+        for (int k = 0; (key = sqlite3_uri_key(file, k)); k++) {
+            sqlite3_str_appendall(str, sqlite3_uri_parameter(file, key));
+            sqlite3_str_appendchar(str, (int)sqlite3_uri_int64(file, key, c.number), ' ');
+            if (!sqlite3_uri_boolean(file, key, c.number % 3)) sqlite3_str_reset(str);
+        }
+    }
+    touch(sqlite3_str_value(str), sqlite3_str_length(str) + 1);
+    sqlite3_free(sqlite3_str_finish(str));
+}
+
 static void call_ask(struct call c)
 {
     const char *type = NULL, *collation = NULL;
@@ -277,6 +319,7 @@ static void call_ask(struct call c)
     }
     touch(sqlite3_errmsg16(*c.db), 2);
     touch(sqlite3_db_filename(*c.db, c.number % 2 ? "x" : "main"), -1);
+    list_databases(c);
     (void)sqlite3_txn_state(*c.db, NULL);
     (void)sqlite3_table_column_metadata(*c.db, NULL, "t", c.number % 2 ? NULL : "c", &type,
                                         &collation, NULL, NULL, NULL);
@@ -294,7 +337,8 @@ static void call_define(struct call c)
                                      c.number == 3 ? NULL : scalar, NULL, NULL, take_back);
     (void)sqlite3_create_window_function(*c.db, "g", 1, SQLITE_UTF8, lend(c.number), gather, finish,
                                          so_far, gather, take_back);
-    if (sqlite3_create_collation_v2(*c.db, "own", SQLITE_UTF8, context, compare, take_back))
+    if (sqlite3_create_collation_v2(*c.db, "own", SQLITE_UTF8 + c.number / 32, context, compare,
+                                    take_back))
         take_back(context);
     if (c.number == 3) (void)sqlite3_create_collation(*c.db, "own", SQLITE_UTF8, NULL, NULL);
 }
@@ -399,6 +443,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     sqlite3 *witness;
 
     world = (struct world){0};
+    (void)sqlite3_config(SQLITE_CONFIG_LOG, logged, NULL);
+    (void)sqlite3_auto_extension((void (*)(void))start);
     witness = connect_to(true, tables);
     for (int i = 0; i < CALLS_MOST && in.size; i++) {
         unsigned which = nibble(&in, COUNT(calls)), on = nibble(&in, CONNECTIONS * STATEMENTS);

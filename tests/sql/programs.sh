@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# programs.sh: programs in Perl and PHP, written for SQLite, on libsdb-sqlite3.
+# programs.sh: programs in Perl, PHP and Ruby, written for SQLite, on libsdb-sqlite3.
 . "${srcdir:-.}/tests/lib/tap.sh"
 . "$top/tests/sql/shim.sh"
 
@@ -29,5 +29,17 @@ error: SQLSTATE[HY000]: General error: 1 no such table: nowhere" \
         "and gets what it would from SQLite"
 else
     skip "there is no PHP with SQLite"
+fi
+if ruby -e 'exit !Gem.find_files("sqlite3").empty?' 2>/dev/null; then
+    run ruby "$top/tests/sql/program.rb" ruby.db
+    is "$status:$err" "0:" "a program in Ruby runs to its end"
+    is "$out" "last: 3 blob
+function: lefpÄ
+aggregate: 24
+own order: fig pear Äpfel
+copy: 3
+error: UNIQUE constraint failed: word.text" "and gets what it would from SQLite"
+else
+    skip "there is no Ruby with SQLite"
 fi
 done_testing
