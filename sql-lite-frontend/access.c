@@ -111,7 +111,8 @@ static void ask_columns(const struct resolver *r, const struct source *table, st
 
     for (struct item *i = sets->first, *next; i && r->p->status == SDB_OK; i = next) {
         next = i->next;
-        if (!ask(r, SDB_UPDATE, table->name, i->name, database_of(r, table), table->at)) continue;
+        if (!ask(r, SDB_UPDATE, asked_name(table), i->name, database_of(r, table), table->at))
+            continue;
         i->next = NULL;
         left = sdb__parse_append(left, (struct items){i, i, 1});
     }
@@ -127,7 +128,7 @@ static bool ask_change(const struct resolver *r, const struct statement *s)
         return s->change->columns.count != 0;
     }
     for (struct upsert *u = s->change->upsert; u; u = u->next) ask_columns(r, table, &u->sets);
-    return ask(r, s->kind == STATEMENT_INSERT ? SDB_INSERT : SDB_DELETE, table->name, NULL,
+    return ask(r, s->kind == STATEMENT_INSERT ? SDB_INSERT : SDB_DELETE, asked_name(table), NULL,
                database_of(r, table), table->at) ||
            (s->kind == STATEMENT_DELETE && r->p->status == SDB_OK); /* as SQLite has it */
 }

@@ -16,21 +16,6 @@
 
 /* ---- words -------------------------------------------------------------------------------- */
 
-/* The next word of a text; its size is 0 at the end. */
-static struct token next_word(const char **at, const char *end)
-{
-    struct token word = {*at, 0};
-
-    while (*at < end) {
-        int code = sdb__token_read(*at, end, &word.size);
-
-        word.text = *at;
-        *at += word.size;
-        if (code != TOKEN_BLANK) return word;
-    }
-    return (struct token){end, 0};
-}
-
 static bool is_word(struct token word, const char *what)
 {
     char text[16];

@@ -63,20 +63,23 @@ sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definitio
     return SDB_OK;
 }
 
-/* The text of a definition, behind `head`. */
-static sdb_status keep_text(struct sdb_stmt *stmt, const char *head, const char **out)
+sdb_status sdb__ddl_text(const struct parse *p, const char **out)
 {
-    size_t size = (size_t)(stmt->parse.at - stmt->parse.text);
-    uint32_t at = stmt->parse.statement->definition->at;
-    const char *end = stmt->parse.text + size;
+    static const char *const heads[] = {"CREATE TABLE ", "CREATE INDEX ", "CREATE VIEW ",
+                                        "CREATE TRIGGER "};
+    const struct definition *d = p->statement->definition;
+    const char *head = d->unique ? "CREATE UNIQUE INDEX "
+                                 : heads[p->statement->kind - STATEMENT_CREATE_TABLE];
+    const char *from = p->text + d->at, *end = p->at;
+    size_t size;
     char *text;
 
-    while (end > stmt->parse.text + at && strchr("; \t\r\n", end[-1])) end--;
-    size = (size_t)(end - stmt->parse.text) - at;
-    text = sdb__arena_alloc(&stmt->arena, size + strlen(head) + 1);
+    while (end > from && strchr("; \t\r\n", end[-1])) end--;
+    size = (size_t)(end - from);
+    text = sdb__arena_alloc(p->arena, size + strlen(head) + 1);
     if (!text) return SDB_NOMEM;
     memcpy(text, head, strlen(head));
-    memcpy(text + strlen(head), stmt->parse.text + at, size);
+    memcpy(text + strlen(head), from, size);
     text[strlen(head) + size] = '\0';
     *out = text;
     return SDB_OK;
@@ -145,6 +148,12 @@ sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *n
     return put_entry(stmt, database, "table", name, name, text, SDB_ENGINE_BTREE);
 }
 
+sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database)
+{
+    return sdb__ddl_own_table(stmt, database, "sqlite_sequence",
+                              "CREATE TABLE sqlite_sequence(name,seq)");
+}
+
 static struct statement *new_change(struct sdb_stmt *stmt, enum statement_kind kind, int database,
                                     const char *table)
 {
@@ -179,7 +188,8 @@ static sdb_status run_change(struct sdb_stmt *stmt, const struct statement *s)
     return status;
 }
 
-sdb_status sdb__ddl_verify(const struct run *run, const struct table *table)
+sdb_status sdb__ddl_pass_apart(const struct run *run, enum statement_kind kind,
+                               const struct table *table)
 {
     sdb_stmt *stmt;
     sdb_status status;
@@ -187,7 +197,7 @@ sdb_status sdb__ddl_verify(const struct run *run, const struct table *table)
     TRY(sdb__nested_text(run->sql, "SELECT 1", 8, &stmt)); /* for its memory and its plan */
     memcpy(stmt->run.txns, run->txns, sizeof run->txns);
     stmt->run.runs++;
-    status = run_change(stmt, new_change(stmt, STATEMENT_VERIFY, table->database, table->name));
+    status = run_change(stmt, new_change(stmt, kind, table->database, table->name));
     memset(stmt->run.txns, 0, sizeof stmt->run.txns);
     sdb_stmt_free(stmt);
     return status;
@@ -260,6 +270,25 @@ static bool has_rules(const struct table *table)
     return table->checks != NULL;
 }
 
+static bool is_plain(const struct column_definition *c, const char *name)
+{
+    return c && sdb__name_compare(c->name, name) == 0 && !*c->type && !c->constraints.first;
+}
+
+/* Scripts that restore a database make it themselves, behind PRAGMA writable_schema. */
+static sdb_status create_sequences(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct column_definition *c = d->columns;
+
+    if (sdb__schema_table(stmt->sql->schema, d->database, d->name))
+        return d->lenient ? SDB_OK : name_taken(d, "a table", false);
+    if (!is_plain(c, "name") || !is_plain(c->next, "seq") || c->next->next ||
+        d->constraints.first || d->without_rowid || d->strict || d->engine != SDB_ENGINE_BTREE)
+        return FAIL(SDB_INVALID, "AUTOINCREMENT needs it to be sqlite_sequence(name,seq), and "
+                    "nothing else");
+    return sdb__ddl_sequences(stmt, d->database);
+}
+
 static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d)
 {
     struct parse own = {.arena = &stmt->arena};
@@ -281,7 +310,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(first.status);
         TRY(text_of_select(stmt, d->name, first.statement->definition->select, &text));
     } else {
-        TRY(keep_text(stmt, "CREATE TABLE ", &text));
+        TRY(sdb__ddl_text(&stmt->parse, &text));
     }
     TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
     TRY(sdb__table_define(&own, own.statement->definition, &table));
@@ -295,9 +324,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
         TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
     for (const struct index *i = table->indexes; i; i = i->next)
         TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));
-    if (table->autoincrement)
-        TRY(sdb__ddl_own_table(stmt, d->database, "sqlite_sequence",
-                               "CREATE TABLE sqlite_sequence(name,seq)"));
+    if (table->autoincrement) TRY(sdb__ddl_sequences(stmt, d->database));
     if (!d->select && !has_rules(table)) return SDB_OK;
     if (!d->select) return sdb__ddl_judge_rules(stmt, d->database, d->name);
     TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
@@ -305,12 +332,14 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
 }
 
 /* What is stored names no other database: the next connection may have none of that name. */
-static sdb_status judge_databases(const struct sdb_stmt *stmt, const struct definition *d)
+sdb_status sdb__ddl_judge_view(const struct schema *schema, const struct parse *p)
 {
-    for (int i = 0; i < 2 && d->database != DATABASE_TEMP; i++) {
-        const char *name = stmt->parse.databases[i];
+    const struct definition *d = p->statement->definition;
 
-        if (name && sdb__schema_database(stmt->sql->schema, name) != d->database)
+    for (int i = 0; i < 2 && d->database != DATABASE_TEMP; i++) {
+        const char *name = p->databases[i];
+
+        if (name && sdb__schema_database(schema, name) != d->database)
             return FAIL(SDB_INVALID, "view \"%s\" cannot read database \"%s\": a TEMP view can",
                         d->name, name);
     }
@@ -323,8 +352,8 @@ static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    TRY(judge_databases(stmt, d));
-    TRY(keep_text(stmt, "CREATE VIEW ", &text));
+    TRY(sdb__ddl_judge_view(stmt->sql->schema, &stmt->parse));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
     return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS);
 }
 
@@ -344,6 +373,14 @@ static sdb_status judge_owner(const char *table)
                ? SDB_OK : FAIL(SDB_INVALID, "table \"%s\" can have no indexes and triggers", table);
 }
 
+sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *table)
+{
+    if ((d->time == TRIGGER_INSTEAD) == table->is_view) return SDB_OK;
+    return FAIL(SDB_INVALID, table->is_view ? "a view has INSTEAD OF triggers only: \"%s\""
+                                            : "INSTEAD OF is for triggers of views: \"%s\"",
+                d->name);
+}
+
 static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition *d)
 {
     const struct table *table = sdb__schema_fires(stmt->sql->schema, d->database, d);
@@ -356,12 +393,9 @@ static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition 
     if (d->database != DATABASE_TEMP && d->database != table->database)
         return FAIL(SDB_INVALID, "a trigger of database \"%s\" cannot be of a table in \"%s\"",
                     stmt->sql->schema->names[d->database], table->schema);
-    if ((d->time == TRIGGER_INSTEAD) != table->is_view)
-        return FAIL(SDB_INVALID, table->is_view ? "a view has INSTEAD OF triggers only: \"%s\""
-                                                : "INSTEAD OF is for triggers of views: \"%s\"",
-                    d->name);
+    TRY(sdb__ddl_judge_time(d, table));
     TRY(judge_owner(table->name));
-    TRY(keep_text(stmt, "CREATE TRIGGER ", &text));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
     return put_entry(stmt, d->database, "trigger", d->name, table->name, text, NO_ROWS);
 }
 
@@ -406,7 +440,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql)) return unsteady(d->name);
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
     TRY(judge_index(stmt, d, table));
-    TRY(keep_text(stmt, d->unique ? "CREATE UNIQUE INDEX " : "CREATE INDEX ", &text));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
     TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine));
@@ -416,8 +450,8 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
 
 /* ---- DROP --------------------------------------------------------------------------------- */
 
-static sdb_status drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
-                             sdb_keyspace *keyspace)
+sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
+                               sdb_keyspace *keyspace)
 {
     TRY(sdb__schema_del(stmt->sql->databases[database].db, stmt->run.txns[database], id));
     if (keyspace && MUTANT(rows_dropped_before_the_commit) && !stmt->sql->marks)
@@ -470,10 +504,10 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
     table = sdb__schema_table(stmt->sql->schema, database, d->name);
     TRY(sdb__references_empty(stmt->sql, table));
     for (const struct index *i = table->indexes; i; i = i->next)
-        TRY(drop_entry(stmt, database, i->id, i->keyspace));
+        TRY(sdb__ddl_drop_entry(stmt, database, i->id, i->keyspace));
     for (const struct trigger *t = table->triggers; t; t = t->next)
-        TRY(drop_entry(stmt, t->database, t->id, NULL));
-    return drop_entry(stmt, database, table->id, table->keyspace);
+        TRY(sdb__ddl_drop_entry(stmt, t->database, t->id, NULL));
+    return sdb__ddl_drop_entry(stmt, database, table->id, table->keyspace);
 }
 
 static sdb_status drop_index(struct sdb_stmt *stmt, const struct definition *d)
@@ -489,7 +523,7 @@ static sdb_status drop_index(struct sdb_stmt *stmt, const struct definition *d)
     database = index->table->database;
     TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "idx", index->name));
     index = sdb__schema_index(stmt->sql->schema, database, d->name);
-    return drop_entry(stmt, database, index->id, index->keyspace);
+    return sdb__ddl_drop_entry(stmt, database, index->id, index->keyspace);
 }
 
 static sdb_status drop_trigger(struct sdb_stmt *stmt, const struct definition *d)
@@ -497,7 +531,7 @@ static sdb_status drop_trigger(struct sdb_stmt *stmt, const struct definition *d
     const struct trigger *trigger =
         sdb__schema_trigger(stmt->sql->schema, d->database, d->name);
 
-    if (trigger) return drop_entry(stmt, trigger->database, trigger->id, NULL);
+    if (trigger) return sdb__ddl_drop_entry(stmt, trigger->database, trigger->id, NULL);
     return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "there is no trigger \"%s\"", d->name);
 }
 
@@ -522,8 +556,7 @@ static sdb_status find_database(const struct schema *schema, enum statement_kind
     return SDB_OK;
 }
 
-/* A statement that has called a function goes on to write rows and entries as it had planned. */
-static sdb_status judge_callers(const struct sdb_stmt *stmt)
+sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
 {
     for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
         if (s != stmt && s->steps && !sdb_stmt_reads_only(s))
@@ -540,10 +573,14 @@ sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
     if (d->lenient && kind >= STATEMENT_DROP_TABLE && kind <= STATEMENT_DROP_TRIGGER &&
         sdb__schema_database(stmt->sql->schema, d->schema) == DATABASES_MOST)
         return SDB_OK; /* nor is there the database */
-    if (kind == STATEMENT_CREATE_INDEX || kind == STATEMENT_ALTER_TABLE) TRY(judge_callers(stmt));
+    if (kind == STATEMENT_CREATE_INDEX || kind == STATEMENT_ALTER_TABLE)
+        TRY(sdb__ddl_judge_callers(stmt));
     TRY(find_database(stmt->sql->schema, kind, d));
     if (stmt->parse.params && (stmt->parse.statement->kind != STATEMENT_CREATE_TABLE || !d->select))
         return FAIL(SDB_INVALID, "a definition has no parameters: \"%s\"", d->name);
+    if (kind == STATEMENT_CREATE_TABLE && stmt->sql->bears_mistakes &&
+        strcmp(d->name, "sqlite_sequence") == 0)
+        return create_sequences(stmt, d);
     switch (stmt->parse.statement->kind) {
     case STATEMENT_CREATE_TABLE: return create_table(stmt, d);
     case STATEMENT_CREATE_INDEX: return create_index(stmt, d);

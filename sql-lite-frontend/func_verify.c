@@ -27,7 +27,7 @@ static sdb_status verify_tables(struct run *run, const char *name, struct sql_te
         sdb_status status;
 
         if (i->is_view || (*name && sdb__name_compare(i->name, name) != 0)) continue;
-        status = sdb__ddl_verify(run, i);
+        status = sdb__ddl_pass_apart(run, STATEMENT_VERIFY, i);
         if (status == SDB_CORRUPT) add_problem(problems, sdb_errmsg());
         if (status != SDB_OK && status != SDB_CORRUPT) return status;
     }

@@ -8,6 +8,21 @@
 
 #include "sql-lite-frontend/session.h"
 
+/* The next word of a text; its size is 0 at the end. */
+static inline struct token next_word(const char **at, const char *end)
+{
+    struct token word = {*at, 0};
+
+    while (*at < end) {
+        int code = sdb__token_read(*at, end, &word.size);
+
+        word.text = *at;
+        *at += word.size;
+        if (code != TOKEN_BLANK) return word;
+    }
+    return (struct token){end, 0};
+}
+
 /* A text that is being written; `status`: of the first part for which there was no memory. */
 struct sql_text {
     const sdb_allocator *allocator;

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/catalog.h"
 #include "sql-lite-frontend/changer.h"
 #include "sql-lite-frontend/session.h"
 
@@ -419,6 +420,17 @@ static void plan_standards(struct resolver *r, struct changer *c, struct select 
             w->standards[i] = sdb__writer_compile(w, r, over, w->table->columns[i].standard);
 }
 
+static void refuse_target(struct resolver *r, const struct source *target)
+{
+    if (sdb__catalog_of(DATABASE_ANY, target->name) == DATABASE_ANY)
+        sdb__parse_fail(r->p, SDB_INVALID, target->at,
+                        "\"%s\" is a view: its rows are those of its tables", target->name);
+    else
+        sdb__parse_fail(r->p, SDB_INVALID, target->at, "table %s may not be modified, but with "
+                        "PRAGMA writable_schema by an UPDATE or DELETE outside of triggers",
+                        target->name);
+}
+
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                  const struct statement *statement, struct select *outer,
                                  struct cells *cells)
@@ -442,8 +454,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         c->is_view = change->table->table != NULL;
     }
     if (!change->table->table) {
-        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
-                        "\"%s\" is a view: its rows are those of its tables", change->table->name);
+        refuse_target(r, change->table);
         return NULL;
     }
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);

@@ -74,7 +74,7 @@ struct sdb_sql {
     bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
     bool ignores_checks;       /* ignore_check_constraints */
-    bool bears_mistakes;       /* writable_schema: ALTER TABLE passes over what is not good */
+    bool bears_mistakes;       /* writable_schema, by which ALTER passes over what is not good */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
     uint32_t limits[LIMITS];   /* by sdb_limit */
     struct guard guard;        /* fn NULL: there is none */
@@ -106,6 +106,7 @@ struct sdb_stmt {
     struct op *rows;           /* that it gives; NULL: it gives none, or `returned` */
     struct changer *changer;
     struct op *databases;      /* ATTACH, DETACH, VACUUM INTO: a row with what they are told */
+    struct op *entries;        /* UPDATE, DELETE of sqlite_schema: those that are meant */
     struct rowlist returned;
     const struct fact *columns;
     unsigned column_count;
@@ -277,8 +278,12 @@ void sdb__functions_free(struct sdb_sql *sql);
 SDB_MUST_USE sdb_status sdb__ddl_run(struct sdb_stmt *stmt);
 /* OK: the name is free. END: it is not, and that does not matter. */
 SDB_MUST_USE sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d);
-/* Is each row of a table in its indexes as it should be? SDB_CORRUPT: no. */
-SDB_MUST_USE sdb_status sdb__ddl_verify(const struct run *run, const struct table *table);
+/*
+ * Goes through a table for a statement that has a plan of its own. VERIFY: is each row in its
+ * indexes as it should be? SDB_CORRUPT: no. WIDEN: writes each with all of its columns.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_pass_apart(const struct run *run, enum statement_kind kind,
+                                            const struct table *table);
 /* Enters all rows of a table into index `name`, which is new; or SHORTEN: has them without it. */
 SDB_MUST_USE sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind,
                                       const char *name, int database, const char *table);
@@ -296,6 +301,22 @@ SDB_MUST_USE sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, 
 /* Removes what such a table, if it is there, has of `name` in a column; NULL: all that it has. */
 SDB_MUST_USE sdb_status sdb__ddl_forget(struct sdb_sql *sql, int database, const char *table,
                                         const char *column, const char *name);
+/* Makes sqlite_sequence so. */
+SDB_MUST_USE sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database);
+/* The text that is kept of the CREATE that `p` has read, in its arena. */
+SDB_MUST_USE sdb_status sdb__ddl_text(const struct parse *p, const char **out);
+/* SDB_INVALID: such a view reads another database; a trigger of this table cannot have its time. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_view(const struct schema *schema, const struct parse *p);
+SDB_MUST_USE sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *table);
+/* SDB_BUSY: it was called by a statement that writes rows and entries as that had planned. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt);
+/* Removes an entry of the schema; its keyspace, which may be NULL, goes behind the commit. */
+SDB_MUST_USE sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
+                                            sdb_keyspace *keyspace);
+/* An UPDATE or DELETE of sqlite_schema that is allowed (redefine.c); its `entries`; doing it. */
+bool sdb__redefine_is_asked(const struct sdb_stmt *stmt);
+struct op *sdb__redefine_plan(struct sdb_stmt *stmt, struct resolver *r);
+SDB_MUST_USE sdb_status sdb__redefine_run(struct sdb_stmt *stmt);
 /* ANALYZE (analyze.c). */
 SDB_MUST_USE sdb_status sdb__analyze_run(struct sdb_stmt *stmt);
 /* ALTER TABLE (alter.c). */

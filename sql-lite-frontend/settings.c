@@ -419,7 +419,7 @@ static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragm
     X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
     X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
     X(wal_checkpoint, 0, .set = checkpoint)                                                        \
-    X(writable_schema, 0, SWITCH(bears_mistakes))
+    X(writable_schema, PLANS, SWITCH(bears_mistakes))
 
 #define AS_NUMBER(id, ...) PRAGMA_##id,
 enum { PRAGMAS(AS_NUMBER) PRAGMA_COUNT };

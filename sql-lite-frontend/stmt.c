@@ -63,7 +63,7 @@ static void unplan(struct sdb_stmt *s)
     sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
     s->planner = (struct planner){0};
     s->changer = NULL;
-    s->rows = s->databases = NULL;
+    s->rows = s->databases = s->entries = NULL;
     s->columns = NULL;
     s->column_count = 0;
     s->is_planned = s->counts = false;
@@ -157,6 +157,9 @@ static sdb_status plan(struct sdb_stmt *s)
         s->databases = s->rows;
         s->rows = NULL;
         s->column_count = 0;
+    } else if (sdb__redefine_is_asked(s)) {
+        s->entries = sdb__redefine_plan(s, &r);
+        if (s->entries && s->sql->count_changes) plan_count(s);
     } else if (is_change(s)) {
         s->changer = sdb__change_plan(&s->planner, &r, statement, NULL, NULL);
         if (s->changer && sdb__change_returning(s->changer)) {
@@ -347,6 +350,7 @@ static sdb_status write_freely(struct sdb_stmt *s)
     if (s->is_ignored) return SDB_OK;
     if (is_definition(s)) return sdb__ddl_run(s);
     sdb__rowlist_done(&s->returned, &s->run);
+    if (s->entries) return sdb__redefine_run(s);
     status = sdb__change_run(s->changer, &s->returned);
     sdb__change_close(s->changer);
     if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
@@ -457,7 +461,8 @@ static sdb_status run_writing(struct sdb_stmt *s)
     sql->total_changes = s->run.total_changes;
     sql->last_rowid = s->run.last_rowid;
     if (s->counts && status == SDB_OK) {
-        const struct value count = value_int(s->run.changes - s->changer->upserted);
+        const struct value count =
+            value_int(s->run.changes - (s->changer ? s->changer->upserted : 0));
 
         return sdb__rowset_copy(&s->returned.rows, &s->run, &count);
     }

@@ -43,6 +43,7 @@ static const struct phrase phrases[] = {
     {"a transaction is open already", "cannot start a transaction within a transaction"},
     {"there is no transaction: BEGIN", "cannot commit - no transaction is active"},
     {"a transaction that was opened for reading", "attempt to write a readonly database"},
+    {"table % may not be modified", "table % may not be modified"},
     {"the statement was interrupted", "interrupted"},
     {"access to % is prohibited", "access to % is prohibited"},
     {"not authorized to use function %()", "not authorized to use function: %"},

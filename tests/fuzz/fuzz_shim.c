@@ -39,7 +39,9 @@ static const char *const texts[] = {
     "CREATE TRIGGER r AFTER INSERT ON t BEGIN INSERT INTO n VALUES(f(new.a)); END",
     "ATTACH ':memory:' AS x; CREATE TABLE x.e AS SELECT * FROM n", "DETACH x",
     "PRAGMA table_info(t)", "PRAGMA integrity_check", "EXPLAIN QUERY PLAN SELECT * FROM t",
-    "ANALYZE", "VACUUM", " -- nothing", "SELECT FROM"};
+    "ANALYZE", "VACUUM", " -- nothing", "SELECT FROM",
+    "PRAGMA writable_schema = ON", "DELETE FROM sqlite_schema WHERE tbl_name = 't'",
+    "UPDATE sqlite_schema SET sql = replace(f(sql), 'DEFAULT 4', 'DEFAULT 5 NOT NULL')"};
 
 static struct world {
     sqlite3 *dbs[CONNECTIONS];

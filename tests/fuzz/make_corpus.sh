@@ -310,4 +310,5 @@ calls closed-while-copied  7 8 0  11 0 2  13 0 1  11 4 2  11 4 0
 calls image  1 0 0  12 0 100  2 0 9
 calls indexed-while-written  8 0 151  0 0 13
 calls detached-with-a-loose-keyspace  0 0 20  0 0 33  0 0 22  0 0 34
-calls empty-blob-in-a-key  0 1 16  1 0 10  32 3 0  4 0 26  120 0 2  0 0 63  0 0 19  2 0 255
+calls empty-blob-in-a-key  0 1 16  1 0 10  32 3 0  4 0 26  120 0 2  0 0 21  0 0 19  2 0 255
+calls redefined-while-read  0 0 42  0 0 28  1 0 0  2 0 0  0 0 44  2 0 0  0 0 43  2 0 9  7 0 200
