@@ -509,6 +509,7 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     sdb_status status;
 
     TRY(judge_table(stmt->sql, d, &r.table));
+    TRY(sdb__ddl_claim(stmt, r.table));
     if (d->columns || (d->old && d->to)) {
         TRY(sdb__rename_texts(stmt, r.table, d->columns ? d->columns->name : d->to));
         TRY(judge_table(stmt->sql, d, &r.table)); /* the schema may have been read anew */

@@ -6,7 +6,7 @@
  *   be rolled back. The keyspaces behind it are made and dropped by commits of their own: made
  *   before, and dropped once the transaction has ended one way or the other (session.c). If the
  *   process dies in between, the next connection finds keyspaces that no entry names, and drops
- * them.
+ *   them. Who defines what writers of a table have to obey claims its rows (index/kv/claim.c).
  */
 #include <stdio.h>
 #include <string.h>
@@ -23,19 +23,21 @@
 enum { NAME_MOST = 200 };
 
 /* A keyspace for entry number `id`; its name says whose it is. */
-static sdb_status make_keyspace(struct sdb_sql *sql, int database, const char *name, uint32_t id,
+static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char *name, uint32_t id,
                                 int engine, sdb_keyspace **out)
 {
     sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
     char full[SDB_KEYSPACE_NAME_MAX + 1];
+    struct sdb_sql *sql = stmt->sql;
     unsigned serial = 0;
     sdb_status status;
 
     how.engine = (sdb_engine)engine;
-    do { /* one that was rolled back may be there still */
+    do { /* one that was rolled back or dropped may be there still, or be for this snapshot */
         (void)snprintf(full, sizeof full, "sql/%.*s/%u%s%.0u", NAME_MOST, name, id,
                        serial ? "." : "", serial);
-        status = sdb_keyspace_make(sql->databases[database].db, full, &how, out);
+        status = sdb__keyspace_seen(stmt->run.txns[database], full, out) == SDB_OK
+                     ? SDB_EXISTS : sdb_keyspace_make(sql->databases[database].db, full, &how, out);
         serial++;
     } while (status == SDB_EXISTS);
     TRY(status);
@@ -83,6 +85,12 @@ sdb_status sdb__ddl_text(const struct parse *p, const char **out)
     text[strlen(head) + size] = '\0';
     *out = text;
     return SDB_OK;
+}
+
+sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
+{
+    return table->keyspace ? sdb__txn_claim(stmt->run.txns[table->database], table->keyspace)
+                           : SDB_OK;
 }
 
 /* ---- CREATE ------------------------------------------------------------------------------- */
@@ -135,7 +143,7 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
                     "%s \"%s\"", kind, name);
     stmt->sql->schema->next_ids[database]++;
     if (engine != NO_ROWS) {
-        TRY(make_keyspace(stmt->sql, database, name, entry.id, engine, &keyspace));
+        TRY(make_keyspace(stmt, database, name, entry.id, engine, &keyspace));
         entry.keyspace = sdb_keyspace_name(keyspace);
     }
     return sdb__schema_put(stmt->sql->databases[database].db, stmt->run.txns[database], &entry);
@@ -396,6 +404,7 @@ static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition 
     TRY(sdb__ddl_judge_time(d, table));
     TRY(judge_owner(table->name));
     TRY(sdb__ddl_text(&stmt->parse, &text));
+    if (d->database == table->database) TRY(sdb__ddl_claim(stmt, table)); /* else it is its own */
     return put_entry(stmt, d->database, "trigger", d->name, table->name, text, NO_ROWS);
 }
 
@@ -440,6 +449,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
         if (!sdb__expr_walk(i->expr, is_steady, stmt->sql)) return unsteady(d->name);
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
     TRY(judge_index(stmt, d, table));
+    TRY(sdb__ddl_claim(stmt, table));
     TRY(sdb__ddl_text(&stmt->parse, &text));
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
@@ -453,6 +463,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
 sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
                                sdb_keyspace *keyspace)
 {
+    if (keyspace) TRY(sdb__txn_claim(stmt->run.txns[database], keyspace));
     TRY(sdb__schema_del(stmt->sql->databases[database].db, stmt->run.txns[database], id));
     if (keyspace && MUTANT(rows_dropped_before_the_commit) && !stmt->sql->marks)
         return sdb_keyspace_drop(keyspace);

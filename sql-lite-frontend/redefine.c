@@ -7,7 +7,7 @@
  *   held against the one before; an entry that is deleted is dropped with its keyspace.
  * Invariants: I1 the schema can be read afterwards. I2 rows and index entries mean what they did:
  *   columns, keys and what is computed stay, and rows that only have a DEFAULT because they are
- *   older than their column are given it before it changes. I3 the rows that the statement sees
+ *   older than their column are given it before it changes. I3 all rows, also those of others,
  *   keep a NOT NULL or CHECK that is new: plans rely on that.
  * Costs: I2 and I3 read the table, if a DEFAULT is another one or a rule is new.
  * Source: sqlite.org/lang_altertable.html, on other kinds of changes. There nothing is judged.
@@ -328,6 +328,7 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
     TRY(read_shape(stmt, table->text, &old));
     TRY(read_shape(stmt, entry->text, &new));
     TRY(judge_shape(stmt->sql, &old, &new));
+    TRY(sdb__ddl_claim(stmt, table));
     for (unsigned i = 0; i < table->column_count; i++) /* while no plan relies on it */
         if (new.table->columns[i].not_null && !table->columns[i].not_null)
             TRY(judge_rows(stmt, table, table->columns[i].name, NULL));

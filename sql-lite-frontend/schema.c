@@ -320,7 +320,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
 }
 
 /* Judges what can be without its text, and finds its keyspace. */
-static sdb_status open_entry(sdb_db *db, struct made *made)
+static sdb_status open_entry(const sdb_txn *txn, struct made *made)
 {
     const struct entry *entry = &made->entry;
 
@@ -330,11 +330,11 @@ static sdb_status open_entry(sdb_db *db, struct made *made)
         sdb__name_compare(entry->name, entry->table) != 0)
         return FAIL(SDB_CORRUPT, "it has two names");
     if (!entry->keyspace) return SDB_OK;
-    return sdb_keyspace_open(db, entry->keyspace, SDB_KEYSPACE_MUST_EXIST, &made->keyspace);
+    return sdb__keyspace_seen(txn, entry->keyspace, &made->keyspace);
 }
 
 /* Notes an entry. *at: how far it has come in the list of the schema before. */
-static sdb_status read_entry(sdb_db *db, struct schema *schema, int database, sdb_slice key,
+static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int database, sdb_slice key,
                              sdb_slice value, const struct made_list *old, size_t *at)
 {
     struct made_list *list = &schema->made[database];
@@ -355,7 +355,7 @@ static sdb_status read_entry(sdb_db *db, struct schema *schema, int database, sd
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
-    status = open_entry(db, &made);
+    status = open_entry(txn, &made);
     if (status == SDB_OK && schema->is_whole) status = take_entry(schema, database, &made, before);
     list->items[list->count++] = made;
     return blame(status, &made.entry);
@@ -389,7 +389,7 @@ static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int 
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* made since */
     status = sdb_cursor_seek(cursor, key_of(1, &room), &key, &value);
     while (status == SDB_OK) {
-        status = read_entry(db, schema, database, key, value, old, &at);
+        status = read_entry(txn, schema, database, key, value, old, &at);
         if (status == SDB_OK) status = sdb_cursor_next(cursor, &key, &value);
     }
     sdb_cursor_close(cursor);

@@ -310,6 +310,11 @@ SDB_MUST_USE sdb_status sdb__ddl_judge_view(const struct schema *schema, const s
 SDB_MUST_USE sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *table);
 /* SDB_BUSY: it was called by a statement that writes rows and entries as that had planned. */
 SDB_MUST_USE sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt);
+/*
+ * Before what a table's writers have to know of: none of them commits who does not. SDB_CONFLICT:
+ * one has, since the transaction began.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table);
 /* Removes an entry of the schema; its keyspace, which may be NULL, goes behind the commit. */
 SDB_MUST_USE sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
                                             sdb_keyspace *keyspace);

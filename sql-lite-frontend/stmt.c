@@ -387,11 +387,13 @@ static sdb_status write_alone(void *context, bool *out_again)
     status = write(s);
     sdb__ops_close(s->planner.ops);
     status = settle(s, true, status);
+    take_txns(s); /* a function may have made the temporary database */
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL; /* others may write before its next time */
     sql->defer_references = false;
     sdb__references_forget(sql, true);
     s->failed = status != SDB_OK && stays(s, status);
+    *out_again = true; /* a definition is met before the commit, too */
     if (status == SDB_OK || s->failed) {
         status = sdb__session_may_commit(sql, s->run.txns);
         *out_again = status == SDB_OK;

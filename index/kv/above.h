@@ -63,6 +63,12 @@ typedef sdb_status (*take_fn)(void *context, sdb_slice key, sdb_slice value);
 SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*keys)[8],
                                       unsigned count, take_fn take, void *context);
 
+/*
+ * The keyspace that had a name for a transaction's snapshot, though it may have been dropped since;
+ * else the one that has it now. SDB_NOTFOUND.
+ */
+SDB_MUST_USE sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name,
+                                           sdb_keyspace **out);
 /* Of how many keyspaces `counts` says so. It is called under a lock, also with empty names. */
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name));
 
@@ -94,6 +100,13 @@ unsigned sdb__cursor_skip(sdb_cursor *cursor, unsigned most, sdb_slice *out_key)
  * theirs. So transactions that add rows at the same time do not meet.
  */
 int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest);
+
+/*
+ * Has a transaction that may write have a keyspace to itself, until it ends: commits of others that
+ * change it answer SDB_CONFLICT, and if this one commits, so do those of all who began before that.
+ * SDB_CONFLICT: it has been changed since the snapshot, or is another's.
+ */
+SDB_MUST_USE sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace);
 
 /* Has a transaction keep this much in memory before it spills, if that is more than the option. */
 void sdb__txn_hold(sdb_txn *txn, uint64_t bytes);

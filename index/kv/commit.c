@@ -28,6 +28,7 @@
 #include "engine/base/status.h"
 #include "index/kv/lsm.h"
 #include "index/kv/merge.h"
+#include "index/kv/txn.h"
 
 enum { SEGMENT_BYTES = 64 * 1024 * 1024, KEYS_TOLD = 16 };
 enum { SAMPLE = 8 }; /* of so many commits one is asked whether it had to read */
@@ -94,9 +95,16 @@ static void unprepare(sdb_db *db, struct prepared *prepared)
     sdb__mem_free(db->allocator, prepared->extents);
 }
 
-static sdb_status conflict(sdb_db *db, const sdb_keyspace *keyspace)
+bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
+                           const struct bytes *upper, uint64_t since)
 {
-    atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
+    return atomic_load(&keyspace->dropped) || lsm_is_loaded_since(keyspace->lsm, since) ||
+           sdb__versions_touched(&keyspace->db->versions, keyspace->tree.id, lower, upper, since);
+}
+
+sdb_status sdb__keyspace_conflict(const sdb_keyspace *keyspace)
+{
+    atomic_fetch_add_explicit(&keyspace->db->conflicts, 1, memory_order_relaxed);
     return FAIL(SDB_CONFLICT, "another transaction has changed a key in keyspace \"%s\" since "
                 "this one began: run it again", keyspace->name);
 }
@@ -104,7 +112,8 @@ static sdb_status conflict(sdb_db *db, const sdb_keyspace *keyspace)
 struct validating {
     sdb_db *db;
     const struct read_set *reads;
-    const struct snapshot *snapshot; /* NULL: nothing was committed since */
+    const struct snapshot *own;      /* NULL: it is a batch */
+    const struct snapshot *snapshot; /* the same; NULL: nothing was committed since */
     uint64_t keys; /* of those so far, as readers that come in between ask; UINT64_MAX: all */
 };
 
@@ -125,6 +134,7 @@ static sdb_status validate_op(void *context, const struct op *op)
         return taken ? FAIL(SDB_EXISTS, "there is a keyspace \"%s\" already", taken->name) : SDB_OK;
     }
     if (op->code == OP_TTL && !keyspace) return SDB_OK; /* the operation before makes it */
+    if (keyspace && v->own) TRY(sdb__claim_judge_locked(keyspace, v->own));
     if (!keyspace || atomic_load(&keyspace->dropped))
         return FAIL(SDB_NOTFOUND, "keyspace \"%s\" has been dropped",
                     keyspace ? keyspace->name : "?");
@@ -136,14 +146,14 @@ static sdb_status validate_op(void *context, const struct op *op)
         return SDB_OK; /* it meets whatever is there */
     if (snapshot && lsm_is_loaded_since(keyspace->lsm, snapshot->commit) &&
         !MUTANT(load_conflicts_with_nobody))
-        return conflict(db, keyspace);
+        return sdb__keyspace_conflict(keyspace);
     if (op->code == OP_DELRANGE)
         return snapshot && sdb__versions_touched(&db->versions, op->keyspace, op->key,
                                                  op_upper(op), snapshot->commit)
-                   ? conflict(db, keyspace) : SDB_OK;
+                   ? sdb__keyspace_conflict(keyspace) : SDB_OK;
     if (snapshot && !op->superseded && !MUTANT(conflict_not_noticed) &&
         sdb__versions_newest(&db->versions, op->keyspace, op->key) > snapshot->commit)
-        return conflict(db, keyspace);
+        return sdb__keyspace_conflict(keyspace);
     return SDB_OK;
 }
 
@@ -162,10 +172,7 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
         const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, v.keyspace);
 
         if (MUTANT(read_ranges_not_validated)) continue;
-        if (atomic_load(&keyspace->dropped) ||
-            lsm_is_loaded_since(keyspace->lsm, snapshot) ||
-            sdb__versions_touched(&db->versions, v.keyspace, v.lower,
-                                  v.has_upper ? &v.upper : NULL, snapshot)) {
+        if (sdb__keyspace_touched(keyspace, v.lower, v.has_upper ? &v.upper : NULL, snapshot)) {
             atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
             return FAIL(SDB_CONFLICT, "another transaction has changed what this one has read in "
                         "keyspace \"%s\" since it began: run it again", keyspace->name);
@@ -177,12 +184,12 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
 static sdb_status validate(sdb_db *db, const struct write_set *w, const struct read_set *reads,
                            const struct snapshot *snapshot, uint64_t *out_keys)
 {
-    struct validating v = {db, reads, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX};
+    struct validating v = {db, reads, snapshot, snapshot, w->count <= KEYS_TOLD ? 0 : UINT64_MAX};
 
     if (snapshot && snapshot->commit == db->last_commit) v.snapshot = NULL;
     if (v.snapshot && reads && reads->active) TRY(validate_reads(db, reads, snapshot->commit));
     /* without a commit since a transaction began, the keyspaces that took its changes are there */
-    if (!w->indexed || !snapshot || v.snapshot || v.keys != UINT64_MAX)
+    if (!w->indexed || !snapshot || v.snapshot || db->claims || v.keys != UINT64_MAX)
         TRY(each_op(w, validate_op, &v));
     *out_keys = v.keys;
     return SDB_OK;

@@ -57,6 +57,13 @@ enum {
 
 struct lsm;
 
+/* Who has a keyspace to himself (claim.c). Under commit_lock. */
+struct claim {
+    const struct snapshot *by; /* NULL: nobody */
+    sdb_keyspace *next;        /* another one of his */
+    uint64_t ended;            /* the last commit, when the last one ended who committed */
+};
+
 struct sdb_keyspace {
     sdb_db *db;
     struct lsm *lsm; /* NULL: it is one B+tree */
@@ -71,6 +78,7 @@ struct sdb_keyspace {
     uint64_t rest_until_ns;   /* the reaper's; under reap_lock */
     _Atomic int64_t number;   /* the last one that was taken (numbers.c) */
     _Atomic uint64_t dropped; /* the commit that dropped it; 0: it is there */
+    struct claim claim;
     bool freed;               /* its pages are gone, or leaked; under commit_lock */
     char name[];              /* empty: it has none */
 };
@@ -149,6 +157,7 @@ struct sdb_db {
     _Atomic unsigned commits_waiting; /* that found the lock taken: freeing.c lets them pass */
     uint64_t commit_ms;        /* the time of the commit that is being made, as the log has it */
     uint64_t last_commit;      /* number of the last commit that was applied */
+    unsigned claims;           /* keyspaces that somebody has to himself */
     struct wal *_Atomic wal;   /* NULL before the first commit */
     uint64_t log_id;           /* of the log in use; 0: none */
     uint64_t log_first;        /* its first LSN */
@@ -190,6 +199,7 @@ struct sdb_db {
     sdb_keyspace **keyspaces; /* in the order of their numbers */
     size_t keyspace_count, keyspace_capacity;
     sdb_trie *names; /* of those that have not been dropped */
+    uint64_t last_drop; /* the commit that did that last */
     uint32_t next_keyspace;
     /* dropped keyspaces, and subtrees cut off, whose pages are still there */
     _Atomic uint32_t unfreed;

@@ -13,12 +13,14 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/above.h"
 #include "index/kv/database.h"
 #include "index/kv/dict.h"
 #include "index/kv/lsm.h"
 #include "index/kv/packing.h"
+#include "index/kv/txn.h"
 
 static struct bytes text(const char *s)
 {
@@ -420,6 +422,7 @@ sdb_status sdb__keyspace_apply_drop(sdb_db *db, uint32_t id, uint64_t commit)
     if (atomic_load(&keyspace->expiring)) TRY(catalog_del(db, &key));
     (void)pthread_mutex_lock(&db->keyspace_lock);
     atomic_store(&keyspace->dropped, commit);
+    db->last_drop = commit;
     if (!keyspace_is_hidden(keyspace))
         (void)sdb_trie_del(db->names, (sdb_slice){keyspace->name, strlen(keyspace->name)});
     (void)pthread_mutex_unlock(&db->keyspace_lock);
@@ -583,6 +586,24 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
                   (struct bytes){NULL, 0}, 0));
     return sdb__keyspaces_tidy(keyspace->db);
+}
+
+sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
+{
+    const uint64_t seen = MUTANT(keyspace_by_its_present_name) ? UINT64_MAX : txn->snapshot.commit;
+    sdb_keyspace *found = NULL;
+    sdb_db *db = txn->db;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (size_t i = 0; db->last_drop > seen && !found && i < db->keyspace_count; i++)
+        if (atomic_load(&db->keyspaces[i]->dropped) > seen && *name &&
+            strcmp(db->keyspaces[i]->name, name) == 0)
+            found = db->keyspaces[i];
+    if (!found) found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
+    *out = found;
+    return SDB_OK;
 }
 
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name))

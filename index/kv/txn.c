@@ -177,6 +177,7 @@ void sdb_txn_abort(sdb_txn *txn)
     if (!txn) return;
     db = txn->db;
     sdb__cursors_orphan(txn);
+    if (txn->claims) sdb__claims_end(txn, false);
     txn_put(db, txn);
     db_leave(db);
 }
@@ -209,6 +210,8 @@ static sdb_status commit(sdb_txn *txn, struct commit_with *with)
     } else {
         status = sdb__db_alive(db);
     }
+    /* after another failure than a conflict it may be committed all the same */
+    if (txn->claims) sdb__claims_end(txn, status != SDB_CONFLICT);
     txn_put(db, txn);
     if (status == SDB_OK) status = tidy(db);
     db_leave(db);
@@ -372,6 +375,8 @@ sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
 sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
                                sdb_slice value)
 {
+    sdb_status status;
+
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open for reading only", keyspace->db->path);
@@ -388,8 +393,9 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
                     value.size);
     if ((!key.data && key.size) || (!value.data && value.size))
         return FAIL(SDB_INVALID, "a slice has a size but no data");
-    TRY(sdb__keyspace_alive(keyspace));
-    return SDB_OK;
+    status = sdb__keyspace_alive(keyspace);
+    if (status != SDB_OK && txn && txn->has_snapshot) TRY(sdb__claim_judge(txn, keyspace));
+    return status;
 }
 
 /* A change without a transaction: a batch of its own, which lives on the stack if it is small. */

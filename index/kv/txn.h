@@ -18,6 +18,7 @@ struct sdb_txn {
     struct sdb_cursor *cursors; /* open ones */
     struct sdb_cursor *spare;   /* a closed one, for the next to open */
     struct sdb_txn *next_idle;
+    sdb_keyspace *claims;     /* the last one that it has claimed (claim.c) */
     bool numbers;             /* it has taken some (numbers.c) */
     struct buffer before;     /* `value` of the sdb_get before: the next one's key may lie there */
 };
@@ -30,6 +31,21 @@ SDB_MUST_USE sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keys
 
 /* It ends: under snapshot_lock (numbers.c). */
 void sdb__numbers_end_locked(sdb_txn *txn);
+
+/* SDB_CONFLICT if a claim keeps the owner of this snapshot from changing it. Under commit_lock. */
+SDB_MUST_USE sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace,
+                                                const struct snapshot *snapshot);
+/* The same without the lock, of a keyspace that was dropped: perhaps by its claimant. */
+SDB_MUST_USE sdb_status sdb__claim_judge(const sdb_txn *txn, const sdb_keyspace *keyspace);
+/* A transaction that has claims ends. */
+void sdb__claims_end(sdb_txn *txn, bool committed);
+/*
+ * Has a commit behind number `since`, which an open snapshot has, changed a key in a range (upper
+ * NULL: without an end)? And the answer to who has met that (commit.c). Under commit_lock.
+ */
+bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
+                           const struct bytes *upper, uint64_t since);
+sdb_status sdb__keyspace_conflict(const sdb_keyspace *keyspace);
 
 /* The one time of a transaction: what expires by then is not there for it. */
 static inline uint64_t txn_now_ms(const sdb_txn *txn)
