@@ -64,14 +64,10 @@ static struct mark *turn_round(struct mark *list)
 /* Has a database take part in the transaction that is open, if one is. */
 static sdb_status join(struct sdb_sql *sql, int place)
 {
-    sdb_db *db = sql->databases[place].db;
-    sdb_status status;
+    sdb_status status = SDB_OK;
 
     if (!session_is_open(sql) || sql->txns[place]) return SDB_OK;
-    database_see(&sql->databases[place]);
-    TRY(sdb_txn_begin(db, sdb__db_is_readonly(db) ? SDB_TXN_READ : sdb__session_writing(sql),
-                      &sql->txns[place]));
-    status = SDB_OK;
+    TRY(sdb__txns_begin_one(sql, place, sdb__session_writing(sql), &sql->txns[place]));
     sql->marks = turn_round(sql->marks); /* the oldest first */
     for (struct mark *m = sql->marks; m && status == SDB_OK; m = m->next)
         status = sdb_savepoint_set(sql->txns[place], &m->savepoints[place]);
@@ -97,11 +93,14 @@ static sdb_status take_place(struct sdb_sql *sql, int place, const char *name, s
 static sdb_status enter(struct sdb_sql *sql, int place)
 {
     struct database *d = &sql->databases[place];
+    const sdb_sql_options *o = &sql->options;
 
+    d->is_readonly = sdb__db_is_readonly(d->db) || (place >= DATABASE_ATTACHED && o->reads_only &&
+                                                    o->reads_only(o->context, d->db));
     sql->attached++;
     TRY(join(sql, place));
     TRY(sdb__session_look(sql));
-    if (sdb__db_is_readonly(d->db)) return SDB_OK;
+    if (d->is_readonly) return SDB_OK;
     d->is_counted = true;
     /* others may be within a definition: only the first one knows that nobody is */
     return sdb__db_count_sql(d->db, 1) == 0 ? sdb__session_sweep(sql, place) : SDB_OK;

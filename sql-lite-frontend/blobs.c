@@ -95,8 +95,7 @@ static sdb_status find_column(const struct sdb_blob *b, struct found *f)
     if (f->column < 0)
         return FAIL(SDB_INVALID, "table \"%s\" has no column \"%s\"", b->table, b->column);
     if (!b->writes && !b->is_dirty) return SDB_OK;
-    if (sdb__db_is_readonly(b->sql->databases[f->table->database].db))
-        return FAIL(SDB_READONLY, "database \"%s\" is open for reading", f->table->schema);
+    TRY(sdb__database_may_write(&b->sql->databases[f->table->database]));
     ties = find_ties(b->sql, f);
     return ties ? FAIL(SDB_INVALID, "cannot open %s column for writing", ties) : SDB_OK;
 }

@@ -138,6 +138,7 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
     struct entry entry = {stmt->sql->schema->next_ids[database], kind, name, table, NULL, text};
     sdb_keyspace *keyspace;
 
+    TRY(sdb__database_may_write(&stmt->sql->databases[database]));
     if (!entry.id)
         return FAIL(SDB_FULL, "the schema has an entry with the highest number: none is left for "
                     "%s \"%s\"", kind, name);

@@ -172,6 +172,7 @@ struct database {
     char *name; /* NULL: there is none */
     sdb_db *db; /* NULL: nobody has needed it yet (temp) */
     bool is_counted; /* among its SQL connections is this one */
+    bool is_readonly; /* for this connection */
     bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */
     sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
     uint32_t pages_most; /* PRAGMA max_page_count; 0: it was told nothing */

@@ -422,9 +422,11 @@ static sdb_status vacuum(struct sdb_sql *sql, const char *name)
 {
     if (session_is_open(sql))
         return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
-    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++)
-        if (d->name && sdb__name_compare(d->name, name) == 0) /* temp may not be there yet */
-            return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK;
+    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
+        if (!d->name || sdb__name_compare(d->name, name) != 0) continue;
+        TRY(sdb__database_may_write(d));
+        return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK; /* temp may not be there yet */
+    }
     return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
 }
 

@@ -174,6 +174,10 @@ static inline void database_count(struct database *d)
 
 /* `flags` as of sdb_txn_begin; who is open for reading only is read. */
 SDB_MUST_USE sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns);
+SDB_MUST_USE sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags,
+                                            sdb_txn **out);
+/* SDB_READONLY unless the connection may change it: for what goes past its transaction. */
+SDB_MUST_USE sdb_status sdb__database_may_write(const struct database *d);
 /* They end in any case, and are NULL then. */
 SDB_MUST_USE sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns);
 void sdb__txns_abort(sdb_txn **txns);

@@ -132,6 +132,7 @@ static sdb_status put_setting(struct sdb_sql *sql, int place, const char *name, 
     struct database *d = &sql->databases[place];
     sdb_keyspace *keyspace;
 
+    TRY(sdb__database_may_write(d));
     TRY(sdb_keyspace_open(d->db, SQL_SETTINGS, 0, &keyspace));
     TRY(sdb_put(sql->txns[place], keyspace, (sdb_slice){name, strlen(name)},
                 (sdb_slice){&number, sizeof number}));
@@ -219,7 +220,7 @@ static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma
     for (int i = 0; i < DATABASES_MOST; i++) {
         sdb_db *db = place == DATABASE_ANY || place == i ? sql->databases[i].db : NULL;
 
-        if (db && i != DATABASE_TEMP && !sdb__db_is_readonly(db)) TRY(sdb_checkpoint(db));
+        if (db && i != DATABASE_TEMP && !sql->databases[i].is_readonly) TRY(sdb_checkpoint(db));
     }
     return SDB_OK;
 }

@@ -20,24 +20,32 @@ static uint64_t txn_bytes(const struct sdb_sql *sql)
     return sql->cache_spill ? cache_size_bytes(sql->cache_size) : UINT64_MAX;
 }
 
+sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, sdb_txn **out)
+{
+    struct database *d = &sql->databases[place];
+
+    database_see(d);
+    TRY(sdb_txn_begin(d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
+    sdb__txn_hold(*out, txn_bytes(sql));
+    if (d->durability) sdb_txn_set_durability(*out, d->durability);
+    return SDB_OK;
+}
+
 sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns)
 {
     sdb_status status = SDB_OK;
 
     memset(txns, 0, DATABASES_MOST * sizeof *txns);
-    for (int i = 0; i < DATABASES_MOST && status == SDB_OK; i++) {
-        sdb_db *db = sql->databases[i].db;
-
-        if (!db) continue;
-        database_see(&sql->databases[i]);
-        status = sdb_txn_begin(db, sdb__db_is_readonly(db) ? SDB_TXN_READ : flags, &txns[i]);
-        if (!txns[i]) continue;
-        sdb__txn_hold(txns[i], txn_bytes(sql));
-        if (sql->databases[i].durability)
-            sdb_txn_set_durability(txns[i], sql->databases[i].durability);
-    }
+    for (int i = 0; i < DATABASES_MOST && status == SDB_OK; i++)
+        if (sql->databases[i].db) status = sdb__txns_begin_one(sql, i, flags, &txns[i]);
     if (status != SDB_OK) sdb__txns_abort(txns);
     return status;
+}
+
+sdb_status sdb__database_may_write(const struct database *d)
+{
+    if (!d->is_readonly) return SDB_OK;
+    return FAIL(SDB_READONLY, "database \"%s\" is open for reading only", d->name);
 }
 
 sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)

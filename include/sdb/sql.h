@@ -72,11 +72,17 @@ typedef struct sdb_sql_options {
      * Where its reader may stop early, it has to have worked four times as long.
      */
     uint64_t morsel_rows;
+    /*
+     * Asked, with `context`, of a database that `attach` has just opened. Not 0: this connection
+     * may only read it, whatever others do with its handle. Default: as the handle was opened.
+     */
+    int (*reads_only)(void *context, const sdb_db *db);
 } sdb_sql_options;
 
 #ifdef __cplusplus
 #define SDB_SQL_OPTIONS_INIT                                                                     \
-    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr, 0}
+    sdb_sql_options{sizeof(sdb_sql_options), 0, 0, nullptr, nullptr, nullptr, 0, 0, nullptr, 0,  \
+                    nullptr}
 #else
 #define SDB_SQL_OPTIONS_INIT ((sdb_sql_options){.size = sizeof(sdb_sql_options)})
 #endif

@@ -258,6 +258,7 @@ struct attached {
     struct attached *next;
     struct database *database;
     char *filename;
+    bool readonly;
 };
 
 static sdb_status attach(void *context, const char *path, sdb_db **out_db)
@@ -275,10 +276,25 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
         free(a);
         return sdb_call_fail(NULL, code == SQLITE_BUSY ? SDB_BUSY : SDB_INVALID, db->message);
     }
+    a->readonly = place.readonly;
     a->next = db->attached;
     db->attached = a;
     *out_db = a->database->db;
     return SDB_OK;
+}
+
+/* NULL: it is the main database, or the temporary one. */
+static const struct attached *attached_as(const sqlite3 *db, const sdb_db *handle)
+{
+    const struct attached *a = db->attached;
+
+    while (a && a->database->db != handle) a = a->next;
+    return a;
+}
+
+static int reads_only(void *db, const sdb_db *handle)
+{
+    return attached_as(db, handle)->readonly;
 }
 
 static void detach(void *context, sdb_db *of)
@@ -304,19 +320,40 @@ const char *sqlite3_db_name(sqlite3 *db, int number)
     return name;
 }
 
-static const char *filename_of(const sqlite3 *db, const char *schema)
+/* The number of a database (NULL: of the main one), or -1; *out as attached_as has it. */
+static int find_schema(const sqlite3 *db, const char *schema, const struct attached **out)
 {
-    static const char nameless[2]; /* and without options */
     const char *name;
     sdb_db *handle;
 
-    for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++) {
+    for (int i = 0; (name = sdb_sql_database(db->sql, (unsigned)i, &handle)); i++) {
         if (schema && sqlite3_stricmp(name, schema) != 0) continue;
-        for (const struct attached *a = i ? db->attached : NULL; a; a = a->next)
-            if (a->database->db == handle) return a->filename;
-        return !i && db->filename ? db->filename : nameless;
+        *out = attached_as(db, handle);
+        return i;
     }
-    return NULL;
+    return -1;
+}
+
+static const char *filename_of(const sqlite3 *db, const char *schema)
+{
+    static const char nameless[2]; /* and without options */
+    const struct attached *a;
+    int number = find_schema(db, schema, &a);
+
+    if (number < 0) return NULL;
+    return a ? a->filename : !number && db->filename ? db->filename : nameless;
+}
+
+int sqlite3_db_readonly(sqlite3 *db, const char *schema)
+{
+    const struct attached *a;
+    int answer;
+
+    if (!db || !db->sql) return -1;
+    shim_lock(db);
+    answer = find_schema(db, schema, &a) < 0 ? -1 : db->readonly || (a && a->readonly);
+    shim_unlock(db);
+    return answer;
 }
 
 const char *sqlite3_db_filename(sqlite3 *db, const char *schema)
@@ -347,6 +384,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
 
     options.attach = attach;
     options.detach = detach;
+    options.reads_only = reads_only;
     options.busy_timeout = busy_timeout;
     options.context = db;
     status = sdb_sql_open(database->db, &options, out);

@@ -375,11 +375,6 @@ int sqlite3_trace_v2(sqlite3 *db, unsigned mask, int (*fn)(unsigned, void *, voi
     return SQLITE_OK;
 }
 
-int sqlite3_db_readonly(sqlite3 *db, const char *schema)
-{
-    return schema && strcmp(schema, "main") != 0 ? -1 : db->readonly;
-}
-
 int sqlite3_enable_load_extension(sqlite3 *db, int on)
 {
     return on ? shim_fail(db, SQLITE_ERROR, "sdb does not load SQLite's extensions") : SQLITE_OK;

@@ -142,6 +142,31 @@ START_TEST(databases_have_numbers_without_gaps_and_each_its_file)
 }
 END_TEST
 
+START_TEST(what_is_attached_for_reading_is_not_changed)
+{
+    static const char *const changes[] = {
+        "INSERT INTO t VALUES(2)", "DELETE FROM t", "CREATE TABLE x.u(a)", "DROP TABLE t",
+        "CREATE INDEX x.i ON t(a)", "ALTER TABLE t ADD b", "PRAGMA x.user_version = 1", "VACUUM x"};
+    sqlite3_blob *blob;
+    sqlite3 *writer;
+
+    OK(sqlite3_open("other.db", &writer));
+    OK(sqlite3_exec(writer, "CREATE TABLE t(a); INSERT INTO t VALUES('one')", NULL, NULL, NULL));
+    OK(reopen(":memory:"));
+    RUN("ATTACH 'file:other.db?mode=ro' AS x; CREATE TABLE own AS SELECT * FROM t");
+    for (size_t i = 0; i < sizeof changes / sizeof *changes; i++)
+        ck_assert_msg(sqlite3_exec(db, changes[i], NULL, NULL, NULL) == SQLITE_READONLY, "%s: %s",
+                      changes[i], sqlite3_errmsg(db));
+    ck_assert_int_eq(sqlite3_blob_open(db, "x", "t", "a", 1, 1, &blob), SQLITE_READONLY);
+    ck_assert_int_eq(sqlite3_db_readonly(db, "x"), 1);
+    ck_assert_int_eq(sqlite3_db_readonly(db, "main"), 0);
+    ck_assert_int_eq(sqlite3_db_readonly(db, "none"), -1);
+    OK(sqlite3_exec(writer, "INSERT INTO t VALUES('two')", NULL, NULL, NULL));
+    gives("SELECT group_concat(a) FROM t", "one,two");
+    OK(sqlite3_close(writer));
+}
+END_TEST
+
 START_TEST(the_name_of_a_file_has_the_options_that_its_connection_was_opened_with)
 {
     const char *name;
@@ -347,6 +372,7 @@ int main(void)
     tcase_add_test(cases, a_text_longer_than_its_connection_allows_is_none);
     tcase_add_test(cases, the_last_rowid_can_be_set_also_within_a_statement);
     tcase_add_test(cases, databases_have_numbers_without_gaps_and_each_its_file);
+    tcase_add_test(cases, what_is_attached_for_reading_is_not_changed);
     tcase_add_test(cases, the_name_of_a_file_has_the_options_that_its_connection_was_opened_with);
     tcase_add_test(cases, the_system_says_why_a_file_cannot_be_opened);
     tcase_add_test(cases, the_system_says_why_a_file_cannot_be_written);
