@@ -181,7 +181,7 @@ static void add_parent(struct sql_text *t, const struct link *l)
 /* UPDATE child SET columns = what the action says */
 static void add_update(struct sql_text *t, const struct link *l, uint8_t action)
 {
-    sdb__text_add(t, "UPDATE ");
+    sdb__text_add(t, "UPDATE OR ABORT "); /* whatever the child's constraints say */
     sdb__text_table(t, l->child);
     for (unsigned i = 0; i < l->reference->count; i++) {
         const struct column *c = &l->child->columns[l->reference->columns[i]];
@@ -383,6 +383,14 @@ static sdb_status prepare_action(struct references *r, uint8_t action, bool chan
     return sdb__nested_prepare(r->run->sql, &t, out);
 }
 
+/* END: an action has left no child with the key. A trigger may have had it pass over some. */
+static sdb_status find_spared(struct references *r, const struct value *key)
+{
+    if (!r->link.child->triggers) return SDB_END;
+    if (!r->find) TRY(prepare_action(r, ACTION_NONE, false, &r->find));
+    return run(r->run->sql, r->find, key, NULL, r->link.reference->count);
+}
+
 /*
  * A parent has gone (changed NULL), or has another key: are there children? Their default may be
  * the very key that has gone.
@@ -402,6 +410,7 @@ static sdb_status note_parent(struct references *r, const struct value *key,
     if (action > ACTION_RESTRICT) r->run->sql->trigger_depth--;
     r->run->total_changes += r->run->sql->total_changes - before;
     if ((*stmt)->run.broken == CONFLICT_ROLLBACK) r->run->broken = CONFLICT_ROLLBACK;
+    if (status == SDB_END && action > ACTION_RESTRICT) status = find_spared(r, key);
     if (status == SDB_END && action != ACTION_SET_DEFAULT) return SDB_OK;
     if (status != SDB_END) TRY(status);
     return action == ACTION_RESTRICT && !r->run->sql->defer_references ? broken(r->run)

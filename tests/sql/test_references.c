@@ -189,6 +189,22 @@ START_TEST(a_key_without_a_parent_hinders_only_who_needs_it)
 }
 END_TEST
 
+START_TEST(an_action_that_passes_over_a_child_leaves_no_orphan)
+{
+    DO("PRAGMA foreign_keys = ON; CREATE TABLE up(a PRIMARY KEY); INSERT INTO up VALUES(1), (2);"
+       "CREATE TABLE down(a REFERENCES up ON UPDATE CASCADE ON DELETE CASCADE);"
+       "INSERT INTO down VALUES(1), (2);"
+       "CREATE TRIGGER g BEFORE UPDATE ON down WHEN old.a = 1 BEGIN SELECT RAISE(IGNORE); END;"
+       "CREATE TRIGGER h BEFORE DELETE ON down WHEN old.a = 1 BEGIN SELECT RAISE(IGNORE); END");
+    BALKS("UPDATE up SET a = 5 WHERE a = 1", "FOREIGN KEY");
+    BALKS("DELETE FROM up WHERE a = 1", "FOREIGN KEY");
+    GIVES("UPDATE up SET a = 6 WHERE a = 2; SELECT a FROM down", "1;6");
+    DO("CREATE TABLE lax(a NOT NULL ON CONFLICT IGNORE REFERENCES up ON DELETE SET NULL);"
+       "INSERT INTO lax VALUES(6)");
+    BALKS("DELETE FROM up WHERE a = 6", "NOT NULL");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("references");
@@ -207,6 +223,7 @@ int main(void)
     tcase_add_test(cases, no_way_round_leaves_an_orphan);
     tcase_add_test(cases, triggers_hear_of_rows_that_go_with_a_table);
     tcase_add_test(cases, a_key_without_a_parent_hinders_only_who_needs_it);
+    tcase_add_test(cases, an_action_that_passes_over_a_child_leaves_no_orphan);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
