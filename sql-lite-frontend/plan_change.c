@@ -325,16 +325,27 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     return good;
 }
 
+/* Is a trigger for any of the columns that an UPDATE sets? */
+static bool is_for_any(const struct trigger *t, const struct items *sets)
+{
+    for (const struct item *name = t->columns.first; name; name = name->next)
+        for (const struct item *i = sets->first; i; i = i->next)
+            if (sdb__name_compare(name->name, i->name) == 0) return true;
+    return !t->columns.count;
+}
+
 /* A view as a table without rows, whose triggers are told of them. NULL: it has none for this. */
 static struct table *shape_of(struct planner *planner, const struct resolver *r,
-                              const struct source *source, enum statement_kind kind)
+                              const struct change *change, enum statement_kind kind)
 {
+    const struct source *source = change->table;
+    const bool is_lax = resolver_is_stored(r) || planner->run->sql->is_judging;
     const struct table *view = sdb__schema_table(r->schema, sdb__resolve_place(r, source),
                                                  source->name);
     struct table *table = sdb__plan_alloc(planner, 1, sizeof *table);
     const struct trigger *t = view ? view->triggers : NULL;
 
-    while (t && t->event != kind) t = t->next;
+    while (t && (t->event != kind || !(is_lax || is_for_any(t, &change->columns)))) t = t->next;
     if (!t || !table || source->with) return NULL;
     *table = (struct table){.name = view->name, .schema = view->schema,
                             .database = view->database, .rowid = ROWID, .without_rowid = true,
@@ -450,7 +461,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);
     if (r->p->status != SDB_OK) return NULL;
     if (!change->table->table && c->kind <= STATEMENT_DELETE) {
-        change->table->table = shape_of(planner, r, change->table, (enum statement_kind)c->kind);
+        change->table->table = shape_of(planner, r, change, (enum statement_kind)c->kind);
         c->is_view = change->table->table != NULL;
     }
     if (!change->table->table) {

@@ -156,6 +156,15 @@ START_TEST(they_are_listed_as_they_were_made)
 }
 END_TEST
 
+START_TEST(a_view_is_not_set_where_no_trigger_is_for_it)
+{
+    DO("CREATE TABLE base(a, b); CREATE VIEW over_it AS SELECT * FROM base;"
+       "CREATE TRIGGER of_a INSTEAD OF UPDATE OF a ON over_it BEGIN SELECT 1; END");
+    BALKS("UPDATE over_it SET b = 1", "is a view");
+    DO("UPDATE over_it SET b = 1, A = 2; ALTER TABLE base RENAME TO other_base");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("triggers");
@@ -174,6 +183,7 @@ int main(void)
     tcase_add_test(cases, a_sequence_is_there_from_the_first_insert_until_the_drop);
     tcase_add_test(cases, many_triggers_that_change_their_own_table_are_planned_as_they_fire);
     tcase_add_test(cases, they_are_listed_as_they_were_made);
+    tcase_add_test(cases, a_view_is_not_set_where_no_trigger_is_for_it);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
