@@ -167,7 +167,8 @@ struct fact {
     const char *type;   /* as it was declared; may be NULL */
     uint8_t affinity, collation;
     uint8_t strict;     /* as of an expression */
-    uint8_t own_collation; /* of a compound's select: without those before it */
+    /* Of a compound's select: without those before it; of VALUES: the last row's. As IN has it. */
+    uint8_t own_affinity, own_collation;
     bool has_collation; /* a column has one, and what somebody wrote */
     const struct table *of; /* and a column of that: what it is in the end; NULL: something else */
     int of_column;

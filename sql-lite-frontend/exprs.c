@@ -12,7 +12,7 @@ enum affinity sdb__expr_affinity(const struct expr *x)
     case EXPR_COLUMN:
     case EXPR_CAST: return (enum affinity)x->affinity;
     case EXPR_COLLATE: return sdb__expr_affinity(x->left);
-    case EXPR_SELECT: return (enum affinity)x->select->columns[x->column].affinity;
+    case EXPR_SELECT: return (enum affinity)x->select->columns[x->column].own_affinity;
     default: return AFFINITY_NONE;
     }
 }

@@ -99,12 +99,14 @@ static struct select *column_of(struct from *f, const struct select *select, int
     struct select *s = sdb__parse_alloc(p, sizeof *s);
     struct expr *x = sdb__parse_alloc(p, sizeof *x);
     struct fact *facts = sdb__parse_array(p, select->column_count, sizeof *facts);
-    const struct select *first = select;
 
     if (p->status != SDB_OK) return NULL;
-    while (first->before) first = first->before;
-    memcpy(facts, first->columns, select->column_count * sizeof *facts);
-    for (unsigned i = 0; i < select->column_count; i++) facts[i].used = true;
+    for (unsigned i = 0; i < select->column_count; i++) {
+        facts[i] = select->columns[i];
+        facts[i].affinity = facts[i].own_affinity;
+        facts[i].collation = facts[i].own_collation;
+        facts[i].used = true;
+    }
     *source = (struct source){.select = sdb__select_copy(p, select), .columns = facts,
                               .column_count = select->column_count, .at = select->at,
                               .number = f->planner->next_source++};
@@ -254,13 +256,11 @@ static bool add_source(struct from *f, struct expr *x, double rows)
     struct source *source = sdb__parse_alloc(p, sizeof *source);
     struct fact *fact = sdb__parse_alloc(p, sizeof *fact);
     struct expr *value = sdb__parse_alloc(p, sizeof *value);
-    const struct select *first = x->select;
 
-    while (first && first->before) first = first->before;
     *fact = (struct fact){.name = "value", .used = true};
-    if (first) {
-        fact->affinity = first->columns[0].affinity;
-        fact->collation = first->columns[0].collation;
+    if (x->select) {
+        fact->affinity = x->select->columns[0].own_affinity;
+        fact->collation = x->select->columns[0].own_collation;
     }
     *source = (struct source){.among = x, .among_rows = rows, .at = x->at,
                               .number = f->planner->next_source++, .columns = fact,

@@ -478,6 +478,7 @@ static void take_names(struct select *select, const struct select *first)
 
         *fact = first->columns[i];
         fact->collation = compared.collation;
+        fact->own_affinity = compared.own_affinity;
         fact->own_collation = compared.own_collation;
         fact->has_collation = compared.has_collation;
     }

@@ -37,9 +37,19 @@ static void count_lists(struct parse *p, const struct select *core)
     sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
 }
 
+/* The result, or the last row of VALUES. */
+static const struct items *last_list(const struct select *core)
+{
+    const struct rows *row = core->values;
+
+    while (row && row->next) row = row->next;
+    return row ? &row->items : &core->result;
+}
+
 void sdb__resolve_facts(struct resolver *r, struct select *core)
 {
     const struct items *list = core->values ? &core->values->items : &core->result;
+    const struct item *last = last_list(core)->first;
     unsigned count = 0;
     bool written;
 
@@ -66,7 +76,9 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
         fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
         fact->strict = i->expr->strict;
-        fact->own_collation = fact->collation;
+        fact->own_affinity = (uint8_t)sdb__expr_affinity(last->expr);
+        fact->own_collation = (uint8_t)sdb__expr_collation(last->expr, &written);
+        last = last->next;
         fact->has_collation = sdb__expr_has_collation(i->expr) && !is_number(from);
         if (core->before && count < core->before->column_count &&
             core->before->columns[count].has_collation) {

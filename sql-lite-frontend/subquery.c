@@ -240,17 +240,16 @@ void *sdb__twin_subquery(struct twin *t, const struct code *of, const struct cod
 /* How the columns of IN are compared with what stands before it. */
 static sdb_status prepare_in(struct planner *planner, struct subquery *q, const struct expr *x)
 {
-    const struct select *first = x->select;
+    const struct fact *facts = x->select->columns;
     const struct item *left = x->left->kind == EXPR_ROW ? x->left->list.first : NULL;
     const struct expr *one = x->left;
 
-    while (first->before) first = first->before;
     q->affinities = sdb__plan_alloc(planner, q->width, 1);
     q->collations = sdb__plan_alloc(planner, q->width, 1);
     if (!q->affinities || !q->collations) return planner->p->status;
     for (unsigned i = 0; i < q->width; i++) {
-        const struct expr other = {.kind = EXPR_COLUMN, .affinity = first->columns[i].affinity,
-                                   .collation = first->columns[i].collation};
+        const struct expr other = {.kind = EXPR_COLUMN, .affinity = facts[i].own_affinity,
+                                   .collation = facts[i].own_collation};
 
         if (left) one = left->expr;
         q->affinities[i] = (uint8_t)sdb__compare_affinity(one, &other);

@@ -242,6 +242,23 @@ START_TEST(a_lateral_select_sees_the_rows_before_it)
 }
 END_TEST
 
+START_TEST(a_compound_in_an_expression_is_compared_as_its_last_select)
+{
+    DO("CREATE TABLE kinds(i INT, n TEXT COLLATE NOCASE); INSERT INTO kinds VALUES(1, 'A')");
+    GIVES("SELECT '1' IN (SELECT i FROM kinds UNION SELECT 5), "
+          "'1' IN (SELECT 5 UNION SELECT i FROM kinds)", "0|1");
+    GIVES("SELECT 'a' IN (SELECT n FROM kinds UNION SELECT 'x'), "
+          "'a' IN (SELECT 'x' UNION SELECT n FROM kinds)", "0|1");
+    GIVES("SELECT '1' = (SELECT 5 UNION SELECT i FROM kinds), "
+          "'1' IN (VALUES(2), (CAST(1 AS INT)))", "1|1");
+    DO("CREATE TABLE sought(k TEXT PRIMARY KEY, v);"
+       "INSERT INTO sought SELECT '0' || value, 1 FROM generate_series(1, 999)");
+    GIVES("SELECT k FROM sought WHERE k IN (SELECT 'x' UNION SELECT i FROM kinds)", "01");
+    GIVES("SELECT k FROM sought WHERE (k, v) IN (SELECT 'x', 1 UNION SELECT i, 1 FROM kinds)",
+          "01");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("joins");
@@ -259,6 +276,7 @@ int main(void)
     tcase_add_test(cases, many_tables_are_joined_in_some_order);
     tcase_add_test(cases, recursion_may_have_several_ways);
     tcase_add_test(cases, a_lateral_select_sees_the_rows_before_it);
+    tcase_add_test(cases, a_compound_in_an_expression_is_compared_as_its_last_select);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
