@@ -379,8 +379,25 @@ static struct items add_starred(struct parse *p, struct items list, struct expr 
     return list;
 }
 
+/* In front of a RIGHT JOIN table.* has a column that a later join merges as its bare name means. */
+static void merge_starred(struct resolver *r, struct expr *x, struct select *core,
+                          const struct source *source)
+{
+    struct expr bare = {.kind = EXPR_NAME, .name = x->name, .at = x->at};
+    bool has_right = false, is_merged = false;
+
+    for (const struct source *s = source->next; s; s = s->next) {
+        has_right = has_right || s->join & JOIN_RIGHT;
+        for (unsigned i = 0; (s->using.first || s->natural) && i < s->column_count; i++)
+            if (s->columns[i].merged && is_called(&s->columns[i], x->name, false)) is_merged = true;
+    }
+    if (!has_right || !is_merged || find_column(r, &bare, core, false) != 1) return;
+    if (bare.kind == EXPR_COLUMN) merge_column(r, &bare, core, NULL);
+    *x = bare;
+}
+
 /* Puts the columns of * in its place. */
-static struct items expand(struct resolver *r, const struct expr *star, const struct select *core)
+static struct items expand(struct resolver *r, const struct expr *star, struct select *core)
 {
     struct items list = {0};
 
@@ -405,6 +422,7 @@ static struct items expand(struct resolver *r, const struct expr *star, const st
             own = *x;
             if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
                 merge_column(r, x, core, NULL);
+            if (star->table && x->kind == EXPR_COLUMN) merge_starred(r, x, core, s);
             list = add_starred(r->p, list, x, fact->name, fact->merged);
             if (!core->grouped || r->p->status != SDB_OK || sdb__expr_same(x, &own)) continue;
             x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
