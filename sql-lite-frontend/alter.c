@@ -317,6 +317,7 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
 {
     bool has_rows, needs_value = false, refers = false, is_computed = false;
     const struct expr *standard = NULL;
+    struct value value = value_null();
 
     for (const struct constraint *c = column->constraints.first; c; c = c->next) {
         if (c->kind == CONSTRAINT_PRIMARY || c->kind == CONSTRAINT_UNIQUE)
@@ -330,13 +331,14 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
     if (is_computed) return SDB_OK; /* rows that are there get what is computed */
     TRY(find_row(stmt, table->database, table->name, NULL, 0, &has_rows));
     if (!has_rows) return SDB_OK;
-    if (standard && !sdb__expr_is_literal(standard))
+    if (standard && !sdb__expr_fold(&stmt->parse, standard, &value))
         return FAIL(SDB_INVALID, "the DEFAULT of \"%s\" is no constant, and there are rows",
                     column->name);
-    if (needs_value && (!standard || sdb__expr_literal(standard).type == VALUE_NULL))
+    TRY(stmt->parse.status);
+    if (needs_value && value.type == VALUE_NULL)
         return FAIL(SDB_INVALID, "\"%s\" is NOT NULL, and there are rows: it needs a DEFAULT",
                     column->name);
-    if (refers && standard && sdb__expr_literal(standard).type != VALUE_NULL)
+    if (refers && value.type != VALUE_NULL)
         return FAIL(SDB_INVALID, "\"%s\" refers to another table: its DEFAULT can only be NULL",
                     column->name);
     return SDB_OK;

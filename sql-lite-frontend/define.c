@@ -122,8 +122,7 @@ static void constrain_column(struct parse *p, struct table *table, struct column
         judge_rule(p, c->expr);
         column->standard = c->expr;
         column->standard_text = text_at(p, c->at, c->size);
-        if (!c->expr || !sdb__expr_is_literal(c->expr)) break;
-        column->missing = sdb__expr_literal(c->expr);
+        if (!c->expr || !sdb__expr_fold(p, c->expr, &column->missing)) break;
         if (sdb__value_apply(p->arena, (enum affinity)column->affinity, &column->missing) !=
             SDB_OK)
             p->status = SDB_NOMEM;

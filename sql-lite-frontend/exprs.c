@@ -119,9 +119,30 @@ struct value sdb__expr_literal(const struct expr *x)
     struct value v;
 
     if (x->kind == EXPR_VALUE) return x->value;
+    if (x->op == OP_PLUS) return x->left->value;
     v = sdb__value_number(&x->left->value);
-    if (x->op == OP_PLUS || (v.type == VALUE_INT && v.i == INT64_MIN)) return v;
+    if (v.type == VALUE_INT && v.i == INT64_MIN) return v;
     return v.type == VALUE_INT ? value_int(-v.i) : v.type == VALUE_REAL ? value_real(-v.r) : v;
+}
+
+bool sdb__expr_fold(struct parse *p, const struct expr *x, struct value *out)
+{
+    struct expr below = {.kind = EXPR_VALUE};
+    const struct expr sign = {.kind = EXPR_UNARY, .op = x->op, .left = &below};
+
+    if (sdb__expr_is_literal(x)) {
+        *out = sdb__expr_literal(x);
+        return true;
+    }
+    if (x->kind != EXPR_CAST && (x->kind != EXPR_UNARY || !sdb__expr_is_literal(&sign)))
+        return false;
+    if (!sdb__expr_fold(p, x->left, &below.value)) return false;
+    if (x->kind == EXPR_UNARY)
+        below.value = sdb__expr_literal(&sign);
+    else if (sdb__value_cast(p->arena, (enum affinity)x->affinity, &below.value) != SDB_OK)
+        p->status = SDB_NOMEM;
+    *out = below.value;
+    return true;
 }
 
 static bool same_lists(const struct items *a, const struct items *b)

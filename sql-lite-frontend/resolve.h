@@ -191,7 +191,9 @@ struct items sdb__items_copy(struct parse *p, const struct items *items);
 /* A number, text, blob or NULL as it is written, with a sign or without; then its value. */
 bool sdb__expr_is_literal(const struct expr *x);
 struct value sdb__expr_literal(const struct expr *x);
-/* Such a one, or a parameter. */
+/* The value of such a one within any signs and CASTs. False: it is something else. */
+bool sdb__expr_fold(struct parse *p, const struct expr *x, struct value *out);
+/* A literal, or a parameter. */
 bool sdb__expr_is_constant(const struct expr *x);
 bool sdb__items_are_constant(const struct items *items);
 /* (a, b) = (c, d) and the like become comparisons of their values. */

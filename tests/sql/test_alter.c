@@ -229,6 +229,18 @@ START_TEST(a_view_may_group_by_an_outer_column)
 }
 END_TEST
 
+START_TEST(rows_that_are_there_get_a_default_with_casts_and_signs)
+{
+    DO("CREATE TABLE few(a); INSERT INTO few VALUES(1);"
+       "ALTER TABLE few ADD b DEFAULT (CAST('12x' AS INT));"
+       "ALTER TABLE few ADD c TEXT NOT NULL DEFAULT (- -CAST(1.5 AS INT));"
+       "ALTER TABLE few ADD d DEFAULT +'a'; INSERT INTO few(a) VALUES(2)");
+    GIVES("SELECT b, quote(c), d FROM few", "12|'1'|a;12|'1'|a");
+    BALKS("ALTER TABLE few ADD e NOT NULL DEFAULT (CAST(NULL AS INT))", "needs a DEFAULT");
+    BALKS("ALTER TABLE few ADD e DEFAULT (CAST(1 + 1 AS INT))", "no constant");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("alter");
@@ -251,6 +263,7 @@ int main(void)
     tcase_add_test(cases, no_column_takes_a_word_from_an_index);
     tcase_add_test(cases, each_database_tells_the_version_of_its_own_schema);
     tcase_add_test(cases, a_view_may_group_by_an_outer_column);
+    tcase_add_test(cases, rows_that_are_there_get_a_default_with_casts_and_signs);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
