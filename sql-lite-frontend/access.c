@@ -72,8 +72,8 @@ bool sdb__ask_column(const struct resolver *r, const struct source *source, unsi
     if (!name || fact->asked) return !fact->ignored;
     fact->asked = true;
     fact->ignored = !ask(r, SDB_READ, name,
-                         !fact->hidden ? fact->name
-                                       : rowid >= 0 ? source->table->columns[rowid].name : "ROWID",
+                         !fact->hidden || fact->is_argument ? fact->name
+                         : rowid >= 0 ? source->table->columns[rowid].name : "ROWID",
                          database_of(r, source), at);
     return !fact->ignored;
 }

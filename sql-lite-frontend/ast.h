@@ -172,7 +172,8 @@ struct fact {
     bool has_collation; /* a column has one, and what somebody wrote */
     const struct table *of; /* and a column of that: what it is in the end; NULL: something else */
     int of_column;
-    bool hidden;        /* not one of *: the row's number */
+    bool hidden;        /* not one of *: the row's number, or: */
+    bool is_argument;   /* what a function in FROM was called with */
     bool merged;        /* the same as one before it: by USING, or NATURAL */
     bool used;          /* something needs it */
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
@@ -263,6 +264,7 @@ struct select {
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
     bool resolving_group;   /* which sees no rows around it */
+    bool resolving_args;    /* of functions in FROM: bare names do not mean arguments */
     bool resolving_idle;    /* terms of ORDER BY that will not be run */
     struct select *outer;   /* around it */
     struct with *of;        /* the name whose rows it makes; NULL: none */

@@ -5,6 +5,9 @@
  * Their arguments may be columns of what stands before them: for each of its rows the function is
  * called anew. What JSON has is listed when it is called; a series is counted as rows are asked
  * for, and a program's own function gives some at a time (func_rows.c).
+ *
+ * Behind their own columns those of sdb have hidden ones, for the arguments. An equation with one
+ * gives an argument that was left out: FROM json_each WHERE json = '[1]'.
  */
 #include <string.h>
 
@@ -15,17 +18,44 @@
 #include "sql-lite-frontend/own.h"
 #include "sql-lite-frontend/rowsource.h"
 
+/* The hidden column of an argument. */
+struct argument {
+    const char *name;
+    enum affinity affinity;
+    struct value standard; /* if it is left out */
+};
+
+enum { HIDDEN_MOST = 3 };
+
 struct call_op {
     struct op op;
     const struct row_function *function;
     struct code **args;
     unsigned arg_count;
+    struct value hidden[HIDDEN_MOST];
     struct rowset rows;
     size_t at;
     int64_t next, left, step; /* of a series; left: rows */
     struct own_rows own;      /* of a program's function */
     bool is_over;
 };
+
+/* As many as it takes at most; NULL: it has no hidden columns. */
+static const struct argument *arguments_of(const struct row_function *f)
+{
+    static const struct argument json[] = {
+        {"json", AFFINITY_TEXT, {.type = VALUE_NULL}},
+        {"root", AFFINITY_TEXT, {.data = (const uint8_t *)"$", .size = 1, .type = VALUE_TEXT}}};
+    static const struct argument series[] = {
+        {"start", AFFINITY_INTEGER, {.type = VALUE_NULL}},
+        {"stop", AFFINITY_INTEGER, {.i = INT64_MAX, .type = VALUE_INT}},
+        {"step", AFFINITY_INTEGER, {.i = 1, .type = VALUE_INT}}};
+    static const struct argument pragma[] = {{"arg", AFFINITY_TEXT, {.type = VALUE_NULL}},
+                                             {"schema", AFFINITY_TEXT, {.type = VALUE_NULL}}};
+
+    if (f->own) return NULL;
+    return !f->list ? series : f->list == sdb__json_each ? json : f->most == 2 ? pragma : NULL;
+}
 
 /* ---- a series ----------------------------------------------------------------------------- */
 
@@ -71,6 +101,18 @@ static void call_close(struct op *op)
     c->left = 0;
 }
 
+/* Works out the hidden columns, up to the last one that is read. */
+static sdb_status take_hidden(struct call_op *c, const struct value *const *args)
+{
+    const struct argument *arguments = arguments_of(c->function);
+
+    for (unsigned i = 0; c->function->width + i < c->op.width; i++) {
+        c->hidden[i] = i < c->arg_count ? *args[i] : arguments[i].standard;
+        TRY(sdb__value_cast(&c->op.eval.texts, arguments[i].affinity, &c->hidden[i]));
+    }
+    return SDB_OK;
+}
+
 static sdb_status call_open(struct op *op)
 {
     struct call_op *c = (struct call_op *)op;
@@ -80,6 +122,7 @@ static sdb_status call_open(struct op *op)
     sdb__arena_reset(&op->eval.texts);
     for (unsigned i = 0; i < c->arg_count; i++)
         TRY(sdb__code_value(c->args[i], &op->eval, &args[i]));
+    TRY(take_hidden(c, args));
     c->is_over = !c->function->own;
     if (c->function->own) return SDB_OK;
     return c->function->list ? c->function->list(op->eval.run, &c->rows, args, c->arg_count,
@@ -102,14 +145,18 @@ static sdb_status next_own(struct call_op *c)
 static sdb_status call_next(struct op *op, unsigned want)
 {
     struct call_op *c = (struct call_op *)op;
+    const unsigned width = c->function->width;
 
     (void)want;
     op->count = 0;
     if (!c->function->list && !c->function->own) next_series(c);
     if (c->at == c->rows.count && !c->is_over) TRY(next_own(c));
     for (; op->count < ROWS && c->at < c->rows.count; c->at++, op->count++)
-        for (unsigned i = 0; i < op->width; i++)
+        for (unsigned i = 0; i < width; i++)
             op->bindings[i].values[op->count] = c->rows.rows[c->at][i];
+    for (unsigned i = width; i < op->width; i++)
+        for (unsigned row = 0; row < op->count; row++)
+            op->bindings[i].values[row] = c->hidden[i - width];
     return op->count ? SDB_OK : SDB_END;
 }
 
@@ -124,9 +171,11 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
 {
     static const struct op_kind kind = {.name = "call", call_open, call_next, call_close,
                                         call_describe};
-    struct call_op *c = sdb__op_new(planner, &kind, sizeof *c, source->column_count, true);
-    unsigned at = 0;
+    unsigned width = source->column_count, at = 0;
+    struct call_op *c;
 
+    while (width > source->function->width && !source->columns[width - 1].used) width--;
+    c = sdb__op_new(planner, &kind, sizeof *c, width, true);
     if (!c) return NULL;
     c->function = source->function;
     c->own = (struct own_rows){.function = c->function->own,
@@ -141,9 +190,11 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
         c->op.bindings[i].column = (int)i;
     }
     c->op.rows = ROW_FUNCTION_ROWS;
-    sdb__rowset_init(&c->rows, planner->run, source->column_count);
+    sdb__rowset_init(&c->rows, planner->run, c->function->width);
     return planner->p->status == SDB_OK ? &c->op : NULL;
 }
+
+/* ---- names and arguments ------------------------------------------------------------------ */
 
 /* NULL: there is none of that name. */
 static const struct row_function *find_function(const char *name)
@@ -162,26 +213,95 @@ static const struct row_function *find_function(const char *name)
     return sdb__catalog_function(name);
 }
 
+bool sdb__name_is_call(const char *name)
+{
+    return find_function(name) != NULL;
+}
+
+static void miscounted(struct parse *p, const struct source *source)
+{
+    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() does not take %u arguments", source->name,
+                    source->args.count);
+}
+
 void sdb__resolve_call_source(struct resolver *r, struct source *source)
 {
     const struct row_function *f = source->schema ? NULL : sdb__own_source(r, source);
+    const struct argument *arguments;
 
     sdb__parse_count(r->p, SDB_LIMIT_FUNCTION_ARGS, source->args.count, source->at);
     if (r->p->status != SDB_OK) return;
     if (!f) f = find_function(source->name);
-    if (!f || source->schema || source->args.count < f->least || source->args.count > f->most) {
-        sdb__parse_fail(r->p, SDB_INVALID, source->at,
-                        f && !source->schema ? "%s() does not take %u arguments"
-                                             : "there is no function %s() that gives rows",
-                        source->name, source->args.count);
+    if (!f || source->schema) {
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no function %s() that gives rows",
+                        source->name);
         return;
     }
+    if (source->args.count > f->most) miscounted(r->p, source);
+    arguments = arguments_of(f);
     source->function = f;
-    source->columns = sdb__parse_array(r->p, f->width, sizeof *source->columns);
+    source->columns = sdb__parse_array(r->p, f->width + HIDDEN_MOST, sizeof *source->columns);
     for (unsigned i = 0; r->p->status == SDB_OK && i < f->width; i++) {
         const struct fact number = {.name = "", .affinity = AFFINITY_INTEGER, .hidden = true};
 
         source->columns[i] = f->columns[i] ? (struct fact){.name = f->columns[i]} : number;
         source->column_count = i + 1;
     }
+    for (unsigned i = 0; r->p->status == SDB_OK && arguments && i < f->most; i++)
+        source->columns[source->column_count++] =
+            (struct fact){.name = arguments[i].name, .hidden = true, .is_argument = true};
+}
+
+static bool is_of_others(void *source, struct expr *x)
+{
+    return x->kind != EXPR_COLUMN || x->source != ((const struct source *)source)->number;
+}
+
+/*
+ * What a term of `x` says that a column is; NULL: none does. All that is left of that term is that
+ * there is a row, which an outer join may lack.
+ */
+static struct expr *take_term(struct expr *x, struct source *source, unsigned column)
+{
+    struct expr *given;
+
+    if (!x || x->kind != EXPR_BINARY) return NULL;
+    if (x->op == OP_AND) {
+        given = take_term(x->left, source, column);
+        return given ? given : take_term(x->right, source, column);
+    }
+    for (int side = 0; x->op == OP_EQ && side < 2; side++) {
+        struct expr *own = side ? x->right : x->left;
+
+        given = side ? x->left : x->right;
+        if (is_of_others(source, own) || own->column != (int)column ||
+            !sdb__expr_walk_deep(given, is_of_others, source))
+            continue;
+        *x = (struct expr){.kind = EXPR_UNARY, .op = OP_NOT_NULL, .left = own, .at = x->at};
+        return given;
+    }
+    return NULL;
+}
+
+void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr *where)
+{
+    static const struct token nameless = {NULL, 0};
+    const struct row_function *f = source->function;
+    const struct argument *arguments = arguments_of(f);
+    struct expr *on = source->join & JOIN_RIGHT ? NULL : source->on;
+
+    for (unsigned i = source->args.count; arguments && i < f->most; i++) {
+        struct expr *given = take_term(on, source, f->width + i);
+
+        if (!given) given = take_term(where, source, f->width + i);
+        if (!given && i < f->least) break;
+        while (given && source->args.count < i && p->status == SDB_OK) {
+            struct expr *x = sdb__parse_alloc(p, sizeof *x);
+
+            *x = (struct expr){.kind = EXPR_VALUE, .value = arguments[source->args.count].standard};
+            source->args = sdb__parse_add(p, source->args, x, nameless);
+        }
+        if (given) source->args = sdb__parse_add(p, source->args, given, nameless);
+    }
+    if (source->args.count < f->least) miscounted(p, source);
 }

@@ -43,8 +43,9 @@ bool sdb__name_is_rowid(const char *name)
 
 static bool is_called(const struct fact *fact, const char *name, bool hidden)
 {
-    return hidden ? fact->hidden && sdb__name_is_rowid(name)
-                  : !fact->hidden && sdb__name_compare(fact->name, name) == 0;
+    if (fact->hidden != hidden) return false;
+    return hidden && !fact->is_argument ? sdb__name_is_rowid(name)
+                                        : sdb__name_compare(fact->name, name) == 0;
 }
 
 /* Takes over what a column is. */
@@ -59,7 +60,7 @@ static void take_column(struct expr *x, const struct source *source, unsigned co
     x->affinity = fact->affinity;
     x->collation = fact->collation;
     x->strict = fact->strict;
-    x->name = fact->hidden ? "rowid" : fact->name;
+    x->name = fact->hidden && !fact->is_argument ? "rowid" : fact->name;
 }
 
 /* The same for one whose value is wanted: it may have to be nothing. */
@@ -83,6 +84,7 @@ static unsigned find_column(struct resolver *r, struct expr *x, struct select *c
             if (!is_called(&s->columns[i], x->name, hidden) ||
                 !is_of(s, &s->columns[i], x))
                 continue;
+            if (s->columns[i].is_argument && core->resolving_args && !x->table) continue;
             if (found == s && !source_is_group(s)) continue; /* the first of two is meant */
             if (found && s->columns[i].merged && (s->using.first || s->natural)) continue;
             if (!count++) {
@@ -470,9 +472,13 @@ static void resolve_core(struct resolver *r, struct select *core)
     core->may_aggregate = core->may_window = core->resolving_result = false;
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
         if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
+        core->resolving_args = true;
         sdb__resolve_items(r, &s->args, core);
+        core->resolving_args = false;
     }
     resolve_expr(r, core->where, core);
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
+        if (s->function) sdb__resolve_call_terms(r->p, s, core->where);
     core->resolving_group = !resolver_is_stored(r);
     sdb__resolve_terms(r, core, &core->group, false);
     core->resolving_group = false;

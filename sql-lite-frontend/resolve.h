@@ -214,8 +214,13 @@ void sdb__ask_truth(struct parse *p, struct expr *x, const struct expr *word);
  */
 struct window *sdb__window_whole(struct parse *p, const struct window *w,
                                  const struct select *core, int depth);
-/* The columns of a function in FROM (exprs.c). */
+/*
+ * Functions in FROM (op_call.c): is one of sdb's called so; its columns; and, once all is resolved,
+ * the arguments that its ON and `where` give it.
+ */
+bool sdb__name_is_call(const char *name);
 void sdb__resolve_call_source(struct resolver *r, struct source *source);
+void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr *where);
 /* Does it read a table, wherever in it? It has been resolved. */
 bool sdb__select_reads(const struct select *select, const struct table *table);
 /* A select that has been resolved, whole: planning changes what it plans. */

@@ -182,7 +182,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             resolve_check(r, source);
             return;
         }
-        if (!table && !source->select && sdb__catalog_function(source->name)) {
+        if (!table && !source->select && sdb__name_is_call(source->name)) {
             source->is_call = true; /* FROM pragma_table_list */
             sdb__ask_call_source(r, source);
             sdb__resolve_call_source(r, source);

@@ -156,6 +156,21 @@ START_TEST(what_is_too_deep_or_no_number_is_found)
 }
 END_TEST
 
+START_TEST(arguments_are_hidden_columns)
+{
+    GIVES("SELECT json, root, value FROM json_each('[7]')", "[7]|$|7");
+    GIVES("SELECT value FROM json_each WHERE root = '$.a' AND '{\"a\":[7]}' = json", "7");
+    GIVES("SELECT *, start, stop, step FROM generate_series('1', 2)", "1|1|2|1;2|1|2|1");
+    GIVES("SELECT value FROM generate_series WHERE start = 1 AND step = 5 LIMIT 2", "1;6");
+    DO("CREATE TABLE docs(json); INSERT INTO docs VALUES('[8]'), ('[]')");
+    GIVES("SELECT value FROM docs LEFT JOIN json_each e ON e.json = docs.json", "8;NULL");
+    GIVES("SELECT value FROM docs LEFT JOIN json_each e WHERE e.json = docs.json", "8");
+    GIVES("SELECT (SELECT count(*) FROM json_each(json)) FROM docs", "1;0");
+    GIVES("SELECT name, arg, schema FROM pragma_table_info WHERE arg = 'docs'", "json|docs|NULL");
+    BALKS("SELECT * FROM json_each WHERE json = value", "does not take 0 arguments");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -173,6 +188,7 @@ int main(void)
     tcase_add_test(cases, a_series_gives_its_numbers_as_they_are_asked_for);
     tcase_add_test(cases, corners_are_as_sqlite_has_them);
     tcase_add_test(cases, what_is_too_deep_or_no_number_is_found);
+    tcase_add_test(cases, arguments_are_hidden_columns);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
