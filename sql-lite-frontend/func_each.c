@@ -124,6 +124,40 @@ static sdb_status list_members(struct listing *l, struct json piece, const struc
     return SDB_OK;
 }
 
+/* The key of a value within another; nothing for that one itself. */
+static sdb_status key_of(struct listing *l, struct json within, const uint8_t *wanted,
+                         struct value *out)
+{
+    struct json_steps steps = {.of = within};
+
+    for (int64_t number = 0; within.from != wanted && sdb__json_next(&steps); number++) {
+        if (wanted >= steps.value.to) continue;
+        if (wanted != steps.value.from) return key_of(l, steps.value, wanted, out);
+        *out = value_int(number);
+        return *within.from == '{' ? sdb__json_value(&l->call, steps.key, out) : SDB_OK;
+    }
+    return SDB_OK;
+}
+
+/* The size of a path without its last step. */
+static uint32_t size_above(const struct value *path)
+{
+    uint32_t size = path->size;
+    bool quoted = false;
+
+    for (uint32_t i = 1; i < path->size; i++) {
+        uint8_t c = path->data[i];
+
+        if (quoted && c == '\\')
+            i++;
+        else if (c == '"')
+            quoted = !quoted && path->data[i - 1] == '.';
+        else if (!quoted && (c == '.' || c == '['))
+            size = i;
+    }
+    return size;
+}
+
 static sdb_status list_all(struct listing *l, const struct value *const *args, unsigned count)
 {
     struct place place = {.key = value_null(), .path = value_text("$", 1), .parent = -1};
@@ -141,6 +175,10 @@ static sdb_status list_all(struct listing *l, const struct value *const *args, u
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (count > 1) TRY(sdb__value_to_text(l->call.arena, args[1], &place.path));
     place.full = place.path;
+    if (l->deep) {
+        place.path.size = size_above(&place.full);
+        TRY(key_of(l, document, piece.from, &place.key));
+    }
     l->next = id_of(document, piece.from);
     if (l->deep || (*piece.from != '{' && *piece.from != '[')) return list_one(l, piece, &place);
     l->next++;

@@ -171,6 +171,15 @@ START_TEST(arguments_are_hidden_columns)
 }
 END_TEST
 
+START_TEST(a_tree_begins_with_the_key_and_path_of_its_root)
+{
+    GIVES("SELECT key, fullkey, path FROM json_tree('{\"a\":[5,[6]]}', '$.a[1]')",
+          "1|$.a[1]|$.a;0|$.a[1][0]|$.a[1]");
+    GIVES("SELECT key, path FROM json_tree('{\"a.b\":{}}', '$.\"a.b\"')", "a.b|$");
+    GIVES("SELECT key, path FROM json_tree('1', '$')", "NULL|$");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -189,6 +198,7 @@ int main(void)
     tcase_add_test(cases, corners_are_as_sqlite_has_them);
     tcase_add_test(cases, what_is_too_deep_or_no_number_is_found);
     tcase_add_test(cases, arguments_are_hidden_columns);
+    tcase_add_test(cases, a_tree_begins_with_the_key_and_path_of_its_root);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
