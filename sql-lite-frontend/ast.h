@@ -174,6 +174,7 @@ struct fact {
     int of_column;
     bool hidden;        /* not one of *: the row's number, or: */
     bool is_argument;   /* what a function in FROM was called with */
+    bool drops_json;    /* what a function of JSON has made is read of it as a text like another */
     bool merged;        /* the same as one before it: by USING, or NATURAL */
     bool used;          /* something needs it */
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */

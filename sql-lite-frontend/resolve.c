@@ -282,6 +282,8 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
         core->may_window = may_window;
     }
     if (r->p->status != SDB_OK) return;
+    if (x->kind == EXPR_CALL) sdb__resolve_json(r->p, x, core);
+    if (r->p->status != SDB_OK) return;
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) resolve_within(r, x, core);
@@ -505,6 +507,7 @@ static void take_names(struct select *select, const struct select *first)
         fact->own_affinity = compared.own_affinity;
         fact->own_collation = compared.own_collation;
         fact->has_collation = compared.has_collation;
+        fact->drops_json = fact->drops_json || compared.drops_json;
     }
 }
 

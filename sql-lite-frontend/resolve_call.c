@@ -5,6 +5,8 @@
  * An aggregate is of the rows that its arguments are of. In (SELECT max(t.a)) within a select from
  * t that is the select around it: there all rows of t give one value.
  */
+#include <string.h>
+
 #include "engine/base/status.h"
 #include "sql-lite-frontend/function.h"
 #include "sql-lite-frontend/resolve.h"
@@ -124,4 +126,56 @@ void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *c
     }
     x->owner = owner;
     owner->aggregates = true;
+}
+
+/* ---- JSON that has come through a query in FROM ------------------------------------------- */
+
+static sdb_status f_plain(const struct call *call, const struct value *const *args, unsigned count,
+                          struct value *out)
+{
+    (void)call;
+    (void)count;
+    *out = *args[0];
+    out->subtype = 0;
+    return SDB_OK;
+}
+
+static bool is_among(const char *name, const char *const *names)
+{
+    while (*names && strcmp(*names, name) != 0) names++;
+    return *names != NULL;
+}
+
+/* At each column that may become the value of *at, which is replaced: others may have it, too. */
+static void drop_json(struct parse *p, struct expr **at, const struct select *core)
+{
+    static const struct function plain = {.name = "plain", 1, 1, PURE, f_plain};
+    static const char *const choosing[] = {"coalesce", "ifnull", "iif", "nullif", NULL};
+    struct expr *x = *at, *made;
+    const struct fact *fact = sdb__expr_fact(x, core);
+    unsigned n = 0;
+
+    if (x->kind == EXPR_CASE && x->right) drop_json(p, &x->right, core);
+    for (struct item *i = x->list.first; i; i = i->next, n++)
+        if (x->kind == EXPR_CASE ? n % 2 && x->op != OP_AND
+                                 : x->function && is_among(x->function->name, choosing))
+            drop_json(p, &i->expr, core);
+    if (!fact || !fact->drops_json) return;
+    made = sdb__parse_alloc(p, sizeof *made);
+    *made = (struct expr){.kind = EXPR_CALL, .name = plain.name, .function = &plain, .at = x->at,
+                          .list = sdb__parse_add(p, (struct items){0}, x, (struct token){0})};
+    if (p->status == SDB_OK) *at = made;
+}
+
+void sdb__resolve_json(struct parse *p, struct expr *x, const struct select *core)
+{
+    static const char *const telling[] = {"_array", "_object", "_group_array", "_group_object",
+                                          "_insert", "_replace", "_set", "_quote", NULL};
+    const char *name = x->function ? x->function->name : "";
+    struct item *i = x->list.first;
+
+    if (strcmp(name, "subtype") != 0 &&
+        (strncmp(name, "json", 4) != 0 || !is_among(name + 4 + (name[4] == 'b'), telling)))
+        return;
+    for (unsigned n = expr_arg_count(x); n--; i = i->next) drop_json(p, &i->expr, core);
 }

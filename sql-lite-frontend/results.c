@@ -37,6 +37,13 @@ static void count_lists(struct parse *p, const struct select *core)
     sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
 }
 
+/* Does it only pick among the rows of its sources? */
+static bool hands_on(const struct select *core)
+{
+    return !core->before && !core->order.count && !core->distinct && !core->aggregates &&
+           !core->group.count && !core->windowed;
+}
+
 /* The result, or the last row of VALUES. */
 static const struct items *last_list(const struct select *core)
 {
@@ -76,6 +83,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
         fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
         fact->strict = i->expr->strict;
+        fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));
         fact->own_affinity = (uint8_t)sdb__expr_affinity(last->expr);
         fact->own_collation = (uint8_t)sdb__expr_collation(last->expr, &written);
         last = last->next;

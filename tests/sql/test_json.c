@@ -180,6 +180,17 @@ START_TEST(a_tree_begins_with_the_key_and_path_of_its_root)
 }
 END_TEST
 
+START_TEST(what_a_query_in_from_has_made_is_text)
+{
+    GIVES("SELECT json_array(j, json(j), coalesce(j, 1), CASE WHEN 1 THEN j END) "
+          "FROM (SELECT json('[]') AS j)", "[\"[]\",[],\"[]\",\"[]\"]");
+    GIVES("WITH w AS (SELECT json_array(value) AS j FROM generate_series(1, 2)) "
+          "SELECT json_group_array(j) FROM w", "[\"[1]\",\"[2]\"]");
+    GIVES("SELECT json_array(value, (SELECT json('[]'))) FROM (SELECT * FROM json_each('[[1]]'))",
+          "[[1],[]]");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("json");
@@ -199,6 +210,7 @@ int main(void)
     tcase_add_test(cases, what_is_too_deep_or_no_number_is_found);
     tcase_add_test(cases, arguments_are_hidden_columns);
     tcase_add_test(cases, a_tree_begins_with_the_key_and_path_of_its_root);
+    tcase_add_test(cases, what_a_query_in_from_has_made_is_text);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
