@@ -294,7 +294,8 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
 {
     if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
-    if (x->strict) return; /* it was resolved: BETWEEN has its left side twice */
+    /* it was resolved: BETWEEN has its left side twice */
+    if (x->strict || x->function == &sdb__function_plain) return;
     if (x->kind == EXPR_NAME) {
         resolve_name(r, x, core);
         return;

@@ -121,7 +121,8 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
  * (resolve_call.c). */
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core);
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core);
-/* Has a function that tells JSON from text take what a query in FROM has made for text. */
+/* Has a function that tells JSON from text take what a query in FROM made for text, by this. */
+extern const struct function sdb__function_plain;
 void sdb__resolve_json(struct parse *p, struct expr *x, const struct select *core);
 /* WINDOW, used or not: what each is made of, and for whoever watches the names in it. */
 void sdb__resolve_windows(struct resolver *r, struct select *core);

@@ -140,6 +140,8 @@ static sdb_status f_plain(const struct call *call, const struct value *const *ar
     return SDB_OK;
 }
 
+const struct function sdb__function_plain = {.name = "plain", 1, 1, PURE, f_plain};
+
 static bool is_among(const char *name, const char *const *names)
 {
     while (*names && strcmp(*names, name) != 0) names++;
@@ -149,7 +151,6 @@ static bool is_among(const char *name, const char *const *names)
 /* At each column that may become the value of *at, which is replaced: others may have it, too. */
 static void drop_json(struct parse *p, struct expr **at, const struct select *core)
 {
-    static const struct function plain = {.name = "plain", 1, 1, PURE, f_plain};
     static const char *const choosing[] = {"coalesce", "ifnull", "iif", "nullif", NULL};
     struct expr *x = *at, *made;
     const struct fact *fact = sdb__expr_fact(x, core);
@@ -162,7 +163,8 @@ static void drop_json(struct parse *p, struct expr **at, const struct select *co
             drop_json(p, &i->expr, core);
     if (!fact || !fact->drops_json) return;
     made = sdb__parse_alloc(p, sizeof *made);
-    *made = (struct expr){.kind = EXPR_CALL, .name = plain.name, .function = &plain, .at = x->at,
+    *made = (struct expr){.kind = EXPR_CALL, .name = sdb__function_plain.name,
+                          .function = &sdb__function_plain, .at = x->at,
                           .list = sdb__parse_add(p, (struct items){0}, x, (struct token){0})};
     if (p->status == SDB_OK) *at = made;
 }

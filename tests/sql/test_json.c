@@ -184,6 +184,7 @@ START_TEST(what_a_query_in_from_has_made_is_text)
 {
     GIVES("SELECT json_array(j, json(j), coalesce(j, 1), CASE WHEN 1 THEN j END) "
           "FROM (SELECT json('[]') AS j)", "[\"[]\",[],\"[]\",\"[]\"]");
+    GIVES("SELECT json_quote(j) BETWEEN '' AND '#' FROM (SELECT json('[]') AS j)", "1");
     GIVES("WITH w AS (SELECT json_array(value) AS j FROM generate_series(1, 2)) "
           "SELECT json_group_array(j) FROM w", "[\"[1]\",\"[2]\"]");
     GIVES("SELECT json_array(value, (SELECT json('[]'))) FROM (SELECT * FROM json_each('[[1]]'))",
