@@ -297,7 +297,7 @@ static bool add_some(struct moment *m, const char *text)
     if (end == s) return false;
     s = end;
     skip_blanks(&s);
-    return add_units(m, n, s);
+    return s != end && add_units(m, n, s);
 }
 
 /* `first`: it stands right behind the time. */

@@ -378,7 +378,7 @@ struct expr *sdb__parse_cast(struct parse *p, struct token at, struct expr *x, s
     struct expr *y = new_expr(p, EXPR_CAST, at);
 
     y->left = x;
-    y->affinity = (uint8_t)sdb__affinity_of(sdb__parse_type(p, type));
+    y->affinity = (uint8_t)sdb__affinity_of(type.size ? sdb__parse_type(p, type) : "NUMERIC");
     put_over(p, y, x);
     return y;
 }

@@ -170,6 +170,13 @@ START_TEST(infinity_behind_zeros_is_a_number)
 }
 END_TEST
 
+START_TEST(what_lacks_a_blank_or_a_type_is_as_in_sqlite)
+{
+    GIVES("SELECT date('2024-01-01', '+1day'), date('2024-01-01', '+1  day')", "NULL|2024-01-02");
+    GIVES("SELECT typeof(CAST('1' AS))", "integer");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("functions");
@@ -189,6 +196,7 @@ int main(void)
     tcase_add_test(cases, printf_writes_digits_as_sqlite_does);
     tcase_add_test(cases, pragmas_tell_what_they_were_set_to);
     tcase_add_test(cases, infinity_behind_zeros_is_a_number);
+    tcase_add_test(cases, what_lacks_a_blank_or_a_type_is_as_in_sqlite);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
