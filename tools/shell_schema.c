@@ -26,6 +26,26 @@ static int print_line(void *context, sdb_stmt *row)
     return fputs(end, stdout) == EOF || tool_interrupted();
 }
 
+/* Prints a definition with its semicolon, behind the comment that it may end in. */
+static int print_definition(void *context, sdb_stmt *row)
+{
+    static const char *const ends[] = {";", "\n;", "*/;"};
+    sdb_slice sql = sdb_stmt_text(row, 0);
+    struct bytebuf text = {0};
+    size_t i = 0;
+
+    (void)context;
+    for (; i < 2; i++) {
+        text.size = 0;
+        bytebuf_add(&text, sql.data, sql.size);
+        bytebuf_add_text(&text, ends[i]);
+        if (text.failed || sdb_sql_is_whole(text.data, text.size)) break;
+    }
+    bytebuf_done(&text);
+    return printf("%.*s%s\n", (int)sql.size, (const char *)sql.data, ends[i]) < 0 ||
+           tool_interrupted();
+}
+
 /* Runs what was written; there may have been no memory to write it. */
 static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, void *context)
 {
@@ -141,7 +161,7 @@ int shell_databases_run(struct shell *shell, const struct args *args)
 int shell_schema_run(struct shell *shell, const struct args *args)
 {
     return run_of(shell, "SELECT sql FROM sqlite_schema WHERE sql NOT NULL", IN_ORDER, args,
-                  print_line, statement_end);
+                  print_definition, NULL);
 }
 
 /* ---- a dump ------------------------------------------------------------------------------- */
@@ -154,21 +174,24 @@ struct dumping {
     int done;
 };
 
-/* The next column: || ',' || quote("name"), but of texts with a zero byte, which quote() cuts. */
+/*
+ * The next column: || ',' || quote("name"); but not of texts with a zero byte, which quote() cuts,
+ * or with CR LF, of which SQLite's shell reads only the second.
+ */
 static int add_column(void *context, sdb_stmt *row)
 {
     struct dumping *d = context;
     sdb_slice name = sdb_stmt_text(row, 1);
     struct bytebuf text = {0};
     static const char *const around[] = {
-        "iif(typeof(", ") = 'text' AND instr(", ", char(0)), 'CAST(' || quote(CAST(",
-        " AS BLOB)) || ' AS TEXT)', quote(", "))"};
+        "iif(typeof(", ") = 'text' AND instr(", ", char(0)) + instr(",
+        ", char(13, 10)), 'CAST(' || quote(CAST(", " AS BLOB)) || ' AS TEXT)', quote(", "))"};
 
     bytebuf_add(&text, name.data, name.size);
     bytebuf_add_text(&d->select, sdb_stmt_int(row, 0) ? " || ',' || " : " || ");
-    for (unsigned i = 0; i < 5; i++) {
+    for (unsigned i = 0; i < 6; i++) {
         bytebuf_add_text(&d->select, around[i]);
-        if (i < 4) bytebuf_add_quoted_text(&d->select, bytebuf_text(&text), '"');
+        if (i < 5) bytebuf_add_quoted_text(&d->select, bytebuf_text(&text), '"');
     }
     bytebuf_done(&text);
     return 0;
@@ -217,8 +240,8 @@ static int print_plain(const struct dumping *d, sdb_slice sql)
 static int dump_one(void *context, sdb_stmt *row)
 {
     struct dumping *d = context;
-    sdb_slice name = sdb_stmt_text(row, 1), sql = sdb_stmt_text(row, 2);
-    bool is_table = ((const char *)sdb_stmt_text(row, 0).data)[1] == 'a';
+    sdb_slice name = sdb_stmt_text(row, 1), sql = sdb_stmt_text(row, 0);
+    bool is_table = ((const char *)sdb_stmt_text(row, 2).data)[1] == 'a';
     struct bytebuf table = {0};
 
     bytebuf_add(&table, name.data, name.size);
@@ -229,7 +252,7 @@ static int dump_one(void *context, sdb_stmt *row)
     else if (is_table && d->for_sqlite)
         d->done = print_plain(d, sql);
     else
-        (void)printf("%.*s;\n", (int)sql.size, (const char *)sql.data);
+        (void)print_definition(NULL, row);
     if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
     bytebuf_done(&table);
     return d->done;
@@ -241,7 +264,7 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     int done;
 
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
-    done = run_of(shell, "SELECT type, name, sql FROM sqlite_schema WHERE sql NOT NULL", IN_ORDER,
+    done = run_of(shell, "SELECT sql, name, type FROM sqlite_schema WHERE sql NOT NULL", IN_ORDER,
                   args, dump_one, &d);
     (void)puts(done || d.done ? "ROLLBACK; -- it is not whole" : "COMMIT;");
     bytebuf_done(&d.select);

@@ -217,4 +217,9 @@ like "$status:$err" "1:*( is no pattern: *" "a pattern that is none is told"
 printf 'a,b\n"x' >open.csv
 run "$sdb" odd.sdb "SELECT * FROM csv('open.csv')"
 like "$status:$err" "1:*open.csv is no table: line 2: *" "what is no table is told with its line"
+"$sdb" ends.sdb "CREATE VIEW a AS SELECT 1 -- one" "CREATE VIEW b AS SELECT 2 /* two" \
+    "CREATE TABLE t AS SELECT char(13, 10) AS c" .dump >ends.sql
+run "$sdb" ends-again.sdb ".read ends.sql" "SELECT *, (SELECT hex(c) FROM t) FROM a, b"
+is "$out" "1|2|0D0A" "a dump is read although definitions end in comments"
+like "$(cat ends.sql)" "*CAST(X'0D0A' AS TEXT)*" "no shell can take its CR LF for the end of a line"
 done_testing
