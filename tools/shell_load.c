@@ -10,6 +10,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "tools/csvtext.h"
 #include "tools/progress.h"
@@ -53,24 +54,46 @@ static sdb_status count_columns(struct load *l)
     return status;
 }
 
-/* Makes the table, with columns of the names that the row has. */
+static sdb_slice name_at(const struct csv_row *row, size_t i)
+{
+    return csv_cell(row, i).size ? csv_cell(row, i) : (sdb_slice){"?", 1};
+}
+
+static bool is_repeated(const struct csv_row *row, size_t i)
+{
+    const sdb_slice name = name_at(row, i);
+
+    for (size_t k = 0; k < row->count; k++)
+        if (k != i && name_at(row, k).size == name.size &&
+            strncasecmp(name_at(row, k).data, name.data, name.size) == 0)
+            return true;
+    return false;
+}
+
+/* Makes the table, with columns of the names that the row has; of equal ones with their places. */
 static sdb_status make_table(struct load *l)
 {
-    struct bytebuf text = {0};
+    enum { COLUMNS_MOST = 2000 }; /* more are refused, whatever they are called */
+    struct bytebuf text = {0}, own = {0};
     sdb_status status;
 
     bytebuf_add_text(&text, "CREATE TABLE ");
     bytebuf_add_quoted_text(&text, l->table, '"');
     for (size_t i = 0; i < l->row->count; i++) {
-        sdb_slice name = csv_cell(l->row, i);
+        sdb_slice name = name_at(l->row, i);
 
+        own.size = 0;
+        bytebuf_add(&own, name.data, name.size);
+        if (l->row->count <= COLUMNS_MOST && is_repeated(l->row, i))
+            bytebuf_add_format(&own, "_%zu", i + 1);
         bytebuf_add_text(&text, i ? ", " : "(");
-        bytebuf_add_quoted(&text, name.data, name.size, '"');
+        bytebuf_add_quoted(&text, own.data, own.size, '"');
         bytebuf_add_text(&text, " TEXT");
     }
     bytebuf_add_text(&text, ")");
-    status = text.failed ? SDB_NOMEM
-                         : sdb_sql_exec(l->shell->sql, bytebuf_text(&text), NULL, NULL);
+    status = text.failed || own.failed
+                 ? SDB_NOMEM : sdb_sql_exec(l->shell->sql, bytebuf_text(&text), NULL, NULL);
+    bytebuf_done(&own);
     l->columns = (unsigned)l->row->count;
     bytebuf_done(&text);
     return status;

@@ -222,4 +222,8 @@ like "$status:$err" "1:*open.csv is no table: line 2: *" "what is no table is to
 run "$sdb" ends-again.sdb ".read ends.sql" "SELECT *, (SELECT hex(c) FROM t) FROM a, b"
 is "$out" "1|2|0D0A" "a dump is read although definitions end in comments"
 like "$(cat ends.sql)" "*CAST(X'0D0A' AS TEXT)*" "no shell can take its CR LF for the end of a line"
+printf 'a,b,A,\n1,2,3,4\n' >twice.csv
+run "$sdb" -header odd.sdb ".import --csv twice.csv twice" "SELECT * FROM twice"
+is "$out" "a_1|b|A_3|?
+1|2|3|4" "columns that a file calls the same, or nothing, get names"
 done_testing
