@@ -33,6 +33,7 @@ struct call_op {
     struct code **args;
     unsigned arg_count;
     struct value hidden[HIDDEN_MOST];
+    unsigned hidden_count; /* up to the last one that is read; the others stay nothing */
     struct rowset rows;
     size_t at;
     int64_t next, left, step; /* of a series; left: rows */
@@ -101,12 +102,11 @@ static void call_close(struct op *op)
     c->left = 0;
 }
 
-/* Works out the hidden columns, up to the last one that is read. */
 static sdb_status take_hidden(struct call_op *c, const struct value *const *args)
 {
     const struct argument *arguments = arguments_of(c->function);
 
-    for (unsigned i = 0; c->function->width + i < c->op.width; i++) {
+    for (unsigned i = 0; i < c->hidden_count; i++) {
         c->hidden[i] = i < c->arg_count ? *args[i] : arguments[i].standard;
         TRY(sdb__value_cast(&c->op.eval.texts, arguments[i].affinity, &c->hidden[i]));
     }
@@ -154,9 +154,6 @@ static sdb_status call_next(struct op *op, unsigned want)
     for (; op->count < ROWS && c->at < c->rows.count; c->at++, op->count++)
         for (unsigned i = 0; i < width; i++)
             op->bindings[i].values[op->count] = c->rows.rows[c->at][i];
-    for (unsigned i = width; i < op->width; i++)
-        for (unsigned row = 0; row < op->count; row++)
-            op->bindings[i].values[row] = c->hidden[i - width];
     return op->count ? SDB_OK : SDB_END;
 }
 
@@ -171,12 +168,14 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
 {
     static const struct op_kind kind = {.name = "call", call_open, call_next, call_close,
                                         call_describe};
-    unsigned width = source->column_count, at = 0;
-    struct call_op *c;
+    struct call_op *c = sdb__op_new(planner, &kind, sizeof *c, source->column_count, true);
+    unsigned at = 0;
 
-    while (width > source->function->width && !source->columns[width - 1].used) width--;
-    c = sdb__op_new(planner, &kind, sizeof *c, width, true);
     if (!c) return NULL;
+    for (unsigned i = source->function->width, k = 0; i < source->column_count; i++, k++) {
+        c->op.bindings[i] = (struct binding){.values = &c->hidden[k]}; /* one for all rows */
+        if (source->columns[i].used) c->hidden_count = k + 1;
+    }
     c->function = source->function;
     c->own = (struct own_rows){.function = c->function->own,
                                .arena = {.allocator = planner->run->allocator}};

@@ -165,6 +165,8 @@ START_TEST(arguments_are_hidden_columns)
     DO("CREATE TABLE docs(json); INSERT INTO docs VALUES('[8]'), ('[]')");
     GIVES("SELECT value FROM docs LEFT JOIN json_each e ON e.json = docs.json", "8;NULL");
     GIVES("SELECT value FROM docs LEFT JOIN json_each e WHERE e.json = docs.json", "8");
+    GIVES("SELECT sum(b.stop), sum(a.step), count(DISTINCT b.stop + 1) FROM "
+          "generate_series(1, 99) a, generate_series(1, a.value) b", "328350|4950|99");
     GIVES("SELECT (SELECT count(*) FROM json_each(json)) FROM docs", "1;0");
     GIVES("SELECT name, arg, schema FROM pragma_table_info WHERE arg = 'docs'", "json|docs|NULL");
     BALKS("SELECT * FROM json_each WHERE json = value", "does not take 0 arguments");
