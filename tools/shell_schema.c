@@ -57,16 +57,35 @@ static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, v
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(shell->tool, status);
 }
 
-/* Runs a SELECT of the schema, of tables that are LIKE the operand if there is one. */
+/* `every`: the schemas of all databases, with their `place` and `prefix`, as in temp.name. */
+static void add_schemas(struct bytebuf *to, const sdb_sql *sql)
+{
+    const char *name;
+
+    bytebuf_add_text(to, "WITH every AS (SELECT 0 AS place, '' AS prefix, * FROM sqlite_schema");
+    for (unsigned i = 1; (name = sdb_sql_database(sql, i, NULL)) != NULL; i++) {
+        bytebuf_add_format(to, " UNION ALL SELECT %u, ", i);
+        bytebuf_add_quoted_text(to, name, '\'');
+        bytebuf_add_text(to, " || '.', * FROM ");
+        bytebuf_add_quoted_text(to, name, '"');
+        bytebuf_add_text(to, ".sqlite_schema");
+    }
+    bytebuf_add_text(to, ") ");
+}
+
+/* Runs a SELECT of `every`, of tables that are LIKE the operand if there is one. */
 static int run_of(struct shell *shell, const char *text, const char *order, const struct args *args,
                   sdb_row_fn fn, void *context)
 {
     struct bytebuf select = {0};
     int done;
 
+    if (shell_sql_open(shell)) return STATUS_FAILED;
+    add_schemas(&select, shell->sql);
     bytebuf_add_text(&select, text);
     if (args->count) {
-        bytebuf_add_text(&select, " AND tbl_name LIKE ");
+        bytebuf_add_text(&select, strchr(args->operand[0].text, '.')
+                                      ? " AND prefix || tbl_name LIKE " : " AND tbl_name LIKE ");
         bytebuf_add_quoted_text(&select, args->operand[0].text, '\'');
     }
     bytebuf_add_format(&select, " ORDER BY %s", order);
@@ -114,7 +133,7 @@ static void print_names(const struct names *names)
 static int list_names(struct shell *shell, const char *text, const struct args *args)
 {
     struct names names = {.count = 0};
-    int done = run_of(shell, text, "name", args, add_listed, &names);
+    int done = run_of(shell, text, "1", args, add_listed, &names);
 
     if (!done) print_names(&names);
     bytebuf_done(&names.text);
@@ -123,13 +142,13 @@ static int list_names(struct shell *shell, const char *text, const struct args *
 
 int shell_tables_run(struct shell *shell, const struct args *args)
 {
-    return list_names(shell, "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') AND "
-                      "name NOT LIKE 'sqlite\\_%' ESCAPE '\\'", args);
+    return list_names(shell, "SELECT prefix || name FROM every WHERE type IN ('table', 'view') "
+                      "AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'", args);
 }
 
 int shell_indexes_run(struct shell *shell, const struct args *args)
 {
-    return list_names(shell, "SELECT name FROM sqlite_schema WHERE type = 'index'", args);
+    return list_names(shell, "SELECT prefix || name FROM every WHERE type = 'index'", args);
 }
 
 static int print_database(void *context, sdb_stmt *row)
@@ -156,12 +175,17 @@ int shell_databases_run(struct shell *shell, const struct args *args)
 }
 
 /* Tables before what stands on them. */
-#define IN_ORDER "instr('table index view trigger', type)"
+#define IN_ORDER "place, instr('table index view trigger', type)"
 
 int shell_schema_run(struct shell *shell, const struct args *args)
 {
-    return run_of(shell, "SELECT sql FROM sqlite_schema WHERE sql NOT NULL", IN_ORDER, args,
-                  print_definition, NULL);
+    /* the database's name goes behind CREATE TABLE, or its like */
+    static const char select[] =
+        "SELECT substr(sql, 1, at) || CASE place WHEN 0 THEN '' WHEN 1 THEN prefix ELSE "
+        "printf('\"%w\".', substr(prefix, 1, length(prefix) - 1)) END || substr(sql, at + 1) FROM "
+        "(SELECT *, instr(sql, upper(type)) + length(type) AS at FROM every) WHERE sql NOT NULL";
+
+    return run_of(shell, select, IN_ORDER, args, print_definition, NULL);
 }
 
 /* ---- a dump ------------------------------------------------------------------------------- */
@@ -264,8 +288,8 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     int done;
 
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
-    done = run_of(shell, "SELECT sql, name, type FROM sqlite_schema WHERE sql NOT NULL", IN_ORDER,
-                  args, dump_one, &d);
+    done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
+                  IN_ORDER, args, dump_one, &d);
     (void)puts(done || d.done ? "ROLLBACK; -- it is not whole" : "COMMIT;");
     bytebuf_done(&d.select);
     return done;

@@ -51,6 +51,19 @@ is "$out" "- : 5" "also behind the file, with values"
 run "$sdb" -cmd "CREATE TABLE made(a)" --cache 64M t.sdb ".tables m%" "SELECT 1"
 is "$out" "made
 1" "-cmd comes first; each argument is a command"
+run "$sdb" :memory: "CREATE TABLE t(a); CREATE TEMP TABLE u(a); ATTACH '' AS \"o x\";
+    CREATE TABLE \"o x\".v(a); CREATE UNIQUE INDEX \"o x\".i ON v(a)" .tables .indexes .schema \
+    ".tables temp.%" ".dump u"
+is "$out" 'o x.v   t       temp.u
+o x.i
+CREATE TABLE t(a);
+CREATE TABLE temp.u(a);
+CREATE TABLE "o x".v(a);
+CREATE UNIQUE INDEX "o x".i ON v(a);
+temp.u
+PRAGMA foreign_keys=OFF;
+BEGIN TRANSACTION;
+COMMIT;' "what is temporary or attached is listed, too, and not dumped"
 run "$sdb" -cmd
 is "$status:$err" "2:sdb: -cmd wants a value
 Try 'sdb help'." "an option without its value is misuse"
