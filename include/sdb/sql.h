@@ -11,7 +11,8 @@
  * Caveats first.
  *   - A connection is for one thread at a time; each thread may have one of its own, on one
  *     database. Writers do not wait for each other: a statement that meets another's change is run
- *     again, and a transaction that does answers SDB_CONFLICT when it is committed.
+ *     again, and a transaction that does answers SDB_CONFLICT when it is committed. Where one of
+ *     them defines something of the table, a statement may answer so before: roll back then.
  *   - Tables are in keyspaces of their own ("sql/…"), and share transactions, backups and snapshots
  *     with all others: sdb_sql_txn is the transaction that BEGIN began. Write to those keyspaces by
  *     SQL only.

@@ -16,7 +16,7 @@
  * Costs: a walk through the keyspace's versions for a claim; two loads for each key of a commit.
  * Source: the SHARE lock that CREATE INDEX takes in PostgreSQL; here others do not wait for it, but
  *   are told to run again.
- * Not here: batches, which have no snapshot and never conflict.
+ * Not here: building an index beside writers (decision 046); batches, which never conflict.
  */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
