@@ -27,6 +27,7 @@
 
 #include <pthread.h>
 #include <stdatomic.h>
+#include "engine/base/thread.h"
 #include "wal/wal_pack.h"
 
 enum {
@@ -127,10 +128,7 @@ struct wal {
 /* Waits for `changed`. False: the deadline, of sdb__clock_now_ns, has come. */
 static inline bool wal_wait_locked(struct wal *wal, uint64_t deadline_ns)
 {
-    const struct timespec until = {(time_t)(deadline_ns / 1000000000u),
-                                   (long)(deadline_ns % 1000000000u)};
-
-    return pthread_cond_timedwait(&wal->changed, &wal->mutex, &until) == 0;
+    return sdb__cond_wait_until(&wal->changed, &wal->mutex, deadline_ns);
 }
 
 static inline uint64_t wal_segment_end(const struct wal_segment *segment)

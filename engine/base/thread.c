@@ -4,6 +4,7 @@
 #include <signal.h>
 #ifdef __linux__
 #include <sys/prctl.h>
+#include <time.h>
 #include <unistd.h>
 #endif
 
@@ -33,4 +34,24 @@ void sdb__thread_introduce(const char *name, bool gives_way)
     (void)name;
     (void)gives_way;
 #endif
+}
+
+bool sdb__cond_init(pthread_cond_t *cond)
+{
+    pthread_condattr_t monotonic;
+    bool done;
+
+    if (pthread_condattr_init(&monotonic) != 0) return false;
+    done = pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC) == 0 &&
+           pthread_cond_init(cond, &monotonic) == 0;
+    (void)pthread_condattr_destroy(&monotonic);
+    return done;
+}
+
+bool sdb__cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, uint64_t deadline_ns)
+{
+    const struct timespec until = {(time_t)(deadline_ns / 1000000000u),
+                                   (long)(deadline_ns % 1000000000u)};
+
+    return pthread_cond_timedwait(cond, mutex, &until) == 0;
 }

@@ -23,6 +23,11 @@ bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void
  */
 void sdb__thread_introduce(const char *name, bool gives_way);
 
+/* Makes a condition for sdb__cond_wait_until. False: the system has none left. */
+bool sdb__cond_init(pthread_cond_t *cond);
+/* pthread_cond_wait. False: the deadline, of sdb__clock_now_ns, has come. */
+bool sdb__cond_wait_until(pthread_cond_t *cond, pthread_mutex_t *mutex, uint64_t deadline_ns);
+
 /* A number, not 0, that no other thread has while this one lives. */
 static inline uintptr_t thread_self(void)
 {

@@ -8,24 +8,18 @@
  */
 #include "index/kv/kv_worker.h"
 
-#include <errno.h>
 #include <stdio.h>
 #include <string.h>
-#include <time.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 
 void sdb__worker_init(struct worker *w)
 {
-    pthread_condattr_t monotonic;
-
     *w = (struct worker){0};
     (void)pthread_mutex_init(&w->lock, NULL);
-    (void)pthread_condattr_init(&monotonic);
-    (void)pthread_condattr_setclock(&monotonic, CLOCK_MONOTONIC);
-    (void)pthread_cond_init(&w->cond, &monotonic);
-    (void)pthread_condattr_destroy(&monotonic);
+    (void)sdb__cond_init(&w->cond);
     (void)pthread_cond_init(&w->ended, NULL);
 }
 
@@ -40,16 +34,9 @@ void sdb__worker_done(struct worker *w)
 /* Waits for an order or the end of the interval. */
 static void wait_locked(struct worker *w)
 {
-    struct timespec until;
-    uint64_t ns;
+    const uint64_t until = sdb__clock_now_ns() + w->job.interval_ms * UINT64_C(1000000);
 
-    (void)clock_gettime(CLOCK_MONOTONIC, &until);
-    ns = w->job.interval_ms * UINT64_C(1000000) + (uint64_t)until.tv_nsec;
-    until.tv_sec += (time_t)(ns / 1000000000u);
-    until.tv_nsec = (long)(ns % 1000000000u);
-    while (!w->stop && !w->woken &&
-           pthread_cond_timedwait(&w->cond, &w->lock, &until) != ETIMEDOUT)
-        continue;
+    while (!w->stop && !w->woken && sdb__cond_wait_until(&w->cond, &w->lock, until)) continue;
 }
 
 /* Tells those who wait how the round ended. */
