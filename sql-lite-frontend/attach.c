@@ -89,21 +89,26 @@ static sdb_status take_place(struct sdb_sql *sql, int place, const char *name, s
     return d->name ? SDB_OK : SDB_NOMEM;
 }
 
-/* What else is to be done with a database that has its place. */
+/*
+ * What else is to be done with a database that has its place. Others may be within a definition:
+ * only the first one knows that nobody is, and only of the keyspaces from before it came. What
+ * became of those is in a schema that is read afterwards.
+ */
 static sdb_status enter(struct sdb_sql *sql, int place)
 {
     struct database *d = &sql->databases[place];
     const sdb_sql_options *o = &sql->options;
+    const uint32_t mark = sdb__keyspaces_mark(d->db);
+    bool is_first;
 
     d->is_readonly = sdb__db_is_readonly(d->db) || (place >= DATABASE_ATTACHED && o->reads_only &&
                                                     o->reads_only(o->context, d->db));
+    d->is_counted = !d->is_readonly;
+    is_first = d->is_counted && sdb__db_count_sql(d->db, 1) == 0;
     sql->attached++;
     TRY(join(sql, place));
     TRY(sdb__session_look(sql));
-    if (d->is_readonly) return SDB_OK;
-    d->is_counted = true;
-    /* others may be within a definition: only the first one knows that nobody is */
-    return sdb__db_count_sql(d->db, 1) == 0 ? sdb__session_sweep(sql, place) : SDB_OK;
+    return is_first ? sdb__session_sweep(sql, place, mark) : SDB_OK;
 }
 
 /* Its keyspaces go with it. One that is nobody's is found by its next connection. */

@@ -119,7 +119,7 @@ static bool is_swept(const struct sdb_sql *sql, int database)
            sdb__schema_keyspaces(sql->schema, database);
 }
 
-sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)
+sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 {
     char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
     sdb_db *db = sql->databases[database].db;
@@ -130,8 +130,11 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database)
     TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
     while ((status = next_keyspace(db, name)) == SDB_OK) {
         if (is_known(sql->schema, database, name)) continue;
-        TRY(sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));
-        TRY(sdb_keyspace_drop(keyspace));
+        status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+        if (status == SDB_OK &&
+            (sdb__keyspace_is_before(keyspace, mark) || MUTANT(new_keyspace_swept)))
+            status = sdb_keyspace_drop(keyspace);
+        if (status != SDB_NOTFOUND) TRY(status); /* who came next may have dropped it */
     }
     return status == SDB_END || status == SDB_OK ? SDB_OK : status;
 }

@@ -237,8 +237,8 @@ static inline sdb_status session_descend(struct sdb_sql *sql)
 /* Has sql->schema be what the transactions see; sdb__session_look: what a statement would. */
 SDB_MUST_USE sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns);
 SDB_MUST_USE sdb_status sdb__session_look(struct sdb_sql *sql);
-/* Drops what a process left in a database that died within a definition. */
-SDB_MUST_USE sdb_status sdb__session_sweep(struct sdb_sql *sql, int database);
+/* Drops what a process left in a database that died within a definition, before `mark`. */
+SDB_MUST_USE sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark);
 /* Remembers a keyspace that was made, or is dropped, in the transaction. */
 SDB_MUST_USE sdb_status sdb__session_loosen(struct sdb_sql *sql, int database,
                                             sdb_keyspace *keyspace);

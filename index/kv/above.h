@@ -69,6 +69,9 @@ SDB_MUST_USE sdb_status sdb__get_each(sdb_txn *txn, sdb_keyspace *keyspace, uint
  */
 SDB_MUST_USE sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name,
                                            sdb_keyspace **out);
+/* A mark of the present; and whether the making of a keyspace had begun by such a one. */
+uint32_t sdb__keyspaces_mark(sdb_db *db);
+bool sdb__keyspace_is_before(const sdb_keyspace *keyspace, uint32_t mark);
 /* Of how many keyspaces `counts` says so. It is called under a lock, also with empty names. */
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name));
 

@@ -606,6 +606,21 @@ sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace
     return SDB_OK;
 }
 
+uint32_t sdb__keyspaces_mark(sdb_db *db)
+{
+    uint32_t mark;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    mark = db->next_keyspace;
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return mark;
+}
+
+bool sdb__keyspace_is_before(const sdb_keyspace *keyspace, uint32_t mark)
+{
+    return keyspace->tree.id < mark;
+}
+
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name))
 {
     size_t count = 0;
