@@ -356,6 +356,8 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;
     status = open_entry(txn, &made);
+    /* one that was dropped and made again may read the same, while its indexes do not */
+    if (before && before->keyspace != made.keyspace) before = NULL;
     if (status == SDB_OK && schema->is_whole) status = take_entry(schema, database, &made, before);
     list->items[list->count++] = made;
     return blame(status, &made.entry);

@@ -111,6 +111,19 @@ START_TEST(a_snapshot_has_the_tables_that_were_dropped_behind_it)
 }
 END_TEST
 
+START_TEST(a_table_that_was_made_again_is_not_taken_for_the_one_before)
+{
+    sdb_keyspace *in_the_way;
+
+    OTHER("CREATE TABLE x(a UNIQUE); SELECT * FROM x", "");
+    DO("DROP TABLE x");
+    /* as of a definition that is still open: the next index gets a keyspace of another name */
+    OK(sdb_keyspace_open(db, "sql/sqlite_autoindex_x_1/5", SDB_KEYSPACE_MUST_MAKE, &in_the_way));
+    DO("CREATE TABLE x(a UNIQUE); INSERT INTO x VALUES(7)");
+    OTHER("SELECT a FROM x WHERE a = 7", "7");
+}
+END_TEST
+
 /* ---- at once ------------------------------------------------------------------------------ */
 
 enum { WRITERS = 2, ROUNDS = 30 };
@@ -170,6 +183,7 @@ int main(void)
     tcase_add_test(turns, others_go_on_where_nothing_has_come_of_it);
     tcase_add_test(turns, a_writer_of_an_index_that_was_dropped_runs_again);
     tcase_add_loop_test(turns, a_snapshot_has_the_tables_that_were_dropped_behind_it, 0, 2);
+    tcase_add_test(turns, a_table_that_was_made_again_is_not_taken_for_the_one_before);
     suite_add_tcase(suite, turns);
     tcase_add_checked_fixture(threads, setup, teardown);
     tcase_set_timeout(threads, 120);
