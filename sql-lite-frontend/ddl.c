@@ -22,26 +22,40 @@
 
 enum { NAME_MOST = 200 };
 
+/*
+ * SDB_EXISTS: the name means another one, now or for the snapshot: one that was rolled back or
+ * dropped. Such a one may also come and go while this is made.
+ */
+static sdb_status make_named(struct sdb_stmt *stmt, int database, const char *name,
+                             const sdb_keyspace_options *how, sdb_keyspace **out)
+{
+    const sdb_txn *txn = stmt->run.txns[database];
+    sdb_keyspace *seen;
+
+    if (sdb__keyspace_seen(txn, name, &seen) == SDB_OK) return SDB_EXISTS;
+    TRY(sdb_keyspace_make(stmt->sql->databases[database].db, name, how, out));
+    TRY(sdb__session_loosen(stmt->sql, database, *out));
+    TRY(sdb__keyspace_seen(txn, name, &seen));
+    return seen == *out ? SDB_OK : SDB_EXISTS;
+}
+
 /* A keyspace for entry number `id`; its name says whose it is. */
 static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char *name, uint32_t id,
                                 int engine, sdb_keyspace **out)
 {
     sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
     char full[SDB_KEYSPACE_NAME_MAX + 1];
-    struct sdb_sql *sql = stmt->sql;
     unsigned serial = 0;
     sdb_status status;
 
     how.engine = (sdb_engine)engine;
-    do { /* one that was rolled back or dropped may be there still, or be for this snapshot */
+    do {
         (void)snprintf(full, sizeof full, "sql/%.*s/%u%s%.0u", NAME_MOST, name, id,
                        serial ? "." : "", serial);
-        status = sdb__keyspace_seen(stmt->run.txns[database], full, out) == SDB_OK
-                     ? SDB_EXISTS : sdb_keyspace_make(sql->databases[database].db, full, &how, out);
+        status = make_named(stmt, database, full, &how, out);
         serial++;
     } while (status == SDB_EXISTS);
-    TRY(status);
-    return sdb__session_loosen(sql, database, *out);
+    return status;
 }
 
 /* IF NOT EXISTS takes a table for a view, but neither of them for an index. */

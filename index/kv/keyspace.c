@@ -591,14 +591,19 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
 sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
 {
     const uint64_t seen = MUTANT(keyspace_by_its_present_name) ? UINT64_MAX : txn->snapshot.commit;
+    uint64_t first = UINT64_MAX; /* of the drops since: numbers are drawn before the commit */
     sdb_keyspace *found = NULL;
     sdb_db *db = txn->db;
 
     (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t i = 0; db->last_drop > seen && !found && i < db->keyspace_count; i++)
-        if (atomic_load(&db->keyspaces[i]->dropped) > seen && *name &&
-            strcmp(db->keyspaces[i]->name, name) == 0)
-            found = db->keyspaces[i];
+    for (size_t i = 0; db->last_drop > seen && *name && i < db->keyspace_count; i++) {
+        const uint64_t dropped = atomic_load(&db->keyspaces[i]->dropped);
+
+        if (dropped <= seen || dropped > first || strcmp(db->keyspaces[i]->name, name) != 0)
+            continue;
+        found = db->keyspaces[i];
+        first = dropped;
+    }
     if (!found) found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
     (void)pthread_mutex_unlock(&db->keyspace_lock);
     if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);

@@ -105,6 +105,55 @@ START_TEST(the_first_connection_leaves_what_the_second_one_makes)
 }
 END_TEST
 
+static void define_in_vain(void)
+{
+    define_and_stay();
+    RUN(other, "ROLLBACK");
+}
+
+START_TEST(a_new_table_is_not_the_one_that_another_has_rolled_back)
+{
+    for (bool more = true; more; end_turn()) {
+        begin_turn();
+        DO("BEGIN");
+        let_in(define_in_vain);
+        RUN(sql, "CREATE TABLE u(a UNIQUE)");
+        more = has_come();
+        GIVES("INSERT INTO u VALUES(1); COMMIT; SELECT * FROM u", "1");
+    }
+}
+END_TEST
+
+/* `other` is left with a snapshot that has the table, whose schema it has not read yet. */
+static void define_and_drop(void)
+{
+    sdb_stmt *begin;
+    sdb_sql *third;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    OK(sdb_sql_open(db, NULL, &third));
+    OK(sdb_stmt_prepare(other, "BEGIN", SDB_SQL_WHOLE, &begin, NULL));
+    RUN(third, "CREATE TABLE u AS SELECT 7");
+    ck_assert_int_eq(sdb_stmt_step(begin), SDB_END);
+    sdb_stmt_free(begin);
+    RUN(third, "DROP TABLE u");
+    sdb_sql_close(third);
+}
+
+START_TEST(a_snapshot_has_its_own_of_two_tables_that_were_made_at_once)
+{
+    for (bool more = true; more; end_turn()) {
+        begin_turn();
+        DO("BEGIN");
+        let_in(define_and_drop);
+        RUN(sql, "CREATE TABLE u(a)");
+        more = has_come();
+        DO("ROLLBACK");
+        if (more) ck_assert_str_eq(sql_rows(other, "SELECT * FROM u"), "7");
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("intruders");
@@ -112,6 +161,8 @@ int main(void)
 
     tcase_set_timeout(cases, 120);
     tcase_add_loop_test(cases, the_first_connection_leaves_what_the_second_one_makes, 0, 2);
+    tcase_add_test(cases, a_new_table_is_not_the_one_that_another_has_rolled_back);
+    tcase_add_test(cases, a_snapshot_has_its_own_of_two_tables_that_were_made_at_once);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
