@@ -613,10 +613,9 @@ static sdb_status list_rows(struct run *run, struct rowset *rows, const struct v
     sdb_status status = count ? name_of(&arena, args[0], &name) : SDB_OK;
 
     if (status == SDB_OK && count > 1) status = name_of(&arena, args[1], &place);
-    if (status == SDB_OK) status = sdb__schema_parse(run->sql->schema, NULL);
+    if (status == SDB_OK) status = sdb__schema_parse(run->schema, NULL);
     if (status == SDB_OK) {
-        select = make_list(&p, run->sql->schema, kind,
-                           sdb__schema_database(run->sql->schema, place), name);
+        select = make_list(&p, run->schema, kind, sdb__schema_database(run->schema, place), name);
         status = p.status;
         for (const struct rows *row = select->values; row && !select->limit && status == SDB_OK;
              row = row->next) {

@@ -39,6 +39,7 @@ struct watch {
 struct run {
     struct sdb_sql *sql;
     sdb_txn *txns[DATABASES_MOST]; /* by database; NULL: there is none */
+    const struct schema *schema;  /* its plan's: the connection may have read a newer one since */
     const sdb_allocator *allocator;
     const uint32_t *limits;       /* the connection's, by sdb_limit */
     struct value *params;

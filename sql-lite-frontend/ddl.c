@@ -177,31 +177,32 @@ sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database)
                               "CREATE TABLE sqlite_sequence(name,seq)");
 }
 
-static struct statement *new_change(struct sdb_stmt *stmt, enum statement_kind kind, int database,
-                                    const char *table)
+static struct statement *new_change(struct sdb_stmt *stmt, enum statement_kind kind,
+                                    const char *database, const char *table)
 {
     struct statement *s = sdb__parse_plain(&stmt->parse, kind, (struct token){0});
     struct source *target = sdb__parse_alloc(&stmt->parse, sizeof *target);
 
-    target->schema = stmt->sql->schema->names[database];
+    target->schema = database;
     target->name = table;
     s->change = sdb__parse_alloc(&stmt->parse, sizeof *s->change);
     s->change->table = target;
     return s;
 }
 
-/* Does what a definition needs beside its entry. */
-static sdb_status run_change(struct sdb_stmt *stmt, const struct statement *s)
+/* Does what a definition needs beside its entry, for a schema that may have been read anew. */
+static sdb_status run_change(struct sdb_stmt *stmt, const struct schema *schema,
+                             const struct statement *s)
 {
-    struct resolver r = {.p = &stmt->parse, .schema = stmt->sql->schema,
+    struct resolver r = {.p = &stmt->parse, .schema = schema,
                          .guard = s->change->select ? session_guard(stmt->sql) : NULL};
     struct changer *changer;
     sdb_status status;
 
     TRY(stmt->parse.status);
+    ((struct schema *)schema)->uses++;
     sdb__schema_free((struct schema *)stmt->planner.schema, stmt->sql->allocator);
-    stmt->planner.schema = stmt->sql->schema; /* which has been read anew */
-    stmt->sql->schema->uses++;
+    stmt->planner.schema = stmt->run.schema = schema;
     changer = sdb__change_plan(&stmt->planner, &r, s, NULL, NULL);
     if (!changer) return stmt->parse.status;
     status = sdb__change_run(changer, &stmt->returned);
@@ -211,8 +212,8 @@ static sdb_status run_change(struct sdb_stmt *stmt, const struct statement *s)
     return status;
 }
 
-sdb_status sdb__ddl_pass_apart(const struct run *run, enum statement_kind kind,
-                               const struct table *table)
+sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
+                               enum statement_kind kind, const struct table *table)
 {
     sdb_stmt *stmt;
     sdb_status status;
@@ -220,7 +221,8 @@ sdb_status sdb__ddl_pass_apart(const struct run *run, enum statement_kind kind,
     TRY(sdb__nested_text(run->sql, "SELECT 1", 8, &stmt)); /* for its memory and its plan */
     memcpy(stmt->run.txns, run->txns, sizeof run->txns);
     stmt->run.runs++;
-    status = run_change(stmt, new_change(stmt, kind, table->database, table->name));
+    status = run_change(stmt, schema,
+                        new_change(stmt, kind, schema->names[table->database], table->name));
     memset(stmt->run.txns, 0, sizeof stmt->run.txns);
     sdb_stmt_free(stmt);
     return status;
@@ -229,11 +231,13 @@ sdb_status sdb__ddl_pass_apart(const struct run *run, enum statement_kind kind,
 /* Fills a new table with the rows of its SELECT. */
 static sdb_status fill_table(struct sdb_stmt *stmt, const struct definition *d)
 {
-    struct statement *insert = new_change(stmt, STATEMENT_INSERT, d->database, d->name);
+    const struct schema *schema = stmt->sql->schema;
+    struct statement *insert =
+        new_change(stmt, STATEMENT_INSERT, schema->names[d->database], d->name);
 
     insert->change->select = d->select;
     insert->change->is_new = true;
-    return run_change(stmt, insert);
+    return run_change(stmt, schema, insert);
 }
 
 sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database, const char *table)
@@ -383,10 +387,10 @@ static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
 sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind, const char *name,
                          int database, const char *table)
 {
-    struct statement *fill = new_change(stmt, kind, database, table);
+    struct statement *fill = new_change(stmt, kind, stmt->sql->schema->names[database], table);
 
     fill->name = name;
-    return run_change(stmt, fill);
+    return run_change(stmt, stmt->sql->schema, fill);
 }
 
 /* Tables of the database's own are written without their indexes and triggers. */

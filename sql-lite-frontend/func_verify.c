@@ -22,12 +22,12 @@ static void add_problem(void *context, const char *problem)
 
 static sdb_status verify_tables(struct run *run, const char *name, struct sql_text *problems)
 {
-    TRY(sdb__schema_parse(run->sql->schema, NULL));
-    for (const struct table *i = run->sql->schema->tables; i; i = i->next) {
+    TRY(sdb__schema_parse(run->schema, NULL));
+    for (const struct table *i = run->schema->tables; i; i = i->next) {
         sdb_status status;
 
         if (i->is_view || (*name && sdb__name_compare(i->name, name) != 0)) continue;
-        status = sdb__ddl_pass_apart(run, STATEMENT_VERIFY, i);
+        status = sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
         if (status == SDB_CORRUPT) add_problem(problems, sdb_errmsg());
         if (status != SDB_OK && status != SDB_CORRUPT) return status;
     }

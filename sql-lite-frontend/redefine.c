@@ -275,7 +275,7 @@ static sdb_status keep_standards(struct sdb_stmt *stmt, const struct table *tabl
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     stmt->sql->ignores_checks = true;
-    status = sdb__ddl_pass_apart(&stmt->run, STATEMENT_WIDEN, table);
+    status = sdb__ddl_pass_apart(&stmt->run, stmt->sql->schema, STATEMENT_WIDEN, table);
     stmt->sql->ignores_checks = ignores;
     return status;
 }

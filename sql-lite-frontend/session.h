@@ -284,10 +284,11 @@ SDB_MUST_USE sdb_status sdb__ddl_run(struct sdb_stmt *stmt);
 SDB_MUST_USE sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d);
 /*
  * Goes through a table for a statement that has a plan of its own. VERIFY: is each row in its
- * indexes as it should be? SDB_CORRUPT: no. WIDEN: writes each with all of its columns.
+ * indexes as it should be? SDB_CORRUPT: no. WIDEN: writes each with all of its columns. `schema` is
+ * what the transactions of `run` see.
  */
-SDB_MUST_USE sdb_status sdb__ddl_pass_apart(const struct run *run, enum statement_kind kind,
-                                            const struct table *table);
+SDB_MUST_USE sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
+                                            enum statement_kind kind, const struct table *table);
 /* Enters all rows of a table into index `name`, which is new; or SHORTEN: has them without it. */
 SDB_MUST_USE sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind,
                                       const char *name, int database, const char *table);

@@ -136,6 +136,7 @@ static sdb_status plan(struct sdb_stmt *s)
 
     s->settings = s->sql->settings;
     s->run.exact_like = s->sql->exact_like;
+    s->run.schema = s->sql->schema;
     s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
     s->sql->schema->uses++; /* it has the tables that the plan reads */
     if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);

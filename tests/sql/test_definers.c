@@ -124,6 +124,21 @@ START_TEST(a_table_that_was_made_again_is_not_taken_for_the_one_before)
 }
 END_TEST
 
+START_TEST(a_query_that_is_half_way_lists_the_columns_that_its_snapshot_has)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(other, "SELECT 0 UNION ALL SELECT count(*) FROM pragma_table_info('t')",
+                        SDB_SQL_WHOLE, &stmt, NULL));
+    OK(sdb_stmt_step(stmt));
+    DO("DROP TABLE t");
+    OTHER("SELECT * FROM u", "");
+    OK(sdb_stmt_step(stmt));
+    ck_assert_int_eq(sdb_stmt_int(stmt, 0), 3);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 /* ---- at once ------------------------------------------------------------------------------ */
 
 enum { WRITERS = 2, ROUNDS = 30 };
@@ -184,6 +199,7 @@ int main(void)
     tcase_add_test(turns, a_writer_of_an_index_that_was_dropped_runs_again);
     tcase_add_loop_test(turns, a_snapshot_has_the_tables_that_were_dropped_behind_it, 0, 2);
     tcase_add_test(turns, a_table_that_was_made_again_is_not_taken_for_the_one_before);
+    tcase_add_test(turns, a_query_that_is_half_way_lists_the_columns_that_its_snapshot_has);
     suite_add_tcase(suite, turns);
     tcase_add_checked_fixture(threads, setup, teardown);
     tcase_set_timeout(threads, 120);

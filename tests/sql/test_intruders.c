@@ -154,6 +154,28 @@ START_TEST(a_snapshot_has_its_own_of_two_tables_that_were_made_at_once)
 }
 END_TEST
 
+static void make_index(void)
+{
+    RUN(other, "CREATE INDEX i ON t(b)");
+}
+
+static void drop_table(void)
+{
+    RUN(other, "DROP TABLE t");
+}
+
+START_TEST(a_check_goes_by_the_schema_of_its_snapshot)
+{
+    for (bool more = true; more; end_turn()) {
+        begin_turn();
+        OK(sdb_sql_open(db, NULL, &other));
+        let_in(_i ? drop_table : make_index);
+        GIVES("PRAGMA quick_check", "ok");
+        more = has_come();
+    }
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("intruders");
@@ -163,6 +185,7 @@ int main(void)
     tcase_add_loop_test(cases, the_first_connection_leaves_what_the_second_one_makes, 0, 2);
     tcase_add_test(cases, a_new_table_is_not_the_one_that_another_has_rolled_back);
     tcase_add_test(cases, a_snapshot_has_its_own_of_two_tables_that_were_made_at_once);
+    tcase_add_loop_test(cases, a_check_goes_by_the_schema_of_its_snapshot, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
