@@ -561,8 +561,12 @@ static sdb_status drop_trigger(struct sdb_stmt *stmt, const struct definition *d
     const struct trigger *trigger =
         sdb__schema_trigger(stmt->sql->schema, d->database, d->name);
 
-    if (trigger) return sdb__ddl_drop_entry(stmt, trigger->database, trigger->id, NULL);
-    return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "there is no trigger \"%s\"", d->name);
+    if (!trigger)
+        return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "there is no trigger \"%s\"", d->name);
+    for (const struct table *t = stmt->sql->schema->tables; t; t = t->next)
+        for (const struct trigger *g = t->triggers; g; g = g->next)
+            if (g == trigger && g->database == t->database) TRY(sdb__ddl_claim(stmt, t));
+    return sdb__ddl_drop_entry(stmt, trigger->database, trigger->id, NULL);
 }
 
 /* Finds the database of what is defined; of what is there already it may be any. */

@@ -107,7 +107,8 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest);
 /*
  * Has a transaction that may write have a keyspace to itself, until it ends: commits of others that
  * change it answer SDB_CONFLICT, and if this one commits, so do those of all who began before that.
- * SDB_CONFLICT: it has been changed since the snapshot, or is another's.
+ * A savepoint takes it back like a change. SDB_CONFLICT: it has been changed since the snapshot, or
+ * is another's.
  */
 SDB_MUST_USE sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace);
 

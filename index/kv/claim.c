@@ -12,7 +12,7 @@
  *
  *   The claimant wins, for he would never get through a busy keyspace if he had to be the quicker.
  * Invariants: I1 a keyspace's claim changes under commit_lock, under which commits ask for it.
- *   I2 a claim lasts until its transaction ends, whatever savepoint is rolled back to.
+ *   I2 a claim lasts until its transaction ends, or is rolled back to a savepoint from before it.
  * Costs: a walk through the keyspace's versions for a claim; two loads for each key of a commit.
  * Source: the SHARE lock that CREATE INDEX takes in PostgreSQL; here others do not wait for it, but
  *   are told to run again.
@@ -56,6 +56,7 @@ static sdb_status claim_locked(sdb_txn *txn, sdb_keyspace *keyspace)
         !MUTANT(changed_keyspace_claimed))
         return sdb__keyspace_conflict(keyspace);
     keyspace->claim.by = snapshot;
+    keyspace->claim.savepoint = txn->writes.serial;
     keyspace->claim.next = txn->claims;
     txn->claims = keyspace;
     db->claims++;
@@ -74,10 +75,11 @@ sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace)
     return status;
 }
 
-void sdb__claims_end(sdb_txn *txn, bool committed)
+void sdb__claims_end(sdb_txn *txn, uint64_t savepoint, bool committed)
 {
     (void)pthread_mutex_lock(&txn->db->commit_lock);
-    for (; txn->claims; txn->claims = txn->claims->claim.next) {
+    for (; txn->claims && txn->claims->claim.savepoint >= savepoint;
+         txn->claims = txn->claims->claim.next) {
         txn->claims->claim.by = NULL;
         if (committed) txn->claims->claim.ended = txn->db->last_commit;
         txn->db->claims--;

@@ -61,6 +61,7 @@ struct lsm;
 struct claim {
     const struct snapshot *by; /* NULL: nobody */
     sdb_keyspace *next;        /* another one of his */
+    uint64_t savepoint;        /* the last one that he had set by then */
     uint64_t ended;            /* the last commit, when the last one ended who committed */
 };
 

@@ -177,7 +177,7 @@ void sdb_txn_abort(sdb_txn *txn)
     if (!txn) return;
     db = txn->db;
     sdb__cursors_orphan(txn);
-    if (txn->claims) sdb__claims_end(txn, false);
+    if (txn->claims) sdb__claims_end(txn, 0, false);
     txn_put(db, txn);
     db_leave(db);
 }
@@ -211,7 +211,7 @@ static sdb_status commit(sdb_txn *txn, struct commit_with *with)
         status = sdb__db_alive(db);
     }
     /* after another failure than a conflict it may be committed all the same */
-    if (txn->claims) sdb__claims_end(txn, status != SDB_CONFLICT);
+    if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     txn_put(db, txn);
     if (status == SDB_OK) status = tidy(db);
     db_leave(db);
@@ -366,6 +366,7 @@ sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
 {
     if (!txn) return FAIL(SDB_INVALID, "sdb_savepoint_rollback: txn is NULL");
     TRY(sdb__writes_rollback(&txn->writes, savepoint));
+    if (txn->claims) sdb__claims_end(txn, savepoint, false);
     sdb__cursors_unsettle(txn);
     return SDB_OK;
 }

@@ -37,8 +37,8 @@ SDB_MUST_USE sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace,
                                                 const struct snapshot *snapshot);
 /* The same without the lock, of a keyspace that was dropped: perhaps by its claimant. */
 SDB_MUST_USE sdb_status sdb__claim_judge(const sdb_txn *txn, const sdb_keyspace *keyspace);
-/* A transaction that has claims ends. */
-void sdb__claims_end(sdb_txn *txn, bool committed);
+/* Ends the claims that a transaction has made behind a savepoint; 0: all. */
+void sdb__claims_end(sdb_txn *txn, uint64_t savepoint, bool committed);
 /*
  * Has a commit behind number `since`, which an open snapshot has, changed a key in a range (upper
  * NULL: without an end)? And the answer to who has met that (commit.c). Under commit_lock.

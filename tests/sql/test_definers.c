@@ -139,6 +139,29 @@ START_TEST(a_query_that_is_half_way_lists_the_columns_that_its_snapshot_has)
 }
 END_TEST
 
+START_TEST(a_definition_that_was_undone_keeps_nobody_out)
+{
+    DO("INSERT INTO t(a) VALUES(1); BEGIN; CREATE INDEX k ON u(a)");
+    if (_i)
+        DO("SAVEPOINT s; DROP TABLE t; CREATE INDEX j ON u(a); ROLLBACK TO s");
+    else
+        BALKS("CREATE UNIQUE INDEX i ON t(a)", "UNIQUE");
+    OTHER("BEGIN; INSERT INTO t(a) VALUES(2); COMMIT", "");
+    LOSES(other, "BEGIN; INSERT INTO u VALUES(2); COMMIT");
+    LOSES(sql, "CREATE INDEX i ON t(a)");
+    DO("COMMIT");
+}
+END_TEST
+
+START_TEST(a_trigger_that_was_dropped_is_fired_by_no_later_commit)
+{
+    DO("CREATE TRIGGER g AFTER INSERT ON t BEGIN INSERT INTO u VALUES(1); END");
+    OTHER("BEGIN; INSERT INTO t(a) VALUES(2)", "");
+    DO("DROP TRIGGER g");
+    LOSES(other, "COMMIT");
+}
+END_TEST
+
 /* ---- at once ------------------------------------------------------------------------------ */
 
 enum { WRITERS = 2, ROUNDS = 30 };
@@ -200,6 +223,8 @@ int main(void)
     tcase_add_loop_test(turns, a_snapshot_has_the_tables_that_were_dropped_behind_it, 0, 2);
     tcase_add_test(turns, a_table_that_was_made_again_is_not_taken_for_the_one_before);
     tcase_add_test(turns, a_query_that_is_half_way_lists_the_columns_that_its_snapshot_has);
+    tcase_add_loop_test(turns, a_definition_that_was_undone_keeps_nobody_out, 0, 2);
+    tcase_add_test(turns, a_trigger_that_was_dropped_is_fired_by_no_later_commit);
     suite_add_tcase(suite, turns);
     tcase_add_checked_fixture(threads, setup, teardown);
     tcase_set_timeout(threads, 120);
