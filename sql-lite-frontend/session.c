@@ -302,7 +302,7 @@ static void end(struct sdb_sql *sql)
 {
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL;
-    sql->defer_references = sql->serializable = false;
+    sql->defer_references = false;
     free_marks(sql, NULL);
     sdb__references_forget(sql, true);
 }
@@ -324,6 +324,7 @@ void sdb__session_rollback(struct sdb_sql *sql)
     sdb__blobs_undo(sql);
     sdb__txns_abort(sql->txns);
     end(sql);
+    sql->serializable = false;
     sdb__session_settle(sql);
     sdb__session_tell_rollback(sql);
 }
@@ -356,6 +357,7 @@ static sdb_status commit(struct sdb_sql *sql)
     memcpy(txns, sql->txns, sizeof txns);
     end(sql);
     status = sdb__txns_end(sql, txns);
+    sql->serializable = false;
     if (status != SDB_OK) sdb__blobs_undo(sql);
     sdb__session_settle(sql);
     if (status != SDB_OK) sdb__session_tell_rollback(sql);

@@ -59,7 +59,7 @@ sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)
         if (sdb__txn_has_changed(txns[i])) changed[changes++] = &sql->databases[i];
         txns[count++] = txns[i];
     }
-    status = sdb__txns_commit(txns, count);
+    status = sdb__txns_commit(txns, count, sql->serializable); /* foreign keys stay in one */
     /* after another failure some may be committed, and one too many only has others read anew */
     while (changes && status != SDB_CONFLICT) database_count(changed[--changes]);
     memset(txns, 0, DATABASES_MOST * sizeof *txns);

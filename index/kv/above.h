@@ -121,8 +121,10 @@ uint64_t sdb__txn_sight(const sdb_txn *txn);
 /*
  * Commits transactions of as many databases: all of them, or none, but for a crash in between, or
  * a disk that is full then. They end in any case; `txns` is in another order afterwards.
+ * `as_one`: if any has changed something, what the serializable ones have read must still be so in
+ * all. Of a database that was opened with SDB_OPEN_SERIALIZABLE that is asked anyway.
  */
-SDB_MUST_USE sdb_status sdb__txns_commit(sdb_txn **txns, size_t count);
+SDB_MUST_USE sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one);
 /*
  * Has fn run anew as long as it answers SDB_CONFLICT and *out_again, as sdb_txn_run does.
  */

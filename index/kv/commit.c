@@ -445,6 +445,20 @@ static void take_turn(sdb_db *db)
     atomic_fetch_sub_explicit(&db->commits_waiting, 1, memory_order_relaxed);
 }
 
+sdb_status sdb__commit_reads(sdb_db *db, const struct read_set *reads,
+                             const struct snapshot *snapshot, const struct commit_with *with)
+{
+    sdb_status status;
+
+    take_turn(db);
+    status = sdb__db_alive(db);
+    if (status == SDB_OK && snapshot->commit != db->last_commit)
+        status = validate_reads(db, reads, snapshot->commit);
+    if (status == SDB_OK && with->fn) status = with->fn(with->context);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return status;
+}
+
 sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
                             struct snapshot *snapshot, sdb_durability durability,
                             struct commit_with *with)

@@ -446,6 +446,10 @@ struct commit_with {
 SDB_MUST_USE sdb_status sdb__commit_with(sdb_db *db, struct write_set *writes,
                                          const struct read_set *reads, struct snapshot *snapshot,
                                          sdb_durability durability, struct commit_with *with);
+/* The same for who has only read there: `with` is called while that is still so. It stays open. */
+SDB_MUST_USE sdb_status sdb__commit_reads(sdb_db *db, const struct read_set *reads,
+                                          const struct snapshot *snapshot,
+                                          const struct commit_with *with);
 static inline sdb_status sdb__commit(sdb_db *db, struct write_set *writes,
                                      const struct read_set *reads, struct snapshot *snapshot,
                                      sdb_durability durability)

@@ -208,7 +208,9 @@ static sdb_status commit(sdb_txn *txn, struct commit_with *with)
                                   txn->has_snapshot ? &txn->snapshot : NULL, txn->durability, with);
         txn->has_snapshot = false; /* it has been closed */
     } else {
-        status = sdb__db_alive(db);
+        status = with ? sdb__commit_reads(db, &txn->reads, &txn->snapshot, with)
+                      : sdb__db_alive(db);
+        if (with) with->is_done = status == SDB_OK;
     }
     /* after another failure than a conflict it may be committed all the same */
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
@@ -269,15 +271,23 @@ bool sdb__txn_has_changed(const sdb_txn *txn)
     return txn->writes.count > 0;
 }
 
-sdb_status sdb__txns_commit(sdb_txn **txns, size_t count)
+/* Must what it has read still be so when another database is changed? */
+static bool is_relied_on(const sdb_txn *txn, bool as_one)
+{
+    return txn->reads.active && (as_one || txn->db->options.flags & SDB_OPEN_SERIALIZABLE);
+}
+
+sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one)
 {
     struct pending left = {txns, 0, SDB_OK};
     sdb_status status = SDB_OK;
+    bool changes = false;
 
+    for (size_t i = 0; i < count; i++) changes = changes || txns[i]->writes.count;
     for (size_t i = 0; i < count; i++) {
         sdb_txn *txn = txns[i];
 
-        if (txn->writes.count && !txn->cursors)
+        if ((txn->writes.count || (changes && is_relied_on(txn, as_one))) && !txn->cursors)
             txns[left.count++] = txn;
         else if (status == SDB_OK)
             status = commit(txn, NULL);

@@ -254,6 +254,24 @@ START_TEST(a_conflict_in_one_database_undoes_the_others)
 }
 END_TEST
 
+START_TEST(what_a_serializable_one_has_only_read_in_a_database_counts)
+{
+    sdb_sql *other = connect(1);
+
+    DO("ATTACH 'two' AS two; CREATE TABLE a(n); CREATE TABLE two.b(n); CREATE TABLE two.c(n)");
+    ck_assert_str_eq(sql_rows(other, "ATTACH 'one' AS one; BEGIN ISOLATION LEVEL SERIALIZABLE;"
+                                     "INSERT INTO b SELECT count(*) FROM a"), "");
+    DO("BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO a SELECT count(*) FROM b");
+    ck_assert_str_eq(sql_rows(_i ? other : sql, "COMMIT"), "");
+    ck_assert_ptr_nonnull(strstr(sql_rows(_i ? sql : other, "COMMIT"), "SDB_CONFLICT"));
+    GIVES("SELECT count(*) FROM (SELECT * FROM a UNION ALL SELECT * FROM b)", "1");
+    DO("BEGIN ISOLATION LEVEL SERIALIZABLE; INSERT INTO a SELECT count(*) FROM b");
+    ck_assert_str_eq(sql_rows(other, "INSERT INTO c VALUES(1)"), ""); /* which it has not read */
+    DO("COMMIT");
+    sdb_sql_close(other);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("databases");
@@ -270,6 +288,7 @@ int main(void)
     tcase_add_test(tcase, what_is_in_use_stays);
     tcase_add_test(tcase, a_transaction_changes_all_databases_or_none);
     tcase_add_test(tcase, a_conflict_in_one_database_undoes_the_others);
+    tcase_add_loop_test(tcase, what_a_serializable_one_has_only_read_in_a_database_counts, 0, 2);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }
