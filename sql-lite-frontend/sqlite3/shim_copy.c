@@ -177,6 +177,21 @@ static void end_copy(sqlite3_backup *b)
     b->references = false;
 }
 
+/* Makes what a query lists. Each table has a statement of its own; all read one instant. */
+static int make_all(sqlite3_backup *b, const char *query)
+{
+    bool begins;
+    int code;
+
+    shim_lock(b->from); /* no other thread is to find itself in that transaction */
+    begins = sqlite3_get_autocommit(b->from);
+    code = begins ? sqlite3_exec(b->from, "BEGIN", NULL, NULL, NULL) : SQLITE_OK;
+    if (code == SQLITE_OK) code = sqlite3_exec(b->from, query, make_one, b, NULL);
+    if (begins && !sqlite3_get_autocommit(b->from)) shim_tidy(b->from, b->from->code, "COMMIT");
+    shim_unlock(b->from);
+    return code;
+}
+
 /* All rows, in a transaction that stays open. */
 static int copy_all(sqlite3_backup *b)
 {
@@ -199,7 +214,7 @@ static int copy_all(sqlite3_backup *b)
     text = sqlite3_mprintf("SELECT type, sql, name FROM \"%w\".sqlite_schema WHERE sql NOT NULL "
                            "ORDER BY instr('table index view trigger', type), "
                            "name = 'sqlite_sequence'", b->schema);
-    code = text ? sqlite3_exec(b->from, text, make_one, b, NULL) : shim_note(b->to, SDB_NOMEM);
+    code = text ? make_all(b, text) : shim_note(b->to, SDB_NOMEM);
     sqlite3_free(text);
     return code;
 }

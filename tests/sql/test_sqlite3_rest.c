@@ -362,6 +362,40 @@ START_TEST(a_collation_gets_texts_in_the_encoding_that_it_asked_for)
 }
 END_TEST
 
+/* ---- several connections ------------------------------------------------------------------ */
+
+/* Whenever the copy gets a row, the source's tables are changed. */
+static void move_one(void *writer, int what, const char *schema, const char *table,
+                     sqlite3_int64 row)
+{
+    (void)what;
+    (void)schema;
+    (void)table;
+    (void)row;
+    OK(sqlite3_exec(writer, "BEGIN; UPDATE a SET n = n - 1; UPDATE b SET n = n + 1; COMMIT", NULL,
+                    NULL, NULL));
+}
+
+START_TEST(a_backup_has_all_tables_as_of_one_instant)
+{
+    sqlite3 *from, *writer;
+    sqlite3_backup *backup;
+
+    OK(sqlite3_open("other.db", &from));
+    OK(sqlite3_open("other.db", &writer));
+    OK(sqlite3_exec(writer, "CREATE TABLE a AS SELECT 5 AS n; CREATE TABLE b AS SELECT 5 AS n",
+                    NULL, NULL, NULL));
+    (void)sqlite3_update_hook(db, move_one, writer);
+    backup = sqlite3_backup_init(db, "main", from, "main");
+    ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    OK(sqlite3_backup_finish(backup));
+    gives("SELECT a.n + b.n FROM a, b", "10");
+    ck_assert(sqlite3_get_autocommit(from));
+    OK(sqlite3_close(from));
+    OK(sqlite3_close(writer));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_rest");
@@ -382,6 +416,7 @@ int main(void)
     tcase_add_test(cases, extensions_of_the_program_start_once_for_each_connection_in_their_order);
     tcase_add_test(cases, functions_read_and_give_both_orders_of_bytes);
     tcase_add_loop_test(cases, a_collation_gets_texts_in_the_encoding_that_it_asked_for, 0, 2);
+    tcase_add_test(cases, a_backup_has_all_tables_as_of_one_instant);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
