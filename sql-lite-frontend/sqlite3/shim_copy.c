@@ -145,11 +145,17 @@ static int drop_one(void *context, int count, char **values, char **names)
                values[1]);
 }
 
+/* What leaves it there and empty: CREATE does not take the names of the database's own tables. */
+static const char *text_for(const char *name, const char *text)
+{
+    if (is_made(name)) return "DELETE FROM sqlite_sequence";
+    return strcmp(name, "sqlite_stat1") == 0 ? "ANALYZE main.sqlite_schema" : text;
+}
+
 static int make_one(void *context, int count, char **values, char **names)
 {
     sqlite3_backup *b = context;
-    int code = sqlite3_exec(b->to, is_made(values[2]) ? "DELETE FROM sqlite_sequence" : values[1],
-                            NULL, NULL, NULL);
+    int code = sqlite3_exec(b->to, text_for(values[2], values[1]), NULL, NULL, NULL);
 
     (void)count;
     (void)names;
@@ -177,6 +183,27 @@ static void end_copy(sqlite3_backup *b)
     b->references = false;
 }
 
+/* A number that the database keeps for programs: the column has the name of its PRAGMA. */
+static int set_one(void *context, int count, char **values, char **names)
+{
+    char text[80];
+
+    (void)count;
+    (void)sqlite3_snprintf(sizeof text, text, "PRAGMA %s = %s", names[0], values[0]);
+    return sqlite3_exec(context, text, NULL, NULL, NULL);
+}
+
+static int copy_numbers(sqlite3_backup *b)
+{
+    char *text = sqlite3_mprintf("PRAGMA \"%w\".user_version; PRAGMA \"%w\".application_id",
+                                 b->schema, b->schema);
+    int code = text ? sqlite3_exec(b->from, text, set_one, b->to, NULL)
+                    : shim_note(b->to, SDB_NOMEM);
+
+    sqlite3_free(text);
+    return code;
+}
+
 /* Makes what a query lists. Each table has a statement of its own; all read one instant. */
 static int make_all(sqlite3_backup *b, const char *query)
 {
@@ -187,6 +214,7 @@ static int make_all(sqlite3_backup *b, const char *query)
     begins = sqlite3_get_autocommit(b->from);
     code = begins ? sqlite3_exec(b->from, "BEGIN", NULL, NULL, NULL) : SQLITE_OK;
     if (code == SQLITE_OK) code = sqlite3_exec(b->from, query, make_one, b, NULL);
+    if (code == SQLITE_OK) code = copy_numbers(b);
     if (begins && !sqlite3_get_autocommit(b->from)) shim_tidy(b->from, b->from->code, "COMMIT");
     shim_unlock(b->from);
     return code;

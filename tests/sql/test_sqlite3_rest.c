@@ -396,6 +396,26 @@ START_TEST(a_backup_has_all_tables_as_of_one_instant)
 }
 END_TEST
 
+START_TEST(a_backup_has_the_statistics_and_the_numbers_of_the_program)
+{
+    sqlite3_backup *backup;
+    sqlite3 *from;
+
+    OK(sqlite3_open(":memory:", &from));
+    OK(sqlite3_exec(from, "CREATE TABLE t AS SELECT 1; ANALYZE; PRAGMA user_version = -7", NULL,
+                    NULL, NULL));
+    RUN("CREATE TABLE old AS SELECT 1; ANALYZE; PRAGMA application_id = 3");
+    backup = sqlite3_backup_init(db, "main", from, _i ? "temp" : "main");
+    ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
+    OK(sqlite3_backup_finish(backup));
+    gives("SELECT group_concat(tbl || stat) FROM sqlite_stat1",
+          _i ? "no such table: sqlite_stat1" : "t1");
+    gives("PRAGMA user_version", _i ? "0" : "-7");
+    gives("PRAGMA application_id", "0");
+    OK(sqlite3_close(from));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_rest");
@@ -417,6 +437,7 @@ int main(void)
     tcase_add_test(cases, functions_read_and_give_both_orders_of_bytes);
     tcase_add_loop_test(cases, a_collation_gets_texts_in_the_encoding_that_it_asked_for, 0, 2);
     tcase_add_test(cases, a_backup_has_all_tables_as_of_one_instant);
+    tcase_add_loop_test(cases, a_backup_has_the_statistics_and_the_numbers_of_the_program, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
