@@ -1,5 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* stmt_columns.c: what a statement gives: its columns, and their values in the present row. */
+/*
+ * stmt_columns.c: what a statement gives: its columns, and their values in the present row; and
+ * which database it changes.
+ */
+#include "sql-lite-frontend/changer.h"
 #include "sql-lite-frontend/session.h"
 
 unsigned sdb_stmt_columns(const sdb_stmt *stmt)
@@ -59,4 +63,58 @@ double sdb_stmt_real(const sdb_stmt *stmt, unsigned column)
 sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
 {
     return sdb__value_slice(&stmt->texts, value_at(stmt, column));
+}
+
+/* ---- what it changes ---------------------------------------------------------------------- */
+
+/* They alone may change another database than that of their table, and come first in its list. */
+static bool has_temporary_triggers(const struct schema *schema)
+{
+    if (!schema->made[DATABASE_TEMP].count) return false;
+    for (const struct table *t = schema->tables; t; t = t->next)
+        if (t->triggers && t->triggers->database == DATABASE_TEMP) return true;
+    return false;
+}
+
+/* Where a definition that names no database finds what it is about. */
+static int database_of(const struct schema *schema, const struct statement *s)
+{
+    const struct definition *d = s->definition;
+    const struct table *table = NULL;
+
+    if (d->temporary) return DATABASE_TEMP;
+    if (s->kind == STATEMENT_DROP_TRIGGER) {
+        const struct trigger *trigger = sdb__schema_trigger(schema, DATABASE_ANY, d->name);
+
+        return trigger ? trigger->database : DATABASE_MAIN;
+    }
+    if (s->kind == STATEMENT_DROP_INDEX) {
+        const struct index *index = sdb__schema_index(schema, DATABASE_ANY, d->name);
+
+        if (index) table = index->table;
+    } else if (s->kind > STATEMENT_CREATE_TRIGGER) {
+        table = sdb__schema_table(schema, DATABASE_ANY, d->name);
+    } else if (d->on) {
+        table = sdb__schema_fires(schema, DATABASE_ANY, d);
+    }
+    return table ? table->database : DATABASE_MAIN;
+}
+
+const char *sdb_stmt_database(const sdb_stmt *stmt)
+{
+    const struct statement *s = stmt->parse.statement;
+    const struct schema *schema = stmt->planner.schema;
+
+    if (!stmt->is_planned || stmt->entries) return NULL;
+    if (stmt->changer) {
+        const struct table *table = stmt->changer->writer->table;
+
+        if ((table->triggers || stmt->sql->references) && has_temporary_triggers(schema))
+            return NULL;
+        return schema->names[table->database];
+    }
+    if (s->kind < STATEMENT_CREATE_TABLE || s->kind > STATEMENT_ANALYZE)
+        return s->kind == STATEMENT_PRAGMA && s->schema ? s->schema : "main";
+    if (s->definition->schema) return s->definition->schema;
+    return s->kind == STATEMENT_ANALYZE ? NULL : schema->names[database_of(schema, s)];
 }

@@ -192,6 +192,11 @@ SDB_API SDB_MUST_USE sdb_status sdb_stmt_step(sdb_stmt *stmt);
 SDB_API void sdb_stmt_reset(sdb_stmt *stmt);
 /* Does it leave the database as it is, and write no copy of it? */
 SDB_API int sdb_stmt_reads_only(const sdb_stmt *stmt);
+/*
+ * If not: the name of the database that it changes, as it was planned last; borrowed until its next
+ * step. NULL: it may be any, or several. What its functions do is not known.
+ */
+SDB_API const char *sdb_stmt_database(const sdb_stmt *stmt);
 
 /*
  * How many parameters it has; the number of the one with a name (":id"), 0: none has it; and the

@@ -42,6 +42,15 @@ struct database {
     uint64_t commits;     /* how often somebody has */
 };
 
+/* What a connection has of a database that it may write to: its own, or an attached one. */
+struct hold {
+    struct hold *next;    /* by the addresses of their databases */
+    struct database *database;
+    uint64_t seen;        /* database->commits when its transaction began */
+    bool writes;          /* it is database->writer, which only it changes then */
+    bool took;            /* the statement that runs has made it that */
+};
+
 /* A copy of a text, with its NUL. */
 struct shim_text {
     char *data;
@@ -77,9 +86,7 @@ struct sqlite3 {
     bool may_have_committed; /* meanwhile */
     unsigned backups;      /* that read it */
     char *pending;         /* BEGIN and SAVEPOINTs that nothing has needed yet */
-    uint64_t seen;         /* database->commits when its transaction began */
-    bool writes;           /* it is database->writer, which only it changes then */
-    bool took;             /* the statement that runs has made it that */
+    struct hold own, *holds; /* that of `database`; and all */
     int busy_ms;
     int (*busy)(void *, int);
     void *busy_context;
@@ -200,8 +207,11 @@ enum shim_kind shim_kind_of(const char *text);
  * Not SQLITE_OK: it fails so.
  */
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done);
-/* The same for what is no statement. */
-int shim_txn_enter(sqlite3 *db, bool writes);
+/* The same for what is no statement. `schema`: what it writes to; NULL: any. */
+int shim_txn_enter(sqlite3 *db, bool writes, const char *schema);
+/* A database comes to a connection, before its snapshot; and goes. It need not have come. */
+void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database);
+void shim_txn_leave(sqlite3 *db, struct hold *hold);
 /*
  * Behind each step: others may write if the transaction has ended, or the statement that first
  * wanted to write has not `changed` anything.

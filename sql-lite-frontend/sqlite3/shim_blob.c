@@ -35,7 +35,7 @@ int sqlite3_blob_open(sqlite3 *db, const char *schema, const char *table, const 
     if (!db || !out || !table || !column) return SQLITE_MISUSE;
     shim_lock(db);
     b = shim_new(sizeof *b);
-    code = b ? shim_txn_enter(db, writes != 0) : note(db, SDB_NOMEM);
+    code = b ? shim_txn_enter(db, writes != 0, schema) : note(db, SDB_NOMEM);
     if (b && code == SQLITE_OK)
         code = note(db, sdb_blob_open(db->sql, schema, table, column, row,
                                       writes ? SDB_BLOB_WRITE : SDB_BLOB_READ, &b->blob));
@@ -76,7 +76,7 @@ int sqlite3_blob_reopen(sqlite3_blob *blob, sqlite3_int64 row)
 
     if (!blob) return SQLITE_MISUSE;
     shim_lock(blob->db);
-    code = shim_txn_enter(blob->db, false);
+    code = shim_txn_enter(blob->db, false, NULL);
     if (code == SQLITE_OK) code = note(blob->db, sdb_blob_reopen(blob->blob, row));
     shim_unlock(blob->db);
     return code;
@@ -105,7 +105,7 @@ int sqlite3_blob_write(sqlite3_blob *blob, const void *from, int size, int offse
 
     if (!blob) return SQLITE_MISUSE;
     shim_lock(blob->db);
-    code = shim_txn_enter(blob->db, false); /* it is the writer already (I1) */
+    code = shim_txn_enter(blob->db, false, NULL); /* it is the writer already (I1) */
     if (code == SQLITE_OK)
         code = note(blob->db, sdb_blob_write(blob->blob, (size_t)offset, from, (size_t)size));
     shim_unlock(blob->db);

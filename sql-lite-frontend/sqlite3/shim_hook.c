@@ -176,7 +176,7 @@ int sqlite3_table_column_metadata(sqlite3 *db, const char *schema, const char *t
 int sqlite3_txn_state(sqlite3 *db, const char *schema)
 {
     if (schema && strcmp(schema, "main") != 0 && strcmp(schema, "temp") != 0) return -1;
-    return db->writes ? 2 : sdb_sql_txn(db->sql) ? 1 : 0;
+    return db->own.writes ? 2 : sdb_sql_txn(db->sql) ? 1 : 0;
 }
 
 /* ---- what sdb does not take --------------------------------------------------------------- */

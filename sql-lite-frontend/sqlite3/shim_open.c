@@ -259,6 +259,7 @@ struct attached {
     struct database *database;
     char *filename;
     bool readonly;
+    struct hold hold;
 };
 
 static sdb_status attach(void *context, const char *path, sdb_db **out_db)
@@ -279,6 +280,7 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     a->readonly = place.readonly;
     a->next = db->attached;
     db->attached = a;
+    if (!place.readonly) shim_txn_join(db, &a->hold, a->database);
     *out_db = a->database->db;
     return SDB_OK;
 }
@@ -304,6 +306,7 @@ static void detach(void *context, sdb_db *of)
     while ((*at)->database->db != of) at = &(*at)->next;
     a = *at;
     *at = a->next;
+    shim_txn_leave(context, &a->hold);
     leave_database(a->database);
     free(a->filename);
     free(a);
@@ -402,6 +405,7 @@ static int open_connection(sqlite3 *db, const char *name, int flags)
     db->flags = flags;
     db->readonly = place.readonly || flags & SQLITE_OPEN_READONLY;
     free(place.name);
+    if (code == SQLITE_OK) shim_txn_join(db, &db->own, db->database);
     if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
     return code == SQLITE_OK ? shim_start_extensions(db) : code;
 }
@@ -443,11 +447,7 @@ static void leave(sqlite3 *db)
     free(db->filename);
     db->filename = NULL;
     if (!db->database) return;
-    (void)pthread_mutex_lock(&db->database->mutex);
-    if (db->database->writer == db) db->database->writer = NULL;
-    db->writes = false;
-    (void)pthread_cond_broadcast(&db->database->freed);
-    (void)pthread_mutex_unlock(&db->database->mutex);
+    shim_txn_leave(db, &db->own);
     leave_database(db->database);
     db->database = NULL;
 }
@@ -513,6 +513,7 @@ int shim_replace(sqlite3 *db, char *temporary)
     leave(db);
     d->temporary = temporary;
     db->database = d;
+    shim_txn_join(db, &db->own, d);
     db->sql = sql;
     db->readonly = false;
     return SQLITE_OK;

@@ -7,7 +7,10 @@
  *   database's `writer` until its transaction ends. BEGIN by itself does nothing in SQLite; here it
  *   is put off until a statement needs it, so that a writer's snapshot is younger than what it
  *   waited for. Who has read before it writes, while another committed, gets SQLITE_BUSY_SNAPSHOT,
- *   as with SQLite's write-ahead log.
+ *   as with SQLite's write-ahead log. Whoever writes at all is the writer of its own database, and
+ *   of the attached ones that it changes; by BEGIN IMMEDIATE of all.
+ * Invariants: I1 nobody waits for a database while it is the writer of one with a higher address:
+ *   so no two wait for each other.
  */
 #include <ctype.h>
 #include <errno.h>
@@ -96,11 +99,14 @@ static struct timespec in_ms(int ms)
 }
 
 /* Waits as the program said; false: it does not want to wait longer. */
-static bool wait_for_writer(sqlite3 *db, const struct timespec *until, int tries)
+static bool wait_for_writer(sqlite3 *db, const struct hold *hold, const struct timespec *until,
+                            int tries)
 {
-    struct database *d = db->database;
+    struct database *d = hold->database;
     bool again;
 
+    while ((hold = hold->next))
+        if (hold->writes) return false; /* I1 */
     if (!db->busy)
         return db->busy_ms > 0 && pthread_cond_timedwait(&d->freed, &d->mutex, until) != ETIMEDOUT;
     (void)pthread_mutex_unlock(&d->mutex); /* the program sleeps */
@@ -109,41 +115,96 @@ static bool wait_for_writer(sqlite3 *db, const struct timespec *until, int tries
     return again;
 }
 
-static int take_writer(sqlite3 *db)
+static int take_writer(sqlite3 *db, struct hold *hold)
 {
-    struct database *d = db->database;
-    struct timespec until;
+    struct database *d = hold->database;
+    const struct timespec until = in_ms(db->busy_ms);
     int code = SQLITE_OK;
 
-    db->took = false;
-    if (db->writes) return SQLITE_OK;
-    until = in_ms(db->busy_ms);
     (void)pthread_mutex_lock(&d->mutex);
     for (int tries = 0; d->writer && code == SQLITE_OK; tries++)
-        if (!wait_for_writer(db, &until, tries)) code = SQLITE_BUSY;
-    if (code == SQLITE_OK && sdb_sql_txn(db->sql) && db->seen != d->commits)
+        if (!wait_for_writer(db, hold, &until, tries)) code = SQLITE_BUSY;
+    if (code == SQLITE_OK && sdb_sql_txn(db->sql) && hold->seen != d->commits)
         code = SQLITE_BUSY_SNAPSHOT;
-    db->writes = db->took = code == SQLITE_OK;
+    hold->writes = hold->took = code == SQLITE_OK;
     if (code == SQLITE_OK) d->writer = db;
     (void)pthread_mutex_unlock(&d->mutex);
     return code == SQLITE_OK ? code : shim_fail(db, code, "database is locked");
 }
 
-void shim_txn_after(sqlite3 *db, bool changed)
+static bool is_called(const sqlite3 *db, const struct hold *hold, const char *schema)
 {
-    struct database *d = db->database;
-    bool open = db->sql && sdb_sql_txn(db->sql), took = db->took;
+    const char *name;
+    sdb_db *handle;
 
-    db->took = false;
-    if (db->writing_blobs && !open) db->may_have_committed = true;
-    if (!db->sql || !db->writes || db->writing_blobs || (open && (changed || !took))) return;
+    for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++)
+        if (handle == hold->database->db) return sqlite3_stricmp(name, schema) == 0;
+    return false;
+}
+
+static int take_writers(sqlite3 *db, const char *schema)
+{
+    int code = SQLITE_OK;
+
+    for (struct hold *hold = db->holds; hold; hold = hold->next) {
+        hold->took = false;
+        if (code == SQLITE_OK && !hold->writes &&
+            (hold == &db->own || !schema || is_called(db, hold, schema)))
+            code = take_writer(db, hold);
+    }
+    return code;
+}
+
+static void free_writer(struct hold *hold, bool committed)
+{
+    struct database *d = hold->database;
+
     (void)pthread_mutex_lock(&d->mutex);
-    db->writes = false;
+    hold->writes = false;
     d->writer = NULL;
-    d->commits += (changed && !open) || db->may_have_committed;
-    db->may_have_committed = false;
+    d->commits += committed;
     (void)pthread_cond_broadcast(&d->freed);
     (void)pthread_mutex_unlock(&d->mutex);
+}
+
+void shim_txn_after(sqlite3 *db, bool changed)
+{
+    bool open = db->sql && sdb_sql_txn(db->sql);
+
+    if (db->writing_blobs && !open) db->may_have_committed = true;
+    for (struct hold *hold = db->holds; hold; hold = hold->next) {
+        if (hold->writes && !db->writing_blobs && (!open || (!changed && hold->took)))
+            free_writer(hold, (changed && !open) || db->may_have_committed);
+        hold->took = false;
+    }
+    if (!db->own.writes) db->may_have_committed = false;
+}
+
+/* Before the snapshot: at worst that is thought to be older. */
+static void see_commits(struct hold *hold)
+{
+    (void)pthread_mutex_lock(&hold->database->mutex);
+    hold->seen = hold->database->commits;
+    (void)pthread_mutex_unlock(&hold->database->mutex);
+}
+
+void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database)
+{
+    struct hold **at = &db->holds;
+
+    while (*at && (uintptr_t)(*at)->database < (uintptr_t)database) at = &(*at)->next;
+    *hold = (struct hold){.next = *at, .database = database};
+    *at = hold;
+    see_commits(hold);
+}
+
+void shim_txn_leave(sqlite3 *db, struct hold *hold)
+{
+    struct hold **at = &db->holds;
+
+    while (*at && *at != hold) at = &(*at)->next;
+    if (*at) *at = hold->next;
+    if (hold->writes) free_writer(hold, db->may_have_committed);
 }
 
 /* ---- what was put off --------------------------------------------------------------------- */
@@ -169,21 +230,19 @@ static int begin_pending(sqlite3 *db)
     sdb_status status;
 
     if (!db->pending) return SQLITE_OK;
-    (void)pthread_mutex_lock(&db->database->mutex);
-    db->seen = db->database->commits; /* before the snapshot: at worst it is thought to be older */
-    (void)pthread_mutex_unlock(&db->database->mutex);
+    for (struct hold *hold = db->holds; hold; hold = hold->next) see_commits(hold);
     status = sdb_sql_exec(db->sql, db->pending, NULL, NULL);
     forget(db);
     return shim_note(db, status);
 }
 
-int shim_txn_enter(sqlite3 *db, bool writes)
+int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
 {
     int code;
 
     if (writes && db->readonly)
         return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database");
-    code = writes ? take_writer(db) : SQLITE_OK;
+    code = writes ? take_writers(db, schema) : SQLITE_OK;
     return code == SQLITE_OK ? begin_pending(db) : code;
 }
 
@@ -205,5 +264,7 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
-    return shim_txn_enter(db, writes && (!db->readonly || stmt->kind == KIND_OTHER));
+    return shim_txn_enter(db, writes && (!db->readonly || stmt->kind == KIND_OTHER),
+                          writes && db->attached && stmt->kind == KIND_OTHER
+                              ? sdb_stmt_database(stmt->stmt) : NULL);
 }

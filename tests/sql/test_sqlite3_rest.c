@@ -416,6 +416,83 @@ START_TEST(a_backup_has_the_statistics_and_the_numbers_of_the_program)
 }
 END_TEST
 
+#define ANSWERS(who, text, code) ck_assert_int_eq(sqlite3_exec(who, text, NULL, NULL, NULL), code)
+
+/* `db` has its database attached. */
+static sqlite3 *open_owner(void)
+{
+    sqlite3 *owner;
+
+    OK(sqlite3_open("other.db", &owner));
+    ANSWERS(owner, "CREATE TABLE t(a); CREATE INDEX i ON t(a); INSERT INTO t VALUES('x');"
+                   "CREATE TRIGGER g AFTER DELETE ON t BEGIN SELECT 1; END", SQLITE_OK);
+    RUN("ATTACH 'other.db' AS o; CREATE TABLE m(a); CREATE TABLE n(a);"
+        "CREATE TEMP TRIGGER h AFTER INSERT ON n BEGIN DELETE FROM t; END");
+    return owner;
+}
+
+static const char *const of_attached[] = {
+    "INSERT INTO t VALUES(1)", "INSERT INTO n VALUES(1)", "CREATE TABLE O.u(a)",
+    "CREATE INDEX j ON t(a)", "DROP TABLE t", "DROP INDEX i", "DROP TRIGGER g",
+    "ALTER TABLE t ADD b", "ANALYZE", "PRAGMA o.user_version = 1", "BEGIN IMMEDIATE"};
+
+START_TEST(an_attached_database_has_one_writer_too)
+{
+    sqlite3 *owner = open_owner();
+    sqlite3_blob *blob;
+
+    ANSWERS(owner, "BEGIN IMMEDIATE", SQLITE_OK);
+    ANSWERS(db, of_attached[_i], SQLITE_BUSY);
+    ck_assert_int_eq(sqlite3_blob_open(db, "o", "t", "a", 1, 1, &blob), SQLITE_BUSY);
+    RUN("INSERT INTO m SELECT a FROM t; CREATE TABLE t2(a); DROP TABLE t2");
+    ANSWERS(owner, "COMMIT", SQLITE_OK);
+    if (strncmp(of_attached[_i], "BEGIN", 5) != 0) RUN("BEGIN");
+    RUN(of_attached[_i]);
+    ANSWERS(owner, "BEGIN IMMEDIATE", SQLITE_BUSY);
+    RUN("COMMIT");
+    ANSWERS(owner, "BEGIN IMMEDIATE", SQLITE_OK);
+    OK(sqlite3_close(owner));
+}
+END_TEST
+
+START_TEST(who_has_read_before_a_commit_through_attach_does_not_write)
+{
+    sqlite3 *owner = open_owner();
+
+    ANSWERS(owner, "BEGIN; SELECT * FROM t", SQLITE_OK);
+    RUN("INSERT INTO t VALUES(1)");
+    ANSWERS(owner, "INSERT INTO t VALUES(2)", SQLITE_BUSY);
+    RUN("BEGIN IMMEDIATE; DETACH o");
+    ANSWERS(owner, "ROLLBACK; INSERT INTO t VALUES(2)", SQLITE_OK);
+    OK(sqlite3_close(owner));
+}
+END_TEST
+
+static int count_wait(void *waits, int tries)
+{
+    (void)tries;
+    ++*(int *)waits;
+    return 0;
+}
+
+START_TEST(two_that_have_attached_each_other_do_not_both_wait)
+{
+    sqlite3 *owner;
+    int waits = 0;
+
+    OK(reopen("a b.db"));
+    owner = open_owner();
+    OK(sqlite3_busy_handler(db, count_wait, &waits));
+    OK(sqlite3_busy_handler(owner, count_wait, &waits));
+    ANSWERS(owner, "ATTACH 'a b.db' AS d; BEGIN; DELETE FROM t", SQLITE_OK);
+    RUN("BEGIN; DELETE FROM m");
+    ANSWERS(owner, "DELETE FROM m", SQLITE_BUSY);
+    ANSWERS(db, "DELETE FROM t", SQLITE_BUSY);
+    ck_assert_int_eq(waits, 1);
+    OK(sqlite3_close(owner));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("sqlite3_rest");
@@ -438,6 +515,10 @@ int main(void)
     tcase_add_loop_test(cases, a_collation_gets_texts_in_the_encoding_that_it_asked_for, 0, 2);
     tcase_add_test(cases, a_backup_has_all_tables_as_of_one_instant);
     tcase_add_loop_test(cases, a_backup_has_the_statistics_and_the_numbers_of_the_program, 0, 2);
+    tcase_add_loop_test(cases, an_attached_database_has_one_writer_too, 0,
+                        sizeof of_attached / sizeof *of_attached);
+    tcase_add_test(cases, who_has_read_before_a_commit_through_attach_does_not_write);
+    tcase_add_test(cases, two_that_have_attached_each_other_do_not_both_wait);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
