@@ -5,6 +5,7 @@
 # FOLDER has sf0.1.tar.zst (tables as dbgen writes them, in a folder sf0.1) and queries.tar.zst
 # (schema_sqlite.sql, and q_sqlite/q01.sql …). By environment:
 #   RUNS     of each query (3). 0: answers are compared, and nothing is timed: as TAP
+#   ROUNDS   how often the two take turns at that; the medians of those are printed (5)
 #   INDEXES  yes: both have nine indexes beside their keys; without, SQLite takes minutes (yes)
 #   TABLES   a folder with other tables than those, of any scale: what `dbgen -s 1` has written
 #   SQLITE   its library (libsqlite3.so.0)
@@ -14,6 +15,7 @@ export LC_ALL
 build=$(cd "${1:?usage: tpch.sh BUILD FOLDER}" && pwd) || exit 1
 folder=$(cd "${2:?usage: tpch.sh BUILD FOLDER}" && pwd) || exit 1
 runs=${RUNS:-3}
+rounds=${ROUNDS:-5}
 indexes=${INDEXES:-yes}
 sqlite=${SQLITE:-libsqlite3.so.0}
 tables=${TABLES:+$(cd "$TABLES" && pwd)} || exit 1
@@ -84,11 +86,26 @@ if [ "$runs" = 0 ]; then
     echo "1..$(grep -vc '^#' sqlite.out)"
     exit 0
 fi
-echo "# TPC-H, scale $scale, indexes: $indexes; medians of $runs runs, ms; $(nproc) processors"
+# middle NAME: of each query's lines in NAME.all the one with the median time
+middle()
+{
+    grep -v '^#' "$1.all" | sort -k1,1 -k2,2n |
+        awk -v n="$rounds" '(NR - 1) % n == int((n - 1) / 2)'
+}
+
+cp sdb.out sdb.all && cp sqlite.out sqlite.all || exit 1
+for _ in $(seq 2 "$rounds"); do # a slow spell of the machine meets both
+    run "" sdb t.sdb
+    run "$sqlite" sqlite lite.db
+    cat sdb.out >>sdb.all
+    cat sqlite.out >>sqlite.all
+done
+echo "# TPC-H, scale $scale, indexes: $indexes; ms, medians of $rounds rounds of $runs runs;" \
+    "$(nproc) processors"
 echo "| | sdb | SQLite | ratio | answers |"
 echo "|---|--:|--:|--:|---|"
-grep -v '^#' sqlite.out >theirs
-grep -v '^#' sdb.out | paste - theirs | awk '{
+middle sqlite >theirs
+middle sdb | paste - theirs | awk '{
     same = $3 == $7 && $4 == $8
     printf "| %s | %.1f | %.1f | %.2f | %s |\n", $1, $2, $6, $6 / $2, same ? "the same" : "DIFFER"
     product += log($6 / $2)
