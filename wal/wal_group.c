@@ -12,7 +12,8 @@
  *   of their LSNs. I3 `durable` moves only after every file that holds bytes before it was synced.
  *   I4 after the first failure nothing is written or synced again: whether the kernel still has
  *   the pages is unknown, and a later "success" would lie.
- * Costs: a batch is one linked write + fdatasync per segment it touches, nearly always one.
+ * Costs: a batch is one linked write + fdatasync per segment it touches, nearly always one. On a
+ *   quick disk a follower spends up to 0.4 ms of a processor that nobody else wants.
  * Source: group commit, DeWitt et al. 1984, "Implementation Techniques for Main Memory Database
  *   Systems", section 5; leader and followers as in LevelDB's writer queue. Unlike there the batch
  *   is closed by the buffer swap alone, so no queue of waiters is kept. Failed syncs: Rebello et
@@ -30,6 +31,7 @@
 
 enum { GATHER_PART = 2, GATHER_NS = 2000000 }; /* of a sync's time, and at most so long */
 enum { LOST_NS = 1000000, BUSY_NS = 100000000 }; /* by yielding; then nobody does for so long */
+enum { SHORT_SYNC_NS = 400000 }; /* for which followers stay awake */
 
 void sdb__wal_group_reason(char out_reason[512])
 {
@@ -149,6 +151,7 @@ static void end_sync_locked(struct wal *wal, const struct sync *sync, sdb_status
     wal->stats.syncs += sync->count;
     wal->sync_ns = sdb__clock_now_ns() - sync->begun;
     wal->syncing = false;
+    atomic_fetch_add_explicit(&wal->syncs_ended, 1, memory_order_relaxed);
     wal->crowd += wal->waiting;
     if (status == SDB_OK || MUTANT(failed_sync_forgotten)) wal->durable = sync->end;
 }
@@ -214,14 +217,47 @@ static void sync_written_locked(struct wal *wal)
 }
 
 /*
+ * Lets others have the processor: once, and on until a sync ends or `until` has come. That is
+ * quicker than sleeping, unless a busy program takes the processor for milliseconds.
+ */
+static void yield_locked(struct wal *wal, uint64_t now, uint64_t until)
+{
+    const unsigned ended = atomic_load_explicit(&wal->syncs_ended, memory_order_relaxed);
+    uint64_t before;
+
+    pthread_mutex_unlock(&wal->mutex);
+    do {
+        before = now;
+        (void)sched_yield();
+        now = sdb__clock_now_ns();
+    } while (now < until && atomic_load_explicit(&wal->syncs_ended, memory_order_relaxed) == ended);
+    pthread_mutex_lock(&wal->mutex);
+    if (now - before > LOST_NS) wal->busy_until_ns = before + BUSY_NS;
+}
+
+/*
+ * Waits while another one writes or syncs. Waking a thread may take half as long as a short sync:
+ * for such a one he stays awake. *until: 0, when the waiting begins.
+ */
+static void follow_locked(struct wal *wal, uint64_t *until)
+{
+    const uint64_t now = sdb__clock_now_ns();
+
+    if (!*until) *until = now + SHORT_SYNC_NS;
+    if (wal->syncing && wal->sync_ns < SHORT_SYNC_NS && now < *until && now >= wal->busy_until_ns)
+        yield_locked(wal, now, *until);
+    else
+        pthread_cond_wait(&wal->changed, &wal->mutex);
+}
+
+/*
  * Before leading a sync: waits for those who were served by the last one and have not come back
- * yet, for a part of the time that a sync takes; the last of them leads. Yielding is quicker than
- * sleeping, unless a busy program takes the processor for milliseconds. *until: 0, when the waiting
- * begins. True: look again.
+ * yet, for a part of the time that a sync takes; the last of them leads. *until: 0, when the
+ * waiting begins. True: look again.
  */
 static bool gather_locked(struct wal *wal, uint64_t *until)
 {
-    uint64_t now, lost;
+    uint64_t now;
 
     if (wal->waiting >= wal->crowd) return false;
     now = sdb__clock_now_ns();
@@ -229,22 +265,17 @@ static bool gather_locked(struct wal *wal, uint64_t *until)
         *until = now + (wal->sync_ns / GATHER_PART < GATHER_NS ? wal->sync_ns / GATHER_PART
                                                                 : GATHER_NS);
     if (now >= *until) return false;
-    if (now < wal->busy_until_ns) {
+    if (now < wal->busy_until_ns)
         (void)wal_wait_locked(wal, *until); /* each by his own time: others may be gone by then */
-        return true;
-    }
-    pthread_mutex_unlock(&wal->mutex);
-    (void)sched_yield();
-    lost = sdb__clock_now_ns() - now;
-    pthread_mutex_lock(&wal->mutex);
-    if (lost > LOST_NS) wal->busy_until_ns = now + BUSY_NS;
+    else
+        yield_locked(wal, now, 0);
     return true;
 }
 
 /* Waits or leads until everything before `lsn` that has been appended is written, or durable. */
 static sdb_status reach(struct wal *wal, uint64_t lsn, bool sync)
 {
-    uint64_t until = 0;
+    uint64_t until = 0, awake_until = 0;
     sdb_status status;
 
     pthread_mutex_lock(&wal->mutex);
@@ -257,7 +288,7 @@ static sdb_status reach(struct wal *wal, uint64_t lsn, bool sync)
         if ((sync && !MUTANT(sync_answered_when_written) ? wal->durable : wal->written) >= lsn)
             break;
         if (wal->leading || (sync && wal->syncing))
-            pthread_cond_wait(&wal->changed, &wal->mutex);
+            follow_locked(wal, &awake_until);
         else if (sync && wal->written == wal->position)
             sync_written_locked(wal);
         else if (!sync || !gather_locked(wal, &until))

@@ -119,6 +119,7 @@ struct wal {
     unsigned waiting;  /* threads that have come for a sync since the last one began */
     unsigned crowd;    /* those whom the last one served, and who came while it ran */
     uint64_t sync_ns;  /* what it took */
+    _Atomic unsigned syncs_ended; /* for those who wait awake, without the mutex */
     uint64_t busy_until_ns; /* so long the processors are taken to be others', too */
     struct wal_buffer buffers[2];
     unsigned active;
