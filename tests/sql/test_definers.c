@@ -103,8 +103,12 @@ END_TEST
 
 START_TEST(a_snapshot_has_the_tables_that_were_dropped_behind_it)
 {
+    sdb_stmt *begin; /* preparing reads the schema: that is to come behind the DROP */
+
+    OK(sdb_stmt_prepare(other, "BEGIN", SDB_SQL_WHOLE, &begin, NULL));
     DO("CREATE TABLE x(a UNIQUE); INSERT INTO x VALUES('old')");
-    OTHER("BEGIN", "");
+    ck_assert_int_eq(sdb_stmt_step(begin), SDB_END);
+    sdb_stmt_free(begin);
     DO("DROP TABLE x");
     if (_i) DO("CREATE TABLE x(a UNIQUE); INSERT INTO x VALUES('new')");
     OTHER("SELECT * FROM x; SELECT a FROM x WHERE a > ''; COMMIT", "old;old");
