@@ -265,7 +265,7 @@ struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct
     if (planner->p->status != SDB_OK) return NULL;
     for (unsigned i = 0; i < g->count; i++)
         *g->found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
-                                    .was_computed = true, .at = g->found[i]->at};
+                                     .was_computed = true, .at = g->found[i]->at};
     return order && !order->count ? sdb__op_running(planner, child, by, number)
                                   : sdb__op_window(planner, child, by, number);
 }

@@ -44,19 +44,10 @@ static bool hands_on(const struct select *core)
            !core->group.count && !core->windowed;
 }
 
-/* The result, or the last row of VALUES. */
-static const struct items *last_list(const struct select *core)
-{
-    const struct rows *row = core->values;
-
-    while (row && row->next) row = row->next;
-    return row ? &row->items : &core->result;
-}
-
 void sdb__resolve_facts(struct resolver *r, struct select *core)
 {
     const struct items *list = core->values ? &core->values->items : &core->result;
-    const struct item *last = last_list(core)->first;
+    const struct item *last = core->values ? core->values->last->items.first : list->first;
     unsigned count = 0;
     bool written;
 

@@ -2,9 +2,9 @@
 #include "engine/base/thread.h"
 
 #include <signal.h>
+#include <time.h>
 #ifdef __linux__
 #include <sys/prctl.h>
-#include <time.h>
 #include <unistd.h>
 #endif
 
