@@ -76,6 +76,7 @@ pkgconfig_DATA = sdb.pc
 include engine/base/local.am
 include engine/guard/local.am
 include engine/sync/local.am
+include engine/value/local.am
 include engine/io/local.am
 include engine/pager/local.am
 include wal/local.am
@@ -148,16 +149,16 @@ THREAD_TESTS = \
   tests/histories/test_blocks \
   tests/histories/test_histories \
   tests/io/test_io_queue \
-  tests/kv/test_backup \
+  tests/kv/verify/test_backup \
   tests/kv/test_changes \
   tests/kv/test_del_range \
   tests/kv/test_reaper \
   tests/kv/test_kv_async \
   tests/kv/test_kv_threads \
   tests/kv/test_log_limit \
-  tests/kv/test_load \
-  tests/kv/test_lsm \
-  tests/kv/test_lsm_common \
+  tests/kv/lsm/test_load \
+  tests/kv/lsm/test_lsm \
+  tests/kv/lsm/test_lsm_common \
   tests/kv/test_spill \
   tests/kv/test_named \
   tests/kv/test_stress \
@@ -165,7 +166,7 @@ THREAD_TESTS = \
   tests/pager/test_readahead \
   tests/prop/prop_recovery \
   tests/sql/test_cache_size \
-  tests/sql/test_parallel \
+  tests/sql/plan/test_parallel \
   tests/sync/test_cache_things \
   tests/sync/test_fan \
   tests/sync/test_lock \
@@ -176,8 +177,8 @@ THREAD_TESTS = \
   tests/sync/test_sync_memory \
   tests/sync/test_workers \
   tests/wal/test_wal_threads
-THREAD_TESTS += tests/sql/test_databases tests/sql/test_sql_txn tests/sql/test_sqlite3 \
-  tests/sql/test_sqlite3_values
+THREAD_TESTS += tests/sql/test_databases tests/sql/test_sql_txn tests/sql/sqlite3/test_sqlite3 \
+  tests/sql/sqlite3/test_sqlite3_values
 if HAVE_LIBURING
 THREAD_TESTS += tests/io/test_uring
 endif

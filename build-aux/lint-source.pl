@@ -56,7 +56,8 @@ sub blank {
 my @layers = grep { /\S/ && !/^#/ } split /\n/, slurp('LAYERS');
 s/^\s+|\s+$//g for @layers;
 my %height = map { $layers[$_] => $_ } 0 .. $#layers;
-my %in_library = map { $_ => 1 } @library;
+my %in_library = map { my $top = $_; map { $_ => 1 } grep { m{^\Q$top\E(/(?!sqlite3)|$)} } @layers }
+    @library;
 
 my $number = 0;
 for (split /\n/, slurp('build-aux/lint-allow')) {

@@ -67,15 +67,14 @@ for header in "$src"/include/sdb/*.h; do
     echo "C++17 $cxx -std=c++17 $strict $public $temp/$count.cc" >>"$temp/jobs"
     count=$((count + 1))
 done
-for floor in $(sed '/^#/d;/^include/d' "$src/LAYERS") tests/lib; do
-    for header in "$src/$floor"/*.h; do
-        test -f "$header" || continue
-        echo "#include \"$floor/${header##*/}\"" >"$temp/$count.c"
-        # Our own warnings, not -pedantic: gcc's extensions are allowed inside.
-        echo "C11 $cc -std=c11 -Wall -Wextra -Werror -fsyntax-only $inside $temp/$count.c" \
-            >>"$temp/jobs"
-        count=$((count + 1))
-    done
+# shellcheck disable=SC2046
+for header in $(cd "$src" && find $(sed '/^#/d;/^include/d' LAYERS) tests/lib -name '*.h' | sort -u)
+do
+    echo "#include \"$header\"" >"$temp/$count.c"
+    # Our own warnings, not -pedantic: gcc's extensions are allowed inside.
+    echo "C11 $cc -std=c11 -Wall -Wextra -Werror -fsyntax-only $inside $temp/$count.c" \
+        >>"$temp/jobs"
+    count=$((count + 1))
 done
 xargs -P 4 -L 1 sh "$temp/header" <"$temp/jobs" || failed=1
 

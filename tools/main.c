@@ -14,10 +14,10 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "tools/commands.h"
-#include "tools/lifetime.h"
-#include "tools/shell.h"
-#include "tools/startup.h"
+#include "tools/commands/commands.h"
+#include "tools/common/lifetime.h"
+#include "tools/shell/shell.h"
+#include "tools/shell/startup.h"
 
 #define ACCEPT_BYTES (ACCEPT(HEX) | ACCEPT(BASE64))
 

@@ -9,7 +9,7 @@
  *   segment with others behind it is copied whole or not at all. I3 what lies behind the last
  *   record (zeros, or an earlier life) is not copied.
  * Costs: each segment is read and written once more, by the thread that makes checkpoints.
- * Not here: which logs follow each other (index/kv/restore.c).
+ * Not here: which logs follow each other (index/kv/recovery/restore.c).
  */
 #include "wal/wal_archive.h"
 

@@ -17,7 +17,7 @@
  * Costs: one open file, a window of 128 KiB and a part a stream; each byte is read, hashed,
  *   unpacked and copied once, in bodies larger than a part all but the last twice. What was looked
  *   at is not looked at again when the end is not durable yet.
- * Not here: who keeps segments from being trimmed (index/kv/changes.c).
+ * Not here: who keeps segments from being trimmed (index/kv/recovery/changes.c).
  */
 #include "wal/wal_stream.h"
 

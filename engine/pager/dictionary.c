@@ -17,7 +17,7 @@
  *   and at level 3 some 250 more for packing, and for either some 50 µs the first time; Zstandard
  *   takes them from malloc, since giving it another allocator is not part of its stable interface.
  * Source: Zstandard's dictionary builder (zdict.h: COVER, Liao et al., SIGIR 2016, section 4.2).
- * Not here: where dictionaries are kept (index/kv/train.c).
+ * Not here: where dictionaries are kept (index/kv/upkeep/train.c).
  */
 #include "engine/pager/dictionary.h"
 

@@ -9,7 +9,7 @@
  *   is held. A damaged table costs all, since nothing tells then what must not be overwritten. I2
  *   memory and reads are bounded by the size of the file.
  * Costs: one read of page_size bytes for each chunk that is stored, however many share it.
- * Not here: verifying pages (index/kv/verify.c), pagers of kept checkpoints (pager.c).
+ * Not here: verifying pages (index/kv/verify/verify.c), pagers of kept checkpoints (pager.c).
  */
 #include "engine/pager/pool.h"
 

@@ -10,7 +10,7 @@
  *   when a checkpoint without it is durable. I2 an extent's bytes are verified before its entry
  *   changes.
  *   I3 what a kept checkpoint holds is not moved: its old place would not become free.
- * Costs: one read and one write of what moves. Not here: what to move (index/kv/vacuum.c).
+ * Costs: one read and one write of what moves. Not here: what to move (index/kv/upkeep/vacuum.c).
  */
 #include "engine/pager/pool.h"
 

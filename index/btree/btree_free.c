@@ -8,7 +8,7 @@
  * Invariants: I1 a page is freed only when nothing leads to it, or in the same step.
  * Costs: a page read, and freed, for each leaf; of a plain tree 0.1 µs, and one page in a hundred
  *   read.
- * Not here: who uses it, and what leads to it (index/kv/freeing.c).
+ * Not here: who uses it, and what leads to it (index/kv/upkeep/freeing.c).
  */
 #include <string.h>
 

@@ -7,7 +7,7 @@
  *   the smallest runs if their keys are new: it frees nothing, and one filter answers for them all.
  * Invariants: I1 a merge takes the newest runs, without a gap: nothing older is ever above anything
  *   newer. Costs: a pass over the runs.
- * Not here: which runs are busy, how a merge is done (index/kv/lsm_merge.c).
+ * Not here: which runs are busy, how a merge is done (index/kv/lsm/lsm_merge.c).
  */
 #include "index/lsm/plan.h"
 

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * shim_keyword.c: the words that a program should put in quotes when they are names: those of
- * sdb's grammar, and those that only SQLite reserves. tests/sql/shim_lists.sh misses what is new.
+ * sdb's grammar, and those that only SQLite reserves. tests/sql/sqlite3/shim_lists.sh misses what
+ * is new.
  */
 #include <string.h>
 

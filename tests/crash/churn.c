@@ -18,7 +18,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
-#include "index/kv/txn.h"
+#include "index/kv/txn/txn.h"
 
 enum { SPACES = 2, LSM = 1, KEYS = 20000, VALUE_MOST = 20000, READERS = 2 };
 enum { MINUTE_MS = 60000, STEPS = 24 /* a minute */, UNDO_MOST = 8 * SPACES * KEYS };

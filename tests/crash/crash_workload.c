@@ -8,7 +8,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "index/kv/txn.h"
+#include "index/kv/txn/txn.h"
 
 enum { VALUE_MOST = 120000 };
 

@@ -19,8 +19,8 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "engine/pager/kept.h"
-#include "index/kv/database.h"
-#include "index/kv/verify.h"
+#include "index/kv/core/database.h"
+#include "index/kv/verify/verify.h"
 
 enum { ORDER = 8, BLOCK = 512, STEPS_MOST = 100000, PAGE = 4096 };
 

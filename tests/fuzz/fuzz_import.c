@@ -17,7 +17,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "tools/rows.h"
+#include "tools/formats/rows.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

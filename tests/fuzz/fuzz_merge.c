@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "index/kv/merge.h"
+#include "index/kv/txn/merge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -12,7 +12,7 @@
 #include <stdlib.h>
 #include <sdb/sdb.h>
 
-#include "sql-lite-frontend/record.h"
+#include "engine/value/record.h"
 #include "tests/fuzz/any_sql.h"
 #include "tests/fuzz/nibble.h"
 

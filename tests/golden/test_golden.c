@@ -16,8 +16,8 @@
 #include "engine/pager/space.h"
 #include "engine/pager/superblock.h"
 #include "index/btree/node.h"
-#include "index/kv/lsm.h"
-#include "index/kv/ops.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/writeset/ops.h"
 #include "wal/wal_format.h"
 
 /* The next keys of a cursor are the numbers. */

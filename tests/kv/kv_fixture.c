@@ -10,7 +10,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "index/kv/verify.h"
+#include "index/kv/verify/verify.h"
 #include "tests/lib/suite.h"
 
 uint64_t kv_number(const char *name, uint64_t otherwise)

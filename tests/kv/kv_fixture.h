@@ -13,7 +13,7 @@
 #include <sdb/sdb.h>
 
 #include "engine/io/simulated.h"
-#include "index/kv/database.h"
+#include "index/kv/core/database.h"
 #include "tests/lib/suite.h"
 
 #define OK(call)                                                                                   \

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "index/kv/database.h"
+#include "index/kv/core/database.h"
 #include "tests/kv/kv_fixture.h"
 
 enum { MANY = 20000, LARGE = 50000 };

@@ -11,8 +11,8 @@
 
 #include "engine/pager/pool.h"
 #include "index/btree/node.h"
-#include "index/kv/database.h"
-#include "index/kv/dict.h"
+#include "index/kv/core/database.h"
+#include "index/kv/core/dict.h"
 
 enum { SMALL = 300, LARGE = 4, LONG = 30, KEPT = 100, PAGES_MOST = 400 };
 

@@ -17,7 +17,7 @@
 #include "engine/base/bytes.h"
 #include "engine/pager/kept.h"
 #include "engine/pager/pool.h"
-#include "index/kv/verify.h"
+#include "index/kv/verify/verify.h"
 
 enum { KEYS = 2000, LARGE = 20000 };
 

@@ -11,7 +11,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/io/simulated.h"
-#include "index/kv/database.h"
+#include "index/kv/core/database.h"
 
 #define COPY "copy.sdb"
 

@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "engine/base/clock.h"
-#include "index/kv/above.h"
-#include "index/kv/txn.h"
+#include "index/kv/core/above.h"
+#include "index/kv/txn/txn.h"
 #include "tests/kv/kv_fixture.h"
 
 enum { KEYS = 600, MARKS_MOST = 4 };

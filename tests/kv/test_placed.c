@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
-#include "index/kv/placed.h"
+#include "index/kv/writeset/placed.h"
 
 enum { MOST = 5000, KEY_MOST = 300, ROUNDS = 400 };
 

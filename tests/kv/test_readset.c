@@ -12,7 +12,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "index/kv/readset.h"
+#include "index/kv/writeset/readset.h"
 
 enum { SPACES = 3 };
 

@@ -2,7 +2,7 @@
 /* test_sorted.c: a large commit is applied in an order of its own, to the same end. */
 #include <stdio.h>
 
-#include "index/kv/placed.h"
+#include "index/kv/writeset/placed.h"
 #include "tests/kv/kv_fixture.h"
 
 /* The bits of a key's number say which of its three operations are puts; the others delete. */

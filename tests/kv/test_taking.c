@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_taking.c: rows that a cursor gives many at a time (index/kv/above.h): they are those that
- * it would give one by one, and count as read.
+ * test_taking.c: rows that a cursor gives many at a time (index/kv/core/above.h): they are those
+ * that it would give one by one, and count as read.
  */
 #include "tests/kv/kv_fixture.h"
 
@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
-#include "index/kv/above.h"
+#include "index/kv/core/above.h"
 
 enum { ROWS = 1000, MOST = 64 };
 

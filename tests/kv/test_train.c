@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 #include <sdb/load.h>
-#include "index/kv/dict.h"
-#include "index/kv/verify.h"
+#include "index/kv/core/dict.h"
+#include "index/kv/verify/verify.h"
 
 #define COPY "copy.sdb"
 

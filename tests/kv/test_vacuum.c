@@ -14,7 +14,7 @@
 
 #include "engine/io/simulated.h"
 #include "engine/pager/pool.h"
-#include "index/kv/database.h"
+#include "index/kv/core/database.h"
 
 enum { LARGE_MOST = 40000 };
 

@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "index/kv/database.h"
+#include "index/kv/core/database.h"
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_fixture.h"
 

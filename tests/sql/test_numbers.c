@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
-#include "sql-lite-frontend/record.h"
+#include "engine/value/record.h"
 #include "tests/kv/kv_fixture.h"
 #include "tests/lib/suite.h"
 

@@ -2,7 +2,7 @@
 /* test_quota.c: the room that changes may take: PRAGMA max_page_count, PRAGMA cache_spill. */
 #include <stdlib.h>
 
-#include "index/kv/above.h"
+#include "index/kv/core/above.h"
 #include "tests/sql/sql_fixture.h"
 
 #define ADD(rows, bytes)                                                                           \

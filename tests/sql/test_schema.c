@@ -5,7 +5,7 @@
  */
 #include <stdlib.h>
 
-#include "sql-lite-frontend/schema.h"
+#include "sql-lite-frontend/schema/schema.h"
 #include "tests/lib/sparing.h"
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_memory.h"

@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "sql-lite-frontend/record.h"
-#include "sql-lite-frontend/schema.h"
+#include "engine/value/record.h"
+#include "sql-lite-frontend/schema/schema.h"
 #include "tests/sql/sql_memory.h"
 #include "tests/lib/suite.h"
 

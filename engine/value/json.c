@@ -1,0 +1,326 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* json.c: RFC 8259, to the letter. */
+#include "engine/value/json.h"
+
+#include <string.h>
+
+#include "engine/value/value.h"
+
+static void skip_blanks(const uint8_t **at, const uint8_t *end)
+{
+    while (*at < end && (**at == ' ' || **at == '\t' || **at == '\n' || **at == '\r')) ++*at;
+}
+
+static bool is_digit(const uint8_t *at, const uint8_t *end)
+{
+    return at < end && *at >= '0' && *at <= '9';
+}
+
+static int hex_of(uint8_t c)
+{
+    if (c >= '0' && c <= '9') return c - '0';
+    c |= 0x20;
+    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
+}
+
+static bool read_string(const uint8_t **at, const uint8_t *end)
+{
+    for (++*at; *at < end && **at >= 0x20; ++*at) {
+        if (**at == '"') {
+            ++*at;
+            return true;
+        }
+        if (**at != '\\') continue;
+        if (++*at >= end || !**at || !strchr("\"\\/bfnrtu", **at)) return false;
+        if (**at != 'u') continue;
+        for (int i = 0; i < 4; i++)
+            if (++*at >= end || hex_of(**at) < 0) return false;
+    }
+    return false;
+}
+
+static bool read_number(const uint8_t **at, const uint8_t *end)
+{
+    if (**at == '-') ++*at;
+    if (!is_digit(*at, end)) return false;
+    if (*(*at)++ != '0')
+        while (is_digit(*at, end)) ++*at;
+    if (*at < end && **at == '.') {
+        ++*at;
+        if (!is_digit(*at, end)) return false;
+        while (is_digit(*at, end)) ++*at;
+    }
+    if (*at < end && (**at | 0x20) == 'e') {
+        ++*at;
+        if (*at < end && (**at == '+' || **at == '-')) ++*at;
+        if (!is_digit(*at, end)) return false;
+        while (is_digit(*at, end)) ++*at;
+    }
+    return true;
+}
+
+static bool read_word(const uint8_t **at, const uint8_t *end, const char *word)
+{
+    size_t size = strlen(word);
+
+    if ((size_t)(end - *at) < size || memcmp(*at, word, size) != 0) return false;
+    *at += size;
+    return true;
+}
+
+static bool read_value(const uint8_t **at, const uint8_t *end, int depth);
+
+/* An array or object. */
+static bool read_list(const uint8_t **at, const uint8_t *end, int depth)
+{
+    bool object = **at == '{';
+    uint8_t closing = object ? '}' : ']';
+
+    ++*at;
+    skip_blanks(at, end);
+    if (*at < end && **at == closing) {
+        ++*at;
+        return true;
+    }
+    for (;;) {
+        skip_blanks(at, end);
+        if (object) {
+            if (*at >= end || **at != '"' || !read_string(at, end)) return false;
+            skip_blanks(at, end);
+            if (*at >= end || *(*at)++ != ':') return false;
+            skip_blanks(at, end);
+        }
+        if (!read_value(at, end, depth + 1)) return false;
+        skip_blanks(at, end);
+        if (*at >= end) return false;
+        if (**at == closing) {
+            ++*at;
+            return true;
+        }
+        if (*(*at)++ != ',') return false;
+    }
+}
+
+static bool read_value(const uint8_t **at, const uint8_t *end, int depth)
+{
+    if (*at >= end) return false;
+    switch (**at) {
+    case '{': case '[': return depth < DEPTH_JSON && read_list(at, end, depth);
+    case '"': return read_string(at, end);
+    case 't': return read_word(at, end, "true");
+    case 'f': return read_word(at, end, "false");
+    case 'n': return read_word(at, end, "null");
+    default: return read_number(at, end);
+    }
+}
+
+bool sdb__json_read(const uint8_t **at, const uint8_t *end, struct json *out)
+{
+    skip_blanks(at, end);
+    out->from = *at;
+    if (!read_value(at, end, 0)) return false;
+    out->to = *at;
+    return true;
+}
+
+bool sdb__json_whole(const uint8_t *text, size_t size, struct json *out)
+{
+    const uint8_t *end;
+
+    if (!size) return false;
+    end = text + size;
+    if (!sdb__json_read(&text, end, out)) return false;
+    skip_blanks(&text, end);
+    return text == end;
+}
+
+bool sdb__json_next(struct json_steps *s)
+{
+    if (!s->at) s->at = s->of.from + 1;
+    skip_blanks(&s->at, s->of.to);
+    if (*s->at == ',') {
+        s->at++;
+        skip_blanks(&s->at, s->of.to);
+    }
+    if (s->at + 1 >= s->of.to) return false; /* the closing one */
+    if (*s->of.from == '{') {
+        if (!sdb__json_read(&s->at, s->of.to, &s->key)) return false;
+        skip_blanks(&s->at, s->of.to);
+        s->at++;
+    }
+    return sdb__json_read(&s->at, s->of.to, &s->value);
+}
+
+/* ---- strings ------------------------------------------------------------------------------ */
+
+static uint32_t read_unit(const uint8_t *at)
+{
+    uint32_t unit = 0;
+
+    for (int i = 0; i < 4; i++) unit = unit << 4 | (uint32_t)hex_of(at[i]);
+    return unit;
+}
+
+unsigned sdb__json_escape(uint8_t byte, char to[6])
+{
+    static const char hex[] = "0123456789abcdef", letters[] = "btn?fr";
+
+    if (byte >= 0x20 && byte != '"' && byte != '\\') return 0;
+    to[0] = '\\';
+    if (byte >= 0x20 || (byte >= 8 && byte <= 13 && byte != 11)) {
+        to[1] = byte < 0x20 ? letters[byte - 8] : (char)byte;
+        return 2;
+    }
+    memcpy(to + 1, "u00", 3);
+    to[4] = hex[byte >> 4];
+    to[5] = hex[byte & 15];
+    return 6;
+}
+
+/* Puts what the byte or the escape at *from means, at most four bytes, and goes behind it. */
+static size_t unescape_one(const uint8_t **from, const uint8_t *end, uint8_t *to)
+{
+    static const char letters[] = "bfnrt", meant[] = "\b\f\n\r\t";
+    const uint8_t *at = *from;
+    uint32_t unit, low;
+
+    if (*at != '\\') {
+        *to = *(*from)++;
+        return 1;
+    }
+    if (at[1] != 'u') {
+        const char *letter = strchr(letters, at[1]);
+
+        *to = letter ? (uint8_t)meant[letter - letters] : at[1];
+        *from += 2;
+        return 1;
+    }
+    unit = read_unit(at + 2);
+    *from = at += 6;
+    low = end - at >= 6 && at[0] == '\\' && at[1] == 'u' ? read_unit(at + 2) : 0;
+    if (unit >= 0xd800 && unit < 0xdc00 && low >= 0xdc00 && low < 0xe000) {
+        unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
+        *from += 6;
+    }
+    return sdb__utf8_put(to, unit);
+}
+
+size_t sdb__json_unescape(struct json string, uint8_t *to)
+{
+    size_t size = 0;
+
+    for (const uint8_t *at = string.from + 1, *end = string.to - 1; at < end;)
+        size += unescape_one(&at, end, to + size);
+    return size;
+}
+
+bool sdb__json_is_key(struct json key, const char *name, size_t size)
+{
+    uint8_t text[4];
+    size_t length = (size_t)(key.to - key.from) - 2;
+
+    if (!memchr(key.from, '\\', length + 2))
+        return length == size && (!size || memcmp(key.from + 1, name, size) == 0);
+    for (const uint8_t *at = key.from + 1; at < key.to - 1; name += length, size -= length) {
+        length = unescape_one(&at, key.to - 1, text);
+        if (length > size || memcmp(text, name, length) != 0) return false;
+    }
+    return size == 0;
+}
+
+/* ---- paths -------------------------------------------------------------------------------- */
+
+static bool read_index(const char **at, const char *end, struct json_step *out)
+{
+    int64_t n = 0;
+    bool back = false;
+
+    if (*at < end && **at == '#') {
+        back = true;
+        ++*at;
+        if (*at < end && **at == ']') {
+            ++*at;
+            out->number = INT64_MAX;
+            return true;
+        }
+        if (*at >= end || *(*at)++ != '-') return false;
+    }
+    if (*at >= end || **at < '0' || **at > '9') return false;
+    for (; *at < end && **at >= '0' && **at <= '9'; ++*at)
+        if (n < INT32_MAX) n = n * 10 + **at - '0';
+    if (*at >= end || *(*at)++ != ']') return false;
+    out->number = !back ? n : n ? -n : INT64_MAX; /* #-0 is # */
+    return true;
+}
+
+bool sdb__json_step(const char **at, const char *end, struct json_step *out)
+{
+    *out = (struct json_step){0};
+    if (*at >= end) return false;
+    if (**at == '[') {
+        ++*at;
+        return read_index(at, end, out);
+    }
+    if (*(*at)++ != '.' || *at >= end) return false;
+    if (**at == '"') {
+        out->name = ++*at;
+        while (*at < end && **at != '"') ++*at;
+        out->size = (size_t)(*at - out->name);
+        return *at < end && *(*at)++ == '"';
+    }
+    out->name = *at;
+    while (*at < end && **at != '.' && **at != '[') ++*at;
+    out->size = (size_t)(*at - out->name);
+    return out->size > 0;
+}
+
+/* The value that a step leads to; *out_count: how many there are in an array. */
+static bool take_step(struct json in, const struct json_step *step, struct json *out,
+                      int64_t *out_count)
+{
+    struct json_steps steps = {.of = in};
+    int64_t wanted = step->number, at = 0;
+
+    *out_count = 0;
+    if (*in.from != (step->name ? '{' : '[')) return false;
+    if (step->name) {
+        while (sdb__json_next(&steps))
+            if (sdb__json_is_key(steps.key, step->name, step->size)) {
+                *out = steps.value;
+                return true;
+            }
+        return false;
+    }
+    while (sdb__json_next(&steps)) ++*out_count;
+    if (wanted < 0) wanted += *out_count;
+    if (wanted < 0 || wanted >= *out_count) return false;
+    steps = (struct json_steps){.of = in};
+    while (sdb__json_next(&steps) && at++ < wanted) continue;
+    *out = steps.value;
+    return true;
+}
+
+enum json_found sdb__json_find(struct json document, const char *path, size_t size,
+                               struct json_place *out)
+{
+    const char *at = path + 1, *end = path + size, *before;
+    struct json_step step;
+    int64_t count;
+
+    *out = (struct json_place){.value = document, .inside = document, .end = end};
+    if (!size || *path != '$') return JSON_WRONG_PATH;
+    while (at < end) {
+        before = at;
+        if (!sdb__json_step(&at, end, &step)) return JSON_WRONG_PATH;
+        out->inside = out->value;
+        if (take_step(out->inside, &step, &out->value, &count)) continue;
+        out->rest = before;
+        out->can_add = step.name ? *out->inside.from == '{'
+                                 : *out->inside.from == '[' &&
+                                       (step.number == INT64_MAX || step.number == count);
+        while (at < end)
+            if (!sdb__json_step(&at, end, &step)) return JSON_WRONG_PATH;
+        return JSON_MISSING;
+    }
+    return JSON_FOUND;
+}

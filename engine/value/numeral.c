@@ -1,0 +1,213 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * numeral.c: numbers as people write them.
+ *
+ * Idea: up to 19 digits are an integer, and within 10^±22 one multiplication by an exact power of
+ * ten gives the nearest double (Clinger 1990). What is longer goes to the C library, without its
+ * point: a program's locale may have a comma there. The other way round, a real that needs no
+ * exponent to speak of times a power of five is exact in 128 bits, and so are its digits.
+ */
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/value/value.h"
+
+enum { EXACT_DIGITS = 19, EXACT_POWER = 22, LONGEST = 800 };
+
+static const double powers[EXACT_POWER + 1] = {
+    1e0,  1e1,  1e2,  1e3,  1e4,  1e5,  1e6,  1e7,  1e8,  1e9,  1e10, 1e11,
+    1e12, 1e13, 1e14, 1e15, 1e16, 1e17, 1e18, 1e19, 1e20, 1e21, 1e22,
+};
+
+/* What was read of a numeral. */
+struct digits {
+    uint64_t mantissa; /* the first 19 digits that count */
+    int count;         /* of digits in it */
+    int dropped;       /* digits that it has no room for */
+    int power;         /* of ten, that it is to be multiplied by */
+    int exponent;      /* and by that, as is written */
+    bool negative, is_real;
+};
+
+static bool is_blank(uint8_t c)
+{
+    return c == ' ' || (c >= '\t' && c <= '\r');
+}
+
+static bool is_digit(uint8_t c)
+{
+    return c >= '0' && c <= '9';
+}
+
+static const uint8_t *read_digits(const uint8_t *at, const uint8_t *end, struct digits *d,
+                                  bool behind_point)
+{
+    for (; at < end && is_digit(*at); at++) {
+        if (d->count < EXACT_DIGITS) {
+            d->mantissa = d->mantissa * 10 + (uint64_t)(*at - '0');
+            d->count += d->mantissa != 0;
+            d->power -= behind_point;
+        } else {
+            d->dropped += *at != '0';
+            d->power += !behind_point;
+        }
+    }
+    return at;
+}
+
+/* Reads "e+12" if there is one; returns where it began if there is none. */
+static const uint8_t *read_exponent(const uint8_t *at, const uint8_t *end, struct digits *d)
+{
+    const uint8_t *begin = at;
+    bool negative = false;
+    int power = 0;
+
+    if (at == end || (*at | 0x20) != 'e') return begin;
+    at++;
+    if (at < end && (*at == '+' || *at == '-')) negative = *at++ == '-';
+    if (at == end || !is_digit(*at)) return begin;
+    for (; at < end && is_digit(*at); at++)
+        if (power < 100000) power = power * 10 + (*at - '0');
+    d->exponent = negative ? -power : power;
+    d->is_real = true;
+    return at;
+}
+
+/* By the C library, from the digits that count: behind so many none changes the outcome. */
+static double read_long(const uint8_t *text, size_t size, int power)
+{
+    char copy[LONGEST + 16];
+    bool point = false;
+    int kept = 0;
+
+    for (size_t i = 0; i < size && (text[i] | 0x20) != 'e'; i++) {
+        if (text[i] == '.') {
+            point = true;
+        } else if (kept < LONGEST && (kept || text[i] != '0')) {
+            copy[kept++] = (char)text[i];
+            power -= point;
+        } else {
+            power += kept ? !point : -point;
+        }
+    }
+    (void)snprintf(copy + kept, 16, "e%d", power);
+    return strtod(copy, NULL);
+}
+
+static double make_real(const struct digits *d, const uint8_t *text, size_t size)
+{
+    int power = d->power + d->exponent;
+    double r = (double)d->mantissa;
+
+    if (!d->mantissa || power < -400) return 0;
+    if (power > 400) return HUGE_VAL;
+    if (d->dropped || d->mantissa >= UINT64_C(1) << 53 || abs(power) > EXACT_POWER)
+        return read_long(text, size, d->exponent);
+    return power < 0 ? r / powers[-power] : r * powers[power];
+}
+
+enum numeral sdb__numeral_read(const void *text, size_t size, struct value *out)
+{
+    const uint8_t *at = text, *end = at + size, *begin, *digits;
+    struct digits d = {0};
+    bool any;
+    double r;
+
+    *out = value_int(0);
+    while (at < end && is_blank(*at)) at++;
+    if (at < end && (*at == '-' || *at == '+')) d.negative = *at++ == '-';
+    begin = at;
+    at = read_digits(at, end, &d, false);
+    any = at > begin;
+    if (at < end && *at == '.') {
+        digits = at + 1;
+        at = read_digits(digits, end, &d, true);
+        if (at == digits && !any) return NUMERAL_NONE;
+        d.is_real = true;
+        any = true;
+    }
+    if (!any) return NUMERAL_NONE;
+    at = read_exponent(at, end, &d);
+    if (!d.is_real && !d.power && !d.dropped &&
+        d.mantissa <= (uint64_t)INT64_MAX + d.negative) {
+        *out = value_int(d.negative ? (int64_t)(0 - d.mantissa) : (int64_t)d.mantissa);
+    } else {
+        r = make_real(&d, begin, (size_t)(at - begin));
+        *out = (struct value){.r = d.negative ? -r : r, .type = VALUE_REAL};
+    }
+    while (at < end && is_blank(*at)) at++;
+    return at == end ? NUMERAL_WHOLE : NUMERAL_PART;
+}
+
+/* ---- writing ------------------------------------------------------------------------------ */
+
+enum { DIGITS = 15 };
+
+/* r ≥ 0 as a whole number of DIGITS digits, the first of which stands for 10^*out_power; or 0. */
+static uint64_t round_quickly(double r, int *out_power)
+{
+#ifdef __SIZEOF_INT128__
+    __extension__ typedef unsigned __int128 wide;
+    const uint64_t limit = UINT64_C(1000000000000000);
+    int binary, power = DIGITS - 1, shift;
+    wide product, half;
+    uint64_t whole;
+
+    if (!(r >= 1e-7 && r < 1e15)) return 0;
+    product = (uint64_t)(frexp(r, &binary) * 0x1p53);
+    for (shift = 53 - binary; product >> shift < limit / 10; shift--, power--) product *= 5;
+    whole = (uint64_t)(product >> shift);
+    half = (wide)1 << (shift - 1);
+    whole += (product & (2 * half - 1)) + (whole & 1) > half; /* of two, to the even one */
+    *out_power = power + (whole == limit);
+    return whole == limit ? whole / 10 : whole;
+#else
+    (void)r;
+    (void)out_power;
+    return 0;
+#endif
+}
+
+/* The first digits of r ≥ 0, rounded; returns the power of ten that the very first stands for. */
+static int find_digits(double r, char digits[DIGITS])
+{
+    int count = DIGITS, power;
+    uint64_t whole = round_quickly(r, &power);
+    char text[40];
+    const char *e;
+
+    if (whole) {
+        for (; count--; whole /= 10) digits[count] = (char)('0' + whole % 10);
+        return power;
+    }
+    (void)snprintf(text, sizeof text, "%.*e", DIGITS - 1, r);
+    for (e = text; *e != 'e'; e++)
+        if (is_digit((uint8_t)*e)) *digits++ = *e; /* whatever the locale has as a point */
+    return (int)strtol(e + 1, NULL, 10);
+}
+
+size_t sdb__numeral_write(char to[NUMERAL_MOST], double r)
+{
+    char digits[DIGITS];
+    int count = DIGITS, power, at = 0;
+
+    if (isinf(r)) return (size_t)snprintf(to, NUMERAL_MOST, r < 0 ? "-Inf" : "Inf");
+    power = find_digits(fabs(r), digits);
+    while (count > 1 && digits[count - 1] == '0') count--;
+    if (r < 0) to[at++] = '-';
+    if (power < -4 || power >= DIGITS) { /* 1.5e+20 */
+        to[at++] = digits[0];
+        to[at++] = '.';
+        if (count == 1) to[at++] = '0';
+        for (int i = 1; i < count; i++) to[at++] = digits[i];
+        at += snprintf(to + at, (size_t)(NUMERAL_MOST - at), "e%+03d", power);
+        return (size_t)at;
+    }
+    for (int i = power < 0 ? power : 0; i < count || i <= power + 1; i++) { /* 0.015, 1500.0 */
+        to[at++] = i >= 0 && i < count ? digits[i] : '0';
+        if (i == power) to[at++] = '.';
+    }
+    return (size_t)at;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * record.h: a row as bytes: docs/format/sql.md.
+ *
+ *     number of columns (varint) | a kind each (1 byte) | their data, one behind the other
+ *
+ * A kind tells how many bytes the data has, so a column is found by adding up the kinds before it.
+ *
+ *     0 nothing · 1, 2 the integers 0 and 1 · 3 … 10 an integer of 1 … 8 bytes · 11 a double ·
+ *     12, 13 text, bytes: their size (varint), then they · 14 … 191 text of 0 … 177 bytes ·
+ *     192 … 255 0 … 63 bytes
+ *
+ * Columns that were added to a table later are missing at the end.
+ */
+#ifndef SDB_SQL_RECORD_H
+#define SDB_SQL_RECORD_H
+
+#include "engine/value/value.h"
+
+/* Writes a row at the end of `to`. SDB_NOMEM. */
+SDB_MUST_USE sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *to,
+                                        const struct value *values, unsigned count);
+
+/*
+ * Reads the columns whose numbers `wanted` has, in rising order, into *out[0], *out[1] …; text and
+ * bytes point into the record. `missing` has what columns are that the record does not have. False:
+ * it is damaged.
+ */
+bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
+                     const struct value *missing, struct value *const *out);
+/* The same of several: those of the k-th go to out[0][k], out[1][k] … */
+bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,
+                      unsigned count, const struct value *missing, struct value *const *out);
+
+#endif

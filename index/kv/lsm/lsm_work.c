@@ -1,0 +1,204 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * lsm_work.c: who freezes and merges, and when: a thread of the database's, the commit that finds a
+ * top full if there is none, or whoever asks for it.
+ *
+ * Invariants: I1 one thread at a time merges (merge_lock); it takes the keyspaces in turn.
+ * Costs: a merge without threads makes the commit wait that began it.
+ * Not here: what is done (lsm_merge.c), what next (index/lsm/plan.h).
+ */
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/lsm/lsm.h"
+
+enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16 };
+enum tender_state { TENDER_NONE, TENDER_STARTED, TENDER_UNWANTED };
+
+/* The first LSM keyspace with a number above `after`. */
+static struct lsm *next_lsm(sdb_db *db, uint32_t after)
+{
+    struct lsm *found = NULL;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (size_t i = 0; i < db->keyspace_count && !found; i++)
+        if (db->keyspaces[i]->tree.id > after) found = db->keyspaces[i]->lsm;
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return found;
+}
+
+/*
+ * Freezes a top that nobody adds to, unless it is small: each read looks into it, without a filter.
+ */
+static sdb_status freeze_idle(struct lsm *lsm)
+{
+    sdb_db *db = lsm->keyspace->db;
+    sdb_status status;
+
+    if (atomic_load(&lsm->top_bytes) < db->options.lsm_memory_bytes / IDLE_PART) return SDB_OK;
+    (void)pthread_mutex_lock(&db->commit_lock);
+    status = sdb__db_alive(db);
+    if (status == SDB_OK && !atomic_load(&lsm->keyspace->dropped))
+        status = sdb__lsm_freeze(lsm, db->last_commit, NULL);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return status;
+}
+
+/* Since when nothing has been put, as far as who merges has seen. */
+struct lull {
+    uint64_t put_bytes, since_ns;
+};
+
+/* Notes whether the keyspace is idle by now, or is no longer. */
+static sdb_status watch_lull(struct lsm *lsm, struct lull *lull)
+{
+    uint64_t put = atomic_load(&lsm->put_bytes), now = sdb__clock_now_ns();
+    bool was_idle = lsm->is_idle;
+
+    if (put != lull->put_bytes) *lull = (struct lull){put, now};
+    /* without threads it is who would put that merges */
+    lsm->is_idle = atomic_load(&lsm->awaited) ||
+                   (lsm->keyspace->db->has_workers &&
+                    now - lull->since_ns >= TEND_INTERVAL_MS * SDB_MS_NS);
+    if (was_idle || !lsm->is_idle) return SDB_OK;
+    lsm->owes_slice = false;
+    return freeze_idle(lsm);
+}
+
+/*
+ * Does all that is due for one keyspace, into which nothing was put since some time. Under
+ * merge_lock. Where nothing has been committed yet a checkpoint follows each merge, as nobody else
+ * makes one: the first commit, which syncs the file, would wait for all that was merged, and what
+ * was replaced would take its space until then.
+ */
+static sdb_status work_off(struct lsm *lsm, uint64_t since_ns)
+{
+    struct lull lull = {atomic_load(&lsm->put_bytes), since_ns};
+    sdb_db *db = lsm->keyspace->db;
+    sdb_status status;
+
+    do {
+        status = watch_lull(lsm, &lull);
+        if (status == SDB_OK) status = sdb__lsm_merge_due(lsm);
+        if (status == SDB_OK && !db->is_memory && !atomic_load(&db->wal))
+            status = sdb__db_checkpoint(db, false);
+    } while (status == SDB_OK);
+    lsm->is_idle = false;
+    return status == SDB_END || status == LSM_STOPPED ? SDB_OK : status;
+}
+
+sdb_status sdb__lsm_work(sdb_db *db)
+{
+    sdb_status status = SDB_OK;
+
+    (void)pthread_mutex_lock(&db->merge_lock);
+    atomic_store(&db->lsm_due, false);
+    for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
+         lsm = next_lsm(db, lsm->keyspace->tree.id))
+        status = work_off(lsm, sdb__clock_now_ns());
+    (void)pthread_mutex_unlock(&db->merge_lock);
+    return status;
+}
+
+bool sdb__lsm_is_stale(sdb_db *db)
+{
+    uint64_t now_ms = sdb__snapshot_floor_ms(db);
+    struct lsm *lsm = next_lsm(db, 0);
+
+    while (lsm && (atomic_load(&lsm->keyspace->dropped) || atomic_load(&lsm->stale_ms) > now_ms))
+        lsm = next_lsm(db, lsm->keyspace->tree.id);
+    return lsm != NULL;
+}
+
+sdb_status sdb__lsm_freeze_full(sdb_db *db)
+{
+    sdb_status status = SDB_OK;
+
+    if (!atomic_load_explicit(&db->lsm_due, memory_order_relaxed)) return SDB_OK;
+    for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
+         lsm = next_lsm(db, lsm->keyspace->tree.id))
+        if (!atomic_load(&lsm->keyspace->dropped) && sdb__lsm_is_full(lsm))
+            status = sdb__lsm_freeze(lsm, db->last_commit, NULL);
+    return status;
+}
+
+sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn progress,
+                       void *context)
+{
+    bool is_due = flags & SDB_COMPACT_DUE;
+    sdb_status status;
+    sdb_db *db;
+
+    if (!keyspace) return FAIL(SDB_INVALID, "sdb_compact: keyspace is NULL");
+    db = keyspace->db;
+    TRY(sdb__db_alive(db));
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    if (!MUTANT(dropped_keyspace_is_frozen)) TRY(sdb__keyspace_alive(keyspace));
+    if (!keyspace->lsm) return SDB_OK;
+    atomic_fetch_add(&keyspace->lsm->awaited, is_due);
+    (void)pthread_mutex_lock(&db->merge_lock);
+    status = is_due ? work_off(keyspace->lsm, 0)
+                    : sdb__lsm_merge_all(keyspace->lsm, progress, context);
+    atomic_fetch_sub(&keyspace->lsm->awaited, is_due);
+    (void)pthread_mutex_unlock(&db->merge_lock);
+    return status;
+}
+
+/*
+ * If nothing has been committed since the last look: merges what has been put, and makes what was
+ * merged durable (work_off).
+ */
+static sdb_status settle(sdb_db *db)
+{
+    uint64_t commit = atomic_load(&db->visible);
+    bool is_quiet = commit == db->tended_commit;
+    sdb_status status = SDB_OK;
+
+    db->tended_commit = commit;
+    if (!is_quiet) return SDB_OK;
+    (void)pthread_mutex_lock(&db->merge_lock);
+    for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
+         lsm = next_lsm(db, lsm->keyspace->tree.id))
+        status = work_off(lsm, 0);
+    (void)pthread_mutex_unlock(&db->merge_lock);
+    if (status != SDB_OK || !atomic_exchange(&db->has_merged, false)) return status;
+    return sdb__db_checkpoint(db, false);
+}
+
+static sdb_status tend(void *context, bool woken)
+{
+    TRY(sdb__lsm_work(context));
+    return woken ? SDB_OK : settle(context);
+}
+
+/* Starts or wakes the thread that merges. False: there is none. */
+static bool wake_tender(sdb_db *db)
+{
+    static const struct job merging = {"sdb-merge", true, TEND_INTERVAL_MS, tend};
+    int none = TENDER_NONE;
+
+    if (db->has_workers && atomic_compare_exchange_strong(&db->tender_state, &none,
+                                                          TENDER_STARTED) &&
+        !sdb__worker_start(&db->tender, &merging, db))
+        atomic_store(&db->tender_state, TENDER_NONE);
+    if (!db->has_workers || atomic_load(&db->tender_state) != TENDER_STARTED) return false;
+    sdb__worker_wake(&db->tender);
+    return true;
+}
+
+void sdb__lsm_tend(sdb_db *db)
+{
+    if (atomic_load_explicit(&db->lsm_due, memory_order_relaxed) && !wake_tender(db))
+        (void)!sdb__lsm_work(db);
+}
+
+void sdb__lsm_ask(sdb_db *db)
+{
+    if (!atomic_exchange(&db->lsm_due, true)) (void)wake_tender(db);
+}
+
+void sdb__lsm_stop(sdb_db *db)
+{
+    atomic_store(&db->tender_state, TENDER_UNWANTED);
+    sdb__worker_stop(&db->tender);
+}

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * count.c: about how many keys a range holds, without walking it.
+ *
+ * Idea: the trees hold the newest committed state, and their shape tells how much lies between two
+ * keys (btree_count.c). Whoever chooses between two ways to an answer needs no more.
+ * Invariants: I1 nothing is locked but the pages that are looked at.
+ * Costs: some dozens of pages of a tree at most. An LSM keyspace's trees are added up, with what is
+ * deleted or replaced in them. Not here: what a transaction sees, exactly (sdb_count).
+ */
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/read/range.h"
+
+struct estimate {
+    struct bytes lower;
+    const struct bytes *upper;
+    uint64_t count;
+};
+
+static sdb_status add_tree(void *context, const struct btree *tree)
+{
+    struct estimate *e = context;
+    uint64_t count;
+
+    TRY(sdb__btree_estimate(tree, e->lower, e->upper, &count));
+    e->count += count;
+    return SDB_OK;
+}
+
+uint64_t sdb__keyspace_commits(const sdb_keyspace *keyspace)
+{
+    return atomic_load_explicit(&keyspace->db->commits, memory_order_relaxed);
+}
+
+sdb_status sdb_count_approx(sdb_keyspace *keyspace, const sdb_range *range, uint64_t *out_count)
+{
+    struct bounds bounds = {0};
+    struct estimate e = {.count = 0};
+    struct bytes upper;
+    sdb_status status;
+
+    if (!keyspace || !out_count)
+        return FAIL(SDB_INVALID, "sdb_count_approx: an argument is NULL");
+    TRY(sdb__db_alive(keyspace->db));
+    status = sdb__bounds_set(&bounds, keyspace->db->allocator, range);
+    upper = view(&bounds.upper);
+    e.lower = view(&bounds.lower);
+    e.upper = bounds.has_upper ? &upper : NULL;
+    if (status == SDB_OK && !atomic_load_explicit(&keyspace->dropped, memory_order_acquire))
+        status = sdb__keyspace_each_tree(keyspace, add_tree, &e);
+    sdb__bounds_done(&bounds, keyspace->db->allocator);
+    TRY(sdb__keyspace_alive(keyspace)); /* perhaps it was dropped meanwhile */
+    if (status == SDB_OK) *out_count = e.count;
+    return status;
+}

@@ -1,0 +1,130 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * scan.h: the committed entries of a keyspace, in order, as a snapshot sees them.
+ *
+ * A scan stands at an entry after a call that said SDB_OK. next goes on from a seek or next, prev
+ * from a seek_before or prev; to turn round, seek. One thread at a time.
+ */
+#ifndef SDB_INDEX_KV_SCAN_H
+#define SDB_INDEX_KV_SCAN_H
+
+#include "index/kv/core/database.h"
+
+/* What a key had for the snapshot, copied from the version store together with the leaf. */
+struct scan_version {
+    struct bytes key;
+    enum version_kind kind;
+    bool is_gone;    /* it had a value that has expired */
+    uint64_t commit; /* that changed it */
+    struct bytes value;
+    struct extent extent;
+};
+
+/* What of a keyspace is scanned, and what is passed over. */
+enum scan_kind {
+    SCAN_WHOLE, /* all of it: what is there */
+    SCAN_TOP,   /* the top of an LSM keyspace: all keys that it says something of */
+    SCAN_TABLE  /* a table of it, likewise; it has no versions */
+};
+
+struct scan {
+    sdb_keyspace *keyspace;
+    const struct snapshot *snapshot;
+    enum scan_kind kind;
+    const struct btree *tree;
+    const _Atomic uint64_t *frozen_at; /* SCAN_TOP: lsm_table */
+    struct lsm_scan *lsm; /* the trees of an LSM keyspace that is scanned whole, from a seek on */
+    struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
+    struct btree_leaf leaf;
+    struct btree_ahead ahead;
+    struct arena memory; /* of versions */
+    struct scan_version *versions; /* in key order */
+    size_t version_count, version_capacity;
+    unsigned slot;  /* forward: the next one; backward: one past the next one */
+    size_t version; /* likewise */
+    unsigned cells; /* how many it copies next, if there are as many; 0: whole leaves */
+    struct buffer room, bound; /* keys being worked on */
+    struct bytes lower, upper; /* of sdb__scan_limit */
+    bool has_lower, has_upper;
+
+    /* the entry it stands at; borrowed until the next call */
+    struct buffer key;
+    struct buffer previous; /* its key before the last step; overwritten by the next one */
+    const struct scan_version *from_version; /* NULL: it is the leaf's slot `at` */
+    unsigned at;
+};
+
+/* The key that was written to `previous` becomes the entry's. */
+static inline void scan_take_key(struct scan *scan)
+{
+    struct buffer key = scan->previous;
+
+    scan->previous = scan->key;
+    scan->key = key;
+}
+
+void sdb__scan_init(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot);
+/* Sets a scan up for another keyspace or snapshot of the same database, keeping its memory. */
+void sdb__scan_reset(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot);
+struct lsm_table;
+/* Sets a scan up for one tree of an LSM keyspace. The table stays while it is scanned. */
+void sdb__scan_table(struct scan *scan, enum scan_kind kind, const struct lsm_table *table);
+/*
+ * Says that entries < *lower or >= *upper will not be wanted (NULL: there is no such end), so that
+ * they are not read ahead; the scan does not end there. Borrowed until the scan is reset, or done.
+ */
+void sdb__scan_limit(struct scan *scan, const struct bytes *lower, const struct bytes *upper);
+/* Waits for what it is reading ahead: to be called when it will not move for long. */
+void sdb__scan_rest(struct scan *scan);
+void sdb__scan_done(struct scan *scan);
+
+/* To the first entry with a key >= key (`behind`: > key). SDB_END if there is none. */
+SDB_MUST_USE sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind);
+/* To the last entry with a key < key; NULL: to the last of all. */
+SDB_MUST_USE sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key);
+SDB_MUST_USE sdb_status sdb__scan_next(struct scan *scan);
+SDB_MUST_USE sdb_status sdb__scan_prev(struct scan *scan);
+
+/*
+ * next, or (`before`) prev, of an entry that is the next of the copied leaf and nothing else: false
+ * with nothing done if it may be otherwise. *out_value: its value.
+ */
+bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value);
+
+/* Will sdb__scan_step do that? Then what the present entry has outlives the step. */
+bool sdb__scan_can_step(const struct scan *scan, bool before);
+
+enum { SHORT_KEY = 8 };
+/*
+ * The entries that sdb__scan_step would come to next, forwards, up to `most`, whose keys have
+ * SHORT_KEY bytes: how many, and what they are. Borrowed for as long as steps stay in this copy.
+ */
+unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (*keys)[SHORT_KEY],
+                        unsigned most);
+/* The same with keys of any size, which are put together in `room`, as many as fit. */
+unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *values, unsigned most,
+                        uint8_t *room, size_t room_size);
+/* How many of them there are, if the copy lies below the upper limit. */
+unsigned sdb__scan_count(const struct scan *scan, unsigned most);
+/* Goes to the last of `count` (at least 1) of these. */
+void sdb__scan_pass(struct scan *scan, unsigned count);
+
+/* What a tree of an LSM keyspace says of the key that its scan stands at. */
+enum scan_word {
+    SCAN_VALUE,   /* it has this value */
+    SCAN_DELETED, /* it has none, whatever older trees say */
+    SCAN_OLDER    /* what trees say that were frozen before commit *out_before */
+};
+enum scan_word sdb__scan_says(const struct scan *scan, uint64_t *out_before);
+
+/* Makes a copy of the key at which the scan of one of its trees stands the entry's key. */
+SDB_MUST_USE sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree);
+
+/* Bytes that the entry's value takes in its leaf. */
+size_t sdb__scan_weight(const struct scan *scan);
+
+/* The entry's value; a large one is read into `large`. Borrowed like the key. */
+SDB_MUST_USE sdb_status sdb__scan_value(struct scan *scan, struct buffer *large,
+                                        struct bytes *out_value);
+
+#endif

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * scan_step.c: moves of a scan that stay within the cells which it has copied.
+ *
+ * Idea: most entries have nothing special about them: no version, no expiry, no extent, no layer.
+ *   Those are stepped to, listed or counted without what scan.c looks after; at any other one these
+ *   calls do nothing, and sdb__scan_next goes on.
+ * Invariants: I1 nothing here allocates, reads a page or fails.
+ * Costs: some dozens of instructions for a step, half of that for each entry of many.
+ */
+#include <assert.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "index/kv/read/scan.h"
+#include "index/kv/txn/txn.h"
+
+/* Copies what is mostly short, and stands in a copied leaf: LEAF_SLACK bytes at least. */
+static inline uint8_t *put_bytes(uint8_t *to, struct bytes from)
+{
+    memcpy(to, from.data, LEAF_SLACK);
+    if (from.size > LEAF_SLACK)
+        memcpy(to + LEAF_SLACK, from.data + LEAF_SLACK, from.size - LEAF_SLACK);
+    return to + from.size;
+}
+
+/* Is slot `slot`, which comes next, all that there is to say of its key? *out_value: its value. */
+static inline bool is_plain(const struct scan *scan, bool before, unsigned slot,
+                            struct bytes *out_value)
+{
+    const struct btree_leaf *leaf = &scan->leaf;
+    enum node_kind kind;
+
+    if (before ? scan->slot <= leaf->from || scan->version > 0
+               : slot >= leaf->to || (scan->version < scan->version_count &&
+                                      !MUTANT(step_passes_versions)))
+        return false;
+    *out_value = node_payload(leaf->node, slot, &kind);
+    return kind == NODE_INLINE && leaf->outer_size + node_prefix_size(leaf->node) +
+                                          node_suffix(leaf->node, slot).size + LEAF_SLACK <=
+                                      scan->previous.capacity;
+}
+
+bool sdb__scan_can_step(const struct scan *scan, bool before)
+{
+    struct bytes value;
+
+    return is_plain(scan, before, scan->slot - before, &value);
+}
+
+unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (*keys)[SHORT_KEY],
+                        unsigned most)
+{
+    const struct btree_leaf *leaf = &scan->leaf;
+    const size_t outer = leaf->outer_size, prefix = node_prefix_size(leaf->node);
+    const struct node node = leaf->node;
+    uint8_t beginning[SHORT_KEY] = {0};
+    uint64_t own; /* the bits of a key that are its suffix */
+    unsigned count = 0;
+
+    if (scan->version < scan->version_count || outer + prefix > SHORT_KEY ||
+        scan->previous.capacity < SHORT_KEY + LEAF_SLACK)
+        return 0;
+    if (outer) memcpy(beginning, leaf->outer, outer);
+    if (prefix) memcpy(beginning + outer, node_lower(leaf->node).data, prefix);
+    own = outer + prefix < SHORT_KEY ? UINT64_MAX << 8 * (outer + prefix) : 0;
+    for (unsigned slot = scan->slot; slot < leaf->to && count < most; slot++, count++) {
+        struct bytes suffix = node_suffix(node, slot);
+        enum node_kind kind;
+
+        values[count] = node_payload(node, slot, &kind);
+        if (kind != NODE_INLINE || outer + prefix + suffix.size != SHORT_KEY) break;
+        /* what lies before a cell is of its page, too */
+        put_u64(keys[count], get_u64(beginning) | (get_u64(suffix.data - outer - prefix) & own));
+    }
+    return count;
+}
+
+unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *values, unsigned most,
+                        uint8_t *room, size_t room_size)
+{
+    const struct node node = scan->leaf.node;
+    const struct bytes beginning = {node_lower(node).data, node_prefix_size(node)};
+    const uint8_t *end = room + room_size;
+    struct bytes value;
+    unsigned count = 0;
+
+    if (scan->leaf.layers) return 0;
+    for (; count < most && is_plain(scan, false, scan->slot + count, &value); count++) {
+        const struct bytes suffix = node_suffix(node, scan->slot + count);
+
+        if (beginning.size + suffix.size + LEAF_SLACK > (size_t)(end - room)) break;
+        keys[count] = (sdb_slice){room, beginning.size + suffix.size};
+        values[count] = slice_of(value);
+        room = put_bytes(put_bytes(room, beginning), suffix);
+    }
+    return count;
+}
+
+unsigned sdb__scan_count(const struct scan *scan, unsigned most)
+{
+    const struct btree_leaf *leaf = &scan->leaf;
+    struct bytes value;
+    unsigned count = 0;
+
+    if (scan->has_upper && !MUTANT(counted_beyond_the_range) &&
+        (leaf->layers || node_is_last(leaf->node) ||
+         compare_keys(node_upper(leaf->node), scan->upper) > 0))
+        return 0;
+    while (count < most && is_plain(scan, false, scan->slot + count, &value)) count++;
+    return count;
+}
+
+void sdb__scan_pass(struct scan *scan, unsigned count)
+{
+    struct bytes value;
+
+    scan->slot += count - 1;
+    if (!sdb__scan_step(scan, false, &value)) assert(0); /* as was seen before */
+}
+
+/* Makes the key of a slot the entry's; there is room for it. */
+static inline void take_plain_key(struct scan *scan, const struct btree_leaf *leaf, unsigned slot)
+{
+    struct bytes beginning = {node_lower(leaf->node).data, node_prefix_size(leaf->node)};
+    struct bytes suffix = node_suffix(leaf->node, slot);
+    uint8_t *end = scan->previous.data;
+
+    if (leaf->outer_size) memcpy(end, leaf->outer, leaf->outer_size);
+    end = put_bytes(put_bytes(end + leaf->outer_size, beginning), suffix);
+    scan->previous.size = (size_t)(end - scan->previous.data);
+    scan_take_key(scan);
+}
+
+/* A step of the one tree that has the next keys. */
+static __attribute__((noinline)) bool follow(struct scan *scan, bool before,
+                                             struct bytes *out_value)
+{
+    struct scan *leader = scan->leader;
+
+    if (scan->previous.capacity < leader->previous.capacity ||
+        !sdb__scan_step(leader, before, out_value))
+        return false;
+    take_plain_key(scan, &leader->leaf, leader->at);
+    return true;
+}
+
+bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
+{
+    unsigned slot = scan->slot - before;
+    struct bytes payload;
+
+    if (!is_plain(scan, before, slot, &payload))
+        return scan->leader && follow(scan, before, out_value);
+    take_plain_key(scan, &scan->leaf, slot);
+    scan->from_version = NULL;
+    scan->at = slot;
+    scan->slot = before ? slot : slot + 1;
+    *out_value = payload;
+    return true;
+}

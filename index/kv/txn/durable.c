@@ -1,0 +1,85 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * durable.c: waiting until commits are durable, or having somebody else wait.
+ *
+ * Idea: who asks notes the end of the log. The log lets one sync answer for all that wait for it
+ *   (wal.h), and who comes later than that finds what he wants done: so a few threads serve any
+ *   number of promises.
+ */
+#include <sdb/async.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/database.h"
+
+/* That the log is durable up to here. */
+struct wish {
+    sdb_db *db;
+    struct wal *wal;
+    uint64_t lsn;
+};
+
+static sdb_status fulfil(const struct wish *wish)
+{
+    TRY(sdb__db_alive(wish->db));
+    if (wish->wal && sdb__wal_sync(wish->wal, wish->lsn) != SDB_OK)
+        return sdb__db_kill(wish->db, SDB_IO);
+    return SDB_OK;
+}
+
+static struct wish wish_for_all(sdb_db *db)
+{
+    struct wal *wal = atomic_load(&db->wal);
+
+    return (struct wish){db, wal, wal ? sdb__wal_end(wal) : 0};
+}
+
+sdb_status sdb_sync(sdb_db *db)
+{
+    struct wish wish;
+
+    if (!db) return FAIL(SDB_INVALID, "sdb_sync: db is NULL");
+    wish = wish_for_all(db);
+    return fulfil(&wish);
+}
+
+static sdb_outcome fulfil_promised(void *context, sdb_status status, void *wish)
+{
+    (void)context;
+    (void)status;
+    return (sdb_outcome){.status = fulfil(wish)};
+}
+
+/* By now the database may be closed: all of this is memory of its own. */
+static void drop(void *wish)
+{
+    sdb__mem_free(&sdb__mem_default, wish);
+}
+
+sdb_status sdb_sync_promise(sdb_db *db, sdb_workers *workers, sdb_promise **out_promise)
+{
+    struct wish *wish;
+    sdb_promise *made;
+    sdb_status status;
+
+    if (!db || !out_promise) return FAIL(SDB_INVALID, "sdb_sync_promise: an argument is NULL");
+    TRY(sdb_promise_new(NULL, &made));
+    if (!workers) { /* here, though this may be a promise's function */
+        const struct wish own = wish_for_all(db);
+
+        (void)sdb_promise_end(made, fulfil(&own), NULL, NULL);
+        *out_promise = made;
+        return SDB_OK;
+    }
+    wish = sdb__mem_alloc(&sdb__mem_default, sizeof *wish);
+    if (wish) {
+        *wish = wish_for_all(db);
+        (void)sdb_promise_end(made, SDB_OK, wish, drop);
+        status = sdb_promise_then(made, workers, SDB_THEN_KEPT, fulfil_promised, NULL,
+                                  out_promise);
+    } else {
+        status = SDB_NOMEM;
+        (void)sdb_promise_end(made, status, NULL, NULL);
+    }
+    sdb_promise_release(made);
+    return status;
+}

@@ -1,0 +1,497 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * txn.c: transactions from begin to end, and the changes in them.
+ *
+ * Idea: a transaction is a snapshot and a write set. Ended ones are kept for the next to begin, so
+ * a transaction costs no allocation. A serializable one that may write has a read set too, and
+ * commits only if nothing in it was changed since the snapshot (commit.c).
+ *
+ * Why that is serializable. Let W be the serializable transactions that wrote, in commit order.
+ *   When one of them commits as number c, under the lock that orders all commits, what it read at
+ *   its snapshot s is what it would read at c − 1: validation found no change between the two in
+ *   any range that it passed, and what a range does not hold it would not have met. So it does what
+ *   it would have done alone, between c − 1 and c. Batches read nothing, and hold by themselves. A
+ *   transaction that wrote nothing, whatever it read, saw the state just behind commit s, and is
+ *   placed there: the commits before it are the ones it saw, those behind are the ones it did not.
+ *   It needs no validation, which excludes the anomaly of Fekete et al. 2004: that one needs two
+ *   writers which together are not serial, and W has none. The order also agrees with the clock:
+ *   who begins after a commit has returned sees it.
+ * A commit may be seen before it is durable. The log is in commit order, so a crash takes away an
+ *   end of the order, and what is left is serial like the whole.
+ * Writers that are only isolated by snapshots may run among them. What they write may rest on what
+ *   was no longer so; what serializable ones write does not, given what they found.
+ *
+ * Invariants: I1 a batch has no snapshot and so never conflicts. I2 a transaction object is in
+ *   idle_txns or the caller's, never both. I3 what a serializable transaction that may write
+ *   has been told of committed data, or of its absence, is in its read set when the call returns.
+ * Costs: a short lock to begin, one to end, and one more for a snapshot that writes.
+ * Source: backward validation, Kung & Robinson, TODS 1981; against versions, Neumann et al. 2015.
+ * Not here: what a commit does (commit.c); which ranges cursors pass (cursor.c).
+ */
+#include <inttypes.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/txn/txn.h"
+
+enum { IDLE_MOST = 16, RUN_TIMEOUT_MS = 10000 };
+enum { RUN_PAUSE_FIRST_NS = 20000, RUN_PAUSE_MOST_NS = 20000000 };
+
+static void txn_free(sdb_txn *txn)
+{
+    sdb__cursor_free(txn->spare);
+    sdb__writes_done(&txn->writes);
+    sdb__reads_done(&txn->reads);
+    sdb__buffer_done(txn->db->allocator, &txn->value);
+    sdb__buffer_done(txn->db->allocator, &txn->before);
+    sdb__mem_free(txn->db->allocator, txn);
+}
+
+void sdb__txns_done(sdb_db *db)
+{
+    while (db->idle_txns) {
+        sdb_txn *txn = db->idle_txns;
+
+        db->idle_txns = txn->next_idle;
+        txn_free(txn);
+    }
+}
+
+/* An idle transaction, or a new one; counted as open. `reads`: with a snapshot. */
+static sdb_txn *txn_take(sdb_db *db, bool reads)
+{
+    static _Thread_local char me;
+    sdb_txn *txn;
+
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    if (db->user != &me) {
+        if (db->user) atomic_store_explicit(&db->shared, true, memory_order_relaxed);
+        db->user = &me;
+    }
+    txn = db->idle_txns;
+    if (txn) {
+        db->idle_txns = txn->next_idle;
+        db->idle_count--;
+    }
+    db_enter(db);
+    if (txn && reads) sdb__snapshot_open_locked(db, &txn->snapshot);
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    if (!txn) {
+        txn = sdb__mem_zalloc(db->allocator, 1, sizeof *txn);
+        if (!txn) return NULL;
+        txn->db = db;
+        sdb__writes_init(&txn->writes, db->allocator, false);
+        if (!db->is_memory)
+            sdb__writes_may_spill(&txn->writes, db->pager, db->options.txn_memory_bytes,
+                                  &db->spilled_bytes);
+        sdb__reads_init(&txn->reads, db->allocator);
+        if (reads) sdb__snapshot_open(db, &txn->snapshot);
+    }
+    txn->has_snapshot = reads;
+    txn->writes.limit_bytes = db->options.txn_memory_bytes;
+    return txn;
+}
+
+void sdb__txn_hold(sdb_txn *txn, uint64_t bytes)
+{
+    if (bytes > txn->writes.limit_bytes) txn->writes.limit_bytes = bytes;
+}
+
+/* Puts an ended transaction away; closes its snapshot if it still has one. The caller leaves. */
+static void txn_put(sdb_db *db, sdb_txn *txn)
+{
+    bool kept = false;
+    uint64_t limit = 0;
+
+    if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
+    if (txn->reads.active) sdb__reads_reset(&txn->reads, false, false);
+    if (txn->value.capacity > 65536) sdb__buffer_done(db->allocator, &txn->value);
+    if (txn->before.capacity > 65536) sdb__buffer_done(db->allocator, &txn->before);
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    if (txn->has_snapshot) limit = sdb__snapshot_close_locked(db, &txn->snapshot);
+    if (txn->numbers) sdb__numbers_end_locked(txn);
+    if (db->idle_count < IDLE_MOST) {
+        txn->next_idle = db->idle_txns;
+        db->idle_txns = txn;
+        db->idle_count++;
+        kept = true;
+    }
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    if (limit) sdb__versions_prune(&db->versions, limit);
+    if (!kept) txn_free(txn);
+}
+
+/* Remembers what is read, as far as the commit will ask for it (I3). */
+static void begin_reads(sdb_txn *txn)
+{
+    bool writes = (txn->flags & SDB_TXN_WRITE) && !(txn->flags & SDB_TXN_BATCH);
+    bool validates = writes && ((txn->flags & SDB_TXN_SERIALIZABLE) ||
+                                (txn->db->options.flags & SDB_OPEN_SERIALIZABLE));
+
+    if (writes || txn->reads.sees) sdb__reads_reset(&txn->reads, validates, writes && !validates);
+}
+
+sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
+{
+    sdb_txn *txn;
+
+    if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
+    if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
+        return FAIL(SDB_INVALID, "sdb_txn_begin: flags %#x are unknown", flags);
+    TRY(sdb__db_alive(db));
+    if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
+        return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    txn = txn_take(db, !(flags & SDB_TXN_BATCH));
+    if (!txn) {
+        db_leave(db);
+        return SDB_NOMEM;
+    }
+    txn->flags = flags;
+    txn->durability = SDB_DURABILITY_DEFAULT;
+    txn->own_ms = 0;
+    if (!txn->has_snapshot) txn->snapshot.now_ms = 0;
+    txn->cursors = NULL;
+    txn->writes.indexed = !(flags & SDB_TXN_BATCH);
+    begin_reads(txn);
+    *out_txn = txn;
+    return SDB_OK;
+}
+
+sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out)
+{
+    if (txn->flags != SDB_TXN_READ) return SDB_END;
+    TRY(sdb_txn_begin(txn->db, SDB_TXN_READ, out));
+    if (!MUTANT(twin_sees_later))
+        sdb__snapshot_copy(txn->db, &txn->snapshot, &(*out)->snapshot);
+    return SDB_OK;
+}
+
+void sdb_txn_abort(sdb_txn *txn)
+{
+    sdb_db *db;
+
+    if (!txn) return;
+    db = txn->db;
+    sdb__cursors_orphan(txn);
+    if (txn->claims) sdb__claims_end(txn, 0, false);
+    txn_put(db, txn);
+    db_leave(db);
+}
+
+/*
+ * Frees what dropped keyspaces left, if nobody else will. The commit has succeeded: if that fails
+ * it is put off, or the handle is dead.
+ */
+static sdb_status tidy(sdb_db *db)
+{
+    if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0)
+        return SDB_OK;
+    return sdb__keyspaces_tidy(db) == SDB_OK || sdb__db_alive(db) == SDB_OK ? SDB_OK : SDB_IO;
+}
+
+static sdb_status commit(sdb_txn *txn, struct commit_with *with)
+{
+    sdb_db *db = txn->db;
+    sdb_status status;
+
+    if (txn->cursors) {
+        sdb_txn_abort(txn);
+        return FAIL(SDB_INVALID, "the transaction ended with cursors open, and was aborted: close "
+                    "them first");
+    }
+    if (txn->writes.count) {
+        status = sdb__commit_with(db, &txn->writes, &txn->reads,
+                                  txn->has_snapshot ? &txn->snapshot : NULL, txn->durability, with);
+        txn->has_snapshot = false; /* it has been closed */
+    } else {
+        status = with ? sdb__commit_reads(db, &txn->reads, &txn->snapshot, with)
+                      : sdb__db_alive(db);
+        if (with) with->is_done = status == SDB_OK;
+    }
+    /* after another failure than a conflict it may be committed all the same */
+    if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
+    txn_put(db, txn);
+    if (status == SDB_OK) status = tidy(db);
+    db_leave(db);
+    return status;
+}
+
+sdb_status sdb_txn_commit(sdb_txn *txn)
+{
+    return txn ? commit(txn, NULL) : FAIL(SDB_INVALID, "sdb_txn_commit: txn is NULL");
+}
+
+/* ---- several databases -------------------------------------------------------------------- */
+
+/* The transactions that are still to be committed, by the addresses of their databases. */
+struct pending {
+    sdb_txn **txns;
+    size_t count;
+    sdb_status after; /* what went wrong once one was committed: no reason to undo the others */
+};
+
+/* The next one, and within it those behind. */
+static sdb_status commit_next(void *context)
+{
+    struct pending *p = context;
+    struct commit_with rest = {commit_next, p, false};
+    sdb_status status;
+
+    if (!p->count) return SDB_OK;
+    if (--p->count == 0) rest.fn = NULL;
+    status = commit(*p->txns++, &rest);
+    if (status == SDB_OK || !rest.is_done) return status;
+    if (p->after == SDB_OK) p->after = status;
+    return SDB_OK;
+}
+
+static int compare_databases(const void *a, const void *b)
+{
+    uintptr_t x = (uintptr_t)(*(sdb_txn *const *)a)->db, y = (uintptr_t)(*(sdb_txn *const *)b)->db;
+
+    return (x > y) - (x < y);
+}
+
+uint64_t sdb__txn_sight(const sdb_txn *txn)
+{
+    return txn->flags ? 0 : txn->snapshot.commit;
+}
+
+uint64_t sdb__txn_written_bytes(const sdb_txn *txn)
+{
+    return txn->writes.bytes;
+}
+
+bool sdb__txn_has_changed(const sdb_txn *txn)
+{
+    return txn->writes.count > 0;
+}
+
+/* Must what it has read still be so when another database is changed? */
+static bool is_relied_on(const sdb_txn *txn, bool as_one)
+{
+    return txn->reads.active && (as_one || txn->db->options.flags & SDB_OPEN_SERIALIZABLE);
+}
+
+sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one)
+{
+    struct pending left = {txns, 0, SDB_OK};
+    sdb_status status = SDB_OK;
+    bool changes = false;
+
+    for (size_t i = 0; i < count; i++) changes = changes || txns[i]->writes.count;
+    for (size_t i = 0; i < count; i++) {
+        sdb_txn *txn = txns[i];
+
+        if ((txn->writes.count || (changes && is_relied_on(txn, as_one))) && !txn->cursors)
+            txns[left.count++] = txn;
+        else if (status == SDB_OK)
+            status = commit(txn, NULL);
+        else
+            sdb_txn_abort(txn);
+    }
+    if (left.count > 1) qsort(txns, left.count, sizeof *txns, compare_databases);
+    if (status == SDB_OK) status = commit_next(&left);
+    while (left.count) sdb_txn_abort(left.txns[--left.count]);
+    return status == SDB_OK ? left.after : status;
+}
+
+void sdb_txn_set_durability(sdb_txn *txn, sdb_durability durability)
+{
+    if (txn) txn->durability = durability;
+}
+
+sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *context,
+                        unsigned timeout_ms)
+{
+    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
+    sdb_retry retry;
+    uint64_t begun = sdb__clock_now_ns(), pause;
+
+    options.first_ns = RUN_PAUSE_FIRST_NS;
+    options.most_ns = RUN_PAUSE_MOST_NS;
+    options.within_ns = (timeout_ms ? timeout_ms : RUN_TIMEOUT_MS) * SDB_MS_NS;
+    sdb_retry_begin(&retry, &options, begun, begun ^ (uintptr_t)&retry); /* unlike another's */
+    for (;;) {
+        bool again = false;
+        sdb_status status = fn(context, &again);
+
+        if (status != SDB_CONFLICT || !again ||
+            !sdb_retry_again(&retry, sdb__clock_now_ns(), &pause))
+            return status;
+        sdb__clock_sleep_ns(pause);
+    }
+}
+
+/* What sdb_txn_run was asked for. */
+struct attempt {
+    sdb_db *db;
+    unsigned flags;
+    sdb_txn_fn fn;
+    void *context;
+};
+
+static sdb_status run_once(void *context, bool *out_again)
+{
+    const struct attempt *a = context;
+    sdb_txn *txn;
+    sdb_status status;
+
+    TRY(sdb_txn_begin(a->db, a->flags, &txn));
+    status = a->fn(txn, a->context);
+    if (status != SDB_OK) {
+        sdb_txn_abort(txn);
+        return status;
+    }
+    *out_again = true;
+    return sdb_txn_commit(txn);
+}
+
+sdb_status sdb_txn_run(sdb_db *db, unsigned flags, sdb_txn_fn fn, void *context,
+                       unsigned timeout_ms)
+{
+    struct attempt attempt = {db, flags, fn, context};
+
+    if (!db || !fn) return FAIL(SDB_INVALID, "sdb_txn_run: an argument is NULL");
+    return sdb__txn_try(run_once, &attempt, timeout_ms);
+}
+
+sdb_status sdb_savepoint_set(sdb_txn *txn, uint64_t *out_savepoint)
+{
+    if (!txn || !out_savepoint)
+        return FAIL(SDB_INVALID, "sdb_savepoint_set: an argument is NULL");
+    return sdb__writes_mark(&txn->writes, out_savepoint);
+}
+
+void sdb__savepoint_release(sdb_txn *txn, uint64_t savepoint)
+{
+    sdb__writes_unmark(&txn->writes, savepoint);
+}
+
+sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
+{
+    if (!txn) return FAIL(SDB_INVALID, "sdb_savepoint_rollback: txn is NULL");
+    TRY(sdb__writes_rollback(&txn->writes, savepoint));
+    if (txn->claims) sdb__claims_end(txn, savepoint, false);
+    sdb__cursors_unsettle(txn);
+    return SDB_OK;
+}
+
+/* ---- changes ------------------------------------------------------------------------------ */
+
+sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                               sdb_slice value)
+{
+    sdb_status status;
+
+    TRY(sdb__db_alive(keyspace->db));
+    if (keyspace->db->readonly)
+        return FAIL(SDB_READONLY, "%s is open for reading only", keyspace->db->path);
+    if (txn && !(txn->flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)))
+        return FAIL(SDB_READONLY, "the transaction was begun for reading only");
+    if (txn && txn->db != keyspace->db)
+        return FAIL(SDB_INVALID, "keyspace \"%s\" is of another database than the transaction",
+                    keyspace->name);
+    if (key.size > SDB_KEY_MAX)
+        return FAIL(SDB_LIMIT, "a key has at most %u bytes; this one has %zu", SDB_KEY_MAX,
+                    key.size);
+    if (value.size > SDB_VALUE_MAX)
+        return FAIL(SDB_LIMIT, "a value has at most %u bytes; this one has %zu", SDB_VALUE_MAX,
+                    value.size);
+    if ((!key.data && key.size) || (!value.data && value.size))
+        return FAIL(SDB_INVALID, "a slice has a size but no data");
+    status = sdb__keyspace_alive(keyspace);
+    if (status != SDB_OK && txn && txn->has_snapshot) TRY(sdb__claim_judge(txn, keyspace));
+    return status;
+}
+
+/* A change without a transaction: a batch of its own, which lives on the stack if it is small. */
+static sdb_status change_alone(sdb_db *db, const struct op *op, bool is_large)
+{
+    struct write_set writes;
+    struct write_room room;
+    sdb_status status;
+
+    db_enter(db);
+    sdb__writes_init(&writes, db->allocator, false);
+    sdb__writes_lend(&writes, &room);
+    status = sdb__writes_add_timed(&writes, op, is_large);
+    if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
+    sdb__writes_done(&writes);
+    if (status == SDB_OK) status = tidy(db);
+    db_leave(db);
+    return status;
+}
+
+sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code code, sdb_slice key,
+                           sdb_slice value, uint64_t expiry)
+{
+    const struct op op = {.code = code, .keyspace = keyspace->tree.id, .key = bytes_of(key),
+                          .value = bytes_of(value), .time = expiry};
+    bool is_large;
+
+    TRY(sdb__txn_may_change(txn, keyspace, key, value));
+    is_large = !sdb__op_is_inline(sdb__pager_page_size(keyspace->db->pager), &op);
+    if (!txn) return change_alone(keyspace->db, &op, is_large);
+    if (expiry && txn_now_ms(txn) == 0) txn->own_ms = sdb__db_now_ms(txn->db);
+    return sdb__writes_add_timed(&txn->writes, &op, is_large);
+}
+
+sdb_status sdb_put(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice value)
+{
+    if (!keyspace) return FAIL(SDB_INVALID, "sdb_put: keyspace is NULL");
+    return sdb__txn_change(txn, keyspace, OP_PUT, key, value, sdb__keyspace_expiry(keyspace));
+}
+
+/* Whether the transaction sees a value for the key. */
+static sdb_status has_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, bool *out_has)
+{
+    struct op op;
+    sdb_status status;
+
+    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+    status = sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op);
+    if (status != SDB_END) {
+        *out_has = status == SDB_OK && !op_is_gone(&op, txn_now_ms(txn));
+        return status;
+    }
+    status = sdb__read_committed(keyspace, bytes_of(key), &txn->snapshot, NULL);
+    if (status >= SDB_OK) reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
+    *out_has = status == SDB_OK;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+sdb_status sdb_insert(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice value)
+{
+    bool has;
+
+    if (!txn || !keyspace) return FAIL(SDB_INVALID, "sdb_insert: an argument is NULL");
+    TRY(sdb__txn_may_change(txn, keyspace, key, value));
+    TRY(has_key(txn, keyspace, key, &has));
+    if (has)
+        return FAIL(SDB_EXISTS, "the key is in keyspace \"%s\" already", keyspace->name);
+    return sdb__txn_change(txn, keyspace, OP_PUT, key, value, sdb__keyspace_expiry(keyspace));
+}
+
+sdb_status sdb_del(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)
+{
+    bool has = true;
+
+    if (!keyspace) return FAIL(SDB_INVALID, "sdb_del: keyspace is NULL");
+    TRY(sdb__txn_may_change(txn, keyspace, key, (sdb_slice){NULL, 0}));
+    if (txn && (txn->flags & SDB_TXN_WRITE) && !(txn->flags & SDB_TXN_BATCH))
+        TRY(has_key(txn, keyspace, key, &has));
+    if (!has)
+        return FAIL(SDB_NOTFOUND, "there is no such key in keyspace \"%s\"", keyspace->name);
+    return sdb__txn_change(txn, keyspace, OP_DEL, key, (sdb_slice){NULL, 0}, 0);
+}
+
+sdb_status sdb__del_known(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)
+{
+    return sdb__txn_change(txn, keyspace, OP_DEL, key, (sdb_slice){NULL, 0}, 0);
+}

@@ -1,0 +1,325 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * checkpoint_run.c: when checkpoints are made, and the database's own threads.
+ *
+ * Idea: a checkpoint is due when the log that a crash would replay has grown to checkpoint_bytes or
+ * half of its limit, or when seven eighths of the cache are dirty. Commits that find the log at its
+ * limit wait for it. A thread makes it, and frees dropped keyspaces; another one looks after the
+ * log meanwhile: it makes the next segment before a commit has to wait for it, and syncs for GROUP
+ * commits. Without threads the commit that notices does it all.
+ * Invariants: I1 the log is durable up to the cut before a superblock says that it begins there. I2
+ *   the log is trimmed only after that superblock is durable.
+ * Costs: see engine/pager/checkpoint.c. Not here: recovery (recover.c).
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/lsm/lsm.h"
+
+enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
+enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
+
+/* Whether a snapshot may be made, or dropped. */
+static sdb_status judge(sdb_db *db, enum checkpoint_kind kind, const char *name)
+{
+    if (kind == CHECKPOINT_KEEP) return sdb__pager_may_keep(db->pager, name);
+    if (kind == CHECKPOINT_LET_GO) return sdb__pager_may_let_go(db->pager, name);
+    return SDB_OK;
+}
+
+/* Writes what was cut, and readies what is to be kept, or let go. */
+static sdb_status write_cut(sdb_db *db, enum checkpoint_kind kind, const char *name,
+                            const struct superblock *state)
+{
+    TRY(sdb__pager_checkpoint_write(db->pager));
+    if (kind == CHECKPOINT_KEEP) return sdb__pager_keep(db->pager, name, state);
+    if (kind == CHECKPOINT_LET_GO) return sdb__pager_let_go(db->pager, name);
+    return SDB_OK;
+}
+
+/* Gives up the log before the last checkpoint; an archive gets it first. */
+static sdb_status trim_log(void *context)
+{
+    sdb_db *db = context;
+
+    return sdb__wal_trim(atomic_load(&db->wal),
+                         sdb__changes_keep(db, atomic_load(&db->checkpoint_lsn)));
+}
+
+static int is_passing(void *db, sdb_status status)
+{
+    return status == SDB_IO && !atomic_load(&((sdb_db *)db)->closing);
+}
+
+/*
+ * The same to an archive, which may be across a network: what fails is tried again soon. But one
+ * that is down takes long to say so, and commits would come to wait for the next checkpoint: hence
+ * the breaker around this.
+ */
+static sdb_status ship_log(void *db)
+{
+    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
+
+    options.tries = 3;
+    options.first_ns = 50 * SDB_MS_NS;
+    options.within_ns = SDB_SECOND_NS;
+    options.is_passing = is_passing;
+    options.context = db;
+    /* whatever it is, a folder that may not be written too, it is the other side that has failed */
+    return sdb_retry_call(&options, (sdb_call){trim_log, db}) == SDB_OK ? SDB_OK : SDB_PEER;
+}
+
+/* One of the two. The background notes what has failed, and goes on. Under checkpoint_lock. */
+static sdb_status give_up_log(sdb_db *db, enum checkpoint_kind kind)
+{
+    bool is_guarded = kind == CHECKPOINT_BACKGROUND && db->archive;
+    sdb_status status = is_guarded ? sdb_breaker_call(db->archive_breaker, (sdb_call){ship_log, db})
+                                   : trim_log(db);
+
+    db->archive_is_behind = db->archive && status != SDB_OK;
+    return is_guarded ? SDB_OK : status;
+}
+
+/* The same without a checkpoint, if it has failed behind the last one. */
+static sdb_status catch_up(sdb_db *db, enum checkpoint_kind kind)
+{
+    return db->archive_is_behind ? give_up_log(db, kind) : SDB_OK;
+}
+
+/* Cuts, writes and finishes. Under checkpoint_lock. */
+static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const char *name)
+{
+    struct superblock state = *sdb__pager_superblock(db->pager);
+    bool last = kind == CHECKPOINT_LAST, named = name != NULL;
+    struct wal *wal;
+    sdb_status status;
+
+    TRY(judge(db, kind, name));
+    (void)pthread_mutex_lock(&db->commit_lock);
+    status = sdb__db_alive(db);
+    if (status != SDB_OK || (!db->changed && !named && !(last && state.log_id))) {
+        (void)pthread_mutex_unlock(&db->commit_lock);
+        return status == SDB_OK && kind == CHECKPOINT_FULL ? catch_up(db, kind) : status;
+    }
+    sdb__pager_checkpoint_cut(db->pager);
+    db->changed = false;
+    atomic_store(&db->merged_since, 0);
+    wal = atomic_load(&db->wal);
+    state.lsn = wal ? sdb__wal_end(wal) : db->lsn;
+    state.commit = db->last_commit + MUTANT(checkpoint_claims_one_commit_more);
+    state.log_id = last ? 0 : db->log_id;
+    state.history = wal && state.lsn > db->log_first ? db->log_id : db->history;
+    state.catalog_root = db->catalog.root;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    if (wal && sdb__wal_sync(wal, state.lsn) != SDB_OK) return sdb__db_kill(db, SDB_IO);
+    status = write_cut(db, kind, name, &state);
+    if (status == SDB_OK) {
+        status = sdb__pager_checkpoint_finish(db->pager, &state, last);
+        if (status != SDB_OK && status != SDB_NOMEM) return sdb__db_kill(db, status);
+    }
+    if (status != SDB_OK) { /* given up: what was changed still is */
+        (void)pthread_mutex_lock(&db->commit_lock);
+        db->changed = true;
+        (void)pthread_mutex_unlock(&db->commit_lock);
+        return status;
+    }
+    atomic_store(&db->checkpoint_lsn, state.lsn);
+    if (last) db->lsn = state.lsn;
+    if (wal && !last) status = give_up_log(db, kind);
+    if (status == SDB_OK && !last && !(db->options.flags & SDB_OPEN_KEEP_SPACE))
+        status = sdb__pager_give_back(db->pager, GIVE_BACK_MOST);
+    /* it is there, or gone: what failed since fails again */
+    return named || kind == CHECKPOINT_PLAIN ? SDB_OK : status;
+}
+
+sdb_status sdb__db_checkpoint(sdb_db *db, bool last)
+{
+    return sdb__db_checkpoint_kind(db, last ? CHECKPOINT_LAST : CHECKPOINT_PLAIN, NULL);
+}
+
+sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const char *name)
+{
+    uint64_t begun = sdb__clock_now_ns();
+    sdb_status status;
+
+    if (db->readonly) return SDB_OK;
+    TRY(sdb__keyspaces_tidy(db));
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    status = run_checkpoint(db, kind, name);
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    if (status != SDB_OK) return status;
+    atomic_fetch_add(&db->checkpoints, 1);
+    atomic_store(&db->last_checkpoint_ms, (sdb__clock_now_ns() - begun) / 1000000);
+    status = sdb__pager_shrink_file(db->pager);
+    return name || kind == CHECKPOINT_PLAIN ? SDB_OK : status;
+}
+
+sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
+{
+    bool has;
+
+    (void)pthread_mutex_lock(&db->checkpoint_lock);
+    has = sdb__pager_superblock(db->pager)->features & feature;
+    (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    if (has || db->readonly) return SDB_OK;
+    (void)pthread_mutex_lock(&db->commit_lock);
+    sdb__pager_need_feature(db->pager, feature);
+    db->changed = true;
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return sdb__db_checkpoint(db, false);
+}
+
+/* Bytes of log that a crash now would replay. */
+static uint64_t log_bytes(sdb_db *db)
+{
+    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
+    uint64_t from = atomic_load(&db->checkpoint_lsn), end;
+
+    if (!wal) return 0;
+    end = sdb__wal_end(wal);
+    return end > from ? end - from : 0;
+}
+
+/* True when the log or the cache asks for a checkpoint. */
+static bool is_due(sdb_db *db)
+{
+    uint64_t bytes = log_bytes(db);
+
+    if (!atomic_load_explicit(&db->wal, memory_order_acquire)) return false;
+    if (bytes >= db->options.log_limit_bytes)
+        atomic_store_explicit(&db->log_full, true, memory_order_relaxed);
+    if (bytes >= db->options.checkpoint_bytes || bytes >= db->options.log_limit_bytes / 2)
+        return true;
+    return sdb__pager_wants_checkpoint(db->pager);
+}
+
+sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
+{
+    sdb_status status;
+    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
+
+    if (db->has_workers &&
+        ((wal && sdb__wal_wants_more(wal)) || sdb__pager_wants_memory(db->pager)))
+        sdb__worker_wake(&db->keeper);
+    if (!is_due(db)) return SDB_OK;
+    if (!db->has_workers) {
+        status = sdb__db_checkpoint(db, false);
+        /* The commit itself succeeded; a full disk only puts the checkpoint off. */
+        (void)status;
+        return sdb__db_alive(db) != SDB_OK ? SDB_IO : SDB_OK;
+    }
+    sdb__worker_wake(&db->checkpointer);
+    return SDB_OK;
+}
+
+sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
+{
+    sdb_db *db = keyspace->db;
+    uint64_t due = db->options.checkpoint_bytes, next = db->options.lsm_memory_bytes / 4 * 5;
+    bool is_cheap = of_top && next < due / 2 && log_bytes(db) >= due - next;
+
+    TRY(sdb__keyspace_tidy(keyspace));
+    if (db->has_workers && (is_cheap || atomic_load(&db->merged_since) / MERGED_TIMES >= due))
+        sdb__worker_wake(&db->checkpointer);
+    return SDB_OK;
+}
+
+static sdb_status log_is_full(sdb_db *db, sdb_status status, const char *why)
+{
+    return FAIL(status, "%s: the log has reached its limit of %" PRIu64 " bytes, and no "
+                "checkpoint can be made: %s", db->path, db->options.log_limit_bytes, why);
+}
+
+/* Has a checkpoint made, by the thread for it if there is one. `why`: what it said if it failed. */
+static sdb_status make_room(sdb_db *db, char why[WORKER_WHY])
+{
+    sdb_status status;
+
+    if (db->has_workers) return sdb__worker_wait(&db->checkpointer, why);
+    status = sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
+    (void)snprintf(why, WORKER_WHY, "%s", sdb_errmsg());
+    return status;
+}
+
+sdb_status sdb__db_wait_for_log(sdb_db *db)
+{
+    char why[WORKER_WHY];
+    sdb_status status;
+
+    if (!atomic_load_explicit(&db->log_full, memory_order_relaxed)) return SDB_OK;
+    if (log_bytes(db) >= db->options.log_limit_bytes) atomic_fetch_add(&db->log_waits, 1);
+    while (log_bytes(db) >= db->options.log_limit_bytes) {
+        TRY(sdb__db_alive(db));
+        status = make_room(db, why);
+        TRY(sdb__db_alive(db));
+        if (status != SDB_OK && log_bytes(db) >= db->options.log_limit_bytes)
+            return log_is_full(db, status, why);
+    }
+    atomic_store_explicit(&db->log_full, false, memory_order_relaxed);
+    return SDB_OK;
+}
+
+/* Failures show in the handle (dead), or are put off to the next round. */
+static sdb_status make_checkpoint(void *context, bool woken)
+{
+    sdb_db *db = context;
+
+    TRY(sdb__db_alive(db));
+    if (woken) return sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL);
+    if (pthread_mutex_trylock(&db->checkpoint_lock) == 0) {
+        ASIDE(catch_up(db, CHECKPOINT_BACKGROUND));
+        (void)pthread_mutex_unlock(&db->checkpoint_lock);
+    }
+    return sdb__keyspaces_tidy(db);
+}
+
+/* What writers will need next, made ahead of them; syncs for GROUP. */
+static sdb_status keep_ready(void *context, bool woken)
+{
+    sdb_db *db = context;
+    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
+
+    (void)woken;
+    TRY(sdb__db_alive(db));
+    /* a full disk is told to the commit that needs it */
+    if (wal && sdb__wal_prepare(wal) == SDB_IO) return sdb__db_kill(db, SDB_IO);
+    sdb__pager_prepare_memory(db->pager);
+    if (!wal) return SDB_OK;
+    if (atomic_exchange(&db->group_waiting, false) &&
+        sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK)
+        return sdb__db_kill(db, SDB_IO);
+    return SDB_OK;
+}
+
+sdb_status sdb__workers_start(sdb_db *db)
+{
+    unsigned interval_ms = db->options.group_interval_ms;
+    const struct job checkpoints = {"sdb-checkpoint", false, interval_ms, make_checkpoint};
+    const struct job keeping = {"sdb-keeper", false, interval_ms, keep_ready};
+    const sdb_breaker_options twice = {.size = sizeof twice, .calls = 2, .failed_percent = 100,
+                                       .probes = 1};
+
+    if (db->readonly || db->is_memory || (db->options.flags & SDB_OPEN_NO_THREADS))
+        return SDB_OK;
+    if (db->archive && !db->archive_breaker)
+        TRY(sdb_breaker_new(db->allocator, &twice, &db->archive_breaker));
+    db->has_workers = sdb__worker_start(&db->checkpointer, &checkpoints, db) &&
+                      sdb__worker_start(&db->keeper, &keeping, db);
+    if (db->has_workers) return SDB_OK;
+    return FAIL(SDB_NOMEM, "cannot start threads for background work: open with "
+                "SDB_OPEN_NO_THREADS, or allow more threads");
+}
+
+void sdb__workers_stop(sdb_db *db)
+{
+    atomic_store(&db->closing, true); /* merges end, whoever makes them */
+    sdb__reaper_stop(db);             /* it may wake them */
+    sdb__lsm_stop(db);
+    sdb__worker_stop(&db->keeper);
+    sdb__worker_stop(&db->checkpointer);
+    db->has_workers = false;
+}

@@ -1,0 +1,164 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * check.c: sdb_check and sdb_check_file.
+ *
+ * Idea: a check reads the file as if nobody had it open. On an open handle it walks a pinned
+ * checkpoint, which stays as it is on disk while writers go on; of a closed file it takes the
+ * shared lock that readers take.
+ * Invariants: I1 locks of the handle are held for two small reads only. I2 nothing is written,
+ *   except the checkpoint that an open handle makes first.
+ * Costs: see verify.c. The log of an open handle is not read: it is being written, and the
+ *   checkpoint made first holds what was in it. Not here: what is looked at (verify.c).
+ */
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/birth.h"
+#include "index/kv/core/database.h"
+#include "index/kv/verify/verify.h"
+
+static sdb_status judge_result(const sdb_check_result *result)
+{
+    if (!result || result->size >= sizeof result->size) return SDB_OK;
+    return FAIL(SDB_INVALID, "sdb_check: set out_result->size to sizeof(sdb_check_result) first");
+}
+
+/* Verifies, and hands over as much of the result as the caller's structure holds. */
+static sdb_status verify(const struct verify *what, sdb_check_result *out_result)
+{
+    sdb_check_result result = {.size = sizeof result};
+    sdb_status status = sdb__verify(what, &result);
+
+    if (!out_result || (status != SDB_OK && status != SDB_CORRUPT)) return status;
+    result.size = out_result->size;
+    memcpy(out_result, &result,
+           result.size < sizeof result ? result.size : sizeof result);
+    return status;
+}
+
+sdb_status sdb_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress, void *context,
+                     sdb_check_result *out_result)
+{
+    struct verify_slots slots;
+    struct superblock pinned;
+    sdb_db *owner; /* of the file: its checkpoints write the superblocks */
+    struct verify what = {.slots = &slots, .pinned = &pinned, .report = report,
+                          .progress = progress, .context = context};
+    sdb_status status;
+
+    if (!db) return FAIL(SDB_INVALID, "sdb_check: db is NULL");
+    TRY(judge_result(out_result));
+    TRY(sdb__db_alive(db));
+    if (!db->readonly) TRY(sdb__db_checkpoint(db, false));
+    what.allocator = db->allocator;
+    what.io = db->io;
+    what.file = db->file;
+    what.alone = db->is_memory || (db->options.flags & SDB_OPEN_NO_THREADS);
+    /* Superblocks are written by checkpoints, and by the first commit, which announces the log. */
+    owner = db->parent ? db->parent : db;
+    (void)pthread_mutex_lock(&owner->checkpoint_lock);
+    (void)pthread_mutex_lock(&owner->commit_lock);
+    sdb__pager_pin(db->pager, &pinned);
+    sdb__pager_use_kept(db->pager);
+    status = sdb__verify_look(db->io, db->file, &slots);
+    (void)pthread_mutex_unlock(&owner->commit_lock);
+    (void)pthread_mutex_unlock(&owner->checkpoint_lock);
+    if (status == SDB_OK) status = verify(&what, out_result);
+    sdb__pager_unuse_kept(db->pager);
+    sdb__pager_unpin(db->pager);
+    return status;
+}
+
+/* SDB_INVALID for a file that is too short for superblocks, and does not begin as one either. */
+static sdb_status judge_short(struct io *io, struct io_file *file)
+{
+    struct superblock_pair pair;
+    sdb_status status = sdb__superblock_look(io, file, &pair);
+
+    return status == SDB_CORRUPT ? SDB_OK : status; /* what is damaged is reported */
+}
+
+/* SDB_INVALID when the file is none, or none yet: empty, or its birth was cut short. */
+static sdb_status judge_birth(struct io *io, const sdb_allocator *allocator, const char *path,
+                              struct io_file *file)
+{
+    enum birth birth;
+    uint64_t bytes;
+
+    TRY(sdb__io_size(file, &bytes));
+    if (bytes == 0) return FAIL(SDB_INVALID, "%s is empty: it is no sdb database yet", path);
+    TRY(sdb__birth_judge(io, allocator, path, file, &birth));
+    if (birth == BIRTH_CUT)
+        return FAIL(SDB_INVALID, "%s was being made when power failed: it is no sdb database yet; "
+                    "opening it begins again", path);
+    return bytes < SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE ? judge_short(io, file) : SDB_OK;
+}
+
+static sdb_status lock_shared(struct io_file *file)
+{
+    int64_t holder = 0;
+    sdb_status status = sdb__io_lock(file, IO_LOCK_SHARED, &holder);
+
+    if (status != SDB_BUSY) return status;
+    if (holder > 0)
+        return FAIL(SDB_BUSY, "%s is open for writing in process %" PRId64 ": check it there, or "
+                    "end that process", sdb__io_path(file), holder);
+    return FAIL(SDB_BUSY, "%s is open for writing in another process: check it there, or end that "
+                "process", sdb__io_path(file));
+}
+
+sdb_status sdb__check_path(struct verify what, const char *path, sdb_check_result *out_result)
+{
+    struct verify_slots slots;
+    size_t room = strlen(path) + sizeof "-wal";
+    char *folder;
+    struct io_file *file;
+    sdb_status status;
+
+    TRY(sdb__io_open(what.io, path, 0, &file));
+    folder = sdb__mem_alloc(what.allocator, room);
+    status = folder ? lock_shared(file) : SDB_NOMEM;
+    if (status == SDB_OK) status = judge_birth(what.io, what.allocator, path, file);
+    if (status == SDB_OK) status = sdb__verify_look(what.io, file, &slots);
+    if (status == SDB_OK) {
+        (void)snprintf(folder, room, "%s-wal", path);
+        what.slots = &slots;
+        what.file = file;
+        what.log_folder = folder;
+        status = verify(&what, out_result);
+    }
+    sdb__mem_free(what.allocator, folder);
+    sdb__io_close(file);
+    return status;
+}
+
+sdb_status sdb__check_file(struct io *io, const sdb_allocator *allocator, const char *path,
+                           sdb_problem_fn report, sdb_progress_fn progress, void *context,
+                           sdb_check_result *out_result)
+{
+    return sdb__check_path((struct verify){.allocator = allocator, .io = io, .report = report,
+                                           .progress = progress, .context = context,
+                                           .alone = true}, path, out_result);
+}
+
+sdb_status sdb_check_file(const char *path, const sdb_options *options, sdb_problem_fn report,
+                          sdb_progress_fn progress, void *context, sdb_check_result *out_result)
+{
+    struct verify what = {.report = report, .progress = progress, .context = context};
+    sdb_options filled;
+    sdb_status status;
+
+    if (!path || !*path) return FAIL(SDB_INVALID, "sdb_check_file: there is no path");
+    if (strcmp(path, ":memory:") == 0)
+        return FAIL(SDB_INVALID, ":memory: has no file: check it with sdb_check");
+    TRY(judge_result(out_result));
+    TRY(sdb__options_fill(options, &filled));
+    TRY(sdb__io_new(filled.backend, filled.allocator, &what.io));
+    what.allocator = filled.allocator;
+    what.alone = filled.flags & SDB_OPEN_NO_THREADS;
+    status = sdb__check_path(what, path, out_result);
+    sdb__io_free(what.io);
+    return status;
+}

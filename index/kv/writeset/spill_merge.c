@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * spill_merge.c: many runs into one.
+ *
+ * Idea: operations come in the order of their keys (spill_heap.c), and are held back as
+ *   long as its key is the same: a put or delete replaces all of it, merges, too. (Of more than
+ *   HELD_MOST the older ones go: then a merge is tried that no longer counts.)
+ * Invariants: I1 operations leave in the order of keyspace, key, number. I2 what is left out can
+ *   never count again: it is forgotten or hidden; or it is replaced, and there is no savepoint.
+ * Costs: one block of each run in memory; each operation is copied twice. Not here: blocks.
+ */
+#include "index/kv/writeset/spill.h"
+
+#include <string.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+
+enum { HELD_MOST = 4 * 1024 * 1024 }; /* bytes */
+
+/* An operation that is held back. */
+struct held_op {
+    size_t at, size;
+    uint64_t seq;
+};
+
+struct merging {
+    struct spill *s;
+    bool revives;
+    struct spill_heap heap;
+    struct buffer held; /* operations on one key, one behind the other */
+    struct held_op *ops;
+    size_t op_count, op_capacity;
+    struct spill_writer writer;
+};
+
+static struct spill_entry held_entry(const struct merging *m, size_t i)
+{
+    struct spill_entry entry = {.at = m->held.data + m->ops[i].at, .seq = m->ops[i].seq};
+
+    entry.size = sdb__op_read(entry.at, entry.at + m->ops[i].size, &entry.op);
+    return entry;
+}
+
+static void drop_held(struct merging *m)
+{
+    m->held.size = 0;
+    m->op_count = 0;
+}
+
+static sdb_status let_go(struct merging *m)
+{
+    for (size_t i = 0; i < m->op_count; i++) {
+        const struct spill_entry entry = held_entry(m, i);
+
+        TRY(sdb__spill_write(&m->writer, &entry));
+    }
+    drop_held(m);
+    return SDB_OK;
+}
+
+static sdb_status hold(struct merging *m, const struct spill_entry *entry)
+{
+    struct held_op op = {m->held.size, entry->size, entry->seq};
+
+    TRY(sdb__mem_reserve(m->s->allocator, &m->ops, &m->op_capacity, m->op_count + 1,
+                         sizeof *m->ops));
+    TRY(sdb__buffer_append(m->s->allocator, &m->held, entry->at, entry->size));
+    m->ops[m->op_count++] = op;
+    return SDB_OK;
+}
+
+/* Is what is held back on the key of an operation? */
+static bool holds_key(const struct merging *m, const struct op *op)
+{
+    struct spill_entry held;
+
+    if (!m->op_count) return false;
+    held = held_entry(m, 0);
+    return compare_place(held.op.keyspace, held.op.key, op->keyspace, op->key) == 0;
+}
+
+/* Takes the operation on top. */
+static sdb_status take(struct merging *m)
+{
+    const struct spill_entry *entry = &m->heap.sources[0].entry;
+    bool counts = m->revives ? !sdb__spill_is_forgotten(m->s, entry->seq)
+                             : sdb__spill_counts(m->s, entry);
+    bool same = holds_key(m, &entry->op);
+
+    if (!counts) return SDB_OK;
+    if (same && !m->revives && MUTANT(older_spilled_operation_wins)) return SDB_OK;
+    if (same && !m->revives && op_replaces(entry->op.code)) drop_held(m);
+    if (!same || m->revives || m->held.size > HELD_MOST) TRY(let_go(m));
+    TRY(sdb__spill_heap_read(&m->heap, &entry));
+    if (entry->size <= SPILL_LAST || !op_replaces(entry->op.code)) return hold(m, entry);
+    TRY(let_go(m)); /* too large to be copied; first what came before, while there are savepoints */
+    return sdb__spill_write(&m->writer, entry);
+}
+
+/* Merges the newest `count` runs into `out`; they stay. */
+static sdb_status merge(struct merging *m, size_t count, struct spill_run *out)
+{
+    struct spill *s = m->s;
+    sdb_status status;
+
+    if (count) {
+        out->first_seq = s->runs[s->run_count - count].first_seq;
+        out->end_seq = s->runs[s->run_count - 1].end_seq;
+    }
+    status = sdb__spill_heap_open(&m->heap, s, s->runs + s->run_count - count, count);
+    while (status == SDB_OK && m->heap.count) {
+        status = take(m);
+        if (status == SDB_OK) status = sdb__spill_heap_next(&m->heap);
+    }
+    if (status == SDB_OK) status = let_go(m);
+    status = sdb__spill_write_end(&m->writer, status);
+    sdb__spill_heap_done(&m->heap);
+    sdb__buffer_done(s->allocator, &m->held);
+    sdb__mem_free(s->allocator, m->ops);
+    if (status != SDB_OK) sdb__spill_run_done(s, out);
+    return status;
+}
+
+/* Puts a run in the place of the newest `count`. */
+static void replace(struct spill *s, size_t count, const struct spill_run *run)
+{
+    while (count--) sdb__spill_run_done(s, &s->runs[--s->run_count]);
+    s->runs[s->run_count++] = *run;
+}
+
+/* Has one run be in the place of the newest `count`. `finds`: keys will be looked for in it. */
+static sdb_status merge_newest(struct spill *s, size_t count, bool revives, size_t finds)
+{
+    struct merging m = {.s = s, .revives = revives};
+    unsigned level = s->runs[s->run_count - 1].level;
+    struct spill_run run;
+
+    TRY(sdb__spill_run_new(s, &run));
+    if (finds) run.keys = sdb__live_new(s->allocator, finds + finds / 2); /* NULL: without */
+    m.writer = (struct spill_writer){.s = s, .run = &run, .block_bytes = finds ? SPILL_FRESH : 0};
+    TRY(merge(&m, count, &run));
+    run.level = level + 1;
+    replace(s, count, &run);
+    return SDB_OK;
+}
+
+sdb_status sdb__spill_compact(struct spill *s, bool revives)
+{
+    for (;;) {
+        unsigned level = s->run_count ? s->runs[s->run_count - 1].level : 0;
+        size_t count = 0;
+
+        while (count < s->run_count && s->runs[s->run_count - 1 - count].level <= level) count++;
+        if (count < SPILL_FAN) return SDB_OK;
+        TRY(merge_newest(s, count, revives, 0));
+    }
+}
+
+sdb_status sdb__spill_unite(struct spill *s, size_t count)
+{
+    return s->run_count ? merge_newest(s, s->run_count, true, count + 1) : SDB_OK;
+}
+
+sdb_status sdb__spill_shrink(struct spill *s)
+{
+    struct merging m = {.s = s, .revives = true};
+    struct spill_run run;
+
+    TRY(sdb__spill_run_new(s, &run));
+    m.writer = (struct spill_writer){.s = s, .run = &run};
+    run.level = s->runs[s->run_count - 1].level;
+    TRY(merge(&m, 1, &run));
+    run.end_seq = s->gaps[s->gap_count - 1].from; /* no other gap reaches its end */
+    replace(s, 1, &run);
+    return SDB_OK;
+}
+
+/* Writes the deleted ranges, which come before all else. */
+static sdb_status write_ranges(struct merging *m)
+{
+    struct buffer bytes = {0};
+    sdb_status status = SDB_OK;
+
+    for (size_t i = 0; i < m->s->range_count && status == SDB_OK; i++) {
+        const struct spill_range *r = &m->s->ranges[i];
+        size_t upper = r->has_upper ? r->upper.size : 0;
+        struct spill_entry entry = {.seq = r->seq};
+
+        status = sdb__buffer_reserve(m->s->allocator, &bytes,
+                                     OP_HEAD_MOST + r->lower.size + upper);
+        if (status != SDB_OK) break;
+        bytes.size = sdb__op_head(bytes.data, OP_DELRANGE, r->keyspace, r->lower.size, upper);
+        if (r->lower.size) memcpy(bytes.data + bytes.size, r->lower.data, r->lower.size);
+        if (upper) memcpy(bytes.data + bytes.size + r->lower.size, r->upper.data, upper);
+        bytes.size += r->lower.size + upper;
+        entry.at = bytes.data;
+        entry.size = sdb__op_read(bytes.data, bytes.data + bytes.size, &entry.op);
+        status = sdb__spill_write(&m->writer, &entry);
+    }
+    sdb__buffer_done(m->s->allocator, &bytes);
+    return status;
+}
+
+sdb_status sdb__spill_finish(struct spill *s, struct spill_writer *out_totals)
+{
+    struct merging m = {.s = s};
+    struct spill_run run;
+    sdb_status status;
+
+    TRY(sdb__spill_run_new(s, &run));
+    m.writer = (struct spill_writer){.s = s, .run = &run, .bare = true};
+    status = write_ranges(&m);
+    if (status == SDB_OK) {
+        status = merge(&m, s->run_count, &run);
+    } else {
+        status = sdb__spill_write_end(&m.writer, status);
+        sdb__spill_run_done(s, &run);
+    }
+    if (status != SDB_OK) return status;
+    *out_totals = m.writer;
+    replace(s, s->run_count, &run);
+    s->last = true;
+    return SDB_OK;
+}

@@ -1,0 +1,210 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* writeindex.c */
+#include "index/kv/writeset/writeindex.h"
+
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+
+enum { BUCKETS_FIRST = 64, BUCKETS_KEPT = 1024 };
+enum { AHEAD = 16 }; /* buckets, whose entries are asked for before they are moved */
+
+uint32_t sdb__write_hash(uint32_t keyspace, struct bytes key)
+{
+    return (uint32_t)sdb__digest(key.data, key.size, keyspace);
+}
+
+static inline uint8_t mark_of(uint32_t hash)
+{
+    return (uint8_t)(1 << (hash >> 29));
+}
+
+struct write_entry *sdb__write_index_find(const struct write_index *index, uint32_t keyspace,
+                                          struct bytes key, uint32_t hash)
+{
+    const size_t place = hash & (index->capacity - 1);
+    struct write_entry *e;
+
+    if (!index->count) return NULL;
+    __builtin_prefetch(&index->buckets[place]); /* what is not there is often added next */
+    if (!(index->marks[place] & mark_of(hash))) return NULL;
+    e = index->buckets[place];
+    while (e && (e->hash != hash || e->keyspace != keyspace || e->key_size != key.size ||
+                 (key.size && memcmp(e->key, key.data, key.size) != 0)))
+        e = e->chain;
+    return e;
+}
+
+void sdb__write_index_expect(const struct write_index *index, const uint32_t *hashes,
+                             unsigned count)
+{
+    const size_t mask = index->capacity - 1;
+
+    if (index->capacity <= BUCKETS_KEPT) return; /* it is near */
+    for (unsigned i = 0; i < count; i++) __builtin_prefetch(index->buckets[hashes[i] & mask]);
+    for (unsigned i = 0; i < count; i++) {
+        const struct write_entry *e = index->buckets[hashes[i] & mask];
+
+        if (!e) continue;
+        __builtin_prefetch(e->hash == hashes[i] ? (const void *)e->key : e->chain);
+        if (e->hash == hashes[i]) __builtin_prefetch(e->link.at);
+    }
+}
+
+static void link_entry(struct write_index *index, struct write_entry *entry)
+{
+    const size_t place = entry->hash & (index->capacity - 1);
+
+    entry->chain = index->buckets[place];
+    index->buckets[place] = entry;
+    index->marks[place] |= mark_of(entry->hash);
+}
+
+sdb_status sdb__write_index_reserve(struct write_index *index, const sdb_allocator *a)
+{
+    struct write_index grown = *index;
+
+    if (index->count < index->capacity) return SDB_OK;
+    grown.capacity = index->capacity ? 2 * index->capacity : BUCKETS_FIRST;
+    grown.buckets = sdb__mem_zalloc(a, grown.capacity, BUCKET_BYTES);
+    if (!grown.buckets) return SDB_NOMEM;
+    grown.marks = (uint8_t *)(grown.buckets + grown.capacity);
+    for (size_t i = 0; i < index->capacity; i++) {
+        const struct write_entry *soon = index->buckets[(i + AHEAD) & (index->capacity - 1)];
+
+        __builtin_prefetch(index->buckets[(i + 2 * AHEAD) & (index->capacity - 1)]);
+        if (soon) __builtin_prefetch(soon->chain);
+        for (struct write_entry *e = index->buckets[i], *next; e; e = next) {
+            next = e->chain;
+            link_entry(&grown, e);
+        }
+    }
+    sdb__mem_free(a, index->buckets);
+    *index = grown;
+    return SDB_OK;
+}
+
+void sdb__write_index_add(struct write_index *index, struct write_entry *entry, uint32_t keyspace,
+                          struct bytes key, uint32_t hash)
+{
+    entry->key = key.data;
+    entry->key_size = (uint32_t)key.size;
+    entry->keyspace = keyspace;
+    entry->hash = hash;
+    entry->node = NULL;
+    entry->removed = false;
+    entry->later = index->fresh[keyspace % WRITE_GROUPS];
+    index->fresh[keyspace % WRITE_GROUPS] = entry;
+    write_index_note(index, keyspace);
+    link_entry(index, entry);
+    index->count++;
+}
+
+void sdb__write_index_remove(struct write_index *index, struct write_entry *entry)
+{
+    struct write_entry **at = &index->buckets[entry->hash & (index->capacity - 1)];
+
+    while (*at != entry) at = &(*at)->chain;
+    *at = entry->chain;
+    index->count--;
+    entry->removed = true;
+    if (entry->node) sdb__skip_remove(&index->list, entry->node);
+}
+
+void sdb__write_index_restore(struct write_index *index, struct write_entry *entry)
+{
+    entry->removed = false;
+    link_entry(index, entry);
+    index->count++;
+    (void)sdb__skip_insert(&index->list, entry->node);
+}
+
+/* ---- order -------------------------------------------------------------------------------- */
+
+static int compare_entries(const void *a, const void *b)
+{
+    const struct skip_node *x = *(struct skip_node *const *)a, *y = *(struct skip_node *const *)b;
+
+    if (x->group != y->group) return x->group < y->group ? -1 : 1;
+    if (x->head != y->head) return x->head < y->head ? -1 : 1;
+    return compare_bytes(x->key, x->key_size, y->key, y->key_size);
+}
+
+/* Makes the node by which the list will have an entry. */
+static struct skip_node *new_node(struct write_index *index, struct arena *arena,
+                                  struct write_entry *entry)
+{
+    unsigned height = sdb__skip_height(&index->list);
+    struct skip_node *node = sdb__arena_alloc(arena, skip_node_size(height) + sizeof entry);
+
+    if (!node) return NULL;
+    node->levels = height;
+    sdb__skip_name(node, entry->keyspace, entry->key, entry->key_size);
+    *(struct write_entry **)(void *)((char *)node + skip_node_size(height)) = entry;
+    return node;
+}
+
+/* Links many nodes in their order, so that each is found near the one before it. */
+static sdb_status link_all(struct write_index *index, struct write_entry *fresh,
+                           const sdb_allocator *a, struct arena *arena)
+{
+    struct skip_node **nodes;
+    size_t count = 0;
+
+    for (const struct write_entry *e = fresh; e; e = e->later) count++;
+    nodes = sdb__mem_alloc(a, count * sizeof(struct skip_node *));
+    if (!nodes) return SDB_NOMEM;
+    count = 0;
+    for (struct write_entry *e = fresh; e; e = e->later) {
+        if (e->removed) continue;
+        nodes[count] = new_node(index, arena, e);
+        if (!nodes[count++]) {
+            sdb__mem_free(a, nodes);
+            return SDB_NOMEM;
+        }
+    }
+    qsort(nodes, count, sizeof(struct skip_node *), compare_entries);
+    for (size_t i = 0; i < count; i++) {
+        write_entry_of(nodes[i])->node = nodes[i];
+        (void)sdb__skip_insert(&index->list, nodes[i]);
+    }
+    sdb__mem_free(a, nodes);
+    return SDB_OK;
+}
+
+sdb_status sdb__write_index_order(struct write_index *index, uint32_t keyspace,
+                                  const sdb_allocator *a, struct arena *arena)
+{
+    struct write_entry **fresh = &index->fresh[keyspace % WRITE_GROUPS];
+
+    if (!*fresh) return SDB_OK;
+    if ((*fresh)->later) {
+        TRY(link_all(index, *fresh, a, arena));
+    } else if (!(*fresh)->removed) {
+        struct skip_node *node = new_node(index, arena, *fresh);
+
+        if (!node) return SDB_NOMEM;
+        (*fresh)->node = node;
+        (void)sdb__skip_insert(&index->list, node);
+    }
+    *fresh = NULL;
+    return SDB_OK;
+}
+
+void sdb__write_index_empty(struct write_index *index, const sdb_allocator *a)
+{
+    struct write_index empty = {.buckets = index->buckets, .marks = index->marks,
+                                .capacity = index->capacity,
+                                .list = {.random = index->list.random}};
+
+    if (index->capacity > BUCKETS_KEPT) {
+        sdb__mem_free(a, index->buckets);
+        empty.buckets = NULL;
+        empty.marks = NULL;
+        empty.capacity = 0;
+    } else if (index->buckets && index->keyspaces) {
+        memset(index->buckets, 0, index->capacity * BUCKET_BYTES);
+    }
+    *index = empty;
+}

@@ -1,0 +1,582 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * writeset.c
+ *
+ * Idea: operations are encoded once, in the log's form, into chunks; an index leads to the
+ * newest one of each key. An operation that a later one replaces is only marked, and unmarked again
+ * when a savepoint is rolled back. Puts and deletions wait for the index until somebody asks; if
+ * nobody does, a commit applies one after the other, as it does with those of a batch. A large set
+ * passes over those on keyspaces that it was never asked for, as the indexes of a table are not.
+ * Should it be after all, the index is made anew, and passes over nothing from then on.
+ * Invariants: I1 an operation lies whole in one chunk and does not move. I2 of the operations of an
+ *   indexed key, the newest and what lies below merges is not superseded, and the index leads to
+ *   it. I3 an operation that a later
+ *   range covers is superseded, and the index does not lead to it. I4 while operations are passed
+ *   over, no merge and no range is in memory.
+ * Costs: a copy of key and value; for an indexed set one look into a table. A range has the entries
+ *   be put in order, moves the ranges behind it, and removes the entries in it.
+ * Not here: reading (writeset_find.c); spilling (writeset_spill.c); merging superseded operations
+ *   away (unless they are spilled, they are logged too).
+ */
+#include "index/kv/writeset/writeset.h"
+
+#include <assert.h>
+#include <string.h>
+#include <sdb/kv.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+
+enum { CHUNK_FIRST = 4096, CHUNK_MOST = 256 * 1024 };
+
+void sdb__writes_init(struct write_set *w, const sdb_allocator *allocator, bool indexed)
+{
+    *w = (struct write_set){.allocator = allocator, .indexed = indexed,
+                            .nodes = {.allocator = allocator}};
+    w->index.list.random = (uint64_t)(uintptr_t)w;
+}
+
+void sdb__writes_lend(struct write_set *w, struct write_room *room)
+{
+    struct write_chunk *chunk = (struct write_chunk *)(void *)room->bytes;
+
+    assert(!w->indexed && !w->first);
+    chunk->next = NULL;
+    chunk->used = 0;
+    chunk->capacity = sizeof room->bytes - sizeof *chunk;
+    w->first = w->last = chunk;
+    w->chunks = 1;
+    w->chunk_bytes = chunk->capacity;
+    w->lent = true;
+}
+
+void sdb__writes_may_spill(struct write_set *w, struct pager *pager, uint64_t limit_bytes,
+                           _Atomic uint64_t *spilled_bytes)
+{
+    w->spilled_bytes = spilled_bytes;
+    w->pager = pager;
+    w->limit_bytes = limit_bytes;
+}
+
+static void free_chunks(struct write_set *w, struct write_chunk *chunk)
+{
+    while (chunk) {
+        struct write_chunk *next = chunk->next;
+
+        w->chunk_bytes -= chunk->capacity;
+        sdb__mem_free(w->allocator, chunk);
+        w->chunks--;
+        chunk = next;
+    }
+}
+
+void sdb__writes_empty(struct write_set *w)
+{
+    if (w->first && w->first->capacity > CHUNK_MOST) {
+        free_chunks(w, w->first);
+        w->first = NULL;
+    } else if (w->first) {
+        free_chunks(w, w->first->next);
+        w->first->next = NULL;
+        w->first->used = 0;
+    }
+    w->last = w->first;
+    w->undo_count = w->range_ops = w->late_count = w->passed_count = 0;
+    w->late_keyspaces = w->passed_keyspaces = 0;
+    w->marks_known = w->mark_count;
+    sdb__write_index_empty(&w->index, w->allocator);
+    sdb__arena_reset(&w->nodes);
+}
+
+void sdb__writes_reset(struct write_set *w)
+{
+    w->mark_count = 0;
+    sdb__writes_empty(w);
+    sdb__spill_free(w->spill);
+    w->spill = NULL;
+    w->count = w->spilled = 0;
+    w->bytes = w->asked_keyspaces = w->range_keyspaces = 0;
+    w->large = w->merges = 0;
+}
+
+void sdb__writes_done(struct write_set *w)
+{
+    if (w->lent) { /* it has no more than chunks */
+        free_chunks(w, w->first->next);
+        return;
+    }
+    free_chunks(w, w->first);
+    sdb__spill_free(w->spill);
+    sdb__arena_done(&w->nodes);
+    sdb__mem_free(w->allocator, w->index.buckets);
+    sdb__mem_free(w->allocator, w->undo);
+    sdb__mem_free(w->allocator, w->ranges);
+    sdb__mem_free(w->allocator, w->marks);
+    *w = (struct write_set){.allocator = w->allocator};
+}
+
+/* Makes sure that the last chunk has `size` bytes left; spills the others if they are too many. */
+static sdb_status make_room(struct write_set *w, size_t size)
+{
+    size_t capacity = w->last ? w->last->capacity * 2 : CHUNK_FIRST;
+    struct write_chunk *chunk;
+
+    if (w->last && w->last->capacity - w->last->used >= size) return SDB_OK;
+    if (w->pager && w->count > w->spilled && sdb__writes_memory(w) + size > w->limit_bytes) {
+        TRY(sdb__writes_spill(w));
+        return make_room(w, size);
+    }
+    if (capacity > CHUNK_MOST) capacity = CHUNK_MOST;
+    if (capacity < size) capacity = size;
+    chunk = sdb__mem_alloc(w->allocator, sizeof *chunk + capacity);
+    if (!chunk) return SDB_NOMEM;
+    *chunk = (struct write_chunk){.capacity = capacity};
+    if (w->last)
+        w->last->next = chunk;
+    else
+        w->first = chunk;
+    w->last = chunk;
+    w->chunks++;
+    w->chunk_bytes += capacity;
+    return SDB_OK;
+}
+
+struct op sdb__writes_op(const uint8_t *at)
+{
+    struct op op = {0};
+    size_t size = sdb__op_read(at, at + OP_HEAD_MOST + SDB_KEY_MAX + OP_TIMED_HEAD +
+                                                (size_t)SDB_VALUE_MAX, &op);
+
+    assert(size);
+    (void)size;
+    return op;
+}
+
+/* Where the index will lead to an operation. */
+struct index_place {
+    struct write_entry *entry;
+    uint32_t hash;
+    bool is_new;
+    struct write_link *below; /* where a merge that finds something remembers it */
+};
+
+/* Memory for what the index will need, so that nothing can fail once the operation is written. */
+static sdb_status prepare_index(struct write_set *w, const struct op *op, struct index_place *place)
+{
+    struct write_entry *entry;
+
+    place->hash = sdb__write_hash(op->keyspace, op->key);
+    entry = sdb__write_index_find(&w->index, op->keyspace, op->key, place->hash);
+    place->below = NULL;
+    if (w->mark_count)
+        TRY(sdb__mem_reserve(w->allocator, &w->undo, &w->undo_capacity, w->undo_count + 1,
+                             sizeof *w->undo));
+    place->is_new = !entry;
+    if (!entry) {
+        TRY(sdb__write_index_reserve(&w->index, w->allocator));
+        entry = sdb__arena_alloc(&w->nodes, sizeof *entry);
+        if (!entry) return SDB_NOMEM;
+        entry->link = (struct write_link){NULL, NULL};
+    } else if (op->code == OP_MERGE) {
+        place->below = sdb__arena_alloc(&w->nodes, sizeof *place->below);
+        if (!place->below) return SDB_NOMEM;
+    }
+    place->entry = entry;
+    return SDB_OK;
+}
+
+/* Marks all that a link leads to as superseded, or not. */
+static void set_superseded(const struct write_link *link, bool superseded)
+{
+    for (; link; link = link->before)
+        *link->at = (uint8_t)(superseded ? *link->at | OP_SUPERSEDED : *link->at & ~OP_SUPERSEDED);
+}
+
+/* Lets the index lead to the operation at `at`. */
+static void set_index(struct write_set *w, struct index_place *place, uint8_t *at)
+{
+    struct write_entry *entry = place->entry;
+    struct write_link *link = &entry->link;
+
+    if (w->mark_count) w->undo[w->undo_count++] = (struct write_undo){entry, *link, false};
+    if (place->is_new) {
+        struct op op = sdb__writes_op(at);
+
+        sdb__write_index_add(&w->index, entry, op.keyspace, op.key, place->hash);
+    } else if (place->below) {
+        *place->below = *link;
+    } else {
+        set_superseded(link, true);
+    }
+    *link = (struct write_link){at, place->below};
+}
+
+/* Encodes an operation behind the others; there is room. Returns where it stands. */
+static uint8_t *write_op(struct write_set *w, const struct op *op)
+{
+    uint8_t *at = w->last->data + w->last->used, *to = at, timed[OP_TIMED_HEAD];
+    size_t head = sdb__op_timed_head(timed, op->code, op->time);
+
+    to += sdb__op_head(to, head ? OP_TIMED : op->code, op->keyspace, op->key.size,
+                       head + op->value.size);
+    if (op->key.size) memcpy(to, op->key.data, op->key.size);
+    to += op->key.size;
+    if (head) memcpy(to, timed, head);
+    to += head;
+    if (op->value.size) memcpy(to, op->value.data, op->value.size);
+    to += op->value.size;
+    w->last->used += (size_t)(to - at);
+    w->bytes += (size_t)(to - at);
+    w->count++;
+    return at;
+}
+
+sdb_status sdb__writes_add(struct write_set *w, enum op_code code, uint32_t keyspace,
+                           struct bytes key, struct bytes value, bool is_large)
+{
+    const struct op op = {.code = code, .keyspace = keyspace, .key = key, .value = value};
+
+    return sdb__writes_add_timed(w, &op, is_large);
+}
+
+/* Savepoints that have no more than `count` operations before them: all of these are indexed. */
+static void know_marks(struct write_set *w, size_t count)
+{
+    while (w->marks_known < w->mark_count && w->marks[w->marks_known].count <= count)
+        w->marks[w->marks_known++].undo_count = w->undo_count;
+}
+
+/* Has the index know the operations that wait, but for those that it may pass over. */
+static sdb_status index_late(struct write_set *w)
+{
+    const uint64_t wanted = w->count - w->spilled < PASSED_FROM ? UINT64_MAX : w->asked_keyspaces;
+
+    while (w->late_count) {
+        uint8_t *at = w->late->data + w->late_at;
+        struct index_place place;
+        struct op op = {0};
+        size_t size;
+
+        if (w->late_at == w->late->used) {
+            w->late = w->late->next;
+            w->late_at = 0;
+            continue;
+        }
+        size = sdb__op_read(at, w->late->data + w->late->used, &op);
+        know_marks(w, w->count - w->late_count);
+        if (wanted & keyspace_bit(op.keyspace)) {
+            TRY(prepare_index(w, &op, &place));
+            set_index(w, &place, at);
+        } else {
+            w->passed_keyspaces |= keyspace_bit(op.keyspace);
+            w->passed_count++;
+        }
+        w->late_at += size;
+        w->late_count--;
+    }
+    w->late_keyspaces = 0;
+    know_marks(w, w->count);
+    return SDB_OK;
+}
+
+/*
+ * Has all operations in memory wait again: what savepoints undo has to be in the order of the
+ * operations, so those that were passed over cannot just be added.
+ */
+static void unindex(struct write_set *w)
+{
+    const uint64_t keyspaces = w->index.keyspaces;
+
+    assert(!w->merges && !w->range_ops);
+    for (struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
+        for (uint8_t *at = chunk->data, *end = at + chunk->used; at < end;) {
+            struct op op;
+
+            if (!MUTANT(index_anew_keeps_marks)) *at &= (uint8_t)~OP_SUPERSEDED;
+            at += sdb__op_read(at, end, &op);
+        }
+    sdb__write_index_empty(&w->index, w->allocator);
+    sdb__arena_reset(&w->nodes);
+    w->index.keyspaces = w->late_keyspaces = keyspaces;
+    w->asked_keyspaces = UINT64_MAX;
+    w->passed_keyspaces = 0;
+    w->undo_count = w->marks_known = w->passed_count = w->late_at = 0;
+    w->late_count = w->count - w->spilled;
+    w->late = w->first;
+}
+
+/* Has the index know all operations on keyspaces with these bits. */
+static sdb_status index_all(struct write_set *w, uint64_t keyspaces)
+{
+    w->asked_keyspaces |= keyspaces;
+    if (w->passed_keyspaces & keyspaces) unindex(w);
+    return index_late(w);
+}
+
+sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace)
+{
+    w->asked_keyspaces |= keyspace_bit(keyspace);
+    return writes_are_late(w, keyspace) ? index_all(w, keyspace_bit(keyspace)) : SDB_OK;
+}
+
+/* May the index learn of it later? What merges and ranges come upon has to be known at once. */
+static bool may_wait(const struct write_set *w, const struct op *op)
+{
+    return (op->code == OP_PUT || op->code == OP_DEL) && !w->merges && !w->range_ops;
+}
+
+/* The operation at `at`, the newest, is to be indexed later. */
+static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
+{
+    write_index_note(&w->index, keyspace);
+    w->late_keyspaces |= keyspace_bit(keyspace);
+    if (w->late_count++) return;
+    w->late = w->last;
+    w->late_at = (size_t)(at - w->last->data);
+}
+
+sdb_status sdb__writes_add_timed(struct write_set *w, const struct op *op, bool is_large)
+{
+    bool waits = w->indexed && may_wait(w, op);
+    struct index_place place = {0};
+    uint8_t *at;
+
+    TRY(make_room(w, OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size));
+    if (w->indexed && !waits) {
+        TRY(index_all(w, UINT64_MAX));
+        TRY(prepare_index(w, op, &place));
+    }
+    at = write_op(w, op);
+    w->large += is_large;
+    w->merges += op->code == OP_MERGE;
+    if (waits)
+        wait_at(w, op->keyspace, at);
+    else if (w->indexed)
+        set_index(w, &place, at);
+    return SDB_OK;
+}
+
+/* ---- ranges ------------------------------------------------------------------------------- */
+
+/* Orders by keyspace, then lower bound. */
+static int compare_range(const struct write_range *r, uint32_t keyspace, struct bytes lower)
+{
+    if (r->keyspace != keyspace) return r->keyspace < keyspace ? -1 : 1;
+    return compare_bytes(r->lower.data, r->lower.size, lower.data, lower.size);
+}
+
+/* How many ranges have a lower bound <= lower, those of lesser keyspaces included. */
+static size_t ranges_before(const struct write_set *w, uint32_t keyspace, struct bytes lower)
+{
+    size_t low = 0, high = w->range_ops;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+
+        if (compare_range(&w->ranges[middle], keyspace, lower) <= 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* Finds out anew, from range `at` on, which ones reach farthest. */
+static void set_reach(struct write_set *w, size_t at)
+{
+    for (; at < w->range_ops; at++) {
+        struct write_range *r = &w->ranges[at];
+        const struct write_range *best;
+
+        r->reach = at;
+        if (at == 0 || w->ranges[at - 1].keyspace != r->keyspace) continue;
+        best = &w->ranges[w->ranges[at - 1].reach];
+        if (!best->has_upper ||
+            (r->has_upper && compare_bytes(best->upper.data, best->upper.size, r->upper.data,
+                                           r->upper.size) >= 0))
+            r->reach = w->ranges[at - 1].reach;
+    }
+}
+
+const struct write_range *sdb__writes_covering(const struct write_set *w, uint32_t keyspace,
+                                               struct bytes key)
+{
+    size_t before = w->indexed ? ranges_before(w, keyspace, key) : 0;
+    const struct write_range *r;
+
+    if (before == 0 || w->ranges[before - 1].keyspace != keyspace) return NULL;
+    r = &w->ranges[w->ranges[before - 1].reach];
+    if (r->has_upper && compare_bytes(key.data, key.size, r->upper.data, r->upper.size) >= 0)
+        return NULL;
+    return r;
+}
+
+/*
+ * The first entry of the index, which is in order, in a range, behind `after` if that is given;
+ * NULL: no more.
+ */
+static struct skip_node *entry_in(const struct write_set *w, uint32_t keyspace, struct bytes lower,
+                                  const struct bytes *upper, const struct skip_node *after)
+{
+    struct skip_node *entry = after ? skip_next(after)
+                                    : sdb__skip_seek(&w->index.list, keyspace, lower.data,
+                                                     lower.size);
+
+    if (!entry || entry->group != keyspace) return NULL;
+    if (upper && compare_bytes(entry->key, entry->key_size, upper->data, upper->size) >= 0)
+        return NULL;
+    return entry;
+}
+
+/* Takes the entries in a range out of the index; the memory to undo it is there. */
+static void hide_entries(struct write_set *w, uint32_t keyspace, struct bytes lower,
+                         const struct bytes *upper)
+{
+    struct skip_node *node;
+
+    while ((node = entry_in(w, keyspace, lower, upper, NULL)) != NULL) {
+        struct write_entry *entry = write_entry_of(node);
+
+        set_superseded(&entry->link, true);
+        if (w->mark_count) w->undo[w->undo_count++] = (struct write_undo){entry, entry->link, true};
+        sdb__write_index_remove(&w->index, entry);
+    }
+}
+
+/* Remembers the range whose operation, the newest, stands at `at`. */
+static void add_range(struct write_set *w, const uint8_t *at)
+{
+    struct op op = sdb__writes_op(at);
+    size_t to = ranges_before(w, op.keyspace, op.key);
+
+    memmove(w->ranges + to + 1, w->ranges + to, (w->range_ops - to) * sizeof *w->ranges);
+    w->ranges[to] = (struct write_range){.keyspace = op.keyspace, .lower = op.key,
+                                         .upper = op.value, .has_upper = op_upper(&op) != NULL,
+                                         .number = w->range_ops};
+    w->range_ops++;
+    set_reach(w, to);
+}
+
+sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct bytes lower,
+                                 const struct bytes *upper)
+{
+    const struct op op = {.code = OP_DELRANGE, .keyspace = keyspace, .key = lower,
+                          .value = upper ? *upper : (struct bytes){NULL, 0}};
+    const struct skip_node *entry = NULL;
+    size_t hidden = 0;
+    uint8_t *at;
+
+    TRY(make_room(w, OP_HEAD_MOST + lower.size + op.value.size));
+    w->range_keyspaces |= keyspace_bit(keyspace);
+    if (!w->indexed) {
+        (void)write_op(w, &op);
+        w->range_ops++;
+        return SDB_OK;
+    }
+    TRY(index_all(w, UINT64_MAX));
+    TRY(sdb__mem_reserve(w->allocator, &w->ranges, &w->range_capacity, w->range_ops + 1,
+                         sizeof *w->ranges));
+    if (write_index_may_have(&w->index, keyspace))
+        TRY(sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes));
+    while (w->mark_count && (entry = entry_in(w, keyspace, lower, upper, entry)) != NULL) hidden++;
+    if (hidden)
+        TRY(sdb__mem_reserve(w->allocator, &w->undo, &w->undo_capacity, w->undo_count + hidden,
+                             sizeof *w->undo));
+    at = write_op(w, &op);
+    hide_entries(w, keyspace, lower, upper);
+    add_range(w, at);
+    return SDB_OK;
+}
+
+/* Forgets the ranges from number `count` on. */
+static void drop_ranges(struct write_set *w, size_t count)
+{
+    size_t kept = 0;
+
+    for (size_t i = 0; w->indexed && i < w->range_ops; i++)
+        if (w->ranges[i].number < count) w->ranges[kept++] = w->ranges[i];
+    w->range_ops = count;
+    if (w->indexed) set_reach(w, 0);
+}
+
+/* ---- savepoints --------------------------------------------------------------------------- */
+
+sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_serial)
+{
+    TRY(sdb__mem_reserve(w->allocator, &w->marks, &w->mark_capacity, w->mark_count + 1,
+                         sizeof *w->marks));
+    w->marks[w->mark_count++] = (struct write_mark){
+        .serial = ++w->serial, .chunk = w->last, .used = w->last ? w->last->used : 0,
+        .undo_count = w->undo_count, .count = w->count, .bytes = w->bytes, .large = w->large,
+        .range_ops = w->range_ops, .merges = w->merges};
+    know_marks(w, w->count - w->late_count);
+    *out_serial = w->serial;
+    return SDB_OK;
+}
+
+void sdb__writes_unmark(struct write_set *w, uint64_t serial)
+{
+    while (w->mark_count && w->marks[w->mark_count - 1].serial >= serial) w->mark_count--;
+    if (w->marks_known > w->mark_count) w->marks_known = w->mark_count;
+    if (!w->mark_count) w->undo_count = 0;
+}
+
+/* Takes back what came behind a mark and is in memory. */
+static void take_back(struct write_set *w, const struct write_mark *mark)
+{
+    size_t indexed = w->count - w->late_count;
+
+    w->late_count = mark->count > indexed ? mark->count - indexed : 0;
+    if (w->passed_count > mark->count - w->spilled) w->passed_count = mark->count - w->spilled;
+    drop_ranges(w, mark->range_ops);
+    while (w->undo_count > mark->undo_count) {
+        struct write_undo undo = w->undo[--w->undo_count];
+
+        if (undo.before.at) {
+            if (!MUTANT(rollback_forgets_marks)) set_superseded(&undo.before, false);
+            undo.entry->link = undo.before;
+            if (undo.removed) sdb__write_index_restore(&w->index, undo.entry);
+        } else {
+            sdb__write_index_remove(&w->index, undo.entry);
+        }
+    }
+    if (mark->chunk) {
+        free_chunks(w, mark->chunk->next);
+        mark->chunk->next = NULL;
+        mark->chunk->used = mark->used;
+        w->last = mark->chunk;
+    } else if (w->first) {
+        free_chunks(w, w->first->next);
+        w->first->next = NULL;
+        w->first->used = 0;
+        w->last = w->first;
+    }
+}
+
+sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
+{
+    size_t at = w->mark_count;
+    struct write_mark mark;
+
+    while (at && w->marks[at - 1].serial != serial) at--;
+    if (!at)
+        return FAIL(SDB_NOTFOUND, "there is no savepoint %llu in this transaction",
+                    (unsigned long long)serial);
+    mark = w->marks[at - 1];
+    if (mark.seq) TRY(sdb__spill_forget(w->spill, mark.seq));
+    w->mark_count = at;
+    if (mark.seq) {
+        sdb__writes_empty(w);
+        w->spilled = mark.count;
+    } else {
+        if (at > w->marks_known) mark.undo_count = w->undo_count; /* the index has none of it */
+        take_back(w, &mark);
+    }
+    w->count = mark.count;
+    w->bytes = mark.bytes;
+    w->large = mark.large;
+    w->merges = mark.merges;
+    if (w->marks_known > at) w->marks_known = at;
+    know_marks(w, w->count - w->late_count);
+    return SDB_OK;
+}

@@ -1,0 +1,140 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * writeset_find.c: what a transaction sees of its own changes (writeset.h).
+ *
+ * Idea: the index is asked first, then the ranges in memory, then what was spilled: each is newer
+ *   than the next.
+ * Costs: one look into a table for a key; a seek has the keyspace's entries be put in order first.
+ * Not here: what the index is told, and when (writeset.c).
+ */
+#include "index/kv/writeset/writeset.h"
+
+#include <assert.h>
+
+#include "engine/base/status.h"
+
+bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct bytes key,
+                        struct write_range *out_range)
+{
+    const struct write_range *range = w->range_ops ? sdb__writes_covering(w, keyspace, key) : NULL;
+    const struct spill_range *spilled;
+
+    if (range) {
+        *out_range = *range;
+        return true;
+    }
+    if (!w->spill || !w->indexed) return false;
+    spilled = sdb__spill_covering(w->spill, keyspace, key);
+    if (!spilled) return false;
+    *out_range = (struct write_range){.keyspace = keyspace, .lower = spilled->lower,
+                                      .upper = spilled->upper, .has_upper = spilled->has_upper};
+    return true;
+}
+
+sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace, struct bytes key,
+                            struct op *out_op)
+{
+    const struct write_link *link = sdb__writes_chain(w, keyspace, key);
+    struct write_range range;
+
+    if (link) {
+        *out_op = sdb__writes_op(link->at);
+        return SDB_OK;
+    }
+    if (w->spill && w->indexed && !(w->range_ops && sdb__writes_covering(w, keyspace, key))) {
+        sdb_status status = sdb__spill_find(w->spill, keyspace, key, out_op);
+
+        if (status != SDB_END) return status;
+    }
+    if (!sdb__writes_covers(w, keyspace, key, &range)) return SDB_END;
+    *out_op = (struct op){.code = OP_DEL, .keyspace = keyspace, .key = key};
+    return SDB_OK;
+}
+
+const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
+                                           struct bytes key)
+{
+    struct write_entry *entry = NULL;
+
+    assert(!writes_are_late(w, keyspace));
+    if (write_index_may_have(&w->index, keyspace))
+        entry = sdb__write_index_find(&w->index, keyspace, key, sdb__write_hash(keyspace, key));
+    return entry ? &entry->link : NULL;
+}
+
+/* Gives the entry in memory, unless it lies behind the spilled one in the direction of the move. */
+static bool give_own(const struct skip_node *entry, const struct op *spilled, int direction,
+                     struct op *out_op)
+{
+    if (!entry || direction * compare_bytes(entry->key, entry->key_size, spilled->key.data,
+                                            spilled->key.size) > 0)
+        return false;
+    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
+    return true;
+}
+
+/* Has the list have the keys of a keyspace, in order. */
+static sdb_status ready_list(struct write_set *w, uint32_t keyspace)
+{
+    TRY(sdb__writes_ready(w, keyspace));
+    return sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes);
+}
+
+sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes key, bool behind,
+                            struct op *out_op)
+{
+    struct skip_node *entry = NULL;
+    sdb_status status = SDB_END;
+
+    if (write_index_may_have(&w->index, keyspace)) {
+        TRY(ready_list(w, keyspace));
+        entry = sdb__skip_seek(&w->index.list, keyspace, key.data, key.size);
+    }
+    if (entry && behind && entry->group == keyspace &&
+        compare_bytes(entry->key, entry->key_size, key.data, key.size) == 0)
+        entry = skip_next(entry);
+    if (entry && entry->group != keyspace) entry = NULL;
+    while (w->spill) {
+        const struct write_range *range;
+
+        status = sdb__spill_seek(w->spill, keyspace, key, behind, out_op);
+        if (status != SDB_OK || give_own(entry, out_op, 1, out_op)) break;
+        range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
+        if (!range) break;
+        status = SDB_END;
+        if (!range->has_upper) break;
+        key = range->upper;
+        behind = false;
+    }
+    if (status != SDB_END) return status;
+    if (!entry) return SDB_END;
+    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
+    return SDB_OK;
+}
+
+sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace, const struct bytes *key,
+                                   struct op *out_op)
+{
+    struct skip_node *entry = NULL;
+    sdb_status status = SDB_END;
+
+    if (write_index_may_have(&w->index, keyspace)) {
+        TRY(ready_list(w, keyspace));
+        entry = key ? sdb__skip_seek_before(&w->index.list, keyspace, key->data, key->size)
+                    : sdb__skip_seek_before(&w->index.list, keyspace + 1, NULL, 0);
+    }
+    if (entry && entry->group != keyspace) entry = NULL;
+    while (w->spill) {
+        const struct write_range *range;
+
+        status = sdb__spill_seek_before(w->spill, keyspace, key, out_op);
+        if (status != SDB_OK || give_own(entry, out_op, -1, out_op)) break;
+        range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
+        if (!range) break;
+        key = &range->lower;
+    }
+    if (status != SDB_END) return status;
+    if (!entry) return SDB_END;
+    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
+    return SDB_OK;
+}

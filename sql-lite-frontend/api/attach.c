@@ -1,0 +1,323 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * attach.c: the databases of a connection: the one that it was opened on, the temporary one, and
+ * those of ATTACH; and their copies, by VACUUM INTO.
+ *
+ * Idea: they are all alike, and stand at places whose numbers tables know (schema.h). The temporary
+ *   one is in memory, made with the first definition that is for it, and ends with the connection.
+ * Invariants: I1 while a transaction is open, each database has one of its own in sql->txns: who is
+ *   attached meanwhile begins it, and sets the savepoints that there are. I2 no database stands at
+ *   two places: it would wait for its own commit.
+ * Not here: which database a name means (resolve.c, ddl.c).
+ */
+#include <string.h>
+
+#include "engine/base/mem.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/api/session.h"
+
+enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
+enum { TEMPORARIES_MOST = 1000 };            /* definitions for which one is good */
+
+static sdb_status open_memory(uint64_t cache_bytes, sdb_db **out)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+
+    options.flags = SDB_OPEN_NO_THREADS;
+    options.cache_bytes = cache_bytes;
+    return sdb_open(":memory:", &options, out);
+}
+
+static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb_db **out)
+{
+    const sdb_sql_options *o = &sql->options;
+
+    if (o->attach) return o->attach(o->context, path, out);
+    if (!*path || strcmp(path, ":memory:") == 0) return open_memory(0, out);
+    return sdb_open(path, NULL, out);
+}
+
+static sdb_status close_database(const struct sdb_sql *sql, sdb_db *db)
+{
+    if (!sql->options.detach) return sdb_close(db);
+    sql->options.detach(sql->options.context, db);
+    return SDB_OK;
+}
+
+/* ---- an open transaction ------------------------------------------------------------------ */
+
+static struct mark *turn_round(struct mark *list)
+{
+    struct mark *turned = NULL;
+
+    while (list) {
+        struct mark *next = list->next;
+
+        list->next = turned;
+        turned = list;
+        list = next;
+    }
+    return turned;
+}
+
+/* Has a database take part in the transaction that is open, if one is. */
+static sdb_status join(struct sdb_sql *sql, int place)
+{
+    sdb_status status = SDB_OK;
+
+    if (!session_is_open(sql) || sql->txns[place]) return SDB_OK;
+    TRY(sdb__txns_begin_one(sql, place, sdb__session_writing(sql), &sql->txns[place]));
+    sql->marks = turn_round(sql->marks); /* the oldest first */
+    for (struct mark *m = sql->marks; m && status == SDB_OK; m = m->next)
+        status = sdb_savepoint_set(sql->txns[place], &m->savepoints[place]);
+    sql->marks = turn_round(sql->marks);
+    if (status == SDB_OK) return SDB_OK;
+    sdb_txn_abort(sql->txns[place]);
+    sql->txns[place] = NULL;
+    return status;
+}
+
+/* ---- coming and going --------------------------------------------------------------------- */
+
+static sdb_status take_place(struct sdb_sql *sql, int place, const char *name, sdb_db *db)
+{
+    struct database *d = &sql->databases[place];
+
+    d->name = sdb__mem_strdup(sql->allocator, name);
+    d->db = db;
+    return d->name ? SDB_OK : SDB_NOMEM;
+}
+
+/*
+ * What else is to be done with a database that has its place. Others may be within a definition:
+ * only the first one knows that nobody is, and only of the keyspaces from before it came. What
+ * became of those is in a schema that is read afterwards.
+ */
+static sdb_status enter(struct sdb_sql *sql, int place)
+{
+    struct database *d = &sql->databases[place];
+    const sdb_sql_options *o = &sql->options;
+    const uint32_t mark = sdb__keyspaces_mark(d->db);
+    bool is_first;
+
+    d->is_readonly = sdb__db_is_readonly(d->db) || (place >= DATABASE_ATTACHED && o->reads_only &&
+                                                    o->reads_only(o->context, d->db));
+    d->is_counted = !d->is_readonly;
+    is_first = d->is_counted && sdb__db_count_sql(d->db, 1) == 0;
+    sql->attached++;
+    TRY(join(sql, place));
+    TRY(sdb__session_look(sql));
+    return is_first ? sdb__session_sweep(sql, place, mark) : SDB_OK;
+}
+
+/* Its keyspaces go with it. One that is nobody's is found by its next connection. */
+static void forget_loose(struct sdb_sql *sql, int place)
+{
+    for (struct loose **at = &sql->loose, *loose; (loose = *at);) {
+        if (loose->database != place) {
+            at = &loose->next;
+            continue;
+        }
+        *at = loose->next;
+        sdb__mem_free(sql->allocator, loose);
+    }
+}
+
+/* Closes a database, and frees its place. */
+static sdb_status leave(struct sdb_sql *sql, int place)
+{
+    const struct database d = sql->databases[place];
+
+    forget_loose(sql, place);
+    sdb_txn_abort(sql->txns[place]);
+    sql->txns[place] = NULL;
+    sql->databases[place] = (struct database){0};
+    sql->attached++;
+    if (d.is_counted) (void)sdb__db_count_sql(d.db, -1);
+    sdb__mem_free(sql->allocator, d.name);
+    if (place == DATABASE_MAIN || !d.db) return SDB_OK; /* whoever opened that closes it */
+    return place == DATABASE_TEMP ? sdb_close(d.db) : close_database(sql, d.db);
+}
+
+sdb_status sdb__databases_begin(struct sdb_sql *sql, sdb_db *db)
+{
+    sdb_status status = take_place(sql, DATABASE_MAIN, "main", db);
+
+    if (status == SDB_OK) status = take_place(sql, DATABASE_TEMP, "temp", NULL);
+    if (status == SDB_OK) status = enter(sql, DATABASE_MAIN);
+    if (status != SDB_OK) sdb__databases_end(sql);
+    return status;
+}
+
+void sdb__databases_end(struct sdb_sql *sql)
+{
+    for (int i = 0; i < DATABASES_MOST; i++) ASIDE(leave(sql, i)); /* nobody is there to be told */
+}
+
+static bool is_read(const struct sdb_sql *sql)
+{
+    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
+        if (s->state == STMT_ROWS && s->rows && !s->kept) return true;
+    return false;
+}
+
+/*
+ * A keyspace that was dropped leaves its handle. Who makes temporary tables all day gets a new
+ * database now and then, when nothing is in the old one.
+ */
+static sdb_status renew_temporary(struct sdb_sql *sql)
+{
+    if (sql->temporaries < TEMPORARIES_MOST || session_is_open(sql) || is_read(sql)) return SDB_OK;
+    TRY(sdb__session_look(sql));
+    if (sql->schema->made[DATABASE_TEMP].count) return SDB_OK;
+    sql->temporaries = 0;
+    ASIDE(leave(sql, DATABASE_TEMP));
+    return take_place(sql, DATABASE_TEMP, "temp", NULL);
+}
+
+sdb_status sdb__attach_temporary(struct sdb_sql *sql)
+{
+    sdb_status status;
+    sdb_db *db;
+
+    sql->temporaries++;
+    TRY(renew_temporary(sql));
+    if (sql->databases[DATABASE_TEMP].db) return join(sql, DATABASE_TEMP);
+    TRY(open_memory(TEMPORARY_CACHE, &db));
+    sql->databases[DATABASE_TEMP].db = db;
+    status = enter(sql, DATABASE_TEMP);
+    if (status == SDB_OK) return SDB_OK;
+    ASIDE(leave(sql, DATABASE_TEMP));
+    return take_place(sql, DATABASE_TEMP, "temp", NULL) == SDB_OK ? status : SDB_NOMEM;
+}
+
+/* A place for a database; below DATABASE_ATTACHED: its name is taken. */
+static int find_place(const struct sdb_sql *sql, const char *name)
+{
+    int place = DATABASES_MOST;
+
+    for (int i = DATABASES_MOST; i-- > 0;) {
+        const char *there = sql->databases[i].name;
+
+        if (there && sdb__name_compare(there, name) == 0) return DATABASE_MAIN;
+        if (!there) place = i;
+    }
+    return place;
+}
+
+static unsigned count_attached(const struct sdb_sql *sql)
+{
+    unsigned count = 0;
+
+    for (int i = DATABASE_ATTACHED; i < DATABASES_MOST; i++) count += sql->databases[i].db != NULL;
+    return count;
+}
+
+sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
+{
+    int place = find_place(sql, name);
+    sdb_status status;
+    sdb_db *db;
+
+    if (place < DATABASE_ATTACHED)
+        return FAIL(SDB_INVALID, "there is already a database called \"%s\": choose another name",
+                    name);
+    TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
+    assert(place < DATABASES_MOST);
+    TRY(open_database(sql, path, &db));
+    status = SDB_OK;
+    for (int i = 0; i < DATABASES_MOST; i++)
+        if (sql->databases[i].db == db)
+            status = FAIL(SDB_INVALID, "%s is there already: it is \"%s\"", path,
+                          sql->databases[i].name);
+    sql->databases[place].db = db;
+    if (status == SDB_OK) status = take_place(sql, place, name, db);
+    if (status == SDB_OK) status = enter(sql, place);
+    if (status != SDB_OK) ASIDE(leave(sql, place));
+    return status;
+}
+
+sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
+{
+    int place = sdb__schema_database(sql->schema, name);
+
+    if (place == DATABASES_MOST)
+        return FAIL(SDB_INVALID, "there is no database \"%s\" to detach", name);
+    if (place < DATABASE_ATTACHED)
+        return FAIL(SDB_INVALID, "database \"%s\" cannot be detached: it belongs to the connection",
+                    name);
+    if (is_read(sql) || (sql->txns[place] && sdb__txn_has_changed(sql->txns[place])))
+        return FAIL(SDB_BUSY, "database \"%s\" is in use: end what reads it, and the transaction "
+                    "that has changed it", name);
+    return leave(sql, place);
+}
+
+/* ---- VACUUM INTO -------------------------------------------------------------------------- */
+
+static sdb_status judge_target(const sdb_db *db, const char *path)
+{
+    if (strcmp(sdb__db_path(db), ":memory:") == 0)
+        return FAIL(SDB_INVALID, "VACUUM INTO makes a file: \"%s\" is none", path);
+    if (!sdb__db_is_unused(db))
+        return FAIL(SDB_INVALID, "output file already exists: %s; remove it, or name another",
+                    path);
+    if (sdb__db_is_readonly(db)) return FAIL(SDB_READONLY, "%s may only be read", path);
+    return SDB_OK;
+}
+
+/*
+ * The file is opened as ATTACH would: a program that refuses paths there, or leads them elsewhere,
+ * does so here without knowing of this. *out_path is where it is: sdb__mem_free.
+ */
+static sdb_status find_target(const struct sdb_sql *sql, const char *path, char **out_path)
+{
+    sdb_status status;
+    sdb_db *db;
+
+    TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
+    TRY(open_database(sql, path, &db));
+    status = judge_target(db, path);
+    if (status == SDB_OK) {
+        *out_path = sdb__mem_strdup(sql->allocator, sdb__db_path(db));
+        if (*out_path) return close_database(sql, db);
+        status = SDB_NOMEM;
+    }
+    ASIDE(close_database(sql, db));
+    return status;
+}
+
+struct copying {
+    struct run *run;
+    sdb_status stopped; /* why the statement may not go on */
+};
+
+static int may_copy(void *context, uint64_t done, uint64_t total)
+{
+    struct copying *c = context;
+
+    (void)done;
+    (void)total;
+    c->stopped = run_check(c->run);
+    return c->stopped != SDB_OK;
+}
+
+sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
+{
+    struct sdb_sql *sql = run->sql;
+    struct copying copying = {run, SDB_OK};
+    int place = sdb__schema_database(sql->schema, name);
+    char *target = NULL;
+    sdb_status status;
+
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
+    if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+    TRY(sdb__session_may_write(sql));
+    if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
+    status = find_target(sql, path, &target);
+    if (status == SDB_OK) status = sdb__db_remove_unused(sql->allocator, target);
+    if (status == SDB_OK) status = sdb_backup(sql->databases[place].db, target, may_copy, &copying);
+    sdb__mem_free(sql->allocator, target);
+    return copying.stopped == SDB_OK ? status : copying.stopped;
+}

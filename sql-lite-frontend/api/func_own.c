@@ -1,0 +1,338 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * func_own.c: functions that a program defines (sdb/function.h).
+ *
+ * Idea: to the planner they are functions like others; what it calls are those below, which hand
+ *   the call on with its arguments in a struct of the public interface.
+ * Invariants: I1 a group that a function was told of is finished once, whatever becomes of the
+ *   statement: `drop` does it for those that were not asked for.
+ *   I2 nothing runs while a function is changed, and what was planned before is planned anew: so it
+ *   is changed in its place, and what still points to it finds one.
+ */
+#include "sql-lite-frontend/api/own.h"
+
+#include <stddef.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/api/session.h"
+
+/* ---- what the engine calls ---------------------------------------------------------------- */
+
+static sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
+{
+    sdb_status status = fn(call);
+
+    if (status > 0)
+        return FAIL(SDB_INVALID, "%s() answered %s, which is neither success nor a failure",
+                    own_of(call->call)->name, sdb_status_name(status));
+    return status != SDB_OK ? status : call->status;
+}
+
+static sdb_status own_each(const struct call *call, const struct value *const *args, unsigned count,
+                           struct value *out)
+{
+    struct sdb_call own = {.call = call, .args = args, .count = count};
+    sdb_status status = run_own(&own, own_of(call)->each);
+
+    *out = own.out;
+    return status;
+}
+
+static sdb_status own_step(const struct call *call, void *state, const struct value *const *args,
+                           unsigned count)
+{
+    struct sdb_call own = {.call = call, .state = state, .args = args, .count = count};
+
+    own.state->begun = true;
+    return run_own(&own, own_of(call)->step);
+}
+
+static sdb_status own_inverse(const struct call *call, void *state, const struct value *const *args,
+                              unsigned count)
+{
+    struct sdb_call own = {.call = call, .state = state, .args = args, .count = count};
+
+    return run_own(&own, own_of(call)->inverse);
+}
+
+static sdb_status own_finish(const struct call *call, void *state, struct value *out)
+{
+    struct sdb_call own = {.call = call, .state = state};
+    sdb_status status;
+
+    own.state->finished = true;
+    status = run_own(&own, own_of(call)->finish);
+    *out = own.out;
+    return status;
+}
+
+static sdb_status own_value(const struct call *call, void *state, struct value *out)
+{
+    struct sdb_call own = {.call = call, .state = state};
+    sdb_status status = run_own(&own, own_of(call)->value);
+
+    *out = own.out;
+    return status;
+}
+
+static void own_drop(const struct call *call, void *state)
+{
+    const struct own_state *own = state;
+    struct value ignored;
+
+    if (own->begun && !own->finished) ASIDE(own_finish(call, state, &ignored));
+}
+
+/* ---- definitions -------------------------------------------------------------------------- */
+
+const struct function *sdb__function_own(const struct own_function *functions, const char *name,
+                                         unsigned count, bool rows, bool *out_exists)
+{
+    const struct function *any = NULL;
+
+    for (const struct own_function *f = functions; f; f = f->next) {
+        if (f->removed || !f->own.rows == rows || sdb__name_compare(f->own.name, name) != 0)
+            continue;
+        *out_exists = true;
+        if (f->own.args == (int)count) return &f->function;
+        if (f->own.args == SDB_ARGS_ANY && count <= ARGS_MOST) any = &f->function;
+    }
+    return any;
+}
+
+static void done(const sdb_function *own)
+{
+    if (own->done) own->done(own->context);
+}
+
+void sdb__functions_free(struct sdb_sql *sql)
+{
+    while (sql->functions) {
+        struct own_function *f = sql->functions;
+
+        sql->functions = f->next;
+        if (!f->removed) done(&f->own);
+        sdb__mem_free(sql->allocator, (char *)f->own.columns);
+        sdb__mem_free(sql->allocator, (char *)f->own.name);
+        sdb__mem_free(sql->allocator, f);
+    }
+}
+
+static bool is_removal(const sdb_function *f)
+{
+    return !f->each && !f->step && !f->rows;
+}
+
+/* What a definition takes the place of, in use or removed; NULL: it is the first. */
+static struct own_function *find_own(const struct sdb_sql *sql, const sdb_function *function)
+{
+    struct own_function *f = sql->functions;
+
+    while (f && (f->own.args != function->args ||
+                 sdb__name_compare(f->own.name, function->name) != 0))
+        f = f->next;
+    return f;
+}
+
+static sdb_status judge(const struct sdb_sql *sql, const sdb_function *f)
+{
+    const struct own_function *there;
+
+    if (!f->name || !*f->name || f->args < SDB_ARGS_ANY || f->args > ARGS_MOST)
+        return FAIL(SDB_INVALID, "sdb_sql_define: a function has a name, and 0 to %d arguments",
+                    ARGS_MOST);
+    if (f->rows && (f->each || f->step || !f->columns == !f->head))
+        return FAIL(SDB_INVALID, "sdb_sql_define: %s() has `rows` with either `columns` or `head`, "
+                    "then perhaps `finish`", f->name);
+    if ((f->each && f->step) || (!f->step != !f->finish && !f->rows) ||
+        ((f->value || f->inverse) && !f->step) || (f->inverse && !f->value))
+        return FAIL(SDB_INVALID, "sdb_sql_define: %s() has either `each`, or `step` and `finish`, "
+                    "then perhaps `value`, then perhaps `inverse`", f->name);
+    there = find_own(sql, f); /* a statement may be using it */
+    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
+        if (sql->running || (s->state == STMT_ROWS && there && !there->removed))
+            return FAIL(SDB_BUSY, "%s() cannot be defined while a statement is being read: read it "
+                        "to its end, or reset it", f->name);
+    return SDB_OK;
+}
+
+/* Finds the one that a definition takes the place of, or makes a place. NULL: no memory. */
+static struct own_function *place_for(struct sdb_sql *sql, const sdb_function *function)
+{
+    struct own_function *f = find_own(sql, function);
+
+    if (f) return f;
+    f = sdb__mem_zalloc(sql->allocator, 1, sizeof *f);
+    if (!f) return NULL;
+    f->own.name = sdb__mem_strdup(sql->allocator, function->name);
+    if (!f->own.name) {
+        sdb__mem_free(sql->allocator, f);
+        return NULL;
+    }
+    f->removed = true;
+    f->sql = sql;
+    f->next = sql->functions;
+    sql->functions = f;
+    return f;
+}
+
+static struct function describe(const sdb_function *f)
+{
+    bool pure = f->flags & SDB_FUNCTION_PURE;
+
+    return (struct function){
+        .name = f->name,
+        .least = (int16_t)(f->args == SDB_ARGS_ANY ? 0 : f->args),
+        .most = (int16_t)(f->args == SDB_ARGS_ANY ? ARGS_MOST : f->args),
+        .purity = (uint8_t)(pure ? PURE_IN_RUN : IMPURE),
+        .scalar = f->each ? own_each : NULL,
+        .step = f->step ? own_step : NULL,
+        .finish = f->step ? own_finish : NULL,
+        .value = f->value ? own_value : NULL,
+        .inverse = f->inverse ? own_inverse : NULL,
+        .drop = f->step ? own_drop : NULL,
+        .state = f->step ? sizeof(struct own_state) : 0,
+    };
+}
+
+sdb_status sdb_sql_define(sdb_sql *sql, const sdb_function *function)
+{
+    struct own_function *f = NULL;
+    sdb_function own = {0};
+    char *columns = NULL;
+    sdb_status status;
+    const char *name;
+
+    if (!sql || !function || function->size < offsetof(sdb_function, rows))
+        return FAIL(SDB_INVALID, "sdb_sql_define: an argument is NULL, or has no size");
+    memcpy(&own, function, function->size < sizeof own ? function->size : sizeof own);
+    function = &own;
+    status = judge(sql, function);
+    if (status == SDB_OK) {
+        f = place_for(sql, function);
+        if (f && function->columns) columns = sdb__mem_strdup(sql->allocator, function->columns);
+        if (!f || (function->columns && !columns)) status = SDB_NOMEM;
+    }
+    if (status != SDB_OK) {
+        done(function);
+        return status;
+    }
+    if (!f->removed) done(&f->own);
+    for (unsigned i = 0; i < sql->collations.count; i++) sql->collations.items[i].function = NULL;
+    name = f->own.name;
+    sdb__mem_free(sql->allocator, (char *)f->own.columns);
+    f->own = *function;
+    f->own.name = name;
+    f->own.columns = columns;
+    f->function = describe(&f->own);
+    f->removed = is_removal(function);
+    if (f->removed) done(function);
+    sql->settings++; /* what was planned before had another one */
+    return SDB_OK;
+}
+
+/* ---- what a function calls ---------------------------------------------------------------- */
+
+void *sdb_call_context(const sdb_call *call)
+{
+    return own_of(call->call)->context;
+}
+
+sdb_sql *sdb_call_sql(const sdb_call *call)
+{
+    return call->call->run->sql;
+}
+
+void *sdb_call_state(sdb_call *call, size_t size)
+{
+    struct own_state *state = call->state;
+
+    if (!state) return NULL;
+    if (!state->memory && size) {
+        state->memory = sdb__arena_alloc(call->call->arena, size);
+        if (state->memory) memset(state->memory, 0, size);
+    }
+    return state->memory;
+}
+
+unsigned sdb_call_args(const sdb_call *call)
+{
+    return call->count;
+}
+
+static const struct value *arg_at(const sdb_call *call, unsigned arg)
+{
+    static const struct value nothing = {.type = VALUE_NULL};
+
+    return arg < call->count ? call->args[arg] : &nothing;
+}
+
+sdb_type sdb_arg_type(const sdb_call *call, unsigned arg)
+{
+    return (sdb_type)arg_at(call, arg)->type;
+}
+
+int64_t sdb_arg_int(const sdb_call *call, unsigned arg)
+{
+    return sdb__value_integer(arg_at(call, arg));
+}
+
+double sdb_arg_real(const sdb_call *call, unsigned arg)
+{
+    return sdb__value_double(arg_at(call, arg));
+}
+
+sdb_slice sdb_arg_text(sdb_call *call, unsigned arg)
+{
+    return sdb__value_slice(call->call->arena, arg_at(call, arg));
+}
+
+static void give(sdb_call *call, struct value value)
+{
+    struct arena *arena = call->giving ? &call->giving->texts : call->call->arena;
+    sdb_status status = sdb__value_keep(arena, &value);
+
+    if (call->status == SDB_OK) call->status = status;
+    call->out = status == SDB_OK ? value : value_null();
+    if (call->giving) sdb__own_take(call, &call->out);
+}
+
+static void give_bytes(sdb_call *call, struct value value, size_t size)
+{
+    sdb_status status = run_judge_size(call->call->run, size);
+
+    give(call, status == SDB_OK ? value : value_null());
+    if (status != SDB_OK) call->status = status;
+}
+
+void sdb_give_null(sdb_call *call)
+{
+    give(call, value_null());
+}
+
+void sdb_give_int(sdb_call *call, int64_t value)
+{
+    give(call, value_int(value));
+}
+
+void sdb_give_real(sdb_call *call, double value)
+{
+    give(call, value_real(value));
+}
+
+void sdb_give_text(sdb_call *call, const char *text, size_t size)
+{
+    give_bytes(call, value_text(text, size), size);
+}
+
+void sdb_give_blob(sdb_call *call, const void *data, size_t size)
+{
+    give_bytes(call, value_blob(data, size), size);
+}
+
+sdb_status sdb_call_fail(sdb_call *call, sdb_status status, const char *sentence)
+{
+    (void)call;
+    return FAIL(status, "%s", sentence);
+}

@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * params.c: what a statement is given: its parameters, and its text with them.
+ *
+ * Each parameter has memory of its own, which it keeps: a statement that is run a million times
+ * needs no more than the longest of its values.
+ */
+#include <string.h>
+
+#include "engine/base/inline.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/api/session.h"
+
+sdb_status sdb__params_begin(struct sdb_stmt *stmt)
+{
+    const sdb_allocator *a = stmt->sql->allocator;
+    size_t count = (size_t)stmt->parse.params;
+
+    if (!count) return SDB_OK;
+    stmt->run.params = sdb__mem_zalloc(a, count, sizeof *stmt->run.params);
+    stmt->bound = sdb__mem_zalloc(a, count, sizeof *stmt->bound);
+    if (!stmt->run.params || !stmt->bound) return SDB_NOMEM;
+    stmt->run.param_count = (unsigned)count;
+    return SDB_OK;
+}
+
+void sdb__params_done(struct sdb_stmt *stmt)
+{
+    const sdb_allocator *a = stmt->sql->allocator;
+
+    for (unsigned i = 0; i < stmt->run.param_count; i++) sdb__buffer_done(a, &stmt->bound[i]);
+    sdb__mem_free(a, stmt->bound);
+    sdb__mem_free(a, stmt->run.params);
+}
+
+/* ---- parameters --------------------------------------------------------------------------- */
+
+unsigned sdb_stmt_params(const sdb_stmt *stmt)
+{
+    return stmt->run.param_count;
+}
+
+unsigned sdb_stmt_param(const sdb_stmt *stmt, const char *name)
+{
+    for (const struct param_name *p = stmt->parse.names; p; p = p->next)
+        if (strcmp(p->name, name) == 0) return (unsigned)p->number;
+    return 0;
+}
+
+const char *sdb_stmt_param_name(const sdb_stmt *stmt, unsigned number)
+{
+    for (const struct param_name *p = stmt->parse.names; p; p = p->next)
+        if ((unsigned)p->number == number) return p->name;
+    return NULL;
+}
+
+static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct value value)
+{
+    struct buffer *bound;
+
+    if (stmt->state == STMT_ROWS)
+        return FAIL(SDB_INVALID, "the statement is running: sdb_stmt_reset ends it");
+    if (number < 1 || number > stmt->run.param_count)
+        return FAIL(SDB_INVALID, "there is no parameter %u: the statement has %u", number,
+                    stmt->run.param_count);
+    if (value_is_bytes(&value)) {
+        bound = &stmt->bound[number - 1];
+        bound->size = 0;
+        TRY(sdb__buffer_append(stmt->sql->allocator, bound, value.data, value.size));
+        value.data = value.size ? bound->data : (const uint8_t *)"";
+    }
+    stmt->run.params[number - 1] = value;
+    return SDB_OK;
+}
+
+sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value)
+{
+    return bind(stmt, number, value);
+}
+
+sdb_status sdb_stmt_bind_null(sdb_stmt *stmt, unsigned number)
+{
+    return bind(stmt, number, value_null());
+}
+
+sdb_status sdb_stmt_bind_int(sdb_stmt *stmt, unsigned number, int64_t value)
+{
+    return bind(stmt, number, value_int(value));
+}
+
+sdb_status sdb_stmt_bind_real(sdb_stmt *stmt, unsigned number, double value)
+{
+    return bind(stmt, number, value_real(value));
+}
+
+sdb_status sdb_stmt_bind_text(sdb_stmt *stmt, unsigned number, const char *text, size_t size)
+{
+    TRY(run_judge_size(&stmt->run, size));
+    return bind(stmt, number, value_text(text, size));
+}
+
+sdb_status sdb_stmt_bind_blob(sdb_stmt *stmt, unsigned number, const void *data, size_t size)
+{
+    TRY(run_judge_size(&stmt->run, size));
+    return bind(stmt, number, value_blob(data, size));
+}
+
+/* ---- its text, with them -------------------------------------------------------------------- */
+
+/* The number of the parameter that is written so; *last: of the highest before it. */
+static int number_of(const struct sdb_stmt *s, struct token token, int *last)
+{
+    struct value number = value_int(*last + 1);
+    const struct param_name *p;
+
+    if (token.text[0] == '?') {
+        if (token.size > 1) (void)sdb__numeral_read(token.text + 1, token.size - 1, &number);
+    } else {
+        for (p = s->parse.names; p; p = p->next)
+            if (strlen(p->name) == token.size && memcmp(p->name, token.text, token.size) == 0)
+                number = value_int(p->number);
+    }
+    if (number.i > *last) *last = (int)number.i;
+    return (int)number.i;
+}
+
+static sdb_status add_value(const struct call *call, struct grown *to, const struct value *value)
+{
+    struct value text = value_null();
+    bool exists;
+
+    TRY(sdb__function_find(NULL, "quote", 1, &exists)->scalar(call, &value, 1, &text));
+    return sdb__grown_add(call, to, text.data, text.size);
+}
+
+sdb_slice sdb_stmt_show(sdb_stmt *stmt)
+{
+    uint32_t highest[LIMITS]; /* a log wants all of it */
+    struct run run = {.sql = stmt->sql, .allocator = stmt->run.allocator, .limits = highest};
+    const struct call call = {&run, &stmt->texts, 0, NULL};
+    const char *at = stmt->text, *end = at + stmt->size;
+    struct grown to = {0};
+    sdb_status status = SDB_OK;
+    int last = 0;
+
+    sdb__limits_init(highest);
+    for (struct token t = {at, 0}; at < end && status == SDB_OK; at += t.size) {
+        int code = sdb__token_read(at, end, &t.size);
+
+        t.text = at;
+        if (code > 0 && strchr("?:@$", *at))
+            status = add_value(&call, &to, &stmt->run.params[number_of(stmt, t, &last) - 1]);
+        else
+            status = sdb__grown_add(&call, &to, at, t.size);
+    }
+    if (status == SDB_OK) status = sdb__grown_add(&call, &to, "", 1);
+    return status == SDB_OK ? (sdb_slice){to.data, to.size - 1} : (sdb_slice){NULL, 0};
+}

@@ -1,0 +1,155 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_cache.c: statements that were freed, kept for whoever prepares the same text again.
+ *
+ * Idea: many programs prepare, run and free the same few texts for ever. A statement can be run any
+ *   number of times, so it is what is kept: in a cache of the connection's (sdb/cache.h), under its
+ *   text. Scripts, whose texts come once, would only push the others out: a statement is kept when
+ *   its text has been seen before.
+ * Invariants: I1 a statement is the program's or the cache's (`is_cached`), never both. I2 one is
+ *   given out only as preparing would make it: for this schema and these settings, and without
+ *   values for its parameters. I3 a connection with an authorizer, which has to be asked each time,
+ *   keeps none.
+ * Costs: a digest of the text for who does not gain; plan_bytes of memory, about.
+ * Not here: statements among others in one text, texts that differ in their literals; changes that
+ *   run triggers or see to foreign keys, whose plans grow while they run; queries of functions
+ *   that find their columns outside, as csv() does.
+ */
+#include <sdb/cache.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/api/session.h"
+
+enum { TEXT_MOST = 8192 };
+
+static void drop_plan(void *context, void *value)
+{
+    struct sdb_stmt *s = value;
+
+    (void)context;
+    if (s->is_cached) sdb__stmt_destroy(s);
+}
+
+void sdb__plans_done(struct sdb_sql *sql)
+{
+    sdb_cache_free(sql->plans.cache);
+    sql->plans.cache = NULL;
+}
+
+/* Has what is kept be of the present schema: plans would hold old ones in memory. */
+static void forget_old(struct sdb_sql *sql)
+{
+    if (sql->plans.schema != sql->schema) sdb__plans_done(sql);
+    sql->plans.schema = sql->schema;
+}
+
+static bool is_wanted(const struct sdb_sql *sql, size_t size)
+{
+    return size <= TEXT_MOST && !sql->depth && !sql->guard.fn;
+}
+
+/* ---- taking --------------------------------------------------------------------------------- */
+
+/* Without the blank space behind a semicolon, which is no part of the statement. */
+static sdb_slice key_of(const char *text, size_t size)
+{
+    size_t end = size;
+
+    while (end && (text[end - 1] == ' ' || text[end - 1] == '\n')) end--;
+    return (sdb_slice){text, end && text[end - 1] == ';' ? end : size};
+}
+
+sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
+                           struct sdb_stmt **out_stmt)
+{
+    sdb_cached *cached;
+    struct sdb_stmt *s;
+    sdb_status status;
+
+    if (!sql->plans.cache || !is_wanted(sql, size)) return SDB_NOTFOUND;
+    cached = sdb_cache_pin(sql->plans.cache, key_of(text, size));
+    if (!cached) return SDB_NOTFOUND;
+    s = cached->value;
+    s->is_cached = false;
+    (void)sdb_cache_del(sql->plans.cache, (sdb_slice){s->text, s->size});
+    sdb_cache_unpin(sql->plans.cache, cached);
+    status = sdb__session_look(sql);
+    if (status == SDB_OK && (!stmt_is_current(s) || sdb__planner_outgrown(&s->planner) ||
+                             s->run.memory_most != sql->options.memory_bytes))
+        status = SDB_NOTFOUND;
+    if (status != SDB_OK) {
+        sdb__stmt_destroy(s);
+        return status;
+    }
+    sdb__db_count_plan(sql->databases[DATABASE_MAIN].db, true);
+    *out_stmt = s;
+    return SDB_OK;
+}
+
+/* ---- keeping -------------------------------------------------------------------------------- */
+
+/* Was the text seen of late? It was from now on. */
+static bool was_seen(struct plans *plans, sdb_slice text)
+{
+    uint64_t digest = sdb__digest(text.data, text.size, 0);
+    uint16_t *first = &plans->seen[digest % PLANS_SEEN & ~1u], mark = (uint16_t)(digest >> 48) | 1;
+
+    if (first[0] == mark || first[1] == mark) return true;
+    first[1] = first[0];
+    first[0] = mark;
+    return false;
+}
+
+static bool runs_others(const struct changer *c)
+{
+    for (unsigned i = 0; c && i < c->upsert_count; i++)
+        if (c->upserts[i].triggers) return true;
+    return c && (c->triggers || c->writer->removal || c->writer->references);
+}
+
+/* Its plan, and what running has left that grows with the values. */
+static uint64_t bytes_of(const struct sdb_stmt *s)
+{
+    const struct writer *w = s->changer ? s->changer->writer : NULL;
+    uint64_t bytes = sizeof *s + s->size + s->arena.used_bytes + s->texts.used_bytes;
+
+    for (const struct op *op = s->planner.ops; op; op = op->made)
+        bytes += op->eval.texts.used_bytes;
+    for (unsigned i = 0; i < s->run.param_count; i++) bytes += s->bound[i].capacity;
+    if (!w) return bytes;
+    return bytes + w->record.capacity + w->key.capacity + w->other_key.capacity +
+           w->entry.capacity + w->eval.texts.used_bytes + w->other_texts.used_bytes;
+}
+
+static sdb_status keep(struct sdb_sql *sql, struct sdb_stmt *s)
+{
+    sdb_cache_options options = SDB_CACHE_OPTIONS_INIT;
+
+    options.bytes = sql->options.plan_bytes;
+    options.policy = SDB_CACHE_LRU;
+    options.parts = 1;
+    options.drop = drop_plan;
+    if (!sql->plans.cache) TRY(sdb_cache_new(sql->allocator, &options, &sql->plans.cache));
+    for (unsigned i = 0; i < s->run.param_count && !MUTANT(kept_plan_has_its_parameters); i++)
+        s->run.params[i] = value_null();
+    s->is_cached = true;
+    return sdb_cache_put(sql->plans.cache, (sdb_slice){s->text, s->size}, s, bytes_of(s), 0, NULL);
+}
+
+void sdb__plans_give(struct sdb_stmt *s)
+{
+    struct sdb_sql *sql = s->sql;
+    sdb_status status = SDB_END;
+
+    if (s->may_be_cached && is_wanted(sql, s->size)) {
+        forget_old(sql);
+        if (stmt_is_current(s) && s->parse.status == SDB_OK && !runs_others(s->changer) &&
+            was_seen(&sql->plans, (sdb_slice){s->text, s->size}))
+            ASIDE(status = keep(sql, s));
+    }
+    if (status != SDB_OK) sdb__stmt_destroy(s);
+}

@@ -1,0 +1,467 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * session.c: connections: their schema, and their transactions.
+ *
+ * Invariants: I1 whoever rolls back first ends what reads in the transaction. I2 keyspaces of
+ *   definitions that came to nothing, and of what was dropped, go once the transaction has ended.
+ */
+#include "sql-lite-frontend/api/session.h"
+
+#include <stdatomic.h>
+#include <string.h>
+#include <sdb/guard.h>
+#include <sdb/id.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/parallel.h"
+#include "sql-lite-frontend/plan/sample.h"
+
+/* ---- the schema --------------------------------------------------------------------------- */
+
+static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *out)
+{
+    bool open = session_is_open(sql) && txns[DATABASE_MAIN] == sql->txns[DATABASE_MAIN];
+    uint64_t stirred = sdb__schema_stirred(false) + 1, version;
+
+    *out = sql->schema && sql->schema->attached == sql->attached;
+    if (*out && open && sql->schema_stirred == stirred) return SDB_OK; /* no other since */
+    for (int i = 0; i < DATABASES_MOST && *out; i++) {
+        uint64_t sight = txns[i] ? sdb__txn_sight(txns[i]) : 0;
+
+        if (!txns[i] || (sight && sight == sql->schema->sights[i])) continue;
+        TRY(sdb__schema_version(sql->databases[i].db, txns[i], &version));
+        *out = version == sql->schema->versions[i];
+        if (*out) sql->schema->sights[i] = sight;
+    }
+    if (*out && open) sql->schema_stirred = stirred;
+    return SDB_OK;
+}
+
+sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
+{
+    struct schema *schema;
+    bool same;
+
+    TRY(is_current(sql, txns, &same));
+    if (!same) {
+        TRY(sdb__schema_read(sql->databases, txns, sql->attached, sql->allocator, sql->schema,
+                             &schema));
+        sdb__schema_free(sql->schema, sql->allocator);
+        sql->schema = schema;
+    }
+    sql->schema->functions = sql->functions;
+    sql->schema->collations = &sql->collations;
+    return SDB_OK;
+}
+
+sdb_status sdb__session_look(struct sdb_sql *sql)
+{
+    sdb_txn *txns[DATABASES_MOST];
+    sdb_status status;
+
+    if (session_is_open(sql)) return sdb__session_schema(sql, sql->txns);
+    TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
+    status = sdb__session_schema(sql, txns);
+    sdb__txns_abort(txns);
+    return status;
+}
+
+sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *keyspace)
+{
+    struct loose *loose = sdb__mem_alloc(sql->allocator, sizeof *loose);
+
+    if (!loose) return SDB_NOMEM;
+    *loose = (struct loose){sql->loose, keyspace, database};
+    sql->loose = loose;
+    return SDB_OK;
+}
+
+/* Is a keyspace in the schema? */
+static bool is_known(const struct schema *schema, int database, const char *name)
+{
+    assert(schema->is_whole);
+    for (const struct table *t = schema->tables; t; t = t->next) {
+        if (t->database != database) continue;
+        if (t->keyspace && strcmp(sdb_keyspace_name(t->keyspace), name) == 0) return true;
+        for (const struct index *i = t->indexes; i; i = i->next)
+            if (i->keyspace && strcmp(sdb_keyspace_name(i->keyspace), name) == 0) return true;
+    }
+    return false;
+}
+
+/* Is a keyspace of a table or an index? Only they have a number behind their name. */
+static bool has_rows(const char *name)
+{
+    return strncmp(name, "sql/", 4) == 0 && strchr(name + 4, '/');
+}
+
+/* The next one that is. */
+static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1])
+{
+    sdb_status status;
+
+    do {
+        status = sdb_keyspace_next(db, name, name);
+        if (status == SDB_OK && strncmp(name, "sql/", 4) != 0) status = SDB_END;
+    } while (status == SDB_OK && !has_rows(name));
+    return status;
+}
+
+/* Has a database as many of them as the schema names? All of those are there. */
+static bool is_swept(const struct sdb_sql *sql, int database)
+{
+    return sdb__keyspaces_count(sql->databases[database].db, has_rows) <=
+           sdb__schema_keyspaces(sql->schema, database);
+}
+
+sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
+    sdb_db *db = sql->databases[database].db;
+    sdb_keyspace *keyspace;
+    sdb_status status;
+
+    if (is_swept(sql, database) || MUTANT(keyspace_of_nobody_stays)) return SDB_OK;
+    TRY(sdb__schema_parse(sql->schema, NULL)); /* of a damaged one nothing is dropped */
+    while ((status = next_keyspace(db, name)) == SDB_OK) {
+        if (is_known(sql->schema, database, name)) continue;
+        status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+        if (status == SDB_OK &&
+            (sdb__keyspace_is_before(keyspace, mark) || MUTANT(new_keyspace_swept)))
+            status = sdb_keyspace_drop(keyspace);
+        if (status != SDB_NOTFOUND) TRY(status); /* who came next may have dropped it */
+    }
+    return status == SDB_END || status == SDB_OK ? SDB_OK : status;
+}
+
+void sdb__session_settle(struct sdb_sql *sql)
+{
+    sdb_status status = SDB_OK;
+
+    if (sql->loose) ASIDE(status = sdb__session_look(sql));
+    while (sql->loose) {
+        struct loose *loose = sql->loose;
+
+        sql->loose = loose->next;
+        /* one that cannot be dropped now is found when a connection is opened */
+        if (status == SDB_OK &&
+            !is_known(sql->schema, loose->database, sdb_keyspace_name(loose->keyspace)))
+            ASIDE(sdb_keyspace_drop(loose->keyspace));
+        sdb__mem_free(sql->allocator, loose);
+    }
+}
+
+/* ---- connections -------------------------------------------------------------------------- */
+
+sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **out_sql)
+{
+    struct sdb_sql *sql;
+    sdb_status status;
+
+    if (!db || !out_sql) return FAIL(SDB_INVALID, "sdb_sql_open: an argument is NULL");
+    sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
+    if (!sql) return SDB_NOMEM;
+    sql->allocator = sql->collations.arena.allocator = sdb__db_allocator(db);
+    sql->cache_spill = true;
+    sql->random = sdb__random_seed();
+    sdb__limits_init(sql->limits);
+    if (options)
+        memcpy(&sql->options, options,
+               options->size < sizeof sql->options ? options->size : sizeof sql->options);
+    if (!sql->options.memory_bytes) sql->options.memory_bytes = STATEMENT_MEMORY;
+    if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
+    if (!sql->options.morsel_rows) sql->options.morsel_rows = WORK_MORSEL;
+    if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;
+    status = sdb__databases_begin(sql, db);
+    if (status != SDB_OK) {
+        sdb__schema_free(sql->schema, sql->allocator);
+        sdb__mem_free(sql->allocator, sql);
+        return status;
+    }
+    *out_sql = sql;
+    return SDB_OK;
+}
+
+void sdb_sql_close(sdb_sql *sql)
+{
+    if (!sql) return;
+    sdb__plans_done(sql);
+    assert(!sql->stmts);
+    assert(!sql->blobs);
+    sql->hooks.rollback = NULL;
+    sdb__session_rollback(sql);
+    sdb__functions_free(sql);
+    sdb__arena_done(&sql->collations.arena);
+    sdb__samples_free(sql->samples, sql->allocator);
+    sdb_ids_free(sql->ids);
+    sdb__schema_free(sql->schema, sql->allocator);
+    sdb__databases_end(sql);
+    sdb__mem_free(sql->allocator, sql);
+}
+
+sdb_txn *sdb_sql_txn(const sdb_sql *sql)
+{
+    return sql->txns[DATABASE_MAIN];
+}
+
+int64_t sdb_sql_changes(const sdb_sql *sql)
+{
+    return sql->changes;
+}
+
+int64_t sdb_sql_total_changes(const sdb_sql *sql)
+{
+    return sql->total_changes;
+}
+
+int64_t sdb_sql_last_rowid(const sdb_sql *sql)
+{
+    return sql->last_rowid;
+}
+
+void sdb_sql_set_last_rowid(sdb_sql *sql, int64_t number)
+{
+    sql->last_rowid = number;
+    for (struct sdb_stmt *s = sql->running ? sql->stmts : NULL; s; s = s->next)
+        if (s->steps) s->run.last_rowid = number; /* a function of theirs says so */
+}
+
+const char *sdb_sql_database(const sdb_sql *sql, unsigned number, sdb_db **out_db)
+{
+    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
+        if (!d->name || number--) continue;
+        if (out_db) *out_db = d->db;
+        return d->name;
+    }
+    return NULL;
+}
+
+size_t sdb_sql_wrong_at(const sdb_sql *sql)
+{
+    return sql->wrong_at;
+}
+
+void sdb_sql_interrupt(sdb_sql *sql)
+{
+    atomic_store(&sql->watch.interrupted, true);
+}
+
+void sdb_sql_on_progress(sdb_sql *sql, int (*fn)(void *context), void *context)
+{
+    sql->watch.progress = fn;
+    sql->watch.context = context;
+}
+
+void sdb_sql_on_row(sdb_sql *sql, sdb_row_change_fn fn, void *context)
+{
+    sql->hooks.row = fn;
+    sql->hooks.row_context = context;
+}
+
+void sdb_sql_on_commit(sdb_sql *sql, int (*fn)(void *context), void *context)
+{
+    sql->hooks.commit = fn;
+    sql->hooks.commit_context = context;
+}
+
+void sdb_sql_on_rollback(sdb_sql *sql, void (*fn)(void *context), void *context)
+{
+    sql->hooks.rollback = fn;
+    sql->hooks.rollback_context = context;
+}
+
+/* ---- transactions ------------------------------------------------------------------------- */
+
+static void free_marks(struct sdb_sql *sql, const struct mark *until)
+{
+    while (sql->marks != until) {
+        struct mark *mark = sql->marks;
+
+        sql->marks = mark->next;
+        sdb__mem_free(sql->allocator, mark->name);
+        sdb__mem_free(sql->allocator, mark);
+    }
+}
+
+/* Who still reads in the transaction gets the rest of the rows from memory. */
+static void keep_rows(struct sdb_sql *sql)
+{
+    for (struct sdb_stmt *s = sql->stmts; s; s = s->next)
+        if (s->state == STMT_ROWS && s->rows && !s->own_txns && !s->kept &&
+            sdb__stmt_keep(s) != SDB_OK)
+            sdb__stmt_stop(s, true);
+}
+
+/* The transaction is nobody's any more. */
+static void end(struct sdb_sql *sql)
+{
+    memset(sql->txns, 0, sizeof sql->txns);
+    sql->last_changer = NULL;
+    sql->defer_references = false;
+    free_marks(sql, NULL);
+    sdb__references_forget(sql, true);
+}
+
+void sdb__session_tell_rollback(const struct sdb_sql *sql)
+{
+    bool aside;
+
+    if (!sql->hooks.rollback) return;
+    aside = sdb__status_aside(true); /* what went wrong before is still to be told */
+    sql->hooks.rollback(sql->hooks.rollback_context);
+    (void)sdb__status_aside(aside);
+}
+
+void sdb__session_rollback(struct sdb_sql *sql)
+{
+    if (!session_is_open(sql)) return;
+    keep_rows(sql);
+    sdb__blobs_undo(sql);
+    sdb__txns_abort(sql->txns);
+    end(sql);
+    sql->serializable = false;
+    sdb__session_settle(sql);
+    sdb__session_tell_rollback(sql);
+}
+
+sdb_status sdb__session_may_commit(const struct sdb_sql *sql, sdb_txn *const *txns)
+{
+    bool changed = false;
+
+    for (int i = 0; sql->hooks.commit && i < DATABASES_MOST; i++)
+        changed = changed || (txns[i] && sdb__txn_has_changed(txns[i]));
+    if (!changed || sql->hooks.commit(sql->hooks.commit_context) == 0) return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "the program has refused to commit: all is rolled back");
+}
+
+static sdb_status commit(struct sdb_sql *sql)
+{
+    sdb_txn *txns[DATABASES_MOST];
+    sdb_status status;
+
+    TRY(sdb__references_settle(sql, true)); /* else it stays open, to be put right */
+    status = sdb__session_may_commit(sql, sql->txns);
+    if (status != SDB_OK) {
+        bool aside = sdb__status_aside(true);
+
+        sdb__session_rollback(sql);
+        (void)sdb__status_aside(aside);
+        return status;
+    }
+    keep_rows(sql);
+    memcpy(txns, sql->txns, sizeof txns);
+    end(sql);
+    status = sdb__txns_end(sql, txns);
+    sql->serializable = false;
+    if (status != SDB_OK) sdb__blobs_undo(sql);
+    sdb__session_settle(sql);
+    if (status != SDB_OK) sdb__session_tell_rollback(sql);
+    return status;
+}
+
+static sdb_status begin(struct sdb_sql *sql, bool serializable, bool by_savepoint)
+{
+    sdb_status status;
+
+    sql->schema_stirred = 0;
+    sql->serializable = serializable;
+    status = sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns);
+    if (status != SDB_OK) sql->serializable = false;
+    sql->txn_by_savepoint = by_savepoint;
+    return status;
+}
+
+static sdb_status set_mark(struct sdb_sql *sql, const char *name)
+{
+    struct mark *mark;
+
+    if (!session_is_open(sql)) TRY(begin(sql, false, true));
+    mark = sdb__mem_zalloc(sql->allocator, 1, sizeof *mark);
+    if (!mark) return SDB_NOMEM;
+    mark->name = sdb__mem_strdup(sql->allocator, name);
+    if (!mark->name || sdb__txns_mark(sql->txns, mark->savepoints) != SDB_OK) {
+        sdb__mem_free(sql->allocator, mark->name);
+        sdb__mem_free(sql->allocator, mark);
+        return SDB_NOMEM;
+    }
+    mark->next = sql->marks;
+    sql->marks = mark;
+    return SDB_OK;
+}
+
+static sdb_status find_mark(const struct sdb_sql *sql, const char *name, struct mark **out)
+{
+    for (*out = sql->marks; *out; *out = (*out)->next)
+        if (sdb__name_compare((*out)->name, name) == 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "there is no savepoint \"%s\"", name);
+}
+
+static sdb_status release(struct sdb_sql *sql, const char *name)
+{
+    struct mark *mark;
+
+    TRY(find_mark(sql, name, &mark));
+    if (!mark->next && sql->txn_by_savepoint) return commit(sql);
+    sdb__txns_release(sql->txns, mark->savepoints);
+    free_marks(sql, mark->next);
+    return SDB_OK;
+}
+
+static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
+{
+    struct mark *mark;
+
+    TRY(find_mark(sql, name, &mark));
+    keep_rows(sql);
+    sql->last_changer = NULL;
+    free_marks(sql, mark);
+    return sdb__txns_rollback(sql->txns, mark->savepoints);
+}
+
+static sdb_status vacuum(struct sdb_sql *sql, const char *name)
+{
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
+    for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
+        if (!d->name || sdb__name_compare(d->name, name) != 0) continue;
+        TRY(sdb__database_may_write(d));
+        return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK; /* temp may not be there yet */
+    }
+    return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+}
+
+bool sdb__session_is_called(const struct sdb_sql *sql)
+{
+    unsigned count = 0;
+
+    for (const struct sdb_stmt *s = sql->stmts; s; s = s->next) count += s->steps && !s->own_txns;
+    return count > 1; /* one of them is who asks */
+}
+
+sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *statement)
+{
+    if (sdb__session_is_called(sql)) /* BEGIN would find one open, too */
+        return FAIL(SDB_BUSY, "a function cannot end or mark the transaction of the statement that "
+                    "calls it");
+    switch (statement->kind) {
+    case STATEMENT_VACUUM: return vacuum(sql, statement->name ? statement->name : "main");
+    case STATEMENT_BEGIN:
+        if (session_is_open(sql))
+            return FAIL(SDB_INVALID, "a transaction is open already: COMMIT, ROLLBACK");
+        return begin(sql, statement->serializable, false);
+    case STATEMENT_SAVEPOINT: return set_mark(sql, statement->name);
+    case STATEMENT_RELEASE: return release(sql, statement->name);
+    case STATEMENT_ROLLBACK_TO: return rollback_to(sql, statement->name);
+    default: break;
+    }
+    if (!session_is_open(sql))
+        return FAIL(SDB_INVALID, "there is no transaction: BEGIN begins one");
+    if (statement->kind == STATEMENT_COMMIT) return commit(sql);
+    sdb__session_rollback(sql);
+    return SDB_OK;
+}

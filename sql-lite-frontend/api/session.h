@@ -1,0 +1,347 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* session.h: connections and statements, as the files that run them know them. */
+#ifndef SDB_SQL_SESSION_H
+#define SDB_SQL_SESSION_H
+
+#include <sdb/hook.h>
+
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/dml/change.h"
+#include "sql-lite-frontend/dml/references.h"
+
+/* A keyspace that may belong to nobody once the transaction has ended: it was made or dropped. */
+struct loose {
+    struct loose *next;
+    sdb_keyspace *keyspace;
+    int database;
+};
+
+struct doubt;
+
+struct mark {
+    struct mark *next;
+    char *name;
+    uint64_t savepoints[DATABASES_MOST];
+};
+
+#define STATEMENT_MEMORY (UINT64_C(1) << 30) /* bytes, unless somebody says otherwise */
+
+/* Who is told of what (hook.h). */
+struct hooks {
+    sdb_row_change_fn row;
+    int (*commit)(void *context);
+    void (*rollback)(void *context);
+    void *row_context, *commit_context, *rollback_context;
+};
+
+/* Statements that were freed, and may be asked for again (plan_cache.c). */
+enum { PLANS_SEEN = 512, PLAN_BYTES = 1024 * 1024 };
+struct plans {
+    struct sdb_cache *cache;     /* NULL: there are none */
+    const struct schema *schema; /* theirs; only compared */
+    unsigned heads;              /* times that functions were asked what columns they have now */
+    uint16_t seen[PLANS_SEEN];   /* marks of texts, in pairs */
+};
+
+struct sdb_sql {
+    struct hooks hooks;
+    struct database databases[DATABASES_MOST];
+    sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
+    const sdb_allocator *allocator;
+    struct schema *schema;     /* as it was read last; NULL: not yet */
+    uint64_t schema_stirred;   /* sdb__schema_stirred when `txns` had this schema; 0: look */
+    unsigned temporaries;      /* definitions since the temporary database was made */
+    unsigned attached;         /* raised when a database comes or goes: then it is read anew */
+    bool serializable;         /* BEGIN has said so of the transaction */
+    bool txn_by_savepoint;     /* no: SAVEPOINT did, and releasing it commits */
+    struct mark *marks;        /* the last first */
+    struct loose *loose;
+    struct sdb_stmt *stmts;
+    struct sdb_blob *blobs;
+    struct plans plans;
+    struct doubt *doubts;      /* foreign keys that may not hold */
+    int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
+    bool cache_spill;          /* changes beyond that go to the file before the commit */
+    bool has_quota;            /* one of its databases was given a `pages_most` */
+    bool references;           /* PRAGMA foreign_keys */
+    unsigned settings;         /* raised when a statement has to be planned anew */
+    bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
+    int depth;                 /* of statements that run within others */
+    int no_triggers;           /* > 0: what is planned runs none */
+    bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
+    const struct trigger *judged;
+    bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
+    bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
+    bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
+    bool ignores_checks;       /* ignore_check_constraints */
+    bool bears_mistakes;       /* writable_schema, by which ALTER passes over what is not good */
+    unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
+    uint32_t limits[LIMITS];   /* by sdb_limit */
+    struct guard guard;        /* fn NULL: there is none */
+    struct watching *watching; /* whoever renames something that triggers may name */
+    int64_t changes, total_changes, last_rowid;
+    const struct changer *last_changer; /* that has written last in the transaction; NULL: ? */
+    struct own_function *functions; /* func_own.c */
+    struct collations collations;
+    int running;               /* statements that are within a step */
+    uint64_t random;
+    sdb_sql_options options;
+    size_t wrong_at;
+    struct watch watch;
+    struct sample *samples;
+    struct sdb_ids *ids;       /* NULL: nobody has asked for one yet */
+};
+
+enum stmt_state { STMT_READY, STMT_ROWS /* there may be more */, STMT_BROKEN /* rolled back */ };
+
+struct sdb_stmt {
+    struct sdb_sql *sql;
+    struct sdb_stmt *next, *before;
+    char *text;
+    size_t size;
+    struct arena arena;        /* all that is made of the text */
+    struct parse parse;
+    struct planner planner;
+    struct run run;
+    struct op *rows;           /* that it gives; NULL: it gives none, or `returned` */
+    struct changer *changer;
+    struct op *databases;      /* ATTACH, DETACH, VACUUM INTO: a row with what they are told */
+    struct op *entries;        /* UPDATE, DELETE of sqlite_schema: those that are meant */
+    struct rowlist returned;
+    const struct fact *columns;
+    unsigned column_count;
+    bool counts;               /* it gives a row with the number of those that were changed */
+    bool is_planned;           /* false also after that has failed */
+    bool may_be_cached;        /* a query or a change of the program's own */
+    bool is_cached;
+    bool is_ignored;           /* it does nothing: somebody who was asked wants it so */
+    unsigned settings;         /* sql->settings, by then */
+    struct buffer *bound;      /* what each parameter points to */
+    enum stmt_state state;
+    bool steps;                /* it is within a step */
+    bool own_txns;             /* run.txns end with the statement */
+    bool kept;                 /* what is left of its rows is in `returned` */
+    bool failed;               /* OR FAIL: what it did before stays */
+    unsigned row;              /* the present one, in its batch */
+    const struct value *present; /* or of `returned` */
+    unsigned want;
+    struct arena texts;        /* made for sdb_stmt_text */
+};
+
+/* Is its plan one for the schema that was read last, and for the connection's settings? */
+static inline bool stmt_is_current(const struct sdb_stmt *s)
+{
+    return s->is_planned && s->planner.schema == s->sql->schema && s->settings == s->sql->settings;
+}
+
+/* ---- statements that are kept (plan_cache.c) ---------------------------------------------- */
+
+/* The one that is all of a text; it is the caller's then. SDB_NOTFOUND: none is kept. */
+SDB_MUST_USE sdb_status sdb__plans_take(struct sdb_sql *sql, const char *text, size_t size,
+                                        struct sdb_stmt **out_stmt);
+/* Takes one that is stopped, and not in sql->stmts: to keep it, or to destroy it. */
+void sdb__plans_give(struct sdb_stmt *stmt);
+void sdb__plans_done(struct sdb_sql *sql);
+/* Frees such a one (stmt.c). */
+void sdb__stmt_destroy(struct sdb_stmt *stmt);
+
+/* ---- values that are open (blobs.c) ------------------------------------------------------- */
+
+/* A statement begins: stores what was written to them, if that matters to it. */
+SDB_MUST_USE sdb_status sdb__blobs_before(const struct sdb_stmt *s);
+/* Drops what is not stored; each looks whether its value is still there before it goes on. */
+void sdb__blobs_undo(struct sdb_sql *sql);
+/* A row of a table changes; NULL: all of them. */
+void sdb__blobs_expire(struct sdb_sql *sql, const struct table *table, const int64_t *row);
+
+/* ---- a transaction of each database (txns.c) ---------------------------------------------- */
+
+/*
+ * Notes what others have committed: before a transaction begins, since they count after their
+ * commits. So what data_version tells is never newer than the rows that are read with it.
+ */
+static inline void database_see(struct database *d)
+{
+    d->seen_commits = sdb__db_sql_commits(d->db) - d->own_commits;
+}
+
+/* The connection has committed a change to it. */
+static inline void database_count(struct database *d)
+{
+    sdb__db_count_sql_commit(d->db);
+    d->own_commits++;
+}
+
+/* `flags` as of sdb_txn_begin; who is open for reading only is read. */
+SDB_MUST_USE sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns);
+SDB_MUST_USE sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags,
+                                            sdb_txn **out);
+/* SDB_READONLY unless the connection may change it: for what goes past its transaction. */
+SDB_MUST_USE sdb_status sdb__database_may_write(const struct database *d);
+/* They end in any case, and are NULL then. */
+SDB_MUST_USE sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns);
+void sdb__txns_abort(sdb_txn **txns);
+/* Savepoints of all of them. */
+SDB_MUST_USE sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints);
+SDB_MUST_USE sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints);
+void sdb__txns_release(sdb_txn *const *txns, const uint64_t *savepoints);
+
+/* ---- databases (attach.c) ----------------------------------------------------------------- */
+
+/* Takes a connection's first one, and gives all up at its end. */
+SDB_MUST_USE sdb_status sdb__databases_begin(struct sdb_sql *sql, sdb_db *db);
+void sdb__databases_end(struct sdb_sql *sql);
+/* Makes the temporary one, if there is none yet. */
+SDB_MUST_USE sdb_status sdb__attach_temporary(struct sdb_sql *sql);
+SDB_MUST_USE sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name);
+SDB_MUST_USE sdb_status sdb__detach(struct sdb_sql *sql, const char *name);
+/* VACUUM name INTO path, for the statement of `run`. */
+SDB_MUST_USE sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path);
+
+/* ---- transactions (session.c) ------------------------------------------------------------- */
+
+/*
+ * Asks whether transactions that have changed something may be committed. SDB_CONSTRAINT: they are
+ * to be rolled back.
+ */
+SDB_MUST_USE sdb_status sdb__session_may_commit(const struct sdb_sql *sql, sdb_txn *const *txns);
+/* Tells whoever wants to know that a transaction was rolled back. */
+void sdb__session_tell_rollback(const struct sdb_sql *sql);
+/* Has BEGIN begun a transaction that is open still? */
+static inline bool session_is_open(const struct sdb_sql *sql)
+{
+    return sql->txns[DATABASE_MAIN] != NULL;
+}
+
+/* PRAGMA cache_size is told SQLite's pages, or KiB as a number below zero. */
+static inline uint64_t cache_size_bytes(int64_t size)
+{
+    return (uint64_t)(size < 0 ? -size * 1024 : size * 4096);
+}
+
+/* Who is asked what a statement may do that is planned now; NULL: nobody. */
+static inline const struct guard *session_guard(const struct sdb_sql *sql)
+{
+    return sql->guard.fn && !sql->depth ? &sql->guard : NULL;
+}
+
+/* A trigger or a foreign key's action begins; the caller lowers trigger_depth when it ends. */
+static inline sdb_status session_descend(struct sdb_sql *sql)
+{
+    sdb_status status = limit_judge(sql->limits, SDB_LIMIT_TRIGGER_DEPTH, sql->trigger_depth + 1);
+
+    if (status == SDB_OK) sql->trigger_depth++;
+    return status;
+}
+
+/* Has sql->schema be what the transactions see; sdb__session_look: what a statement would. */
+SDB_MUST_USE sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns);
+SDB_MUST_USE sdb_status sdb__session_look(struct sdb_sql *sql);
+/* Drops what a process left in a database that died within a definition, before `mark`. */
+SDB_MUST_USE sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark);
+/* Remembers a keyspace that was made, or is dropped, in the transaction. */
+SDB_MUST_USE sdb_status sdb__session_loosen(struct sdb_sql *sql, int database,
+                                            sdb_keyspace *keyspace);
+/* The transaction has ended: drops of those what is not in the schema. */
+void sdb__session_settle(struct sdb_sql *sql);
+/* Does a statement of the transaction run whose function has this one run? Then it must go on. */
+bool sdb__session_is_called(const struct sdb_sql *sql);
+/* BEGIN, COMMIT, ROLLBACK and savepoints. */
+SDB_MUST_USE sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *statement);
+/* Numbers that the database keeps for programs: PRAGMA user_version, application_id. */
+#define SQL_SETTINGS "sql/settings"
+/* One of them, of that database; 0: it has not been set (func_verify.c). */
+SDB_MUST_USE sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice name,
+                                          struct value *out);
+/* That, or another one that is told when a PRAGMA runs; NULL: there is none (settings.c). */
+SDB_MUST_USE sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
+                                          struct value *out);
+/* Does a PRAGMA change one that is kept? */
+bool sdb__session_keeps(const struct statement *pragma);
+/* PRAGMA (settings.c) changes a setting of the connection, or of the database; what it answers. */
+SDB_MUST_USE sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma);
+struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
+                                   const struct statement *pragma);
+/*
+ * How a transaction that writes is begun. A foreign key is about two rows, of which two
+ * transactions may each change one: they have to notice what the other read.
+ */
+static inline unsigned sdb__session_writing(const struct sdb_sql *sql)
+{
+    return SDB_TXN_WRITE | (sql->references || sql->serializable ? SDB_TXN_SERIALIZABLE : 0u);
+}
+/* Ends the transaction, and whatever reads in it. */
+void sdb__session_rollback(struct sdb_sql *sql);
+
+/* The connection ends: so do its functions (func_own.c). */
+void sdb__functions_free(struct sdb_sql *sql);
+
+/* ---- definitions (ddl.c) ------------------------------------------------------------------ */
+
+/* CREATE and DROP, in stmt->run.txns. */
+SDB_MUST_USE sdb_status sdb__ddl_run(struct sdb_stmt *stmt);
+/* OK: the name is free. END: it is not, and that does not matter. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d);
+/*
+ * Goes through a table for a statement that has a plan of its own. VERIFY: is each row in its
+ * indexes as it should be? SDB_CORRUPT: no. WIDEN: writes each with all of its columns. `schema` is
+ * what the transactions of `run` see.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
+                                            enum statement_kind kind, const struct table *table);
+/* Enters all rows of a table into index `name`, which is new; or SHORTEN: has them without it. */
+SDB_MUST_USE sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind,
+                                      const char *name, int database, const char *table);
+/* Do the rules of a table make sense, such as its CHECKs? SDB_INVALID: no. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database,
+                                             const char *table);
+/*
+ * Of a new column. SDB_INVALID: it is computed by something like random(); or its DEFAULT (…) names
+ * a column, where a word alone is a text.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_judge_column(struct sdb_sql *sql, const struct column *c);
+/* Makes a table of the database's own, if it is not there: sqlite_sequence and the like. */
+SDB_MUST_USE sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
+                                           const char *text);
+/* Removes what such a table, if it is there, has of `name` in a column; NULL: all that it has. */
+SDB_MUST_USE sdb_status sdb__ddl_forget(struct sdb_sql *sql, int database, const char *table,
+                                        const char *column, const char *name);
+/* Makes sqlite_sequence so. */
+SDB_MUST_USE sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database);
+/* The text that is kept of the CREATE that `p` has read, in its arena. */
+SDB_MUST_USE sdb_status sdb__ddl_text(const struct parse *p, const char **out);
+/* SDB_INVALID: such a view reads another database; a trigger of this table cannot have its time. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_view(const struct schema *schema, const struct parse *p);
+SDB_MUST_USE sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *table);
+/* SDB_BUSY: it was called by a statement that writes rows and entries as that had planned. */
+SDB_MUST_USE sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt);
+/*
+ * Before what a table's writers have to know of: none of them commits who does not. SDB_CONFLICT:
+ * one has, since the transaction began.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table);
+/* Removes an entry of the schema; its keyspace, which may be NULL, goes behind the commit. */
+SDB_MUST_USE sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
+                                            sdb_keyspace *keyspace);
+/* An UPDATE or DELETE of sqlite_schema that is allowed (redefine.c); its `entries`; doing it. */
+bool sdb__redefine_is_asked(const struct sdb_stmt *stmt);
+struct op *sdb__redefine_plan(struct sdb_stmt *stmt, struct resolver *r);
+SDB_MUST_USE sdb_status sdb__redefine_run(struct sdb_stmt *stmt);
+/* ANALYZE (analyze.c). */
+SDB_MUST_USE sdb_status sdb__analyze_run(struct sdb_stmt *stmt);
+/* ALTER TABLE (alter.c). */
+SDB_MUST_USE sdb_status sdb__alter_run(struct sdb_stmt *stmt);
+
+/* Has a statement that was parsed know its parameters, and forget them (params.c). */
+SDB_MUST_USE sdb_status sdb__params_begin(struct sdb_stmt *stmt);
+void sdb__params_done(struct sdb_stmt *stmt);
+/* Sets a parameter to any value; it is copied. */
+SDB_MUST_USE sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value);
+/* Reads the rest of a SELECT's rows, and keeps them: its transaction ends. */
+SDB_MUST_USE sdb_status sdb__stmt_keep(struct sdb_stmt *stmt);
+/* Ends what a statement is doing (stmt.c). */
+void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken);
+/* SDB_READONLY while PRAGMA query_only is on. */
+SDB_MUST_USE sdb_status sdb__session_may_write(const struct sdb_sql *sql);
+
+#endif

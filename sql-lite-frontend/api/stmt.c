@@ -1,0 +1,696 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * stmt.c: statements: prepared, and run.
+ *
+ * Idea: a statement is planned for a schema. When it begins to run it looks whether that is still
+ *   the one that its transaction sees, and is planned anew if not.
+ * Invariants: I1 a statement without BEGIN is a transaction of its own: one that reads ends with
+ *   its last row, one that writes before its first row is given; if another transaction was quicker
+ *   it is run again. I2 within BEGIN a statement that fails leaves no trace (but for OR FAIL), and
+ *   the transaction goes on (but for OR ROLLBACK).
+ */
+#include <stdatomic.h>
+#include <string.h>
+#include <sdb/guard.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/exec/parallel.h"
+#include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/api/session.h"
+
+enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
+
+/* ---- planning ----------------------------------------------------------------------------- */
+
+static bool is_definition(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind >= STATEMENT_CREATE_TABLE &&
+           s->parse.statement->kind <= STATEMENT_ANALYZE;
+}
+
+static bool is_change(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind >= STATEMENT_INSERT &&
+           s->parse.statement->kind <= STATEMENT_DELETE;
+}
+
+/* VACUUM INTO */
+static bool is_copy(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind == STATEMENT_VACUUM && s->parse.statement->select;
+}
+
+static bool is_attachment(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind == STATEMENT_ATTACH || is_copy(s) ||
+           s->parse.statement->kind == STATEMENT_DETACH;
+}
+
+/* Forgets all that was made of the text. */
+static void unplan(struct sdb_stmt *s)
+{
+    sdb__change_close(s->changer);
+    sdb__change_done(s->changer);
+    sdb__ops_done(s->planner.ops);
+    sdb__subqueries_close(s->planner.subqueries, &s->run);
+    sdb__rowlist_done(&s->returned, &s->run);
+    sdb__arena_done(&s->arena);
+    s->arena = (struct arena){.allocator = s->sql->allocator};
+    sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
+    s->planner = (struct planner){0};
+    s->changer = NULL;
+    s->rows = s->databases = s->entries = NULL;
+    s->columns = NULL;
+    s->column_count = 0;
+    s->is_planned = s->counts = false;
+}
+
+/* A select's plan, and what its columns are called. */
+static void plan_select(struct sdb_stmt *s, struct resolver *r, struct select *select)
+{
+    sdb__resolve_select(r, select, NULL, NULL);
+    if (s->parse.status != SDB_OK) return;
+    s->planner.next_source = r->next_source;
+    s->rows = sdb__plan_select(&s->planner, select, NULL, s->planner.next_source++);
+    s->columns = select->columns;
+    s->column_count = select->column_count;
+}
+
+/* Has the statement give its plan instead of running it. */
+static void explain(struct sdb_stmt *s, struct resolver *r)
+{
+    const struct plan_line *lines = NULL;
+    const char *json = NULL;
+    struct select *select;
+    unsigned count;
+
+    if (s->parse.statement->in_json)
+        json = sdb__explain_json(&s->planner, false);
+    else
+        lines = sdb__explain(&s->planner, false, &count);
+    select = lines ? sdb__catalog_plan(&s->parse, lines, count)
+             : json ? sdb__catalog_text(&s->parse, "plan", json) : NULL;
+    r->guard = NULL;
+    sdb__change_done(s->changer);
+    s->changer = NULL;
+    s->parse.statement->kind = STATEMENT_SELECT;
+    if (r->next_source < s->planner.next_source) r->next_source = s->planner.next_source;
+    if (select) plan_select(s, r, select);
+}
+
+/* EXPLAIN ANALYZE: the statement is run, but what it gives is its plan. */
+static void name_plan(struct sdb_stmt *s)
+{
+    struct fact *facts = sdb__parse_array(&s->parse, PLAN_WIDTH, sizeof *facts);
+
+    for (unsigned i = 0; facts && i < PLAN_WIDTH; i++) facts[i].name = sdb__plan_names[i];
+    if (facts && s->parse.statement->in_json) facts[0].name = "plan";
+    s->columns = facts;
+    s->column_count = s->parse.statement->in_json ? 1 : PLAN_WIDTH;
+}
+
+/* PRAGMA count_changes: a row that says how many were changed. */
+static void plan_count(struct sdb_stmt *s)
+{
+    static const char *const names[] = {"rows inserted", "rows updated", "rows deleted"};
+    struct fact *fact = sdb__parse_alloc(&s->parse, sizeof *fact);
+
+    fact->name = names[s->parse.statement->kind - STATEMENT_INSERT];
+    s->columns = fact;
+    s->column_count = 1;
+    s->counts = true;
+}
+
+/* Plans what was parsed, for sql->schema. */
+static sdb_status plan(struct sdb_stmt *s)
+{
+    const struct statement *statement = s->parse.statement;
+    struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
+                         .guard = session_guard(s->sql)};
+    const unsigned heads = s->sql->plans.heads;
+    struct select *pragma;
+
+    s->settings = s->sql->settings;
+    s->run.exact_like = s->sql->exact_like;
+    s->run.schema = s->sql->schema;
+    s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
+    s->sql->schema->uses++; /* it has the tables that the plan reads */
+    if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
+    if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
+        (void)schema_complete(&s->parse, s->sql->schema);
+    s->is_ignored = s->parse.status != SDB_OK || !sdb__ask_statement(&r, statement);
+    if (s->is_ignored) {
+        /* it will do nothing, if it may at all */
+    } else if (statement->kind == STATEMENT_SELECT) {
+        plan_select(s, &r, statement->select);
+    } else if (statement->kind == STATEMENT_PRAGMA) {
+        r.guard = NULL;
+        s->parse.limits = NULL; /* the query that answers it is not the program's */
+        pragma = sdb__session_pragma(s->sql, &s->parse, statement);
+        if (pragma) plan_select(s, &r, pragma);
+    } else if (is_attachment(s)) {
+        statement->select->is_part = true;
+        plan_select(s, &r, statement->select);
+        s->databases = s->rows;
+        s->rows = NULL;
+        s->column_count = 0;
+    } else if (sdb__redefine_is_asked(s)) {
+        s->entries = sdb__redefine_plan(s, &r);
+        if (s->entries && s->sql->count_changes) plan_count(s);
+    } else if (is_change(s)) {
+        s->changer = sdb__change_plan(&s->planner, &r, statement, NULL, NULL);
+        if (s->changer && sdb__change_returning(s->changer)) {
+            s->columns = sdb__change_returning(s->changer)->columns;
+            s->column_count = sdb__change_returning(s->changer)->column_count;
+        } else if (s->changer && s->sql->count_changes && !s->sql->depth) {
+            plan_count(s);
+        }
+    }
+    if (statement->explain && s->parse.status == SDB_OK && !s->is_ignored) explain(s, &r);
+    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
+    if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
+    if (s->sql->plans.heads != heads) s->may_be_cached = false;
+    s->is_planned = s->parse.status == SDB_OK;
+    return s->parse.status;
+}
+
+/* Keeps the part of a text that is this statement: the rest may be a long script. */
+static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
+{
+    s->text = sdb__mem_alloc(s->sql->allocator, size + 1);
+    if (!s->text) return SDB_NOMEM;
+    memcpy(s->text, text, size);
+    s->text[size] = '\0';
+    s->size = size;
+    s->parse.text = s->text;
+    s->parse.at = s->parse.end = s->text + size;
+    return SDB_OK;
+}
+
+/* ---- preparing ---------------------------------------------------------------------------- */
+
+static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
+{
+    struct sdb_sql *sql = s->sql;
+    uint32_t most_bytes = sql->depth ? UINT32_MAX : sql->limits[SDB_LIMIT_SQL_BYTES];
+    sdb_status status = sdb__parse_within(&s->arena, text, size, most_bytes, &s->parse, out_size);
+
+    if (status == SDB_OK) status = keep_text(s, text, *out_size);
+    s->run = (struct run){.sql = sql, .allocator = sql->allocator,
+                          .memory_most = sql->options.memory_bytes, .random = &sql->random,
+                          .watch = &sql->watch, .limits = sql->limits,
+                          .morsel_work = sql->options.morsel_rows};
+    if (status == SDB_OK) status = sdb__params_begin(s);
+    if (status == SDB_OK) status = sdb__session_look(sql);
+    s->may_be_cached = status == SDB_OK && !sql->depth && !s->parse.statement->explain &&
+                       !s->parse.statement->analyze &&
+                       (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
+    if (s->may_be_cached) sdb__db_count_plan(sql->databases[DATABASE_MAIN].db, false);
+    if (status == SDB_OK) status = plan(s);
+    sql->wrong_at = s->parse.wrong_at == NOWHERE ? SDB_SQL_WHOLE : s->parse.wrong_at;
+    return status;
+}
+
+sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stmt **out_stmt,
+                            size_t *out_size)
+{
+    struct sdb_stmt *s;
+    size_t used;
+    sdb_status status;
+
+    if (!sql || !text || !out_stmt)
+        return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
+    if (size == SDB_SQL_WHOLE) size = strlen(text);
+    sql->wrong_at = SDB_SQL_WHOLE;
+    status = sdb__plans_take(sql, text, size, &s);
+    if (status < SDB_OK) return status;
+    if (status == SDB_NOTFOUND) s = sdb__mem_zalloc(sql->allocator, 1, sizeof *s);
+    if (!s) return SDB_NOMEM;
+    s->sql = sql;
+    s->arena.allocator = s->texts.allocator = sql->allocator;
+    s->before = NULL;
+    s->next = sql->stmts;
+    if (s->next) s->next->before = s;
+    sql->stmts = s;
+    used = s->size;
+    if (status == SDB_NOTFOUND) status = prepare(s, text, size, &used);
+    if (status != SDB_OK || s->parse.statement->kind == STATEMENT_NONE) {
+        sdb_stmt_free(s);
+        s = NULL;
+    }
+    if (status != SDB_OK) return status;
+    *out_stmt = s;
+    if (out_size) *out_size = used;
+    return SDB_OK;
+}
+
+void sdb_stmt_free(sdb_stmt *stmt)
+{
+    if (!stmt) return;
+    sdb__stmt_stop(stmt, false);
+    if (stmt->next) stmt->next->before = stmt->before;
+    *(stmt->before ? &stmt->before->next : &stmt->sql->stmts) = stmt->next;
+    sdb__plans_give(stmt);
+}
+
+void sdb__stmt_destroy(struct sdb_stmt *stmt)
+{
+    struct sdb_sql *sql = stmt->sql;
+
+    unplan(stmt);
+    sdb__arena_done(&stmt->arena);
+    sdb__arena_done(&stmt->texts);
+    sdb__params_done(stmt);
+    sdb__mem_free(sql->allocator, stmt->text);
+    sdb__mem_free(sql->allocator, stmt);
+}
+
+int sdb_stmt_reads_only(const sdb_stmt *stmt)
+{
+    const struct statement *statement = stmt->parse.statement;
+
+    return statement->kind == STATEMENT_SELECT || (is_attachment(stmt) && !is_copy(stmt)) ||
+           (statement->kind == STATEMENT_PRAGMA && !sdb__session_keeps(statement));
+}
+
+/* ---- running ------------------------------------------------------------------------------ */
+
+/* In halves: of all at once gcc makes a string instruction, which takes long to start. */
+static void forget_txns(struct sdb_stmt *s)
+{
+    static_assert(DATABASES_MOST % 2 == 0, "two halves are all");
+    memset(s->run.txns, 0, sizeof s->run.txns / 2);
+    memset(s->run.txns + DATABASES_MOST / 2, 0, sizeof s->run.txns / 2);
+}
+
+static void take_txns(struct sdb_stmt *s)
+{
+    memcpy(s->run.txns, s->sql->txns, sizeof s->run.txns);
+}
+
+void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
+{
+    sdb__ops_close(stmt->planner.ops);
+    sdb__subqueries_close(stmt->planner.subqueries, &stmt->run);
+    sdb__rowlist_done(&stmt->returned, &stmt->run);
+    if (stmt->own_txns) sdb__txns_abort(stmt->run.txns);
+    forget_txns(stmt);
+    stmt->own_txns = stmt->kept = false;
+    stmt->state = broken ? STMT_BROKEN : STMT_READY;
+}
+
+static sdb_status plan_anew(struct sdb_stmt *s)
+{
+    size_t ignored;
+
+    unplan(s);
+    TRY(sdb__parse_statement(&s->arena, s->text, s->size, &s->parse, &ignored));
+    return plan(s);
+}
+
+/* Has the plan be one for the schema that its transaction sees. */
+static sdb_status refresh(struct sdb_stmt *s)
+{
+    TRY(sdb__session_schema(s->sql, s->run.txns));
+    return stmt_is_current(s) && s->parse.status == SDB_OK && !sdb__planner_misled(&s->planner) &&
+                   ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
+               ? SDB_OK : plan_anew(s);
+}
+
+/* Does what a statement did stay, though it may have failed? */
+static bool stays(const struct sdb_stmt *s, sdb_status status)
+{
+    return status == SDB_OK || (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_FAIL);
+}
+
+/* Then foreign keys must hold. `all`: those that wait for the transaction's end, too. */
+static sdb_status settle(struct sdb_stmt *s, bool all, sdb_status status)
+{
+    sdb_status settled = stays(s, status) ? sdb__references_settle(s->sql, all) : SDB_OK;
+
+    if (settled == SDB_OK) return status;
+    s->run.broken = CONFLICT_ABORT;
+    return settled;
+}
+
+/* What a statement that writes does, in run.txns. */
+static sdb_status write_freely(struct sdb_stmt *s)
+{
+    sdb_status status;
+
+    s->run.runs++;
+    s->run.broken = CONFLICT_DEFAULT;
+    s->run.last_rowid = s->sql->last_rowid;
+    s->run.total_changes = s->sql->total_changes;
+    s->run.told = s->sql->changes;
+    TRY(refresh(s));
+    if (s->is_ignored) return SDB_OK;
+    if (is_definition(s)) return sdb__ddl_run(s);
+    sdb__rowlist_done(&s->returned, &s->run);
+    if (s->entries) return sdb__redefine_run(s);
+    status = sdb__change_run(s->changer, &s->returned);
+    sdb__change_close(s->changer);
+    if (status == SDB_OK) status = sdb__spool_open(&s->returned.rest); /* while it can be undone */
+    return s->sql->depth ? status : settle(s, false, status);
+}
+
+/* The same, as far as its databases may grow. */
+static sdb_status write(struct sdb_stmt *s)
+{
+    struct quota quota;
+    sdb_status status, judged;
+
+    if (!s->sql->has_quota) return write_freely(s);
+    s->run.quota = sdb__quota_begin(s, &quota);
+    status = write_freely(s);
+    judged = s->run.quota && stays(s, status) ? sdb__quota_judge(&s->run) : SDB_OK;
+    s->run.quota = NULL;
+    return judged == SDB_OK ? status : judged;
+}
+
+/* A transaction of its own. */
+static sdb_status write_alone(void *context, bool *out_again)
+{
+    struct sdb_stmt *s = context;
+    struct sdb_sql *sql = s->sql;
+    sdb_status status;
+
+    sdb__session_settle(sql); /* of a try before this one */
+    /* what it runs has them, too */
+    sql->schema_stirred = 0;
+    TRY(sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns));
+    take_txns(s);
+    sql->last_changer = NULL;
+    status = write(s);
+    sdb__ops_close(s->planner.ops);
+    status = settle(s, true, status);
+    take_txns(s); /* a function may have made the temporary database */
+    memset(sql->txns, 0, sizeof sql->txns);
+    sql->last_changer = NULL; /* others may write before its next time */
+    sql->defer_references = false;
+    sdb__references_forget(sql, true);
+    s->failed = status != SDB_OK && stays(s, status);
+    *out_again = true; /* a definition is met before the commit, too */
+    if (status == SDB_OK || s->failed) {
+        status = sdb__session_may_commit(sql, s->run.txns);
+        *out_again = status == SDB_OK;
+        if (status == SDB_OK) return sdb__txns_end(sql, s->run.txns);
+        s->failed = false;
+    }
+    sdb__txns_abort(s->run.txns);
+    return status;
+}
+
+static sdb_status write_within(struct sdb_stmt *s)
+{
+    uint64_t savepoints[DATABASES_MOST];
+    sdb_status status;
+
+    take_txns(s);
+    TRY(sdb__txns_mark(s->run.txns, savepoints));
+    status = write(s);
+    sdb__ops_close(s->planner.ops);
+    if (stays(s, status)) {
+        sdb__txns_release(s->run.txns, savepoints);
+        return status;
+    }
+    s->sql->last_changer = NULL;
+    if (!s->sql->depth) sdb__references_forget(s->sql, false);
+    if (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_ROLLBACK && !s->sql->depth &&
+        !sdb__session_is_called(s->sql))
+        sdb__session_rollback(s->sql);
+    else
+        ASIDE(sdb__txns_rollback(s->run.txns, savepoints));
+    return status;
+}
+
+static bool is_temporary(const struct definition *d)
+{
+    return d->temporary || (d->schema && sdb__name_compare(d->schema, "temp") == 0);
+}
+
+static sdb_status run_writing(struct sdb_stmt *s)
+{
+    struct sdb_sql *sql = s->sql;
+    const int64_t told[] = {sql->changes, sql->total_changes, sql->last_rowid};
+    sdb_status status;
+
+    TRY(sdb__session_may_write(sql));
+    s->failed = false;
+    if (is_definition(s) && is_temporary(s->parse.statement->definition))
+        TRY(sdb__attach_temporary(sql));
+    if (session_is_open(sql)) {
+        status = write_within(s);
+    } else {
+        status = sdb__txn_try(write_alone, s, 0);
+        sdb__session_settle(sql);
+        if (status != SDB_OK) sdb__session_tell_rollback(sql);
+    }
+    forget_txns(s);
+    if (s->failed && status == SDB_OK) status = SDB_CONSTRAINT;
+    if (is_definition(s)) { /* what it ran does not count */
+        sql->changes = told[0];
+        sql->total_changes = told[1];
+        sql->last_rowid = told[2];
+        return status;
+    }
+    sql->changes = 0;
+    if (!stays(s, status)) return status;
+    sql->changes = s->run.changes;
+    sql->total_changes = s->run.total_changes;
+    sql->last_rowid = s->run.last_rowid;
+    if (s->counts && status == SDB_OK) {
+        const struct value count =
+            value_int(s->run.changes - (s->changer ? s->changer->upserted : 0));
+
+        return sdb__rowset_copy(&s->returned.rows, &s->run, &count);
+    }
+    return status;
+}
+
+static sdb_status begin_reading(struct sdb_stmt *s)
+{
+    take_txns(s);
+    if (!session_is_open(s->sql)) {
+        TRY(sdb__txns_begin(s->sql, SDB_TXN_READ, s->run.txns));
+        s->own_txns = true;
+    }
+    TRY(refresh(s));
+    s->run.runs++;
+    s->run.told = s->sql->changes;
+    s->run.total_changes = s->sql->total_changes;
+    s->run.last_rowid = s->sql->last_rowid;
+    s->want = 1;
+    if (!s->rows) return SDB_OK;
+    s->rows->count = 0;
+    return op_open(s->rows);
+}
+
+/* What ATTACH, DETACH or VACUUM INTO is told, as a text of its own: sdb__mem_free. */
+static sdb_status read_word(struct sdb_stmt *s, unsigned column, char **out)
+{
+    const struct binding *b = &s->databases->bindings[column];
+    sdb_slice text = sdb__value_slice(&s->texts, &b->values[0]);
+
+    if (is_copy(s) && b->values[0].type != VALUE_TEXT)
+        return FAIL(SDB_INVALID, "non-text filename: VACUUM INTO wants the name of a file");
+    if (b->values[0].type == VALUE_NULL)
+        return FAIL(SDB_INVALID, "a database has a name, and is somewhere: NULL is neither");
+    *out = sdb__mem_zalloc(s->sql->allocator, 1, text.size + 1);
+    if (!*out) return SDB_NOMEM;
+    memcpy(*out, text.data, text.size);
+    return SDB_OK;
+}
+
+/* Reads it, and then does it: by then nothing of the statement reads a database any more. */
+static sdb_status run_attachment(struct sdb_stmt *s)
+{
+    bool attaches = s->parse.statement->kind == STATEMENT_ATTACH;
+    char *first = NULL, *name = NULL;
+    sdb_status status = begin_reading(s);
+
+    if (status == SDB_OK && s->is_ignored) {
+        sdb__stmt_stop(s, false);
+        return SDB_OK;
+    }
+    if (status == SDB_OK && sdb__session_is_called(s->sql))
+        status = FAIL(SDB_BUSY, "a function cannot attach or detach databases, nor copy them");
+    if (status == SDB_OK) status = op_open(s->databases);
+    if (status == SDB_OK) status = op_next(s->databases, 1);
+    if (status == SDB_OK) status = read_word(s, 0, &first);
+    if (status == SDB_OK && attaches) status = read_word(s, 1, &name);
+    sdb__stmt_stop(s, false);
+    if (status == SDB_OK && is_copy(s))
+        status = sdb__vacuum_into(&s->run, s->parse.statement->name ? s->parse.statement->name
+                                                                    : "main", first);
+    else if (status == SDB_OK)
+        status = attaches ? sdb__attach(s->sql, first, name) : sdb__detach(s->sql, first);
+    sdb__mem_free(s->sql->allocator, first);
+    sdb__mem_free(s->sql->allocator, name);
+    return status;
+}
+
+static sdb_status keep_json(struct sdb_stmt *s)
+{
+    const char *json = sdb__explain_json(&s->planner, true);
+    struct value v;
+
+    if (!json) return s->parse.status;
+    v = value_text(json, strlen(json));
+    return sdb__rowset_copy(&s->returned.rows, &s->run, &v);
+}
+
+static sdb_status keep_lines(struct sdb_stmt *s)
+{
+    unsigned count;
+    const struct plan_line *lines = sdb__explain(&s->planner, true, &count);
+
+    if (!lines) return s->parse.status;
+    for (unsigned i = 0; i < count; i++) {
+        const struct value row[PLAN_WIDTH] = {value_int(i + 1), value_int(lines[i].parent),
+                                              value_int(0),
+                                              value_text(lines[i].text, strlen(lines[i].text))};
+
+        TRY(sdb__rowset_copy(&s->returned.rows, &s->run, row));
+    }
+    return SDB_OK;
+}
+
+/* Runs to the end what has begun, and tells what each part of the plan did. */
+static sdb_status tell_measures(struct sdb_stmt *s)
+{
+    sdb_status status = SDB_END;
+
+    while (s->rows && (status = op_next(s->rows, ROWS)) == SDB_OK) continue;
+    if (status != SDB_END) return status;
+    sdb__rowlist_done(&s->returned, &s->run);
+    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
+    s->kept = true;
+    return s->parse.statement->in_json ? keep_json(s) : keep_lines(s);
+}
+
+/* Begins to run: SDB_OK: there may be rows. */
+static sdb_status begin(struct sdb_stmt *s)
+{
+    const struct statement *statement = s->parse.statement;
+
+    if (s->sql->blobs) TRY(sdb__blobs_before(s));
+    s->run.measures = statement->analyze;
+    for (struct op *op = s->planner.ops; op && statement->analyze; op = op->made)
+        op->measures = (struct measures){0};
+    if (!s->sql->depth) atomic_store(&s->sql->watch.interrupted, false);
+    s->run.now_ms = 0;
+    s->run.deadline_ns =
+        s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;
+    s->row = 0;
+    if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
+    if (is_change(s) || is_definition(s)) return run_writing(s);
+    if (is_attachment(s)) return run_attachment(s);
+    /* what a PRAGMA tells is in its plan */
+    if ((statement->kind != STATEMENT_SELECT &&
+         (!s->is_planned || s->settings != s->sql->settings)) ||
+        (statement->kind == STATEMENT_PRAGMA && s->run.runs)) {
+        TRY(plan_anew(s));
+        statement = s->parse.statement;
+    }
+    if (s->is_ignored && s->is_planned) return SDB_OK;
+    if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
+    if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
+        return begin_reading(s);
+    return statement->kind == STATEMENT_REINDEX ? SDB_OK /* an index is always what it should be */
+                                                : sdb__session_run(s->sql, statement);
+}
+
+/* The next row: of the plan, or of what RETURNING said. */
+static sdb_status next_row(struct sdb_stmt *s)
+{
+    if (!s->rows || s->kept) return sdb__rowlist_next(&s->returned, &s->present);
+    if (s->row + 1 < s->rows->count) {
+        s->row++;
+        return SDB_OK;
+    }
+    s->row = 0;
+    TRY(op_next(s->rows, s->want));
+    if (s->want < ROWS) s->want *= 4;
+    return SDB_OK;
+}
+
+sdb_status sdb__stmt_keep(struct sdb_stmt *stmt)
+{
+    sdb_status status;
+
+    do {
+        TRY(sdb__rowlist_add(&stmt->returned, &stmt->run, stmt->rows->bindings, stmt->row));
+        status = next_row(stmt);
+    } while (status == SDB_OK);
+    if (status != SDB_END) return status;
+    sdb__ops_close(stmt->planner.ops);
+    forget_txns(stmt);
+    stmt->kept = true;
+    return next_row(stmt); /* the present row is the first */
+}
+
+/* The first row, or the next one. */
+static sdb_status step(struct sdb_stmt *s)
+{
+    if (s->state == STMT_READY) {
+        TRY(begin(s));
+        if (s->parse.statement->analyze) TRY(tell_measures(s));
+        s->state = STMT_ROWS;
+    }
+    TRY(next_row(s));
+    return s->run.parallels ? sdb__parallel_rest(&s->run) : SDB_OK;
+}
+
+sdb_status sdb_stmt_step(sdb_stmt *stmt)
+{
+    sdb_status status;
+
+    if (stmt->state == STMT_BROKEN) {
+        stmt->state = STMT_READY;
+        return FAIL(SDB_CANCELLED, "the transaction ended while this was being read, and there was "
+                    "no room for the rest of its rows");
+    }
+    sdb__arena_reset(&stmt->texts);
+    stmt->steps = true;
+    stmt->sql->running++;
+    status = step(stmt);
+    stmt->sql->running--;
+    stmt->steps = false;
+    if (status != SDB_OK) {
+        sdb__stmt_stop(stmt, false);
+        if (status == SDB_NOTFOUND || status == SDB_EXISTS) status = SDB_INVALID;
+    }
+    return status;
+}
+
+void sdb_stmt_reset(sdb_stmt *stmt)
+{
+    /* one that has run to its end was stopped then */
+    if (stmt->state != STMT_READY || stmt->steps) sdb__stmt_stop(stmt, false);
+}
+
+sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)
+{
+    sdb_status status = SDB_OK;
+    sdb_stmt *stmt;
+    size_t size;
+
+    if (!sql || !text) return FAIL(SDB_INVALID, "sdb_sql_exec: an argument is NULL");
+    while (*text && status == SDB_OK) {
+        TRY(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size));
+        while (stmt && (status = sdb_stmt_step(stmt)) == SDB_OK)
+            if (fn && fn(context, stmt)) {
+                status = FAIL(SDB_CANCELLED, "sdb_sql_exec: its function asked to stop");
+                break;
+            }
+        sdb_stmt_free(stmt);
+        if (status == SDB_END) status = SDB_OK;
+        text += size;
+    }
+    return status;
+}

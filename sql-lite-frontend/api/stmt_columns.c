@@ -1,0 +1,120 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * stmt_columns.c: what a statement gives: its columns, and their values in the present row; and
+ * which database it changes.
+ */
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/api/session.h"
+
+unsigned sdb_stmt_columns(const sdb_stmt *stmt)
+{
+    return stmt->column_count;
+}
+
+const char *sdb_stmt_name(const sdb_stmt *stmt, unsigned column)
+{
+    return column < stmt->column_count ? stmt->columns[column].name : NULL;
+}
+
+const char *sdb_stmt_declared(const sdb_stmt *stmt, unsigned column)
+{
+    return column < stmt->column_count ? stmt->columns[column].type : NULL;
+}
+
+sdb_origin sdb_stmt_origin(const sdb_stmt *stmt, unsigned column)
+{
+    const struct fact *fact = column < stmt->column_count ? &stmt->columns[column] : NULL;
+    const struct column *of;
+
+    if (!fact || !fact->of) return (sdb_origin){0};
+    if (fact->of_column == ROWID)
+        return (sdb_origin){fact->of->schema, fact->of->name, "rowid", "BINARY"};
+    of = &fact->of->columns[fact->of_column];
+    return (sdb_origin){fact->of->schema, fact->of->name, of->name,
+                        column_collation(of)};
+}
+
+static const struct value *value_at(const sdb_stmt *s, unsigned column)
+{
+    static const struct value nothing = {.type = VALUE_NULL};
+    const struct binding *b;
+
+    if (s->state != STMT_ROWS || column >= s->column_count) return &nothing;
+    if (!s->rows || s->kept) return &s->present[column];
+    b = &s->rows->bindings[column];
+    return &b->values[s->row & b->mask];
+}
+
+sdb_type sdb_stmt_type(const sdb_stmt *stmt, unsigned column)
+{
+    return (sdb_type)value_at(stmt, column)->type;
+}
+
+int64_t sdb_stmt_int(const sdb_stmt *stmt, unsigned column)
+{
+    return sdb__value_integer(value_at(stmt, column));
+}
+
+double sdb_stmt_real(const sdb_stmt *stmt, unsigned column)
+{
+    return sdb__value_double(value_at(stmt, column));
+}
+
+sdb_slice sdb_stmt_text(sdb_stmt *stmt, unsigned column)
+{
+    return sdb__value_slice(&stmt->texts, value_at(stmt, column));
+}
+
+/* ---- what it changes ---------------------------------------------------------------------- */
+
+/* They alone may change another database than that of their table, and come first in its list. */
+static bool has_temporary_triggers(const struct schema *schema)
+{
+    if (!schema->made[DATABASE_TEMP].count) return false;
+    for (const struct table *t = schema->tables; t; t = t->next)
+        if (t->triggers && t->triggers->database == DATABASE_TEMP) return true;
+    return false;
+}
+
+/* Where a definition that names no database finds what it is about. */
+static int database_of(const struct schema *schema, const struct statement *s)
+{
+    const struct definition *d = s->definition;
+    const struct table *table = NULL;
+
+    if (d->temporary) return DATABASE_TEMP;
+    if (s->kind == STATEMENT_DROP_TRIGGER) {
+        const struct trigger *trigger = sdb__schema_trigger(schema, DATABASE_ANY, d->name);
+
+        return trigger ? trigger->database : DATABASE_MAIN;
+    }
+    if (s->kind == STATEMENT_DROP_INDEX) {
+        const struct index *index = sdb__schema_index(schema, DATABASE_ANY, d->name);
+
+        if (index) table = index->table;
+    } else if (s->kind > STATEMENT_CREATE_TRIGGER) {
+        table = sdb__schema_table(schema, DATABASE_ANY, d->name);
+    } else if (d->on) {
+        table = sdb__schema_fires(schema, DATABASE_ANY, d);
+    }
+    return table ? table->database : DATABASE_MAIN;
+}
+
+const char *sdb_stmt_database(const sdb_stmt *stmt)
+{
+    const struct statement *s = stmt->parse.statement;
+    const struct schema *schema = stmt->planner.schema;
+
+    if (!stmt->is_planned || stmt->entries) return NULL;
+    if (stmt->changer) {
+        const struct table *table = stmt->changer->writer->table;
+
+        if ((table->triggers || stmt->sql->references) && has_temporary_triggers(schema))
+            return NULL;
+        return schema->names[table->database];
+    }
+    if (s->kind < STATEMENT_CREATE_TABLE || s->kind > STATEMENT_ANALYZE)
+        return s->kind == STATEMENT_PRAGMA && s->schema ? s->schema : "main";
+    if (s->definition->schema) return s->definition->schema;
+    return s->kind == STATEMENT_ANALYZE ? NULL : schema->names[database_of(schema, s)];
+}

@@ -1,0 +1,107 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * txns.c: a transaction of each of a connection's databases, as if they were one.
+ *
+ * All are begun and ended together, whether a statement needs them or not: that takes less than
+ * knowing. What was changed in several is committed one within the other (index/kv/core/above.h),
+ * so a conflict in any of them undoes them all.
+ * Not here: a log that they share. A crash between two of the commits leaves the first alone, as it
+ * does in SQLite's WAL mode.
+ */
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/api/session.h"
+
+/* What a transaction's own changes may take. */
+static uint64_t txn_bytes(const struct sdb_sql *sql)
+{
+    return sql->cache_spill ? cache_size_bytes(sql->cache_size) : UINT64_MAX;
+}
+
+sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, sdb_txn **out)
+{
+    struct database *d = &sql->databases[place];
+
+    database_see(d);
+    TRY(sdb_txn_begin(d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
+    sdb__txn_hold(*out, txn_bytes(sql));
+    if (d->durability) sdb_txn_set_durability(*out, d->durability);
+    return SDB_OK;
+}
+
+sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns)
+{
+    sdb_status status = SDB_OK;
+
+    memset(txns, 0, DATABASES_MOST * sizeof *txns);
+    for (int i = 0; i < DATABASES_MOST && status == SDB_OK; i++)
+        if (sql->databases[i].db) status = sdb__txns_begin_one(sql, i, flags, &txns[i]);
+    if (status != SDB_OK) sdb__txns_abort(txns);
+    return status;
+}
+
+sdb_status sdb__database_may_write(const struct database *d)
+{
+    if (!d->is_readonly) return SDB_OK;
+    return FAIL(SDB_READONLY, "database \"%s\" is open for reading only", d->name);
+}
+
+sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)
+{
+    struct database *changed[DATABASES_MOST];
+    size_t count = 0, changes = 0;
+    sdb_status status;
+
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        if (!txns[i]) continue;
+        if (sdb__txn_has_changed(txns[i])) changed[changes++] = &sql->databases[i];
+        txns[count++] = txns[i];
+    }
+    status = sdb__txns_commit(txns, count, sql->serializable); /* foreign keys stay in one */
+    /* after another failure some may be committed, and one too many only has others read anew */
+    while (changes && status != SDB_CONFLICT) database_count(changed[--changes]);
+    memset(txns, 0, DATABASES_MOST * sizeof *txns);
+    return status;
+}
+
+void sdb__txns_abort(sdb_txn **txns)
+{
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        if (txns[i]) sdb_txn_abort(txns[i]);
+        txns[i] = NULL;
+    }
+}
+
+sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints)
+{
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        sdb_status status = txns[i] ? sdb_savepoint_set(txns[i], &savepoints[i]) : SDB_OK;
+
+        if (status == SDB_OK) continue;
+        while (i--)
+            if (txns[i]) sdb__savepoint_release(txns[i], savepoints[i]);
+        return status;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints)
+{
+    sdb_status status = SDB_OK;
+
+    (void)sdb__schema_stirred(true); /* it may be the one before again */
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        sdb_status own = txns[i] ? sdb_savepoint_rollback(txns[i], savepoints[i]) : SDB_OK;
+
+        if (status == SDB_OK) status = own;
+    }
+    return status;
+}
+
+void sdb__txns_release(sdb_txn *const *txns, const uint64_t *savepoints)
+{
+    for (int i = 0; i < DATABASES_MOST; i++)
+        if (txns[i]) sdb__savepoint_release(txns[i], savepoints[i]);
+}

@@ -1,0 +1,630 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ddl.c: CREATE and DROP.
+ *
+ * Idea: a definition is an entry of the schema, written in the transaction like any row, so it can
+ *   be rolled back. The keyspaces behind it are made and dropped by commits of their own: made
+ *   before, and dropped once the transaction has ended one way or the other (session.c). If the
+ *   process dies in between, the next connection finds keyspaces that no entry names, and drops
+ *   them. Who defines what writers of a table have to obey claims its rows (index/kv/txn/claim.c).
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/pager/superblock.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+
+enum { NAME_MOST = 200 };
+
+/*
+ * SDB_EXISTS: the name means another one, now or for the snapshot: one that was rolled back or
+ * dropped. Such a one may also come and go while this is made.
+ */
+static sdb_status make_named(struct sdb_stmt *stmt, int database, const char *name,
+                             const sdb_keyspace_options *how, sdb_keyspace **out)
+{
+    const sdb_txn *txn = stmt->run.txns[database];
+    sdb_keyspace *seen;
+
+    if (sdb__keyspace_seen(txn, name, &seen) == SDB_OK) return SDB_EXISTS;
+    TRY(sdb_keyspace_make(stmt->sql->databases[database].db, name, how, out));
+    TRY(sdb__session_loosen(stmt->sql, database, *out));
+    TRY(sdb__keyspace_seen(txn, name, &seen));
+    return seen == *out ? SDB_OK : SDB_EXISTS;
+}
+
+/* A keyspace for entry number `id`; its name says whose it is. */
+static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char *name, uint32_t id,
+                                int engine, sdb_keyspace **out)
+{
+    sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
+    char full[SDB_KEYSPACE_NAME_MAX + 1];
+    unsigned serial = 0;
+    sdb_status status;
+
+    how.engine = (sdb_engine)engine;
+    do {
+        (void)snprintf(full, sizeof full, "sql/%.*s/%u%s%.0u", NAME_MOST, name, id,
+                       serial ? "." : "", serial);
+        status = make_named(stmt, database, full, &how, out);
+        serial++;
+    } while (status == SDB_EXISTS);
+    return status;
+}
+
+/* IF NOT EXISTS takes a table for a view, but neither of them for an index. */
+static sdb_status name_taken(const struct definition *d, const char *kind, bool is_index)
+{
+    if (d->lenient && is_index == (d->on != NULL)) return SDB_END;
+    return FAIL(SDB_INVALID, "there is already %s named \"%s\"", kind, d->name);
+}
+
+sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d)
+{
+    const struct table *table = sdb__schema_table(sql->schema, d->database, d->name);
+
+    if (strlen(d->name) > NAME_MOST)
+        return FAIL(SDB_LIMIT, "a name has at most %d bytes", NAME_MOST);
+    if (strncmp(d->name, "sqlite_", 7) == 0)
+        return FAIL(SDB_INVALID, "names that begin with sqlite_ are taken: \"%s\"", d->name);
+    if (table) return name_taken(d, table->is_view ? "a view" : "a table", false);
+    if (sdb__schema_index(sql->schema, d->database, d->name))
+        return name_taken(d, "an index", true);
+    return SDB_OK;
+}
+
+sdb_status sdb__ddl_text(const struct parse *p, const char **out)
+{
+    static const char *const heads[] = {"CREATE TABLE ", "CREATE INDEX ", "CREATE VIEW ",
+                                        "CREATE TRIGGER "};
+    const struct definition *d = p->statement->definition;
+    const char *head = d->unique ? "CREATE UNIQUE INDEX "
+                                 : heads[p->statement->kind - STATEMENT_CREATE_TABLE];
+    const char *from = p->text + d->at, *end = p->at;
+    size_t size;
+    char *text;
+
+    while (end > from && strchr("; \t\r\n", end[-1])) end--;
+    size = (size_t)(end - from);
+    text = sdb__arena_alloc(p->arena, size + strlen(head) + 1);
+    if (!text) return SDB_NOMEM;
+    memcpy(text, head, strlen(head));
+    memcpy(text + strlen(head), from, size);
+    text[strlen(head) + size] = '\0';
+    *out = text;
+    return SDB_OK;
+}
+
+sdb_status sdb__ddl_claim(struct sdb_stmt *stmt, const struct table *table)
+{
+    return table->keyspace ? sdb__txn_claim(stmt->run.txns[table->database], table->keyspace)
+                           : SDB_OK;
+}
+
+/* ---- CREATE ------------------------------------------------------------------------------- */
+
+/* How long SQLite takes a name to be, when it decides whether a table fits into a line. */
+static size_t length_of(const char *name)
+{
+    size_t size = strlen(name) + 2;
+
+    for (; *name; name++) size += *name == '"';
+    return size;
+}
+
+/* CREATE TABLE t AS SELECT: the text that would make it, as SQLite writes it. */
+static sdb_status text_of_select(struct sdb_stmt *stmt, const char *name, const struct select *s,
+                                 const char **out)
+{
+    static const char *const types[] = {"", "", " TEXT", " NUM", " INT", " REAL"};
+    struct sql_text text = {.allocator = stmt->run.allocator};
+    size_t length = length_of(name);
+    bool fits;
+
+    sdb__facts_tell_apart(&stmt->parse, s->columns, s->column_count);
+    TRY(stmt->parse.status);
+    for (unsigned i = 0; i < s->column_count; i++) length += length_of(s->columns[i].name) + 5;
+    fits = length < 50;
+    sdb__text_add(&text, "CREATE TABLE ");
+    sdb__text_word(&text, name);
+    sdb__text_add(&text, "(");
+    for (unsigned i = 0; i < s->column_count; i++) {
+        sdb__text_add(&text, fits ? i ? "," : "" : i ? ",\n  " : "\n  ");
+        sdb__text_word(&text, s->columns[i].name);
+        sdb__text_add(&text, types[s->columns[i].affinity]);
+    }
+    sdb__text_add(&text, fits ? ")" : "\n)");
+    return sdb__text_keep(&text, &stmt->arena, out);
+}
+
+enum { NO_ROWS = -1 };
+
+/* `engine`: where its rows, or entries, go; NO_ROWS: it has none. */
+static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kind,
+                            const char *name, const char *table, const char *text, int engine)
+{
+    struct entry entry = {stmt->sql->schema->next_ids[database], kind, name, table, NULL, text};
+    sdb_keyspace *keyspace;
+
+    TRY(sdb__database_may_write(&stmt->sql->databases[database]));
+    if (!entry.id)
+        return FAIL(SDB_FULL, "the schema has an entry with the highest number: none is left for "
+                    "%s \"%s\"", kind, name);
+    stmt->sql->schema->next_ids[database]++;
+    if (engine != NO_ROWS) {
+        TRY(make_keyspace(stmt, database, name, entry.id, engine, &keyspace));
+        entry.keyspace = sdb_keyspace_name(keyspace);
+    }
+    return sdb__schema_put(stmt->sql->databases[database].db, stmt->run.txns[database], &entry);
+}
+
+sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
+                              const char *text)
+{
+    if (sdb__schema_table(stmt->sql->schema, database, name)) return SDB_OK;
+    return put_entry(stmt, database, "table", name, name, text, SDB_ENGINE_BTREE);
+}
+
+sdb_status sdb__ddl_sequences(struct sdb_stmt *stmt, int database)
+{
+    return sdb__ddl_own_table(stmt, database, "sqlite_sequence",
+                              "CREATE TABLE sqlite_sequence(name,seq)");
+}
+
+static struct statement *new_change(struct sdb_stmt *stmt, enum statement_kind kind,
+                                    const char *database, const char *table)
+{
+    struct statement *s = sdb__parse_plain(&stmt->parse, kind, (struct token){0});
+    struct source *target = sdb__parse_alloc(&stmt->parse, sizeof *target);
+
+    target->schema = database;
+    target->name = table;
+    s->change = sdb__parse_alloc(&stmt->parse, sizeof *s->change);
+    s->change->table = target;
+    return s;
+}
+
+/* Does what a definition needs beside its entry, for a schema that may have been read anew. */
+static sdb_status run_change(struct sdb_stmt *stmt, const struct schema *schema,
+                             const struct statement *s)
+{
+    struct resolver r = {.p = &stmt->parse, .schema = schema,
+                         .guard = s->change->select ? session_guard(stmt->sql) : NULL};
+    struct changer *changer;
+    sdb_status status;
+
+    TRY(stmt->parse.status);
+    ((struct schema *)schema)->uses++;
+    sdb__schema_free((struct schema *)stmt->planner.schema, stmt->sql->allocator);
+    stmt->planner.schema = stmt->run.schema = schema;
+    changer = sdb__change_plan(&stmt->planner, &r, s, NULL, NULL);
+    if (!changer) return stmt->parse.status;
+    status = sdb__change_run(changer, &stmt->returned);
+    sdb__change_close(changer);
+    sdb__change_done(changer);
+    sdb__ops_close(stmt->planner.ops);
+    return status;
+}
+
+sdb_status sdb__ddl_pass_apart(const struct run *run, const struct schema *schema,
+                               enum statement_kind kind, const struct table *table)
+{
+    sdb_stmt *stmt;
+    sdb_status status;
+
+    TRY(sdb__nested_text(run->sql, "SELECT 1", 8, &stmt)); /* for its memory and its plan */
+    memcpy(stmt->run.txns, run->txns, sizeof run->txns);
+    stmt->run.runs++;
+    status = run_change(stmt, schema,
+                        new_change(stmt, kind, schema->names[table->database], table->name));
+    memset(stmt->run.txns, 0, sizeof stmt->run.txns);
+    sdb_stmt_free(stmt);
+    return status;
+}
+
+/* Fills a new table with the rows of its SELECT. */
+static sdb_status fill_table(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct schema *schema = stmt->sql->schema;
+    struct statement *insert =
+        new_change(stmt, STATEMENT_INSERT, schema->names[d->database], d->name);
+
+    insert->change->select = d->select;
+    insert->change->is_new = true;
+    return run_change(stmt, schema, insert);
+}
+
+sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database, const char *table)
+{
+    struct sql_text t = {.allocator = stmt->run.allocator};
+
+    sdb__text_add(&t, "DELETE FROM "); /* which needs them all, when it is planned */
+    sdb__text_place(&t, stmt->sql->schema->names[database], table);
+    return sdb__nested_judge(stmt->sql, &t, NULL);
+}
+
+static bool is_no_column(void *context, struct expr *x)
+{
+    (void)context;
+    if (x->kind == EXPR_VALUE) return !x->name || x->value.type != VALUE_TEXT; /* sdb__parse_word */
+    return x->kind != EXPR_NAME ||
+           (!x->table && !x->quoted &&
+            (sdb__name_compare(x->name, "true") == 0 || sdb__name_compare(x->name, "false") == 0));
+}
+
+/* What is in an index, or a computed column, must always say the same of a row. */
+static bool is_steady(void *context, struct expr *x)
+{
+    const struct sdb_sql *sql = context;
+    const struct function *f;
+    bool exists;
+
+    if (x->kind != EXPR_CALL) return true;
+    f = sdb__function_find(sql->functions, x->name, expr_arg_count(x), &exists);
+    return !f || f->purity != IMPURE;
+}
+
+sdb_status sdb__ddl_judge_column(struct sdb_sql *sql, const struct column *c)
+{
+    if (!sdb__expr_walk(c->generated, is_steady, sql))
+        return FAIL(SDB_INVALID, "column \"%s\" is computed by a function that is not "
+                    "deterministic", c->name);
+    if (c->standard && *c->standard_text == '(' && !sdb__expr_walk(c->standard, is_no_column, NULL))
+        return FAIL(SDB_INVALID, "the DEFAULT of \"%s\" names a column: a text stands in single "
+                    "quotes", c->name);
+    return SDB_OK;
+}
+
+/* Would it have other indexes, or other names for them, if its key were counted last? */
+static bool counts_key(const struct table *table)
+{
+    unsigned count = 0;
+
+    for (const struct index *i = table->indexes; i; i = i->next) count++;
+    return table->without_rowid && (table->twin || table->key_number <= count);
+}
+
+static bool has_rules(const struct table *table)
+{
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (table->columns[i].generated) return true;
+    return table->checks != NULL;
+}
+
+static bool is_plain(const struct column_definition *c, const char *name)
+{
+    return c && sdb__name_compare(c->name, name) == 0 && !*c->type && !c->constraints.first;
+}
+
+/* Scripts that restore a database make it themselves, behind PRAGMA writable_schema. */
+static sdb_status create_sequences(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct column_definition *c = d->columns;
+
+    if (sdb__schema_table(stmt->sql->schema, d->database, d->name))
+        return d->lenient ? SDB_OK : name_taken(d, "a table", false);
+    if (!is_plain(c, "name") || !is_plain(c->next, "seq") || c->next->next ||
+        d->constraints.first || d->without_rowid || d->strict || d->engine != SDB_ENGINE_BTREE)
+        return FAIL(SDB_INVALID, "AUTOINCREMENT needs it to be sqlite_sequence(name,seq), and "
+                    "nothing else");
+    return sdb__ddl_sequences(stmt, d->database);
+}
+
+static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d)
+{
+    struct parse own = {.arena = &stmt->arena};
+    struct resolver r = {.p = &stmt->parse, .schema = stmt->sql->schema,
+                         .guard = session_guard(stmt->sql)};
+    struct table *table;
+    const char *text;
+    size_t size;
+    sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
+
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (d->select) {
+        struct parse first = {.arena = &stmt->arena}; /* it is resolved twice */
+
+        TRY(sdb__parse_statement(&stmt->arena, stmt->text, stmt->size, &first, &size));
+        r.p = &first;
+        r.at.queries = 1; /* its columns are called as those of a query in FROM */
+        sdb__resolve_select(&r, first.statement->definition->select, NULL, NULL);
+        TRY(first.status);
+        TRY(text_of_select(stmt, d->name, first.statement->definition->select, &text));
+    } else {
+        TRY(sdb__ddl_text(&stmt->parse, &text));
+    }
+    TRY(sdb__parse_statement(&stmt->arena, text, strlen(text), &own, &size));
+    TRY(sdb__table_define(&own, own.statement->definition, &table));
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count));
+    for (unsigned i = 0; i < table->column_count; i++) {
+        TRY(sdb__ddl_judge_column(stmt->sql, &table->columns[i]));
+        TRY(sdb__collate_judge(stmt->sql->schema, &table->columns[i]));
+    }
+    TRY(put_entry(stmt, d->database, "table", d->name, d->name, text, table->engine));
+    if (counts_key(table))
+        TRY(sdb__db_need_feature(stmt->sql->databases[d->database].db, FEATURE_SQL_KEYS));
+    for (const struct index *i = table->indexes; i; i = i->next)
+        TRY(put_entry(stmt, d->database, "index", i->name, d->name, NULL, table->engine));
+    if (table->autoincrement) TRY(sdb__ddl_sequences(stmt, d->database));
+    if (!d->select && !has_rules(table)) return SDB_OK;
+    if (!d->select) return sdb__ddl_judge_rules(stmt, d->database, d->name);
+    TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
+    return fill_table(stmt, d);
+}
+
+/* What is stored names no other database: the next connection may have none of that name. */
+sdb_status sdb__ddl_judge_view(const struct schema *schema, const struct parse *p)
+{
+    const struct definition *d = p->statement->definition;
+
+    for (int i = 0; i < 2 && d->database != DATABASE_TEMP; i++) {
+        const char *name = p->databases[i];
+
+        if (name && sdb__schema_database(schema, name) != d->database)
+            return FAIL(SDB_INVALID, "view \"%s\" cannot read database \"%s\": a TEMP view can",
+                        d->name, name);
+    }
+    return SDB_OK;
+}
+
+static sdb_status create_view(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const char *text;
+    sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
+
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    TRY(sdb__ddl_judge_view(stmt->sql->schema, &stmt->parse));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
+    return put_entry(stmt, d->database, "view", d->name, d->name, text, NO_ROWS);
+}
+
+sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind, const char *name,
+                         int database, const char *table)
+{
+    struct statement *fill = new_change(stmt, kind, stmt->sql->schema->names[database], table);
+
+    fill->name = name;
+    return run_change(stmt, stmt->sql->schema, fill);
+}
+
+/* Tables of the database's own are written without their indexes and triggers. */
+static sdb_status judge_owner(const char *table)
+{
+    return strncmp(table, "sqlite_", 7) != 0
+               ? SDB_OK : FAIL(SDB_INVALID, "table \"%s\" can have no indexes and triggers", table);
+}
+
+sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *table)
+{
+    if ((d->time == TRIGGER_INSTEAD) == table->is_view) return SDB_OK;
+    return FAIL(SDB_INVALID, table->is_view ? "a view has INSTEAD OF triggers only: \"%s\""
+                                            : "INSTEAD OF is for triggers of views: \"%s\"",
+                d->name);
+}
+
+static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct table *table = sdb__schema_fires(stmt->sql->schema, d->database, d);
+    const char *text;
+
+    if (sdb__schema_trigger(stmt->sql->schema, d->database, d->name))
+        return d->lenient ? SDB_OK
+                          : FAIL(SDB_INVALID, "there is already a trigger \"%s\"", d->name);
+    if (!table) return FAIL(SDB_INVALID, "there is no table \"%s\"", d->on);
+    if (d->database != DATABASE_TEMP && d->database != table->database)
+        return FAIL(SDB_INVALID, "a trigger of database \"%s\" cannot be of a table in \"%s\"",
+                    stmt->sql->schema->names[d->database], table->schema);
+    TRY(sdb__ddl_judge_time(d, table));
+    TRY(judge_owner(table->name));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
+    if (d->database == table->database) TRY(sdb__ddl_claim(stmt, table)); /* else it is its own */
+    return put_entry(stmt, d->database, "trigger", d->name, table->name, text, NO_ROWS);
+}
+
+static sdb_status keep_name(struct sdb_stmt *stmt, const char **name)
+{
+    char *copy = sdb__arena_alloc(&stmt->arena, strlen(*name) + 1);
+
+    if (!copy) return SDB_NOMEM;
+    *name = memcpy(copy, *name, strlen(*name) + 1);
+    return SDB_OK;
+}
+
+static sdb_status unsteady(const char *name)
+{
+    return FAIL(SDB_INVALID, "index \"%s\" calls a function that is not deterministic", name);
+}
+
+/* Will the schema be able to read it? */
+static sdb_status judge_index(const struct sdb_stmt *stmt, const struct definition *d,
+                              const struct table *table)
+{
+    struct parse own = stmt->parse;
+    struct table alone = *table;
+    struct index *ignored;
+
+    alone.indexes = NULL;
+    return sdb__index_define(&own, d, &alone, &ignored);
+}
+
+static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct table *table = sdb__schema_table(stmt->sql->schema, d->database, d->on);
+    const char *text, *name;
+    sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
+
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (!table || table->is_view)
+        return FAIL(SDB_INVALID, "there is no table \"%s\"", d->on);
+    TRY(judge_owner(table->name));
+    if (d->where && !sdb__expr_walk(d->where, is_steady, stmt->sql)) return unsteady(d->name);
+    for (const struct item *i = d->keys.first; i; i = i->next)
+        if (!sdb__expr_walk(i->expr, is_steady, stmt->sql)) return unsteady(d->name);
+    TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
+    TRY(judge_index(stmt, d, table));
+    TRY(sdb__ddl_claim(stmt, table));
+    TRY(sdb__ddl_text(&stmt->parse, &text));
+    name = table->name; /* the schema is read anew */
+    TRY(keep_name(stmt, &name));
+    TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine));
+    TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
+    return sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, d->name, d->database, name);
+}
+
+/* ---- DROP --------------------------------------------------------------------------------- */
+
+sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
+                               sdb_keyspace *keyspace)
+{
+    if (keyspace) TRY(sdb__txn_claim(stmt->run.txns[database], keyspace));
+    TRY(sdb__schema_del(stmt->sql->databases[database].db, stmt->run.txns[database], id));
+    if (keyspace && MUTANT(rows_dropped_before_the_commit) && !stmt->sql->marks)
+        return sdb_keyspace_drop(keyspace);
+    return keyspace ? sdb__session_loosen(stmt->sql, database, keyspace) : SDB_OK;
+}
+
+sdb_status sdb__ddl_forget(struct sdb_sql *sql, int database, const char *table,
+                           const char *column, const char *name)
+{
+    struct sql_text t = {.allocator = sql->allocator};
+    sdb_status status;
+
+    if (!sdb__schema_table(sql->schema, database, table)) return SDB_OK;
+    sdb__text_add(&t, "DELETE FROM ");
+    sdb__text_place(&t, sql->schema->names[database], table);
+    if (name) {
+        sdb__text_add(&t, " WHERE ");
+        sdb__text_add(&t, column);
+        sdb__text_add(&t, " = ");
+        sdb__text_quote(&t, name, '\'');
+    }
+    status = sdb__nested_run(sql, &t);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Programs may do without what ANALYZE wrote; the others are needed. */
+static bool is_needed(const char *table)
+{
+    return strncmp(table, "sqlite_", 7) == 0 && strcmp(table, "sqlite_stat1") != 0;
+}
+
+static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, bool is_view)
+{
+    const struct table *table = sdb__schema_table(stmt->sql->schema, d->database, d->name);
+    int database;
+
+    if (!table || table->is_view != is_view) {
+        if (d->lenient && !table) return SDB_OK;
+        return FAIL(SDB_INVALID, table ? is_view ? "\"%s\" is a table: DROP TABLE"
+                                                 : "\"%s\" is a view: DROP VIEW"
+                                       : "there is no table or view \"%s\"", d->name);
+    }
+    if (is_needed(table->name))
+        return FAIL(SDB_INVALID, "table \"%s\" cannot be dropped: others need it", table->name);
+    database = table->database;
+    if (table->autoincrement)
+        TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
+    TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "tbl", table->name));
+    table = sdb__schema_table(stmt->sql->schema, database, d->name);
+    TRY(sdb__references_empty(stmt->sql, table));
+    for (const struct index *i = table->indexes; i; i = i->next)
+        TRY(sdb__ddl_drop_entry(stmt, database, i->id, i->keyspace));
+    for (const struct trigger *t = table->triggers; t; t = t->next)
+        TRY(sdb__ddl_drop_entry(stmt, t->database, t->id, NULL));
+    return sdb__ddl_drop_entry(stmt, database, table->id, table->keyspace);
+}
+
+static sdb_status drop_index(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct index *index = sdb__schema_index(stmt->sql->schema, d->database, d->name);
+    int database;
+
+    if (!index && d->lenient) return SDB_OK;
+    if (!index) return FAIL(SDB_INVALID, "there is no index \"%s\"", d->name);
+    if (!index->text)
+        return FAIL(SDB_INVALID, "index \"%s\" is that of a constraint of table \"%s\"", d->name,
+                    index->table->name);
+    database = index->table->database;
+    TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "idx", index->name));
+    index = sdb__schema_index(stmt->sql->schema, database, d->name);
+    return sdb__ddl_drop_entry(stmt, database, index->id, index->keyspace);
+}
+
+static sdb_status drop_trigger(struct sdb_stmt *stmt, const struct definition *d)
+{
+    const struct trigger *trigger =
+        sdb__schema_trigger(stmt->sql->schema, d->database, d->name);
+
+    if (!trigger)
+        return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "there is no trigger \"%s\"", d->name);
+    for (const struct table *t = stmt->sql->schema->tables; t; t = t->next)
+        for (const struct trigger *g = t->triggers; g; g = g->next)
+            if (g == trigger && g->database == t->database) TRY(sdb__ddl_claim(stmt, t));
+    return sdb__ddl_drop_entry(stmt, trigger->database, trigger->id, NULL);
+}
+
+/* Finds the database of what is defined; of what is there already it may be any. */
+static sdb_status find_database(const struct schema *schema, enum statement_kind kind,
+                                struct definition *d)
+{
+    const struct table *table;
+
+    d->database = sdb__schema_database(schema, d->schema);
+    if (d->database == DATABASES_MOST)
+        return FAIL(SDB_INVALID, "there is no database \"%s\"", d->schema);
+    if (d->temporary) {
+        if (d->schema && d->database != DATABASE_TEMP)
+            return FAIL(SDB_INVALID, "what is temporary is in no database but temp: \"%s\"",
+                        d->name);
+        d->database = DATABASE_TEMP;
+    }
+    if (d->database != DATABASE_ANY || kind > STATEMENT_CREATE_TRIGGER) return SDB_OK;
+    table = d->on ? sdb__schema_fires(schema, DATABASE_ANY, d) : NULL;
+    d->database = table ? table->database : DATABASE_MAIN;
+    return SDB_OK;
+}
+
+sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
+{
+    for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
+        if (s != stmt && s->steps && !sdb_stmt_reads_only(s))
+            return FAIL(SDB_BUSY, "a function cannot make an index or alter a table while the "
+                        "statement that calls it writes");
+    return SDB_OK;
+}
+
+sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
+{
+    struct definition *d = stmt->parse.statement->definition;
+    const enum statement_kind kind = (enum statement_kind)stmt->parse.statement->kind;
+
+    if (d->lenient && kind >= STATEMENT_DROP_TABLE && kind <= STATEMENT_DROP_TRIGGER &&
+        sdb__schema_database(stmt->sql->schema, d->schema) == DATABASES_MOST)
+        return SDB_OK; /* nor is there the database */
+    if (kind == STATEMENT_CREATE_INDEX || kind == STATEMENT_ALTER_TABLE)
+        TRY(sdb__ddl_judge_callers(stmt));
+    TRY(find_database(stmt->sql->schema, kind, d));
+    if (stmt->parse.params && (stmt->parse.statement->kind != STATEMENT_CREATE_TABLE || !d->select))
+        return FAIL(SDB_INVALID, "a definition has no parameters: \"%s\"", d->name);
+    if (kind == STATEMENT_CREATE_TABLE && stmt->sql->bears_mistakes &&
+        strcmp(d->name, "sqlite_sequence") == 0)
+        return create_sequences(stmt, d);
+    switch (stmt->parse.statement->kind) {
+    case STATEMENT_CREATE_TABLE: return create_table(stmt, d);
+    case STATEMENT_CREATE_INDEX: return create_index(stmt, d);
+    case STATEMENT_CREATE_VIEW: return create_view(stmt, d);
+    case STATEMENT_CREATE_TRIGGER: return create_trigger(stmt, d);
+    case STATEMENT_DROP_TRIGGER: return drop_trigger(stmt, d);
+    case STATEMENT_ALTER_TABLE: return sdb__alter_run(stmt);
+    case STATEMENT_ANALYZE: return sdb__analyze_run(stmt);
+    case STATEMENT_DROP_TABLE: return drop_table(stmt, d, false);
+    case STATEMENT_DROP_VIEW: return drop_table(stmt, d, true);
+    default: return drop_index(stmt, d);
+    }
+}

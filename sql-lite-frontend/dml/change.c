@@ -1,0 +1,456 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * change.c: rows are changed that a plan gives (plan_change.c).
+ *
+ * All are read before the first is written, unless they come of VALUES or of other tables: nothing
+ *   meets what it has written itself. Those that find no room in memory wait in the database file.
+ *   If others write meanwhile, a row is read again before it is changed. Who deletes all rows, of
+ *   which nobody else is to hear, empties the keyspaces.
+ */
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/spool.h"
+
+/* Tells whoever wants to know; `old`, `row`: as note_row has them. */
+static void tell(const struct changer *c, const struct value *old, const struct value *row)
+{
+    const struct writer *w = c->writer;
+    const struct table *table = w->table;
+    const struct hooks *hooks = &w->eval.run->sql->hooks;
+
+    if (!hooks->row || c->is_view || table->without_rowid) return;
+    hooks->row(hooks->row_context, !old ? SDB_INSERT : row ? SDB_UPDATE : SDB_DELETE, table->schema,
+               table->name, row ? w->number_at->i : old[table->column_count].i);
+}
+
+/*
+ * What subqueries of RETURNING have found of the table is void with each row, but not what those of
+ * ON CONFLICT have. So they have runs of their own, which are counted from the top.
+ */
+static sdb_status return_row(struct changer *c, struct rowlist *returned)
+{
+    struct eval *e = &c->writer->eval;
+    const uint64_t runs = e->run->runs;
+    const struct value *value;
+    sdb_status status = SDB_OK;
+
+    if (c->returns_own) e->run->runs = UINT64_MAX - c->returns++;
+    for (unsigned i = 0; status == SDB_OK && i < c->returning->result.count; i++)
+        status = sdb__code_value(c->returned[i], e, &value);
+    e->run->runs = runs;
+    return status == SDB_OK ? sdb__rowlist_add(returned, e->run, c->result, 0) : status;
+}
+
+/*
+ * Counts a row, keeps what RETURNING says of it, and does what triggers and foreign keys do after
+ * it. `old`, `row`: as sdb__references_note has them.
+ */
+static sdb_status note_row(struct changer *c, const struct value *old, const struct value *row,
+                           struct rowlist *returned)
+{
+    struct writer *w = c->writer;
+    bool ignored;
+
+    if (w->eval.run->quota) TRY(sdb__quota_judge(w->eval.run));
+    w->eval.run->changes++;
+    tell(c, old, row);
+    TRY(sdb__references_note(w->references, old, row));
+    if (c->returning) TRY(return_row(c, returned));
+    return sdb__triggers_run(c->triggers, TRIGGER_AFTER, &ignored);
+}
+
+/* What is done for a view's row: it does not count as a change. */
+static sdb_status run_instead(struct changer *c, const struct value *old, const struct value *row,
+                              struct rowlist *returned)
+{
+    struct run *run = c->writer->eval.run;
+    bool skip;
+
+    TRY(sdb__triggers_run(c->triggers, TRIGGER_INSTEAD, &skip));
+    if (skip) return SDB_OK;
+    TRY(note_row(c, old, row, returned));
+    run->changes--;
+    return SDB_OK;
+}
+
+static void set_target(struct writer *w, int target, const struct value *value)
+{
+    if (target == ROWID)
+        w->number = *value;
+    else
+        w->row[target] = *value;
+}
+
+/* Has the writer hold a row as it is: its last value is its number. */
+static void take_row(struct writer *w, const struct value *row)
+{
+    unsigned count = w->table->column_count;
+
+    memcpy(w->row, row, count * sizeof *row);
+    w->number = *w->number_at = row[count];
+    if (w->table->rowid >= 0) w->row[w->table->rowid] = row[count];
+}
+
+/*
+ * Called before each row is written. Have others written since the last one: triggers, foreign
+ * keys, functions? Then nothing is as it was.
+ */
+static void look_around(struct changer *c)
+{
+    struct sdb_sql *sql = c->writer->eval.run->sql;
+
+    if (sql->last_changer == c) return;
+    sql->last_changer = c;
+    c->writer->knows_last = false;
+    c->is_stale = true;
+}
+
+/* Has the writer hold a row that was read, as it is by now. */
+static sdb_status hold_row(struct changer *c, const struct value **row, bool *out_gone)
+{
+    struct writer *w = c->writer;
+    sdb_status status;
+
+    *out_gone = false;
+    look_around(c);
+    if ((c->is_stale || w->has_replaced) && !c->is_view) {
+        status = sdb__writer_read(w, row);
+        *out_gone = status == SDB_NOTFOUND;
+        if (status != SDB_OK) return *out_gone ? SDB_OK : status;
+    }
+    take_row(w, *row);
+    return SDB_OK;
+}
+
+/* What triggers do before a change may change the row, or remove it. */
+static sdb_status run_before(struct changer *c, const struct value **row, bool *out_skip)
+{
+    *out_skip = false;
+    if (!c->triggers) return SDB_OK;
+    TRY(sdb__triggers_run(c->triggers, TRIGGER_BEFORE, out_skip));
+    return *out_skip ? SDB_OK : hold_row(c, row, out_skip);
+}
+
+static void set_targets(struct writer *w, const struct value *values, const int *targets,
+                        unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        set_target(w, targets[i], &values[i]);
+        if (targets[i] != ROWID && targets[i] != w->table->rowid) continue;
+        *w->number_at = values[i];
+        if (w->table->rowid >= 0) w->row[w->table->rowid] = values[i];
+    }
+}
+
+/* The key of a row that was read: borrowed until the next one is asked for. */
+static sdb_status key_of(struct writer *w, const struct value *old, sdb_slice *out)
+{
+    TRY(sdb__writer_key(w, old, old[w->table->column_count].i, &w->old_key));
+    *out = (sdb_slice){w->old_key.data, w->old_key.size};
+    return SDB_OK;
+}
+
+static sdb_status update_row(struct changer *c, const struct value *old, const struct value *values,
+                             const int *targets, unsigned count, struct rowlist *returned)
+{
+    struct writer *w = c->writer;
+    enum written written;
+    sdb_slice key;
+    bool skip;
+
+    TRY(hold_row(c, &old, &skip));
+    if (skip) return SDB_OK;
+    memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
+    set_targets(w, values, targets, count);
+    if (c->triggers) TRY(sdb__writer_generate(w));
+    if (c->is_view) return run_instead(c, c->old, w->row, returned);
+    TRY(run_before(c, &old, &skip));
+    if (skip) return SDB_OK;
+    if (c->triggers) set_targets(w, values, targets, count); /* on the row that they left */
+    TRY(key_of(w, old, &key));
+    TRY(sdb__writer_update(w, key, old, &written));
+    return written == WRITTEN_ROW ? note_row(c, old, w->row, returned) : SDB_OK;
+}
+
+/* Another row is where this one was to go. */
+static sdb_status upsert_row(struct changer *c, const struct upsert *upsert,
+                             struct rowlist *returned)
+{
+    struct writer *w = c->writer;
+    unsigned count = upsert->sets.count, columns = w->table->column_count;
+    const struct upserting *u = c->upserts;
+    struct triggers *triggers = c->triggers;
+    enum conflict conflict = w->conflict;
+    const int64_t changes = w->eval.run->changes;
+    struct value *values = sdb__arena_alloc(&w->eval.texts, count * sizeof *values);
+    const struct value *value, *old;
+    sdb_status status;
+
+    while (u->upsert != upsert) u++;
+    if (!values) return SDB_NOMEM;
+    memcpy(c->excluded, w->row, columns * sizeof *w->row);
+    c->excluded[columns] = *w->number_at;
+    if (u->where) {
+        TRY(sdb__code_value(u->where, &w->eval, &value));
+        if (sdb__value_truth(value) != 1) return SDB_OK;
+    }
+    for (unsigned i = 0; i < count; i++) {
+        TRY(sdb__code_value(u->codes[i], &w->eval, &value));
+        values[i] = *value;
+    }
+    TRY(sdb__writer_keep_other(w, &old));
+    c->triggers = u->triggers;
+    w->conflict = CONFLICT_ABORT; /* whatever the INSERT says, or a constraint */
+    status = update_row(c, old, values, u->targets, count, returned);
+    w->conflict = conflict;
+    c->upserted += w->eval.run->changes - changes;
+    c->triggers = triggers;
+    return status;
+}
+
+static sdb_status insert_row(struct changer *c, const struct binding *from, unsigned row,
+                             struct rowlist *returned)
+{
+    struct writer *w = c->writer;
+    struct upsert *upsert;
+    enum written written;
+    bool skip;
+
+    sdb__arena_reset(&w->eval.texts);
+    TRY(sdb__writer_standard(w));
+    for (unsigned i = c->target_count; i--;) /* of a column that is named twice, the first counts */
+        set_target(w, c->targets[i], &from[i].values[row & from[i].mask]);
+    for (unsigned i = 0; i < c->target_count; i++) /* but of names of the row's number the last */
+        if (c->targets[i] == ROWID || c->targets[i] == w->table->rowid)
+            w->number = from[i].values[row & from[i].mask];
+    if (c->is_view) return run_instead(c, NULL, w->row, returned);
+    if (c->triggers) {
+        const struct value *number = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
+
+        *w->number_at = number->type == VALUE_NULL ? value_int(-1) : *number;
+        TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, w->number_at));
+        TRY(sdb__writer_generate(w));
+        TRY(sdb__triggers_run(c->triggers, TRIGGER_BEFORE, &skip));
+        if (skip) return SDB_OK;
+    }
+    look_around(c);
+    TRY(sdb__writer_insert(w, &written, &upsert));
+    if (written == WRITTEN_IN_THE_WAY) return upsert_row(c, upsert, returned);
+    return written == WRITTEN_ROW ? note_row(c, NULL, w->row, returned) : SDB_OK;
+}
+
+/* A row of the SELECT: new values, then the old row, then its number. */
+static sdb_status change_row(struct changer *c, const struct value *row, struct rowlist *returned)
+{
+    struct writer *w = c->writer;
+    const struct value *old = row + c->target_count;
+    sdb_slice key;
+    bool skip;
+
+    sdb__arena_reset(&w->eval.texts);
+    if (c->kind == STATEMENT_UPDATE)
+        return update_row(c, old, row, c->targets, c->target_count, returned);
+    TRY(hold_row(c, &old, &skip));
+    if (skip) return SDB_OK;
+    memcpy(c->old, old, (w->table->column_count + 1) * sizeof *old);
+    if (c->is_view) return run_instead(c, c->old, NULL, returned);
+    TRY(run_before(c, &old, &skip));
+    if (skip) return SDB_OK;
+    TRY(key_of(w, old, &key));
+    TRY(sdb__writer_delete(w, key, old));
+    return note_row(c, old, NULL, returned);
+}
+
+/* CREATE INDEX: enters a row that is there. */
+static sdb_status enter_row(struct changer *c, unsigned row)
+{
+    struct writer *w = c->writer;
+
+    sdb__arena_reset(&w->eval.texts);
+    for (unsigned i = 0; i <= w->table->column_count; i++) {
+        const struct binding *b = &c->rows->bindings[i];
+
+        w->other[i] = b->values[row & b->mask];
+    }
+    take_row(w, w->other);
+    switch (c->kind) {
+    case STATEMENT_VERIFY: return sdb__writer_verify(w);
+    case STATEMENT_SHORTEN: return sdb__writer_shorten(w, c->index_number);
+    case STATEMENT_WIDEN: return sdb__writer_widen(w);
+    default: return sdb__writer_enter(w, c->index, c->index_number);
+    }
+}
+
+static sdb_status run_direct(struct changer *c, struct rowlist *returned)
+{
+    sdb_status status;
+
+    TRY(op_open(c->rows));
+    while ((status = op_next(c->rows, ROWS)) == SDB_OK)
+        for (unsigned row = 0; row < c->rows->count; row++)
+            TRY(c->kind == STATEMENT_INSERT ? insert_row(c, c->rows->bindings, row, returned)
+                                            : enter_row(c, row));
+    if (status != SDB_END) return status;
+    return c->kind == STATEMENT_VERIFY ? sdb__writer_verified(c->writer) : SDB_OK;
+}
+
+/* The rows that a statement was to change when it began. */
+static sdb_status read_rows(struct changer *c, struct rowlist *list)
+{
+    struct run *run = c->writer->eval.run;
+    const struct op *from = c->rows;
+    sdb_status status;
+
+    TRY(op_open(c->rows));
+    while ((status = op_next(c->rows, ROWS)) == SDB_OK)
+        for (unsigned row = 0; row < from->count; row++)
+            TRY(sdb__rowlist_add(list, run, from->bindings, row));
+    op_close(c->rows);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Is a row of the batch about another row of the table than `last` is? */
+static bool is_another(const struct changer *c, const struct value *last, unsigned row)
+{
+    const struct table *table = c->writer->table;
+    const struct binding *old = c->rows->bindings + c->target_count;
+
+    last += c->target_count;
+    for (unsigned i = 0; i < (table->without_rowid ? table->key_count : 1); i++) {
+        unsigned k = table->without_rowid ? (unsigned)table->key[i].column : table->column_count;
+
+        if (sdb__value_compare(&old[k].values[row], &last[k], ORDERED_BYTES) != 0) return true;
+    }
+    return false;
+}
+
+/*
+ * UPDATE … FROM: of what a row could become, the last counts. They come sorted by its key, so all
+ * have been read by then. `last`: has the one before.
+ */
+static sdb_status run_joined(struct changer *c, struct rowset *last, struct rowlist *returned)
+{
+    struct run *run = c->writer->eval.run;
+    sdb_status status;
+
+    TRY(op_open(c->rows));
+    while ((status = op_next(c->rows, ROWS)) == SDB_OK)
+        for (unsigned row = 0; row < c->rows->count; row++) {
+            if (last->count && is_another(c, last->rows[0], row))
+                TRY(change_row(c, last->rows[0], returned));
+            rowset_empty(last);
+            TRY(sdb__rowset_add(last, run, c->rows->bindings, row));
+        }
+    op_close(c->rows);
+    if (status != SDB_END) return status;
+    return last->count ? change_row(c, last->rows[0], returned) : SDB_OK;
+}
+
+static sdb_status run_row(struct changer *c, const struct value *row, struct binding *from,
+                          struct rowlist *returned)
+{
+    if (!from) return change_row(c, row, returned);
+    for (unsigned i = 0; i < c->rows->width; i++)
+        from[i].values = (struct value *)(uintptr_t)&row[i]; /* it only reads them */
+    return insert_row(c, from, 0, returned);
+}
+
+static sdb_status run_listed(struct changer *c, struct rowlist *list, struct rowlist *returned)
+{
+    const sdb_allocator *a = c->writer->eval.run->allocator;
+    struct binding *from = NULL;
+    const struct value *row;
+    sdb_status status = SDB_OK;
+
+    if (c->kind == STATEMENT_INSERT) {
+        from = sdb__mem_zalloc(a, list->rows.width + 1, sizeof *from);
+        if (!from) return SDB_NOMEM;
+    }
+    while (status == SDB_OK && (status = sdb__rowlist_next(list, &row)) == SDB_OK)
+        status = run_row(c, row, from, returned);
+    sdb__mem_free(a, from);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status delete_all(struct changer *c)
+{
+    const struct table *table = c->writer->table;
+    struct run *run = c->writer->eval.run;
+    sdb_txn *txn = table_txn(run, table);
+    uint64_t count;
+
+    TRY(sdb_count(txn, table->keyspace, NULL, &count));
+    sdb__blobs_expire(run->sql, table, NULL);
+    TRY(sdb_del_range(txn, table->keyspace, NULL));
+    for (const struct index *i = table->indexes; i; i = i->next)
+        TRY(sdb_del_range(txn, i->keyspace, NULL));
+    run->changes = (int64_t)count;
+    return SDB_OK;
+}
+
+/* Those that have to be kept meanwhile. */
+static sdb_status run_kept(struct changer *changer, struct rowlist *returned)
+{
+    struct run *run = changer->writer->eval.run;
+    struct rowlist list = {0};
+    sdb_status status;
+
+    sdb__rowset_init(&list.rows, run, changer->rows->width);
+    if (changer->is_joined) {
+        status = run_joined(changer, &list.rows, returned);
+    } else {
+        status = read_rows(changer, &list);
+        if (status == SDB_OK) status = run_listed(changer, &list, returned);
+    }
+    sdb__rowlist_done(&list, run);
+    return status;
+}
+
+static sdb_status run_all(struct changer *changer, struct rowlist *returned)
+{
+    struct run *run = changer->writer->eval.run;
+    bool again = run->sql->last_changer == changer;
+
+    run->changes = changer->upserted = 0;
+    run->sql->last_changer = changer;
+    changer->is_stale = false;
+    TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));
+    if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
+        TRY(sdb__number_use(changer->writer, 0));
+    if (changer->is_all) return delete_all(changer);
+    return changer->is_direct ? run_direct(changer, returned) : run_kept(changer, returned);
+}
+
+sdb_status sdb__change_run(struct changer *changer, struct rowlist *returned)
+{
+    struct run *run = changer->writer->eval.run;
+    sdb_status status = run_all(changer, returned);
+
+    run->total_changes += run->changes; /* not before: total_changes() is of those that ended */
+    return status;
+}
+
+void sdb__change_close(struct changer *changer)
+{
+    if (!changer) return;
+    sdb__writer_rest(changer->writer);
+    sdb__triggers_close(changer->triggers);
+    sdb__triggers_close(changer->writer->removal);
+    for (unsigned i = 0; i < changer->upsert_count; i++)
+        sdb__triggers_close(changer->upserts[i].triggers);
+}
+
+void sdb__change_done(struct changer *changer)
+{
+    if (!changer) return;
+    sdb__writer_done(changer->writer);
+    sdb__references_done(changer->writer->references);
+    sdb__triggers_done(changer->triggers);
+    sdb__triggers_done(changer->writer->removal);
+    for (unsigned i = 0; i < changer->upsert_count; i++)
+        sdb__triggers_done(changer->upserts[i].triggers);
+}

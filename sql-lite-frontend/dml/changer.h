@@ -1,0 +1,43 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* changer.h: INSERT, UPDATE or DELETE as plan_change.c planned it and change.c does it. */
+#ifndef SDB_SQL_CHANGER_H
+#define SDB_SQL_CHANGER_H
+
+#include "sql-lite-frontend/dml/change.h"
+#include "sql-lite-frontend/dml/trigger.h"
+
+struct changer {
+    uint8_t kind;           /* enum statement_kind */
+    struct writer *writer;
+    struct op *rows;
+    bool is_direct;         /* they need not be kept */
+    bool is_all;            /* DELETE of all rows, one by one or not */
+    bool is_view;           /* its INSTEAD OF triggers do what is to be done */
+    int *targets;           /* the columns that values go to; ROWID: the row's number */
+    unsigned target_count;
+    struct index *index;    /* CREATE INDEX: the one that rows are entered in */
+    unsigned index_number;  /* its number; SHORTEN: the column's */
+    struct triggers *triggers;
+    struct value *old;      /* the row as it was, for them; then its number */
+    bool is_joined;         /* UPDATE … FROM: a row may come up several times */
+    bool is_stale;          /* others have written since the rows were read */
+    struct select *outer;   /* of a trigger whose step this is */
+    struct cells *cells;
+    struct select *returning;
+    bool returns_own;       /* a SELECT in it reads the table that is changed */
+    uint64_t returns;       /* how often it was computed then */
+    struct code **returned;
+    struct binding *result; /* what they compute */
+    /* ON CONFLICT DO UPDATE */
+    struct value *excluded; /* the row that could not be inserted */
+    struct upserting {
+        struct upsert *upsert;
+        struct code **codes, *where;
+        int *targets;
+        struct triggers *triggers; /* of UPDATE */
+    } *upserts;
+    unsigned upsert_count;
+    int64_t upserted;       /* rows that they have changed in this run */
+};
+
+#endif

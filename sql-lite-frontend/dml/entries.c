@@ -1,0 +1,233 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* entries.c: what indexes have of a row (writer.h). */
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/dml/writer.h"
+
+static sdb_slice slice(const struct buffer *b)
+{
+    return (sdb_slice){b->data, b->size};
+}
+
+/* Has expressions see a row, whose number is given, or again the one that they saw before. */
+static void show_row(struct writer *w, const struct value *row, int64_t number, bool again)
+{
+    size_t size = w->table->column_count * sizeof *w->row;
+
+    if (row == w->row) return;
+    memcpy(again ? w->row : w->seen, again ? w->seen : w->row, size);
+    if (again) return;
+    memcpy(w->row, row, size);
+    *w->number_at = value_int(number);
+}
+
+/* What an index has of a row must stay the same: so the clock has no say in it. */
+static sdb_status compute(struct writer *w, const struct index *index, struct code *code,
+                          const struct value **out)
+{
+    struct run *run = w->eval.run;
+    int64_t now = run->now_ms;
+    sdb_status status;
+
+    run->now_ms = 0;
+    status = sdb__code_value(code, &w->eval, out);
+    if (status == SDB_OK && run->now_ms)
+        status = FAIL(SDB_INVALID, "index \"%s\" would depend on what time it is", index->name);
+    run->now_ms = now;
+    return status;
+}
+
+static unsigned number_of(const struct writer *w, const struct index *index)
+{
+    unsigned at = 0;
+
+    for (const struct index *i = w->table->indexes; i != index; i = i->next) at++;
+    return at;
+}
+
+/* Adds a part that is computed to w->entry. */
+static sdb_status add_expression(struct writer *w, const struct index *index, unsigned part,
+                                 bool *out_alone)
+{
+    const struct value *value;
+
+    TRY(compute(w, index, w->parts[number_of(w, index)][part], &value));
+    *out_alone = *out_alone && value->type != VALUE_NULL;
+    return key_add(w->eval.run->allocator, &w->entry, &index->parts[part], value);
+}
+
+static sdb_status add_parts(struct writer *w, const struct index *index, const struct value *row,
+                            int64_t number, bool *out_alone)
+{
+    for (unsigned i = 0; i < index->count; i++) {
+        const struct part *part = &index->parts[i];
+        struct value v;
+
+        if (part->expr) {
+            TRY(add_expression(w, index, i, out_alone));
+            continue;
+        }
+        v = part->column == ROWID || part->column == w->table->rowid ? value_int(number)
+                                                                     : row[part->column];
+        *out_alone = *out_alone && v.type != VALUE_NULL;
+        TRY(key_add(w->eval.run->allocator, &w->entry, part, &v));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__entry_key(struct writer *w, const struct index *index, const struct value *row,
+                          int64_t number, bool *out_alone)
+{
+    struct value shown = *w->number_at;
+    sdb_status status;
+
+    w->entry.size = 0;
+    *out_alone = index->unique;
+    if (!index->has_expressions) return add_parts(w, index, row, number, out_alone);
+    show_row(w, row, number, false);
+    status = add_parts(w, index, row, number, out_alone);
+    show_row(w, row, number, true);
+    *w->number_at = shown;
+    return status;
+}
+
+sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned at, bool *out)
+{
+    const struct value *value;
+
+    *out = true;
+    if (!w->wheres[at]) return SDB_OK;
+    TRY(compute(w, index, w->wheres[at], &value));
+    *out = sdb__value_truth(value) == 1;
+    return SDB_OK;
+}
+
+sdb_status sdb__entry_put(struct writer *w, const struct index *index, const struct value *row,
+                            int64_t number, sdb_slice key)
+{
+    const sdb_allocator *a = w->eval.run->allocator;
+    sdb_slice value = key;
+    bool alone;
+
+    TRY(sdb__entry_key(w, index, row, number, &alone));
+    if (!alone) {
+        TRY(sdb__buffer_append(a, &w->entry, key.data, key.size));
+        if (!w->table->without_rowid) value = (sdb_slice){NULL, 0};
+    }
+    return sdb_put(writer_txn(w), index->keyspace, slice(&w->entry), value);
+}
+
+sdb_status sdb__entry_del(struct writer *w, const struct index *index, const struct value *row,
+                            int64_t number, sdb_slice key)
+{
+    sdb_txn *txn = writer_txn(w);
+    sdb_slice value;
+    sdb_status status;
+    bool alone, has;
+
+    if (index->where && index->has_expressions) { /* which may fail for rows that it has not */
+        struct value shown = *w->number_at;
+
+        show_row(w, row, number, false);
+        status = sdb__entry_has(w, index, number_of(w, index), &has);
+        show_row(w, row, number, true);
+        *w->number_at = shown;
+        if (status != SDB_OK || !has) return status;
+    }
+    TRY(sdb__entry_key(w, index, row, number, &alone));
+    if (!alone) {
+        TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, key.data, key.size));
+    } else if (index->where) {
+        status = sdb_get(txn, index->keyspace, slice(&w->entry), &value);
+        if (status == SDB_NOTFOUND) return SDB_OK;
+        TRY(status);
+        if (value.size != key.size || memcmp(value.data, key.data, key.size) != 0) return SDB_OK;
+    }
+    if (!index->where) return sdb__del_known(txn, index->keyspace, slice(&w->entry));
+    status = sdb_del(txn, index->keyspace, slice(&w->entry)); /* there may be none of the row */
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsigned at,
+                               int64_t number)
+{
+    sdb_slice value;
+    sdb_status status;
+    bool has, alone;
+
+    TRY(sdb__entry_has(w, index, at, &has));
+    if (!has) return SDB_OK;
+    w->entries[at]++;
+    TRY(sdb__entry_key(w, index, w->row, number, &alone));
+    if (!alone)
+        TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, w->key.data, w->key.size));
+    status = sdb_get(writer_txn(w), index->keyspace, slice(&w->entry), &value);
+    if (status == SDB_OK && alone &&
+        (value.size != w->key.size || memcmp(value.data, w->key.data, value.size) != 0))
+        status = SDB_NOTFOUND; /* it is another row's */
+    return status != SDB_NOTFOUND
+               ? status : FAIL(SDB_CORRUPT, "row %lld missing from index %s", (long long)number,
+                               index->name);
+}
+
+bool sdb__entry_stays(const struct writer *w, const struct index *index, const struct value *old)
+{
+    if (index->where || index->has_expressions) return false;
+    for (unsigned i = 0; i < index->count; i++) {
+        int column = index->parts[i].column;
+
+        /* a value that was not set anew is the same down to where it points */
+        if (column != ROWID && column != w->table->rowid &&
+            memcmp(&old[column], &w->row[column], sizeof *old) != 0)
+            return false;
+    }
+    return true;
+}
+
+/* ---- verifying ---------------------------------------------------------------------------- */
+
+static sdb_status verify_checks(struct writer *w)
+{
+    struct code **code = w->checks;
+    const struct value *value;
+
+    for (const struct check *check = w->table->checks; check; check = check->next, code++) {
+        if (!*code) continue;
+        TRY(sdb__code_value(*code, &w->eval, &value));
+        if (sdb__value_truth(value) == 0)
+            return FAIL(SDB_CORRUPT, "CHECK constraint failed in %s", w->table->name);
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_verify(struct writer *w)
+{
+    int64_t number = w->table->without_rowid ? 0 : w->number.i;
+    unsigned at = 0;
+
+    TRY(sdb__writer_key(w, w->row, number, &w->key));
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (w->table->columns[i].not_null && w->row[i].type == VALUE_NULL)
+            return FAIL(SDB_CORRUPT, "NULL value in %s.%s", w->table->name,
+                        w->table->columns[i].name);
+    for (const struct index *i = w->table->indexes; i; i = i->next, at++)
+        TRY(sdb__entry_verify(w, i, at, number));
+    return verify_checks(w);
+}
+
+sdb_status sdb__writer_verified(struct writer *w)
+{
+    unsigned at = 0;
+    uint64_t count;
+
+    for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
+        TRY(sdb_count(writer_txn(w), i->keyspace, NULL, &count));
+        if (count != w->entries[at])
+            return FAIL(SDB_CORRUPT, "wrong # of entries in index %s: %llu, of %llu rows", i->name,
+                        (unsigned long long)count, (unsigned long long)w->entries[at]);
+    }
+    return SDB_OK;
+}

@@ -1,0 +1,81 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * generated.c: columns that are computed of others: name type AS (expression).
+ *
+ * All of them are stored, whether they are called STORED or VIRTUAL: an expression that is
+ * deterministic says the same when a row is written as when it is read, and reading is what is done
+ * more often. They are computed in an order in which each finds those that it needs.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/dml/writer.h"
+
+struct needing {
+    const struct writer *w;
+    bool missing; /* a column that has not been computed yet */
+};
+
+static bool is_computed(const struct writer *w, int column)
+{
+    if (column < 0 || !w->table->columns[column].generated) return true;
+    for (unsigned i = 0; i < w->generated_count; i++)
+        if (w->generated[i].column == column) return true;
+    return false;
+}
+
+static bool look_for_missing(void *context, struct expr *x)
+{
+    struct needing *n = context;
+
+    if (x->kind == EXPR_NAME)
+        n->missing = n->missing || !is_computed(n->w, sdb__table_column(n->w->table, x->name));
+    return !n->missing;
+}
+
+void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over)
+{
+    const struct table *table = w->table;
+    unsigned count = 0, before;
+
+    for (unsigned i = 0; i < table->column_count; i++) count += table->columns[i].generated != NULL;
+    if (count) w->generated = sdb__plan_alloc(w->planner, count, sizeof *w->generated);
+    while (w->generated && w->generated_count < count && r->p->status == SDB_OK) {
+        int left = -1;
+
+        before = w->generated_count;
+        for (unsigned i = 0; i < table->column_count; i++) {
+            struct needing n = {w, false};
+
+            if (is_computed(w, (int)i)) continue;
+            left = (int)i;
+            (void)sdb__expr_walk(table->columns[i].generated, look_for_missing, &n);
+            if (n.missing) continue;
+            w->generated[w->generated_count].code =
+                sdb__writer_compile(w, r, over, table->columns[i].generated);
+            w->generated[w->generated_count++].column = (int)i;
+        }
+        if (w->generated_count == before)
+            sdb__parse_fail(r->p, SDB_INVALID, 0, "column \"%s\" is computed of itself",
+                            table->columns[left].name);
+    }
+}
+
+sdb_status sdb__writer_generate(struct writer *w)
+{
+    const struct table *table = w->table;
+    const struct value *value;
+
+    if (!w->generated_count && !table->triggers) return SDB_OK;
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (!table->columns[i].generated && (int)i != table->rowid)
+            TRY(sdb__value_apply(&w->eval.texts, (enum affinity)table->columns[i].affinity,
+                                 &w->row[i]));
+    for (unsigned i = 0; i < w->generated_count; i++) {
+        struct value *to = &w->row[w->generated[i].column];
+
+        TRY(sdb__code_value(w->generated[i].code, &w->eval, &value));
+        *to = *value;
+        TRY(sdb__value_apply(&w->eval.texts,
+                             (enum affinity)table->columns[w->generated[i].column].affinity, to));
+    }
+    return SDB_OK;
+}

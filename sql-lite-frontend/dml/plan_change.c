@@ -1,0 +1,526 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_change.c: which rows are changed, and to what, is a SELECT, which is planned like any other:
+ * its columns are the new values, the row as it is, and its number (change.h).
+ */
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/api/session.h"
+
+/* The column that a name means; false: there is none. */
+static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
+                        int *out)
+{
+    struct expr x = {.kind = EXPR_NAME, .name = name->name, .at = name->at};
+    const struct table *table = source->table;
+
+    *out = sdb__table_column(table, name->name);
+    if (*out < ROWID && !table->without_rowid && sdb__name_is_rowid(name->name)) *out = ROWID;
+    if (*out >= 0 && table->columns[*out].generated)
+        sdb__parse_fail(r->p, SDB_INVALID, x.at, "column \"%s\" is computed: nothing can be put "
+                        "into it", name->name);
+    sdb__watch_target(r, source, *out, name->at);
+    if (*out >= ROWID) return true;
+    sdb__parse_fail(r->p, SDB_INVALID, x.at, "table \"%s\" has no column \"%s\"", table->name,
+                    name->name);
+    return false;
+}
+
+static int *find_targets(struct planner *planner, struct resolver *r, const struct source *source,
+                         const struct items *names)
+{
+    int *targets = sdb__plan_alloc(planner, names->count, sizeof *targets);
+    unsigned count = 0;
+
+    for (const struct item *i = names->first; targets && i; i = i->next)
+        if (!find_target(r, source, i, &targets[count++])) return NULL;
+    return targets;
+}
+
+/* Columns of the table as they are, and the row's number, as a result's first ones. */
+static void add_old_row(struct resolver *r, struct select *core, const struct source *source,
+                        unsigned count)
+{
+
+    for (unsigned i = 0; i <= count; i++) {
+        struct expr *x = sdb__parse_alloc(r->p, sizeof *x);
+
+        if (i < source->column_count) {
+            x->kind = EXPR_COLUMN;
+            x->source = source->number;
+            x->column = (int)i;
+            x->affinity = source->columns[i].affinity;
+            x->name = source->columns[i].name;
+            source->columns[i].used = true;
+        }
+        core->result = sdb__parse_add(r->p, core->result, x, (struct token){0});
+    }
+}
+
+static struct op *plan_rows(struct planner *planner, struct resolver *r, const struct changer *c,
+                            struct select *select)
+{
+    struct op *op;
+
+    planner->next_source = r->next_source;
+    op = sdb__plan_select(planner, select, c->cells, planner->next_source++);
+    r->next_source = planner->next_source;
+    return op;
+}
+
+/*
+ * UPDATE … FROM a RIGHT JOIN b: what is joined there is joined before the table is, or rows of b
+ * would have none to change. And USING does not mean its columns.
+ */
+static struct sources join_first(struct parse *p, struct sources from)
+{
+    struct source *all;
+    bool is_apart = false;
+
+    for (const struct source *s = from.first; s; s = s->next)
+        is_apart = is_apart || s->join & JOIN_RIGHT || s->natural || s->using.first;
+    if (!is_apart) return from;
+    all = sdb__parse_alloc(p, sizeof *all);
+    all->select = sdb__parse_all_of(p, (struct token){p->text, 0}, from);
+    all->select->grouped = true;
+    return (struct sources){all, all, 1};
+}
+
+/* SELECT old row, new values FROM table, … WHERE … */
+static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
+                                const struct change *change, const struct names *names,
+                                const struct changer *c)
+{
+    struct select *core = sdb__parse_alloc(r->p, sizeof *core);
+    struct source *copy = sdb__parse_alloc(r->p, sizeof *copy);
+    const struct sources from = join_first(r->p, change->from);
+
+    *copy = *change->table;
+    copy->select = NULL; /* it is resolved anew: it may be a view, but no name of WITH */
+    copy->table = NULL;
+    copy->schema = c->writer->table->schema;
+    copy->next = from.first;
+    core->from = (struct sources){copy, from.last ? from.last : copy, from.count + 1};
+    core->where = change->where;
+    core->limit = change->limit;
+    core->offset = change->offset;
+    core->order = change->order;
+    for (const struct item *i = change->columns.first; i; i = i->next) /* names are no aliases */
+        core->result = sdb__parse_add(r->p, core->result, i->expr, (struct token){0});
+    if (r->p->status != SDB_OK) return NULL;
+    core->is_part = true;
+    sdb__resolve_select(r, core, c->outer, names);
+    if ((core->aggregates || core->windowed) && !from.count)
+        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
+                        "a column is set to something of its row: no aggregate, and no window");
+    if (r->p->status != SDB_OK) return NULL;
+    add_old_row(r, core, copy, c->writer->table->column_count);
+    return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
+}
+
+/* UPDATE … FROM: has all that one row could become come together, as it came. */
+static struct op *plan_by_keys(struct planner *planner, const struct changer *c)
+{
+    const struct table *table = c->writer->table;
+    unsigned count = table->without_rowid ? table->key_count : 1;
+    struct order *orders = sdb__plan_alloc(planner, count, sizeof *orders);
+
+    if (!orders) return NULL;
+    orders[0].column = c->target_count + table->column_count;
+    for (unsigned i = 0; table->without_rowid && i < count; i++)
+        orders[i] = (struct order){.column = c->target_count + (unsigned)table->key[i].column,
+                                   .collation = table->key[i].collation,
+                                   .descending = table->key[i].descending};
+    return sdb__op_sort(planner, c->rows, orders, count, 0, c->rows->width);
+}
+
+static bool plan_returning(struct planner *planner, struct resolver *r, struct changer *c,
+                           struct select *over, const struct items *list)
+{
+    const struct scope scope = {c->writer->bindings, c->writer->width, NULL};
+    const char *alias = over->from.first->alias;
+
+    if (!list->count) return true;
+    over->result = *list;
+    over->from.first->alias = NULL; /* as SQLite has it: there the table has its own name */
+    sdb__resolve_results(r, over);
+    over->from.first->alias = alias;
+    if (r->p->status != SDB_OK) return false;
+    c->returning = over;
+    c->returns_own = sdb__select_reads(&(struct select){.result = over->result}, c->writer->table);
+    if (c->returns_own) c->is_direct = false; /* what their plan keeps would be void, too */
+    planner->next_source = r->next_source;
+    c->returned = sdb__plan_codes(planner, &over->result, 0, &scope);
+    r->next_source = planner->next_source;
+    c->result = sdb__plan_alloc(planner, over->result.count, sizeof *c->result);
+    for (unsigned i = 0; c->returned && c->result && i < over->result.count; i++)
+        c->result[i] = (struct binding){0, (int)i, c->returned[i]->out, 0, false};
+    return c->returned && c->result;
+}
+
+/* Has a term of ON CONFLICT name an expression of an index as that one does. */
+static void match_part(struct resolver *r, const struct index *index, struct select *over,
+                       struct item *item)
+{
+    for (unsigned k = 0; k < index->count; k++) {
+        struct expr *x = sdb__expr_copy(r->p, index->parts[k].expr), *y = item->expr;
+
+        sdb__resolve_over(r, x, over);
+        if (r->p->status != SDB_OK || !x) continue;
+        if (x->kind == EXPR_COLLATE && y->kind != EXPR_COLLATE) x = x->left;
+        if (y->kind == EXPR_COLLATE && x->kind != EXPR_COLLATE &&
+            y->collation == index->parts[k].collation)
+            y = y->left;
+        if (!sdb__expr_same(x, y)) continue;
+        item->expr = index->parts[k].expr;
+        return;
+    }
+}
+
+/* The same of all its terms and its WHERE, with the first unique index that has them all. */
+static void match_index(struct resolver *r, const struct writer *w, struct select *over,
+                        struct upsert *upsert)
+{
+    for (const struct index *i = w->table->indexes; i && r->p->status == SDB_OK; i = i->next) {
+        struct upsert tried = *upsert;
+        struct expr *where;
+
+        if (!i->unique || (!i->where && !i->has_expressions)) continue;
+        tried.target = sdb__items_copy(r->p, &upsert->target);
+        where = sdb__expr_copy(r->p, i->where);
+        sdb__resolve_over(r, where, over);
+        for (struct item *k = tried.target.first; k && r->p->status == SDB_OK; k = k->next)
+            match_part(r, i, over, k);
+        if (r->p->status != SDB_OK) return;
+        if (sdb__expr_same(where, tried.target_where)) tried.target_where = i->where;
+        if (!sdb__upsert_is_for(w, &tried, i)) continue;
+        *upsert = tried;
+        return;
+    }
+}
+
+/* What DO UPDATE sets columns to: out of the row that is there, and the one that was to be. */
+static bool plan_upserts(struct planner *planner, struct resolver *r, struct changer *c,
+                         const struct change *change, const struct names *names)
+{
+    struct table *table = c->writer->table;
+    struct source *there = sdb__parse_alloc(r->p, sizeof *there);
+    struct source *excluded = sdb__parse_alloc(r->p, sizeof *excluded);
+    struct binding *bindings;
+    struct select *over;
+    struct scope scope;
+    unsigned width, at = 0;
+
+    for (struct upsert *u = change->upsert; u; u = u->next) c->upsert_count++;
+    if (!c->upsert_count) return true;
+    if (c->is_view)
+        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
+                        "\"%s\" is a view: it has no keys for ON CONFLICT", table->name);
+    if (r->p->status != SDB_OK) return false;
+    *there = *change->table;
+    *excluded = (struct source){.schema = change->table->schema, .name = change->table->name,
+                                .alias = "excluded"};
+    if (sdb__name_compare(there->alias ? there->alias : there->name, "excluded") == 0)
+        excluded->alias = ""; /* that is the table itself then */
+    over = sdb__resolve_table(r, there, names);
+    (void)sdb__resolve_table(r, excluded, names);
+    if (r->p->status != SDB_OK) return false;
+    there->next = excluded;
+    over->outer = c->outer;
+    width = there->column_count;
+    sdb__resolve_apart(excluded);
+    c->excluded = sdb__plan_alloc(planner, table->column_count + 1, sizeof *c->excluded);
+    c->upserts = sdb__plan_alloc(planner, c->upsert_count, sizeof *c->upserts);
+    bindings = sdb__plan_alloc(planner, 2 * width, sizeof *bindings);
+    if (!c->excluded || !c->upserts || !bindings) return false;
+    for (unsigned i = 0; i < width; i++) {
+        bindings[i] = (struct binding){there->number, (int)i, &c->writer->other[i], 0, false};
+        bindings[width + i] = (struct binding){excluded->number, (int)i, &c->excluded[i], 0, false};
+    }
+    scope = (struct scope){bindings, 2 * width, c->cells};
+    for (struct upsert *u = change->upsert; u; u = u->next, at++) {
+        struct upserting *to = &c->upserts[at];
+        struct resolver aside;
+
+        r->is_definition = true; /* it is an index's, said again */
+        for (struct item *i = u->target.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
+        sdb__resolve_over(r, u->target_where, over);
+        r->is_definition = false;
+        aside = resolver_aside(r);
+        match_index(&aside, c->writer, over, u);
+        for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
+        sdb__resolve_over(r, u->where, over);
+        if (r->p->status != SDB_OK) return false;
+        to->upsert = u;
+        to->targets = find_targets(planner, r, there, &u->sets);
+        planner->next_source = r->next_source;
+        to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
+        if (!to->targets || !to->codes ||
+            (u->where && sdb__compile(planner, u->where, &scope, &to->where) != SDB_OK))
+            return false;
+        r->next_source = planner->next_source;
+    }
+    return true;
+}
+
+/* SELECT * of a table whose computed columns stand where these do: they are computed anew. */
+static bool is_copy(const struct select *select, const struct table *table)
+{
+    const struct item *item = select->result.first;
+
+    if (select->before || select->result.count != table->column_count) return false;
+    for (unsigned i = 0; item; i++, item = item->next) {
+        const struct fact *from = &select->columns[i];
+
+        if (!item->is_star || !from->of || from->of_column < 0 ||
+            !from->of->columns[from->of_column].generated != !table->columns[i].generated)
+            return false;
+    }
+    return true;
+}
+
+static bool plan_insert(struct planner *planner, struct resolver *r, struct changer *c,
+                        const struct change *change, const struct names *names)
+{
+    const struct source *source = change->table;
+    struct select *select = change->select;
+    unsigned width;
+    bool good, is_listed;
+
+    c->target_count = change->columns.count ? change->columns.count : source->table->column_count;
+    c->targets = sdb__plan_alloc(planner, c->target_count, sizeof *c->targets);
+    if (change->columns.count) c->targets = find_targets(planner, r, source, &change->columns);
+    if (!c->targets) return false;
+    if (!change->columns.count) c->target_count = 0;
+    for (unsigned i = 0; !change->columns.count && i < source->table->column_count; i++)
+        if (!source->table->columns[i].generated) c->targets[c->target_count++] = (int)i;
+    if (!select) {
+        c->target_count = 0;
+        c->rows = sdb__op_one(planner);
+        c->is_direct = true;
+        return c->rows;
+    }
+    if (change->is_new) r->unseen = source->table;
+    sdb__resolve_select(r, select, c->outer, names);
+    if (r->p->status != SDB_OK) return false;
+    width = select->column_count;
+    if (!change->columns.count && is_copy(select, source->table))
+        for (c->target_count = 0; c->target_count < width; c->target_count++)
+            c->targets[c->target_count] = (int)c->target_count;
+    if (width != c->target_count)
+        sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
+                        c->target_count);
+    if (r->p->status != SDB_OK) return false;
+    is_listed = select->values && !select->before;
+    c->is_direct = (is_listed && !select->values->next) ||
+                   ((is_listed || (!source->table->triggers && !c->outer)) &&
+                    !sdb__select_reads(select, source->table));
+    c->rows = plan_rows(planner, r, c, select);
+    planner->live = true;
+    good = c->rows && plan_upserts(planner, r, c, change, names);
+    planner->live = false;
+    return good;
+}
+
+/* Is a trigger for any of the columns that an UPDATE sets? */
+static bool is_for_any(const struct trigger *t, const struct items *sets)
+{
+    for (const struct item *name = t->columns.first; name; name = name->next)
+        for (const struct item *i = sets->first; i; i = i->next)
+            if (sdb__name_compare(name->name, i->name) == 0) return true;
+    return !t->columns.count;
+}
+
+/* A view as a table without rows, whose triggers are told of them. NULL: it has none for this. */
+static struct table *shape_of(struct planner *planner, const struct resolver *r,
+                              const struct change *change, enum statement_kind kind)
+{
+    const struct source *source = change->table;
+    const bool is_lax = resolver_is_stored(r) || planner->run->sql->is_judging;
+    const struct table *view = sdb__schema_table(r->schema, sdb__resolve_place(r, source),
+                                                 source->name);
+    struct table *table = sdb__plan_alloc(planner, 1, sizeof *table);
+    const struct trigger *t = view ? view->triggers : NULL;
+
+    while (t && (t->event != kind || !(is_lax || is_for_any(t, &change->columns)))) t = t->next;
+    if (!t || !table || source->with) return NULL;
+    *table = (struct table){.name = view->name, .schema = view->schema,
+                            .database = view->database, .rowid = ROWID, .without_rowid = true,
+                            .triggers = view->triggers, .column_count = source->column_count,
+                            .is_view = true};
+    table->columns = sdb__plan_alloc(planner, source->column_count, sizeof *table->columns);
+    for (unsigned i = 0; table->columns && i < source->column_count; i++) {
+        table->columns[i].name = source->columns[i].name;
+        table->columns[i].affinity = source->columns[i].affinity;
+    }
+    return table->columns ? table : NULL;
+}
+
+static bool plan_triggers(struct planner *planner, struct changer *c)
+{
+    struct writer *w = c->writer;
+    enum conflict conflict = w->conflict;
+
+    if (!w->table->triggers) return true;
+    if (planner->run->sql->recursive_triggers && c->kind != STATEMENT_DELETE && !c->is_view &&
+        sdb__triggers_plan(planner, w, STATEMENT_DELETE, NULL, 0, w->other, &w->removal) != SDB_OK)
+        return false;
+    if (sdb__triggers_plan(planner, w, (enum statement_kind)c->kind, c->targets, c->target_count,
+                           c->old, &c->triggers) != SDB_OK)
+        return false;
+    w->conflict = CONFLICT_ABORT; /* as DO UPDATE has it */
+    for (unsigned i = 0; i < c->upsert_count; i++) {
+        struct upserting *u = &c->upserts[i];
+
+        if (sdb__triggers_plan(planner, w, STATEMENT_UPDATE, u->targets, u->upsert->sets.count,
+                               c->old, &u->triggers) != SDB_OK)
+            return false;
+    }
+    w->conflict = conflict;
+    return true;
+}
+
+static bool stays_as_it_is(void *changer, struct expr *x)
+{
+    const struct changer *c = changer;
+    const struct table *table = c->writer->table;
+    int column;
+
+    if (x->kind != EXPR_NAME) return true;
+    column = sdb__table_column(table, x->name);
+    for (unsigned i = 0; i < c->target_count; i++)
+        if (c->targets[i] == column || c->targets[i] == ROWID) return false;
+    return column >= 0 && !table->columns[column].generated;
+}
+
+/* An UPDATE is not held to a CHECK of columns that it leaves alone: that may ask for the time. */
+static void spare_checks(struct changer *c)
+{
+    struct code **code = c->writer->checks;
+
+    for (const struct check *check = c->writer->table->checks; check; check = check->next, code++)
+        if (c->writer->eval.run->sql->ignores_checks ||
+            (c->kind == STATEMENT_UPDATE && sdb__expr_walk(check->expr, stays_as_it_is, c)))
+            *code = NULL;
+}
+
+/* May a column get its DEFAULT: because it is given nothing, or in place of a NULL? */
+static bool needs_standard(const struct changer *c, unsigned number)
+{
+    const struct column *column = &c->writer->table->columns[number];
+
+    if (!column->standard || (int)number == c->writer->table->rowid) return false;
+    if (column->not_null && c->kind != STATEMENT_DELETE &&
+        (c->writer->conflict == CONFLICT_REPLACE || column->null_conflict == CONFLICT_REPLACE))
+        return true;
+    for (unsigned i = 0; i < c->target_count; i++)
+        if (c->targets[i] == (int)number) return false;
+    return c->kind == STATEMENT_INSERT;
+}
+
+/* Only those: a DEFAULT may call a function that this connection has not. */
+static void plan_standards(struct resolver *r, struct changer *c, struct select *over)
+{
+    struct writer *w = c->writer;
+
+    for (unsigned i = 0; i < w->table->column_count; i++)
+        if (needs_standard(c, i))
+            w->standards[i] = sdb__writer_compile(w, r, over, w->table->columns[i].standard);
+}
+
+static void refuse_target(struct resolver *r, const struct source *target)
+{
+    if (sdb__catalog_of(DATABASE_ANY, target->name) == DATABASE_ANY)
+        sdb__parse_fail(r->p, SDB_INVALID, target->at,
+                        "\"%s\" is a view: its rows are those of its tables", target->name);
+    else
+        sdb__parse_fail(r->p, SDB_INVALID, target->at, "table %s may not be modified, but with "
+                        "PRAGMA writable_schema by an UPDATE or DELETE outside of triggers",
+                        target->name);
+}
+
+struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
+                                 const struct statement *statement, struct select *outer,
+                                 struct cells *cells)
+{
+    struct changer *c = sdb__plan_alloc(planner, 1, sizeof *c);
+    struct names *names = sdb__plan_alloc(planner, 1, sizeof *names);
+    const struct change *change = statement->change;
+    struct select *over;
+    bool good;
+
+    if (!c || !names) return NULL;
+    c->kind = statement->kind;
+    c->outer = outer;
+    c->cells = cells;
+    names->with = change->with;
+    over = sdb__resolve_table(r, change->table, NULL);
+    sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);
+    if (r->p->status != SDB_OK) return NULL;
+    if (!change->table->table && c->kind <= STATEMENT_DELETE) {
+        change->table->table = shape_of(planner, r, change, (enum statement_kind)c->kind);
+        c->is_view = change->table->table != NULL;
+    }
+    if (!change->table->table) {
+        refuse_target(r, change->table);
+        return NULL;
+    }
+    c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
+    if (!c->writer) return NULL;
+    c->is_direct = c->kind > STATEMENT_DELETE;
+    if (c->kind == STATEMENT_SHORTEN)
+        c->index_number = (unsigned)sdb__table_column(c->writer->table, statement->name);
+    if (c->kind == STATEMENT_CREATE_INDEX) {
+        for (c->index = c->writer->table->indexes;
+             c->index && sdb__name_compare(c->index->name, statement->name) != 0;
+             c->index = c->index->next)
+            c->index_number++;
+    }
+    if (c->kind == STATEMENT_INSERT) {
+        good = plan_insert(planner, r, c, change, names);
+    } else {
+        c->target_count = change->columns.count;
+        c->is_joined = change->from.count && !c->is_view;
+        c->targets = find_targets(planner, r, change->table, &change->columns);
+        c->rows = c->targets ? plan_old_rows(planner, r, change, names, c) : NULL;
+        if (c->rows && c->is_joined) c->rows = plan_by_keys(planner, c);
+        good = c->rows != NULL;
+    }
+    over->names = names;
+    if (!good) return NULL;
+    spare_checks(c);
+    plan_standards(r, c, over);
+    sdb__writer_order(c->writer, r->p);
+    planner->live = true;
+    good = r->p->status == SDB_OK && planner->p->status == SDB_OK && c->writer->trials &&
+           plan_returning(planner, r, c, over, &change->returning);
+    planner->live = false;
+    if (!good) return NULL;
+    planner->next_source = r->next_source;
+    c->old = sdb__plan_alloc(planner, c->writer->table->column_count + 1, sizeof *c->old);
+    if (c->kind <= STATEMENT_DELETE &&
+        sdb__references_plan(planner, c->writer->table,
+                             c->kind == STATEMENT_UPDATE ? c->targets : NULL, c->target_count,
+                             &c->writer->references) != SDB_OK)
+        return NULL;
+    if (!c->old || !plan_triggers(planner, c)) return NULL;
+    r->next_source = planner->next_source;
+    if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
+        c->is_direct = false; /* rows that go with others may be among those that are read */
+    c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
+                !c->returning && !c->triggers && !c->writer->references;
+    return c;
+}
+
+const struct select *sdb__change_returning(const struct changer *changer)
+{
+    return changer->returning;
+}
+
+bool sdb__change_is_wide(const struct changer *changer)
+{
+    return !changer->is_direct || changer->rows->rows > 1;
+}

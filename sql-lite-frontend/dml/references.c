@@ -1,0 +1,562 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* references.c */
+#include "sql-lite-frontend/dml/references.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/api/nested.h"
+
+/* One REFERENCES, with the tables that it is between. */
+struct link {
+    const struct table *child, *parent;
+    const struct reference *reference;
+    int parent_columns[REFERENCE_MOST];
+    bool is_mismatch; /* there is no such key; new parents do not mind */
+};
+
+/* A link, seen from the table that is changed. */
+struct references {
+    struct references *next;
+    struct run *run;
+    struct link link;
+    bool of_child;             /* the table that is changed is the child */
+    sdb_stmt *find;            /* the row at the other side */
+    sdb_stmt *remove, *change; /* ON DELETE, ON UPDATE */
+};
+
+/* Does a child have this key, and no parent? To be asked later, of what is there by then. */
+struct doubt {
+    struct doubt *next;
+    uint32_t child;     /* the table, which may be renamed meanwhile */
+    int database;       /* and where it is */
+    unsigned reference; /* its number there */
+    unsigned count;     /* of its columns */
+    bool deferred;
+    struct value key[]; /* then what they point to */
+};
+
+/* ---- links -------------------------------------------------------------------------------- */
+
+/* Are these columns, in any order, all of a key? */
+static bool is_key(const struct link *l, const struct part *parts, unsigned count)
+{
+    unsigned found = 0;
+
+    for (unsigned i = 0; i < count; i++)
+        for (unsigned k = 0; k < l->reference->count; k++)
+            found += parts[i].column == l->parent_columns[k] && parts[i].column >= 0 &&
+                     parts[i].collation == l->parent->columns[parts[i].column].collation;
+    return found == count && count == l->reference->count;
+}
+
+static bool is_unique(const struct link *l)
+{
+    const struct table *parent = l->parent;
+
+    if (l->reference->count == 1 && parent->rowid >= 0 && l->parent_columns[0] == parent->rowid)
+        return true;
+    for (const struct index *i = parent->indexes; i; i = i->next)
+        if (i->unique && !i->where && is_key(l, i->parts, i->count)) return true;
+    return is_key(l, parent->key, parent->key_count);
+}
+
+/* The parent's columns: those that are named, or its primary key. */
+static bool find_parent_columns(struct link *l)
+{
+    const struct table *parent = l->parent;
+    const struct index *index = parent->indexes;
+    const struct part *key = parent->key;
+    unsigned count = parent->key_count, named = 0;
+
+    for (const struct item *i = l->reference->target.first; i; i = i->next)
+        l->parent_columns[named++] = sdb__table_column(parent, i->name);
+    if (named) return is_unique(l);
+    if (parent->rowid >= 0) {
+        l->parent_columns[0] = parent->rowid;
+        return l->reference->count == 1;
+    }
+    while (index && index->origin != ORIGIN_PRIMARY) index = index->next;
+    if (index) {
+        key = index->parts;
+        count = index->count;
+    }
+    if (count != l->reference->count) return false;
+    for (unsigned i = 0; i < count; i++) l->parent_columns[i] = key[i].column;
+    return true;
+}
+
+static struct link link_of(const struct schema *schema, const struct table *child,
+                           const struct reference *reference)
+{
+    struct link l = {.child = child, .reference = reference,
+                     .parent = sdb__schema_table(schema, child->database, reference->parent)};
+
+    l.is_mismatch = !l.parent || l.parent->is_view || !find_parent_columns(&l);
+    return l;
+}
+
+static sdb_status mismatch(const struct link *l)
+{
+    return FAIL(SDB_INVALID, l->parent ? "foreign key mismatch: \"%s\" refers to columns of "
+                                         "\"%s\" that are not there, or no key"
+                                       : "table \"%s\" refers to \"%s\", which is not there",
+                l->child->name, l->reference->parent);
+}
+
+unsigned sdb__references_count(const struct table *table)
+{
+    unsigned count = 0;
+
+    for (const struct reference *r = table->references; r; r = r->next) count++;
+    return count;
+}
+
+/* May it refer to a table? */
+static bool is_about(const struct table *child, const struct reference *reference,
+                     const struct table *parent)
+{
+    return child->database == parent->database &&
+           sdb__name_compare(reference->parent, parent->name) == 0;
+}
+
+/* ---- texts -------------------------------------------------------------------------------- */
+
+/* A column of the child, compared as the parent's is. */
+static void add_child_column(struct sql_text *t, const struct link *l, unsigned i)
+{
+    const struct column *own = &l->child->columns[l->reference->columns[i]];
+    const struct column *by = l->is_mismatch ? own : &l->parent->columns[l->parent_columns[i]];
+
+    sdb__text_name(t, own->name);
+    if (strcmp(column_collation(by), column_collation(own)) == 0) return;
+    sdb__text_add(t, " COLLATE ");
+    sdb__text_name(t, column_collation(by));
+}
+
+static void add_parameter(struct sql_text *t, unsigned number)
+{
+    char word[16];
+
+    (void)snprintf(word, sizeof word, " = ?%u", number);
+    sdb__text_add(t, word);
+}
+
+/* A column without a type keeps '1' as it is, though its parent has taken it for a number. */
+static bool may_be_text(const struct link *l, unsigned i)
+{
+    return !l->is_mismatch &&
+           l->parent->columns[l->parent_columns[i]].affinity >= AFFINITY_NUMERIC &&
+           l->child->columns[l->reference->columns[i]].affinity <= AFFINITY_BLOB;
+}
+
+/* WHERE: the children with a key. */
+static void add_children(struct sql_text *t, const struct link *l)
+{
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        char either[48];
+
+        sdb__text_add(t, i ? " AND " : " WHERE ");
+        add_child_column(t, l, i);
+        (void)snprintf(either, sizeof either, " IN (?%u, ?%u || '')", i + 1, i + 1);
+        if (may_be_text(l, i))
+            sdb__text_add(t, either);
+        else
+            add_parameter(t, i + 1);
+    }
+}
+
+static void add_parent(struct sql_text *t, const struct link *l)
+{
+    sdb__text_add(t, "SELECT 1 FROM ");
+    sdb__text_table(t, l->parent);
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        sdb__text_add(t, i ? " AND " : " WHERE ");
+        sdb__text_name(t, l->parent->columns[l->parent_columns[i]].name);
+        add_parameter(t, i + 1);
+    }
+}
+
+/* UPDATE child SET columns = what the action says */
+static void add_update(struct sql_text *t, const struct link *l, uint8_t action)
+{
+    sdb__text_add(t, "UPDATE OR ABORT "); /* whatever the child's constraints say */
+    sdb__text_table(t, l->child);
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        const struct column *c = &l->child->columns[l->reference->columns[i]];
+
+        sdb__text_add(t, i ? ", " : " SET ");
+        sdb__text_name(t, c->name);
+        if (action == ACTION_CASCADE)
+            add_parameter(t, l->reference->count + i + 1);
+        else
+            sdb__text_add(t, action == ACTION_SET_DEFAULT && c->standard_text ? " = " : " = NULL");
+        if (action == ACTION_SET_DEFAULT && c->standard_text) sdb__text_add(t, c->standard_text);
+    }
+}
+
+/* ---- statements within a statement -------------------------------------------------------- */
+
+/* Runs it with a key, and perhaps a new one. END: it gives no row. */
+static sdb_status run(struct sdb_sql *sql, sdb_stmt *stmt, const struct value *key,
+                      const struct value *changed, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        TRY(sdb__stmt_bind(stmt, i + 1, key[i]));
+        if (changed) TRY(sdb__stmt_bind(stmt, count + i + 1, changed[i]));
+    }
+    return sdb__nested_step(sql, stmt);
+}
+
+static sdb_status broken(struct run *run)
+{
+    if (run) run->broken = CONFLICT_ABORT;
+    return FAIL(SDB_CONSTRAINT, "FOREIGN KEY constraint failed");
+}
+
+/* ---- doubts ------------------------------------------------------------------------------- */
+
+static sdb_status doubt(struct references *r, const struct value *key)
+{
+    const struct link *l = &r->link;
+    struct sdb_sql *sql = r->run->sql;
+    size_t size = 0;
+    unsigned count = l->reference->count;
+    struct doubt *d;
+    char *room;
+
+    for (unsigned i = 0; i < count; i++) size += value_is_bytes(&key[i]) ? key[i].size : 0;
+    d = sdb__mem_zalloc(sql->allocator, 1, sizeof *d + count * sizeof *key + size);
+    if (!d) return SDB_NOMEM;
+    room = (char *)&d->key[count];
+    d->child = l->child->id;
+    d->database = l->child->database;
+    d->count = count;
+    for (unsigned i = 0; i < count; i++) {
+        d->key[i] = key[i];
+        if (!value_is_bytes(&key[i]) || !key[i].size) continue;
+        d->key[i].data = memcpy(room, key[i].data, key[i].size);
+        room += key[i].size;
+    }
+    for (const struct reference *i = l->child->references; i != l->reference; i = i->next)
+        d->reference++;
+    d->deferred = l->reference->actions.deferred || sql->defer_references;
+    d->next = sql->doubts;
+    sql->doubts = d;
+    return SDB_OK;
+}
+
+static void forget(struct sdb_sql *sql, struct doubt **at)
+{
+    struct doubt *d = *at;
+
+    *at = d->next;
+    sdb__mem_free(sql->allocator, d);
+}
+
+void sdb__references_forget(struct sdb_sql *sql, bool all)
+{
+    for (struct doubt **at = &sql->doubts; *at;)
+        if (all || !(*at)->deferred)
+            forget(sql, at);
+        else
+            at = &(*at)->next;
+}
+
+/* OK: it does not hold. END: it does, or the child's table is gone. */
+static sdb_status ask(struct sdb_sql *sql, const struct doubt *d)
+{
+    const struct table *child = sql->schema->tables;
+    const struct reference *reference;
+    struct sql_text t = {.allocator = sql->allocator};
+    sdb_stmt *stmt = NULL;
+    struct link link;
+    sdb_status status;
+
+    while (child && (child->database != d->database || child->id != d->child)) child = child->next;
+    reference = child ? child->references : NULL;
+    for (unsigned i = 0; reference && i < d->reference; i++) reference = reference->next;
+    if (!reference || reference->count != d->count) return SDB_END;
+    link = link_of(sql->schema, child, reference);
+    sdb__text_add(&t, "SELECT 1 FROM ");
+    sdb__text_table(&t, child);
+    add_children(&t, &link);
+    if (!link.is_mismatch) {
+        sdb__text_add(&t, " AND NOT EXISTS (");
+        add_parent(&t, &link);
+        sdb__text_add(&t, ")");
+    }
+    status = sdb__nested_prepare(sql, &t, &stmt);
+    if (status == SDB_OK) status = run(sql, stmt, d->key, NULL, reference->count);
+    sdb_stmt_free(stmt);
+    return status;
+}
+
+sdb_status sdb__references_settle(struct sdb_sql *sql, bool all)
+{
+    if (sql->doubts && sql->txns[DATABASE_MAIN]) TRY(sdb__session_schema(sql, sql->txns));
+    for (const struct doubt *d = sql->doubts; d; d = d->next) {
+        sdb_status status = d->deferred && !all ? SDB_END : ask(sql, d);
+
+        if (status != SDB_END) return status == SDB_OK ? broken(NULL) : status;
+    }
+    sdb__references_forget(sql, all); /* not before: a savepoint may undo what has settled some */
+    return SDB_OK;
+}
+
+sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table)
+{
+    struct sql_text t = {.allocator = sql->allocator};
+    sdb_stmt *stmt = NULL;
+    bool referred = false;
+    sdb_status status;
+
+    for (const struct table *i = sql->schema->tables; i; i = i->next)
+        for (const struct reference *r = i->references; r; r = r->next)
+            referred = referred || is_about(i, r, table);
+    if (!sql->references || !referred) return SDB_OK;
+    sdb__text_add(&t, "DELETE FROM ");
+    sdb__text_table(&t, table);
+    sql->no_triggers++;
+    status = sdb__nested_prepare(sql, &t, &stmt);
+    sql->no_triggers--;
+    if (status == SDB_OK) status = run(sql, stmt, NULL, NULL, 0);
+    sdb_stmt_free(stmt);
+    return status == SDB_END ? sdb__references_settle(sql, false) : status;
+}
+
+/* ---- changes ------------------------------------------------------------------------------ */
+
+/* The columns of a key; false: one of them is nothing, and it refers to nothing. */
+static bool take_key(const struct value *row, const int *columns, unsigned count,
+                     struct value *out)
+{
+    bool whole = true;
+
+    for (unsigned i = 0; i < count; i++) {
+        out[i] = row[columns[i]];
+        whole = whole && out[i].type != VALUE_NULL;
+    }
+    return whole;
+}
+
+/* As the parent's columns are compared. */
+static bool is_same(const struct link *l, const struct value *a, const struct value *b)
+{
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        uint8_t how = l->parent->columns[l->parent_columns[i]].collation;
+
+        if (how == COLLATION_OWN) how = ORDERED_BYTES; /* which its key cannot have */
+        if (sdb__value_compare(&a[i], &b[i], (enum ordered_text)how) != 0) return false;
+    }
+    return true;
+}
+
+/* A child has come, or has another key: is there a parent? */
+static sdb_status note_child(struct references *r, const struct value *key)
+{
+    struct sql_text t = {.allocator = r->run->sql->allocator};
+    sdb_status status;
+
+    if (!r->find) {
+        add_parent(&t, &r->link);
+        TRY(sdb__nested_prepare(r->run->sql, &t, &r->find));
+    }
+    status = run(r->run->sql, r->find, key, NULL, r->link.reference->count);
+    return status == SDB_END ? doubt(r, key) : status;
+}
+
+/* What is to be done with the children when the parent's key is gone, or (changed) another. */
+static sdb_status prepare_action(struct references *r, uint8_t action, bool changed,
+                                 sdb_stmt **out)
+{
+    struct sql_text t = {.allocator = r->run->sql->allocator};
+
+    if (action > ACTION_RESTRICT && (action != ACTION_CASCADE || changed)) {
+        add_update(&t, &r->link, action);
+    } else {
+        sdb__text_add(&t, action == ACTION_CASCADE ? "DELETE FROM " : "SELECT 1 FROM ");
+        sdb__text_table(&t, r->link.child);
+    }
+    add_children(&t, &r->link);
+    return sdb__nested_prepare(r->run->sql, &t, out);
+}
+
+/* END: an action has left no child with the key. A trigger may have had it pass over some. */
+static sdb_status find_spared(struct references *r, const struct value *key)
+{
+    if (!r->link.child->triggers) return SDB_END;
+    if (!r->find) TRY(prepare_action(r, ACTION_NONE, false, &r->find));
+    return run(r->run->sql, r->find, key, NULL, r->link.reference->count);
+}
+
+/*
+ * A parent has gone (changed NULL), or has another key: are there children? Their default may be
+ * the very key that has gone.
+ */
+static sdb_status note_parent(struct references *r, const struct value *key,
+                              const struct value *changed)
+{
+    const struct reference *ref = r->link.reference;
+    uint8_t action = changed ? ref->actions.on_update : ref->actions.on_delete;
+    sdb_stmt **stmt = action <= ACTION_RESTRICT ? &r->find : changed ? &r->change : &r->remove;
+    int64_t before = r->run->sql->total_changes;
+    sdb_status status;
+
+    if (!*stmt) TRY(prepare_action(r, action, changed != NULL, stmt));
+    if (action > ACTION_RESTRICT) TRY(session_descend(r->run->sql));
+    status = run(r->run->sql, *stmt, key, action == ACTION_CASCADE ? changed : NULL, ref->count);
+    if (action > ACTION_RESTRICT) r->run->sql->trigger_depth--;
+    r->run->total_changes += r->run->sql->total_changes - before;
+    if ((*stmt)->run.broken == CONFLICT_ROLLBACK) r->run->broken = CONFLICT_ROLLBACK;
+    if (status == SDB_END && action > ACTION_RESTRICT) status = find_spared(r, key);
+    if (status == SDB_END && action != ACTION_SET_DEFAULT) return SDB_OK;
+    if (status != SDB_END) TRY(status);
+    return action == ACTION_RESTRICT && !r->run->sql->defer_references ? broken(r->run)
+                                                                       : doubt(r, key);
+}
+
+static sdb_status note(struct references *r, const struct value *old, const struct value *row)
+{
+    const struct link *l = &r->link;
+    const int *columns = r->of_child ? l->reference->columns : l->parent_columns;
+    struct value before[REFERENCE_MOST], after[REFERENCE_MOST];
+    bool was = false, is = false;
+
+    if (!r->of_child && !old) return SDB_OK;
+    if (l->is_mismatch) return mismatch(l);
+    if (old) was = take_key(old, columns, l->reference->count, before);
+    if (row) is = take_key(row, columns, l->reference->count, after);
+    if (was && is && is_same(l, before, after)) return SDB_OK;
+    if (r->of_child) return is ? note_child(r, after) : SDB_OK;
+    return was ? note_parent(r, before, row ? after : NULL) : SDB_OK;
+}
+
+sdb_status sdb__references_note(struct references *references, const struct value *old,
+                                const struct value *row)
+{
+    for (struct references *r = references; r; r = r->next) TRY(note(r, old, row));
+    return SDB_OK;
+}
+
+/* ---- planning ----------------------------------------------------------------------------- */
+
+/* May an UPDATE of these columns change what a row refers to? */
+static bool is_set(const struct link *l, const int *targets, unsigned count)
+{
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        int column = l->reference->columns[i];
+
+        if (l->child->columns[column].generated) return true;
+        for (unsigned k = 0; k < count; k++)
+            if (column == (targets[k] == ROWID ? l->child->rowid : targets[k])) return true;
+    }
+    return false;
+}
+
+static sdb_status add_one(struct planner *planner, struct link link, bool of_child,
+                          struct references **list)
+{
+    struct references *r = sdb__plan_alloc(planner, 1, sizeof *r);
+
+    if (!r) return SDB_NOMEM;
+    r->run = planner->run;
+    r->of_child = of_child;
+    r->link = link;
+    if (link.is_mismatch && planner->run->sql->no_triggers) return SDB_OK; /* it is dropped */
+    if (link.is_mismatch && of_child) return mismatch(&link);
+    r->next = *list;
+    *list = r;
+    return SDB_OK;
+}
+
+sdb_status sdb__references_plan(struct planner *planner, const struct table *table,
+                                const int *targets, unsigned target_count, struct references **out)
+{
+    sdb_status status = SDB_OK;
+
+    *out = NULL;
+    if (!planner->run->sql->references) return SDB_OK; /* whoever turns it on plans anew */
+    if (planner->run->sql->is_judging) return SDB_OK;
+    for (const struct reference *r = table->references; r && status == SDB_OK; r = r->next) {
+        const struct link link = link_of(planner->schema, table, r);
+
+        if (!link.is_mismatch || !targets || is_set(&link, targets, target_count))
+            status = add_one(planner, link, true, out);
+    }
+    for (const struct table *t = planner->schema->tables; t; t = t->next)
+        for (const struct reference *r = t->references; r && status == SDB_OK; r = r->next)
+            if (is_about(t, r, table))
+                status = add_one(planner, link_of(planner->schema, t, r), false, out);
+    if (status != SDB_OK && planner->p->status == SDB_OK) planner->p->status = status;
+    return status;
+}
+
+void sdb__references_done(struct references *references)
+{
+    for (struct references *r = references; r; r = r->next) {
+        sdb_stmt_free(r->find);
+        sdb_stmt_free(r->remove);
+        sdb_stmt_free(r->change);
+        r->find = r->remove = r->change = NULL;
+    }
+}
+
+/* ---- PRAGMA foreign_key_check ------------------------------------------------------------- */
+
+/* The rows of a child that refer to nothing. */
+static void add_orphans(struct sql_text *t, const struct link *l, unsigned number)
+{
+    char word[40];
+
+    sdb__text_add(t, " UNION ALL SELECT ");
+    sdb__text_quote(t, l->child->name, '\'');
+    sdb__text_add(t, l->child->without_rowid ? ", NULL, " : ", c.rowid, ");
+    sdb__text_quote(t, l->reference->parent, '\'');
+    (void)snprintf(word, sizeof word, ", %u FROM ", number);
+    sdb__text_add(t, word);
+    sdb__text_table(t, l->child);
+    sdb__text_add(t, " AS c");
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        sdb__text_add(t, i ? " AND c." : " WHERE c.");
+        sdb__text_name(t, l->child->columns[l->reference->columns[i]].name);
+        sdb__text_add(t, " IS NOT NULL");
+    }
+    if (!l->parent) return;
+    sdb__text_add(t, " AND NOT EXISTS (SELECT 1 FROM ");
+    sdb__text_table(t, l->parent);
+    for (unsigned i = 0; i < l->reference->count; i++) {
+        sdb__text_add(t, i ? " AND p." : " AS p WHERE p.");
+        sdb__text_name(t, l->parent->columns[l->parent_columns[i]].name);
+        sdb__text_add(t, " = c.");
+        sdb__text_name(t, l->child->columns[l->reference->columns[i]].name);
+    }
+    sdb__text_add(t, ")");
+}
+
+static sdb_status write_check(struct sql_text *t, const struct schema *schema, const char *name)
+{
+    sdb__text_add(t, "SELECT '' AS \"table\", 0 AS rowid, '' AS parent, 0 AS fkid WHERE 0");
+    for (const struct table *i = schema->tables; i; i = i->next) {
+        unsigned number = sdb__references_count(i);
+
+        if (*name && sdb__name_compare(i->name, name) != 0) continue;
+        for (const struct reference *r = i->references; r; r = r->next) {
+            struct link l = link_of(schema, i, r);
+
+            if (l.parent && l.is_mismatch) return mismatch(&l);
+            add_orphans(t, &l, --number);
+        }
+    }
+    return t->status;
+}
+
+struct select *sdb__references_check(struct parse *p, const struct schema *schema,
+                                     const char *name)
+{
+    struct sql_text t = {.allocator = p->arena->allocator};
+
+    p->status = write_check(&t, schema, name);
+    return sdb__text_select(p, &t);
+}

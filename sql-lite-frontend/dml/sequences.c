@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sequences.c: which numbers new rows have (writer.h).
+ *
+ * One more than the highest that is there; of an AUTOINCREMENT table, than the highest that ever
+ * was. That stands in a table like others, sqlite_sequence(name, seq), which is made with the first
+ * one that needs it: programs read it, and scripts that restore a database write it.
+ */
+#include <string.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "engine/value/record.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/dml/writer.h"
+
+/* ---- sqlite_sequence ---------------------------------------------------------------------- */
+
+/* A row of it; false: it is damaged, or for another table. */
+static bool is_of(const struct writer *w, sdb_slice record, struct value *out_number)
+{
+    static const struct value missing[2];
+    const uint16_t wanted[] = {0, 1};
+    const char *name = w->table->name;
+    struct value found;
+
+    return sdb__record_get(record.data, record.size, wanted, 2, missing,
+                           (struct value *const[]){&found, out_number}) &&
+           found.type == VALUE_TEXT && found.size == strlen(name) &&
+           memcmp(found.data, name, found.size) == 0;
+}
+
+/* Has last_number be the highest one that the table ever had. */
+static sdb_status read_sequence(struct writer *w)
+{
+    sdb_slice key, record;
+    struct value number;
+    sdb_cursor *cursor;
+    sdb_status status;
+
+    if (!w->sequences || w->sequences->is_view)
+        return FAIL(SDB_CORRUPT, "table sqlite_sequence is missing, which \"%s\" needs",
+                    w->table->name);
+    w->sequence_row = 1;
+    w->sequence = -1;
+    TRY(sdb_cursor_open(writer_txn(w), w->sequences->keyspace, NULL, &cursor));
+    while ((status = sdb_cursor_next(cursor, &key, &record)) == SDB_OK) {
+        if (key.size != ROW_NUMBER_SIZE) continue;
+        w->sequence_row = get_row_number(key.data);
+        if (is_of(w, record, &number)) {
+            w->sequence = sdb__value_integer(&number);
+            if (w->sequence > w->last_number) w->last_number = w->sequence;
+            break;
+        }
+        if (w->sequence_row == INT64_MAX) {
+            status = FAIL(SDB_FULL, "table sqlite_sequence has a row with the highest number: none "
+                          "is left for \"%s\"", w->table->name);
+            break;
+        }
+        w->sequence_row++; /* behind all others, if there is none */
+    }
+    sdb_cursor_close(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Remembers a higher one; behind read_sequence. */
+static sdb_status write_sequence(struct writer *w, int64_t number)
+{
+    const char *name = w->table->name;
+    const struct value row[] = {value_text(name, strlen(name)), value_int(number)};
+    uint8_t key[ROW_NUMBER_SIZE];
+
+    put_row_number(key, w->sequence_row);
+    w->record.size = 0;
+    TRY(sdb__record_put(w->eval.run->allocator, &w->record, row, 2));
+    return sdb_put(writer_txn(w), w->sequences->keyspace, (sdb_slice){key, sizeof key},
+                   (sdb_slice){w->record.data, w->record.size});
+}
+
+/* ---- numbers ------------------------------------------------------------------------------ */
+
+static sdb_status find_last(struct writer *w)
+{
+    sdb_cursor *cursor;
+    sdb_slice key, value;
+    sdb_status status;
+
+    TRY(sdb_cursor_open(writer_txn(w), w->table->keyspace, NULL, &cursor));
+    status = sdb_cursor_last(cursor, &key, &value);
+    w->last_number = status == SDB_OK && key.size == ROW_NUMBER_SIZE ? get_row_number(key.data) : 0;
+    sdb_cursor_close(cursor);
+    if (status < SDB_OK) return status;
+    if (w->table->autoincrement) TRY(read_sequence(w));
+    w->knows_last = true;
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_begin(struct writer *w, bool again)
+{
+    w->knows_last = w->knows_last && again;
+    w->has_replaced = w->goes_on = false;
+    /* who goes on has numbers that rise, as a rule: then nobody need look whether one is taken */
+    return again && !w->knows_last && !w->table->without_rowid ? find_last(w) : SDB_OK;
+}
+
+/* Has a row that number? */
+static sdb_status is_taken(struct writer *w, int64_t number, bool *out)
+{
+    sdb_slice value;
+    sdb_status status;
+
+    TRY(sdb__writer_key(w, w->row, number, &w->key));
+    status = sdb_get(writer_txn(w), w->table->keyspace, (sdb_slice){w->key.data, w->key.size},
+                     &value);
+    *out = status == SDB_OK;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+/* Where the highest number is taken others are tried, by chance. */
+static sdb_status free_number(struct writer *w, int64_t *out)
+{
+    bool taken;
+
+    for (int i = 0; i < 100 && !w->table->autoincrement; i++) {
+        *out = (int64_t)(random_next(w->eval.run->random) >> 2) + 1;
+        TRY(is_taken(w, *out, &taken));
+        if (!taken) return SDB_OK;
+    }
+    return FAIL(SDB_FULL, "table \"%s\" has a row with the highest number", w->table->name);
+}
+
+/* A number that no row has. */
+static sdb_status next_number(struct writer *w, int64_t *out)
+{
+    if (!w->knows_last) TRY(find_last(w));
+    if (w->last_number == INT64_MAX) return free_number(w, out);
+    *out = sdb__number_next(writer_txn(w), w->table->keyspace,
+                            w->last_number < 0 && w->table->autoincrement ? 0 : w->last_number);
+    return SDB_OK;
+}
+
+sdb_status sdb__number_mismatch(const struct writer *w)
+{
+    w->eval.run->broken = CONFLICT_ABORT;
+    return FAIL(SDB_CONSTRAINT, "the number of a row of table \"%s\" is an integer",
+                w->table->name);
+}
+
+sdb_status sdb__number_take(struct writer *w, int64_t *out, bool *out_taken)
+{
+    struct value *given = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
+
+    *out_taken = false;
+    if (w->number.type != VALUE_NULL) given = &w->number;
+    if (given->type == VALUE_NULL) return next_number(w, out);
+    TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, given));
+    if (given->type != VALUE_INT) return sdb__number_mismatch(w);
+    *out = given->i;
+    if (w->goes_on && !w->knows_last) TRY(find_last(w));
+    w->goes_on = true;
+    if (*out < 0 && !w->last_number) w->knows_last = false; /* that may be of an empty table */
+    return w->knows_last && *out > w->last_number ? SDB_OK : is_taken(w, *out, out_taken);
+}
+
+sdb_status sdb__number_use(struct writer *w, int64_t number)
+{
+    if (!w->knows_last) TRY(find_last(w));
+    if (number <= w->sequence) return SDB_OK;
+    if (number > w->last_number) w->last_number = number;
+    w->sequence = number;
+    return write_sequence(w, number);
+}

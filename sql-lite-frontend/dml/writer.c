@@ -1,0 +1,663 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* writer.c */
+#include "sql-lite-frontend/schema/strict.h"
+#include "sql-lite-frontend/dml/writer.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "engine/value/record.h"
+#include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/exec/spool.h"
+#include "sql-lite-frontend/dml/trigger.h"
+
+/* ---- making one --------------------------------------------------------------------------- */
+
+struct code *sdb__writer_compile(struct writer *w, struct resolver *r, struct select *over,
+                                 const struct expr *x)
+{
+    const struct scope scope = {w->bindings, w->width, NULL};
+    struct expr *copy = sdb__expr_copy(r->p, x);
+    struct resolver aside = resolver_aside(r);
+    const char *alias = over->from.first->alias;
+    struct code *code = NULL;
+
+    over->from.first->alias = NULL; /* there the table has its own name */
+    sdb__resolve_over(&aside, copy, over);
+    over->from.first->alias = alias;
+    r->next_source = aside.next_source;
+    if (r->p->status != SDB_OK) return NULL;
+    return sdb__compile(w->planner, copy, &scope, &code) == SDB_OK ? code : NULL;
+}
+
+static void bind_row(struct writer *w, const struct source *source)
+{
+    for (unsigned i = 0; i < w->width; i++) {
+        bool is_number = source->columns[i].hidden || (int)i == w->table->rowid;
+
+        w->bindings[i] = (struct binding){source->number, (int)i,
+                                          is_number ? w->number_at : &w->row[i], 0, false};
+    }
+}
+
+static void compile_all(struct writer *w, struct resolver *r, struct select *over)
+{
+    unsigned at = 0;
+
+    for (const struct check *c = w->table->checks; c; c = c->next)
+        w->checks[at++] = sdb__writer_compile(w, r, over, c->expr);
+    at = 0;
+    for (const struct index *i = w->table->indexes; i; i = i->next, at++)
+        if (i->where) w->wheres[at] = sdb__writer_compile(w, r, over, i->where);
+    at = 0;
+    for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
+        if (!i->has_expressions) continue;
+        w->parts[at] = sdb__plan_alloc(w->planner, i->count, sizeof(struct code *));
+        for (unsigned k = 0; w->parts[at] && k < i->count; k++)
+            if (i->parts[k].expr)
+                w->parts[at][k] = sdb__writer_compile(w, r, over, i->parts[k].expr);
+    }
+}
+
+struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, struct select *over,
+                               enum conflict conflict, struct upsert *upserts)
+{
+    const struct source *source = over->from.first;
+    struct table *table = source->table;
+    struct writer *w = sdb__plan_alloc(planner, 1, sizeof *w);
+    unsigned checks = 0, indexes = 0;
+
+    if (!w) return NULL;
+    for (const struct check *c = table->checks; c; c = c->next) checks++;
+    for (const struct index *i = table->indexes; i; i = i->next) indexes++;
+    w->planner = planner;
+    w->table = table;
+    if (table->autoincrement)
+        w->sequences = schema_use(planner->p, r->schema, table->database, "sqlite_sequence");
+    w->width = source->column_count;
+    w->conflict = conflict;
+    w->upserts = upserts;
+    w->eval = (struct eval){planner->run, {.allocator = planner->run->allocator}};
+    w->other_texts.allocator = planner->run->allocator;
+    w->row = sdb__plan_alloc(planner, table->column_count, sizeof *w->row);
+    w->other = sdb__plan_alloc(planner, table->column_count + 1, sizeof *w->other);
+    w->number_at = sdb__plan_alloc(planner, 1, sizeof *w->number_at);
+    w->bindings = sdb__plan_alloc(planner, w->width, sizeof *w->bindings);
+    w->standards = sdb__plan_alloc(planner, table->column_count, sizeof *w->standards);
+    w->checks = sdb__plan_alloc(planner, checks, sizeof *w->checks);
+    w->wheres = sdb__plan_alloc(planner, indexes, sizeof *w->wheres);
+    w->parts = sdb__plan_alloc(planner, indexes, sizeof *w->parts);
+    w->seen = sdb__plan_alloc(planner, table->column_count, sizeof *w->seen);
+    w->entries = sdb__plan_alloc(planner, indexes, sizeof *w->entries);
+    w->stays = sdb__plan_alloc(planner, indexes, sizeof *w->stays);
+    if (planner->p->status != SDB_OK) return NULL;
+    bind_row(w, source);
+    compile_all(w, r, over);
+    sdb__generated_plan(w, r, over);
+    return planner->p->status == SDB_OK ? w : NULL;
+}
+
+void sdb__writer_rest(struct writer *w)
+{
+    sdb__arena_reset(&w->eval.texts);
+    sdb__arena_reset(&w->other_texts);
+    sdb__keyset_done(&w->entered, w->eval.run);
+    w->has_more = false;
+}
+
+void sdb__writer_done(struct writer *w)
+{
+    const sdb_allocator *a;
+
+    if (!w) return;
+    a = w->eval.run->allocator;
+    sdb__arena_done(&w->eval.texts);
+    sdb__arena_done(&w->other_texts);
+    w->eval.texts = w->other_texts = (struct arena){.allocator = a};
+    sdb__buffer_done(a, &w->key);
+    sdb__buffer_done(a, &w->record);
+    sdb__buffer_done(a, &w->entry);
+    sdb__buffer_done(a, &w->old_key);
+    sdb__buffer_done(a, &w->other_key);
+    w->knows_last = false;
+}
+
+sdb_status sdb__writer_standard(struct writer *w)
+{
+    const struct value *value;
+
+    w->number = value_null();
+    for (unsigned i = 0; i < w->table->column_count; i++) {
+        w->row[i] = value_null();
+        if (!w->standards[i]) continue;
+        TRY(sdb__code_value(w->standards[i], &w->eval, &value));
+        w->row[i] = *value;
+    }
+    return SDB_OK;
+}
+
+/* ---- constraints -------------------------------------------------------------------------- */
+
+/* What happens where a constraint does not hold: the statement's word, then its own. */
+static enum conflict policy(const struct writer *w, uint8_t own)
+{
+    if (w->conflict != CONFLICT_DEFAULT) return w->conflict;
+    return own != CONFLICT_DEFAULT ? (enum conflict)own : CONFLICT_ABORT;
+}
+
+static sdb_status fails(const struct writer *w, enum conflict how, const char *kind,
+                        const char *column)
+{
+    w->eval.run->broken = (uint8_t)how;
+    return FAIL(SDB_CONSTRAINT, "%s constraint failed: %s%s%s", kind, column ? w->table->name : "",
+                column ? "." : "", column ? column : "");
+}
+
+/* STRICT: has a value the type that its column says? */
+static sdb_status judge_type(struct writer *w, const struct column *c, struct value *v)
+{
+    static const char *const names[] = {"NULL", "INTEGER", "REAL", "TEXT", "BLOB"};
+    sdb_status status = sdb__strict_take(c->strict, &w->eval.texts, v);
+
+    if (status != SDB_END) return status;
+    w->eval.run->broken = CONFLICT_ABORT;
+    if (v->type == VALUE_TEXT && c->affinity == AFFINITY_TEXT) /* a type of its own */
+        return FAIL(SDB_CONSTRAINT, "cannot store '%.*s' in %s column %s.%s",
+                    (int)(v->size < 40 ? v->size : 40), (const char *)v->data, c->type,
+                    w->table->name, c->name);
+    return FAIL(SDB_CONSTRAINT, "cannot store %s value in %s column %s.%s", names[v->type],
+                c->type, w->table->name, c->name);
+}
+
+/* Types, NOT NULL and CHECK. *out_skip: IGNORE. */
+static sdb_status judge(struct writer *w, bool *out_skip)
+{
+    const struct check *check = w->table->checks;
+    const struct value *value;
+
+    *out_skip = false;
+    TRY(sdb__writer_generate(w));
+    for (unsigned i = 0; i < w->table->column_count; i++) {
+        const struct column *c = &w->table->columns[i];
+        enum conflict how;
+
+        if ((int)i == w->table->rowid) continue;
+        TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
+        if (w->table->strict) TRY(judge_type(w, c, &w->row[i]));
+        if (!c->not_null || w->row[i].type != VALUE_NULL) continue;
+        how = policy(w, c->null_conflict);
+        if (how == CONFLICT_REPLACE && w->standards[i]) {
+            TRY(sdb__code_value(w->standards[i], &w->eval, &value));
+            w->row[i] = *value;
+            TRY(sdb__value_apply(&w->eval.texts, (enum affinity)c->affinity, &w->row[i]));
+            if (w->row[i].type != VALUE_NULL) return judge(w, out_skip); /* others are made of it */
+        }
+        *out_skip = how == CONFLICT_IGNORE;
+        if (*out_skip) return SDB_OK;
+        return fails(w, how, "NOT NULL", c->name);
+    }
+    for (unsigned i = 0; check; i++, check = check->next) {
+        if (!w->checks[i]) continue;
+        TRY(sdb__code_value(w->checks[i], &w->eval, &value));
+        if (sdb__value_truth(value) != 0) continue;
+        *out_skip = w->conflict == CONFLICT_IGNORE;
+        if (*out_skip) return SDB_OK;
+        w->eval.run->broken = (uint8_t)policy(w, CONFLICT_DEFAULT);
+        return FAIL(SDB_CONSTRAINT, "CHECK constraint failed: %s",
+                    check->name ? check->name : check->text);
+    }
+    return SDB_OK;
+}
+
+/* ---- keys --------------------------------------------------------------------------------- */
+
+static sdb_slice slice(const struct buffer *b)
+{
+    return (sdb_slice){b->data, b->size};
+}
+
+sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
+                           struct buffer *out)
+{
+    const sdb_allocator *a = w->eval.run->allocator;
+    uint8_t bytes[ROW_NUMBER_SIZE];
+
+    out->size = 0;
+    if (!w->table->without_rowid) {
+        put_row_number(bytes, number);
+        return sdb__buffer_append(a, out, bytes, sizeof bytes);
+    }
+    for (unsigned i = 0; i < w->table->key_count; i++)
+        TRY(key_add(a, out, &w->table->key[i], &row[w->table->key[i].column]));
+    return SDB_OK;
+}
+
+/* ---- rows in the way ---------------------------------------------------------------------- */
+
+/* Reads the row with key other_key. */
+static sdb_status read_other(struct writer *w)
+{
+    unsigned count = w->table->column_count;
+    uint16_t *wanted = sdb__arena_alloc(&w->other_texts, count * sizeof *wanted);
+    struct value **out = sdb__arena_alloc(&w->other_texts, count * sizeof *out);
+    struct value *missing = sdb__arena_alloc(&w->other_texts, count * sizeof *missing);
+    sdb_slice record;
+
+    if (!wanted || !out || !missing) return SDB_NOMEM;
+    for (unsigned i = 0; i < count; i++) {
+        wanted[i] = (uint16_t)i;
+        out[i] = &w->other[i];
+        missing[i] = w->table->columns[i].missing;
+    }
+    TRY(sdb_get(writer_txn(w), w->table->keyspace, slice(&w->other_key), &record));
+    if (!sdb__record_get(record.data, record.size, wanted, count, missing, out))
+        return FAIL(SDB_CORRUPT, "a row of table \"%s\" is damaged", w->table->name);
+    for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->other_texts, &w->other[i]));
+    w->other[count] = w->table->without_rowid ? value_null()
+                                              : value_int(get_row_number(w->other_key.data));
+    if (w->table->rowid >= 0) w->other[w->table->rowid] = w->other[count];
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_keep_other(struct writer *w, const struct value **out)
+{
+    unsigned count = w->table->column_count + 1;
+    struct value *row = sdb__arena_alloc(&w->eval.texts, count * sizeof *row);
+
+    if (!row) return SDB_NOMEM;
+    memcpy(row, w->other, count * sizeof *row);
+    for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->eval.texts, &row[i]));
+    *out = row;
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_read(struct writer *w, const struct value **row)
+{
+    sdb__arena_reset(&w->other_texts);
+    TRY(sdb__writer_key(w, *row, (*row)[w->table->column_count].i, &w->other_key));
+    TRY(read_other(w));
+    return sdb__writer_keep_other(w, row);
+}
+
+/*
+ * The row with other_key is in the way of the new one. OK: it is gone. END: the new one is not to
+ * be written.
+ */
+static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t own,
+                            struct upsert **out_upsert)
+{
+    struct upsert *upsert = sdb__upsert_for(w, index);
+    enum conflict how = policy(w, own);
+    char columns[300] = "";
+    size_t size = 0;
+    sdb_status status;
+    bool skip;
+
+    if (upsert) {
+        *out_upsert = upsert;
+        return SDB_END;
+    }
+    if (how == CONFLICT_IGNORE) return SDB_END;
+    if (how == CONFLICT_REPLACE) {
+        w->has_replaced = true;
+        status = read_other(w);
+        if (status == SDB_OK && w->removal) {
+            TRY(sdb__triggers_run(w->removal, TRIGGER_BEFORE, &skip));
+            status = read_other(w); /* which they may have changed */
+        }
+        if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* it is gone */
+        TRY(sdb__writer_delete(w, slice(&w->other_key), w->other));
+        TRY(sdb__references_note(w->references, w->other, NULL));
+        return sdb__triggers_run(w->removal, TRIGGER_AFTER, &skip);
+    }
+    if (!index && !w->table->without_rowid)
+        return fails(w, how, "UNIQUE",
+                     w->table->rowid >= 0 ? w->table->columns[w->table->rowid].name : "rowid");
+    if (index && index->has_expressions) {
+        w->eval.run->broken = (uint8_t)how;
+        return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: index '%s'", index->name);
+    }
+    for (unsigned i = 0; i < (index ? index->count : w->table->key_count) && size < 200; i++) {
+        int column = index ? index->parts[i].column : w->table->key[i].column;
+
+        size += (size_t)snprintf(columns + size, sizeof columns - size, "%s%.90s%s%.90s",
+                                 i ? ", " : "", i ? w->table->name : "", i ? "." : "",
+                                 column >= 0 ? w->table->columns[column].name : "rowid");
+    }
+    return fails(w, how, "UNIQUE", columns);
+}
+
+static sdb_status note_other(struct writer *w, sdb_slice key)
+{
+    sdb__arena_reset(&w->other_texts);
+    w->other_key.size = 0;
+    return sdb__buffer_append(w->eval.run->allocator, &w->other_key, key.data, key.size);
+}
+
+/* Has another row, not that with key `own`, an entry with the row's values in an index? */
+static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_t number,
+                                 sdb_slice own, bool *out_found)
+{
+    sdb_slice value;
+    sdb_status status;
+    bool alone = false, has = false;
+
+    *out_found = false;
+    if (!w->stays[t->at]) TRY(sdb__entry_has(w, t->index, t->at, &has));
+    if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
+    if (!alone) return SDB_OK;
+    status = sdb_get(writer_txn(w), t->index->keyspace, slice(&w->entry), &value);
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    TRY(status);
+    if (own.size == value.size && own.size && memcmp(own.data, value.data, own.size) == 0)
+        return SDB_OK;
+    *out_found = true;
+    return note_other(w, value);
+}
+
+static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool taken,
+                           struct upsert **out_upsert);
+
+/* Looks once more: whatever is in the way now stays there. */
+static sdb_status look_again(struct writer *w, int64_t number, sdb_slice own)
+{
+    enum conflict conflict = w->conflict;
+    struct upsert *upserts = w->upserts, *ignored = NULL;
+    bool taken = false;
+    sdb_slice value;
+    sdb_status status;
+
+    TRY(sdb__writer_key(w, w->row, number, &w->key));
+    if (own.size != w->key.size || memcmp(own.data, w->key.data, own.size) != 0) {
+        status = sdb_get(writer_txn(w), w->table->keyspace, slice(&w->key), &value);
+        if (status < SDB_OK) return status;
+        taken = status == SDB_OK;
+    }
+    w->conflict = CONFLICT_ABORT;
+    w->upserts = NULL;
+    status = try_keys(w, number, own, taken, &ignored);
+    w->conflict = conflict;
+    w->upserts = upserts;
+    return status;
+}
+
+static sdb_status try_keys(struct writer *w, int64_t number, sdb_slice own, bool taken,
+                           struct upsert **out_upsert)
+{
+    for (unsigned i = 0; i < w->trial_count; i++) {
+        const struct trial *t = &w->trials[i];
+        bool found = taken;
+
+        if (t->index) {
+            TRY(look_for_other(w, t, number, own, &found));
+        } else if (taken) {
+            TRY(sdb__writer_key(w, w->row, number, &w->key));
+            TRY(note_other(w, slice(&w->key)));
+        }
+        if (found)
+            TRY(clear_way(w, t->index, t->index ? t->index->conflict : w->table->rowid_conflict,
+                          out_upsert));
+    }
+    return SDB_OK;
+}
+
+/*
+ * Looks for rows with the same unique values. `own`: the key of the row itself, if it is there;
+ * `taken`: another has that which it gets.
+ */
+static sdb_status look_for_others(struct writer *w, int64_t number, sdb_slice own, bool taken,
+                                  struct upsert **out_upsert)
+{
+    bool had = w->has_replaced, has;
+    sdb_status status;
+
+    w->has_replaced = false;
+    status = try_keys(w, number, own, taken, out_upsert);
+    has = w->has_replaced;
+    w->has_replaced = has || had;
+    /* who heard that others went may have put new ones in their place */
+    if (status == SDB_OK && has && (w->references || w->removal))
+        status = look_again(w, number, own);
+    return status;
+}
+
+/* ---- writing ------------------------------------------------------------------------------ */
+
+/* Puts the row and its entries, but for those that stay; nothing is in its way. */
+static sdb_status put_row(struct writer *w, int64_t number)
+{
+    const struct table *table = w->table;
+    sdb_slice key;
+    unsigned at = 0;
+    bool has;
+
+    if (table->rowid >= 0) w->row[table->rowid] = value_null();
+    w->record.size = 0;
+    TRY(sdb__record_put(w->eval.run->allocator, &w->record, w->row, table->column_count));
+    if (table->rowid >= 0) w->row[table->rowid] = value_int(number);
+    TRY(sdb__writer_key(w, w->row, number, &w->key));
+    key = slice(&w->key);
+    TRY(sdb_put(writer_txn(w), table->keyspace, key, slice(&w->record)));
+    for (const struct index *i = table->indexes; i; i = i->next, at++) {
+        if (w->stays[at]) continue;
+        TRY(sdb__entry_has(w, i, at, &has));
+        if (has) TRY(sdb__entry_put(w, i, w->row, number, key));
+    }
+    if (w->knows_last && number > w->last_number) w->last_number = number;
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
+                              struct upsert **out_upsert)
+{
+    int64_t number = 0;
+    bool taken = false, skip, is_last;
+    sdb_slice value;
+    sdb_status status;
+
+    *out_written = WRITTEN_NOTHING;
+    *out_upsert = NULL;
+    if (!w->table->without_rowid) {
+        TRY(sdb__number_take(w, &number, &taken));
+        *w->number_at = value_int(number);
+        if (w->table->rowid >= 0) w->row[w->table->rowid] = value_int(number);
+        if (w->table->autoincrement) TRY(sdb__number_use(w, number));
+    }
+    TRY(judge(w, &skip));
+    if (skip) return SDB_OK;
+    if (w->table->without_rowid || taken) {
+        TRY(sdb__writer_key(w, w->row, number, &w->key));
+        status = taken ? SDB_OK : sdb_get(writer_txn(w), w->table->keyspace, slice(&w->key),
+                                          &value);
+        if (status < SDB_OK) return status;
+        taken = status == SDB_OK;
+    }
+    is_last = w->knows_last && number >= w->last_number && !w->references && !w->removal;
+    status = look_for_others(w, number, (sdb_slice){NULL, 0}, taken, out_upsert);
+    if (status == SDB_END) {
+        if (*out_upsert && (*out_upsert)->sets.count) *out_written = WRITTEN_IN_THE_WAY;
+        return *out_written == WRITTEN_IN_THE_WAY ? read_other(w) : SDB_OK;
+    }
+    TRY(status);
+    if (is_last) w->knows_last = true; /* also if it has replaced the last one */
+    TRY(put_row(w, number));
+    w->eval.run->last_rowid = w->table->without_rowid ? w->eval.run->last_rowid : number;
+    *out_written = WRITTEN_ROW;
+    return SDB_OK;
+}
+
+sdb_status sdb__writer_delete(struct writer *w, sdb_slice key, const struct value *old)
+{
+    int64_t number = w->table->without_rowid ? 0 : get_row_number(key.data);
+    sdb_status status;
+
+    for (const struct index *i = w->table->indexes; i; i = i->next)
+        TRY(sdb__entry_del(w, i, old, number, key));
+    sdb__blobs_expire(w->eval.run->sql, w->table, &number);
+    if (number == w->last_number) w->knows_last = false;
+    status = sdb_del(writer_txn(w), w->table->keyspace, key);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+/* Will the row have another key? Then *out_taken says whether somebody has it. */
+static sdb_status moves(struct writer *w, sdb_slice key, int64_t number, bool *out_moves,
+                        bool *out_taken)
+{
+    sdb_slice value;
+    sdb_status status;
+
+    *out_taken = false;
+    TRY(sdb__writer_key(w, w->row, number, &w->key));
+    *out_moves = w->key.size != key.size || memcmp(w->key.data, key.data, key.size) != 0;
+    if (!*out_moves) return SDB_OK;
+    status = sdb_get(writer_txn(w), w->table->keyspace, slice(&w->key), &value);
+    *out_taken = status == SDB_OK;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+/* Writes a row anew whose values may be written. */
+static sdb_status replace_row(struct writer *w, sdb_slice key, const struct value *old,
+                              int64_t number, bool moved)
+{
+    unsigned at = 0;
+
+    if (moved) {
+        TRY(sdb__writer_delete(w, key, old));
+    } else {
+        for (const struct index *i = w->table->indexes; i; i = i->next, at++)
+            if (!w->stays[at]) TRY(sdb__entry_del(w, i, old, number, key));
+        sdb__blobs_expire(w->eval.run->sql, w->table, &number);
+    }
+    return put_row(w, number);
+}
+
+static void note_stays(struct writer *w, const struct value *old)
+{
+    unsigned at = 0;
+
+    for (const struct index *i = w->table->indexes; i; i = i->next)
+        w->stays[at++] = old && sdb__entry_stays(w, i, old);
+}
+
+/* Whoever heard that other rows went may have changed this one, or removed it. */
+static sdb_status read_again(struct writer *w, sdb_slice key, const struct value **old)
+{
+    sdb_status status;
+
+    TRY(note_other(w, key));
+    status = read_other(w);
+    note_stays(w, NULL);
+    if (status == SDB_NOTFOUND) {
+        w->eval.run->broken = CONFLICT_ABORT;
+        return FAIL(SDB_CONSTRAINT, "constraint failed: what was done for the rows that were in "
+                    "the way has removed this one, too");
+    }
+    *old = w->other;
+    return status;
+}
+
+sdb_status sdb__writer_update(struct writer *w, sdb_slice key, const struct value *old,
+                              enum written *out_written)
+{
+    struct value *given = w->table->rowid >= 0 ? &w->row[w->table->rowid] : &w->number;
+    struct upsert *upserts = w->upserts, *ignored = NULL;
+    int64_t number = 0;
+    bool skip, moved, taken;
+    sdb_status status;
+
+    *out_written = WRITTEN_NOTHING;
+    if (!w->table->without_rowid) {
+        TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, given));
+        if (given->type != VALUE_INT) return sdb__number_mismatch(w);
+        number = given->i;
+        *w->number_at = *given;
+    }
+    TRY(judge(w, &skip));
+    if (skip) return SDB_OK;
+    TRY(moves(w, key, number, &moved, &taken));
+    note_stays(w, moved ? NULL : old);
+    w->upserts = NULL; /* what an upsert does is not upserted */
+    status = look_for_others(w, number, key, taken, &ignored);
+    w->upserts = upserts;
+    if (status == SDB_OK && w->has_replaced && (w->references || w->removal))
+        status = read_again(w, key, &old);
+    if (status == SDB_OK) status = replace_row(w, key, old, number, moved);
+    note_stays(w, NULL);
+    if (status == SDB_OK) *out_written = WRITTEN_ROW;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/*
+ * Is there an entry with the key in w->entry? An own set of them is asked for as long as it may be
+ * kept: the transaction would have to index all that it has written.
+ */
+static sdb_status is_entered(struct writer *w, const struct index *index, bool *out)
+{
+    struct run *run = w->eval.run;
+    sdb_slice value;
+    sdb_status status;
+
+    if (!w->has_more && run_is_tight(run)) {
+        sdb__keyset_done(&w->entered, run);
+        w->has_more = true;
+    }
+    if (!w->has_more) {
+        size_t number;
+
+        if (!w->entered.arena.allocator) sdb__keyset_init(&w->entered, run);
+        status = sdb__keyset_add(&w->entered, run, w->entry.data, w->entry.size, &number, out);
+        *out = !*out;
+        return status;
+    }
+    status = sdb_get(writer_txn(w), index->keyspace, slice(&w->entry), &value);
+    *out = status == SDB_OK;
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsigned at)
+{
+    int64_t number = w->table->without_rowid ? 0 : w->number.i;
+    struct upsert *ignored;
+    bool has, alone;
+
+    TRY(sdb__entry_has(w, index, at, &has));
+    if (!has) return SDB_OK;
+    TRY(sdb__entry_key(w, index, w->row, number, &alone));
+    if (alone) {
+        TRY(is_entered(w, index, &has));
+        if (has) return clear_way(w, index, CONFLICT_ABORT, &ignored);
+    }
+    TRY(sdb__writer_key(w, w->row, number, &w->key));
+    return sdb__entry_put(w, index, w->row, number, slice(&w->key));
+}
+
+/* Writes the first values of the row anew, under its key. */
+static sdb_status rewrite(struct writer *w, unsigned count)
+{
+    w->record.size = 0;
+    TRY(sdb__record_put(w->eval.run->allocator, &w->record, w->row, count));
+    return sdb_put(writer_txn(w), w->table->keyspace, slice(&w->key), slice(&w->record));
+}
+
+sdb_status sdb__writer_shorten(struct writer *w, unsigned column)
+{
+    unsigned count = w->table->column_count - 1;
+
+    TRY(sdb__writer_key(w, w->row, w->table->without_rowid ? 0 : w->number.i, &w->key));
+    if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();
+    memmove(&w->row[column], &w->row[column + 1], (count - column) * sizeof *w->row);
+    return rewrite(w, count);
+}
+
+sdb_status sdb__writer_widen(struct writer *w)
+{
+    bool skip;
+
+    TRY(sdb__writer_key(w, w->row, w->table->without_rowid ? 0 : w->number.i, &w->key));
+    TRY(judge(w, &skip));
+    if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();
+    return rewrite(w, w->table->column_count);
+}

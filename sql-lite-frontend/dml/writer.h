@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * writer.h: rows written into a table: their types, constraints and indexes.
+ *
+ * Whoever writes puts the new row's values into `row`, and its number into `number`, and calls
+ * insert, or update with what the row was. Constraints are tried before anything is written, so a
+ * row is written whole or not at all; whoever writes several undoes the others by a savepoint.
+ */
+#ifndef SDB_SQL_WRITER_H
+#define SDB_SQL_WRITER_H
+
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+
+struct writer {
+    struct planner *planner;
+    struct table *table;
+    struct value *row;       /* a value for each column */
+    struct value number;     /* the row's; nothing: the next one */
+    struct value *number_at; /* where expressions see it */
+    struct binding *bindings; /* to the row, for expressions over it */
+    unsigned width;
+    struct code **standards; /* DEFAULT, by column; NULL: nothing, or it is never needed */
+    struct generating {
+        int column;
+        struct code *code;
+    } *generated;            /* columns that are computed, in the order in which that is done */
+    unsigned generated_count;
+    struct code **checks;    /* NULL: one that is not tried */
+    struct code **wheres;    /* of partial indexes, by index; NULL: of others */
+    struct code ***parts;    /* of indexes with expressions: by index, then by part */
+    struct value *seen;      /* what is in `row` while expressions see another one */
+    enum conflict conflict;
+    struct upsert *upserts;
+    struct references *references; /* that its rows may break; NULL: none */
+    struct eval eval;
+    struct buffer key, record, entry;
+    struct buffer old_key;   /* of the row that is updated or deleted */
+    /* of the row that is in the way */
+    struct buffer other_key;
+    struct value *other;     /* its values; then its number */
+    struct arena other_texts;
+    struct keyset entered;   /* CREATE UNIQUE INDEX: keys, for as long as there is room for them */
+    bool has_more;           /* there were others */
+    uint64_t *entries;       /* by index, how many rows were found there: verify */
+    bool *stays;             /* by index, while a row is updated: its entry does */
+    struct trial {
+        const struct index *index; /* NULL: the row's own key */
+        unsigned at;               /* the index's number */
+    } *trials;               /* unique keys, in the order in which they are tried */
+    unsigned trial_count;
+    int64_t last_number;     /* the highest there is; valid if knows_last */
+    bool knows_last;
+    bool goes_on;            /* the statement has given a row a number, or was asked for one */
+    bool has_replaced;       /* it has removed rows that were in the way */
+    struct triggers *removal; /* what is done when it does; NULL: nothing (recursive_triggers) */
+    const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
+    int64_t sequence_row, sequence; /* what it says; -1: it is not there */
+};
+
+static inline sdb_txn *writer_txn(const struct writer *w)
+{
+    return table_txn(w->eval.run, w->table);
+}
+
+enum written { WRITTEN_ROW, WRITTEN_NOTHING, WRITTEN_IN_THE_WAY /* DO UPDATE: see other_key */ };
+
+/* `over`: the table as a source alone (sdb__resolve_table). NULL: it failed. */
+struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, struct select *over,
+                               enum conflict conflict, struct upsert *upserts);
+/* An expression of the table's definition, over a row that is written. */
+struct code *sdb__writer_compile(struct writer *w, struct resolver *r, struct select *over,
+                                 const struct expr *x);
+/* Gives most of its memory back, or all. */
+void sdb__writer_rest(struct writer *w);
+void sdb__writer_done(struct writer *w);
+
+/* Before its first row. `again`: nobody has written to the table since its last one. */
+SDB_MUST_USE sdb_status sdb__writer_begin(struct writer *w, bool again);
+
+/* Sets all columns to what they are without a value. */
+SDB_MUST_USE sdb_status sdb__writer_standard(struct writer *w);
+SDB_MUST_USE sdb_status sdb__writer_insert(struct writer *w, enum written *out_written,
+                                           struct upsert **out_upsert);
+/* The row had key `key` and values `old`, whose last one is its number. */
+SDB_MUST_USE sdb_status sdb__writer_update(struct writer *w, sdb_slice key,
+                                           const struct value *old, enum written *out_written);
+SDB_MUST_USE sdb_status sdb__writer_delete(struct writer *w, sdb_slice key,
+                                           const struct value *old);
+/* Enters the row, which is there, in index number `at`. */
+SDB_MUST_USE sdb_status sdb__writer_enter(struct writer *w, const struct index *index, unsigned at);
+/*
+ * Is the row, which is there, in all indexes as it should be? SDB_CORRUPT: no. After all rows:
+ * verified: have the indexes entries of no others?
+ */
+SDB_MUST_USE sdb_status sdb__writer_verify(struct writer *w);
+SDB_MUST_USE sdb_status sdb__writer_verified(struct writer *w);
+/* Writes the row, which is there, without a column, or with those that are computed. */
+SDB_MUST_USE sdb_status sdb__writer_shorten(struct writer *w, unsigned column);
+SDB_MUST_USE sdb_status sdb__writer_widen(struct writer *w);
+/*
+ * Has *row, which was read before, be what it is by now; SDB_NOTFOUND: it is gone. keep_other: the
+ * row that is in the way. Both stay until eval.texts is reset.
+ */
+SDB_MUST_USE sdb_status sdb__writer_read(struct writer *w, const struct value **row);
+SDB_MUST_USE sdb_status sdb__writer_keep_other(struct writer *w, const struct value **out);
+/* The key of a row of the table. */
+SDB_MUST_USE sdb_status sdb__writer_key(struct writer *w, const struct value *row, int64_t number,
+                                        struct buffer *out);
+
+/* ---- columns that are computed (generated.c) ----------------------------------------------- */
+
+void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over);
+/* Computes them for the row, whose values are then of their columns' types: triggers see them. */
+SDB_MUST_USE sdb_status sdb__writer_generate(struct writer *w);
+
+/* ---- rows in the way (conflict.c) ---------------------------------------------------------- */
+
+/*
+ * Has unique keys tried in their order, once the targets of ON CONFLICT are resolved; `p` fails if
+ * one of them is no key. w->trials stays NULL when there is no memory.
+ */
+void sdb__writer_order(struct writer *w, struct parse *p);
+/* Is an ON CONFLICT for that key? index NULL: the row's own. */
+bool sdb__upsert_is_for(const struct writer *w, const struct upsert *upsert,
+                        const struct index *index);
+/* The ON CONFLICT that is for a key; NULL: none is. */
+struct upsert *sdb__upsert_for(const struct writer *w, const struct index *index);
+
+/* ---- numbers of new rows (sequences.c) ---------------------------------------------------- */
+
+/* The new row's number, and whether one is there that has it. */
+SDB_MUST_USE sdb_status sdb__number_take(struct writer *w, int64_t *out, bool *out_taken);
+/* AUTOINCREMENT: a number is used up by a row that is to be inserted, whether it is or not. */
+SDB_MUST_USE sdb_status sdb__number_use(struct writer *w, int64_t number);
+/* What was given for one is no integer. */
+sdb_status sdb__number_mismatch(const struct writer *w);
+
+/* ---- entries of indexes (entries.c) ------------------------------------------------------- */
+
+/*
+ * The key of an index entry, without the row's, in w->entry. *out_alone: it stands alone, for it is
+ * unique and no part of it is nothing.
+ */
+SDB_MUST_USE sdb_status sdb__entry_key(struct writer *w, const struct index *index,
+                                       const struct value *row, int64_t number, bool *out_alone);
+/* Has the row in w->row an entry in an index, whose number is `at`? */
+SDB_MUST_USE sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned at,
+                                       bool *out);
+SDB_MUST_USE sdb_status sdb__entry_put(struct writer *w, const struct index *index,
+                                       const struct value *row, int64_t number, sdb_slice key);
+/* A partial index may have no entry of the row, and another's with the same key. */
+SDB_MUST_USE sdb_status sdb__entry_del(struct writer *w, const struct index *index,
+                                       const struct value *row, int64_t number, sdb_slice key);
+/* Is the entry of the row that was `old` also that of w->row, which has the same key? */
+bool sdb__entry_stays(const struct writer *w, const struct index *index, const struct value *old);
+SDB_MUST_USE sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsigned at,
+                                          int64_t number);
+
+#endif

@@ -1,0 +1,409 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * op.h: the parts of a plan. Each gives batches of rows, made of those of the parts below it.
+ *
+ * Idea: whoever wants rows asks for a batch; one that is asked for one row reads one. What depends
+ *   on a row outside (the right side of a join, a query within an expression) is opened again for
+ *   each of them, after its cells (code.h) have got the row's values.
+ * Invariants: I1 a batch is valid until the next is asked for, or the part is opened or closed.
+ *   I2 a part may be opened whatever it was doing: it begins anew. I3 closing may be done twice.
+ * Costs: memory for ROWS values a column, made with the plan.
+ */
+#ifndef SDB_SQL_OP_H
+#define SDB_SQL_OP_H
+
+#include <stdatomic.h>
+
+#include "sql-lite-frontend/expr/code.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/exec/keyset.h"
+#include "sql-lite-frontend/schema/schema.h"
+
+struct op;
+struct sql_text;
+struct twin;
+
+/* The one in which a table is read and written, with its indexes. */
+static inline sdb_txn *table_txn(const struct run *run, const struct table *table)
+{
+    return run->txns[table->database];
+}
+
+struct op_kind {
+    const char *name;
+    sdb_status (*open)(struct op *op);
+    /* Rows, at least one; END. `want`: how many may be needed soon, at least 1. */
+    sdb_status (*next)(struct op *op, unsigned want);
+    void (*close)(struct op *op);
+    /* For EXPLAIN; NULL: it is nothing to speak of. */
+    void (*describe)(const struct op *op, struct sql_text *to);
+    /* The same once more, for another thread (twin.h); NULL: there can be none. */
+    struct op *(*twin)(const struct op *op, struct twin *t);
+};
+
+/* Operators that EXPLAIN puts under a line of their own: a query within another. */
+struct group {
+    struct group *within;
+    const char *text;
+    unsigned line; /* from 1; 0: it has none yet */
+};
+
+/* What EXPLAIN ANALYZE tells of an operator, with those below it. */
+struct measures {
+    uint64_t opened, rows, ns, pages;
+};
+
+struct op {
+    const struct op_kind *kind;
+    struct op *made;          /* the one that was made before it */
+    struct group *group;      /* NULL: the statement itself */
+    struct measures measures;
+    struct eval eval;
+    struct binding *bindings; /* its columns */
+    unsigned width;
+    unsigned count;           /* rows in the batch */
+    bool stable;              /* what texts point to stays until it is closed */
+    bool single;              /* it gives one row at most, each time that it is opened */
+    double rows;              /* about, each time that it is opened */
+    uint64_t most;            /* that will be asked for, from open on; 0: any number */
+};
+
+/* Opens an operator, or has it give rows (want > 0), and notes what that took. */
+SDB_MUST_USE sdb_status sdb__op_measure(struct op *op, unsigned want);
+
+static inline sdb_status op_open(struct op *op)
+{
+    return op->eval.run->measures ? sdb__op_measure(op, 0) : op->kind->open(op);
+}
+
+/* Somebody has asked the statement to end, or its time is over. */
+SDB_MUST_USE sdb_status sdb__run_stop(const struct run *run);
+
+/* The same, where that can be, which costs next to nothing. */
+static inline sdb_status run_check(const struct run *run)
+{
+    return run->deadline_ns || run->watch->progress ||
+                   atomic_load_explicit(&run->watch->interrupted, memory_order_relaxed)
+               ? sdb__run_stop(run) : SDB_OK;
+}
+
+static inline sdb_status op_next(struct op *op, unsigned want)
+{
+    const struct run *run = op->eval.run;
+    sdb_status status = run_check(run);
+
+    if (status != SDB_OK) return status;
+    want = want < ROWS ? want : ROWS;
+    return run->measures ? sdb__op_measure(op, want) : op->kind->next(op, want);
+}
+
+/*
+ * op_next for an operator that decides how many rows are read below it, and does not only hand on
+ * what its own reader wants. `drains`: it will read all of them; if not, it may stop at any.
+ */
+static inline sdb_status op_read(struct op *op, unsigned want, bool drains)
+{
+    struct run *run = op->eval.run;
+    bool outer = run->drains;
+    sdb_status status;
+
+    run->drains = drains;
+    status = op_next(op, want);
+    run->drains = outer;
+    return status;
+}
+
+static inline sdb_status op_drain(struct op *op) { return op_read(op, ROWS, true); }
+
+static inline void op_close(struct op *op) { op->kind->close(op); }
+/* Closes one that holds nothing. */
+void sdb__op_nothing(struct op *op);
+
+/* ---- rows that are kept ------------------------------------------------------------------- */
+
+/* Rows in memory, with what their texts point to. Counts towards the statement's memory. */
+struct rowset {
+    struct arena arena;
+    struct value **rows; /* each of `width` values */
+    size_t count, capacity;
+    unsigned width;
+    uint64_t counted;    /* bytes told to the run */
+};
+
+void sdb__rowset_init(struct rowset *set, struct run *run, unsigned width);
+/* Copies row `row` of a batch in. SDB_LIMIT: the statement needs more memory than it may. */
+SDB_MUST_USE sdb_status sdb__rowset_change(struct rowset *set, size_t number,
+                                           const struct binding *bindings, unsigned row);
+SDB_MUST_USE sdb_status sdb__rowset_add(struct rowset *set, struct run *run,
+                                        const struct binding *bindings, unsigned row);
+/* The same with a row of another set of that width. */
+SDB_MUST_USE sdb_status sdb__rowset_copy(struct rowset *set, struct run *run,
+                                         const struct value *row);
+void sdb__rowset_done(struct rowset *set, struct run *run);
+/* Forgets the rows, and keeps a little room for the next ones. */
+static inline void rowset_empty(struct rowset *set)
+{
+    sdb__arena_reset(&set->arena);
+    set->count = 0;
+}
+
+/* Says how much memory is held; SDB_LIMIT if it is too much. */
+SDB_MUST_USE sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes);
+
+/* The first `width` columns of a row of a batch, as a key. */
+SDB_MUST_USE sdb_status sdb__row_key(struct buffer *key, const struct op *from, unsigned width,
+                                     const uint8_t *collations, unsigned row);
+
+/* ---- making them -------------------------------------------------------------------------- */
+
+/* How rows of a table are found. */
+struct path {
+    struct index *index;       /* NULL: by the table's own key */
+    unsigned skipped;          /* the first parts of the key may be anything; */
+    struct code **equal;       /* the next ones are these */
+    unsigned equal_count;
+    uint32_t is;               /* of those, a bit each: what is nothing is looked for, too */
+    struct code *lower, *upper; /* of the part behind them; NULL: open */
+    const struct pattern *pattern; /* which that part matches; NULL: none is known */
+    bool lower_included, upper_included, backwards;
+    bool not_null;             /* that part is something, though it may have no bounds */
+    bool one;                  /* it leads to one row at most */
+    bool covers;               /* the index has all that is wanted */
+};
+
+/* Do its keys lie apart? */
+static inline bool path_jumps(const struct path *path) { return path->skipped || path->pattern; }
+
+/* A trigger that is being planned, and the one whose step fires it. */
+struct firing {
+    const struct firing *outer;
+    const struct trigger *trigger;
+};
+
+enum { SIZED_MOST = 16 };
+
+struct planner {
+    struct parse *p;      /* the statement's arena, and where mistakes go */
+    struct sized {
+        struct table *table;
+        uint64_t rows;
+    } sized[SIZED_MOST];  /* tables that are read, and how large they were when that was planned */
+    unsigned sized_count;
+    struct planned_pattern *patterns; /* that an index was looked at for */
+    const struct schema *schema;
+    struct run *run;
+    struct op *ops;       /* all that were made, the last first */
+    struct subquery *subqueries;
+    int next_source;
+    const struct firing *firing, *planned; /* triggers: that lead here; all, once each */
+    struct group *group;  /* what is made belongs to it */
+    unsigned groups;      /* that there are */
+    double runs;          /* how often a query within is run, about; 0: nobody knows */
+    bool live;            /* what is planned runs while the statement changes rows, and sees them */
+};
+
+/* What is planned from here on stands under a line of its own, until it is ended. May be NULL. */
+struct group *sdb__group_begin(struct planner *planner, const char *what, const char *name);
+void sdb__group_end(struct planner *planner, struct group *group);
+
+/* Zeroed memory that lives as long as the plan; NULL: there is none, and planner->p knows. */
+void *sdb__plan_alloc(struct planner *planner, size_t count, size_t size);
+/* An operator of `size` bytes with `width` columns, whose values it has room for if `own`. */
+void *sdb__op_new(struct planner *planner, const struct op_kind *kind, size_t size,
+                  unsigned width, bool own);
+/* Its rows are those of its child, where they are, or some of them. */
+void sdb__op_pass(struct op *op, const struct op *child);
+/* Its columns from number `from` on are those of a side of a join. */
+void sdb__op_side(struct op *op, unsigned from, const struct op *side);
+/* Its columns are the first ones of its child, copied. */
+void sdb__op_name(struct op *op, const struct op *child);
+/* Its first columns have the child's batch, copied. */
+void sdb__op_copy(struct op *op, const struct op *child);
+/* Ends what all of them are doing; and frees what they have. */
+void sdb__ops_close(struct op *ops);
+void sdb__ops_done(struct op *ops);
+
+/* Does a column before number `i` lie at the same place? */
+static inline bool op_is_twice(const struct op *op, unsigned i)
+{
+    for (unsigned k = 0; k < i; k++)
+        if (op->bindings[k].values == op->bindings[i].values) return true;
+    return false;
+}
+
+/* Keeps rows[0 … count) of the batch. */
+void sdb__op_pack(struct op *op, const uint16_t *rows, unsigned count);
+
+struct op *sdb__op_scan(struct planner *planner, struct source *source, const struct path *path,
+                        struct code **filters, unsigned filter_count);
+/* The bindings of a scan, before it is made: for its filters. */
+struct binding *sdb__scan_bindings(struct planner *planner, const struct source *source,
+                                   unsigned *out_count);
+/* The rows of one, then those of another that has the same bindings. */
+struct op *sdb__op_both(struct planner *planner, struct op *first, struct op *second);
+/* The different values of source->among. */
+struct op *sdb__op_among(struct planner *planner, const struct source *source);
+/* One row without columns. */
+struct op *sdb__op_one(struct planner *planner);
+struct op *sdb__op_values(struct planner *planner, struct select *core, const struct scope *scope);
+/* Conditions; those that no row matters to are in `once`. */
+struct op *sdb__op_filter(struct planner *planner, struct op *child, struct code **filters,
+                          unsigned count, struct code **once, unsigned once_count);
+struct op *sdb__op_project(struct planner *planner, struct op *child, struct code **codes,
+                           unsigned count);
+/* `skips` false: the rows before the offset are given, too. */
+struct op *sdb__op_limit(struct planner *planner, struct op *child, struct code *count,
+                         struct code *offset, bool skips);
+
+/*
+ * Joins a right side of `right_width` columns, which sdb__join_right is told next: it finds the
+ * left row in the cells. `outer`: those of the query; may be NULL.
+ */
+struct op *sdb__op_join(struct planner *planner, struct op *left, struct cells *outer,
+                        enum join_kind kind, unsigned right_width, struct cells **out_cells);
+void sdb__join_right(struct op *join, struct op *right);
+
+/* What ORDER BY says of a column. */
+struct order {
+    unsigned column;
+    uint8_t collation;
+    bool descending, nulls_last, nulls_first;
+};
+/* Sorts rows that come by the first `presorted` orders; gives the first `width` columns. */
+struct op *sdb__op_sort(struct planner *planner, struct op *child, const struct order *orders,
+                        unsigned count, unsigned presorted, unsigned width);
+/* `in_order`: rows that are equal come one behind the other. */
+struct op *sdb__op_distinct(struct planner *planner, struct op *child, unsigned width,
+                            const uint8_t *collations, bool in_order);
+struct op *sdb__op_compound(struct planner *planner, struct op *left, struct op *right,
+                            enum compound kind, const uint8_t *collations);
+/*
+ * EXCEPT or INTERSECT of sides that come in an order of all their columns, which compares bytes;
+ * the left one has each row once. It reads no more of them than it needs.
+ */
+struct op *sdb__op_compound_in_order(struct planner *planner, struct op *left, struct op *right,
+                                     enum compound kind, const struct order *orders,
+                                     unsigned count);
+
+/* An aggregate to be computed. */
+struct aggregate {
+    const struct function *function;
+    struct code **args, *filter;
+    unsigned arg_count;
+    uint8_t collation;
+    bool distinct;
+    /* f(x ORDER BY y): y stands behind the arguments (ordered_call.h) */
+    unsigned order_count;
+    const struct order *orders;
+};
+/*
+ * How rows are grouped. The columns of the outcome are the keys, then the aggregates, then bare
+ * ones, which have what one row of the group has: the one that a single min or max is of, otherwise
+ * the first.
+ */
+struct grouping {
+    struct code **keys, **bare;
+    uint8_t *collations; /* of the keys */
+    struct aggregate *aggregates;
+    unsigned key_count, count, bare_count;
+    bool streams;        /* rows come in the order of their keys */
+    bool has_total;      /* all keys are a ROLLUP's, and its level: there is a group of no rows */
+};
+/* `number`: of the source that the groups are. */
+struct op *sdb__op_group(struct planner *planner, struct op *child, const struct grouping *by,
+                         int number);
+
+/* Rows once for each group that ROLLUP of `keys` has them in; the last column says which. */
+struct op *sdb__op_rollup(struct planner *planner, struct op *child, unsigned keys, int number);
+
+/* ---- plans -------------------------------------------------------------------------------- */
+
+/* For what it needs of the rows that `outer` has, which may be NULL. */
+struct cells *sdb__cells_within(struct planner *planner, struct cells *outer);
+/* The column of a source, in a batch or in rows outside; NULL: there is none. */
+const struct binding *sdb__scope_find(struct planner *planner, const struct scope *scope,
+                                      int source, int column);
+/* A select: its columns are of source `number`. */
+struct op *sdb__plan_select(struct planner *planner, struct select *select, struct cells *cells,
+                            int number);
+/* ORDER BY of a compound, whose terms are numbers of columns. NULL: planner->p knows. */
+const struct order *sdb__plan_orders(struct planner *planner, const struct select *select);
+/*
+ * Has it a minimum or maximum that may be that of the first row of some order? Then *out asks for
+ * that row.
+ */
+bool sdb__plan_ends(struct planner *planner, const struct select *core, struct select *out);
+/* LIMIT and OFFSET, if it has them. */
+struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct select *select,
+                           struct cells *cells);
+/* Has a table that is joined ten times the rows by now? Then the plan is not good any more. */
+bool sdb__planner_outgrown(const struct planner *planner);
+/* Nor is it if a pattern has got a beginning by its parameter, or has lost it. */
+bool sdb__planner_misled(const struct planner *planner);
+/* About how many rows a table has (table->rows), and how many share the first columns of a key. */
+uint64_t sdb__estimate_rows(struct table *table);
+double sdb__estimate_partial(const struct index *index); /* rows in it */
+double sdb__estimate_alike(struct planner *planner, const struct table *table,
+                           const struct index *index, unsigned count);
+/* Does an index have all columns that are used of a table (covering.c)? */
+bool sdb__index_covers(const struct source *source, const struct index *index);
+/* The part of an index out of which a column can be read; -1: there is none. */
+int sdb__index_part(const struct index *index, int column);
+/*
+ * Reads the part with which the rest of a key begins, and returns its size; texts go to the arena.
+ * 0: the row has to tell.
+ */
+size_t sdb__index_read(const struct index *index, unsigned part, const uint8_t *at, size_t size,
+                       struct arena *arena, struct value *out);
+/*
+ * FROM and WHERE: columns are those of the sources that are used. *out_ordered: their rows come as
+ * ORDER BY wants them.
+ */
+struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
+                          bool *out_ordered);
+/* Codes for a list of expressions; NULL: one of them failed. */
+struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
+                              const struct scope *scope);
+
+/* When a node is run whose arguments are the same for all rows. */
+enum when { WHEN_EACH_ROW, WHEN_EACH_BATCH, WHEN_PLANNED /* at once, if they are constants */ };
+/* Gives a node its loop, and room for what it computes. */
+SDB_MUST_USE sdb_status sdb__code_finish(struct planner *planner, struct code *code, code_fn loop,
+                                         enum when when);
+
+/*
+ * EXPLAIN: the parts of a plan, as rows; and what it says of a way to a table. `measured`: with
+ * what they did.
+ */
+struct plan_line {
+    unsigned parent; /* the number of a line, from 1; 0: it is under none */
+    const char *text;
+    const struct measures *measures; /* NULL: it is a query within, which has lines under it */
+};
+/* *out_count of them; NULL: planner->p knows. */
+struct plan_line *sdb__explain(struct planner *planner, bool measured, unsigned *out_count);
+/* All in one text, of JSON. */
+const char *sdb__explain_json(struct planner *planner, bool measured);
+void sdb__explain_scan(struct sql_text *t, const char *name, const struct table *table,
+                       const struct path *path);
+
+/* Rows of WITH, for each of its uses. `once`: this one is opened no more than once. */
+struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,
+                        struct cells *outer);
+
+/*
+ * A SELECT within an expression: args of `code` are what stands before IN. What it has found is
+ * kept until the rows outside differ.
+ */
+SDB_MUST_USE sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
+                                              const struct scope *scope, struct code *code);
+/* Has `x`, the next column of a SELECT that stands for a row, be computed with code `before`. */
+SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struct expr *x,
+                                            const struct code *before, struct code **out);
+/* Takes what it can of the selects in a core's FROM into it (plan_views.c). False: p has failed. */
+bool sdb__plan_views(struct planner *planner, struct select *core);
+/* Has the select of an EXISTS read no columns for its result. p->status. */
+void sdb__plan_exists(struct parse *p, struct select *core);
+void sdb__subqueries_close(struct subquery *list, struct run *run);
+
+#endif

@@ -1,0 +1,124 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* collate.c: collations of the program's own: their names (resolve.h), and their use. */
+#include "sql-lite-frontend/expr/collate.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/api/session.h"
+
+#define MISSING "there is no collation \"%s\""
+
+enum { OWN_MOST = COLLATION_OWN - COLLATION_FIRST_OWN };
+
+static const struct function *function_of(const struct own_function *functions, const char *name)
+{
+    char whole[COLLATION_MOST + sizeof "collate "];
+    const struct function *function;
+    bool exists;
+
+    if (strlen(name) > COLLATION_MOST) return NULL;
+    (void)snprintf(whole, sizeof whole, "collate %s", name);
+    function = sdb__function_find(functions, whole, 1, &exists);
+    return function && function->scalar ? function : NULL;
+}
+
+/* ---- names -------------------------------------------------------------------------------- */
+
+/* Gives it one if it has none. If that fails r->p knows. */
+static uint8_t number_of(struct resolver *r, const char *name)
+{
+    struct collations *c = r->schema->collations;
+
+    for (unsigned i = 0; i < c->count; i++)
+        if (sdb__name_compare(c->items[i].name, name) == 0)
+            return (uint8_t)(COLLATION_FIRST_OWN + i);
+    if (c->count == OWN_MOST) {
+        sdb__parse_fail(r->p, SDB_LIMIT, 0, "a connection uses at most %d collations of its own",
+                        OWN_MOST);
+        return ORDERED_BYTES;
+    }
+    if (!c->items) c->items = sdb__arena_alloc(&c->arena, OWN_MOST * sizeof *c->items);
+    name = c->items ? sdb__string_keep(&c->arena, name, strlen(name)) : NULL;
+    if (!name) {
+        r->p->status = SDB_NOMEM;
+        return ORDERED_BYTES;
+    }
+    c->items[c->count] = (struct collation){.name = name};
+    return (uint8_t)(COLLATION_FIRST_OWN + c->count++);
+}
+
+void sdb__collate_resolve(struct resolver *r, struct expr *x)
+{
+    if (!expr_collates(x)) return;
+    if (function_of(r->schema->functions, x->name) || sdb__watch_any(r))
+        x->collation = number_of(r, x->name);
+    else
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, MISSING, x->name);
+}
+
+uint8_t sdb__collate_column(struct resolver *r, const struct column *column)
+{
+    return column->collation == COLLATION_OWN ? number_of(r, column->collation_text)
+                                              : column->collation;
+}
+
+sdb_status sdb__collate_judge(const struct schema *schema, const struct column *column)
+{
+    if (column->collation != COLLATION_OWN ||
+        function_of(schema->functions, column->collation_text))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, MISSING, column->collation_text);
+}
+
+/* ---- texts -------------------------------------------------------------------------------- */
+
+/* What is compared instead of a text; it may point into the arena. */
+static sdb_status place_of(struct run *run, struct arena *arena, const struct value *text,
+                           unsigned collation, struct value *out)
+{
+    struct collation *c;
+
+    assert(collation - COLLATION_FIRST_OWN < run->sql->collations.count);
+    c = &run->sql->collations.items[collation - COLLATION_FIRST_OWN];
+    *out = value_null();
+    if (!c->function) c->function = function_of(run->sql->functions, c->name);
+    if (!c->function) return FAIL(SDB_INVALID, MISSING, c->name);
+    return c->function->scalar(&(struct call){run, arena, ORDERED_BYTES, c->function}, &text, 1,
+                               out);
+}
+
+sdb_status sdb__collate_compare(struct run *run, const struct value *a, const struct value *b,
+                                unsigned collation, int *out)
+{
+    struct arena arena = {.allocator = run->allocator};
+    struct value x = *a, y = *b;
+    sdb_status status = SDB_OK;
+
+    if (a->type == VALUE_TEXT && b->type == VALUE_TEXT) {
+        status = place_of(run, &arena, a, collation, &x);
+        if (status == SDB_OK) status = place_of(run, &arena, b, collation, &y);
+    }
+    if (status == SDB_OK) *out = sdb__value_compare(&x, &y, ORDERED_BYTES);
+    sdb__arena_done(&arena);
+    return status;
+}
+
+sdb_status sdb__collate_key(struct run *run, struct buffer *to, const struct value *v,
+                            unsigned collation)
+{
+    const uint8_t tag = ORDERED_TAG_TEXT; /* whatever its place is (I1) */
+    struct arena arena = {.allocator = run->allocator};
+    struct value place = *v;
+    sdb_status status = SDB_OK;
+
+    if (v->type == VALUE_TEXT) {
+        TRY(sdb__buffer_append(run->allocator, to, &tag, sizeof tag));
+        status = place_of(run, &arena, v, collation, &place);
+    }
+    if (status == SDB_OK) status = sdb__value_ordered(run->allocator, to, &place, ORDERED_BYTES);
+    sdb__arena_done(&arena);
+    return status;
+}

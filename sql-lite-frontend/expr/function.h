@@ -1,0 +1,146 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * function.h: what can be called in SQL.
+ *
+ * A scalar function gets its arguments for one row. An aggregate has a state for each group, zeroed
+ * at first, of `state` bytes, is told of each row of it, and then asked for the outcome.
+ * Whatever it makes lies in the arena it is given.
+ */
+#ifndef SDB_SQL_FUNCTION_H
+#define SDB_SQL_FUNCTION_H
+
+#include "sql-lite-frontend/expr/collate.h"
+#include "engine/value/json.h"
+
+enum { ARGS_MOST = 127 };
+
+/* What a function may need beside its arguments. */
+struct call {
+    struct run *run;
+    struct arena *arena;
+    uint8_t collation;
+    const struct function *function;
+};
+
+typedef sdb_status (*scalar_fn)(const struct call *call, const struct value *const *args,
+                                unsigned count, struct value *out);
+typedef sdb_status (*step_fn)(const struct call *call, void *state,
+                              const struct value *const *args, unsigned count);
+typedef sdb_status (*finish_fn)(const struct call *call, void *state, struct value *out);
+
+/* When the same arguments give the same value. */
+enum purity { IMPURE, PURE, PURE_IN_RUN /* as long as a statement runs */ };
+
+enum window_function {
+    WINDOW_NONE, WINDOW_ROW_NUMBER, WINDOW_RANK, WINDOW_DENSE_RANK, WINDOW_PERCENT_RANK,
+    WINDOW_CUME_DIST, WINDOW_NTILE, WINDOW_LAG, WINDOW_LEAD, WINDOW_FIRST_VALUE, WINDOW_LAST_VALUE,
+    WINDOW_NTH_VALUE
+};
+
+/* Steps of an aggregate for many rows: each has its state, and its value of the one argument. */
+struct code;
+typedef void (*steps_fn)(void *const *states, const struct code *arg, const uint16_t *rows,
+                         unsigned count);
+
+struct function {
+    const char *name;
+    int16_t least, most; /* arguments */
+    uint8_t purity;      /* enum purity */
+    scalar_fn scalar;    /* NULL: an aggregate */
+    step_fn step;
+    finish_fn finish;
+    uint32_t state;
+    uint8_t window;      /* enum window_function; 0: it needs no window */
+    /* Of a program's own aggregate, which is finished once (NULL: as often as one likes): */
+    finish_fn value;     /* the outcome so far; NULL: it does not take OVER */
+    step_fn inverse;     /* takes back the row that came first; NULL: it cannot */
+    void (*drop)(const struct call *call, void *state); /* finishes it if nobody has */
+    steps_fn steps;      /* NULL: step by step */
+    code_fn loop;        /* of a scalar one: looks at its arguments itself, as far as it has to */
+};
+
+/* The outcome so far: more rows may come. */
+static inline finish_fn function_value(const struct function *f)
+{
+    return f->drop ? f->value : f->finish;
+}
+
+/* A text that grows in the arena of a call. Zeroed, it is empty. */
+struct grown {
+    uint8_t *data;
+    size_t size, capacity;
+};
+
+/* Has it have room for `size` bytes in all. SDB_LIMIT: that is more than `most`. */
+SDB_MUST_USE sdb_status sdb__grown_widen(const struct call *call, struct grown *g, size_t size,
+                                         uint32_t most);
+/* Appends. SDB_LIMIT: there is no room, and it would be longer than a value may. */
+SDB_MUST_USE sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *data,
+                                       size_t size);
+
+/*
+ * The function of that name for so many arguments: the connection's own (NULL: it has none), or the
+ * library's. NULL: there is none, and *out_exists says whether there is one for other numbers of
+ * them.
+ */
+struct own_function;
+const struct function *sdb__function_find(const struct own_function *own, const char *name,
+                                          unsigned count, bool *out_exists);
+/* The first part of that (func_own.c); sets *out_exists if it is there. `rows`: one for FROM. */
+const struct function *sdb__function_own(const struct own_function *own, const char *name,
+                                         unsigned count, bool rows, bool *out_exists);
+
+/* ---- patterns (func_text.c) --------------------------------------------------------------- */
+
+/* A call of LIKE or GLOB, as far as it is known before any row is: by literals and parameters. */
+struct pattern {
+    const struct function *function;
+    const struct value *text;   /* the pattern, or its first piece */
+    const struct value *escape; /* NULL: there is none */
+    bool of_numbers;            /* there may be some among what it is tried on */
+};
+
+enum { BEGINNING_MOST = 31 };
+struct beginning {
+    uint8_t bytes[BEGINNING_MOST]; /* none is 0 */
+    bool nocase;
+    unsigned size;
+};
+
+/* Is it the library's own LIKE or GLOB? */
+bool sdb__function_is_pattern(const struct function *function);
+/* What all begins with that matches, which is no number then; size 0: that cannot be told. */
+struct beginning sdb__pattern_beginning(const struct pattern *pattern, const struct run *run);
+
+/* ---- JSON (func_json.c) ------------------------------------------------------------------- */
+
+/* A piece of a document, as a value of SQL; what json_type calls it. */
+SDB_MUST_USE sdb_status sdb__json_value(const struct call *call, struct json piece,
+                                        struct value *out);
+const char *sdb__json_type(struct json piece);
+/* Appends a text as a string, with its quotes. */
+SDB_MUST_USE sdb_status sdb__json_string(const struct call *call, struct grown *g, const void *data,
+                                         size_t size);
+/* The document, or what the second argument leads to in it. END: nothing. */
+SDB_MUST_USE sdb_status sdb__json_argument(const struct call *call, const struct value *const *args,
+                                           unsigned count, struct json *piece);
+
+/* Each ends with one without a name. */
+extern const struct function sdb__functions_core[];
+extern const struct function sdb__functions_text[];
+extern const struct function sdb__functions_encode[];
+extern const struct function sdb__functions_decimal[];
+extern const struct function sdb__functions_format[];
+extern const struct function sdb__functions_json[];
+extern const struct function sdb__functions_json_text[];
+extern const struct function sdb__functions_math[];
+extern const struct function sdb__functions_time[];
+extern const struct function sdb__functions_aggregate[];
+extern const struct function sdb__functions_percentile[];
+extern const struct function sdb__functions_id[];
+extern const struct function sdb__functions_traits[];
+extern const struct function sdb__functions_verify[];
+/* All of those; it ends with NULL. */
+extern const struct function *const sdb__functions_all[];
+
+#endif

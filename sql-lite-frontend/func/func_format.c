@@ -1,0 +1,419 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * func_format.c: format(), whose other name is printf: C's conversions, and SQLite's %q, %Q and %w.
+ *
+ * Idea: a conversion is read into a struct, its value written by snprintf or by hand, and set into
+ *   its width in one place. Arguments that are missing are nothing: 0, or an empty text.
+ */
+#include <float.h>
+#include <math.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/function.h"
+
+enum { WIDTH_MOST = 1 << 20, PRECISION_MOST = 1000 };
+
+struct conversion {
+    bool left, plus, blank, zero, alternate, commas, characters; /* - + space 0 # , ! */
+    int width, precision; /* precision: below 0: none */
+    char letter;
+};
+
+struct arguments {
+    const struct value *const *next, *const *end;
+};
+
+static const struct value *take(struct arguments *a)
+{
+    static const struct value nothing = {.type = VALUE_NULL};
+
+    return a->next < a->end ? *a->next++ : &nothing;
+}
+
+/* A number, or a star: the next argument. */
+static int read_number(const char **at, const char *end, struct arguments *a)
+{
+    int64_t n = 0;
+
+    if (*at < end && **at == '*') {
+        ++*at;
+        n = sdb__value_integer(take(a));
+    }
+    for (; *at < end && **at >= '0' && **at <= '9'; ++*at)
+        if (n < WIDTH_MOST) n = n * 10 + **at - '0';
+    return n > WIDTH_MOST ? WIDTH_MOST : n < -WIDTH_MOST ? -WIDTH_MOST : (int)n;
+}
+
+static struct conversion read_conversion(const char **at, const char *end, struct arguments *a)
+{
+    struct conversion c = {.precision = -1};
+
+    for (; *at < end && strchr("-+ 0#,!", **at) && **at; ++*at) {
+        c.left |= **at == '-';
+        c.plus |= **at == '+';
+        c.blank |= **at == ' ';
+        c.zero |= **at == '0';
+        c.alternate |= **at == '#';
+        c.commas |= **at == ',';
+        c.characters |= **at == '!';
+    }
+    c.width = read_number(at, end, a);
+    if (c.width < 0) {
+        c.left = true;
+        c.width = -c.width;
+    }
+    if (*at < end && **at == '.') {
+        ++*at;
+        c.precision = read_number(at, end, a);
+        if (c.precision < 0) c.precision = -c.precision;
+    }
+    while (*at < end && **at == 'l') ++*at;
+    if (*at < end) c.letter = *(*at)++;
+    return c;
+}
+
+/* ---- pieces ------------------------------------------------------------------------------- */
+
+struct output {
+    const struct call *call;
+    struct buffer buffer;
+};
+
+static sdb_status put(struct output *o, const void *data, size_t size)
+{
+    TRY(run_judge_size(o->call->run, o->buffer.size + size));
+    return size ? sdb__buffer_append(o->call->run->allocator, &o->buffer, data, size) : SDB_OK;
+}
+
+static sdb_status fill(struct output *o, char with, size_t count)
+{
+    char some[64];
+
+    memset(some, with, sizeof some);
+    for (; count > sizeof some; count -= sizeof some) TRY(put(o, some, sizeof some));
+    return put(o, some, count);
+}
+
+/* `length`: as it counts towards the width; `head`: so much of it is before what zeros fill. */
+static sdb_status put_wide(struct output *o, const struct conversion *c, const char *data,
+                           size_t size, size_t length, size_t head)
+{
+    size_t more = (size_t)c->width > length ? (size_t)c->width - length : 0;
+
+    if (!c->left && !c->zero) TRY(fill(o, ' ', more));
+    TRY(put(o, data, head));
+    if (!c->left && c->zero) TRY(fill(o, '0', more));
+    TRY(put(o, data + head, size - head));
+    return c->left ? fill(o, ' ', more) : SDB_OK;
+}
+
+static sdb_status put_integer(struct output *o, const struct conversion *c, int64_t i)
+{
+    char digits[32], text[80 + 2 * PRECISION_MOST];
+    uint64_t u = i < 0 && strchr("di", c->letter) ? 0 - (uint64_t)i : (uint64_t)i;
+    size_t size = 0, head, count, least = c->precision > 0 ? (size_t)c->precision : 0;
+
+    if (strchr("di", c->letter)) {
+        if (i < 0 || c->plus || c->blank) text[size++] = i < 0 ? '-' : c->plus ? '+' : ' ';
+    } else if (c->alternate && u && c->letter != 'u') {
+        text[size++] = '0';
+        if (c->letter != 'o') text[size++] = c->letter;
+    }
+    head = size;
+    count = (size_t)snprintf(digits, sizeof digits,
+                             c->letter == 'x' ? "%llx" : c->letter == 'X' ? "%llX"
+                             : c->letter == 'o' ? "%llo" : "%llu", (unsigned long long)u);
+    if (c->zero) { /* as many digits as the width; 0x stands before them */
+        size_t sign = strchr("di", c->letter) ? head : 0;
+
+        if ((size_t)c->width > sign + least) least = (size_t)c->width - sign;
+    }
+    if (least > PRECISION_MOST) least = PRECISION_MOST;
+    if (least < count) least = count;
+    for (size_t k = least; k; k--) { /* digits from the last one: those in front are zeros */
+        text[size++] = k > count ? '0' : digits[count - k];
+        if (c->commas && strchr("diu", c->letter) && k > 1 && k % 3 == 1) text[size++] = ',';
+    }
+    return put_wide(o, c, text, size, size, head);
+}
+
+/* %!f: without zeros at its end, but for one behind the point. */
+static size_t shorten(char *text, size_t size)
+{
+    char *exponent = memchr(text, 'e', size), *end, *point = memchr(text, '.', size);
+    char rest[16];
+
+    if (!exponent) exponent = memchr(text, 'E', size);
+    if (!exponent) exponent = text + size;
+    if (memchr(text, 'n', size)) return size; /* inf, nan */
+    (void)snprintf(rest, sizeof rest, "%.*s", (int)(text + size - exponent), exponent);
+    end = exponent;
+    if (point)
+        while (end > point + 2 && end[-1] == '0') end--;
+    else
+        *end++ = '.';
+    if (end[-1] == '.') *end++ = '0';
+    memcpy(end, rest, strlen(rest));
+    return (size_t)(end - text) + strlen(rest);
+}
+
+/*
+ * Is a number just between two with so many digits behind the point? C takes the even one then,
+ * SQLite the one further from zero.
+ */
+static bool is_between(double r, int precision, bool has_exponent)
+{
+    enum { MORE = 40 }; /* digits: a number that is not has others than zeros among them */
+    char text[400 + PRECISION_MOST + MORE];
+    double places = precision, scaled;
+    size_t size;
+
+    /* each place behind the point halves once: so nearly all numbers have too many, or too few */
+    if (r == 0) return false;
+    if (has_exponent) places -= floor(log10(fabs(r))); /* which may be off by one */
+    scaled = ldexp(r, (int)places - 1);
+    if (scaled == floor(scaled) || 8 * scaled != floor(8 * scaled)) return false;
+    size = (size_t)snprintf(text, sizeof text, has_exponent ? "%.*e" : "%.*f", precision + MORE, r);
+    if (has_exponent) size = strcspn(text, "e");
+    return text[size - MORE] == '5' && strspn(text + size - MORE + 1, "0") == MORE - 1;
+}
+
+enum { DIGITS_MOST = 16 }; /* of a number that mean something: behind them SQLite writes zeros */
+
+/* The first digit that is not 0, and how many there are from it on. */
+static char *find_digits(char *text, int *out_count)
+{
+    char *first = text + strcspn(text, "123456789eE");
+
+    *out_count = 0;
+    for (const char *at = first; *at && (*at | 0x20) != 'e'; at++)
+        *out_count += *at >= '0' && *at <= '9';
+    return first;
+}
+
+static size_t write_real(char *text, size_t room, const struct conversion *c, int precision,
+                         double r)
+{
+    char form[8] = "%", *at = form + 1;
+
+    if (c->plus || c->blank) *at++ = c->plus ? '+' : ' ';
+    if (c->alternate) *at++ = '#';
+    memcpy(at, (char[]){'.', '*', c->letter}, 3);
+#pragma GCC diagnostic push
+#pragma GCC diagnostic ignored "-Wformat-nonliteral"
+    return (size_t)snprintf(text, room, form, precision, r);
+#pragma GCC diagnostic pop
+}
+
+/* Has a number that was written with more digits than it has be rounded to those, and zeros. */
+static size_t write_rounded(char *text, size_t size, size_t room, const struct conversion *c,
+                            int precision, double r)
+{
+    char digits[40];
+    int count;
+
+    (void)snprintf(digits, sizeof digits, "%.*e", DIGITS_MOST - 1, fabs(r));
+    if (digits[0] == '1' && *find_digits(text, &count) == '9') /* that makes it a place longer */
+        size = write_real(text, room, c, precision, r * (1 + 4 * DBL_EPSILON));
+    digits[1] = digits[0]; /* over the point */
+    for (char *at = find_digits(text, &count), *from = digits + 1; *at && (*at | 0x20) != 'e'; at++)
+        if (*at >= '0' && *at <= '9') *at = from <= digits + DIGITS_MOST ? *from++ : '0';
+    return size;
+}
+
+/* 1234567.5: 1,234,567.5 */
+static size_t part_thousands(char *text, size_t size)
+{
+    size_t from = text[0] < '0', whole = strspn(text + from, "0123456789");
+
+    for (size_t k = 3; k < whole; k += 3, size++) {
+        char *at = text + from + whole - k;
+
+        memmove(at + 1, at, (size_t)(text + size - at));
+        *at = ',';
+    }
+    return size;
+}
+
+enum { ENDLESS_POWER = 999 };
+
+/* Infinity behind zeros has to be digits: 9e999, which is read as it. */
+static size_t write_endless(char *text, size_t room, const struct conversion *c, int precision,
+                            double r)
+{
+    size_t size = write_real(text, room, c, precision, r < 0 ? -9 : 9), at;
+
+    if (c->characters) size = shorten(text, size);
+    text[size] = '\0';
+    if (c->letter != 'f') {
+        at = strcspn(text, "eE");
+        return at + (size_t)snprintf(text + at, room - at, "%c+%d", c->letter < 'a' ? 'E' : 'e',
+                                     ENDLESS_POWER);
+    }
+    at = strcspn(text, ".");
+    memmove(text + at + ENDLESS_POWER, text + at, size - at);
+    memset(text + at, '0', ENDLESS_POWER);
+    return size + ENDLESS_POWER;
+}
+
+static sdb_status put_real(struct output *o, const struct conversion *c, double r)
+{
+    char text[ENDLESS_POWER + 20 + PRECISION_MOST];
+    int digits;
+    int precision = c->precision < 0 ? 6 : c->precision > PRECISION_MOST ? PRECISION_MOST
+                                                                        : c->precision;
+    size_t size;
+
+    if (r == 0) r = 0; /* without a sign */
+    if (r - r != 0 && c->zero) {
+        size = write_endless(text, sizeof text, c, precision, r);
+        return put_wide(o, c, text, size, size, text[0] != '9');
+    }
+    if (r - r != 0) {
+        size = (size_t)snprintf(text, sizeof text, "%sInf", r < 0 ? "-" : c->plus ? "+" : "");
+        return put_wide(o, c, text, size, size, size == 4);
+    }
+    if (strchr("gG", c->letter) && precision > DIGITS_MOST && !c->characters)
+        precision = DIGITS_MOST;
+    if (!strchr("gG", c->letter) && is_between(r, precision, c->letter != 'f'))
+        r = nextafter(r, r < 0 ? -DBL_MAX : DBL_MAX);
+    size = write_real(text, sizeof text, c, precision, r);
+    (void)find_digits(text, &digits);
+    if (c->characters)
+        size = shorten(text, size);
+    else if (digits > DIGITS_MOST)
+        size = write_rounded(text, size, sizeof text, c, precision, r);
+    if (c->commas && c->letter == 'f') size = part_thousands(text, size);
+    return put_wide(o, c, text, size, size, size && strchr("+- ", text[0]) ? 1 : 0);
+}
+
+/* How many bytes `most` characters take; *out_length: how many there are. */
+static size_t cut(const struct value *text, int most, bool characters, size_t *out_length)
+{
+    size_t size = 0, length = 0;
+
+    if (!characters) {
+        *out_length = most >= 0 && (uint32_t)most < text->size ? (size_t)most : text->size;
+        return *out_length;
+    }
+    for (; size < text->size; size++)
+        if ((text->data[size] & 0xc0) != 0x80 && most >= 0 && length++ == (size_t)most) break;
+    if (most < 0)
+        for (size_t i = 0; i < size; i++) length += (text->data[i] & 0xc0) != 0x80;
+    *out_length = length > (size_t)most && most >= 0 ? (size_t)most : length;
+    return size;
+}
+
+/* %q %Q %w: quotes are doubled. */
+static sdb_status put_quoted(struct output *o, const struct conversion *c, struct value text)
+{
+    const sdb_allocator *a = o->call->run->allocator;
+    char quote = c->letter == 'w' ? '"' : '\'';
+    struct buffer quoted = {0};
+    sdb_status status = SDB_OK;
+    size_t length, size;
+
+    if (text.type == VALUE_NULL) {
+        const char *word = c->letter == 'Q' ? "NULL" : "(NULL)";
+
+        return put_wide(o, c, word, strlen(word), strlen(word), 0);
+    }
+    size = cut(&text, c->precision, c->characters, &length);
+    if (c->letter == 'Q') status = sdb__buffer_append(a, &quoted, &quote, 1);
+    for (size_t i = 0; i < size && status == SDB_OK; i++) {
+        status = sdb__buffer_append(a, &quoted, &text.data[i], 1);
+        if (status == SDB_OK && text.data[i] == (uint8_t)quote)
+            status = sdb__buffer_append(a, &quoted, &quote, 1);
+    }
+    if (c->letter == 'Q' && status == SDB_OK) status = sdb__buffer_append(a, &quoted, &quote, 1);
+    if (status == SDB_OK)
+        status = put_wide(o, c, (const char *)quoted.data, quoted.size, quoted.size, 0);
+    sdb__buffer_done(a, &quoted);
+    return status;
+}
+
+static sdb_status put_text(struct output *o, struct conversion *c, const struct value *arg)
+{
+    struct value text;
+    size_t length, size;
+
+    c->zero = false;
+    TRY(sdb__value_to_text(o->call->arena, arg, &text));
+    if (strchr("qQw", c->letter)) return put_quoted(o, c, text);
+    if (text.type == VALUE_NULL) text = value_text("", 0);
+    if (c->letter == 'c') { /* the first character, `precision` times */
+        size_t times = c->precision > 1 ? (size_t)c->precision : 1;
+        char *copies;
+
+        size = cut(&text, 1, true, &length);
+        copies = sdb__arena_alloc(o->call->arena, size * times + 1);
+        if (!copies) return SDB_NOMEM;
+        for (size_t i = 0; i < times; i++) memcpy(copies + i * size, text.data, size);
+        return put_wide(o, c, copies, size * times, length * times, 0);
+    }
+    size = cut(&text, c->precision, c->characters, &length);
+    return put_wide(o, c, (const char *)text.data, size, length, 0);
+}
+
+/* ---- the function ------------------------------------------------------------------------- */
+
+static sdb_status convert(struct output *o, struct conversion *c, struct arguments *a,
+                          bool *out_end)
+{
+    switch (c->letter) {
+    case '%': return put(o, "%", 1);
+    case 'p': c->letter = 'X'; c->alternate = false; /* fall through */
+    case 'd': case 'i': case 'u': case 'x': case 'X': case 'o':
+        return put_integer(o, c, sdb__value_integer(take(a)));
+    case 'f': case 'e': case 'E': case 'g': case 'G':
+        return put_real(o, c, sdb__value_double(take(a)));
+    case 's': case 'z': case 'c': case 'q': case 'Q': case 'w': return put_text(o, c, take(a));
+    case 'n': return SDB_OK;
+    default: *out_end = true; return SDB_OK; /* as SQLite: what cannot be read ends the text */
+    }
+}
+
+static sdb_status write_all(struct output *o, const struct value *form, struct arguments *a)
+{
+    const char *at = (const char *)form->data, *end = at + form->size;
+    bool ended = false;
+
+    while (at < end && !ended) {
+        const char *percent = memchr(at, '%', (size_t)(end - at));
+        struct conversion c;
+
+        if (!percent) return put(o, at, (size_t)(end - at));
+        TRY(put(o, at, (size_t)(percent - at)));
+        at = percent + 1;
+        if (at == end) return put(o, "%", 1);
+        c = read_conversion(&at, end, a);
+        TRY(convert(o, &c, a, &ended));
+    }
+    return SDB_OK;
+}
+
+static sdb_status f_format(const struct call *call, const struct value *const *args,
+                           unsigned count, struct value *out)
+{
+    struct arguments rest = {args + 1, args + count};
+    struct output o = {.call = call};
+    struct value form;
+    sdb_status status;
+
+    TRY(sdb__value_to_text(call->arena, args[0], &form));
+    if (form.type == VALUE_NULL || !form.size) return SDB_OK; /* as others have it */
+    status = write_all(&o, &form, &rest);
+    *out = value_text(o.buffer.data ? o.buffer.data : (const uint8_t *)"", o.buffer.size);
+    if (status == SDB_OK) status = sdb__value_keep(call->arena, out);
+    sdb__buffer_done(call->run->allocator, &o.buffer);
+    return status;
+}
+
+const struct function sdb__functions_format[] = {
+    {.name = "format", 1, ARGS_MOST, PURE, f_format},
+    {.name = "printf", 1, ARGS_MOST, PURE, f_format},
+    {.name = NULL},
+};

@@ -1,0 +1,535 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * func_time.c: dates and times, as SQLite has them (sqlite.org/lang_datefunc.html).
+ *
+ * Idea: a moment is a number of milliseconds since 1970 in UTC, in the Gregorian calendar for all
+ *   times, from 4714 before our era to 9999. What cannot be read, or lies outside, is nothing.
+ * Days from dates and back: Hinnant, "chrono-Compatible Low-Level Date Algorithms".
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <time.h>
+
+#include "engine/base/status.h"
+#include "engine/value/calendar.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/parse/token.h"
+
+#define ARGS                                                                                       \
+    const struct call *call, const struct value *const *args, unsigned count, struct value *out
+
+#define DAY_MS INT64_C(86400000)
+#define JULIAN_MS INT64_C(210866760000000) /* 1970-01-01 in Julian days */
+#define LAST_MS INT64_C(253402300799999)   /* 9999-12-31 23:59:59.999 */
+
+struct moment {
+    int64_t ms;
+    double number; /* as it was given; a modifier says what it counts */
+    bool is_number, good;
+    bool parts; /* of seconds are written, too: 'subsec' */
+    int past;   /* days that its date was behind the end of its month: 'floor' takes them back */
+};
+
+struct parts {
+    int64_t year;
+    int month, day, hour, minute, ms; /* ms: with the seconds */
+};
+
+/* ---- the calendar ------------------------------------------------------------------------- */
+
+static struct parts parts_of(int64_t ms)
+{
+    int64_t days = (ms >= 0 ? ms : ms - DAY_MS + 1) / DAY_MS, rest = ms - days * DAY_MS;
+    int64_t z = days + 719468, era = (z >= 0 ? z : z - 146096) / 146097, of_era = z - era * 146097;
+    int64_t year = (of_era - of_era / 1460 + of_era / 36524 - of_era / 146096) / 365;
+    int64_t of_year = of_era - (365 * year + year / 4 - year / 100);
+    int64_t month = (5 * of_year + 2) / 153;
+    struct parts p = {.day = (int)(of_year - (153 * month + 2) / 5 + 1),
+                      .month = (int)(month < 10 ? month + 3 : month - 9),
+                      .hour = (int)(rest / 3600000), .minute = (int)(rest / 60000 % 60),
+                      .ms = (int)(rest % 60000)};
+
+    p.year = year + era * 400 + (p.month <= 2);
+    return p;
+}
+
+static int64_t ms_of(const struct parts *p)
+{
+    return days_of(p->year, p->month, p->day) * DAY_MS + p->hour * INT64_C(3600000) +
+           p->minute * INT64_C(60000) + p->ms;
+}
+
+/* Days that a date is behind the end of its month: 2 of 30 February. */
+static int days_past(int64_t year, int64_t month, int day)
+{
+    int64_t length = days_of(year, month + 1, 1) - days_of(year, month, 1);
+
+    return day > length ? (int)(day - length) : 0;
+}
+
+/* ---- reading ------------------------------------------------------------------------------ */
+
+/* `digits` digits, up to `most`, then `behind` unless that is 0. */
+static bool take(const char **text, int digits, int most, char behind, int *out)
+{
+    const char *s = *text;
+
+    for (*out = 0; digits; digits--, s++) {
+        if (*s < '0' || *s > '9') return false;
+        *out = *out * 10 + *s - '0';
+    }
+    if (*out > most || (behind && *s++ != behind)) return false;
+    *text = s;
+    return true;
+}
+
+static void skip_blanks(const char **text)
+{
+    while (**text == ' ' || (**text >= '\t' && **text <= '\r')) ++*text;
+}
+
+/* HH:MM[:SS[.SSS]], perhaps with a zone, whose offset is taken off. */
+static bool read_clock(const char **text, struct parts *p, int64_t *offset_ms)
+{
+    int second = 0, hour, minute;
+    double part = 0, place = 1;
+
+    *offset_ms = 0;
+    if (!take(text, 2, 24, ':', &p->hour) || !take(text, 2, 59, 0, &p->minute)) return false;
+    if (**text == ':') {
+        ++*text;
+        if (!take(text, 2, 59, 0, &second)) return false;
+        if (**text == '.' && (*text)[1] >= '0' && (*text)[1] <= '9')
+            for (++*text; **text >= '0' && **text <= '9'; ++*text)
+                part += (**text - '0') * (place /= 10);
+    }
+    if (part > 0.999) part = 0.999; /* 23:59:59.999999 is still that day */
+    p->ms = second * 1000 + (int)(part * 1000 + 0.5);
+    skip_blanks(text);
+    if (**text == 'Z' || **text == 'z') {
+        ++*text;
+    } else if (**text == '+' || **text == '-') {
+        int sign = *(*text)++ == '-' ? -1 : 1;
+
+        if (!take(text, 2, 14, ':', &hour) || !take(text, 2, 59, 0, &minute)) return false;
+        *offset_ms = sign * (hour * 60 + minute) * INT64_C(60000);
+    }
+    skip_blanks(text);
+    return !**text;
+}
+
+static bool read_date(const char *text, struct moment *out)
+{
+    struct parts p = {.year = 2000, .month = 1, .day = 1};
+    int64_t offset = 0;
+    const char *s = text;
+    int year, sign = 1;
+
+    if (*s == '-') {
+        sign = -1;
+        s++;
+    }
+    if (take(&s, 4, 9999, '-', &year) && take(&s, 2, 12, '-', &p.month) &&
+        take(&s, 2, 31, 0, &p.day) && p.month && p.day) {
+        p.year = sign * year;
+        while (*s == 'T' || *s == ' ') s++;
+        if (*s && !read_clock(&s, &p, &offset)) return false;
+    } else {
+        s = text;
+        p.month = p.day = 1;
+        if (!read_clock(&s, &p, &offset)) return false;
+    }
+    *out = (struct moment){
+        .ms = ms_of(&p) - offset, .good = true, .past = days_past(p.year, p.month, p.day)};
+    return true;
+}
+
+static void set_number(struct moment *m, double number)
+{
+    *m = (struct moment){.number = number, .is_number = true};
+    m->good = number >= 0 && number < 5373484.5;
+    if (m->good) m->ms = (int64_t)(number * (double)DAY_MS + 0.5) - JULIAN_MS;
+}
+
+static void set_unix(struct moment *m, double seconds)
+{
+    double ms = seconds * 1000 + (seconds < 0 ? -0.5 : 0.5);
+
+    m->good = ms >= -(double)JULIAN_MS && ms <= (double)LAST_MS;
+    if (m->good) m->ms = (int64_t)ms;
+}
+
+/* The same all the time that a statement runs. */
+static int64_t now_in(struct run *run)
+{
+    struct timespec now;
+
+    if (!run->now_ms) {
+        (void)clock_gettime(CLOCK_REALTIME, &now);
+        run->now_ms = now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
+    }
+    return run->now_ms;
+}
+
+static bool is_subsec(const char *text)
+{
+    return sdb__name_compare(text, "subsec") == 0 || sdb__name_compare(text, "subsecond") == 0;
+}
+
+static bool read_moment(const struct call *call, const struct value *arg, struct moment *out)
+{
+    struct value number;
+    char text[64];
+
+    if (value_is_number(arg)) {
+        set_number(out, sdb__value_double(arg));
+        return true;
+    }
+    if (arg->type == VALUE_NULL || arg->size >= sizeof text) return false;
+    memcpy(text, arg->data, arg->size);
+    text[arg->size] = '\0';
+    if (read_date(text, out)) return true;
+    if (sdb__name_compare(text, "now") == 0 || is_subsec(text)) {
+        *out = (struct moment){.ms = now_in(call->run), .good = true, .parts = is_subsec(text)};
+        return true;
+    }
+    if (sdb__numeral_read(text, arg->size, &number) != NUMERAL_WHOLE) return false;
+    set_number(out, sdb__value_double(&number));
+    return true;
+}
+
+/* ---- modifiers ---------------------------------------------------------------------------- */
+
+static int64_t local_offset_ms(int64_t ms)
+{
+    time_t seconds = (time_t)((ms >= 0 ? ms : ms - 999) / 1000);
+    struct tm tm;
+
+    return localtime_r(&seconds, &tm) ? tm.tm_gmtoff * INT64_C(1000) : 0;
+}
+
+static bool start_of(struct moment *m, const char *what)
+{
+    struct parts p = parts_of(m->ms);
+
+    p.hour = p.minute = p.ms = 0;
+    if (strcmp(what, "day") != 0) p.day = 1;
+    if (strcmp(what, "year") == 0)
+        p.month = 1;
+    else if (strcmp(what, "month") != 0 && strcmp(what, "day") != 0)
+        return false;
+    m->ms = ms_of(&p);
+    return true;
+}
+
+static void add_months(struct moment *m, int64_t months)
+{
+    struct parts p = parts_of(m->ms);
+
+    m->past = days_past(p.year, p.month + months, p.day);
+    m->ms += (days_of(p.year, p.month + months, p.day) - days_of(p.year, p.month, p.day)) * DAY_MS;
+}
+
+/* ±N days, months … */
+static bool add_units(struct moment *m, double n, const char *unit)
+{
+    static const struct {
+        const char *name;
+        double most, ms;
+        int months;
+    } units[] = {{"second", 4.6427e14, 1000, 0},    {"minute", 7.7379e12, 60000, 0},
+                 {"hour", 1.2897e11, 3600000, 0},   {"day", 5373485, 86400000, 0},
+                 {"month", 176546, 30 * 864e5, 1},  {"year", 14713, 365 * 864e5, 12}};
+    size_t size = strlen(unit);
+
+    if (size > 1 && unit[size - 1] == 's') size--;
+    for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
+        if (strlen(units[i].name) != size || strncmp(units[i].name, unit, size) != 0) continue;
+        if (!(n > -units[i].most && n < units[i].most)) return false;
+        if (units[i].months) {
+            add_months(m, (int64_t)n * units[i].months);
+            n -= (double)(int64_t)n;
+        }
+        m->ms += (int64_t)(n * units[i].ms + (n < 0 ? -0.5 : 0.5));
+        return true;
+    }
+    return false;
+}
+
+/* HH:MM[:SS], which is added, or taken off. */
+static bool add_clock(struct moment *m, const char *text, int sign)
+{
+    struct parts p = {0};
+    int64_t offset;
+
+    if (!read_clock(&text, &p, &offset)) return false;
+    m->ms += sign * (p.hour * INT64_C(3600000) + p.minute * INT64_C(60000) + p.ms);
+    return true;
+}
+
+/* YYYY-MM-DD[ HH:MM[:SS]]: so many years, months, days … */
+static bool add_span(struct moment *m, const char *text, int sign)
+{
+    int year, month, day;
+
+    if (!take(&text, 4, 9999, '-', &year) || !take(&text, 2, 11, '-', &month) ||
+        !take(&text, 2, 30, 0, &day) || (*text && *text != ' '))
+        return false;
+    add_months(m, sign * (year * INT64_C(12) + month));
+    m->ms += sign * day * DAY_MS;
+    return !*text || add_clock(m, text + 1, sign);
+}
+
+/* ±HH:MM[:SS], ±YYYY-MM-DD[ HH:MM[:SS]], or a number with a unit. */
+static bool add_some(struct moment *m, const char *text)
+{
+    int sign = *text == '-' ? -1 : 1;
+    const char *s = text + (*text == '-' || *text == '+');
+    char *end;
+    double n;
+
+    m->past = 0;
+    if (strlen(s) >= 5 && s[2] == ':') return add_clock(m, s, sign);
+    if (s > text && strlen(s) >= 10 && s[4] == '-') return add_span(m, s, sign);
+    if (!((*s >= '0' && *s <= '9') || *s == '.') || s[1] == 'x') return false;
+    n = sign * strtod(s, &end);
+    if (end == s) return false;
+    s = end;
+    skip_blanks(&s);
+    return s != end && add_units(m, n, s);
+}
+
+/* `first`: it stands right behind the time. */
+static bool modify(struct moment *m, const char *text, bool first)
+{
+    if (strcmp(text, "unixepoch") == 0 || strcmp(text, "auto") == 0) {
+        if (*text == 'a' && !m->is_number) return m->good;
+        if (!first || !m->is_number) return false;
+        if (*text == 'u' || !m->good) set_unix(m, m->number);
+        return m->good;
+    }
+    if (strcmp(text, "julianday") == 0) return first && m->is_number && m->good;
+    if (is_subsec(text)) return m->parts = true;
+    if (!m->good) return false;
+    if (strcmp(text, "floor") == 0) m->ms -= m->past * DAY_MS;
+    if (strcmp(text, "floor") == 0 || strcmp(text, "ceiling") == 0) return true;
+    if (strcmp(text, "localtime") == 0) {
+        m->ms += local_offset_ms(m->ms);
+    } else if (strcmp(text, "utc") == 0) {
+        int64_t guess = m->ms - local_offset_ms(m->ms);
+
+        m->ms -= local_offset_ms(guess);
+    } else if (strncmp(text, "start of ", 9) == 0) {
+        return start_of(m, text + 9);
+    } else if (strncmp(text, "weekday ", 8) == 0) {
+        int64_t days = (m->ms + JULIAN_MS + DAY_MS / 2) / DAY_MS + 1; /* Sunday: a seventh */
+
+        if (text[8] < '0' || text[8] > '6' || text[9]) return false;
+        m->ms += (text[8] - '0' - days % 7 + 7) % 7 * DAY_MS;
+    } else {
+        return add_some(m, text);
+    }
+    return true;
+}
+
+/* The time that arguments mean; false: none. */
+static bool moment_of(const struct call *call, const struct value *const *args, unsigned count,
+                      struct moment *out)
+{
+    static const struct value now = {.data = (const uint8_t *)"now", .size = 3, .type = VALUE_TEXT};
+    char text[40];
+
+    if (!read_moment(call, count ? args[0] : &now, out)) return false;
+    for (unsigned i = 1; i < count; i++) {
+        const struct value *v = args[i];
+
+        if (v->type != VALUE_TEXT || v->size >= sizeof text) return false;
+        for (uint32_t k = 0; k < v->size; k++)
+            text[k] = (char)(v->data[k] | (v->data[k] >= 'A' && v->data[k] <= 'Z' ? 0x20 : 0));
+        text[v->size] = '\0';
+        if (!modify(out, text, i == 1)) return false;
+        if (out->ms < -JULIAN_MS || out->ms > LAST_MS) return false;
+    }
+    return out->good;
+}
+
+/* ---- functions ---------------------------------------------------------------------------- */
+
+static double julian_of(int64_t ms)
+{
+    return (double)(ms + JULIAN_MS) / (double)DAY_MS;
+}
+
+/* The ISO week of a day, whose year may be another. */
+static int iso_week(int64_t days, int *out_year)
+{
+    int64_t thursday = days + 3 - (days + 3) % 7; /* 1970-01-01 was one */
+    struct parts p =
+        parts_of((days < -3 ? thursday - 7 * ((days + 3) % 7 != 0) : thursday) * DAY_MS);
+
+    *out_year = (int)p.year;
+    return (int)((days_of(p.year, p.month, p.day) - days_of(p.year, 1, 1)) / 7) + 1;
+}
+
+/* One letter behind a percent sign. Returns its size; -1: there is no such letter. */
+static int format_one(char to[32], char letter, int64_t ms)
+{
+    const struct parts p = parts_of(ms);
+    int64_t days = days_of(p.year, p.month, p.day);
+    int year = (int)p.year, of_year = (int)(days - days_of(year, 1, 1)),
+        hour = (p.hour + 11) % 12 + 1;
+    int week_day = (int)(((ms + JULIAN_MS + DAY_MS / 2) / DAY_MS + 1) % 7), iso;
+
+    switch (letter) {
+    case 'd': return snprintf(to, 32, "%02d", p.day);
+    case 'e': return snprintf(to, 32, "%2d", p.day);
+    case 'f': return snprintf(to, 32, "%02d.%03d", p.ms / 1000, p.ms % 1000);
+    case 'F': return snprintf(to, 32, "%04d-%02d-%02d", year, p.month, p.day);
+    case 'G': (void)iso_week(days, &iso); return snprintf(to, 32, "%04d", iso);
+    case 'g': (void)iso_week(days, &iso); return snprintf(to, 32, "%02d", iso % 100);
+    case 'H': return snprintf(to, 32, "%02d", p.hour);
+    case 'I': return snprintf(to, 32, "%02d", hour);
+    case 'j': return snprintf(to, 32, "%03d", of_year + 1);
+    case 'J': return snprintf(to, 32, "%.16g", julian_of(ms));
+    case 'k': return snprintf(to, 32, "%2d", p.hour);
+    case 'l': return snprintf(to, 32, "%2d", hour);
+    case 'm': return snprintf(to, 32, "%02d", p.month);
+    case 'M': return snprintf(to, 32, "%02d", p.minute);
+    case 'p': return snprintf(to, 32, "%s", p.hour < 12 ? "AM" : "PM");
+    case 'P': return snprintf(to, 32, "%s", p.hour < 12 ? "am" : "pm");
+    case 'R': return snprintf(to, 32, "%02d:%02d", p.hour, p.minute);
+    case 's': return snprintf(to, 32, "%lld", (long long)((ms >= 0 ? ms : ms - 999) / 1000));
+    case 'S': return snprintf(to, 32, "%02d", p.ms / 1000);
+    case 'T': return snprintf(to, 32, "%02d:%02d:%02d", p.hour, p.minute, p.ms / 1000);
+    case 'u': return snprintf(to, 32, "%d", week_day ? week_day : 7);
+    case 'U': return snprintf(to, 32, "%02d", (of_year + 7 - week_day) / 7);
+    case 'V': return snprintf(to, 32, "%02d", iso_week(days, &iso));
+    case 'w': return snprintf(to, 32, "%d", week_day);
+    case 'W': return snprintf(to, 32, "%02d", (of_year + 7 - (week_day + 6) % 7) / 7);
+    case 'Y': return snprintf(to, 32, "%s%04d", year < 0 ? "-" : "", year < 0 ? -year : year);
+    case '%': return snprintf(to, 32, "%%");
+    default: return -1;
+    }
+}
+
+/* strftime, with another's format. */
+static sdb_status format(const struct call *call, const char *form, size_t size,
+                         const struct moment *m, struct value *out)
+{
+    char *data = sdb__arena_alloc(call->arena, 32 * size + 1);
+    size_t to = 0;
+
+    if (!data) return SDB_NOMEM;
+    for (size_t i = 0; i < size; i++) {
+        int more;
+
+        if (form[i] != '%') {
+            data[to++] = form[i];
+            continue;
+        }
+        more = ++i < size ? format_one(data + to, form[i], m->ms) : -1;
+        if (more < 0) return SDB_OK;
+        to += (size_t)more;
+    }
+    *out = value_text(data, to);
+    return SDB_OK;
+}
+
+/* `precise`: with parts of seconds. */
+static sdb_status formatted(ARGS, const char *form, const char *precise)
+{
+    struct moment m;
+
+    if (!moment_of(call, args, count, &m)) return SDB_OK;
+    if (m.parts) form = precise;
+    return format(call, form, strlen(form), &m, out);
+}
+
+static sdb_status f_date(ARGS)
+{
+    return formatted(call, args, count, out, "%Y-%m-%d", "%Y-%m-%d");
+}
+
+static sdb_status f_time(ARGS)
+{
+    return formatted(call, args, count, out, "%H:%M:%S", "%H:%M:%f");
+}
+
+static sdb_status f_datetime(ARGS)
+{
+    return formatted(call, args, count, out, "%Y-%m-%d %H:%M:%S", "%Y-%m-%d %H:%M:%f");
+}
+
+static sdb_status f_strftime(ARGS)
+{
+    struct value form;
+    struct moment m;
+
+    TRY(sdb__value_to_text(call->arena, args[0], &form));
+    if (form.type == VALUE_NULL || !moment_of(call, args + 1, count - 1, &m)) return SDB_OK;
+    if (form.size > 1 << 24) return FAIL(SDB_LIMIT, "strftime: a format of more than 16 MiB");
+    return format(call, (const char *)form.data, form.size, &m, out);
+}
+
+static sdb_status f_julianday(ARGS)
+{
+    struct moment m;
+
+    if (moment_of(call, args, count, &m)) *out = value_real(julian_of(m.ms));
+    return SDB_OK;
+}
+
+static sdb_status f_unixepoch(ARGS)
+{
+    struct moment m;
+
+    if (!moment_of(call, args, count, &m)) return SDB_OK;
+    *out = m.parts ? value_real((double)m.ms / 1000)
+                   : value_int((m.ms >= 0 ? m.ms : m.ms - 999) / 1000);
+    return SDB_OK;
+}
+
+/* From the second time to the first, as a modifier has it: ±YYYY-MM-DD HH:MM:SS.SSS */
+static sdb_status f_timediff(ARGS)
+{
+    struct moment a, b, moved;
+    char text[64];
+    int64_t months, rest;
+    struct parts p, q;
+    int sign;
+
+    (void)count;
+    if (!moment_of(call, args, 1, &a) || !moment_of(call, args + 1, 1, &b)) return SDB_OK;
+    sign = a.ms < b.ms ? -1 : 1;
+    p = parts_of(a.ms);
+    q = parts_of(b.ms);
+    months = sign * ((p.year - q.year) * 12 + p.month - q.month);
+    for (;; months--) { /* whole ones that do not lead past the first */
+        moved = b;
+        add_months(&moved, sign * months);
+        rest = sign * (a.ms - moved.ms);
+        if (rest >= 0) break;
+    }
+    *out =
+        value_text(text, (size_t)snprintf(text, sizeof text, "%c%04d-%02d-%02d %02d:%02d:%02d.%03d",
+                                          sign < 0 ? '-' : '+', (int)(months / 12),
+                                          (int)(months % 12), (int)(rest / DAY_MS),
+                                          (int)(rest / 3600000 % 24), (int)(rest / 60000 % 60),
+                                          (int)(rest / 1000 % 60), (int)(rest % 1000)));
+    return sdb__value_keep(call->arena, out);
+}
+
+const struct function sdb__functions_time[] = {
+    {.name = "current_date", 0, 0, PURE_IN_RUN, f_date},
+    {.name = "current_time", 0, 0, PURE_IN_RUN, f_time},
+    {.name = "current_timestamp", 0, 0, PURE_IN_RUN, f_datetime},
+    {.name = "date", 0, ARGS_MOST, PURE_IN_RUN, f_date},
+    {.name = "datetime", 0, ARGS_MOST, PURE_IN_RUN, f_datetime},
+    {.name = "julianday", 0, ARGS_MOST, PURE_IN_RUN, f_julianday},
+    {.name = "strftime", 1, ARGS_MOST, PURE_IN_RUN, f_strftime},
+    {.name = "time", 0, ARGS_MOST, PURE_IN_RUN, f_time},
+    {.name = "timediff", 2, 2, PURE_IN_RUN, f_timediff},
+    {.name = "unixepoch", 0, ARGS_MOST, PURE_IN_RUN, f_unixepoch},
+    {.name = NULL},
+};

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * op_among.c: the different values of a list or query that stands behind IN, as rows.
+ *
+ * Idea: they come as what they are compared with would have them, each once, in the order of keys.
+ *   Joined with a table they lead to its rows (plan_among.c), and those come in the order of the
+ *   index that is searched. Those that find no room in memory come behind them, out of the file.
+ * Invariants: I1 what is nothing is not given: nothing equals it. I2 they are found once while the
+ *   statement runs, for no row matters to them.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/exec/spillset.h"
+
+struct among_op {
+    struct op op;
+    struct op *query;        /* NULL: a list, of: */
+    struct code **codes;
+    unsigned count;
+    uint8_t affinity, collation;
+    struct spillset set;
+    struct rowset values;
+    uint32_t *order;
+    size_t at;
+    struct since since;
+};
+
+static sdb_status add_value(struct among_op *a, const struct value *value)
+{
+    struct eval *e = &a->op.eval;
+    struct value v = *value;
+    const struct binding row = {.values = &v};
+    bool is_new;
+
+    if (v.type == VALUE_NULL) return SDB_OK;
+    a->set.key.size = 0;
+    TRY(sdb__value_apply(&e->texts, (enum affinity)a->affinity, &v));
+    TRY(collate_key(e->run, &a->set.key, &v, a->collation));
+    TRY(sdb__spillset_add(&a->set, e->run, a->values.counted, &row, 1, 0, &is_new));
+    return is_new ? sdb__rowset_copy(&a->values, e->run, &v) : SDB_OK;
+}
+
+static void forget_values(struct among_op *a)
+{
+    struct run *run = a->op.eval.run;
+
+    sdb__spillset_done(&a->set, run);
+    sdb__rowset_done(&a->values, run);
+    sdb__mem_free(run->allocator, a->order);
+    a->order = NULL;
+    a->since.run = 0;
+}
+
+static sdb_status find_values(struct among_op *a)
+{
+    struct eval *e = &a->op.eval;
+    const struct value *value;
+    sdb_status status;
+
+    for (unsigned i = 0; i < a->count; i++) {
+        TRY(sdb__code_value(a->codes[i], e, &value));
+        TRY(add_value(a, value));
+    }
+    if (!a->query) return SDB_OK;
+    TRY(op_open(a->query));
+    while ((status = op_drain(a->query)) == SDB_OK) {
+        const struct binding *from = &a->query->bindings[0];
+
+        sdb__arena_reset(&e->texts);
+        for (unsigned row = 0; row < a->query->count; row++)
+            TRY(add_value(a, &from->values[row & from->mask]));
+    }
+    if (status < SDB_OK) return status;
+    op_close(a->query);
+    return SDB_OK;
+}
+
+static sdb_status among_open(struct op *op)
+{
+    struct among_op *a = (struct among_op *)op;
+    bool outer;
+
+    a->at = 0;
+    if (since_holds(&a->since, op->eval.run)) return sdb__spool_seek(&a->set.more, NULL);
+    forget_values(a);
+    outer = since_begin(&a->since, op->eval.run);
+    TRY(find_values(a));
+    TRY(sdb__keyset_order(&a->set.keys, op->eval.run->allocator, &a->order));
+    since_made(&a->since, op->eval.run, outer);
+    return SDB_OK;
+}
+
+static sdb_status among_next(struct op *op, unsigned want)
+{
+    struct among_op *a = (struct among_op *)op;
+
+    for (op->count = 0; op->count < want && a->at < a->values.count; op->count++)
+        op->bindings[0].values[op->count] = *a->values.rows[a->order[a->at++]];
+    return op->count ? SDB_OK : spool_fill(&a->set.more, op);
+}
+
+static void among_close(struct op *op)
+{
+    struct among_op *a = (struct among_op *)op;
+
+    forget_values(a);
+    a->at = 0;
+}
+
+/* What is given was made for the type that the column of the query has beside `x`. */
+static bool plan_query(struct planner *planner, struct among_op *a, const struct expr *x)
+{
+    struct select *select = sdb__select_copy(planner->p, x->select); /* others may plan it, too */
+    struct group *group = sdb__group_begin(planner, "LIST SUBQUERY", "");
+
+    if (!group || planner->p->status != SDB_OK) return false;
+    a->query = sdb__plan_select(planner, select, NULL, planner->next_source++);
+    sdb__group_end(planner, group);
+    return a->query != NULL;
+}
+
+struct op *sdb__op_among(struct planner *planner, const struct source *source)
+{
+    static const struct op_kind kind = {.name = "among", among_open, among_next, among_close};
+    const struct expr *x = source->among;
+    const struct expr other = {.kind = EXPR_COLUMN, .affinity = source->columns[0].affinity,
+                               .collation = source->columns[0].collation};
+    const struct scope none = {0};
+    struct among_op *a = sdb__op_new(planner, &kind, sizeof *a, 1, true);
+
+    if (!a) return NULL;
+    a->affinity = (uint8_t)sdb__compare_affinity(x->left, &other);
+    a->collation = (uint8_t)sdb__compare_collation(x->left, &other);
+    a->op.bindings[0].source = source->number;
+    a->op.rows = source->among_rows;
+    sdb__spillset_init(&a->set, planner->run);
+    sdb__rowset_init(&a->values, planner->run, 1);
+    if (x->select) return plan_query(planner, a, x) ? &a->op : NULL;
+    a->count = x->list.count;
+    a->codes = sdb__plan_codes(planner, &x->list, 0, &none);
+    return a->codes ? &a->op : NULL;
+}

@@ -1,0 +1,370 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * op_keep.c: rows that are read once and kept, to be found by a hash or given again and again.
+ *
+ * Idea: what a join or a query for each row looks for is found among rows in memory (finder.h).
+ *   Those that find no room there are looked for in the database file (spool.h): a block has to be
+ *   read for many of the rows outside then.
+ * Invariants: I1 what is kept is good as long as the rows outside that it was made of are the same,
+ *   in this run of the statement.
+ */
+#include "sql-lite-frontend/ops/keep.h"
+
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/exec/finder.h"
+#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/exec/spool.h"
+
+enum { PASSES = 3 };
+
+struct keep_op {
+    struct op op;
+    struct op *child;
+    struct cells *cells;       /* what the child needs of rows outside */
+    const struct hashing *by;  /* NULL: all rows are given */
+    struct code **filters;
+    unsigned filter_count;
+    struct rowset rows;
+    struct finder found;       /* by their keys */
+    struct since read;
+    size_t count;              /* of all rows, with those in the file */
+    struct value *numbers;     /* of the rows in the batch; NULL: nobody asks which were given */
+    uint8_t *given;            /* a bit each */
+    struct binding *in, *out;  /* what goes to the file, and comes back: columns, then `numbers` */
+    bool rests;                /* those that were not given are next */
+    size_t at;
+    struct spool more;         /* rows that found no room in memory, by their keys */
+    bool at_more, is_none;     /* they are next; what is looked for is equal to nothing */
+    bool late, often;          /* sdb__keep_late: */
+    unsigned passed;           /* how often, since the statement began; PASSES: enough */
+    bool passes;               /* the child's rows are given as they come: */
+    bool gave_up;              /* there is no room to keep them */
+    bool for_batches;
+};
+
+static sdb_slice found_key(const struct keep_op *k)
+{
+    return (sdb_slice){k->found.key.data, k->found.key.size};
+}
+
+static unsigned spooled_width(const struct keep_op *k)
+{
+    return k->op.width + (k->numbers != NULL);
+}
+
+static sdb_status spool_row(struct keep_op *k, unsigned row)
+{
+    bool whole = true;
+
+    if (k->by) TRY(sdb__finder_key(&k->found, &k->op.eval, k->by->keys, row, &whole));
+    if (!whole && !k->numbers) return SDB_OK;
+    if (k->numbers) k->numbers[row] = value_int((int64_t)k->count - 1);
+    return sdb__spool_add(&k->more, k->op.eval.run, found_key(k), k->in, spooled_width(k), row);
+}
+
+static sdb_status add_row(struct keep_op *k, unsigned row)
+{
+    struct run *run = k->op.eval.run;
+
+    k->count++;
+    if (k->more.sorter || run_is_short(run, k->rows.counted + finder_bytes(&k->found)))
+        return spool_row(k, row);
+    TRY(sdb__rowset_add(&k->rows, run, k->child->bindings, row));
+    if (!k->by) return SDB_OK;
+    return sdb__finder_add(&k->found, &k->op.eval, row, (uint32_t)(k->rows.count - 1));
+}
+
+static void forget_rows(struct keep_op *k)
+{
+    struct run *run = k->op.eval.run;
+
+    sdb__rowset_done(&k->rows, run);
+    sdb__finder_done(&k->found, run);
+    sdb__spool_done(&k->more);
+    k->count = 0;
+}
+
+static sdb_status read_child(struct keep_op *k)
+{
+    struct run *run = k->op.eval.run;
+    sdb_status status;
+
+    forget_rows(k);
+    if (k->by && !run_is_tight(run)) TRY(sdb__finder_expect(&k->found, run, k->child->rows));
+    TRY(op_open(k->child));
+    while ((status = op_drain(k->child)) == SDB_OK) {
+        sdb__arena_reset(&k->op.eval.texts);
+        for (unsigned i = 0; k->by && i < k->by->count; i++)
+            TRY(code_run(k->by->keys[i], &k->op.eval, sdb__all_rows, k->child->count));
+        if (k->by) sdb__finder_look(&k->found, k->by->keys, k->child->count);
+        for (unsigned row = 0; row < k->child->count; row++) {
+            k->gave_up = k->late && run_is_tight(run) && !sdb__run_has_file(run);
+            if (k->gave_up) {
+                forget_rows(k);
+                return SDB_OK;
+            }
+            TRY(add_row(k, row));
+        }
+    }
+    k->op.stable = !k->more.sorter && !k->late;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Reads the child's rows, unless they are those that are kept. */
+static sdb_status ensure_read(struct keep_op *k)
+{
+    struct run *run = k->op.eval.run;
+    bool same, outer;
+
+    cells_set(k->cells, 0);
+    TRY(sdb__cells_same(k->cells, run, &same));
+    if (same && since_holds(&k->read, run)) return SDB_OK;
+    outer = since_begin(&k->read, run);
+    TRY(read_child(k));
+    since_made(&k->read, run, outer);
+    if (!k->numbers) return SDB_OK;
+    sdb__mem_free(run->allocator, k->given);
+    k->given = sdb__mem_zalloc(run->allocator, k->count / 8 + 1, 1);
+    return k->given ? SDB_OK : SDB_NOMEM;
+}
+
+static sdb_status keep_open(struct op *op)
+{
+    struct keep_op *k = (struct keep_op *)op;
+    uint32_t first;
+    bool whole;
+
+    k->passes = k->late && (k->gave_up || (!k->often && k->passed++ < PASSES));
+    if (!k->passes) TRY(ensure_read(k));
+    if (k->passes || k->gave_up) {
+        k->passes = true;
+        cells_set(k->cells, 0);
+        return op_open(k->child);
+    }
+    k->at = 0;
+    k->at_more = k->is_none = false;
+    if (!k->by) return SDB_OK;
+    sdb__arena_reset(&op->eval.texts);
+    for (unsigned i = 0; i < k->by->count; i++)
+        TRY(code_run(k->by->probes[i], &op->eval, sdb__all_rows, 1));
+    TRY(sdb__finder_find(&k->found, &op->eval, k->by->probes, 1, &first));
+    k->at = first;
+    if (!k->more.sorter) return SDB_OK;
+    TRY(sdb__finder_key(&k->found, &op->eval, k->by->probes, 0, &whole));
+    k->is_none = !whole;
+    return SDB_OK;
+}
+
+/* Rows that are in the file. */
+static sdb_status next_more(struct keep_op *k)
+{
+    const sdb_slice key = found_key(k);
+
+    if (!k->more.sorter || k->is_none) return SDB_END;
+    if (!k->at_more) TRY(sdb__spool_seek(&k->more, k->by && !k->rests ? &key : NULL));
+    k->at_more = true;
+    return sdb__spool_read(&k->more, k->out, spooled_width(k), &k->op.count);
+}
+
+/* The child's next rows. */
+static sdb_status pass_rows(struct keep_op *k, unsigned want)
+{
+    sdb_status status = op_next(k->child, want);
+
+    if (status == SDB_END) k->passed = PASSES; /* all were read: the next time they are kept */
+    if (status == SDB_OK) sdb__op_copy(&k->op, k->child);
+    return status;
+}
+
+/* The next of those that are kept. */
+static sdb_status take_rows(struct keep_op *k)
+{
+    struct op *op = &k->op;
+
+    for (op->count = 0; op->count < ROWS && k->at < k->rows.count; op->count++) {
+        for (unsigned i = 0; i < op->width; i++)
+            op->bindings[i].values[op->count] = k->rows.rows[k->at][i];
+        if (k->numbers) k->numbers[op->count].i = (int64_t)k->at;
+        k->at = k->by && !k->rests ? k->found.next[k->at] : k->at + 1;
+    }
+    return op->count ? SDB_OK : next_more(k);
+}
+
+static sdb_status keep_next(struct op *op, unsigned want)
+{
+    struct keep_op *k = (struct keep_op *)op;
+    uint16_t rows[ROWS];
+    unsigned count;
+
+    do {
+        TRY(k->passes ? pass_rows(k, want) : take_rows(k));
+        count = op->count;
+        memcpy(rows, sdb__all_rows, count * sizeof *rows);
+        if (k->filter_count) sdb__arena_reset(&op->eval.texts);
+        TRY(codes_filter(k->filters, k->filter_count, &op->eval, rows, &count));
+        for (unsigned i = 0; k->numbers && i < count; i++)
+            k->given[k->numbers[rows[i]].i / 8] |= (uint8_t)(1 << k->numbers[rows[i]].i % 8);
+        if (k->filter_count) sdb__op_pack(op, rows, count);
+    } while (!count);
+    return SDB_OK;
+}
+
+/* The columns of an operator, and behind them the numbers of its rows. */
+static struct binding *with_numbers(struct planner *planner, const struct op *of,
+                                    struct value *numbers)
+{
+    struct binding *bindings = sdb__plan_alloc(planner, of->width + 1, sizeof *bindings);
+
+    if (!bindings) return NULL;
+    for (unsigned i = 0; i < of->width; i++) bindings[i] = of->bindings[i];
+    bindings[of->width] = (struct binding){.values = numbers, .mask = UINT32_MAX};
+    return bindings;
+}
+
+bool sdb__keep_marks(struct planner *planner, struct op *keep)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    k->numbers = sdb__plan_alloc(planner, ROWS, sizeof *k->numbers);
+    k->in = with_numbers(planner, k->child, k->numbers);
+    k->out = with_numbers(planner, keep, k->numbers);
+    return k->numbers && k->in && k->out;
+}
+
+sdb_status sdb__keep_reset(struct op *keep)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    k->rests = false;
+    TRY(ensure_read(k));
+    memset(k->given, 0, k->count / 8 + 1);
+    return SDB_OK;
+}
+
+sdb_status sdb__keep_rest(struct op *keep)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+    uint16_t rows[ROWS];
+    unsigned count = 0;
+
+    if (!k->rests) {
+        k->rests = true;
+        k->at = 0;
+        k->at_more = k->is_none = false;
+    }
+    while (!count) {
+        TRY(take_rows(k));
+        for (uint16_t i = 0; i < keep->count; i++)
+            if (!(k->given[k->numbers[i].i / 8] >> k->numbers[i].i % 8 & 1)) rows[count++] = i;
+    }
+    sdb__op_pack(keep, rows, count);
+    return SDB_OK;
+}
+
+/* ---- for a batch -------------------------------------------------------------------------- */
+
+sdb_status sdb__keep_find(struct op *keep, struct eval *e, unsigned count, uint32_t *first,
+                          struct value *const **out_rows, const uint32_t **out_next)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    TRY(ensure_read(k));
+    TRY(sdb__finder_find(&k->found, e, k->by->probes, count, first));
+    *out_rows = k->rows.rows;
+    *out_next = k->found.next;
+    return SDB_OK;
+}
+
+const struct finder *sdb__keep_finder(const struct op *keep)
+{
+    return &((const struct keep_op *)keep)->found;
+}
+
+bool sdb__keep_has_more(const struct op *keep)
+{
+    return ((const struct keep_op *)keep)->more.sorter != NULL;
+}
+
+sdb_status sdb__keep_more(struct op *keep, struct eval *e, unsigned row, bool begin)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+    bool whole;
+
+    if (begin) {
+        TRY(sdb__finder_key(&k->found, e, k->by->probes, row, &whole));
+        k->is_none = !whole;
+        k->at_more = false;
+    }
+    return next_more(k);
+}
+
+static void keep_close(struct op *op)
+{
+    struct keep_op *k = (struct keep_op *)op;
+    const sdb_allocator *a = op->eval.run->allocator;
+
+    forget_rows(k);
+    sdb__mem_free(a, k->given);
+    k->given = NULL;
+    sdb__cells_forget(k->cells);
+    k->read.run = 0;
+    k->passed = 0;
+    k->gave_up = false;
+}
+
+static void keep_describe(const struct op *op, struct sql_text *to)
+{
+    if (!((const struct keep_op *)op)->for_batches)
+        sdb__text_add(to, ((const struct keep_op *)op)->by ? "HASH FOR JOIN" : "KEEP FOR JOIN");
+}
+
+struct op *sdb__op_keep(struct planner *planner, struct op *child, struct cells *cells)
+{
+    static const struct op_kind keep = {.name = "keep", keep_open, keep_next, keep_close,
+                                         keep_describe};
+    struct keep_op *k = child ? sdb__op_new(planner, &keep, sizeof *k, child->width, true) : NULL;
+
+    if (!k) return NULL;
+    sdb__op_name(&k->op, child);
+    k->child = child;
+    k->in = child->bindings;
+    k->out = k->op.bindings;
+    k->cells = cells;
+    k->op.stable = true;
+    k->op.rows = child->rows;
+    sdb__rowset_init(&k->rows, planner->run, child->width);
+    sdb__finder_init(&k->found, planner->run, NULL);
+    return &k->op;
+}
+
+void sdb__keep_for_batches(struct op *keep, const struct hashing *by)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    k->by = k->found.by = by;
+    k->for_batches = true;
+}
+
+void sdb__keep_late(struct op *keep, bool often)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    if (!keep) return;
+    k->late = true;
+    k->often = often;
+    k->op.stable = false; /* not while rows are passed on */
+}
+
+void sdb__keep_by(struct op *keep, const struct hashing *by, struct code **filters,
+                  unsigned filter_count)
+{
+    struct keep_op *k = (struct keep_op *)keep;
+
+    if (!keep) return;
+    k->by = k->found.by = by;
+    k->filters = filters;
+    k->filter_count = filter_count;
+    if (by) k->op.rows = k->op.rows / 10 + 1;
+}

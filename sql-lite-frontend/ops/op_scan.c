@@ -1,0 +1,448 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * op_scan.c: the rows of a table, all of them or those that a path leads to.
+ *
+ * Idea: a path leads to keys (scan_keys.c). Their rows are read a batch at a time; only columns
+ *   that something needs are taken out of them, and conditions are tried on the whole batch. Where
+ *   few pass, the next batch is larger; near the end of a LIMIT it is smaller.
+ * Costs: of a row some 50 ns and 5 for each column; through an index a search in the table more,
+ *   unless the index has all that is wanted (covering.c).
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "engine/value/record.h"
+#include "sql-lite-frontend/ops/scan.h"
+
+/* ---- opening and closing ------------------------------------------------------------------ */
+
+static void scan_close(struct op *op)
+{
+    struct scan_op *s = (struct scan_op *)op;
+
+    effort_end(&s->effort);
+    sdb_cursor_close(s->cursor);
+    s->cursor = NULL;
+    s->done = true;
+    sdb__buffer_done(op->eval.run->allocator, &s->lower);
+    sdb__buffer_done(op->eval.run->allocator, &s->upper);
+    sdb__buffer_done(op->eval.run->allocator, &s->target);
+}
+
+static sdb_status scan_open(struct op *op)
+{
+    struct scan_op *s = (struct scan_op *)op;
+
+    effort_end(&s->effort);
+    sdb_cursor_close(s->cursor);
+    s->cursor = NULL;
+    s->size = 1;
+    s->given = 0;
+    sdb__arena_reset(&op->eval.texts);
+    if (s->feed) return sdb__scan_begin_fed(s);
+    for (unsigned i = 0; i < s->sieve_count; i++) s->sieves[i].tried = s->sieves[i].passed = 0;
+    return sdb__scan_begin(s);
+}
+
+/* ---- rows --------------------------------------------------------------------------------- */
+
+static sdb_status damaged(const struct scan_op *s)
+{
+    return FAIL(SDB_CORRUPT, "a row of table \"%s\" is damaged: run sdb check, restore a backup",
+                s->table->name);
+}
+
+/* Puts a row into the batch as its entry has it. False: the row has to be read. */
+static bool take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
+{
+    const struct index *index = s->path.index;
+    const uint8_t *at = entry.data, *end = at + entry.size;
+    struct op *op = &s->op;
+    unsigned i = 0;
+
+    if (s->has_entry) { /* the parts that are known are those of the first row */
+        for (; i < s->path.equal_count && i < s->part_count; i++) {
+            struct value *values = s->parts[i] < 0 ? NULL : op->bindings[s->parts[i]].values;
+
+            if (values) values[op->count] = values[0];
+        }
+        at += s->equal_size < entry.size ? s->equal_size : entry.size;
+    }
+    for (size_t size; i < s->part_count; i++, at += size) {
+        size = s->parts[i] < 0
+                   ? sdb__ordered_size(at, (size_t)(end - at), index->parts[i].descending)
+                   : sdb__index_read(index, i, at, (size_t)(end - at), &op->eval.texts,
+                                     &op->bindings[s->parts[i]].values[op->count]);
+        if (!size) return false;
+    }
+    if (s->number >= 0) {
+        if (key.size != ROW_NUMBER_SIZE) return false;
+        op->bindings[s->number].values[op->count] = value_int(get_row_number(key.data));
+    }
+    if (op->count++ == 0) s->has_entry = !s->path.skipped;
+    return true;
+}
+
+static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
+                          : sdb_cursor_next(s->cursor, key, value));
+    return path_jumps(&s->path) ? sdb__scan_jump(s, key, value) : SDB_OK;
+}
+
+/* The next key that the path leads to, of the table or the index, and its value. END, NOTFOUND. */
+static sdb_status next_key(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    if (!s->path.one) return step(s, key, value);
+    s->done = true;
+    *key = (sdb_slice){s->lower.data, s->lower.size};
+    return sdb_get(table_txn(s->op.eval.run, s->table),
+                   s->path.index ? s->path.index->keyspace : s->table->keyspace, *key, value);
+}
+
+/* Entries of an index. */
+struct entries {
+    sdb_slice keys[ROWS], values[ROWS];
+    uint8_t room[32 * ROWS];
+};
+
+/* The next ones that are at hand, up to `most`; or else the next one. END, NOTFOUND. */
+static sdb_status next_entries(struct scan_op *s, unsigned most, struct entries *e,
+                               unsigned *out_count)
+{
+    *out_count = 0;
+    if (s->cursor && most > 1 && !path_jumps(&s->path))
+        *out_count = sdb__cursor_list(s->cursor, e->keys, e->values, most, e->room, sizeof e->room);
+    if (*out_count) return SDB_OK;
+    *out_count = 1;
+    return next_key(s, e->keys, e->values);
+}
+
+/*
+ * Has the batch the texts of its last row? Copied, unless the cursor holds them for as long as it
+ * goes on in the same leaf; where that ends so does a batch with such rows.
+ */
+static sdb_status keep_texts(struct scan_op *s, const void *record)
+{
+    struct op *op = &s->op;
+    bool matters = s->lent, held;
+
+    for (unsigned i = 0; i < s->wanted_count && !matters; i++) matters = value_is_bytes(s->at[i]);
+    if (!matters) return SDB_OK;
+    held = s->cursor && !s->path.index && !path_jumps(&s->path) &&
+           sdb__cursor_holds(s->cursor, record);
+    for (unsigned i = 0; i < s->wanted_count && !held; i++)
+        if (value_is_bytes(s->at[i])) TRY(sdb__value_keep(&op->eval.texts, s->at[i]));
+    s->full = s->lent && !held;
+    s->lent = s->lent || held;
+    return SDB_OK;
+}
+
+/* Reads the columns that are wanted of a row, where the batch has them next. */
+static inline sdb_status read_row(struct scan_op *s, sdb_slice record)
+{
+    for (unsigned i = 0; i < s->wanted_count; i++)
+        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
+    return sdb__record_get(record.data, record.size, s->wanted, s->wanted_count, s->missing, s->at)
+               ? SDB_OK : damaged(s);
+}
+
+/* Takes the rows that are at hand behind the present one. Their texts are the cursor's. */
+static sdb_status take_rows(struct scan_op *s)
+{
+    struct op *op = &s->op;
+    sdb_slice records[ROWS];
+    uint8_t keys[ROWS][ROW_NUMBER_SIZE];
+    unsigned count = sdb__cursor_take(s->cursor, records, keys, s->size - op->count);
+
+    for (unsigned i = 0; i < s->wanted_count; i++) s->at[i]++;
+    if (!sdb__records_get(records, count, s->wanted, s->wanted_count, s->missing, s->at))
+        return damaged(s);
+    for (unsigned i = 0; i < s->wanted_count && !s->lent; i++)
+        for (unsigned k = 0; k < count; k++)
+            if (value_is_bytes(&s->at[i][k])) s->lent = true;
+    for (unsigned k = 0; s->number >= 0 && k < count; k++)
+        op->bindings[s->number].values[op->count + k] = value_int(get_row_number(keys[k]));
+    op->count += count;
+    if (count) s->last = get_row_number(keys[count - 1]);
+    if (count && s->lent && !MUTANT(leaf_left_behind_a_text))
+        s->full = !sdb__cursor_holds(s->cursor, records[count - 1].data);
+    return SDB_OK;
+}
+
+/* The same where no column is wanted, as by count(*). */
+static sdb_status skip_rows(struct scan_op *s)
+{
+    sdb_slice key;
+    unsigned count = sdb__cursor_skip(s->cursor, s->size - s->op.count, &key);
+
+    if (!count) return take_rows(s);
+    if (key.size != ROW_NUMBER_SIZE) return damaged(s);
+    s->last = get_row_number(key.data);
+    s->op.count += count;
+    return SDB_OK;
+}
+
+/* Puts a row into the batch. */
+static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
+{
+    struct scan_op *s = scan;
+    struct op *op = &s->op;
+
+    TRY(read_row(s, record));
+    TRY(keep_texts(s, record.data));
+    if (!s->table->without_rowid) {
+        if (key.size != ROW_NUMBER_SIZE) return damaged(s);
+        s->last = get_row_number(key.data);
+    }
+    if (s->number >= 0) op->bindings[s->number].values[op->count] = value_int(s->last);
+    op->count++;
+    return SDB_OK;
+}
+
+sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
+                             unsigned *out_count)
+{
+    sdb_status status = SDB_OK;
+    unsigned count = 0, some;
+    struct entries e;
+
+    while (count < most && (status = next_entries(s, most - count, &e, &some)) == SDB_OK)
+        for (unsigned i = 0; i < some; i++) {
+            const sdb_slice key = entry_row_key(e.keys[i], e.values[i]);
+
+            if (key.size != ROW_NUMBER_SIZE) return damaged(s);
+            memcpy(keys[count++], key.data, ROW_NUMBER_SIZE);
+        }
+    if (status < SDB_OK) return status;
+    s->done = status != SDB_OK;
+    *out_count = count;
+    return SDB_OK;
+}
+
+/* Reads the entries of an index first, and then their rows together. */
+static sdb_status fetch_rows(struct scan_op *s)
+{
+    uint8_t keys[ROWS][ROW_NUMBER_SIZE];
+    sdb_status status;
+    unsigned count;
+
+    TRY(s->feed ? sdb__scan_numbers_fed(s, keys, &count)
+                : sdb__scan_numbers(s, s->size, keys, &count));
+    s->op.eval.run->work += (uint64_t)count * WORK_FETCH;
+    status = sdb__get_each(table_txn(s->op.eval.run, s->table), s->table->keyspace, keys, count,
+                           take_row, s);
+    return status == SDB_NOTFOUND ? damaged(s) : status;
+}
+
+/* Puts the rows of the next entries into the batch: as those have them, if they can tell. */
+static sdb_status read_entries(struct scan_op *s)
+{
+    struct entries e;
+    unsigned count;
+
+    TRY(next_entries(s, s->size - s->op.count, &e, &count));
+    for (unsigned i = 0; i < count; i++) {
+        sdb_slice key = entry_row_key(e.keys[i], e.values[i]), record;
+        sdb_status status;
+
+        if (!key.size) return damaged(s);
+        if (s->parts && take_entry(s, e.keys[i], key)) continue;
+        status = sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key, &record);
+        TRY(status == SDB_NOTFOUND ? damaged(s) : status);
+        TRY(take_row(s, key, record));
+    }
+    return SDB_OK;
+}
+
+/* Puts the next row of the table into the batch, and those that are at hand behind it. */
+static sdb_status read_records(struct scan_op *s)
+{
+    sdb_slice key, record;
+
+    TRY(next_key(s, &key, &record));
+    TRY(take_row(s, key, record));
+    if (!scan_is_plain(s) || s->op.count == s->size || s->full) return SDB_OK;
+    return s->op.width ? take_rows(s) : skip_rows(s);
+}
+
+static sdb_status read_rows(struct scan_op *s)
+{
+    struct op *op = &s->op;
+
+    while (op->count < s->size && !s->done && !s->full) {
+        sdb_status status = s->path.index ? read_entries(s) : read_records(s);
+
+        if (status < SDB_OK) return status;
+        if (status != SDB_OK) s->done = true;
+    }
+    op->eval.run->work += op->count;
+    return SDB_OK;
+}
+
+/* The next rows that the path leads to. END. */
+static sdb_status fill(struct scan_op *s)
+{
+    struct op *op = &s->op;
+
+    op->count = 0;
+    sdb__arena_reset(&op->eval.texts);
+    if (s->done) return SDB_END;
+    s->lent = s->full = s->has_entry = false;
+    if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
+    TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
+    s->effort.size += op->count;
+    return op->count ? SDB_OK : SDB_END;
+}
+
+/* Leaves those of them that pass. */
+static sdb_status filter(struct scan_op *s)
+{
+    struct op *op = &s->op;
+    unsigned count = op->count;
+    uint16_t rows[ROWS];
+
+    memcpy(rows, sdb__all_rows, count * sizeof *rows);
+    for (unsigned i = 0; i < s->sieve_count; i++) sdb__sift(&s->sieves[i], op, rows, &count);
+    TRY(codes_filter(s->filters, s->filter_count, &op->eval, rows, &count));
+    sdb__op_pack(op, rows, count);
+    return SDB_OK;
+}
+
+/* Four times the last one; below a LIMIT no more than the rest of that seems to take. */
+static unsigned next_size(const struct scan_op *s)
+{
+    unsigned size = s->size * 4 < ROWS ? s->size * 4 : ROWS;
+    uint64_t rest = s->op.most - s->given;
+
+    if (!s->given || s->given >= s->op.most || rest >= size || MUTANT(read_beyond_a_limit))
+        return size;
+    rest = rest * s->effort.size / s->given;
+    return rest < size ? (unsigned)rest : size;
+}
+
+static sdb_status scan_next(struct op *op, unsigned want)
+{
+    struct scan_op *s = (struct scan_op *)op;
+    struct run *run = op->eval.run;
+
+    if (s->size < want) s->size = want;
+    for (;;) {
+        uint64_t before = run->work;
+
+        if (effort_is_due(&s->effort, run) && !s->effort.parallel) sdb__scan_share(s);
+        if (s->effort.parallel) return sdb__parallel_next(s->effort.parallel);
+        TRY(fill(s));
+        if (s->filter_count || s->sieve_count) TRY(filter(s));
+        s->effort.work += run->work - before;
+        s->given += op->count;
+        s->size = next_size(s);
+        if (op->count) return SDB_OK;
+        TRY(run_check(run)); /* many batches may pass before one row does */
+    }
+}
+
+/* ---- making one --------------------------------------------------------------------------- */
+
+/* Is this column the row's number? */
+static bool is_number(const struct source *source, unsigned column)
+{
+    return source->columns[column].hidden || (int)column == source->table->rowid;
+}
+
+struct binding *sdb__scan_bindings(struct planner *planner, const struct source *source,
+                                   unsigned *out_count)
+{
+    struct binding *list = sdb__plan_alloc(planner, source->column_count, sizeof *list);
+    struct parse *p = planner->p;
+    struct value *number = NULL;
+    unsigned count = 0;
+
+    for (unsigned i = 0; list && i < source->column_count; i++) {
+        struct value *values = is_number(source, i) ? number : NULL;
+
+        if (!source->columns[i].used) continue;
+        if (!values) values = sdb__arena_alloc(p->arena, ROWS * sizeof *values);
+        if (is_number(source, i)) number = values;
+        if (!values) p->status = SDB_NOMEM;
+        list[count++] = (struct binding){source->number, (int)i, values, UINT32_MAX,
+                                         source->columns[i].affinity >= AFFINITY_NUMERIC};
+    }
+    *out_count = count;
+    return p->status == SDB_OK ? list : NULL;
+}
+
+/* Has an index that covers what is wanted be read alone. */
+static void find_parts(struct planner *planner, struct scan_op *s)
+{
+    const struct index *index = s->path.index;
+
+    s->parts = sdb__plan_alloc(planner, index->count, sizeof *s->parts);
+    for (unsigned i = 0; s->parts && i < index->count; i++) s->parts[i] = -1;
+    for (unsigned i = 0; s->parts && i < s->wanted_count; i++) {
+        int part = sdb__index_part(index, s->wanted[i]);
+
+        s->parts[part] = s->places[i];
+        if (s->part_count <= (unsigned)part) s->part_count = (unsigned)part + 1;
+    }
+}
+
+static void scan_describe(const struct op *op, struct sql_text *to)
+{
+    const struct scan_op *s = (const struct scan_op *)op;
+
+    sdb__explain_scan(to, s->name, s->table, &s->path);
+}
+
+struct op *sdb__op_scan(struct planner *planner, struct source *source, const struct path *path,
+                        struct code **filters, unsigned filter_count)
+{
+    static const struct op_kind kind = {.name = "scan", scan_open, scan_next, scan_close,
+                                         scan_describe, sdb__scan_twin};
+    const struct table *table = source->table;
+    struct scan_op *s = sdb__op_new(planner, &kind, sizeof *s, 0, false);
+
+    if (!s) return NULL;
+    s->table = table;
+    s->name = source->alias ? source->alias : table->name;
+    s->path = *path;
+    s->op.single = path->one;
+    s->filters = filters;
+    s->filter_count = filter_count;
+    s->number = -1;
+    s->op.bindings = source->bindings;
+    s->op.width = source->binding_count;
+    s->wanted = sdb__plan_alloc(planner, s->op.width, sizeof *s->wanted);
+    s->places = sdb__plan_alloc(planner, s->op.width, sizeof *s->places);
+    s->at = sdb__plan_alloc(planner, s->op.width, sizeof *s->at);
+    s->missing = sdb__plan_alloc(planner, table->column_count, sizeof *s->missing);
+    if (planner->p->status != SDB_OK) return NULL;
+    for (unsigned i = 0; i < s->op.width; i++) {
+        int column = s->op.bindings[i].column;
+
+        if (is_number(source, (unsigned)column)) {
+            s->number = (int)i;
+            continue;
+        }
+        s->places[s->wanted_count] = (uint16_t)i;
+        s->wanted[s->wanted_count++] = (uint16_t)column;
+    }
+    for (unsigned i = 0; i < table->column_count; i++) s->missing[i] = table->columns[i].missing;
+    s->path.covers = path->index && sdb__index_covers(source, path->index);
+    if (s->path.covers) find_parts(planner, s);
+    return &s->op;
+}
+
+bool sdb__scan_sift(struct op *scan, const struct sieve *sieve, int column)
+{
+    struct scan_op *s = (struct scan_op *)scan;
+
+    for (unsigned i = 0; i < scan->width && s->sieve_count < SIEVES_MOST; i++) {
+        if (scan->bindings[i].column != column) continue;
+        s->sieves[s->sieve_count++] = (struct sifting){.sieve = sieve, .column = i};
+        return true;
+    }
+    return false;
+}

@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * op_with.c: the rows of a name in WITH, read by each of its uses, and perhaps by itself.
+ *
+ * Idea: rows are made when somebody has read all that there are. The first step is the select's
+ *   first part; each further one is what the rest makes of the rows of the step before, which is
+ *   all that a use within it sees. So a recursion that has no end may be read with a LIMIT.
+ *   With an ORDER BY, which is that of a queue, a step is made of the one row that is its first.
+ *   A select that does not read itself is read batch by batch.
+ * Costs: memory for all rows that were read. When that is short, and they have one reader alone,
+ *   those are forgotten that it has had; if they have several, all the rest is read at once, into
+ *   the database file. What reads itself goes on there step by step (recursion.h).
+ */
+#include <assert.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/ops/recursion.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/exec/rowfile.h"
+
+enum { COPIES_BYTES = 1 << 16 }; /* of rows that a queue has given, and still has itself */
+
+struct shared {
+    struct op *first, *again; /* again: NULL: it does not read itself */
+    struct cells *cells;      /* what they need of rows around the statement; NULL: nothing */
+    const uint8_t *collations;
+    bool distinct;            /* UNION: each row once */
+    struct given rows;
+    struct rowfile rest;      /* behind those, if it does not read itself */
+    struct seen seen;
+    struct buffer key;
+    struct value *row;        /* room for one */
+    size_t from, to;          /* the rows of the last step */
+    struct waiting queue;     /* ORDER BY: rows that have still to be given, and read */
+    struct select bounds;     /* LIMIT and OFFSET: for each use from outside */
+    uint64_t run_in;
+    unsigned readers;         /* uses from outside; one that is opened again counts twice */
+    bool begun, done, busy;
+    bool forgot;              /* the first rows are gone */
+};
+
+struct with_op {
+    struct op op;
+    struct shared *shared;
+    bool inner; /* a use within itself */
+    size_t at;
+};
+
+static bool is_ordered(const struct shared *s) { return s->queue.heap.order_count > 0; }
+
+static sdb_status add_row(struct shared *s, const struct op *from, unsigned row)
+{
+    struct run *run = from->eval.run;
+    struct rowset *room = s->again ? given_room(&s->rows, run) : &s->rows.first;
+
+    if (is_ordered(s)) return sdb__waiting_add(&s->queue, run, from->bindings, row);
+    if (room) {
+        TRY(sdb__rowset_add(room, run, from->bindings, row));
+        s->rows.count++;
+        return SDB_OK;
+    }
+    for (unsigned i = 0; i < s->rows.first.width; i++)
+        s->row[i] = from->bindings[i].values[row & from->bindings[i].mask];
+    return sdb__given_add(&s->rows, run, s->row);
+}
+
+static sdb_status add_rows(struct shared *s, const struct op *from)
+{
+    bool is_new = true;
+
+    for (unsigned row = 0; row < from->count; row++) {
+        if (s->distinct) {
+            TRY(sdb__row_key(&s->key, from, from->width, s->collations, row));
+            TRY(sdb__seen_add(&s->seen, from->eval.run, (sdb_slice){s->key.data, s->key.size},
+                              &is_new));
+        }
+        if (is_new) TRY(add_row(s, from, row));
+    }
+    return SDB_OK;
+}
+
+/* Has all rows that are still to come wait in the file. */
+static sdb_status read_rest(struct shared *s)
+{
+    struct op *from = s->first;
+    sdb_status status;
+
+    /* how large they are going to be is not known: twice as large as so far, say */
+    sdb__rowfile_init(&s->rest, from->eval.run, s->rows.first.width,
+                      2 * s->rows.first.counted / s->rows.count);
+    while ((status = op_drain(from)) == SDB_OK)
+        for (unsigned row = 0; row < from->count; row++)
+            TRY(sdb__rowfile_add_row(&s->rest, from->bindings, row));
+    s->done = status == SDB_END;
+    return s->done ? SDB_OK : status;
+}
+
+/* The next batch of what does not read itself. */
+static sdb_status read_more(struct shared *s)
+{
+    sdb_status status;
+
+    if (s->readers > 1 && run_is_short(s->first->eval.run, s->rows.first.counted))
+        return read_rest(s);
+    if (!s->begun) TRY(op_open(s->first));
+    s->begun = true;
+    status = op_next(s->first, ROWS);
+    s->done = status == SDB_END;
+    return status == SDB_OK ? add_rows(s, s->first) : s->done ? SDB_OK : status;
+}
+
+/* Adds the rows of one step. What is kept outside of it is not made of the step before. */
+static sdb_status run_step(struct shared *s, struct op *op)
+{
+    struct run *run = op->eval.run;
+    const uint64_t outer = run->step;
+    const bool of_outer = run->of_step;
+    sdb_status status;
+
+    s->busy = true;
+    run->step = ++run->steps;
+    status = op_open(op);
+    while (status == SDB_OK && (status = op_drain(op)) == SDB_OK) status = add_rows(s, op);
+    s->busy = false;
+    if (MUTANT(step_outlives_its_recursion)) return status;
+    run->step = outer;
+    run->of_step = of_outer;
+    return status;
+}
+
+/* Makes more rows, or finds out that there are none. */
+static sdb_status step(struct shared *s)
+{
+    struct run *run = s->first->eval.run;
+    size_t from = s->rows.count;
+    sdb_status status;
+
+    if (!s->again) return read_more(s);
+    if (s->begun && s->from == s->to) {
+        s->done = true;
+        return SDB_OK;
+    }
+    if (s->busy) return FAIL(SDB_INVALID, "a name of WITH reads itself more than once");
+    status = run_step(s, s->begun ? s->again : s->first);
+    if (status != SDB_END) return status;
+    s->begun = true;
+    if (is_ordered(s)) status = sdb__waiting_give(&s->queue, run, &s->rows);
+    if (status != SDB_OK && status != SDB_END) return status;
+    s->from = from;
+    s->to = s->rows.count;
+    s->done = s->from == s->to;
+    return SDB_OK;
+}
+
+/*
+ * The only reader has had all rows: forgets them, but for the last step's, if memory is short.
+ */
+static sdb_status forget(struct with_op *w)
+{
+    struct shared *s = w->shared;
+    struct run *run = w->op.eval.run;
+    size_t kept = s->again ? s->to - s->from : 0;
+    bool is_short = run_is_tight(run) && s->rows.first.counted >= run->memory_most / 16;
+
+    if (is_ordered(s) && s->rows.first.counted > COPIES_BYTES) is_short = true;
+    if (s->readers != 1 || (!is_short && s->rows.count == s->rows.first.count) ||
+        s->rows.count < 2 * kept)
+        return SDB_OK;
+    s->forgot = true;
+    s->from = 0;
+    s->to = w->at = kept;
+    return sdb__given_forget(&s->rows, run, kept);
+}
+
+static void begin_anew(struct shared *s, const struct op *op)
+{
+    sdb__given_done(&s->rows, op->eval.run);
+    sdb__rowfile_done(&s->rest);
+    sdb__seen_done(&s->seen, op->eval.run);
+    sdb__waiting_done(&s->queue, op->eval.run);
+    sdb__buffer_done(op->eval.run->allocator, &s->key);
+    s->run_in = 0;
+}
+
+static void with_close(struct op *op)
+{
+    struct shared *s = ((struct with_op *)op)->shared;
+
+    if (!s) return;
+    begin_anew(s, op);
+    if (s->cells) sdb__cells_forget(s->cells);
+}
+
+static sdb_status with_open(struct op *op)
+{
+    struct with_op *w = (struct with_op *)op;
+    struct shared *s = w->shared;
+    bool same = true;
+
+    if (s->cells && !w->inner) {
+        cells_set(s->cells, 0);
+        TRY(sdb__cells_same(s->cells, op->eval.run, &same));
+    }
+    if (!same || s->run_in != op->eval.run->runs) {
+        begin_anew(s, op);
+        s->run_in = op->eval.run->runs;
+        s->begun = s->done = s->busy = s->forgot = false;
+        s->from = s->to = 0;
+    }
+    assert(!s->forgot || w->inner);
+    w->at = w->inner ? s->from : 0;
+    op->eval.run->of_step |= w->inner;
+    return SDB_OK;
+}
+
+/* Rows before `end` that do not stay where they are. */
+static sdb_status give_rest(struct with_op *w, unsigned want, size_t end)
+{
+    struct shared *s = w->shared;
+    struct op *op = &w->op;
+    const struct value *row;
+
+    sdb__arena_reset(&op->eval.texts);
+    for (op->count = 0; op->count < want && w->at < end; op->count++, w->at++) {
+        if (op->eval.texts.used_bytes > op->eval.run->memory_most / 16 && op->count) break;
+        TRY(s->again ? sdb__given_get(&s->rows, w->at, &row)
+                     : sdb__rowfile_get(&s->rest, w->at - s->rows.count, &row));
+        for (unsigned i = 0; i < op->width; i++) {
+            op->bindings[i].values[op->count] = row[i];
+            TRY(sdb__value_keep(&op->eval.texts, &op->bindings[i].values[op->count]));
+        }
+    }
+    return op->count ? SDB_OK : SDB_END;
+}
+
+static sdb_status with_next(struct op *op, unsigned want)
+{
+    struct with_op *w = (struct with_op *)op;
+    struct shared *s = w->shared;
+    const struct rowset *first = &s->rows.first;
+    size_t end;
+
+    while (!w->inner && !s->done && w->at == s->rows.count) {
+        TRY(forget(w));
+        TRY(step(s));
+    }
+    end = w->inner ? s->to : s->rows.count + s->rest.count;
+    if (w->at >= first->count) return w->at < end ? give_rest(w, want, end) : SDB_END;
+    if (end > first->count) end = first->count;
+    for (op->count = 0; op->count < want && w->at < end; op->count++, w->at++)
+        for (unsigned i = 0; i < op->width; i++)
+            op->bindings[i].values[op->count] = first->rows[w->at][i];
+    return op->count ? SDB_OK : SDB_END;
+}
+
+/* What is kept of this use is good as long as those are the same. */
+static void need_around(struct planner *planner, const struct shared *s, struct cells *outer)
+{
+    const struct scope scope = {NULL, 0, outer};
+
+    for (const struct cell *c = s->cells ? s->cells->first : NULL; c; c = c->next)
+        (void)sdb__scope_find(planner, &scope, c->source, c->column);
+}
+
+/* The steps of a name that reads itself: `again` is the first one of its selects that does. */
+static sdb_status plan_steps(struct planner *planner, const struct with *with, struct select *last,
+                             struct select *again, struct shared *s)
+{
+    const struct order *orders = NULL;
+    bool unites = again->before != NULL;
+
+    for (struct select *i = last; i != again->before; i = i->before)
+        unites = unites && i->compound <= COMPOUND_UNION;
+    if (!unites) {
+        sdb__parse_fail(planner->p, SDB_INVALID, with->at,
+                        "\"%s\" reads itself: that needs UNION or UNION ALL", with->name);
+        return planner->p->status;
+    }
+    for (const struct select *i = last; i != again->before; i = i->before)
+        if (i->aggregates || i->group.count || i->windowed)
+            sdb__parse_fail(planner->p, SDB_INVALID, i->at, "\"%s\" reads itself: a SELECT that "
+                            "does can have no aggregates and windows", with->name);
+    TRY(planner->p->status);
+    if (last->order.count) orders = sdb__plan_orders(planner, last);
+    sdb__waiting_init(&s->queue, planner->run, with->fact_count, orders,
+                      orders ? last->order.count : 0);
+    s->row = sdb__plan_alloc(planner, with->fact_count, sizeof *s->row);
+    if (!s->row) return planner->p->status;
+    s->bounds.limit = last->limit;
+    s->bounds.offset = last->offset;
+    last->limit = last->offset = NULL;
+    last->order = (struct items){0};
+    s->distinct = last->compound == COMPOUND_UNION;
+    s->first = sdb__plan_select(planner, again->before, s->cells, planner->next_source++);
+    for (struct select *i = last; i != again; i = i->before) i->compound = COMPOUND_UNION_ALL;
+    again->before = NULL;
+    again->compound = COMPOUND_NONE;
+    s->again = sdb__plan_select(planner, last, s->cells, planner->next_source++);
+    return planner->p->status;
+}
+
+/* Plans its parts, once for all uses. */
+static sdb_status plan_parts(struct planner *planner, struct with *with)
+{
+    struct shared *s = sdb__plan_alloc(planner, 1, sizeof *s);
+    uint8_t *collations = sdb__plan_alloc(planner, with->fact_count, 1);
+    struct select *last = sdb__select_copy(planner->p, with->select), *again = last;
+
+    if (!s || !collations || planner->p->status != SDB_OK) return planner->p->status;
+    if (with->reaches) { /* rows around the statement that it belongs to, whoever reads it */
+        s->cells = sdb__cells_within(planner, with->around);
+        if (!s->cells) return planner->p->status;
+    }
+    with->shared = s;
+    s->collations = collations;
+    for (unsigned i = 0; i < with->fact_count; i++) collations[i] = with->facts[i].collation;
+    sdb__given_init(&s->rows, planner->run, with->fact_count);
+    sdb__keyset_init(&s->seen.keys, planner->run);
+    if (with->recursive) {
+        for (struct select *i = with->select; i != with->again; i = i->before)
+            again = again->before;
+        return plan_steps(planner, with, last, again, s);
+    }
+    s->first = sdb__plan_select(planner, last, s->cells, planner->next_source++);
+    return planner->p->status;
+}
+
+struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,
+                        struct cells *outer)
+{
+    static const struct op_kind kind = {.name = "with", with_open, with_next, with_close};
+    bool inner = with->busy;
+    struct with_op *w;
+
+    if (!with->shared) {
+        struct group *group = sdb__group_begin(planner, "MATERIALIZE ", with->name);
+
+        with->busy = true;
+        if (plan_parts(planner, with) != SDB_OK) return NULL;
+        with->busy = false;
+        sdb__group_end(planner, group);
+    }
+    w = sdb__op_new(planner, &kind, sizeof *w, with->fact_count, true);
+    if (!w) return NULL;
+    for (unsigned i = 0; i < with->fact_count; i++) {
+        w->op.bindings[i].source = number;
+        w->op.bindings[i].column = (int)i;
+    }
+    w->shared = with->shared;
+    w->inner = inner;
+    w->shared->readers += inner ? 0 : once ? 1 : 2;
+    if (!inner) need_around(planner, w->shared, outer);
+    w->op.rows = 100;
+    return inner ? &w->op : sdb__plan_limit(planner, &w->op, &w->shared->bounds, NULL);
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* rowsource.h: functions that stand in FROM, and give rows. */
+#ifndef SDB_SQL_ROWSOURCE_H
+#define SDB_SQL_ROWSOURCE_H
+
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/exec/op.h"
+
+enum { ROW_FUNCTION_ROWS = 10 }; /* that one is thought to give */
+
+struct row_function {
+    const char *name;
+    unsigned least, most; /* arguments */
+    const char *const *columns; /* one that is NULL is the rowid */
+    unsigned width;
+    /* Adds all rows, which are copied. NULL: a series. */
+    sdb_status (*list)(struct run *run, struct rowset *rows, const struct value *const *args,
+                       unsigned count, int which);
+    int which; /* of those that one function lists */
+    const struct function *own; /* of the program's own: it is asked for some rows at a time */
+};
+
+/* One that the connection has of its own; NULL: there is none, or p has failed (func_rows.c). */
+struct resolver;
+const struct row_function *sdb__own_source(struct resolver *r, const struct source *source);
+
+/* Calls source->function with its arguments, which `scope` has. */
+struct op *sdb__op_call(struct planner *planner, const struct source *source,
+                        const struct scope *scope);
+
+/* What stands in an array or object; `deep`: and all that stands in that (func_each.c). */
+sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct value *const *args,
+                          unsigned count, int deep);
+
+#endif

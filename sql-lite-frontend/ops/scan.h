@@ -1,0 +1,82 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * scan.h: reading a table (op_scan.c), the keys that a path leads to (scan_keys.c), by several
+ * threads if there are many (scan_share.c).
+ */
+#ifndef SDB_SQL_SCAN_H
+#define SDB_SQL_SCAN_H
+
+#include "sql-lite-frontend/exec/parallel.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/exec/sieve.h"
+
+/* What a part of a key begins with: at each place one of two bytes, which may be the same. */
+struct spellings {
+    uint8_t low[1 + BEGINNING_MOST], high[1 + BEGINNING_MOST];
+    unsigned size;
+};
+
+struct scan_op {
+    struct op op;
+    const struct table *table;
+    const char *name;          /* as the statement calls it */
+    struct path path;
+    struct code **filters;
+    unsigned filter_count, sieve_count;
+    struct sifting sieves[SIEVES_MOST];
+    uint16_t *wanted;          /* columns of the record, rising */
+    uint16_t *places;          /* the batch's columns that have them */
+    struct value **at;         /* where the present row's go */
+    unsigned wanted_count;
+    int number;                /* the column that has the row's number; -1: nobody needs it */
+    struct value *missing;
+    int *parts;                /* by part of the index, the batch's column that has it; -1: none */
+    unsigned part_count;       /* up to the last one that is wanted; parts NULL: rows are read */
+    struct buffer lower, upper; /* of what stands behind the parts that are skipped */
+    bool has_lower, has_upper;
+    size_t equal_size;         /* bytes of the parts that are known; behind them: */
+    struct spellings spellings;
+    struct buffer target;      /* of a jump */
+    bool done;                 /* nothing (more) is there */
+    sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
+    unsigned size;             /* of the next batch */
+    uint64_t given;            /* rows, since it was opened */
+    bool has_entry;            /* its first row is of an entry that begins as all others do */
+    bool lent;                 /* texts of the batch are the cursor's */
+    bool full;                 /* and it is about to let go of them */
+    int64_t last;              /* the number of the last row that was read */
+    struct effort effort;      /* by rows that were read */
+    struct op *feed;           /* of a twin: a range of numbers; with an index, each of them */
+};
+
+/* Does it go from the entries of an index to rows by their numbers? */
+static inline bool scan_fetches(const struct scan_op *s)
+{
+    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid;
+}
+
+/* Does it read rows in the order of their numbers? */
+static inline bool scan_is_plain(const struct scan_op *s)
+{
+    return !s->path.index && !s->path.one && !s->path.backwards && !s->table->without_rowid;
+}
+
+/* Computes what its path needs, and opens its cursor, unless there is at most one row. */
+SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
+/* Goes on from the entry where the cursor is to the first that fits a path that jumps. END. */
+SDB_MUST_USE sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value);
+/* Opens it for rows with the numbers from `low` to `high`. */
+SDB_MUST_USE sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high);
+/* Of one that fetches: the keys of its next rows, up to `most`, unless s->done. */
+SDB_MUST_USE sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most,
+                                          uint8_t (*keys)[ROW_NUMBER_SIZE], unsigned *out_count);
+
+/* Has other threads go on with it, if they can: s->effort. */
+void sdb__scan_share(struct scan_op *s);
+struct op *sdb__scan_twin(const struct op *op, struct twin *t);
+/* For a twin with a feed, what sdb__scan_begin and sdb__scan_numbers do for others. */
+SDB_MUST_USE sdb_status sdb__scan_begin_fed(struct scan_op *s);
+SDB_MUST_USE sdb_status sdb__scan_numbers_fed(struct scan_op *s, uint8_t (*keys)[ROW_NUMBER_SIZE],
+                                              unsigned *out_count);
+
+#endif

@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * scan_keys.c: the keys that a path leads to.
+ *
+ * Idea: what is known of the first parts of a key is a range, which a cursor keeps to. Keys that
+ *   lie apart are jumped to: from one that does not fit to the least one behind it that may. So an
+ *   index is of use whose first parts are not known but have few values (skip scan), and one that
+ *   tells A from a to a LIKE that does not.
+ *
+ *     LIKE 'ab%'     Aaron -> Ab     Abel Abner     Adam -> aB     aback abbey     ace: the end
+ *
+ * Invariants: I1 no key is left out that fits. I2 none is given that is not equal to what is known,
+ *   or lies beyond a bound; but one may be that does not match the pattern.
+ * Costs: two searches for each value of what is skipped, and for each way in which keys spell the
+ *   beginning of a pattern; never more searches than there are keys.
+ * Source: Leslie et al., Efficient search of multidimensional B-trees, VLDB 1995.
+ * Not here: jumps backwards.
+ */
+#include <math.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/ops/scan.h"
+
+/* ---- ranges ------------------------------------------------------------------------------- */
+
+/* The smallest number that is not below (or above) a bound: false: there is none. */
+static bool lowest_number(const struct value *v, bool included, int64_t *out)
+{
+    if (v->type == VALUE_REAL) {
+        double r = included ? ceil(v->r) : floor(v->r);
+
+        if (r >= 0x1p63) return false;
+        *out = r < -0x1p63 ? INT64_MIN : (int64_t)r + !included;
+        return true;
+    }
+    if (v->type != VALUE_INT) return false; /* text comes behind all numbers */
+    *out = v->i;
+    return included || !__builtin_add_overflow(v->i, 1, out);
+}
+
+static bool highest_number(const struct value *v, bool included, int64_t *out)
+{
+    *out = INT64_MAX;
+    if (v->type == VALUE_NULL) return false;
+    if (v->type == VALUE_REAL) {
+        double r = included ? floor(v->r) : ceil(v->r);
+
+        if (r < -0x1p63) return false;
+        return r >= 0x1p63 || !__builtin_sub_overflow((int64_t)r, !included, out);
+    }
+    if (v->type != VALUE_INT) return true;
+    *out = v->i;
+    return included || !__builtin_sub_overflow(v->i, 1, out);
+}
+
+/* The value of a bound, as the column has its values. */
+static sdb_status bound_value(struct scan_op *s, struct code *code, enum affinity affinity,
+                              struct value *out)
+{
+    const struct value *value;
+
+    TRY(sdb__code_value(code, &s->op.eval, &value));
+    *out = *value;
+    /* a large integer is between two reals: it has its own place among them */
+    return sdb__value_apply(&s->op.eval.texts, affinity == AFFINITY_REAL ? AFFINITY_NUMERIC
+                                                                         : affinity, out);
+}
+
+static sdb_status set_number(struct scan_op *s, struct buffer *to, int64_t number)
+{
+    uint8_t key[ROW_NUMBER_SIZE];
+
+    put_row_number(key, number);
+    to->size = 0;
+    return sdb__buffer_append(s->op.eval.run->allocator, to, key, sizeof key);
+}
+
+/* By the numbers of rows. */
+static sdb_status open_numbers(struct scan_op *s)
+{
+    int64_t low = INT64_MIN, high = INT64_MAX;
+    const struct path *path = &s->path;
+    struct value v;
+
+    if (path->equal_count) {
+        TRY(bound_value(s, path->equal[0], AFFINITY_INTEGER, &v));
+        s->done = !lowest_number(&v, true, &low) || !highest_number(&v, true, &high) || low != high;
+        return set_number(s, &s->lower, low);
+    }
+    if (path->lower) {
+        TRY(bound_value(s, path->lower, AFFINITY_INTEGER, &v));
+        s->done = !lowest_number(&v, path->lower_included, &low);
+    }
+    if (path->upper && !s->done) {
+        TRY(bound_value(s, path->upper, AFFINITY_INTEGER, &v));
+        s->done = !highest_number(&v, path->upper_included, &high);
+    }
+    s->done = s->done || low > high;
+    s->has_lower = path->lower != NULL;
+    s->has_upper = path->upper != NULL && high < INT64_MAX;
+    TRY(set_number(s, &s->lower, low));
+    return set_number(s, &s->upper, high < INT64_MAX ? high + 1 : high);
+}
+
+/* The first key behind all that begin with this one. */
+static void go_behind(struct buffer *key)
+{
+    while (key->size && ++key->data[key->size - 1] == 0) key->size--;
+}
+
+/* What the values of a part prefer to be. */
+static enum affinity affinity_of(const struct scan_op *s, const struct part *part)
+{
+    if (part->expr) return sdb__expr_affinity(part->expr);
+    return part->column >= 0 ? (enum affinity)s->table->columns[part->column].affinity
+                             : AFFINITY_INTEGER;
+}
+
+/*
+ * Adds the value of `code` to one end of a range. `behind`: the end lies behind keys that begin so.
+ * Without a code it is where what is nothing ends, or begins in a descending part.
+ */
+static sdb_status set_end(struct scan_op *s, struct buffer *to, const struct part *part,
+                          struct code *code, bool behind)
+{
+    struct value v = value_null();
+
+    if (code) {
+        TRY(bound_value(s, code, affinity_of(s, part), &v));
+        s->done = s->done || v.type == VALUE_NULL;
+    }
+    TRY(key_add(s->op.eval.run->allocator, to, part, &v));
+    if (behind) go_behind(to);
+    return SDB_OK;
+}
+
+/* Both ends have the parts before this one. */
+static sdb_status open_range(struct scan_op *s, const struct part *part)
+{
+    const struct path *p = &s->path;
+
+    if (part->descending) {
+        if (p->upper) TRY(set_end(s, &s->lower, part, p->upper, !p->upper_included));
+        return set_end(s, &s->upper, part, p->lower, p->lower && p->lower_included);
+    }
+    TRY(set_end(s, &s->lower, part, p->lower, !p->lower || !p->lower_included));
+    if (p->upper) return set_end(s, &s->upper, part, p->upper, p->upper_included);
+    go_behind(&s->upper);
+    return SDB_OK;
+}
+
+/* By an index, or by the primary key of a table without row numbers. */
+static sdb_status open_keys(struct scan_op *s, const struct part *parts)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+    const struct path *path = &s->path;
+    struct buffer *prefix = &s->lower;
+    struct value v;
+
+    prefix->size = s->upper.size = 0;
+    for (unsigned i = 0; i < path->equal_count; i++) {
+        TRY(bound_value(s, path->equal[i], affinity_of(s, &parts[i]), &v));
+        s->done = s->done || (v.type == VALUE_NULL && !(path->is >> i & 1));
+        TRY(key_add(a, prefix, &parts[i], &v));
+    }
+    if (path->one) return SDB_OK;
+    s->equal_size = prefix->size;
+    TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
+    if (path->lower || path->upper || path->not_null)
+        TRY(open_range(s, &parts[path->equal_count]));
+    else
+        go_behind(&s->upper);
+    s->has_lower = s->lower.size != 0;
+    s->has_upper = s->upper.size != 0;
+    return SDB_OK;
+}
+
+/* ---- jumps -------------------------------------------------------------------------------- */
+
+static const struct part *parts_of(const struct scan_op *s)
+{
+    return s->path.index ? s->path.index->parts : s->table->key;
+}
+
+/* Says which two bytes a part may have at its next place. */
+static void allow(struct spellings *to, const struct part *part, uint8_t low, uint8_t high)
+{
+    to->low[to->size] = part->descending ? (uint8_t)~high : low;
+    to->high[to->size++] = part->descending ? (uint8_t)~low : high;
+}
+
+/* How a part may begin that matches the path's pattern. */
+static void spell(struct scan_op *s, const struct part *part)
+{
+    const struct beginning b = sdb__pattern_beginning(s->path.pattern, s->op.eval.run);
+    bool nocase = (b.nocase && !MUTANT(pattern_in_one_case)) || part->collation == ORDERED_NOCASE;
+
+    s->done = s->done || s->path.pattern->text->type == VALUE_NULL;
+    s->spellings.size = 0;
+    if (b.size) allow(&s->spellings, part, ORDERED_TAG_TEXT, ORDERED_TAG_BYTES);
+    for (unsigned i = 0; i < b.size; i++) {
+        uint8_t small = b.bytes[i] | 0x20;
+
+        if (nocase && small >= 'a' && small <= 'z')
+            allow(&s->spellings, part, small ^ 0x20, small);
+        else
+            allow(&s->spellings, part, b.bytes[i], b.bytes[i]);
+    }
+}
+
+/* The next key to look at begins with `size` bytes of this one, and `more`. */
+static sdb_status aim(struct scan_op *s, sdb_slice key, size_t size, sdb_slice more)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+
+    TRY(sdb__buffer_append(a, &s->target, key.data, size));
+    return sdb__buffer_append(a, &s->target, more.data, more.size);
+}
+
+/* It lies behind all that begin with those bytes. END: there is none. */
+static sdb_status aim_behind(struct scan_op *s, sdb_slice key, size_t size)
+{
+    TRY(sdb__buffer_append(s->op.eval.run->allocator, &s->target, key.data, size));
+    go_behind(&s->target);
+    return s->target.size && !MUTANT(skip_scan_ends_early) ? SDB_OK : SDB_END;
+}
+
+/* Aims at the next spelling, unless a key has one. `head`: bytes of what is skipped. */
+static sdb_status aim_at_spelling(struct scan_op *s, sdb_slice key, size_t head)
+{
+    const struct spellings *p = &s->spellings;
+    const uint8_t *bytes = key.data;
+    size_t from = head + s->equal_size, i = 0;
+
+    while (i < p->size && from + i < key.size &&
+           (bytes[from + i] == p->low[i] || bytes[from + i] == p->high[i]))
+        i++;
+    if (i == p->size || from + i >= key.size) return SDB_OK;
+    if (bytes[from + i] < p->low[i])
+        return aim(s, key, from + i, (sdb_slice){p->low + i, p->size - i});
+    while (bytes[from + i] >= p->high[i])
+        if (i-- == 0) return aim_behind(s, key, head);
+    TRY(aim(s, key, from + i, (sdb_slice){p->high + i, 1}));
+    return aim(s, key, 0, (sdb_slice){p->low + i + 1, p->size - i - 1});
+}
+
+/* Has s->target be where to go on behind a key; empty: the key fits. END. */
+static sdb_status judge(struct scan_op *s, sdb_slice key)
+{
+    size_t head = key_parts_size(key, parts_of(s), s->path.skipped);
+    const uint8_t *rest = (const uint8_t *)key.data + head;
+
+    s->target.size = 0;
+    if (head && s->has_upper &&
+        compare_bytes(rest, key.size - head, s->upper.data, s->upper.size) >= 0)
+        return aim_behind(s, key, head);
+    if (head && s->has_lower &&
+        compare_bytes(rest, key.size - head, s->lower.data, s->lower.size) < 0)
+        return aim(s, key, head, (sdb_slice){s->lower.data, s->lower.size});
+    return aim_at_spelling(s, key, head);
+}
+
+sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    for (unsigned jumps = 1;; jumps++) {
+        TRY(judge(s, *key));
+        if (!s->target.size) return SDB_OK;
+        if (jumps % ROWS == 0) TRY(run_check(s->op.eval.run));
+        TRY(sdb_cursor_seek(s->cursor, (sdb_slice){s->target.data, s->target.size}, key, value));
+    }
+}
+
+/* ---- cursors ------------------------------------------------------------------------------ */
+
+static sdb_status open_cursor(struct scan_op *s)
+{
+    const sdb_slice lower = {s->lower.data, s->lower.size}, upper = {s->upper.data, s->upper.size};
+    const sdb_range range = {.lower = s->has_lower ? &lower : NULL,
+                             .upper = s->has_upper ? &upper : NULL};
+
+    return sdb_cursor_open(table_txn(s->op.eval.run, s->table),
+                           s->path.index ? s->path.index->keyspace : s->table->keyspace,
+                           s->path.skipped ? NULL : &range, &s->cursor);
+}
+
+sdb_status sdb__scan_begin(struct scan_op *s)
+{
+    const struct path *path = &s->path;
+
+    s->done = s->has_lower = s->has_upper = false;
+    if (!path->index && !s->table->without_rowid)
+        TRY(open_numbers(s));
+    else
+        TRY(open_keys(s, parts_of(s) + path->skipped));
+    if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
+    return s->done || path->one ? SDB_OK : open_cursor(s);
+}
+
+sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high)
+{
+    s->has_lower = true;
+    s->has_upper = high < INT64_MAX;
+    TRY(set_number(s, &s->lower, low));
+    TRY(set_number(s, &s->upper, s->has_upper ? high + 1 : high));
+    return open_cursor(s);
+}

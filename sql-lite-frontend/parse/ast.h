@@ -1,0 +1,423 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ast.h: statements as they are written.
+ *
+ * All of it lies in one arena, and goes with it. Names are without their quotes. resolve.h finds
+ * out what names mean, and writes it into the same expressions.
+ */
+#ifndef SDB_SQL_AST_H
+#define SDB_SQL_AST_H
+
+#include "engine/value/value.h"
+
+/* The databases of a connection, by number: names before a dot, in their order. */
+enum { DATABASE_MAIN, DATABASE_TEMP, DATABASE_ATTACHED, DATABASES_MOST = 12, DATABASE_ANY = -1 };
+
+enum expr_kind {
+    EXPR_VALUE,   /* `value` */
+    EXPR_PARAM,   /* number `column`, from 1 */
+    EXPR_NAME,    /* [[schema.]table.]name */
+    EXPR_COLUMN,  /* what that is: number `column` of the source with number `source` */
+    EXPR_UNARY,   /* op left */
+    EXPR_BINARY,  /* left op right */
+    EXPR_IN,      /* left IN (list), or (select) */
+    EXPR_CASE,    /* CASE left WHEN list[0] THEN list[1] … ELSE right END;
+                   * with OP_AND: left, computed once, BETWEEN list[0] AND list[1] */
+    EXPR_CAST,    /* left, to `affinity` */
+    EXPR_COLLATE, /* left, with `collation` */
+    EXPR_CALL,    /* name(list) */
+    EXPR_SELECT,  /* the first value of the first row */
+    EXPR_EXISTS,  /* is there a row? */
+    EXPR_ROW      /* (list) of at least two */
+};
+
+enum expr_op {
+    OP_NONE,
+    OP_AND, OP_OR, OP_NOT,
+    OP_EQ, OP_NE, OP_LT, OP_LE, OP_GT, OP_GE,
+    OP_IS, OP_IS_NOT,
+    OP_ADD, OP_SUB, OP_MUL, OP_DIV, OP_REM,
+    OP_BIT_AND, OP_BIT_OR, OP_SHIFT_LEFT, OP_SHIFT_RIGHT, OP_BIT_NOT,
+    OP_CONCAT, OP_NEGATE, OP_PLUS,
+    OP_IS_NULL, OP_NOT_NULL, OP_IS_TRUE, OP_IS_FALSE
+};
+
+struct expr;
+struct select;
+
+/* A list of expressions, each with what may stand beside it. */
+struct item {
+    struct item *next;
+    struct expr *expr;
+    const char *name;   /* AS name; or a column that is set; may be NULL */
+    uint32_t at, size;  /* the text of the expression */
+    bool descending, nulls_last, nulls_first;
+    bool is_star;       /* it came of a star */
+    bool merged;        /* the same as one before it */
+};
+
+struct items {
+    struct item *first, *last;
+    unsigned count;
+};
+
+/* The frame of a window: what it is counted in, where it ends, and what is left out. */
+enum frame_unit { FRAME_RANGE, FRAME_ROWS, FRAME_GROUPS };
+enum bound_kind { BOUND_FIRST, BOUND_PRECEDING, BOUND_CURRENT, BOUND_FOLLOWING, BOUND_LAST };
+enum frame_exclude { EXCLUDE_NOTHING, EXCLUDE_CURRENT, EXCLUDE_GROUP, EXCLUDE_TIES };
+
+struct bound {
+    uint8_t kind;
+    struct expr *offset;
+};
+
+/* OVER, or WINDOW name AS. */
+struct window {
+    struct window *next;
+    const char *name, *base; /* base: the one that it is made of */
+    bool is_base;            /* OVER name: it is that one, frame and all */
+    bool has_frame;          /* somebody wrote it */
+    struct items partition, order;
+    uint8_t unit, exclude;
+    struct bound from, to;
+    uint32_t at;
+};
+
+struct expr {
+    uint8_t kind;       /* enum expr_kind */
+    uint8_t op;         /* enum expr_op */
+    uint8_t affinity;   /* enum affinity: of a column, or what is cast to */
+    uint8_t collation;  /* enum ordered_text */
+    bool was_column;    /* a COLLATE that nobody wrote: it counts as a column's does */
+    bool was_computed;  /* a column of groups or windows that has no collation of its own */
+    bool quoted;        /* a name in double quotes, which may have been meant as text */
+    bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
+    uint8_t strict;     /* the type of a STRICT table that its values have (strict.h); 0: none */
+    uint16_t depth;     /* of the tree below it */
+    union {
+        uint16_t among;  /* of a SELECT: how many columns it has, of which this is one; 0: 1 */
+        uint16_t sorted; /* of a call: how many at the end of its list are its ORDER BY */
+    };
+    uint32_t at;        /* where it stands in the text, in bytes */
+    struct expr *left, *right, *filter;
+    struct items list;
+    struct select *select;
+    struct window *window; /* of a call: OVER */
+    const char *schema, *table, *name;
+    const struct function *function; /* of a call, once it is resolved */
+    struct select *owner;            /* of an aggregate: whose rows it is of */
+    int source, column;
+    struct value value;
+};
+
+/* The arguments of a call. */
+static inline unsigned expr_arg_count(const struct expr *call)
+{
+    return call->list.count - call->sorted;
+}
+
+/* A collation of the program's own that has no number yet (collate.h); bytes of its `name`. */
+enum { COLLATION_OWN = 255, COLLATION_MOST = 200 };
+
+static inline bool expr_collates(const struct expr *x)
+{
+    return x && x->kind == EXPR_COLLATE && x->collation == COLLATION_OWN;
+}
+
+enum join_kind {
+    JOIN_INNER = 0, /* also a comma */
+    JOIN_CROSS,     /* the same, in the order that is written */
+    JOIN_LEFT = 1 << 2,
+    JOIN_RIGHT = 1 << 3,
+    JOIN_FULL = JOIN_LEFT | JOIN_RIGHT
+};
+
+/* What stands in FROM: a table, a view, or a SELECT, joined to what stands before it. */
+struct source {
+    struct source *next;
+    const char *schema, *name, *alias;
+    struct select *select;      /* instead of a name; or what the name stands for */
+    struct expr *among;         /* the different values behind this IN (plan_among.c), */
+    double among_rows;          /* of which there are about so many */
+    bool is_call;               /* a function that gives rows, with its arguments */
+    struct items args;
+    bool lateral;               /* a select that sees the rows of those before it */
+    uint8_t join;               /* enum join_kind */
+    bool natural, not_indexed;
+    bool insists; /* on `indexed_by`: the table is not read in its place */
+    const char *indexed_by;
+    struct expr *on;
+    struct items using;         /* names */
+    uint32_t at;
+    /* found out by resolve.c */
+    int number;                 /* unlike that of any other source in the statement */
+    struct table *table;        /* NULL: a select */
+    struct with *with;          /* the name that it stands for; NULL: none */
+    const struct row_function *function;
+    struct fact *columns;       /* of a table with row numbers there is one more: those */
+    unsigned column_count;
+    struct binding *bindings;   /* the columns that are used, in a batch; the planner's */
+    unsigned binding_count;
+};
+
+/* What is known of a column of something that rows are taken from. */
+struct fact {
+    const char *name;
+    const char *schema, *table; /* of a join in parentheses: whose column it is */
+    const char *type;   /* as it was declared; may be NULL */
+    uint8_t affinity, collation;
+    uint8_t strict;     /* as of an expression */
+    /* Of a compound's select: without those before it; of VALUES: the last row's. As IN has it. */
+    uint8_t own_affinity, own_collation;
+    bool has_collation; /* a column has one, and what somebody wrote */
+    const struct table *of; /* and a column of that: what it is in the end; NULL: something else */
+    int of_column;
+    bool hidden;        /* not one of *: the row's number, or: */
+    bool is_argument;   /* what a function in FROM was called with */
+    bool drops_json;    /* what a function of JSON has made is read of it as a text like another */
+    bool merged;        /* the same as one before it: by USING, or NATURAL */
+    bool used;          /* something needs it */
+    bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
+};
+
+struct sources {
+    struct source *first, *last;
+    unsigned count;
+};
+
+enum compound { COMPOUND_NONE, COMPOUND_UNION_ALL, COMPOUND_UNION, COMPOUND_EXCEPT,
+                COMPOUND_INTERSECT };
+
+/*
+ * How far down something is in a statement (nesting.c): in queries; and in all that takes room on
+ * the stack, which operations, joins, windows and the SELECTs of a compound do, too.
+ */
+struct nesting {
+    uint32_t queries, steps;
+};
+
+enum { QUERIES_MOST = 100, STEPS_MOST = 2000 };
+/* How often views are read, or one SELECT is copied: each level may have the one below twice. */
+enum { COPIES_MOST = 10000 };
+
+/* AS, AS MATERIALIZED, AS NOT MATERIALIZED. */
+enum keeping { KEEP_IF_SHARED, KEEP_ALWAYS, KEEP_NEVER };
+
+/* A name for a SELECT, given before the statement. */
+struct with {
+    struct with *next;
+    const char *name;
+    struct items columns; /* names; may be none */
+    struct select *select;
+    uint8_t keeping;      /* enum keeping */
+    uint32_t at;
+    /* found out by resolve.c */
+    struct fact *facts;   /* NULL: it has not been resolved */
+    unsigned fact_count, uses;
+    struct nesting height; /* of its select, above whoever reads it */
+    bool busy, recursive; /* it is being resolved; it reads itself: */
+    bool reaches;         /* it needs rows that are around the statement it belongs to */
+    struct cells *around; /* those, if it does; the planner's */
+    struct select *again; /* the first of its selects that does, as do all behind it */
+    void *shared;         /* what several uses of it have in common; the planner's */
+    struct with *copy;    /* while the select that it belongs to is copied; otherwise NULL */
+    struct with *walked;  /* the one that a walk was in before; NULL: it was not in this one */
+};
+
+/* Are its rows made once, and kept for those who read them? */
+static inline bool with_is_kept(const struct with *with)
+{
+    return with->recursive || with->keeping == KEEP_ALWAYS ||
+           (with->keeping == KEEP_IF_SHARED && with->uses > 1);
+}
+
+/* The names that a select may use: its own, then those around it. */
+struct names {
+    const struct names *outer;
+    struct with *with;
+    struct select *around; /* the select whose rows they may read; NULL: there is none */
+    unsigned copies;       /* of the select, which all of them share */
+};
+
+struct select {
+    struct with *with;
+    struct select *before;  /* of a compound, the selects in front of this one, the last first */
+    uint32_t place;         /* how many were written there */
+    uint8_t compound;       /* enum compound: how this one joins them */
+    bool distinct;
+    struct items result;
+    struct sources from;
+    struct expr *where, *having;
+    struct items group;
+    unsigned rolled;        /* the last so many of them are a ROLLUP's */
+    struct window *windows; /* WINDOW */
+    struct rows *values;    /* instead of all that: VALUES */
+    const char *const *value_names; /* of its columns; NULL: column1 … */
+    struct items order;     /* of the last of a compound, for all of it; as are these: */
+    struct expr *limit, *offset;
+    uint32_t at;
+    /* found out by resolve.c */
+    bool grouped;           /* a join in parentheses, without a name: all columns are its own */
+    bool is_part;           /* of a statement that does more: it is not asked for as a SELECT */
+    bool aggregates, windowed;
+    bool streams;           /* rows come in the order of their groups; the planner's */
+    unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
+    bool may_window;
+    bool may_aggregate, resolving_result; /* of the part that is being resolved */
+    bool resolving_group;   /* which sees no rows around it */
+    bool resolving_args;    /* of functions in FROM: bare names do not mean arguments */
+    bool resolving_idle;    /* terms of ORDER BY that will not be run */
+    struct select *outer;   /* around it */
+    struct with *of;        /* the name whose rows it makes; NULL: none */
+    const struct names *names;
+    struct fact *columns;
+    unsigned column_count;
+};
+
+/* Several sources in parentheses, without a name of their own? */
+static inline bool source_is_group(const struct source *source)
+{
+    return source->select && source->select->grouped;
+}
+
+/* The result of a compound, as its ORDER BY sees it. */
+enum { ORDER_SOURCE = -1, COMPOUND_MOST = 500 };
+
+/* Rows of VALUES. */
+struct rows {
+    struct rows *next, *last; /* last: of the first one */
+    struct items items;
+};
+
+/* ---- changes ------------------------------------------------------------------------------ */
+
+enum conflict { CONFLICT_DEFAULT, CONFLICT_ROLLBACK, CONFLICT_ABORT, CONFLICT_FAIL,
+                CONFLICT_IGNORE, CONFLICT_REPLACE };
+
+/* ON CONFLICT (target) WHERE … DO UPDATE SET … WHERE …; DO NOTHING: no sets. */
+struct upsert {
+    struct upsert *next;
+    struct items target;
+    struct expr *target_where;
+    struct items sets;
+    struct expr *where;
+};
+
+struct change {
+    struct with *with;
+    struct source *table;  /* that is changed */
+    uint8_t conflict;      /* enum conflict */
+    struct items columns;  /* INSERT: those that are given; UPDATE: what is set, and to what */
+    struct select *select; /* INSERT: the rows; NULL: DEFAULT VALUES */
+    bool is_new;           /* CREATE TABLE … AS: the table was not there for `select` */
+    struct upsert *upsert;
+    struct sources from;   /* UPDATE … FROM */
+    struct expr *where;
+    struct items order;
+    struct expr *limit, *offset;
+    struct items returning;
+};
+
+/* ---- definitions -------------------------------------------------------------------------- */
+
+enum constraint_kind {
+    CONSTRAINT_PRIMARY,
+    CONSTRAINT_UNIQUE,
+    CONSTRAINT_CHECK,
+    CONSTRAINT_NOT_NULL,
+    CONSTRAINT_NULL, /* which means nothing */
+    CONSTRAINT_DEFAULT,
+    CONSTRAINT_COLLATE,
+    CONSTRAINT_REFERENCES,
+    CONSTRAINT_DEFERRABLE, /* it says something of the one before it */
+    CONSTRAINT_GENERATED  /* AS (expr): what the column is computed of */
+};
+
+/* What becomes of rows that refer to one that goes, or gets another key. */
+enum action { ACTION_NONE, ACTION_RESTRICT, ACTION_CASCADE, ACTION_SET_NULL, ACTION_SET_DEFAULT };
+
+struct actions {
+    uint8_t on_delete, on_update; /* enum action */
+    bool deferred;                /* it need not hold before the transaction is committed */
+};
+
+struct constraint {
+    struct constraint *next;
+    const char *name;
+    uint8_t kind;          /* enum constraint_kind */
+    uint8_t conflict;      /* enum conflict */
+    bool descending, autoincrement;
+    bool stored;           /* GENERATED */
+    struct items columns;  /* of a table's; a column's has none */
+    struct expr *expr;     /* CHECK, DEFAULT */
+    const char *text;      /* COLLATE: its name; REFERENCES: that of the table */
+    struct items target;   /* REFERENCES: its columns; none: its primary key */
+    struct actions actions;
+    uint32_t at, size;     /* its text */
+};
+
+struct constraints {
+    struct constraint *first, *last;
+};
+
+struct column_definition {
+    struct column_definition *next;
+    const char *name, *type; /* the type as written, or "" */
+    struct constraints constraints;
+    uint32_t at;
+};
+
+enum trigger_time { TRIGGER_BEFORE, TRIGGER_AFTER, TRIGGER_INSTEAD };
+
+struct definition {
+    const char *schema, *name, *on; /* on: the table of an index, or a trigger */
+    const char *on_schema;
+    int database;                   /* that `schema` means, or the rest; ddl.c finds it out */
+    const char *old, *to;           /* ALTER: a column that is renamed, or NULL; its new name */
+    bool quoted;                    /* that was written in quotes */
+    bool unique, temporary;
+    bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
+    bool without_rowid, strict;
+    uint8_t engine;                 /* sdb_engine */
+    struct column_definition *columns;
+    struct constraints constraints;
+    struct items keys;              /* of an index; or a view's column names */
+    struct expr *where;
+    struct select *select;          /* a view's; or the rows of a new table */
+    uint8_t time, event;            /* of a trigger: enum trigger_time, enum statement_kind */
+    struct statement *steps;        /* what it does; `where` is its WHEN, `keys` are UPDATE OF */
+    uint32_t at;                    /* where its text begins */
+};
+
+enum statement_kind {
+    STATEMENT_NONE, /* nothing but blanks and comments */
+    STATEMENT_SELECT,
+    STATEMENT_INSERT, STATEMENT_UPDATE, STATEMENT_DELETE,
+    STATEMENT_CREATE_TABLE, STATEMENT_CREATE_INDEX, STATEMENT_CREATE_VIEW,
+    STATEMENT_CREATE_TRIGGER,
+    STATEMENT_DROP_TABLE, STATEMENT_DROP_INDEX, STATEMENT_DROP_VIEW, STATEMENT_DROP_TRIGGER,
+    STATEMENT_ALTER_TABLE, STATEMENT_ANALYZE,
+    STATEMENT_REINDEX, STATEMENT_VACUUM, /* `select`: the file behind INTO; NULL: there is none */
+    /* of no text: a table's rows against its indexes, without a column, with one computed */
+    STATEMENT_VERIFY, STATEMENT_SHORTEN, STATEMENT_WIDEN,
+    STATEMENT_BEGIN, STATEMENT_COMMIT, STATEMENT_ROLLBACK,
+    STATEMENT_SAVEPOINT, STATEMENT_RELEASE, STATEMENT_ROLLBACK_TO,
+    STATEMENT_PRAGMA,
+    STATEMENT_ATTACH, STATEMENT_DETACH /* `select`: what is attached, and as what */
+};
+
+struct statement {
+    struct statement *next; /* of a trigger's */
+    uint8_t kind;       /* enum statement_kind */
+    bool explain;
+    bool analyze; /* it runs, and tells what that took */
+    bool in_json; /* the plan */
+    bool serializable; /* of BEGIN */
+    struct select *select;
+    struct change *change;
+    struct definition *definition;
+    const char *schema, *name; /* of a savepoint, a pragma */
+    struct expr *expr;         /* a pragma's argument */
+};
+
+#endif

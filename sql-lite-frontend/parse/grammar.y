@@ -1,0 +1,1143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * grammar.y: the statements that there are, for lemon. Their dialect is SQLite's.
+ *
+ * Words that are not needed to tell statements apart may be names, too (%fallback). What a rule
+ * builds comes from parse.h.
+ */
+%name sdb__grammar
+%token_prefix TK_
+%token_type {struct token}
+%default_type {struct token}
+%extra_argument {struct parse *p}
+%stack_size 300
+
+%include {
+#pragma GCC diagnostic ignored "-Wconversion"
+#pragma GCC diagnostic ignored "-Wunused-parameter"
+#pragma GCC diagnostic ignored "-Wmissing-prototypes"
+#pragma GCC diagnostic ignored "-Wunused-variable"
+#undef NDEBUG
+#define NDEBUG /* lemon would check its own tables for each word, and offer to trace them */
+#include <assert.h>
+#include <string.h>
+#include <sdb/sql.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/parse/parse.h"
+#include "sql-lite-frontend/parse/grammar.h"
+
+#define NOTHING ((struct token){NULL, 0})
+#define NEW(type) ((type *)sdb__parse_alloc(p, sizeof(type)))
+#define PLACE(token) ((uint32_t)((token).text - p->text))
+
+/* Is it that one, which is a word only here? */
+static bool is_word(struct parse *p, struct token token, const char *word)
+{
+    return sdb__name_compare(sdb__parse_name(p, token), word) == 0;
+}
+
+/* What this makes stays as long as its schema, of thousands of tables: so it makes no source. */
+static struct statement *new_table(struct parse *p, struct token schema, struct token name,
+                                   bool temporary, bool lenient)
+{
+    struct source named;
+    struct statement *s;
+
+    sdb__parse_named(p, &named, schema, name);
+    s = sdb__parse_definition(p, STATEMENT_CREATE_TABLE, &named, lenient);
+    s->definition->temporary = temporary;
+    return s;
+}
+}
+
+%syntax_error {
+    (void)yymajor;
+    if (TOKEN.size)
+        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "\"%.*s\" does not fit here",
+                        TOKEN.size > 40 ? 40 : (int)TOKEN.size, TOKEN.text);
+    else
+        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "the statement is not complete");
+}
+%stack_overflow {
+    sdb__parse_fail(p, SDB_LIMIT, PLACE(p->last), "the statement is nested too deeply");
+}
+
+%fallback ID
+    ABORT ACTION ADD AFTER ANALYZE ASC ATTACH BEFORE BEGIN BY CASCADE CAST COLUMN CONFLICT CURRENT CURRENT_TIME DATABASE DEFERRED DESC DETACH DO EACH END EXCLUDE EXCLUSIVE EXPLAIN FAIL FIRST FOLLOWING FOR GROUPS IF
+    IGNORE IMMEDIATE INITIALLY INSTEAD ISOLATION KEY LAST LATERAL LIKE_KW MATERIALIZED NO NULLS OF OFFSET OTHERS PARTITION PLAN PRAGMA
+    PRECEDING QUERY RAISE RANGE RECURSIVE ROWS TIES UNBOUNDED
+    REINDEX RELEASE RENAME REPLACE RESTRICT ROLLBACK ROW SAVEPOINT TEMP TRIGGER VACUUM VIEW WITH WITHOUT.
+%token SEMI.
+
+%left OR.
+%left AND.
+%right NOT.
+%left IS LIKE_KW BETWEEN IN ISNULL NOTNULL NE EQ.
+%left GT LE LT GE.
+%right ESCAPE.
+%left BITAND BITOR LSHIFT RSHIFT.
+%left PLUS MINUS.
+%left STAR SLASH REM.
+%left CONCAT ARROW.
+%left COLLATE.
+%right BITNOT.
+
+// ---- the whole ----------------------------------------------------------------------------------
+
+input ::= .
+input ::= statement(S). { p->statement = S; }
+input ::= EXPLAIN statement(S). { p->statement = S; S->explain = true; }
+input ::= EXPLAIN QUERY PLAN statement(S). { p->statement = S; S->explain = true; }
+input ::= EXPLAIN ANALYZE step(S). { p->statement = S; S->analyze = true; }
+input ::= EXPLAIN LP plan_format RP statement(S). {
+    p->statement = S;
+    S->explain = S->in_json = true;
+}
+input ::= EXPLAIN LP ANALYZE COMMA plan_format RP step(S). {
+    p->statement = S;
+    S->analyze = S->in_json = true;
+}
+plan_format ::= name(F) name(J). {
+    if (!is_word(p, F, "FORMAT") || !is_word(p, J, "JSON"))
+        sdb__parse_fail(p, SDB_INVALID, PLACE(F), "EXPLAIN (FORMAT JSON), or (ANALYZE, FORMAT JSON)");
+}
+
+%type statement {struct statement *}
+%type step {struct statement *}
+statement(A) ::= step(A). // what a trigger can do, too
+step(A) ::= select(X). {
+    A = NEW(struct statement);
+    A->kind = STATEMENT_SELECT;
+    A->select = X;
+}
+
+// ---- names --------------------------------------------------------------------------------------
+
+name(A) ::= ID(A).
+name(A) ::= INDEXED(A).
+name(A) ::= STRING(A).
+name(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(A). // but not as an alias without AS
+%type names {struct items}
+names(A) ::= name(N). { A = sdb__parse_add(p, (struct items){0}, NULL, N); }
+names(A) ::= names(L) COMMA name(N). { A = sdb__parse_add(p, L, NULL, N); }
+%type names_opt {struct items}
+names_opt(A) ::= . { A = (struct items){0}; }
+names_opt(A) ::= LP names(L) RP. { A = L; }
+
+%type full_name {struct source *}
+full_name(A) ::= name(N). { A = sdb__parse_source(p, NOTHING, N, NOTHING); }
+full_name(A) ::= name(S) DOT name(N). { A = sdb__parse_source(p, S, N, NOTHING); }
+
+// ---- SELECT -------------------------------------------------------------------------------------
+
+%type select {struct select *}
+%type compound {struct select *}
+%type core {struct select *}
+select(A) ::= with(W) compound(S) order_by(O) limit(L). {
+    A = S;
+    A->with = W;
+    A->order = O;
+    A->limit = L.count;
+    A->offset = L.offset;
+}
+
+%type with {struct with *}
+%type with_list {struct with *}
+%type with_item {struct with *}
+with(A) ::= . { A = NULL; }
+with(A) ::= WITH with_list(L). { A = L; }
+with(A) ::= WITH RECURSIVE with_list(L). { A = L; }
+with_list(A) ::= with_item(A).
+with_list(A) ::= with_list(L) COMMA with_item(X). { A = sdb__parse_with(p, L, X); }
+with_item(A) ::= name(N) names_opt(L) AS materialized(M) LP select(S) RP. {
+    A = NEW(struct with);
+    A->keeping = M;
+    A->name = sdb__parse_name(p, N);
+    A->at = PLACE(N);
+    A->columns = L;
+    A->select = S;
+}
+%type materialized {uint8_t}
+materialized(A) ::= . { A = KEEP_IF_SHARED; }
+materialized(A) ::= MATERIALIZED. { A = KEEP_ALWAYS; }
+materialized(A) ::= NOT MATERIALIZED. { A = KEEP_NEVER; }
+
+compound(A) ::= core(A).
+compound(A) ::= compound(B) compound_word(W) core(S). {
+    A = S;
+    A->before = B;
+    A->compound = (uint8_t)W;
+    A->place = B->place + 1;
+    sdb__parse_count(p, SDB_LIMIT_COMPOUND_TERMS, A->place + 1, A->at);
+}
+%type compound_word {int}
+compound_word(A) ::= UNION. { A = COMPOUND_UNION; }
+compound_word(A) ::= UNION ALL. { A = COMPOUND_UNION_ALL; }
+compound_word(A) ::= EXCEPT. { A = COMPOUND_EXCEPT; }
+compound_word(A) ::= INTERSECT. { A = COMPOUND_INTERSECT; }
+
+core(A) ::= SELECT(T) distinct(D) result(R) from(F) where(W) group_by(G) having(H) windows(X). {
+    A = NEW(struct select);
+    A->at = PLACE(T);
+    A->distinct = D;
+    A->result = R;
+    A->from = F;
+    A->where = W;
+    A->rolled = sdb__parse_rollup(p, &G);
+    A->group = G;
+    A->having = H;
+    A->windows = X;
+}
+core(A) ::= VALUES(T) rows(R). {
+    A = NEW(struct select);
+    A->at = PLACE(T);
+    A->values = R;
+}
+%type rows {struct rows *}
+rows(A) ::= LP exprs(L) RP. {
+    A = NEW(struct rows);
+    A->items = L;
+    A->last = A;
+}
+rows(A) ::= rows(B) COMMA LP exprs(L) RP. {
+    struct rows *row = NEW(struct rows);
+
+    A = B;
+    row->items = L;
+    A->last->next = row;
+    A->last = row;
+}
+
+%type distinct {int}
+distinct(A) ::= . { A = false; }
+distinct(A) ::= ALL. { A = false; }
+distinct(A) ::= DISTINCT. { A = true; }
+
+// The text of an expression is the name of its column: it begins where the next token stands.
+%type result {struct items}
+%type result_before {struct begun_items}
+result_before(A) ::= . { A = (struct begun_items){{0}, PLACE(p->last)}; }
+result_before(A) ::= result(L) COMMA. { A = (struct begun_items){L, PLACE(p->last)}; }
+result(A) ::= result_before(L) expr(X) alias(N). {
+    A = sdb__parse_add(p, L.items, X, N);
+    A.last->at = L.at;
+    A.last->size = PLACE(p->last) - L.at;
+}
+result(A) ::= result_before(L) STAR(T). {
+    A = sdb__parse_add(p, L.items, sdb__parse_star(p, NOTHING, T), NOTHING);
+}
+result(A) ::= result_before(L) name(N) DOT STAR(T). {
+    A = sdb__parse_add(p, L.items, sdb__parse_star(p, N, T), NOTHING);
+}
+alias(A) ::= . { A = NOTHING; }
+alias(A) ::= AS name(N). { A = N; }
+alias(A) ::= ID(A).
+alias(A) ::= STRING(A).
+
+%type from {struct sources}
+%type sources {struct sources}
+%type sources_before {struct sources}
+%type source {struct source *}
+%type join {int}
+from(A) ::= . { A = (struct sources){0}; }
+from(A) ::= FROM sources(L). { A = L; }
+sources(A) ::= source(S) on(X). {
+    A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
+    if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "ON belongs to a join");
+}
+sources(A) ::= sources(L) join(J) source(S) on(X) using(U). {
+    A = sdb__parse_join(p, L, S, J);
+    S->on = X;
+    S->using = U;
+}
+source(A) ::= full_name(N) alias(L) indexed(I). {
+    A = N;
+    if (L.size) A->alias = sdb__parse_name(p, L);
+    sdb__parse_indexed(p, A, I);
+}
+source(A) ::= full_name(N) LP exprs_opt(X) RP alias(L). {
+    A = N;
+    A->is_call = true;
+    A->args = X;
+    if (L.size) A->alias = sdb__parse_name(p, L);
+}
+source(A) ::= LP(T) select(S) RP alias(L). {
+    A = sdb__parse_source(p, NOTHING, NOTHING, L);
+    A->select = S;
+    A->at = PLACE(T);
+}
+source(A) ::= LATERAL(T) LP select(S) RP alias(L). {
+    A = sdb__parse_source(p, NOTHING, NOTHING, L);
+    A->select = S;
+    A->lateral = true;
+    A->at = PLACE(T);
+}
+source(A) ::= LP(T) sources(L) RP alias(N). {
+    A = sdb__parse_source(p, NOTHING, NOTHING, N);
+    A->select = sdb__parse_all_of(p, T, L);
+    A->at = PLACE(T);
+    A->select->grouped = !N.size;
+}
+%type indexed {struct word}
+indexed(A) ::= . { A = (struct word){NOTHING, false}; }
+indexed(A) ::= INDEXED BY name(N). { A = (struct word){N, false}; }
+indexed(A) ::= NOT INDEXED. { A = (struct word){NOTHING, true}; }
+
+join(A) ::= COMMA. { A = JOIN_INNER; }
+join(A) ::= JOIN. { A = JOIN_INNER; }
+join(A) ::= join_word(X) JOIN. { A = sdb__parse_join_kind(p, X, NOTHING, NOTHING); }
+join(A) ::= join_word(X) join_word(Y) JOIN. { A = sdb__parse_join_kind(p, X, Y, NOTHING); }
+join(A) ::= join_word(X) join_word(Y) join_word(Z) JOIN. { A = sdb__parse_join_kind(p, X, Y, Z); }
+join_word(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(X). { A = X; }
+
+%type on {struct expr *}
+on(A) ::= . { A = NULL; }
+on(A) ::= ON expr(X). { A = X; }
+%type using {struct items}
+using(A) ::= . { A = (struct items){0}; }
+using(A) ::= USING LP names(L) RP. { A = L; }
+
+%type where {struct expr *}
+where(A) ::= . { A = NULL; }
+where(A) ::= WHERE expr(X). { A = X; }
+%type group_by {struct items}
+group_by(A) ::= . { A = (struct items){0}; }
+group_by(A) ::= GROUP BY exprs(L). { A = L; }
+%type having {struct expr *}
+having(A) ::= . { A = NULL; }
+having(A) ::= HAVING expr(X). { A = X; }
+%type order_by {struct items}
+order_by(A) ::= . { A = (struct items){0}; }
+order_by(A) ::= ORDER BY terms(L). { A = L; }
+%type terms {struct items}
+terms(A) ::= expr(X) descending(D) nulls(N). {
+    A = sdb__parse_add(p, (struct items){0}, X, NOTHING);
+    A.last->descending = D;
+    A.last->nulls_first = N == 1;
+    A.last->nulls_last = N == 2;
+}
+terms(A) ::= terms(L) COMMA expr(X) descending(D) nulls(N). {
+    A = sdb__parse_add(p, L, X, NOTHING);
+    A.last->descending = D;
+    A.last->nulls_first = N == 1;
+    A.last->nulls_last = N == 2;
+}
+%type descending {int}
+descending(A) ::= . { A = false; }
+descending(A) ::= ASC. { A = false; }
+descending(A) ::= DESC. { A = true; }
+%type nulls {int}
+nulls(A) ::= . { A = 0; }
+nulls(A) ::= NULLS FIRST. { A = 1; }
+nulls(A) ::= NULLS LAST. { A = 2; }
+
+%type limit {struct limits}
+limit(A) ::= . { A = (struct limits){NULL, NULL}; }
+limit(A) ::= LIMIT expr(X). { A = (struct limits){X, NULL}; }
+limit(A) ::= LIMIT expr(X) OFFSET expr(Y). { A = (struct limits){X, Y}; }
+limit(A) ::= LIMIT expr(Y) COMMA expr(X). { A = (struct limits){X, Y}; }
+
+// ---- expressions --------------------------------------------------------------------------------
+
+%type exprs {struct items}
+%type exprs_opt {struct items}
+exprs(A) ::= expr(X). { A = sdb__parse_add(p, (struct items){0}, X, NOTHING); }
+exprs(A) ::= exprs(L) COMMA expr(X). { A = sdb__parse_add(p, L, X, NOTHING); }
+exprs_opt(A) ::= . { A = (struct items){0}; }
+exprs_opt(A) ::= exprs(A).
+
+%type expr {struct expr *}
+expr(A) ::= term(A).
+%type term {struct expr *}
+term(A) ::= NULL|FLOAT|INTEGER|BLOB(T). { A = sdb__parse_literal(p, T); }
+term(A) ::= STRING(T). { A = sdb__parse_literal(p, T); }
+term(A) ::= VARIABLE(T). { A = sdb__parse_param(p, T); }
+term(A) ::= INDEXED(N). { A = sdb__parse_column(p, NOTHING, NOTHING, N); }
+term(A) ::= ID(N). { A = sdb__parse_column(p, NOTHING, NOTHING, N); }
+term(A) ::= CURRENT_TIME(N). { A = sdb__parse_call(p, N, (struct items){0}); }
+term(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(N). {
+    A = sdb__parse_column(p, NOTHING, NOTHING, N);
+}
+term(A) ::= name(T) DOT name(N). { A = sdb__parse_column(p, NOTHING, T, N); }
+term(A) ::= name(S) DOT name(T) DOT name(N). { A = sdb__parse_column(p, S, T, N); }
+term(A) ::= LP expr(X) RP. { A = X; }
+term(A) ::= LP(T) select(S) RP. { A = sdb__parse_select(p, EXPR_SELECT, T, NULL, S); }
+term(A) ::= EXISTS(T) LP select(S) RP. { A = sdb__parse_select(p, EXPR_EXISTS, T, NULL, S); }
+term(A) ::= LP(T) exprs(L) COMMA expr(X) RP. {
+    A = sdb__parse_list(p, EXPR_ROW, T, NULL, sdb__parse_add(p, L, X, NOTHING));
+}
+term(A) ::= CAST(T) LP expr(X) AS type(Y) RP. { A = sdb__parse_cast(p, T, X, Y); }
+%type called {struct token}
+called(A) ::= ID(A).
+called(A) ::= INDEXED(A).
+called(A) ::= NATURAL|LEFT|RIGHT|FULL|INNER|OUTER|CROSS(A).
+term(A) ::= called(N) LP distinct(D) exprs_opt(L) RP filter(F) over(W). {
+    sdb__parse_count(p, SDB_LIMIT_FUNCTION_ARGS, L.count, PLACE(N));
+    A = sdb__parse_call(p, N, L);
+    A->distinct = D;
+    A->filter = F;
+    A->window = W;
+}
+term(A) ::= called(N) LP distinct(D) exprs(L) ORDER BY terms(O) RP filter(F) over(W). {
+    sdb__parse_count(p, SDB_LIMIT_FUNCTION_ARGS, L.count, PLACE(N));
+    A = sdb__parse_call(p, N, sdb__parse_append(L, O));
+    A->sorted = (uint16_t)O.count;
+    A->distinct = D;
+    A->filter = F;
+    A->window = W;
+}
+term(A) ::= called(N) LP STAR RP filter(F) over(W). {
+    A = sdb__parse_call(p, N, (struct items){0});
+    A->star = true;
+    A->filter = F;
+    A->window = W;
+}
+%type filter {struct expr *}
+filter(A) ::= . { A = NULL; }
+filter(A) ::= FILTER LP WHERE expr(X) RP. { A = X; }
+
+// ---- windows ------------------------------------------------------------------------------------
+
+%type over {struct window *}
+%type window {struct window *}
+%type windows {struct window *}
+%type window_list {struct window *}
+%type named_window {struct window *}
+%type frame {struct window *}
+%type plain_window {struct window *}
+%type frame_unit {int}
+%type bound {struct bound}
+%type exclude {int}
+over(A) ::= . { A = NULL; }
+over(A) ::= OVER name(N). {
+    A = sdb__parse_window(p, N);
+    A->base = sdb__parse_name(p, N);
+    A->is_base = true;
+}
+over(A) ::= OVER LP window(W) RP. { A = W; }
+windows(A) ::= . { A = NULL; }
+windows(A) ::= WINDOW window_list(L). { A = L; }
+window_list(A) ::= named_window(A).
+window_list(A) ::= window_list(L) COMMA named_window(W). { W->next = L; A = W; }
+named_window(A) ::= name(N) AS LP window(W) RP. {
+    A = W;
+    A->name = sdb__parse_name(p, N);
+}
+window(A) ::= plain_window(A).
+window(A) ::= ID|STRING(N) plain_window(W). {
+    A = W;
+    A->base = sdb__parse_name(p, N);
+}
+// What may be a name as well has to stand where one could.
+plain_window(A) ::= PARTITION BY exprs(P) order_by(O) frame(F). {
+    A = F;
+    A->partition = P;
+    A->order = O;
+}
+plain_window(A) ::= ORDER BY terms(O) frame(F). {
+    A = F;
+    A->order = O;
+}
+plain_window(A) ::= frame(A).
+frame(A) ::= . { A = sdb__parse_window(p, p->last); }
+frame(A) ::= frame_unit(U) bound(B) exclude(E). {
+    A = sdb__parse_frame(p, U, B, (struct bound){BOUND_CURRENT, NULL}, E);
+}
+frame(A) ::= frame_unit(U) BETWEEN bound(B) AND bound(C) exclude(E). {
+    A = sdb__parse_frame(p, U, B, C, E);
+}
+frame_unit(A) ::= RANGE. { A = FRAME_RANGE; }
+frame_unit(A) ::= ROWS. { A = FRAME_ROWS; }
+frame_unit(A) ::= GROUPS. { A = FRAME_GROUPS; }
+bound(A) ::= UNBOUNDED PRECEDING. { A = (struct bound){BOUND_FIRST, NULL}; }
+bound(A) ::= UNBOUNDED FOLLOWING. { A = (struct bound){BOUND_LAST, NULL}; }
+bound(A) ::= CURRENT ROW. { A = (struct bound){BOUND_CURRENT, NULL}; }
+bound(A) ::= expr(X) PRECEDING. { A = (struct bound){BOUND_PRECEDING, X}; }
+bound(A) ::= expr(X) FOLLOWING. { A = (struct bound){BOUND_FOLLOWING, X}; }
+exclude(A) ::= . { A = EXCLUDE_NOTHING; }
+exclude(A) ::= EXCLUDE NO OTHERS. { A = EXCLUDE_NOTHING; }
+exclude(A) ::= EXCLUDE CURRENT ROW. { A = EXCLUDE_CURRENT; }
+exclude(A) ::= EXCLUDE GROUP. { A = EXCLUDE_GROUP; }
+exclude(A) ::= EXCLUDE TIES. { A = EXCLUDE_TIES; }
+
+expr(A) ::= CASE(T) case_base(X) whens(L) else(Y) END. {
+    A = sdb__parse_list(p, EXPR_CASE, T, X, L);
+    A->right = Y;
+    if (Y && Y->depth >= A->depth) A->depth = (uint16_t)(Y->depth + 1);
+    sdb__parse_count(p, SDB_LIMIT_EXPR_DEPTH, A->depth, A->at);
+}
+%type case_base {struct expr *}
+case_base(A) ::= . { A = NULL; }
+case_base(A) ::= expr(A).
+%type whens {struct items}
+whens(A) ::= WHEN expr(X) THEN expr(Y). {
+    A = sdb__parse_add(p, sdb__parse_add(p, (struct items){0}, X, NOTHING), Y, NOTHING);
+}
+whens(A) ::= whens(L) WHEN expr(X) THEN expr(Y). {
+    A = sdb__parse_add(p, sdb__parse_add(p, L, X, NOTHING), Y, NOTHING);
+}
+%type else {struct expr *}
+else(A) ::= . { A = NULL; }
+else(A) ::= ELSE expr(X). { A = X; }
+
+expr(A) ::= expr(X) COLLATE name(N). { A = sdb__parse_collate(p, X, N); }
+expr(A) ::= expr(X) AND expr(Y). { A = sdb__parse_binary(p, OP_AND, X, Y); }
+expr(A) ::= expr(X) OR expr(Y). { A = sdb__parse_binary(p, OP_OR, X, Y); }
+expr(A) ::= expr(X) LT expr(Y). { A = sdb__parse_binary(p, OP_LT, X, Y); }
+expr(A) ::= expr(X) LE expr(Y). { A = sdb__parse_binary(p, OP_LE, X, Y); }
+expr(A) ::= expr(X) GT expr(Y). { A = sdb__parse_binary(p, OP_GT, X, Y); }
+expr(A) ::= expr(X) GE expr(Y). { A = sdb__parse_binary(p, OP_GE, X, Y); }
+expr(A) ::= expr(X) EQ expr(Y). { A = sdb__parse_binary(p, OP_EQ, X, Y); }
+expr(A) ::= expr(X) NE expr(Y). { A = sdb__parse_binary(p, OP_NE, X, Y); }
+expr(A) ::= expr(X) BITAND expr(Y). { A = sdb__parse_binary(p, OP_BIT_AND, X, Y); }
+expr(A) ::= expr(X) BITOR expr(Y). { A = sdb__parse_binary(p, OP_BIT_OR, X, Y); }
+expr(A) ::= expr(X) LSHIFT expr(Y). { A = sdb__parse_binary(p, OP_SHIFT_LEFT, X, Y); }
+expr(A) ::= expr(X) RSHIFT expr(Y). { A = sdb__parse_binary(p, OP_SHIFT_RIGHT, X, Y); }
+expr(A) ::= expr(X) PLUS expr(Y). { A = sdb__parse_binary(p, OP_ADD, X, Y); }
+expr(A) ::= expr(X) MINUS expr(Y). { A = sdb__parse_binary(p, OP_SUB, X, Y); }
+expr(A) ::= expr(X) STAR expr(Y). { A = sdb__parse_binary(p, OP_MUL, X, Y); }
+expr(A) ::= expr(X) SLASH expr(Y). { A = sdb__parse_binary(p, OP_DIV, X, Y); }
+expr(A) ::= expr(X) REM expr(Y). { A = sdb__parse_binary(p, OP_REM, X, Y); }
+expr(A) ::= expr(X) ARROW(T) expr(Y). {
+    A = sdb__parse_call(p, T, sdb__parse_add(p, sdb__parse_add(p, (struct items){0}, X, NOTHING),
+                                             Y, NOTHING));
+}
+expr(A) ::= expr(X) CONCAT expr(Y). { A = sdb__parse_binary(p, OP_CONCAT, X, Y); }
+expr(A) ::= NOT(T) expr(X). { A = sdb__parse_unary(p, OP_NOT, T, X); }
+expr(A) ::= BITNOT(T) expr(X). { A = sdb__parse_unary(p, OP_BIT_NOT, T, X); }
+expr(A) ::= MINUS(T) expr(X). [BITNOT] { A = sdb__parse_unary(p, OP_NEGATE, T, X); }
+expr(A) ::= PLUS(T) expr(X). [BITNOT] { A = sdb__parse_unary(p, OP_PLUS, T, X); }
+expr(A) ::= expr(X) ISNULL(T). { A = sdb__parse_unary(p, OP_IS_NULL, T, X); }
+expr(A) ::= expr(X) NOTNULL(T). { A = sdb__parse_unary(p, OP_NOT_NULL, T, X); }
+expr(A) ::= expr(X) NOT NULL(T). { A = sdb__parse_unary(p, OP_NOT_NULL, T, X); }
+expr(A) ::= expr(X) IS expr(Y). { A = sdb__parse_binary(p, OP_IS, X, Y); }
+expr(A) ::= expr(X) IS NOT expr(Y). { A = sdb__parse_binary(p, OP_IS_NOT, X, Y); }
+expr(A) ::= expr(X) IS DISTINCT FROM expr(Y). { A = sdb__parse_binary(p, OP_IS_NOT, X, Y); }
+expr(A) ::= expr(X) IS NOT DISTINCT FROM expr(Y). { A = sdb__parse_binary(p, OP_IS, X, Y); }
+
+%type like {struct word}
+like(A) ::= LIKE_KW(T). { A = (struct word){T, false}; }
+like(A) ::= NOT LIKE_KW(T). { A = (struct word){T, true}; }
+expr(A) ::= expr(X) like(W) expr(Y). [LIKE_KW] { A = sdb__parse_like(p, W, X, Y, NULL); }
+expr(A) ::= expr(X) like(W) expr(Y) ESCAPE expr(Z). [LIKE_KW] {
+    A = sdb__parse_like(p, W, X, Y, Z);
+}
+%type between {int}
+between(A) ::= BETWEEN. { A = false; }
+between(A) ::= NOT BETWEEN. { A = true; }
+expr(A) ::= expr(X) between(N) expr(Y) AND expr(Z). [BETWEEN] {
+    A = sdb__parse_not(p, N, sdb__parse_between(p, X, Y, Z));
+}
+%type in {struct word}
+in(A) ::= IN(T). { A = (struct word){T, false}; }
+in(A) ::= NOT IN(T). { A = (struct word){T, true}; }
+expr(A) ::= expr(X) in(W) LP exprs_opt(L) RP. [IN] {
+    A = sdb__parse_not(p, W.negated, sdb__parse_in(p, W.token, X, L));
+}
+expr(A) ::= expr(X) in(W) LP select(S) RP. [IN] {
+    A = sdb__parse_not(p, W.negated, sdb__parse_select(p, EXPR_IN, W.token, X, S));
+}
+expr(A) ::= expr(X) in(W) full_name(F). [IN] {
+    struct sources one = sdb__parse_join(p, (struct sources){0}, F, JOIN_INNER);
+
+    A = sdb__parse_select(p, EXPR_IN, W.token, X, sdb__parse_all_of(p, W.token, one));
+    A = sdb__parse_not(p, W.negated, A);
+}
+
+type(A) ::= . { A = NOTHING; }
+type(A) ::= type_words(A).
+type(A) ::= type_words(X) LP number RP(Y). { A = sdb__parse_span(X, Y); }
+type(A) ::= type_words(X) LP number COMMA number RP(Y). { A = sdb__parse_span(X, Y); }
+type_words(A) ::= ID(A).
+type_words(A) ::= STRING(A).
+type_words(A) ::= type_words(X) ID|STRING(Y). { A = sdb__parse_span(X, Y); }
+number ::= INTEGER|FLOAT.
+number ::= PLUS|MINUS INTEGER|FLOAT.
+number ::= ID.
+
+// ---- INSERT, UPDATE, DELETE ---------------------------------------------------------------------
+
+%type conflict {int}
+%type resolution {int}
+conflict(A) ::= . { A = CONFLICT_DEFAULT; }
+conflict(A) ::= OR resolution(R). { A = R; }
+resolution(A) ::= ROLLBACK. { A = CONFLICT_ROLLBACK; }
+resolution(A) ::= ABORT. { A = CONFLICT_ABORT; }
+resolution(A) ::= FAIL. { A = CONFLICT_FAIL; }
+resolution(A) ::= IGNORE. { A = CONFLICT_IGNORE; }
+resolution(A) ::= REPLACE. { A = CONFLICT_REPLACE; }
+
+%type insert {int}
+insert(A) ::= INSERT conflict(C). { A = C; }
+insert(A) ::= REPLACE. { A = CONFLICT_REPLACE; }
+step(A) ::= with(W) insert(C) INTO full_name(F) alias_as(N) names_opt(L) select(S) upsert(U)
+            returning(R). {
+    A = sdb__parse_change(p, STATEMENT_INSERT, W, F, N);
+    A->change->conflict = (uint8_t)C;
+    A->change->columns = L;
+    A->change->select = S;
+    A->change->upsert = U;
+    A->change->returning = R;
+}
+step(A) ::= with(W) insert(C) INTO full_name(F) alias_as(N) names_opt(L) DEFAULT VALUES
+            returning(R). {
+    A = sdb__parse_change(p, STATEMENT_INSERT, W, F, N);
+    A->change->conflict = (uint8_t)C;
+    A->change->columns = L;
+    A->change->returning = R;
+}
+alias_as(A) ::= . { A = NOTHING; }
+alias_as(A) ::= AS name(N). { A = N; }
+
+%type upsert {struct upsert *}
+upsert(A) ::= . { A = NULL; }
+upsert(A) ::= ON_CONFLICT LP terms(L) RP where(X) DO UPDATE SET sets(S) where(Y) upsert(U). {
+    A = NEW(struct upsert);
+    *A = (struct upsert){U, L, X, S, Y};
+}
+upsert(A) ::= ON_CONFLICT LP terms(L) RP where(X) DO NOTHING upsert(U). {
+    A = NEW(struct upsert);
+    *A = (struct upsert){U, L, X, {0}, NULL};
+}
+upsert(A) ::= ON_CONFLICT DO NOTHING. { A = NEW(struct upsert); }
+upsert(A) ::= ON_CONFLICT DO UPDATE SET sets(S) where(Y). {
+    A = NEW(struct upsert);
+    *A = (struct upsert){NULL, {0}, NULL, S, Y};
+}
+
+%type returning {struct items}
+returning(A) ::= . { A = (struct items){0}; }
+returning(A) ::= RETURNING result(L). { A = L; }
+
+%type sets {struct items}
+%type set {struct items}
+set(A) ::= name(N) EQ expr(X). { A = sdb__parse_add(p, (struct items){0}, X, N); }
+set(A) ::= LP names(L) RP EQ expr(X). { A = sdb__parse_set_row(p, L, X); }
+sets(A) ::= set(A).
+sets(A) ::= sets(L) COMMA set(S). { A = sdb__parse_append(L, S); }
+
+step(A) ::= with(W) UPDATE conflict(C) full_name(F) alias_as(N) indexed(I) SET sets(S) from(Y)
+            where(X) returning(R) order_by(O) limit(L). {
+    A = sdb__parse_change(p, STATEMENT_UPDATE, W, F, N);
+    sdb__parse_indexed(p, A->change->table, I);
+    A->change->conflict = (uint8_t)C;
+    A->change->columns = S;
+    A->change->from = Y;
+    A->change->where = X;
+    A->change->returning = R;
+    A->change->order = O;
+    A->change->limit = L.count;
+    A->change->offset = L.offset;
+}
+step(A) ::= with(W) DELETE FROM full_name(F) alias_as(N) indexed(I) where(X) returning(R)
+            order_by(O) limit(L). {
+    A = sdb__parse_change(p, STATEMENT_DELETE, W, F, N);
+    sdb__parse_indexed(p, A->change->table, I);
+    A->change->where = X;
+    A->change->returning = R;
+    A->change->order = O;
+    A->change->limit = L.count;
+    A->change->offset = L.offset;
+}
+
+// ---- definitions --------------------------------------------------------------------------------
+
+%type temporary {int}
+temporary(A) ::= . { A = false; }
+temporary(A) ::= TEMP. { A = true; }
+%type unless {int}
+unless(A) ::= . { A = false; }
+unless(A) ::= IF NOT EXISTS. { A = true; }
+%type if_exists {int}
+if_exists(A) ::= . { A = false; }
+if_exists(A) ::= IF EXISTS. { A = true; }
+
+%type table {struct statement *}
+table(A) ::= CREATE temporary(X) TABLE unless(U) name(N). { A = new_table(p, NOTHING, N, X, U); }
+table(A) ::= CREATE temporary(X) TABLE unless(U) name(S) DOT name(N). {
+    A = new_table(p, S, N, X, U);
+}
+%type columns {struct column_list}
+columns(A) ::= column(C). { A = (struct column_list){C, C}; }
+columns(A) ::= columns(L) COMMA column(C). {
+    L.last->next = C;
+    A = (struct column_list){L.first, C};
+}
+%type column {struct column_definition *}
+column(A) ::= name(N) type(T) constraints(L). {
+    A = NEW(struct column_definition);
+    A->name = sdb__parse_name(p, N);
+    A->type = sdb__parse_type(p, T);
+    A->at = PLACE(N);
+    A->constraints = L;
+    p->constraint_name = NULL;
+}
+%type constraints {struct constraints}
+%type table_constraints {struct constraints}
+%type constraint {struct constraint *}
+%type table_constraint {struct constraint *}
+constraints(A) ::= . { A = (struct constraints){0}; }
+constraints(A) ::= constraints(L) constraint(C). { A = sdb__parse_constrain(L, C); }
+constraint(A) ::= CONSTRAINT name(N). { A = sdb__parse_constraint_name(p, N); }
+constraint(A) ::= PRIMARY(T) KEY descending(D) on_conflict(C) autoincrement(X). {
+    A = sdb__parse_constraint(p, CONSTRAINT_PRIMARY, T, C);
+    A->descending = D;
+    A->autoincrement = X;
+}
+constraint(A) ::= UNIQUE(T) on_conflict(C). {
+    A = sdb__parse_constraint(p, CONSTRAINT_UNIQUE, T, C);
+}
+constraint(A) ::= NOT(T) NULL on_conflict(C). {
+    A = sdb__parse_constraint(p, CONSTRAINT_NOT_NULL, T, C);
+}
+constraint(A) ::= NULL(T) on_conflict. {
+    A = sdb__parse_constraint(p, CONSTRAINT_NULL, T, CONFLICT_DEFAULT);
+}
+constraint(A) ::= CHECK(T) LP(B) expr(X) RP(E). {
+    A = sdb__parse_constraint(p, CONSTRAINT_CHECK, T, CONFLICT_DEFAULT);
+    A->expr = X;
+    A->at = PLACE(B) + 1;
+    A->size = PLACE(E) - A->at;
+}
+constraint(A) ::= DEFAULT(T) term(X). {
+    A = sdb__parse_constraint(p, CONSTRAINT_DEFAULT, T, CONFLICT_DEFAULT);
+    A->expr = sdb__parse_word(X);
+    A->at += T.size;
+    A->size = PLACE(p->last) - A->at;
+}
+constraint(A) ::= DEFAULT(T) MINUS|PLUS(S) term(X). {
+    A = sdb__parse_constraint(p, CONSTRAINT_DEFAULT, T, CONFLICT_DEFAULT);
+    A->expr = sdb__parse_unary(p, *S.text == '-' ? OP_NEGATE : OP_PLUS, S, X);
+    A->at += T.size;
+    A->size = PLACE(p->last) - A->at;
+}
+// GENERATED ALWAYS before it was taken for a part of the type (parse.c).
+constraint(A) ::= AS(T) LP expr(X) RP stored(S). {
+    A = sdb__parse_constraint(p, CONSTRAINT_GENERATED, T, CONFLICT_DEFAULT);
+    A->expr = X;
+    A->stored = S;
+}
+%type stored {int}
+stored(A) ::= . { A = 0; }
+stored(A) ::= ID(N). { A = sdb__parse_stored(p, N); }
+constraint(A) ::= COLLATE(T) name(N). {
+    A = sdb__parse_constraint(p, CONSTRAINT_COLLATE, T, CONFLICT_DEFAULT);
+    A->text = sdb__parse_name(p, N);
+}
+constraint(A) ::= REFERENCES(T) name(N) names_opt(L) actions(X). {
+    A = sdb__parse_constraint(p, CONSTRAINT_REFERENCES, T, CONFLICT_DEFAULT);
+    A->text = sdb__parse_name(p, N);
+    A->target = L;
+    A->actions = X;
+}
+constraint(A) ::= deferrable(D). {
+    A = sdb__parse_constraint(p, CONSTRAINT_DEFERRABLE, p->last, CONFLICT_DEFAULT);
+    A->actions.deferred = D;
+}
+%type deferrable {int}
+deferrable(A) ::= NOT DEFERRABLE initially. { A = false; }
+deferrable(A) ::= DEFERRABLE initially(D). { A = D; }
+%type deferrable_opt {int}
+deferrable_opt(A) ::= . { A = false; }
+deferrable_opt(A) ::= deferrable(A).
+%type initially {int}
+initially(A) ::= . { A = false; }
+initially(A) ::= INITIALLY DEFERRED. { A = true; }
+initially(A) ::= INITIALLY IMMEDIATE. { A = false; }
+%type actions {struct actions}
+actions(A) ::= . { A = (struct actions){0, 0, 0}; }
+actions(A) ::= actions(L) LIKE_KW name. { A = L; } // MATCH, which means nothing
+actions(A) ::= actions(L) ON DELETE action(X). {
+    A = L;
+    A.on_delete = (uint8_t)X;
+}
+actions(A) ::= actions(L) ON UPDATE action(X). {
+    A = L;
+    A.on_update = (uint8_t)X;
+}
+%type action {int}
+action(A) ::= NO ACTION. { A = ACTION_NONE; }
+action(A) ::= RESTRICT. { A = ACTION_RESTRICT; }
+action(A) ::= CASCADE. { A = ACTION_CASCADE; }
+action(A) ::= SET NULL. { A = ACTION_SET_NULL; }
+action(A) ::= SET DEFAULT. { A = ACTION_SET_DEFAULT; }
+
+%type autoincrement {int}
+autoincrement(A) ::= . { A = false; }
+autoincrement(A) ::= AUTOINCR. { A = true; }
+%type on_conflict {int}
+on_conflict(A) ::= . { A = CONFLICT_DEFAULT; }
+on_conflict(A) ::= ON_CONFLICT resolution(R). { A = R; }
+
+table_constraints(A) ::= . { A = (struct constraints){0}; }
+table_constraints(A) ::= COMMA table_constraint_list(L). { A = L; }
+%type table_constraint_list {struct constraints}
+table_constraint_list(A) ::= table_constraint(C). {
+    A = sdb__parse_constrain((struct constraints){0}, C);
+}
+table_constraint_list(A) ::= table_constraint_list(L) comma_opt table_constraint(C). {
+    A = sdb__parse_constrain(L, C);
+}
+table_constraint(A) ::= CONSTRAINT name(N). { A = sdb__parse_constraint_name(p, N); }
+comma_opt ::= .
+comma_opt ::= COMMA.
+table_constraint(A) ::= PRIMARY(T) KEY LP terms(L) autoincrement(X) RP on_conflict(C). {
+    A = sdb__parse_constraint(p, CONSTRAINT_PRIMARY, T, C);
+    A->columns = L;
+    A->autoincrement = X;
+}
+table_constraint(A) ::= FOREIGN(T) KEY LP names(C) RP REFERENCES name(N) names_opt(L) actions(X)
+                        deferrable_opt(D). {
+    A = sdb__parse_constraint(p, CONSTRAINT_REFERENCES, T, CONFLICT_DEFAULT);
+    A->columns = C;
+    A->text = sdb__parse_name(p, N);
+    A->target = L;
+    A->actions = X;
+    A->actions.deferred = D;
+}
+table_constraint(A) ::= UNIQUE(T) LP terms(L) RP on_conflict(C). {
+    A = sdb__parse_constraint(p, CONSTRAINT_UNIQUE, T, C);
+    A->columns = L;
+}
+table_constraint(A) ::= CHECK(T) LP(B) expr(X) RP(E) on_conflict. {
+    A = sdb__parse_constraint(p, CONSTRAINT_CHECK, T, CONFLICT_DEFAULT);
+    A->expr = X;
+    A->at = PLACE(B) + 1;
+    A->size = PLACE(E) - A->at;
+}
+
+statement(A) ::= table(T) LP columns(C) table_constraints(L) RP options(O). {
+    A = T;
+    A->definition->columns = C.first;
+    A->definition->constraints = L;
+    A->definition->without_rowid = O & 1;
+    A->definition->strict = O & 2;
+    A->definition->engine = (uint8_t)(O >> OPTION_ENGINE);
+}
+statement(A) ::= table(T) AS select(S). {
+    A = T;
+    A->definition->select = S;
+}
+%type options {int}
+%type option {int}
+options(A) ::= . { A = 0; }
+options(A) ::= option(A).
+options(A) ::= options(X) COMMA option(Y). { A = X | Y; }
+option(A) ::= WITHOUT ID(N). { A = sdb__parse_option(p, N, "rowid", 1); }
+option(A) ::= ID(N). { A = sdb__parse_option(p, N, "strict", 2); }
+option(A) ::= ID(N) EQ ID(E). { A = sdb__parse_engine(p, N, E) << OPTION_ENGINE; }
+
+statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) LP terms(L) RP
+                 where(X). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_INDEX, F, U);
+    A->definition->unique = Q;
+    A->definition->on = sdb__parse_name(p, N);
+    A->definition->keys = L;
+    A->definition->where = X;
+}
+%type unique {int}
+unique(A) ::= . { A = false; }
+unique(A) ::= UNIQUE. { A = true; }
+
+statement(A) ::= CREATE temporary(X) VIEW unless(U) full_name(F) names_opt(L) AS select(S). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_VIEW, F, U);
+    A->definition->temporary = X;
+    A->definition->keys = L;
+    A->definition->select = S;
+}
+
+statement(A) ::= DROP TABLE if_exists(U) full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_TABLE, F, U);
+}
+statement(A) ::= DROP INDEX if_exists(U) full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_INDEX, F, U);
+}
+statement(A) ::= DROP VIEW if_exists(U) full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_VIEW, F, U);
+}
+statement(A) ::= ALTER TABLE full_name(F) RENAME TO name(N). {
+    A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, false);
+    A->definition->to = sdb__parse_name(p, N);
+}
+statement(A) ::= ALTER TABLE full_name(F) RENAME column_word name(O) TO name(N). {
+    A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, false);
+    A->definition->old = sdb__parse_name(p, O);
+    A->definition->to = sdb__parse_name(p, N);
+    A->definition->quoted = strchr("\"'`[", *N.text) != NULL;
+}
+statement(A) ::= ALTER TABLE full_name(F) ADD column_word column(C). {
+    A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, false);
+    A->definition->columns = C;
+}
+statement(A) ::= ALTER TABLE full_name(F) DROP column_word name(O). {
+    A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, false);
+    A->definition->old = sdb__parse_name(p, O);
+}
+column_word ::= .
+column_word ::= COLUMN.
+
+statement(A) ::= DROP TRIGGER if_exists(U) full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_DROP_TRIGGER, F, U);
+}
+
+// Its text goes up to END: what stands between its steps does not end the statement.
+statement(A) ::= trigger(T) when(X) BEGIN steps(S) END. {
+    A = T;
+    A->definition->where = X;
+    A->definition->steps = S;
+}
+%type trigger {struct statement *}
+trigger(A) ::= CREATE temporary(X) TRIGGER unless(U) full_name(F) time(W) event(E) ON full_name(N)
+               for_each_row. {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_TRIGGER, F, U);
+    A->definition->temporary = X;
+    A->definition->time = (uint8_t)W;
+    A->definition->event = E.kind;
+    A->definition->keys = E.columns;
+    A->definition->on_schema = N->schema;
+    A->definition->on = N->name;
+    p->in_trigger = true;
+}
+%type time {int}
+time(A) ::= . { A = TRIGGER_BEFORE; }
+time(A) ::= BEFORE. { A = TRIGGER_BEFORE; }
+time(A) ::= AFTER. { A = TRIGGER_AFTER; }
+time(A) ::= INSTEAD OF. { A = TRIGGER_INSTEAD; }
+%type event {struct event}
+event(A) ::= DELETE. { A = (struct event){STATEMENT_DELETE, {0}}; }
+event(A) ::= INSERT. { A = (struct event){STATEMENT_INSERT, {0}}; }
+event(A) ::= UPDATE. { A = (struct event){STATEMENT_UPDATE, {0}}; }
+event(A) ::= UPDATE OF names(L). { A = (struct event){STATEMENT_UPDATE, L}; }
+for_each_row ::= .
+for_each_row ::= FOR EACH ROW.
+%type when {struct expr *}
+when(A) ::= . { A = NULL; }
+when(A) ::= WHEN expr(X). { A = X; }
+%type steps {struct statement *}
+steps(A) ::= step(S) SEMI. { A = sdb__parse_step(p, NULL, S); }
+steps(A) ::= steps(L) step(S) SEMI. { A = sdb__parse_step(p, L, S); }
+
+term(A) ::= RAISE(T) LP IGNORE RP. { A = sdb__parse_raise(p, T, CONFLICT_IGNORE, NULL); }
+term(A) ::= RAISE(T) LP resolution(R) COMMA expr(X) RP. { A = sdb__parse_raise(p, T, R, X); }
+
+statement(A) ::= VACUUM into(S). {
+    A = sdb__parse_plain(p, STATEMENT_VACUUM, NOTHING);
+    A->select = S;
+}
+statement(A) ::= VACUUM name(N) into(S). {
+    A = sdb__parse_plain(p, STATEMENT_VACUUM, N);
+    A->select = S;
+}
+%type into {struct select *}
+into(A) ::= . { A = NULL; }
+into(A) ::= INTO expr(X). {
+    A = NEW(struct select);
+    A->result = sdb__parse_add(p, (struct items){0}, X, NOTHING);
+}
+statement(A) ::= ANALYZE. {
+    struct source all = {0};
+
+    A = sdb__parse_definition(p, STATEMENT_ANALYZE, &all, false);
+}
+statement(A) ::= ANALYZE full_name(F). {
+    A = sdb__parse_definition(p, STATEMENT_ANALYZE, F, false);
+}
+statement(A) ::= REINDEX. { A = sdb__parse_plain(p, STATEMENT_REINDEX, NOTHING); }
+statement(A) ::= REINDEX full_name(F). {
+    A = sdb__parse_plain(p, STATEMENT_REINDEX, NOTHING);
+    A->schema = F->schema;
+    A->name = F->name;
+}
+
+// What they are told is a row of a SELECT, in which a name stands for itself.
+%type attached {struct items}
+attached(A) ::= expr(X). { A = sdb__parse_add(p, (struct items){0}, sdb__parse_word(X), NOTHING); }
+statement(A) ::= ATTACH database attached(L) AS expr(Y). {
+    A = sdb__parse_plain(p, STATEMENT_ATTACH, NOTHING);
+    A->select = NEW(struct select);
+    A->select->result = sdb__parse_add(p, L, sdb__parse_word(Y), NOTHING);
+}
+statement(A) ::= DETACH database attached(L). {
+    A = sdb__parse_plain(p, STATEMENT_DETACH, NOTHING);
+    A->select = NEW(struct select);
+    A->select->result = L;
+}
+database ::= .
+database ::= DATABASE.
+
+// ---- transactions -------------------------------------------------------------------------------
+
+statement(A) ::= BEGIN begin_kind begun(I). {
+    A = sdb__parse_plain(p, STATEMENT_BEGIN, NOTHING);
+    A->serializable = I;
+}
+%type begun {bool}
+begun(A) ::= isolation(A).
+begun(A) ::= TRANSACTION isolation(I). { A = I; }
+begun(A) ::= TRANSACTION name. { A = false; }
+%type isolation {bool}
+isolation(A) ::= . { A = false; }
+isolation(A) ::= ISOLATION name(L) name(X). {
+    A = is_word(p, X, "SERIALIZABLE");
+    if (!is_word(p, L, "LEVEL") || (!A && !is_word(p, X, "SNAPSHOT")))
+        sdb__parse_fail(p, SDB_INVALID, PLACE(L), "BEGIN ISOLATION LEVEL SNAPSHOT or SERIALIZABLE");
+}
+begin_kind ::= .
+begin_kind ::= DEFERRED|IMMEDIATE|EXCLUSIVE.
+transaction ::= .
+transaction ::= TRANSACTION.
+transaction ::= TRANSACTION name.
+statement(A) ::= COMMIT|END transaction. { A = sdb__parse_plain(p, STATEMENT_COMMIT, NOTHING); }
+statement(A) ::= ROLLBACK transaction. { A = sdb__parse_plain(p, STATEMENT_ROLLBACK, NOTHING); }
+statement(A) ::= ROLLBACK transaction TO savepoint name(N). {
+    A = sdb__parse_plain(p, STATEMENT_ROLLBACK_TO, N);
+}
+statement(A) ::= SAVEPOINT name(N). { A = sdb__parse_plain(p, STATEMENT_SAVEPOINT, N); }
+statement(A) ::= RELEASE savepoint name(N). { A = sdb__parse_plain(p, STATEMENT_RELEASE, N); }
+savepoint ::= .
+savepoint ::= SAVEPOINT.
+
+// ---- pragmas ------------------------------------------------------------------------------------
+
+statement(A) ::= PRAGMA full_name(F). {
+    A = sdb__parse_plain(p, STATEMENT_PRAGMA, NOTHING);
+    A->schema = F->schema;
+    A->name = F->name;
+}
+statement(A) ::= PRAGMA full_name(F) EQ pragma_value(X). {
+    A = sdb__parse_plain(p, STATEMENT_PRAGMA, NOTHING);
+    A->schema = F->schema;
+    A->name = F->name;
+    A->expr = X;
+}
+statement(A) ::= PRAGMA full_name(F) LP pragma_value(X) RP. {
+    A = sdb__parse_plain(p, STATEMENT_PRAGMA, NOTHING);
+    A->schema = F->schema;
+    A->name = F->name;
+    A->expr = X;
+}
+%type pragma_value {struct expr *}
+pragma_value(A) ::= expr(A).
+pragma_value(A) ::= ON|DELETE|DEFAULT(T). { A = sdb__parse_column(p, NOTHING, NOTHING, T); }
+
+%code {
+/* The code of the next word behind `at`, which goes behind it. */
+static int next_word(const struct parse *p, const char **at)
+{
+    uint32_t size;
+    int code;
+
+    do {
+        code = sdb__token_read(*at, p->end, &size);
+        *at += size;
+    } while (code == TOKEN_BLANK);
+    return code;
+}
+
+/* Is ON, which was just read, not a join's? Then CONFLICT goes with it. */
+static bool is_conflict_clause(struct parse *p)
+{
+    const char *at = p->at, *behind;
+
+    if (next_word(p, &at) != TK_CONFLICT) return false;
+    behind = at;
+    switch (next_word(p, &at)) {
+    case TK_LP:
+    case TK_DO:
+    case TK_ROLLBACK:
+    case TK_ABORT:
+    case TK_FAIL:
+    case TK_IGNORE:
+    case TK_REPLACE: p->at = behind; return true;
+    default: return false;
+    }
+}
+
+/* f(…) OVER w or (…): otherwise it is the name of a column. */
+static bool is_over_clause(const struct parse *p)
+{
+    const char *at = p->at;
+    int code = next_word(p, &at);
+
+    return code == TK_LP || code == TK_ID || code == TK_STRING;
+}
+
+/* WINDOW name AS: otherwise it is a name itself. */
+static bool is_window_clause(const struct parse *p)
+{
+    const char *at = p->at;
+    int code = next_word(p, &at);
+
+    return code != TK_AS && code > 0 && next_word(p, &at) == TK_AS;
+}
+
+/* LATERAL (SELECT …), f(…) FILTER (WHERE …): otherwise they are names, too. */
+static bool is_before_lp(const struct parse *p)
+{
+    const char *at = p->at;
+
+    return next_word(p, &at) == TK_LP;
+}
+
+static void read_words(struct parse *p)
+{
+    yyParser engine;
+    int code, last = 0;
+    bool ended;
+
+    sdb__grammarInit(&engine);
+    do {
+        do {
+            p->last.text = p->at;
+            code = sdb__token_read(p->at, p->end, &p->last.size);
+            p->at += p->last.size;
+        } while (code == TOKEN_BLANK);
+        if ((size_t)(p->at - p->text) > p->most_bytes)
+            sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
+        if (code == TOKEN_WRONG)
+            sdb__parse_fail(p, SDB_INVALID, PLACE(p->last), "this does not end, or is no SQL");
+        if (p->status != SDB_OK) break;
+        if (code == TK_ON && is_conflict_clause(p)) code = TK_ON_CONFLICT;
+        if ((code == TK_WINDOW && !is_window_clause(p)) ||
+            (code == TK_LATERAL && !is_before_lp(p)) ||
+            (code == TK_FILTER && (last != TK_RP || !is_before_lp(p))) ||
+            (code == TK_OVER && (last != TK_RP || !is_over_clause(p))))
+            code = TK_ID;
+        ended = code == TK_END && last == TK_SEMI; /* a trigger ends with "; END" */
+        if (code == TK_SEMI && (!p->in_trigger || p->ended)) code = TOKEN_END;
+        p->ended = ended;
+        last = code;
+        sdb__grammar(&engine, code, p->last, p);
+    } while (code != TOKEN_END && p->status == SDB_OK);
+    sdb__grammarFinalize(&engine);
+}
+
+/* A rule cannot stop the rules behind it. They own nothing but the arena: so they are just left. */
+void sdb__grammar_run(struct parse *p)
+{
+    jmp_buf escape;
+
+    p->escape = &escape;
+    if (setjmp(escape) == 0) read_words(p);
+    p->escape = NULL;
+}
+
+int sdb_sql_is_whole(const char *text, size_t size)
+{
+    struct parse p = {.text = text, .at = text, .end = text + size};
+    int code, first = 0, second = 0, last = 0;
+    bool whole = true, ended = false;
+
+    while ((code = next_word(&p, &p.at)) != TOKEN_END) {
+        if (code == TOKEN_WRONG) return false; /* a quote that does not end */
+        if (whole) first = second = 0;
+        if (!first) first = code;
+        else if (!second && code != TK_TEMP) second = code;
+        whole = code == TK_SEMI && (first != TK_CREATE || second != TK_TRIGGER || ended);
+        ended = code == TK_END && last == TK_SEMI;
+        last = code;
+    }
+    return whole;
+}
+}

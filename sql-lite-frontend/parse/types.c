@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* types.c: what the name of a type, or of a collation, means (parse.h). */
+#include "sql-lite-frontend/parse/parse.h"
+
+#include <string.h>
+
+static bool has_word(const char *type, const char *word)
+{
+    size_t size = strlen(word);
+
+    for (; *type; type++) {
+        size_t i = 0;
+
+        while (i < size && (type[i] | 0x20) == word[i]) i++;
+        if (i == size) return true;
+    }
+    return false;
+}
+
+enum affinity sdb__affinity_of(const char *type)
+{
+    if (has_word(type, "int")) return AFFINITY_INTEGER;
+    if (has_word(type, "char") || has_word(type, "clob") || has_word(type, "text"))
+        return AFFINITY_TEXT;
+    if (!*type || has_word(type, "blob")) return AFFINITY_BLOB;
+    if (has_word(type, "real") || has_word(type, "floa") || has_word(type, "doub"))
+        return AFFINITY_REAL;
+    return AFFINITY_NUMERIC;
+}
+
+static const char *const collations[] = {"BINARY", "NOCASE", "RTRIM", "DECIMAL"}; /* ordered_text */
+
+const char *sdb__collation_name(enum ordered_text collation)
+{
+    return collations[collation];
+}
+
+bool sdb__collation_of(const char *name, enum ordered_text *out)
+{
+    for (size_t i = 0; i < sizeof collations / sizeof *collations; i++)
+        if (sdb__name_compare(name, collations[i]) == 0) {
+            *out = (enum ordered_text)i;
+            return true;
+        }
+    return false;
+}

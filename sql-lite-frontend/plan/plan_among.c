@@ -1,0 +1,372 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_among.c: rows that are found by a list of values: x IN (1, 2, 3), x IN (SELECT …), x = 1 OR
+ * x = 2; and those of x = 1 OR y = 2, by a list of their numbers.
+ *
+ * Idea: the different values are one more source, joined by an equation. So whatever leads to rows
+ *   by x = y leads there by a list, too: a key, an index, or one of some columns of which others
+ *   are known; and the order of joins decides whether it is worth it. If not, the term is tried on
+ *   the rows as before; on very few of them, by searching the table whose keys the list is.
+ * Invariants: I1 each value comes once (op_among.c), so each row does.
+ * Costs: for each such term the joins are ordered once more.
+ * Not here: lists that rows matter to; more than one column of (x, y) IN ….
+ */
+#include <math.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/plan/plan_from.h"
+
+enum { QUERY_ROWS = 25, AMONG_MOST = 4, LIST_COST = 20 /* of a value that is searched for */ };
+enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row that may be left */
+#define WORTH 40.0 /* what a plan costs, in rows, that another one is looked for */
+
+/* Is x the beginning of a key, as far as one can tell without looking at the rest? */
+static bool may_lead(const struct table *table, int column)
+{
+    bool found = column == ROWID;
+
+    for (unsigned i = 0; i < table->key_count; i++) found = found || table->key[i].column == column;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        for (unsigned i = 0; i < index->count; i++)
+            found = found || index->parts[i].column == column;
+    return found;
+}
+
+/* The table of which a select gives all rows; NULL: it does something else. */
+static const struct source *whole_table(const struct select *s)
+{
+    const struct source *source = s ? s->from.first : NULL;
+
+    return source && source->table && !source->next && !s->where && !s->before && !s->limit &&
+                   select_keeps_rows(s) ? source : NULL;
+}
+
+static double list_rows(const struct expr *in)
+{
+    const struct source *all = whole_table(in->select);
+
+    if (all) return (double)sdb__estimate_rows(all->table);
+    return in->select ? QUERY_ROWS : in->list.count;
+}
+
+/* The table to whose rows a term may lead, whatever the others are; NULL: there is none. */
+static struct source *table_of(const struct from *f, const struct term *term)
+{
+    struct source *source;
+
+    if (term->only >= 0 || term->outside || term->runs || !term->needs ||
+        term->needs & (term->needs - 1))
+        return NULL;
+    source = f->sources[__builtin_ctzll(term->needs)];
+    return source->table && !(source->join & JOIN_LEFT) ? source : NULL;
+}
+
+/* Is it x IN … of a table's column, whose values are the same for all rows? */
+static bool is_list(const struct from *f, const struct term *term)
+{
+    const struct expr *x = term->expr;
+    const struct source *source = x->kind == EXPR_IN ? table_of(f, term) : NULL;
+    int column = source ? sdb__from_column(x->left, source) : ROWID - 1;
+
+    for (const struct item *i = x->list.first; i && column >= ROWID; i = i->next)
+        if (sdb__from_needs(f, i->expr) || i->expr->select) return false;
+    return column >= ROWID && may_lead(source->table, column);
+}
+
+/* Does a key with all rows begin with a column, and compare it as `collation` does? */
+static bool begins_key(const struct table *table, int column, enum ordered_text collation)
+{
+    const struct part *key = table->without_rowid ? table->key : NULL;
+
+    if (column < ROWID) return false;
+    if (column == ROWID || (key && key->column == column && key->collation == collation))
+        return true;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (!index->where && index->parts->column == column && index->parts->collation == collation)
+            return true;
+    return false;
+}
+
+/* ---- several columns ------------------------------------------------------------------------ */
+
+/* SELECT that column FROM (select) */
+static struct select *column_of(struct from *f, const struct select *select, int column)
+{
+    struct parse *p = f->planner->p;
+    struct source *source = sdb__parse_alloc(p, sizeof *source);
+    struct select *s = sdb__parse_alloc(p, sizeof *s);
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+    struct fact *facts = sdb__parse_array(p, select->column_count, sizeof *facts);
+
+    if (p->status != SDB_OK) return NULL;
+    for (unsigned i = 0; i < select->column_count; i++) {
+        facts[i] = select->columns[i];
+        facts[i].affinity = facts[i].own_affinity;
+        facts[i].collation = facts[i].own_collation;
+        facts[i].used = true;
+    }
+    *source = (struct source){.select = sdb__select_copy(p, select), .columns = facts,
+                              .column_count = select->column_count, .at = select->at,
+                              .number = f->planner->next_source++};
+    *x = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .column = column,
+                       .affinity = facts[column].affinity, .collation = facts[column].collation};
+    *s = (struct select){.result = sdb__parse_add(p, s->result, x, (struct token){0}),
+                         .from = {source, source, 1}, .columns = &facts[column], .column_count = 1};
+    return p->status == SDB_OK ? s : NULL;
+}
+
+/* (x, y) IN (SELECT a, b …) says x IN (SELECT a …), if x begins a key. NULL: none of them does. */
+static struct expr *as_column(struct from *f, const struct term *term)
+{
+    const struct expr *x = term->expr;
+    const struct source *source = x->kind == EXPR_IN && x->select ? table_of(f, term) : NULL;
+    struct expr *in;
+    int at = 0;
+
+    if (!source || x->left->kind != EXPR_ROW || !sdb__expr_is_steady(x, true)) return NULL;
+    for (const struct item *i = x->left->list.first; i; i = i->next, at++) {
+        if (!begins_key(source->table, sdb__from_column(i->expr, source), i->expr->collation))
+            continue;
+        in = sdb__parse_alloc(f->planner->p, sizeof *in);
+        *in = (struct expr){.kind = EXPR_IN, .left = i->expr, .select = column_of(f, x->select, at),
+                            .at = x->at};
+        return in->select ? in : NULL;
+    }
+    return NULL;
+}
+
+/* ---- OR ----------------------------------------------------------------------------------- */
+
+/* The rows that one side of an OR leads to. */
+struct moving {
+    struct source *to; /* columns of `from` are this one's now */
+    int from;
+    bool within; /* there is a query in it */
+};
+
+static bool move(void *context, struct expr *x)
+{
+    struct moving *m = context;
+
+    m->within = m->within || x->select;
+    if (x->kind != EXPR_COLUMN || x->source != m->from) return true;
+    x->source = m->to->number;
+    m->to->columns[x->column].used = true;
+    return true;
+}
+
+struct expr *sdb__from_number(struct parse *p, const struct source *source)
+{
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+
+    *x = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .at = source->at,
+                       .column = (int)source->table->column_count, .affinity = AFFINITY_INTEGER};
+    return x;
+}
+
+/* SELECT rowid FROM the same table WHERE x; NULL: no key leads there. Adds to *cost and *rows. */
+static struct select *plan_side(struct from *f, const struct source *source, struct expr *x,
+                                double *cost, double *rows)
+{
+    struct parse *p = f->planner->p;
+    struct source *own = sdb__parse_alloc(p, sizeof *own);
+    struct select only = {.where = x, .from = {own, own, 1}}, *s;
+    struct from g = {.planner = f->planner, .count = 1, .named = 1, .rows = 1, .last_right = -1,
+                     .wanted = INFINITY, .resolved = f->resolved};
+    struct resolver r = {.p = p, .schema = f->planner->schema};
+    struct moving moving = {.from = source->number};
+    struct choice c;
+
+    *own = (struct source){.table = source->table, .name = source->name, .alias = source->alias,
+                           .number = source->number, .column_count = source->column_count,
+                           .at = source->at};
+    only.result = sdb__parse_add(p, only.result, sdb__from_number(p, source), (struct token){0});
+    s = sdb__select_copy(p, &only);
+    own = moving.to = s->from.first;
+    own->columns = sdb__plan_alloc(f->planner, source->column_count, sizeof *own->columns);
+    if (!own->columns || p->status != SDB_OK) return NULL;
+    memcpy(own->columns, source->columns, source->column_count * sizeof *own->columns);
+    for (unsigned i = 0; i < own->column_count; i++) own->columns[i].used = false;
+    own->number = f->planner->next_source++;
+    (void)sdb__expr_walk(s->where, move, &moving);
+    (void)sdb__expr_walk(s->result.first->expr, move, &moving);
+    sdb__resolve_facts(&r, s);
+    if (moving.within || p->status != SDB_OK) return NULL;
+    g.sources[0] = own;
+    sdb__from_say(&g, s->where, -1);
+    for (unsigned i = 0; i < f->count; i++) /* how wide a range is, only a sample tells */
+        if (f->sources[i] == source && f->samples[i]) sdb__from_sample(&g);
+    sdb__from_alone(&g, 0, &c);
+    if (!c.by_key && g.term_count == 1 && is_list(&g, g.terms)) /* which the plan will find */
+        c = (struct choice){.by_key = true, .rows = list_rows(g.terms->expr),
+                            .cost = list_rows(g.terms->expr) * LIST_COST};
+    *cost += c.cost;
+    *rows += c.rows;
+    return c.by_key ? s : NULL;
+}
+
+/* Adds the sides of an OR to the compound *to. False: one leads nowhere. */
+static bool plan_sides(struct from *f, const struct source *source, struct expr *x,
+                       struct select **to, double *cost, double *rows)
+{
+    struct select *s;
+
+    if (is_op(x, OP_OR))
+        return plan_sides(f, source, x->left, to, cost, rows) &&
+               plan_sides(f, source, x->right, to, cost, rows);
+    s = plan_side(f, source, x, cost, rows);
+    if (!s) return false;
+    s->before = *to;
+    s->compound = *to ? COMPOUND_UNION_ALL : COMPOUND_NONE;
+    *to = s;
+    return true;
+}
+
+/*
+ * x = 1 OR y = 2 where each side leads to rows: rowid IN (those of either). NULL: it does not, or
+ * that costs more than `most`.
+ */
+static struct expr *as_rows(struct from *f, const struct term *term, double most, double *out_rows)
+{
+    struct parse *p = f->planner->p;
+    struct source *source = is_op(term->expr, OP_OR) ? table_of(f, term) : NULL;
+    struct select *all = NULL;
+    double cost = 0;
+    struct expr *in;
+
+    *out_rows = 0;
+    if (!source || source->table->without_rowid || source->indexed_by || source->not_indexed ||
+        !plan_sides(f, source, term->expr, &all, &cost, out_rows) || cost > most)
+        return NULL;
+    in = sdb__parse_alloc(p, sizeof *in);
+    *in = (struct expr){.kind = EXPR_IN, .select = all, .left = sdb__from_number(p, source),
+                        .at = term->expr->at};
+    source->columns[source->table->column_count].used = true;
+    return in;
+}
+
+/* ---- sources ------------------------------------------------------------------------------ */
+
+/* Its values as a source, and what joins them. False: there is no memory. */
+static bool add_source(struct from *f, struct expr *x, double rows)
+{
+    struct parse *p = f->planner->p;
+    struct source *source = sdb__parse_alloc(p, sizeof *source);
+    struct fact *fact = sdb__parse_alloc(p, sizeof *fact);
+    struct expr *value = sdb__parse_alloc(p, sizeof *value);
+
+    *fact = (struct fact){.name = "value", .used = true};
+    if (x->select) {
+        fact->affinity = x->select->columns[0].own_affinity;
+        fact->collation = x->select->columns[0].own_collation;
+    }
+    *source = (struct source){.among = x, .among_rows = rows, .at = x->at,
+                              .number = f->planner->next_source++, .columns = fact,
+                              .column_count = 1};
+    *value = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .at = x->at,
+                           .affinity = fact->affinity, .collation = fact->collation};
+    if (p->status != SDB_OK) return false;
+    f->sources[f->count++] = source;
+    sdb__from_say(f, sdb__parse_binary(p, OP_EQ, x->left, value), -1);
+    return p->status == SDB_OK;
+}
+
+/* What a term says as x IN …; NULL: it does not. *out_rows: of how many values, about. */
+static struct expr *as_list(struct from *f, const struct term *term, double cost, double *out_rows)
+{
+    struct expr *x = is_list(f, term) ? term->expr : as_column(f, term);
+
+    if (!x) return as_rows(f, term, cost, out_rows);
+    *out_rows = list_rows(term->expr);
+    return x;
+}
+
+double sdb__from_try_lists(struct from *f, double cost)
+{
+    unsigned terms = f->term_count;
+
+    for (unsigned t = 0; t < terms && cost > WORTH && f->last_right < 0; t++) {
+        unsigned count = f->count, term_count = f->term_count;
+        struct choice *own = f->own;
+        uint8_t order[SOURCES_MOST];
+        double with, rows;
+        struct expr *list;
+
+        if (count == SOURCES_MOST || count - f->named == AMONG_MOST) break;
+        list = f->terms[t].done ? NULL : as_list(f, &f->terms[t], cost, &rows);
+        if (!list) continue;
+        memcpy(order, f->order, sizeof order);
+        f->terms[t].done = f->terms[t].expr->left->kind != EXPR_ROW; /* the list says all of it */
+        if (!add_source(f, list, rows)) return cost;
+        with = sdb__from_order_joins(f);
+        if (with >= 0 && with < cost) {
+            cost = with;
+            continue;
+        }
+        f->terms[t].done = false;
+        memcpy(f->order, order, sizeof order);
+        f->own = own;
+        f->count = count;
+        f->term_count = term_count;
+    }
+    return cost;
+}
+
+/* ---- the other way round -------------------------------------------------------------------- */
+
+/* Is it column IN (SELECT key FROM table), of a table with more than so many rows? */
+static bool may_search(const struct expr *x, double rows)
+{
+    const struct source *source = x->kind == EXPR_IN ? whole_table(x->select) : NULL;
+    const struct expr *key;
+
+    if (!source || source->indexed_by || source->not_indexed || x->left->kind != EXPR_COLUMN)
+        return false;
+    key = x->select->result.first->expr;
+    return begins_key(source->table, sdb__from_column(key, source),
+                      sdb__compare_collation(x->left, key)) && list_rows(x) > rows;
+}
+
+/* EXISTS (SELECT key FROM table WHERE column = key); OP_IS_NULL: key IS NULL; OP_NONE: any. */
+static struct expr *search(struct parse *p, const struct expr *in, enum expr_op op)
+{
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+    struct select *s = sdb__select_copy(p, in->select);
+
+    if (p->status != SDB_OK) return x;
+    s->order = (struct items){0};
+    if (op == OP_EQ) s->where = sdb__parse_binary(p, op, in->left, s->result.first->expr);
+    if (op == OP_IS_NULL) s->where = expr_unary(p, op, s->result.first->expr);
+    *x = (struct expr){.kind = EXPR_EXISTS, .select = s, .at = in->at};
+    return x;
+}
+
+/* Is x IN … true, or NULL? */
+static struct expr *search_doubts(struct parse *p, const struct expr *in)
+{
+    struct expr *found = search(p, in, OP_EQ);
+
+    if (MUTANT(not_in_overlooks_null)) return found;
+    return sdb__parse_binary(
+        p, OP_OR, sdb__parse_binary(p, OP_OR, found, search(p, in, OP_IS_NULL)),
+        sdb__parse_binary(p, OP_AND, expr_unary(p, OP_IS_NULL, in->left), search(p, in, OP_NONE)));
+}
+
+void sdb__from_try_searches(struct from *f)
+{
+    struct parse *p = f->planner->p;
+    double rows = 1;
+
+    if (f->cells || f->planner->live || f->last_right >= 0) return;
+    for (unsigned n = 0; n < f->count; n++) rows *= f->steps[n].rows;
+    for (struct term *term = f->terms; term && term < f->terms + f->term_count; term++) {
+        bool negated = term->expr->kind == EXPR_UNARY && term->expr->op == OP_NOT;
+        const struct expr *in = negated ? term->expr->left : term->expr;
+
+        if (term->done || term->only >= 0 || !may_search(in, fmax(rows, 1) * SEARCH_COST)) continue;
+        term->expr = negated ? expr_unary(p, OP_NOT, search_doubts(p, in)) : search(p, in, OP_EQ);
+        term->runs = true;
+    }
+}

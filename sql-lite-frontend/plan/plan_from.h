@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_from.h: what the parts of planning FROM share: what is said of its sources (plan_terms.c),
+ * how many rows that leaves (plan_rows.c), how they are found (plan_choose.c), in which order
+ * they are joined (plan_joins.c) and come (plan_order.c), and the operators for that (plan_from.c).
+ */
+#ifndef SDB_SQL_PLAN_FROM_H
+#define SDB_SQL_PLAN_FROM_H
+
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+
+enum { PARTS_MOST = 16 }; /* of a key, that lead to rows */
+enum { SOURCES_MOST = 64, ROWS_SUPPOSED = 100 /* of a query in FROM */ };
+
+struct term {
+    struct expr *expr;
+    uint64_t needs; /* sources */
+    uint64_t sides[2]; /* of two things that are compared, what each needs */
+    uint64_t *passes; /* of which rows of its source's sample it is true; NULL: it was not tried */
+    int only;       /* ON of a LEFT JOIN: the source that it decides about; -1: of WHERE */
+    bool outside;   /* it may need rows outside */
+    bool runs;      /* a query within, anew for each row */
+    bool done;
+};
+
+/*
+ * Terms that wait while all rows of a source are read, to be kept: those with rows outside, or only
+ * what kept rows are found by. ALL: those with calls, too: so they see no more rows than without.
+ */
+enum waiting { WAIT_NONE, WAIT_EQUATIONS, WAIT_ALL };
+
+/* Where rows come that have nothing in the part of a key behind those that are known. */
+enum nulls { NULLS_IN_PLACE, NULLS_BEFORE, NULLS_BEHIND };
+
+/* How a source's rows may be found, and what that costs for each row so far. */
+struct choice {
+    struct index *index;
+    const struct part *parts; /* of the index or key; NULL: by the row's number */
+    const struct expr *equal[PARTS_MOST];
+    const struct term *equal_by[PARTS_MOST], *lower_by, *upper_by, *pattern_by; /* that say so */
+    unsigned skipped, equal_count;
+    uint32_t is; /* of those, a bit each: IS, which finds what is nothing, too */
+    const struct expr *lower, *upper;
+    const struct pattern *pattern;
+    bool lower_included, upper_included, one, by_key, hash;
+    bool whole; /* no row is left out: whoever reads them judges */
+    bool backwards;
+    uint8_t nulls; /* enum nulls */
+    double cost, rows;
+};
+
+/* How a table is merged with the rows so far. */
+struct merge {
+    struct choice path;
+    struct merged {
+        struct term *term;         /* that says that these are equal: */
+        struct expr *left, *right; /* a column of the first source, and of the table */
+        const struct part *part;   /* that has the right one */
+    } keys[PARTS_MOST];
+    unsigned count;
+    bool unique; /* no two of its rows have them the same */
+};
+
+/* What stands in an index, over a source: it is looked at again and again. */
+struct resolved {
+    struct resolved *next;
+    const struct expr *of;
+    const struct source *source;
+    struct expr *x;
+};
+
+struct from {
+    struct planner *planner;
+    struct resolved **resolved;
+    struct cells *cells; /* rows outside */
+    struct source *sources[SOURCES_MOST];
+    unsigned count, named; /* named: those of the text, which come before the others */
+    uint64_t placed;
+    struct term *terms;
+    unsigned term_count, capacity;
+    double rows;         /* so far */
+    double wanted;       /* that are asked for, if there is a LIMIT */
+    double yield;        /* of a join: rows for each of the first source; 0: nobody has asked */
+    struct sample *samples[SOURCES_MOST]; /* while the order is chosen; may be NULL */
+    unsigned sampled[SOURCES_MOST];       /* rows in each */
+    struct choice *own;  /* each source by itself, whatever the others are */
+    bool is_sampled;
+    bool alone;          /* only what no row outside matters to leads to rows */
+    uint8_t order[SOURCES_MOST]; /* in which they are joined */
+    struct choice *steps;        /* and how */
+    struct op *scan;     /* of the first of them; NULL: it is something else */
+    int last_right;      /* the last source of a RIGHT or FULL JOIN; -1: there is none */
+    enum waiting waiting;
+};
+
+static inline bool is_op(const struct expr *x, enum expr_op op)
+{
+    return x->kind == EXPR_BINARY && x->op == op;
+}
+
+static inline struct expr *expr_unary(struct parse *p, enum expr_op op, struct expr *of)
+{
+    struct expr *x = sdb__parse_alloc(p, sizeof *x);
+
+    *x = (struct expr){.kind = EXPR_UNARY, .op = (uint8_t)op, .left = of, .at = of->at};
+    return x;
+}
+
+static inline bool items_have(const struct items *list, const struct expr *x)
+{
+    for (const struct item *i = list->first; i; i = i->next)
+        if (sdb__expr_same(i->expr, x)) return true;
+    return false;
+}
+
+/* Does it give one row for each that its WHERE leaves? */
+static inline bool select_keeps_rows(const struct select *s)
+{
+    return !s->values && !s->distinct && !s->aggregates && !s->group.count && !s->windowed;
+}
+
+/* About how many rows a LIMIT lets through; 0: there is none. */
+double sdb__from_limit(const struct select *core);
+/* The sources that an expression needs, with the queries in it. */
+uint64_t sdb__from_needs(const struct from *f, const struct expr *x);
+/* Does it call a function, which may refuse values that other terms leave out? */
+bool sdb__from_calls(const struct expr *x);
+/* Takes WHERE (only -1) or an ON apart into terms, and adds what else those say. */
+void sdb__from_say(struct from *f, struct expr *x, int only);
+/* What a LIKE or GLOB is tried on; NULL: it is none. */
+const struct expr *sdb__from_matched(const struct expr *x);
+/* Its pattern, if that has a beginning by which rows can be found; else NULL. */
+const struct pattern *sdb__from_pattern(struct planner *planner, const struct expr *x);
+/* a = b AND b = c say a = c, by which c may be joined before b. */
+void sdb__from_conclude(struct from *f);
+
+/*
+ * Does a term say that something of source `i` alone equals something known? *out_mine: that;
+ * *out_other: what it equals.
+ */
+bool sdb__from_equation(const struct from *f, const struct term *term, unsigned i,
+                        struct expr **out_mine, struct expr **out_other);
+/* Does it say which of the rows that are kept of source `i` go with those before it? */
+bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
+                     struct expr **out_mine);
+/* The column that an expression is, of a source; below ROWID: it is none. */
+int sdb__from_column(const struct expr *x, const struct source *source);
+
+/* a < b, seen from b */
+static inline enum expr_op turned(enum expr_op op)
+{
+    switch (op) {
+    case OP_LT: return OP_GT;
+    case OP_LE: return OP_GE;
+    case OP_GT: return OP_LT;
+    case OP_GE: return OP_LE;
+    default: return op;
+    }
+}
+
+/* WHERE does not lead to rows on the right of a LEFT JOIN: that there are none counts, too. */
+static inline bool term_may_lead(const struct from *f, const struct term *term, unsigned i)
+{
+    return !term->done &&
+           (term->only == (int)i ||
+            (!(f->sources[i]->join & JOIN_LEFT) && (int)i > f->last_right && term->only < 0));
+}
+
+/* ---- NULL (plan_outer.c) ------------------------------------------------------------------ */
+
+/* What is supposed to be NULL: an expression; or, without one, all columns of a source. */
+struct absent {
+    const struct expr *expr;
+    int source;
+};
+
+/* Is x NULL then; is it at least never true? */
+bool sdb__expr_is_null(const struct expr *x, struct absent a);
+bool sdb__expr_rejects(const struct expr *x, struct absent a);
+/* What x IS NOT NULL is about; NULL: it is something else. */
+const struct expr *sdb__expr_not_null(const struct expr *x);
+/* Without likely() and its like around it. */
+const struct expr *sdb__expr_bare(const struct expr *x);
+/* Has outer joins add no rows that would be left out anyway. */
+void sdb__plan_outer(const struct select *core);
+
+/* ---- paths and orders --------------------------------------------------------------------- */
+
+/* The number of a table's row: the column behind all others. */
+struct expr *sdb__from_number(struct parse *p, const struct source *source);
+/* x = 1 OR x = 2: x IN (1, 2), which may lead to rows, and is sooner tried. Others stay. */
+struct expr *sdb__from_as_list(struct parse *p, struct expr *x);
+/* Is `where` true of all rows of source `i` that the terms want (plan_partial.c)? */
+bool sdb__from_says(const struct from *f, unsigned i, struct expr *where);
+/* Has the statement fail if it is INDEXED BY an index that may lack some. */
+void sdb__from_judge_indexed(const struct from *f, const struct select *core);
+/* May an index be used (NULL: the table's key), and has it all wanted rows of source `i`? */
+bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index);
+/* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
+void sdb__from_path(const struct from *f, unsigned i, struct index *index, struct choice *out);
+/* Does the first source, which is a table, give its rows in this order? */
+bool sdb__from_comes_by(const struct from *f, const struct items *order);
+/* Is it cheaper to merge source `i` with the `rows` so far than what was chosen (plan_merge.c)? */
+bool sdb__from_merges(struct from *f, unsigned i, const struct choice *chosen, double rows,
+                      struct merge *out);
+/* Does the first source give its rows in the order of GROUP BY? `c` may become one that does. */
+bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
+                      struct choice *c);
+/*
+ * Has the first source give its rows as ORDER BY wants them, if it can for little: then `c` may be
+ * another path. If not, it may be by some of its terms: core->presorted.
+ */
+bool sdb__from_order(const struct from *f, struct select *core, unsigned i, struct choice *c);
+
+/*
+ * Of the rows of source `i`, the part that is left by what is said of it alone, but for the terms
+ * by which path `c` leads (NULL: none does); the part that lies between the path's bounds; that
+ * which has what it equals, if that is common, or 0.
+ */
+double sdb__from_left(const struct from *f, unsigned i, const struct choice *c);
+double sdb__from_between(const struct from *f, unsigned i, const struct choice *c);
+double sdb__from_common(const struct from *f, unsigned i, const struct choice *c);
+/* Rows of source `i` that go with one so far, by equations. */
+double sdb__from_fan(const struct from *f, unsigned i);
+/* Of searches for source `i` by a unique key, the part that is not for what was found before. */
+double sdb__from_new(const struct from *f, unsigned i);
+/* Reads samples, and tries on them what is said of one source. */
+void sdb__from_sample(struct from *f);
+/* The best way to a source's rows, given those before it; and as if it were alone. */
+void sdb__from_consider(const struct from *f, unsigned i, struct choice *best);
+void sdb__from_alone(struct from *f, unsigned i, struct choice *out);
+/*
+ * Chooses the order; returns what it costs, in rows that are read. Below 0: functions have
+ * arguments of each other, or p has failed.
+ */
+double sdb__from_order_joins(struct from *f);
+/*
+ * A cheap order that begins with source `first`, whose path is *out_path; what it costs, and
+ * *out_rows, what it gives. Below 0: there is none.
+ */
+double sdb__from_order_behind(struct from *f, unsigned first, uint8_t *order,
+                              struct choice *out_path, double *out_rows);
+/* Has the table of ORDER BY come first, if a LIMIT makes that cost less than `cost`. */
+void sdb__from_try_order(struct from *f, const struct select *core, double cost);
+/* Has x IN (SELECT key FROM table) search that table, if the steps leave few rows. */
+void sdb__from_try_searches(struct from *f);
+/* Has lists of values lead to rows where that is less than `cost`; returns what it costs then. */
+double sdb__from_try_lists(struct from *f, double cost);
+/* The way to each source's rows in that order: f->steps. */
+bool sdb__from_take_steps(struct from *f);
+/* Rows of a source, without what is said of them. */
+static inline double from_rows(const struct source *source)
+{
+    if (source->table) return (double)source->table->rows;
+    return source->among ? source->among_rows : ROWS_SUPPOSED;
+}
+
+#endif

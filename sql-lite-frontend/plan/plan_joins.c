@@ -1,0 +1,252 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_joins.c: the order in which the sources of FROM are joined.
+ *
+ * Idea: what comes next costs as many rows as there are so far, times what it takes to find its own
+ *   (plan_choose.c). The cheapest next one is taken first of all, which is quick to find out. Where
+ *   that comes to much, rows are sampled, and the cheapest order of all is found: the best one for
+ *   a set of sources is the best one for one source less, and that one. Sets that already cost more
+ *   than the whole does otherwise are left out.
+ * Invariants: I1 the right side of a LEFT JOIN comes behind all that is written before it. Up to a
+ *   RIGHT one the order is that of the text; nothing passes a CROSS JOIN, either way. I2 a function
+ *   comes behind the sources of its arguments.
+ * Costs: for n sources n² choices; 2ⁿ × n at most, of a query that takes longer than those.
+ * Source: Selinger et al., Access path selection, SIGMOD 1979.
+ * Not here: joins of joins: one side is always a single source.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/plan/plan_from.h"
+
+enum { ALL_TRIED = 12 }; /* sources */
+#define LONG 20000.0     /* rows read: a query that is worth a sample */
+#define CHOICE 30.0      /* what a choice costs, in rows */
+
+/* The sources whose rows are needed to have those of a function, or of LATERAL. */
+static uint64_t args_need(const struct from *f, unsigned i)
+{
+    const struct expr select = {.kind = EXPR_EXISTS, .select = f->sources[i]->select};
+    uint64_t needs = f->sources[i]->lateral ? sdb__from_needs(f, &select) : 0;
+
+    for (const struct item *x = f->sources[i]->args.first; x; x = x->next)
+        needs |= sdb__from_needs(f, x->expr);
+    return needs;
+}
+
+/* Does a term say something of both? */
+static bool is_joined(const struct from *f, unsigned i)
+{
+    for (unsigned t = 0; t < f->term_count; t++)
+        if (f->terms[t].needs >> i & 1 && f->terms[t].needs & f->placed) return true;
+    return false;
+}
+
+/* The sources that may come next. */
+static uint64_t find_next(const struct from *f)
+{
+    uint64_t next = 0, joined = 0;
+
+    for (unsigned i = f->named; i < f->count; i++) /* lists of values: whenever it is best */
+        if (!(f->placed >> i & 1) && (!f->placed || is_joined(f, i))) joined |= UINT64_C(1) << i;
+    for (unsigned i = 0; i < f->named; i++) {
+        bool fixed = f->sources[i]->join & JOIN_CROSS || (int)i <= f->last_right;
+
+        if (f->placed >> i & 1) continue;
+        if (args_need(f, i) & ~f->placed) continue;
+        if (fixed && next) break; /* those before it come first */
+        if (f->sources[i]->join & JOIN_LEFT && ~f->placed & ((UINT64_C(1) << i) - 1) &&
+            !MUTANT(left_join_comes_early))
+            continue;
+        next |= UINT64_C(1) << i;
+        if (is_joined(f, i)) joined |= UINT64_C(1) << i;
+        if (fixed) break;
+    }
+    return f->placed && joined & next ? joined : joined | next;
+}
+
+static double weigh(const struct choice *c)
+{
+    return (c->rows + 1) * (c->cost + 1); /* many rows make all that follows dear */
+}
+
+/* The next one that costs least; f->count: there is none. */
+static unsigned choose(const struct from *f, struct choice *best)
+{
+    uint64_t next = find_next(f);
+    unsigned chosen = f->count;
+    struct choice c;
+
+    for (unsigned i = 0; i < f->count; i++) {
+        if (!(next >> i & 1)) continue;
+        sdb__from_consider(f, i, &c);
+        if (chosen == f->count || weigh(&c) < weigh(best)) {
+            *best = c;
+            chosen = i;
+        }
+    }
+    return chosen;
+}
+
+/* Takes a source as the next one; returns what all comes to by then. */
+static double take(struct from *f, unsigned i, const struct choice *c, double cost)
+{
+    cost += f->rows * c->cost;
+    f->rows = fmax(f->rows * c->rows, 0.01);
+    f->placed |= UINT64_C(1) << i;
+    return cost;
+}
+
+static void begin(struct from *f)
+{
+    f->placed = 0;
+    f->rows = 1;
+}
+
+/* The cheapest next one each time, behind `first`; f->count: behind none. */
+static double order_simply(struct from *f, unsigned first, uint8_t *order)
+{
+    double cost = 0;
+    struct choice c;
+
+    begin(f);
+    for (unsigned n = 0; n < f->count; n++) {
+        unsigned i = first;
+
+        if (n || first == f->count)
+            i = choose(f, &c);
+        else
+            sdb__from_consider(f, i, &c);
+        if (i == f->count) return -1; /* functions whose arguments are of each other */
+        order[n] = (uint8_t)i;
+        cost = take(f, i, &c, cost);
+    }
+    return cost;
+}
+
+double sdb__from_order_behind(struct from *f, unsigned first, uint8_t *order,
+                              struct choice *out_path, double *out_rows)
+{
+    double cost;
+
+    begin(f);
+    if (!(find_next(f) >> first & 1)) return -1;
+    sdb__from_consider(f, first, out_path);
+    cost = order_simply(f, first, order);
+    *out_rows = f->rows;
+    begin(f);
+    return cost;
+}
+
+/* The best order for a set of sources. */
+struct best {
+    double cost, rows; /* cost 0: there is none yet */
+    uint8_t last;
+};
+
+/* Tries each source that may come behind a set. */
+static void extend(struct from *f, struct best *sets, uint64_t set, double most)
+{
+    uint64_t next;
+    struct choice c;
+
+    f->placed = set;
+    next = find_next(f);
+    for (unsigned i = 0; i < f->count; i++) {
+        struct best *to = &sets[set | UINT64_C(1) << i];
+        double cost;
+
+        if (!(next >> i & 1)) continue;
+        f->placed = set;
+        f->rows = set ? sets[set].rows : 1;
+        sdb__from_consider(f, i, &c);
+        cost = take(f, i, &c, sets[set].cost);
+        if (cost < most && (to->cost <= 0 || cost < to->cost))
+            *to = (struct best){cost, f->rows, (uint8_t)i};
+    }
+}
+
+/* Finds the cheapest order, if it costs less than that of `order`; returns what it costs. */
+static double order_best(struct from *f, double cost, uint8_t *order)
+{
+    const sdb_allocator *allocator = f->planner->run->allocator;
+    uint64_t all = (UINT64_C(1) << f->count) - 1;
+    struct best *sets = sdb__mem_zalloc(allocator, all + 1, sizeof *sets);
+
+    if (!sets) return cost; /* that one will do */
+    for (uint64_t set = 0; set < all; set++)
+        if (!set || sets[set].cost > 0) extend(f, sets, set, cost * 0.999);
+    if (sets[all].cost > 0) {
+        cost = sets[all].cost;
+        for (unsigned n = f->count; n--; all &= ~(UINT64_C(1) << order[n]))
+            order[n] = sets[all].last;
+    }
+    sdb__mem_free(allocator, sets);
+    return cost;
+}
+
+/* How each is found that is there alone: what does not change with the order. */
+static bool look_alone(struct from *f)
+{
+    f->own = sdb__plan_alloc(f->planner, f->count, sizeof *f->own);
+    for (unsigned i = 0; f->own && i < f->count; i++) sdb__from_alone(f, i, &f->own[i]);
+    return f->own != NULL;
+}
+
+/* There is no order to be chosen. */
+static double take_only(struct from *f)
+{
+    if (args_need(f, 0)) return -1;
+    if (!f->steps) f->steps = sdb__plan_alloc(f->planner, 1, sizeof *f->steps);
+    if (!f->steps) return -1;
+    begin(f);
+    f->order[0] = 0;
+    sdb__from_consider(f, 0, f->steps);
+    if (f->steps->cost > LONG && !f->is_sampled && f->sources[0]->table) {
+        sdb__from_sample(f);
+        f->is_sampled = true;
+        sdb__from_consider(f, 0, f->steps);
+    }
+    return f->steps->cost;
+}
+
+double sdb__from_order_joins(struct from *f)
+{
+    uint8_t order[SOURCES_MOST];
+    double cost;
+
+    if (f->count == 1 && !f->cells) return take_only(f);
+    cost = look_alone(f) ? order_simply(f, f->count, order) : -1;
+    if (cost < 0) return cost;
+    if (cost > LONG && !f->is_sampled) {
+        sdb__from_sample(f);
+        f->is_sampled = true;
+        return sdb__from_order_joins(f);
+    }
+    if (f->count > 1 && f->count <= ALL_TRIED &&
+        (f->count < 4 || CHOICE * f->count * exp2(f->count) < cost))
+        cost = order_best(f, cost, order);
+    memcpy(f->order, order, sizeof order);
+    begin(f);
+    return cost;
+}
+
+bool sdb__from_take_steps(struct from *f)
+{
+    if (f->count > 1 || !f->steps) {
+        f->steps = sdb__plan_alloc(f->planner, f->count, sizeof *f->steps);
+    } else {
+        memset(f->samples, 0, sizeof f->samples);
+        return true;
+    }
+    begin(f);
+    for (unsigned n = 0; f->steps && n < f->count; n++) {
+        sdb__from_consider(f, f->order[n], &f->steps[n]);
+        (void)take(f, f->order[n], &f->steps[n], 0);
+    }
+    begin(f);
+    memset(f->samples, 0, sizeof f->samples); /* others may be read while this is planned */
+    return f->steps != NULL;
+}

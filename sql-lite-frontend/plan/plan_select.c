@@ -1,0 +1,620 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_select.c: a SELECT as operators: sources, groups, results, DISTINCT, ORDER BY, LIMIT.
+ *
+ * Idea: what comes behind groups sees nothing but them. So expressions there are rewritten: what is
+ *   a key, an aggregate or a column that is neither becomes a column of the groups' source.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/ops/window.h"
+
+struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
+                              const struct scope *scope)
+{
+    struct code **codes = sdb__plan_alloc(planner, list->count + extra, sizeof *codes);
+    const struct expr *before = NULL;
+    unsigned at = 0;
+
+    for (const struct item *i = list->first; codes && i; before = i->expr, i = i->next, at++) {
+        const struct expr *x = i->expr;
+        bool goes_on = before && x->kind == EXPR_SELECT && before->kind == EXPR_SELECT &&
+                       x->select == before->select && x->column > before->column;
+
+        if ((goes_on ? sdb__compile_beside(planner, x, codes[at - 1], &codes[at])
+                     : sdb__compile(planner, x, scope, &codes[at])) != SDB_OK)
+            return NULL;
+    }
+    return codes;
+}
+
+/* ---- groups ------------------------------------------------------------------------------- */
+
+/* Where columns behind the keys stand until it is known how many of each kind there are. */
+enum { CALL_COLUMN = 1 << 20, BARE_COLUMN = 1 << 21 };
+
+struct groups {
+    struct planner *planner;
+    struct select *core;
+    const struct scope *scope; /* of the rows that are grouped */
+    int number;                /* of the groups' source */
+    int levels;                /* of the source of ROLLUP's level, its column 0 */
+    struct expr **keys;        /* as they were written */
+    const struct expr **key_places;
+    struct expr **calls, **bare;
+    struct grouping by;
+    unsigned call_capacity, bare_capacity;
+};
+
+/* The expression is column number `column` of the groups from now on. */
+static bool become(struct expr *x, const struct groups *g, unsigned column)
+{
+    enum affinity affinity = sdb__expr_affinity(x);
+    bool written;
+    enum ordered_text collation = sdb__expr_collation(x, &written);
+
+    if (written) { /* a COLLATE that was written counts in what is made of it, too */
+        struct expr *below = sdb__parse_alloc(g->planner->p, sizeof *below);
+
+        *below = *x;
+        *x = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)collation, .left = below,
+                           .at = x->at, .name = x->name};
+        x = below;
+    }
+    x->was_computed = !sdb__expr_has_collation(x);
+    x->kind = EXPR_COLUMN;
+    x->source = g->number;
+    x->column = (int)column;
+    x->affinity = (uint8_t)affinity;
+    x->collation = (uint8_t)collation;
+    x->left = x->right = x->filter = NULL;
+    x->list = (struct items){0};
+    x->select = NULL;
+    return true;
+}
+
+static bool is_own(const struct select *core, int source)
+{
+    for (const struct source *s = core->from.first; s; s = s->next)
+        if (s->number == source) return true;
+    return false;
+}
+
+/* Is a key one that does not count for a row? The row's level is a column. */
+static struct expr *is_rolled(const struct groups *g, unsigned key, int source, int column)
+{
+    struct parse *p = g->planner->p;
+    struct expr *level = sdb__parse_alloc(p, sizeof *level);
+    struct expr *least = sdb__parse_alloc(p, sizeof *least);
+
+    *level = (struct expr){.kind = EXPR_COLUMN, .affinity = AFFINITY_INTEGER, .source = source,
+                           .column = column};
+    *least = (struct expr){.kind = EXPR_VALUE, .value = value_int(g->core->group.count - key)};
+    return sdb__parse_binary(p, OP_GE, level, least);
+}
+
+/* GROUPING(key) */
+static bool take_grouping(struct groups *g, struct expr *x)
+{
+    const struct expr *key = x->list.first->expr, *rolled;
+    struct parse *p = g->planner->p;
+    unsigned i = 0, count = g->core->group.count;
+
+    while (i < count && !sdb__expr_same(g->keys[i], key)) i++;
+    if (i == count)
+        sdb__parse_fail(p, SDB_INVALID, x->at, "GROUPING is of something in GROUP BY");
+    rolled = is_rolled(g, i, g->number, (int)count);
+    if (p->status != SDB_OK) return false; /* what was made may be no tree */
+    *x = *rolled;
+    return true;
+}
+
+/* A list that grows in the plan's memory. */
+static struct expr **add_expr(struct planner *planner, struct expr **list, unsigned count,
+                              unsigned *capacity, struct expr *x)
+{
+    struct expr **larger = list;
+
+    if (count == *capacity) {
+        *capacity = *capacity ? 2 * *capacity : 8;
+        larger = sdb__plan_alloc(planner, *capacity, sizeof *larger);
+        if (!larger) return NULL;
+        if (count) memcpy(larger, list, count * sizeof *larger);
+    }
+    larger[count] = sdb__plan_alloc(planner, 1, sizeof *x);
+    if (!larger[count]) return NULL;
+    *larger[count] = *x;
+    return larger;
+}
+
+/* An aggregate: the same one as before, or another. Its place is settled when all are known. */
+static bool take_call(struct groups *g, struct expr *x)
+{
+    unsigned i = 0;
+
+    while (i < g->by.count && !sdb__expr_same(g->calls[i], x)) i++;
+    if (i == g->by.count) {
+        g->calls = add_expr(g->planner, g->calls, i, &g->call_capacity, x);
+        if (!g->calls) return false;
+        g->by.count++;
+    }
+    return become(x, g, CALL_COLUMN + i);
+}
+
+static bool regroup(void *context, struct expr *x)
+{
+    struct groups *g = context;
+    unsigned i;
+
+    if (x->kind == EXPR_COLUMN && x->source == g->number) return true;
+    if (x->kind == EXPR_CALL && g->core->rolled && strcmp(x->function->name, "grouping") == 0)
+        return take_grouping(g, x);
+    for (i = 0; i < g->core->group.count; i++)
+        if (g->key_places[i] == x || sdb__expr_same(g->keys[i], x)) return become(x, g, i);
+    if (x->kind == EXPR_CALL && x->owner == g->core && !x->window) return take_call(g, x);
+    if (x->kind != EXPR_COLUMN || !is_own(g->core, x->source)) return true;
+    for (i = 0; i < g->by.bare_count && !sdb__expr_same(g->bare[i], x); i++) continue;
+    if (i == g->by.bare_count) {
+        g->bare = add_expr(g->planner, g->bare, i, &g->bare_capacity, x);
+        if (!g->bare) return false;
+        g->by.bare_count++;
+    }
+    return become(x, g, BARE_COLUMN + i);
+}
+
+/* Columns behind the keys have their places now. */
+static bool settle(void *context, struct expr *x)
+{
+    const struct groups *g = context;
+
+    if (x->kind != EXPR_COLUMN || x->source != g->number) return true;
+    if (x->column >= BARE_COLUMN)
+        x->column += (int)(g->by.key_count + g->by.count) - BARE_COLUMN;
+    else if (x->column >= CALL_COLUMN)
+        x->column += (int)g->by.key_count - CALL_COLUMN;
+    return true;
+}
+
+static void rewrite(struct groups *g, expr_fn fn)
+{
+    for (struct item *i = g->core->result.first; i; i = i->next)
+        (void)sdb__expr_walk_deep(i->expr, fn, g);
+    (void)sdb__expr_walk_deep(g->core->having, fn, g);
+    for (struct item *i = g->core->order.first; i; i = i->next)
+        (void)sdb__expr_walk_deep(i->expr, fn, g);
+}
+
+/* What rows are grouped by: the keys, but nothing where they do not count, and the level. */
+static struct items roll_up(const struct groups *g)
+{
+    static const struct token nameless = {NULL, 0};
+    struct parse *p = g->planner->p;
+    const struct select *core = g->core;
+    struct items list = {0};
+    struct expr *x;
+
+    for (const struct item *i = core->group.first; i; i = i->next) {
+        struct items when = {0};
+
+        x = i->expr;
+        if (list.count + core->rolled >= core->group.count) {
+            when = sdb__parse_add(p, when, is_rolled(g, list.count, g->levels, 0), nameless);
+            when = sdb__parse_add(p, when, sdb__parse_alloc(p, sizeof *x), nameless);
+            when.last->expr->kind = EXPR_VALUE;
+            x = sdb__parse_alloc(p, sizeof *x);
+            *x = (struct expr){.kind = EXPR_CASE, .list = when, .right = i->expr};
+        }
+        list = sdb__parse_add(p, list, x, nameless);
+    }
+    x = sdb__parse_alloc(p, sizeof *x);
+    *x = (struct expr){.kind = EXPR_COLUMN, .source = g->levels};
+    return sdb__parse_add(p, list, x, nameless);
+}
+
+static bool compile_keys(struct groups *g)
+{
+    struct planner *planner = g->planner;
+    const struct items list = g->core->rolled ? roll_up(g) : g->core->group;
+    unsigned at = 0;
+    bool written;
+
+    if (planner->p->status != SDB_OK) return false;
+    g->by.key_count = list.count;
+    g->by.keys = sdb__plan_codes(planner, &list, 0, g->scope);
+    g->by.collations = sdb__plan_alloc(planner, list.count, 1);
+    g->keys = sdb__plan_alloc(planner, list.count, sizeof *g->keys);
+    g->key_places = sdb__plan_alloc(planner, list.count, sizeof *g->key_places);
+    if (!g->by.keys || !g->key_places) return false;
+    for (const struct item *i = g->core->group.first; i; i = i->next, at++) {
+        g->by.collations[at] = (uint8_t)sdb__expr_collation(i->expr, &written);
+        g->key_places[at] = i->expr;
+        g->keys[at] = sdb__expr_copy(planner->p, i->expr);
+    }
+    return planner->p->status == SDB_OK;
+}
+
+/* Notes the ORDER BY of a call. */
+static bool order_call(struct groups *g, const struct expr *x, struct aggregate *a)
+{
+    struct order *orders = sdb__plan_alloc(g->planner, x->sorted, sizeof *orders);
+    unsigned at = 0;
+    bool written;
+
+    if (!orders) return false;
+    a->orders = orders;
+    for (const struct item *i = x->list.first; i; i = i->next, at++) {
+        if (at < a->arg_count) continue;
+        orders[a->order_count] =
+            (struct order){a->order_count, (uint8_t)sdb__expr_collation(i->expr, &written),
+                           i->descending, i->nulls_last, i->nulls_first};
+        a->order_count++;
+    }
+    return true;
+}
+
+static bool compile_calls(struct groups *g)
+{
+    struct planner *planner = g->planner;
+    bool written;
+
+    g->by.aggregates = sdb__plan_alloc(planner, g->by.count, sizeof *g->by.aggregates);
+    g->by.bare = sdb__plan_alloc(planner, g->by.bare_count, sizeof *g->by.bare);
+    if (!g->by.aggregates || !g->by.bare) return false;
+    for (unsigned i = 0; i < g->by.count; i++) {
+        const struct expr *x = g->calls[i];
+        struct aggregate *a = &g->by.aggregates[i];
+
+        *a = (struct aggregate){
+            .function = x->function, .arg_count = expr_arg_count(x), .distinct = x->distinct};
+        a->args = sdb__plan_codes(planner, &x->list, 0, g->scope);
+        if (!a->args) return false;
+        if (x->sorted && strcmp(x->function->name, "min") != 0 && /* which need none */
+            strcmp(x->function->name, "max") != 0 && !order_call(g, x, a))
+            return false;
+        if (x->list.first)
+            a->collation = (uint8_t)sdb__expr_collation(x->list.first->expr, &written);
+        if (x->filter && sdb__compile(planner, x->filter, g->scope, &a->filter) != SDB_OK)
+            return false;
+    }
+    for (unsigned i = 0; i < g->by.bare_count; i++)
+        if (sdb__compile(planner, g->bare[i], g->scope, &g->by.bare[i]) != SDB_OK) return false;
+    return true;
+}
+
+static struct op *plan_groups(struct planner *planner, struct select *core, struct op *child,
+                              struct cells *cells)
+{
+    struct scope scope = {.cells = cells};
+    struct groups g = {.planner = planner, .core = core, .scope = &scope,
+                       .by.streams = core->streams,
+                       .by.has_total = core->rolled && core->rolled == core->group.count,
+                       .number = planner->next_source++, .levels = planner->next_source++};
+
+    if (core->rolled) child = sdb__op_rollup(planner, child, core->rolled, g.levels);
+    if (!child) return NULL;
+    scope.bindings = child->bindings;
+    scope.count = child->width;
+    if (!compile_keys(&g)) return NULL;
+    rewrite(&g, regroup);
+    rewrite(&g, settle);
+    if (planner->p->status != SDB_OK || !compile_calls(&g)) return NULL;
+    return sdb__op_group(planner, child, &g.by, g.number);
+}
+
+/* ---- results ------------------------------------------------------------------------------ */
+
+/* The result's columns, and behind them what ORDER BY needs beside them. */
+struct results {
+    struct code **codes;
+    struct order *orders;
+    unsigned width, all;
+};
+
+static bool plan_results(struct planner *planner, const struct select *core,
+                         const struct scope *scope, struct results *r)
+{
+    unsigned at = 0;
+    bool written;
+
+    r->width = r->all = core->result.count;
+    r->codes = sdb__plan_codes(planner, &core->result, core->order.count, scope);
+    r->orders = sdb__plan_alloc(planner, core->order.count, sizeof *r->orders);
+    if (!r->codes || !r->orders) return false;
+    if (core->before) return true; /* that is the compound's order */
+    for (const struct item *o = core->order.first; o; o = o->next) {
+        const struct item *i = core->result.first;
+        unsigned column = 0;
+
+        while (i && i->expr != o->expr && !sdb__expr_same(i->expr, o->expr)) {
+            i = i->next;
+            column++;
+        }
+        if (!i) {
+            column = r->all++;
+            if (sdb__compile(planner, o->expr, scope, &r->codes[column]) != SDB_OK) return false;
+        }
+        r->orders[at++] = (struct order){column, (uint8_t)sdb__expr_collation(o->expr, &written),
+                                         o->descending, o->nulls_last, o->nulls_first};
+    }
+    return true;
+}
+
+static uint8_t *collations_of(struct planner *planner, const struct select *core, bool own)
+{
+    uint8_t *list = sdb__plan_alloc(planner, core->column_count, 1);
+
+    for (unsigned i = 0; list && i < core->column_count; i++)
+        list[i] = own ? core->columns[i].own_collation : core->columns[i].collation;
+    return list;
+}
+
+static struct op *plan_limit(struct planner *planner, struct op *op, const struct select *select,
+                             struct cells *cells, bool skips)
+{
+    const struct scope scope = {NULL, 0, cells};
+    struct code *limit = NULL, *offset = NULL;
+
+    if (!op) return NULL;
+    if ((select->limit && sdb__compile(planner, select->limit, &scope, &limit) != SDB_OK) ||
+        (select->offset && sdb__compile(planner, select->offset, &scope, &offset) != SDB_OK))
+        return NULL;
+    return sdb__op_limit(planner, op, limit, offset, skips);
+}
+
+struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct select *select,
+                           struct cells *cells)
+{
+    return plan_limit(planner, op, select, cells, true);
+}
+
+/* What results are made of; of a table whose largest row is asked for, only that. */
+static struct op *plan_rows(struct planner *planner, struct select *core, struct cells *cells,
+                            bool *out_ordered)
+{
+    struct select end;
+    struct op *op;
+
+    if (!sdb__plan_ends(planner, core, &end))
+        return sdb__plan_from(planner, core, cells, out_ordered);
+    op = sdb__plan_from(planner, &end, cells, out_ordered);
+    if (*out_ordered) op = sdb__plan_limit(planner, op, &end, cells);
+    *out_ordered = false;
+    return op;
+}
+
+/*
+ * One SELECT, or VALUES. With `out_ordered` its ORDER BY and DISTINCT are wishes, which hold if a
+ * key or an index has that order: then it becomes true.
+ */
+static struct op *plan_core(struct planner *planner, struct select *core, struct cells *cells,
+                            bool *out_ordered)
+{
+    struct gathering calls = {.planner = planner, .core = core};
+    struct results r = {0};
+    struct scope scope = {NULL, 0, cells};
+    struct code *having = NULL, **filters;
+    struct op *op;
+    bool ordered;
+
+    if (core->values) return sdb__op_values(planner, core, &scope);
+    if (!sdb__plan_views(planner, core)) return NULL;
+    if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
+    op = core->windowed ? sdb__plan_windows_from(&calls, cells, &ordered)
+                        : plan_rows(planner, core, cells, &ordered);
+    if (!op) return NULL;
+    if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells);
+    if (!op) return NULL;
+    scope = (struct scope){op->bindings, op->width, cells};
+    if (core->having) {
+        filters = sdb__plan_alloc(planner, 1, sizeof *filters);
+        if (!filters || sdb__compile(planner, core->having, &scope, &having) != SDB_OK) return NULL;
+        filters[0] = having;
+        op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
+    }
+    if (core->windowed) {
+        op = op ? sdb__plan_windows(&calls, op, cells) : NULL;
+        if (!op) return NULL;
+        scope = (struct scope){op->bindings, op->width, cells};
+    }
+    if (!plan_results(planner, core, &scope, &r)) return NULL;
+    op = sdb__op_project(planner, op, r.codes, ordered ? r.width : r.all);
+    if (out_ordered) *out_ordered = ordered;
+    if (out_ordered && !ordered) return op;
+    if (core->distinct)
+        op = sdb__op_distinct(planner, op, r.width, collations_of(planner, core, true), ordered);
+    if (core->order.count && !core->before && !ordered)
+        op = sdb__op_sort(planner, op, r.orders, core->order.count, core->presorted, r.width);
+    return op;
+}
+
+/* ---- compounds ---------------------------------------------------------------------------- */
+
+/*
+ * What ORDER BY and LIMIT of a compound want. Of each side of a UNION those are its own first rows
+ * at most, to which a key or an index may lead. The sides of EXCEPT and INTERSECT are merged, if
+ * they come in that order.
+ */
+struct firsts {
+    const struct order *orders; /* NULL: all rows are wanted */
+    unsigned count;
+    struct expr *limit, *offset;
+    bool distinct; /* equal rows count once */
+};
+
+/* Is it the same whenever it is computed, and costs nothing? */
+static bool is_given(const struct expr *x)
+{
+    return !x || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM;
+}
+
+/* The order in a side's own terms; empty: it has none that compare the same way. */
+static struct items own_order(struct parse *p, const struct select *side, const struct firsts *of)
+{
+    struct items order = {0};
+    bool written;
+
+    for (const struct order *o = of->orders; o < of->orders + of->count; o++) {
+        const struct item *i = side->result.first;
+
+        for (unsigned k = 0; k < o->column; k++) i = i->next;
+        if (sdb__expr_collation(i->expr, &written) != o->collation &&
+            !MUTANT(side_ordered_its_own_way))
+            return (struct items){0};
+        order = sdb__parse_add(p, order, i->expr, (struct token){0});
+        if (p->status != SDB_OK) return (struct items){0};
+        order.last->descending = o->descending;
+        order.last->nulls_first = o->nulls_first;
+        order.last->nulls_last = o->nulls_last;
+    }
+    return order;
+}
+
+/* Its first rows; with `out_ordered` all of them, in that order if it comes so (plan_core). */
+static struct op *plan_side(struct planner *planner, struct select *side, struct cells *cells,
+                            const struct firsts *firsts, bool *out_ordered)
+{
+    struct items order = {0};
+    struct select was;
+    struct op *op;
+
+    if (firsts->orders && !side->values && !side->aggregates && !side->group.count &&
+        !side->windowed)
+        order = own_order(planner->p, side, firsts);
+    if (planner->p->status != SDB_OK) return NULL;
+    if (!order.count) return plan_core(planner, side, cells, NULL);
+    was = *side;
+    side->before = NULL;
+    side->order = order;
+    side->limit = firsts->limit;
+    side->offset = firsts->offset;
+    side->distinct = side->distinct || firsts->distinct;
+    op = plan_core(planner, side, cells, out_ordered);
+    if (!out_ordered) op = plan_limit(planner, op, side, cells, false);
+    side->before = was.before;
+    side->order = was.order;
+    side->limit = was.limit;
+    side->offset = was.offset;
+    side->distinct = was.distinct;
+    return op;
+}
+
+/*
+ * Has rows tie only if they are equal, byte by byte: columns that the order lacks come behind it,
+ * as they do in what a compound gives. With other collations all rows are wanted.
+ */
+static void make_total(struct planner *planner, struct firsts *firsts, const struct select *of)
+{
+    struct order *orders =
+        sdb__plan_alloc(planner, firsts->count + of->column_count, sizeof *orders);
+
+    if (orders) memcpy(orders, firsts->orders, firsts->count * sizeof *orders);
+    for (unsigned column = 0; orders && column < of->column_count; column++) {
+        unsigned k = 0;
+
+        while (k < firsts->count && orders[k].column != column) k++;
+        if (k == firsts->count) orders[firsts->count++] = (struct order){.column = column};
+        if (orders[k].collation != ORDERED_BYTES || of->columns[column].collation != ORDERED_BYTES)
+            orders = NULL;
+    }
+    firsts->orders = orders;
+}
+
+/* Is all of it EXCEPT and INTERSECT? */
+static bool may_merge(const struct select *last)
+{
+    while (last->before && last->compound >= COMPOUND_EXCEPT) last = last->before;
+    return !last->before;
+}
+
+/*
+ * All rows of such a compound. *out_ordered: they come in order, since those of the first side do;
+ * another side is sorted for that if it is the smaller one.
+ */
+static struct op *plan_merged(struct planner *planner, struct select *last, struct cells *cells,
+                              const struct firsts *firsts, bool *out_ordered)
+{
+    enum compound how = (enum compound)last->compound;
+    struct op *left, *right;
+    bool ordered = false;
+
+    if (!last->before) return plan_side(planner, last, cells, firsts, out_ordered);
+    left = plan_merged(planner, last->before, cells, firsts, out_ordered);
+    if (!left) return NULL;
+    right = plan_side(planner, last, cells, *out_ordered ? firsts : &(struct firsts){0}, &ordered);
+    if (!right) return NULL;
+    *out_ordered = *out_ordered && (ordered || right->rows < left->rows);
+    if (!*out_ordered)
+        return sdb__op_compound(planner, left, right, how, collations_of(planner, last, false));
+    if (!ordered)
+        right = sdb__op_sort(planner, right, firsts->orders, firsts->count, 0, right->width);
+    return sdb__op_compound_in_order(planner, left, right, how, firsts->orders, firsts->count);
+}
+
+static struct op *plan_chain(struct planner *planner, struct select *last, struct cells *cells,
+                             struct firsts firsts)
+{
+    struct op *left = NULL, *right;
+    bool ordered = false;
+
+    if (last->before && last->compound != COMPOUND_UNION_ALL) {
+        firsts.distinct = !MUTANT(side_limited_with_doubles);
+        if (last->compound != COMPOUND_UNION && !may_merge(last)) firsts.orders = NULL;
+        if (firsts.orders) make_total(planner, &firsts, last);
+    }
+    if (firsts.orders && last->before && last->compound >= COMPOUND_EXCEPT) {
+        const struct select bounds = {.limit = firsts.limit, .offset = firsts.offset};
+        struct op *all = plan_merged(planner, last, cells, &firsts, &ordered);
+
+        return ordered ? plan_limit(planner, all, &bounds, cells, false) : all;
+    }
+    if (last->before && !(left = plan_chain(planner, last->before, cells, firsts))) return NULL;
+    right = plan_side(planner, last, cells, &firsts, NULL);
+    return left ? sdb__op_compound(planner, left, right, (enum compound)last->compound,
+                                   collations_of(planner, last, false))
+                : right;
+}
+
+const struct order *sdb__plan_orders(struct planner *planner, const struct select *select)
+{
+    struct order *orders = sdb__plan_alloc(planner, select->order.count, sizeof *orders);
+    unsigned count = 0;
+    bool written;
+
+    for (const struct item *i = select->order.first; orders && i; i = i->next) {
+        const struct expr *x = i->expr->kind == EXPR_COLLATE ? i->expr->left : i->expr;
+
+        orders[count++] = (struct order){(unsigned)x->column,
+                                         (uint8_t)sdb__expr_collation(i->expr, &written),
+                                         i->descending, i->nulls_last, i->nulls_first};
+    }
+    return orders;
+}
+
+struct op *sdb__plan_select(struct planner *planner, struct select *select, struct cells *cells,
+                            int number)
+{
+    const struct order *orders = NULL;
+    struct firsts firsts = {0};
+    struct op *op;
+
+    for (struct with *with = select->with; with; with = with->next) {
+        with->around = cells;
+        if (with->reaches) with->shared = NULL; /* that was made for others */
+    }
+    if (select->before && select->order.count && !(orders = sdb__plan_orders(planner, select)))
+        return NULL;
+    if (orders && select->limit && is_given(select->limit) && is_given(select->offset))
+        firsts = (struct firsts){orders, select->order.count, select->limit, select->offset, false};
+    op = plan_chain(planner, select, cells, firsts);
+    if (op && orders) op = sdb__op_sort(planner, op, orders, select->order.count, 0, op->width);
+    op = sdb__plan_limit(planner, op, select, cells);
+    for (unsigned i = 0; op && i < op->width; i++) {
+        op->bindings[i].source = number;
+        op->bindings[i].column = (int)i;
+    }
+    return op;
+}

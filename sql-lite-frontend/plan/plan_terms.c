@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_terms.c: what WHERE and ON say of the sources of FROM.
+ *
+ * Idea: they are taken apart into terms, of which each has to be true. What follows from them is
+ *   added: what each side of an OR says, what it says of one source alone, and that columns are
+ *   equal which equal a third one. None of these changes an answer; they lead to rows sooner.
+ * Invariants: I1 nothing is concluded between columns that are compared in different ways.
+ * Costs: the square of the terms, of which EQUAL_MOST are looked at.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/plan/plan_from.h"
+
+enum { EQUAL_MOST = 40 }; /* terms, of which others are concluded */
+
+struct needing {
+    const struct from *from;
+    uint64_t needs;
+    unsigned count; /* of columns that are of sources */
+    bool outside; /* a column is of no source here: of rows outside, or a query within */
+};
+
+static bool note_source(void *context, struct expr *x)
+{
+    struct needing *n = context;
+    unsigned i = 0;
+
+    if (x->kind != EXPR_COLUMN) return true;
+    while (i < n->from->count && n->from->sources[i]->number != x->source) i++;
+    n->outside = n->outside || i == n->from->count;
+    if (i == n->from->count) return true;
+    n->needs |= UINT64_C(1) << i;
+    n->count++;
+    return true;
+}
+
+uint64_t sdb__from_needs(const struct from *f, const struct expr *x)
+{
+    struct needing n = {.from = f};
+
+    (void)sdb__expr_walk_deep((struct expr *)(uintptr_t)x, note_source, &n);
+    return n.needs;
+}
+
+static bool is_no_call(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL && !collation_is_own(x->collation);
+}
+
+bool sdb__from_calls(const struct expr *x)
+{
+    return !sdb__expr_walk((struct expr *)(uintptr_t)x, is_no_call, NULL);
+}
+
+/* Is `term` true wherever `x` is, since each side of its ORs says so? */
+static bool says(const struct expr *x, const struct expr *term)
+{
+    if (is_op(x, OP_OR)) return says(x->left, term) && says(x->right, term);
+    if (is_op(x, OP_AND)) return says(x->left, term) || says(x->right, term);
+    return sdb__expr_same(x, term);
+}
+
+/* What an expression says of source `i` alone; NULL: nothing. */
+static struct expr *said_of(const struct from *f, struct expr *x, unsigned i)
+{
+    struct expr *left, *right;
+
+    if (!is_op(x, OP_OR) && !is_op(x, OP_AND))
+        return sdb__from_needs(f, x) == UINT64_C(1) << i ? x : NULL;
+    left = said_of(f, x->left, i);
+    right = said_of(f, x->right, i);
+    if (left && right) return sdb__parse_binary(f->planner->p, (enum expr_op)x->op, left, right);
+    return is_op(x, OP_OR) ? NULL : left ? left : right;
+}
+
+/*
+ * (a AND b) OR (a AND c) says a, by which rows may be found, and (t.x = 1 AND u.y = 2) OR t.x = 3
+ * something of t alone, before u is joined. The whole is tried all the same.
+ */
+static void add_said(struct from *f, struct expr *x, int only)
+{
+    const struct expr *first = x->left;
+    uint64_t needs = sdb__from_needs(f, x);
+    struct expr *term;
+
+    while (is_op(first, OP_OR)) first = first->left;
+    for (; is_op(first, OP_AND); first = first->left)
+        if (!is_op(first->right, OP_AND) && says(x, first->right))
+            sdb__from_say(f, first->right, only);
+    if (says(x, first)) sdb__from_say(f, (struct expr *)(uintptr_t)first, only);
+    for (unsigned i = 0; needs & (needs - 1) && i < f->count; i++) {
+        term = needs >> i & 1 ? said_of(f, x, i) : NULL;
+        if (term && !says(x, term)) sdb__from_say(f, term, only);
+    }
+}
+
+/*
+ * a > x OR (a = x AND b > y), which (a, b) > (x, y) is, says a >= x: that is where an index has the
+ * next page of a list.
+ */
+static void add_bound(struct from *f, const struct expr *x, int only)
+{
+    struct parse *p = f->planner->p;
+    const struct expr *first = x->left, *equal;
+
+    if (!is_op(first, OP_GT) && !is_op(first, OP_LT)) return;
+    equal = sdb__parse_binary(p, OP_EQ, first->left, first->right);
+    if (p->status != SDB_OK || !says(x->right, equal)) return;
+    sdb__from_say(f, sdb__parse_binary(p, first->op == OP_GT ? OP_GE : OP_LE, first->left,
+                                       first->right), only);
+}
+
+/* Adds what one column equals on each side of an OR. False: it says something else. */
+static bool add_listed(struct parse *p, struct expr *x, const struct expr **column,
+                       struct items *list)
+{
+    struct expr *mine, *other;
+
+    if (is_op(x, OP_OR))
+        return add_listed(p, x->left, column, list) && add_listed(p, x->right, column, list);
+    if (!is_op(x, OP_EQ)) return false;
+    mine = x->left->kind == EXPR_COLUMN ? x->left : x->right;
+    other = x->left->kind == EXPR_COLUMN ? x->right : x->left;
+    if (mine->kind != EXPR_COLUMN || (other->kind != EXPR_VALUE && other->kind != EXPR_PARAM) ||
+        (*column && !sdb__expr_same(*column, mine)))
+        return false;
+    *column = mine;
+    *list = sdb__parse_add(p, *list, other, (struct token){0});
+    return true;
+}
+
+struct expr *sdb__from_as_list(struct parse *p, struct expr *x)
+{
+    const struct expr *column = NULL;
+    struct items list = {0};
+    struct expr *in;
+
+    if (!is_op(x, OP_OR) || !add_listed(p, x, &column, &list)) return x;
+    in = sdb__parse_alloc(p, sizeof *in);
+    *in = (struct expr){.kind = EXPR_IN, .left = (struct expr *)(uintptr_t)column, .list = list,
+                        .at = x->at, .depth = x->depth};
+    return in;
+}
+
+void sdb__from_say(struct from *f, struct expr *x, int only)
+{
+    struct term *terms = f->terms;
+    struct needing deep = {.from = f}, flat = {.from = f};
+
+    if (!x) return;
+    if (is_op(x, OP_AND)) {
+        sdb__from_say(f, x->left, only);
+        sdb__from_say(f, x->right, only);
+        return;
+    }
+    x = sdb__from_as_list(f->planner->p, x);
+    if (is_op(x, OP_OR) && sdb__expr_is_steady(x, false)) {
+        add_said(f, x, only);
+        add_bound(f, x, only);
+    }
+    terms = f->terms;
+    if (f->term_count == f->capacity) {
+        f->capacity = f->capacity ? 2 * f->capacity : 16;
+        f->terms = sdb__plan_alloc(f->planner, f->capacity, sizeof *terms);
+        if (!f->terms) {
+            f->capacity = f->term_count = 0;
+            return;
+        }
+        if (f->term_count) memcpy(f->terms, terms, f->term_count * sizeof *terms);
+    }
+    (void)sdb__expr_walk_deep(x, note_source, &deep);
+    (void)sdb__expr_walk(x, note_source, &flat);
+    if (!deep.needs && f->count && !sdb__expr_is_steady(x, false)) /* it is asked for each row */
+        deep.needs = UINT64_MAX >> (63 - (only < 0 ? (int)f->count - 1 : only));
+    f->terms[f->term_count++] = (struct term){.expr = x, .needs = deep.needs, .only = only,
+                                              .outside = deep.outside && f->cells,
+                                              .runs = deep.count > flat.count};
+    if (x->kind == EXPR_BINARY) {
+        f->terms[f->term_count - 1].sides[0] = sdb__from_needs(f, x->left);
+        f->terms[f->term_count - 1].sides[1] = sdb__from_needs(f, x->right);
+    }
+}
+
+/* Is it a column that equals something, whatever row of the others is there? *out_other: that. */
+static const struct expr *equal_column(const struct term *term, int side, struct expr **out_other)
+{
+    struct expr *x = term->expr;
+
+    if (!is_op(x, OP_EQ) || term->only >= 0) return NULL;
+    *out_other = side ? x->left : x->right;
+    return (side ? x->right : x->left)->kind == EXPR_COLUMN ? (side ? x->right : x->left) : NULL;
+}
+
+/* Are values of both compared in the same way? */
+static bool are_alike(const struct expr *x, const struct expr *y)
+{
+    return sdb__expr_affinity(x) == sdb__expr_affinity(y) &&
+           sdb__compare_collation(x, y) == sdb__compare_collation(y, x);
+}
+
+void sdb__from_conclude(struct from *f)
+{
+    struct expr *x, *y, *equal;
+
+    for (unsigned i = 0; i < f->term_count && f->term_count < EQUAL_MOST; i++)
+        for (unsigned k = 0; k < i && f->term_count < EQUAL_MOST; k++)
+            for (int sides = 0; sides < 4; sides++) {
+                const struct expr *a = equal_column(&f->terms[i], sides & 1, &x);
+                const struct expr *b = equal_column(&f->terms[k], sides >> 1, &y);
+                bool known = false;
+
+                if (!a || !b || !sdb__expr_same(a, b) || x->kind != EXPR_COLUMN ||
+                    y->kind != EXPR_COLUMN || sdb__expr_same(x, y) ||
+                    ((!are_alike(a, x) || !are_alike(a, y)) && !MUTANT(unlike_columns_concluded)))
+                    continue;
+                equal = sdb__parse_binary(f->planner->p, OP_EQ, x, y);
+                for (unsigned t = 0; equal && t < f->term_count && !known; t++)
+                    known = is_op(f->terms[t].expr, OP_EQ) &&
+                            ((sdb__expr_same(f->terms[t].expr->left, x) &&
+                              sdb__expr_same(f->terms[t].expr->right, y)) ||
+                             (sdb__expr_same(f->terms[t].expr->left, y) &&
+                              sdb__expr_same(f->terms[t].expr->right, x)));
+                if (equal && !known) sdb__from_say(f, equal, -1);
+            }
+}
+
+/* ---- patterns ----------------------------------------------------------------------------- */
+
+struct planned_pattern {
+    struct planned_pattern *next;
+    const struct expr *call;
+    struct pattern pattern;
+    bool leads; /* it did when it was planned */
+};
+
+const struct expr *sdb__from_matched(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && sdb__function_is_pattern(x->function) ? x->list.first->next->expr
+                                                                         : NULL;
+}
+
+/* Where the value of a literal or a parameter is; NULL: it is neither. */
+static const struct value *given(const struct run *run, const struct expr *x)
+{
+    if (x->kind == EXPR_VALUE) return &x->value;
+    if (x->kind != EXPR_PARAM || (unsigned)x->column > run->param_count) return NULL;
+    return &run->params[x->column - 1];
+}
+
+/* NULL, which a parameter is at first, leads to no rows at once. */
+static bool leads(const struct pattern *pattern, const struct run *run)
+{
+    return pattern->text->type == VALUE_NULL || sdb__pattern_beginning(pattern, run).size;
+}
+
+const struct pattern *sdb__from_pattern(struct planner *planner, const struct expr *x)
+{
+    const struct expr *first = x->list.first->expr;
+    struct planned_pattern *p = planner->patterns;
+    struct pattern pattern = {.function = x->function};
+
+    while (p && p->call != x) p = p->next;
+    if (p) return p->leads ? &p->pattern : NULL;
+    while (is_op(first, OP_CONCAT)) first = first->left; /* ? || '%' */
+    pattern.text = given(planner->run, first);
+    pattern.escape = x->list.count > 2 ? given(planner->run, x->list.last->expr) : NULL;
+    pattern.of_numbers = sdb__expr_affinity(sdb__from_matched(x)) != AFFINITY_TEXT;
+    if (!pattern.text || (x->list.count > 2 && !pattern.escape)) return NULL;
+    p = sdb__plan_alloc(planner, 1, sizeof *p);
+    if (!p) return NULL;
+    *p = (struct planned_pattern){planner->patterns, x, pattern, leads(&pattern, planner->run)};
+    planner->patterns = p;
+    return p->leads ? &p->pattern : NULL;
+}
+
+bool sdb__planner_misled(const struct planner *planner)
+{
+    for (const struct planned_pattern *p = planner->patterns; p; p = p->next)
+        if (leads(&p->pattern, planner->run) != p->leads) return true;
+    return false;
+}

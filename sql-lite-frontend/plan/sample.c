@@ -1,0 +1,302 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sample.c */
+#include "sql-lite-frontend/plan/sample.h"
+
+#include <endian.h>
+#include <math.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "engine/value/record.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/api/session.h"
+
+enum { TEXT_MOST = 256, KEY_MOST = 64 }; /* bytes: kept of a text; that a place is made of */
+
+/* ---- reading them ------------------------------------------------------------------------- */
+
+static sdb_status add_row(struct sample *s, const struct table *table, sdb_slice key,
+                          sdb_slice record)
+{
+    unsigned width = table->column_count;
+    struct value *row = sdb__arena_alloc(&s->arena, (width + 1) * sizeof *row);
+    struct value **out = sdb__arena_alloc(&s->arena, width * sizeof *out);
+    struct value *missing = sdb__arena_alloc(&s->arena, width * sizeof *missing);
+    uint16_t *wanted = sdb__arena_alloc(&s->arena, width * sizeof *wanted);
+
+    if (!row || !out || !missing || !wanted) return SDB_NOMEM;
+    for (unsigned i = 0; i < width; i++) {
+        out[i] = &row[i];
+        missing[i] = table->columns[i].missing;
+        wanted[i] = (uint16_t)i;
+    }
+    if (!sdb__record_get(record.data, record.size, wanted, width, missing, out)) return SDB_CORRUPT;
+    row[width] = value_null();
+    if (!table->without_rowid && key.size == ROW_NUMBER_SIZE)
+        row[width] = value_int(get_row_number(key.data));
+    if (table->rowid >= 0) row[table->rowid] = row[width];
+    for (unsigned i = 0; i < width; i++) {
+        if (value_is_bytes(&row[i]) && row[i].size > TEXT_MOST) row[i].size = TEXT_MOST;
+        TRY(sdb__value_keep(&s->arena, &row[i]));
+    }
+    s->rows[s->count++] = row;
+    return SDB_OK;
+}
+
+/* The key `part` of the way from the first one to the last. Returns its size. */
+static size_t place_at(sdb_slice first, sdb_slice last, double part, uint8_t to[KEY_MOST])
+{
+    uint8_t ends[2][KEY_MOST + 8] = {{0}};
+    size_t same = 0;
+    uint64_t words[2];
+
+    memcpy(ends[0], first.data, first.size < KEY_MOST ? first.size : KEY_MOST);
+    memcpy(ends[1], last.data, last.size < KEY_MOST ? last.size : KEY_MOST);
+    while (same < KEY_MOST - 8 && ends[0][same] == ends[1][same]) same++;
+    memcpy(to, ends[0], same);
+    for (unsigned i = 0; i < 2; i++) {
+        memcpy(&words[i], ends[i] + same, sizeof words[i]);
+        words[i] = be64toh(words[i]);
+    }
+    words[0] = htobe64(words[0] + (uint64_t)((double)(words[1] - words[0]) * part));
+    memcpy(to + same, words, sizeof *words);
+    return same + sizeof *words;
+}
+
+/* Reads a few rows at each of the places; or all of them, if there are no more than that. */
+static sdb_status read_rows(struct sample *s, const struct table *table, sdb_cursor *cursor)
+{
+    uint8_t first[KEY_MOST], last[KEY_MOST], place[KEY_MOST];
+    sdb_slice key, record, ends[2] = {{first, 0}, {last, 0}};
+    sdb_status status = SDB_OK;
+
+    for (unsigned i = 0; i < 2; i++) {
+        TRY(i ? sdb_cursor_last(cursor, &key, &record) : sdb_cursor_first(cursor, &key, &record));
+        ends[i].size = key.size < KEY_MOST ? key.size : KEY_MOST;
+        memcpy(i ? last : first, key.data, ends[i].size);
+    }
+    for (unsigned i = 0; i < SAMPLE_PLACES && status == SDB_OK; i++) {
+        size_t size = place_at(ends[0], ends[1], (double)i / SAMPLE_PLACES, place);
+
+        if (!s->whole || !i)
+            status = sdb_cursor_seek(cursor, (sdb_slice){place, size}, &key, &record);
+        for (unsigned k = 0; k < SAMPLE_EACH && status == SDB_OK; k++) {
+            TRY(add_row(s, table, key, record));
+            status = sdb_cursor_next(cursor, &key, &record);
+        }
+    }
+    return status == SDB_END || status == SDB_NOTFOUND ? SDB_OK : status;
+}
+
+static sdb_status read_sample(struct sample *s, const struct table *table, sdb_db *db)
+{
+    sdb_cursor *cursor;
+    sdb_txn *txn;
+    sdb_status status;
+
+    s->rows = sdb__arena_alloc(&s->arena, SAMPLE_ROWS * sizeof *s->rows);
+    s->distinct = sdb__arena_alloc(&s->arena, (table->column_count + 1) * sizeof *s->distinct);
+    if (!s->rows || !s->distinct) return SDB_NOMEM;
+    memset(s->distinct, 0, (table->column_count + 1) * sizeof *s->distinct);
+    TRY(sdb_txn_begin(db, SDB_TXN_READ, &txn));
+    status = sdb_cursor_open(txn, table->keyspace, NULL, &cursor);
+    if (status == SDB_OK) {
+        status = read_rows(s, table, cursor);
+        sdb_cursor_close(cursor);
+    }
+    sdb_txn_abort(txn);
+    return status;
+}
+
+/* ---- those of a connection ---------------------------------------------------------------- */
+
+static void free_one(struct sample *s, const sdb_allocator *allocator)
+{
+    sdb__arena_done(&s->arena);
+    sdb__mem_free(allocator, s);
+}
+
+void sdb__samples_free(struct sample *samples, const sdb_allocator *allocator)
+{
+    while (samples) {
+        struct sample *next = samples->next;
+
+        free_one(samples, allocator);
+        samples = next;
+    }
+}
+
+/* Takes out of the list the one of a table, or the last one if there are too many. */
+static struct sample *take_out(struct sample **list, const struct table *table)
+{
+    struct sample **at = list, *found;
+    unsigned count = 0;
+
+    while (*at && ((*at)->table != table->id || (*at)->database != table->database) &&
+           (++count < SAMPLES_MOST || (*at)->next))
+        at = &(*at)->next;
+    found = *at;
+    if (found) *at = found->next;
+    return found;
+}
+
+struct sample *sdb__sample(struct planner *planner, const struct table *table)
+{
+    struct sdb_sql *sql = planner->run->sql;
+    const sdb_allocator *allocator = planner->run->allocator;
+    uint64_t version = planner->schema->versions[table->database];
+    struct sample *s = take_out(&sql->samples, table);
+    double rows = (double)table->rows;
+
+    if (s && (s->table != table->id || s->database != table->database || s->version != version ||
+              s->attached != sql->attached || rows > 2 * s->of || s->of > 2 * rows)) {
+        free_one(s, allocator);
+        s = NULL;
+    }
+    if (!s) {
+        sdb_status status;
+
+        s = sdb__mem_zalloc(allocator, 1, sizeof *s);
+        if (!s) return NULL;
+        *s = (struct sample){.version = version, .attached = sql->attached, .table = table->id,
+                             .database = table->database, .arena = {.allocator = allocator},
+                             .of = rows,
+                             .whole = rows <= SAMPLE_ROWS};
+        ASIDE(status = read_sample(s, table, sql->databases[table->database].db));
+        if (status != SDB_OK || !s->count) {
+            free_one(s, allocator);
+            return NULL;
+        }
+    }
+    s->next = sql->samples;
+    return sql->samples = s;
+}
+
+/* ---- what they say ------------------------------------------------------------------------ */
+
+static int compare_hashes(const void *a, const void *b)
+{
+    const uint64_t *x = a, *y = b;
+
+    return (*x > *y) - (*x < *y);
+}
+
+/* Of sorted hashes, how many there are, and how many stand alone. */
+static unsigned count_kinds(uint64_t *hashes, unsigned count, unsigned *out_alone)
+{
+    unsigned kinds = 0;
+
+    *out_alone = 0;
+    qsort(hashes, count, sizeof *hashes, compare_hashes);
+    for (unsigned i = 0, end; i < count; i = end, kinds++) {
+        for (end = i + 1; end < count && hashes[end] == hashes[i];) end++;
+        *out_alone += end == i + 1;
+    }
+    return kinds;
+}
+
+/*
+ * Rows that stand beside each other are often alike, so one of each place speaks for how many
+ * values there are. If hardly any came twice, they are many: then as many a row as beside each
+ * other. Else by Charikar et al., Towards estimation error guarantees for distinct values, 2000.
+ */
+static double count_distinct(const struct sample *s, unsigned column)
+{
+    uint64_t hashes[SAMPLE_ROWS];
+    unsigned count = 0, kinds, alone, step = s->whole ? 1 : SAMPLE_EACH;
+
+    for (unsigned i = 0; i < s->count; i += step) {
+        const struct value *v = &s->rows[i][column];
+
+        hashes[count++] = value_is_bytes(v) ? sdb__digest(v->data, v->size, v->type)
+                                            : sdb__digest(&v->i, sizeof v->i, v->type);
+    }
+    kinds = count_kinds(hashes, count, &alone);
+    if (s->whole) return kinds;
+    if (kinds * 10 >= count * 9) return s->of * kinds / count;
+    return sqrt(s->of / count) * alone + (kinds - alone) + 1;
+}
+
+double sdb__sample_distinct(struct sample *s, unsigned column)
+{
+    if (s->distinct[column] <= 0) s->distinct[column] = count_distinct(s, column);
+    return s->distinct[column];
+}
+
+struct knowing {
+    const struct planner *planner;
+    int source;
+};
+
+/* Has it the same value whenever it is asked, and nobody notices? */
+static bool is_known(void *context, struct expr *x)
+{
+    const struct knowing *k = context;
+    bool exists;
+
+    if (x->select || x->kind == EXPR_PARAM || x->window) return false;
+    if (x->kind == EXPR_COLUMN) return x->source == k->source;
+    if (x->kind != EXPR_CALL) return !collation_is_own(x->collation);
+    return x->function && x->function->scalar && x->function->purity == PURE &&
+           sdb__function_own(k->planner->schema->functions, x->name, x->list.count, false,
+                             &exists) !=
+               x->function;
+}
+
+/* Puts rows from `from` on into a batch; returns how many. */
+static unsigned fill(const struct sample *s, const struct source *source, unsigned from,
+                     const struct binding *bindings, unsigned width)
+{
+    unsigned count = s->count - from < ROWS ? s->count - from : ROWS;
+    unsigned columns = source->table->column_count;
+
+    for (unsigned i = 0; i < width; i++) {
+        unsigned column = (unsigned)bindings[i].column < columns ? (unsigned)bindings[i].column
+                                                                 : columns;
+
+        for (unsigned row = 0; row < count; row++)
+            bindings[i].values[row] = s->rows[from + row][column];
+    }
+    return count;
+}
+
+bool sdb__sample_try(struct planner *planner, const struct source *source,
+                     const struct sample *s, const struct expr *condition,
+                     uint64_t passes[SAMPLE_WORDS])
+{
+    struct knowing knowing = {planner, source->number};
+    struct eval e = {planner->run, {.allocator = planner->run->allocator}};
+    struct binding *bindings;
+    struct scope scope = {0};
+    struct code *code;
+    uint16_t rows[ROWS];
+    sdb_status status = SDB_OK;
+
+    if (!sdb__expr_walk((struct expr *)(uintptr_t)condition, is_known, &knowing)) return false;
+    bindings = sdb__scan_bindings(planner, source, &scope.count);
+    scope.bindings = bindings;
+    if (!bindings || sdb__compile(planner, condition, &scope, &code) != SDB_OK) return false;
+    memset(passes, 0, SAMPLE_WORDS * sizeof *passes);
+    for (unsigned from = 0; from < s->count && status == SDB_OK; from += ROWS) {
+        unsigned count = fill(s, source, from, bindings, scope.count);
+
+        memcpy(rows, sdb__all_rows, sizeof rows);
+        sdb__arena_reset(&e.texts);
+        ASIDE(status = sdb__code_filter(code, &e, rows, &count));
+        for (unsigned i = 0; i < count && status == SDB_OK; i++)
+            passes[(from + rows[i]) / 64] |= UINT64_C(1) << (from + rows[i]) % 64;
+    }
+    sdb__arena_done(&e.texts);
+    return status == SDB_OK;
+}
+
+double sdb__sample_part(unsigned count, const uint64_t passes[SAMPLE_WORDS])
+{
+    unsigned passed = 0;
+
+    for (unsigned i = 0; i < SAMPLE_WORDS; i++) passed += (unsigned)__builtin_popcountll(passes[i]);
+    return passed >= count ? 1 : (passed + 0.5) / (count + 1);
+}

@@ -1,0 +1,103 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * func_verify.c: what PRAGMA statements ask of the database.
+ *
+ * integrity_check: whether the file is sound, and each row in the indexes of its table, once and as
+ * it should be. A line for each problem; of a table the first one. quick_check leaves the file out.
+ * setting: those that are told when the statement runs (settings.c).
+ */
+#include <string.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/api/nested.h"
+
+static void add_problem(void *context, const char *problem)
+{
+    struct sql_text *t = context;
+
+    if (t->buffer.size) sdb__text_add(t, "\n");
+    sdb__text_add(t, problem);
+}
+
+static sdb_status verify_tables(struct run *run, const char *name, struct sql_text *problems)
+{
+    TRY(sdb__schema_parse(run->schema, NULL));
+    for (const struct table *i = run->schema->tables; i; i = i->next) {
+        sdb_status status;
+
+        if (i->is_view || (*name && sdb__name_compare(i->name, name) != 0)) continue;
+        status = sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
+        if (status == SDB_CORRUPT) add_problem(problems, sdb_errmsg());
+        if (status != SDB_OK && status != SDB_CORRUPT) return status;
+    }
+    return problems->status;
+}
+
+static sdb_status verify_files(const struct sdb_sql *sql, struct sql_text *problems)
+{
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        sdb_db *db = sql->databases[i].db;
+        sdb_status status = db ? sdb_check(db, add_problem, NULL, problems, NULL) : SDB_OK;
+
+        if (status != SDB_OK && status != SDB_CORRUPT) return status;
+    }
+    return SDB_OK;
+}
+
+/* Of a table, or of all; and whether of the file, too. */
+static sdb_status f_integrity(const struct call *call, const struct value *const *args,
+                              unsigned count, struct value *out)
+{
+    struct sql_text problems = {.allocator = call->run->allocator};
+    char name[256] = "";
+    sdb_status status = SDB_OK;
+
+    (void)count;
+    if (args[0]->type == VALUE_TEXT && args[0]->size < sizeof name)
+        memcpy(name, args[0]->data, args[0]->size);
+    if (!*name && sdb__value_truth(args[1]) == 1)
+        status = verify_files(call->run->sql, &problems);
+    if (status == SDB_OK) status = verify_tables(call->run, name, &problems);
+    *out = problems.buffer.size ? value_text(problems.buffer.data, problems.buffer.size)
+                                : value_text("ok", 2);
+    if (status == SDB_OK) status = sdb__value_keep(call->arena, out);
+    sdb__buffer_done(problems.allocator, &problems.buffer);
+    return status;
+}
+
+sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice name,
+                             struct value *out)
+{
+    sdb_keyspace *keyspace;
+    sdb_slice value;
+    uint64_t number;
+    sdb_status status;
+
+    *out = value_int(0);
+    if (place < 0 || place >= DATABASES_MOST || !run->txns[place]) return SDB_OK;
+    status = sdb_keyspace_open(run->sql->databases[place].db, SQL_SETTINGS,
+                               SDB_KEYSPACE_MUST_EXIST, &keyspace);
+    if (status == SDB_OK) status = sdb_get(run->txns[place], keyspace, name, &value);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    if (value.size != sizeof number) return FAIL(SDB_CORRUPT, "a setting is damaged");
+    memcpy(&number, value.data, sizeof number);
+    *out = value_int((int64_t)le64toh(number));
+    return SDB_OK;
+}
+
+/* setting(name, place) */
+static sdb_status f_setting(const struct call *call, const struct value *const *args,
+                            unsigned count, struct value *out)
+{
+    (void)count;
+    if (args[0]->type != VALUE_TEXT) return FAIL(SDB_INVALID, "setting() wants a name");
+    return sdb__setting_tell(call->run, sdb__value_integer(args[1]),
+                             (sdb_slice){args[0]->data, args[0]->size}, out);
+}
+
+const struct function sdb__functions_verify[] = {
+    {.name = "setting", 2, 2, IMPURE, f_setting},
+    {.name = "integrity_check", 2, 2, IMPURE, f_integrity},
+    {.name = NULL},
+};

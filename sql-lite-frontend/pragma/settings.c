@@ -1,0 +1,548 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * settings.c: what PRAGMA sets and tells: switches of the connection, numbers that a database keeps
+ * for programs, how durable its commits are, and a few figures of its file.
+ *
+ * Idea: one table has all pragmas, with who sets and who tells each; statements, the tables
+ *   pragma_… and PRAGMA pragma_list go by it. One that is not in it is passed over, as in SQLite.
+ * Invariants: I1 what is told holds. A setting that sdb cannot obey has nobody who sets it, so the
+ *   value that it was given is kept nowhere.
+ * Not here: the rows of those that list or check something (catalog.c).
+ */
+#include <limits.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/ops/rowsource.h"
+
+enum {
+    PLANS = 1 << 0,       /* a switch: statements that were planned before it was turned are anew */
+    ANSWERS = 1 << 1,     /* it gives its row when it is set, too */
+    OF_DATABASE = 1 << 2, /* it gives none for a database that is not there */
+    WHEN_RUN = 1 << 3,    /* it is told when its statement runs: it may change without a new plan */
+    KEPT = 1 << 4,        /* in the file */
+    LISTS = 1 << 5        /* catalog.c has its rows */
+};
+
+struct pragma;
+
+/* What a statement asks. */
+struct asking {
+    const struct pragma *pragma;
+    const struct sdb_sql *sql;
+    const struct database *database; /* NULL: there is no such one */
+    const struct expr *given;        /* NULL: nothing is set */
+};
+
+struct pragma {
+    const char *name;
+    unsigned flags;
+    struct value (*tell)(const struct asking *a); /* a NULL, or none: there is no row */
+    sdb_status (*set)(struct sdb_sql *sql, const struct statement *pragma);
+    int64_t number;   /* for those two: where a switch is in struct sdb_sql, which figure … */
+    const char *word;
+    struct row_function table; /* if it tells one value */
+};
+
+static const struct pragma *find_pragma(const char *name);
+
+/* ---- switches ----------------------------------------------------------------------------- */
+
+/* The number that a PRAGMA is told; `otherwise`: it is told something else, or nothing. */
+static int64_t number_of(const struct expr *x, int64_t otherwise)
+{
+    struct value v = x && sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_int(otherwise);
+
+    return sdb__value_integer(&v);
+}
+
+/* The word that it is told, in quotes or not; NULL: it is something else. */
+static const char *word_of(const struct expr *x)
+{
+    if (x->kind == EXPR_NAME) return x->name;
+    if (x->kind != EXPR_VALUE || x->value.type != VALUE_TEXT) return NULL;
+    return (const char *)x->value.data;
+}
+
+static bool is_on(const struct expr *x)
+{
+    const char *word = word_of(x);
+
+    if (!word) return number_of(x, 0) != 0;
+    return sdb__name_compare(word, "on") == 0 || sdb__name_compare(word, "true") == 0 ||
+           sdb__name_compare(word, "yes") == 0 || strtol(word, NULL, 10) != 0;
+}
+
+static struct value tell_switch(const struct asking *a)
+{
+    return value_int(*(const bool *)((const char *)a->sql + a->pragma->number));
+}
+
+static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const struct pragma *which = find_pragma(pragma->name);
+    bool *at = (bool *)((char *)sql + which->number);
+
+    /* as others have it: not within a transaction, which may have broken some */
+    if (at == &sql->references && session_is_open(sql)) return SDB_OK;
+    if (which->flags & PLANS && *at != is_on(pragma->expr)) sql->settings++;
+    *at = is_on(pragma->expr);
+    return SDB_OK;
+}
+
+sdb_status sdb__session_may_write(const struct sdb_sql *sql)
+{
+    if (sql->query_only && !sql->depth)
+        return FAIL(SDB_READONLY, "the connection may only read: PRAGMA query_only = OFF lets it "
+                    "write");
+    return SDB_OK;
+}
+
+/* ---- numbers that a database keeps -------------------------------------------------------- */
+
+bool sdb__session_keeps(const struct statement *pragma)
+{
+    const struct pragma *which = pragma->expr ? find_pragma(pragma->name) : NULL;
+
+    return which && which->flags & KEPT;
+}
+
+/* The database whose number a PRAGMA is about. */
+static int place_of(const struct sdb_sql *sql, const struct statement *pragma)
+{
+    return pragma->schema ? sdb__schema_database(sql->schema, pragma->schema) : DATABASE_MAIN;
+}
+
+static sdb_status no_database(const struct statement *pragma)
+{
+    return FAIL(SDB_INVALID, "there is no database \"%s\"", pragma->schema);
+}
+
+/* Outside of a transaction it is a commit of its own, as durable as the connection wants them. */
+static sdb_status put_setting(struct sdb_sql *sql, int place, const char *name, uint64_t number)
+{
+    struct database *d = &sql->databases[place];
+    sdb_keyspace *keyspace;
+
+    TRY(sdb__database_may_write(d));
+    TRY(sdb_keyspace_open(d->db, SQL_SETTINGS, 0, &keyspace));
+    TRY(sdb_put(sql->txns[place], keyspace, (sdb_slice){name, strlen(name)},
+                (sdb_slice){&number, sizeof number}));
+    if (sql->txns[place]) return SDB_OK;
+    database_count(d);
+    if (!d->durability || d->durability == SDB_DURABILITY_NONE) return SDB_OK;
+    return sdb_sync(d->db);
+}
+
+static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const char *name = find_pragma(pragma->name)->name;
+    const struct expr *x = pragma->expr;
+    int place = place_of(sql, pragma);
+    struct value v = sdb__expr_is_literal(x) ? sdb__expr_literal(x) : value_null();
+
+    TRY(sdb__session_may_write(sql));
+    if (v.type == VALUE_TEXT) TRY(sdb__value_apply(NULL, AFFINITY_INTEGER, &v));
+    if (v.type == VALUE_REAL) v = value_int(sdb__value_integer(&v));
+    if (v.type != VALUE_INT || v.i > INT32_MAX || v.i < INT32_MIN)
+        return FAIL(SDB_INVALID, "PRAGMA %s wants a number of 32 bits", name);
+    if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
+    return put_setting(sql, place, name, htole64((uint64_t)v.i));
+}
+
+/* ---- durability --------------------------------------------------------------------------- */
+
+/* Of PRAGMA synchronous. Each promises at least what it does in SQLite's WAL mode. */
+enum { LEVEL_OFF, LEVEL_NORMAL, LEVEL_FULL, LEVEL_EXTRA, LEVELS, LEVEL_WORDS = 5 };
+static const struct level {
+    sdb_durability durability;
+    const char *words[LEVEL_WORDS];
+} levels[LEVELS] = {
+    [LEVEL_OFF] = {SDB_DURABILITY_NONE, {"0", "off", "no", "false"}},
+    [LEVEL_NORMAL] = {SDB_DURABILITY_GROUP, {"1", "normal", "on", "yes", "true"}},
+    [LEVEL_FULL] = {SDB_DURABILITY_FULL, {"2", "full"}},
+    [LEVEL_EXTRA] = {SDB_DURABILITY_FULL, {"3", "extra"}},
+};
+
+/* The one that a PRAGMA is told; it may be none that there is. */
+static int64_t find_level(const struct expr *x)
+{
+    const char *word = word_of(x);
+
+    if (!word) return x->kind == EXPR_VALUE && x->value.type == VALUE_INT ? x->value.i : LEVELS;
+    for (int i = 0; i < LEVELS; i++)
+        for (int k = 0; k < LEVEL_WORDS && levels[i].words[k]; k++)
+            if (sdb__name_compare(word, levels[i].words[k]) == 0) return i;
+    return LEVELS;
+}
+
+/* Until the connection has chosen one it is that which the database was opened with. */
+static struct value tell_level(const struct asking *a)
+{
+    const struct database *d = a->database;
+    sdb_durability durability = d->durability || !d->db ? d->durability : sdb__db_durability(d->db);
+
+    for (int i = 0; i < LEVELS; i++)
+        if (levels[i].durability == durability) return value_int(d->is_extra ? LEVEL_EXTRA : i);
+    return value_int(LEVEL_OFF);
+}
+
+static sdb_status set_level(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int64_t level = find_level(pragma->expr);
+    int place = place_of(sql, pragma);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    if (level < 0 || level >= LEVELS)
+        return FAIL(SDB_INVALID, "PRAGMA synchronous wants OFF, NORMAL, FULL or EXTRA, or 0 to 3");
+    if (session_is_open(sql))
+        return FAIL(SDB_INVALID, "PRAGMA synchronous cannot change within a transaction: COMMIT "
+                    "first");
+    sql->databases[place].durability = levels[level].durability;
+    sql->databases[place].is_extra = level == LEVEL_EXTRA;
+    return SDB_OK;
+}
+
+/* Of one database, or of all. Its modes are all the same: no reader or writer is in the way. */
+static sdb_status checkpoint(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int place = sdb__schema_database(sql->schema, pragma->schema);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        sdb_db *db = place == DATABASE_ANY || place == i ? sql->databases[i].db : NULL;
+
+        if (db && i != DATABASE_TEMP && !sql->databases[i].is_readonly) TRY(sdb_checkpoint(db));
+    }
+    return SDB_OK;
+}
+
+/* ---- memory and room ---------------------------------------------------------------------- */
+
+/* What a limit will be that PRAGMA soft_heap_limit is told; others leave it. */
+static uint64_t limit_of(const struct sdb_sql *sql, const struct expr *x)
+{
+    int64_t limit = number_of(x, -1);
+
+    if (limit < 0) return sql->options.memory_bytes;
+    return limit ? (uint64_t)limit : STATEMENT_MEMORY;
+}
+
+static struct value tell_limit(const struct asking *a)
+{
+    return value_int((int64_t)limit_of(a->sql, a->given));
+}
+
+static sdb_status set_limit(struct sdb_sql *sql, const struct statement *pragma)
+{
+    sql->options.memory_bytes = limit_of(sql, pragma->expr);
+    return SDB_OK;
+}
+
+/* The pages that are read have a cache that all connections share: none takes from the others. */
+static sdb_status set_cache(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int64_t size = number_of(pragma->expr, 0);
+    int place = place_of(sql, pragma);
+
+    if (size > INT32_MAX || size < -INT32_MAX) size = 0;
+    if (place < DATABASES_MOST && sql->databases[place].db)
+        TRY(sdb__db_grow_cache(sql->databases[place].db, cache_size_bytes(size)));
+    sql->cache_size = size;
+    return SDB_OK;
+}
+
+static sdb_status set_quota(struct sdb_sql *sql, const struct statement *pragma)
+{
+    int64_t wanted = number_of(pragma->expr, 0);
+    int place = place_of(sql, pragma);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    if (wanted < 1) return SDB_OK;
+    sql->databases[place].pages_most = sdb__quota_pages(&sql->databases[place], wanted);
+    sql->has_quota = true;
+    sql->settings++; /* so this statement is planned anew, and tells what was set */
+    return SDB_OK;
+}
+
+static struct value tell_quota(const struct asking *a)
+{
+    return value_int(sdb__quota_pages(a->database, 0));
+}
+
+/* ---- figures ------------------------------------------------------------------------------ */
+
+enum figure { PAGE_BYTES, PAGES, FREE_PAGES, CACHE_KIB, CHECKPOINT_PAGES, LOG_BYTES, HELPERS };
+
+/* What is known of a database's file, and how it was opened. */
+static struct value tell_figure(const struct asking *a)
+{
+    sdb_db *db = a->database ? a->database->db : NULL;
+    sdb_stats s = {.size = sizeof s};
+    const sdb_options *o;
+    uint64_t content_bytes, due_bytes;
+
+    if (!db || sdb_stat(db, &s) != SDB_OK) return value_null();
+    o = sdb__db_options(db);
+    due_bytes = o->log_limit_bytes / 2;
+    if (due_bytes > o->checkpoint_bytes) due_bytes = o->checkpoint_bytes;
+    content_bytes = sdb__db_content_pages(db, 0) * s.page_size; /* some may be in the cache only */
+    if (s.used_bytes < content_bytes) s.used_bytes = content_bytes;
+    if (s.file_bytes < s.used_bytes) s.file_bytes = s.used_bytes;
+    switch (a->pragma->number) {
+    case PAGE_BYTES: return value_int(s.page_size);
+    case PAGES: return value_int((int64_t)(s.file_bytes / s.page_size));
+    case FREE_PAGES: return value_int((int64_t)((s.file_bytes - s.used_bytes) / s.page_size));
+    case CACHE_KIB:
+        return value_int(-(int64_t)((s.cache_limit_bytes + s.cache_other_bytes) / 1024));
+    case CHECKPOINT_PAGES: /* not 0, which would say that there are none */
+        return value_int((int64_t)((due_bytes + s.page_size - 1) / s.page_size));
+    case LOG_BYTES:
+        return value_int(o->log_limit_bytes > INT64_MAX ? -1 : (int64_t)o->log_limit_bytes);
+    default: return value_int(o->scan_threads - 1);
+    }
+}
+
+static struct value tell_cache(const struct asking *a)
+{
+    return a->sql->cache_size ? value_int(a->sql->cache_size) : tell_figure(a);
+}
+
+static struct value tell_schema_version(const struct asking *a)
+{
+    return value_int((int64_t)a->sql->schema->versions[a->database - a->sql->databases]);
+}
+
+static struct value tell_fixed(const struct asking *a)
+{
+    const char *word = a->pragma->word;
+
+    return word ? value_text(word, strlen(word)) : value_int(a->pragma->number);
+}
+
+/* ---- other connections -------------------------------------------------------------------- */
+
+static struct value tell_data_version(const struct asking *a)
+{
+    return value_int((int64_t)a->database->seen_commits + 1);
+}
+
+static struct value tell_timeout(const struct asking *a)
+{
+    const sdb_sql_options *o = &a->sql->options;
+
+    return value_int(o->busy_timeout ? o->busy_timeout(o->context, -1) : 0);
+}
+
+static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const sdb_sql_options *o = &sql->options;
+    int64_t ms = number_of(pragma->expr, 0);
+
+    if (o->busy_timeout)
+        (void)o->busy_timeout(o->context, ms < 0 ? 0 : ms < INT_MAX ? (int)ms : INT_MAX);
+    return SDB_OK;
+}
+
+/* ---- all of them -------------------------------------------------------------------------- */
+
+#define AT(field) offsetof(struct sdb_sql, field)
+#define SWITCH(field) .tell = tell_switch, .set = set_switch, .number = AT(field)
+#define FIGURE(which) .tell = tell_figure, .number = which
+#define FIXED(value) .tell = tell_fixed, .number = value /* docs/sql.md says why it is so */
+#define WORD(value) .tell = tell_fixed, .word = value
+
+#define PRAGMAS(X)                                                                                 \
+    X(analysis_limit, ANSWERS, FIXED(0))                                                           \
+    X(application_id, KEPT | WHEN_RUN, .set = keep_setting)                                        \
+    X(auto_vacuum, 0, FIXED(0))                                                                    \
+    X(automatic_index, 0, FIXED(1))                                                                \
+    X(busy_timeout, ANSWERS | WHEN_RUN, .tell = tell_timeout, .set = set_timeout)                  \
+    X(cache_size, 0, .tell = tell_cache, .set = set_cache, .number = CACHE_KIB)                    \
+    X(cache_spill, 0, SWITCH(cache_spill))                                                         \
+    X(case_sensitive_like, PLANS, .set = set_switch, .number = AT(exact_like))                     \
+    X(checkpoint_fullfsync, 0, FIXED(0))                                                           \
+    X(collation_list, LISTS, .tell = NULL)                                                         \
+    X(compile_options, LISTS, .tell = NULL)                                                        \
+    X(count_changes, PLANS, SWITCH(count_changes))                                                 \
+    X(data_version, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_data_version)                   \
+    X(database_list, LISTS, .tell = NULL)                                                          \
+    X(defer_foreign_keys, 0, SWITCH(defer_references))                                             \
+    X(empty_result_callbacks, 0, FIXED(0))                                                         \
+    X(encoding, 0, WORD("UTF-8"))                                                                  \
+    X(foreign_key_check, LISTS, .tell = NULL)                                                      \
+    X(foreign_key_list, LISTS, .tell = NULL)                                                       \
+    X(foreign_keys, PLANS, SWITCH(references))                                                     \
+    X(freelist_count, OF_DATABASE, FIGURE(FREE_PAGES))                                             \
+    X(full_column_names, 0, FIXED(0))                                                              \
+    X(fullfsync, 0, FIXED(0))                                                                      \
+    X(function_list, LISTS, .tell = NULL)                                                          \
+    X(hard_heap_limit, ANSWERS, FIXED(0))                                                          \
+    X(ignore_check_constraints, PLANS, SWITCH(ignores_checks))                                     \
+    X(index_info, LISTS, .tell = NULL)                                                             \
+    X(index_list, LISTS, .tell = NULL)                                                             \
+    X(index_xinfo, LISTS, .tell = NULL)                                                            \
+    X(integrity_check, LISTS, .tell = NULL)                                                        \
+    X(journal_mode, ANSWERS, WORD("wal"))                                                          \
+    X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES))                                \
+    X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
+    X(locking_mode, ANSWERS, WORD("normal"))                                                       \
+    X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
+    X(mmap_size, ANSWERS, FIXED(0))                                                                \
+    X(module_list, LISTS, .tell = NULL)                                                            \
+    X(page_count, OF_DATABASE, FIGURE(PAGES))                                                      \
+    X(page_size, OF_DATABASE, FIGURE(PAGE_BYTES))                                                  \
+    X(pragma_list, LISTS, .tell = NULL)                                                            \
+    X(query_only, 0, SWITCH(query_only))                                                           \
+    X(quick_check, LISTS, .tell = NULL)                                                            \
+    X(read_uncommitted, 0, FIXED(0))                                                               \
+    X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
+    X(reverse_unordered_selects, 0, FIXED(0))                                                      \
+    X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
+    X(secure_delete, ANSWERS, FIXED(0))                                                            \
+    X(short_column_names, 0, FIXED(1))                                                             \
+    X(soft_heap_limit, ANSWERS, .tell = tell_limit, .set = set_limit)                              \
+    X(synchronous, OF_DATABASE, .tell = tell_level, .set = set_level)                              \
+    X(table_info, LISTS, .tell = NULL)                                                             \
+    X(table_list, LISTS, .tell = NULL)                                                             \
+    X(table_xinfo, LISTS, .tell = NULL)                                                            \
+    X(temp_store, 0, FIXED(2))                                                                     \
+    X(threads, OF_DATABASE | ANSWERS, FIGURE(HELPERS))                                             \
+    X(trusted_schema, 0, FIXED(1))                                                                 \
+    X(user_version, KEPT | WHEN_RUN, .set = keep_setting)                                          \
+    X(wal_autocheckpoint, OF_DATABASE | ANSWERS, FIGURE(CHECKPOINT_PAGES))                         \
+    X(wal_checkpoint, 0, .set = checkpoint)                                                        \
+    X(writable_schema, PLANS, SWITCH(bears_mistakes))
+
+#define AS_NUMBER(id, ...) PRAGMA_##id,
+enum { PRAGMAS(AS_NUMBER) PRAGMA_COUNT };
+
+static sdb_status list_setting(struct run *run, struct rowset *rows,
+                               const struct value *const *args, unsigned count, int which);
+
+/* The column is called as the pragma is, but for one, as in SQLite. */
+#define AS_ENTRY(id, how, ...)                                                                     \
+    {.name = #id, .flags = how, __VA_ARGS__,                                                       \
+     .table = {"pragma_" #id, 0, 0,                                                                \
+               (const char *const[]){PRAGMA_##id == PRAGMA_busy_timeout ? "timeout" : #id, NULL},  \
+               2, list_setting, PRAGMA_##id, NULL}},
+static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
+
+static const struct pragma *find_pragma(const char *name)
+{
+    for (int i = 0; i < PRAGMA_COUNT; i++)
+        if (sdb__name_compare(name, pragmas[i].name) == 0) return &pragmas[i];
+    return NULL;
+}
+
+const char *sdb__pragma_name(int64_t number)
+{
+    return number < PRAGMA_COUNT ? pragmas[number].name : NULL;
+}
+
+sdb_status sdb__session_set(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const struct pragma *which = find_pragma(pragma->name);
+
+    if (!which || !which->set || (!pragma->expr && which->set != checkpoint)) return SDB_OK;
+    return which->set(sql, pragma);
+}
+
+/* ---- answers ------------------------------------------------------------------------------ */
+
+/* SELECT setting('name', place) AS column */
+static struct select *ask_setting(struct parse *p, const struct pragma *which, int place)
+{
+    struct sql_text t = {.allocator = p->arena->allocator};
+    char number[16];
+
+    sdb__text_add(&t, "SELECT setting(");
+    sdb__text_quote(&t, which->name, '\'');
+    (void)snprintf(number, sizeof number, ", %d) AS ", place);
+    sdb__text_add(&t, number);
+    sdb__text_name(&t, which->table.columns[0]);
+    return sdb__text_select(p, &t);
+}
+
+/* As SQLite tells of one that has left nothing in the log. */
+static struct select *tell_checkpoint(struct parse *p)
+{
+    struct sql_text t = {.allocator = p->arena->allocator};
+
+    sdb__text_add(&t, "SELECT 0 AS busy, 0 AS log, 0 AS checkpointed");
+    return sdb__text_select(p, &t);
+}
+
+static struct value tell(const struct sdb_sql *sql, const struct pragma *which, int64_t place,
+                         const struct expr *given)
+{
+    const struct asking a = {which, sql,
+                             place >= 0 && place < DATABASES_MOST ? &sql->databases[place] : NULL,
+                             given};
+
+    if (!which->tell || (which->flags & OF_DATABASE && !a.database)) return value_null();
+    return which->tell(&a);
+}
+
+struct select *sdb__session_pragma(const struct sdb_sql *sql, struct parse *p,
+                                   const struct statement *pragma)
+{
+    const struct pragma *which = find_pragma(pragma->name);
+    int place = place_of(sql, pragma);
+    struct value value;
+
+    if (!which) return NULL;
+    if (which->flags & LISTS) return sdb__catalog_pragma(p, sql->schema, pragma);
+    if (which->set == checkpoint) return tell_checkpoint(p);
+    if (pragma->expr && !(which->flags & ANSWERS)) return NULL;
+    if (which->flags & OF_DATABASE && place == DATABASES_MOST) return NULL;
+    if (which->flags & WHEN_RUN) return ask_setting(p, which, place);
+    value = tell(sql, which, place, pragma->expr);
+    return value.type == VALUE_NULL ? NULL : sdb__catalog_value(p, which->table.columns[0], value);
+}
+
+sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice name,
+                             struct value *out)
+{
+    *out = value_null();
+    for (const struct pragma *i = pragmas; i < pragmas + PRAGMA_COUNT; i++) {
+        if (!(i->flags & WHEN_RUN) || strlen(i->name) != name.size ||
+            memcmp(i->name, name.data, name.size) != 0)
+            continue;
+        if (i->flags & KEPT) return sdb__setting_read(run, place, name, out);
+        *out = tell(run->sql, i, place, NULL);
+    }
+    return SDB_OK;
+}
+
+/* ---- settings in FROM --------------------------------------------------------------------- */
+
+/* What the PRAGMA would answer now, of database main, and the number of that one row. */
+static sdb_status list_setting(struct run *run, struct rowset *rows,
+                               const struct value *const *args, unsigned count, int which)
+{
+    const char *name = pragmas[which].name;
+    struct value row[] = {tell(run->sql, &pragmas[which], DATABASE_MAIN, NULL), value_int(1)};
+
+    (void)args;
+    (void)count;
+    if (pragmas[which].flags & KEPT)
+        TRY(sdb__setting_read(run, DATABASE_MAIN, (sdb_slice){name, strlen(name)}, row));
+    return row[0].type == VALUE_NULL ? SDB_OK : sdb__rowset_copy(rows, run, row);
+}
+
+const struct row_function *sdb__setting_function(const char *name)
+{
+    for (const struct pragma *i = pragmas; i < pragmas + PRAGMA_COUNT; i++)
+        if ((i->tell || i->flags & KEPT) && sdb__name_compare(i->table.name, name) == 0)
+            return &i->table;
+    return NULL;
+}

@@ -1,0 +1,50 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * nesting.c: how deep queries lie within each other, through views and names of WITH (resolve.h).
+ *
+ * Idea: resolving, planning and running all go down a statement by recursion. Who resolves comes
+ *   first, and counts the way down for all three. A name of WITH is resolved once, perhaps near the
+ *   top, and run below whoever reads it: so its height is kept, and counts at each use.
+ * Invariants: I1 no statement that was resolved is deeper than QUERIES_MOST or STEPS_MOST, whoever
+ *   wrote its text. The statement's own query lies within none, and does not count.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+
+static void deepen(struct nesting *deepest, struct nesting by)
+{
+    if (by.queries > deepest->queries) deepest->queries = by.queries;
+    if (by.steps > deepest->steps) deepest->steps = by.steps;
+}
+
+bool sdb__nesting_reach(struct resolver *r, struct nesting height, uint32_t at)
+{
+    const struct nesting to = {r->at.queries + height.queries, r->at.steps + height.steps};
+
+    deepen(&r->deepest, to);
+    if (to.queries > 1) sdb__parse_count(r->p, SDB_LIMIT_QUERY_DEPTH, to.queries - 1, at);
+    if (to.queries > QUERIES_MOST + 1)
+        sdb__limit_fail_at(r->p, SDB_LIMIT_QUERY_DEPTH, QUERIES_MOST, at);
+    if (to.steps > STEPS_MOST)
+        sdb__parse_fail(r->p, SDB_LIMIT, at, "queries are nested too deeply: more than %d "
+                        "operations, joins, windows and SELECTs of compounds lie within each other",
+                        STEPS_MOST);
+    return r->p->status == SDB_OK;
+}
+
+struct nesting sdb__nesting_begin(struct resolver *r)
+{
+    const struct nesting before = r->deepest;
+
+    r->deepest = r->at;
+    return before;
+}
+
+struct nesting sdb__nesting_end(struct resolver *r, struct nesting before)
+{
+    const struct nesting height = {r->deepest.queries - r->at.queries,
+                                   r->deepest.steps - r->at.steps};
+
+    deepen(&r->deepest, before);
+    return height;
+}

@@ -1,0 +1,639 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* resolve.c */
+#include "sql-lite-frontend/resolve/resolve.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/expr/function.h"
+
+static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
+
+/* ---- names of columns --------------------------------------------------------------------- */
+
+static const char *name_of(const struct source *source)
+{
+    return source->alias ? source->alias : source->name;
+}
+
+/* The database of a column's table; NULL: it is of a select. */
+static const char *schema_of(const struct source *source, const struct fact *fact)
+{
+    if (fact->table) return fact->schema;
+    return source->table ? source->table->schema : NULL;
+}
+
+/* May a column be the one that [[schema.]table.]name means? */
+static bool is_of(const struct source *source, const struct fact *fact, const struct expr *x)
+{
+    const char *name = fact->table ? fact->table : name_of(source);
+    const char *schema = x->schema ? schema_of(source, fact) : NULL;
+
+    if (!x->table) return !fact->merged;
+    if (schema && sdb__name_compare(schema, x->schema) != 0) return false;
+    return name && sdb__name_compare(name, x->table) == 0;
+}
+
+bool sdb__name_is_rowid(const char *name)
+{
+    return sdb__name_compare(name, "rowid") == 0 || sdb__name_compare(name, "_rowid_") == 0 ||
+           sdb__name_compare(name, "oid") == 0;
+}
+
+static bool is_called(const struct fact *fact, const char *name, bool hidden)
+{
+    if (fact->hidden != hidden) return false;
+    return hidden && !fact->is_argument ? sdb__name_is_rowid(name)
+                                        : sdb__name_compare(fact->name, name) == 0;
+}
+
+/* Takes over what a column is. */
+static void take_column(struct expr *x, const struct source *source, unsigned column)
+{
+    struct fact *fact = &source->columns[column];
+
+    fact->used = true;
+    x->kind = EXPR_COLUMN;
+    x->source = source->number;
+    x->column = (int)column;
+    x->affinity = fact->affinity;
+    x->collation = fact->collation;
+    x->strict = fact->strict;
+    x->name = fact->hidden && !fact->is_argument ? "rowid" : fact->name;
+}
+
+/* The same for one whose value is wanted: it may have to be nothing. */
+static void read_column(struct resolver *r, struct expr *x, const struct source *source,
+                        unsigned column)
+{
+    take_column(x, source, column);
+    if (!sdb__ask_column(r, source, column, x->at))
+        *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
+}
+
+/* Looks for a column in the sources of one select. Returns how many there are. */
+static unsigned find_column(struct resolver *r, struct expr *x, struct select *core,
+                            bool hidden)
+{
+    const struct source *found = NULL;
+    unsigned count = 0, at = 0;
+
+    for (const struct source *s = core->from.first; s; s = s->next)
+        for (unsigned i = 0; i < s->column_count; i++) {
+            if (!is_called(&s->columns[i], x->name, hidden) ||
+                !is_of(s, &s->columns[i], x))
+                continue;
+            if (s->columns[i].is_argument && core->resolving_args && !x->table) continue;
+            if (found == s && !source_is_group(s)) continue; /* the first of two is meant */
+            if (found && s->columns[i].merged && (s->using.first || s->natural)) continue;
+            if (!count++) {
+                found = s;
+                at = i;
+            }
+        }
+    if (count) read_column(r, x, found, at);
+    return count;
+}
+
+/*
+ * A column that joins have merged, in front of source `end`: after a RIGHT JOIN it is the right
+ * one's, after a FULL JOIN that of the first table that has a row.
+ */
+static void merge_column(struct resolver *r, struct expr *x, const struct select *core,
+                         const struct source *end)
+{
+    const struct source *s = core->from.first;
+    const char *name = x->name;
+    bool exists;
+
+    while (s && s->number != x->source) s = s->next;
+    for (s = s ? s->next : NULL; s && s != end; s = s->next)
+        for (unsigned i = 0; s->join & JOIN_RIGHT && i < s->column_count; i++) {
+            struct expr *own = sdb__parse_alloc(r->p, sizeof *own);
+            struct expr *other = sdb__parse_alloc(r->p, sizeof *other);
+
+            if (!s->columns[i].merged || sdb__name_compare(s->columns[i].name, name) != 0) continue;
+            *own = *x;
+            read_column(r, other, s, i);
+            if (!(s->join & JOIN_LEFT)) { /* there is a row of the right one always */
+                *x = *other;
+                continue;
+            }
+            *x = (struct expr){.kind = EXPR_CALL, .name = "coalesce", .at = x->at};
+            x->function = sdb__function_find(NULL, x->name, 2, &exists);
+            x->list = sdb__parse_add(r->p, x->list, own, (struct token){0});
+            x->list = sdb__parse_add(r->p, x->list, other, (struct token){0});
+        }
+}
+
+static bool is_plain(void *context, struct expr *x)
+{
+    (void)context;
+    return x->kind != EXPR_CALL || !x->function || x->function->scalar;
+}
+
+/* A name that the result gives to one of its columns. */
+static bool find_alias(struct parse *p, struct expr *x, const struct select *core)
+{
+    uint32_t at = x->at;
+
+    if (x->table) return false;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        if (i->name && i->expr != x && sdb__name_compare(i->name, x->name) == 0 &&
+            (core->may_aggregate || core->may_window ||
+             sdb__expr_walk(i->expr, is_plain, NULL))) {
+            struct item one = {.expr = i->expr}; /* planning rewrites each in its own way */
+            const struct items copy = sdb__items_copy(p, &(struct items){&one, &one, 1});
+
+            if (p->status == SDB_OK) *x = *copy.first->expr;
+            x->at = at;
+            return true;
+        }
+    return false;
+}
+
+static void resolve_name(struct resolver *r, struct expr *x, struct select *core)
+{
+    bool truth = sdb__name_compare(x->name, "true") == 0;
+
+    for (struct select *s = core; s; s = s->resolving_group ? NULL : s->outer) {
+        unsigned count = find_column(r, x, s, false);
+
+        if (count > 1)
+            sdb__parse_fail(r->p, SDB_INVALID, x->at, "several tables have a column \"%s\"",
+                            x->name);
+        if (count) sdb__watch_name(r, x, s);
+        if (count && !x->table && x->kind == EXPR_COLUMN) merge_column(r, x, s, NULL);
+        if (count || find_column(r, x, s, true) ||
+            (!s->resolving_result && find_alias(r->p, x, s))) {
+            sdb__with_reaches(core, s);
+            return;
+        }
+    }
+    if (x->quoted) { /* as others take it */
+        x->kind = EXPR_VALUE;
+        x->value = value_text(x->name, strlen(x->name));
+    } else if (!x->table && (truth || sdb__name_compare(x->name, "false") == 0)) {
+        x->kind = EXPR_VALUE;
+        x->value = value_int(truth);
+    } else {
+        sdb__watch_miss(r);
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "there is no column \"%s%s%s\"",
+                        x->table ? x->table : "", x->table ? "." : "", x->name);
+    }
+}
+
+/* ---- expressions -------------------------------------------------------------------------- */
+
+void sdb__resolve_items(struct resolver *r, const struct items *items, struct select *core)
+{
+    for (struct item *i = items->first; i; i = i->next) resolve_expr(r, i->expr, core);
+}
+
+/* a IN (SELECT b COLLATE c): a COLLATE c IN … */
+static void take_collation(struct parse *p, struct expr **at, const struct expr *result)
+{
+    bool own, other;
+    enum ordered_text how = sdb__expr_collation(result, &other);
+    struct expr *left = *at;
+
+    if (!other || sdb__expr_collation(left, &own) == how || own) return;
+    *at = sdb__parse_alloc(p, sizeof *left);
+    **at = (struct expr){.kind = EXPR_COLLATE, .collation = (uint8_t)how, .left = left,
+                         .at = left->at};
+}
+
+/* The same for each value of a row. */
+static void take_collations(struct parse *p, struct expr *x)
+{
+    const struct item *result = x->select->result.first;
+
+    if (x->left->kind != EXPR_ROW) {
+        take_collation(p, &x->left, result->expr);
+        return;
+    }
+    for (struct item *i = x->left->list.first; i && result; i = i->next, result = result->next)
+        take_collation(p, &i->expr, result->expr);
+}
+
+static void resolve_within(struct resolver *r, struct expr *x, struct select *core)
+{
+    unsigned count = x->kind == EXPR_IN && x->left->kind == EXPR_ROW ? x->left->list.count : 1;
+
+    if (x->among) count = x->among;
+    /* several may be of one SELECT: they are copies of its expression */
+    if (!x->select->names)
+        sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
+    if (r->p->status != SDB_OK || (x->kind == EXPR_IN && core && core->resolving_idle)) return;
+    if (x->kind == EXPR_EXISTS) {
+        if (x->select->before) return;
+        x->select->order = (struct items){0}; /* neither changes whether there is a row */
+        x->select->distinct = false; /* (and OFFSET counts equal ones, as in SQLite) */
+    } else if (x->select->column_count != count)
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "this SELECT has %u columns, not %u",
+                        x->select->column_count, count);
+    else if (x->kind == EXPR_IN && !x->select->values)
+        take_collations(r->p, x);
+}
+
+/* Has a SELECT instead of a row know how many columns its stars are. */
+static void count_columns(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (!x || x->kind != EXPR_SELECT || x->among || x->select->names) return;
+    for (const struct item *i = x->select->result.first; i; i = i->next)
+        if (i->expr->kind == EXPR_NAME && i->expr->star) {
+            sdb__resolve_select(r, x->select, core, core ? core->names : NULL);
+            return;
+        }
+}
+
+static void resolve_operation(struct resolver *r, struct expr *x, struct select *core)
+{
+    bool may = core && core->may_aggregate, may_window = core && core->may_window, is_aggregate;
+    const struct expr *truth;
+
+    if (x->kind == EXPR_BINARY || x->kind == EXPR_IN) {
+        count_columns(r, x->left, core);
+        count_columns(r, x->right, core);
+        if (r->p->status != SDB_OK) return;
+    }
+    if (x->op == OP_AND) sdb__resolve_between(r->p, x, false);
+    sdb__resolve_rows(r->p, x);
+    if (r->p->status != SDB_OK) return;
+    sdb__collate_resolve(r, x);
+    truth = sdb__truth_word(x);
+    if (x->kind == EXPR_CALL) {
+        if (!sdb__ask_plain(r, SDB_CALL, x->name, x->at)) {
+            *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
+            return;
+        }
+        sdb__resolve_call(r, x, core);
+    }
+    is_aggregate = x->kind == EXPR_CALL && x->function && !x->function->scalar && !x->window;
+    if ((is_aggregate || x->window) && core) core->may_window = false;
+    if (is_aggregate && core) core->may_aggregate = false; /* none within another */
+    resolve_expr(r, x->left, core);
+    resolve_expr(r, x->right, core);
+    resolve_expr(r, x->filter, core);
+    sdb__resolve_items(r, &x->list, core);
+    if (core) {
+        core->may_aggregate = may;
+        core->may_window = may_window;
+    }
+    if (r->p->status != SDB_OK) return;
+    if (x->kind == EXPR_CALL) sdb__resolve_json(r->p, x, core);
+    if (r->p->status != SDB_OK) return;
+    if (is_aggregate) sdb__resolve_aggregate(r, x, core);
+    if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
+    if (x->select) resolve_within(r, x, core);
+    if (r->p->status == SDB_OK && !r->is_definition) sdb__resolve_strict(r, x);
+    if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
+}
+
+static void resolve_expr(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (!x || r->p->status != SDB_OK || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM) return;
+    /* it was resolved: BETWEEN has its left side twice */
+    if (x->strict || x->function == &sdb__function_plain) return;
+    if (x->kind == EXPR_NAME) {
+        resolve_name(r, x, core);
+        return;
+    }
+    r->at.steps++;
+    if (r->at.steps <= r->deepest.steps || sdb__nesting_reach(r, (struct nesting){0}, x->at))
+        resolve_operation(r, x, core);
+    r->at.steps--;
+}
+
+/* ---- joins -------------------------------------------------------------------------------- */
+
+/* The column that both sides have: the left one's source is the first that has it. */
+static bool find_left(const struct select *core, const struct source *right, const char *name,
+                      struct expr *out)
+{
+    for (const struct source *s = core->from.first; s != right; s = s->next)
+        for (unsigned i = 0; i < s->column_count; i++)
+            if (!s->columns[i].hidden && !s->columns[i].merged &&
+                sdb__name_compare(s->columns[i].name, name) == 0) {
+                take_column(out, s, i);
+                return true;
+            }
+    return false;
+}
+
+static void join_by(struct resolver *r, struct select *core, struct source *right, unsigned column)
+{
+    struct fact *fact = &right->columns[column];
+    struct expr *x = sdb__parse_alloc(r->p, sizeof *x), *y = sdb__parse_alloc(r->p, sizeof *y);
+
+    if (r->p->status != SDB_OK || !find_left(core, right, fact->name, x)) return;
+    merge_column(r, x, core, right);
+    take_column(y, right, column);
+    fact->merged = true;
+    x = sdb__parse_binary(r->p, OP_EQ, x, y);
+    right->on = right->on ? sdb__parse_binary(r->p, OP_AND, right->on, x) : x;
+}
+
+static void resolve_join(struct resolver *r, struct select *core, struct source *right)
+{
+    for (const struct item *name = right->using.first; name; name = name->next) {
+        struct expr left = {.at = name->at};
+        const struct item *same = right->using.first;
+        unsigned i = 0;
+
+        while (sdb__name_compare(same->name, name->name) != 0) same = same->next;
+        if (same != name) continue; /* it is named twice */
+        while (i < right->column_count &&
+               (right->columns[i].merged ||
+                sdb__name_compare(right->columns[i].name, name->name) != 0))
+            i++;
+        if (i == right->column_count || !find_left(core, right, name->name, &left)) {
+            sdb__watch_miss(r);
+            sdb__parse_fail(r->p, SDB_INVALID, name->at, "not both sides have a column \"%s\"",
+                            name->name);
+            return;
+        }
+        sdb__watch_name(r, &left, core);
+        sdb__watch_column(r, right, (int)i, name->at);
+        join_by(r, core, right, i);
+    }
+    for (unsigned i = 0; right->natural && i < right->column_count; i++)
+        if (!right->columns[i].hidden && !right->columns[i].merged) join_by(r, core, right, i);
+}
+
+/* ---- results ------------------------------------------------------------------------------ */
+
+/* FROM t, t: nobody can say which one t.a is, unless they are joined by it. */
+static bool is_twice(const struct select *core, const struct source *source, unsigned column)
+{
+    if (!source->table || source->alias || source->columns[column].merged) return false;
+    for (const struct source *s = core->from.first; s; s = s->next)
+        if (s != source && s->table == source->table && !s->alias && !s->columns[column].merged)
+            return true;
+    return false;
+}
+
+static struct items add_starred(struct parse *p, struct items list, struct expr *x,
+                                const char *name, bool merged)
+{
+    list = sdb__parse_add(p, list, x, (struct token){0});
+    list.last->name = name;
+    list.last->is_star = true;
+    list.last->merged = merged;
+    return list;
+}
+
+/* In front of a RIGHT JOIN table.* has a column that a later join merges as its bare name means. */
+static void merge_starred(struct resolver *r, struct expr *x, struct select *core,
+                          const struct source *source)
+{
+    struct expr bare = {.kind = EXPR_NAME, .name = x->name, .at = x->at};
+    bool has_right = false, is_merged = false;
+
+    for (const struct source *s = source->next; s; s = s->next) {
+        has_right = has_right || s->join & JOIN_RIGHT;
+        for (unsigned i = 0; (s->using.first || s->natural) && i < s->column_count; i++)
+            if (s->columns[i].merged && is_called(&s->columns[i], x->name, false)) is_merged = true;
+    }
+    if (!has_right || !is_merged || find_column(r, &bare, core, false) != 1) return;
+    if (bare.kind == EXPR_COLUMN) merge_column(r, &bare, core, NULL);
+    *x = bare;
+}
+
+/* Puts the columns of * in its place. */
+static struct items expand(struct resolver *r, const struct expr *star, struct select *core)
+{
+    struct items list = {0};
+
+    for (const struct source *s = core->from.first; s; s = s->next)
+        for (unsigned i = 0; i < s->column_count; i++) {
+            struct fact *fact = &s->columns[i];
+            struct expr *x, own;
+
+            if (fact->hidden || (!is_of(s, fact, star) && !core->grouped)) continue;
+            if (is_twice(core, s, i)) {
+                sdb__parse_fail(r->p, SDB_INVALID, star->at,
+                                "several tables have a column \"%s.%s\"", s->table->name,
+                                fact->name);
+                return list;
+            }
+            sdb__watch_star(r, s, star);
+            x = sdb__parse_alloc(r->p, sizeof *x);
+            x->at = star->at;
+            read_column(r, x, s, i);
+            x->schema = schema_of(s, fact);
+            x->table = fact->table ? fact->table : name_of(s);
+            own = *x;
+            if (!star->table && !fact->merged && x->kind == EXPR_COLUMN)
+                merge_column(r, x, core, NULL);
+            if (star->table && x->kind == EXPR_COLUMN) merge_starred(r, x, core, s);
+            list = add_starred(r->p, list, x, fact->name, fact->merged);
+            if (!core->grouped || r->p->status != SDB_OK || sdb__expr_same(x, &own)) continue;
+            x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
+            list = add_starred(r->p, list, x, fact->name, true);
+        }
+    if (!list.count)
+        sdb__parse_fail(r->p, SDB_INVALID, star->at, "there is no table that * could mean");
+    return list;
+}
+
+static void expand_stars(struct resolver *r, struct select *core)
+{
+    struct items list = {0};
+
+    for (struct item *i = core->result.first, *next; i && r->p->status == SDB_OK; i = next) {
+        next = i->next;
+        i->next = NULL;
+        list = sdb__parse_append(list, i->expr->star && i->expr->kind == EXPR_NAME
+                                           ? expand(r, i->expr, core)
+                                           : (struct items){i, i, 1});
+    }
+    core->result = list;
+}
+
+/* ---- a select ----------------------------------------------------------------------------- */
+
+static void resolve_core(struct resolver *r, struct select *core)
+{
+    core->resolving_result = true;
+    sdb__resolve_values(r, core);
+    for (struct rows *row = core->values; row; row = row->next) {
+        if (row->items.count != core->values->items.count)
+            sdb__parse_fail(r->p, SDB_INVALID, core->at, "rows of VALUES are not equally long");
+        sdb__resolve_items(r, &row->items, core);
+    }
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
+        sdb__resolve_source(r, s, core);
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
+        resolve_join(r, core, s); /* first: a column that is merged later is one and the same */
+    if (r->p->status != SDB_OK) return;
+    expand_stars(r, core);
+    if (r->p->status != SDB_OK) return;
+    core->may_aggregate = core->may_window = true;
+    sdb__resolve_items(r, &core->result, core);
+    core->may_aggregate = core->may_window = core->resolving_result = false;
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next) {
+        if (!s->using.first && !s->natural) resolve_expr(r, s->on, core);
+        core->resolving_args = true;
+        sdb__resolve_items(r, &s->args, core);
+        core->resolving_args = false;
+    }
+    resolve_expr(r, core->where, core);
+    for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
+        if (s->function) sdb__resolve_call_terms(r->p, s, core->where);
+    core->resolving_group = !resolver_is_stored(r);
+    sdb__resolve_terms(r, core, &core->group, false);
+    core->resolving_group = false;
+    core->may_aggregate = true;
+    resolve_expr(r, core->having, core);
+    sdb__resolve_windows(r, core);
+    if (core->having && !core->group.count) core->aggregates = true;
+    core->may_aggregate = core->aggregates || core->group.count; /* ORDER BY alone makes no group */
+    core->may_window = true;
+    if (!core->before && !core->compound) sdb__resolve_order(r, core);
+    core->may_aggregate = core->may_window = false;
+    if (r->p->status == SDB_OK) sdb__resolve_facts(r, core);
+}
+
+/* A compound's columns are called as those of its first select; how they compare all have a say. */
+static void take_names(struct select *select, const struct select *first)
+{
+    for (unsigned i = 0; i < select->column_count; i++) {
+        struct fact *fact = &select->columns[i];
+        const struct fact compared = *fact;
+
+        *fact = first->columns[i];
+        fact->collation = compared.collation;
+        fact->own_affinity = compared.own_affinity;
+        fact->own_collation = compared.own_collation;
+        fact->has_collation = compared.has_collation;
+        fact->drops_json = fact->drops_json || compared.drops_json;
+    }
+}
+
+static bool count_window(void *count, struct expr *x)
+{
+    *(uint32_t *)count += x->window != NULL;
+    return true;
+}
+
+/* One of a compound, with so many behind it: each lies above it, as do its joins and windows. */
+static void resolve_part(struct resolver *r, struct select *core, unsigned behind)
+{
+    const struct nesting before = sdb__nesting_begin(r);
+    const uint32_t steps = behind + 2 * core->from.count; /* a join has much on the stack */
+    struct nesting height;
+
+    r->at.steps += steps;
+    if (sdb__nesting_reach(r, (struct nesting){0}, core->at)) resolve_core(r, core);
+    r->at.steps -= steps;
+    height = sdb__nesting_end(r, before);
+    if (r->p->status != SDB_OK || !core->windowed) return;
+    for (const struct item *i = core->result.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, count_window, &height.steps);
+    for (const struct item *i = core->order.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, count_window, &height.steps);
+    (void)sdb__nesting_reach(r, height, core->at);
+}
+
+static void resolve_compound(struct resolver *r, struct select *select, struct select *outer,
+                             const struct names *names)
+{
+    struct names *own = sdb__parse_array(r->p, 1, sizeof *own);
+    struct with *with = r->with;
+    struct select *first = select, **chain = &select;
+    unsigned count = 0;
+
+    if (!own) return;
+    if (!select->values && !select->is_part) (void)sdb__ask_plain(r, SDB_SELECT, NULL, select->at);
+    r->with = NULL;
+    *own = (struct names){names, select->with, outer, 0};
+    for (struct select *s = select; s; s = s->before) {
+        if (count == COMPOUND_MOST) {
+            sdb__parse_fail(r->p, SDB_LIMIT, s->at, "a compound has at most %d SELECTs",
+                            COMPOUND_MOST);
+            return;
+        }
+        s->outer = outer;
+        s->names = own;
+        s->of = with;
+        first = s;
+        count++;
+    }
+    if (count > 1 && !(chain = sdb__parse_array(r->p, count, sizeof *chain))) return;
+    for (unsigned i = 0; i < count; i++) chain[i] = i ? chain[i - 1]->before : select;
+    while (count-- && r->p->status == SDB_OK) { /* the first one first */
+        unsigned uses = with ? with->uses : 0;
+
+        resolve_part(r, chain[count], count);
+        if (with) sdb__with_note(r, with, chain[count], with->uses > uses);
+        if (r->p->status != SDB_OK) return;
+        if (chain[count]->column_count != first->column_count)
+            sdb__parse_fail(r->p, SDB_INVALID, chain[count]->at,
+                            "this SELECT has %u columns, the one before it %u",
+                            chain[count]->column_count, first->column_count);
+        if (with && chain[count] == first && select->before) sdb__with_publish(r, with, first);
+    }
+    if (r->p->status != SDB_OK) return;
+    if (select != first) {
+        sdb__resolve_compound_order(r, select);
+        take_names(select, first);
+    }
+    if (select->limit) { /* which sees names of WITH, and no rows but a trigger's */
+        struct select *over = sdb__parse_alloc(r->p, sizeof *over);
+
+        *over = (struct select){.outer = r->row, .names = own};
+        resolve_expr(r, select->limit, over);
+        resolve_expr(r, select->offset, over);
+    }
+    for (const struct select *s = select; s && !s->is_part; s = s->before) sdb__ask_rows(r, s);
+}
+
+void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
+                         const struct names *names)
+{
+    r->at.queries++;
+    resolve_compound(r, select, outer, names);
+    r->at.queries--;
+}
+
+void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over)
+{
+    resolve_expr(r, x, over);
+}
+
+struct select *sdb__resolve_table(struct resolver *r, struct source *source,
+                                  const struct names *names)
+{
+    struct select *over = sdb__parse_alloc(r->p, sizeof *over);
+
+    if (r->p->status != SDB_OK) return over;
+    over->from = (struct sources){source, source, 1};
+    over->names = names;
+    sdb__resolve_source(r, source, over);
+    return over;
+}
+
+void sdb__resolve_apart(struct source *row)
+{
+    int number = row->table ? row->table->rowid : ROWID; /* a view has none */
+
+    for (unsigned i = 0; i < row->column_count; i++) {
+        struct fact *fact = &row->columns[i];
+
+        fact->merged = true;
+        fact->strict = STRICT_NONE;
+        if (!fact->hidden && (int)i != number) fact->affinity = AFFINITY_NONE;
+    }
+}
+
+void sdb__resolve_results(struct resolver *r, struct select *over)
+{
+    over->resolving_result = true;
+    expand_stars(r, over);
+    if (r->p->status != SDB_OK) return;
+    sdb__resolve_items(r, &over->result, over);
+    over->resolving_result = false;
+    if (r->p->status == SDB_OK) sdb__resolve_facts(r, over);
+}

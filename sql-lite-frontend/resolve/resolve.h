@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resolve.h: what the names in a statement mean.
+ *
+ * Names of columns become EXPR_COLUMN, with the number of their source and of the column in it; *
+ * in a result becomes its columns; views and names of WITH become selects. Each source has a number
+ * of its own in the whole statement, so an expression may be moved, and a column of a query around
+ * this one is a column like another: who runs the expression knows where rows come from.
+ */
+#ifndef SDB_SQL_RESOLVE_H
+#define SDB_SQL_RESOLVE_H
+
+#include <sdb/access.h>
+
+#include "sql-lite-frontend/schema/schema.h"
+
+/* Somebody who wants to know where a table is named, or one of its columns (alter.c). */
+struct watching {
+    const struct table *table;
+    int column;                    /* below ROWID: the table itself */
+    bool is_dropped;               /* the column: where it is only written to is not told */
+    bool is_unsure;                /* there is such a place, or sdb__watch_any was needed */
+    bool has_missed;               /* a name means no table, or no column */
+    void (*found)(struct watching *watching, uint32_t at);
+};
+
+/* Somebody who is asked what may be done (access.c). */
+struct guard {
+    sdb_access_fn fn;
+    void *context;
+};
+
+struct resolver {
+    struct parse *p; /* whose arena is used, and where mistakes go */
+    const struct schema *schema;
+    int next_source;
+    int only; /* 1 + the database in which all names are; 0: any */
+    struct nesting at, deepest; /* where it is; how far down it has been */
+    unsigned view_count;        /* that were read */
+    const struct open_view *views; /* within which it is, the innermost first */
+    bool has_named;             /* the view in which a mistake is */
+    bool is_definition; /* of a table or an index: files have what that has computed */
+    struct with *with; /* whose select is resolved next */
+    struct watching *watch; /* NULL: nobody */
+    const struct guard *guard; /* NULL: nobody */
+    const char *within; /* the view or trigger whose text it is; NULL: the statement's */
+    const struct table *unseen; /* that is being made of the statement's rows: it hides no other */
+    struct select *row; /* of a trigger: new and old, which all that it does may name */
+};
+
+/* Is the text a view's or a trigger's? What files may have in those is never refused later. */
+static inline bool resolver_is_stored(const struct resolver *r)
+{
+    return r->within != NULL;
+}
+
+/* For what stands in a table's definition: nobody watches that, or is asked. */
+static inline struct resolver resolver_aside(const struct resolver *r)
+{
+    struct resolver aside = *r;
+
+    aside.watch = NULL;
+    aside.guard = NULL;
+    aside.is_definition = true;
+    return aside;
+}
+
+/*
+ * Questions (access.c). False: what is asked for is ignored, or p has failed. A column; the rows of
+ * sources of which no column is read; SELECT, a function, a WITH that reads itself; a function in
+ * FROM; a statement, which loses columns that it may not set.
+ */
+bool sdb__ask_column(const struct resolver *r, const struct source *source, unsigned column,
+                     uint32_t at);
+void sdb__ask_rows(const struct resolver *r, const struct select *core);
+bool sdb__ask_plain(const struct resolver *r, sdb_action action, const char *detail, uint32_t at);
+void sdb__ask_call_source(const struct resolver *r, const struct source *source);
+bool sdb__ask_statement(const struct resolver *r, const struct statement *statement);
+
+/* Tells whoever watches of a source, a column at some place, table.*, a name that was resolved. */
+void sdb__watch_source(const struct resolver *r, const struct source *source);
+void sdb__watch_column(const struct resolver *r, const struct source *source, int column,
+                       uint32_t at);
+void sdb__watch_star(const struct resolver *r, const struct source *source,
+                     const struct expr *star);
+void sdb__watch_name(const struct resolver *r, const struct expr *x, const struct select *core);
+/* Of a column that INSERT or UPDATE writes to; of a name that means nothing. */
+void sdb__watch_target(const struct resolver *r, const struct source *source, int column,
+                       uint32_t at);
+void sdb__watch_miss(const struct resolver *r);
+/*
+ * A function in place of one, or of a collation, that this connection has not: who watches wants
+ * the names behind it, and runs nothing. NULL: nobody watches.
+ */
+const struct function *sdb__watch_any(const struct resolver *r);
+
+/* Resolves a select with all that is in it. What it finds wrong is p->status. */
+void sdb__resolve_select(struct resolver *r, struct select *select, struct select *outer,
+                         const struct names *names);
+/*
+ * How deep things lie (nesting.c). Notes that there is something `height` below where `r` is;
+ * false: that is too deep, or p had failed.
+ */
+bool sdb__nesting_reach(struct resolver *r, struct nesting height, uint32_t at);
+/* Begins to measure what is resolved next; ends that, given what the first returned: its height. */
+struct nesting sdb__nesting_begin(struct resolver *r);
+struct nesting sdb__nesting_end(struct resolver *r, struct nesting before);
+/* One of those in its FROM (resolve_source.c). */
+void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core);
+/*
+ * WITH (resolve_with.c): has a source be one of its names, if it is; says what columns a name has,
+ * by its first select; notes whether this one of its selects reads it; and that what stands in
+ * `from` is found in `to`, which is around it.
+ */
+bool sdb__resolve_with(struct resolver *r, struct source *source, const struct select *core);
+void sdb__with_publish(struct resolver *r, struct with *with, const struct select *first);
+void sdb__with_note(const struct resolver *r, struct with *with, struct select *one, bool reads);
+void sdb__with_reaches(const struct select *from, const struct select *to);
+void sdb__resolve_items(struct resolver *r, const struct items *items, struct select *core);
+/* A function, before its arguments are resolved; and, once they are, whose rows an aggregate is of
+ * (resolve_call.c). */
+void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core);
+void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core);
+/* Has a function that tells JSON from text take what a query in FROM made for text, by this. */
+extern const struct function sdb__function_plain;
+void sdb__resolve_json(struct parse *p, struct expr *x, const struct select *core);
+/* WINDOW, used or not: what each is made of, and for whoever watches the names in it. */
+void sdb__resolve_windows(struct resolver *r, struct select *core);
+/*
+ * Collations of the program's own (collate.h): gives a COLLATE its number, if `x` is one; that of
+ * a column; is that of a new column there? SDB_INVALID: no.
+ */
+void sdb__collate_resolve(struct resolver *r, struct expr *x);
+uint8_t sdb__collate_column(struct resolver *r, const struct column *column);
+SDB_MUST_USE sdb_status sdb__collate_judge(const struct schema *schema,
+                                           const struct column *column);
+/* An expression over one table, such as a CHECK, or what a column is set to. */
+void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over);
+/* A select over a table alone, for sdb__resolve_over: its source. */
+struct select *sdb__resolve_table(struct resolver *r, struct source *source,
+                                  const struct names *names);
+
+/*
+ * The source is a row, which is new, old or excluded: its columns are meant only with that word
+ * before them. As in SQLite they are compared as they are, without the types of the table's.
+ */
+void sdb__resolve_apart(struct source *row);
+/* The result of a select over one table, for RETURNING. */
+void sdb__resolve_results(struct resolver *r, struct select *over);
+/* Has rows of VALUES with functions OVER windows be selects of their own (values.c). */
+void sdb__resolve_values(struct resolver *r, struct select *core);
+/* What the columns of a select are, and are called (results.c). */
+void sdb__resolve_facts(struct resolver *r, struct select *core);
+/* Gives each column whose name is that of one before it another: name:1 */
+void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count);
+/*
+ * Terms of GROUP BY, and (`names`) of ORDER BY, which may name columns of the result (terms.c).
+ * Those of a compound are columns of its result, by number, name or expression. Of another
+ * ORDER BY those are dropped that cannot decide: there is one row, or its number stands before.
+ */
+void sdb__resolve_terms(struct resolver *r, struct select *core, const struct items *terms,
+                        bool names);
+void sdb__resolve_order(struct resolver *r, struct select *core);
+void sdb__resolve_compound_order(struct resolver *r, struct select *select);
+/* The database that a source is looked for in, or DATABASE_ANY, or DATABASES_MOST: none has it. */
+int sdb__resolve_place(const struct resolver *r, const struct source *source);
+/* What `only` is for a definition of this database: temporary ones may name all others. */
+static inline int resolver_only(int database)
+{
+    return database == DATABASE_TEMP ? 0 : database + 1;
+}
+/* Is this a name of a row's number? */
+bool sdb__name_is_rowid(const char *name);
+
+enum affinity sdb__expr_affinity(const struct expr *x);
+/* The type that a column of a select was declared with; NULL: it is none. */
+const struct fact *sdb__expr_fact(const struct expr *x, const struct select *core);
+/* Its collation; *out_written: somebody wrote COLLATE. */
+enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written);
+/* Has it one at all? What is computed has none. */
+bool sdb__expr_has_collation(const struct expr *x);
+/* How x and y are compared. */
+enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y);
+enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y);
+
+bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
+/* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
+bool sdb__expr_is_steady(const struct expr *x, bool deep);
+/* Do they mean the same? Selects never do. */
+bool sdb__expr_same(const struct expr *x, const struct expr *y);
+/* A copy without what was resolved in it; of a tree without selects. */
+struct expr *sdb__expr_copy(struct parse *p, const struct expr *x);
+struct items sdb__items_copy(struct parse *p, const struct items *items);
+/* A number, text, blob or NULL as it is written, with a sign or without; then its value. */
+bool sdb__expr_is_literal(const struct expr *x);
+struct value sdb__expr_literal(const struct expr *x);
+/* The value of such a one within any signs and CASTs. False: it is something else. */
+bool sdb__expr_fold(struct parse *p, const struct expr *x, struct value *out);
+/* A literal, or a parameter. */
+bool sdb__expr_is_constant(const struct expr *x);
+bool sdb__items_are_constant(const struct items *items);
+/* (a, b) = (c, d) and the like become comparisons of their values. */
+void sdb__resolve_rows(struct parse *p, struct expr *x);
+/* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
+void sdb__resolve_strict(struct resolver *r, struct expr *x);
+/* Has a BETWEEN compute its left side once, where that matters; resolved or not. */
+void sdb__resolve_between(struct parse *p, struct expr *x, bool is_resolved);
+/*
+ * x IS TRUE: the word that may be meant so, or NULL; if it is no column, what `x` means is whether
+ * its left side is true.
+ */
+const struct expr *sdb__truth_word(const struct expr *x);
+void sdb__ask_truth(struct parse *p, struct expr *x, const struct expr *word);
+/*
+ * A window with what it takes over from the one that it is made of, of the core's WINDOW clause.
+ * Its items are its own. `depth`: 0.
+ */
+struct window *sdb__window_whole(struct parse *p, const struct window *w,
+                                 const struct select *core, int depth);
+/*
+ * Functions in FROM (op_call.c): is one of sdb's called so; its columns; and, once all is resolved,
+ * the arguments that its ON and `where` give it.
+ */
+bool sdb__name_is_call(const char *name);
+void sdb__resolve_call_source(struct resolver *r, struct source *source);
+void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr *where);
+/* Does it read a table, wherever in it? It has been resolved. */
+bool sdb__select_reads(const struct select *select, const struct table *table);
+/* A select that has been resolved, whole: planning changes what it plans. */
+struct select *sdb__select_copy(struct parse *p, const struct select *select);
+
+/* Calls fn for an expression and all below it, but for selects in it, until it answers false. */
+typedef bool (*expr_fn)(void *context, struct expr *x);
+bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context);
+/* The same with all that is in selects in it, too. */
+bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
+/* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
+typedef bool (*source_fn)(void *context, struct source *source);
+bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);
+
+#endif

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resolve_source.c: what a name in FROM stands for, and which columns that has (resolve.h).
+ *
+ * Idea: it is looked for among the names of WITH, the schema's own tables, tables and views, and
+ *   functions that give rows, in that order. A view's text is parsed anew for each use.
+ */
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+
+struct open_view {
+    const struct open_view *outer;
+    const struct table *view;
+};
+
+static bool may_open(struct resolver *r, const struct source *source, const struct table *view)
+{
+    for (const struct open_view *v = r->views; v; v = v->outer)
+        if (v->view == view) {
+            sdb__watch_miss(r);
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
+            return false;
+        }
+    if (r->view_count < COPIES_MOST) return true;
+    sdb__parse_fail(r->p, SDB_LIMIT, source->at, "too many references to views: more than %d, "
+                    "with those in views; put some rows into a table", COPIES_MOST);
+    return false;
+}
+
+static void resolve_view(struct resolver *r, struct source *source, const struct table *view)
+{
+    struct parse own = {.arena = r->p->arena};
+    struct watching within = {.table = view}; /* which is no source's: no place is told */
+    struct resolver inner = {.p = &own, .schema = r->schema, .next_source = r->next_source,
+                             .only = MUTANT(view_reads_temporary_tables)
+                                         ? 0 : resolver_only(view->database),
+                             .at = r->at, .view_count = r->view_count + 1,
+                             .views = &(struct open_view){r->views, view}, .unseen = r->unseen,
+                             .guard = MUTANT(view_read_unasked) ? NULL : r->guard,
+                             .within = view->name, .watch = r->watch ? &within : NULL};
+    const struct item *name = view->names.first;
+    size_t size;
+
+    if (!may_open(r, source, view)) return;
+    (void)sdb__nesting_begin(&inner);
+    own.status = sdb__parse_statement(r->p->arena, view->text, strlen(view->text), &own, &size);
+    if (own.status == SDB_OK) {
+        source->select = own.statement->definition->select;
+        sdb__resolve_select(&inner, source->select, NULL, NULL);
+    }
+    r->next_source = inner.next_source;
+    r->view_count = inner.view_count;
+    if (within.has_missed) sdb__watch_miss(r);
+    if (within.is_unsure) r->watch->is_unsure = true;
+    if (own.status != SDB_OK) {
+        bool is_named = !r->views || !inner.has_named; /* all between would crowd out the reason */
+
+        if (r->p->status == SDB_OK)
+            r->p->status = is_named ? sdb__status_add(own.status, "view \"%s\"", view->name)
+                                    : own.status;
+        r->has_named = true;
+        return;
+    }
+    (void)sdb__nesting_reach(r, sdb__nesting_end(&inner, r->at), source->at);
+    if (name && view->names.count != source->select->column_count)
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" names %u of %u columns",
+                        view->name, view->names.count, source->select->column_count);
+    for (unsigned i = 0; name && r->p->status == SDB_OK; i++, name = name->next)
+        source->select->columns[i].name = name->name;
+}
+
+static void take_table(struct resolver *r, struct source *source, struct table *table)
+{
+    source->table = table;
+    sdb__watch_source(r, source);
+    source->columns = sdb__parse_array(r->p, table->column_count + 1, sizeof *source->columns);
+    if (!source->columns) return;
+    for (unsigned i = 0; i < table->column_count; i++) {
+        const struct column *c = &table->columns[i];
+
+        source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
+                                           .of_column = (int)i, .affinity = c->affinity,
+                                           .strict = c->strict.type,
+                                           .collation = sdb__collate_column(r, c)};
+    }
+    source->column_count = table->column_count;
+    if (table->without_rowid) return;
+    source->columns[source->column_count++] =
+        (struct fact){.name = "", .type = "INTEGER", .affinity = AFFINITY_INTEGER, .of = table,
+                      .of_column = table->rowid >= 0 ? table->rowid : ROWID, .hidden = true};
+}
+
+/* The columns of a select, as a source's own: others may use it, too. */
+static void take_facts(struct resolver *r, struct source *source, const struct fact *facts,
+                       unsigned count)
+{
+    source->columns = sdb__parse_array(r->p, count, sizeof *facts);
+    source->column_count = count;
+    for (unsigned i = 0; source->columns && i < count; i++) {
+        source->columns[i] = facts[i];
+        source->columns[i].used = false;
+        if (!source_is_group(source)) source->columns[i].table = NULL;
+    }
+    if (!source_is_group(source)) sdb__facts_tell_apart(r->p, source->columns, count);
+}
+
+/* INDEXED BY names one of the table's; or its own key, which is to say NOT INDEXED. */
+static void find_index(struct resolver *r, struct source *source, const struct table *table)
+{
+    const char *key =
+        table->without_rowid ? sdb__constraint_name(r->p, table, table->key_number) : NULL;
+
+    if (key && sdb__name_compare(key, source->indexed_by) == 0) {
+        source->indexed_by = NULL;
+        source->not_indexed = true;
+        return;
+    }
+    source->insists = !resolver_is_stored(r);
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (sdb__name_compare(i->name, source->indexed_by) == 0) return;
+    sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",
+                    table->name, source->indexed_by);
+}
+
+int sdb__resolve_place(const struct resolver *r, const struct source *source)
+{
+    return source->schema ? sdb__schema_database(r->schema, source->schema) : r->only - 1;
+}
+
+/* FROM pragma_foreign_key_check: as for the PRAGMA, nobody is asked for what that reads. */
+static void resolve_check(struct resolver *r, struct source *source)
+{
+    struct resolver aside = resolver_aside(r);
+
+    sdb__ask_call_source(r, source);
+    if (r->p->status == SDB_OK) source->select = sdb__catalog_check(r->p, r->schema, source);
+    if (r->p->status != SDB_OK) return;
+    source->is_call = false;
+    source->args = (struct items){0};
+    sdb__resolve_select(&aside, source->select, NULL, NULL);
+    r->next_source = aside.next_source;
+    if (r->p->status == SDB_OK)
+        take_facts(r, source, source->select->columns, source->select->column_count);
+}
+
+void sdb__resolve_source(struct resolver *r, struct source *source, struct select *core)
+{
+    struct table *table = NULL;
+    int place;
+
+    source->number = r->next_source++;
+    if (source->is_call && sdb__catalog_is_check(source->name)) {
+        resolve_check(r, source);
+        return;
+    }
+    if (source->is_call) {
+        sdb__ask_call_source(r, source);
+        sdb__resolve_call_source(r, source);
+        return;
+    }
+    if (source->select) {
+        sdb__resolve_select(r, source->select, source->lateral ? core : core->outer, core->names);
+    } else if (!sdb__resolve_with(r, source, core)) {
+        place = sdb__resolve_place(r, source);
+        source->select = sdb__catalog_schema(r->p, r->schema, place, source->name);
+        if (source->select) {
+            struct resolver aside = resolver_aside(r); /* its own VALUES */
+
+            sdb__resolve_select(&aside, source->select, NULL, NULL);
+            r->next_source = aside.next_source;
+            if (r->p->status == SDB_OK) /* the last is the row's number */
+                source->select->columns[source->select->column_count - 1].hidden = true;
+        }
+        table = source->select ? NULL : schema_use(r->p, r->schema, place, source->name);
+        if (r->p->status != SDB_OK) return;
+        if (table && table == r->unseen) table = sdb__table_named(table->next, place, source->name);
+        if (!table && !source->select && sdb__catalog_is_check(source->name)) {
+            resolve_check(r, source);
+            return;
+        }
+        if (!table && !source->select && sdb__name_is_call(source->name)) {
+            source->is_call = true; /* FROM pragma_table_list */
+            sdb__ask_call_source(r, source);
+            sdb__resolve_call_source(r, source);
+            return;
+        }
+        if (!table && !source->select) {
+            if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no table \"%s%s%s\"",
+                            source->schema ? source->schema : "", source->schema ? "." : "",
+                            source->name);
+            return;
+        }
+        if (table && table->is_view) resolve_view(r, source, table);
+        if (table && source->indexed_by) find_index(r, source, table);
+    }
+    if (r->p->status != SDB_OK) return;
+    if (source->with)
+        take_facts(r, source, source->with->facts, source->with->fact_count);
+    else if (source->select)
+        take_facts(r, source, source->select->columns, source->select->column_count);
+    else
+        take_table(r, source, table);
+}

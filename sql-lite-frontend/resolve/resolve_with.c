@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resolve_with.c: names of WITH.
+ *
+ * Idea: a name is resolved when it is read first, where it was given: what it means does not depend
+ *   on who reads it. So it sees the names before it, and the rows around the statement that it
+ *   belongs to, but none of that statement's own.
+ */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+
+void sdb__with_publish(struct resolver *r, struct with *with, const struct select *first)
+{
+    const struct item *name = with->columns.first;
+
+    if (r->p->status != SDB_OK || with->facts) return;
+    with->facts = first->columns;
+    with->fact_count = first->column_count;
+    if (name && with->columns.count != with->fact_count)
+        sdb__parse_fail(r->p, SDB_INVALID, with->at, "\"%s\" names %u of %u columns", with->name,
+                        with->columns.count, with->fact_count);
+    for (unsigned i = 0; name && r->p->status == SDB_OK; i++, name = name->next)
+        with->facts[i].name = name->name;
+}
+
+void sdb__with_note(const struct resolver *r, struct with *with, struct select *one, bool reads)
+{
+    if (reads && !with->again) with->again = one;
+    if (!reads && with->again)
+        sdb__parse_fail(r->p, SDB_INVALID, one->at, "\"%s\" reads itself: those of its SELECTs "
+                        "that do come last", with->name);
+}
+
+void sdb__with_reaches(const struct select *from, const struct select *to)
+{
+    for (; from && from != to; from = from->outer)
+        if (from->of) from->of->reaches = true;
+}
+
+/* Finds out what a name stands for. */
+static void resolve(struct resolver *r, struct source *source, struct with *with,
+                    const struct names *names)
+{
+    struct nesting before;
+
+    source->with = with;
+    with->uses++;
+    if (with->busy && !with->facts) {
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "\"%s\" reads itself before it has rows",
+                        with->name);
+        return;
+    }
+    if (with->busy && !with->recursive) (void)sdb__ask_plain(r, SDB_RECURSIVE, NULL, source->at);
+    with->recursive = with->recursive || with->busy;
+    if (with->facts) return;
+    with->busy = true;
+    r->with = with;
+    before = sdb__nesting_begin(r);
+    sdb__resolve_select(r, with->select, names->around ? names->around : r->row, names);
+    with->height = sdb__nesting_end(r, before);
+    with->busy = false;
+    sdb__with_publish(r, with, with->select);
+}
+
+bool sdb__resolve_with(struct resolver *r, struct source *source, const struct select *core)
+{
+    for (const struct names *names = core->names; names && !source->schema; names = names->outer)
+        for (struct with *w = names->with; w; w = w->next)
+            if (sdb__name_compare(w->name, source->name) == 0) {
+                resolve(r, source, w, names);
+                (void)sdb__nesting_reach(r, w->height, source->at);
+                if (w->reaches) sdb__with_reaches(core, names->around);
+                return true;
+            }
+    return false;
+}

@@ -1,0 +1,119 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* results.c: what the columns of a select are, and are called (resolve.h). */
+#include <stdio.h>
+#include <string.h>
+
+#include "sql-lite-frontend/resolve/resolve.h"
+
+static const char *result_name(struct resolver *r, const struct item *item)
+{
+    const struct expr *x = item->expr;
+    uint32_t size = item->size;
+    char *name;
+
+    if (item->name) return item->name;
+    /* a query that another one reads has its columns called as they are without COLLATE */
+    while (x->kind == EXPR_COLLATE && (r->at.queries > 1 || r->views)) x = x->left;
+    if (x->kind == EXPR_COLUMN && x->name) return x->name;
+    while (size && strchr(" \t\r\n", r->p->text[item->at + size - 1])) size--;
+    name = sdb__parse_array(r->p, size + 1, 1);
+    if (name) memcpy(name, r->p->text + item->at, size);
+    return name;
+}
+
+/* Is it the number of a row? That has no collation, for it is never text. */
+static bool is_number(const struct fact *fact)
+{
+    return fact && fact->of && !fact->of->without_rowid &&
+           (fact->of_column == ROWID || fact->of_column == fact->of->rowid);
+}
+
+/* The result counts only if somebody wrote it: a change reads all columns, as does the catalog. */
+static void count_lists(struct parse *p, const struct select *core)
+{
+    if (!core->is_part && !core->grouped && !core->value_names)
+        sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->column_count, core->at);
+    sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->group.count, core->at);
+    sdb__parse_count(p, SDB_LIMIT_COLUMNS, core->order.count, core->at);
+}
+
+/* Does it only pick among the rows of its sources? */
+static bool hands_on(const struct select *core)
+{
+    return !core->before && !core->order.count && !core->distinct && !core->aggregates &&
+           !core->group.count && !core->windowed;
+}
+
+void sdb__resolve_facts(struct resolver *r, struct select *core)
+{
+    const struct items *list = core->values ? &core->values->items : &core->result;
+    const struct item *last = core->values ? core->values->last->items.first : list->first;
+    unsigned count = 0;
+    bool written;
+
+    core->column_count = list->count;
+    core->columns = sdb__parse_array(r->p, list->count, sizeof *core->columns);
+    for (const struct item *i = list->first; core->columns && i; i = i->next, count++) {
+        struct fact *fact = &core->columns[count];
+        const struct fact *from;
+
+        if (core->values) {
+            char *name = sdb__parse_array(r->p, 16, 1);
+
+            if (name) (void)snprintf(name, 16, "column%u", count + 1);
+            fact->name = core->value_names ? core->value_names[count] : name;
+        } else {
+            fact->name = result_name(r, i);
+        }
+        from = sdb__expr_fact(i->expr, core);
+        if (from) {
+            fact->type = from->type;
+            fact->of = from->of;
+            fact->of_column = from->of_column;
+        }
+        fact->affinity = (uint8_t)sdb__expr_affinity(i->expr);
+        fact->collation = (uint8_t)sdb__expr_collation(i->expr, &written);
+        fact->strict = i->expr->strict;
+        fact->drops_json = !from || from->drops_json || (!from->of && !hands_on(core));
+        fact->own_affinity = (uint8_t)sdb__expr_affinity(last->expr);
+        fact->own_collation = (uint8_t)sdb__expr_collation(last->expr, &written);
+        last = last->next;
+        fact->has_collation = sdb__expr_has_collation(i->expr) && !is_number(from);
+        if (core->before && count < core->before->column_count &&
+            core->before->columns[count].has_collation) {
+            fact->collation = core->before->columns[count].collation; /* the first one's counts */
+            fact->has_collation = true;
+        }
+        if (i->expr->kind == EXPR_COLUMN) {
+            fact->schema = i->expr->schema;
+            fact->table = i->expr->table;
+        }
+        fact->merged = core->grouped && i->merged;
+    }
+    count_lists(r->p, core);
+}
+
+static bool has_name(const struct fact *facts, unsigned count, const char *name)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (sdb__name_compare(facts[i].name, name) == 0) return true;
+    return false;
+}
+
+void sdb__facts_tell_apart(struct parse *p, struct fact *facts, unsigned count)
+{
+    enum { IN_TURN = 4 }; /* beyond so many the place is taken: trying each would take long */
+
+    for (unsigned i = 1; i < count && p->status == SDB_OK; i++) {
+        const char *name = facts[i].name;
+
+        for (unsigned tries = 1; has_name(facts, i, facts[i].name); tries++) {
+            size_t size = strlen(name) + 12;
+            char *other = sdb__parse_array(p, size, 1);
+
+            if (!other) return;
+            (void)snprintf(other, size, "%s:%u", name, tries <= IN_TURN ? tries : tries + i);
+            facts[i].name = other;
+        }
+    }
+}

@@ -1,0 +1,534 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
+#include "sql-lite-frontend/schema/schema.h"
+
+#include <assert.h>
+#include <stdatomic.h>
+#include <string.h>
+#include <sdb/trie.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "engine/value/record.h"
+
+enum { FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT, FIELDS };
+
+static sdb_slice key_of(uint32_t id, uint32_t *room)
+{
+    *room = htobe32(id);
+    return (sdb_slice){room, sizeof *room};
+}
+
+static sdb_status open_keyspace(sdb_db *db, unsigned flags, sdb_keyspace **out)
+{
+    return sdb_keyspace_open(db, SCHEMA_KEYSPACE, flags, out);
+}
+
+static atomic_uint_fast64_t stirs;
+
+uint64_t sdb__schema_stirred(bool stir)
+{
+    return stir ? atomic_fetch_add(&stirs, 1) + 1 : atomic_load(&stirs);
+}
+
+sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
+{
+    sdb_keyspace *keyspace;
+    sdb_slice value;
+    uint32_t room;
+    sdb_status status = open_keyspace(db, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+
+    *out_version = 0;
+    if (status == SDB_OK) status = sdb_get(txn, keyspace, key_of(0, &room), &value);
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    TRY(status);
+    if (value.size != 8) return FAIL(SDB_CORRUPT, "the schema's number is damaged");
+    *out_version = get_u64(value.data);
+    return SDB_OK;
+}
+
+/*
+ * The schema is another one from now on. No number is given twice while the database is open: a
+ * connection may have read a schema that was rolled back.
+ */
+static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace)
+{
+    uint64_t version;
+    uint8_t value[8];
+    uint32_t room;
+
+    TRY(sdb__schema_version(db, txn, &version));
+    if (version >= INT64_MAX)
+        return FAIL(SDB_CORRUPT, "the schema's number is damaged: it cannot be raised any more. "
+                    "Copy the tables into a new database");
+    (void)sdb__schema_stirred(true);
+    put_u64(value, sdb__db_next_schema(db, version));
+    return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
+}
+
+sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
+{
+    const char *const fields[FIELDS] = {entry->kind, entry->name, entry->table, entry->keyspace,
+                                        entry->text};
+    struct value values[FIELDS];
+    struct buffer record = {0};
+    sdb_keyspace *keyspace;
+    uint32_t room;
+    sdb_status status;
+
+    for (int i = 0; i < FIELDS; i++)
+        values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
+    TRY(open_keyspace(db, 0, &keyspace));
+    status = sdb__record_put(&sdb__mem_default, &record, values, FIELDS);
+    if (status == SDB_OK)
+        status = sdb_put(txn, keyspace, key_of(entry->id, &room),
+                         (sdb_slice){record.data, record.size});
+    if (status == SDB_OK) status = raise_version(db, txn, keyspace);
+    sdb__buffer_done(&sdb__mem_default, &record);
+    return status;
+}
+
+sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id)
+{
+    sdb_keyspace *keyspace;
+    uint32_t room;
+
+    TRY(open_keyspace(db, 0, &keyspace));
+    TRY(sdb_del(txn, keyspace, key_of(id, &room)));
+    return raise_version(db, txn, keyspace);
+}
+
+/* ---- reading ------------------------------------------------------------------------------ */
+
+static sdb_status keep_text(struct arena *arena, const struct value *v, const char **out)
+{
+    *out = v->type == VALUE_NULL ? NULL : sdb__string_keep(arena, v->data, v->size);
+    return *out || v->type == VALUE_NULL ? SDB_OK : SDB_NOMEM;
+}
+
+/* What an entry was made into. */
+struct made {
+    struct entry entry;
+    sdb_keyspace *keyspace;
+    enum { UNPARSED, PARSING, PARSED } state;
+    const struct definition *definition; /* NULL: it has no text */
+    struct table *table;                 /* one of these */
+    struct index *index;
+};
+
+/* All are texts; the last two may be nothing. */
+static bool has_types(const struct value fields[FIELDS])
+{
+    for (int i = 0; i < FIELDS; i++)
+        if (fields[i].type != VALUE_TEXT && (fields[i].type != VALUE_NULL || i < FIELD_KEYSPACE))
+            return false;
+    return true;
+}
+
+static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
+                              struct value fields[FIELDS])
+{
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4};
+    const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
+    struct value *at[FIELDS];
+
+    for (int i = 0; i < FIELDS; i++) at[i] = &fields[i];
+    if (key.size != sizeof *out_id ||
+        !sdb__record_get(value.data, value.size, wanted, FIELDS, missing, at) || !has_types(fields))
+        return FAIL(SDB_CORRUPT, "an entry of the schema is damaged: run sdb check");
+    memcpy(out_id, key.data, sizeof *out_id);
+    *out_id = be32toh(*out_id);
+    return SDB_OK;
+}
+
+static bool is_text(const struct value *v, const char *text)
+{
+    if (v->type == VALUE_NULL || !text) return v->type == VALUE_NULL && !text;
+    return strlen(text) == v->size && memcmp(text, v->data, v->size) == 0;
+}
+
+static bool is_same(const struct entry *entry, const struct value fields[FIELDS])
+{
+    return is_text(&fields[FIELD_NAME], entry->name) && is_text(&fields[FIELD_TEXT], entry->text) &&
+           is_text(&fields[FIELD_TABLE], entry->table) &&
+           is_text(&fields[FIELD_KEYSPACE], entry->keyspace) &&
+           is_text(&fields[FIELD_KIND], entry->kind);
+}
+
+static sdb_status keep_entry(struct arena *arena, const struct value fields[FIELDS],
+                             struct entry *out)
+{
+    TRY(keep_text(arena, &fields[FIELD_KIND], &out->kind));
+    TRY(keep_text(arena, &fields[FIELD_NAME], &out->name));
+    TRY(keep_text(arena, &fields[FIELD_TABLE], &out->table));
+    TRY(keep_text(arena, &fields[FIELD_KEYSPACE], &out->keyspace));
+    return keep_text(arena, &fields[FIELD_TEXT], &out->text);
+}
+
+/* Says of which entry a mistake is. */
+static sdb_status blame(sdb_status status, const struct entry *entry)
+{
+    if (status == SDB_OK || status == SDB_NOMEM) return status;
+    return sdb__status_add(SDB_CORRUPT, "the schema's entry of %s \"%s\"", entry->kind,
+                           entry->name);
+}
+
+static void add_table(struct schema *schema, struct table *table)
+{
+    struct table **at = schema->last ? &schema->last->next : &schema->tables;
+
+    if (table->database == DATABASE_TEMP) /* which is read last */
+        for (at = &schema->tables; *at && (*at)->database == DATABASE_TEMP;) at = &(*at)->next;
+    else
+        schema->last = table;
+    table->next = *at;
+    *at = table;
+}
+
+/* The table of an index: most come right behind it. */
+static struct table *table_of(const struct schema *schema, int database, const char *name)
+{
+    struct table *last = schema->last;
+
+    if (last && last->database == database && strcmp(last->name, name) == 0) return last;
+    return sdb__schema_table(schema, database, name);
+}
+
+/* An index of a constraint is there with its table; it lacks where its entries are. */
+static sdb_status make_index(struct parse *p, struct made *made, struct table *table)
+{
+    const struct entry *entry = &made->entry;
+
+    if (entry->text) return sdb__index_define(p, made->definition, table, &made->index);
+    if (table->without_rowid && !table->is_kept) {
+        const char *of_key = sdb__constraint_name(p, table, table->key_number);
+
+        TRY(p->status);
+        if (sdb__name_compare(of_key, entry->name) == 0) TRY(sdb__table_key_last(p, table));
+    }
+    for (made->index = table->indexes; made->index; made->index = made->index->next)
+        if (sdb__name_compare(made->index->name, entry->name) == 0) return SDB_OK;
+    return FAIL(SDB_CORRUPT, "its table has no such constraint");
+}
+
+/* Parts are columns by their numbers: they are good as long as the table is the same. */
+static sdb_status take_index(struct schema *schema, int database, struct parse *p,
+                             struct made *made, const struct made *before)
+{
+    struct table *table = table_of(schema, database, made->entry.table);
+    struct index **last, *copy;
+
+    if (!table || table->is_view) return FAIL(SDB_CORRUPT, "its table is missing");
+    if (!before || !table->is_kept) return make_index(p, made, table);
+    copy = sdb__arena_alloc(&schema->arena, sizeof *copy);
+    if (!copy) return SDB_NOMEM;
+    *copy = *before->index;
+    copy->next = NULL;
+    copy->table = table;
+    for (last = &table->indexes; *last;) last = &(*last)->next;
+    *last = made->index = copy;
+    return SDB_OK;
+}
+
+static sdb_status take_trigger(struct schema *schema, int database, const struct made *made)
+{
+    const struct definition *d = made->definition;
+    struct table *table = sdb__schema_fires(schema, database, d);
+    struct trigger *trigger, **list = table ? &table->triggers : &schema->strays;
+
+    if ((!table && database != DATABASE_TEMP) || !d->steps)
+        return FAIL(SDB_CORRUPT, "its table is missing, or what it does");
+    if (database != DATABASE_TEMP && sdb__name_compare(d->on, made->entry.table) != 0)
+        return FAIL(SDB_CORRUPT, "its text is of another table");
+    trigger = sdb__arena_alloc(&schema->arena, sizeof *trigger);
+    if (!trigger) return SDB_NOMEM;
+    while (*list && (*list)->database == DATABASE_TEMP) list = &(*list)->next; /* SQLite's order */
+    *trigger = (struct trigger){*list, made->entry.name, made->entry.text, d->time, d->event,
+                                d->keys, made->entry.id, (uint8_t)database};
+    *list = trigger;
+    return SDB_OK;
+}
+
+static sdb_status take_table(struct schema *schema, int database, struct parse *p,
+                             struct made *made, const struct made *before)
+{
+    struct table *table;
+
+    if (before) {
+        table = sdb__arena_alloc(&schema->arena, sizeof *table);
+        if (!table) return SDB_NOMEM;
+        *table = *before->table;
+        table->indexes = NULL; /* they have entries of their own */
+        table->triggers = NULL;
+    } else {
+        TRY(sdb__table_define(p, made->definition, &table));
+    }
+    table->is_kept = before != NULL;
+    table->id = made->entry.id;
+    table->name = made->entry.name;
+    table->text = made->entry.text;
+    table->schema = schema->names[database];
+    table->database = (uint8_t)database;
+    made->table = table;
+    add_table(schema, table);
+    return SDB_OK;
+}
+
+/* Does a text define what its entry is said to be? */
+static bool defines(const struct statement *statement, const char *kind)
+{
+    switch (statement->kind) {
+    case STATEMENT_CREATE_TABLE:
+        return strcmp(kind, "table") == 0 && !statement->definition->select;
+    case STATEMENT_CREATE_INDEX: return strcmp(kind, "index") == 0;
+    case STATEMENT_CREATE_VIEW: return strcmp(kind, "view") == 0;
+    case STATEMENT_CREATE_TRIGGER: return strcmp(kind, "trigger") == 0;
+    default: return false;
+    }
+}
+
+/* `before`: what the same entry was made into; NULL: it is new, or another one by now. */
+static sdb_status take_entry(struct schema *schema, int database, struct made *made,
+                             const struct made *before)
+{
+    const struct entry *entry = &made->entry;
+    struct parse p;
+    size_t size;
+
+    parse_init(&p, &schema->parsed->arena, entry->text);
+    if (before) {
+        made->definition = before->definition;
+    } else if (entry->text) {
+        TRY(sdb__parse_statement(p.arena, entry->text, strlen(entry->text), &p, &size));
+        made->definition = p.statement->definition;
+        if (!defines(p.statement, entry->kind) || p.params)
+            return FAIL(SDB_CORRUPT, "its text does not define it");
+    }
+    if (strcmp(entry->kind, "index") == 0) {
+        TRY(take_index(schema, database, &p, made, before));
+        made->index->id = entry->id;
+        made->index->keyspace = made->keyspace;
+        return SDB_OK;
+    }
+    if (!entry->text) return FAIL(SDB_CORRUPT, "it has no text");
+    if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
+    TRY(take_table(schema, database, &p, made, before));
+    made->table->keyspace = made->keyspace;
+    return SDB_OK;
+}
+
+/* Judges what can be without its text, and finds its keyspace. */
+static sdb_status open_entry(const sdb_txn *txn, struct made *made)
+{
+    const struct entry *entry = &made->entry;
+
+    if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")))
+        return FAIL(SDB_CORRUPT, "tables and indexes have a keyspace, and nothing else has");
+    if (strcmp(entry->kind, "index") != 0 && strcmp(entry->kind, "trigger") != 0 &&
+        sdb__name_compare(entry->name, entry->table) != 0)
+        return FAIL(SDB_CORRUPT, "it has two names");
+    if (!entry->keyspace) return SDB_OK;
+    return sdb__keyspace_seen(txn, entry->keyspace, &made->keyspace);
+}
+
+/* Notes an entry. *at: how far it has come in the list of the schema before. */
+static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int database, sdb_slice key,
+                             sdb_slice value, const struct made_list *old, size_t *at)
+{
+    struct made_list *list = &schema->made[database];
+    const struct made *before = NULL;
+    struct value fields[FIELDS];
+    struct made made = {.state = schema->is_whole ? PARSED : UNPARSED};
+    sdb_status status;
+
+    TRY(read_fields(key, value, &made.entry.id, fields));
+    while (*at < old->count && old->items[*at].entry.id < made.entry.id) ++*at;
+    if (*at < old->count && old->items[*at].entry.id == made.entry.id &&
+        (is_same(&old->items[*at].entry, fields) || MUTANT(altered_table_stays_as_it_was)))
+        before = &old->items[*at];
+    if (before)
+        made.entry = before->entry;
+    else
+        TRY(keep_entry(&schema->parsed->arena, fields, &made.entry));
+    TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
+                         sizeof *list->items));
+    schema->next_ids[database] = made.entry.id + 1;
+    status = open_entry(txn, &made);
+    /* one that was dropped and made again may read the same, while its indexes do not */
+    if (before && before->keyspace != made.keyspace) before = NULL;
+    if (status == SDB_OK && schema->is_whole) status = take_entry(schema, database, &made, before);
+    list->items[list->count++] = made;
+    return blame(status, &made.entry);
+}
+
+/* The indexes of constraints come with their table, their keyspaces with entries of their own. */
+static sdb_status judge_constraints(const struct schema *schema)
+{
+    for (const struct table *t = schema->tables; t; t = t->next)
+        for (const struct index *i = t->indexes; i; i = i->next)
+            if (!i->keyspace)
+                return FAIL(SDB_CORRUPT, "the schema has no entry of index \"%s\"", i->name);
+    return SDB_OK;
+}
+
+static sdb_status read_all(sdb_db *db, sdb_txn *txn, struct schema *schema, int database,
+                           const struct schema *before)
+{
+    static const struct made_list none;
+    const struct made_list *old = before ? &before->made[database] : &none;
+    sdb_keyspace *keyspace;
+    sdb_cursor *cursor;
+    sdb_slice key, value;
+    uint32_t room;
+    size_t at = 0;
+    sdb_status status = open_keyspace(db, SDB_KEYSPACE_MUST_EXIST, &keyspace);
+
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    TRY(status);
+    status = sdb_cursor_open(txn, keyspace, NULL, &cursor);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status; /* made since */
+    status = sdb_cursor_seek(cursor, key_of(1, &room), &key, &value);
+    while (status == SDB_OK) {
+        status = read_entry(txn, schema, database, key, value, old, &at);
+        if (status == SDB_OK) status = sdb_cursor_next(cursor, &key, &value);
+    }
+    sdb_cursor_close(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status keep_string(struct arena *arena, const char *text, const char **out)
+{
+    *out = sdb__string_keep(arena, text, strlen(text));
+    return *out ? SDB_OK : SDB_NOMEM;
+}
+
+static sdb_status read_database(const struct database *from, sdb_txn *txn, struct schema *schema,
+                                int number, const struct schema *before)
+{
+    if (!from->name) return SDB_OK;
+    TRY(keep_string(&schema->arena, from->name, &schema->names[number]));
+    schema->next_ids[number] = 1;
+    if (!txn) return SDB_OK;
+    TRY(keep_string(&schema->arena, sdb__db_path(from->db), &schema->paths[number]));
+    TRY(sdb__schema_version(from->db, txn, &schema->versions[number]));
+    /* also without a number: were it taken for empty, all its keyspaces would be dropped (I3) */
+    return read_all(from->db, txn, schema, number, before);
+}
+
+/* Has more than half of what was parsed gone meanwhile? */
+static bool is_worn(const struct parsed *parsed)
+{
+    return parsed->arena.used_bytes > 2 * parsed->whole + 65536;
+}
+
+static struct parsed *new_parsed(const sdb_allocator *allocator)
+{
+    struct parsed *parsed = sdb__mem_zalloc(allocator, 1, sizeof *parsed);
+
+    if (parsed) parsed->arena.allocator = allocator;
+    return parsed;
+}
+
+static sdb_status read_databases(const struct database *databases, sdb_txn *const *txns,
+                                 struct schema *schema, const struct schema *before)
+{
+    for (int i = 0; i < DATABASES_MOST; i++)
+        if (i != DATABASE_TEMP) TRY(read_database(&databases[i], txns[i], schema, i, before));
+    /* last: its triggers may be of any table */
+    return read_database(&databases[DATABASE_TEMP], txns[DATABASE_TEMP], schema, DATABASE_TEMP,
+                         before);
+}
+
+sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *txns,
+                            unsigned attached, const sdb_allocator *allocator,
+                            const struct schema *before, struct schema **out)
+{
+    struct schema *schema = sdb__mem_zalloc(allocator, 1, sizeof *schema);
+    sdb_status status = SDB_NOMEM;
+
+    if (!schema) return SDB_NOMEM;
+    schema->attached = attached;
+    schema->is_whole = before && before->is_whole;
+    if (!schema->is_whole || before->attached != attached || is_worn(before->parsed)) before = NULL;
+    schema->arena.allocator = allocator;
+    schema->uses = 1;
+    schema->parsed = before ? before->parsed : new_parsed(allocator);
+    if (schema->parsed) {
+        schema->parsed->uses++;
+        status = read_databases(databases, txns, schema, before);
+        if (status == SDB_OK) status = judge_constraints(schema);
+        if (!before) schema->parsed->whole = schema->parsed->arena.used_bytes;
+    }
+    if (status != SDB_OK) {
+        sdb__schema_free(schema, allocator);
+        return status;
+    }
+    *out = schema;
+    return SDB_OK;
+}
+
+void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator)
+{
+    if (!schema || --schema->uses) return;
+    for (int i = 0; i < DATABASES_MOST; i++) sdb__mem_free(allocator, schema->made[i].items);
+    if (schema->parsed && --schema->parsed->uses == 0) {
+        sdb__arena_done(&schema->parsed->arena);
+        sdb__mem_free(allocator, schema->parsed);
+    }
+    sdb_trie_free(schema->used);
+    sdb__arena_done(&schema->arena);
+    sdb__mem_free(allocator, schema);
+}
+
+size_t sdb__schema_keyspaces(const struct schema *schema, int database)
+{
+    const struct made_list *list = &schema->made[database];
+    size_t count = 0;
+
+    for (size_t i = 0; i < list->count; i++) count += list->items[i].keyspace != NULL;
+    return count;
+}
+
+/* ---- parsing later -------------------------------------------------------------------------- */
+
+/* Is an entry a table of that name, or something of one? */
+static bool is_of(const struct entry *entry, const char *name)
+{
+    return sdb__name_compare(MUTANT(table_is_parsed_alone) ? entry->name : entry->table, name) == 0;
+}
+
+static sdb_status take_all_of(struct schema *schema, const char *name)
+{
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            struct made *made = &schema->made[database].items[i];
+
+            if (made->state != UNPARSED || (name && !is_of(&made->entry, name))) continue;
+            made->state = PARSING;
+            TRY(blame(take_entry(schema, database, made, NULL), &made->entry));
+        }
+    return judge_constraints(schema);
+}
+
+sdb_status sdb__schema_parse(const struct schema *read, const char *name)
+{
+    struct schema *schema = (struct schema *)read; /* it says what it did */
+    sdb_status status;
+
+    if (schema->is_whole) return SDB_OK;
+    assert(!schema->made[DATABASE_TEMP].count); /* who has defined that made it whole */
+    status = take_all_of(schema, name);
+    schema->is_whole = !name && status == SDB_OK;
+    schema->parsed->whole = schema->parsed->arena.used_bytes;
+    schema->tables = schema->last = NULL; /* they were added as they were named */
+    for (int database = 0; database < DATABASES_MOST; database++)
+        for (size_t i = 0; i < schema->made[database].count; i++) {
+            struct made *made = &schema->made[database].items[i];
+
+            if (made->state == PARSING) made->state = status == SDB_OK ? PARSED : UNPARSED;
+            if (made->state == PARSED && made->table) add_table(schema, made->table);
+        }
+    return status;
+}

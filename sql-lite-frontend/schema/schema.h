@@ -1,0 +1,262 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * schema.h: tables, indexes and views: what they are, and where their rows are.
+ *
+ * Idea: keyspace "sql/schema" has an entry for each of them, by its number: kind, name, table, the
+ *   keyspace with its rows, and the text that defined it. All of them are read when the schema has
+ *   changed, and the text is parsed: there is no second form of a definition that could differ.
+ *   Rows and index entries are in keyspaces of their own.
+ *   What an entry that has not changed since was made into is taken over from the schema before:
+ *   else each of a thousand CREATE TABLE would parse all others again.
+ *   Most connections only query and change a few of their tables. So a text is parsed when its
+ *   table is first named, until somebody needs them all: then the schema is *whole*, and so are
+ *   those that the connection reads behind it.
+ * Invariants: I1 what a schema says does not change: whoever defines something reads it anew. A
+ *   table is parsed with its indexes and triggers, and with those of its name in other databases,
+ *   or not at all.
+ *   I2 the entry with key 0 has a number that each change of the schema raises.
+ *   I3 a keyspace that no entry names is of nobody: of a definition that was rolled back, or
+ *   dropped. It is removed by the next connection that is the only one.
+ */
+#ifndef SDB_SQL_SCHEMA_H
+#define SDB_SQL_SCHEMA_H
+
+#include <sdb/kv.h>
+
+#include "sql-lite-frontend/parse/parse.h"
+#include "sql-lite-frontend/schema/strict.h"
+
+#define SCHEMA_KEYSPACE "sql/schema"
+
+struct column {
+    const char *name, *type;
+    uint8_t affinity, collation, null_conflict;
+    struct strict strict;  /* its type in a STRICT table */
+    bool not_null, is_key; /* is_key: of the primary key */
+    struct expr *generated; /* what it is computed of; NULL: it has values of its own */
+    bool stored;           /* that is what it was called: all are */
+    struct expr *standard; /* DEFAULT; NULL: nothing */
+    const char *standard_text;
+    const char *collation_text; /* as it was written; NULL: it was not */
+    struct value missing;  /* that of rows from before the column was added */
+};
+
+static inline const char *column_collation(const struct column *column)
+{
+    return column->collation == COLLATION_OWN
+               ? column->collation_text : sdb__collation_name((enum ordered_text)column->collation);
+}
+
+/* A column of an index. */
+struct part {
+    int column; /* of the table; ROWID: its key; EXPRESSION: `expr` over its row */
+    struct expr *expr;
+    const char *collation_text; /* as it was written here; NULL: it was not */
+    uint8_t collation;
+    bool descending;
+    double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
+};
+
+enum { ROWID = -1, EXPRESSION = -2, COLUMNS_MOST = 2000, REFERENCE_MOST = 32 };
+enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
+
+struct index {
+    struct index *next; /* of the same table */
+    const char *name;
+    struct table *table;
+    struct part *parts;
+    unsigned count;
+    bool unique;
+    uint8_t conflict, origin;
+    uint32_t id;
+    struct expr *where;       /* of a partial one */
+    bool has_expressions;     /* some of its parts are */
+    const char *text;         /* NULL: of a constraint */
+    sdb_keyspace *keyspace;
+    uint64_t rows;            /* about */
+};
+
+struct trigger {
+    struct trigger *next;     /* of the same table, an older one */
+    const char *name, *text;
+    uint8_t time, event;
+    struct items columns;     /* UPDATE OF */
+    uint32_t id;
+    uint8_t database;         /* a temporary one may be of a table elsewhere */
+};
+
+/* REFERENCES */
+struct reference {
+    struct reference *next;
+    int *columns;             /* of the table that has it */
+    unsigned count;
+    const char *parent;
+    struct items target;      /* names; none: the primary key */
+    struct actions actions;
+};
+
+struct check {
+    struct check *next;
+    const char *name, *text;
+    struct expr *expr;
+};
+
+struct table {
+    struct table *next;       /* in the order of their numbers */
+    const char *name, *text;
+    const char *schema;       /* what its database is called */
+    uint32_t id;
+    uint8_t database;         /* and its number */
+    struct column *columns;   /* a view's: NULL */
+    unsigned column_count;
+    int rowid;                /* the column that is the row's number; ROWID: none is */
+    bool without_rowid, strict, autoincrement;
+    uint8_t rowid_conflict;
+    uint8_t engine;           /* sdb_engine: of its keyspace, and those of its indexes */
+    struct part *key;         /* WITHOUT ROWID: the primary key */
+    unsigned key_count;
+    unsigned key_number;      /* which it has among the indexes of constraints, from 1 */
+    struct index *twin;       /* of a UNIQUE that says the same: none of `indexes`; or NULL */
+    unsigned twin_place;      /* how many of those were written before it */
+    struct check *checks;
+    struct index *indexes;
+    struct trigger *triggers;
+    struct reference *references;
+    bool is_view, is_kept;    /* is_kept: it was there in the schema before, and is the same */
+    struct items names;       /* a view's column names, if they are given */
+    sdb_keyspace *keyspace;
+    uint64_t rows;            /* about */
+    unsigned asked;           /* how often that was looked at behind a commit */
+    uint64_t counted;         /* 1 + sdb__keyspace_commits by then; 0: it never was */
+};
+
+/* The primary key of a WITHOUT ROWID table as the index that it is. */
+static inline struct index table_key(struct table *table)
+{
+    return (struct index){.name = table->name, .table = table, .parts = table->key,
+                          .count = table->key_count, .unique = true, .origin = ORIGIN_PRIMARY,
+                          .keyspace = table->keyspace};
+}
+
+/* What definitions were parsed into: of a schema and those behind it, which share it. */
+struct parsed {
+    struct arena arena;
+    uint64_t whole; /* bytes, when all of a schema had been parsed */
+    unsigned uses;
+};
+
+struct schema {
+    struct arena arena;
+    struct parsed *parsed;
+    struct made_list {
+        struct made *items; /* of each entry, in their order */
+        size_t count, capacity;
+    } made[DATABASES_MOST];
+    struct table *tables, *last;          /* that are parsed; temporary ones first: they hide */
+    bool is_whole;                        /* all are */
+    struct sdb_trie *used;                /* schema_find.c; NULL: no name has been yet */
+    struct trigger *strays;               /* temporary ones, whose tables are detached */
+    const char *names[DATABASES_MOST];    /* of the databases; NULL: there is none */
+    const char *paths[DATABASES_MOST];    /* NULL: it is not there yet */
+    uint64_t versions[DATABASES_MOST];
+    uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
+    uint32_t next_ids[DATABASES_MOST];    /* 0: the highest one is taken */
+    unsigned attached; /* that its connection had when it was read */
+    unsigned uses; /* of the connection, and of statements that were planned for it */
+    const struct own_function *functions; /* that the connection has of its own */
+    struct collations *collations;        /* likewise */
+};
+
+/* One of a connection's databases; its place among them is its number. */
+struct database {
+    char *name; /* NULL: there is none */
+    sdb_db *db; /* NULL: nobody has needed it yet (temp) */
+    bool is_counted; /* among its SQL connections is this one */
+    bool is_readonly; /* for this connection */
+    bool is_extra;   /* PRAGMA synchronous was told EXTRA, which is FULL */
+    sdb_durability durability; /* that it stands for; DEFAULT: it was told nothing */
+    uint32_t pages_most; /* PRAGMA max_page_count; 0: it was told nothing */
+    uint64_t own_commits;  /* of sdb__db_sql_commits: the connection's */
+    uint64_t seen_commits; /* the others, when its last transaction began: PRAGMA data_version */
+};
+
+/*
+ * Reads the schemas of DATABASES_MOST databases as their transactions see them. `before`: the one
+ * that the connection has had, or NULL; `attached`: as it has it now. *out is owned:
+ * sdb__schema_free, once for each use.
+ */
+SDB_MUST_USE sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *txns,
+                                         unsigned attached, const sdb_allocator *allocator,
+                                         const struct schema *before, struct schema **out);
+void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator);
+/* Parses the tables of a name; NULL: makes it whole. If that fails it is as it was (I1). */
+SDB_MUST_USE sdb_status sdb__schema_parse(const struct schema *schema, const char *name);
+/* How many keyspaces its entries of a database name. */
+size_t sdb__schema_keyspaces(const struct schema *schema, int database);
+/* The number that says which schema `txn` sees; 0: there is none. */
+SDB_MUST_USE sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version);
+/*
+ * A number that is another one whenever some schema of this process may be: who had looked in a
+ * transaction by then need not look again. `stir`: because one may be what it was before.
+ */
+uint64_t sdb__schema_stirred(bool stir);
+
+/* The number of a database; DATABASE_ANY: name is NULL; DATABASES_MOST: there is none. */
+int sdb__schema_database(const struct schema *schema, const char *name);
+/* The table of a name in one database, or the first that is found in any; NULL: there is none. */
+SDB_MUST_USE sdb_status sdb__schema_use(const struct schema *schema, int database, const char *name,
+                                        struct table **out);
+/* The same of a schema that is whole, or of a name that has been used; and among `from` on. */
+struct table *sdb__schema_table(const struct schema *schema, int database, const char *name);
+struct table *sdb__table_named(struct table *from, int database, const char *name);
+/* The table that a trigger in that database is of. */
+struct table *sdb__schema_fires(const struct schema *schema, int database,
+                                const struct definition *trigger);
+struct trigger *sdb__schema_trigger(const struct schema *schema, int database, const char *name);
+struct index *sdb__schema_index(const struct schema *schema, int database, const char *name);
+/* A table's indexes, the newest first, and NULL behind them. NULL: there is no memory. */
+const struct index **sdb__table_indexes(struct arena *arena, const struct table *table);
+int sdb__table_column(const struct table *table, const char *name); /* ROWID - 1: there is none */
+
+/* Has a schema be whole for who plans. False: `p` has failed. */
+static inline bool schema_complete(struct parse *p, const struct schema *schema)
+{
+    if (p->status == SDB_OK) p->status = sdb__schema_parse(schema, NULL);
+    return p->status == SDB_OK;
+}
+
+/* sdb__schema_use for who plans; NULL also if `p` has failed. */
+static inline struct table *schema_use(struct parse *p, const struct schema *schema, int database,
+                                       const char *name)
+{
+    struct table *table = NULL;
+
+    if (p->status == SDB_OK) p->status = sdb__schema_use(schema, database, name, &table);
+    return table;
+}
+
+/* What an entry says. */
+struct entry {
+    uint32_t id;
+    const char *kind, *name, *table, *keyspace, *text; /* text: NULL: of a constraint */
+};
+SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry);
+SDB_MUST_USE sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id);
+
+/*
+ * Makes a table of its definition, but for its keyspaces, in the schema's arena. Its indexes are
+ * those that its constraints need. `p`: of the definition, for mistakes.
+ */
+SDB_MUST_USE sdb_status sdb__table_define(struct parse *p, const struct definition *definition,
+                                          struct table **out);
+/* What the index of a table's constraint with that number is called. NULL: p->status. */
+const char *sdb__constraint_name(struct parse *p, const struct table *table, unsigned number);
+/*
+ * Has a table WITHOUT ROWID that was just defined be one whose primary key is counted last, and
+ * stands for no UNIQUE (docs/format/sql.md).
+ */
+SDB_MUST_USE sdb_status sdb__table_key_last(struct parse *p, struct table *table);
+SDB_MUST_USE sdb_status sdb__index_define(struct parse *p, const struct definition *definition,
+                                          struct table *table, struct index **out);
+
+#endif

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * schema_find.c: what a name means in a schema.
+ *
+ * Idea: a name that a statement has used is kept in a trie, in small letters, with the first table
+ *   that has it. So the second statement finds its table at once, however many there are, and a
+ *   schema that is read anew after each of a thousand definitions pays for no names but those.
+ * Not here: which database is meant (resolve.c).
+ */
+#include <assert.h>
+#include <string.h>
+#include <sdb/trie.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/schema/schema.h"
+
+enum { KEY_MOST = 128 }; /* longer names are looked for each time */
+
+int sdb__schema_database(const struct schema *schema, const char *name)
+{
+    int number = 0;
+
+    if (!name) return DATABASE_ANY;
+    while (number < DATABASES_MOST &&
+           (!schema->names[number] || sdb__name_compare(schema->names[number], name) != 0))
+        number++;
+    return number;
+}
+
+static bool is_in(int database, int wanted)
+{
+    return wanted == DATABASE_ANY || wanted == database;
+}
+
+/* False: it is too long for one. */
+static bool key_of(const char *name, char room[KEY_MOST], sdb_slice *out_key)
+{
+    size_t size = 0;
+
+    for (; name[size] && size < KEY_MOST; size++)
+        room[size] = name[size] >= 'A' && name[size] <= 'Z' ? (char)(name[size] + 'a' - 'A')
+                                                            : name[size];
+    *out_key = (sdb_slice){room, size};
+    return !name[size];
+}
+
+/* The first table of a name that has been used; NULL: it has not. */
+static struct table *used_table(const struct schema *schema, const char *name)
+{
+    char room[KEY_MOST];
+    sdb_slice key;
+
+    return schema->used && key_of(name, room, &key) ? sdb_trie_get(schema->used, key) : NULL;
+}
+
+struct table *sdb__table_named(struct table *table, int database, const char *name)
+{
+    while (table && (!is_in(table->database, database) ||
+                     sdb__name_compare(table->name, name) != 0))
+        table = table->next;
+    return table;
+}
+
+struct table *sdb__schema_table(const struct schema *schema, int database, const char *name)
+{
+    struct table *first = used_table(schema, name);
+
+    return sdb__table_named(first ? first : schema->tables, database, name);
+}
+
+static sdb_status use(struct schema *schema, const char *name, struct table **out_first)
+{
+    char room[KEY_MOST];
+    sdb_slice key;
+
+    TRY(sdb__schema_parse(schema, name));
+    *out_first = sdb__table_named(schema->tables, DATABASE_ANY, name);
+    if (!*out_first || !key_of(name, room, &key)) return SDB_OK;
+    if (!schema->used) TRY(sdb_trie_new(schema->arena.allocator, &schema->used));
+    return sdb_trie_put(schema->used, key, *out_first, NULL);
+}
+
+sdb_status sdb__schema_use(const struct schema *schema, int database, const char *name,
+                           struct table **out)
+{
+    struct table *first = used_table(schema, name);
+
+    if (!first) TRY(use((struct schema *)schema, name, &first));
+    *out = sdb__table_named(first, database, name);
+    return SDB_OK;
+}
+
+struct table *sdb__schema_fires(const struct schema *schema, int database,
+                                const struct definition *trigger)
+{
+    if (trigger->on_schema)
+        database = sdb__schema_database(schema, trigger->on_schema);
+    else if (database == DATABASE_TEMP)
+        database = DATABASE_ANY;
+    return sdb__schema_table(schema, database, trigger->on);
+}
+
+struct index *sdb__schema_index(const struct schema *schema, int database, const char *name)
+{
+    assert(schema->is_whole);
+    for (struct table *table = schema->tables; table; table = table->next)
+        for (struct index *index = table->indexes; index; index = index->next)
+            if (is_in(table->database, database) && sdb__name_compare(index->name, name) == 0)
+                return index;
+    return NULL;
+}
+
+static struct trigger *find_trigger(struct trigger *t, int database, const char *name)
+{
+    while (t && (!is_in(t->database, database) || sdb__name_compare(t->name, name) != 0))
+        t = t->next;
+    return t;
+}
+
+struct trigger *sdb__schema_trigger(const struct schema *schema, int database, const char *name)
+{
+    struct trigger *found = find_trigger(schema->strays, database, name);
+
+    assert(schema->is_whole);
+    for (struct table *table = schema->tables; table && !found; table = table->next)
+        found = find_trigger(table->triggers, database, name);
+    return found;
+}
+
+const struct index **sdb__table_indexes(struct arena *arena, const struct table *table)
+{
+    const struct index **list;
+    size_t count = 0;
+
+    for (const struct index *i = table->indexes; i; i = i->next) count++;
+    list = sdb__arena_alloc(arena, (count + 1) * sizeof(const struct index *));
+    if (!list) return NULL;
+    list[count] = NULL;
+    for (const struct index *i = table->indexes; i; i = i->next) list[--count] = i;
+    return list;
+}
+
+int sdb__table_column(const struct table *table, const char *name)
+{
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (sdb__name_compare(table->columns[i].name, name) == 0) return (int)i;
+    return ROWID - 1;
+}

@@ -1,0 +1,46 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * strict.h: the types of STRICT tables: SQLite's, and those that its users write beside theirs.
+ *
+ *     BOOLEAN    0 or 1, which TRUE and FALSE are
+ *     DATE       text: 2026-12-23
+ *     TIMESTAMP  text: 2026-12-23 07:30:00, with a point and digits behind it or without; a T
+ *                between date and time becomes a blank, and seconds that are missing are 00;
+ *                a date alone is its midnight; with Z or +02:00 behind it, it becomes UTC
+ *     DECIMAL(p, s)  text: 12.50, a number of up to p digits, exactly s of them behind the point;
+ *                without (p, s) as it is written. It is compared as a number (ordered.h), and
+ *                never rounded: what has other digits behind those is refused
+ *     UUID       text, as sdb_uuid_text writes it; 16 bytes become that
+ *
+ * What is stored has the order of what is meant: as text, or by its collation.
+ */
+#ifndef SDB_SQL_STRICT_H
+#define SDB_SQL_STRICT_H
+
+#include "engine/value/value.h"
+
+enum strict_type {
+    STRICT_NONE, STRICT_INT, STRICT_INTEGER, STRICT_REAL, STRICT_TEXT, STRICT_BLOB, STRICT_ANY,
+    STRICT_BOOLEAN, STRICT_DATE, STRICT_TIMESTAMP, STRICT_DECIMAL, STRICT_UUID
+};
+
+struct strict {
+    uint8_t type;              /* enum strict_type */
+    uint8_t precision, places; /* of DECIMAL; precision 0: any */
+};
+
+/* False: there is no such type. */
+bool sdb__strict_find(const char *name, struct strict *out);
+enum affinity sdb__strict_affinity(struct strict type);
+enum ordered_text sdb__strict_collation(struct strict type);
+/*
+ * Has a value, which has met the type's affinity, be as the type stores it. END: it is none of that
+ * type. SDB_NOMEM.
+ */
+SDB_MUST_USE sdb_status sdb__strict_take(struct strict type, struct arena *arena, struct value *v);
+/* Days from 1970-01-01 to the date with which a DATE or a TIMESTAMP begins. */
+int32_t sdb__strict_days(const uint8_t *text);
+/* Seconds from midnight to the time of a TIMESTAMP. */
+int32_t sdb__strict_seconds(const uint8_t *text);
+
+#endif

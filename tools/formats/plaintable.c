@@ -1,0 +1,190 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plaintable.c
+ *
+ * Idea: sdb has taken the definition, so it is sound, and its words and parentheses are enough to
+ *   find the way: a column's type is its second word, and the options follow the last parenthesis.
+ *
+ *       t(b BOOLEAN, d DECIMAL(4, 2) CHECK(d < 10)) ENGINE = LSM, STRICT
+ *       t(b INT, d TEXT CHECK(CAST(d AS NUMERIC) < 10)) STRICT
+ *
+ * Invariants: I1 values need no change: a type becomes the one that they are stored as.
+ *   I2 BOOLEAN becomes INT, for an INTEGER that is the key would be the number of its row.
+ * Not here: functions and clauses that SQLite lacks, in expressions, views and triggers.
+ */
+#include "tools/formats/plaintable.h"
+
+#include <ctype.h>
+#include <string.h>
+#include <strings.h>
+
+/* ---- words -------------------------------------------------------------------------------- */
+
+/* A name, something in quotes, or one other byte; empty at the end of the text. */
+struct piece {
+    const char *begin, *end;
+};
+
+static bool is_of_name(char c)
+{
+    return isalnum((unsigned char)c) || c == '_' || c == '$' || c & 0x80;
+}
+
+static bool is_quote(char c)
+{
+    return c && strchr("\"'`[", c);
+}
+
+/* Behind the next `end`, or at the end of the text. */
+static const char *behind(const char *at, const char *end)
+{
+    const char *found = strstr(at, end);
+
+    return found ? found + strlen(end) : at + strlen(at);
+}
+
+static struct piece piece_at(const char *at)
+{
+    const char *end;
+
+    while (isspace((unsigned char)*at) || strncmp(at, "--", 2) == 0 || strncmp(at, "/*", 2) == 0)
+        at = *at == '-' ? behind(at, "\n") : *at == '/' ? behind(at + 2, "*/") : at + 1;
+    end = at;
+    if (*at == '[')
+        end = behind(at, "]");
+    else if (is_quote(*at))
+        while (*end == *at) end = behind(end + 1, (const char[]){*at, '\0'});
+    else
+        while (is_of_name(*end)) end++;
+    return (struct piece){at, end == at && *at ? at + 1 : end};
+}
+
+static struct piece after(struct piece p)
+{
+    return piece_at(p.end);
+}
+
+/* The same; but what is in parentheses is passed over with them. */
+static struct piece after_all(struct piece p)
+{
+    for (int depth = *p.begin == '('; depth && *p.begin;) {
+        p = after(p);
+        depth += (*p.begin == '(') - (*p.begin == ')');
+    }
+    return after(p);
+}
+
+static struct piece unquoted(struct piece p)
+{
+    return is_quote(*p.begin) && p.end - p.begin > 1 ? (struct piece){p.begin + 1, p.end - 1} : p;
+}
+
+static bool is_same(struct piece a, struct piece b)
+{
+    return a.end - a.begin == b.end - b.begin &&
+           strncasecmp(a.begin, b.begin, (size_t)(a.end - a.begin)) == 0;
+}
+
+static bool is(struct piece p, const char *word)
+{
+    return is_same(p, (struct piece){word, word + strlen(word)});
+}
+
+/* ---- columns ------------------------------------------------------------------------------ */
+
+/* The comma or parenthesis that ends the column or constraint that begins behind `p`. */
+static struct piece end_of_part(struct piece p)
+{
+    for (p = after(p); !strchr(",)", *p.begin);) p = after_all(p);
+    return p;
+}
+
+/* The type of the part that begins behind `p`, without its digits; a constraint's is empty. */
+static struct piece type_of(struct piece p)
+{
+    struct piece name = after(p), type = unquoted(after(name));
+
+    if (is(name, "constraint")) return (struct piece){type.begin, type.begin};
+    type.end = type.begin;
+    while (is_of_name(*type.end)) type.end++;
+    return type;
+}
+
+static bool is_decimal(struct piece open, struct piece name)
+{
+    if (*name.begin == '\'') return false;
+    for (struct piece p = open; *p.begin && *p.begin != ')'; p = end_of_part(p))
+        if (is_same(unquoted(after(p)), unquoted(name))) return is(type_of(p), "decimal");
+    return false;
+}
+
+/* What is not replaced is copied. */
+struct rewriting {
+    struct bytebuf *out;
+    const char *copied; /* up to here */
+};
+
+static void replace(struct rewriting *r, const char *begin, const char *end, const char *with)
+{
+    bytebuf_add(r->out, r->copied, (size_t)(begin - r->copied));
+    bytebuf_add_text(r->out, with);
+    r->copied = end;
+}
+
+/* As a text, 9.00 would not be less than 10: rows that are sound would break their CHECK. */
+static void write_check(struct rewriting *r, struct piece open, struct piece check)
+{
+    const char *end = after_all(after(check)).begin, *begin = NULL;
+
+    for (struct piece p = after(check); p.begin < end; p = after(p)) {
+        if (!begin) begin = p.begin; /* of table.column */
+        if (*p.begin == '.' || *after(p).begin == '.') continue;
+        if (*after(p).begin != '(' && is_decimal(open, p)) {
+            replace(r, begin, begin, "CAST(");
+            replace(r, p.end, p.end, " AS NUMERIC)");
+        }
+        begin = NULL;
+    }
+}
+
+static void write_strict_part(struct rewriting *r, struct piece open, struct piece before)
+{
+    struct piece type = type_of(before), whole = after(after(before));
+    const char *end = end_of_part(before).begin;
+
+    if (is(type, "decimal") && *after(whole).begin == '(')
+        for (struct piece p = whole; *p.begin && *p.begin != ')'; whole.end = p.end) p = after(p);
+    if (is(type, "boolean")) replace(r, whole.begin, whole.end, "INT");
+    if (is(type, "decimal") || is(type, "date") || is(type, "timestamp") || is(type, "uuid"))
+        replace(r, whole.begin, whole.end, "TEXT");
+    for (struct piece p = after(before); p.begin < end; p = after_all(p))
+        if (is(p, "check")) write_check(r, open, p);
+}
+
+/* ---- the table ---------------------------------------------------------------------------- */
+
+static bool has_option(struct piece close, const char *word)
+{
+    while (*close.begin && !is(unquoted(close), word)) close = after(close);
+    return *close.begin;
+}
+
+void plaintable_write(struct bytebuf *out, const char *definition)
+{
+    struct rewriting r = {out, definition};
+    struct piece open = piece_at(definition), close;
+    bool strict, keyed;
+
+    while (*open.begin && *open.begin != '(') open = after(open);
+    for (close = open; *close.begin && *close.begin != ')';) close = end_of_part(close);
+    strict = has_option(close, "strict");
+    keyed = has_option(close, "without");
+    for (struct piece p = open; strict && p.begin < close.begin; p = end_of_part(p))
+        write_strict_part(&r, open, p);
+    if (!has_option(close, "engine")) {
+        bytebuf_add_text(out, r.copied);
+        return;
+    }
+    replace(&r, close.end, close.end, keyed ? " WITHOUT ROWID" : "");
+    if (strict) bytebuf_add_text(out, keyed ? ", STRICT" : " STRICT");
+}

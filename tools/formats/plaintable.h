@@ -1,0 +1,11 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* plaintable.h: the definition of a table without what only sdb has, for SQLite to read. */
+#ifndef SDB_TOOLS_PLAINTABLE_H
+#define SDB_TOOLS_PLAINTABLE_H
+
+#include "tools/common/bytebuf.h"
+
+/* Adds a CREATE TABLE of sqlite_schema to `out`; one that SQLite knows all of, as it is. */
+void plaintable_write(struct bytebuf *out, const char *definition);
+
+#endif

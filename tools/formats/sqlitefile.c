@@ -1,0 +1,541 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sqlitefile.c
+ *
+ * Idea: both sides speak the same SQL, so a definition is copied as it is written (but for what
+ *   only sdb's tables have: plaintable.h), and rows by a SELECT on one side and an INSERT on the
+ *   other. Indexes, views and triggers come behind the rows: the first are made faster then, the
+ *   last must not see them come.
+ * Invariants: I1 each side has one transaction.
+ * Costs: memory for the definitions, and a row.
+ * Not here: virtual tables, which are named and left out, with the tables that are theirs.
+ */
+#include "tools/formats/sqlitefile.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <sdb/sql.h>
+
+#include "tools/common/bytebuf.h"
+#include "tools/formats/plaintable.h"
+#include "tools/common/progress.h"
+
+#if HAVE_SQLITE_FILES
+#include <sqlite3.h>
+
+enum { POLL = 1000 }; /* rows between looks at the clock, and for Ctrl-C */
+
+#define SCHEMA                                                                                     \
+    "SELECT type, name, sql FROM sqlite_schema WHERE sql NOT NULL AND name NOT LIKE 'sqlite\\_%' " \
+    "ESCAPE '\\' ORDER BY instr('table index view trigger', type)"
+
+struct object {
+    char *type, *name, *sql;
+};
+
+struct copy {
+    struct tool *tool;
+    const char *path; /* SQLite's file */
+    sqlite3 *lite;
+    sdb_sql *sql;
+    bool import;
+    struct object *objects;
+    size_t count;
+    char **columns; /* of the table that is copied */
+    size_t column_count;
+    uint64_t rows, tables;
+    struct progress progress;
+};
+
+static int fail_lite(const struct copy *c)
+{
+    return tool_fail(c->tool, "%s: %s", c->path, sqlite3_errmsg(c->lite));
+}
+
+/* ---- lists: of texts, from whichever side is read ----------------------------------------- */
+
+/* Called for each row of a SELECT, with its texts; false: there is no memory. */
+typedef bool (*take_fn)(struct copy *c, const char *const *texts);
+
+static int read_lite(struct copy *c, const char *select, unsigned columns, take_fn take)
+{
+    sqlite3_stmt *stmt;
+    bool good = true;
+    int answer;
+
+    if (sqlite3_prepare_v2(c->lite, select, -1, &stmt, NULL) != SQLITE_OK) return fail_lite(c);
+    while (good && (answer = sqlite3_step(stmt)) == SQLITE_ROW) {
+        const char *texts[3] = {NULL};
+
+        for (unsigned i = 0; i < columns; i++)
+            texts[i] = (const char *)sqlite3_column_text(stmt, (int)i);
+        good = take(c, texts);
+    }
+    (void)sqlite3_finalize(stmt);
+    if (!good) return tool_fail(c->tool, "there is no memory for the definitions");
+    return answer == SQLITE_DONE ? STATUS_DONE : fail_lite(c);
+}
+
+static int read_sdb(struct copy *c, const char *select, unsigned columns, take_fn take)
+{
+    sdb_stmt *stmt;
+    sdb_status status = sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL);
+    bool good = true;
+
+    if (status != SDB_OK) return tool_fail_status(c->tool, status);
+    while (good && (status = sdb_stmt_step(stmt)) == SDB_OK) {
+        char *texts[3] = {NULL};
+
+        for (unsigned i = 0; i < columns; i++) {
+            sdb_slice text = sdb_stmt_text(stmt, i);
+
+            texts[i] = strndup(text.size ? text.data : "", text.size);
+            good = good && texts[i];
+        }
+        good = good && take(c, (const char *const *)texts);
+        for (unsigned i = 0; i < columns; i++) free(texts[i]);
+    }
+    sdb_stmt_free(stmt);
+    if (!good) return tool_fail(c->tool, "there is no memory for the definitions");
+    return status == SDB_END ? STATUS_DONE : tool_fail_status(c->tool, status);
+}
+
+static int read_texts(struct copy *c, const char *select, unsigned columns, take_fn take)
+{
+    return (c->import ? read_lite : read_sdb)(c, select, columns, take);
+}
+
+/* Runs a statement where things are copied to. */
+static int run(const struct copy *c, const char *text)
+{
+    sdb_status status;
+
+    if (!c->import)
+        return sqlite3_exec(c->lite, text, NULL, NULL, NULL) == SQLITE_OK ? STATUS_DONE
+                                                                          : fail_lite(c);
+    status = sdb_sql_exec(c->sql, text, NULL, NULL);
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(c->tool, status);
+}
+
+static bool take_object(struct copy *c, const char *const *texts)
+{
+    struct object *objects = realloc(c->objects, (c->count + 1) * sizeof *objects), *o;
+
+    if (!objects) return false;
+    c->objects = objects;
+    o = &objects[c->count++];
+    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2])};
+    return o->type && o->name && o->sql;
+}
+
+static bool take_column(struct copy *c, const char *const *texts)
+{
+    char **columns = realloc(c->columns, (c->column_count + 1) * sizeof *columns);
+
+    if (!columns) return false;
+    c->columns = columns;
+    columns[c->column_count] = strdup(texts[0]);
+    return columns[c->column_count++] != NULL;
+}
+
+static void forget_columns(struct copy *c)
+{
+    for (size_t i = 0; i < c->column_count; i++) free(c->columns[i]);
+    c->column_count = 0;
+}
+
+/* ---- rows --------------------------------------------------------------------------------- */
+
+/* Writes the SELECT and the INSERT that copy a table. */
+static void write_copying(const struct copy *c, const char *table, struct bytebuf *select,
+                          struct bytebuf *insert)
+{
+    bytebuf_add_text(insert, "INSERT INTO ");
+    bytebuf_add_quoted_text(insert, table, '"');
+    for (size_t i = 0; i < c->column_count; i++) {
+        bytebuf_add_text(select, i ? "," : "SELECT ");
+        bytebuf_add_quoted_text(select, c->columns[i], '"');
+        bytebuf_add_text(insert, i ? "," : "(");
+        bytebuf_add_quoted_text(insert, c->columns[i], '"');
+    }
+    bytebuf_add_text(select, " FROM ");
+    bytebuf_add_quoted_text(select, table, '"');
+    for (size_t i = 0; i < c->column_count; i++) bytebuf_add_text(insert, i ? ",?" : ") VALUES(?");
+    bytebuf_add_byte(insert, ')');
+}
+
+static bool counts_row(struct copy *c)
+{
+    if (++c->rows % POLL) return true;
+    progress_at(&c->progress, c->rows, 0);
+    return !tool_interrupted();
+}
+
+static sdb_status bind_from_lite(sdb_stmt *to, sqlite3_stmt *from, int i)
+{
+    unsigned number = (unsigned)i + 1;
+
+    switch (sqlite3_column_type(from, i)) {
+    case SQLITE_INTEGER: return sdb_stmt_bind_int(to, number, sqlite3_column_int64(from, i));
+    case SQLITE_FLOAT: return sdb_stmt_bind_real(to, number, sqlite3_column_double(from, i));
+    case SQLITE_TEXT: {
+        const char *text = (const char *)sqlite3_column_text(from, i);
+
+        return sdb_stmt_bind_text(to, number, text, (size_t)sqlite3_column_bytes(from, i));
+    }
+    case SQLITE_BLOB: {
+        const void *blob = sqlite3_column_blob(from, i);
+
+        return sdb_stmt_bind_blob(to, number, blob ? blob : "",
+                                  (size_t)sqlite3_column_bytes(from, i));
+    }
+    default: return sdb_stmt_bind_null(to, number);
+    }
+}
+
+static int copy_in(struct copy *c, const char *select, const char *insert)
+{
+    sqlite3_stmt *from = NULL;
+    sdb_stmt *to = NULL;
+    sdb_status status = sdb_stmt_prepare(c->sql, insert, SDB_SQL_WHOLE, &to, NULL);
+    int answer = SQLITE_DONE, done = STATUS_DONE;
+
+    if (status == SDB_OK && sqlite3_prepare_v2(c->lite, select, -1, &from, NULL) != SQLITE_OK)
+        done = fail_lite(c);
+    while (!done && status == SDB_OK && (answer = sqlite3_step(from)) == SQLITE_ROW) {
+        for (int i = 0; i < sqlite3_column_count(from) && status == SDB_OK; i++)
+            status = bind_from_lite(to, from, i);
+        if (status == SDB_OK) status = sdb_stmt_step(to);
+        if (status == SDB_END) status = SDB_OK;
+        sdb_stmt_reset(to);
+        if (status == SDB_OK && !counts_row(c)) done = tool_fail(c->tool, "interrupted");
+    }
+    if (!done && status != SDB_OK)
+        done = tool_fail_status(c->tool, status);
+    else if (!done && answer != SQLITE_DONE)
+        done = fail_lite(c);
+    (void)sqlite3_finalize(from);
+    sdb_stmt_free(to);
+    return done;
+}
+
+static int bind_from_sdb(sqlite3_stmt *to, sdb_stmt *from, unsigned i)
+{
+    int number = (int)i + 1;
+    sdb_slice text;
+
+    switch (sdb_stmt_type(from, i)) {
+    case SDB_NULL: return sqlite3_bind_null(to, number);
+    case SDB_INTEGER: return sqlite3_bind_int64(to, number, sdb_stmt_int(from, i));
+    case SDB_REAL: return sqlite3_bind_double(to, number, sdb_stmt_real(from, i));
+    case SDB_TEXT:
+        text = sdb_stmt_text(from, i);
+        return sqlite3_bind_text64(to, number, text.size ? text.data : "", text.size, SQLITE_STATIC,
+                                   SQLITE_UTF8);
+    default:
+        text = sdb_stmt_text(from, i);
+        return sqlite3_bind_blob64(to, number, text.size ? text.data : "", text.size,
+                                   SQLITE_STATIC);
+    }
+}
+
+static int copy_out(struct copy *c, const char *select, const char *insert)
+{
+    sqlite3_stmt *to = NULL;
+    sdb_stmt *from = NULL;
+    sdb_status status = sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &from, NULL);
+    int done = status == SDB_OK ? STATUS_DONE : tool_fail_status(c->tool, status);
+
+    if (!done && sqlite3_prepare_v2(c->lite, insert, -1, &to, NULL) != SQLITE_OK)
+        done = fail_lite(c);
+    while (!done && (status = sdb_stmt_step(from)) == SDB_OK) {
+        bool good = true;
+
+        for (unsigned i = 0; i < sdb_stmt_columns(from) && good; i++)
+            good = bind_from_sdb(to, from, i) == SQLITE_OK;
+        if (!good || sqlite3_step(to) != SQLITE_DONE) done = fail_lite(c);
+        (void)sqlite3_reset(to);
+        if (!done && !counts_row(c)) done = tool_fail(c->tool, "interrupted");
+    }
+    if (!done && status != SDB_END) done = tool_fail_status(c->tool, status);
+    (void)sqlite3_finalize(to);
+    sdb_stmt_free(from);
+    return done;
+}
+
+static bool is_sound(const struct copy *c, const char *select)
+{
+    sqlite3_stmt *lite = NULL;
+    sdb_stmt *stmt = NULL;
+    bool sound = c->import ? sqlite3_prepare_v2(c->lite, select, -1, &lite, NULL) == SQLITE_OK
+                           : sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK;
+
+    (void)sqlite3_finalize(lite);
+    sdb_stmt_free(stmt);
+    return sound;
+}
+
+static bool has_column(const struct copy *c, const char *name)
+{
+    size_t i = 0;
+
+    while (i < c->column_count && strcasecmp(c->columns[i], name) != 0) i++;
+    return i < c->column_count;
+}
+
+/* Has the numbers of rows copied as well, if the table has some, by a name that no column has. */
+static bool add_numbers(struct copy *c, const char *table)
+{
+    static const char *const names[] = {"rowid", "_rowid_", "oid"};
+    struct bytebuf select = {0};
+    unsigned i = 0;
+    bool good;
+
+    while (i < 3 && has_column(c, names[i])) i++;
+    if (i == 3) return true;
+    bytebuf_add_text(&select, "SELECT ");
+    bytebuf_add_text(&select, names[i]);
+    bytebuf_add_text(&select, " FROM ");
+    bytebuf_add_quoted_text(&select, table, '"');
+    good = !select.failed && (!is_sound(c, bytebuf_text(&select)) || take_column(c, &names[i]));
+    bytebuf_done(&select);
+    return good;
+}
+
+static int copy_rows(struct copy *c, const char *table)
+{
+    struct bytebuf select = {0}, insert = {0}, columns = {0};
+    int done;
+
+    forget_columns(c);
+    bytebuf_add_text(&columns, "SELECT name FROM pragma_table_xinfo(");
+    bytebuf_add_quoted_text(&columns, table, '\'');
+    bytebuf_add_text(&columns, ") WHERE hidden = 0");
+    done = read_texts(c, bytebuf_text(&columns), 1, take_column);
+    if (!done && !add_numbers(c, table)) done = tool_fail(c->tool, "there is no memory for names");
+    write_copying(c, table, &select, &insert);
+    if (!done && (select.failed || insert.failed))
+        done = tool_fail(c->tool, "there is no memory for the names of columns");
+    if (!done)
+        done = (c->import ? copy_in : copy_out)(c, bytebuf_text(&select), bytebuf_text(&insert));
+    bytebuf_done(&select);
+    bytebuf_done(&insert);
+    bytebuf_done(&columns);
+    return done;
+}
+
+/* ---- all of it ---------------------------------------------------------------------------- */
+
+static bool is_virtual(const struct object *o)
+{
+    return strncasecmp(o->sql, "CREATE VIRTUAL", 14) == 0;
+}
+
+/* Is it a table in which a virtual one, of full text or places, keeps what is in it? */
+static bool is_shadow(const struct copy *c, const char *name)
+{
+    static const char *const ends[] = {"data", "idx", "content", "docsize", "config", "segments",
+                                       "segdir", "stat", "node", "parent", "rowid"};
+
+    for (size_t i = 0; i < c->count; i++) {
+        const char *other = c->objects[i].name;
+        size_t size = strlen(other);
+
+        if (!is_virtual(&c->objects[i]) || strncmp(other, name, size) != 0 || name[size] != '_')
+            continue;
+        for (size_t k = 0; k < sizeof ends / sizeof *ends; k++)
+            if (strcmp(name + size + 1, ends[k]) == 0) return true;
+    }
+    return false;
+}
+
+/* The virtual table that a view or a trigger names; NULL: none. */
+static const char *needs_virtual(const struct copy *c, const struct object *o)
+{
+    for (size_t i = 0; i < c->count; i++)
+        if (is_virtual(&c->objects[i]) && tool_has_word(o->sql, c->objects[i].name))
+            return c->objects[i].name;
+    return NULL;
+}
+
+/* Numbers that programs keep in a file: a PRAGMA on both sides. */
+static int copy_number(struct copy *c, const char *name)
+{
+    char text[80];
+    int done;
+
+    forget_columns(c);
+    (void)snprintf(text, sizeof text, "PRAGMA %s", name);
+    done = read_texts(c, text, 1, take_column);
+    if (done || !c->column_count || strcmp(c->columns[0], "0") == 0) return done;
+    (void)snprintf(text, sizeof text, "PRAGMA %s = %.20s", name, c->columns[0]);
+    return run(c, text);
+}
+
+static int define_plain(const struct copy *c, const char *table)
+{
+    struct bytebuf text = {0};
+    int done;
+
+    plaintable_write(&text, table);
+    done = text.failed ? tool_fail(c->tool, "there is no memory for the definitions")
+                       : run(c, bytebuf_text(&text));
+    bytebuf_done(&text);
+    return done;
+}
+
+static int copy_object(struct copy *c, const struct object *o)
+{
+    bool table = strcmp(o->type, "table") == 0;
+    const char *virtual;
+    int done;
+
+    if (is_virtual(o)) {
+        tool_note("sdb: the virtual table %s is left out", o->name);
+        return STATUS_DONE;
+    }
+    if (table && is_shadow(c, o->name)) return STATUS_DONE;
+    virtual = table ? NULL : needs_virtual(c, o);
+    if (virtual) {
+        tool_note("sdb: the %s %s is left out: it needs %s", o->type, o->name, virtual);
+        return STATUS_DONE;
+    }
+    done = table && !c->import ? define_plain(c, o->sql) : run(c, o->sql);
+    if (done || !table) return done;
+    c->tables++;
+    return copy_rows(c, o->name);
+}
+
+/* What AUTOINCREMENT remembers; the table is there once a table has needed it. */
+static int copy_sequences(struct copy *c)
+{
+    static const char names[] = "SELECT name FROM sqlite_schema WHERE name = 'sqlite_sequence'";
+    int done;
+
+    forget_columns(c);
+    done = read_lite(c, names, 1, take_column);
+    if (!done) done = read_sdb(c, names, 1, take_column);
+    if (done || c->column_count < 2) return done;
+    done = run(c, "DELETE FROM sqlite_sequence");
+    return done ? done : copy_rows(c, "sqlite_sequence");
+}
+
+static int copy_all(struct copy *c)
+{
+    int done = read_texts(c, SCHEMA, 3, take_object);
+
+    if (!done) done = run(c, "BEGIN");
+    for (size_t i = 0; i < c->count && !done; i++) done = copy_object(c, &c->objects[i]);
+    if (!done) done = copy_sequences(c);
+    if (!done) done = copy_number(c, "user_version");
+    if (!done) done = copy_number(c, "application_id");
+    if (!done) progress_last(&c->progress, "committing");
+    return done ? done : run(c, "COMMIT");
+}
+
+static void report(const struct copy *c, double seconds, bool json)
+{
+    if (json)
+        (void)printf("{\"tables\":%llu,\"rows\":%llu,\"seconds\":%.6f}\n",
+                     (unsigned long long)c->tables, (unsigned long long)c->rows, seconds);
+    else
+        (void)printf("%s %s row%s of %s table%s %s %s: %s\n", c->import ? "imported" : "exported",
+                     tool_number(c->rows), c->rows == 1 ? "" : "s", tool_number(c->tables),
+                     c->tables == 1 ? "" : "s", c->import ? "from" : "to", c->path,
+                     tool_duration(seconds));
+}
+
+static int copy_file(struct copy *c, sdb_db *db, bool json)
+{
+    sdb_status status = sdb_sql_open(db, NULL, &c->sql);
+    double seconds;
+    int done;
+
+    progress_begin(&c->progress, c->import ? "importing" : "exporting", PROGRESS_ROWS);
+    done = status == SDB_OK ? copy_all(c) : tool_fail_status(c->tool, status);
+    seconds = progress_end(&c->progress);
+    sdb_sql_close(c->sql);
+    forget_columns(c);
+    free(c->columns);
+    for (size_t i = 0; i < c->count; i++) {
+        free(c->objects[i].type);
+        free(c->objects[i].name);
+        free(c->objects[i].sql);
+    }
+    free(c->objects);
+    if (!done) report(c, seconds, json);
+    return done;
+}
+
+int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)
+{
+    struct copy c = {.tool = tool, .path = source, .import = true};
+    int done = STATUS_DONE;
+
+    if (sqlite3_open_v2(source, &c.lite, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
+        sqlite3_exec(c.lite, "BEGIN; SELECT 1 FROM sqlite_schema", NULL, NULL, NULL) != SQLITE_OK)
+        done = fail_lite(&c);
+    if (!done && !*db) done = tool_open(tool, tool->path, TOOL_MAKE, db);
+    if (!done) done = copy_file(&c, *db, json);
+    (void)sqlite3_close(c.lite);
+    return done;
+}
+
+/* SQLite would take what an earlier file has left there for changes of the new one. */
+static int fail_beside(const struct tool *tool, const char *target)
+{
+    static const char *const ends[] = {"-wal", "-journal"};
+    struct stat facts;
+    char path[4096];
+
+    for (unsigned i = 0; i < 2; i++) {
+        if (snprintf(path, sizeof path, "%s%s", target, ends[i]) >= (int)sizeof path)
+            return tool_fail(tool, "the name %.40s... is too long", target);
+        if (stat(path, &facts) == 0 && facts.st_size)
+            return tool_fail(tool, "%s is there: %s is open elsewhere, or was not closed; have a "
+                             "program of SQLite's open and close it, or remove both", path, target);
+    }
+    return STATUS_DONE;
+}
+
+int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool force, bool json)
+{
+    struct copy c = {.tool = tool, .path = target};
+    char *part;
+    int done = STATUS_DONE, fd;
+
+    if (strcmp(target, "-") == 0)
+        return tool_misuse(tool, "a file of SQLite's cannot go to standard output");
+    if (fail_beside(tool, target)) return STATUS_FAILED;
+    fd = tool_begin_file(tool, target, force, &part);
+    if (fd < 0) return STATUS_FAILED;
+    if (sqlite3_open_v2(part, &c.lite, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
+        done = fail_lite(&c);
+    if (!done) done = copy_file(&c, db, json);
+    if (sqlite3_close(c.lite) != SQLITE_OK && !done)
+        done = tool_fail(tool, "%s cannot be closed", target);
+    (void)close(fd); /* now, for SQLite would lose its locks */
+    return tool_end_file(tool, part, target, done);
+}
+
+#else
+
+static int fail_without(const struct tool *tool, const char *instead)
+{
+    return tool_fail(tool, "this sdb was built without libsqlite3; the same does: %s", instead);
+}
+
+int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)
+{
+    (void)db, (void)source, (void)json;
+    return fail_without(tool, "sqlite3 FILE.sqlite .dump | sdb FILE.sdb");
+}
+
+int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool force, bool json)
+{
+    (void)db, (void)target, (void)force, (void)json;
+    return fail_without(tool, "sdb FILE.sdb .dump --sqlite | sqlite3 FILE.sqlite");
+}
+#endif

@@ -1,0 +1,145 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * complete.c
+ *
+ * Idea: what a word may become follows from its place: the first is a command, one that begins with
+ *   dashes
+ * an option of that command, the first operand of most commands a keyspace.
+ * In a statement of SQL it may be a table or a column.
+ * Invariants: I1 nothing is changed, and nothing read but names.
+ * Not here: keys in line with what is typed: a look into the data on each key stroke costs too
+ *   much.
+ */
+#include <string.h>
+
+#include "tools/commands/data.h"
+#include "tools/shell/shell.h"
+
+/* Copies word number `index` (cut at white space) of line[0…size) into `out`. */
+static void copy_word(const char *line, size_t size, size_t index, char *out, size_t out_size)
+{
+    size_t at = 0, length = 0;
+
+    for (size_t i = 0;; i++) {
+        while (at < size && strchr(" \t", line[at])) at++;
+        if (i == index) break;
+        while (at < size && !strchr(" \t", line[at])) at++;
+    }
+    while (at < size && !strchr(" \t", line[at]) && length + 1 < out_size)
+        out[length++] = line[at++];
+    out[length] = '\0';
+}
+
+/* How many words begin before the end of line[0…size); a trailing blank begins a new one. */
+static size_t word_index(const char *line, size_t size)
+{
+    size_t words = 0;
+    bool inside = false;
+
+    for (size_t i = 0; i < size; i++) {
+        bool blank = strchr(" \t", line[i]) != NULL;
+
+        if (inside && blank) words++;
+        inside = !blank;
+    }
+    return words;
+}
+
+static void offer_commands(struct candidates *out, const char *typed)
+{
+    for (const struct shell_command *c = shell_data_commands; c->command.name; c++)
+        candidates_offer(out, typed, c->command.name);
+    for (const struct shell_command *c = shell_dot_commands; c->command.name; c++)
+        candidates_offer(out, typed, c->command.name);
+}
+
+static void offer_keyspaces(struct shell *shell, struct candidates *out, const char *typed)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "";
+
+    while (shell->db && data_next_keyspace(shell->db, name)) candidates_offer(out, typed, name);
+}
+
+static void offer_words(struct candidates *out, const char *typed, const char *const *words)
+{
+    for (; *words; words++) candidates_offer(out, typed, *words);
+}
+
+static void offer_options(struct candidates *out, const char *typed, const struct command *command)
+{
+    char option[32];
+
+    for (int id = 0; id < OPTION_TOTAL; id++) {
+        if (!(command->accepts >> id & 1)) continue;
+        (void)snprintf(option, sizeof option, "--%s", args_option_name((enum option_id)id));
+        candidates_offer(out, typed, option);
+    }
+}
+
+/* Offers the tables that there are, and their columns, for the name that the line ends with. */
+static void offer_names(struct shell *shell, struct candidates *out, const char *line, size_t size)
+{
+    static const char select[] =
+        "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') UNION SELECT c.name "
+        "FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type IN ('table', 'view')";
+    char typed[SDB_KEYSPACE_NAME_MAX + 1];
+    size_t begin = size;
+    sdb_stmt *stmt;
+
+    while (begin && (line[begin - 1] & 0x80 || strchr("_$", line[begin - 1]) ||
+                     ((line[begin - 1] | 0x20) >= 'a' && (line[begin - 1] | 0x20) <= 'z') ||
+                     (line[begin - 1] >= '0' && line[begin - 1] <= '9')))
+        begin--;
+    (void)snprintf(typed, sizeof typed, "%.*s", (int)(size - begin), line + begin);
+    if (shell_sql_open(shell) ||
+        sdb_stmt_prepare(shell->sql, select, SDB_SQL_WHOLE, &stmt, NULL) != SDB_OK)
+        return;
+    while (sdb_stmt_step(stmt) == SDB_OK) {
+        sdb_slice text = sdb_stmt_text(stmt, 0);
+        char name[SDB_KEYSPACE_NAME_MAX + 1];
+
+        (void)snprintf(name, sizeof name, "%.*s", (int)text.size, (const char *)text.data);
+        candidates_offer(out, typed, name);
+    }
+    sdb_stmt_free(stmt);
+}
+
+static void offer_modes(struct candidates *out, const char *typed)
+{
+    for (int i = 0; i < SHEET_MODES; i++)
+        candidates_offer(out, typed, sheet_mode_name((enum sheet_mode)i));
+}
+
+void shell_complete(void *context, const char *line, size_t size, struct candidates *out)
+{
+    static const char *const switches[] = {"on", "off", NULL};
+    static const char *const changes[] = {"make", "drop", "list", NULL};
+    char first[64], typed[SDB_KEYSPACE_NAME_MAX + 1];
+    size_t index = word_index(line, size);
+    const struct shell_command *command;
+
+    copy_word(line, size, 0, first, sizeof first);
+    copy_word(line, size, index, typed, sizeof typed);
+    if (((struct shell *)context)->in_sql || (shell_is_sql(line, size) && !shell_find(first))) {
+        offer_names(context, out, line, size);
+        return;
+    }
+    if (index == 0) {
+        offer_commands(out, typed);
+        return;
+    }
+    command = shell_find(first);
+    if (!command) return;
+    if (typed[0] == '-')
+        offer_options(out, typed, &command->command);
+    else if (index == 1 && command->names_keyspace)
+        offer_keyspaces(context, out, typed);
+    else if (strcmp(first, ".help") == 0)
+        offer_commands(out, typed);
+    else if (strcmp(first, ".snapshot") == 0 && index == 1)
+        offer_words(out, typed, changes);
+    else if (strcmp(first, ".mode") == 0)
+        offer_modes(out, typed);
+    else if (strcmp(command->command.operands, "[on|off]") == 0)
+        offer_words(out, typed, switches);
+}

@@ -1,0 +1,139 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shell.h: the shell: a database that is open, a transaction that may be, and commands for both.
+ */
+#ifndef SDB_TOOLS_SHELL_H
+#define SDB_TOOLS_SHELL_H
+
+#include <sdb/changes.h>
+#include <sdb/sql.h>
+
+#include "tools/common/args.h"
+#include "tools/shell/lineedit.h"
+#include "tools/common/progress.h"
+#include "tools/output/render.h"
+#include "tools/output/sheet.h"
+
+/* What a command answers beside STATUS_…: there was nothing to find. It stops no script. */
+enum { STATUS_NOT_FOUND = 3 };
+
+/* Where results go; zeros: to standard output. */
+struct shell_output {
+    bool redirected;
+    int saved;         /* standard output as it was */
+    FILE *pipe;        /* of the program that they go to, or NULL */
+    unsigned commands; /* after so many it ends; 0: after none */
+};
+
+struct shell {
+    struct tool *tool;
+    sdb_db *db;
+    char *path;                          /* of the database; owned */
+    sdb_changes *changes;                /* what .changes has still to print; may be NULL */
+    sdb_sql *sql;                        /* NULL: nobody has needed it yet */
+    sdb_txn *txn;                        /* that `begin` began, or NULL; SQL's, but for reading */
+    bool txn_reads;                      /* it was begun with `begin read` */
+    char use[SDB_KEYSPACE_NAME_MAX + 1]; /* the keyspace that `use` chose, or "" */
+    struct sheet_style style; /* of rows of SQL */
+    enum render_mode mode;    /* of facts, which follow it */
+    struct shell_output output;
+    struct progress progress; /* of a statement that has given no row yet */
+    uint64_t worked;
+    bool waits;
+    unsigned depth; /* of scripts that .read reads */
+    bool timer;
+    bool echo;  /* commands are printed before they run */
+    bool plans; /* and the plans of statements */
+    bool plans_as_rows; /* EXPLAIN is not drawn as a tree: .explain off */
+    bool expert; /* the next one does not run: .expert */
+    bool bail; /* a script ends at its first error */
+    bool interactive;
+    bool in_sql; /* what is typed goes on with a statement */
+    bool leave;
+};
+
+struct shell_command {
+    struct command command;
+    int (*run)(struct shell *shell, const struct args *args);
+    bool names_keyspace; /* the first operand is one, for completion */
+};
+
+/* Both ended by one without a name. */
+extern const struct shell_command shell_data_commands[];
+extern const struct shell_command shell_dot_commands[];
+const struct shell_command *shell_find(const char *name);
+
+/*
+ * `sdb FILE`: from the terminal, or a script from standard input; after the lines of `startup`.
+ * `sdb FILE COMMAND…`: one command, if its first word has no blank; else each word is a line.
+ */
+int shell_main(struct tool *tool, const char *path, const char *startup);
+int shell_once(struct tool *tool, const char *path, const char *startup, const struct word *words,
+               size_t count);
+
+/* Files and checkpoints stand outside of a transaction that is open: STATUS_FAILED, and is said. */
+int shell_needs_no_transaction(const struct shell *shell);
+/* Runs the commands of a file. */
+int shell_script(struct shell *shell, FILE *file);
+/* Says, or sets, what is on or off. */
+int shell_switch(const struct shell *shell, const struct args *args, bool *out_on);
+
+/* Opens a database in place of the present one, which stays if that fails. */
+int shell_open(struct shell *shell, const char *path);
+
+/* .changes: begins to watch shell->db; ends it, before the database is closed; prints. */
+void shell_changes_begin(struct shell *shell);
+void shell_changes_end(struct shell *shell);
+int shell_changes_run(struct shell *shell, const struct args *args);
+
+/* Does a command begin as SQL does? Then it goes on until its semicolon. */
+bool shell_is_sql(const char *text, size_t size);
+/* Runs statements, and prints what they give. */
+int shell_sql(struct shell *shell, const char *text);
+/* Says which indexes would help the statement that a text begins with. */
+int shell_expert(struct shell *shell, const char *text, size_t size);
+/* EXPLAIN QUERY PLAN for the statement that a text is. */
+SDB_MUST_USE sdb_status shell_plan_prepare(sdb_sql *sql, const char *text, size_t size,
+                                           sdb_stmt **out_stmt);
+/* Prints the rows of EXPLAIN as a tree. */
+int shell_plan_show(struct shell *shell, sdb_stmt *stmt);
+/* shell_schema.c */
+int shell_tables_run(struct shell *shell, const struct args *args);
+int shell_indexes_run(struct shell *shell, const struct args *args);
+int shell_databases_run(struct shell *shell, const struct args *args);
+int shell_schema_run(struct shell *shell, const struct args *args);
+int shell_dump_run(struct shell *shell, const struct args *args);
+/* shell_load.c */
+int shell_import_run(struct shell *shell, const struct args *args);
+
+/* shell_style.c: how results are printed; at first as people like it, or as SQLite's shell. */
+void shell_style_begin(struct shell *shell, bool terminal);
+int shell_mode_run(struct shell *shell, const struct args *args);
+int shell_headers_run(struct shell *shell, const struct args *args);
+int shell_separator_run(struct shell *shell, const struct args *args);
+int shell_nullvalue_run(struct shell *shell, const struct args *args);
+int shell_width_run(struct shell *shell, const struct args *args);
+int shell_show_run(struct shell *shell, const struct args *args);
+
+/* shell_files.c. After each command; at the end. */
+void shell_output_after(struct shell *shell);
+void shell_output_end(struct shell *shell);
+/* Runs |COMMAND: "r" reads what it prints, "w" writes what it reads. pclose; NULL: see errno. */
+FILE *shell_program(const char *command, const char *way);
+int shell_output_run(struct shell *shell, const struct args *args);
+int shell_once_run(struct shell *shell, const struct args *args);
+int shell_read_run(struct shell *shell, const struct args *args);
+/* Opens the connection if need be; closes it, which rolls back. */
+int shell_sql_open(struct shell *shell);
+/* Defines what only the shell has: csv, readfile, regexp, writefile (shell_functions.c). */
+sdb_status shell_functions(sdb_sql *sql);
+/* Opens it for statements, which `begin read` has no room for. */
+int shell_sql_ready(struct shell *shell);
+void shell_sql_close(struct shell *shell);
+/* BEGIN, COMMIT or ROLLBACK, for the commands of these names. */
+sdb_status shell_sql_run(struct shell *shell, const char *statement);
+
+/* Completion: a lineedit_complete_fn whose context is a struct shell. */
+void shell_complete(void *context, const char *line, size_t size, struct candidates *out);
+
+#endif

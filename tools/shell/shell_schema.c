@@ -1,0 +1,296 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shell_schema.c: what tables there are, and all of them as SQL.
+ *
+ * Idea: a dump is made by SQL itself: a SELECT for each table puts its INSERTs together. SQLite's
+ *   shell reads it (with --sqlite also where tables have what only sdb has), and this one reads
+ *   SQLite's.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/common/bytebuf.h"
+#include "tools/commands/commands.h"
+#include "tools/formats/plaintable.h"
+#include "tools/shell/shell.h"
+
+static char statement_end[] = ";\n";
+
+/* Prints a row's text, as it is, and what stands behind it. */
+static int print_line(void *context, sdb_stmt *row)
+{
+    sdb_slice text = sdb_stmt_text(row, 0);
+    const char *end = context;
+
+    (void)fwrite(text.data, 1, text.size, stdout);
+    return fputs(end, stdout) == EOF || tool_interrupted();
+}
+
+/* Prints a definition with its semicolon, behind the comment that it may end in. */
+static int print_definition(void *context, sdb_stmt *row)
+{
+    static const char *const ends[] = {";", "\n;", "*/;"};
+    sdb_slice sql = sdb_stmt_text(row, 0);
+    struct bytebuf text = {0};
+    size_t i = 0;
+
+    (void)context;
+    for (; i < 2; i++) {
+        text.size = 0;
+        bytebuf_add(&text, sql.data, sql.size);
+        bytebuf_add_text(&text, ends[i]);
+        if (text.failed || sdb_sql_is_whole(text.data, text.size)) break;
+    }
+    bytebuf_done(&text);
+    return printf("%.*s%s\n", (int)sql.size, (const char *)sql.data, ends[i]) < 0 ||
+           tool_interrupted();
+}
+
+/* Runs what was written; there may have been no memory to write it. */
+static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, void *context)
+{
+    sdb_status status;
+
+    if (text->failed) return tool_fail(shell->tool, "there is no memory for the names");
+    if (shell_sql_open(shell)) return STATUS_FAILED;
+    status = sdb_sql_exec(shell->sql, bytebuf_text(text), fn, context);
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(shell->tool, status);
+}
+
+/* `every`: the schemas of all databases, with their `place` and `prefix`, as in temp.name. */
+static void add_schemas(struct bytebuf *to, const sdb_sql *sql)
+{
+    const char *name;
+
+    bytebuf_add_text(to, "WITH every AS (SELECT 0 AS place, '' AS prefix, * FROM sqlite_schema");
+    for (unsigned i = 1; (name = sdb_sql_database(sql, i, NULL)) != NULL; i++) {
+        bytebuf_add_format(to, " UNION ALL SELECT %u, ", i);
+        bytebuf_add_quoted_text(to, name, '\'');
+        bytebuf_add_text(to, " || '.', * FROM ");
+        bytebuf_add_quoted_text(to, name, '"');
+        bytebuf_add_text(to, ".sqlite_schema");
+    }
+    bytebuf_add_text(to, ") ");
+}
+
+/* Runs a SELECT of `every`, of tables that are LIKE the operand if there is one. */
+static int run_of(struct shell *shell, const char *text, const char *order, const struct args *args,
+                  sdb_row_fn fn, void *context)
+{
+    struct bytebuf select = {0};
+    int done;
+
+    if (shell_sql_open(shell)) return STATUS_FAILED;
+    add_schemas(&select, shell->sql);
+    bytebuf_add_text(&select, text);
+    if (args->count) {
+        bytebuf_add_text(&select, strchr(args->operand[0].text, '.')
+                                      ? " AND prefix || tbl_name LIKE " : " AND tbl_name LIKE ");
+        bytebuf_add_quoted_text(&select, args->operand[0].text, '\'');
+    }
+    bytebuf_add_format(&select, " ORDER BY %s", order);
+    done = run(shell, &select, fn, context);
+    bytebuf_done(&select);
+    return done;
+}
+
+/* Names, to be printed side by side as `ls` does. */
+struct names {
+    struct bytebuf text; /* each ended by a NUL */
+    size_t count, widest;
+};
+
+static int add_listed(void *context, sdb_stmt *row)
+{
+    struct names *names = context;
+    sdb_slice name = sdb_stmt_text(row, 0);
+
+    bytebuf_add(&names->text, name.data, name.size);
+    bytebuf_add_byte(&names->text, '\0');
+    names->count++;
+    if (name.size > names->widest) names->widest = name.size;
+    return 0;
+}
+
+static void print_names(const struct names *names)
+{
+    enum { LINE = 80 };
+    size_t across = LINE / (names->widest + 2), down;
+    const char **list = calloc(names->count + 1, sizeof *list), *at = names->text.data;
+
+    if (!across) across = 1;
+    down = (names->count + across - 1) / across;
+    for (size_t i = 0; list && i < names->count; i++, at += strlen(at) + 1) list[i] = at;
+    for (size_t i = 0; list && i < down; i++) {
+        for (size_t k = i; k < names->count; k += down)
+            (void)printf("%s%-*s", k == i ? "" : "  ",
+                         k + down < names->count ? (int)names->widest : 0, list[k]);
+        (void)putchar('\n');
+    }
+    free(list);
+}
+
+static int list_names(struct shell *shell, const char *text, const struct args *args)
+{
+    struct names names = {.count = 0};
+    int done = run_of(shell, text, "1", args, add_listed, &names);
+
+    if (!done) print_names(&names);
+    bytebuf_done(&names.text);
+    return done;
+}
+
+int shell_tables_run(struct shell *shell, const struct args *args)
+{
+    return list_names(shell, "SELECT prefix || name FROM every WHERE type IN ('table', 'view') "
+                      "AND name NOT LIKE 'sqlite\\_%' ESCAPE '\\'", args);
+}
+
+int shell_indexes_run(struct shell *shell, const struct args *args)
+{
+    return list_names(shell, "SELECT prefix || name FROM every WHERE type = 'index'", args);
+}
+
+static int print_database(void *context, sdb_stmt *row)
+{
+    const struct shell *shell = context;
+    sdb_slice name = sdb_stmt_text(row, 1), path = sdb_stmt_text(row, 2);
+
+    (void)printf("%.*s: %.*s %s\n", (int)name.size, (const char *)name.data, (int)path.size,
+                 (const char *)path.data,
+                 shell->tool->options.flags & SDB_OPEN_READONLY ? "r/o" : "r/w");
+    return 0;
+}
+
+int shell_databases_run(struct shell *shell, const struct args *args)
+{
+    struct bytebuf text = {0};
+    int done;
+
+    (void)args;
+    bytebuf_add_text(&text, "PRAGMA database_list");
+    done = run(shell, &text, print_database, shell);
+    bytebuf_done(&text);
+    return done;
+}
+
+/* Tables before what stands on them. */
+#define IN_ORDER "place, instr('table index view trigger', type)"
+
+int shell_schema_run(struct shell *shell, const struct args *args)
+{
+    /* the database's name goes behind CREATE TABLE, or its like */
+    static const char select[] =
+        "SELECT substr(sql, 1, at) || CASE place WHEN 0 THEN '' WHEN 1 THEN prefix ELSE "
+        "printf('\"%w\".', substr(prefix, 1, length(prefix) - 1)) END || substr(sql, at + 1) FROM "
+        "(SELECT *, instr(sql, upper(type)) + length(type) AS at FROM every) WHERE sql NOT NULL";
+
+    return run_of(shell, select, IN_ORDER, args, print_definition, NULL);
+}
+
+/* ---- a dump ------------------------------------------------------------------------------- */
+
+struct dumping {
+    struct shell *shell;
+    struct bytebuf select;
+    const char *table;
+    bool for_sqlite;
+    int done;
+};
+
+/*
+ * The next column: || ',' || quote("name"); but not of texts with a zero byte, which quote() cuts,
+ * or with CR LF, of which SQLite's shell reads only the second.
+ */
+static int add_column(void *context, sdb_stmt *row)
+{
+    struct dumping *d = context;
+    sdb_slice name = sdb_stmt_text(row, 1);
+    struct bytebuf text = {0};
+    static const char *const around[] = {
+        "iif(typeof(", ") = 'text' AND instr(", ", char(0)) + instr(",
+        ", char(13, 10)), 'CAST(' || quote(CAST(", " AS BLOB)) || ' AS TEXT)', quote(", "))"};
+
+    bytebuf_add(&text, name.data, name.size);
+    bytebuf_add_text(&d->select, sdb_stmt_int(row, 0) ? " || ',' || " : " || ");
+    for (unsigned i = 0; i < 6; i++) {
+        bytebuf_add_text(&d->select, around[i]);
+        if (i < 5) bytebuf_add_quoted_text(&d->select, bytebuf_text(&text), '"');
+    }
+    bytebuf_done(&text);
+    return 0;
+}
+
+static int dump_rows(struct dumping *d, const char *table)
+{
+    struct bytebuf text = {0}, head = {0};
+    int done;
+
+    bytebuf_add_text(&text, "PRAGMA table_info(");
+    bytebuf_add_quoted_text(&text, table, '"');
+    bytebuf_add_text(&text, ")");
+    bytebuf_add_text(&head, "INSERT INTO ");
+    bytebuf_add_quoted_text(&head, table, '"');
+    bytebuf_add_text(&head, " VALUES(");
+    d->select.size = 0;
+    bytebuf_add_text(&d->select, "SELECT ");
+    bytebuf_add_quoted_text(&d->select, bytebuf_text(&head), '\'');
+    done = run(d->shell, &text, add_column, d);
+    bytebuf_add_text(&d->select, " || ')' FROM ");
+    bytebuf_add_quoted_text(&d->select, table, '"');
+    if (!done) done = run(d->shell, &d->select, print_line, statement_end);
+    bytebuf_done(&text);
+    bytebuf_done(&head);
+    return done;
+}
+
+static int print_plain(const struct dumping *d, sdb_slice sql)
+{
+    struct bytebuf own = {0}, plain = {0};
+    int done = STATUS_DONE;
+
+    bytebuf_add(&own, sql.data, sql.size);
+    plaintable_write(&plain, bytebuf_text(&own));
+    if (own.failed || plain.failed)
+        done = tool_fail(d->shell->tool, "there is no memory for a definition");
+    else
+        (void)printf("%s;\n", bytebuf_text(&plain));
+    bytebuf_done(&own);
+    bytebuf_done(&plain);
+    return done;
+}
+
+/* A definition, and a table's rows behind it. */
+static int dump_one(void *context, sdb_stmt *row)
+{
+    struct dumping *d = context;
+    sdb_slice name = sdb_stmt_text(row, 1), sql = sdb_stmt_text(row, 0);
+    bool is_table = ((const char *)sdb_stmt_text(row, 2).data)[1] == 'a';
+    struct bytebuf table = {0};
+
+    bytebuf_add(&table, name.data, name.size);
+    if (strcmp(bytebuf_text(&table), "sqlite_sequence") == 0)
+        (void)puts("DELETE FROM sqlite_sequence;"); /* the first table that needs it makes it */
+    else if (strcmp(bytebuf_text(&table), "sqlite_stat1") == 0)
+        (void)puts("ANALYZE sqlite_schema;"); /* which does no more than to make it */
+    else if (is_table && d->for_sqlite)
+        d->done = print_plain(d, sql);
+    else
+        (void)print_definition(NULL, row);
+    if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
+    bytebuf_done(&table);
+    return d->done;
+}
+
+int shell_dump_run(struct shell *shell, const struct args *args)
+{
+    struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
+    int done;
+
+    (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
+    done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
+                  IN_ORDER, args, dump_one, &d);
+    (void)puts(done || d.done ? "ROLLBACK; -- it is not whole" : "COMMIT;");
+    bytebuf_done(&d.select);
+    return done;
+}

@@ -1,0 +1,157 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shell_style.c: how the shell prints: .mode, .headers, .separator and the like, as SQLite's shell
+ * has them. Facts about keys and the database follow the mode in the form that is most like it.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "tools/shell/shell.h"
+
+static enum render_mode facts_like(enum sheet_mode mode)
+{
+    if (mode == SHEET_JSON) return RENDER_JSON;
+    if (mode == SHEET_CSV) return RENDER_CSV;
+    return sheet_is_grid(mode) ? RENDER_TABLE : RENDER_LINE;
+}
+
+void shell_style_begin(struct shell *shell, bool terminal)
+{
+    sheet_choose(&shell->style, SHEET_LIST);
+    if (terminal) {
+        sheet_choose(&shell->style, SHEET_COLUMN);
+        (void)snprintf(shell->style.null, sizeof shell->style.null, "NULL");
+    }
+    shell->mode = facts_like(shell->style.mode);
+}
+
+int shell_mode_run(struct shell *shell, const struct args *args)
+{
+    const char *name = args->count ? args->operand[0].text : "", *table;
+    enum sheet_mode mode = sheet_mode_named(name);
+    struct bytebuf list = {0};
+    int done;
+
+    if (!args->count) {
+        (void)printf("%s\n", sheet_mode_name(shell->style.mode));
+        return STATUS_DONE;
+    }
+    if (mode == SHEET_MODES) {
+        for (int i = 0; i < SHEET_MODES; i++)
+            bytebuf_add_format(&list, i ? ", %s" : "%s", sheet_mode_name((enum sheet_mode)i));
+        done = tool_misuse(shell->tool, ".mode wants one of %s, not '%s'", bytebuf_text(&list),
+                           name);
+        bytebuf_done(&list);
+        return done;
+    }
+    table = args->count > 1 ? args->operand[1].text : "";
+    if (args->count > 1 && mode != SHEET_INSERT)
+        return tool_misuse(shell->tool, "only .mode insert wants a table, not %s", name);
+    if (strlen(table) >= sizeof shell->style.table)
+        return tool_misuse(shell->tool, "no table has a name of %zu bytes", strlen(table));
+    (void)snprintf(shell->style.table, sizeof shell->style.table, "%s", table);
+    sheet_choose(&shell->style, mode);
+    shell->mode = facts_like(mode);
+    return STATUS_DONE;
+}
+
+int shell_headers_run(struct shell *shell, const struct args *args)
+{
+    if (args->count) shell->style.headers_set = true;
+    return shell_switch(shell, args, &shell->style.headers);
+}
+
+/* Copies an operand into one of the style's texts. */
+static int take_text(const struct shell *shell, const struct args *args, unsigned operand, char *to,
+                     size_t room)
+{
+    const struct word *word = &args->operand[operand];
+
+    if (word->size >= room || memchr(word->text, '\0', word->size))
+        return tool_misuse(shell->tool, "%s wants up to %zu bytes, none of them zero",
+                           args->command->name, room - 1);
+    memcpy(to, word->text, word->size + 1);
+    return STATUS_DONE;
+}
+
+/* \t and \n stand for themselves in a word without quotes; SQLite's shell takes them there, too. */
+static void put_whites(char *text)
+{
+    char *to = text;
+
+    for (; *text; text++) {
+        bool white = *text == '\\' && (text[1] == 't' || text[1] == 'n' || text[1] == 'r');
+
+        if (white) text++;
+        *to++ = (char)(!white ? *text : *text == 't' ? '\t' : *text == 'n' ? '\n' : '\r');
+    }
+    *to = '\0';
+}
+
+int shell_separator_run(struct shell *shell, const struct args *args)
+{
+    int done = take_text(shell, args, 0, shell->style.between, sizeof shell->style.between);
+
+    if (!done) put_whites(shell->style.between);
+    if (done || args->count == 1) return done;
+    done = take_text(shell, args, 1, shell->style.behind, sizeof shell->style.behind);
+    if (!done) put_whites(shell->style.behind);
+    return done;
+}
+
+int shell_nullvalue_run(struct shell *shell, const struct args *args)
+{
+    return take_text(shell, args, 0, shell->style.null, sizeof shell->style.null);
+}
+
+int shell_width_run(struct shell *shell, const struct args *args)
+{
+    int widths[SHEET_WIDTHS] = {0};
+
+    if (args->count > SHEET_WIDTHS)
+        return tool_misuse(shell->tool, ".width is for the first %d columns", SHEET_WIDTHS);
+    for (size_t i = 0; i < args->count; i++) {
+        const char *text = args->rest[i].text;
+        char *end;
+        long width = strtol(text, &end, 10);
+
+        if (end == text || *end || width > INT16_MAX || width < -INT16_MAX)
+            return tool_misuse(shell->tool, ".width wants whole numbers, not '%s'", text);
+        widths[i] = (int)width;
+    }
+    memcpy(shell->style.widths, widths, sizeof widths);
+    return STATUS_DONE;
+}
+
+/* Prints a text as a word of the shell, in quotes. */
+static void show_text(const char *name, const char *text)
+{
+    (void)printf("%12s: \"", name);
+    for (; *text; text++) {
+        if (sheet_escape(*text))
+            (void)printf("\\%c", sheet_escape(*text));
+        else
+            (void)printf((unsigned char)*text < ' ' ? "\\x%02x" : "%c", (unsigned char)*text);
+    }
+    (void)puts("\"");
+}
+
+int shell_show_run(struct shell *shell, const struct args *args)
+{
+    const struct sheet_style *style = &shell->style;
+    unsigned last = SHEET_WIDTHS;
+
+    (void)args;
+    (void)printf("%12s: %s\n", "echo", shell->echo ? "on" : "off");
+    (void)printf("%12s: %s\n", "eqp", shell->plans ? "on" : "off");
+    (void)printf("%12s: %s\n", "headers", style->headers ? "on" : "off");
+    (void)printf("%12s: %s\n", "mode", sheet_mode_name(style->mode));
+    show_text("nullvalue", style->null);
+    show_text("colseparator", style->between);
+    show_text("rowseparator", style->behind);
+    (void)printf("%12s: %s\n%12s:", "timer", shell->timer ? "on" : "off", "width");
+    while (last && !style->widths[last - 1]) last--;
+    for (unsigned i = 0; i < last; i++) (void)printf(" %d", style->widths[i]);
+    (void)printf("\n%12s: %s\n", "filename", shell->path);
+    return STATUS_DONE;
+}

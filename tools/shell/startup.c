@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "tools/shell/startup.h"
+
+#include <string.h>
+
+#include "tools/shell/shell.h"
+
+static const struct {
+    const char *name, *value, *line, *help;
+} table[] = {
+    {"cmd", "COMMAND", NULL, "run a command first"},
+    {"init", "FILE", ".read", "read commands from a file first"},
+    {"header", NULL, ".headers on", "print the names of columns"},
+    {"noheader", NULL, ".headers off", "do not"},
+    {"separator", "TEXT", ".separator", "what stands between cells (default |)"},
+    {"nullvalue", "TEXT", ".nullvalue", "what stands where there is no value"},
+    {"bail", NULL, ".bail on", "end at the first error, as scripts do anyway"},
+    {"echo", NULL, ".echo on", "print commands before they run"},
+    {"ascii", NULL, ".mode ascii", NULL},
+    {"box", NULL, ".mode box", NULL},
+    {"column", NULL, ".mode column", NULL},
+    {"csv", NULL, ".mode csv", NULL},
+    {"html", NULL, ".mode html", NULL},
+    {"json", NULL, ".mode json", NULL},
+    {"line", NULL, ".mode line", NULL},
+    {"list", NULL, ".mode list", NULL},
+    {"markdown", NULL, ".mode markdown", NULL},
+    {"quote", NULL, ".mode quote", NULL},
+    {"table", NULL, ".mode table", NULL},
+    {"tabs", NULL, ".mode tabs", NULL},
+};
+
+enum { COUNT = sizeof table / sizeof *table };
+
+static size_t find(const struct word *word)
+{
+    const char *name = word->text + strspn(word->text, "-");
+    size_t i = 0;
+
+    while (i < COUNT && strcmp(table[i].name, name) != 0) i++;
+    return i;
+}
+
+/* Adds a command; its value, if it has one, as a quoted word, or as the command itself. */
+static void add_line(struct bytebuf *out, size_t option, const struct word *value)
+{
+    const char *line = table[option].line;
+
+    if (line) bytebuf_add_text(out, line);
+    if (line && value) {
+        bytebuf_add_byte(out, ' ');
+        bytebuf_add_quoted(out, value->text, value->size, '\'');
+    } else if (value) {
+        bytebuf_add(out, value->text, value->size);
+        if (shell_is_sql(value->text, value->size) && !sdb_sql_is_whole(value->text, value->size))
+            bytebuf_add_byte(out, ';'); /* which may be left out here */
+    }
+    bytebuf_add_byte(out, '\n');
+}
+
+int startup_take(const struct tool *tool, const struct command *command, struct word *words,
+                 size_t *count, struct bytebuf *out)
+{
+    size_t kept = 0, operands = 0, at = 0;
+
+    for (; at < *count && operands < 2; at++) {
+        size_t option = words[at].size > 1 && *words[at].text == '-' ? find(&words[at]) : COUNT;
+
+        if (strcmp(words[at].text, "--") == 0) break;
+        if (option == COUNT) {
+            operands += *words[at].text != '-';
+            words[kept++] = words[at];
+            if (args_takes_next(command, &words[at]) && at + 1 < *count)
+                words[kept++] = words[++at];
+        } else if (!table[option].value) {
+            add_line(out, option, NULL);
+        } else if (at + 1 == *count) {
+            return tool_misuse(tool, "-%s wants a value", table[option].name);
+        } else {
+            add_line(out, option, &words[++at]);
+        }
+    }
+    while (at < *count) words[kept++] = words[at++];
+    *count = kept;
+    return STATUS_DONE;
+}
+
+void startup_help(FILE *out)
+{
+    (void)fputs("\nOptions of sqlite3, with one dash or two:\n", out);
+    for (size_t i = 0; i < COUNT; i++) {
+        char head[64];
+
+        if (!table[i].help) continue;
+        (void)snprintf(head, sizeof head, "-%s %s", table[i].name,
+                       table[i].value ? table[i].value : "");
+        (void)fprintf(out, "  %-25s %s\n", head, table[i].help);
+    }
+    (void)fprintf(out, "  %-25s %s\n", "-MODE", "how rows are printed: -csv, -json, -box ...");
+}
