@@ -1122,22 +1122,4 @@ void sdb__grammar_run(struct parse *p)
     if (setjmp(escape) == 0) read_words(p);
     p->escape = NULL;
 }
-
-int sdb_sql_is_whole(const char *text, size_t size)
-{
-    struct parse p = {.text = text, .at = text, .end = text + size};
-    int code, first = 0, second = 0, last = 0;
-    bool whole = true, ended = false;
-
-    while ((code = next_word(&p, &p.at)) != TOKEN_END) {
-        if (code == TOKEN_WRONG) return false; /* a quote that does not end */
-        if (whole) first = second = 0;
-        if (!first) first = code;
-        else if (!second && code != TK_TEMP) second = code;
-        whole = code == TK_SEMI && (first != TK_CREATE || second != TK_TRIGGER || ended);
-        ended = code == TK_END && last == TK_SEMI;
-        last = code;
-    }
-    return whole;
-}
 }
