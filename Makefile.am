@@ -41,7 +41,7 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   LICENSE README.md docs/compatibility.md docs/decisions docs/format docs/sql.md docs/topics.md \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
-  build-aux/tsan.supp
+  build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la
@@ -107,6 +107,8 @@ include tests/wal/local.am
 include tests/bench/local.am
 include tests/cli/local.am
 include tests/examples/local.am
+include tests/compat/local.am
+include tests/safety/local.am
 endif
 include tests/histories/local.am
 include tests/mutants/local.am

@@ -1,0 +1,65 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# lint-strict.sh [FILE...]: static analysis of the given files, or of every file in the tree that
+# build-aux/lint-exempt does not name. `make lint` runs the second form.
+#
+#   C files and headers   clang-tidy with .clang-tidy
+#   ... of the product    also the compiler with -Wconversion -Werror
+#   shell scripts         shellcheck
+#
+# Paths are relative to the top of the source tree. Environment: BUILD, the configured build
+# directory (default: build); CC; CPPFLAGS, for libraries outside the default search path.
+set -u
+BUILD=$(cd "${BUILD:-$(dirname "$0")/../build}" && pwd) || exit 1
+export BUILD
+cd "$(dirname "$0")/.." || exit 1
+
+# check_c FILE
+check_c()
+{
+    flags="-include $BUILD/config.h -I. -I$BUILD -Iinclude -DSDB_BUILDING ${CPPFLAGS:-}"
+    status=0
+    # shellcheck disable=SC2086 # $flags is a list
+    clang-tidy --quiet "$1" -- -x c $flags || status=1
+    case $1 in
+    tests/* | bench/* | examples/*) ;;
+    *)
+        # shellcheck disable=SC2086 # so are $CC and $flags
+        ${CC:-cc} -x c -fsyntax-only -Wconversion -Werror $flags "$1" || status=1
+        ;;
+    esac
+    return $status
+}
+
+# check_file FILE: prints the findings in one piece, because files are checked in parallel.
+check_file()
+{
+    case $1 in
+    *.[ch]) findings=$(check_c "$1" 2>&1) && return ;;
+    *) findings=$(shellcheck --format=gcc --external-sources --exclude=SC1091 --shell="$(
+        if head -n 1 "$1" | grep -q bash; then echo bash; else echo sh; fi)" "$1" 2>&1) && return ;;
+    esac
+    printf '%s\n' "$findings" | grep -v '^[0-9]* warnings\{0,1\} generated\.$'
+    return 1
+}
+
+# Build directories are recognized by their config.status, so this needs no version control.
+files_not_exempt()
+{
+    find . -name .git -prune -o -path ./build -prune -o -path ./build-aux/ltmain.sh -prune -o \
+        -type d ! -name . -exec test -e '{}/config.status' ';' -prune -o \
+        -type f '(' -name '*.[ch]' -o -name '*.sh' -o -path './.ci/*' ')' -print |
+        sed 's|^\./||' | grep -vxFf build-aux/lint-exempt | sort
+}
+
+if [ "${1:-}" = --one ]; then
+    check_file "$2"
+    exit
+fi
+for tool in clang-tidy shellcheck; do
+    command -v $tool >/dev/null ||
+        { echo "lint: $tool is missing; ./bootstrap deps ci installs it" >&2; exit 1; }
+done
+if [ $# -gt 0 ]; then files=$(printf '%s\n' "$@"); else files=$(files_not_exempt); fi
+printf '%s\n' "$files" | xargs -r -n 1 -P "$(nproc)" sh build-aux/lint-strict.sh --one || exit 1
+echo "lint: $(printf '%s\n' "$files" | grep -c .) files pass clang-tidy or shellcheck"
