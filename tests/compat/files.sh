@@ -1,0 +1,62 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# files.sh: the files that each release wrote open with their full contents, pass the deep check,
+# accept writes and reopen. See README.md.
+# shellcheck disable=SC1091,SC2154
+. "${srcdir:-.}/tests/lib/tap.sh"
+compat=$top/tests/compat
+tool=$build/tests/compat/compat_tool
+. "$compat/files_lib.sh"
+
+# prints FILE COMMAND...: the command succeeds and prints exactly the contents of FILE.
+# shellcheck disable=SC2317
+prints()
+{
+    expected=$1
+    shift
+    "$@" >actual || return
+    diff "$expected" actual >difference && return
+    tap_show difference "$(head -n 30 difference)"
+    return 1
+}
+
+# deep_check NAME WHEN
+deep_check()
+{
+    run "$sdb" check "$1.sdb"
+    is "$status:$err" 0: "$release: $1.sdb passes the deep check $2"
+}
+
+for archive in "$compat"/releases/*/files.tar.xz; do
+    release=$(basename "$(dirname "$archive")")
+    mkdir "$work/$release" && cd "$work/$release" && tar -xJf "$archive" || exit 1
+
+    ok "$release: the backup is restored and the dump is imported" derive_databases
+    for name in $databases; do
+        deep_check "$name" "before it is opened"
+        case $name in crashed*)
+            run "$tool" recover "$name.sdb"
+            like "$status:$out" '0:[1-9]*' "$release: $name.sdb is recovered from its log"
+            ;;
+        esac
+        ok "$release: $name.sdb has its full contents" prints "$name.txt" list "$name"
+        ok "$release: $name.sdb accepts writes and reopens" \
+            prints "$name.changed.txt" change_and_list "$name"
+        deep_check "$name" "after the writes"
+    done
+
+    "$sdb" kv delrange clean.sdb lz4 --from "" >/dev/null &&
+        "$sdb" import clean.sdb lz4.dump >/dev/null && list clean >reimported
+    grep '^main entry lz4 ' clean.txt >lz4.txt
+    ok "$release: a dump of one keyspace is imported" \
+        prints lz4.txt grep '^main entry lz4 ' reimported
+
+    for name in *.filter; do
+        ok "$release: $name gives the same answers" prints "$name.txt" "$tool" filter "$name"
+    done
+done
+
+mkdir "$work/next" && cd "$work/next" && cp "$compat"/*.sql . || exit 1
+ok "the generator works with this version" "$tool" generate crashed
+ok "and its database is recovered with the full contents" prints crashed.txt list crashed
+done_testing

@@ -1,0 +1,58 @@
+# SPDX-License-Identifier: Apache-2.0
+# shellcheck shell=sh disable=SC2154
+# files_lib.sh: the steps that record.sh and files.sh share. They work in the current folder.
+# The caller sets $compat (this folder), $tool (compat_tool) and $sdb (the shell).
+
+# Each has NAME.txt (its contents) and NAME.changed.txt (the result of `change_and_list`).
+databases='clean crashed crashed-lz4 backup point-in-time restored imported'
+
+# Creates the databases that come from the backup, the archive and the dump.
+derive_databases()
+{
+    "$tool" restore backup.sdb archive point-in-time.sdb "$(cat point-in-time.commit)" &&
+        "$tool" restore backup.sdb archive restored.sdb 0 &&
+        "$sdb" import imported.sdb all.dump >/dev/null
+}
+
+# list NAME: a dump does not store engines or compression, so those lines are left out.
+list()
+{
+    "$tool" list "$1.sdb" >listing || return
+    if [ "$1" = imported ]; then grep -v '^main storage ' listing; else cat listing; fi
+}
+
+change_and_list()
+{
+    "$tool" change "$1.sdb" && list "$1"
+}
+
+# Writes the stored files and their expected listings.
+generate_files()
+{
+    cp "$compat"/*.sql . && mkdir archive || return
+    for kind in clean crashed crashed-lz4 backup filters; do
+        "$tool" generate "$kind" || return
+    done
+    # Version 2 of the dump format has expiry times; a keyspace without any gives version 1.
+    "$sdb" export clean.sdb all.dump >/dev/null &&
+        "$sdb" export clean.sdb lz4 lz4.dump >/dev/null || return
+    for name in *.filter; do
+        "$tool" filter "$name" >"$name.txt" || return
+    done
+    # Snapshots are in neither a backup nor a dump.
+    for name in backup point-in-time restored; do
+        grep '^main ' "$name.txt" >listing && mv listing "$name.txt" || return
+    done
+    grep '^main ' clean.txt | grep -v '^main storage ' >imported.txt
+    rm archived.sdb schema.sql log.sql
+}
+
+# Records what `change_and_list` prints for each database. Works on copies.
+record_changes()
+(
+    mkdir ../copies && cp -R . ../copies && folder=$PWD && cd ../copies && derive_databases || exit
+    for name in $databases; do
+        list "$name" | cmp - "$name.txt" && change_and_list "$name" >"$folder/$name.changed.txt" ||
+            exit
+    done
+)
