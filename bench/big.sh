@@ -9,7 +9,7 @@
 # printed. Contents are compared by digest with what was written: the changed, the restored and the
 # vacuumed.
 # By environment:
-#   BIG_GB        gigabytes of keys and values (10)      BIG_CACHE_MB  cache_bytes (256)
+#   BIG_GB        gigabytes of keys and values (1)       BIG_CACHE_MB  cache_bytes (256)
 #   BIG_MB        the same in megabytes, for a try       BIG_VALUE     bytes of a value (1000)
 #   BIG_ENGINE    btree, lsm, lsm-leveled or lsm-tiered (btree)
 #   BIG_RSS_MB    what no step may exceed (300)          BIG_DB        folder (./bench-big.dir)
@@ -20,7 +20,7 @@ LC_ALL=C
 export LC_ALL
 build=${1:?usage: big.sh BUILD}
 build=$(cd "$build" && pwd) || exit 1
-mb=${BIG_MB:-$((${BIG_GB:-10} * 1024))}
+mb=${BIG_MB:-$((${BIG_GB:-1} * 1024))}
 cache_mb=${BIG_CACHE_MB:-256}
 rss_mb=${BIG_RSS_MB:-300}
 value=${BIG_VALUE:-1000}

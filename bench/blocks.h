@@ -3,8 +3,7 @@
  * blocks.h: contests between a building block of sdb's and others' of the same kind.
  *
  * A contest has up to OPS_MOST operations. A run does each of them work->count times, and says how
- * many nanoseconds one took. Peers are there if they were found by configure, verstable if its
- * header is found when this is compiled.
+ * many nanoseconds one took. Peers are there if they were found by configure.
  */
 #ifndef SDB_BENCH_BLOCKS_H
 #define SDB_BENCH_BLOCKS_H

@@ -2,17 +2,14 @@
 /*
  * blocks_keys.c: contests of what finds keys: tables, tries, lists, filters; and of names.
  *
- * verstable is made for one type of keys by the compiler: once for numbers, and once for what sdb's
- * table is for, keys of any size, of which it has copies. Judy's map is for texts, and parts them
- * by their bytes, as a trie does; glib's tree compares them, as a skip list does.
+ * Judy's string map branches on the bytes of a key, as a trie does. GLib's tree compares keys, as a
+ * skip list does. The hash table has no peer.
  */
 #include "bench/blocks.h"
 
-#define XXH_INLINE_ALL
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <xxhash.h>
 #include <sdb/filter.h>
 #include <sdb/guard.h>
 #include <sdb/id.h>
@@ -31,11 +28,6 @@
 #endif
 #if HAVE_UUID
 #include <uuid.h>
-#endif
-#if defined __has_include
-#if __has_include(<verstable.h>)
-#define HAVE_VERSTABLE 1
-#endif
 #endif
 
 enum { PUT = 0, GET, MISS, WALK, DEL };
@@ -100,69 +92,6 @@ static void run_long_table(struct work *w, double ns[OPS_MOST])
         sdb_table_del(t, long_slice(&keys[i])) != NULL);
     sdb_table_free(t);
 }
-
-#if HAVE_VERSTABLE
-#define NAME numbers
-#define KEY_TY uint64_t
-#define VAL_TY void *
-#include <verstable.h>
-
-static uint64_t hash_slice(sdb_slice key) { return XXH3_64bits_withSeed(key.data, key.size, 1); }
-
-static bool is_same(sdb_slice a, sdb_slice b)
-{
-    return a.size == b.size && memcmp(a.data, b.data, a.size) == 0;
-}
-
-static void free_slice(sdb_slice key) { free((void *)(uintptr_t)key.data); }
-
-#define NAME slices
-#define KEY_TY sdb_slice
-#define VAL_TY void *
-#define HASH_FN hash_slice
-#define CMPR_FN is_same
-#define KEY_DTOR_FN free_slice
-#include <verstable.h>
-
-static sdb_slice copy_slice(sdb_slice key)
-{
-    void *copy = malloc(key.size);
-
-    blocks_must(copy != NULL);
-    return (sdb_slice){memcpy(copy, key.data, key.size), key.size};
-}
-
-static void run_numbers(struct work *w, double ns[OPS_MOST])
-{
-    uint64_t *keys = w->keys;
-    numbers t;
-
-    numbers_init(&t);
-    RUN(w, ns, !numbers_is_end(numbers_insert(&t, keys[i], &keys[i])),
-        !numbers_is_end(numbers_get(&t, keys[i])),
-        for (numbers_itr at = numbers_first(&t); !numbers_is_end(at); at = numbers_next(at))
-            w->sum += *(uint64_t *)at.data->val,
-        numbers_erase(&t, keys[i]));
-    numbers_cleanup(&t);
-}
-
-static void run_slices(struct work *w, double ns[OPS_MOST])
-{
-    uint64_t *keys = w->keys;
-    slices t;
-
-    slices_init(&t);
-    RUN(w, ns, !slices_is_end(slices_insert(&t, copy_slice(long_slice(&keys[i])), &keys[i])),
-        !slices_is_end(slices_get(&t, long_slice(&keys[i]))),
-        for (slices_itr at = slices_first(&t); !slices_is_end(at); at = slices_next(at))
-            w->sum += *(uint64_t *)at.data->val,
-        slices_erase(&t, long_slice(&keys[i])));
-    slices_cleanup(&t);
-}
-#else
-#define run_numbers NULL
-#define run_slices NULL
-#endif
 
 /* ---- in order ----------------------------------------------------------------------------- */
 
@@ -331,8 +260,8 @@ static void run_uuid(struct work *w, double ns[OPS_MOST])
 #endif
 
 const struct contest key_contests[] = {
-    {"table", KEY_OPS, run_table, {{"verstable", run_numbers}}},
-    {"table 24", KEY_OPS, run_long_table, {{"verstable", run_slices}}},
+    {"table", KEY_OPS, run_table, {{NULL, NULL}}},
+    {"table 24", KEY_OPS, run_long_table, {{NULL, NULL}}},
     {"trie", KEY_OPS, run_trie, {{"Judy", run_judy}}},
     {"skiplist", {"put", "get", "get, not there", "next"}, run_skiplist, {{"glib", run_gtree}}},
     {"filter", {"add", "has", "has, not there"}, run_filter, {{"libbloom", run_bloom}}},

@@ -5,16 +5,17 @@
 #
 #   run    measures, then makes the table
 #   table  makes the table of what was measured so far, of an interrupted run too
-#   docs   the same, and puts it into docs/performance.md, with its chart beside it
+#   docs   also copies a summary and the chart into docs/; refused below GOAL_NUM entries
 #
 # Every run of every engine is a process of its own, and the engines take turns: first all of them
 # through one configuration, each time beginning with another, then the next, then all again.
 # By environment:
-#   NUM       entries (1000000)             RUNS      runs, of which medians are taken (3)
+#   NUM       entries (40000)               RUNS      runs, of which medians are taken (1)
 #   ENGINES   "sdb,lmdb,…" (all built)      OUT       folder for the results (./bench-peers.dir)
 #   CACHE_MB  each engine's cache (1024)    DB        folder for the databases (OUT/db)
-#   QUICK     1: NUM is 500000 and RUNS 1, for a try
-#   ENGINE    lsm: sdb's LSM tree beside others of its kind: NUM is 20000000 and CACHE_MB 256
+#   GOAL_NUM  goals are judged only with at least this many entries (5000000)
+#   ENGINE    lsm: compare LSM trees. NUM is then 200000 and GOAL_NUM 20000000. CACHE_MB is 256 at
+#             20000000 entries and shrinks with NUM, down to 8.
 #   LABELS    "base,disk,…": these configurations only (all)
 #   PATIENCE  seconds that an engine may take for a line (1800); what it has not measured then is
 #             left out
@@ -27,24 +28,23 @@ export LC_ALL
 bench=${1:?usage: peers.sh SDB_BENCH run|table|docs}
 what=${2:-run}
 here=$(cd "$(dirname "$0")" && pwd) || exit 1
-num=1000000
-runs=3
+num=40000
+goal_num=5000000
 cache_mb=1024
 ours=sdb
 chart=performance
 case ${ENGINE:-btree} in
 btree) goals=$here/goals.txt ;;
-lsm) ours=sdb-lsm goals=$here/goals_lsm.txt chart=performance-lsm num=20000000 cache_mb=256 ;;
+lsm) ours=sdb-lsm goals=$here/goals_lsm.txt chart=performance-lsm num=200000 goal_num=20000000 ;;
 *) echo "peers.sh: ENGINE is btree or lsm, not $ENGINE" >&2; exit 2 ;;
 esac
-if [ "${QUICK:-0}" != 0 ]; then
-    runs=1
-    if [ "$ours" = sdb ]; then num=500000; else num=2000000 cache_mb=32; fi
-fi
 num=${NUM:-$num}
-runs=${RUNS:-$runs}
+runs=${RUNS:-1}
+goal_num=${GOAL_NUM:-$goal_num}
+case $num$runs$goal_num in
+*[!0-9]*) echo "peers.sh: NUM, RUNS and GOAL_NUM must be whole numbers" >&2; exit 2 ;;
+esac
 out=${OUT:-bench-peers.dir}
-cache_mb=${CACHE_MB:-$cache_mb}
 labels=${LABELS:-}
 once=${ONCE:-}
 patience=${PATIENCE:-1800}
@@ -65,6 +65,9 @@ most()
     if [ "$1" -gt "$2" ]; then echo "$1"; else echo "$2"; fi
 }
 
+if [ "$ours" = sdb-lsm ]; then cache_mb=$(least 256 "$(most 8 $((num * 256 / 20000000)))"); fi
+cache_mb=${CACHE_MB:-$cache_mb}
+
 # label, engines or all, workloads, options: one line a configuration. Words: README.md.
 configurations()
 {
@@ -79,8 +82,9 @@ configurations()
     read=readrandom,readmissing,readseq,readreverse,seekrandom
     if [ "$ours" = sdb-lsm ]; then # five minutes of overwriting for twenty million entries
         read=readrandom,readmissing,readseq,seekrandom,overwrite,readwhilewriting
+        seconds=$(most $((num * 15 / 1000000)) 1)
         cat <<LINES
-base all fillrandom,$read,overwritesustained $reads --seconds=$((num * 15 / 1000000))
+base all fillrandom,$read,overwritesustained $reads --seconds=$seconds
 batch all fillrandom --batch=1000
 zstd sdb-lsm,rocksdb fillrandom --compression=zstd
 LINES
@@ -177,11 +181,23 @@ run_all()
     [ "$interrupted" -eq 0 ] || echo "interrupted: the table is of what was measured until then"
 }
 
+# table [AWK-OPTION...]: prints the results as Markdown.
+table()
+{
+    awk -f "$here/table.awk" -v ours="$ours" -v goal_num="$goal_num" "$@" "$out/medians.txt" \
+        "$goals" "$results"
+}
+
 # Replaces what stands in docs/performance.md between the two lines that name the results.
 docs_write()
 {
     page=$here/../docs/performance.md
-    awk -v table="$out/peers.md" -v chart="$chart" '
+    table -v summary=1 >"$out/summary.md" || exit 1
+    if grep -q '^Goals are not judged' "$out/summary.md"; then
+        echo "peers.sh: docs/ takes only results with NUM=$goal_num or more" >&2
+        exit 1
+    fi
+    awk -v table="$out/summary.md" -v chart="$chart" '
         $0 ~ "^<!-- " chart " end" { skip = 0 }
         !skip { print }
         $0 ~ "^<!-- " chart " begin" {
@@ -191,7 +207,7 @@ docs_write()
             print ""
         }' "$page" >"$out/performance.md" && cat "$out/performance.md" >"$page" &&
         cat "$out/peers.svg" >"$here/../docs/$chart.svg" || exit 1
-    rm -f "$out/performance.md"
+    rm -f "$out/performance.md" "$out/summary.md"
     echo "written: docs/performance.md, docs/$chart.svg"
 }
 
@@ -203,8 +219,7 @@ table | docs)
 *) echo "peers.sh: run, table or docs, not $what" >&2; exit 2 ;;
 esac
 awk -f "$here/medians.awk" "$results" >"$out/medians.txt" || failed=1
-awk -f "$here/table.awk" -v ours="$ours" "$out/medians.txt" "$goals" "$results" >"$out/peers.md" ||
-    failed=1
+table >"$out/peers.md" || failed=1
 awk -f "$here/chart.awk" "$results" "$out/medians.txt" >"$out/peers.svg" || failed=1
 cat "$out/peers.md"
 echo "written: $out/peers.md, $out/peers.svg"

@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # table.awk ours=ENGINE medians.txt goals.txt results.txt: the Markdown of `make bench-peers`.
 # The first file has the figures (medians.awk), the second what sdb is held to, the third the head
-# lines of sdb_bench and what failed.
+# lines of sdb_bench and what failed. Goals are judged only with goal_num entries or more.
+# summary=1 prints the shorter form for docs/performance.md.
 
 function scaled(v) {
     if (v >= 1e7) return sprintf("%.1fM", v / 1e6)
@@ -90,7 +91,10 @@ function goal_line(line, label, workload, kind, against, goal,    part, other, w
     w = best_of[other, held, who, kind]
     ratio = w > 0 ? v / w : 0
     met = ""
-    if (goal != "-") {
+    if (goal != "-" && num < goal_num + 0) {
+        met = "not judged"
+        goal = sign[kind] " " goal
+    } else if (goal != "-") {
         met = "**missed**"
         if (is_rate(kind) && ratio >= goal + 0) met = "met"
         if ((kind == "size" || kind ~ /^p99/) && ratio <= goal + 0) met = "met"
@@ -123,7 +127,7 @@ function best(row, peers,    e, v, most) {
 }
 
 function rates(    r, e, v, row, ratio) {
-    head("operations/s (CPU µs an operation)", ours " / best peer")
+    head("operations/s (CPU µs per operation)", ours " / best peer")
     for (r = 1; r <= rows; r++) {
         row = order[r]
         printf "| %s |", title[row]
@@ -160,6 +164,24 @@ function plain(name, label, format, divisor, which,    r, e, row) {
         }
         print ""
     }
+}
+
+function print_failures(    i) {
+    if (failures > 0) print "\nWhat failed (engine, configuration, workload):\n"
+    for (i = 1; i <= failures; i++) print "- " failure[i]
+}
+
+function command() {
+    return "make bench-peers" (ours == "sdb" ? "" : " ENGINE=lsm") " NUM=" num " RUNS=" runs
+}
+
+# The command, the machine (the second head line) and each engine's version.
+function print_short_setup(    i, word, versions) {
+    for (i = 1; i <= said_count; i++) {
+        split(lines[i], word, /[ :]/)
+        if (word[1] in known) versions = versions (versions == "" ? "" : ", ") word[1] " " word[2]
+    }
+    printf "\nMeasured with `%s` on %s; %s.\n", command(), lines[2], versions
 }
 
 BEGIN {
@@ -225,29 +247,36 @@ file == 3 && /^failure=/ {
 END {
     how = (runs > 1) ? "medians of " runs " runs, engines taking turns" : "one run"
     if (least < runs) how = "medians of " least " to " runs " runs, engines taking turns"
-    printf "%d entries of 16 + 100 bytes, %s. Beside each rate the CPU time of an operation.\n", \
-        num, how
-    print "\n| line | " ours " | best of those it is held to | ratio | goal | |\n|---|--:|--:|--:|--:|---|"
+    printf "%d entries, %s. CPU time per operation is in parentheses.\n", num, how
+    print "\n| workload | " ours " | best peer | ratio | goal | |\n|---|--:|--:|--:|--:|---|"
     for (g = 1; g <= goal_lines; g++) {
         split(goal_text[g], part, ";")
         for (p = 1; p <= 6; p++) part[p] = trimmed(part[p])
         goal_line(part[1], part[2], part[3], part[4], part[5], part[6])
     }
-    printf "\n%d of %d goals are met; %d lines were not measured.\n", goals_met, goals, missing
+    if (num < goal_num + 0)
+        printf "\nGoals are not judged: they apply from NUM=%d.\n", goal_num
+    else
+        printf "\n%d of %d goals are met; %d rows were not measured.\n", goals_met, goals, missing
+    if (summary) {
+        plain("p99", "99th percentile, µs", "%.2f", 1, 0)
+        print_failures()
+        print_short_setup()
+        exit
+    }
     if (disks > 0) {
-        print "\n| the disk itself | a second (CPU µs) | p50, µs | p99, µs |\n|---|--:|--:|--:|"
+        print "\n| raw disk | operations/s (CPU µs) | p50, µs | p99, µs |\n|---|--:|--:|--:|"
         for (d = 1; d <= disks; d++) print disk[d]
     }
-    print "\nAll that was measured; the fastest is bold."
+    print "\nAll results; the fastest is bold."
     rates()
     plain("p50", "median latency, µs", "%.2f", 1, 0)
     plain("p99", "99th percentile, µs", "%.2f", 1, 0)
-    plain("written", "bytes written an operation", "%.0f", 1, 1)
-    plain("read", "bytes read from the disk an operation", "%.0f", 1, 2)
+    plain("written", "bytes written per operation", "%.0f", 1, 1)
+    plain("read", "bytes read from disk per operation", "%.0f", 1, 2)
     plain("disk", "MB on disk when closed", "%.1f", 1e6, 1)
-    if (failures > 0) print "\nWhat failed (engine, configuration, workload):\n"
-    for (i = 1; i <= failures; i++) print "- " failure[i]
-    print "\nHow it was run:\n\n- make bench-peers" (ours == "sdb" ? "" : " ENGINE=lsm") " NUM=" num " RUNS=" runs
+    print_failures()
+    print "\nHow it was run:\n\n- " command()
     for (i = 1; i <= said_count; i++) {
         if (lines[i] ~ /^(threads|sdb_bench)/ && i > 4) continue
         print "- " lines[i]

@@ -5,7 +5,7 @@
 # FOLDER has sf0.1.tar.zst (tables as dbgen writes them, in a folder sf0.1) and queries.tar.zst
 # (schema_sqlite.sql, and q_sqlite/q01.sql …). By environment:
 #   RUNS     of each query (3). 0: answers are compared, and nothing is timed: as TAP
-#   ROUNDS   how often the two take turns at that; the medians of those are printed (5)
+#   ROUNDS   how often the two take turns at that; the medians of those are printed (3)
 #   INDEXES  yes: both have nine indexes beside their keys; without, SQLite takes minutes (yes)
 #   TABLES   a folder with other tables than those, of any scale: what `dbgen -s 1` has written
 #   SQLITE   its library (libsqlite3.so.0)
@@ -15,7 +15,7 @@ export LC_ALL
 build=$(cd "${1:?usage: tpch.sh BUILD FOLDER}" && pwd) || exit 1
 folder=$(cd "${2:?usage: tpch.sh BUILD FOLDER}" && pwd) || exit 1
 runs=${RUNS:-3}
-rounds=${ROUNDS:-5}
+rounds=${ROUNDS:-3}
 indexes=${INDEXES:-yes}
 sqlite=${SQLITE:-libsqlite3.so.0}
 tables=${TABLES:+$(cd "$TABLES" && pwd)} || exit 1

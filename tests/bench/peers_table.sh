@@ -14,7 +14,7 @@ line()
 # measured CHECKSUM: what there is to be tabulated; lmdb read CHECKSUM.
 measured()
 {
-    echo '# sdb_bench, 2000-01-01T00:00Z'
+    printf '# %s\n' 'sdb_bench, 2000-01-01T00:00Z' 'a machine' 'lmdb 1.2: its settings'
     line disk calibration disksync 100 1.5 1 40960 -
     line sdb base readrandom 300 1.5 1 0 aa
     line lmdb base readrandom 200 2.5 1 0 "$1"
@@ -31,6 +31,22 @@ measured()
 mkdir out
 measured aa >out/results.txt
 run env OUT=out sh "$top/bench/peers.sh" none table
+like "$out" "*| 1.50 | ≥ 1.5 | not judged |*Goals are not judged*" "a small run is not judged"
+unlike "$out" "*missed*" "so it misses no goal"
+
+# bench-docs writes beside the script, so it runs on a copy.
+mkdir -p copy/bench copy/docs
+cp "$top"/bench/*.awk "$top"/bench/goals.txt "$top/bench/peers.sh" copy/bench
+cat "$top/docs/performance.md" >copy/docs/performance.md
+run env OUT=out sh copy/bench/peers.sh none docs
+like "$status:$err" "1:*NUM=5000000*" "a small run is refused for the docs"
+ok "which stay as they were" cmp -s copy/docs/performance.md "$top/docs/performance.md"
+run env OUT=out GOAL_NUM=10 sh copy/bench/peers.sh none docs
+like "$(cat copy/docs/performance.md)" \
+    "*performance begin*| 1.50 | ≥ 1.5 | met |*NUM=10 RUNS=1\` on a machine; lmdb 1.2.*## SQL*" \
+    "a full-size run replaces the table in the docs"
+
+run env OUT=out GOAL_NUM=10 sh "$top/bench/peers.sh" none table
 is "$status" 0 "what was measured is tabulated again"
 like "$out" "*| readrandom, 1 thread | 300 (1.50 µs) | lmdb 200 (2.50 µs) | 1.50 | ≥ 1.5 | met |*" \
     "the best peer is the one that counts, and a goal that is just reached is met"
@@ -40,7 +56,7 @@ like "$out" "*| bytes on disk after fillrandom | 0.0 MB | lmdb 0.0 MB | 1.00 | �
     "of bytes the fewer the better, and as many are enough"
 like "$out" "*per byte changed*| 2.00 | lmdb 3.00 | 0.67 | < 1.0 | met |*" \
     "but not of those written"
-like "$out" "*while a checkpoint is written,*| 2.0 | limit 1000.0 | 0.00 | ≤ 1.0 | met |*" \
+like "$out" "*during a checkpoint,*| 2.0 | limit 1000.0 | 0.00 | ≤ 1.0 | met |*" \
     "a limit is a number"
 like "$out" "*| readmissing | - | - | - | 1.5 | not measured |*" "what is missing is said to be"
 like "$out" "*| fillrandom |*| failed |*" "a line that failed too"
