@@ -13,6 +13,11 @@
  *   - Arrow's columns have one type. It is that of the declaration: INTEGER is int64, REAL float64,
  *     TEXT utf8, BLOB binary. Of what has none it is what the first batch holds. A value that does
  *     not fit ends the reading with a sentence that names the column: CAST it.
+ *   - Values are never rounded. An integer fits float64, and a real fits int64 or utf8, only if it
+ *     converts exactly. utf8 columns and column names must be valid UTF-8.
+ *   - The schema is that of the rows, even if a table was altered after the statement was prepared.
+ *   - After get_next has failed, it returns the same error on every call. Resetting the statement
+ *     before the stream has read its last row is such an error.
  *   - Of STRICT tables BOOLEAN is boolean, DATE date32, TIMESTAMP timestamp[us], and DECIMAL(p, s)
  *     decimal128 if p is at most 38. Other decimals, and UUID, are utf8.
  *   - The stream reads the statement, and belongs to its thread. Release it before the statement is

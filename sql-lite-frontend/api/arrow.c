@@ -7,6 +7,9 @@
  *   asks, for it may say what types there are.
  * Invariants: I1 what is handed out owns itself, and its memory is no database's: a child
  *   outlives its parent if somebody has moved it out, as the interface allows.
+ *   I2 a value is converted only if the conversion is exact. I3 the columns are described after the
+ *   first step, which re-plans the statement if the schema has changed. I4 an error is final: the
+ *   rows of the failed batch are gone, so continuing would skip them.
  * Costs: some 10 ns a value, and the memory of a batch.
  */
 #include <sdb/arrow.h>
@@ -15,6 +18,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/c_locale.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/session.h"
@@ -28,6 +32,7 @@ static const sdb_allocator *const memory = &sdb__mem_default;
 struct array {
     char format; /* l, g, u, z; b, D (a date), t (a timestamp), d; 0: nothing was there yet */
     struct strict strict; /* of those four */
+    bool is_declared;     /* `format` comes from the column's declaration */
     char *name;
     uint8_t *there;   /* a bit a row */
     int64_t *numbers; /* or reals, bits, days; two for a decimal */
@@ -45,6 +50,9 @@ struct reader {
     unsigned count;
     struct ArrowArray first; /* read ahead, for the types */
     bool has_first, is_over;
+    bool has_row;            /* the statement's current row is not in a batch yet */
+    uint64_t run;            /* stmt->run.runs of the execution that is being read */
+    int failure;             /* the errno value that ended the stream (I4), or 0 */
     char error[400];
 };
 
@@ -57,7 +65,8 @@ static void forget_column(struct array *c)
     sdb__mem_free(memory, c->ends);
     sdb__mem_free(memory, c->bytes);
     if (c->texts.allocator) sdb__arena_done(&c->texts);
-    *c = (struct array){.format = c->format, .strict = c->strict, .name = c->name};
+    *c = (struct array){.format = c->format, .strict = c->strict, .is_declared = c->is_declared,
+                        .name = c->name};
 }
 
 static sdb_status begin_column(struct array *c, uint64_t rows)
@@ -92,13 +101,71 @@ static char format_of(sdb_type type)
     return type == SDB_INTEGER ? 'l' : type == SDB_REAL ? 'g' : type == SDB_TEXT ? 'u' : 'z';
 }
 
-/* Whole numbers were followed by a real one: all are reals. */
-static void widen(struct array *c, uint64_t rows)
+static sdb_status inexact(const struct array *c)
 {
-    double *reals = (double *)(void *)c->numbers;
+    return FAIL(SDB_INVALID, "column \"%s\" has a value that its type in Arrow cannot hold: "
+                "CAST it", c->name);
+}
 
-    for (uint64_t i = 0; i < rows; i++) reals[i] = (double)c->numbers[i];
+static bool fits_int64(double real)
+{
+    return real >= -0x1p63 && real < 0x1p63 && (double)(int64_t)real == real;
+}
+
+static sdb_status put_as_real(struct array *c, uint64_t row, int64_t integer)
+{
+    const double real = (double)integer;
+
+    if (!fits_int64(real) || (int64_t)real != integer) return inexact(c);
+    memcpy(&c->numbers[row], &real, sizeof real);
+    return SDB_OK;
+}
+
+/* Whole numbers were followed by a real one: all are reals. */
+static sdb_status widen(struct array *c, uint64_t rows)
+{
+    for (uint64_t i = 0; i < rows; i++) TRY(put_as_real(c, i, c->numbers[i]));
     c->format = 'g';
+    return SDB_OK;
+}
+
+/* Validates as RFC 3629 does: no overlong forms, no surrogates, nothing above U+10FFFF. */
+static bool is_utf8(sdb_slice text)
+{
+    static const uint32_t minimum[] = {0, 0x80, 0x800, 0x10000};
+    const uint8_t *bytes = text.data;
+
+    for (size_t at = 0; at < text.size;) {
+        uint32_t code = bytes[at++];
+        unsigned more;
+
+        if (code < 0x80) continue;
+        more = code >= 0xf0 ? 3 : code >= 0xe0 ? 2 : 1;
+        if (code < 0xc0 || code > 0xf4 || text.size - at < more) return false;
+        code &= 0x3fu >> more;
+        for (const size_t end = at + more; at < end; at++) {
+            if ((bytes[at] & 0xc0) != 0x80) return false;
+            code = code << 6 | (bytes[at] & 0x3fu);
+        }
+        if (code < minimum[more] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000))
+            return false;
+    }
+    return true;
+}
+
+/* The current value as text. A real is rounded to 15 digits there, so it must read back equal. */
+static sdb_status read_text(const struct reader *r, unsigned number, sdb_slice *out)
+{
+    const sdb_type type = sdb_stmt_type(r->stmt, number);
+    char digits[40];
+
+    *out = sdb_stmt_text(r->stmt, number);
+    if (type == SDB_TEXT || type == SDB_BLOB) return SDB_OK;
+    if (!out->data || !out->size) return FAIL(SDB_NOMEM, "out of memory");
+    if (type == SDB_INTEGER) return SDB_OK;
+    (void)snprintf(digits, sizeof digits, "%.*s", (int)out->size, (const char *)out->data);
+    return c_strtod(digits, NULL) == sdb_stmt_real(r->stmt, number) ? SDB_OK
+                                                                    : inexact(&r->columns[number]);
 }
 
 /* Since 1970. False: it has a part of one. */
@@ -135,9 +202,9 @@ static sdb_status add_strict(const struct reader *r, unsigned number, uint64_t r
     int32_t days;
 
     if (c->format != 'b') {
-        const sdb_slice text = sdb_stmt_text(r->stmt, number);
+        sdb_slice text;
 
-        if (!text.data) return SDB_NOMEM;
+        TRY(read_text(r, number, &text));
         v = value_text(text.data, text.size);
     }
     sdb__arena_reset(&c->texts);
@@ -145,9 +212,7 @@ static sdb_status add_strict(const struct reader *r, unsigned number, uint64_t r
                  ? SDB_END : sdb__strict_take(c->strict, &c->texts, &v);
     if (status == SDB_OK && c->format == 't' && !to_microseconds(&v, &c->numbers[row]))
         status = SDB_END;
-    if (status == SDB_END)
-        return FAIL(SDB_INVALID, "column \"%s\" has a value that its type in Arrow cannot hold: "
-                    "CAST it", c->name);
+    if (status == SDB_END) return inexact(c);
     TRY(status);
     if (c->format == 'b') ((uint8_t *)c->numbers)[row / 8] |= (uint8_t)(v.i << row % 8);
     if (c->format == 'd') to_decimal128(&v, &c->numbers[2 * row]);
@@ -162,7 +227,8 @@ static sdb_status add_value(const struct reader *r, unsigned number, uint64_t ro
 {
     struct array *c = &r->columns[number];
     sdb_type type = sdb_stmt_type(r->stmt, number);
-    double real;
+    const double real = type == SDB_REAL ? sdb_stmt_real(r->stmt, number) : 0;
+    sdb_slice text;
 
     c->ends[row + 1] = (int32_t)c->size;
     if (type == SDB_NULL) {
@@ -170,8 +236,8 @@ static sdb_status add_value(const struct reader *r, unsigned number, uint64_t ro
         return SDB_OK;
     }
     if (!c->format) c->format = format_of(type);
-    if (c->format == 'l' && type == SDB_REAL && !settled) widen(c, row);
-    if ((c->format == 'l' && type != SDB_INTEGER) ||
+    if (c->format == 'l' && type == SDB_REAL && !settled && !c->is_declared) TRY(widen(c, row));
+    if ((c->format == 'l' && type != SDB_INTEGER && (type != SDB_REAL || !fits_int64(real))) ||
         (c->format == 'g' && type != SDB_INTEGER && type != SDB_REAL) ||
         (c->format == 'u' && type == SDB_BLOB))
         return FAIL(SDB_INVALID, "column \"%s\" has values of several types, and Arrow's have one: "
@@ -181,10 +247,14 @@ static sdb_status add_value(const struct reader *r, unsigned number, uint64_t ro
     if (c->format == 'l') {
         c->numbers[row] = sdb_stmt_int(r->stmt, number);
     } else if (c->format == 'g') {
-        real = sdb_stmt_real(r->stmt, number);
+        if (type == SDB_INTEGER) return put_as_real(c, row, sdb_stmt_int(r->stmt, number));
         memcpy(&c->numbers[row], &real, sizeof real);
     } else {
-        TRY(add_bytes(c, sdb_stmt_text(r->stmt, number)));
+        TRY(read_text(r, number, &text));
+        if (c->format == 'u' && !is_utf8(text))
+            return FAIL(SDB_INVALID, "column \"%s\" has text that is not valid UTF-8: CAST it AS "
+                        "BLOB", c->name);
+        TRY(add_bytes(c, text));
         c->ends[row + 1] = (int32_t)c->size;
     }
     return SDB_OK;
@@ -197,14 +267,23 @@ static bool is_full(const struct reader *r)
     return false;
 }
 
+static sdb_status next_row(struct reader *r)
+{
+    if (!r->has_row) return sdb_stmt_step(r->stmt);
+    r->has_row = false;
+    return SDB_OK;
+}
+
 /* Reads rows into the columns. */
 static sdb_status read_rows(struct reader *r, bool settled, uint64_t *out_rows)
 {
     sdb_status status = SDB_OK;
     uint64_t row = 0;
 
+    if (r->stmt->state == STMT_READY || r->stmt->run.runs != r->run)
+        return FAIL(SDB_INVALID, "the statement was reset while its Arrow stream was being read");
     for (unsigned i = 0; i < r->count; i++) TRY(begin_column(&r->columns[i], r->rows));
-    while (row < r->rows && !is_full(r) && (status = sdb_stmt_step(r->stmt)) == SDB_OK) {
+    while (row < r->rows && !is_full(r) && (status = next_row(r)) == SDB_OK) {
         for (unsigned i = 0; i < r->count; i++) TRY(add_value(r, i, row, settled));
         row++;
     }
@@ -320,7 +399,7 @@ static int answer(struct reader *r, sdb_status status)
 {
     if (status == SDB_OK) return 0;
     (void)snprintf(r->error, sizeof r->error, "%s",
-                   status == SDB_NOMEM ? "out of memory" : sdb_errmsg());
+                   status == SDB_NOMEM && !sdb_errno() ? "out of memory" : sdb_errmsg());
     return status == SDB_NOMEM ? ENOMEM : status == SDB_INVALID ? EINVAL : EIO;
 }
 
@@ -347,7 +426,9 @@ static int get_next(struct ArrowArrayStream *stream, struct ArrowArray *out)
 {
     struct reader *r = stream->private_data;
 
-    if (!r->has_first) return answer(r, read_batch(r, true, out));
+    *out = (struct ArrowArray){0};
+    if (r->failure) return r->failure;
+    if (!r->has_first) return r->failure = answer(r, read_batch(r, true, out));
     *out = r->first;
     r->has_first = false;
     return 0;
@@ -406,13 +487,24 @@ static void take_strict(struct array *c, const struct fact *fact)
 
 static sdb_status begin(struct reader *r)
 {
+    const sdb_status status = sdb_stmt_step(r->stmt); /* I3 */
+
+    if (status != SDB_OK && status != SDB_END) return status;
+    r->has_row = status == SDB_OK;
+    r->is_over = status == SDB_END;
+    r->run = r->stmt->run.runs;
+    r->count = sdb_stmt_columns(r->stmt);
     r->columns = sdb__mem_zalloc(memory, r->count + 1u, sizeof *r->columns);
     if (!r->columns) return SDB_NOMEM;
     for (unsigned i = 0; i < r->count; i++) {
         r->columns[i].name = sdb__mem_strdup(memory, sdb_stmt_name(r->stmt, i));
         r->columns[i].format = declared_format(sdb_stmt_declared(r->stmt, i));
         take_strict(&r->columns[i], &r->stmt->columns[i]);
+        r->columns[i].is_declared = r->columns[i].format != 0;
         if (!r->columns[i].name) return SDB_NOMEM;
+        if (!is_utf8((sdb_slice){r->columns[i].name, strlen(r->columns[i].name)}))
+            return FAIL(SDB_INVALID, "the name of column %u is not valid UTF-8: rename it with AS",
+                        i + 1);
     }
     TRY(read_batch(r, false, &r->first));
     r->has_first = true;
@@ -431,8 +523,7 @@ sdb_status sdb_stmt_arrow(sdb_stmt *stmt, uint64_t rows, struct ArrowArrayStream
     r = sdb__mem_zalloc(memory, 1, sizeof *r);
     if (!r) return SDB_NOMEM;
     sdb_stmt_reset(stmt);
-    *r = (struct reader){.stmt = stmt, .rows = rows ? rows : BATCH_ROWS,
-                         .count = sdb_stmt_columns(stmt)};
+    *r = (struct reader){.stmt = stmt, .rows = rows ? rows : BATCH_ROWS};
     status = begin(r);
     if (status != SDB_OK) {
         sdb_stmt_reset(stmt);

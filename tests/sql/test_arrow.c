@@ -138,6 +138,111 @@ START_TEST(types_of_strict_tables_are_those_of_arrow)
 }
 END_TEST
 
+START_TEST(columns_follow_a_schema_change_after_prepare)
+{
+    static const struct {
+        const char *change, *columns;
+    } cases[] = {
+        {"ALTER TABLE t DROP COLUMN a", "b:u "},
+        {"ALTER TABLE t ADD COLUMN c REAL", "a:l b:u c:g "},
+        {"ALTER TABLE t RENAME a TO z; DELETE FROM t", "z:l b:u "},
+        {"DROP TABLE t; CREATE TABLE t(a DATE, b BLOB) STRICT", "a:tdD b:z "},
+        {"CREATE TEMP TABLE t(x REAL); INSERT INTO t VALUES(1)", "x:g "},
+    };
+    struct ArrowArrayStream stream;
+    struct ArrowSchema schema;
+    char seen[64] = "";
+    sdb_stmt *stmt;
+
+    DO("CREATE TABLE t(a INTEGER, b TEXT); INSERT INTO t VALUES(1, 'one')");
+    OK(sdb_stmt_prepare(sql, "SELECT * FROM t", SDB_SQL_WHOLE, &stmt, NULL));
+    DO(cases[_i].change);
+    OK(sdb_stmt_arrow(stmt, 0, &stream));
+    ck_assert_int_eq(stream.get_schema(&stream, &schema), 0);
+    for (int i = 0; i < schema.n_children; i++)
+        (void)snprintf(seen + strlen(seen), sizeof seen - strlen(seen), "%s:%s ",
+                       schema.children[i]->name, schema.children[i]->format);
+    ck_assert_str_eq(seen, cases[_i].columns);
+    schema.release(&schema);
+    stream.release(&stream);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+/* Reads a query to its end in batches of `rows`. Returns its error message, or "". */
+static const char *failure_of(const char *query, uint64_t rows)
+{
+    static char message[400];
+    struct ArrowArrayStream stream;
+    struct ArrowArray batch;
+    sdb_stmt *stmt;
+    int error = 0;
+
+    OK(sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, &stmt, NULL));
+    if (sdb_stmt_arrow(stmt, rows, &stream) == SDB_OK) {
+        while ((error = stream.get_next(&stream, &batch)) == 0 && batch.release)
+            batch.release(&batch);
+        ck_assert_int_eq(stream.get_next(&stream, &batch), error); /* the outcome is final */
+        ck_assert(!batch.release);
+        (void)snprintf(message, sizeof message, "%s", error ? stream.get_last_error(&stream) : "");
+        stream.release(&stream);
+    } else {
+        (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
+    }
+    sdb_stmt_free(stmt);
+    return message;
+}
+
+START_TEST(only_exact_conversions_are_made)
+{
+    static const char *const cases[][2] = {
+        {"SELECT a FROM t", "several types"},
+        {"VALUES(0.5), (9007199254740993), (1)", "cannot hold"},
+        {"VALUES(0.5), (9223372036854775807)", "cannot hold"},
+        {"VALUES(9007199254740993), (0.5)", "CAST it"},
+        {"VALUES(0.5), (9007199254740992), (-9223372036854775807 - 1)", ""},
+        {"VALUES('a'), (0.1 + 0.2)", "cannot hold"},
+        {"VALUES(x'00'), (0.1 + 0.2)", "cannot hold"},
+        {"VALUES('a'), (0.25), (9007199254740993)", ""},
+        {"VALUES('a'), (char(0, 127, 128, 2047, 2048, 55295, 57344, 65536, 1114111))", ""},
+        {"VALUES('a'), (CAST(x'ff' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'80' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'c080' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'e09fbf' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'eda080' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'f4908080' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'c3' AS TEXT)), (CAST(x'a9' AS TEXT))", "UTF-8"},
+        {"VALUES(CAST(x'e28241' AS TEXT))", "UTF-8"},
+        {"SELECT 1 AS \"\xff\"", "name of column 1"},
+    };
+
+    DO("CREATE TABLE t(a INTEGER); INSERT INTO t VALUES(1), (0.5)");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        const char *message = failure_of(cases[i][0], (uint64_t)_i);
+
+        ck_assert_msg(*cases[i][1] ? strstr(message, cases[i][1]) != NULL : !*message, "%s: %s",
+                      cases[i][0], message);
+    }
+}
+END_TEST
+
+START_TEST(a_reset_statement_ends_its_stream)
+{
+    sdb_stmt *stmt;
+    struct ArrowArrayStream stream = begin("VALUES(1), (2), (3)", 1, &stmt);
+    struct ArrowArray batch;
+
+    ck_assert_int_eq(stream.get_next(&stream, &batch), 0);
+    batch.release(&batch);
+    sdb_stmt_reset(stmt);
+    if (_i) OK(sdb_stmt_step(stmt));
+    ck_assert_int_ne(stream.get_next(&stream, &batch), 0);
+    ck_assert_ptr_nonnull(strstr(stream.get_last_error(&stream), "was reset"));
+    stream.release(&stream);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("arrow");
@@ -147,6 +252,9 @@ int main(void)
     tcase_add_test(cases, rows_become_columns);
     tcase_add_test(cases, a_column_has_one_type);
     tcase_add_test(cases, types_of_strict_tables_are_those_of_arrow);
+    tcase_add_loop_test(cases, columns_follow_a_schema_change_after_prepare, 0, 5);
+    tcase_add_loop_test(cases, only_exact_conversions_are_made, 0, 2);
+    tcase_add_loop_test(cases, a_reset_statement_ends_its_stream, 0, 2);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
