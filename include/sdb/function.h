@@ -45,7 +45,13 @@ typedef sdb_status (*sdb_call_fn)(sdb_call *call);
 #define SDB_ARGS_ANY (-1)
 
 enum {
-    SDB_FUNCTION_PURE = 1 << 0 /* the same arguments give the same value: it may be called less */
+    SDB_FUNCTION_PURE = 1 << 0, /* the same arguments give the same value: it may be called less */
+    /*
+     * SQL stored in a database may not call it: views, triggers, CHECK, DEFAULT, generated columns
+     * and indexes. A statement that needs such a call fails with SDB_INVALID. TEMP objects are
+     * exempt. Set it on functions with side effects, so that an untrusted file cannot run them.
+     */
+    SDB_FUNCTION_DIRECT_ONLY = 1 << 1
 };
 
 /*

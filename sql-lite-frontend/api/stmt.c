@@ -149,6 +149,7 @@ static sdb_status plan(struct sdb_stmt *s)
         plan_select(s, &r, statement->select);
     } else if (statement->kind == STATEMENT_PRAGMA) {
         r.guard = NULL;
+        r.builtins_only = true;
         s->parse.limits = NULL; /* the query that answers it is not the program's */
         pragma = sdb__session_pragma(s->sql, &s->parse, statement);
         if (pragma) plan_select(s, &r, pragma);

@@ -40,6 +40,8 @@ struct resolver {
     const struct open_view *views; /* within which it is, the innermost first */
     bool has_named;             /* the view in which a mistake is */
     bool is_definition; /* of a table or an index: files have what that has computed */
+    bool is_aside;      /* made by resolver_aside */
+    bool builtins_only; /* the library wrote this query: ignore user-defined functions */
     struct with *with; /* whose select is resolved next */
     struct watching *watch; /* NULL: nobody */
     const struct guard *guard; /* NULL: nobody */
@@ -61,7 +63,7 @@ static inline struct resolver resolver_aside(const struct resolver *r)
 
     aside.watch = NULL;
     aside.guard = NULL;
-    aside.is_definition = true;
+    aside.is_definition = aside.is_aside = true;
     return aside;
 }
 
@@ -120,6 +122,10 @@ void sdb__resolve_items(struct resolver *r, const struct items *items, struct se
 /* A function, before its arguments are resolved; and, once they are, whose rows an aggregate is of
  * (resolve_call.c). */
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core);
+/* Fails r->p if stored SQL calls `function` and that is SDB_FUNCTION_DIRECT_ONLY. */
+struct own_function;
+void sdb__resolve_direct_only(struct resolver *r, const struct own_function *function,
+                              const struct select *core, uint32_t at);
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core);
 /* Has a function that tells JSON from text take what a query in FROM made for text, by this. */
 extern const struct function sdb__function_plain;

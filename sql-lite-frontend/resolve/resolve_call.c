@@ -8,6 +8,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/own.h"
+#include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -52,12 +54,36 @@ const struct function *sdb__watch_any(const struct resolver *r)
     return sdb__function_find(NULL, "char", 1, &exists); /* which takes any number of arguments */
 }
 
+/* Is the text being resolved stored in a database other than temp, and planned in order to run? */
+static bool runs_stored_sql(const struct resolver *r, const struct sdb_sql *sql,
+                            const struct select *core)
+{
+    const struct table *table = core && core->from.first ? core->from.first->table : NULL;
+
+    /* Nested statements quote a table's definition: ON DELETE SET DEFAULT does, for example. */
+    if (r->is_aside || (sql->depth && !r->within && !r->is_definition))
+        return !table || table->database != DATABASE_TEMP;
+    /* ALTER TABLE resolves views and triggers only to find the names in them. */
+    return r->within && r->only && !r->watch && !sql->is_judging;
+}
+
+void sdb__resolve_direct_only(struct resolver *r, const struct own_function *function,
+                              const struct select *core, uint32_t at)
+{
+    if (function->own.flags & SDB_FUNCTION_DIRECT_ONLY && runs_stored_sql(r, function->sql, core))
+        sdb__parse_fail(r->p, SDB_INVALID, at, "unsafe use of %s(): stored SQL cannot call a "
+                        "direct-only function", function->own.name);
+}
+
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
 {
+    const struct own_function *defined = r->builtins_only ? NULL : r->schema->functions;
     unsigned count = expr_arg_count(x);
     bool exists;
 
-    x->function = sdb__function_find(r->schema->functions, x->name, count, &exists);
+    x->function = sdb__function_find(defined, x->name, count, &exists);
+    while (defined && &defined->function != x->function) defined = defined->next;
+    if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
     if (!x->function) {
         if (!x->window && count <= ARGS_MOST && (x->function = sdb__watch_any(r)) != NULL) return;
         sdb__parse_fail(r->p, SDB_INVALID, x->at,
