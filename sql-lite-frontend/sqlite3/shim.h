@@ -105,6 +105,11 @@ struct sqlite3 {
     void (*needed16)(void *, sqlite3 *, int, const void *); /* or this one */
     void *needed_context;
     struct shim_collation *collations;
+    struct program *functions; /* that the program has defined (shim_function.c) */
+    sqlite3 *principal;    /* of a private connection: the program's connection that it works for */
+    bool internal;         /* the statement being prepared or stepped is the library's own */
+    unsigned authorizers;  /* incremented by sqlite3_set_authorizer */
+    bool ignored;          /* the authorizer's last answer was SQLITE_IGNORE */
     unsigned steps;        /* that are being done: functions may run statements, too */
     int instructions;      /* SQLITE_LIMIT_VDBE_OP, which is only remembered */
     void (*told)(void *, const char *); /* sqlite3_trace, with told_context */
@@ -129,6 +134,11 @@ struct sqlite3_stmt {
     char *text;
     enum shim_kind kind;
     bool has_row;
+    bool internal;           /* from shim_prepare_internal */
+    bool stepping;           /* sqlite3_step is running it */
+    bool must_clear;         /* sqlite3_clear_bindings takes effect when this execution ends */
+    bool ignored;            /* of transaction control: the authorizer answered SQLITE_IGNORE */
+    unsigned authorizers;    /* db->authorizers when it was prepared */
     int code;                /* of the last step */
     uint64_t begun_ns;       /* the run that is to be timed; 0: none */
     struct shim_text *texts; /* of columns */
@@ -151,8 +161,6 @@ static inline void shim_note_ok(sqlite3 *db)
     db->wrong_at = -1;
 }
 int shim_fail(sqlite3 *db, int code, const char *message);
-/* Runs a statement that tidies up; what went wrong before (`code`) stays the last error. */
-void shim_tidy(sqlite3 *db, int code, const char *text);
 /* Gives another connection of sdb's the limits that this one has. */
 int shim_pass_limits(sqlite3 *db, sdb_sql *to);
 enum { INSTRUCTIONS_MOST = 250000000 };
@@ -172,6 +180,25 @@ static inline void shim_unlock(sqlite3 *db)
 }
 
 /* ---- the rest ------------------------------------------------------------------------------ */
+
+/*
+ * The library's own statements (shim_stmt.c), formatted as by sqlite3_mprintf. The authorizer, the
+ * progress handler, tracing and the log do not see them. Their text must qualify every table with
+ * its database and must call no function, because the program can shadow or override both.
+ */
+int shim_prepare_internal(sqlite3 *db, sqlite3_stmt **out, const char *format, ...);
+/* Runs one such statement. *out_value (may be NULL) is its first value; 0 if there is no row. */
+int shim_run_internal(sqlite3 *db, sqlite3_int64 *out_value, const char *format, ...);
+/*
+ * Opens a second connection to the main database of `db`, with the same limits and busy handler,
+ * but no temporary or attached objects, callbacks or functions. Errors are reported on `db`.
+ */
+int shim_open_private(sqlite3 *db, sqlite3 **out);
+/* Defines the functions, or the collations, of `from` on `to`. `from` still owns their contexts. */
+int shim_lend_functions(const sqlite3 *from, sqlite3 *to);
+int shim_lend_collations(const sqlite3 *from, sqlite3 *to);
+/* Has the program defined a function of this name? */
+bool shim_has_function(const sqlite3 *db, const char *name);
 
 /* The same for what it does (shim_hook.c). */
 void shim_hook(sqlite3 *db, sdb_sql *sql);

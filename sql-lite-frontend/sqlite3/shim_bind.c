@@ -130,11 +130,17 @@ const char *sqlite3_bind_parameter_name(sqlite3_stmt *stmt, int number)
     return stmt && number > 0 ? sdb_stmt_param_name(stmt->stmt, (unsigned)number) : NULL;
 }
 
+/* A running statement still reads its values, so they are cleared when it ends or is reset. */
 int sqlite3_clear_bindings(sqlite3_stmt *stmt)
 {
     int count = sqlite3_bind_parameter_count(stmt), code = SQLITE_OK;
 
-    for (int i = 1; i <= count && code == SQLITE_OK; i++) code = sqlite3_bind_null(stmt, i);
+    if (!stmt) return SQLITE_OK;
+    shim_lock(stmt->db);
+    stmt->must_clear = stmt->has_row || stmt->stepping;
+    for (int i = 1; i <= count && code == SQLITE_OK && !stmt->must_clear; i++)
+        code = sqlite3_bind_null(stmt, i);
+    shim_unlock(stmt->db);
     return code;
 }
 

@@ -19,7 +19,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 
@@ -42,6 +41,7 @@ struct shim_collation {
     void *context;
     sqlite3_free_fn done;
     int encoding; /* in which it wants them */
+    char name[201];
     struct met *root;
     uint32_t random, count; /* texts that ever were in the tree */
 };
@@ -219,8 +219,8 @@ static void free_collation(void *context)
 
 static bool is_builtin(const char *name)
 {
-    return strcasecmp(name, "BINARY") == 0 || strcasecmp(name, "NOCASE") == 0 ||
-           strcasecmp(name, "RTRIM") == 0 || strcasecmp(name, "DECIMAL") == 0;
+    return sqlite3_stricmp(name, "BINARY") == 0 || sqlite3_stricmp(name, "NOCASE") == 0 ||
+           sqlite3_stricmp(name, "RTRIM") == 0 || sqlite3_stricmp(name, "DECIMAL") == 0;
 }
 
 /* When it fails, `done` is not called. */
@@ -254,10 +254,20 @@ int sqlite3_create_collation_v2(sqlite3 *db, const char *name, int encoding, voi
     code = shim_note(db, compare && !c ? SDB_NOMEM : sdb_sql_define(db->sql, &function));
     if (code == SQLITE_OK && c) {
         c->done = done;
+        (void)snprintf(c->name, sizeof c->name, "%s", name);
         c->next = db->collations;
         db->collations = c;
     }
     shim_unlock(db);
+    return code;
+}
+
+int shim_lend_collations(const sqlite3 *from, sqlite3 *to)
+{
+    int code = SQLITE_OK;
+
+    for (const struct shim_collation *c = from->collations; c && code == SQLITE_OK; c = c->next)
+        code = sqlite3_create_collation_v2(to, c->name, c->encoding, c->context, c->compare, NULL);
     return code;
 }
 

@@ -18,6 +18,10 @@ struct program {
     sqlite3_call_fn each, step, inverse;
     sqlite3_outcome_fn finish, value;
     sqlite3_free_fn done;
+    sqlite3 *host;        /* where it is defined: `db`, or a private connection */
+    struct program *next; /* in host->functions */
+    char *name;
+    int args, flags;
 };
 
 struct sqlite3_context {
@@ -87,32 +91,64 @@ static sdb_status call_value(sdb_call *call)
 
 static void free_program(void *context)
 {
-    struct program *p = context;
+    struct program *p = context, **at = &p->host->functions;
 
+    while (*at != p) at = &(*at)->next;
+    *at = p->next;
     if (p->done) p->done(p->context);
+    free(p->name);
     free(p);
 }
 
-static int define(const char *name, int args, int flags, const struct program *what)
+static int define(sqlite3 *db, const char *name, int args, int flags, const struct program *what)
 {
-    struct program *p = malloc(sizeof *p);
-    sqlite3 *db = what->db;
+    struct program *p = shim_new(sizeof *p);
+    char *own_name = p ? sqlite3_mprintf("%s", name) : NULL;
     int code;
 
-    if (!p) {
+    if (!own_name) {
+        free(p);
         if (what->done) what->done(what->context);
         return shim_note(db, SDB_NOMEM);
     }
     *p = *what;
+    p->host = db;
+    p->name = own_name;
+    p->args = args;
+    p->flags = flags;
     shim_lock(db);
+    p->next = db->functions;
+    db->functions = p;
     code = shim_note(db, sdb_sql_define(db->sql, &(sdb_function){
         .size = sizeof(sdb_function), .name = name, .args = args < 0 ? SDB_ARGS_ANY : args,
-        .flags = flags & SQLITE_DETERMINISTIC ? SDB_FUNCTION_PURE : 0u,
+        .flags = (flags & SQLITE_DETERMINISTIC ? SDB_FUNCTION_PURE : 0u) |
+                 (flags & SQLITE_DIRECTONLY ? SDB_FUNCTION_DIRECT_ONLY : 0u),
         .each = p->each ? call_each : NULL, .step = p->step ? call_step : NULL,
         .finish = p->finish ? call_finish : NULL, .value = p->value ? call_value : NULL,
         .inverse = p->inverse ? call_inverse : NULL, .context = p, .done = free_program}));
     shim_unlock(db);
     return code;
+}
+
+int shim_lend_functions(const sqlite3 *from, sqlite3 *to)
+{
+    int code = SQLITE_OK;
+
+    for (const struct program *p = from->functions; p && code == SQLITE_OK; p = p->next) {
+        struct program lent = *p;
+
+        lent.done = NULL;
+        code = define(to, p->name, p->args, p->flags, &lent);
+    }
+    return code;
+}
+
+bool shim_has_function(const sqlite3 *db, const char *name)
+{
+    const struct program *p = db->functions;
+
+    while (p && sqlite3_stricmp(p->name, name) != 0) p = p->next;
+    return p != NULL;
 }
 
 /* Is that what SQLite would take? */
@@ -130,7 +166,7 @@ int sqlite3_create_function_v2(sqlite3 *db, const char *name, int args, int flag
         return db ? shim_fail(db, SQLITE_MISUSE, "bad parameter or other API misuse")
                   : SQLITE_MISUSE;
     }
-    return define(name, args, flags,
+    return define(db, name, args, flags,
                   &(struct program){.db = db, .context = context, .each = each, .step = step,
                                     .finish = finish, .done = done});
 }
@@ -151,7 +187,7 @@ int sqlite3_create_window_function(sqlite3 *db, const char *name, int args, int 
         return db ? shim_fail(db, SQLITE_MISUSE, "bad parameter or other API misuse")
                   : SQLITE_MISUSE;
     }
-    return define(name, args, flags,
+    return define(db, name, args, flags,
                   &(struct program){.db = db, .context = context, .step = step, .finish = finish,
                                     .value = value, .inverse = inverse, .done = done});
 }

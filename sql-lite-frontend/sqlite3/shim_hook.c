@@ -122,39 +122,51 @@ const char *sqlite3_column_origin_name(sqlite3_stmt *stmt, int column)
     return origin_of(stmt, column).column;
 }
 
-/* What pragma_table_info says of a column: whether it is NOT NULL, and of the primary key. */
+static int read_autoincrement(sqlite3 *db, const sdb_origin *of, int *out)
+{
+    sqlite3_stmt *stmt;
+    int code = shim_prepare_internal(db, &stmt, "SELECT sql FROM \"%w\".sqlite_schema WHERE "
+                                     "type = 'table' AND name = %Q", of->database, of->table);
+    const char *text = NULL;
+
+    if (code != SQLITE_OK) return code;
+    if (sqlite3_step(stmt) == SQLITE_ROW) text = (const char *)sqlite3_column_text(stmt, 0);
+    *out = text && sqlite3_strlike("%AUTOINCREMENT%", text, 0) == 0;
+    return sqlite3_finalize(stmt);
+}
+
+/* What PRAGMA table_xinfo says of a column: whether it is NOT NULL, and of the primary key. */
 static int read_rules(sqlite3 *db, const sdb_origin *of, int *not_null, int *key, int *counts)
 {
-    char *text = sqlite3_mprintf(
-        "SELECT \"notnull\", pk > 0, pk > 0 AND EXISTS(SELECT 1 FROM \"%w\".sqlite_schema WHERE "
-        "type = 'table' AND name = %Q COLLATE NOCASE AND sql LIKE '%%AUTOINCREMENT%%') "
-        "FROM pragma_table_info(%Q, %Q) WHERE name = %Q COLLATE NOCASE",
-        of->database, of->table, of->table, of->database, of->column);
-    sqlite3_stmt *stmt = NULL;
-    int code = text ? sqlite3_prepare_v2(db, text, -1, &stmt, NULL) : shim_note(db, SDB_NOMEM);
+    enum { NAME = 1, NOT_NULL = 3, KEY = 5 };
+    sqlite3_stmt *stmt;
+    bool is_key = false;
+    int code = shim_prepare_internal(db, &stmt, "PRAGMA \"%w\".table_xinfo(%Q)", of->database,
+                                     of->table);
 
-    sqlite3_free(text);
-    if (code == SQLITE_OK && sqlite3_step(stmt) == SQLITE_ROW) {
-        if (not_null) *not_null = sqlite3_column_int(stmt, 0);
-        if (key) *key = sqlite3_column_int(stmt, 1);
-        if (counts) *counts = sqlite3_column_int(stmt, 2);
+    if (code != SQLITE_OK) return code;
+    while (sqlite3_step(stmt) == SQLITE_ROW) {
+        if (sqlite3_stricmp((const char *)sqlite3_column_text(stmt, NAME), of->column) != 0)
+            continue;
+        is_key = sqlite3_column_int(stmt, KEY) > 0;
+        if (not_null) *not_null = sqlite3_column_int(stmt, NOT_NULL);
+        if (key) *key = is_key;
     }
-    return code == SQLITE_OK ? sqlite3_finalize(stmt) : code;
+    code = sqlite3_finalize(stmt);
+    return code == SQLITE_OK && is_key && counts ? read_autoincrement(db, of, counts) : code;
 }
 
 int sqlite3_table_column_metadata(sqlite3 *db, const char *schema, const char *table,
                                   const char *column, const char **type, const char **collation,
                                   int *not_null, int *key, int *counts)
 {
-    char *text = sqlite3_mprintf(schema ? "SELECT \"%w\" FROM \"%w\".\"%w\""
-                                        : "SELECT \"%w\" FROM %.0s\"%w\"",
-                                 column ? column : "rowid", schema ? schema : "", table);
-    sqlite3_stmt *stmt = NULL;
+    sqlite3_stmt *stmt;
     const char *declared;
     sdb_origin origin;
-    int code = text ? sqlite3_prepare_v2(db, text, -1, &stmt, NULL) : shim_note(db, SDB_NOMEM);
+    int code = shim_prepare_internal(db, &stmt, schema ? "SELECT \"%w\" FROM \"%w\".\"%w\""
+                                                       : "SELECT \"%w\" FROM %.0s\"%w\"",
+                                     column ? column : "rowid", schema ? schema : "", table);
 
-    sqlite3_free(text);
     origin = origin_of(stmt, 0);
     /* a word in double quotes that is no column is text; a view's columns are of its tables */
     if (code == SQLITE_OK && (!origin.table || sqlite3_stricmp(origin.table, table) != 0))

@@ -410,20 +410,54 @@ static int open_connection(sqlite3 *db, const char *name, int flags)
     return code == SQLITE_OK ? shim_start_extensions(db) : code;
 }
 
-int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
+static sqlite3 *new_connection(void)
 {
-    sqlite3 *db;
+    sqlite3 *db = shim_new(sizeof *db);
     pthread_mutexattr_t how;
 
-    if (!out) return SQLITE_MISUSE;
-    *out = db = shim_new(sizeof *db);
-    if (!db) return SQLITE_NOMEM;
+    if (!db) return NULL;
     (void)pthread_mutexattr_init(&how);
     (void)pthread_mutexattr_settype(&how, PTHREAD_MUTEX_RECURSIVE);
     (void)pthread_mutex_init(&db->mutex, &how);
     (void)pthread_mutexattr_destroy(&how);
     db->wrong_at = -1;
     db->instructions = INSTRUCTIONS_MOST;
+    return db;
+}
+
+int shim_open_private(sqlite3 *db, sqlite3 **out)
+{
+    sqlite3 *own = new_connection();
+    int code;
+
+    if (!own) return shim_note(db, SDB_NOMEM);
+    own->principal = db;
+    own->database = db->database;
+    own->readonly = db->readonly;
+    own->extended = db->extended;
+    own->busy_ms = db->busy_ms;
+    own->busy = db->busy;
+    own->busy_context = db->busy_context;
+    (void)pthread_mutex_lock(&databases_mutex);
+    own->database->uses++;
+    (void)pthread_mutex_unlock(&databases_mutex);
+    shim_txn_join(own, &own->own, own->database);
+    code = open_sql(own, own->database, &own->sql);
+    code = code == SQLITE_OK ? shim_pass_limits(db, own->sql) : shim_fail(db, code, own->message);
+    if (code == SQLITE_OK)
+        *out = own;
+    else
+        (void)sqlite3_close(own);
+    return code;
+}
+
+int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
+{
+    sqlite3 *db;
+
+    if (!out) return SQLITE_MISUSE;
+    *out = db = new_connection();
+    if (!db) return SQLITE_NOMEM;
     if (vfs && strncmp(vfs, "unix", 4) != 0) {
         (void)shim_fail(db, SQLITE_ERROR, "no such vfs");
         return SQLITE_ERROR;

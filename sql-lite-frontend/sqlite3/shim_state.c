@@ -48,6 +48,7 @@ static const struct phrase phrases[] = {
     {"access to % is prohibited", "access to % is prohibited"},
     {"not authorized to use function %()", "not authorized to use function: %"},
     {"not authorized", "not authorized"},
+    {"unsafe use of %(): stored SQL", "unsafe use of %()"},
     {"the number of a row of table", "datatype mismatch"},
     {"string or blob too big:", "string or blob too big"},
     {"output file already exists:", "output file already exists"},
@@ -140,15 +141,6 @@ int shim_fail(sqlite3 *db, int code, const char *message)
     db->wrong_at = -1;
     (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", message);
     return code;
-}
-
-void shim_tidy(sqlite3 *db, int code, const char *text)
-{
-    char message[sizeof db->message];
-
-    memcpy(message, db->message, sizeof message);
-    (void)sqlite3_exec(db, text, NULL, NULL, NULL);
-    if (code != SQLITE_OK) (void)shim_fail(db, code, message);
 }
 
 int shim_code(const sqlite3 *db)
@@ -272,9 +264,13 @@ void sqlite3_interrupt(sqlite3 *db)
 static sdb_verdict authorize(void *context, const sdb_access *access)
 {
     sqlite3 *db = context;
+    sdb_verdict verdict;
 
-    return (sdb_verdict)db->authorize(db->authorize_context, (int)access->action, access->what,
-                                     access->detail, access->database, access->within);
+    if (db->internal) return SDB_ALLOW;
+    verdict = (sdb_verdict)db->authorize(db->authorize_context, (int)access->action, access->what,
+                                         access->detail, access->database, access->within);
+    db->ignored = verdict == SDB_IGNORE;
+    return verdict;
 }
 
 /* There are no instructions to be counted: each time that sdb asks stands for so many. */
@@ -284,6 +280,7 @@ int shim_progress(void *context)
 {
     sqlite3 *db = context;
 
+    if (db->internal) return 0;
     db->progress_left -= INSTRUCTIONS_EACH;
     if (db->progress_left > 0) return 0;
     db->progress_left = db->progress_steps;
@@ -359,6 +356,7 @@ int sqlite3_set_authorizer(sqlite3 *db,
     shim_lock(db);
     db->authorize = fn;
     db->authorize_context = context;
+    db->authorizers++;
     shim_watch(db, db->sql);
     shim_unlock(db);
     return SQLITE_OK;
@@ -398,7 +396,7 @@ enum { CONFIG_LOOKASIDE = 1001, CONFIG_REFERENCES = 1002 };
 int sqlite3_db_config(sqlite3 *db, int what, ...)
 {
     int on, *out, code = SQLITE_OK;
-    sqlite3_stmt *stmt;
+    sqlite3_int64 enabled;
     va_list list;
 
     if (what == CONFIG_LOOKASIDE) return SQLITE_OK;
@@ -407,14 +405,10 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
     on = va_arg(list, int);
     out = va_arg(list, int *);
     va_end(list);
-    if (on >= 0)
-        code = sqlite3_exec(db, on ? "PRAGMA foreign_keys = ON" : "PRAGMA foreign_keys = OFF", NULL,
-                            NULL, NULL);
+    if (on >= 0) code = shim_run_internal(db, NULL, "PRAGMA foreign_keys = %d", on != 0);
     if (code == SQLITE_OK && out) {
-        code = sqlite3_prepare_v2(db, "PRAGMA foreign_keys", -1, &stmt, NULL);
-        if (code != SQLITE_OK) return code;
-        *out = sqlite3_step(stmt) == SQLITE_ROW && sqlite3_column_int(stmt, 0);
-        code = sqlite3_finalize(stmt);
+        code = shim_run_internal(db, &enabled, "PRAGMA foreign_keys");
+        *out = enabled != 0;
     }
     return code;
 }
@@ -423,19 +417,14 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
 int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *out_frames,
                               int *out_written)
 {
-    char *text;
     int code;
 
     if (out_frames) *out_frames = -1;
     if (out_written) *out_written = -1;
     if (!db || !db->sql || mode < SQLITE_CHECKPOINT_PASSIVE || mode > SQLITE_CHECKPOINT_TRUNCATE)
         return SQLITE_MISUSE;
-    text = schema && *schema ? sqlite3_mprintf("PRAGMA \"%w\".wal_checkpoint", schema)
-                             : sqlite3_mprintf("PRAGMA wal_checkpoint");
-    shim_lock(db);
-    code = text ? sqlite3_exec(db, text, NULL, NULL, NULL) : shim_note(db, SDB_NOMEM);
-    shim_unlock(db);
-    sqlite3_free(text);
+    code = schema && *schema ? shim_run_internal(db, NULL, "PRAGMA \"%w\".wal_checkpoint", schema)
+                             : shim_run_internal(db, NULL, "PRAGMA wal_checkpoint");
     if (code == SQLITE_OK && out_frames) *out_frames = 0;
     if (code == SQLITE_OK && out_written) *out_written = 0;
     return code;

@@ -36,6 +36,9 @@ static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, siz
         return NULL;
     }
     s->kind = shim_kind_of(s->text);
+    s->internal = db->internal;
+    s->ignored = db->ignored;
+    s->authorizers = db->authorizers;
     s->db = db;
     s->next = db->stmts;
     if (s->next) s->next->before = s;
@@ -45,16 +48,11 @@ static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, siz
 
 enum { ASKED_MOST = 100 }; /* collations, for one statement */
 
-/* Has the program make the collation that a statement failed for. */
-static bool ask_for_collation(sqlite3 *db)
+static bool call_collation_needed(sqlite3 *db, const char *name)
 {
-    static const char begins[] = "no such collation sequence: ";
     struct shim_text wide = {0};
-    char name[256];
     size_t bytes;
 
-    if (strncmp(db->message, begins, sizeof begins - 1) != 0) return false;
-    (void)sqlite3_snprintf(sizeof name, name, "%s", db->message + sizeof begins - 1);
     if (db->needed) {
         db->needed(db->needed_context, db, SQLITE_UTF8, name);
         return true;
@@ -67,6 +65,19 @@ static bool ask_for_collation(sqlite3 *db)
     return true;
 }
 
+/* Has the program make the collation that a statement failed for. */
+static bool ask_for_collation(sqlite3 *db)
+{
+    static const char begins[] = "no such collation sequence: ";
+    char name[256];
+
+    if (strncmp(db->message, begins, sizeof begins - 1) != 0) return false;
+    (void)sqlite3_snprintf(sizeof name, name, "%s", db->message + sizeof begins - 1);
+    if (!db->principal) return call_collation_needed(db, name);
+    return call_collation_needed(db->principal, name) &&
+           shim_lend_collations(db->principal, db) == SQLITE_OK;
+}
+
 static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **out,
                    const char **tail)
 {
@@ -74,6 +85,7 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     sdb_stmt *stmt;
     int code;
 
+    db->ignored = false;
     code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
     for (int asked = 0; code != SQLITE_OK && asked < ASKED_MOST && ask_for_collation(db); asked++)
         code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
@@ -81,7 +93,9 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
         size_t at = sdb_sql_wrong_at(db->sql);
 
         db->wrong_at = at == SDB_SQL_WHOLE ? -1 : (int)at;
-        sqlite3_log(db->code, "%s in \"%.*s\"", db->message, size < 500 ? (int)size : 500, text);
+        if (!db->internal)
+            sqlite3_log(db->code, "%s in \"%.*s\"", db->message, size < 500 ? (int)size : 500,
+                        text);
         return shim_code(db);
     }
     if (tail) *tail = text + used;
@@ -90,19 +104,29 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     return *out ? SQLITE_OK : shim_note(db, SDB_NOMEM);
 }
 
-int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, sqlite3_stmt **out,
-                       const char **tail)
+static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sqlite3_stmt **out,
+                      const char **tail)
 {
+    bool was_internal;
     int code;
 
-    (void)flags;
     if (!db || !text || !out || !db->sql) return SQLITE_MISUSE;
     *out = NULL;
     if (tail) *tail = text;
     shim_lock(db);
+    was_internal = db->internal;
+    db->internal = internal;
     code = prepare(db, text, size < 0 ? strlen(text) : strnlen(text, (size_t)size), out, tail);
+    db->internal = was_internal;
     shim_unlock(db);
     return code;
+}
+
+int sqlite3_prepare_v3(sqlite3 *db, const char *text, int size, unsigned flags, sqlite3_stmt **out,
+                       const char **tail)
+{
+    (void)flags;
+    return prepare_as(db, false, text, size, out, tail);
 }
 
 int sqlite3_prepare_v2(sqlite3 *db, const char *text, int size, sqlite3_stmt **out,
@@ -169,6 +193,38 @@ static sdb_status step_asking(sqlite3_stmt *s)
     return status;
 }
 
+/*
+ * Transaction control may be deferred without stepping s->stmt (shim_txn.c). So an authorizer that
+ * was set after the statement was prepared is consulted here, by preparing it again.
+ */
+static int reauthorize(sqlite3_stmt *s)
+{
+    sqlite3 *db = s->db;
+    sdb_stmt *stmt;
+
+    if (s->authorizers == db->authorizers) return SQLITE_OK;
+    db->ignored = false;
+    if (shim_note(db, sdb_stmt_prepare(db->sql, s->text, SDB_SQL_WHOLE, &stmt, NULL)) != SQLITE_OK)
+        return db->code;
+    sdb_stmt_free(s->stmt);
+    s->stmt = stmt;
+    s->ignored = db->ignored;
+    s->authorizers = db->authorizers;
+    return SQLITE_OK;
+}
+
+/* Prepares the transaction for a statement. *out_done: the statement has nothing more to do. */
+static int start(sqlite3_stmt *s, bool *out_done)
+{
+    if (s->kind != KIND_OTHER && s->kind != KIND_TIMEOUT && s->kind != KIND_COPY) {
+        int code = reauthorize(s);
+
+        *out_done = s->ignored;
+        if (code != SQLITE_OK || s->ignored) return code;
+    }
+    return shim_txn_before(s, out_done);
+}
+
 static int step(sqlite3_stmt *s)
 {
     sqlite3 *db = s->db;
@@ -177,12 +233,13 @@ static int step(sqlite3_stmt *s)
 
     if (!s->has_row) {
         if (db->collations && !db->steps && !shim_is_reading(db)) shim_collations_forget(db);
-        trace(s);
-        if (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE) s->begun_ns = now_ns();
+        if (!s->internal) trace(s);
+        if (!s->internal && (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE))
+            s->begun_ns = now_ns();
         /* short statements would never ask: they read too few rows */
         if (db->progress && (s->kind == KIND_OTHER || s->kind == KIND_COPY) && shim_progress(db))
             return s->code = shim_fail(db, SQLITE_INTERRUPT, "interrupted");
-        s->code = shim_txn_before(s, &done);
+        s->code = start(s, &done);
         if (s->code != SQLITE_OK) {
             shim_txn_after(db, false);
             return shim_code(db);
@@ -211,12 +268,19 @@ static int step(sqlite3_stmt *s)
 int sqlite3_step(sqlite3_stmt *stmt)
 {
     sqlite3 *db = stmt ? stmt->db : NULL;
+    bool was_internal;
     int code;
 
     if (!stmt) return SQLITE_MISUSE;
     shim_lock(db);
+    was_internal = db->internal;
+    db->internal = stmt->internal;
+    stmt->stepping = true;
     code = step(stmt);
-    if (code != SQLITE_ROW && code != SQLITE_DONE)
+    stmt->stepping = false;
+    db->internal = was_internal;
+    if (stmt->must_clear) (void)sqlite3_clear_bindings(stmt);
+    if (code != SQLITE_ROW && code != SQLITE_DONE && !stmt->internal)
         sqlite3_log(db->code, "%s in \"%.500s\"", db->message, stmt->text);
     shim_unlock(db);
     return code;
@@ -234,6 +298,7 @@ int sqlite3_reset(sqlite3_stmt *stmt)
     tell_time(stmt);
     stmt->has_row = false;
     stmt->code = SQLITE_OK;
+    if (stmt->must_clear) (void)sqlite3_clear_bindings(stmt);
     shim_unlock(db);
     return code;
 }
@@ -255,6 +320,45 @@ int sqlite3_finalize(sqlite3_stmt *stmt)
     free_stmt(stmt);
     shim_let_go(db);
     return code;
+}
+
+/* ---- the library's own statements --------------------------------------------------------- */
+
+static int prepare_formatted(sqlite3 *db, sqlite3_stmt **out, const char *format, va_list list)
+{
+    char *text = sqlite3_vmprintf(format, list);
+    int code;
+
+    *out = NULL;
+    code = text ? prepare_as(db, true, text, -1, out, NULL) : shim_note(db, SDB_NOMEM);
+    sqlite3_free(text);
+    return code;
+}
+
+int shim_prepare_internal(sqlite3 *db, sqlite3_stmt **out, const char *format, ...)
+{
+    va_list list;
+    int code;
+
+    va_start(list, format);
+    code = prepare_formatted(db, out, format, list);
+    va_end(list);
+    return code;
+}
+
+int shim_run_internal(sqlite3 *db, sqlite3_int64 *out_value, const char *format, ...)
+{
+    sqlite3_stmt *stmt;
+    va_list list;
+    int code;
+
+    if (out_value) *out_value = 0;
+    va_start(list, format);
+    code = prepare_formatted(db, &stmt, format, list);
+    va_end(list);
+    if (code != SQLITE_OK) return code;
+    if (sqlite3_step(stmt) == SQLITE_ROW && out_value) *out_value = sqlite3_column_int64(stmt, 0);
+    return sqlite3_finalize(stmt);
 }
 
 /* ---- all of a text ------------------------------------------------------------------------ */

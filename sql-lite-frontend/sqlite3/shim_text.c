@@ -5,14 +5,13 @@
  * %q, %Q, %w and %z are SQLite's own; what else there is printf formats. Absent: the flags "," and
  * "!", which change nothing. Memory is that of malloc: sqlite3_free and free are the same.
  */
-#include <ctype.h>
-#include <fnmatch.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <strings.h>
 
+#include "engine/base/ascii.h"
+#include "engine/base/c_locale.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- memory ------------------------------------------------------------------------------- */
@@ -103,29 +102,55 @@ struct directive {
     bool left;
 };
 
-/* A number, by the C library: `spec` is made of the directive's parts. */
+/* Writes the digits of a real as snprintf does in the "C" locale, and returns their length. */
+static int write_real(char *to, size_t capacity, const struct directive *d, char conversion,
+                      double real)
+{
+    char spec[16];
+
+    (void)snprintf(spec, sizeof spec, "%%%s*.*%c", d->flags, conversion);
+    return c_snprintf(to, capacity, spec, strchr(d->flags, '0') ? d->width : 0, d->precision, real);
+}
+
+static int write_integer(char *to, size_t capacity, const struct directive *d, char conversion,
+                         long long integer)
+{
+    char spec[16];
+
+    (void)snprintf(spec, sizeof spec, "%%%s*.*ll%c", d->flags, conversion);
+    return snprintf(to, capacity, spec, strchr(d->flags, '0') ? d->width : 0, d->precision,
+                    integer);
+}
+
+/* A number, by the C library. */
 static void add_number(sqlite3_str *o, const struct directive *d, char conversion, va_list *list)
 {
-    char spec[48], room[512];
-    bool real = strchr("eEfgG", conversion) != NULL, is_signed = strchr("di", conversion) != NULL;
-    int width = strchr(d->flags, '0') ? d->width % 300 : 0, precision = d->precision, size;
+    enum { DIGITS_MAX = 400 }; /* of a double before its point, with sign and exponent */
+    const bool is_real = strchr("eEfgG", conversion) != NULL;
+    const size_t capacity = (size_t)d->width + (size_t)(d->precision > 0 ? d->precision : 0) +
+                            DIGITS_MAX;
+    char small[512], *room = capacity > sizeof small ? shim_new(capacity) : small;
     long long whole = 0;
+    double real = 0;
+    int size = -1;
 
-    if (d->precision > 300) precision = 300; /* so that it fits */
-    (void)snprintf(spec, sizeof spec, "%%%s*.*%s%c", d->flags, real ? "" : "ll", conversion);
-    if (real) {
-        size = snprintf(room, sizeof room, spec, width, precision, va_arg(*list, double));
-    } else {
-        if (d->longs > 1) whole = va_arg(*list, long long);
-        else if (d->longs) whole = va_arg(*list, long);
-        else if (is_signed) whole = va_arg(*list, int);
-        else whole = va_arg(*list, unsigned);
-        size = snprintf(room, sizeof room, spec, width, precision, whole);
+    if (is_real) real = va_arg(*list, double);
+    else if (d->longs > 1) whole = va_arg(*list, long long);
+    else if (d->longs) whole = va_arg(*list, long);
+    else if (strchr("di", conversion)) whole = va_arg(*list, int);
+    else whole = va_arg(*list, unsigned);
+    if (room)
+        size = is_real ? write_real(room, capacity, d, conversion, real)
+                       : write_integer(room, capacity, d, conversion, whole);
+    if (size >= 0) {
+        if (!d->left) fill(o, d->width - size);
+        add(o, room, (size_t)size);
+        if (d->left) fill(o, d->width - size);
+    } else if (!o->fixed && o->code == SQLITE_OK) {
+        o->code = SQLITE_NOMEM;
+        sqlite3_str_reset(o);
     }
-    if (size >= (int)sizeof room) size = sizeof room - 1;
-    if (!d->left) fill(o, d->width - size);
-    add(o, room, (size_t)size);
-    if (d->left) fill(o, d->width - size);
+    if (room != small) free(room);
 }
 
 /* Text as it is, or with some of its quotes doubled. */
@@ -152,16 +177,19 @@ static void add_text(sqlite3_str *o, const struct directive *d, const char *text
     if (d->left) fill(o, width);
 }
 
+/* A width or precision. One above TEXT_MOST stands for any that makes the result too big. */
 static int read_count(const char **at, va_list *list)
 {
-    int count = 0;
+    long long count = 0;
 
     if (**at == '*') {
         (*at)++;
-        return va_arg(*list, int);
+        count = va_arg(*list, int);
+    } else {
+        for (; ascii_is_digit(**at); (*at)++)
+            if (count <= TEXT_MOST) count = 10 * count + (**at - '0');
     }
-    while (isdigit((unsigned char)**at) && count < 100000000) count = 10 * count + *(*at)++ - '0';
-    return count;
+    return count > TEXT_MOST ? TEXT_MOST + 1 : count < -TEXT_MOST ? -TEXT_MOST - 1 : (int)count;
 }
 
 static const char *read_directive(const char *at, struct directive *d, va_list *list)
@@ -352,16 +380,15 @@ char *sqlite3_str_value(sqlite3_str *str)
 int sqlite3_stricmp(const char *a, const char *b)
 {
     if (!a || !b) return (a != NULL) - (b != NULL);
-    return strcasecmp(a, b);
+    return ascii_casecmp(a, b);
 }
 
 int sqlite3_strnicmp(const char *a, const char *b, int size)
 {
     if (!a || !b) return (a != NULL) - (b != NULL);
-    return size > 0 ? strncasecmp(a, b, (size_t)size) : 0;
+    return size > 0 ? ascii_ncasecmp(a, b, (size_t)size) : 0;
 }
 
-/* 0: it matches. */
 /* 0: it fits, as LIKE has it. `escape`: a character before those that stand for themselves; 0. */
 int sqlite3_strlike(const char *pattern, const char *text, unsigned escape)
 {
@@ -378,14 +405,67 @@ int sqlite3_strlike(const char *pattern, const char *text, unsigned escape)
             continue;
         }
         if (escape && (unsigned char)*pattern == escape && pattern[1]) pattern++;
-        if (tolower((unsigned char)*pattern) != tolower((unsigned char)*text)) return 1;
+        if (ascii_to_lower(*pattern) != ascii_to_lower(*text)) return 1;
     }
     return *text != '\0';
 }
 
+/* Decodes one UTF-8 character and moves past it. Returns 0, without moving, at the end. */
+static uint32_t next_character(const char **at)
+{
+    uint32_t code = (unsigned char)**at;
+
+    if (code) ++*at;
+    if (code < 0xc0) return code;
+    code &= code < 0xe0 ? 0x1f : code < 0xf0 ? 0x0f : 0x07;
+    for (; (**at & 0xc0) == 0x80; ++*at) code = code << 6 | (**at & 0x3f);
+    return code < 0x80 ? 0xfffd : code;
+}
+
+/* Does the set that follows a "[" contain `code`? Moves past its "]"; false if there is none. */
+static bool set_contains(const char **pattern, uint32_t code)
+{
+    const bool inverted = **pattern == '^';
+    uint32_t low = 0, member;
+    bool found = false;
+
+    *pattern += inverted;
+    if (**pattern == ']') found = next_character(pattern) == code;
+    while ((member = next_character(pattern)) != 0 && member != ']') {
+        if (member == '-' && low && **pattern && **pattern != ']') {
+            member = next_character(pattern);
+            found = found || (code >= low && code <= member);
+            low = 0;
+        } else {
+            found = found || code == member;
+            low = member;
+        }
+    }
+    return member && found != inverted;
+}
+
+/* Returns 0 on a match. fnmatch() would take characters and ranges from the locale. */
 int sqlite3_strglob(const char *pattern, const char *text)
 {
-    return fnmatch(pattern, text, FNM_NOESCAPE) != 0;
+    const char *after_star = NULL, *retry = NULL; /* the last "*", and the text it has not taken */
+
+    while (*text) {
+        uint32_t wanted = next_character(&pattern), code;
+
+        if (wanted == '*') {
+            after_star = pattern;
+            retry = text;
+            continue;
+        }
+        code = next_character(&text);
+        if (wanted == '[' ? set_contains(&pattern, code) : wanted == '?' || wanted == code)
+            continue;
+        if (!after_star) return 1;
+        (void)next_character(&retry);
+        pattern = after_star;
+        text = retry;
+    }
+    return pattern[strspn(pattern, "*")] != '\0';
 }
 
 /* Behind blanks and comments. */
@@ -405,6 +485,7 @@ static const char *skip_nothing(const char *text)
     }
 }
 
+/* sdb_sql_is_whole differs in one point: it accepts text that has no statement at all. */
 int sqlite3_complete(const char *text)
 {
     return *skip_nothing(text) && sdb_sql_is_whole(text, strlen(text));

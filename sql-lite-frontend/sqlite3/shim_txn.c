@@ -12,12 +12,11 @@
  * Invariants: I1 nobody waits for a database while it is the writer of one with a higher address:
  *   so no two wait for each other.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <string.h>
-#include <strings.h>
 #include <time.h>
 
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- what a statement is ------------------------------------------------------------------ */
@@ -25,7 +24,7 @@
 static const char *skip_blank(const char *at)
 {
     for (;;) {
-        while (isspace((unsigned char)*at)) at++;
+        while (ascii_is_space(*at)) at++;
         if (strncmp(at, "--", 2) == 0) {
             at += strcspn(at, "\n");
         } else if (strncmp(at, "/*", 2) == 0) {
@@ -44,8 +43,7 @@ static bool takes_word(const char **at, const char *word)
     size_t size = strlen(word);
 
     *at = skip_blank(*at);
-    if (strncasecmp(*at, word, size) != 0 || isalnum((unsigned char)(*at)[size]) ||
-        (*at)[size] == '_')
+    if (ascii_ncasecmp(*at, word, size) != 0 || ascii_is_alnum((*at)[size]) || (*at)[size] == '_')
         return false;
     *at += size;
     return true;
@@ -211,7 +209,8 @@ void shim_txn_leave(sqlite3 *db, struct hold *hold)
 
 static int put_off(sqlite3 *db, const char *text)
 {
-    char *pending = sqlite3_mprintf("%s%s\n;", db->pending ? db->pending : "", text);
+    /* The separator ends a trailing comment of either kind. */
+    char *pending = sqlite3_mprintf("%s%s\n/**/;", db->pending ? db->pending : "", text);
 
     if (!pending) return shim_note(db, SDB_NOMEM);
     sqlite3_free(db->pending);
@@ -225,15 +224,27 @@ static void forget(sqlite3 *db)
     db->pending = NULL;
 }
 
+/*
+ * The program was told that these statements succeeded, so no callback may veto them now. If they
+ * fail anyway they stay pending: dropping them would autocommit the rest of the transaction.
+ */
 static int begin_pending(sqlite3 *db)
 {
-    sdb_status status;
+    const bool was_internal = db->internal;
+    int code;
 
     if (!db->pending) return SQLITE_OK;
     for (struct hold *hold = db->holds; hold; hold = hold->next) see_commits(hold);
-    status = sdb_sql_exec(db->sql, db->pending, NULL, NULL);
-    forget(db);
-    return shim_note(db, status);
+    db->internal = true;
+    code = shim_note(db, sdb_sql_exec(db->sql, db->pending, NULL, NULL));
+    if (code != SQLITE_OK && sdb_sql_txn(db->sql)) {
+        sdb_sql_on_rollback(db->sql, NULL, NULL);
+        (void)!sdb_sql_exec(db->sql, "ROLLBACK", NULL, NULL);
+        shim_hook(db, db->sql);
+    }
+    db->internal = was_internal;
+    if (code == SQLITE_OK || sdb_sql_txn(db->sql)) forget(db);
+    return code;
 }
 
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)

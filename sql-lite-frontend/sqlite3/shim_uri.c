@@ -7,19 +7,14 @@
  *
  *       /home/ann/app.db \0 mode \0 ro \0 colour \0 \0 \0         file:app.db?mode=ro&colour
  */
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- reading a URI ------------------------------------------------------------------------ */
-
-static int digit_of(int c)
-{
-    return isdigit(c) ? c - '0' : isxdigit(c) ? (c | 0x20) - 'a' + 10 : -1;
-}
 
 /*
  * Copies up to one of the characters of `end`, with %XX as what it stands for; %00 ends what is
@@ -30,10 +25,10 @@ static char *take_part(const char **at, const char *end, char *to)
     const char *from = *at, *stop = from + strcspn(from, end);
 
     for (; from < stop; from++, to++) {
-        bool coded = *from == '%' && stop - from > 2 && digit_of((unsigned char)from[1]) >= 0 &&
-                     digit_of((unsigned char)from[2]) >= 0;
+        bool coded = *from == '%' && stop - from > 2 && ascii_is_xdigit(from[1]) &&
+                     ascii_is_xdigit(from[2]);
 
-        *to = coded ? (char)(digit_of(from[1]) * 16 + digit_of(from[2])) : *from;
+        *to = coded ? (char)(ascii_hex_value(from[1]) * 16 + ascii_hex_value(from[2])) : *from;
         if (!*to) break;
         if (coded) from += 2;
     }
@@ -95,8 +90,7 @@ int sqlite3_uri_boolean(const char *name, const char *key, int otherwise)
     static const char *const words[] = {"no", "yes", "false", "true", "off", "on"};
     const char *value = sqlite3_uri_parameter(name, key);
 
-    if (value && isdigit((unsigned char)*value))
-        return isdigit((unsigned char)value[strspn(value, "0")]) != 0;
+    if (value && ascii_is_digit(*value)) return ascii_is_digit(value[strspn(value, "0")]);
     for (size_t i = 0; i < sizeof words / sizeof *words; i++)
         if (sqlite3_stricmp(value, words[i]) == 0) return i % 2;
     return otherwise != 0;

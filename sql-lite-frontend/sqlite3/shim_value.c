@@ -5,11 +5,11 @@
  * Idea: an argument is read from its call when it is asked for. Any other value is a copy that has
  *   all its forms (integer, real, text) as sdb gave them, so no conversion is written again here.
  */
-#include <ctype.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- what it is --------------------------------------------------------------------------- */
@@ -133,7 +133,7 @@ static sdb_type type_written(const char *text, const char *end)
     if (!whole && !part) return SDB_TEXT;
     if (*at == 'e' || *at == 'E') {
         at += 1 + (at[1] == '-' || at[1] == '+');
-        if (!isdigit((unsigned char)*at)) return SDB_TEXT;
+        if (!ascii_is_digit(*at)) return SDB_TEXT;
         at += strspn(at, digits);
         real = true;
     }

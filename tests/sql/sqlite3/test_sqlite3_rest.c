@@ -364,16 +364,17 @@ END_TEST
 
 /* ---- several connections ------------------------------------------------------------------ */
 
-/* Whenever the copy gets a row, the source's tables are changed. */
-static void move_one(void *writer, int what, const char *schema, const char *table,
-                     sqlite3_int64 row)
+/* Returns 0. If it was defined with a connection, it changes the source's tables through that. */
+static void move_one(sqlite3_context *context, int count, sqlite3_value **values)
 {
-    (void)what;
-    (void)schema;
-    (void)table;
-    (void)row;
-    OK(sqlite3_exec(writer, "BEGIN; UPDATE a SET n = n - 1; UPDATE b SET n = n + 1; COMMIT", NULL,
-                    NULL, NULL));
+    sqlite3 *writer = sqlite3_user_data(context);
+
+    (void)count;
+    (void)values;
+    if (writer)
+        OK(sqlite3_exec(writer, "BEGIN; UPDATE a SET n = n - 1; UPDATE b SET n = n + 1; COMMIT",
+                        NULL, NULL, NULL));
+    sqlite3_result_int(context, 0);
 }
 
 START_TEST(a_backup_has_all_tables_as_of_one_instant)
@@ -383,13 +384,17 @@ START_TEST(a_backup_has_all_tables_as_of_one_instant)
 
     OK(sqlite3_open("other.db", &from));
     OK(sqlite3_open("other.db", &writer));
-    OK(sqlite3_exec(writer, "CREATE TABLE a AS SELECT 5 AS n; CREATE TABLE b AS SELECT 5 AS n",
-                    NULL, NULL, NULL));
-    (void)sqlite3_update_hook(db, move_one, writer);
+    OK(sqlite3_create_function(writer, "move", 0, SQLITE_DETERMINISTIC, NULL, move_one, NULL,
+                               NULL));
+    OK(sqlite3_create_function(db, "move", 0, SQLITE_DETERMINISTIC, writer, move_one, NULL, NULL));
+    OK(sqlite3_exec(writer, "CREATE TABLE a(n, m AS (move())); INSERT INTO a VALUES(5);"
+                    "CREATE TABLE b AS SELECT 5 AS n", NULL, NULL, NULL));
     backup = sqlite3_backup_init(db, "main", from, "main");
     ck_assert_int_eq(sqlite3_backup_step(backup, -1), SQLITE_DONE);
     OK(sqlite3_backup_finish(backup));
     gives("SELECT a.n + b.n FROM a, b", "10");
+    RUN("ATTACH 'other.db' AS source");
+    gives("SELECT n > 5 FROM source.b", "1");
     ck_assert(sqlite3_get_autocommit(from));
     OK(sqlite3_close(from));
     OK(sqlite3_close(writer));

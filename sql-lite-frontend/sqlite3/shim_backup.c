@@ -1,0 +1,398 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shim_backup.c: the online backup API (sqlite3_backup_init and the related calls).
+ *
+ * Idea: the copy is made with SQL, in one transaction on the destination. It reports two "pages":
+ *   the first copies all rows, the second commits. If the source has a new commit between the two,
+ *   the copy starts again.
+ * Invariants: I1 the destination is written through a private connection, so the program's
+ *   temporary and attached objects, triggers on them, authorizer, hooks and change counters are not
+ *   involved. That connection borrows the program's functions and collations, which indexes and
+ *   generated columns may need. I2 the source is read through the program's connection, with
+ *   internal statements (shim.h), so the copy includes that connection's open transaction.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "sql-lite-frontend/sqlite3/shim.h"
+
+struct sqlite3_backup {
+    sqlite3 *to, *from;
+    sqlite3 *writer;  /* the private connection (I1), while its transaction is open */
+    char *schema;     /* the source database's name */
+    int left;         /* pages */
+    uint64_t commits; /* of the source's main database, when it was copied */
+    int code;
+};
+
+/* Reports the result `code` of a call on `db` on the destination, where the program looks. */
+static int report(const sqlite3_backup *b, sqlite3 *db, int code)
+{
+    if (code == SQLITE_OK || db == b->to) return code;
+    shim_lock(b->to);
+    (void)shim_fail(b->to, db->code == SQLITE_OK ? code : db->code, db->message);
+    b->to->system_error = db->system_error;
+    shim_unlock(b->to);
+    return code;
+}
+
+/* Finalizes a query. Returns `code` if that is an error, else the result of its last step. */
+static int finish_query(const sqlite3_backup *b, sqlite3_stmt *query, int code)
+{
+    sqlite3 *db = sqlite3_db_handle(query);
+    int last = sqlite3_finalize(query);
+
+    return code == SQLITE_OK ? report(b, db, last) : code;
+}
+
+static const char *text_at(sqlite3_stmt *query, int column)
+{
+    return (const char *)sqlite3_column_text(query, column);
+}
+
+/* ---- rows --------------------------------------------------------------------------------- */
+
+/* The columns to copy, each with a comma before it, and a parameter for each. */
+struct column_list {
+    sqlite3_str *names, *parameters;
+};
+
+static void add_column(const struct column_list *list, const char *format, const char *name)
+{
+    sqlite3_str_appendf(list->names, format, name);
+    sqlite3_str_appendall(list->parameters, ",?");
+}
+
+/* Lists the columns that INSERT can set, and the rowid if none of them is its alias. */
+static int list_columns(const sqlite3_backup *b, const char *table, const struct column_list *list)
+{
+    enum { NAME = 1, TYPE = 2, KEY = 5, HIDDEN = 6, ALIASES = 3 };
+    static const char *const aliases[ALIASES] = {"rowid", "_rowid_", "oid"};
+    bool is_shadowed[ALIASES] = {false}, has_integer_key = false;
+    int keys = 0, alias = 0;
+    sqlite3_stmt *s;
+    int code = shim_prepare_internal(b->from, &s, "PRAGMA \"%w\".table_xinfo(%Q)", b->schema,
+                                     table);
+
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    while (sqlite3_step(s) == SQLITE_ROW) {
+        const char *name = text_at(s, NAME);
+
+        if (!name) return finish_query(b, s, shim_note(b->to, SDB_NOMEM));
+        for (int i = 0; i < ALIASES; i++) is_shadowed[i] |= sqlite3_stricmp(name, aliases[i]) == 0;
+        if (!sqlite3_column_int(s, HIDDEN)) add_column(list, ",\"%w\"", name);
+        if (!sqlite3_column_int(s, KEY)) continue;
+        keys++;
+        has_integer_key = sqlite3_stricmp(text_at(s, TYPE), "integer") == 0;
+    }
+    code = finish_query(b, s, SQLITE_OK);
+    while (alias < ALIASES && is_shadowed[alias]) alias++;
+    if (code != SQLITE_OK || alias == ALIASES || (keys == 1 && has_integer_key)) return code;
+    code = shim_prepare_internal(b->from, &s, "SELECT %s FROM \"%w\".\"%w\"", aliases[alias],
+                                 b->schema, table);
+    (void)sqlite3_finalize(s);
+    if (code == SQLITE_OK) add_column(list, ",%s", aliases[alias]);
+    return code == SQLITE_ERROR ? SQLITE_OK /* WITHOUT ROWID */ : report(b, b->from, code);
+}
+
+static int copy_row(sqlite3_stmt *select, sqlite3_stmt *insert)
+{
+    const int count = sqlite3_column_count(select);
+    int code = SQLITE_OK;
+
+    for (int i = 0; i < count && code == SQLITE_OK; i++) {
+        const sdb_type type = sdb_stmt_type(select->stmt, (unsigned)i);
+        sdb_slice bytes = {NULL, 0};
+
+        if (type == SDB_TEXT || type == SDB_BLOB) {
+            bytes = sdb_stmt_text(select->stmt, (unsigned)i);
+            if (!bytes.size) bytes.data = ""; /* a null pointer would bind NULL */
+        }
+        if (type == SDB_INTEGER)
+            code = sqlite3_bind_int64(insert, i + 1, sqlite3_column_int64(select, i));
+        else if (type == SDB_REAL)
+            code = sqlite3_bind_double(insert, i + 1, sqlite3_column_double(select, i));
+        else if (type == SDB_TEXT)
+            code = sqlite3_bind_text64(insert, i + 1, bytes.data, bytes.size, NULL, SQLITE_UTF8);
+        else
+            code = sqlite3_bind_blob64(insert, i + 1, bytes.data, bytes.size, NULL);
+    }
+    if (code == SQLITE_OK) code = sqlite3_step(insert);
+    return code == SQLITE_DONE ? SQLITE_OK : code;
+}
+
+static int copy_columns(const sqlite3_backup *b, const char *table, const char *names,
+                        const char *parameters)
+{
+    sqlite3_stmt *select, *insert;
+    int code = shim_prepare_internal(b->from, &select, "SELECT %s FROM \"%w\".\"%w\"", names,
+                                     b->schema, table);
+
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    code = shim_prepare_internal(b->writer, &insert, "INSERT INTO main.\"%w\"(%s) VALUES(%s)",
+                                 table, names, parameters);
+    while (code == SQLITE_OK && sqlite3_step(select) == SQLITE_ROW) code = copy_row(select, insert);
+    (void)sqlite3_finalize(insert);
+    return finish_query(b, select, report(b, b->writer, code));
+}
+
+static int copy_rows(const sqlite3_backup *b, const char *table)
+{
+    const struct column_list list = {sqlite3_str_new(NULL), sqlite3_str_new(NULL)};
+    int code = list_columns(b, table, &list);
+    char *names = sqlite3_str_finish(list.names), *parameters = sqlite3_str_finish(list.parameters);
+
+    if (code == SQLITE_OK)
+        code = names && parameters ? copy_columns(b, table, names + 1, parameters + 1)
+                                   : shim_note(b->to, SDB_NOMEM);
+    sqlite3_free(names);
+    sqlite3_free(parameters);
+    return code;
+}
+
+/* ---- schema ------------------------------------------------------------------------------- */
+
+static int drop_objects(const sqlite3_backup *b)
+{
+    sqlite3_stmt *s;
+    int code = shim_prepare_internal(b->writer, &s, "SELECT type, name FROM main.sqlite_schema "
+                                     "WHERE type IN ('view', 'table') AND "
+                                     "name <> 'sqlite_sequence' ORDER BY type DESC");
+
+    while (code == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW)
+        code = shim_run_internal(b->writer, NULL, "DROP %s main.\"%w\"", text_at(s, 0),
+                                 text_at(s, 1));
+    return finish_query(b, s, report(b, b->writer, code));
+}
+
+static int copy_object(const sqlite3_backup *b, const char *type, const char *name,
+                       const char *text)
+{
+    int code;
+
+    if (!type || !name || !text) return shim_note(b->to, SDB_NOMEM);
+    /* CREATE refuses the names of the system tables. */
+    if (strcmp(name, "sqlite_sequence") == 0) {
+        code = shim_run_internal(b->writer, NULL, "DELETE FROM main.sqlite_sequence");
+        if (code == SQLITE_ERROR) return SQLITE_OK; /* no AUTOINCREMENT table has created it */
+    } else {
+        if (strcmp(name, "sqlite_stat1") == 0) text = "ANALYZE main.sqlite_schema";
+        code = shim_run_internal(b->writer, NULL, "%s", text);
+    }
+    if (code != SQLITE_OK) return report(b, b->writer, code);
+    return strcmp(type, "table") == 0 ? copy_rows(b, name) : SQLITE_OK;
+}
+
+/* Tables and their rows come first, so that no trigger fires and each index is built once. */
+static int copy_objects(const sqlite3_backup *b)
+{
+    sqlite3_stmt *s;
+    int code = shim_prepare_internal(
+        b->from, &s, "SELECT type, name, sql FROM \"%w\".sqlite_schema WHERE sql NOT NULL ORDER BY "
+        "type <> 'table', type <> 'index', type <> 'view', name = 'sqlite_sequence'", b->schema);
+
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    while (code == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW)
+        code = copy_object(b, text_at(s, 0), text_at(s, 1), text_at(s, 2));
+    return finish_query(b, s, code);
+}
+
+/* Gives the writer the value that a numeric PRAGMA has in a database of `db`. */
+static int copy_pragma(const sqlite3_backup *b, sqlite3 *db, const char *schema, const char *name)
+{
+    sqlite3_int64 wanted, current;
+    int code = shim_run_internal(db, &wanted, "PRAGMA \"%w\".%s", schema, name);
+
+    if (code != SQLITE_OK) return report(b, db, code);
+    code = shim_run_internal(b->writer, &current, "PRAGMA main.%s", name);
+    if (code == SQLITE_OK && current != wanted)
+        code = shim_run_internal(b->writer, NULL, "PRAGMA main.%s = %lld", name, wanted);
+    return report(b, b->writer, code);
+}
+
+/* ---- the destination's transaction -------------------------------------------------------- */
+
+/* Opens the writer, with those settings of the destination that affect what is stored, and how. */
+static int open_writer(sqlite3_backup *b)
+{
+    static const char *const settings[] = {"synchronous", "cache_size", "max_page_count",
+                                           "query_only"};
+    sqlite3_int64 folds_case = 1;
+    int code = shim_open_private(b->to, &b->writer);
+
+    for (size_t i = 0; i < sizeof settings / sizeof *settings && code == SQLITE_OK; i++)
+        code = copy_pragma(b, b->to, "main", settings[i]);
+    /* PRAGMA case_sensitive_like cannot be read, and a partial index may depend on it. */
+    if (code == SQLITE_OK && !shim_has_function(b->to, "like"))
+        code = shim_run_internal(b->to, &folds_case, "SELECT 'a' LIKE 'A'");
+    if (code != SQLITE_OK) return code;
+    code = shim_run_internal(b->writer, NULL, "PRAGMA case_sensitive_like = %d", !folds_case);
+    if (code == SQLITE_OK)
+        code = shim_run_internal(b->writer, NULL, "PRAGMA ignore_check_constraints = ON");
+    return report(b, b->writer, code);
+}
+
+/* Rolls back what was not committed. */
+static void close_writer(sqlite3_backup *b)
+{
+    (void)sqlite3_close(b->writer);
+    b->writer = NULL;
+}
+
+/* Where both connections define a name, the destination's wins: it will maintain the indexes. */
+static int borrow_functions(const sqlite3_backup *b)
+{
+    int code = shim_lend_functions(b->from, b->writer);
+
+    if (code == SQLITE_OK) code = shim_lend_collations(b->from, b->writer);
+    if (code == SQLITE_OK) code = shim_lend_functions(b->to, b->writer);
+    if (code == SQLITE_OK) code = shim_lend_collations(b->to, b->writer);
+    return report(b, b->writer, code);
+}
+
+static uint64_t source_commits(const sqlite3_backup *b)
+{
+    struct database *d = b->from->database;
+    uint64_t commits;
+
+    (void)pthread_mutex_lock(&d->mutex);
+    commits = d->commits;
+    (void)pthread_mutex_unlock(&d->mutex);
+    return commits;
+}
+
+/* Copies one snapshot of the source. The caller holds both connections' mutexes. */
+static int copy_snapshot(sqlite3_backup *b)
+{
+    const bool begins = sqlite3_get_autocommit(b->from);
+    int code = borrow_functions(b);
+
+    b->commits = source_commits(b);
+    if (code == SQLITE_OK && begins)
+        code = report(b, b->from, shim_run_internal(b->from, NULL, "BEGIN"));
+    if (code == SQLITE_OK) code = drop_objects(b);
+    if (code == SQLITE_OK) code = copy_objects(b);
+    if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "user_version");
+    if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "application_id");
+    if (begins && !sqlite3_get_autocommit(b->from)) {
+        const int ended = shim_run_internal(b->from, NULL, "COMMIT");
+
+        if (code == SQLITE_OK) code = report(b, b->from, ended);
+    }
+    return code;
+}
+
+/* The first page. On success the writer's transaction stays open. */
+static int copy_all(sqlite3_backup *b)
+{
+    int code;
+
+    shim_lock(b->to);
+    code = sqlite3_get_autocommit(b->to)
+               ? open_writer(b) : shim_fail(b->to, SQLITE_ERROR, "destination database is in use");
+    shim_unlock(b->to);
+    if (code == SQLITE_OK && (b->to->readonly || b->to->database->readonly))
+        code = shim_fail(b->to, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
+    if (code == SQLITE_OK)
+        code = report(b, b->writer, shim_run_internal(b->writer, NULL, "BEGIN IMMEDIATE"));
+    if (code == SQLITE_OK) {
+        shim_lock(b->from);
+        shim_lock(b->to);
+        code = copy_snapshot(b);
+        shim_unlock(b->to);
+        shim_unlock(b->from);
+    }
+    if (code != SQLITE_OK) close_writer(b);
+    return code;
+}
+
+/* ---- the interface ------------------------------------------------------------------------ */
+
+sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 *from,
+                                    const char *from_schema)
+{
+    const bool to_main = !to_schema || sqlite3_stricmp(to_schema, "main") == 0;
+    sqlite3_backup *b;
+
+    if (!to || !from || to == from) {
+        if (to) (void)shim_fail(to, SQLITE_ERROR, "source and destination must be distinct");
+        return NULL;
+    }
+    if (!from_schema) from_schema = "main";
+    if (!to_main || !to->sql || sqlite3_db_readonly(from, from_schema) < 0) {
+        char message[200];
+
+        (void)sqlite3_snprintf(sizeof message, message, "unknown database %s",
+                               to_main && to->sql ? from_schema : to_schema);
+        (void)shim_fail(to, SQLITE_ERROR, message);
+        return NULL;
+    }
+    if (!sqlite3_get_autocommit(to)) {
+        (void)shim_fail(to, SQLITE_ERROR, "destination database is in use");
+        return NULL;
+    }
+    b = shim_new(sizeof *b);
+    if (b) *b = (sqlite3_backup){.to = to, .from = from, .left = 2,
+                                 .schema = sqlite3_mprintf("%s", from_schema)};
+    if (b && b->schema) {
+        shim_lock(from);
+        from->backups++;
+        shim_unlock(from);
+        return b;
+    }
+    free(b);
+    (void)shim_note(to, SDB_NOMEM);
+    return NULL;
+}
+
+int sqlite3_backup_step(sqlite3_backup *backup, int pages)
+{
+    sqlite3_backup *b = backup;
+
+    if (!b) return SQLITE_MISUSE;
+    /* sqlite3_deserialize may have replaced the destination's database. */
+    if (b->writer && (b->commits != source_commits(b) || b->writer->database != b->to->database)) {
+        close_writer(b);
+        b->left = 2;
+    }
+    if (b->code == SQLITE_OK && b->left == 2 && pages) {
+        const int code = copy_all(b);
+
+        if ((code & 0xff) == SQLITE_BUSY) return code; /* the next step tries again */
+        b->code = code;
+        b->left--;
+        /* Commits are counted for main only, so other sources are copied in one step. */
+        if (pages == 1 && sqlite3_stricmp(b->schema, "main") == 0) return code;
+    }
+    if (b->writer && pages) {
+        b->code = report(b, b->writer, shim_run_internal(b->writer, NULL, "COMMIT"));
+        close_writer(b);
+        b->left--;
+    }
+    return b->code == SQLITE_OK && !b->left ? SQLITE_DONE : b->code;
+}
+
+int sqlite3_backup_finish(sqlite3_backup *backup)
+{
+    int code = backup ? backup->code : SQLITE_OK;
+
+    if (!backup) return code;
+    close_writer(backup);
+    shim_lock(backup->from);
+    backup->from->backups--;
+    shim_let_go(backup->from);
+    sqlite3_free(backup->schema);
+    free(backup);
+    return code;
+}
+
+int sqlite3_backup_remaining(sqlite3_backup *backup)
+{
+    return backup->left;
+}
+
+int sqlite3_backup_pagecount(sqlite3_backup *backup)
+{
+    (void)backup;
+    return 2;
+}
