@@ -7,7 +7,11 @@
  * Costs: 576 bytes; a copy of what does not fill 256 bytes.
  * Source: XXH3 by Yann Collet, from libxxhash. Not here: seeds, other digests.
  */
-#define XXH_STATIC_LINKING_ONLY /* for the size of the state */
+/*
+ * The layout of XXH3_state_t is not part of libxxhash's ABI. The stream functions are therefore
+ * compiled in from its header, and the shared library never sees this state.
+ */
+#define XXH_INLINE_ALL
 #include "engine/base/digest.h"
 
 #include <assert.h>
