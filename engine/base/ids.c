@@ -23,6 +23,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "engine/base/fork_watch.h"
 #include "engine/base/md.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
@@ -104,6 +105,7 @@ struct sdb_ids {
     struct id_state state;
     uint8_t chance[256];  /* asking the system costs much more than what it gives */
     unsigned left;        /* bytes of it that nobody has had */
+    unsigned fork_depth;  /* of the process that filled it */
 };
 
 static uint64_t unix_ms(void)
@@ -144,6 +146,10 @@ void sdb_ids_free(sdb_ids *ids)
 
 static void fill_locked(sdb_ids *ids, uint8_t random[16])
 {
+    if (ids->fork_depth != sdb__fork_depth()) { /* the parent uses the same bytes */
+        ids->fork_depth = sdb__fork_depth();
+        ids->left = 0;
+    }
     if (!ids->left) sdb__random_fill(ids->chance, ids->left = sizeof ids->chance);
     ids->left -= 16;
     memcpy(random, ids->chance + ids->left, 16);

@@ -1,12 +1,17 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 #include "engine/base/thread.h"
 
+#include <errno.h>
 #include <signal.h>
 #include <time.h>
 #ifdef __linux__
 #include <sys/prctl.h>
 #include <unistd.h>
 #endif
+
+#include "engine/base/status.h"
+
+static _Thread_local bool is_internal;
 
 bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void *context)
 {
@@ -23,6 +28,18 @@ bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void
     return started;
 }
 
+sdb_status sdb__thread_fail(const char *purpose)
+{
+    (void)FAIL(SDB_NOMEM, "cannot start a thread for %s: the limit on threads (ulimit -u, "
+               "pids.max) or on address space (ulimit -v) has been reached", purpose);
+    return sdb__status_system(EAGAIN, SDB_NOMEM);
+}
+
+bool sdb__thread_is_internal(void)
+{
+    return is_internal;
+}
+
 void sdb__thread_introduce(const char *name, bool gives_way)
 {
 #ifdef __linux__
@@ -34,6 +51,7 @@ void sdb__thread_introduce(const char *name, bool gives_way)
     (void)name;
     (void)gives_way;
 #endif
+    is_internal = true;
 }
 
 bool sdb__cond_init(pthread_cond_t *cond)

@@ -324,7 +324,7 @@ sdb_status sdb_workers_give(sdb_workers *w, sdb_task *task)
         return FAIL(SDB_BUSY, "%llu tasks wait already, as many as may",
                     (unsigned long long)w->waiting_most);
     if (!atomic_load(&w->threads)) (void)hire(w);
-    if (!atomic_load(&w->threads)) return FAIL(SDB_NOMEM, "the system gives no thread");
+    if (!atomic_load(&w->threads)) return sdb__thread_fail("a worker pool");
     queue = own_seat && own_seat->workers == w ? (unsigned)(own_seat - w->seats)
                                                : atomic_fetch_add(&w->next, 1) % w->seat_count;
     atomic_fetch_add(&w->unfinished, 1);
