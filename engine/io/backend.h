@@ -12,6 +12,7 @@
 
 #include <sys/types.h>
 
+#include "engine/io/descriptor.h"
 #include "engine/io/io.h"
 
 #include <stdatomic.h>
@@ -60,12 +61,15 @@ struct io {
     char note[160];
     _Atomic(const char *) late_note; /* static storage; for what is found out after sdb__io_new */
     _Atomic uint64_t counters[IO_COUNTERS];
+    struct io_anchor *anchors;          /* posix_paths.c */
+    const struct io_file *access_model; /* posix_access.c */
 };
 
 struct io_file {
     struct io *io;
     char *path; /* owned */
     unsigned flags;
+    struct io_overlay *overlay; /* overlay.h; usually NULL */
 };
 
 struct io_queue {
@@ -93,6 +97,9 @@ void sdb__io_cancel(struct io_op *op);
  */
 bool sdb__io_judge(struct io_op *op);
 
+/* Runs a judged operation in this thread, on the file or on its overlay. */
+void sdb__io_run_now(struct io_op *op);
+
 /* Counts an ended operation; sdb__io_finish does it too. */
 void sdb__io_count(const struct io_op *op);
 
@@ -119,9 +126,34 @@ void sdb__io_queue_init(struct io_queue *queue, struct io *io, unsigned depth);
 /* A file of the operating system. */
 struct posix_file {
     struct io_file base;
-    int fd;
+    struct descriptor descriptor;
     pid_t locker; /* the process that has locked it; 0: none */
 };
+
+static inline int posix_fd(const struct io_file *file)
+{
+    return ((const struct posix_file *)(const void *)file)->descriptor.fd;
+}
+
+/* A path as the *at system calls take it. */
+struct posix_name {
+    int folder;
+    const char *path;
+};
+
+/* posix_paths.c */
+sdb_status sdb__posix_resolve(struct io *io, const char *path, unsigned flags,
+                              char resolved[IO_PATH_MAX]);
+struct posix_name sdb__posix_name(const struct io *io, const char *path);
+void sdb__posix_anchors_free(struct io *io);
+
+/* posix_access.c: open(2) with O_CREAT, and mkdir(2). They return 0 or an errno. */
+int sdb__posix_create(const struct io *io, struct posix_name name, int flags,
+                      struct descriptor *out);
+int sdb__posix_create_folder(const struct io *io, struct posix_name name);
+
+/* Records "cannot VERB PATH" with the errno and advice, and returns the matching status. */
+sdb_status sdb__posix_fail(const char *verb, const char *path, int error);
 
 sdb_status sdb__posix_new(const sdb_allocator *allocator, struct io **out_io);
 void sdb__posix_run(struct io_op *op);
@@ -146,8 +178,8 @@ sdb_status sdb__posix_folder_sync(struct io *io, const char *path);
 
 /*
  * A backend on io_uring. SDB_INVALID with a sentence where the kernel or the build does not have
- * it; with `fall_back` a queue whose ring the kernel refuses later works by plain system calls
- * instead.
+ * it. With `fall_back` a queue creates its ring when it first needs one, and uses plain system
+ * calls if the kernel refuses then.
  */
 sdb_status sdb__uring_new(const sdb_allocator *allocator, bool fall_back, struct io **out_io);
 

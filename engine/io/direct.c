@@ -38,7 +38,7 @@ bool sdb__direct_is_cut(const struct io_op *op)
 /* One judged piece, in the caller's thread. */
 static void run_piece(struct io_op *piece)
 {
-    if (sdb__io_judge(piece)) piece->file->io->backend->run(piece);
+    if (sdb__io_judge(piece)) sdb__io_run_now(piece);
     sdb__io_count(piece);
 }
 

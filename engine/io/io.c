@@ -15,6 +15,7 @@
 #include "engine/io/backend.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "engine/io/overlay.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -72,6 +73,11 @@ const char *sdb__io_note(const struct io *io)
     return late ? late : io->note;
 }
 
+bool sdb__io_is_native(const struct io *io)
+{
+    return io->backend->open == sdb__posix_open;
+}
+
 void sdb__io_stats(const struct io *io, struct io_stats *out_stats)
 {
     uint64_t n[IO_COUNTERS];
@@ -95,6 +101,20 @@ static sdb_status check_path(const char *path)
     return SDB_OK;
 }
 
+sdb_status sdb__io_resolve(struct io *io, const sdb_allocator *allocator, const char *path,
+                           unsigned flags, char **out_path)
+{
+    char resolved[IO_PATH_MAX];
+
+    TRY(check_path(path));
+    if (sdb__io_is_native(io)) {
+        TRY(sdb__posix_resolve(io, path, flags, resolved));
+        path = resolved;
+    }
+    *out_path = sdb__mem_strdup(allocator, path);
+    return *out_path ? SDB_OK : SDB_NOMEM;
+}
+
 sdb_status sdb__io_open(struct io *io, const char *path, unsigned flags, struct io_file **out_file)
 {
     struct io_file *file = NULL;
@@ -112,6 +132,7 @@ sdb_status sdb__io_open(struct io *io, const char *path, unsigned flags, struct 
     file->io = io;
     file->path = copy;
     file->flags = flags;
+    file->overlay = NULL;
     *out_file = file;
     return SDB_OK;
 }
@@ -124,12 +145,14 @@ void sdb__io_close(struct io_file *file)
     if (!file) return;
     io = file->io;
     path = file->path;
+    sdb__overlay_free(file);
     io->backend->close(file);
     sdb__mem_free(io->allocator, path);
 }
 
 sdb_status sdb__io_size(struct io_file *file, uint64_t *out_bytes)
 {
+    if (sdb__overlay_size(file, out_bytes)) return SDB_OK;
     return file->io->backend->size(file, out_bytes);
 }
 
@@ -141,6 +164,7 @@ sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
     if (bytes > INT64_MAX)
         return FAIL(SDB_FULL, "cannot set the size of %s to %llu bytes: no file can be that large",
                     file->path, (unsigned long long)bytes);
+    if (sdb__overlay_truncate(file, bytes)) return SDB_OK;
     return file->io->backend->truncate(file, bytes);
 }
 
@@ -261,6 +285,11 @@ bool sdb__io_judge(struct io_op *op)
     return op->size > 0;
 }
 
+void sdb__io_run_now(struct io_op *op)
+{
+    if (!op->file->overlay || !sdb__overlay_run(op)) op->file->io->backend->run(op);
+}
+
 void sdb__io_count(const struct io_op *op)
 {
     struct io *io = op->file->io;
@@ -290,14 +319,13 @@ void sdb__io_finish(struct io_queue *queue, struct io_op *op)
 /* submit for backends that run operations in the caller's thread. */
 static void submit_each(struct io_queue *queue, struct io_op *const *ops, size_t count)
 {
-    const struct io_backend *backend = queue->io->backend;
     bool broken = false; /* the operation in front is linked to this one, and did not succeed */
 
     for (size_t i = 0; i < count; i++) {
         if (broken) {
             sdb__io_cancel(ops[i]);
         } else if (sdb__io_judge(ops[i])) {
-            backend->run(ops[i]);
+            sdb__io_run_now(ops[i]);
         }
         broken = (ops[i]->flags & IO_LINK) && ops[i]->status != SDB_OK;
         sdb__io_finish(queue, ops[i]);

@@ -102,7 +102,30 @@ void sdb__io_free(struct io *io);
 const char *sdb__io_name(const struct io *io); /* "io_uring", "posix", "memory", "simulated" */
 const char *sdb__io_note(const struct io *io); /* why io_uring was not used, or "" */
 
+/* True if the backend's files are the operating system's. */
+bool sdb__io_is_native(const struct io *io);
+
 /* ---- names and files: synchronous, rare --------------------------------------------------- */
+
+enum {
+    IO_RESOLVE_LINK = 1 << 0,  /* follow a symbolic link in the last component, too */
+    IO_RESOLVE_FOLDER = 1 << 1 /* it names a folder, whose parent need not exist yet */
+};
+
+/*
+ * Makes `path` absolute. On this backend the result, and every name that begins with it, then means
+ * the same wherever the working directory is. The path need not exist. Call it before other
+ * threads use the backend. Free *out_path with `allocator`.
+ */
+SDB_MUST_USE sdb_status sdb__io_resolve(struct io *io, const sdb_allocator *allocator,
+                                        const char *path, unsigned flags, char **out_path);
+/* True if `path` leads to the open file. Always false unless the backend is native. */
+bool sdb__io_is_same_file(const struct io_file *file, const char *path);
+/*
+ * Files and folders that the backend creates from now on get the mode and owner that `model` has at
+ * that time; their owner may always read and write. `model` stays open. NULL: the umask decides.
+ */
+void sdb__io_inherit_access(struct io *io, const struct io_file *model);
 
 /*
  * SDB_NOTFOUND, SDB_EXISTS, SDB_IO, SDB_FULL, SDB_READONLY (permission) with a sentence. Owned:
@@ -136,6 +159,13 @@ SDB_MUST_USE sdb_status sdb__io_folder_sync(struct io *io, const char *path);
 SDB_MUST_USE sdb_status sdb__io_parent_sync(struct io *io, const char *path);
 
 /* ---- memory that is a file ---------------------------------------------------------------- */
+
+/*
+ * True if overwriting bytes of the file is known to need no free space. On a copy-on-write file
+ * system (btrfs, ZFS, XFS after a reflink) any write can fail with SDB_FULL, and a store into a
+ * mapping would raise SIGBUS. Such a file must not be mapped.
+ */
+bool sdb__io_overwrites_in_place(const struct io_file *file);
 
 /*
  * Maps bytes [offset, offset + size) (multiples of 4096, within the file) of a file that is open

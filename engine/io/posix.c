@@ -125,7 +125,7 @@ static int sync_paced(int fd)
 
 void sdb__posix_run(struct io_op *op)
 {
-    int fd = ((struct posix_file *)op->file)->fd;
+    int fd = posix_fd(op->file);
     int error = EINVAL;
 
     switch (op->kind) {
@@ -140,6 +140,7 @@ void sdb__posix_run(struct io_op *op)
 
 void sdb__posix_free(struct io *io)
 {
+    sdb__posix_anchors_free(io);
     sdb__mem_free(io->allocator, io);
 }
 

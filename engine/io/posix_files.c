@@ -80,12 +80,14 @@ static sdb_status judge_name(int error, const char **out_advice)
     case ETXTBSY: *out_advice = "close the program that uses it"; return SDB_BUSY;
     case ENOMEM: *out_advice = "the system is short of memory"; return SDB_NOMEM;
     case EMFILE:
-    case ENFILE: *out_advice = "close some files, or raise the limit (ulimit -n)"; return SDB_NOMEM;
+    case ENFILE:
+        *out_advice = "no file descriptor is free: close some files, or raise ulimit -n";
+        return SDB_NOMEM;
     default: *out_advice = "check the disk and the kernel's log"; return SDB_IO;
     }
 }
 
-static sdb_status fail_name(const char *verb, const char *path, int error)
+sdb_status sdb__posix_fail(const char *verb, const char *path, int error)
 {
     const char *advice;
     sdb_status status = judge_name(error, &advice);
@@ -96,23 +98,16 @@ static sdb_status fail_name(const char *verb, const char *path, int error)
 
 /* ---- files ---- */
 
-/*
- * The numbers 0 to 2 are never a file of ours, though they may be free: what a program prints would
- * be written there.
- */
-static int open_retrying(const char *path, int flags)
+static DIR *open_folder(struct posix_name name)
 {
-    int fd, higher, error;
+    int fd = sdb__fd_open(name.folder, name.path, O_RDONLY | O_DIRECTORY, 0);
+    DIR *folder = fd < 0 ? NULL : fdopendir(fd);
 
-    do {
-        fd = open(path, flags | O_CLOEXEC | O_NOCTTY, 0666);
-    } while (fd < 0 && errno == EINTR);
-    if (fd < 0 || fd > STDERR_FILENO) return fd;
-    higher = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-    error = errno;
-    (void)close(fd);
-    errno = error;
-    return higher;
+    if (fd >= 0 && !folder) {
+        (void)close(fd);
+        errno = ENOMEM;
+    }
+    return folder;
 }
 
 /*
@@ -142,44 +137,35 @@ static sdb_status make_direct(const char *path, int fd)
  * Opened with O_NONBLOCK, so that a FIFO cannot hang us; regular files do not need it afterwards
  * (and io_uring would answer EAGAIN for them).
  */
-static sdb_status open_regular(const char *path, unsigned flags, int *out_fd)
+static sdb_status ready_regular(const char *path, unsigned flags, int fd)
 {
-    int how = O_NONBLOCK | ((flags & IO_OPEN_WRITE) ? O_RDWR : O_RDONLY);
     struct stat about;
-    int fd, error;
 
-    if (flags & IO_OPEN_CREATE) how |= O_CREAT;
-    if ((flags & IO_OPEN_CREATE) && (flags & IO_OPEN_NEW)) how |= O_EXCL;
-    fd = open_retrying(path, how);
-    if (fd < 0) return fail_name("open", path, errno);
-    if (fstat(fd, &about) != 0) {
-        error = errno;
-        (void)close(fd);
-        return fail_name("examine", path, error);
-    }
-    if (!S_ISREG(about.st_mode)) {
-        (void)close(fd);
+    if (fstat(fd, &about) != 0) return sdb__posix_fail("examine", path, errno);
+    if (!S_ISREG(about.st_mode))
         return FAIL(SDB_INVALID,
                     "cannot open %s: it is %s and not a regular file; give another path", path,
                     S_ISDIR(about.st_mode)    ? "a folder"
                     : S_ISFIFO(about.st_mode) ? "a pipe"
                                               : "a device");
-    }
-    if (fcntl(fd, F_SETFL, 0) != 0) {
-        error = errno;
-        (void)close(fd);
-        return fail_name("open", path, error);
-    }
-    if (flags & IO_OPEN_DIRECT) {
-        sdb_status status = make_direct(path, fd);
+    if (fcntl(fd, F_SETFL, 0) != 0) return sdb__posix_fail("open", path, errno);
+    return flags & IO_OPEN_DIRECT ? make_direct(path, fd) : SDB_OK;
+}
 
-        if (status != SDB_OK) {
-            (void)close(fd);
-            return status;
-        }
-    }
-    *out_fd = fd;
-    return SDB_OK;
+static sdb_status open_regular(const struct io *io, const char *path, unsigned flags,
+                               struct descriptor *out)
+{
+    struct posix_name name = sdb__posix_name(io, path);
+    int how = O_NONBLOCK | ((flags & IO_OPEN_WRITE) ? O_RDWR : O_RDONLY);
+    int error = flags & IO_OPEN_CREATE
+                    ? sdb__posix_create(io, name, flags & IO_OPEN_NEW ? how | O_EXCL : how, out)
+                    : sdb__descriptor_open(out, name.folder, name.path, how, 0);
+    sdb_status status;
+
+    if (error) return sdb__posix_fail("open", path, error);
+    status = ready_regular(path, flags, out->fd);
+    if (status != SDB_OK) sdb__descriptor_close(out);
+    return status;
 }
 
 sdb_status sdb__posix_open(struct io *io, const char *path, unsigned flags,
@@ -189,7 +175,7 @@ sdb_status sdb__posix_open(struct io *io, const char *path, unsigned flags,
     sdb_status status;
 
     if (!file) return SDB_NOMEM;
-    status = open_regular(path, flags, &file->fd);
+    status = open_regular(io, path, flags, &file->descriptor);
     if (status != SDB_OK) {
         sdb__mem_free(io->allocator, file);
         return status;
@@ -207,32 +193,30 @@ void sdb__posix_close(struct io_file *base)
      * Closing drops the locks, unless a child has inherited the file: its end would be waited for.
      * A child that closes it leaves them alone. What was not synced was not promised either.
      */
-    if (file->locker == getpid()) (void)fcntl(file->fd, F_OFD_SETLK, &none);
-    (void)close(file->fd);
+    if (file->locker == getpid()) (void)fcntl(posix_fd(base), F_OFD_SETLK, &none);
+    sdb__descriptor_close(&file->descriptor);
     sdb__mem_free(base->io->allocator, file);
 }
 
 sdb_status sdb__posix_size(struct io_file *base, uint64_t *out_bytes)
 {
-    struct posix_file *file = (struct posix_file *)base;
     struct stat about;
 
-    if (fstat(file->fd, &about) != 0) return fail_name("examine", base->path, errno);
+    if (fstat(posix_fd(base), &about) != 0) return sdb__posix_fail("examine", base->path, errno);
     *out_bytes = (uint64_t)about.st_size;
     return SDB_OK;
 }
 
 sdb_status sdb__posix_truncate(struct io_file *base, uint64_t bytes)
 {
-    struct posix_file *file = (struct posix_file *)base;
     int result;
 
     do {
-        result = ftruncate(file->fd, (off_t)bytes);
+        result = ftruncate(posix_fd(base), (off_t)bytes);
     } while (result != 0 && errno == EINTR);
     /* The size was judged before, so EINVAL means that it is too large for this file system. */
     if (result != 0)
-        return fail_name("set the size of", base->path, errno == EINVAL ? EFBIG : errno);
+        return sdb__posix_fail("set the size of", base->path, errno == EINVAL ? EFBIG : errno);
     return SDB_OK;
 }
 
@@ -260,7 +244,7 @@ static bool holds_lock(const char *name, const struct stat *about)
     int fd;
 
     if (snprintf(path, sizeof path, "/proc/self/fdinfo/%s", name) >= (int)sizeof path) return false;
-    fd = open_retrying(path, O_RDONLY);
+    fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY, 0);
     if (fd < 0) return false;
     size = read(fd, text, sizeof text - 1);
     (void)close(fd);
@@ -281,7 +265,7 @@ static bool is_ours(int fd)
     bool found = false;
 
     if (fstat(fd, &about) != 0) return false;
-    folder = opendir("/proc/self/fdinfo");
+    folder = open_folder((struct posix_name){AT_FDCWD, "/proc/self/fdinfo"});
     if (!folder) return false;
     while (!found && (entry = readdir(folder))) found = holds_lock(entry->d_name, &about);
     (void)closedir(folder);
@@ -311,13 +295,13 @@ static sdb_status fail_busy(const char *path, int64_t holder)
 
 sdb_status sdb__posix_lock(struct io_file *base, enum io_lock lock, int64_t *out_holder)
 {
-    int fd = ((struct posix_file *)base)->fd;
+    int fd = posix_fd(base);
     short type = lock == IO_LOCK_EXCLUSIVE ? F_WRLCK : F_RDLCK;
     struct flock data = {.l_type = type, .l_whence = SEEK_SET, .l_start = 0, .l_len = LOCK_TAG};
     struct flock tag = {.l_type = type, .l_whence = SEEK_SET, .l_start = LOCK_TAG, .l_len = 1};
 
     for (unsigned waited_ms = 0; fcntl(fd, F_OFD_SETLK, &data) != 0; waited_ms += LOCK_PAUSE_MS) {
-        if (errno != EAGAIN && errno != EACCES) return fail_name("lock", base->path, errno);
+        if (errno != EAGAIN && errno != EACCES) return sdb__posix_fail("lock", base->path, errno);
         *out_holder = find_holder(fd);
         if (*out_holder || waited_ms >= LOCK_PATIENCE_MS)
             return fail_busy(base->path, *out_holder);
@@ -332,15 +316,17 @@ sdb_status sdb__posix_lock(struct io_file *base, enum io_lock lock, int64_t *out
 
 sdb_status sdb__posix_remove(struct io *io, const char *path)
 {
-    (void)io;
-    if (unlink(path) != 0) return fail_name("remove", path, errno);
+    struct posix_name name = sdb__posix_name(io, path);
+
+    if (unlinkat(name.folder, name.path, 0) != 0) return sdb__posix_fail("remove", path, errno);
     return SDB_OK;
 }
 
 sdb_status sdb__posix_rename(struct io *io, const char *from, const char *to)
 {
-    (void)io;
-    if (rename(from, to) != 0) {
+    struct posix_name old = sdb__posix_name(io, from), new = sdb__posix_name(io, to);
+
+    if (renameat(old.folder, old.path, new.folder, new.path) != 0) {
         int error = errno;
         const char *advice;
         sdb_status status = judge_name(error, &advice);
@@ -353,27 +339,27 @@ sdb_status sdb__posix_rename(struct io *io, const char *from, const char *to)
 
 sdb_status sdb__posix_folder_make(struct io *io, const char *path)
 {
-    (void)io;
-    if (mkdir(path, 0777) != 0) return fail_name("make the folder", path, errno);
-    return SDB_OK;
+    int error = sdb__posix_create_folder(io, sdb__posix_name(io, path));
+
+    return error ? sdb__posix_fail("make the folder", path, error) : SDB_OK;
 }
 
 sdb_status sdb__posix_folder_remove(struct io *io, const char *path)
 {
-    (void)io;
-    if (rmdir(path) != 0)
-        return fail_name("remove the folder", path, errno == EEXIST ? ENOTEMPTY : errno);
+    struct posix_name name = sdb__posix_name(io, path);
+
+    if (unlinkat(name.folder, name.path, AT_REMOVEDIR) != 0)
+        return sdb__posix_fail("remove the folder", path, errno == EEXIST ? ENOTEMPTY : errno);
     return SDB_OK;
 }
 
 sdb_status sdb__posix_folder_list(struct io *io, const char *path, io_name_fn fn, void *context)
 {
-    DIR *folder = opendir(path);
+    DIR *folder = open_folder(sdb__posix_name(io, path));
     sdb_status status = SDB_OK;
     int error = 0;
 
-    (void)io;
-    if (!folder) return fail_name("list the folder", path, errno);
+    if (!folder) return sdb__posix_fail("list the folder", path, errno);
     while (status == SDB_OK) {
         struct dirent *entry;
 
@@ -387,21 +373,40 @@ sdb_status sdb__posix_folder_list(struct io *io, const char *path, io_name_fn fn
         status = fn(context, entry->d_name);
     }
     (void)closedir(folder);
-    return error ? fail_name("list the folder", path, error) : status;
+    return error ? sdb__posix_fail("list the folder", path, error) : status;
+}
+
+/*
+ * fsync needs read permission on a folder. Without it (mode 0300) the whole file system is synced,
+ * through an unnamed file in that folder.
+ */
+static sdb_status sync_unreadable_folder(struct posix_name name, const char *path)
+{
+    int fd = sdb__fd_open(name.folder, name.path, O_TMPFILE | O_WRONLY, 0600), error;
+
+    if (fd < 0 && errno == EOPNOTSUPP) {
+        sync();
+        return SDB_OK;
+    }
+    if (fd < 0) return sdb__posix_fail("open the folder", path, errno);
+    error = syncfs(fd) != 0 ? errno : 0;
+    (void)close(fd);
+    return error ? sdb__posix_fail("sync the folder", path, error) : SDB_OK;
 }
 
 sdb_status sdb__posix_folder_sync(struct io *io, const char *path)
 {
-    int fd = open_retrying(path, O_RDONLY | O_DIRECTORY), result, error;
+    struct posix_name name = sdb__posix_name(io, path);
+    int fd = sdb__fd_open(name.folder, name.path, O_RDONLY | O_DIRECTORY, 0), result, error;
 
-    (void)io;
-    if (fd < 0) return fail_name("open the folder", path, errno);
+    if (fd < 0 && errno == EACCES) return sync_unreadable_folder(name, path);
+    if (fd < 0) return sdb__posix_fail("open the folder", path, errno);
     do {
         result = fsync(fd);
     } while (result != 0 && errno == EINTR);
     error = result != 0 ? errno : 0;
     (void)close(fd);
     /* EINVAL: some file systems (of networks) have no sync for folders; they keep names anyway. */
-    if (error && error != EINVAL) return fail_name("sync the folder", path, error);
+    if (error && error != EINVAL) return sdb__posix_fail("sync the folder", path, error);
     return SDB_OK;
 }

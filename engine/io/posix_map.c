@@ -12,9 +12,13 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/fs.h>
+#include <linux/magic.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/vfs.h>
 
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
@@ -49,11 +53,38 @@ static sdb_status fetch(const struct io_file *file, void *memory, size_t size)
                 file->path, strerror(error));
 }
 
+bool sdb__io_overwrites_in_place(const struct io_file *file)
+{
+    struct statfs about;
+    int flags = 0;
+
+    if (!sdb__io_is_native(file->io)) return true;
+    if (fstatfs(posix_fd(file), &about) != 0) return false;
+    if (about.f_type == EXT4_SUPER_MAGIC || about.f_type == TMPFS_MAGIC) return true;
+    /* overlayfs passes on the flags of the file below it, and only ext4 sets this one. */
+    return about.f_type == OVERLAYFS_SUPER_MAGIC &&
+           ioctl(posix_fd(file), FS_IOC_GETFLAGS, &flags) == 0 && (flags & FS_EXTENT_FL);
+}
+
+/* A mapping keeps its file open and locked, so a forked child must not inherit it. */
+static void *map_unforked(int fd, uint64_t offset, size_t size)
+{
+    void *memory;
+
+    sdb__fork_block();
+    memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, fd, (off_t)offset);
+    if (memory != MAP_FAILED && madvise(memory, size, MADV_DONTFORK) != 0) {
+        (void)munmap(memory, size);
+        memory = MAP_FAILED;
+    }
+    sdb__fork_unblock();
+    return memory;
+}
+
 sdb_status sdb__posix_map(struct io_file *file, uint64_t offset, size_t size,
                           uint8_t **out_memory)
 {
-    const struct posix_file *posix = (const struct posix_file *)(const void *)file;
-    void *memory = mmap(NULL, size, PROT_READ | PROT_WRITE, MAP_SHARED, posix->fd, (off_t)offset);
+    void *memory = map_unforked(posix_fd(file), offset, size);
     sdb_status status;
 
     if (memory == MAP_FAILED)
@@ -79,19 +110,16 @@ sdb_status sdb__io_map(struct io_file *file, uint64_t offset, size_t size, uint8
 void sdb__io_will_map(struct io_file *file, uint64_t size)
 {
     enum { PIECE = 128 * 1024 }; /* of a longer one Linux may read only so much */
-    const struct posix_file *posix = (const struct posix_file *)(const void *)file;
 
     for (uint64_t at = 0; at < size && file->io->backend->map == sdb__posix_map; at += PIECE)
-        (void)posix_fadvise(posix->fd, (off_t)at, PIECE, POSIX_FADV_WILLNEED);
+        (void)posix_fadvise(posix_fd(file), (off_t)at, PIECE, POSIX_FADV_WILLNEED);
 }
 
 /* Without the flags that wait, it takes no error away from the next fdatasync. */
 void sdb__io_will_sync(struct io_file *file, uint64_t offset, uint64_t size)
 {
-    const struct posix_file *posix = (const struct posix_file *)(const void *)file;
-
     if (file->io->backend->map == sdb__posix_map)
-        (void)sync_file_range(posix->fd, (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
+        (void)sync_file_range(posix_fd(file), (off_t)offset, (off_t)size, SYNC_FILE_RANGE_WRITE);
 }
 
 void sdb__io_unmap(uint8_t *memory, size_t size)

@@ -21,12 +21,14 @@
  * Costs: one system call a batch, one to wait for it, and none where answers are there already.
  * fdatasync and buffered writes that would block go to a kernel thread.
  * Source: "Efficient IO with io_uring", Axboe 2019; io_uring_enter(2) on links and short transfers.
- * Not here: files and names (posix_files.c).
+ * Not here: files and names (posix_files.c); creating rings (uring_ring.c).
  */
 #include "engine/io/backend.h"
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
+#include "engine/io/uring_ring.h"
 
 #include <assert.h>
 #include <errno.h>
@@ -34,6 +36,7 @@
 #include <liburing.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/uio.h>
 
 /* The most that one entry of the ring moves; its length field has 32 bits. */
 enum { PIECE = 64 * 1024 * 1024 };
@@ -54,8 +57,9 @@ struct chain {
 
 struct uring_queue {
     struct io_queue base;
-    bool has_ring; /* false: the kernel refused one; everything is run by plain calls */
-    struct io_uring ring;
+    bool has_ring;
+    bool ring_failed; /* the kernel refused one; everything is run by plain calls */
+    struct kernel_ring kernel;
     unsigned reserved; /* by all chains */
     unsigned flying;   /* entries in the kernel */
     struct slot *slots;
@@ -99,7 +103,7 @@ static void end_head(struct uring_queue *queue, struct chain *chain)
 
 static void fill(struct io_uring_sqe *sqe, struct io_op *op)
 {
-    int fd = ((struct posix_file *)op->file)->fd;
+    int fd = posix_fd(op->file);
     size_t left = op->size - op->done;
     char *memory = op->memory;
 
@@ -125,7 +129,7 @@ static void fill(struct io_uring_sqe *sqe, struct io_op *op)
 /* Writes one operation to the ring. */
 static struct io_uring_sqe *push(struct uring_queue *queue, unsigned chain, struct io_op *op)
 {
-    struct io_uring_sqe *sqe = io_uring_get_sqe(&queue->ring);
+    struct io_uring_sqe *sqe = io_uring_get_sqe(&queue->kernel.ring);
     unsigned index;
 
     assert(sqe); /* I1 */
@@ -153,7 +157,8 @@ static void push_window(struct uring_queue *queue, unsigned index)
     for (struct io_op *op = chain->head; op && chain->window < chain->reserved; op = op->next_) {
         struct io_uring_sqe *sqe;
 
-        if (op != chain->head && !sdb__io_judge(op)) break; /* judged again as head */
+        if (op != chain->head && (op->file->overlay || !sdb__io_judge(op)))
+            break; /* judged again as head */
         sqe = push(queue, index, op);
         if (before) before->flags |= IOSQE_IO_LINK;
         before = sqe;
@@ -163,18 +168,61 @@ static void push_window(struct uring_queue *queue, unsigned index)
     chain->outstanding = chain->window;
 }
 
+/* Completes a read from the page cache. Returns false if it would have to wait for the disk. */
+static bool read_if_cached(struct io_op *op)
+{
+    struct iovec into = {op->memory, op->size};
+
+    if (preadv2(posix_fd(op->file), &into, 1, (off_t)op->offset, RWF_NOWAIT) != (ssize_t)op->size)
+        return false;
+    op->done = op->size;
+    return true;
+}
+
+static bool ensure_ring(struct uring_queue *queue)
+{
+    if (queue->has_ring || queue->ring_failed) return queue->has_ring;
+    queue->has_ring = sdb__uring_ring_open(&queue->kernel, queue->base.depth) == 0;
+    queue->ring_failed = !queue->has_ring;
+    if (queue->ring_failed)
+        atomic_store(&queue->base.io->late_note,
+                     "the kernel refused a ring for one more queue (too many open files, too "
+                     "little memory, or an old kernel); it works by posix");
+    return queue->has_ring;
+}
+
+/*
+ * Runs the chain's first operation by a plain call and returns true, or returns false if it is to
+ * go through the ring.
+ *
+ * When a ring is closed, the kernel interrupts each thread that has used it: epoll_wait fails there
+ * with EINTR. So with SDB_BACKEND_AUTO an application's thread uses the ring only where it would
+ * otherwise wait for the disk one operation at a time: for direct I/O and uncached reads.
+ */
+static bool run_without_ring(struct uring_queue *queue, const struct chain *chain)
+{
+    struct io_op *op = chain->head;
+    bool wants_ring = !chain->is_refused && !op->file->overlay;
+
+    if (wants_ring && !chain->is_carried && ((struct uring_io *)queue->base.io)->falls_back &&
+        !sdb__io_is_direct(op->file) && !sdb__thread_is_internal()) {
+        if (op->kind == IO_READ && read_if_cached(op)) return true;
+        wants_ring = op->kind == IO_READ;
+    }
+    if (wants_ring && ensure_ring(queue)) return false;
+    sdb__io_run_now(op);
+    return true;
+}
+
 /* Lets a chain go on: ends what needs no kernel, and fills its next window. */
 static void launch(struct uring_queue *queue, unsigned index)
 {
     struct chain *chain = &queue->chains[index];
 
     while (chain->head) {
-        if (chain->is_carried || sdb__io_judge(chain->head)) {
-            if (queue->has_ring && !chain->is_refused) {
-                push_window(queue, index);
-                return;
-            }
-            sdb__posix_run(chain->head);
+        if ((chain->is_carried || sdb__io_judge(chain->head)) && !run_without_ring(queue, chain)) {
+            push_window(queue, index);
+            return;
         }
         end_head(queue, chain);
     }
@@ -244,7 +292,7 @@ static void take_answer(struct uring_queue *queue, unsigned slot, int answer)
  */
 static void take_back(struct uring_queue *queue, unsigned taken)
 {
-    struct io_uring_sq *sq = &queue->ring.sq;
+    struct io_uring_sq *sq = &queue->kernel.ring.sq;
     unsigned head = *sq->khead;
 
     *sq->ktail = head;
@@ -259,7 +307,7 @@ static void flush(struct uring_queue *queue)
 
     if (queue->pushed_count == 0) return;
     do {
-        taken = io_uring_submit(&queue->ring);
+        taken = io_uring_submit(&queue->kernel.ring);
     } while (taken == -EINTR);
     if (taken < 0) taken = 0;
     queue->flying += (unsigned)taken;
@@ -286,11 +334,11 @@ static void reap(struct uring_queue *queue)
 {
     struct io_uring_cqe *cqe;
 
-    while (queue->flying > 0 && io_uring_peek_cqe(&queue->ring, &cqe) == 0) {
+    while (queue->flying > 0 && io_uring_peek_cqe(&queue->kernel.ring, &cqe) == 0) {
         unsigned slot = (unsigned)io_uring_cqe_get_data64(cqe);
         int answer = cqe->res;
 
-        io_uring_cqe_seen(&queue->ring, cqe);
+        io_uring_cqe_seen(&queue->kernel.ring, cqe);
         queue->flying--;
         take_answer(queue, slot, answer);
     }
@@ -304,7 +352,7 @@ static void reap(struct uring_queue *queue)
 static void wait_for(struct uring_queue *queue, unsigned count)
 {
     struct io_uring_cqe *cqe;
-    int error = io_uring_wait_cqe_nr(&queue->ring, &cqe, count);
+    int error = io_uring_wait_cqe_nr(&queue->kernel.ring, &cqe, count);
 
     if (error != 0 && error != -EINTR) sdb__clock_sleep_ns(1000000);
 }
@@ -361,20 +409,6 @@ static void submit(struct io_queue *base, struct io_op *const *ops, size_t count
 
 /* ---- queues ---- */
 
-/*
- * liburing maps and unmaps rings by system calls that the thread sanitizer does not see: it has to
- * be told that a ring where another thread had one begins after that has ended.
- */
-#ifdef __SANITIZE_THREAD__
-#include <sanitizer/tsan_interface.h>
-static char rings;
-static void ring_begins(void) { __tsan_acquire(&rings); }
-static void ring_ends(void) { __tsan_release(&rings); }
-#else
-static void ring_begins(void) {}
-static void ring_ends(void) {}
-#endif
-
 static void queue_free(struct io_queue *base)
 {
     struct uring_queue *queue = (struct uring_queue *)base;
@@ -383,23 +417,11 @@ static void queue_free(struct io_queue *base)
     /* It has to be empty. If it is not: the kernel must not write to memory that is given back. */
     assert(queue->reserved == 0);
     if (queue->flying > 0) gather(base, SIZE_MAX);
-    ring_ends();
-    if (queue->has_ring) io_uring_queue_exit(&queue->ring);
+    if (queue->has_ring) sdb__uring_ring_close(&queue->kernel);
     sdb__mem_free(allocator, queue->slots);
     sdb__mem_free(allocator, queue->chains);
     sdb__mem_free(allocator, queue->free_slots);
     sdb__mem_free(allocator, queue);
-}
-
-static sdb_status fail_ring(int error, bool falls_back)
-{
-    const char *what = "io_uring could not be set up";
-
-    if (error == ENOSYS) what = "this kernel has no io_uring";
-    if (error == EPERM || error == EACCES) what = "io_uring is not permitted here";
-    if (error == ENOMEM) what = "io_uring got no memory (see ulimit -l)";
-    return FAIL(SDB_INVALID, "%s (%s)%s", what, strerror(error),
-                falls_back ? "" : "; choose the posix backend");
 }
 
 /* The arrays of a queue; on failure queue_free takes what is there. */
@@ -429,15 +451,10 @@ static sdb_status queue_new(struct io *base, unsigned depth, struct io_queue **o
     if (!queue) return SDB_NOMEM;
     sdb__io_queue_init(&queue->base, base, depth);
     status = make_arrays(queue, depth);
-    if (status == SDB_OK) {
-        error = -io_uring_queue_init(depth, &queue->ring, 0);
-        ring_begins();
+    if (status == SDB_OK && !io->falls_back) {
+        error = sdb__uring_ring_open(&queue->kernel, depth);
         queue->has_ring = error == 0;
-        if (error && io->falls_back)
-            atomic_store(&base->late_note, "the kernel refused a ring for one more queue (too many "
-                                           "open files or too little memory); it works by posix");
-        else if (error)
-            status = fail_ring(error, false);
+        if (error) status = sdb__uring_fail(error, false);
     }
     if (status != SDB_OK) {
         queue_free(&queue->base);
@@ -448,52 +465,6 @@ static sdb_status queue_new(struct io *base, unsigned depth, struct io_queue **o
 }
 
 /* ---- the backend ---- */
-
-/* True if the kernel knows every operation that we use. */
-static bool knows_operations(struct io_uring *ring)
-{
-    static const int wanted[] = {IORING_OP_NOP, IORING_OP_READ, IORING_OP_WRITE, IORING_OP_FSYNC,
-                                 IORING_OP_FALLOCATE};
-    enum { OPERATIONS = 64 };
-    union {
-        struct io_uring_probe probe;
-        char room[sizeof(struct io_uring_probe) + OPERATIONS * sizeof(struct io_uring_probe_op)];
-    } answer;
-
-    memset(&answer, 0, sizeof answer);
-    if (io_uring_register_probe(ring, &answer.probe, OPERATIONS) < 0) return false;
-    for (size_t i = 0; i < sizeof wanted / sizeof wanted[0]; i++) {
-        if (!io_uring_opcode_supported(&answer.probe, wanted[i])) return false;
-    }
-    return true;
-}
-
-/* Sets up a ring and sends nothing through it and back: filters may forbid either call. */
-static sdb_status try_ring(bool falls_back)
-{
-    struct io_uring ring;
-    struct io_uring_cqe *cqe;
-    int error = -io_uring_queue_init(1, &ring, 0), sent;
-    bool knows;
-
-    if (error) return fail_ring(error, falls_back);
-    knows = knows_operations(&ring);
-    if (knows) {
-        io_uring_prep_nop(io_uring_get_sqe(&ring));
-        do {
-            sent = io_uring_submit(&ring);
-        } while (sent == -EINTR);
-        error = sent < 0 ? -sent : 0;
-        while (!error && (sent = io_uring_wait_cqe(&ring, &cqe)) != 0) {
-            if (sent != -EINTR) error = -sent;
-        }
-    }
-    io_uring_queue_exit(&ring);
-    if (!knows)
-        return FAIL(SDB_INVALID, "io_uring of this kernel is too old or restricted%s",
-                    falls_back ? "" : "; choose the posix backend");
-    return error ? fail_ring(error, falls_back) : SDB_OK;
-}
 
 static const struct io_backend uring_backend = {
     .name = "io_uring",
@@ -520,8 +491,9 @@ static const struct io_backend uring_backend = {
 sdb_status sdb__uring_new(const sdb_allocator *allocator, bool fall_back, struct io **out_io)
 {
     struct uring_io *io;
+    int error = sdb__uring_probe();
 
-    TRY(try_ring(fall_back));
+    if (error) return sdb__uring_fail(error, fall_back);
     io = sdb__mem_zalloc(allocator, 1, sizeof *io);
     if (!io) return SDB_NOMEM;
     io->base.backend = &uring_backend;

@@ -252,6 +252,8 @@ static int check_no_ring_left(void)
     exhaust();
     if (sdb__io_queue_new(strict, 4, &queue) != SDB_INVALID || queue) return 4;
     if (sdb__io_queue_new(automatic, 4, &queue) != SDB_OK) return 5;
+    ops[0] = ops[1] = op_of(file, IO_READ, &byte, 1, 0, 0); /* not cached: they ask for a ring */
+    if (sdb__io_run(queue, ops, 2) != SDB_OK) return 8;
     if (!strstr(sdb__io_note(automatic), "it works by posix")) return 6;
     ops[0] = op_of(file, IO_WRITE, &byte, 1, 0, IO_LINK);
     ops[1] = op_of(file, IO_SYNC, NULL, 0, 0, 0);
