@@ -90,8 +90,8 @@ SDB_MUST_USE sdb_status sdb__wal_begin(const struct wal_options *options, struct
 
 /*
  * Appends a body (the pieces in order; at least one byte) to the log's buffer, writing the buffer
- * out as it fills. *out_end is the LSN behind it. SDB_FULL, SDB_NOMEM: nothing was appended, the
- * log is as good as before.
+ * out as it fills. *out_end is the LSN behind it. SDB_FULL, SDB_NOMEM: the body was not appended,
+ * and the log is as good as before.
  */
 SDB_MUST_USE sdb_status sdb__wal_append(struct wal *wal, const struct wal_piece *pieces,
                                         size_t count, uint64_t *out_end);

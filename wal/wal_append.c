@@ -6,7 +6,8 @@
  *   will be given and makes the segments they reach into; only then are records built, right in the
  *   buffer they are written from.
  * Invariants: I1 once the first record of a body is in the buffer, only a failed write can keep the
- *   others out: FULL and NOMEM come before. I2 `cut` alone decides sizes, so reserving and
+ *   others out: FULL and NOMEM come before, unless the log writes through.
+ *   I2 `cut` alone decides sizes, so reserving and
  *   copying agree; a packed record is shorter than was reserved, so what follows it begins no later
  *   and needs no further segment. I3 a record lies in one buffer and one segment. I4 `end` moves
  *   over a body at once, with its last record.
@@ -195,8 +196,38 @@ static bool store_locked(struct wal *wal, size_t offset, size_t bytes)
     return true;
 }
 
+/*
+ * Writes the sealed record that stands in the buffer. After SDB_FULL the log is usable: the next
+ * record takes the same place, and earlier records of this body count as given up.
+ */
+static sdb_status write_through_locked(struct wal *wal, uint64_t offset, size_t bytes)
+{
+    static const uint8_t no_header[WAL_RECORD_HEADER];
+    const struct wal_buffer *buffer = &wal->buffers[wal->active];
+    struct wal_segment *segment = wal->current;
+    struct io_op op = {.file = segment->file, .kind = IO_WRITE, .offset = offset, .size = bytes,
+                       .memory = buffer->data + buffer->used};
+    sdb_status status = sdb__io_run(wal->queue, &op, 1);
+
+    /* If the missing end is all zeros, the record would be valid although it was refused. */
+    if (status == SDB_FULL && op.done >= sizeof no_header &&
+        sdb__io_write(wal->queue, segment->file, no_header, sizeof no_header, offset) != SDB_OK)
+        status = SDB_IO;
+    if (status == SDB_FULL) return status;
+    if (status != SDB_OK) {
+        sdb__wal_group_die_locked(wal);
+        return sdb__wal_group_alive_locked(wal);
+    }
+    segment->fresh = true;
+    wal->position += bytes;
+    atomic_store_explicit(&wal->written, wal->position, memory_order_release);
+    wal->stats.batches++;
+    wal->stats.written_bytes += bytes;
+    return SDB_OK;
+}
+
 /* Seals the record whose payload stands in the buffer, and moves the position behind it. */
-static void put_locked(struct wal *wal, size_t payload, size_t raw, enum wal_kind kind)
+static sdb_status put_locked(struct wal *wal, size_t payload, size_t raw, enum wal_kind kind)
 {
     struct wal_buffer *buffer = &wal->buffers[wal->active];
     struct wal_segment *segment = wal->current;
@@ -211,7 +242,8 @@ static void put_locked(struct wal *wal, size_t payload, size_t raw, enum wal_kin
     assert(offset + bytes <= segment->file_bytes);
     wal->stats.records++;
     wal->stats.body_bytes += raw ? raw : payload;
-    if (store_locked(wal, (size_t)offset, bytes)) return;
+    if (wal->writes_through) return write_through_locked(wal, offset, bytes);
+    if (store_locked(wal, (size_t)offset, bytes)) return SDB_OK;
     if (!run || run->segment != segment) {
         assert(buffer->run_count < WAL_RUNS);
         run = &buffer->runs[buffer->run_count++];
@@ -221,6 +253,7 @@ static void put_locked(struct wal *wal, size_t payload, size_t raw, enum wal_kin
     run->size += bytes;
     buffer->used += bytes;
     wal->position += bytes;
+    return SDB_OK;
 }
 
 static void copy_payload(uint8_t *to, struct remains *r, size_t size)
@@ -250,10 +283,12 @@ static sdb_status next_segment_locked(struct wal *wal)
     assert(next);
     if (wal_segment_end(wal->current) - wal->position >= WAL_RECORD_HEADER) {
         TRY(make_room_locked(wal, WAL_RECORD_HEADER));
-        put_locked(wal, 0, 0, WAL_KIND_CLOSE);
+        TRY(put_locked(wal, 0, 0, WAL_KIND_CLOSE));
     }
     wal->current = next;
     wal->position = next->first_lsn;
+    if (wal->writes_through)
+        atomic_store_explicit(&wal->written, wal->position, memory_order_release);
     atomic_store_explicit(&wal->wants_segment, lacks_segment_locked(wal), memory_order_relaxed);
     return SDB_OK;
 }
@@ -294,8 +329,7 @@ static sdb_status append_packed_locked(struct wal *wal, struct remains *r, size_
         size = raw;
     TRY(make_room_locked(wal, wal_record_bytes(size)));
     memcpy(payload_place(wal), payload, size);
-    put_locked(wal, size, size < raw ? raw : 0, kind);
-    return SDB_OK;
+    return put_locked(wal, size, size < raw ? raw : 0, kind);
 }
 
 static sdb_status append_plain_locked(struct wal *wal, struct remains *r, size_t payload,
@@ -303,8 +337,7 @@ static sdb_status append_plain_locked(struct wal *wal, struct remains *r, size_t
 {
     TRY(make_room_locked(wal, wal_record_bytes(payload)));
     copy_payload(payload_place(wal), r, payload);
-    put_locked(wal, payload, 0, kind);
-    return SDB_OK;
+    return put_locked(wal, payload, 0, kind);
 }
 
 /* Appends the next record of a body. */

@@ -44,7 +44,10 @@ void sdb__wal_group_reason(char out_reason[512])
 
 void sdb__wal_group_die_locked(struct wal *wal)
 {
-    if (!wal->dead) sdb__wal_group_reason(wal->reason);
+    if (!wal->dead) {
+        sdb__wal_group_reason(wal->reason);
+        wal->reason_errno = sdb_errno();
+    }
     wal->dead = true;
     pthread_cond_broadcast(&wal->changed);
 }
@@ -52,7 +55,8 @@ void sdb__wal_group_die_locked(struct wal *wal)
 sdb_status sdb__wal_group_alive_locked(struct wal *wal)
 {
     if (!wal->dead) return SDB_OK;
-    return FAIL(SDB_IO, "the log stopped at an earlier failure: %s", wal->reason);
+    (void)FAIL(SDB_IO, "the log stopped at an earlier failure: %s", wal->reason);
+    return sdb__status_system(wal->reason_errno, SDB_IO);
 }
 
 /* Writes a buffer's runs, each linked to a sync of its file if wanted. The leader's. */
@@ -287,12 +291,13 @@ static sdb_status reach(struct wal *wal, uint64_t lsn, bool sync)
         if (status != SDB_OK) break;
         if ((sync && !MUTANT(sync_answered_when_written) ? wal->durable : wal->written) >= lsn)
             break;
-        if (wal->leading || (sync && wal->syncing))
+        if (wal->leading || (sync && wal->syncing)) {
             follow_locked(wal, &awake_until);
-        else if (sync && wal->written == wal->position)
-            sync_written_locked(wal);
-        else if (!sync || !gather_locked(wal, &until))
+        } else if (sync && wal->written == wal->position) {
+            if (!wal->writes_through || !gather_locked(wal, &until)) sync_written_locked(wal);
+        } else if (!sync || !gather_locked(wal, &until)) {
             sdb__wal_group_lead_locked(wal, sync);
+        }
     }
     pthread_mutex_unlock(&wal->mutex);
     return status;

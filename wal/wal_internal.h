@@ -83,6 +83,12 @@ struct wal {
     uint64_t segment_bytes;
     char *archive; /* NULL: none */
     bool packing;  /* records are packed */
+    /*
+     * Any write may fail for lack of space (sdb__io_overwrites_in_place). Each record is then
+     * written as it is appended, while its commit can still be refused. Nothing is mapped or
+     * buffered, and there is no leader.
+     */
+    bool writes_through;
 
     /* the appender's */
     struct wal_packer packer;
@@ -103,6 +109,7 @@ struct wal {
     bool making; /* a segment */
     _Atomic bool dead;
     char reason[512]; /* why it is dead */
+    int reason_errno;
     /* somebody flushes without syncing: records go to the map where they can */
     _Atomic bool mapping;
     _Atomic bool storing; /* they did with the last record: maps are of use */

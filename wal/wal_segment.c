@@ -131,6 +131,8 @@ static sdb_status fill_new(struct wal *wal, struct wal_segment *segment, uint64_
     TRY(sdb__io_size(segment->file, &size));
     if (size) TRY(sdb__io_truncate(segment->file, 0)); /* left by an attempt that failed */
     TRY(allocate(wal, segment, &allocated));
+    /* On a copy-on-write file system zeros would only use up what was just allocated. */
+    if (allocated && !sdb__io_overwrites_in_place(segment->file)) return finish(wal, segment);
     if (!allocated || !atomic_load(&wal->mapping)) {
         TRY(write_zeros(wal, segment, allocated ? coming : 0));
         return finish(wal, segment);
@@ -147,7 +149,7 @@ static sdb_status give_up(struct wal *wal, struct wal_segment *segment, sdb_stat
 {
     char why[sizeof wal->reason], path[WAL_PATH_MAX];
     uint64_t number = segment->number;
-
+    int error = sdb_errno();
     sdb_status ignored = SDB_OK;
 
     sdb__wal_group_reason(why);
@@ -157,7 +159,7 @@ static sdb_status give_up(struct wal *wal, struct wal_segment *segment, sdb_stat
         if (ignored == SDB_OK) ignored = sdb__io_remove(wal->io, path);
     }
     (void)ignored;
-    return FAIL(status, "%s", why);
+    return sdb__status_system(error, FAIL(status, "%s", why));
 }
 
 static sdb_status make_new(struct wal *wal, uint64_t number, uint64_t first_lsn,
