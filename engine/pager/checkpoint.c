@@ -223,7 +223,8 @@ static sdb_status sync_pages(struct pager *p, struct io_queue *queue)
 
 /*
  * Writes `next` where the newest superblock is not, durable; then (`both`) over the old one as
- * well.
+ * well. SDB_FULL: the first write was refused, as it can be on a copy-on-write file system, and the
+ * old superblock is still the newest. Any other failure is SDB_IO.
  */
 static sdb_status flip(struct pager *p, struct io_queue *queue, const struct superblock *next,
                        bool both)
@@ -231,17 +232,17 @@ static sdb_status flip(struct pager *p, struct io_queue *queue, const struct sup
     unsigned slot = MUTANT(newest_superblock_overwritten) ? p->slot : p->slot ^ 1;
     sdb_status status;
 
-    TRY(sdb__superblock_write(queue, p->options.file, slot, next));
+    status = sdb__superblock_write(queue, p->options.file, slot, next);
+    if (status != SDB_OK) return status == SDB_FULL ? status : SDB_IO;
     status = sdb__io_sync(queue, p->options.file);
     if (status != SDB_OK) { /* whoever reads it in the system's memory shall not believe it */
         if (!MUTANT(failed_sync_believed))
             ASIDE(sdb__superblock_write(queue, p->options.file, slot, &p->superblock));
-        return status;
+        return SDB_IO;
     }
-    if (both) {
-        TRY(sdb__superblock_write(queue, p->options.file, slot ^ 1, next));
-        TRY(sdb__io_sync(queue, p->options.file));
-    }
+    if (both && (sdb__superblock_write(queue, p->options.file, slot ^ 1, next) != SDB_OK ||
+                 sdb__io_sync(queue, p->options.file) != SDB_OK))
+        return SDB_IO;
     (void)pthread_mutex_lock(&p->map_lock);
     p->superblock = *next;
     p->slot = slot;
@@ -290,10 +291,11 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     next.page_limit = p->cut_page_limit;
     sdb__kept_enter(p, &next);
     if (!MUTANT(superblock_before_its_pages)) status = sync_pages(p, queue);
-    if (status == SDB_OK) status = flip(p, queue, &next, both_slots);
+    status = status == SDB_OK ? flip(p, queue, &next, both_slots) : SDB_IO;
     sdb__pool_queue_put(p, queue);
-    if (status != SDB_OK) /* whether it is on disk nobody can say: nothing more may be written */
-        return SDB_IO;
+    if (status == SDB_FULL) sdb__pool_give_up(p);
+    if (status != SDB_OK) /* SDB_IO: whether it is on disk is unknown, so writing must stop */
+        return status;
     (void)pthread_mutex_lock(&p->map_lock);
     atomic_store_explicit(&p->cutting, false, memory_order_release);
     sdb__kept_settle(p);

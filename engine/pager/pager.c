@@ -225,6 +225,11 @@ const struct superblock *sdb__pager_superblock(const struct pager *p)
     return &p->superblock;
 }
 
+unsigned sdb__pager_slot(const struct pager *p)
+{
+    return p->slot;
+}
+
 bool sdb__pager_is_lame(const struct pager *p)
 {
     return p->lame;

@@ -98,6 +98,8 @@ SDB_MUST_USE sdb_status sdb__pager_open(const struct pager_options *options,
  * written. To be called before anything that an older superblock needs is changed.
  */
 SDB_MUST_USE sdb_status sdb__pager_confirm(struct pager *pager);
+/* The slot of the newest superblock. */
+unsigned sdb__pager_slot(const struct pager *pager);
 /* Frees the handle; writes nothing. NULL is allowed. */
 void sdb__pager_close(struct pager *pager);
 
@@ -194,8 +196,8 @@ SDB_MUST_USE sdb_status sdb__pager_extent_read(struct pager *pager, const struct
  * which no page is exclusively latched and no change is half done (the caller stops its writers);
  * microseconds. write: everything of the cut goes to the file, while writers go on. finish: synced,
  * superblock written, synced; `state` gives lsn, commit, log_id, catalog_root; the rest is filled
- * in. On a failure of write or before the superblock was written, the checkpoint is given up and
- * the pager is as good as before; after that, SDB_IO is final for the pager.
+ * in. On a failure of write, and on SDB_NOMEM or SDB_FULL from finish, the checkpoint is given up
+ * and the pager is as good as before; SDB_IO from finish is final for the pager.
  */
 void sdb__pager_checkpoint_cut(struct pager *pager);
 SDB_MUST_USE sdb_status sdb__pager_checkpoint_write(struct pager *pager);
@@ -252,7 +254,7 @@ uint64_t sdb__pager_held_end(struct pager *pager);
 
 /*
  * Writes a superblock that names a log: from now on the database is not whole without it. Durable
- * when it returns. Not during a checkpoint.
+ * when it returns. Not during a checkpoint. SDB_FULL, SDB_NOMEM: nothing has changed.
  */
 SDB_MUST_USE sdb_status sdb__pager_announce_log(struct pager *pager, uint64_t log_id,
                                                 uint64_t lsn);

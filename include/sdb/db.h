@@ -8,8 +8,11 @@
  *     clean close removes it.
  *   - One process may hold a database open for writing, or any number for reading. The second
  *     writer gets SDB_BUSY and a message with the holder's process id.
- *   - A handle may be used by any number of threads at once. After fork() the child must not use
- *     it.
+ *   - The path is resolved once, in sdb_open: the log is beside the file itself, not beside a
+ *     symbolic link, and chdir() has no effect on it. The log, archived segments and backups get
+ *     the file's mode and owner.
+ *   - A handle may be used by any number of threads at once, but not by a child after fork(): see
+ *     sdb_is_inherited.
  *   - After SDB_IO from a failed sync, or a failure while a logged change was being applied, the
  *     handle answers every call with that error: close it and open it again, which recovers.
  *
@@ -87,7 +90,7 @@ typedef enum sdb_compression {
 } sdb_compression;
 
 enum {
-    SDB_OPEN_READONLY = 1 << 0,    /* no changes; fails if recovery would have to write */
+    SDB_OPEN_READONLY = 1 << 0,    /* writes nothing; a log is replayed in memory */
     SDB_OPEN_MUST_EXIST = 1 << 1,  /* SDB_NOTFOUND instead of making a new database */
     SDB_OPEN_MUST_MAKE = 1 << 2,   /* SDB_EXISTS instead of opening an old one */
     SDB_OPEN_NO_THREADS = 1 << 3,  /* background work runs inside the calls that cause it */
@@ -103,7 +106,11 @@ enum {
      * where the file system can, and keeps a quarter of what is in use at hand; sdb_close keeps
      * nothing, if much was written.
      */
-    SDB_OPEN_KEEP_SPACE = 1 << 8
+    SDB_OPEN_KEEP_SPACE = 1 << 8,
+    /* Open read-only if the file or its file system is write-protected; see sdb_is_readonly. */
+    SDB_OPEN_READONLY_FALLBACK = 1 << 9,
+    /* With READONLY or MUST_EXIST, a file of 0 bytes is an empty database, not SDB_INVALID. */
+    SDB_OPEN_EMPTY_OK = 1 << 10
 };
 
 /*
@@ -249,6 +256,10 @@ typedef struct sdb_options {
  * recovers it if it was not closed cleanly. `:memory:` is a database that ends with its handle.
  * `options` may be NULL; it is copied. *out_db is owned: sdb_close.
  *
+ * If the handle is read-only or the disk is full, the log is replayed in memory and stays on disk.
+ * That takes memory for every page and large value that the log changes, in addition to the cache.
+ * On a full disk changes return SDB_FULL, and succeed again once there is room.
+ *
  * SDB_BUSY: another process (the message has its id) or another handle has it open; or its log
  * folder is that of an open database whose file was renamed or deleted.
  * SDB_INVALID: not an sdb database, or one of a newer format. SDB_CORRUPT: damaged; see
@@ -265,6 +276,23 @@ SDB_API SDB_MUST_USE sdb_status sdb_open(const char *path, const sdb_options *op
  */
 SDB_API sdb_status sdb_close(sdb_db *db);
 
+/* The absolute path of the file, without symbolic links, or ":memory:". Valid until sdb_close. */
+SDB_API const char *sdb_path(const sdb_db *db);
+
+/* Nonzero if the handle is read-only, by request or by SDB_OPEN_READONLY_FALLBACK. */
+SDB_API int sdb_is_readonly(const sdb_db *db);
+
+/*
+ * Nonzero in a child process for a handle that was opened before fork(). Calls on such a handle and
+ * on its transactions, cursors and other objects return SDB_INVALID; calls that close or abort them
+ * succeed and do nothing. The child holds none of the parent's locks and may call sdb_open, which
+ * returns SDB_BUSY while the parent has the file open for writing.
+ *
+ * A :memory: database is copied by fork() and stays usable, provided that no other thread was using
+ * it and that it has no thread for expiry or compaction.
+ */
+SDB_API int sdb_is_inherited(const sdb_db *db);
+
 /* Writes all committed changes into the database file now. Writers go on meanwhile. */
 SDB_API SDB_MUST_USE sdb_status sdb_checkpoint(sdb_db *db);
 
@@ -280,7 +308,8 @@ typedef int (*sdb_progress_fn)(void *context, uint64_t done, uint64_t total);
 /*
  * Copies the database, as of one instant, to the new file `path` while readers and writers go on.
  * SDB_EXISTS if there is such a file. The copy is a complete database, synced to disk when the
- * call returns. `progress` may be NULL.
+ * call returns. `progress` may be NULL. SDB_FULL if the database's own disk has no room for a
+ * checkpoint: close the database, open it again, and repeat the call.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress,
                                            void *context);

@@ -398,12 +398,16 @@ START_TEST(discarding_a_sound_log_is_not_done)
 }
 END_TEST
 
-START_TEST(reader_does_not_recover)
+START_TEST(reader_recovers_without_writing)
 {
     struct io *io = crashed_disk();
+    const uint64_t steps = sdb__sim_steps(io);
 
     options.flags = SDB_OPEN_READONLY;
-    SAYS(sdb__db_open(io, KV_PATH, &options, &db), SDB_READONLY, "must be recovered");
+    db = kv_open(io, &options);
+    kv_expect(kv_keyspace(db, "a"), "key", "new");
+    OK(sdb_close(db));
+    ck_assert_uint_eq(sdb__sim_steps(io), steps);
     options.flags = SDB_OPEN_NO_THREADS;
     db = kv_open(io, &options);
     kv_expect(kv_keyspace(db, "a"), "key", "new");
@@ -580,7 +584,7 @@ int main(void)
     tcase_add_test(cases, missing_log_is_told_and_can_be_done_without);
     tcase_add_test(cases, damaged_newer_superblock_does_not_hide_its_log);
     tcase_add_test(cases, discarding_a_sound_log_is_not_done);
-    tcase_add_test(cases, reader_does_not_recover);
+    tcase_add_test(cases, reader_recovers_without_writing);
     tcase_add_test(cases, close_waits_for_transactions);
     tcase_add_test(cases, close_waits_for_a_change_without_a_transaction);
     tcase_add_test(cases, senseless_options_are_refused);

@@ -11,7 +11,7 @@ const sdb_allocator *sdb__db_allocator(const sdb_db *db);
 const sdb_options *sdb__db_options(const sdb_db *db); /* with their defaults filled in */
 bool sdb__db_is_readonly(const sdb_db *db);
 sdb_durability sdb__db_durability(const sdb_db *db); /* of commits that choose none */
-const char *sdb__db_path(const sdb_db *db); /* as it was opened */
+const char *sdb__db_path(const sdb_db *db); /* sdb_path */
 /* Has nothing ever been committed to it? */
 bool sdb__db_is_unused(const sdb_db *db);
 /* Removes the file of such a database. SDB_EXISTS: it is used by now. SDB_BUSY: it is open. */

@@ -35,6 +35,7 @@
 #include <sdb/sync.h>
 #include <sdb/trie.h>
 
+#include "engine/base/fork_watch.h"
 #include "engine/base/mem.h"
 #include "engine/io/io.h"
 #include "engine/pager/pager.h"
@@ -127,11 +128,19 @@ struct reaping {
     uint64_t begun_ns;
 };
 
+/* What an earlier handle left behind, as found by sdb_open. */
+struct old_log {
+    char *folder;             /* where its log is, or would be */
+    uint64_t id;              /* of the log that was replayed; 0: none */
+    unsigned superblock_slot; /* of the newest superblock */
+};
+
 struct sdb_db {
     sdb_allocator own_allocator;
     const sdb_allocator *allocator;
     sdb_options options; /* with defaults filled in */
-    char *path, *wal_folder;
+    char *path;                    /* as the caller gave it, for messages */
+    char *real_path, *wal_folder;  /* resolved */
     char *archive; /* folder that keeps segments of the log; NULL: none */
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
@@ -144,6 +153,9 @@ struct sdb_db {
 
     _Atomic int dead; /* the status that killed the handle, or SDB_OK */
     char dead_text[320];
+    int dead_errno;
+    bool inherited; /* it died by fork() */
+    struct fork_watch fork_watch;
     pthread_mutex_t dead_lock;
 
     _Atomic(clock_fn) clock;   /* NULL: the system's */
@@ -168,6 +180,9 @@ struct sdb_db {
      * one cannot be applied it is lowered to the one before.
      */
     uint64_t *log_until;
+    struct old_log old_log;
+    bool recovers_in_memory;   /* the file has an overlay (deferred.c) */
+    _Atomic bool deferred;     /* the overlay must be stored before anything changes */
     uint64_t lsn;              /* while there is no log: where the next one begins */
     bool changed;              /* since the last checkpoint */
     _Atomic uint64_t checkpoint_lsn; /* the log that a crash would replay begins here */
@@ -259,6 +274,16 @@ static inline void db_leave(sdb_db *db)
     atomic_fetch_sub_explicit(&db->transaction_count, 1, memory_order_release);
 }
 
+static inline bool db_is_deferred(const sdb_db *db)
+{
+    return atomic_load_explicit(&db->deferred, memory_order_acquire);
+}
+/* False if compaction, reclaiming pages and spilling must not happen now. */
+static inline bool db_is_writable(const sdb_db *db)
+{
+    return !db->readonly && !db_is_deferred(db);
+}
+
 /* ---- open.c ---- */
 /* sdb_open on a given backend, which stays the caller's. For tests and for checking. */
 SDB_MUST_USE sdb_status sdb__db_open(struct io *io, const char *path, const sdb_options *options,
@@ -270,6 +295,10 @@ SDB_MUST_USE sdb_status sdb__db_new(const char *path, const sdb_options *options
 SDB_MUST_USE sdb_status sdb__db_load(sdb_db *db);
 /* Frees a handle in any state of completion; writes nothing. */
 void sdb__db_free(sdb_db *db);
+/* The given options with defaults; SDB_INVALID for senseless ones. */
+SDB_MUST_USE sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out);
+
+/* ---- liveness.c ---- */
 /* The answer of a dead handle, or SDB_OK. */
 SDB_MUST_USE sdb_status sdb__db_alive(sdb_db *db);
 /*
@@ -277,8 +306,8 @@ SDB_MUST_USE sdb_status sdb__db_alive(sdb_db *db);
  * NOMEM.
  */
 sdb_status sdb__db_kill(sdb_db *db, sdb_status status);
-/* The given options with defaults; SDB_INVALID for senseless ones. */
-SDB_MUST_USE sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out);
+/* The callback of a handle's fork_watch. */
+void sdb__db_after_fork(void *context);
 
 /* ---- snapshot.c ---- */
 /* Opens a snapshot of the newest visible commit. */
@@ -519,6 +548,13 @@ struct replay {
 SDB_MUST_USE sdb_status sdb__replay(sdb_db *db, struct replay *what);
 /* Replays log `log_id` from where the superblock ends; then the database needs no log. */
 SDB_MUST_USE sdb_status sdb__recover(sdb_db *db, uint64_t log_id);
+
+/* Copies the rest of the replayed log to the archive, if there is one. */
+SDB_MUST_USE sdb_status sdb__recover_archive(sdb_db *db);
+
+/* ---- deferred.c ---- */
+/* Stores a recovery that was made in memory. Takes checkpoint_lock. SDB_FULL: try again later. */
+SDB_MUST_USE sdb_status sdb__recover_store(sdb_db *db);
 
 /* ---- backup.c ---- */
 /*

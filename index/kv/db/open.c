@@ -9,6 +9,7 @@
  * Costs: opening reads the page map and the catalog; making syncs four times.
  * Not here: recovery (recover.c), checkpoints (checkpoint_run.c).
  */
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -18,138 +19,23 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/io/overlay.h"
 #include "index/btree/node_dense.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/birth.h"
-#include "index/kv/txn/merge.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
+#include "index/kv/recovery/log_folder.h"
 #include "wal/wal_archive.h"
 
 #ifndef PACKAGE_VERSION
 #define PACKAGE_VERSION "0"
 #endif
 
-static const uint64_t megabyte = 1024 * 1024;
-
-enum { TXN_MEMORY_LEAST = 4096, SCAN_THREADS_MOST = 16 };
-
 const char *sdb_version(void)
 {
     return PACKAGE_VERSION;
-}
-
-/* Four times what is written between checkpoints, within reason. */
-static uint64_t default_log_limit(uint64_t checkpoint_bytes)
-{
-    if (checkpoint_bytes < megabyte / 4) return megabyte;
-    return checkpoint_bytes < UINT64_MAX / 4 ? 4 * checkpoint_bytes : UINT64_MAX;
-}
-
-/* A sixth of the cache, for there may be two that are filled, and what is read needs the rest. */
-static uint64_t default_lsm_memory(uint64_t cache_bytes)
-{
-    return cache_bytes / 6 < 64 * megabyte ? cache_bytes / 6 : 64 * megabyte;
-}
-
-/* One of `part` processors, at least 1. */
-static unsigned default_threads(long part, unsigned most)
-{
-    long count = sysconf(_SC_NPROCESSORS_ONLN) / part;
-
-    return count < 1 ? 1 : count > (long)most ? most : (unsigned)count;
-}
-
-/* Programs ask for more than there is, to say "all"; the kernel's cache of the file needs some. */
-static uint64_t within_memory(uint64_t bytes)
-{
-    uint64_t half = (uint64_t)sysconf(_SC_PHYS_PAGES) / 2 * (uint64_t)sysconf(_SC_PAGESIZE);
-
-    return bytes < half ? bytes : half;
-}
-
-sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
-{
-    sdb_options o = {0};
-
-    if (given) {
-        if (given->size < sizeof(size_t) + sizeof(unsigned))
-            return FAIL(SDB_INVALID, "options: size is not set: begin with SDB_OPTIONS_INIT");
-        memcpy(&o, given, given->size < sizeof o ? given->size : sizeof o);
-    }
-    o.size = sizeof o;
-    if (!o.page_size) o.page_size = 8192;
-    if (!o.cache_bytes) o.cache_bytes = 256 * megabyte;
-    if (o.cache_most_bytes) o.cache_most_bytes = within_memory(o.cache_most_bytes);
-    if (!o.checkpoint_bytes) o.checkpoint_bytes = 256 * megabyte;
-    if (!o.log_limit_bytes) o.log_limit_bytes = default_log_limit(o.checkpoint_bytes);
-    if (!o.version_bytes) o.version_bytes = 1024 * megabyte;
-    if (!o.txn_memory_bytes) o.txn_memory_bytes = 64 * megabyte;
-    if (!o.lsm_memory_bytes) o.lsm_memory_bytes = default_lsm_memory(o.cache_bytes);
-    if (!o.merge_threads) o.merge_threads = default_threads(2, LSM_PARTS_MOST);
-    if (!o.scan_threads) o.scan_threads = default_threads(1, SCAN_THREADS_MOST);
-    if (o.flags & SDB_OPEN_NO_THREADS) o.scan_threads = 1;
-    if (!o.durability) o.durability = SDB_DURABILITY_FULL;
-    if (!o.group_interval_ms) o.group_interval_ms = 100;
-    if (!o.allocator) o.allocator = &sdb__mem_default;
-    if (o.page_size < PAGE_SIZE_LEAST || o.page_size > PAGE_SIZE_MOST ||
-        (o.page_size & (o.page_size - 1)) != 0)
-        return FAIL(SDB_INVALID, "options: page size %u: it must be a power of two from %d to %d",
-                    o.page_size, PAGE_SIZE_LEAST, PAGE_SIZE_MOST);
-    if (o.cache_bytes < megabyte)
-        return FAIL(SDB_INVALID, "options: a cache of %" PRIu64 " bytes: it must have at least "
-                    "1 MiB", o.cache_bytes);
-    if (o.log_limit_bytes < megabyte)
-        return FAIL(SDB_INVALID, "options: a log limit of %" PRIu64 " bytes: it must be at least "
-                    "1 MiB", o.log_limit_bytes);
-    if (o.txn_memory_bytes < TXN_MEMORY_LEAST)
-        return FAIL(SDB_INVALID, "options: %" PRIu64 " bytes of memory for a transaction: it must "
-                    "be at least 4 KiB", o.txn_memory_bytes);
-    if (o.lsm_memory_bytes < TXN_MEMORY_LEAST)
-        return FAIL(SDB_INVALID, "options: %" PRIu64 " bytes of memory for what LSM keyspaces "
-                    "gather: it must be at least 4 KiB", o.lsm_memory_bytes);
-    if (o.merge_threads > LSM_PARTS_MOST)
-        return FAIL(SDB_INVALID, "options: %u threads to merge with: at most %d", o.merge_threads,
-                    LSM_PARTS_MOST);
-    if (o.scan_threads > SCAN_THREADS_MOST)
-        return FAIL(SDB_INVALID, "options: %u threads to read with: at most %d", o.scan_threads,
-                    SCAN_THREADS_MOST);
-    if (o.durability > SDB_DURABILITY_NONE || o.durability < SDB_DURABILITY_DEFAULT)
-        return FAIL(SDB_INVALID, "options: durability %d is unknown", (int)o.durability);
-    if (o.cache_policy > SDB_CACHE_TINYLFU || o.cache_policy < SDB_CACHE_DEFAULT)
-        return FAIL(SDB_INVALID, "options: cache policy %d is unknown", (int)o.cache_policy);
-    if (o.log_compression != SDB_COMPRESSION_NONE && o.log_compression != SDB_COMPRESSION_LZ4)
-        return FAIL(SDB_INVALID, "options: the log can be compressed with LZ4 or not at all, not "
-                    "with %d", (int)o.log_compression);
-    if (o.archive_folder && !*o.archive_folder)
-        return FAIL(SDB_INVALID, "options: the archive folder's name is empty");
-    if (!o.allocator->resize)
-        return FAIL(SDB_INVALID, "options: the allocator has no resize function");
-    TRY(sdb__merge_judge_options(&o));
-    *out = o;
-    return SDB_OK;
-}
-
-sdb_status sdb__db_alive(sdb_db *db)
-{
-    int dead = atomic_load_explicit(&db->dead, memory_order_acquire);
-
-    if (dead == SDB_OK) return SDB_OK;
-    return FAIL((sdb_status)dead, "%s: the handle is dead (%s): close it and open it again",
-                db->path, db->dead_text);
-}
-
-sdb_status sdb__db_kill(sdb_db *db, sdb_status status)
-{
-    if (status != SDB_CORRUPT && status != SDB_FULL && status != SDB_NOMEM) status = SDB_IO;
-    (void)pthread_mutex_lock(&db->dead_lock);
-    if (atomic_load(&db->dead) == SDB_OK) {
-        (void)snprintf(db->dead_text, sizeof db->dead_text, "%s", sdb_errmsg());
-        atomic_store_explicit(&db->dead, (int)status, memory_order_release);
-    }
-    (void)pthread_mutex_unlock(&db->dead_lock);
-    return status;
 }
 
 static void init_locks(sdb_db *db)
@@ -189,10 +75,10 @@ static void done_locks(sdb_db *db)
 /* path + suffix. Owned. */
 static char *with_suffix(const sdb_db *db, const char *suffix)
 {
-    size_t size = strlen(db->path) + strlen(suffix) + 1;
+    size_t size = strlen(db->real_path) + strlen(suffix) + 1;
     char *text = sdb__mem_alloc(db->allocator, size);
 
-    if (text) (void)snprintf(text, size, "%s%s", db->path, suffix);
+    if (text) (void)snprintf(text, size, "%s%s", db->real_path, suffix);
     return text;
 }
 
@@ -211,18 +97,15 @@ sdb_status sdb__db_new(const char *path, const sdb_options *options, sdb_db **ou
     sdb__dictionaries_init(&db->dictionaries, db->allocator);
     sdb__versions_init(&db->versions, db->allocator, NULL);
     db->path = sdb__mem_strdup(db->allocator, path);
-    if (db->path) db->wal_folder = with_suffix(db, "-wal");
     TRY(sdb_trie_new(db->allocator, &db->names));
-    if (options->archive_folder)
-        db->archive = sdb__mem_strdup(db->allocator, options->archive_folder);
-    db->options.archive_folder = db->archive;
     if (options->merge_rate) {
         const sdb_rate rate = {SDB_RATE_QUEUE, options->merge_rate, SDB_SECOND_NS, UINT64_MAX};
 
         TRY(sdb_limiter_new(db->allocator, &rate, 1, &db->merge_pace));
     }
     db->merge_threads = options->flags & SDB_OPEN_NO_THREADS ? 1 : options->merge_threads;
-    return db->wal_folder && (db->archive || !options->archive_folder) ? SDB_OK : SDB_NOMEM;
+    sdb__fork_watch_add(&db->fork_watch, sdb__db_after_fork, db);
+    return db->path ? SDB_OK : SDB_NOMEM;
 }
 
 /* Frees a handle in any state of completion; writes nothing. */
@@ -231,6 +114,7 @@ void sdb__db_free(sdb_db *db)
     sdb_allocator allocator = db->own_allocator;
     sdb_db *parent = db->parent;
 
+    sdb__fork_watch_remove(&db->fork_watch);
     sdb__workers_stop(db);
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
@@ -246,11 +130,25 @@ void sdb__db_free(sdb_db *db)
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);
     sdb__mem_free(db->allocator, db->archive);
+    sdb__mem_free(db->allocator, db->old_log.folder);
     sdb__mem_free(db->allocator, db->wal_folder);
+    sdb__mem_free(db->allocator, db->real_path);
     sdb__mem_free(db->allocator, db->path);
     done_locks(db);
     sdb__mem_free(&allocator, db);
     if (parent) sdb__named_closed(parent);
+}
+
+/* Resolves the paths that the handle will use for as long as it is open. */
+static sdb_status resolve_paths(sdb_db *db)
+{
+    TRY(sdb__io_resolve(db->io, db->allocator, db->path, IO_RESOLVE_LINK, &db->real_path));
+    if (db->options.archive_folder)
+        TRY(sdb__io_resolve(db->io, db->allocator, db->options.archive_folder, IO_RESOLVE_FOLDER,
+                            &db->archive));
+    db->options.archive_folder = db->archive;
+    db->wal_folder = with_suffix(db, "-wal");
+    return db->wal_folder ? SDB_OK : SDB_NOMEM;
 }
 
 static struct pager_options pager_options(sdb_db *db)
@@ -286,10 +184,10 @@ static sdb_status make_database(sdb_db *db)
 static sdb_status make_with_marker(sdb_db *db)
 {
     TRY(sdb__wal_remove(db->io, db->wal_folder)); /* first, for it may be in use */
-    TRY(sdb__birth_begin(db->io, db->allocator, db->path));
+    TRY(sdb__birth_begin(db->io, db->allocator, db->real_path));
     TRY(sdb__io_truncate(db->file, 0));
     TRY(make_database(db));
-    return sdb__birth_end(db->io, db->allocator, db->path);
+    return sdb__birth_end(db->io, db->allocator, db->real_path);
 }
 
 /*
@@ -299,7 +197,7 @@ static sdb_status make_with_marker(sdb_db *db)
 static sdb_status find_log(sdb_db *db, uint64_t *log_id)
 {
     struct wal_identity identity;
-    sdb_status status = sdb__wal_find(db->io, db->wal_folder,
+    sdb_status status = sdb__wal_find(db->io, db->old_log.folder,
                                       sdb__pager_superblock(db->pager)->database_id, db->lsn,
                                       &identity);
 
@@ -339,31 +237,52 @@ static sdb_status confirm_superblock(sdb_db *db, uint64_t log_id)
 {
     sdb_status status = SDB_OK;
 
-    if (!log_id) status = sdb__io_folder_list(db->io, db->wal_folder, any_name, NULL);
+    if (!log_id) status = sdb__io_folder_list(db->io, db->old_log.folder, any_name, NULL);
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
     return MUTANT(failed_sync_believed) ? SDB_OK : sdb__pager_confirm(db->pager);
 }
 
-/* Opens what is there, recovering it if need be. */
+/* Opens what is there, recovering it if need be. SDB_END: that has to be done in memory. */
 static sdb_status open_database(sdb_db *db)
 {
     struct pager_options options = pager_options(db);
+    const struct superblock *superblock;
     uint64_t log_id;
 
     TRY(sdb__pager_open(&options, &db->pager));
     TRY(sdb__db_load(db));
-    log_id = sdb__pager_superblock(db->pager)->log_id;
+    superblock = sdb__pager_superblock(db->pager);
+    log_id = superblock->log_id;
+    db->old_log.superblock_slot = sdb__pager_slot(db->pager);
+    if (log_id || sdb__pager_is_lame(db->pager))
+        TRY(sdb__log_folder_find(db->io, db->allocator, db->file, db->path, superblock,
+                                 &db->old_log.folder));
+    else if (!(db->old_log.folder = with_suffix(db, "-wal")))
+        return SDB_NOMEM;
     if (!db->readonly) TRY(confirm_superblock(db, log_id));
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
-    if (log_id && db->readonly)
-        return FAIL(SDB_READONLY, "%s was not closed cleanly and must be recovered: open it once "
-                    "for writing", db->path);
+    if (db->readonly) return log_id ? SDB_END : SDB_OK;
     if (log_id) return sdb__recover(db, log_id);
-    if (db->readonly) return SDB_OK;
-    TRY(sdb__wal_remove(db->io, db->wal_folder));
+    if (!db->recovers_in_memory) TRY(sdb__wal_remove(db->io, db->old_log.folder));
     db->changed = sdb__pager_is_lame(db->pager); /* a crash tore a superblock: write both anew */
     return db->changed ? sdb__db_checkpoint(db, true) : SDB_OK;
+}
+
+/* Runs a step of opening as a writer would, but with its writes kept in memory (deferred.c). */
+static sdb_status run_in_memory(sdb_db *db, sdb_status (*step)(sdb_db *db))
+{
+    const bool readonly = db->readonly;
+    sdb_status status;
+
+    TRY(sdb__overlay_begin(db->file));
+    db->recovers_in_memory = true;
+    db->readonly = false;
+    status = step(db);
+    db->readonly = readonly;
+    sdb__overlay_seal(db->file);
+    atomic_store(&db->deferred, !readonly);
+    return status;
 }
 
 static sdb_status lock_file(sdb_db *db)
@@ -381,40 +300,52 @@ static sdb_status lock_file(sdb_db *db)
                 db->path);
 }
 
-/* Opens or makes the file of the handle. */
-static sdb_status open_file(sdb_db *db)
+/* The file has no database in it yet. */
+static sdb_status open_empty(sdb_db *db)
+{
+    const unsigned flags = db->options.flags;
+
+    if ((flags & (SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST)) && !(flags & SDB_OPEN_EMPTY_OK))
+        return FAIL(SDB_INVALID, "%s is empty: it is no sdb database yet", db->path);
+    return db->readonly ? run_in_memory(db, make_database) : make_with_marker(db);
+}
+
+/* Opens or makes the file of the handle. SDB_END: repeat it with `in_memory` set. */
+static sdb_status open_file(sdb_db *db, bool in_memory)
 {
     unsigned flags = db->options.flags, how = db->readonly ? 0 : IO_OPEN_WRITE;
     enum birth birth;
     uint64_t bytes;
+    sdb_status status;
 
     if (!db->readonly && !(flags & SDB_OPEN_MUST_EXIST)) how |= IO_OPEN_CREATE;
     if (db->options.direct_io) how |= IO_OPEN_DIRECT;
-    TRY(sdb__io_open(db->io, db->path, how, &db->file));
+    TRY(resolve_paths(db));
+    TRY(sdb__io_open(db->io, db->real_path, how, &db->file));
+    if (db->owns_io) sdb__io_inherit_access(db->io, db->file);
     TRY(lock_file(db));
     TRY(sdb__io_size(db->file, &bytes));
-    TRY(sdb__birth_judge(db->io, db->allocator, db->path, db->file, &birth));
-    if (bytes == 0 || birth == BIRTH_CUT) {
-        if (!db->readonly && !(flags & SDB_OPEN_MUST_EXIST)) return make_with_marker(db);
-        return FAIL(SDB_INVALID, "%s is empty: it is no sdb database yet", db->path);
-    }
+    TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
+    if (bytes == 0 || birth == BIRTH_CUT) return open_empty(db);
     if (flags & SDB_OPEN_MUST_MAKE) return FAIL(SDB_EXISTS, "%s exists already", db->path);
-    TRY(open_database(db));
-    if (birth == BIRTH_DONE || db->readonly) return SDB_OK;
-    return sdb__birth_end(db->io, db->allocator, db->path);
+    if (in_memory) return run_in_memory(db, open_database);
+    status = open_database(db);
+    if (status == SDB_FULL || (status == SDB_IO && sdb_errno() == ENOSPC)) return SDB_END;
+    if (status != SDB_OK || birth == BIRTH_DONE || db->readonly) return status;
+    return sdb__birth_end(db->io, db->allocator, db->real_path);
 }
 
 /* Everything after the choice of a backend. Takes the handle over: it is freed on failure. */
-static sdb_status finish_open(sdb_db *db, sdb_db **out_db)
+static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
 {
-    sdb_status status = open_file(db);
+    sdb_status status = open_file(db, in_memory);
 
     db->versions.pager = db->pager;
     atomic_store(&db->last_sync_ns, sdb__clock_now_ns());
     if (status == SDB_OK) status = sdb__workers_start(db);
     if (status == SDB_OK) status = sdb__keyspaces_tidy(db);
     if (status == SDB_OK) sdb__reaper_need(db);
-    if (status == SDB_OK) sdb__lsm_tend(db);
+    if (status == SDB_OK && db_is_writable(db)) sdb__lsm_tend(db);
     if (status != SDB_OK) {
         sdb__db_free(db);
         return status;
@@ -428,14 +359,14 @@ static sdb_status finish_open(sdb_db *db, sdb_db **out_db)
  * in the handle.
  */
 static sdb_status open_once(struct io *io, const char *path, const sdb_options *filled,
-                            uint64_t *log_until, sdb_db **out_db)
+                            uint64_t *log_until, bool in_memory, sdb_db **out_db)
 {
     sdb_db *db = NULL;
     sdb_status status = sdb__db_new(path, filled, &db);
 
     if (status == SDB_OK && !io) {
         db->is_memory = strcmp(path, ":memory:") == 0;
-        if (db->is_memory && db->archive)
+        if (db->is_memory && filled->archive_folder)
             status = FAIL(SDB_INVALID, ":memory: has no log that could be archived");
     }
     if (status == SDB_OK && !io) {
@@ -449,7 +380,7 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
     }
     db->io = io;
     db->log_until = log_until;
-    return finish_open(db, out_db);
+    return finish_open(db, in_memory, out_db);
 }
 
 /* Where a commit of the log cannot be applied, all that came before it is, from the start again. */
@@ -457,13 +388,14 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
                               sdb_db **out_db)
 {
     uint64_t until = UINT64_MAX, before;
-    bool discards = filled->flags & SDB_OPEN_DISCARD_LOG;
+    bool discards = filled->flags & SDB_OPEN_DISCARD_LOG, in_memory = false;
     sdb_status status;
 
     do {
         before = until;
-        status = open_once(io, path, filled, discards ? &until : NULL, out_db);
-    } while (status == SDB_CORRUPT && until < before);
+        status = open_once(io, path, filled, discards ? &until : NULL, in_memory, out_db);
+        in_memory = in_memory || status == SDB_END;
+    } while (status == SDB_END || (status == SDB_CORRUPT && until < before));
     if (status == SDB_OK) (*out_db)->log_until = NULL;
     return status;
 }
@@ -480,10 +412,15 @@ sdb_status sdb__db_open(struct io *io, const char *path, const sdb_options *opti
 sdb_status sdb_open(const char *path, const sdb_options *options, sdb_db **out_db)
 {
     sdb_options filled;
+    sdb_status status;
 
     if (!path || !out_db) return FAIL(SDB_INVALID, "sdb_open: an argument is NULL");
     if (!*path) return FAIL(SDB_INVALID, "sdb_open: the path is empty");
     TRY(sdb__options_fill(options, &filled));
+    status = open_filled(NULL, path, &filled, out_db);
+    if (status != SDB_READONLY || !(filled.flags & SDB_OPEN_READONLY_FALLBACK)) return status;
+    filled.flags |= SDB_OPEN_READONLY;
+    if (access(path, F_OK) != 0) return status; /* it could not be created: that is the error */
     return open_filled(NULL, path, &filled, out_db);
 }
 
@@ -508,7 +445,7 @@ static sdb_status close_cleanly(sdb_db *db)
     sdb_status archived, kept;
 
     TRY(sdb__db_alive(db));
-    if (db->readonly || db->is_memory) return SDB_OK;
+    if (!db_is_writable(db) || db->is_memory) return SDB_OK;
     archived = archive_log(db);
     if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
     (void)pthread_mutex_lock(&db->commit_lock);
@@ -530,7 +467,7 @@ sdb_status sdb_close(sdb_db *db)
     bool streaming;
     sdb_status status;
 
-    if (!db) return SDB_OK;
+    if (!db || db->inherited) return SDB_OK;
     (void)pthread_mutex_lock(&db->snapshot_lock);
     open = db->transaction_count;
     opened = db->opened;
@@ -562,6 +499,16 @@ sdb_status sdb_checkpoint(sdb_db *db)
     return sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
 }
 
+const char *sdb_path(const sdb_db *db)
+{
+    return db->parent ? sdb_path(db->parent) : db->real_path;
+}
+
+int sdb_is_readonly(const sdb_db *db)
+{
+    return db->readonly;
+}
+
 /* ---- for the floors above ----------------------------------------------------------------- */
 
 sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes)
@@ -586,7 +533,7 @@ const sdb_options *sdb__db_options(const sdb_db *db)
 
 const char *sdb__db_path(const sdb_db *db)
 {
-    return db->path;
+    return sdb_path(db);
 }
 
 sdb_durability sdb__db_durability(const sdb_db *db)

@@ -111,6 +111,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     if (!db || !out_stats) return FAIL(SDB_INVALID, "sdb_stat: an argument is NULL");
     if (out_stats->size < sizeof(size_t))
         return FAIL(SDB_INVALID, "sdb_stat: set out_stats->size to sizeof(sdb_stats) first");
+    if (db->inherited) return sdb__db_alive(db);
     (void)snprintf(s.backend, sizeof s.backend, "%s", sdb__io_name(db->io));
     (void)snprintf(s.backend_note, sizeof s.backend_note, "%s", sdb__io_note(db->io));
     TRY(sdb__pager_find_held(db->pager));

@@ -106,6 +106,7 @@ sdb_status sdb_sequence_next(sdb_sequence *s, uint64_t *out_number)
     sdb_status status = SDB_OK;
 
     if (!s || !out_number) return FAIL(SDB_INVALID, "sdb_sequence_next: an argument is NULL");
+    if (s->keyspace->db->inherited) return sdb__db_alive(s->keyspace->db);
     (void)pthread_mutex_lock(&s->lock);
     if (s->next == s->end) {
         status = sdb_txn_run(s->keyspace->db, SDB_TXN_WRITE, take, s, 0);
@@ -120,7 +121,7 @@ void sdb_sequence_close(sdb_sequence *s)
 {
     sdb_db *db;
 
-    if (!s) return;
+    if (!s || s->keyspace->db->inherited) return;
     db = s->keyspace->db;
     if (s->next < s->end) (void)!sdb_txn_run(db, SDB_TXN_WRITE, give_back, s, 0); /* else a gap */
     (void)pthread_mutex_destroy(&s->lock);

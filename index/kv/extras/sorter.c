@@ -33,7 +33,7 @@ struct sorter {
 
 bool sdb__sorter_has_file(const sdb_db *db)
 {
-    return !db->readonly && !db->is_memory;
+    return db_is_writable(db) && !db->is_memory;
 }
 
 sdb_status sdb__sorter_new(sdb_db *db, uint64_t memory_bytes, uint64_t file_bytes,

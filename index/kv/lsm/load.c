@@ -304,6 +304,7 @@ sdb_status sdb_load_commit(sdb_load *load)
     sdb_status status;
 
     if (!load) return FAIL(SDB_INVALID, "sdb_load_commit: load is NULL");
+    if (load->keyspace->db->inherited) return sdb__db_alive(load->keyspace->db);
     status = commit(load);
     end(load, status == SDB_OK);
     return status;
@@ -311,7 +312,7 @@ sdb_status sdb_load_commit(sdb_load *load)
 
 void sdb_load_abort(sdb_load *load)
 {
-    if (load) end(load, false);
+    if (load && !load->keyspace->db->inherited) end(load, false);
 }
 
 /* ---- applying ----------------------------------------------------------------------------- */

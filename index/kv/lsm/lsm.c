@@ -234,7 +234,8 @@ void sdb__lsm_note_seek(struct lsm *lsm, const struct lsm_view *view)
     put = atomic_load_explicit(&lsm->put_bytes, memory_order_relaxed);
     atomic_store_explicit(&lsm->is_quiet, atomic_exchange(&lsm->put_before, put) == put,
                           memory_order_relaxed);
-    if (!db->has_workers || db->readonly || !sdb__lsm_sought(lsm, view->runs, view->count)) return;
+    if (!db->has_workers || !db_is_writable(db) || !sdb__lsm_sought(lsm, view->runs, view->count))
+        return;
     sdb__lsm_ask(db); /* not here: the reader may be a commit that has the lock */
 }
 
@@ -261,7 +262,7 @@ void sdb__lsm_note_blind(struct lsm *lsm, const struct lsm_view *view)
     sdb_db *db = lsm->keyspace->db;
 
     atomic_store_explicit(&lsm->blind, blind, memory_order_relaxed);
-    if (blind % SEEKS_A_LOOK || !db->has_workers || db->readonly ||
+    if (blind % SEEKS_A_LOOK || !db->has_workers || !db_is_writable(db) ||
         blind * SEEK_BYTES < unfiltered(lsm, view))
         return;
     atomic_store(&lsm->blind, 0);

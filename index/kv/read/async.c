@@ -264,6 +264,7 @@ sdb_status sdb_get_queue_wait(sdb_get_queue *q, sdb_get_result *out_results, uns
 
     if (!q || !out_count || (!out_results && capacity))
         return FAIL(SDB_INVALID, "sdb_get_queue_wait: an argument is NULL");
+    if (q->db->inherited) return sdb__db_alive(q->db);
     if (least > capacity) least = capacity;
     if (least > q->out) least = q->out;
     for (;;) {
@@ -293,7 +294,7 @@ void sdb_get_queue_close(sdb_get_queue *q)
 {
     sdb_db *db;
 
-    if (!q) return;
+    if (!q || q->db->inherited) return;
     db = q->db;
     land(q, q->in_flight);
     for (unsigned i = 0; i < q->depth; i++) sdb__buffer_done(db->allocator, &q->gets[i].key);

@@ -130,7 +130,7 @@ void sdb_cursor_close(sdb_cursor *c)
 {
     sdb_db *orphaned_in;
 
-    if (!c) return;
+    if (!c || c->keyspace->db->inherited) return;
     orphaned_in = c->txn ? NULL : c->keyspace->db;
     if (c->after) c->after->before = c->before;
     if (c->before)

@@ -340,18 +340,23 @@ sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn
                        void *context)
 {
     struct copy c = {.db = db, .fresh = fresh, .progress = progress, .context = context};
-    sdb_status status = SDB_OK;
+    char *target = NULL;
+    sdb_status status;
 
     if (!db || !path || !*path) return FAIL(SDB_INVALID, "sdb_backup: an argument is missing");
     if (strcmp(path, ":memory:") == 0)
         return FAIL(SDB_INVALID, "sdb_backup: a backup goes to a file, not to :memory:");
     TRY(sdb__db_alive(db));
     c.io = db->io;
-    if (db->is_memory) TRY(sdb__io_new(SDB_BACKEND_POSIX, db->allocator, &c.io));
-    if (!db->readonly) status = sdb__db_checkpoint(db, false);
+    if ((db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed by now */
+        TRY(sdb__io_new(SDB_BACKEND_POSIX, db->allocator, &c.io));
+        sdb__io_inherit_access(c.io, db->file);
+    }
+    status = sdb__io_resolve(c.io, db->allocator, path, 0, &target);
+    if (status == SDB_OK && !db->readonly) status = sdb__db_checkpoint(db, false);
     if (status == SDB_OK) {
         sdb__pager_pin(db->pager, &c.superblock);
-        status = copy_to(&c, path);
+        status = copy_to(&c, target);
         sdb__pager_unpin(db->pager);
     }
     sdb__io_queue_free(c.in);
@@ -359,6 +364,7 @@ sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn
     sdb__pack_room_free(c.room);
     sdb__mem_free(db->allocator, c.unused);
     sdb__mem_free(db->allocator, c.memory);
-    if (db->is_memory) sdb__io_free(c.io);
+    sdb__mem_free(db->allocator, target);
+    if (c.io != db->io) sdb__io_free(c.io);
     return status;
 }

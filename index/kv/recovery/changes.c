@@ -131,7 +131,7 @@ void sdb_changes_close(sdb_changes *c)
     sdb_changes **link;
     sdb_db *db;
 
-    if (!c) return;
+    if (!c || c->db->inherited) return;
     db = c->db;
     (void)pthread_mutex_lock(&db->stream_lock);
     for (link = &db->streams; *link != c; link = &(*link)->next) continue;
@@ -353,6 +353,7 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
 {
     uint64_t begun = sdb__clock_now_ns();
 
+    if (c->db->inherited) return sdb__db_alive(c->db);
     release(c);
     atomic_store(&c->place, c->resume);
     for (;;) {

@@ -27,6 +27,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/recovery/recover_batch.h"
 #include "wal/wal_archive.h"
@@ -52,6 +53,7 @@ struct recovery {
 
     sdb_status status; /* that the reader has ended with */
     char sentence[512];
+    int error; /* its errno */
 };
 
 /* ---- telling ------------------------------------------------------------------------------ */
@@ -193,11 +195,13 @@ static void read_all(struct recovery *r)
 
     what->end_lsn = replay.end_lsn;
     (void)snprintf(r->sentence, sizeof r->sentence, "%s", sdb_errmsg());
+    r->error = sdb_errno();
     if (status == SDB_END) status = SDB_OK;
     if (status == SDB_OK || status == SDB_CORRUPT) {
         last = hand_over(r);
         if (last != SDB_OK && (status == SDB_OK || last == SDB_NOMEM)) {
             status = last;
+            r->error = sdb_errno();
             (void)snprintf(r->sentence, sizeof r->sentence, "%s", sdb_errmsg());
         }
     }
@@ -223,8 +227,7 @@ static sdb_status apply_all(struct recovery *r, sdb_workers *workers)
     sdb_status status = SDB_OK;
 
     if (sdb_workers_give(workers, &reading) != SDB_OK)
-        return FAIL(SDB_NOMEM, "cannot start a thread to read the log: open with "
-                    "SDB_OPEN_NO_THREADS, or allow more threads");
+        return sdb__thread_fail("reading the log (SDB_OPEN_NO_THREADS needs none)");
     while (status == SDB_OK && sdb_queue_put(r->empty, &batch, 1, SDB_FOREVER) &&
            sdb_queue_take(r->full, &batch, 1, SDB_FOREVER))
         status = apply(r, batch);
@@ -257,8 +260,8 @@ static sdb_status run(struct recovery *r)
         read_all(r);
     else
         TRY(run_threads(r));
-    if (r->status == SDB_OK || r->status == SDB_NOMEM) return r->status;
-    return FAIL(r->status, "%s", r->sentence);
+    if (r->status == SDB_OK) return SDB_OK;
+    return sdb__status_system(r->error, FAIL(r->status, "%s", r->sentence));
 }
 
 /* What to say when the log is not what the superblock promised. */
@@ -267,7 +270,7 @@ static sdb_status log_trouble(sdb_db *db, sdb_status status)
     if (status == SDB_NOTFOUND)
         return FAIL(SDB_CORRUPT, "%s was not closed cleanly, and its log %s is missing or is not "
                     "its own: put it back, or open with the log discarded (commits since the "
-                    "last checkpoint are then lost)", db->path, db->wal_folder);
+                    "last checkpoint are then lost)", db->path, db->old_log.folder);
     return status;
 }
 
@@ -297,15 +300,29 @@ sdb_status sdb__replay(sdb_db *db, struct replay *what)
     return status;
 }
 
+sdb_status sdb__recover_archive(sdb_db *db)
+{
+    struct wal_identity identity = {.log_id = db->old_log.id};
+    sdb_status status;
+
+    if (!db->archive || !identity.log_id) return SDB_OK;
+    memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
+           sizeof identity.database_id);
+    status = sdb__wal_archive_rest(db->io, db->allocator, db->old_log.folder, &identity, db->lsn,
+                                   db->archive);
+    /* Damage before the last checkpoint: the database is sound, and a restore will find the gap. */
+    return status == SDB_CORRUPT ? SDB_OK : status;
+}
+
 sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
 {
     const struct superblock *superblock = sdb__pager_superblock(db->pager);
-    struct replay what = {.folders = {db->wal_folder, NULL}, .identity = {.log_id = log_id},
+    struct replay what = {.folders = {db->old_log.folder, NULL}, .identity = {.log_id = log_id},
                           .from_lsn = superblock->lsn, .until_lsn = UINT64_MAX,
                           .until_commit = UINT64_MAX, .until_ms = UINT64_MAX};
     uint64_t begun = sdb__clock_now_ns();
     struct pager_stats pager;
-    sdb_status status, archived = SDB_OK;
+    sdb_status status;
 
     memcpy(what.identity.database_id, superblock->database_id, sizeof what.identity.database_id);
     if (db->log_until) what.until_commit = *db->log_until;
@@ -315,17 +332,14 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
         status = SDB_OK;
     if (status != SDB_OK) return log_trouble(db, status);
     if (what.end_lsn > what.from_lsn && !MUTANT(recovered_log_forgotten)) db->history = log_id;
-    if (db->archive)
-        archived = sdb__wal_archive_rest(db->io, db->allocator, db->wal_folder, &what.identity,
-                                         what.end_lsn, db->archive);
-    /* Damage before the last checkpoint: the database is sound, and a restore will find the gap. */
-    if (archived != SDB_CORRUPT) TRY(archived);
+    db->old_log.id = log_id;
+    if (!db->recovers_in_memory) TRY(sdb__recover_archive(db));
     sdb__pager_stats(db->pager, &pager);
     if (sdb__clock_now_ns() - begun >= tell_every_ns)
         TRY(tell(db, SDB_PHASE_CHECKPOINT, 0, pager.dirty_pages * db->options.page_size));
-    if (MUTANT(log_removed_before_the_checkpoint)) TRY(sdb__wal_remove(db->io, db->wal_folder));
+    if (MUTANT(log_removed_before_the_checkpoint)) TRY(sdb__wal_remove(db->io, db->old_log.folder));
     TRY(sdb__db_checkpoint(db, true));
-    TRY(sdb__wal_remove(db->io, db->wal_folder));
+    if (!db->recovers_in_memory) TRY(sdb__wal_remove(db->io, db->old_log.folder));
     db->recovery_ms = (sdb__clock_now_ns() - begun) / 1000000;
     return SDB_OK;
 }

@@ -38,7 +38,8 @@ struct restore {
     sdb_restore_options options;
     struct io *io;
     const sdb_allocator *allocator;
-    const char *backup, *path;
+    const char *backup;
+    char *path, *archive_folder, *log_folder; /* resolved */
     char *part;
     sdb_db *db;                /* the copy */
     struct superblock from;    /* the backup's */
@@ -212,7 +213,9 @@ static sdb_status copy_backup(struct restore *r, const sdb_options *options)
     r->phase = SDB_PHASE_COPY;
     status = expect_earlier(r);
     if (status == SDB_OK) status = find_logs(r);
+    sdb__io_inherit_access(r->io, db->file);
     if (status == SDB_OK) status = sdb__backup(db, r->part, true, tell, r);
+    sdb__io_inherit_access(r->io, NULL);
     (void)sdb_close(db);
     return status;
 }
@@ -406,7 +409,8 @@ static sdb_status fill(struct restore *r, const sdb_options *options)
 
     writing.flags = SDB_OPEN_NO_THREADS | SDB_OPEN_MUST_EXIST;
     TRY(sdb__db_open(r->io, r->part, &writing, &r->db));
-    status = replay_all(r);
+    status = db_is_deferred(r->db) ? sdb__recover_store(r->db) : SDB_OK;
+    if (status == SDB_OK) status = replay_all(r);
     if (status == SDB_OK) return sdb_close(r->db);
     ASIDE(sdb__db_kill(r->db, status)); /* so that closing writes nothing */
     ASIDE(sdb_close(r->db));
@@ -424,6 +428,21 @@ static sdb_status verify_part(struct restore *r, unsigned flags)
     if (status != SDB_CORRUPT) return status;
     return FAIL(status, "what was restored from %s is not sound: check the backup, and the memory "
                 "of this machine", r->backup);
+}
+
+/* The backup is resolved when it is opened, which is before the first progress callback. */
+static sdb_status resolve_paths(struct restore *r, const char *path)
+{
+    sdb_restore_options *o = &r->options;
+
+    if (o->archive_folder)
+        TRY(sdb__io_resolve(r->io, r->allocator, o->archive_folder, IO_RESOLVE_FOLDER,
+                            &r->archive_folder));
+    if (o->log_folder)
+        TRY(sdb__io_resolve(r->io, r->allocator, o->log_folder, IO_RESOLVE_FOLDER, &r->log_folder));
+    o->archive_folder = r->archive_folder;
+    o->log_folder = r->log_folder;
+    return sdb__io_resolve(r->io, r->allocator, path, 0, &r->path);
 }
 
 static sdb_status restore(struct restore *r, const sdb_options *options)
@@ -450,7 +469,7 @@ static sdb_status restore(struct restore *r, const sdb_options *options)
 sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
                         const sdb_restore_options *given, sdb_restore_result *out_result)
 {
-    struct restore r = {.io = io, .allocator = &sdb__mem_default, .backup = backup, .path = path,
+    struct restore r = {.io = io, .allocator = &sdb__mem_default, .backup = backup,
                         .live = NONE, .result = {.size = sizeof r.result}};
     sdb_options options = SDB_OPTIONS_INIT, filled;
     sdb_status status;
@@ -467,7 +486,11 @@ sdb_status sdb__restore(struct io *io, const char *backup, const char *path,
     TRY(sdb__options_fill(&options, &filled));
     options.progress = r.options.progress;
     options.progress_context = r.options.progress_context;
-    status = restore(&r, &options);
+    status = resolve_paths(&r, path);
+    if (status == SDB_OK) status = restore(&r, &options);
+    sdb__mem_free(r.allocator, r.path);
+    sdb__mem_free(r.allocator, r.archive_folder);
+    sdb__mem_free(r.allocator, r.log_folder);
     sdb__mem_free(r.allocator, r.logs);
     sdb__mem_free(r.allocator, r.part);
     if (status == SDB_OK && out_result && out_result->size >= sizeof(size_t)) {

@@ -219,7 +219,7 @@ static sdb_status begin_log_locked(sdb_db *db)
     status = sdb__pager_announce_log(db->pager, options.identity.log_id, db->lsn);
     if (status != SDB_OK) {
         sdb__wal_close(wal);
-        return sdb__db_kill(db, status);
+        return status == SDB_IO ? sdb__db_kill(db, status) : status;
     }
     db->log_id = options.identity.log_id;
     db->log_first = db->lsn;
@@ -234,6 +234,7 @@ static sdb_status ready_log(sdb_db *db)
     sdb_status status;
 
     if (db->is_memory || atomic_load_explicit(&db->wal, memory_order_acquire)) return SDB_OK;
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     (void)pthread_mutex_lock(&db->commit_lock);
     status = begin_log_locked(db);

@@ -62,6 +62,7 @@ sdb_status sdb_sync_promise(sdb_db *db, sdb_workers *workers, sdb_promise **out_
     sdb_status status;
 
     if (!db || !out_promise) return FAIL(SDB_INVALID, "sdb_sync_promise: an argument is NULL");
+    if (db->inherited) return sdb__db_alive(db);
     TRY(sdb_promise_new(NULL, &made));
     if (!workers) { /* here, though this may be a promise's function */
         const struct wish own = wish_for_all(db);

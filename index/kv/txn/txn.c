@@ -174,7 +174,7 @@ void sdb_txn_abort(sdb_txn *txn)
 {
     sdb_db *db;
 
-    if (!txn) return;
+    if (!txn || txn->db->inherited) return;
     db = txn->db;
     sdb__cursors_orphan(txn);
     if (txn->claims) sdb__claims_end(txn, 0, false);
@@ -198,6 +198,7 @@ static sdb_status commit(sdb_txn *txn, struct commit_with *with)
     sdb_db *db = txn->db;
     sdb_status status;
 
+    if (db->inherited) return sdb__db_alive(db);
     if (txn->cursors) {
         sdb_txn_abort(txn);
         return FAIL(SDB_INVALID, "the transaction ended with cursors open, and was aborted: close "
@@ -364,6 +365,7 @@ sdb_status sdb_savepoint_set(sdb_txn *txn, uint64_t *out_savepoint)
 {
     if (!txn || !out_savepoint)
         return FAIL(SDB_INVALID, "sdb_savepoint_set: an argument is NULL");
+    if (txn->db->inherited) return sdb__db_alive(txn->db);
     return sdb__writes_mark(&txn->writes, out_savepoint);
 }
 
@@ -375,6 +377,7 @@ void sdb__savepoint_release(sdb_txn *txn, uint64_t savepoint)
 sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
 {
     if (!txn) return FAIL(SDB_INVALID, "sdb_savepoint_rollback: txn is NULL");
+    if (txn->db->inherited) return sdb__db_alive(txn->db);
     TRY(sdb__writes_rollback(&txn->writes, savepoint));
     if (txn->claims) sdb__claims_end(txn, savepoint, false);
     sdb__cursors_unsettle(txn);
@@ -404,6 +407,7 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
                     value.size);
     if ((!key.data && key.size) || (!value.data && value.size))
         return FAIL(SDB_INVALID, "a slice has a size but no data");
+    if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
     status = sdb__keyspace_alive(keyspace);
     if (status != SDB_OK && txn && txn->has_snapshot) TRY(sdb__claim_judge(txn, keyspace));
     return status;

@@ -17,6 +17,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/lsm/lsm.h"
 
@@ -119,7 +120,7 @@ static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const ch
     status = write_cut(db, kind, name, &state);
     if (status == SDB_OK) {
         status = sdb__pager_checkpoint_finish(db->pager, &state, last);
-        if (status != SDB_OK && status != SDB_NOMEM) return sdb__db_kill(db, status);
+        if (status == SDB_IO) return sdb__db_kill(db, status);
     }
     if (status != SDB_OK) { /* given up: what was changed still is */
         (void)pthread_mutex_lock(&db->commit_lock);
@@ -147,6 +148,10 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
     sdb_status status;
 
     if (db->readonly) return SDB_OK;
+    if (db_is_deferred(db)) { /* the overlay has a checkpoint that a backup or a check can read */
+        if (kind == CHECKPOINT_PLAIN) return SDB_OK;
+        TRY(sdb__recover_store(db));
+    }
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     status = run_checkpoint(db, kind, name);
@@ -166,6 +171,7 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
     has = sdb__pager_superblock(db->pager)->features & feature;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     if (has || db->readonly) return SDB_OK;
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     (void)pthread_mutex_lock(&db->commit_lock);
     sdb__pager_need_feature(db->pager, feature);
     db->changed = true;
@@ -310,8 +316,7 @@ sdb_status sdb__workers_start(sdb_db *db)
     db->has_workers = sdb__worker_start(&db->checkpointer, &checkpoints, db) &&
                       sdb__worker_start(&db->keeper, &keeping, db);
     if (db->has_workers) return SDB_OK;
-    return FAIL(SDB_NOMEM, "cannot start threads for background work: open with "
-                "SDB_OPEN_NO_THREADS, or allow more threads");
+    return sdb__thread_fail("background work (SDB_OPEN_NO_THREADS needs none)");
 }
 
 void sdb__workers_stop(sdb_db *db)

@@ -254,7 +254,7 @@ static sdb_status free_all(sdb_db *db)
 {
     uint64_t oldest;
 
-    if (atomic_load(&db->unfreed) == 0 || db->readonly) return SDB_OK;
+    if (atomic_load(&db->unfreed) == 0 || !db_is_writable(db)) return SDB_OK;
     /*
      * Asked first: a keyspace that was dropped by then has no part that is cut off later, and goes
      * after those that were. Its dictionaries go with it.
@@ -308,7 +308,7 @@ sdb_status sdb__keyspaces_tidy(sdb_db *db)
 {
     sdb_status status;
 
-    if (!db->readonly) release_tables(db);
+    if (db_is_writable(db)) release_tables(db);
     status = free_all(db);
 
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;

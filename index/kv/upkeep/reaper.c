@@ -220,7 +220,7 @@ static sdb_status reap(void *context, bool woken)
         (void)pthread_mutex_unlock(&db->reap_lock);
     } while (status == SDB_OK && step.removed * 4 >= step.looked && step.looked &&
              sdb__clock_now_ns() - begun < INTERVAL_MS * ms_ns / 2);
-    if (begun >= db->stale_after_ns && sdb__lsm_is_stale(db)) {
+    if (begun >= db->stale_after_ns && db_is_writable(db) && sdb__lsm_is_stale(db)) {
         db->stale_after_ns = begun + STALE_EACH_MS * ms_ns; /* it may fail, on a full disk */
         atomic_store(&db->lsm_due, true);
         sdb__lsm_tend(db);
@@ -281,6 +281,7 @@ sdb_status sdb_expire(sdb_db *db, uint64_t limit, uint64_t *out_removed)
     if (!db) return FAIL(SDB_INVALID, "sdb_expire: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (limit == 0) limit = UINT64_MAX;
     (void)pthread_mutex_lock(&db->reap_lock);
     while (status == SDB_OK && removed < limit &&

@@ -235,6 +235,7 @@ static sdb_status judge(sdb_keyspace *keyspace, size_t dictionary_bytes,
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open for reading only", keyspace->db->path);
+    if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
     if ((keyspace->packing & 0xff) != PACK_ZSTD)
         return FAIL(SDB_INVALID, "keyspace \"%s\" is not compressed with zstd: only that has "

@@ -176,6 +176,7 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
     if (!db) return FAIL(SDB_INVALID, "sdb_vacuum: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     TRY(sdb__db_checkpoint(db, false));
     if (flags & SDB_VACUUM_HOLES) return sdb__pager_punch(db->pager, HOLE_BYTES, &holes);
     sdb__pager_layout(db->pager, &v.begun_end, &used);

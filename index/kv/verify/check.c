@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
+#include "index/kv/recovery/log_folder.h"
 #include "index/kv/verify/verify.h"
 
 static sdb_status judge_result(const sdb_check_result *result)
@@ -109,28 +110,41 @@ static sdb_status lock_shared(struct io_file *file)
                 "process", sdb__io_path(file));
 }
 
-sdb_status sdb__check_path(struct verify what, const char *path, sdb_check_result *out_result)
+/* Checks an open file. `given_path` is the name by which the caller knows it. */
+static sdb_status check_opened(struct verify what, const char *given_path,
+                               sdb_check_result *out_result)
 {
     struct verify_slots slots;
-    size_t room = strlen(path) + sizeof "-wal";
+    struct superblock_pair pair;
+    struct superblock newest = {0};
     char *folder;
-    struct io_file *file;
     sdb_status status;
 
-    TRY(sdb__io_open(what.io, path, 0, &file));
-    folder = sdb__mem_alloc(what.allocator, room);
-    status = folder ? lock_shared(file) : SDB_NOMEM;
-    if (status == SDB_OK) status = judge_birth(what.io, what.allocator, path, file);
-    if (status == SDB_OK) status = sdb__verify_look(what.io, file, &slots);
-    if (status == SDB_OK) {
-        (void)snprintf(folder, room, "%s-wal", path);
-        what.slots = &slots;
-        what.file = file;
-        what.log_folder = folder;
-        status = verify(&what, out_result);
-    }
+    TRY(lock_shared(what.file));
+    TRY(judge_birth(what.io, what.allocator, sdb__io_path(what.file), what.file));
+    TRY(sdb__verify_look(what.io, what.file, &slots));
+    /* Without a readable superblock the check reports that, and there is no log to look for. */
+    if (sdb__io_is_native(what.io) && sdb__superblock_look(what.io, what.file, &pair) == SDB_OK)
+        newest = pair.slot[pair.newest];
+    TRY(sdb__log_folder_find(what.io, what.allocator, what.file, given_path, &newest, &folder));
+    what.slots = &slots;
+    what.log_folder = folder;
+    status = verify(&what, out_result);
     sdb__mem_free(what.allocator, folder);
-    sdb__io_close(file);
+    return status;
+}
+
+sdb_status sdb__check_path(struct verify what, const char *path, sdb_check_result *out_result)
+{
+    char *real_path;
+    sdb_status status;
+
+    TRY(sdb__io_resolve(what.io, what.allocator, path, IO_RESOLVE_LINK, &real_path));
+    status = sdb__io_open(what.io, real_path, 0, &what.file);
+    sdb__mem_free(what.allocator, real_path);
+    if (status != SDB_OK) return status;
+    status = check_opened(what, path, out_result);
+    sdb__io_close(what.file);
     return status;
 }
 

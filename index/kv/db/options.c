@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* options.c: the defaults and the valid ranges of sdb_options. */
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "engine/base/status.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/txn/merge.h"
+
+static const uint64_t megabyte = UINT64_C(1) << 20;
+
+enum { TXN_MEMORY_LEAST = 4096, SCAN_THREADS_MOST = 16 };
+
+/* Four times what is written between checkpoints, within reason. */
+static uint64_t default_log_limit(uint64_t checkpoint_bytes)
+{
+    if (checkpoint_bytes < megabyte / 4) return megabyte;
+    return checkpoint_bytes < UINT64_MAX / 4 ? 4 * checkpoint_bytes : UINT64_MAX;
+}
+
+/* A sixth of the cache, for there may be two that are filled, and what is read needs the rest. */
+static uint64_t default_lsm_memory(uint64_t cache_bytes)
+{
+    return cache_bytes / 6 < 64 * megabyte ? cache_bytes / 6 : 64 * megabyte;
+}
+
+/* One of `part` processors, at least 1. */
+static unsigned default_threads(long part, unsigned most)
+{
+    long count = sysconf(_SC_NPROCESSORS_ONLN) / part;
+
+    return count < 1 ? 1 : count > (long)most ? most : (unsigned)count;
+}
+
+/* Programs ask for more than there is, to say "all"; the kernel's cache of the file needs some. */
+static uint64_t within_memory(uint64_t bytes)
+{
+    uint64_t half = (uint64_t)sysconf(_SC_PHYS_PAGES) / 2 * (uint64_t)sysconf(_SC_PAGESIZE);
+
+    return bytes < half ? bytes : half;
+}
+
+sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
+{
+    sdb_options o = {0};
+
+    if (given) {
+        if (given->size < sizeof(size_t) + sizeof(unsigned))
+            return FAIL(SDB_INVALID, "options: size is not set: begin with SDB_OPTIONS_INIT");
+        memcpy(&o, given, given->size < sizeof o ? given->size : sizeof o);
+    }
+    o.size = sizeof o;
+    if (!o.page_size) o.page_size = 8192;
+    if (!o.cache_bytes) o.cache_bytes = 256 * megabyte;
+    if (o.cache_most_bytes) o.cache_most_bytes = within_memory(o.cache_most_bytes);
+    if (!o.checkpoint_bytes) o.checkpoint_bytes = 256 * megabyte;
+    if (!o.log_limit_bytes) o.log_limit_bytes = default_log_limit(o.checkpoint_bytes);
+    if (!o.version_bytes) o.version_bytes = 1024 * megabyte;
+    if (!o.txn_memory_bytes) o.txn_memory_bytes = 64 * megabyte;
+    if (!o.lsm_memory_bytes) o.lsm_memory_bytes = default_lsm_memory(o.cache_bytes);
+    if (!o.merge_threads) o.merge_threads = default_threads(2, LSM_PARTS_MOST);
+    if (!o.scan_threads) o.scan_threads = default_threads(1, SCAN_THREADS_MOST);
+    if (o.flags & SDB_OPEN_NO_THREADS) o.scan_threads = 1;
+    if (!o.durability) o.durability = SDB_DURABILITY_FULL;
+    if (!o.group_interval_ms) o.group_interval_ms = 100;
+    if (!o.allocator) o.allocator = &sdb__mem_default;
+    if (o.page_size < PAGE_SIZE_LEAST || o.page_size > PAGE_SIZE_MOST ||
+        (o.page_size & (o.page_size - 1)) != 0)
+        return FAIL(SDB_INVALID, "options: page size %u: it must be a power of two from %d to %d",
+                    o.page_size, PAGE_SIZE_LEAST, PAGE_SIZE_MOST);
+    if (o.cache_bytes < megabyte)
+        return FAIL(SDB_INVALID, "options: a cache of %" PRIu64 " bytes: it must have at least "
+                    "1 MiB", o.cache_bytes);
+    if (o.log_limit_bytes < megabyte)
+        return FAIL(SDB_INVALID, "options: a log limit of %" PRIu64 " bytes: it must be at least "
+                    "1 MiB", o.log_limit_bytes);
+    if (o.txn_memory_bytes < TXN_MEMORY_LEAST)
+        return FAIL(SDB_INVALID, "options: %" PRIu64 " bytes of memory for a transaction: it must "
+                    "be at least 4 KiB", o.txn_memory_bytes);
+    if (o.lsm_memory_bytes < TXN_MEMORY_LEAST)
+        return FAIL(SDB_INVALID, "options: %" PRIu64 " bytes of memory for what LSM keyspaces "
+                    "gather: it must be at least 4 KiB", o.lsm_memory_bytes);
+    if (o.merge_threads > LSM_PARTS_MOST)
+        return FAIL(SDB_INVALID, "options: %u threads to merge with: at most %d", o.merge_threads,
+                    LSM_PARTS_MOST);
+    if (o.scan_threads > SCAN_THREADS_MOST)
+        return FAIL(SDB_INVALID, "options: %u threads to read with: at most %d", o.scan_threads,
+                    SCAN_THREADS_MOST);
+    if (o.durability > SDB_DURABILITY_NONE || o.durability < SDB_DURABILITY_DEFAULT)
+        return FAIL(SDB_INVALID, "options: durability %d is unknown", (int)o.durability);
+    if (o.cache_policy > SDB_CACHE_TINYLFU || o.cache_policy < SDB_CACHE_DEFAULT)
+        return FAIL(SDB_INVALID, "options: cache policy %d is unknown", (int)o.cache_policy);
+    if (o.log_compression != SDB_COMPRESSION_NONE && o.log_compression != SDB_COMPRESSION_LZ4)
+        return FAIL(SDB_INVALID, "options: the log can be compressed with LZ4 or not at all, not "
+                    "with %d", (int)o.log_compression);
+    if (o.archive_folder && !*o.archive_folder)
+        return FAIL(SDB_INVALID, "options: the archive folder's name is empty");
+    if (!o.allocator->resize)
+        return FAIL(SDB_INVALID, "options: the allocator has no resize function");
+    TRY(sdb__merge_judge_options(&o));
+    *out = o;
+    return SDB_OK;
+}
