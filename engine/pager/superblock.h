@@ -30,9 +30,10 @@ enum {
     FEATURE_DENSE = 16,       /* packed pages may be packed in their dense form */
     FEATURE_LSM = 32,         /* keyspaces may be log-structured merge trees */
     FEATURE_SQL_KEYS = 64,    /* keys of tables WITHOUT ROWID may count among their indexes */
+    FEATURE_SQL_SEMANTICS = 128, /* indexes may hold results of semantics version 1 */
     /* those that this library knows */
     SUPERBLOCK_FEATURES = FEATURE_PACKING | FEATURE_KEPT | FEATURE_EXPIRY | FEATURE_DICTIONARIES |
-                          FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS,
+                          FEATURE_DENSE | FEATURE_LSM | FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS,
     SUPERBLOCK_KEPT_MOST = 1000,
     PAGE_SIZE_LEAST = 4096,
     PAGE_SIZE_MOST = 65536
