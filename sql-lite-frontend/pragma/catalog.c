@@ -5,6 +5,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/api/own.h"
@@ -364,7 +365,7 @@ static const char *collation_of(const struct own_function *f)
 {
     const size_t size = strlen("collate ");
 
-    return strncasecmp(f->own.name, "collate ", size) == 0 ? f->own.name + size : NULL;
+    return ascii_ncasecmp(f->own.name, "collate ", size) == 0 ? f->own.name + size : NULL;
 }
 
 /* A row for each number of arguments, or one with -1 for any. */
