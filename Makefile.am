@@ -7,10 +7,15 @@ LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS)'
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
   -I$(top_srcdir)/include -DSDB_BUILDING \
   $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS)
-AM_CFLAGS = $(WARNING_CFLAGS) -fvisibility=hidden $(CALL_CFLAGS) $(PTHREAD_CFLAGS) $(MODE_CFLAGS)
+AM_CFLAGS = $(WARNING_CFLAGS) $(CALL_CFLAGS) $(PTHREAD_CFLAGS) $(MODE_CFLAGS)
 AM_LDFLAGS = $(MODE_LDFLAGS) -Wl,--as-needed
-# What most programs here are: tests, which see the inside of the library.
-LDADD = libsdb-internal.la $(TEST_LIBS)
+# Most programs here are tests, which call internal functions. -Wl,--wrap has no effect on a shared
+# library, so a test that uses it links with STATIC_LDADD.
+LDADD = -L. -lsdb-test $(SYSTEM_LIBS) $(TEST_LIBS)
+STATIC_LDADD = libsdb-internal.la $(TEST_LIBS)
+# Each source is compiled once: the static libraries hold the position-independent objects too.
+%.lo: AM_LIBTOOLFLAGS = --tag=disable-static
+tests/%.o: CFLAGS += $(TEST_CFLAGS)
 # Check gives a case 4 s; a machine may be slow or busy, and sanitizers are.
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)' builddir='$(builddir)'; export srcdir builddir; \
   CK_TIMEOUT_MULTIPLIER=@TEST_PATIENCE@; export CK_TIMEOUT_MULTIPLIER; \
@@ -27,13 +32,14 @@ SH_LOG_COMPILER = $(SHELL)
 FLOORS =
 UNIT_TESTS =
 SHELL_TESTS =
+THREAD_TESTS =
 FUZZERS =
 SUITE_TOOLS =
 noinst_LTLIBRARIES = $(FLOORS) libsdb-internal.la
 check_LTLIBRARIES =
 EXTRA_LTLIBRARIES =
 dist_man_MANS =
-CLEANFILES =
+CLEANFILES = libsdb-test.so
 CLEAN_FOLDERS = check-asan.dir check-tsan.dir coverage.dir fuzz-smoke.dir mutants.dir
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
@@ -47,9 +53,23 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
 lib_LTLIBRARIES = libsdb.la
 libsdb_la_SOURCES =
 libsdb_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
-libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0
+libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
+  -export-symbols-regex '^sdb_[^_]'
 libsdb_internal_la_SOURCES =
 libsdb_internal_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
+libsdb_sqlite3_la_CFLAGS = $(AM_CFLAGS) -fvisibility=hidden
+
+# The same objects with every symbol exported. libtool does not link it, so that it is shared in
+# every configuration; its soname is its path, so that tests need no wrapper script. The dependency
+# is order-only: a change in the library relinks no test.
+FLOOR_ARCHIVES = $(join $(dir $(FLOORS)),$(patsubst %.la,.libs/%.a,$(notdir $(FLOORS))))
+libsdb-test.so: $(FLOORS)
+	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
+	  -Wl,-soname,'$(abs_builddir)/$@' \
+	  -Wl,--whole-archive $(FLOOR_ARCHIVES) -Wl,--no-whole-archive $(SYSTEM_LIBS)
+TEST_LIBRARY_USERS = $(sort $(UNIT_TESTS) $(check_PROGRAMS) \
+  $(filter-out $(FUZZERS),$(EXTRA_PROGRAMS)))
+$(TEST_LIBRARY_USERS): | libsdb-test.so
 
 # Under the name by which programs look for SQLite, in a folder of its own.
 install-exec-hook:
@@ -142,7 +162,7 @@ check-asan:
 	$(VARIANT) check
 
 # Those with threads; the others take long under it and have nothing to tell it.
-THREAD_TESTS = \
+THREAD_TESTS += \
   tests/base/test_ids \
   tests/base/test_skiplist \
   tests/btree/test_btree \

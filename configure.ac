@@ -9,8 +9,11 @@ AM_INIT_AUTOMAKE([1.16 foreign subdir-objects parallel-tests dist-xz no-dist-gzi
   -Wno-portability])
 AM_SILENT_RULES([yes])
 
-# Like autoconf's own, but nothing of ours is ever compiled without debug information.
-: ${CFLAGS="-O2 -g"}
+# With the default flags, test programs get less optimization and debug information than the
+# library, which more than halves their compile time. CFLAGS given by the user apply to everything.
+TEST_CFLAGS=
+AS_IF([test -z "${CFLAGS+set}"], [CFLAGS="-O2 -g" TEST_CFLAGS="-O1 -g1"])
+AC_SUBST([TEST_CFLAGS])
 AC_USE_SYSTEM_EXTENSIONS
 AC_PROG_CC
 AS_IF([test "$ac_cv_prog_cc_c11" = no], [AC_MSG_ERROR([sdb needs a compiler for C11])])
@@ -19,7 +22,8 @@ AC_SYS_LARGEFILE
 AM_PROG_AR
 AC_CHECK_PROGS([LEMON], [lemon])
 AS_IF([test -z "$LEMON"], [AC_MSG_ERROR([lemon is missing: it makes the parser (Debian: lemon)])])
-LT_INIT
+# The tests load the library as a shared object even with --disable-shared.
+LT_INIT([pic-only])
 PKG_PROG_PKG_CONFIG([0.29])
 PKG_INSTALLDIR
 
@@ -56,23 +60,27 @@ AC_ARG_WITH([sqlite],
 
 # ---- libraries ---------------------------------------------------------------------------------
 # Linked with --as-needed: a library that no code calls yet is found here and not linked.
-SDB_REQUIRE([XXHASH], [libxxhash], [libxxhash-dev], [checksums])
+# Each minimum version is the first with something that the code needs; sdb.pc repeats them.
+#   xxHash 0.8.0   the final XXH3 algorithm: earlier versions compute other checksums
+#   zstd 1.4.5     ZDICT_getDictHeaderSize
+#   LZ4 1.7.0      LZ4_compress_fast_extState
+#   liburing 2.2   io_uring_sqe_set_data64 and io_uring_cqe_get_data64
+REQUIRED_MODULES=
+SDB_REQUIRE([XXHASH], [libxxhash >= 0.8.0], [libxxhash-dev], [checksums])
 AC_CHECK_HEADER([xxh_x86dispatch.h],
   [AC_CHECK_LIB([xxhash], [XXH3_64bits_withSeed_dispatch],
     [AC_DEFINE([HAVE_XXH3_DISPATCH], [1], [libxxhash can choose its instructions when it runs])])])
-SDB_REQUIRE([ZSTD], [libzstd], [libzstd-dev], [compression])
-SDB_REQUIRE([LZ4], [liblz4], [liblz4-dev], [fast compression])
+SDB_REQUIRE([ZSTD], [libzstd >= 1.4.5], [libzstd-dev], [compression])
+SDB_REQUIRE([LZ4], [liblz4 >= 1.7.0], [liblz4-dev], [fast compression])
 SDB_REQUIRE([MD], [libmd], [libmd-dev], [names and places that others find by MD5 and SHA-1])
 
 AS_IF([test "$with_liburing" != no], [
-  PKG_CHECK_MODULES([URING], [liburing], [], [AC_MSG_ERROR([liburing is missing; install it
-    (Debian: apt-get install liburing-dev) or configure --without-liburing])])
+  SDB_REQUIRE([URING], [liburing >= 2.2], [liburing-dev],
+    [io_uring, unless configured --without-liburing])
   AC_DEFINE([HAVE_LIBURING], [1], [Define to 1 to build the io_uring backend.])
 ])
 AM_CONDITIONAL([HAVE_LIBURING], [test "$with_liburing" != no])
-# For sdb.pc: a static link needs what we need.
-AS_IF([test "$with_liburing" != no], [URING_REQUIRES=liburing], [URING_REQUIRES=])
-AC_SUBST([URING_REQUIRES])
+AC_SUBST([REQUIRED_MODULES])
 
 have_libedit=no
 AS_IF([test "$with_libedit" != no], [
@@ -136,6 +144,8 @@ CALL_CFLAGS=
 SDB_FLAG([-fno-semantic-interposition], [CALL_CFLAGS])
 SDB_FLAG([-fno-plt], [CALL_CFLAGS])
 AC_SUBST([CALL_CFLAGS])
+# make does not notice new flags, but every object depends on config.h.
+AC_DEFINE([SDB_FLAGS_REVISION], [1], [Increased when old objects must be recompiled.])
 
 MODE_CFLAGS= MODE_LDFLAGS= TEST_PATIENCE=5
 AS_IF([test "$enable_sanitizers" != no], [

@@ -4,7 +4,7 @@
 #
 # FLOOR… are the floors that are part of the library. Prints "file:line: check: what" for each
 # finding and exits 1 if there was one. The checks: layers, build, banned, columns, blanks, licence,
-# function, file, name. Exceptions stand in build-aux/lint-allow.
+# function, file, folder, name. Exceptions stand in build-aux/lint-allow.
 use strict;
 use warnings;
 use File::Find;
@@ -13,7 +13,7 @@ my ($top, @library) = @ARGV;
 die "usage: lint-source.pl SRCDIR FLOOR...\n" unless defined $top;
 chdir $top or die "$top: $!\n";
 
-my %limit = (columns => 100, file => 700, function => 70, loose_function => 100);
+my %limit = (columns => 100, file => 700, function => 70, loose_function => 100, folder => 40);
 my @allocators = qw(malloc calloc realloc reallocarray free strdup strndup asprintf vasprintf
     aligned_alloc posix_memalign);
 my @never = qw(strcpy strcat sprintf vsprintf gets strtok tmpnam mktemp alloca system popen);
@@ -81,8 +81,7 @@ find({no_chdir => 1, wanted => sub {
         && $path !~ m{^(m4/(libtool|lt)|aclocal\.m4)};
 }}, '.');
 # Of build-aux only our own; autoreconf puts its scripts beside them.
-push @scripts, grep { -f } glob 'build-aux/lint* build-aux/check-suites.sh build-aux/coverage.sh';
-@scripts = grep { $_ ne 'build-aux/lint-allow' } @scripts;
+push @scripts, grep { $_ ne 'build-aux/ltmain.sh' } glob 'build-aux/*.sh build-aux/*.pl';
 
 # The floor that a path belongs to, or undef.
 sub floor_of {
@@ -179,7 +178,7 @@ sub check_calls {
     }
 }
 
-my %by_name;
+my (%by_name, %files_in);
 for my $path (sort @sources) {
     my $text = slurp($path);
     my @lines = split /\n/, $text, -1;
@@ -194,11 +193,26 @@ for my $path (sort @sources) {
     my ($folder, $name) = ($1, $2);
     finding('name', $path, 1, "there is $by_name{$name} already") if $by_name{$name};
     $by_name{$name} = $path;
+    $files_in{$folder}++;
     my $makefile = "$folder/local.am";
     if (!-e $makefile) {
         finding('build', $path, 1, "$folder has no local.am");
     } elsif (slurp($makefile) !~ m{(%D%|\Q$folder\E)/\Q$name\E(\.c)?(\s|$)}m) {
         finding('build', $path, 1, "$makefile does not build it");
+    }
+}
+
+for my $folder (sort keys %files_in) {
+    finding('folder', $folder, 1, "$files_in{$folder} .c files, at most $limit{folder}")
+        if $files_in{$folder} > $limit{folder};
+}
+
+# --wrap does not reach calls made inside a shared library.
+for my $path (grep { /\.am$/ } sort @scripts) {
+    my $text = slurp($path) =~ s/\\\n//gr;
+    for my $program ($text =~ /^(\S+)_LDFLAGS\b.*--wrap/mg) {
+        finding('build', $path, 1, "$program uses --wrap, so it must link with \$(STATIC_LDADD)")
+            unless $text =~ /^\Q$program\E_LDADD\b.*(STATIC_LDADD|libsdb-internal\.la)/m;
     }
 }
 

@@ -36,8 +36,11 @@ AC_DEFUN([SDB_PEER], [
   AM_CONDITIONAL([HAVE_$1], [test "$have_$1" = yes])
 ])
 
-# SDB_REQUIRE(NAME, MODULE, DEBIAN-PACKAGE, WHAT-FOR): a library we cannot be built without.
+# SDB_REQUIRE(NAME, MODULE, DEBIAN-PACKAGE, WHAT-FOR): a required library. MODULE may name a minimum
+# version, and is appended to REQUIRED_MODULES.
 AC_DEFUN([SDB_REQUIRE], [
   PKG_CHECK_MODULES([$1], [$2], [],
-    [AC_MSG_ERROR([$2 is missing; sdb needs it for $4 (Debian: apt-get install $3)])])
+    [AC_MSG_ERROR([sdb needs $2 for $4 (Debian: apt-get install $3)
+$$1_PKG_ERRORS])])
+  REQUIRED_MODULES="${REQUIRED_MODULES:+$REQUIRED_MODULES, }$2"
 ])

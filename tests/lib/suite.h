@@ -39,6 +39,17 @@ static inline uint64_t suite_seed(const char *test, uint64_t otherwise)
     return seed;
 }
 
+/*
+ * The size of a long-running test: `quick` by default, `full` when the environment variable
+ * SDB_TEST_FULL is 1, as under `make check-all`. Every assertion must have work to check at both.
+ */
+static inline int suite_count(int quick, int full)
+{
+    const char *text = getenv("SDB_TEST_FULL");
+
+    return text && text[0] == '1' ? full : quick;
+}
+
 /* Runs the suite, which it takes, as check's environment (CK_VERBOSITY …) says. */
 static inline int suite_run(Suite *suite)
 {

@@ -7,6 +7,7 @@
 #   like "$err" "*not a database*" "says why"   matches a shell pattern
 #   ok "leaves one file" test ! -e t.sdb-wal    the command succeeds
 #   skip "why"                              counts as skipped, not as passed
+#   $(test_count 100 5000)                  the second number if SDB_TEST_FULL=1, else the first
 #   need_terminal                           for those that type into the shell
 #   done_testing
 #
@@ -110,6 +111,11 @@ skip()
 {
     claims=$((claims + 1))
     echo "ok $claims # SKIP $1"
+}
+
+test_count()
+{
+    if [ "${SDB_TEST_FULL:-}" = 1 ]; then echo "$2"; else echo "$1"; fi
 }
 
 done_testing()
