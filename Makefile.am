@@ -1,7 +1,8 @@
 # SPDX-License-Identifier: Apache-2.0
 # One makefile for the whole tree. Each folder adds to these variables in its local.am, by += only.
 ACLOCAL_AMFLAGS = -I m4
-LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS)'
+LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS)' \
+  CPPFLAGS='$(CPPFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS)'
 
 # config.h comes first in every file, so that no file can forget it.
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
@@ -40,14 +41,16 @@ check_LTLIBRARIES =
 EXTRA_LTLIBRARIES =
 dist_man_MANS =
 CLEANFILES = libsdb-test.so
-CLEAN_FOLDERS = check-asan.dir check-tsan.dir coverage.dir fuzz-smoke.dir mutants.dir
+CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
+  fuzz-smoke.dir mutants.dir
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
 EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md CONTRIBUTING.md \
   LICENSE README.md docs/compatibility.md docs/decisions docs/format docs/sql.md docs/topics.md \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
-  build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh
+  build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh \
+  build-aux/area.sh build-aux/run-steps.sh tests/areas
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la
@@ -129,6 +132,7 @@ include tests/cli/local.am
 include tests/examples/local.am
 include tests/compat/local.am
 include tests/safety/local.am
+include tests/infra/local.am
 endif
 include tests/histories/local.am
 include tests/mutants/local.am
@@ -138,20 +142,40 @@ include tests/fuzz/local.am
 lint: libsdb.la $(FLOORS)
 	@$(LINT_ENV) sh $(srcdir)/build-aux/lint.sh '$(srcdir)' . $(FLOORS)
 
-# The same tests, in a build of their own under this one. VARIANT_… is what configure is told. Not
-# --enable-werror: sanitizers make compilers see things. The plain build has no warnings.
+# AREA=folder restricts the targets below to what tests/areas lists for that folder.
+in_area = $(shell sh $(srcdir)/build-aux/area.sh '$(AREA)' $(1))
+valid-area:
+	@sh $(srcdir)/build-aux/area.sh '$(AREA)'
+
+# $(call run_tests,LIST). Shell tests may use any program; without them only LIST is built.
+run_tests = $(MAKE) $(AM_MAKEFLAGS) TESTS='$(1)' \
+  $(if $(filter %.sh,$(1)),check,check-TESTS check_PROGRAMS= check_LTLIBRARIES=)
+
+check-area: valid-area
+	+@$(call run_tests,$(call in_area,$(TESTS)))
+
+# make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
+STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),,lint clang distcheck)
+check-all: valid-area
+	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
+
+# A variant is a build directory TARGET.dir inside this one; VARIANT_NAME holds its configure
+# options. Only clang's has --enable-werror, because sanitizers cause false warnings.
 VARIANT_asan = --disable-shared --enable-tests --enable-sanitizers=address,undefined
 VARIANT_tsan = --disable-shared --enable-tests --enable-sanitizers=thread
 VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
   --enable-sanitizers=address,undefined
 VARIANT_mutants = --disable-shared --enable-tests CPPFLAGS=-DSDB_MUTANTS
+VARIANT_clang = --disable-static --enable-tests --enable-werror
 VARIANT_CC_fuzz = clang
-VARIANT_CFLAGS_fuzz = -O1 -g
-VARIANT_CFLAGS_asan = -O1 -g
-VARIANT_CFLAGS_tsan = -O1 -g
-VARIANT_CFLAGS_mutants = -O1 -g
+VARIANT_CC_clang = clang
+VARIANT_CFLAGS_fuzz = -O1 -g1
+VARIANT_CFLAGS_asan = -O1 -g1
+VARIANT_CFLAGS_tsan = -O1 -g1
+VARIANT_CFLAGS_mutants = -O1
 VARIANT_CFLAGS_coverage = -g
+VARIANT_CFLAGS_clang = -O0
 VARIANT_NAME = $(patsubst check-%,%,$(@:%-smoke=%))
 VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || \
   $(abs_top_srcdir)/configure -q CC='$(or $(VARIANT_CC_$(VARIANT_NAME)),$(CC))' \
@@ -159,9 +183,18 @@ VARIANT = +@$(MKDIR_P) $@.dir && cd $@.dir && { test -f Makefile || \
   $(MAKE) $(AM_MAKEFLAGS)
 
 check-asan:
-	$(VARIANT) check
+	$(VARIANT) check-area
 
-# Those with threads; the others take long under it and have nothing to tell it.
+# Compiles everything with a second compiler, and runs nothing.
+check-clang:
+	$(VARIANT) check TESTS=
+
+# distcheck, with only the tests that read files of the package.
+check-package:
+	+@$(MAKE) $(AM_MAKEFLAGS) distcheck AM_DISTCHECK_CONFIGURE_FLAGS=CFLAGS=-O0 \
+	  TESTS='$(SHELL_TESTS) $(filter tests/golden/% tests/compat/% %/test_isolation,$(UNIT_TESTS))'
+
+# The tests that start threads, for ThreadSanitizer. A local.am may add to the list.
 THREAD_TESTS += \
   tests/base/test_ids \
   tests/base/test_skiplist \
@@ -208,12 +241,11 @@ endif
 check-tsan:
 	$(VARIANT) check-threads
 
-check-threads: $(THREAD_TESTS:=.log)
-	@sh $(srcdir)/build-aux/count-tests.sh . $(THREAD_TESTS) | \
-	  awk '{ print; bad = $$2 } END { exit bad != 0 }'
+check-threads: valid-area
+	+@$(call run_tests,$(call in_area,$(THREAD_TESTS)))
 
 coverage:
-	$(VARIANT) check
+	$(VARIANT) check SDB_TEST_FULL=1
 	@cd $@.dir && sh $(abs_top_srcdir)/build-aux/coverage.sh '$(abs_top_srcdir)'
 
 # make fuzz-smoke FUZZ_SECONDS=20: so long for each target.
@@ -222,14 +254,16 @@ fuzz-smoke:
 	  'libFuzzer (Debian: apt-get install clang libclang-rt-dev)' >&2; exit 1; }
 	$(VARIANT) run-fuzzers
 
-run-fuzzers: $(FUZZERS)
-	@sh $(srcdir)/tests/fuzz/smoke_run.sh '$(abs_top_srcdir)/tests/fuzz/corpus' $(FUZZERS)
+AREA_FUZZERS = $(call in_area,$(FUZZERS))
+run-fuzzers: valid-area
+	+@$(if $(AREA_FUZZERS),$(MAKE) $(AM_MAKEFLAGS) $(AREA_FUZZERS))
+	@sh $(srcdir)/tests/fuzz/smoke_run.sh '$(abs_top_srcdir)/tests/fuzz/corpus' $(AREA_FUZZERS)
 
 # Bugs on purpose: each has to be noticed by a test. See tests/mutants/list.
 mutants:
 	$(VARIANT) run-mutants
 
-run-mutants:
+run-mutants: valid-area
 	+@MAKE='$(MAKE)' sh $(srcdir)/tests/mutants/run_mutants.sh '$(abs_top_srcdir)'
 
 # make crash-soak SOAK_SECONDS=3600: crashes with ever new seeds, for so long.
@@ -251,28 +285,25 @@ sql-soak: tests/sql/random_queries$(EXEEXT)
 
 soak: sql-soak crash-soak wake-soak
 
-check-suites: all bench/cache_sim $(SUITE_TOOLS)
-	@sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
+check-suites check-suites-sample: valid-area all-am bench/cache_sim $(SUITE_TOOLS)
+	@SDB_TEST_FULL=$(if $(filter %-sample,$@),0,1) \
+	  sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
 
 if !WITH_TESTS
 check-local:
 	@echo 'The tests were not built: install the check library, then run configure again.' >&2; exit 1
 endif
 
-# For .ci/run: what must have left a log.
+# For run-steps.sh: the tests that must have left a log.
 list-tests:
-	@echo $(TESTS)
-
-# Those that read files which have to be in the package.
-list-package-tests:
-	@echo $(SHELL_TESTS) tests/golden/test_golden tests/kv/test_isolation
+	@echo $(call in_area,$(TESTS))
 
 list-thread-tests:
-	@echo $(THREAD_TESTS)
+	@echo $(call in_area,$(THREAD_TESTS))
 
 clean-local:
 	rm -rf $(CLEAN_FOLDERS)
 
 .PHONY: lint check-asan check-tsan coverage fuzz-smoke run-fuzzers mutants run-mutants crash-soak \
-  sql-soak wake-soak soak check-threads check-suites list-tests list-package-tests \
-  list-thread-tests
+  sql-soak wake-soak soak check-threads check-suites check-suites-sample list-tests \
+  list-thread-tests valid-area check-area check-all check-clang check-package

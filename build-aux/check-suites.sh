@@ -5,21 +5,34 @@
 # The suites are data beside this tree (../shared/suites, or $SDB_SUITES); without them there is
 # nothing to do. Each suite that applies is a line below: `suite NAME COMMAND…`, where the command
 # prints TAP on its standard output. What was not run is named and is not counted.
+#
+# The large suites run a fixed sample unless SDB_TEST_FULL is 1. AREA selects suites (area.sh).
 set -u
 src=$1
 build=$2
 suites=${SDB_SUITES:-$src/../shared/suites}
 ran=0
-broken=0
+temp=$(mktemp -d "${TMPDIR:-/tmp}/sdb-suites.XXXXXX") || exit 1
+trap 'rm -rf "$temp"' EXIT
+trap 'exit 130' INT TERM
 
-# suite NAME COMMAND…: runs one suite; its TAP lines are passed on.
+# suite NAME COMMAND…: starts one suite in the background.
 suite()
 {
     suite_name=$1
     shift
+    test -n "$(sh "$src/build-aux/area.sh" "${AREA:-}" "suite/$suite_name")" || return 0
     ran=$((ran + 1))
-    echo "# suite $suite_name"
-    "$@" || { broken=$((broken + 1)); echo "# suite $suite_name ended with status $?"; }
+    {
+        echo "# suite $suite_name"
+        "$@" || { echo "# suite $suite_name ended with status $?"; echo >>"$temp/broken"; }
+    } >"$temp/$ran.out" 2>&1 &
+}
+
+# stride N: a sample is every Nth file.
+stride()
+{
+    if test "${SDB_TEST_FULL:-}" = 1; then echo 1; else echo "$1"; fi
 }
 
 if ! test -d "$suites"; then
@@ -44,10 +57,11 @@ if applies distributed/hash; then
     suite hash "$build/tests/base/check_ring" "$suites/distributed/hash"
 fi
 if applies sql; then
-    suite sql sh "$src/tests/sql/suite.sh" \
+    suite sql env STRIDE="$(stride 16)" sh "$src/tests/sql/suite.sh" \
         "$build/tests/sql/check_slt" "$suites/sql/slt-dev.tar.zst"
-    suite sqlite sh "$src/tests/sql/suite.sh" "$build/tests/sql/check_slt" \
-        "$suites/sql/sqlite-tcl-core-dev.tar.zst" "$src/tests/sql/known.txt"
+    suite sqlite env STRIDE="$(stride 3)" sh "$src/tests/sql/suite.sh" \
+        "$build/tests/sql/check_slt" "$suites/sql/sqlite-tcl-core-dev.tar.zst" \
+        "$src/tests/sql/known.txt"
     suite sqltest sh "$src/tests/sql/sqltest.sh" "$build" \
         "$suites/sql/turso-sqltest-dev.tar.zst" "$src/tests/sql/known_sqltest.txt"
     suite tpch env RUNS=0 sh "$src/bench/tpch.sh" "$build" "$suites/sql/tpch"
@@ -58,6 +72,10 @@ fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi
+
+wait
+for number in $(seq $ran); do cat "$temp/$number.out"; done
+broken=$(cat "$temp/broken" 2>/dev/null | wc -l)
 
 # ---- what is there and was not run --------------------------------------------------------------
 not_run=

@@ -31,13 +31,21 @@ check_c()
     return $status
 }
 
+# check_script FILE: a file that is only sourced has no #! line, and is taken to be POSIX sh.
+check_script()
+{
+    dialect='sh'
+    if head -n 1 "$1" | grep -q bash; then dialect='bash'; fi
+    # SC1091 only says that a sourced path is computed at run time.
+    shellcheck --format=gcc --external-sources --exclude=SC1091 --shell=$dialect "$1"
+}
+
 # check_file FILE: prints the findings in one piece, because files are checked in parallel.
 check_file()
 {
     case $1 in
     *.[ch]) findings=$(check_c "$1" 2>&1) && return ;;
-    *) findings=$(shellcheck --format=gcc --external-sources --exclude=SC1091 --shell="$(
-        if head -n 1 "$1" | grep -q bash; then echo bash; else echo sh; fi)" "$1" 2>&1) && return ;;
+    *) findings=$(check_script "$1" 2>&1) && return ;;
     esac
     printf '%s\n' "$findings" | grep -v '^[0-9]* warnings\{0,1\} generated\.$'
     return 1
@@ -60,6 +68,13 @@ for tool in clang-tidy shellcheck; do
     command -v $tool >/dev/null ||
         { echo "lint: $tool is missing; ./bootstrap deps ci installs it" >&2; exit 1; }
 done
-if [ $# -gt 0 ]; then files=$(printf '%s\n' "$@"); else files=$(files_not_exempt); fi
+if [ $# -gt 0 ]; then
+    files=$(printf '%s\n' "$@")
+else
+    files=$(files_not_exempt)
+    grep -v '^#' build-aux/lint-exempt | while read -r file; do
+        [ -e "$file" ] || { echo "build-aux/lint-exempt: $file does not exist"; exit 1; }
+    done || exit 1
+fi
 printf '%s\n' "$files" | xargs -r -n 1 -P "$(nproc)" sh build-aux/lint-strict.sh --one || exit 1
 echo "lint: $(printf '%s\n' "$files" | grep -c .) files pass clang-tidy or shellcheck"

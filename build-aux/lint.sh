@@ -5,6 +5,7 @@
 # LIBRARY.la… are the floors of the library; CC, CXX, NM and SYSTEM_LIBS come from the environment.
 # Findings are "file:line: check: what", and the status is then 1.
 #   sources   layers, banned calls, lengths, names (lint-source.pl)
+#   analysis  clang-tidy, -Wconversion and shellcheck on files that are not exempt (lint-strict.sh)
 #   headers   each header compiles alone: public ones as C11 and C++17, internal ones as C11
 #   links     each floor links alone against only the floors below it
 #   symbols   libsdb exports what include/sdb declares; the rest begins with sdb__
@@ -39,6 +40,9 @@ done
 # ---- sources ----------------------------------------------------------------------------------
 # shellcheck disable=SC2086
 perl "$src/build-aux/lint-source.pl" "$src" $floors || failed=1
+
+# ---- analysis ---------------------------------------------------------------------------------
+BUILD=$build sh "$src/build-aux/lint-strict.sh" || failed=1
 
 # ---- headers ----------------------------------------------------------------------------------
 # compile_header NAME HEADER COMMAND…

@@ -1,73 +1,113 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# run_mutants.sh SRCDIR: does a test notice each bug of tests/mutants/list? `make mutants` runs it
-# in the build whose library has them (engine/base/mutant.h).
+# run_mutants.sh SRCDIR: checks that a test notices each bug of tests/mutants/list. `make mutants`
+# runs it in the build whose library contains them (engine/base/mutant.h).
 #
-# Each test has to pass without a mutant, and with it a claim has to fail: running out of time, or
-# not running at all, does not count. One TAP line each; the last line is "# caught/all caught".
+# Each test must pass without a mutant, and one of its cases must fail with it; a timeout does not
+# count. A mutant that survives the default counts gets three more runs with the full counts,
+# because some bugs show only when two threads meet. With AREA set, only the mutants inside that
+# folder, or with a test inside it, are run. Prints TAP; the last line is "# caught/all caught".
 set -u
 src=$1
-list=$src/tests/mutants/list
+srcdir=$src builddir=. CK_TIMEOUT_MULTIPLIER=5
+export srcdir builddir CK_TIMEOUT_MULTIPLIER
+
+# run TEST ENVIRONMENT
+run()
+{
+    # shellcheck disable=SC2086 # a list of assignments
+    env TMPDIR="$MUTANTS_TEMP" $2 timeout -k 5 300 "./$1" 2>&1 </dev/null
+}
+
+# passes TEST ENVIRONMENT: without a mutant.
+passes()
+{
+    output=$(run "$1" "$2") && return
+    printf 'not ok - %s %s fails without a mutant:\n%s\n' "$1" "$2" \
+        "$(printf '%s\n' "$output" | tail -n 20 | sed 's/^/# /')"
+    return 1
+}
+
+# first_failure TEST ENVIRONMENT: prints the name of the first case that fails. Check reports each
+# case as it ends, so the closed pipe stops the test early.
+first_failure()
+{
+    run "$1" "$2 CK_LOG_FILE_NAME=-" | sed -n '/timeout expired/d
+        /^not ok /{p;q;}
+        /:[FE]:/{s/.*:[FE]:[^:]*:\([^:]*\):.*/\1/p;q;}'
+}
+
+# try_mutant NAME BUG TEST ENVIRONMENT
+try_mutant()
+{
+    for full in 0 1 1 1; do
+        failure=$(first_failure "$3" "SDB_TEST_FULL=$full $4 SDB_MUTANT=$1")
+        [ -n "$failure" ] || continue
+        [ $full -eq 0 ] || passes "$3" "SDB_TEST_FULL=1 $4" || return
+        echo "ok - $1 ($2): ${3##*/}: $failure"
+        return
+    done
+    echo "not ok - $1 ($2): $3 did not notice"
+}
+
+# The parallel jobs: run_mutants.sh SRCDIR --clean|--mutant LINE.
+if [ $# -eq 3 ]; then
+    IFS='|' read -r name bug test environment <<END
+$3
+END
+    if [ "$2" = --clean ]; then
+        passes "$test" "SDB_TEST_FULL=0 $environment"
+    else
+        try_mutant "$name" "$bug" "$test" "$environment"
+    fi
+    exit
+fi
+
 temp=$(mktemp -d "${TMPDIR:-/tmp}/sdb-mutants.XXXXXX") || exit 1
 trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
-srcdir=$src builddir=. CK_TIMEOUT_MULTIPLIER=5
-export srcdir builddir CK_TIMEOUT_MULTIPLIER
-number=0
-caught=0
+MUTANTS_TEMP=$temp
+export MUTANTS_TEMP
 
-sed "/^#/d;s/ *| */|/g" "$list" >"$temp/list"
-sed 's/|.*//' "$temp/list" | sort >"$temp/listed"
-grep -rhoE --include='*.[ch]' 'MUTANT\([a-z_]+\)' "$src/engine" "$src/wal" "$src/index" \
-    "$src/sql-lite-frontend" |
-    sed 's/.*(\(.*\))/\1/' | grep -v '^name$' | sort -u >"$temp/there"
-if ! diff "$temp/listed" "$temp/there" >"$temp/diff"; then
-    echo "not ok - tests/mutants/list does not name just the mutants in the library:"
+# mutants_in FOLDER...
+mutants_in()
+{
+    (cd "$src" && grep -rhoE --include='*.[ch]' 'MUTANT\([a-z_]+\)' "$@") |
+        sed 's/.*(\(.*\))/\1/' | grep -v '^name$' | sort -u
+}
+
+# in_parallel --clean|--mutant: one job for each line of the standard input.
+in_parallel()
+{
+    xargs -r -d '\n' -n 1 -P $(($(nproc) + 1)) sh "$0" "$src" "$1"
+}
+
+sed "/^#/d;s/ *| */|/g" "$src/tests/mutants/list" >"$temp/all"
+sed 's/|.*//' "$temp/all" | sort >"$temp/listed"
+mutants_in engine wal index sql-lite-frontend >"$temp/present"
+if ! diff "$temp/listed" "$temp/present" >"$temp/diff"; then
+    echo "not ok - tests/mutants/list and the library name different mutants:"
     sed -n 's/^</# only in the list:/p;s/^>/# only in the library:/p' "$temp/diff"
     exit 1
 fi
-# shellcheck disable=SC2046
+area=${AREA:-}
+if [ -n "$area" ]; then
+    { mutants_in "$area" | sed 's/.*/^&|/'; echo "|${area%/}/"; } >"$temp/patterns"
+    grep -f "$temp/patterns" "$temp/all" >"$temp/list"
+else
+    cp "$temp/all" "$temp/list"
+fi
+count=$(wc -l <"$temp/list")
+if [ "$count" -eq 0 ] && [ -n "$area" ]; then
+    echo "1..0 # SKIP $area has no mutants"
+    exit 0
+fi
+
+# shellcheck disable=SC2046 # one word per test
 ${MAKE:-make} -s $(cut -d'|' -f3 "$temp/list" | sort -u) || exit 1
-
-# run TEST ENVIRONMENT: its output in $temp/out; status 124 when it takes too long.
-run()
-{
-    # shellcheck disable=SC2086
-    env TMPDIR="$temp" $2 timeout -k 5 120 "./$1" >"$temp/out" 2>&1 </dev/null
-}
-
-# What a claim says that failed, and not for want of time.
-complaint()
-{
-    grep -aE ':[FE]:|^not ok ' "$temp/out" | grep -av 'timeout expired' | head -n 1 |
-        sed 's/.*:[FE]:[^:]*:\([^:]*\):.*/\1/'
-}
-
-cut -d'|' -f3,4 "$temp/list" | sort -u >"$temp/tests"
-while IFS='|' read -r test environment; do
-    run "$test" "$environment" && continue
-    echo "not ok - $test $environment fails without a mutant:"
-    tail -n 20 "$temp/out" | sed 's/^/# /'
-    exit 1
-done <"$temp/tests"
-
-while IFS='|' read -r name bug test environment; do
-    number=$((number + 1))
-    claim=
-    for _ in 1 2 3; do # what only shows when two threads meet may need more than one
-        run "$test" "$environment SDB_MUTANT=$name"
-        status=$?
-        claim=$(complaint)
-        [ -z "$claim" ] || break
-    done
-    if [ $status -ne 0 ] && [ -n "$claim" ]; then
-        caught=$((caught + 1))
-        printf 'ok %d - %s (%s): %s: %s\n' $number "$name" "$bug" "${test##*/}" "$claim"
-    else
-        printf 'not ok %d - %s (%s): %s did not notice, status %d\n' $number "$name" "$bug" \
-            "$test" $status
-    fi
-done <"$temp/list"
-echo "1..$number"
-echo "# $caught/$number caught"
-[ $number -gt 0 ] && [ $caught -eq $number ]
+sort -u -t'|' -k3 "$temp/list" | in_parallel --clean || exit 1
+in_parallel --mutant <"$temp/list" | tee "$temp/results"
+caught=$(grep -c '^ok ' "$temp/results")
+echo "1..$count"
+echo "# $caught/$count caught"
+[ "$count" -gt 0 ] && [ "$caught" -eq "$count" ]

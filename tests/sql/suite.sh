@@ -4,7 +4,8 @@
 #
 # ARCHIVE is a tar.zst of *.test files. KNOWN has a line for each file in which something fails that
 # is known to: its name, how many records, and why. More than that is a failure; fewer is told, to
-# be put right there. Prints TAP, and how many records passed.
+# be put right there. Prints TAP, and how many records passed. With STRIDE=N in the environment,
+# only every Nth file is run.
 set -u
 check=$(cd "$(dirname "$1")" && pwd)/$(basename "$1")
 known=${3:+$(cd "$(dirname "$3")" && pwd)/$(basename "$3")}
@@ -16,7 +17,8 @@ zstd -dc --long=27 "$2" | tar x -C "$temp/in" || exit 1
 cd "$temp/work" || exit 1
 TEMP=$temp
 export TEMP
-find "$temp/in" -name '*.test' | sort | xargs -P 2 -n 8 sh -c '
+find "$temp/in" -name '*.test' | LC_ALL=C sort |
+    awk -v stride="${STRIDE:-1}" '(NR - 1) % stride == 0' | xargs -P 2 -n 8 sh -c '
     timeout 600 "$0" "$@" >"$TEMP/out/$$" 2>&1 || [ $? -eq 1 ] ||
         echo "not ok 0 - ended early: $*" >>"$TEMP/out/$$"
 ' "$check"

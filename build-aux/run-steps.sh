@@ -1,0 +1,121 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# run-steps.sh BUILDDIR LOGDIR STEP...: runs the steps of .ci/run and of `make check-all`.
+#
+# Each step uses all processors and writes LOGDIR/STEP.log. A failed step does not stop the others.
+# The last line is "N passed, N failed": every test case and TAP line counts, and a step without
+# either counts as one. AREA in the environment restricts the steps that run tests (area.sh).
+set -u
+LC_ALL=C
+export LC_ALL
+unset MAKEFLAGS MFLAGS MAKELEVEL
+src=$(cd "$(dirname "$0")/.." && pwd) || exit 1
+mkdir -p "$1" "$2" || exit 1
+build=$(cd "$1" && pwd) || exit 1
+logs=$(cd "$2" && pwd) || exit 1
+shift 2
+# One more than there are processors, because many tests wait for the disk or a timer.
+jobs=$(($(nproc) + 1))
+step_timeout=1800
+passed=0
+failed=0
+failed_steps=
+
+# run COMMAND...: runs it with its output in $log, and shows the failures and the end if it fails.
+run()
+{
+    timeout -k 10 $step_timeout "$@" >"$log" 2>&1 </dev/null && return
+    status=$?
+    { head -n -60 "$log" | grep -a '^not ok ' | head -n 20; tail -n 60 "$log"; } | sed 's/^/   | /'
+    echo "   exit status $status"
+    return 1
+}
+
+run_make()
+{
+    run make --no-print-directory -C "$build" -j"$jobs" "$@"
+}
+
+# The count_* functions run a command and set $good and $bad.
+
+# count_one COMMAND...
+count_one()
+{
+    if "$@"; then good=1 bad=0; else good=0 bad=1; fi
+}
+
+# count_tap COMMAND...: for a command that prints TAP.
+count_tap()
+{
+    "$@"
+    status=$?
+    good=$(grep -a '^ok ' "$log" | grep -avc '# SKIP')
+    bad=$(grep -ac '^not ok ' "$log")
+    [ $status -eq 0 ] || [ "$bad" -gt 0 ] || bad=1
+}
+
+# count_logs FOLDER LIST COMMAND...: for a command that runs, in the build directory FOLDER, the
+# tests that the make target LIST prints.
+count_logs()
+{
+    folder=$1 list=$2
+    shift 2
+    # Results of an earlier run must not be counted if the build fails.
+    [ ! -d "$folder/tests" ] || find "$folder/tests" -name '*.trs' -delete
+    "$@"
+    status=$?
+    # shellcheck disable=SC2046 # one word per test
+    counts=$(sh "$src/build-aux/count-tests.sh" "$folder" \
+        $(make -s --no-print-directory -C "$folder" "$list" 2>/dev/null))
+    printf '%s\n' "$counts" | sed '$d;s/^/   /'
+    counts=$(printf '%s\n' "$counts" | tail -n 1)
+    good=${counts% *} bad=${counts#* }
+    [ $status -eq 0 ] || [ "$bad" -gt 0 ] || bad=1
+}
+
+# Reads the logs of ./bootstrap check, which has compiled everything.
+no_warnings()
+{
+    grep -h -A 4 'warning:' "$build/make.log" "$build/check.log" >"$log"
+    [ $? -eq 1 ] || { sed 's/^/   | /' "$log"; return 1; }
+}
+
+run_step()
+{
+    case $1 in
+    bootstrap-check) count_logs "$build" list-tests run "$src/bootstrap" check ;;
+    warnings) count_one no_warnings ;;
+    tests) count_logs "$build" list-tests run_make check-area SDB_TEST_FULL=1 ;;
+    lint) count_one run_make lint ;;
+    suites | suites-sample)
+        count_tap run_make "check-$1"
+        sed -n 's/^# check-suites:/  /p' "$log"
+        ;;
+    asan) count_logs "$build/check-asan.dir" list-tests run_make check-asan ;;
+    tsan) count_logs "$build/check-tsan.dir" list-thread-tests run_make check-tsan ;;
+    mutants) count_tap run_make mutants ;;
+    fuzz)
+        count_tap run_make fuzz-smoke FUZZ_SECONDS="${FUZZ_SECONDS:-10}" FUZZ_SEED="${FUZZ_SEED:-1}"
+        ;;
+    clang) count_one run_make check-clang ;;
+    distcheck) count_one run_make check-package ;;
+    *)
+        echo "   unknown step"
+        good=0 bad=1
+        ;;
+    esac
+}
+
+for step; do
+    echo "== $step"
+    log=$logs/$step.log
+    start=$(date +%s)
+    run_step "$step"
+    echo "   $step: $good ok, $bad not ok, $(($(date +%s) - start)) s"
+    passed=$((passed + good))
+    failed=$((failed + bad))
+    [ "$bad" -eq 0 ] || failed_steps="$failed_steps $step"
+done
+[ $failed -eq 0 ] || echo "failed steps:$failed_steps (logs in $logs)"
+echo "$passed passed, $failed failed"
+[ $failed -eq 0 ]

@@ -1,0 +1,67 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# lint_rules.sh: deliberate findings in a small source tree make lint fail.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+mkdir -p build-aux build wal || exit 1
+cp "$top/.clang-tidy" . && cp "$top/build-aux/lint-strict.sh" "$top/build-aux/lint-source.pl" \
+    build-aux || exit 1
+: >build/config.h
+: >build-aux/lint-allow
+echo wal >LAYERS
+
+# write_c FILE LINE
+write_c()
+{
+    printf '/* SPDX-License-Identifier: Apache-2.0 */\n%s\n' "$2" >"$1"
+}
+
+for i in $(seq 41); do
+    write_c "wal/part$i.c" "int part$i;"
+    echo "SOURCES += %D%/part$i.c" >>wal/local.am
+done
+run perl build-aux/lint-source.pl . wal
+like "$status:$out" '1:wal:1: folder: 41 .c files, at most 40' "41 files in a folder are too many"
+rm wal/part41.c
+run perl build-aux/lint-source.pl . wal
+is "$status" 0 "40 are allowed"
+echo 'test_LDFLAGS = -Wl,--wrap=read' >>wal/local.am
+run perl build-aux/lint-source.pl . wal
+like "$status:$out" '1:*test uses --wrap*' "a test with --wrap must link statically"
+rm wal/*
+
+if ! command -v clang-tidy >/dev/null || ! command -v shellcheck >/dev/null; then
+    skip "clang-tidy or shellcheck is not installed"
+    done_testing
+fi
+
+# rejected FILE FINDING: lint reports FINDING in FILE, which is then removed.
+rejected()
+{
+    run sh build-aux/lint-strict.sh
+    like "$status:$out" "1:*$1:*$2*" "$2 in a new file fails lint: $1"
+    rm "$1"
+}
+
+null_dereference='int load(void) { int *p = 0; return *p; }'
+write_c wal/old.c "$null_dereference"
+printf '%s\n' wal/old.c build-aux/lint-strict.sh >build-aux/lint-exempt
+write_c wal/clean.c 'int twice(int n) { return 2 * n; }'
+run sh build-aux/lint-strict.sh
+like "$status:$out" '0:lint: 1 files pass*' "a clean new file passes, and an exempt one is skipped"
+rm wal/clean.c
+
+mkdir tests
+write_c tests/test_new.c "$null_dereference"
+rejected tests/test_new.c clang-analyzer-core.NullDereference
+write_c wal/new.h '#define TWICE(n) 2 * n'
+rejected wal/new.h bugprone-macro-parentheses
+write_c wal/new.c 'unsigned char low(unsigned n) { return n; }'
+rejected wal/new.c conversion
+printf '#!/bin/sh\ncd somewhere\n' >wal/new.sh
+rejected wal/new.sh SC2164
+
+rm wal/old.c
+run sh build-aux/lint-strict.sh
+like "$status:$out" '1:*wal/old.c*does not exist*' "an exemption ends with its file"
+done_testing
