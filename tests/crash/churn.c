@@ -476,9 +476,10 @@ static void pass_minute(struct world *w)
 
 START_TEST(stays_the_same_through_a_long_day)
 {
+    uint64_t hours = kv_number("CHURN_HOURS", suite_count(8, 24));
     struct world *w = begin();
 
-    for (w->minute = 1; w->minute <= 60 * kv_number("CHURN_HOURS", 24); w->minute++) {
+    for (w->minute = 1; w->minute <= 60 * hours; w->minute++) {
         pass_minute(w);
         if (w->minute % 60 == 0) expect_bounds(w);
     }

@@ -166,6 +166,11 @@ static void explore_death(struct explorer *e, struct work *w)
     }
 }
 
+static uint64_t crash_points(void)
+{
+    return kv_number("CRASH_POINTS", suite_count(4000, 100000));
+}
+
 static struct io *fresh_disk(struct work *w, uint64_t seed)
 {
     struct io *io = kv_disk(seed);
@@ -192,7 +197,7 @@ static uint64_t count_steps(struct work *w, uint64_t seed)
 START_TEST(what_was_promised_survives_a_crash_at_any_step)
 {
     struct explorer e = {.random = suite_seed("crash_explorer", 31337) + (uint64_t)_i * 100};
-    uint64_t wanted = kv_number("CRASH_POINTS", 100000) / PARTS, steps = 0;
+    uint64_t wanted = crash_points() / PARTS, steps = 0;
     struct work *w = malloc(sizeof *w);
 
     ck_assert_ptr_nonnull(w);
@@ -278,7 +283,7 @@ static void expect_some_state(struct explorer *e, const struct work *w, struct i
 START_TEST(a_disk_that_lies_never_passes_a_mixture_for_a_state)
 {
     struct explorer e = {.random = suite_seed("crash_explorer", 31337) + 7};
-    uint64_t wanted = kv_number("CRASH_POINTS", 100000) / 50, older = 0, told = 0;
+    uint64_t wanted = crash_points() / 50, older = 0, told = 0;
     struct work *w = malloc(sizeof *w);
 
     ck_assert_ptr_nonnull(w);

@@ -374,7 +374,7 @@ static void expect_state(struct script *s, uint64_t n)
 
 START_TEST(any_allocation_may_fail)
 {
-    uint64_t n = (uint64_t)_i / 2 % 4, step = 4;
+    uint64_t n = (uint64_t)_i / 2 % 4, step = suite_count(28, 4);
     bool finished = false;
 
     for (; !finished; n += step) {
@@ -396,7 +396,7 @@ START_TEST(any_allocation_may_fail)
         expect_state(s, n);
         sdb__io_free(s->io);
         free(s);
-        if (n > 2000) step = 64; /* many alike */
+        if (n > 2000) step = suite_count(448, 64); /* many alike */
     }
     ck_assert_uint_gt(n, 100);
 }

@@ -19,6 +19,13 @@ static sdb_db *db;
 static sdb_keyspace *accounts, *counters;
 static struct kv_folder folder;
 static uint64_t seed, until_ns;
+
+static uint64_t duration_ms(void)
+{
+    uint64_t seconds = kv_number("SECONDS_EACH", 0);
+
+    return seconds ? seconds * 1000 : suite_count(500, 2000);
+}
 static _Atomic bool stopping;
 
 static bool is_over(void)
@@ -73,7 +80,7 @@ static void open_db(unsigned flags)
     for (uint8_t i = 0; i < COUNTERS; i++) OK(write_number(txn, counters, i, 0));
     OK(sdb_txn_commit(txn));
     atomic_store(&stopping, false);
-    until_ns = sdb__clock_now_ns() + kv_number("SECONDS_EACH", 2) * UINT64_C(1000000000);
+    until_ns = sdb__clock_now_ns() + duration_ms() * UINT64_C(1000000);
 }
 
 static int64_t sum_of(sdb_txn *txn)

@@ -43,7 +43,7 @@ static inline uint64_t suite_seed(const char *test, uint64_t otherwise)
  * The size of a long-running test: `quick` by default, `full` when the environment variable
  * SDB_TEST_FULL is 1, as under `make check-all`. Every assertion must have work to check at both.
  */
-static inline int suite_count(int quick, int full)
+static inline unsigned suite_count(unsigned quick, unsigned full)
 {
     const char *text = getenv("SDB_TEST_FULL");
 

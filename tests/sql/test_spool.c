@@ -407,7 +407,7 @@ START_TEST(a_failure_ends_the_statement_and_nothing_else)
     uint64_t before = kv_stats(db).spilled_bytes;
 
     GIVES_ALSO("DELETE FROM t WHERE id > 8000; PRAGMA soft_heap_limit = 500000", "500000");
-    for (uint64_t n = 1; n < 100000; n += n / 2 + 1) {
+    for (uint64_t n = 1; n < 100000; n += n * suite_count(6, 1) / 2 + 1) {
         struct sim_faults faults = {.fail_at = how_it_fails == 0 ? n : 0,
                                     .fail_full_at = how_it_fails == 1 ? n : 0};
 

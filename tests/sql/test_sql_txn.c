@@ -365,6 +365,7 @@ START_TEST(planning_may_run_out_of_memory_anywhere)
     for (size_t size = strlen("WITH p(a"); size < 2400; size += strlen(",a")) {
         (void)snprintf(text + size, sizeof text - size, ",a) AS (SELECT 1)%s%s",
                        has_with ? "," : " ", statement + 4 * has_with);
+        if (size / 2 % suite_count(7, 1) != 0) continue;
         for (long n = 0;; n++) {
             sdb_stmt *stmt = NULL;
             sdb_status status;

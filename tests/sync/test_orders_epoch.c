@@ -77,7 +77,7 @@ static void end(void)
 
 START_TEST(nothing_is_freed_that_somebody_looks_at)
 {
-    const struct explore_case c = {3, 3, begin, look_or_replace, end};
+    const struct explore_case c = {3, suite_count(2, 3), begin, look_or_replace, end};
     uint64_t orders;
 
     stands = _i == 1;

@@ -115,7 +115,7 @@ static size_t flip_stride(void)
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
     return 29;
 #else
-    return 1;
+    return suite_count(5, 1);
 #endif
 }
 
