@@ -46,7 +46,8 @@ CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir cove
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
 EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md CONTRIBUTING.md \
-  LICENSE README.md docs/compatibility.md docs/decisions docs/format docs/sql.md docs/topics.md \
+  LICENSE README.md docs/api.md docs/architecture.md docs/compatibility.md docs/design \
+  docs/format docs/sql.md docs/topics.md \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
   build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh \
