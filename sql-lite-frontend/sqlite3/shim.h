@@ -15,6 +15,7 @@
 #define SDB_SQLITE3_SHIM_H
 
 #include <pthread.h>
+#include <stdatomic.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -31,6 +32,7 @@ struct database {
     char *name;           /* a real path, or one in memory; NULL: nobody joins it */
     char *temporary;      /* a file that goes with the handle; NULL: none */
     bool readonly;
+    bool for_readers;     /* read-only although the file may be writable: writers do not join it */
     pid_t process;        /* that has opened it: a forked one has no part in it */
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
@@ -72,6 +74,9 @@ struct sqlite3 {
     struct database *database;
     sdb_sql *sql;
     pthread_mutex_t mutex; /* recursive: functions may use their connection */
+    atomic_uint forks;     /* shim_forks when `inherited` was last determined */
+    bool inherited;        /* unusable: it came through fork() (shim_fork.c) */
+    int attach_code;       /* of an ATTACH that ran out of a resource; else SQLITE_OK */
     int flags;             /* of sqlite3_open_v2: ATTACH opens as the connection was */
     char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     struct attached *attached;
@@ -161,6 +166,8 @@ static inline void shim_note_ok(sqlite3 *db)
     db->wrong_at = -1;
 }
 int shim_fail(sqlite3 *db, int code, const char *message);
+/* Which resource ran out, if the errno value says so; else NULL. */
+const char *shim_exhausted(int error);
 /* Gives another connection of sdb's the limits that this one has. */
 int shim_pass_limits(sqlite3 *db, sdb_sql *to);
 enum { INSTRUCTIONS_MOST = 250000000 };
@@ -169,8 +176,38 @@ int shim_code(const sqlite3 *db);
 /* Zeroed memory; NULL: there is none. */
 void *shim_new(size_t size);
 
+/* ---- fork() and locking (shim_fork.c) ----------------------------------------------------- */
+
+extern unsigned shim_forks; /* written only by the fork handler, while the child has one thread */
+/* Sets db->inherited on the first use after a fork, and makes its mutex usable. */
+void shim_adopt(sqlite3 *db);
+/* Records the error for an inherited handle on `db`, and returns SQLITE_MISUSE. */
+int shim_fail_inherited(sqlite3 *db);
+void shim_init_mutex(sqlite3 *db);
+/* These reset their file's global state in the child. */
+void shim_databases_after_fork(void);
+void shim_process_after_fork(void);
+
+static inline bool shim_is_inherited(sqlite3 *db)
+{
+    if (atomic_load(&db->forks) != shim_forks) shim_adopt(db);
+    return db->inherited;
+}
+
+/* Must a call on `db` return SQLITE_MISUSE? Records the reason if it is inherited. */
+static inline bool shim_refuses(sqlite3 *db)
+{
+    return !db || (shim_is_inherited(db) && shim_fail_inherited(db));
+}
+
+static inline bool shim_refuses_stmt(const sqlite3_stmt *stmt)
+{
+    return !stmt || shim_refuses(stmt->db);
+}
+
 static inline void shim_lock(sqlite3 *db)
 {
+    (void)shim_is_inherited(db);
     (void)pthread_mutex_lock(&db->mutex);
 }
 
@@ -217,6 +254,8 @@ int shim_replace(sqlite3 *db, char *temporary);
 /* Calls what sqlite3_auto_extension was given, up to the first that fails (shim_process.c). */
 int shim_start_extensions(sqlite3 *db);
 
+/* The absolute path without symbolic links (shim_path.c). Owned: free. NULL: no memory. */
+char *shim_resolve_path(const char *path);
 /* A name with its options, of a URI from its path on (shim_uri.c). Owned: free. NULL: no memory. */
 char *shim_uri_read(const char *at);
 /* The same of a path, with the options of another such name; NULL: with none. */

@@ -28,7 +28,7 @@ struct sqlite3_backup {
 /* Reports the result `code` of a call on `db` on the destination, where the program looks. */
 static int report(const sqlite3_backup *b, sqlite3 *db, int code)
 {
-    if (code == SQLITE_OK || db == b->to) return code;
+    if (code == SQLITE_OK || !db || db == b->to) return code;
     shim_lock(b->to);
     (void)shim_fail(b->to, db->code == SQLITE_OK ? code : db->code, db->message);
     b->to->system_error = db->system_error;
@@ -318,6 +318,10 @@ sqlite3_backup *sqlite3_backup_init(sqlite3 *to, const char *to_schema, sqlite3 
         if (to) (void)shim_fail(to, SQLITE_ERROR, "source and destination must be distinct");
         return NULL;
     }
+    if (shim_is_inherited(to) || shim_is_inherited(from)) {
+        (void)shim_fail_inherited(to);
+        return NULL;
+    }
     if (!from_schema) from_schema = "main";
     if (!to_main || !to->sql || sqlite3_db_readonly(from, from_schema) < 0) {
         char message[200];
@@ -350,6 +354,7 @@ int sqlite3_backup_step(sqlite3_backup *backup, int pages)
     sqlite3_backup *b = backup;
 
     if (!b) return SQLITE_MISUSE;
+    if (shim_is_inherited(b->to) || shim_is_inherited(b->from)) return shim_fail_inherited(b->to);
     /* sqlite3_deserialize may have replaced the destination's database. */
     if (b->writer && (b->commits != source_commits(b) || b->writer->database != b->to->database)) {
         close_writer(b);
@@ -377,7 +382,7 @@ int sqlite3_backup_finish(sqlite3_backup *backup)
     int code = backup ? backup->code : SQLITE_OK;
 
     if (!backup) return code;
-    close_writer(backup);
+    if (!shim_is_inherited(backup->to)) close_writer(backup);
     shim_lock(backup->from);
     backup->from->backups--;
     shim_let_go(backup->from);

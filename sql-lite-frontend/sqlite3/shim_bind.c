@@ -26,19 +26,19 @@ static int note_failure(sqlite3_stmt *stmt, int number, sdb_status status)
 /* What binding answers. */
 static inline int note(sqlite3_stmt *stmt, int number, sdb_status status)
 {
-    if (!stmt) return SQLITE_MISUSE;
-    return status == SDB_OK ? SQLITE_OK : note_failure(stmt, number, status);
+    if (status == SDB_OK) return SQLITE_OK;
+    return shim_refuses_stmt(stmt) ? SQLITE_MISUSE : note_failure(stmt, number, status);
 }
 
 int sqlite3_bind_null(sqlite3_stmt *stmt, int number)
 {
-    if (!stmt) return SQLITE_MISUSE;
+    if (shim_refuses_stmt(stmt)) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_null(stmt->stmt, (unsigned)number));
 }
 
 int sqlite3_bind_int64(sqlite3_stmt *stmt, int number, sqlite3_int64 value)
 {
-    if (!stmt) return SQLITE_MISUSE;
+    if (shim_refuses_stmt(stmt)) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_int(stmt->stmt, (unsigned)number, value));
 }
 
@@ -49,7 +49,7 @@ int sqlite3_bind_int(sqlite3_stmt *stmt, int number, int value)
 
 int sqlite3_bind_double(sqlite3_stmt *stmt, int number, double value)
 {
-    if (!stmt) return SQLITE_MISUSE;
+    if (shim_refuses_stmt(stmt)) return SQLITE_MISUSE;
     return note(stmt, number, sdb_stmt_bind_real(stmt->stmt, (unsigned)number, value));
 }
 
@@ -58,7 +58,7 @@ int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite
 {
     sdb_status status;
 
-    if (!stmt)
+    if (shim_refuses_stmt(stmt))
         status = SDB_INVALID;
     else if (!text)
         status = sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
@@ -80,7 +80,7 @@ int sqlite3_bind_text(sqlite3_stmt *stmt, int number, const char *text, int size
 int sqlite3_bind_blob64(sqlite3_stmt *stmt, int number, const void *data, sqlite3_uint64 size,
                         sqlite3_free_fn done)
 {
-    sdb_status status = !stmt  ? SDB_INVALID
+    sdb_status status = shim_refuses_stmt(stmt) ? SDB_INVALID
                         : data ? sdb_stmt_bind_blob(stmt->stmt, (unsigned)number, data, size)
                                : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
 
@@ -98,7 +98,7 @@ int sqlite3_bind_zeroblob64(sqlite3_stmt *stmt, int number, sqlite3_uint64 size)
 {
     void *zeros;
 
-    if (!stmt) return SQLITE_MISUSE;
+    if (shim_refuses_stmt(stmt)) return SQLITE_MISUSE;
     if (size > sdb_sql_limit(stmt->db->sql, SDB_LIMIT_VALUE_BYTES)) {
         shim_lock(stmt->db);
         (void)shim_fail(stmt->db, SQLITE_TOOBIG, sqlite3_errstr(SQLITE_TOOBIG));
@@ -136,6 +136,7 @@ int sqlite3_clear_bindings(sqlite3_stmt *stmt)
     int count = sqlite3_bind_parameter_count(stmt), code = SQLITE_OK;
 
     if (!stmt) return SQLITE_OK;
+    if (shim_refuses(stmt->db)) return SQLITE_MISUSE;
     shim_lock(stmt->db);
     stmt->must_clear = stmt->has_row || stmt->stepping;
     for (int i = 1; i <= count && code == SQLITE_OK && !stmt->must_clear; i++)
@@ -187,7 +188,7 @@ int sqlite3_column_type(sqlite3_stmt *stmt, int column)
 {
     int type;
 
-    if (!stmt) return SQLITE_NULL;
+    if (shim_refuses_stmt(stmt)) return SQLITE_NULL;
     shim_lock(stmt->db);
     type = shim_type(sdb_stmt_type(stmt->stmt, (unsigned)column));
     shim_unlock(stmt->db);
@@ -198,7 +199,7 @@ sqlite3_int64 sqlite3_column_int64(sqlite3_stmt *stmt, int column)
 {
     sqlite3_int64 value;
 
-    if (!stmt) return 0;
+    if (shim_refuses_stmt(stmt)) return 0;
     shim_lock(stmt->db);
     value = sdb_stmt_int(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -214,7 +215,7 @@ double sqlite3_column_double(sqlite3_stmt *stmt, int column)
 {
     double value;
 
-    if (!stmt) return 0;
+    if (shim_refuses_stmt(stmt)) return 0;
     shim_lock(stmt->db);
     value = sdb_stmt_real(stmt->stmt, (unsigned)column);
     shim_unlock(stmt->db);
@@ -247,7 +248,7 @@ const unsigned char *sqlite3_column_text(sqlite3_stmt *stmt, int column)
     const char *text;
     size_t size;
 
-    if (!stmt) return NULL;
+    if (shim_refuses_stmt(stmt)) return NULL;
     shim_lock(stmt->db);
     text = keep_column(stmt, (unsigned)column, &size);
     shim_unlock(stmt->db);
@@ -259,7 +260,7 @@ const void *sqlite3_column_blob(sqlite3_stmt *stmt, int column)
     const char *data;
     size_t size;
 
-    if (!stmt) return NULL;
+    if (shim_refuses_stmt(stmt)) return NULL;
     shim_lock(stmt->db);
     data = keep_column(stmt, (unsigned)column, &size);
     shim_unlock(stmt->db);
@@ -270,7 +271,7 @@ int sqlite3_column_bytes(sqlite3_stmt *stmt, int column)
 {
     int size;
 
-    if (!stmt) return 0;
+    if (shim_refuses_stmt(stmt)) return 0;
     shim_lock(stmt->db);
     size = (int)sdb_stmt_text(stmt->stmt, (unsigned)column).size;
     shim_unlock(stmt->db);

@@ -32,7 +32,7 @@ int sqlite3_blob_open(sqlite3 *db, const char *schema, const char *table, const 
     int code;
 
     if (out) *out = NULL;
-    if (!db || !out || !table || !column) return SQLITE_MISUSE;
+    if (shim_refuses(db) || !out || !table || !column) return SQLITE_MISUSE;
     shim_lock(db);
     b = shim_new(sizeof *b);
     code = b ? shim_txn_enter(db, writes != 0, schema) : note(db, SDB_NOMEM);
@@ -58,7 +58,7 @@ int sqlite3_blob_close(sqlite3_blob *blob)
     sqlite3 *db;
     int code;
 
-    if (!blob) return SQLITE_OK;
+    if (!blob || shim_is_inherited(blob->db)) return SQLITE_OK;
     db = blob->db;
     shim_lock(db);
     code = note(db, sdb_blob_close(blob->blob));
@@ -74,7 +74,7 @@ int sqlite3_blob_reopen(sqlite3_blob *blob, sqlite3_int64 row)
 {
     int code;
 
-    if (!blob) return SQLITE_MISUSE;
+    if (!blob || shim_refuses(blob->db)) return SQLITE_MISUSE;
     shim_lock(blob->db);
     code = shim_txn_enter(blob->db, false, NULL);
     if (code == SQLITE_OK) code = note(blob->db, sdb_blob_reopen(blob->blob, row));
@@ -92,7 +92,7 @@ int sqlite3_blob_read(sqlite3_blob *blob, void *to, int size, int offset)
 {
     int code;
 
-    if (!blob) return SQLITE_MISUSE;
+    if (!blob || shim_refuses(blob->db)) return SQLITE_MISUSE;
     shim_lock(blob->db);
     code = note(blob->db, sdb_blob_read(blob->blob, (size_t)offset, to, (size_t)size));
     shim_unlock(blob->db);
@@ -103,7 +103,7 @@ int sqlite3_blob_write(sqlite3_blob *blob, const void *from, int size, int offse
 {
     int code;
 
-    if (!blob) return SQLITE_MISUSE;
+    if (!blob || shim_refuses(blob->db)) return SQLITE_MISUSE;
     shim_lock(blob->db);
     code = shim_txn_enter(blob->db, false, NULL); /* it is the writer already (I1) */
     if (code == SQLITE_OK)

@@ -233,7 +233,7 @@ int sqlite3_create_collation_v2(sqlite3 *db, const char *name, int encoding, voi
     char own[256];
     int code;
 
-    if (!db || !db->sql || !name) return SQLITE_MISUSE;
+    if (shim_refuses(db) || !db->sql || !name) return SQLITE_MISUSE;
     if (encoding == SQLITE_UTF16_ALIGNED) encoding = SQLITE_UTF16;
     if (encoding < SQLITE_UTF8 || encoding > SQLITE_UTF16)
         return shim_fail(db, SQLITE_MISUSE, "a collation is of UTF-8 or of UTF-16");

@@ -4,6 +4,7 @@
  *
  * As bytes a database is a file of sdb's, made by sdb_backup.
  */
+#include <errno.h>
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
@@ -15,13 +16,29 @@
 static char *temporary_name(const char *what)
 {
     const char *folder = getenv("TMPDIR");
+    char *name = sqlite3_mprintf("%s/sdb-%s-XXXXXX", folder && *folder ? folder : "/tmp", what);
+    char *path = name ? shim_resolve_path(name) : NULL; /* it may be removed after a chdir() */
 
-    return sqlite3_mprintf("%s/sdb-%s-XXXXXX", folder && *folder ? folder : "/tmp", what);
+    sqlite3_free(name);
+    return path;
+}
+
+/* Moves a descriptor off 0, 1 and 2, which the program may use as its standard streams. */
+static int above_standard(int file)
+{
+    int moved, error;
+
+    if (file < 0 || file > STDERR_FILENO) return file;
+    moved = fcntl(file, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    error = errno;
+    (void)close(file);
+    errno = error;
+    return moved;
 }
 
 static unsigned char *read_whole(const char *path, sqlite3_int64 *out_size)
 {
-    int file = open(path, O_RDONLY | O_CLOEXEC);
+    int file = above_standard(open(path, O_RDONLY | O_CLOEXEC));
     unsigned char *data = NULL;
     struct stat about;
     ssize_t got = 1;
@@ -49,7 +66,8 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     unsigned char *data = NULL;
     sqlite3_int64 ignored;
 
-    if (!db || (schema && strcmp(schema, "main") != 0) || flags & SQLITE_SERIALIZE_NOCOPY)
+    if (shim_refuses(db) || (schema && strcmp(schema, "main") != 0) ||
+        flags & SQLITE_SERIALIZE_NOCOPY)
         return NULL;
     shim_lock(db);
     folder = temporary_name("copy");
@@ -66,45 +84,64 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     return data;
 }
 
-static char *write_temporary(const unsigned char *data, sqlite3_int64 size)
+/* Returns 0, or an errno value. Closes `file`. */
+static int write_whole(int file, const unsigned char *data, sqlite3_int64 size)
 {
-    char *path = temporary_name("image");
-    int file = path ? mkstemp(path) : -1;
-    sqlite3_int64 written = 0;
+    int error = file < 0 ? errno : 0;
 
-    while (file >= 0 && written < size) {
+    for (sqlite3_int64 written = 0; !error && written < size;) {
         ssize_t got = write(file, data + written, (size_t)(size - written));
 
-        if (got <= 0) break;
-        written += got;
+        if (got > 0) written += got;
+        else if (got == 0 || errno != EINTR) error = got ? errno : EIO;
     }
-    if (file >= 0 && close(file) == 0 && written == size) return path;
+    if (file >= 0 && close(file) != 0 && !error) error = errno;
+    return error;
+}
+
+static int fail_temporary(sqlite3 *db, int error)
+{
+    const bool is_full = error == ENOSPC || error == EDQUOT;
+    char message[200];
+
+    db->system_error = error;
+    (void)sqlite3_snprintf(sizeof message, message, "no temporary file could be written: %s",
+                           shim_exhausted(error) ? shim_exhausted(error) : strerror(error));
+    return shim_fail(db, shim_exhausted(error) ? SQLITE_CANTOPEN
+                         : is_full             ? SQLITE_FULL : SQLITE_IOERR, message);
+}
+
+static int load_image(sqlite3 *db, const unsigned char *data, sqlite3_int64 size)
+{
+    char *path = temporary_name("image");
+    int file, error, code;
+
+    if (!path) return shim_note(db, SDB_NOMEM);
+    file = mkostemp(path, O_CLOEXEC);
+    error = write_whole(above_standard(file), data, size);
+    code = error ? fail_temporary(db, error) : shim_replace(db, path);
+    if (code == SQLITE_OK) return code;
     if (file >= 0) (void)unlink(path);
     sqlite3_free(path);
-    return NULL;
+    return code;
 }
 
 int sqlite3_deserialize(sqlite3 *db, const char *schema, unsigned char *data, sqlite3_int64 size,
                         sqlite3_int64 capacity, unsigned flags)
 {
-    char *path;
     int code;
 
     (void)capacity;
     if (!db) return SQLITE_MISUSE;
     shim_lock(db);
-    if (schema && strcmp(schema, "main") != 0) {
+    if (shim_refuses(db)) {
+        code = SQLITE_MISUSE;
+    } else if (schema && strcmp(schema, "main") != 0) {
         code = shim_fail(db, SQLITE_ERROR, "unknown database: only \"main\" is there");
     } else if (!sqlite3_get_autocommit(db) || shim_is_reading(db) || db->blobs) {
         code = shim_fail(db, SQLITE_BUSY, "database is locked: a statement or transaction is open");
     } else {
-        path = write_temporary(data, size);
-        code = path ? shim_replace(db, path)
-                    : shim_fail(db, SQLITE_IOERR, "no temporary file could be written");
-        if (path && code != SQLITE_OK) {
-            (void)unlink(path);
-            sqlite3_free(path);
-        }
+        code = load_image(db, data, size);
     }
     if (flags & SQLITE_DESERIALIZE_FREEONCLOSE) sqlite3_free(data); /* it is in the file now */
     shim_unlock(db);

@@ -103,13 +103,13 @@ static void free_program(void *context)
 static int define(sqlite3 *db, const char *name, int args, int flags, const struct program *what)
 {
     struct program *p = shim_new(sizeof *p);
-    char *own_name = p ? sqlite3_mprintf("%s", name) : NULL;
+    char *own_name = p && !shim_is_inherited(db) ? sqlite3_mprintf("%s", name) : NULL;
     int code;
 
     if (!own_name) {
         free(p);
         if (what->done) what->done(what->context);
-        return shim_note(db, SDB_NOMEM);
+        return shim_refuses(db) ? SQLITE_MISUSE : shim_note(db, SDB_NOMEM);
     }
     *p = *what;
     p->host = db;

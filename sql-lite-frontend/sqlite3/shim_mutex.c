@@ -56,5 +56,7 @@ void sqlite3_mutex_leave(sqlite3_mutex *mutex)
 
 sqlite3_mutex *sqlite3_db_mutex(sqlite3 *db)
 {
-    return db ? (void *)&db->mutex : NULL;
+    if (!db) return NULL;
+    (void)shim_is_inherited(db); /* a thread of the parent may have held it */
+    return (void *)&db->mutex;
 }

@@ -5,6 +5,7 @@
  * Idea: sdb has one handle of a file in a process, SQLite any number of connections: those of one
  *   file share a handle, which is closed with the last of them.
  */
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,15 +80,24 @@ static int read_place(sqlite3 *db, const char *name, int flags, struct place *pl
 
 /* ---- handles ------------------------------------------------------------------------------ */
 
+/* The child shares none of the parent's handles. */
+void shim_databases_after_fork(void)
+{
+    (void)pthread_mutex_init(&databases_mutex, NULL);
+    databases = NULL;
+}
+
 static void free_database(struct database *d)
 {
-    /* what a forked process has inherited is still its parent's */
-    if (d->process == getpid()) (void)sdb_close(d->db);
-    if (d->temporary) (void)unlink(d->temporary);
+    /* After a fork, the parent's threads may appear to be waiting on these. */
+    if (d->process == getpid()) {
+        (void)sdb_close(d->db);
+        if (d->temporary) (void)unlink(d->temporary);
+        (void)pthread_mutex_destroy(&d->mutex);
+        (void)pthread_cond_destroy(&d->freed);
+    }
     free(d->temporary);
     free(d->name);
-    (void)pthread_mutex_destroy(&d->mutex);
-    (void)pthread_cond_destroy(&d->freed);
     free(d);
 }
 
@@ -111,11 +121,12 @@ static struct database *new_database(void)
 static int note_open(sqlite3 *db, sdb_status status)
 {
     int code = shim_note(db, status);
+    const bool is_full = status == SDB_FULL && sdb_errno() != EFBIG; /* EFBIG: RLIMIT_FSIZE */
     char why[sizeof db->message];
 
     if (status == SDB_OK || status == SDB_NOMEM) return code;
     if (status == SDB_INVALID && strstr(db->message, "not an sdb database")) code = SQLITE_NOTADB;
-    else if (status != SDB_BUSY && status != SDB_CORRUPT) code = SQLITE_CANTOPEN;
+    else if (status != SDB_BUSY && status != SDB_CORRUPT && !is_full) code = SQLITE_CANTOPEN;
     db->system_error = sdb_errno();
     (void)sqlite3_snprintf(sizeof why, why, "%s: %s", sqlite3_errstr(code), db->message);
     return shim_fail(db, code, why);
@@ -133,14 +144,16 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
     /* many are opened for a moment, which needs no threads */
     if (place->memory) options.flags = SDB_OPEN_NO_THREADS;
     if (!place->memory) options.cache_most_bytes = CACHE_MOST_BYTES;
+    if (!place->memory) options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK;
     if (place->must_exist && !place->memory) options.flags |= SDB_OPEN_MUST_EXIST;
-    /* others may want to write: who does not is kept from it by his connection */
+    /*
+     * A read-only connection normally opens a writable handle, which writers can then share. But
+     * that would initialize an empty file.
+     */
+    d->for_readers = place->readonly && stat(path, &about) == 0 && about.st_size == 0;
+    if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
     code = note_open(db, sdb_open(place->memory ? ":memory:" : path, &options, &d->db));
-    if (code == SQLITE_CANTOPEN && place->readonly) {
-        options.flags = SDB_OPEN_READONLY;
-        d->readonly = true;
-        code = note_open(db, sdb_open(path, &options, &d->db));
-    }
+    d->readonly = code == SQLITE_OK && sdb_is_readonly(d->db);
     if (code == SQLITE_OK && !place->memory && stat(path, &about) == 0) {
         d->device = about.st_dev;
         d->file = about.st_ino;
@@ -156,28 +169,14 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
 /* The name by which others find it: the real path, of a new file, too. NULL: no memory. */
 static char *real_name(const struct place *place)
 {
-    char *path = place->memory ? sqlite3_mprintf("memory:%s", place->name)
-                               : realpath(place->name, NULL);
-    char *folder, *slash;
-
-    if (path || place->memory) return path;
-    path = strdup(place->name);
-    slash = path ? strrchr(path, '/') : NULL;
-    if (!path) return NULL;
-    if (slash) *slash = '\0';
-    folder = realpath(slash ? (*path ? path : "/") : ".", NULL);
-    free(path);
-    if (!folder) return strdup(place->name); /* opening it will say what is wrong */
-    path = sqlite3_mprintf("%s/%s", folder, slash ? strrchr(place->name, '/') + 1 : place->name);
-    free(folder);
-    return path;
+    return place->memory ? sqlite3_mprintf("memory:%s", place->name)
+                         : shim_resolve_path(place->name);
 }
 
 /* May a connection share it that opens the name? */
 static bool is_shared(const struct database *d, const struct place *place, const char *name)
 {
-    return strcmp(d->name, name) == 0 && d->process == getpid() &&
-           (!d->readonly || place->readonly);
+    return strcmp(d->name, name) == 0 && (!d->for_readers || place->readonly);
 }
 
 /* Is there another file by now where its own was, or none? Its log is there still. */
@@ -275,12 +274,15 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     if (code != SQLITE_OK) {
         if (a && a->database) leave_database(a->database);
         free(a);
+        if (code == SQLITE_FULL || code == SQLITE_NOMEM ||
+            (code == SQLITE_CANTOPEN && shim_exhausted(db->system_error)))
+            db->attach_code = code;
         return sdb_call_fail(NULL, code == SQLITE_BUSY ? SDB_BUSY : SDB_INVALID, db->message);
     }
-    a->readonly = place.readonly;
+    a->readonly = place.readonly || a->database->readonly;
     a->next = db->attached;
     db->attached = a;
-    if (!place.readonly) shim_txn_join(db, &a->hold, a->database);
+    if (!a->readonly) shim_txn_join(db, &a->hold, a->database);
     *out_db = a->database->db;
     return SDB_OK;
 }
@@ -350,11 +352,12 @@ static const char *filename_of(const sqlite3 *db, const char *schema)
 int sqlite3_db_readonly(sqlite3 *db, const char *schema)
 {
     const struct attached *a;
-    int answer;
+    int number, answer = -1;
 
     if (!db || !db->sql) return -1;
     shim_lock(db);
-    answer = find_schema(db, schema, &a) < 0 ? -1 : db->readonly || (a && a->readonly);
+    number = find_schema(db, schema, &a);
+    if (number >= 0) answer = db->readonly || (a ? a->readonly : !number && db->database->readonly);
     shim_unlock(db);
     return answer;
 }
@@ -410,16 +413,23 @@ static int open_connection(sqlite3 *db, const char *name, int flags)
     return code == SQLITE_OK ? shim_start_extensions(db) : code;
 }
 
-static sqlite3 *new_connection(void)
+void shim_init_mutex(sqlite3 *db)
 {
-    sqlite3 *db = shim_new(sizeof *db);
     pthread_mutexattr_t how;
 
-    if (!db) return NULL;
     (void)pthread_mutexattr_init(&how);
     (void)pthread_mutexattr_settype(&how, PTHREAD_MUTEX_RECURSIVE);
     (void)pthread_mutex_init(&db->mutex, &how);
     (void)pthread_mutexattr_destroy(&how);
+}
+
+static sqlite3 *new_connection(void)
+{
+    sqlite3 *db = shim_new(sizeof *db);
+
+    if (!db) return NULL;
+    shim_init_mutex(db);
+    atomic_init(&db->forks, shim_forks);
     db->wrong_at = -1;
     db->instructions = INSTRUCTIONS_MOST;
     return db;
@@ -498,7 +508,7 @@ static void release(sqlite3 *db)
 
 void shim_let_go(sqlite3 *db)
 {
-    bool last = db->closing && !db->stmts && !db->blobs && !db->backups;
+    bool last = db->closing && !db->inherited && !db->stmts && !db->blobs && !db->backups;
 
     shim_unlock(db);
     if (last) release(db);
@@ -555,7 +565,7 @@ int shim_replace(sqlite3 *db, char *temporary)
 
 int sqlite3_close(sqlite3 *db)
 {
-    if (!db) return SQLITE_OK;
+    if (!db || shim_is_inherited(db)) return SQLITE_OK;
     if (db->stmts || db->blobs)
         return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinalized statements");
     if (db->backups) return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinished backups");
@@ -565,7 +575,7 @@ int sqlite3_close(sqlite3 *db)
 
 int sqlite3_close_v2(sqlite3 *db)
 {
-    if (!db) return SQLITE_OK;
+    if (!db || shim_is_inherited(db)) return SQLITE_OK;
     shim_lock(db);
     db->closing = true;
     shim_let_go(db);

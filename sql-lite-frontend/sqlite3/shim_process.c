@@ -22,6 +22,11 @@ static struct logger {
 static void (*starters[STARTERS_MOST])(void); /* each is a start_fn; in the order that they came */
 static unsigned starter_count;
 
+void shim_process_after_fork(void)
+{
+    (void)pthread_mutex_init(&mutex, NULL);
+}
+
 /* ---- the log ------------------------------------------------------------------------------ */
 
 /* The log is all that can be set: allocators, threads and page caches are sdb's own. */

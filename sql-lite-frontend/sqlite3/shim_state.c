@@ -5,6 +5,7 @@
  * Errors: programs look for words of SQLite's in them ("no such table"), so the best known of sdb's
  * sentences are given in those. Others stay as they are: they say more.
  */
+#include <errno.h>
 #include <limits.h>
 #include <stdlib.h>
 #include <string.h>
@@ -13,7 +14,11 @@
 
 void *shim_new(size_t size)
 {
-    return calloc(1, size);
+    void *memory = calloc(1, size);
+
+    /* This clears sdb_errno(), which shim_note reads. */
+    if (!memory) (void)sdb_call_fail(NULL, SDB_NOMEM, "out of memory");
+    return memory;
 }
 
 /* ---- errors ------------------------------------------------------------------------------- */
@@ -43,6 +48,7 @@ static const struct phrase phrases[] = {
     {"a transaction is open already", "cannot start a transaction within a transaction"},
     {"there is no transaction: BEGIN", "cannot commit - no transaction is active"},
     {"a transaction that was opened for reading", "attempt to write a readonly database"},
+    {"is open for reading only", "attempt to write a readonly database"},
     {"table % may not be modified", "table % may not be modified"},
     {"the statement was interrupted", "interrupted"},
     {"access to % is prohibited", "access to % is prohibited"},
@@ -120,10 +126,25 @@ static int code_of(sdb_status status, const char *message)
     }
 }
 
+const char *shim_exhausted(int error)
+{
+    if (error == EMFILE) return "the process's file descriptor limit is reached";
+    if (error == ENFILE) return "the system's file descriptor limit is reached";
+    return error == EAGAIN ? "a thread cannot be started" : NULL;
+}
+
 int shim_note(sqlite3 *db, sdb_status status)
 {
     const char *message = status == SDB_OK ? "" : sdb_errmsg();
 
+    if (status == SDB_NOMEM && shim_exhausted(sdb_errno())) {
+        db->system_error = sdb_errno();
+        db->wrong_at = -1;
+        (void)sqlite3_snprintf(sizeof db->message, db->message, "%s: %s: %s",
+                               sqlite3_errstr(SQLITE_CANTOPEN), shim_exhausted(sdb_errno()),
+                               message);
+        return db->code = SQLITE_CANTOPEN;
+    }
     db->code = code_of(status, message);
     db->wrong_at = -1;
     if (status == SDB_OK) return SQLITE_OK;
@@ -353,6 +374,7 @@ int sqlite3_set_authorizer(sqlite3 *db,
                                      const char *),
                            void *context)
 {
+    if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     db->authorize = fn;
     db->authorize_context = context;
@@ -444,6 +466,7 @@ int sqlite3_db_status(sqlite3 *db, int what, int *now, int *most, int reset)
 
     (void)reset;
     *now = *most = 0;
+    if (shim_refuses(db)) return SQLITE_MISUSE;
     if (what == STATUS_CACHE && sdb_stat(db->database->db, &stats) == SDB_OK)
         *now = stats.cache_bytes < INT_MAX ? (int)stats.cache_bytes : INT_MAX;
     return SQLITE_OK;

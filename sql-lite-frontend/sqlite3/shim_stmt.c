@@ -113,6 +113,7 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sq
     if (!db || !text || !out || !db->sql) return SQLITE_MISUSE;
     *out = NULL;
     if (tail) *tail = text;
+    if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     was_internal = db->internal;
     db->internal = internal;
@@ -256,6 +257,8 @@ static int step(sqlite3_stmt *s)
     }
     s->has_row = status == SDB_OK;
     s->code = shim_note(db, status == SDB_END ? SDB_OK : status);
+    if (db->attach_code != SQLITE_OK && s->code != SQLITE_OK) s->code = db->code = db->attach_code;
+    db->attach_code = SQLITE_OK;
     if (!s->has_row) tell_time(s);
     /* of INSERT OR FAIL what it did before stays */
     shim_txn_after(db, (s->code & 0xff) == SQLITE_CONSTRAINT
@@ -271,7 +274,7 @@ int sqlite3_step(sqlite3_stmt *stmt)
     bool was_internal;
     int code;
 
-    if (!stmt) return SQLITE_MISUSE;
+    if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     was_internal = db->internal;
     db->internal = stmt->internal;
@@ -292,6 +295,7 @@ int sqlite3_reset(sqlite3_stmt *stmt)
     int code;
 
     if (!stmt) return SQLITE_OK;
+    if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     code = db->extended ? stmt->code : stmt->code & 0xff;
     sdb_stmt_reset(stmt->stmt);
@@ -308,7 +312,7 @@ int sqlite3_finalize(sqlite3_stmt *stmt)
     sqlite3 *db = stmt ? stmt->db : NULL;
     int code;
 
-    if (!stmt) return SQLITE_OK;
+    if (!stmt || shim_is_inherited(db)) return SQLITE_OK;
     shim_lock(db);
     code = db->extended ? stmt->code : stmt->code & 0xff;
     tell_time(stmt);
@@ -433,6 +437,7 @@ sqlite3 *sqlite3_db_handle(sqlite3_stmt *stmt)
 
 sqlite3_stmt *sqlite3_next_stmt(sqlite3 *db, sqlite3_stmt *stmt)
 {
+    if (shim_is_inherited(stmt ? stmt->db : db)) return NULL; /* finalizing does not unlink them */
     return stmt ? stmt->next : db->stmts;
 }
 
@@ -443,7 +448,7 @@ const char *sqlite3_sql(sqlite3_stmt *stmt)
 
 char *sqlite3_expanded_sql(sqlite3_stmt *stmt)
 {
-    sdb_slice text = stmt ? sdb_stmt_show(stmt->stmt) : (sdb_slice){NULL, 0};
+    sdb_slice text = shim_refuses_stmt(stmt) ? (sdb_slice){NULL, 0} : sdb_stmt_show(stmt->stmt);
 
     if (!text.data || text.size > sdb_sql_limit(stmt->db->sql, SDB_LIMIT_VALUE_BYTES)) return NULL;
     return sqlite3_mprintf("%s", (const char *)text.data);

@@ -74,6 +74,7 @@ static size_t reserve(sqlite3_str *o, size_t size)
     larger = o->size + size <= o->most ? realloc(o->data, more) : NULL;
     if (!larger) {
         o->code = o->size + size <= o->most ? SQLITE_NOMEM : SQLITE_TOOBIG;
+        (void)sdb_call_fail(NULL, SDB_NOMEM, "out of memory"); /* as in shim_new */
         sqlite3_str_reset(o);
         return 0;
     }

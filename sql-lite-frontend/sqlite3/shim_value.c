@@ -179,7 +179,7 @@ sqlite3_value *sqlite3_column_value(sqlite3_stmt *stmt, int column)
     static sqlite3_value nothing = {.type = SDB_NULL}; /* no call writes to such a one */
     sqlite3_value *value;
 
-    if (!stmt) return &nothing;
+    if (shim_refuses_stmt(stmt)) return &nothing;
     shim_lock(stmt->db);
     value = keep_column(stmt, (unsigned)column);
     if (!value) (void)shim_note(stmt->db, SDB_NOMEM);

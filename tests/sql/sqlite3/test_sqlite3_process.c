@@ -1,0 +1,337 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_sqlite3_process.c: libsdb-sqlite3 and its host process: paths, empty and write-protected
+ * files, the descriptor limit, and fork().
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <pthread.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "tests/sql/sqlite3/shim_fixture.h"
+
+enum { NOBODY = 65534 };
+
+static char folder[PATH_MAX];
+static sqlite3 *db, *other;
+
+static void setup(void)
+{
+    const char *base = getenv("TMPDIR");
+    char name[PATH_MAX];
+
+    (void)sqlite3_snprintf(sizeof name, name, "%s/sdb-process.XXXXXX", base ? base : "/tmp");
+    ck_assert(mkdtemp(name) && realpath(name, folder));
+    OK(chdir(folder));
+    db = other = NULL;
+}
+
+static int remove_entry(const char *path, const struct stat *about, int type, struct FTW *walk)
+{
+    (void)about;
+    (void)type;
+    (void)walk;
+    return remove(path);
+}
+
+static void teardown(void)
+{
+    OK(sqlite3_close(db));
+    OK(sqlite3_close(other));
+    OK(chmod(folder, 0700));
+    OK(nftw(folder, remove_entry, 8, FTW_DEPTH | FTW_PHYS));
+}
+
+static void create_database(const char *path)
+{
+    sqlite3 *own;
+
+    OK(sqlite3_open(path, &own));
+    RUN(own, "CREATE TABLE t(a); INSERT INTO t VALUES('one'), ('two')");
+    OK(sqlite3_close(own));
+}
+
+static void assert_filename(sqlite3 *of, const char *schema, const char *relative)
+{
+    char path[PATH_MAX];
+
+    ck_assert_str_eq(sqlite3_db_filename(of, schema),
+                     sqlite3_snprintf(sizeof path, path, "%s/%s", folder, relative));
+}
+
+/* ---- paths -------------------------------------------------------------------------------- */
+
+START_TEST(every_path_to_a_file_reaches_one_database)
+{
+    static const char *const paths[] = {"a.db", "../link", "../chain", "../alias/./a.db"};
+
+    OK(mkdir("data", 0700) | symlink("data/a.db", "link") | symlink("link", "chain") |
+       symlink("data", "alias"));
+    OK(sqlite3_open("chain", &db)); /* the file does not exist yet */
+    RUN(db, "CREATE TABLE t(a)");
+    OK(chdir("data"));
+    assert_filename(db, "main", "data/a.db");
+    OK(sqlite3_open(paths[_i], &other));
+    assert_filename(other, "main", "data/a.db");
+    RUN(other, "INSERT INTO t VALUES(1)");
+    RETURNS(db, "SELECT a FROM t", "1");
+    ck_assert_ptr_nonnull(strstr(query(db, "ATTACH '../link' AS again"), "is there already"));
+    OK(sqlite3_close(other));
+    OK(sqlite3_open(":memory:", &other));
+    RETURNS(other, "ATTACH '../chain' AS aux; SELECT a FROM t", "1");
+    assert_filename(other, "aux", "data/a.db");
+}
+END_TEST
+
+START_TEST(one_relative_name_in_two_folders_is_two_databases)
+{
+    OK(sqlite3_open("a.db", &db));
+    OK(mkdir("sub", 0700) | chdir("sub"));
+    OK(sqlite3_open("a.db", &other));
+    RUN(db, "CREATE TABLE t AS SELECT 1");
+    RETURNS(other, "SELECT * FROM t", "no such table: t");
+    ck_assert_int_eq(back_up(db, other), SQLITE_DONE);
+    RETURNS(other, "SELECT * FROM t", "1");
+}
+END_TEST
+
+START_TEST(a_deleted_open_file_is_not_recreated_through_a_link)
+{
+    OK(symlink("a.db", "link"));
+    OK(sqlite3_open("a.db", &db));
+    OK(unlink("a.db"));
+    ck_assert_int_eq(sqlite3_open("link", &other), SQLITE_BUSY);
+    ck_assert_int_eq(access("a.db", F_OK), -1);
+}
+END_TEST
+
+/* ---- files -------------------------------------------------------------------------------- */
+
+START_TEST(a_file_of_zero_bytes_is_an_empty_database)
+{
+    struct stat about;
+
+    OK(close(creat("a.db", 0600)) | close(creat("b.db", 0600)));
+    OK(sqlite3_open_v2("a.db", &db, _i ? SQLITE_OPEN_READONLY : SQLITE_OPEN_READWRITE, NULL));
+    RETURNS(db, "ATTACH 'b.db' AS b; SELECT count(*) FROM b.sqlite_schema", "0");
+    RETURNS(db, "SELECT count(*) FROM sqlite_schema", "0");
+    RETURNS(db, "CREATE TABLE t(a)", _i ? "attempt to write a readonly database" : "");
+    OK(stat("a.db", &about));
+    ck_assert_int_eq(about.st_size == 0, _i);
+}
+END_TEST
+
+/* _i = 0: the file is write-protected; 1: its folder is. */
+START_TEST(a_write_protected_database_opens_read_only)
+{
+    const bool is_root = geteuid() == 0;
+
+    if (is_root) OK(chown(".", NOBODY, NOBODY) | seteuid(NOBODY));
+    create_database("a.db");
+    OK(_i ? chmod(".", 0500) : chmod("a.db", 0400));
+    OK(sqlite3_open("a.db", &db));
+    ck_assert_int_eq(sqlite3_db_readonly(db, "main"), 1);
+    RETURNS(db, "SELECT a FROM t", "one;two");
+    ck_assert_int_eq(sqlite3_exec(db, "DELETE FROM t", NULL, NULL, NULL), SQLITE_READONLY);
+    RETURNS(db, "CREATE TABLE u(a)", "attempt to write a readonly database");
+    RUN(db, "CREATE TEMP TABLE u AS SELECT * FROM t; ATTACH '' AS b; CREATE TABLE b.t(a)");
+    ck_assert_int_eq(sqlite3_db_readonly(db, "b"), 0);
+    OK(sqlite3_open(":memory:", &other));
+    ck_assert_int_eq(back_up(other, db), SQLITE_READONLY);
+    RETURNS(other, "ATTACH 'a.db' AS a; CREATE TABLE u AS SELECT * FROM t; SELECT * FROM u",
+            "one;two");
+    ck_assert_int_eq(sqlite3_db_readonly(other, "a"), 1);
+    ck_assert_int_eq(sqlite3_db_readonly(other, "main"), 0);
+    RETURNS(other, "DELETE FROM t", "attempt to write a readonly database");
+    if (is_root) OK(seteuid(0));
+}
+END_TEST
+
+static void assert_descriptor_error(sqlite3 *of)
+{
+    ck_assert_int_eq(sqlite3_errcode(of), SQLITE_CANTOPEN);
+    ck_assert_int_eq(sqlite3_system_errno(of), EMFILE);
+    ck_assert_msg(strstr(sqlite3_errmsg(of), "descriptor limit"), "%s", sqlite3_errmsg(of));
+    ck_assert_ptr_null(strstr(sqlite3_errmsg(of), "out of memory"));
+}
+
+START_TEST(running_out_of_descriptors_is_named)
+{
+    struct rlimit saved, none;
+    int opened, attached;
+
+    OK(sqlite3_open(":memory:", &other));
+    OK(getrlimit(RLIMIT_NOFILE, &saved));
+    none = (struct rlimit){3, saved.rlim_max};
+    OK(setrlimit(RLIMIT_NOFILE, &none));
+    opened = sqlite3_open("a.db", &db);
+    attached = sqlite3_exec(other, "ATTACH 'a.db' AS a", NULL, NULL, NULL);
+    OK(setrlimit(RLIMIT_NOFILE, &saved));
+    ck_assert(opened == SQLITE_CANTOPEN && attached == SQLITE_CANTOPEN);
+    assert_descriptor_error(db);
+    assert_descriptor_error(other);
+    RUN(other, "ATTACH 'a.db' AS a");
+}
+END_TEST
+
+/* ---- fork() ------------------------------------------------------------------------------- */
+
+/* Runs fn in a child. A failed assertion there is reported through check's shared pipe. */
+static void in_child(void (*fn)(void))
+{
+    const pid_t child = fork();
+    int status;
+
+    if (child == 0) {
+        fn();
+        _exit(0);
+    }
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert_int_eq(status, 0);
+}
+
+static sqlite3_stmt *running, *idle;
+static sqlite3_blob *blob;
+static sqlite3_backup *backup;
+
+#define REFUSED(call) ck_assert_int_eq(call, SQLITE_MISUSE)
+
+static void use_inherited_handles(void)
+{
+    sqlite3_stmt *stmt;
+    sqlite3 *fresh;
+    char byte;
+
+    REFUSED(sqlite3_step(running));
+    ck_assert_ptr_nonnull(strstr(sqlite3_errmsg(db), "fork()"));
+    ck_assert_ptr_null(sqlite3_column_text(running, 0));
+    REFUSED(sqlite3_reset(running));
+    REFUSED(sqlite3_bind_int(idle, 1, 1));
+    REFUSED(sqlite3_step(idle));
+    REFUSED(sqlite3_prepare_v2(db, "SELECT 1", -1, &stmt, NULL));
+    REFUSED(sqlite3_exec(db, "COMMIT", NULL, NULL, NULL));
+    REFUSED(sqlite3_wal_checkpoint(db, NULL));
+    REFUSED(sqlite3_blob_read(blob, &byte, 1, 0));
+    REFUSED(sqlite3_blob_write(blob, "x", 1, 0));
+    REFUSED(sqlite3_blob_reopen(blob, 2));
+    REFUSED(sqlite3_backup_step(backup, -1));
+    ck_assert_ptr_null(sqlite3_backup_init(other, "main", db, "main"));
+    REFUSED(sqlite3_errcode(other));
+    ck_assert_ptr_null(sqlite3_serialize(db, "main", NULL, 0));
+    OK(sqlite3_backup_finish(backup) | sqlite3_blob_close(blob));
+    OK(sqlite3_finalize(running) | sqlite3_finalize(idle));
+    ck_assert_ptr_null(sqlite3_next_stmt(db, NULL));
+    OK(sqlite3_close(db));
+    ck_assert_int_eq(sqlite3_open("a.db", &fresh), SQLITE_BUSY);
+    RETURNS(other, "CREATE TABLE own AS SELECT 5; SELECT * FROM own", "5");
+}
+
+/* _i = 0: the file is the main database; 1: it is attached to one in memory. */
+START_TEST(a_child_cannot_use_or_harm_inherited_handles)
+{
+    create_database("a.db");
+    OK(sqlite3_open(_i ? ":memory:" : "a.db", &db) | sqlite3_open(":memory:", &other));
+    if (_i) RUN(db, "ATTACH 'a.db' AS a");
+    RUN(db, "BEGIN; INSERT INTO t VALUES('three')");
+    running = prepare(db, "SELECT a FROM t");
+    idle = prepare(db, "INSERT INTO t VALUES(?)");
+    ck_assert_int_eq(sqlite3_step(running), SQLITE_ROW);
+    backup = sqlite3_backup_init(other, "main", db, "main");
+    ck_assert_int_eq(sqlite3_backup_step(backup, 1), SQLITE_OK);
+    OK(sqlite3_blob_open(db, _i ? "a" : "main", "t", "a", 1, 1, &blob));
+    OK(sqlite3_blob_write(blob, "O", 1, 0));
+    in_child(use_inherited_handles);
+    ck_assert_int_eq(sqlite3_step(running), SQLITE_ROW);
+    OK(sqlite3_backup_finish(backup) | sqlite3_blob_close(blob));
+    OK(sqlite3_finalize(running) | sqlite3_finalize(idle));
+    RUN(db, "COMMIT");
+    OK(sqlite3_close(db));
+    OK(sqlite3_open("a.db", &db));
+    RETURNS(db, "SELECT a FROM t; PRAGMA integrity_check", "One;two;three;ok");
+}
+END_TEST
+
+static pthread_barrier_t barrier;
+
+static void *hold_mutex(void *connection)
+{
+    sqlite3_mutex_enter(sqlite3_db_mutex(connection));
+    (void)pthread_barrier_wait(&barrier);
+    (void)pthread_barrier_wait(&barrier);
+    sqlite3_mutex_leave(sqlite3_db_mutex(connection));
+    return NULL;
+}
+
+static void use_locked_connection(void)
+{
+    sqlite3_mutex_enter(sqlite3_db_mutex(db));
+    sqlite3_mutex_leave(sqlite3_db_mutex(db));
+    REFUSED(sqlite3_exec(db, "SELECT 1", NULL, NULL, NULL));
+    OK(sqlite3_close_v2(db));
+}
+
+START_TEST(a_child_does_not_wait_for_a_thread_of_its_parent)
+{
+    pthread_t thread;
+
+    OK(sqlite3_open(_i ? ":memory:" : "a.db", &db));
+    OK(pthread_barrier_init(&barrier, NULL, 2));
+    OK(pthread_create(&thread, NULL, hold_mutex, db));
+    (void)pthread_barrier_wait(&barrier);
+    in_child(use_locked_connection);
+    (void)pthread_barrier_wait(&barrier);
+    OK(pthread_join(thread, NULL));
+    RETURNS(db, "SELECT 1", "1");
+}
+END_TEST
+
+START_TEST(a_child_opens_the_file_once_its_parent_has_closed_it)
+{
+    int closed[2], status;
+    pid_t child;
+    char byte;
+
+    create_database("a.db");
+    OK(sqlite3_open("a.db", &db));
+    OK(pipe(closed));
+    child = fork();
+    if (child == 0) {
+        OK(close(closed[1]));
+        ck_assert_int_eq(read(closed[0], &byte, 1), 0);
+        OK(sqlite3_open("a.db", &other));
+        OK(sqlite3_close(db));
+        RUN(other, "INSERT INTO t VALUES('child')");
+        _exit(sqlite3_close(other));
+    }
+    RUN(db, "INSERT INTO t VALUES('parent')");
+    OK(sqlite3_close(db));
+    OK(close(closed[0]) | close(closed[1]));
+    ck_assert(waitpid(child, &status, 0) == child && status == 0);
+    OK(sqlite3_open("a.db", &db));
+    RETURNS(db, "SELECT a FROM t", "one;two;parent;child");
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("sqlite3_process");
+    TCase *cases = tcase_create("sqlite3_process");
+
+    tcase_add_checked_fixture(cases, setup, teardown);
+    tcase_add_loop_test(cases, every_path_to_a_file_reaches_one_database, 0, 4);
+    tcase_add_test(cases, one_relative_name_in_two_folders_is_two_databases);
+    tcase_add_test(cases, a_deleted_open_file_is_not_recreated_through_a_link);
+    tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
+    tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 1);
+    tcase_add_test(cases, running_out_of_descriptors_is_named);
+    tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
+    tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
+    tcase_add_test(cases, a_child_opens_the_file_once_its_parent_has_closed_it);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
