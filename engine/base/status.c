@@ -14,6 +14,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/c_locale.h"
+
 static _Thread_local char message[512];
 static _Thread_local int system_error;
 static _Thread_local bool is_aside;
@@ -67,7 +69,7 @@ sdb_status sdb__status_fail(sdb_status status, const char *format, ...)
 
     if (is_aside) return status;
     va_start(arguments, format);
-    (void)vsnprintf(message, sizeof message, format, arguments);
+    (void)c_vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     system_error = 0;
     errno = saved;
@@ -90,7 +92,7 @@ sdb_status sdb__status_add(sdb_status status, const char *format, ...)
     if (is_aside) return status;
     memcpy(before, message, sizeof before);
     va_start(arguments, format);
-    length = vsnprintf(message, sizeof message, format, arguments);
+    length = c_vsnprintf(message, sizeof message, format, arguments);
     va_end(arguments);
     if (length >= 0 && (size_t)length < sizeof message)
         (void)snprintf(message + length, sizeof message - (size_t)length, ": %s", before);

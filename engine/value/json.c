@@ -228,6 +228,27 @@ bool sdb__json_is_key(struct json key, const char *name, size_t size)
     return size == 0;
 }
 
+bool sdb__json_same_string(struct json a, struct json b)
+{
+    const uint8_t *at = a.from + 1, *other = b.from + 1;
+    uint8_t mine[4], theirs[4];
+    size_t size = 0, used = 0, their_size = 0, their_used = 0;
+
+    for (;;) {
+        if (used == size && at < a.to - 1) {
+            size = unescape_one(&at, a.to - 1, mine);
+            used = 0;
+        }
+        if (their_used == their_size && other < b.to - 1) {
+            their_size = unescape_one(&other, b.to - 1, theirs);
+            their_used = 0;
+        }
+        if (used == size || their_used == their_size)
+            return used == size && their_used == their_size;
+        if (mine[used++] != theirs[their_used++]) return false;
+    }
+}
+
 /* ---- paths -------------------------------------------------------------------------------- */
 
 static bool read_index(const char **at, const char *end, struct json_step *out)
@@ -253,6 +274,23 @@ static bool read_index(const char **at, const char *end, struct json_step *out)
     return true;
 }
 
+/* A quoted name that is no JSON string, as "C:\dir\", is taken literally up to the next quote. */
+static bool read_quoted_name(const char **at, const char *end, struct json_step *out)
+{
+    const uint8_t *from = (const uint8_t *)*at, *to = from, *last = (const uint8_t *)end;
+
+    if (read_string(&to, last) && (to == last || *to == '.' || *to == '[')) {
+        out->string = (struct json){from, to};
+    } else {
+        to = memchr(from + 1, '"', (size_t)(last - from - 1));
+        if (!to++) return false;
+    }
+    out->name = *at + 1;
+    out->size = (size_t)(to - from) - 2;
+    *at = (const char *)to;
+    return true;
+}
+
 bool sdb__json_step(const char **at, const char *end, struct json_step *out)
 {
     *out = (struct json_step){0};
@@ -262,12 +300,7 @@ bool sdb__json_step(const char **at, const char *end, struct json_step *out)
         return read_index(at, end, out);
     }
     if (*(*at)++ != '.' || *at >= end) return false;
-    if (**at == '"') {
-        out->name = ++*at;
-        while (*at < end && **at != '"') ++*at;
-        out->size = (size_t)(*at - out->name);
-        return *at < end && *(*at)++ == '"';
-    }
+    if (**at == '"') return read_quoted_name(at, end, out);
     out->name = *at;
     while (*at < end && **at != '.' && **at != '[') ++*at;
     out->size = (size_t)(*at - out->name);
@@ -284,8 +317,11 @@ static bool take_step(struct json in, const struct json_step *step, struct json 
     *out_count = 0;
     if (*in.from != (step->name ? '{' : '[')) return false;
     if (step->name) {
+        const bool has_escapes = step->string.from && memchr(step->name, '\\', step->size);
+
         while (sdb__json_next(&steps))
-            if (sdb__json_is_key(steps.key, step->name, step->size)) {
+            if (has_escapes ? sdb__json_same_string(steps.key, step->string)
+                            : sdb__json_is_key(steps.key, step->name, step->size)) {
                 *out = steps.value;
                 return true;
             }

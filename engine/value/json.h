@@ -33,6 +33,8 @@ bool sdb__json_next(struct json_steps *steps);
 
 /* Is a key, in its quotes, this name? */
 bool sdb__json_is_key(struct json key, const char *name, size_t size);
+/* Do two strings, in their quotes, have the same characters? */
+bool sdb__json_same_string(struct json a, struct json b);
 /* The characters of a string, in its quotes; to: room for as many bytes as it has. */
 size_t sdb__json_unescape(struct json string, uint8_t *to);
 
@@ -55,6 +57,7 @@ enum json_found sdb__json_find(struct json document, const char *path, size_t si
 struct json_step {
     const char *name;
     size_t size;
+    struct json string;      /* the name with its quotes, if it is a JSON string; else NULLs */
     int64_t number;          /* below 0: from the end; the one behind the last: INT64_MAX */
 };
 bool sdb__json_step(const char **at, const char *end, struct json_step *out);

@@ -12,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/c_locale.h"
 #include "engine/value/value.h"
 
 enum { EXACT_DIGITS = 19, EXACT_POWER = 22, LONGEST = 800 };
@@ -93,7 +94,7 @@ static double read_long(const uint8_t *text, size_t size, int power)
         }
     }
     (void)snprintf(copy + kept, 16, "e%d", power);
-    return strtod(copy, NULL);
+    return c_strtod(copy, NULL);
 }
 
 static double make_real(const struct digits *d, const uint8_t *text, size_t size)
@@ -182,9 +183,9 @@ static int find_digits(double r, char digits[DIGITS])
         for (; count--; whole /= 10) digits[count] = (char)('0' + whole % 10);
         return power;
     }
-    (void)snprintf(text, sizeof text, "%.*e", DIGITS - 1, r);
+    (void)c_snprintf(text, sizeof text, "%.*e", DIGITS - 1, r);
     for (e = text; *e != 'e'; e++)
-        if (is_digit((uint8_t)*e)) *digits++ = *e; /* whatever the locale has as a point */
+        if (is_digit((uint8_t)*e)) *digits++ = *e;
     return (int)strtol(e + 1, NULL, 10);
 }
 

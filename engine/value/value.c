@@ -146,7 +146,9 @@ sdb_status sdb__value_cast(struct arena *arena, enum affinity affinity, struct v
     case AFFINITY_REAL: *v = value_real(sdb__value_double(v)); break;
     case AFFINITY_NUMERIC:
         *v = sdb__value_number(v);
-        if (!was_number) prefer_integer(v);
+        /* As in SQLite, a real stays one from 2^51 on, where it may have been rounded. */
+        if (!was_number && v->type == VALUE_REAL && v->r >= -0x1p51 && v->r < 0x1p51)
+            prefer_integer(v);
         break;
     default:
         TRY(sdb__value_to_text(arena, v, v));

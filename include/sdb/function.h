@@ -77,7 +77,7 @@ enum {
 typedef struct sdb_function {
     size_t size;        /* sizeof(sdb_function) */
     const char *name;   /* copied */
-    int args;           /* how many it takes, at most 127; SDB_ARGS_ANY */
+    int args;           /* how many it takes, at most 1000; SDB_ARGS_ANY */
     unsigned flags;     /* SDB_FUNCTION_… */
     sdb_call_fn each;
     sdb_call_fn step, finish;

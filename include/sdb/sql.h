@@ -154,7 +154,7 @@ typedef enum sdb_limit {
     SDB_LIMIT_COLUMNS = 2,        /* of a new table or index, result, SET, GROUP/ORDER BY: 2000 */
     SDB_LIMIT_EXPR_DEPTH = 3,     /* operations within each other; a SELECT begins anew: 1000 */
     SDB_LIMIT_COMPOUND_TERMS = 4, /* SELECTs that UNION and its like put together: 500 */
-    SDB_LIMIT_FUNCTION_ARGS = 5,  /* of a call: 127 */
+    SDB_LIMIT_FUNCTION_ARGS = 5,  /* of a call: 1000 */
     SDB_LIMIT_ATTACHED = 6,       /* databases, beside main and temp: 10 */
     SDB_LIMIT_PATTERN_BYTES = 7,  /* of LIKE and GLOB: 50,000 */
     SDB_LIMIT_PARAM_NUMBER = 8,   /* the highest: 32,766 */

@@ -68,6 +68,7 @@ struct sdb_sql {
     bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
     int depth;                 /* of statements that run within others */
     int no_triggers;           /* > 0: what is planned runs none */
+    bool is_migrating;         /* STATEMENT_WIDEN recomputes generated columns (migrate.c) */
     bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
     const struct trigger *judged;
     bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
@@ -275,6 +276,16 @@ void sdb__session_rollback(struct sdb_sql *sql);
 
 /* The connection ends: so do its functions (func_own.c). */
 void sdb__functions_free(struct sdb_sql *sql);
+
+/* ---- stale indexes and generated columns (migrate.c) -------------------------------------- */
+
+/*
+ * Called before a statement runs, if sql->schema has stale entries. Migrates what it can. Returns
+ * an error only if the statement could not run either.
+ */
+SDB_MUST_USE sdb_status sdb__migrate_before(const struct sdb_stmt *stmt);
+/* REINDEX: the same, with errors. SDB_CONSTRAINT: a UNIQUE index has duplicate keys. */
+SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql);
 
 /* ---- definitions (ddl.c) ------------------------------------------------------------------ */
 

@@ -588,6 +588,7 @@ static sdb_status begin(struct sdb_stmt *s)
     s->run.deadline_ns =
         s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;
     s->row = 0;
+    if (s->sql->schema->stale_entries) TRY(sdb__migrate_before(s));
     if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
     if (is_change(s) || is_definition(s)) return run_writing(s);
     if (is_attachment(s)) return run_attachment(s);
@@ -602,7 +603,7 @@ static sdb_status begin(struct sdb_stmt *s)
     if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);
-    return statement->kind == STATEMENT_REINDEX ? SDB_OK /* an index is always what it should be */
+    return statement->kind == STATEMENT_REINDEX ? sdb__migrate_reindex(s->sql)
                                                 : sdb__session_run(s->sql, statement);
 }
 

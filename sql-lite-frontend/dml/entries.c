@@ -78,8 +78,9 @@ static sdb_status add_parts(struct writer *w, const struct index *index, const s
     return SDB_OK;
 }
 
-sdb_status sdb__entry_key(struct writer *w, const struct index *index, const struct value *row,
-                          int64_t number, bool *out_alone)
+/* Builds the key in w->entry. *out_alone: the index is UNIQUE and no part is NULL. */
+static sdb_status make_key(struct writer *w, const struct index *index, const struct value *row,
+                           int64_t number, bool *out_alone)
 {
     struct value shown = *w->number_at;
     sdb_status status;
@@ -94,12 +95,20 @@ sdb_status sdb__entry_key(struct writer *w, const struct index *index, const str
     return status;
 }
 
+sdb_status sdb__entry_key(struct writer *w, const struct index *index, const struct value *row,
+                          int64_t number, bool *out_alone)
+{
+    TRY(make_key(w, index, row, number, out_alone));
+    *out_alone = *out_alone && index->state != INDEX_DUPLICATES;
+    return SDB_OK;
+}
+
 sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned at, bool *out)
 {
     const struct value *value;
 
-    *out = true;
-    if (!w->wheres[at]) return SDB_OK;
+    *out = index->state != INDEX_STALE;
+    if (!*out || !w->wheres[at]) return SDB_OK;
     TRY(compute(w, index, w->wheres[at], &value));
     *out = sdb__value_truth(value) == 1;
     return SDB_OK;
@@ -128,6 +137,7 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
     sdb_status status;
     bool alone, has;
 
+    if (index->state == INDEX_STALE) return SDB_OK;
     if (index->where && index->has_expressions) { /* which may fail for rows that it has not */
         struct value shown = *w->number_at;
 
@@ -151,6 +161,77 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
 
+/* In an INDEX_DUPLICATES index, finds a row other than `own` with the key in w->entry. */
+static sdb_status find_duplicate(struct writer *w, const struct index *index, sdb_slice own,
+                                 bool *out_found)
+{
+    const sdb_slice prefix = slice(&w->entry);
+    sdb_slice key, value;
+    sdb_cursor *cursor;
+    sdb_status status;
+
+    *out_found = false;
+    TRY(sdb_cursor_open(writer_txn(w), index->keyspace, NULL, &cursor));
+    status = sdb_cursor_seek(cursor, prefix, &key, &value);
+    while (status == SDB_OK && key.size > prefix.size &&
+           memcmp(key.data, prefix.data, prefix.size) == 0) {
+        const sdb_slice row = {(const uint8_t *)key.data + prefix.size, key.size - prefix.size};
+
+        if (row.size != own.size || memcmp(row.data, own.data, own.size) != 0) {
+            *out_found = true;
+            w->other_key.size = 0;
+            status = sdb__buffer_append(w->eval.run->allocator, &w->other_key, row.data, row.size);
+            break;
+        }
+        status = sdb_cursor_next(cursor, &key, &value);
+    }
+    sdb_cursor_close(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t number,
+                               sdb_slice own, bool *out)
+{
+    const struct index *index = t->index;
+    sdb_txn *txn = writer_txn(w);
+    bool has, must_be_unique = false;
+
+    *out = false;
+    if (w->stays[t->at]) return SDB_OK;
+    if (index->state == INDEX_STALE)
+        return FAIL(SDB_INVALID, "UNIQUE index \"%s\" was built by an earlier release and cannot "
+                    "be enforced until it is rebuilt: run REINDEX", index->name);
+    TRY(sdb__entry_has(w, index, t->at, &has));
+    if (has) TRY(make_key(w, index, w->row, number, &must_be_unique));
+    if (!must_be_unique) return SDB_OK;
+    if (own.size) { /* a row that keeps its key adds no duplicate */
+        sdb_slice ignored;
+        sdb_status status;
+
+        TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, own.data, own.size));
+        status = sdb_get(txn, index->keyspace, slice(&w->entry), &ignored);
+        if (status != SDB_NOTFOUND) return status;
+        w->entry.size -= own.size;
+    }
+    TRY(find_duplicate(w, index, own, out));
+    if (*out) return SDB_OK;
+    /* Write the bare key too, so that two transactions that add it conflict. */
+    TRY(sdb_put(txn, index->keyspace, slice(&w->entry), (sdb_slice){NULL, 0}));
+    return sdb_del(txn, index->keyspace, slice(&w->entry));
+}
+
+static sdb_status verify_no_duplicate(struct writer *w, const struct index *index, int64_t number)
+{
+    bool must_be_unique, found = false;
+
+    TRY(make_key(w, index, w->row, number, &must_be_unique));
+    if (must_be_unique) TRY(find_duplicate(w, index, slice(&w->key), &found));
+    if (!found) return SDB_OK;
+    return FAIL(SDB_CORRUPT, "non-unique entry in index %s: a corrected function gives rows of %s "
+                "the same key; change or delete them, then run REINDEX", index->name,
+                w->table->name);
+}
+
 sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsigned at,
                                int64_t number)
 {
@@ -161,6 +242,7 @@ sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsign
     TRY(sdb__entry_has(w, index, at, &has));
     if (!has) return SDB_OK;
     w->entries[at]++;
+    if (index->state == INDEX_DUPLICATES) TRY(verify_no_duplicate(w, index, number));
     TRY(sdb__entry_key(w, index, w->row, number, &alone));
     if (!alone)
         TRY(sdb__buffer_append(w->eval.run->allocator, &w->entry, w->key.data, w->key.size));
@@ -224,6 +306,7 @@ sdb_status sdb__writer_verified(struct writer *w)
     uint64_t count;
 
     for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
+        if (i->state == INDEX_STALE) continue;
         TRY(sdb_count(writer_txn(w), i->keyspace, NULL, &count));
         if (count != w->entries[at])
             return FAIL(SDB_CORRUPT, "wrong # of entries in index %s: %llu, of %llu rows", i->name,

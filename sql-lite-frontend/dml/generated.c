@@ -79,3 +79,29 @@ sdb_status sdb__writer_generate(struct writer *w)
     }
     return SDB_OK;
 }
+
+sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
+{
+    struct run *run = w->eval.run;
+
+    *out_changed = false;
+    for (struct generating *g = w->generated; g && g < w->generated + w->generated_count; g++) {
+        const struct column *column = &w->table->columns[g->column];
+        struct value *stored = &w->row[g->column], fresh;
+        const struct value *value;
+        sdb_status status;
+
+        run->now_ms = 0;
+        TRY(sdb__code_value(g->code, &w->eval, &value));
+        g->reads_clock = g->reads_clock || run->now_ms; /* a constant is evaluated only once */
+        if (g->reads_clock) continue;
+        fresh = *value;
+        TRY(sdb__value_apply(&w->eval.texts, (enum affinity)column->affinity, &fresh));
+        status = sdb__strict_take(column->strict, &w->eval.texts, &fresh);
+        if (status != SDB_OK && status != SDB_END) return status;
+        *out_changed = *out_changed || fresh.type != stored->type ||
+                       sdb__value_compare(&fresh, stored, ORDERED_BYTES) != 0;
+        *stored = fresh;
+    }
+    return SDB_OK;
+}

@@ -346,6 +346,7 @@ static sdb_status look_for_other(struct writer *w, const struct trial *t, int64_
     bool alone = false, has = false;
 
     *out_found = false;
+    if (t->index->state != INDEX_READY) return sdb__entry_collides(w, t, number, own, out_found);
     if (!w->stays[t->at]) TRY(sdb__entry_has(w, t->index, t->at, &has));
     if (has) TRY(sdb__entry_key(w, t->index, w->row, number, &alone));
     if (!alone) return SDB_OK;
@@ -654,10 +655,11 @@ sdb_status sdb__writer_shorten(struct writer *w, unsigned column)
 
 sdb_status sdb__writer_widen(struct writer *w)
 {
-    bool skip;
+    bool skip, changed = true;
 
     TRY(sdb__writer_key(w, w->row, w->table->without_rowid ? 0 : w->number.i, &w->key));
-    TRY(judge(w, &skip));
+    TRY(w->eval.run->sql->is_migrating ? sdb__writer_regenerate(w, &changed) : judge(w, &skip));
+    if (!changed) return SDB_OK;
     if (w->table->rowid >= 0) w->row[w->table->rowid] = value_null();
     return rewrite(w, w->table->column_count);
 }

@@ -24,6 +24,7 @@ struct writer {
     struct generating {
         int column;
         struct code *code;
+        bool reads_clock;    /* noticed by sdb__writer_regenerate */
     } *generated;            /* columns that are computed, in the order in which that is done */
     unsigned generated_count;
     struct code **checks;    /* NULL: one that is not tried */
@@ -113,6 +114,11 @@ SDB_MUST_USE sdb_status sdb__writer_key(struct writer *w, const struct value *ro
 void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over);
 /* Computes them for the row, whose values are then of their columns' types: triggers see them. */
 SDB_MUST_USE sdb_status sdb__writer_generate(struct writer *w);
+/*
+ * Recomputes them for a stored row, without checking constraints. A column that depends on the
+ * current time keeps its value.
+ */
+SDB_MUST_USE sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed);
 
 /* ---- rows in the way (conflict.c) ---------------------------------------------------------- */
 
@@ -149,6 +155,12 @@ SDB_MUST_USE sdb_status sdb__entry_has(struct writer *w, const struct index *ind
                                        bool *out);
 SDB_MUST_USE sdb_status sdb__entry_put(struct writer *w, const struct index *index,
                                        const struct value *row, int64_t number, sdb_slice key);
+/*
+ * The uniqueness check of an index that is not READY: does writing w->row, whose key is `own` if
+ * it exists, add a duplicate? Then w->other_key is the key of a row that it collides with.
+ */
+SDB_MUST_USE sdb_status sdb__entry_collides(struct writer *w, const struct trial *t, int64_t number,
+                                            sdb_slice own, bool *out);
 /* A partial index may have no entry of the row, and another's with the same key. */
 SDB_MUST_USE sdb_status sdb__entry_del(struct writer *w, const struct index *index,
                                        const struct value *row, int64_t number, sdb_slice key);

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 
@@ -149,14 +150,15 @@ sdb_status sdb__eval_cast(struct code *c, struct eval *e, const uint16_t *rows, 
     return SDB_OK;
 }
 
-sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
+/* Not inlined: its array of arguments must not be on the stack once for each nested call. */
+static APART sdb_status call_each_row(struct code *c, struct eval *e, const uint16_t *rows,
+                                      unsigned n)
 {
     const struct function *function = c->data;
     const struct call call = {e->run, &e->texts, c->collation, function};
     const uint32_t most = e->run->limits[SDB_LIMIT_VALUE_BYTES];
     const struct value *args[ARGS_MOST];
 
-    for (unsigned i = 0; i < c->arg_count; i++) TRY(code_run(c->args[i], e, rows, n));
     for (unsigned k = 0; k < n; k++) {
         struct value out = value_null();
 
@@ -167,6 +169,12 @@ sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, 
         c->out[rows[k]] = out;
     }
     return SDB_OK;
+}
+
+sdb_status sdb__eval_call(struct code *c, struct eval *e, const uint16_t *rows, unsigned n)
+{
+    for (unsigned i = 0; i < c->arg_count; i++) TRY(code_run(c->args[i], e, rows, n));
+    return call_each_row(c, e, rows, n);
 }
 
 sdb_status sdb__code_filter(struct code *code, struct eval *e, uint16_t *rows, unsigned *count)

@@ -9,10 +9,20 @@
 #ifndef SDB_SQL_FUNCTION_H
 #define SDB_SQL_FUNCTION_H
 
+#include <string.h>
+
 #include "sql-lite-frontend/expr/collate.h"
 #include "engine/value/json.h"
 
-enum { ARGS_MOST = 127 };
+enum { ARGS_MOST = 1000 };
+
+/* A text up to its first NUL, where SQLite's functions of characters take it to end. */
+static inline struct value text_to_nul(struct value text)
+{
+    if (text.type == VALUE_TEXT && text.size)
+        text.size = (uint32_t)strnlen((const char *)text.data, text.size);
+    return text;
+}
 
 /* What a function may need beside its arguments. */
 struct call {
@@ -121,6 +131,12 @@ const char *sdb__json_type(struct json piece);
 /* Appends a text as a string, with its quotes. */
 SDB_MUST_USE sdb_status sdb__json_string(const struct call *call, struct grown *g, const void *data,
                                          size_t size);
+/* Appends a piece of a document, without the whitespace between values. */
+SDB_MUST_USE sdb_status sdb__json_append(const struct call *call, struct grown *g,
+                                         struct json piece);
+/* Appends `target` with the merge patch `with` applied (func_json_patch.c). */
+SDB_MUST_USE sdb_status sdb__json_patch(const struct call *call, struct grown *g,
+                                        struct json target, struct json with);
 /* The document, or what the second argument leads to in it. END: nothing. */
 SDB_MUST_USE sdb_status sdb__json_argument(const struct call *call, const struct value *const *args,
                                            unsigned count, struct json *piece);

@@ -5,6 +5,7 @@
 #include <string.h>
 #include <sdb/sql.h>
 
+#include "engine/base/c_locale.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
@@ -74,10 +75,22 @@ static sdb_status f_min(ARGS)
     return choose(call, args, count, out, -1);
 }
 
+/* Rounds |r| < 2^52 to 1 to 30 decimal places. Ties go away from zero; C takes them to even. */
+static struct value round_decimal(double r, int digits)
+{
+    const bool is_tie = fabs(fmod(ldexp(r, digits + 1), 2)) == 1;
+    char text[64];
+    size_t size = (size_t)c_snprintf(text, sizeof text, "%.*f", digits + is_tie, r);
+    struct value rounded;
+
+    if (is_tie) text[--size - 1]++; /* it ends in 25 or 75, so nothing is carried */
+    (void)sdb__numeral_read(text, size, &rounded);
+    return rounded;
+}
+
 static sdb_status f_round(ARGS)
 {
     int64_t digits = count > 1 ? sdb__value_integer(args[1]) : 0;
-    char text[400];
     struct value x;
 
     (void)call;
@@ -88,11 +101,7 @@ static sdb_status f_round(ARGS)
         if (digits == 0) {
             x.r = (double)(int64_t)(x.r + (x.r < 0 ? -0.5 : 0.5));
         } else {
-            size_t size = (size_t)snprintf(text, sizeof text, "%.*f", (int)digits, x.r);
-
-            for (size_t i = 0; i < size; i++) /* whatever the locale has as a point */
-                if ((text[i] < '0' || text[i] > '9') && text[i] != '-') text[i] = '.';
-            (void)sdb__numeral_read(text, size, &x);
+            x = round_decimal(x.r, (int)digits);
         }
     }
     *out = value_real(sdb__value_double(&x));

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 
@@ -53,6 +54,7 @@ static sdb_status f_unhex(ARGS)
     TRY(sdb__value_to_text(call->arena, args[0], &x));
     if (count > 1) TRY(sdb__value_to_text(call->arena, args[1], &blanks));
     if (x.type == VALUE_NULL || blanks.type == VALUE_NULL) return SDB_OK;
+    x = text_to_nul(x);
     TRY(alloc(call, x.size / 2 + 1, &data));
     for (uint32_t i = 0; i < x.size;) {
         int high = digit_of(x.data[i]), low = i + 1 < x.size ? digit_of(x.data[i + 1]) : -1;
@@ -90,7 +92,7 @@ static sdb_status quote_real(const struct call *call, double r, struct value *ou
     if (sdb__numeral_read(out->data, out->size, &back) == NUMERAL_WHOLE &&
         sdb__value_double(&back) == r)
         return SDB_OK;
-    size = snprintf(text, sizeof text, "%.17g", r);
+    size = c_snprintf(text, sizeof text, "%.17g", r);
     if (!strpbrk(text, ".e")) size += snprintf(text + size, sizeof text - (size_t)size, ".0");
     *out = value_text(text, (size_t)size);
     return sdb__value_keep(call->arena, out);
@@ -219,6 +221,7 @@ static sdb_status f_soundex(ARGS)
     if (!code) return SDB_NOMEM;
     memcpy(code, "?000", 5);
     TRY(sdb__value_to_text(call->arena, args[0], &x));
+    x = text_to_nul(x);
     for (uint32_t i = 0; x.type != VALUE_NULL && i < x.size && size < 4; i++) {
         char letter = (char)(x.data[i] | 0x20), sound;
 

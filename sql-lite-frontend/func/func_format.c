@@ -11,10 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 
-enum { WIDTH_MOST = 1 << 20, PRECISION_MOST = 1000 };
+/* A larger width or precision acts like this one: both exceed the length limit of a value. */
+enum { WIDTH_MOST = INT32_MAX - 1000 };
+/* The digits that fit in buffers on the stack. Any further ones are zeros. */
+enum { PRECISION_MOST = 1000 };
 
 struct conversion {
     bool left, plus, blank, zero, alternate, commas, characters; /* - + space 0 # , ! */
@@ -41,9 +45,10 @@ static int read_number(const char **at, const char *end, struct arguments *a)
     if (*at < end && **at == '*') {
         ++*at;
         n = sdb__value_integer(take(a));
+    } else {
+        for (; *at < end && **at >= '0' && **at <= '9'; ++*at)
+            if (n < WIDTH_MOST) n = n * 10 + **at - '0';
     }
-    for (; *at < end && **at >= '0' && **at <= '9'; ++*at)
-        if (n < WIDTH_MOST) n = n * 10 + **at - '0';
     return n > WIDTH_MOST ? WIDTH_MOST : n < -WIDTH_MOST ? -WIDTH_MOST : (int)n;
 }
 
@@ -53,7 +58,7 @@ static struct conversion read_conversion(const char **at, const char *end, struc
 
     for (; *at < end && strchr("-+ 0#,!", **at) && **at; ++*at) {
         c.left |= **at == '-';
-        c.plus |= **at == '+';
+        c.plus = **at == '+' || (c.plus && **at != ' '); /* the last of the two counts */
         c.blank |= **at == ' ';
         c.zero |= **at == '0';
         c.alternate |= **at == '#';
@@ -92,9 +97,18 @@ static sdb_status fill(struct output *o, char with, size_t count)
 {
     char some[64];
 
+    TRY(run_judge_size(o->call->run, o->buffer.size + count));
     memset(some, with, sizeof some);
     for (; count > sizeof some; count -= sizeof some) TRY(put(o, some, sizeof some));
     return put(o, some, count);
+}
+
+/* Memory for a part of the result, unless that part alone is too long. */
+static sdb_status reserve(struct output *o, size_t size, size_t spare, char **out)
+{
+    TRY(run_judge_size(o->call->run, o->buffer.size + size));
+    *out = sdb__arena_alloc(o->call->arena, size + spare);
+    return *out ? SDB_OK : SDB_NOMEM;
 }
 
 /* `length`: as it counts towards the width; `head`: so much of it is before what zeros fill. */
@@ -110,13 +124,21 @@ static sdb_status put_wide(struct output *o, const struct conversion *c, const c
     return c->left ? fill(o, ' ', more) : SDB_OK;
 }
 
+static const char *ordinal_suffix(uint64_t u)
+{
+    static const char *const suffixes[] = {"th", "st", "nd", "rd"};
+
+    return suffixes[u % 10 > 3 || u / 10 % 10 == 1 ? 0 : u % 10];
+}
+
 static sdb_status put_integer(struct output *o, const struct conversion *c, int64_t i)
 {
-    char digits[32], text[80 + 2 * PRECISION_MOST];
-    uint64_t u = i < 0 && strchr("di", c->letter) ? 0 - (uint64_t)i : (uint64_t)i;
+    char digits[32], room[80 + 2 * PRECISION_MOST], *text = room;
+    const bool is_signed = strchr("dir", c->letter);
+    uint64_t u = i < 0 && is_signed ? 0 - (uint64_t)i : (uint64_t)i;
     size_t size = 0, head, count, least = c->precision > 0 ? (size_t)c->precision : 0;
 
-    if (strchr("di", c->letter)) {
+    if (is_signed) {
         if (i < 0 || c->plus || c->blank) text[size++] = i < 0 ? '-' : c->plus ? '+' : ' ';
     } else if (c->alternate && u && c->letter != 'u') {
         text[size++] = '0';
@@ -127,11 +149,15 @@ static sdb_status put_integer(struct output *o, const struct conversion *c, int6
                              c->letter == 'x' ? "%llx" : c->letter == 'X' ? "%llX"
                              : c->letter == 'o' ? "%llo" : "%llu", (unsigned long long)u);
     if (c->zero) { /* as many digits as the width; 0x stands before them */
-        size_t sign = strchr("di", c->letter) ? head : 0;
+        size_t sign = is_signed ? head : 0;
 
         if ((size_t)c->width > sign + least) least = (size_t)c->width - sign;
     }
-    if (least > PRECISION_MOST) least = PRECISION_MOST;
+    if (c->letter == 'r') count += (size_t)snprintf(digits + count, 3, "%s", ordinal_suffix(u));
+    if (least > PRECISION_MOST) {
+        TRY(reserve(o, least, head + least / 3, &text));
+        memcpy(text, room, head);
+    }
     if (least < count) least = count;
     for (size_t k = least; k; k--) { /* digits from the last one: those in front are zeros */
         text[size++] = k > count ? '0' : digits[count - k];
@@ -176,7 +202,8 @@ static bool is_between(double r, int precision, bool has_exponent)
     if (has_exponent) places -= floor(log10(fabs(r))); /* which may be off by one */
     scaled = ldexp(r, (int)places - 1);
     if (scaled == floor(scaled) || 8 * scaled != floor(8 * scaled)) return false;
-    size = (size_t)snprintf(text, sizeof text, has_exponent ? "%.*e" : "%.*f", precision + MORE, r);
+    size = (size_t)c_snprintf(text, sizeof text, has_exponent ? "%.*e" : "%.*f", precision + MORE,
+                              r);
     if (has_exponent) size = strcspn(text, "e");
     return text[size - MORE] == '5' && strspn(text + size - MORE + 1, "0") == MORE - 1;
 }
@@ -204,7 +231,7 @@ static size_t write_real(char *text, size_t room, const struct conversion *c, in
     memcpy(at, (char[]){'.', '*', c->letter}, 3);
 #pragma GCC diagnostic push
 #pragma GCC diagnostic ignored "-Wformat-nonliteral"
-    return (size_t)snprintf(text, room, form, precision, r);
+    return (size_t)c_snprintf(text, room, form, precision, r);
 #pragma GCC diagnostic pop
 }
 
@@ -215,7 +242,7 @@ static size_t write_rounded(char *text, size_t size, size_t room, const struct c
     char digits[40];
     int count;
 
-    (void)snprintf(digits, sizeof digits, "%.*e", DIGITS_MOST - 1, fabs(r));
+    (void)c_snprintf(digits, sizeof digits, "%.*e", DIGITS_MOST - 1, fabs(r));
     if (digits[0] == '1' && *find_digits(text, &count) == '9') /* that makes it a place longer */
         size = write_real(text, room, c, precision, r * (1 + 4 * DBL_EPSILON));
     digits[1] = digits[0]; /* over the point */
@@ -259,35 +286,74 @@ static size_t write_endless(char *text, size_t room, const struct conversion *c,
     return size + ENDLESS_POWER;
 }
 
-static sdb_status put_real(struct output *o, const struct conversion *c, double r)
+/* Rewrites a %g of more digits than a double has as the %f, %e or shorter %g that it comes to. */
+static void settle_long_general(struct conversion *c, double r)
+{
+    char text[40];
+    int power;
+    bool is_fixed;
+
+    (void)c_snprintf(text, sizeof text, "%.*e", DIGITS_MOST - 1, r);
+    power = (int)strtol(strchr(text, 'e') + 1, NULL, 10);
+    is_fixed = power >= -4 && power < c->precision;
+    if (!c->alternate && !(is_fixed && power >= DIGITS_MOST)) {
+        c->precision = DIGITS_MOST;
+        return;
+    }
+    c->letter = is_fixed ? 'f' : c->letter == 'g' ? 'e' : 'E';
+    c->precision = c->alternate ? c->precision - 1 - (is_fixed ? power : 0) : 0;
+}
+
+/* Puts a real that was written with at most PRECISION_MOST digits, and the zeros beyond them. */
+static sdb_status put_digits(struct output *o, const struct conversion *c, char *text, size_t size)
+{
+    if (c->precision > PRECISION_MOST && !c->characters && !strchr("gG", c->letter)) {
+        const size_t zeros = (size_t)c->precision - PRECISION_MOST;
+        size_t digits = 0;
+        char *longer = NULL;
+
+        while (digits < size && (text[digits] | 0x20) != 'e') digits++;
+        TRY(reserve(o, size + zeros, 0, &longer));
+        memcpy(longer, text, digits);
+        memset(longer + digits, '0', zeros);
+        memcpy(longer + digits + zeros, text + digits, size - digits);
+        text = longer;
+        size += zeros;
+    }
+    return put_wide(o, c, text, size, size, size && strchr("+- ", text[0]) ? 1 : 0);
+}
+
+static sdb_status put_real(struct output *o, struct conversion *c, double r)
 {
     char text[ENDLESS_POWER + 20 + PRECISION_MOST];
-    int digits;
-    int precision = c->precision < 0 ? 6 : c->precision > PRECISION_MOST ? PRECISION_MOST
-                                                                        : c->precision;
+    const bool is_finite = isfinite(r);
+    int digits, precision;
     size_t size;
 
     if (r == 0) r = 0; /* without a sign */
-    if (r - r != 0 && c->zero) {
-        size = write_endless(text, sizeof text, c, precision, r);
-        return put_wide(o, c, text, size, size, text[0] != '9');
-    }
-    if (r - r != 0) {
+    if (is_finite && strchr("gG", c->letter) && c->precision > DIGITS_MOST && !c->characters)
+        settle_long_general(c, r);
+    precision = c->precision > PRECISION_MOST ? PRECISION_MOST : c->precision;
+    if (precision < 0) precision = 6;
+    if (!is_finite && c->zero)
+        return put_digits(o, c, text, write_endless(text, sizeof text, c, precision, r));
+    if (!is_finite) {
         size = (size_t)snprintf(text, sizeof text, "%sInf", r < 0 ? "-" : c->plus ? "+" : "");
         return put_wide(o, c, text, size, size, size == 4);
     }
-    if (strchr("gG", c->letter) && precision > DIGITS_MOST && !c->characters)
-        precision = DIGITS_MOST;
-    if (!strchr("gG", c->letter) && is_between(r, precision, c->letter != 'f'))
+    if (is_between(r, precision - (precision && strchr("gG", c->letter)), c->letter != 'f'))
         r = nextafter(r, r < 0 ? -DBL_MAX : DBL_MAX);
     size = write_real(text, sizeof text, c, precision, r);
     (void)find_digits(text, &digits);
+    if (!digits && c->alternate && c->letter == 'f' && !c->plus && !c->blank) /* no "-0.0" */
+        size = write_real(text, sizeof text, c, precision, 0);
     if (c->characters)
         size = shorten(text, size);
     else if (digits > DIGITS_MOST)
         size = write_rounded(text, size, sizeof text, c, precision, r);
-    if (c->commas && c->letter == 'f') size = part_thousands(text, size);
-    return put_wide(o, c, text, size, size, size && strchr("+- ", text[0]) ? 1 : 0);
+    if (c->commas && !memchr(text, 'e', size) && !memchr(text, 'E', size))
+        size = part_thousands(text, size);
+    return put_digits(o, c, text, size);
 }
 
 /* How many bytes `most` characters take; *out_length: how many there are. */
@@ -307,32 +373,35 @@ static size_t cut(const struct value *text, int most, bool characters, size_t *o
     return size;
 }
 
-/* %q %Q %w: quotes are doubled. */
+static sdb_status add_escaped(const struct call *call, struct grown *g, uint8_t byte, char quote,
+                              bool for_unistr)
+{
+    char text[8] = {(char)byte, (char)byte};
+    size_t size = byte == (uint8_t)quote || (for_unistr && byte == '\\') ? 2 : 1;
+
+    if (for_unistr && byte < ' ') size = (size_t)snprintf(text, sizeof text, "\\u%04x", byte);
+    return sdb__grown_add(call, g, text, size);
+}
+
+/* %q %Q %w: quotes are doubled. %#q and %#Q also escape control characters, for unistr(). */
 static sdb_status put_quoted(struct output *o, const struct conversion *c, struct value text)
 {
-    const sdb_allocator *a = o->call->run->allocator;
-    char quote = c->letter == 'w' ? '"' : '\'';
-    struct buffer quoted = {0};
-    sdb_status status = SDB_OK;
+    const bool is_literal = c->letter == 'Q' && text.type != VALUE_NULL;
+    bool for_unistr = c->alternate && c->letter == 'q';
+    struct grown g = {0};
     size_t length, size;
 
-    if (text.type == VALUE_NULL) {
-        const char *word = c->letter == 'Q' ? "NULL" : "(NULL)";
-
-        return put_wide(o, c, word, strlen(word), strlen(word), 0);
-    }
-    size = cut(&text, c->precision, c->characters, &length);
-    if (c->letter == 'Q') status = sdb__buffer_append(a, &quoted, &quote, 1);
-    for (size_t i = 0; i < size && status == SDB_OK; i++) {
-        status = sdb__buffer_append(a, &quoted, &text.data[i], 1);
-        if (status == SDB_OK && text.data[i] == (uint8_t)quote)
-            status = sdb__buffer_append(a, &quoted, &quote, 1);
-    }
-    if (c->letter == 'Q' && status == SDB_OK) status = sdb__buffer_append(a, &quoted, &quote, 1);
-    if (status == SDB_OK)
-        status = put_wide(o, c, (const char *)quoted.data, quoted.size, quoted.size, 0);
-    sdb__buffer_done(a, &quoted);
-    return status;
+    if (text.type == VALUE_NULL)
+        text = c->letter == 'Q' ? value_text("NULL", 4) : value_text("(NULL)", 6);
+    size = cut(&text, c->letter == 'Q' && !is_literal ? -1 : c->precision, c->characters, &length);
+    for (size_t i = 0; i < size && c->alternate && is_literal; i++)
+        for_unistr = for_unistr || text.data[i] < ' ';
+    if (is_literal && for_unistr) TRY(sdb__grown_add(o->call, &g, "unistr(", 7));
+    if (is_literal) TRY(sdb__grown_add(o->call, &g, "'", 1));
+    for (size_t i = 0; i < size; i++)
+        TRY(add_escaped(o->call, &g, text.data[i], c->letter == 'w' ? '"' : '\'', for_unistr));
+    if (is_literal) TRY(sdb__grown_add(o->call, &g, "')", for_unistr ? 2 : 1));
+    return put_wide(o, c, g.size ? (const char *)g.data : "", g.size, g.size - size + length, 0);
 }
 
 static sdb_status put_text(struct output *o, struct conversion *c, const struct value *arg)
@@ -342,16 +411,16 @@ static sdb_status put_text(struct output *o, struct conversion *c, const struct 
 
     c->zero = false;
     TRY(sdb__value_to_text(o->call->arena, arg, &text));
+    if (c->letter != 'c') text = text_to_nul(text);
     if (strchr("qQw", c->letter)) return put_quoted(o, c, text);
     if (text.type == VALUE_NULL) text = value_text("", 0);
     if (c->letter == 'c') { /* the first character, `precision` times */
         size_t times = c->precision > 1 ? (size_t)c->precision : 1;
-        char *copies;
+        char *copies = NULL;
 
         size = cut(&text, 1, true, &length);
-        copies = sdb__arena_alloc(o->call->arena, size * times + 1);
-        if (!copies) return SDB_NOMEM;
-        for (size_t i = 0; i < times; i++) memcpy(copies + i * size, text.data, size);
+        TRY(reserve(o, size * times, 1, &copies));
+        for (size_t i = 0; size && i < times; i++) memcpy(copies + i * size, text.data, size);
         return put_wide(o, c, copies, size * times, length * times, 0);
     }
     size = cut(&text, c->precision, c->characters, &length);
@@ -364,9 +433,9 @@ static sdb_status convert(struct output *o, struct conversion *c, struct argumen
                           bool *out_end)
 {
     switch (c->letter) {
-    case '%': return put(o, "%", 1);
+    case '%': c->zero = false; return put_wide(o, c, "%", 1, 1, 0);
     case 'p': c->letter = 'X'; c->alternate = false; /* fall through */
-    case 'd': case 'i': case 'u': case 'x': case 'X': case 'o':
+    case 'd': case 'i': case 'r': case 'u': case 'x': case 'X': case 'o':
         return put_integer(o, c, sdb__value_integer(take(a)));
     case 'f': case 'e': case 'E': case 'g': case 'G':
         return put_real(o, c, sdb__value_double(take(a)));
@@ -404,6 +473,7 @@ static sdb_status f_format(const struct call *call, const struct value *const *a
     sdb_status status;
 
     TRY(sdb__value_to_text(call->arena, args[0], &form));
+    form = text_to_nul(form);
     if (form.type == VALUE_NULL || !form.size) return SDB_OK; /* as others have it */
     status = write_all(&o, &form, &rest);
     *out = value_text(o.buffer.data ? o.buffer.data : (const uint8_t *)"", o.buffer.size);

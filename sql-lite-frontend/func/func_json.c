@@ -35,6 +35,11 @@ static sdb_status put_json(const struct call *call, struct grown *g, const uint8
     return SDB_OK;
 }
 
+sdb_status sdb__json_append(const struct call *call, struct grown *g, struct json piece)
+{
+    return put_json(call, g, piece.from, piece.to);
+}
+
 sdb_status sdb__json_string(const struct call *call, struct grown *g, const void *data, size_t size)
 {
     const uint8_t *at = data;
@@ -86,7 +91,7 @@ static sdb_status read_document(const struct call *call, const struct value *arg
 
     TRY(sdb__value_to_text(call->arena, arg, &text));
     if (text.type == VALUE_NULL) return SDB_END;
-    if (text.size) text.size = (uint32_t)strnlen((const char *)text.data, text.size);
+    text = text_to_nul(text);
     if (arg->type == VALUE_BLOB) status = sdb__jsonb_read(call, arg->data, arg->size, &made);
     if (status == SDB_CORRUPT) {
         if (sdb__json_whole(text.data, text.size, out)) return SDB_OK;
@@ -151,6 +156,7 @@ static sdb_status find(const struct call *call, struct json document, const stru
 
     TRY(sdb__value_to_text(call->arena, path, &text));
     if (text.type == VALUE_NULL) return SDB_END;
+    text = text_to_nul(text);
     switch (sdb__json_find(document, (const char *)text.data, text.size, out)) {
     case JSON_FOUND: return SDB_OK;
     case JSON_MISSING: return SDB_END;
@@ -226,10 +232,11 @@ static sdb_status f_extract(ARGS)
     struct grown g = {0};
     struct json document;
     struct json_place place;
-    sdb_status status = read_document(call, args[0], &document);
+    sdb_status status = count < 2 ? SDB_END : read_document(call, args[0], &document);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     for (unsigned i = 1; i < count; i++) {
+        if (args[i]->type == VALUE_NULL) return SDB_OK;
         status = find(call, document, args[i], &place);
         if (status < SDB_OK) return status;
         if (count == 2) return status == SDB_OK ? sdb__json_value(call, place.value, out) : SDB_OK;
@@ -255,6 +262,7 @@ static sdb_status follow(ARGS, bool plain)
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     TRY(sdb__value_to_text(call->arena, args[1], &text));
     if (text.type == VALUE_NULL) return SDB_OK;
+    text = text_to_nul(text);
     if (text.size && *text.data == '$') {
         made = text;
     } else if (text.size > 2 && *text.data == '[' && text.data[text.size - 1] == ']') {
@@ -380,6 +388,15 @@ static sdb_status finish_object(const struct call *call, void *state, struct val
 
 /* ---- changing ----------------------------------------------------------------------------- */
 
+/* The key of the member that a step adds, and its colon; nothing for an array element. */
+static sdb_status put_key(const struct call *call, struct grown *g, const struct json_step *step)
+{
+    if (!step->name) return SDB_OK;
+    TRY(step->string.from ? sdb__json_append(call, g, step->string)
+                          : sdb__json_string(call, g, step->name, step->size));
+    return sdb__grown_add(call, g, ":", 1);
+}
+
 /*
  * The value for a place that is to be made, within what the rest of its path is made of. `depth`:
  * steps so far.
@@ -398,10 +415,7 @@ static sdb_status put_wrapped(const struct call *call, struct grown *g, const ch
         return SDB_OK;
     }
     TRY(sdb__grown_add(call, g, step.name ? "{" : "[", 1));
-    if (step.name) {
-        TRY(sdb__json_string(call, g, (const uint8_t *)step.name, step.size));
-        TRY(sdb__grown_add(call, g, ":", 1));
-    }
+    TRY(put_key(call, g, &step));
     TRY(put_wrapped(call, g, at, end, value, depth + 1, out_good));
     return sdb__grown_add(call, g, step.name ? "}" : "]", 1);
 }
@@ -419,21 +433,32 @@ static sdb_status add_place(const struct call *call, struct grown *g, struct jso
     (void)sdb__json_step(&at, place->end, &step);
     TRY(put_json(call, g, document.from, close));
     if (sdb__json_next(&steps)) TRY(sdb__grown_add(call, g, ",", 1));
-    if (step.name) {
-        TRY(sdb__json_string(call, g, (const uint8_t *)step.name, step.size));
-        TRY(sdb__grown_add(call, g, ":", 1));
-    }
+    TRY(put_key(call, g, &step));
     TRY(put_wrapped(call, g, at, place->end, value, 0, out_good));
     return put_json(call, g, close, document.to);
 }
 
-enum { CHANGE_REPLACE = 1, CHANGE_INSERT = 2 };
+/* json_array_insert(): makes room before an element, and refuses a path that ends in a key. */
+static sdb_status insert_element(const struct call *call, struct grown *g, struct json document,
+                                 const struct json_place *place, bool is_found,
+                                 const struct value *value)
+{
+    if (is_found && place->value.from == document.from) return SDB_OK;
+    if (is_found ? *place->inside.from != '[' : place->can_add && place->end[-1] != ']')
+        return FAIL(SDB_INVALID, "json_array_insert(): the path is not an array element");
+    if (!is_found) return SDB_OK;
+    TRY(put_json(call, g, document.from, place->value.from));
+    TRY(put_value(call, g, value));
+    TRY(sdb__grown_add(call, g, ",", 1));
+    return put_json(call, g, place->value.from, document.to);
+}
+
+enum { CHANGE_REPLACE = 1, CHANGE_INSERT = 2, CHANGE_SHIFT = 4 };
 
 static sdb_status change(ARGS, int what)
 {
     struct json document;
     sdb_status status = read_document(call, args[0], &document);
-    bool good = true;
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (count % 2 == 0)
@@ -441,15 +466,18 @@ static sdb_status change(ARGS, int what)
     for (unsigned i = 1; i < count; i += 2) {
         struct grown g = {0};
         struct json_place place;
+        bool good = true;
 
+        if (args[i]->type == VALUE_NULL) continue;
         status = find(call, document, args[i], &place);
         if (status < SDB_OK) return status;
+        if (what & CHANGE_SHIFT)
+            TRY(insert_element(call, &g, document, &place, status == SDB_OK, args[i + 1]));
         if (status == SDB_OK && what & CHANGE_REPLACE) {
             TRY(put_json(call, &g, document.from, place.value.from));
             TRY(put_value(call, &g, args[i + 1]));
             TRY(put_json(call, &g, place.value.to, document.to));
-        } else if (status == SDB_END && args[i]->type != VALUE_NULL && what & CHANGE_INSERT &&
-                   place.can_add) {
+        } else if (status == SDB_END && what & CHANGE_INSERT && place.can_add) {
             TRY(add_place(call, &g, document, &place, args[i + 1], &good));
         }
         if (g.size && good) document = (struct json){g.data, g.data + g.size};
@@ -460,6 +488,11 @@ static sdb_status change(ARGS, int what)
 static sdb_status f_set(ARGS) { return change(call, args, count, out, 3); }
 static sdb_status f_insert(ARGS) { return change(call, args, count, out, CHANGE_INSERT); }
 static sdb_status f_replace(ARGS) { return change(call, args, count, out, CHANGE_REPLACE); }
+
+static sdb_status f_array_insert(ARGS)
+{
+    return change(call, args, count, out, CHANGE_INSERT | CHANGE_SHIFT);
+}
 
 /* Without the member or element that is `value`. */
 static sdb_status remove_one(const struct call *call, struct grown *g, struct json document,
@@ -500,52 +533,6 @@ static sdb_status f_remove(ARGS)
     return give(call, document, out);
 }
 
-/* RFC 7396. `target` may be of no size. */
-static sdb_status patch(const struct call *call, struct grown *g, struct json target,
-                        struct json with)
-{
-    struct json_steps old = {.of = target}, new = {.of = with};
-    bool any = false, is_object = target.from < target.to && *target.from == '{';
-
-    if (*with.from != '{') return put_json(call, g, with.from, with.to);
-    TRY(sdb__grown_add(call, g, "{", 1));
-    while (is_object && sdb__json_next(&old)) {
-        struct json value = old.value;
-        uint8_t *name = sdb__arena_alloc(call->arena, (size_t)(old.key.to - old.key.from));
-        size_t size = name ? sdb__json_unescape(old.key, name) : 0;
-        bool found = false;
-
-        if (!name) return SDB_NOMEM;
-        new = (struct json_steps){.of = with};
-        while (!found && sdb__json_next(&new))
-            found = sdb__json_is_key(new.key, (const char *)name, size);
-        if (found && *new.value.from == 'n') continue;
-        if (any) TRY(sdb__grown_add(call, g, ",", 1));
-        any = true;
-        TRY(put_json(call, g, old.key.from, old.key.to));
-        TRY(sdb__grown_add(call, g, ":", 1));
-        TRY(found ? patch(call, g, value, new.value) : put_json(call, g, value.from, value.to));
-    }
-    new = (struct json_steps){.of = with};
-    while (sdb__json_next(&new)) {
-        uint8_t *name = sdb__arena_alloc(call->arena, (size_t)(new.key.to - new.key.from));
-        size_t size = name ? sdb__json_unescape(new.key, name) : 0;
-        bool found = *new.value.from == 'n';
-
-        if (!name) return SDB_NOMEM;
-        old = (struct json_steps){.of = target};
-        while (!found && is_object && sdb__json_next(&old))
-            found = sdb__json_is_key(old.key, (const char *)name, size);
-        if (found) continue;
-        if (any) TRY(sdb__grown_add(call, g, ",", 1));
-        any = true;
-        TRY(put_json(call, g, new.key.from, new.key.to));
-        TRY(sdb__grown_add(call, g, ":", 1));
-        TRY(patch(call, g, (struct json){0}, new.value));
-    }
-    return sdb__grown_add(call, g, "}", 1);
-}
-
 static sdb_status f_patch(ARGS)
 {
     struct grown g = {0};
@@ -555,7 +542,7 @@ static sdb_status f_patch(ARGS)
     (void)count;
     if (status == SDB_OK) status = read_document(call, args[1], &with);
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    TRY(patch(call, &g, target, with));
+    TRY(sdb__json_patch(call, &g, target, with));
     *out = json_value(&g);
     return SDB_OK;
 }
@@ -577,6 +564,7 @@ static sdb_status as_blob(const struct call *call, sdb_status status, struct val
 
 BINARY(b_json, f_json)
 BINARY(b_array, f_array)
+BINARY(b_array_insert, f_array_insert)
 BINARY(b_extract, f_extract)
 BINARY(b_insert, f_insert)
 BINARY(b_object, f_object)
@@ -600,8 +588,9 @@ const struct function sdb__functions_json[] = {
     {.name = "->>", 2, 2, PURE, f_arrow2},
     {.name = "json", 1, 1, PURE, f_json},
     {.name = "json_array", 0, ARGS_MOST, PURE, f_array},
+    {.name = "json_array_insert", 1, ARGS_MOST, PURE, f_array_insert},
     {.name = "json_array_length", 1, 2, PURE, f_array_length},
-    {.name = "json_extract", 2, ARGS_MOST, PURE, f_extract},
+    {.name = "json_extract", 0, ARGS_MOST, PURE, f_extract},
     {.name = "json_group_array", 1, 1, PURE, NULL, step_array, finish_array, sizeof(struct grown)},
     {.name = "json_group_object",
      2,
@@ -621,7 +610,8 @@ const struct function sdb__functions_json[] = {
     {.name = "json_type", 1, 2, PURE, f_type},
     {.name = "jsonb", 1, 1, PURE, b_json},
     {.name = "jsonb_array", 0, ARGS_MOST, PURE, b_array},
-    {.name = "jsonb_extract", 2, ARGS_MOST, PURE, b_extract},
+    {.name = "jsonb_array_insert", 1, ARGS_MOST, PURE, b_array_insert},
+    {.name = "jsonb_extract", 0, ARGS_MOST, PURE, b_extract},
     {.name = "jsonb_group_array",
      1,
      1,

@@ -47,6 +47,7 @@ static sdb_status f_valid(ARGS)
         return SDB_OK;
     }
     TRY(sdb__value_to_text(call->arena, args[0], &text));
+    text = text_to_nul(text);
     if (wanted & VALID_JSON5) TRY(find_wrong(call, &text, &wrong));
     *out = value_int((wanted & VALID_JSON && sdb__json_whole(text.data, text.size, &piece)) ||
                      wrong == JSON5_GOOD);
@@ -127,6 +128,7 @@ static sdb_status f_pretty(ARGS)
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (count > 1 && args[1]->type != VALUE_NULL) {
         TRY(sdb__value_to_text(call->arena, args[1], &indent));
+        indent = text_to_nul(indent);
         l.indent = &indent;
     }
     TRY(lay_out(&l, piece, 0));

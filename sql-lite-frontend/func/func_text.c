@@ -153,6 +153,7 @@ static sdb_status f_substr(ARGS)
     TRY(text_of(call, args[0], &x));
     if (count > 2) size = sdb__value_integer(args[2]);
     if (size == INT64_MIN) size++;
+    if (!bytes) x = text_to_nul(x);
     end = x.data + x.size;
     if (from < 0) { /* from the end */
         if (bytes)
@@ -160,7 +161,7 @@ static sdb_status f_substr(ARGS)
         else
             for (const uint8_t *at = x.data; at < end; at += char_size(at, end)) length++;
         from += length;
-        if (from < 0 && size > 0 && size != INT64_MAX) size = size + from > 0 ? size + from : 0;
+        if (from < 0 && size > 0 && count > 2) size = size + from > 0 ? size + from : 0;
         if (from < 0) from = 0;
     } else if (from > 0) {
         from--;
@@ -201,6 +202,7 @@ static sdb_status trim(ARGS, bool left, bool right)
     if (args[0]->type == VALUE_NULL || (count > 1 && args[1]->type == VALUE_NULL)) return SDB_OK;
     TRY(text_of(call, args[0], &x));
     if (count > 1) TRY(text_of(call, args[1], &set));
+    set = text_to_nul(set);
     while (left && x.size && (size = trims(&x, &set, false)) != 0) {
         x.data += size;
         x.size -= (uint32_t)size;
@@ -262,6 +264,7 @@ static sdb_status f_replace(ARGS)
     TRY(text_of(call, args[0], &x));
     TRY(text_of(call, args[1], &from));
     TRY(text_of(call, args[2], &to));
+    if (from.size && !*from.data) from.size = 0;
     *out = from.size ? x : *args[0];
     if (!from.size || !x.size) return SDB_OK;
     end = x.data + x.size;
@@ -288,7 +291,7 @@ static sdb_status f_unicode(ARGS)
 
     (void)count;
     TRY(text_of(call, args[0], &x));
-    if (x.type != VALUE_NULL && x.size)
+    if (x.type != VALUE_NULL && x.size && *x.data)
         *out = value_int(char_code(x.data, char_size(x.data, x.data + x.size)));
     return SDB_OK;
 }
@@ -420,8 +423,9 @@ static bool matches(const uint8_t *p, const uint8_t *p_end, const uint8_t *s, co
                 const uint8_t *next = s;
                 uint32_t c = next_char(&next, s_end);
 
-                if (x == m->escape && m->escape && at < p_end)
-                    fits = fold(next_char(&at, p_end), m->nocase) == fold(c, m->nocase);
+                if (x == m->escape && m->escape) /* at the pattern's end it matches nothing */
+                    fits = at < p_end &&
+                           fold(next_char(&at, p_end), m->nocase) == fold(c, m->nocase);
                 else if (x == m->one && x != m->escape)
                     fits = true;
                 else if (x == '[' && m->sets)
@@ -455,10 +459,13 @@ static sdb_status match(ARGS, struct marks marks)
     TRY(limit_judge(call->run->limits, SDB_LIMIT_PATTERN_BYTES, pattern.size));
     if (count > 2) {
         TRY(text_of(call, args[2], &escape));
+        escape = text_to_nul(escape);
         if (!escape.size || char_size(escape.data, escape.data + escape.size) != escape.size)
             return FAIL(SDB_INVALID, "ESCAPE is followed by one character");
         marks.escape = wide_char(escape.data, escape.size);
     }
+    pattern = text_to_nul(pattern);
+    x = text_to_nul(x);
     *out = value_int(matches(pattern.data, pattern.data + pattern.size, x.data, x.data + x.size,
                              &marks));
     return SDB_OK;

@@ -11,6 +11,8 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/base/ascii.h"
+#include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/value/calendar.h"
 #include "sql-lite-frontend/expr/function.h"
@@ -23,17 +25,21 @@
 #define JULIAN_MS INT64_C(210866760000000) /* 1970-01-01 in Julian days */
 #define LAST_MS INT64_C(253402300799999)   /* 9999-12-31 23:59:59.999 */
 
+struct parts {
+    int64_t year;
+    int month, day, hour, minute, ms; /* ms: with the seconds */
+};
+
 struct moment {
     int64_t ms;
     double number; /* as it was given; a modifier says what it counts */
     bool is_number, good;
     bool parts; /* of seconds are written, too: 'subsec' */
     int past;   /* days that its date was behind the end of its month: 'floor' takes them back */
-};
-
-struct parts {
-    int64_t year;
-    int month, day, hour, minute, ms; /* ms: with the seconds */
+    /* 31 April and 24:00 stay as they were written until a modifier moves the moment. */
+    struct parts written;
+    bool has_written_date, has_written_clock;
+    enum { ZONE_UNKNOWN, ZONE_UTC, ZONE_LOCAL } zone; /* 'utc' and 'localtime' convert only once */
 };
 
 /* ---- the calendar ------------------------------------------------------------------------- */
@@ -58,6 +64,34 @@ static int64_t ms_of(const struct parts *p)
 {
     return days_of(p->year, p->month, p->day) * DAY_MS + p->hour * INT64_C(3600000) +
            p->minute * INT64_C(60000) + p->ms;
+}
+
+static struct parts parts_as_written(const struct moment *m)
+{
+    struct parts p = parts_of(m->ms);
+
+    if (m->has_written_date) {
+        p.year = m->written.year;
+        p.month = m->written.month;
+        p.day = m->written.day;
+    }
+    if (m->has_written_clock) {
+        p.hour = m->written.hour;
+        p.minute = m->written.minute;
+        p.ms = m->written.ms;
+    }
+    return p;
+}
+
+static void move_to(struct moment *m, int64_t ms)
+{
+    m->ms = ms;
+    m->has_written_date = m->has_written_clock = false;
+}
+
+static bool is_in_range(int64_t ms)
+{
+    return ms >= -JULIAN_MS && ms <= LAST_MS;
 }
 
 /* Days that a date is behind the end of its month: 2 of 30 February. */
@@ -90,7 +124,7 @@ static void skip_blanks(const char **text)
 }
 
 /* HH:MM[:SS[.SSS]], perhaps with a zone, whose offset is taken off. */
-static bool read_clock(const char **text, struct parts *p, int64_t *offset_ms)
+static bool read_clock(const char **text, struct parts *p, int64_t *offset_ms, bool *out_has_zone)
 {
     int second = 0, hour, minute;
     double part = 0, place = 1;
@@ -107,6 +141,7 @@ static bool read_clock(const char **text, struct parts *p, int64_t *offset_ms)
     if (part > 0.999) part = 0.999; /* 23:59:59.999999 is still that day */
     p->ms = second * 1000 + (int)(part * 1000 + 0.5);
     skip_blanks(text);
+    *out_has_zone = **text != '\0';
     if (**text == 'Z' || **text == 'z') {
         ++*text;
     } else if (**text == '+' || **text == '-') {
@@ -125,6 +160,7 @@ static bool read_date(const char *text, struct moment *out)
     int64_t offset = 0;
     const char *s = text;
     int year, sign = 1;
+    bool has_date = true, has_zone = false;
 
     if (*s == '-') {
         sign = -1;
@@ -133,15 +169,18 @@ static bool read_date(const char *text, struct moment *out)
     if (take(&s, 4, 9999, '-', &year) && take(&s, 2, 12, '-', &p.month) &&
         take(&s, 2, 31, 0, &p.day) && p.month && p.day) {
         p.year = sign * year;
-        while (*s == 'T' || *s == ' ') s++;
-        if (*s && !read_clock(&s, &p, &offset)) return false;
+        while (*s == 'T' || ascii_is_space(*s)) s++;
+        if (*s && !read_clock(&s, &p, &offset, &has_zone)) return false;
     } else {
         s = text;
         p.month = p.day = 1;
-        if (!read_clock(&s, &p, &offset)) return false;
+        has_date = false;
+        if (!read_clock(&s, &p, &offset, &has_zone)) return false;
     }
-    *out = (struct moment){
-        .ms = ms_of(&p) - offset, .good = true, .past = days_past(p.year, p.month, p.day)};
+    *out = (struct moment){.ms = ms_of(&p) - offset, .good = true,
+                           .past = days_past(p.year, p.month, p.day), .written = p,
+                           .has_written_date = has_date && !offset, .has_written_clock = !offset,
+                           .zone = has_zone ? ZONE_UTC : ZONE_UNKNOWN};
     return true;
 }
 
@@ -154,10 +193,10 @@ static void set_number(struct moment *m, double number)
 
 static void set_unix(struct moment *m, double seconds)
 {
-    double ms = seconds * 1000 + (seconds < 0 ? -0.5 : 0.5);
+    double julian_ms = seconds * 1000 + (double)JULIAN_MS;
 
-    m->good = ms >= -(double)JULIAN_MS && ms <= (double)LAST_MS;
-    if (m->good) m->ms = (int64_t)ms;
+    m->good = julian_ms >= 0 && julian_ms < (double)(JULIAN_MS + LAST_MS + 1);
+    if (m->good) m->ms = (int64_t)(julian_ms + 0.5) - JULIAN_MS;
 }
 
 /* The same all the time that a statement runs. */
@@ -177,24 +216,33 @@ static bool is_subsec(const char *text)
     return sdb__name_compare(text, "subsec") == 0 || sdb__name_compare(text, "subsecond") == 0;
 }
 
-static bool read_moment(const struct call *call, const struct value *arg, struct moment *out)
+enum { SHORT_TEXT = 64 };
+
+/* An argument that is not NULL as a C string: in `room` if it fits, else in the arena. */
+static sdb_status string_of(const struct call *call, const struct value *arg, char room[SHORT_TEXT],
+                            char **out)
+{
+    struct value text;
+
+    TRY(sdb__value_to_text(call->arena, arg, &text));
+    *out = text.size < SHORT_TEXT ? room : sdb__arena_alloc(call->arena, (size_t)text.size + 1);
+    if (!*out) return SDB_NOMEM;
+    if (text.size) memcpy(*out, text.data, text.size);
+    (*out)[text.size] = '\0';
+    return SDB_OK;
+}
+
+static bool read_moment(const struct call *call, const char *text, struct moment *out)
 {
     struct value number;
-    char text[64];
 
-    if (value_is_number(arg)) {
-        set_number(out, sdb__value_double(arg));
-        return true;
-    }
-    if (arg->type == VALUE_NULL || arg->size >= sizeof text) return false;
-    memcpy(text, arg->data, arg->size);
-    text[arg->size] = '\0';
     if (read_date(text, out)) return true;
     if (sdb__name_compare(text, "now") == 0 || is_subsec(text)) {
-        *out = (struct moment){.ms = now_in(call->run), .good = true, .parts = is_subsec(text)};
+        *out = (struct moment){
+            .ms = now_in(call->run), .good = true, .parts = is_subsec(text), .zone = ZONE_UTC};
         return true;
     }
-    if (sdb__numeral_read(text, arg->size, &number) != NUMERAL_WHOLE) return false;
+    if (sdb__numeral_read(text, strlen(text), &number) != NUMERAL_WHOLE) return false;
     set_number(out, sdb__value_double(&number));
     return true;
 }
@@ -211,7 +259,7 @@ static int64_t local_offset_ms(int64_t ms)
 
 static bool start_of(struct moment *m, const char *what)
 {
-    struct parts p = parts_of(m->ms);
+    struct parts p = parts_as_written(m);
 
     p.hour = p.minute = p.ms = 0;
     if (strcmp(what, "day") != 0) p.day = 1;
@@ -220,15 +268,18 @@ static bool start_of(struct moment *m, const char *what)
     else if (strcmp(what, "month") != 0 && strcmp(what, "day") != 0)
         return false;
     m->ms = ms_of(&p);
+    m->written = p;
+    m->has_written_date = m->has_written_clock = true;
     return true;
 }
 
 static void add_months(struct moment *m, int64_t months)
 {
-    struct parts p = parts_of(m->ms);
+    struct parts p = parts_as_written(m);
 
     m->past = days_past(p.year, p.month + months, p.day);
-    m->ms += (days_of(p.year, p.month + months, p.day) - days_of(p.year, p.month, p.day)) * DAY_MS;
+    p.month += (int)months;
+    move_to(m, ms_of(&p));
 }
 
 /* ±N days, months … */
@@ -247,11 +298,12 @@ static bool add_units(struct moment *m, double n, const char *unit)
     for (size_t i = 0; i < sizeof units / sizeof *units; i++) {
         if (strlen(units[i].name) != size || strncmp(units[i].name, unit, size) != 0) continue;
         if (!(n > -units[i].most && n < units[i].most)) return false;
+        m->past = 0;
         if (units[i].months) {
             add_months(m, (int64_t)n * units[i].months);
             n -= (double)(int64_t)n;
         }
-        m->ms += (int64_t)(n * units[i].ms + (n < 0 ? -0.5 : 0.5));
+        move_to(m, m->ms + (int64_t)(n * units[i].ms + (n < 0 ? -0.5 : 0.5)));
         return true;
     }
     return false;
@@ -260,11 +312,12 @@ static bool add_units(struct moment *m, double n, const char *unit)
 /* HH:MM[:SS], which is added, or taken off. */
 static bool add_clock(struct moment *m, const char *text, int sign)
 {
-    struct parts p = {0};
+    struct parts p = {.year = 1970, .month = 1, .day = 2}; /* so that no zone makes it negative */
     int64_t offset;
+    bool has_zone;
 
-    if (!read_clock(&text, &p, &offset)) return false;
-    m->ms += sign * (p.hour * INT64_C(3600000) + p.minute * INT64_C(60000) + p.ms);
+    if (!read_clock(&text, &p, &offset, &has_zone)) return false;
+    move_to(m, m->ms + sign * ((ms_of(&p) - offset) % DAY_MS));
     return true;
 }
 
@@ -273,8 +326,8 @@ static bool add_span(struct moment *m, const char *text, int sign)
 {
     int year, month, day;
 
-    if (!take(&text, 4, 9999, '-', &year) || !take(&text, 2, 11, '-', &month) ||
-        !take(&text, 2, 30, 0, &day) || (*text && *text != ' '))
+    if (!(take(&text, 4, 9999, '-', &year) || take(&text, 5, 14712, '-', &year)) ||
+        !take(&text, 2, 11, '-', &month) || !take(&text, 2, 30, 0, &day) || (*text && *text != ' '))
         return false;
     add_months(m, sign * (year * INT64_C(12) + month));
     m->ms += sign * day * DAY_MS;
@@ -289,69 +342,89 @@ static bool add_some(struct moment *m, const char *text)
     char *end;
     double n;
 
-    m->past = 0;
     if (strlen(s) >= 5 && s[2] == ':') return add_clock(m, s, sign);
-    if (s > text && strlen(s) >= 10 && s[4] == '-') return add_span(m, s, sign);
+    if (s > text && strspn(s, "0123456789") >= 4 && (s[4] == '-' || (s[4] && s[5] == '-')))
+        return add_span(m, s, sign);
     if (!((*s >= '0' && *s <= '9') || *s == '.') || s[1] == 'x') return false;
-    n = sign * strtod(s, &end);
+    n = sign * c_strtod(s, &end);
     if (end == s) return false;
     s = end;
     skip_blanks(&s);
     return s != end && add_units(m, n, s);
 }
 
+static bool next_weekday(struct moment *m, const char *text)
+{
+    const int64_t today = ((m->ms + JULIAN_MS + DAY_MS / 2) / DAY_MS + 1) % 7; /* 0: Sunday */
+    struct value number;
+    int64_t day;
+
+    if (sdb__numeral_read(text, strlen(text), &number) != NUMERAL_WHOLE) return false;
+    day = sdb__value_integer(&number);
+    if (day < 0 || day > 6 || (double)day != sdb__value_double(&number)) return false;
+    move_to(m, m->ms + (day - today + 7) % 7 * DAY_MS);
+    return true;
+}
+
 /* `first`: it stands right behind the time. */
 static bool modify(struct moment *m, const char *text, bool first)
 {
     if (strcmp(text, "unixepoch") == 0 || strcmp(text, "auto") == 0) {
-        if (*text == 'a' && !m->is_number) return m->good;
-        if (!first || !m->is_number) return false;
+        if (!first) return false;
+        if (!m->is_number) return *text == 'a';
         if (*text == 'u' || !m->good) set_unix(m, m->number);
         return m->good;
     }
     if (strcmp(text, "julianday") == 0) return first && m->is_number && m->good;
     if (is_subsec(text)) return m->parts = true;
     if (!m->good) return false;
-    if (strcmp(text, "floor") == 0) m->ms -= m->past * DAY_MS;
-    if (strcmp(text, "floor") == 0 || strcmp(text, "ceiling") == 0) return true;
-    if (strcmp(text, "localtime") == 0) {
-        m->ms += local_offset_ms(m->ms);
+    if (strcmp(text, "floor") == 0) {
+        move_to(m, m->ms - m->past * DAY_MS);
+    } else if (strcmp(text, "ceiling") == 0) {
+        move_to(m, m->ms);
+        m->past = 0;
+    } else if (strcmp(text, "localtime") == 0) {
+        if (m->zone != ZONE_LOCAL) move_to(m, m->ms + local_offset_ms(m->ms));
+        m->zone = ZONE_LOCAL;
     } else if (strcmp(text, "utc") == 0) {
-        int64_t guess = m->ms - local_offset_ms(m->ms);
-
-        m->ms -= local_offset_ms(guess);
+        if (m->zone == ZONE_UTC) return true;
+        move_to(m, m->ms - local_offset_ms(m->ms - local_offset_ms(m->ms)));
+        m->zone = ZONE_UTC;
+        m->past = 0;
     } else if (strncmp(text, "start of ", 9) == 0) {
         return start_of(m, text + 9);
     } else if (strncmp(text, "weekday ", 8) == 0) {
-        int64_t days = (m->ms + JULIAN_MS + DAY_MS / 2) / DAY_MS + 1; /* Sunday: a seventh */
-
-        if (text[8] < '0' || text[8] > '6' || text[9]) return false;
-        m->ms += (text[8] - '0' - days % 7 + 7) % 7 * DAY_MS;
+        return next_weekday(m, text + 8);
     } else {
         return add_some(m, text);
     }
     return true;
 }
 
-/* The time that arguments mean; false: none. */
-static bool moment_of(const struct call *call, const struct value *const *args, unsigned count,
-                      struct moment *out)
+/* The time that arguments mean; out->good is false if they mean none. */
+static sdb_status moment_of(const struct call *call, const struct value *const *args,
+                            unsigned count, struct moment *out)
 {
-    static const struct value now = {.data = (const uint8_t *)"now", .size = 3, .type = VALUE_TEXT};
-    char text[40];
+    char room[SHORT_TEXT] = "now", *text = room;
+    struct moment m;
 
-    if (!read_moment(call, count ? args[0] : &now, out)) return false;
-    for (unsigned i = 1; i < count; i++) {
-        const struct value *v = args[i];
-
-        if (v->type != VALUE_TEXT || v->size >= sizeof text) return false;
-        for (uint32_t k = 0; k < v->size; k++)
-            text[k] = (char)(v->data[k] | (v->data[k] >= 'A' && v->data[k] <= 'Z' ? 0x20 : 0));
-        text[v->size] = '\0';
-        if (!modify(out, text, i == 1)) return false;
-        if (out->ms < -JULIAN_MS || out->ms > LAST_MS) return false;
+    *out = (struct moment){0};
+    for (unsigned i = 0; i < count; i++)
+        if (args[i]->type == VALUE_NULL) return SDB_OK;
+    if (count && value_is_number(args[0])) {
+        set_number(&m, sdb__value_double(args[0]));
+    } else {
+        if (count) TRY(string_of(call, args[0], room, &text));
+        if (!read_moment(call, text, &m)) return SDB_OK;
     }
-    return out->good;
+    for (unsigned i = 1; i < count; i++) {
+        TRY(string_of(call, args[i], room, &text));
+        for (char *at = text; *at; at++) *at = (char)ascii_to_lower(*at);
+        if (!modify(&m, text, i == 1) || !is_in_range(m.ms)) return SDB_OK;
+    }
+    if (count == 1 && m.written.day > 28) m.has_written_date = false; /* as in SQLite */
+    if (is_in_range(m.ms)) *out = m;
+    return SDB_OK;
 }
 
 /* ---- functions ---------------------------------------------------------------------------- */
@@ -373,11 +446,11 @@ static int iso_week(int64_t days, int *out_year)
 }
 
 /* One letter behind a percent sign. Returns its size; -1: there is no such letter. */
-static int format_one(char to[32], char letter, int64_t ms)
+static int format_one(char to[32], char letter, const struct moment *m)
 {
-    const struct parts p = parts_of(ms);
-    int64_t days = days_of(p.year, p.month, p.day);
-    int year = (int)p.year, of_year = (int)(days - days_of(year, 1, 1)),
+    const struct parts p = parts_as_written(m);
+    const int64_t ms = m->ms, days = (ms >= 0 ? ms : ms - DAY_MS + 1) / DAY_MS;
+    int year = (int)p.year, of_year = (int)(days_of(year, p.month, p.day) - days_of(year, 1, 1)),
         hour = (p.hour + 11) % 12 + 1;
     int week_day = (int)(((ms + JULIAN_MS + DAY_MS / 2) / DAY_MS + 1) % 7), iso;
 
@@ -391,7 +464,7 @@ static int format_one(char to[32], char letter, int64_t ms)
     case 'H': return snprintf(to, 32, "%02d", p.hour);
     case 'I': return snprintf(to, 32, "%02d", hour);
     case 'j': return snprintf(to, 32, "%03d", of_year + 1);
-    case 'J': return snprintf(to, 32, "%.16g", julian_of(ms));
+    case 'J': return c_snprintf(to, 32, "%.16g", julian_of(ms));
     case 'k': return snprintf(to, 32, "%2d", p.hour);
     case 'l': return snprintf(to, 32, "%2d", hour);
     case 'm': return snprintf(to, 32, "%02d", p.month);
@@ -399,7 +472,9 @@ static int format_one(char to[32], char letter, int64_t ms)
     case 'p': return snprintf(to, 32, "%s", p.hour < 12 ? "AM" : "PM");
     case 'P': return snprintf(to, 32, "%s", p.hour < 12 ? "am" : "pm");
     case 'R': return snprintf(to, 32, "%02d:%02d", p.hour, p.minute);
-    case 's': return snprintf(to, 32, "%lld", (long long)((ms >= 0 ? ms : ms - 999) / 1000));
+    case 's':
+        if (m->parts) return c_snprintf(to, 32, "%.3f", (double)ms / 1000);
+        return snprintf(to, 32, "%lld", (long long)((ms >= 0 ? ms : ms - 999) / 1000));
     case 'S': return snprintf(to, 32, "%02d", p.ms / 1000);
     case 'T': return snprintf(to, 32, "%02d:%02d:%02d", p.hour, p.minute, p.ms / 1000);
     case 'u': return snprintf(to, 32, "%d", week_day ? week_day : 7);
@@ -428,7 +503,7 @@ static sdb_status format(const struct call *call, const char *form, size_t size,
             data[to++] = form[i];
             continue;
         }
-        more = ++i < size ? format_one(data + to, form[i], m->ms) : -1;
+        more = ++i < size ? format_one(data + to, form[i], m) : -1;
         if (more < 0) return SDB_OK;
         to += (size_t)more;
     }
@@ -441,7 +516,8 @@ static sdb_status formatted(ARGS, const char *form, const char *precise)
 {
     struct moment m;
 
-    if (!moment_of(call, args, count, &m)) return SDB_OK;
+    TRY(moment_of(call, args, count, &m));
+    if (!m.good) return SDB_OK;
     if (m.parts) form = precise;
     return format(call, form, strlen(form), &m, out);
 }
@@ -467,7 +543,10 @@ static sdb_status f_strftime(ARGS)
     struct moment m;
 
     TRY(sdb__value_to_text(call->arena, args[0], &form));
-    if (form.type == VALUE_NULL || !moment_of(call, args + 1, count - 1, &m)) return SDB_OK;
+    if (form.type == VALUE_NULL) return SDB_OK;
+    TRY(moment_of(call, args + 1, count - 1, &m));
+    if (!m.good) return SDB_OK;
+    form = text_to_nul(form);
     if (form.size > 1 << 24) return FAIL(SDB_LIMIT, "strftime: a format of more than 16 MiB");
     return format(call, (const char *)form.data, form.size, &m, out);
 }
@@ -476,7 +555,8 @@ static sdb_status f_julianday(ARGS)
 {
     struct moment m;
 
-    if (moment_of(call, args, count, &m)) *out = value_real(julian_of(m.ms));
+    TRY(moment_of(call, args, count, &m));
+    if (m.good) *out = value_real(julian_of(m.ms));
     return SDB_OK;
 }
 
@@ -484,7 +564,8 @@ static sdb_status f_unixepoch(ARGS)
 {
     struct moment m;
 
-    if (!moment_of(call, args, count, &m)) return SDB_OK;
+    TRY(moment_of(call, args, count, &m));
+    if (!m.good) return SDB_OK;
     *out = m.parts ? value_real((double)m.ms / 1000)
                    : value_int((m.ms >= 0 ? m.ms : m.ms - 999) / 1000);
     return SDB_OK;
@@ -500,7 +581,10 @@ static sdb_status f_timediff(ARGS)
     int sign;
 
     (void)count;
-    if (!moment_of(call, args, 1, &a) || !moment_of(call, args + 1, 1, &b)) return SDB_OK;
+    TRY(moment_of(call, args, 1, &a));
+    TRY(moment_of(call, args + 1, 1, &b));
+    if (!a.good || !b.good) return SDB_OK;
+    move_to(&b, b.ms);
     sign = a.ms < b.ms ? -1 : 1;
     p = parts_of(a.ms);
     q = parts_of(b.ms);

@@ -9,6 +9,7 @@
 #include <sdb/sql.h>
 
 #include "engine/base/status.h"
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/expr/function.h"
 
 static const char *const traits[] = {
@@ -17,7 +18,7 @@ static const char *const traits[] = {
     "MAX_COLUMN=2000",
     "MAX_COMPOUND_SELECT=500",
     "MAX_EXPR_DEPTH=1000",
-    "MAX_FUNCTION_ARG=127",
+    "MAX_FUNCTION_ARG=1000",
     "MAX_LENGTH=1073741824",
     "MAX_LIKE_PATTERN_LENGTH=50000",
     "MAX_MMAP_SIZE=0",
@@ -41,13 +42,13 @@ int sdb_sql_has_trait(const char *name, size_t size)
     const size_t prefix = strlen("SQLITE_");
 
     if (size == SDB_SQL_WHOLE) size = strlen(name);
-    if (size >= prefix && strncasecmp(name, "SQLITE_", prefix) == 0) {
+    if (size >= prefix && ascii_ncasecmp(name, "SQLITE_", prefix) == 0) {
         name += prefix;
         size -= prefix;
     }
     for (int i = 0; i < TRAITS; i++)
         if ((size == strlen(traits[i]) || size == strcspn(traits[i], "=")) &&
-            strncasecmp(name, traits[i], size) == 0)
+            ascii_ncasecmp(name, traits[i], size) == 0)
             return 1;
     return 0;
 }

@@ -11,6 +11,7 @@
  */
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/nested.h"
@@ -113,21 +114,30 @@ static sdb_status take_hidden(struct call_op *c, const struct value *const *args
     return SDB_OK;
 }
 
-static sdb_status call_open(struct op *op)
+/* Not inlined: its array must not be on the stack while subqueries in the arguments run. */
+static APART sdb_status start_call(struct op *op)
 {
     struct call_op *c = (struct call_op *)op;
     const struct value *args[ARGS_MOST];
 
-    call_close(op);
-    sdb__arena_reset(&op->eval.texts);
-    for (unsigned i = 0; i < c->arg_count; i++)
-        TRY(sdb__code_value(c->args[i], &op->eval, &args[i]));
+    for (unsigned i = 0; i < c->arg_count; i++) args[i] = code_at(c->args[i], 0);
     TRY(take_hidden(c, args));
     c->is_over = !c->function->own;
     if (c->function->own) return SDB_OK;
     return c->function->list ? c->function->list(op->eval.run, &c->rows, args, c->arg_count,
                                                  c->function->which)
                              : open_series(c, args);
+}
+
+static sdb_status call_open(struct op *op)
+{
+    struct call_op *c = (struct call_op *)op;
+    const struct value *value;
+
+    call_close(op);
+    sdb__arena_reset(&op->eval.texts);
+    for (unsigned i = 0; i < c->arg_count; i++) TRY(sdb__code_value(c->args[i], &op->eval, &value));
+    return start_call(op);
 }
 
 /* Has a program's function give its next rows. */

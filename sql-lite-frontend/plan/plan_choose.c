@@ -166,6 +166,7 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
     if (source->indexed_by && (!index || sdb__name_compare(index->name, source->indexed_by) != 0))
         return false;
     if (!index) return true;
+    if (index->state != INDEX_READY) return false;
     where = index->where ? over_source(f, source, index->where) : NULL;
     return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
 }

@@ -20,6 +20,20 @@ static void add_problem(void *context, const char *problem)
     sdb__text_add(t, problem);
 }
 
+/* Reports a table that should have been migrated (api/migrate.c), and was not. */
+static void report_stale(const struct sdb_sql *sql, const struct table *table,
+                         struct sql_text *problems)
+{
+    bool is_stale = table->is_stale;
+
+    for (const struct index *i = table->indexes; i; i = i->next)
+        is_stale = is_stale || i->state == INDEX_STALE;
+    if (!is_stale || sql->query_only || sql->databases[table->database].is_readonly) return;
+    add_problem(problems, "indexes or generated columns of ");
+    sdb__text_add(problems, table->name);
+    sdb__text_add(problems, " were computed by an earlier release: run REINDEX");
+}
+
 static sdb_status verify_tables(struct run *run, const char *name, struct sql_text *problems)
 {
     TRY(sdb__schema_parse(run->schema, NULL));
@@ -27,6 +41,7 @@ static sdb_status verify_tables(struct run *run, const char *name, struct sql_te
         sdb_status status;
 
         if (i->is_view || (*name && sdb__name_compare(i->name, name) != 0)) continue;
+        report_stale(run->sql, i, problems);
         status = sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
         if (status == SDB_CORRUPT) add_problem(problems, sdb_errmsg());
         if (status != SDB_OK && status != SDB_CORRUPT) return status;

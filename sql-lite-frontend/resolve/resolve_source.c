@@ -120,8 +120,14 @@ static void find_index(struct resolver *r, struct source *source, const struct t
         return;
     }
     source->insists = !resolver_is_stored(r);
-    for (const struct index *i = table->indexes; i; i = i->next)
-        if (sdb__name_compare(i->name, source->indexed_by) == 0) return;
+    for (const struct index *i = table->indexes; i; i = i->next) {
+        if (sdb__name_compare(i->name, source->indexed_by) != 0) continue;
+        if (i->state == INDEX_READY) return;
+        source->indexed_by = NULL; /* the table is scanned until the index is rebuilt */
+        source->insists = false;
+        source->not_indexed = true;
+        return;
+    }
     sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",
                     table->name, source->indexed_by);
 }

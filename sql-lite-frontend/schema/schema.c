@@ -11,9 +11,15 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "engine/pager/superblock.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/schema/semantics.h"
 
-enum { FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT, FIELDS };
+enum {
+    FIELD_KIND, FIELD_NAME, FIELD_TABLE, FIELD_KEYSPACE, FIELD_TEXT,
+    FIELD_SEMANTICS, FIELD_DUPLICATES, /* integers; most entries end before them */
+    FIELDS
+};
 
 static sdb_slice key_of(uint32_t id, uint32_t *room)
 {
@@ -68,20 +74,28 @@ static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace
     return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
 }
 
-sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
+static sdb_status write_entry(sdb_db *db, sdb_txn *txn, const struct entry *entry,
+                              enum index_state state)
 {
-    const char *const fields[FIELDS] = {entry->kind, entry->name, entry->table, entry->keyspace,
-                                        entry->text};
+    const char *const fields[FIELD_SEMANTICS] = {entry->kind, entry->name, entry->table,
+                                                 entry->keyspace, entry->text};
+    const bool is_marked =
+        state == INDEX_DUPLICATES ||
+        (state == INDEX_READY && sdb__semantics_needed(entry->kind, entry->text));
     struct value values[FIELDS];
     struct buffer record = {0};
     sdb_keyspace *keyspace;
     uint32_t room;
     sdb_status status;
 
-    for (int i = 0; i < FIELDS; i++)
+    for (int i = 0; i < FIELD_SEMANTICS; i++)
         values[i] = fields[i] ? value_text(fields[i], strlen(fields[i])) : value_null();
+    values[FIELD_SEMANTICS] = value_int(SEMANTICS_VERSION);
+    values[FIELD_DUPLICATES] = value_int(state == INDEX_DUPLICATES);
+    if (is_marked) TRY(sdb__db_need_feature(db, FEATURE_SQL_SEMANTICS));
     TRY(open_keyspace(db, 0, &keyspace));
-    status = sdb__record_put(&sdb__mem_default, &record, values, FIELDS);
+    status = sdb__record_put(&sdb__mem_default, &record, values,
+                             is_marked ? FIELDS : FIELD_SEMANTICS);
     if (status == SDB_OK)
         status = sdb_put(txn, keyspace, key_of(entry->id, &room),
                          (sdb_slice){record.data, record.size});
@@ -116,12 +130,16 @@ struct made {
     const struct definition *definition; /* NULL: it has no text */
     struct table *table;                 /* one of these */
     struct index *index;
+    int semantics_needed;                /* sdb__semantics_needed() of the entry */
+    uint8_t data_state;                  /* enum index_state, also for a table */
 };
 
-/* All are texts; the last two may be nothing. */
+/* Texts, of which the last two may be NULL; then integers or NULL. */
 static bool has_types(const struct value fields[FIELDS])
 {
-    for (int i = 0; i < FIELDS; i++)
+    for (int i = FIELD_SEMANTICS; i < FIELDS; i++)
+        if (fields[i].type != VALUE_INT && fields[i].type != VALUE_NULL) return false;
+    for (int i = 0; i < FIELD_SEMANTICS; i++)
         if (fields[i].type != VALUE_TEXT && (fields[i].type != VALUE_NULL || i < FIELD_KEYSPACE))
             return false;
     return true;
@@ -130,7 +148,7 @@ static bool has_types(const struct value fields[FIELDS])
 static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
                               struct value fields[FIELDS])
 {
-    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4};
+    static const uint16_t wanted[FIELDS] = {0, 1, 2, 3, 4, 5, 6};
     const struct value missing[FIELDS] = {{.type = VALUE_NULL}};
     struct value *at[FIELDS];
 
@@ -165,6 +183,52 @@ static sdb_status keep_entry(struct arena *arena, const struct value fields[FIEL
     TRY(keep_text(arena, &fields[FIELD_TABLE], &out->table));
     TRY(keep_text(arena, &fields[FIELD_KEYSPACE], &out->keyspace));
     return keep_text(arena, &fields[FIELD_TEXT], &out->text);
+}
+
+static enum index_state state_of(const struct value fields[FIELDS], int semantics_needed)
+{
+    if (sdb__value_integer(&fields[FIELD_SEMANTICS]) < semantics_needed) return INDEX_STALE;
+    return sdb__value_integer(&fields[FIELD_DUPLICATES]) ? INDEX_DUPLICATES : INDEX_READY;
+}
+
+/* The state of the stored entry with a number; READY if there is none. */
+static sdb_status stored_state(sdb_db *db, sdb_txn *txn, uint32_t id, enum index_state *out)
+{
+    struct arena arena = {.allocator = sdb__db_allocator(db)};
+    struct value fields[FIELDS];
+    struct entry entry;
+    sdb_keyspace *keyspace;
+    sdb_slice value;
+    uint32_t room;
+    const sdb_slice key = key_of(id, &room);
+    sdb_status status;
+
+    *out = INDEX_READY;
+    TRY(open_keyspace(db, 0, &keyspace));
+    status = sdb_get(txn, keyspace, key, &value);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    TRY(read_fields(key, value, &entry.id, fields));
+    status = keep_entry(&arena, fields, &entry);
+    if (status == SDB_OK) *out = state_of(fields, sdb__semantics_needed(entry.kind, entry.text));
+    sdb__arena_done(&arena);
+    return status;
+}
+
+sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry)
+{
+    enum index_state state;
+
+    TRY(stored_state(db, txn, entry->id, &state));
+    return write_entry(db, txn, entry, state);
+}
+
+sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema, int database,
+                            uint32_t id, bool has_duplicates)
+{
+    const struct made *made = schema->made[database].items;
+
+    while (made->entry.id != id) made++;
+    return write_entry(db, txn, &made->entry, has_duplicates ? INDEX_DUPLICATES : INDEX_READY);
 }
 
 /* Says of which entry a mistake is. */
@@ -309,6 +373,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     if (strcmp(entry->kind, "index") == 0) {
         TRY(take_index(schema, database, &p, made, before));
         made->index->id = entry->id;
+        made->index->state = made->data_state;
         made->index->keyspace = made->keyspace;
         return SDB_OK;
     }
@@ -316,6 +381,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
     if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
+    made->table->is_stale = made->data_state == INDEX_STALE;
     return SDB_OK;
 }
 
@@ -352,6 +418,10 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
         made.entry = before->entry;
     else
         TRY(keep_entry(&schema->parsed->arena, fields, &made.entry));
+    made.semantics_needed = before ? before->semantics_needed
+                                   : sdb__semantics_needed(made.entry.kind, made.entry.text);
+    made.data_state = (uint8_t)state_of(fields, made.semantics_needed);
+    schema->stale_entries += made.data_state == INDEX_STALE;
     TRY(sdb__mem_reserve(schema->arena.allocator, &list->items, &list->capacity, list->count + 1,
                          sizeof *list->items));
     schema->next_ids[database] = made.entry.id + 1;

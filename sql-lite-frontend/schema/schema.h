@@ -60,6 +60,14 @@ struct part {
 enum { ROWID = -1, EXPRESSION = -2, COLUMNS_MOST = 2000, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
+/* The planner reads only an index that is READY. The other states come from api/migrate.c. */
+enum index_state {
+    INDEX_READY,
+    INDEX_STALE,      /* holds an earlier release's results; writers do not maintain it */
+    INDEX_DUPLICATES, /* UNIQUE, but existing keys collide: it is stored like a non-unique index */
+    INDEX_FILLING     /* is being rebuilt; never stored */
+};
+
 struct index {
     struct index *next; /* of the same table */
     const char *name;
@@ -68,6 +76,7 @@ struct index {
     unsigned count;
     bool unique;
     uint8_t conflict, origin;
+    uint8_t state;            /* enum index_state */
     uint32_t id;
     struct expr *where;       /* of a partial one */
     bool has_expressions;     /* some of its parts are */
@@ -123,6 +132,7 @@ struct table {
     struct trigger *triggers;
     struct reference *references;
     bool is_view, is_kept;    /* is_kept: it was there in the schema before, and is the same */
+    bool is_stale;            /* its generated columns hold an earlier release's results */
     struct items names;       /* a view's column names, if they are given */
     sdb_keyspace *keyspace;
     uint64_t rows;            /* about */
@@ -161,6 +171,8 @@ struct schema {
     uint64_t versions[DATABASES_MOST];
     uint64_t sights[DATABASES_MOST];      /* of the last readers who saw those; 0: none */
     uint32_t next_ids[DATABASES_MOST];    /* 0: the highest one is taken */
+    unsigned stale_entries;               /* indexes and tables that need a migration */
+    unsigned migration_tried;             /* 1 + the connection's `settings` at the last attempt */
     unsigned attached; /* that its connection had when it was read */
     unsigned uses; /* of the connection, and of statements that were planned for it */
     const struct own_function *functions; /* that the connection has of its own */
@@ -240,7 +252,11 @@ struct entry {
     uint32_t id;
     const char *kind, *name, *table, *keyspace, *text; /* text: NULL: of a constraint */
 };
+/* Writes an entry. One that replaces an entry of the same number inherits its index_state. */
 SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct entry *entry);
+/* Records that the data of entry `id` of `schema` has been computed by this release. */
+SDB_MUST_USE sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema,
+                                         int database, uint32_t id, bool has_duplicates);
 SDB_MUST_USE sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id);
 
 /*

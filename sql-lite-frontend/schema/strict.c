@@ -8,6 +8,7 @@
 #include <time.h>
 #include <sdb/id.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/decimal.h"
 #include "engine/base/status.h"
 #include "engine/value/calendar.h"
@@ -211,7 +212,7 @@ bool sdb__strict_find(const char *name, struct strict *out)
 
     *out = (struct strict){0};
     for (uint8_t i = 1; i < sizeof types / sizeof *types; i++)
-        if (strlen(types[i].name) == size && strncasecmp(name, types[i].name, size) == 0)
+        if (strlen(types[i].name) == size && ascii_ncasecmp(name, types[i].name, size) == 0)
             out->type = i;
     if (!out->type || !name[size]) return out->type;
     return types[out->type].take == take_decimal && read_digits(name + size, out);

@@ -10,7 +10,7 @@
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 
-enum { ARGS_MOST = 127 };
+enum { ARGS_MOST = 1000, ARGS_ON_STACK = 32 };
 
 struct program {
     sqlite3 *db;
@@ -36,15 +36,21 @@ static sdb_status call_with(sdb_call *call, const struct program *p, sqlite3_cal
 {
     struct sqlite3_context context = {call, p, SDB_OK};
     unsigned count = sdb_call_args(call);
-    struct sqlite3_value values[ARGS_MOST];
-    sqlite3_value *args[ARGS_MOST];
+    struct sqlite3_value few_values[ARGS_ON_STACK], *values = few_values;
+    sqlite3_value *few_args[ARGS_ON_STACK], **args = few_args;
 
+    if (count > ARGS_ON_STACK) {
+        values = sqlite3_malloc64(count * (sizeof *values + sizeof(sqlite3_value *)));
+        if (!values) return sdb_call_fail(call, SDB_NOMEM, "out of memory");
+        args = (sqlite3_value **)(void *)(values + count);
+    }
     for (unsigned i = 0; i < count; i++) {
         values[i] = (struct sqlite3_value){.call = call, .arg = i};
         args[i] = &values[i];
     }
     fn(&context, (int)count, args);
     for (unsigned i = 0; i < count; i++) shim_value_done(&values[i]);
+    if (values != few_values) sqlite3_free(values);
     return context.status;
 }
 

@@ -322,7 +322,7 @@ START_TEST(functions_of_a_program_are_called)
     ck_assert_int_eq(sqlite3_create_function(db, "sum_by", 1, 0, &by, NULL, sum_step, sum_finish),
                      SQLITE_OK);
     ck_assert_str_eq(first(db, "SELECT sum_by(column1) FROM (VALUES(1), (2))"), "30");
-    ck_assert_int_eq(sqlite3_create_function(db, "bad", 128, 0, NULL, join, NULL, NULL),
+    ck_assert_int_eq(sqlite3_create_function(db, "bad", 1001, 0, NULL, join, NULL, NULL),
                      SQLITE_MISUSE);
     ck_assert_int_eq(sqlite3_create_collation(db, "own", 1, NULL, NULL), SQLITE_OK);
 }
@@ -566,7 +566,7 @@ END_TEST
 
 START_TEST(limits_are_lowered_by_the_numbers_that_sqlite_has)
 {
-    static const int at_first[] = {1 << 30, 1000000000, 2000,  1000, 500, 250000000, 127,
+    static const int at_first[] = {1 << 30, 1000000000, 2000,  1000, 500, 250000000, 1000,
                                    10,      50000,      32766, 1000, 0,   -1};
 
     for (int i = 0; i < 13; i++) ck_assert_int_eq(sqlite3_limit(db, i, INT32_MAX), at_first[i]);

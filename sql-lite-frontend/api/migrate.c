@@ -1,0 +1,259 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * migrate.c: recomputes indexes and generated columns that hold an earlier release's results.
+ *
+ * Idea: the schema marks such entries as stale (schema/semantics.h). The migration runs before a
+ *   statement, not at open, so that the program has registered its functions by then. Each table is
+ *   one transaction: its generated columns, its indexes and their new marks commit together.
+ * Invariants: I1 correctness does not depend on success. The planner ignores a stale index, and a
+ *   failed migration is tried again after the schema or the connection's functions have changed.
+ *   I2 no row is deleted. A UNIQUE index whose keys now collide keeps all of them
+ *   (INDEX_DUPLICATES).
+ * Costs: one scan of the table for its generated columns, and one for each index.
+ */
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/api/nested.h"
+
+struct migration {
+    struct sdb_sql *sql;
+    bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
+    int database;     /* the table that is being migrated */
+    uint32_t table_id;
+};
+
+static bool needs_rebuild(const struct migration *m, const struct index *index)
+{
+    const struct table *table = index->table;
+
+    if (index->state == INDEX_STALE || (m->is_explicit && index->state == INDEX_DUPLICATES))
+        return true;
+    if (!table->is_stale) return false;
+    for (unsigned i = 0; i < index->count; i++) {
+        int column = index->parts[i].column;
+
+        if (column >= 0 && table->columns[column].generated) return true;
+    }
+    return index->has_expressions || index->where; /* they may name a generated column */
+}
+
+static bool needs_migration(const struct migration *m, const struct table *table)
+{
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (needs_rebuild(m, i)) return true;
+    return table->is_stale;
+}
+
+/* ---- one table ---------------------------------------------------------------------------- */
+
+/* Scans a table as ALTER TABLE (WIDEN) or CREATE INDEX does. */
+static sdb_status run_pass(struct sdb_sql *sql, enum statement_kind kind, const struct table *table,
+                           const char *index)
+{
+    static const char any[] = "SELECT 1"; /* the pass borrows a statement's arena and planner */
+    sdb_stmt *stmt;
+    sdb_status status;
+
+    TRY(sdb__nested_text(sql, any, strlen(any), &stmt));
+    memcpy(stmt->run.txns, sql->txns, sizeof sql->txns);
+    stmt->run.runs++;
+    sql->depth++;
+    sql->is_migrating = true;
+    status = sdb__ddl_pass(stmt, kind, index, table->database, table->name);
+    sql->is_migrating = false;
+    sql->depth--;
+    sql->last_changer = NULL;
+    memset(stmt->run.txns, 0, sizeof stmt->run.txns);
+    sdb_stmt_free(stmt);
+    return status;
+}
+
+static sdb_status refill(struct sdb_sql *sql, struct index *index, enum index_state state)
+{
+    index->state = (uint8_t)state;
+    TRY(sdb_del_range(sql->txns[index->table->database], index->keyspace, NULL));
+    return run_pass(sql, STATEMENT_CREATE_INDEX, index->table, index->name);
+}
+
+static sdb_status rebuild_index(struct sdb_sql *sql, struct index *index)
+{
+    sdb_status status = refill(sql, index, INDEX_FILLING);
+
+    if (status == SDB_CONSTRAINT && index->unique) status = refill(sql, index, INDEX_DUPLICATES);
+    if (status == SDB_OK) return SDB_OK;
+    return sdb__status_add(status, "cannot rebuild index \"%s\"", index->name);
+}
+
+/* Changes the states of the table's indexes in `schema`, which is unusable if this fails. */
+static sdb_status rebuild_table(const struct migration *m, const struct schema *schema,
+                                struct table *table)
+{
+    struct sdb_sql *sql = m->sql;
+    const struct database *d = &sql->databases[m->database];
+    sdb_txn *txn = sql->txns[m->database];
+
+    TRY(sdb__database_may_write(d));
+    TRY(sdb__txn_claim(txn, table->keyspace));
+    for (struct index *i = table->indexes; i; i = i->next)
+        if (needs_rebuild(m, i)) i->state = INDEX_STALE;
+    if (table->is_stale) {
+        sdb_status status = run_pass(sql, STATEMENT_WIDEN, table, NULL);
+
+        if (status != SDB_OK)
+            return sdb__status_add(status, "cannot recompute the generated columns of table \"%s\"",
+                                   table->name);
+    }
+    for (struct index *i = table->indexes; i; i = i->next)
+        if (i->state == INDEX_STALE) TRY(rebuild_index(sql, i));
+    /* Last, because a pass that follows a mark would read the schema again. */
+    for (const struct index *i = table->indexes; i; i = i->next)
+        if (i->state != INDEX_READY)
+            TRY(sdb__schema_mark(d->db, txn, schema, m->database, i->id,
+                                 i->state == INDEX_DUPLICATES));
+    return table->is_stale ? sdb__schema_mark(d->db, txn, schema, m->database, table->id, false)
+                           : SDB_OK;
+}
+
+/* Migrates the table in sql->txns, unless another connection has done so or dropped it. */
+static sdb_status migrate_table(const struct migration *m)
+{
+    struct sdb_sql *sql = m->sql;
+    struct schema *schema;
+    struct table *table;
+    sdb_status status;
+
+    TRY(sdb__session_schema(sql, sql->txns));
+    schema = sql->schema;
+    TRY(sdb__schema_parse(schema, NULL));
+    table = schema->tables;
+    while (table && (table->database != m->database || table->id != m->table_id))
+        table = table->next;
+    if (!table || !needs_migration(m, table)) return SDB_OK;
+    schema->uses++;
+    status = rebuild_table(m, schema, table);
+    sdb__schema_free(schema, sql->allocator);
+    return status;
+}
+
+/* After a rollback, makes the connection read its schema again. */
+static sdb_status forget_schema_on_error(struct sdb_sql *sql, sdb_status status)
+{
+    if (status != SDB_OK) sql->attached++;
+    return status;
+}
+
+static sdb_status migrate_in_own_txn(void *context, bool *out_again)
+{
+    const struct migration *m = context;
+    struct sdb_sql *sql = m->sql;
+    sdb_txn *txns[DATABASES_MOST];
+    sdb_status status;
+
+    *out_again = true;
+    sql->schema_stirred = 0;
+    TRY(sdb__txns_begin(sql, SDB_TXN_WRITE, sql->txns));
+    status = migrate_table(m);
+    memcpy(txns, sql->txns, sizeof txns);
+    memset(sql->txns, 0, sizeof sql->txns);
+    if (status == SDB_OK) status = sdb__txns_end(sql, txns);
+    sdb__txns_abort(txns);
+    return forget_schema_on_error(sql, status);
+}
+
+static sdb_status migrate_in_open_txn(const struct migration *m)
+{
+    struct sdb_sql *sql = m->sql;
+    uint64_t savepoints[DATABASES_MOST];
+    sdb_status status;
+
+    TRY(sdb__txns_mark(sql->txns, savepoints));
+    status = migrate_table(m);
+    if (status != SDB_OK) ASIDE(sdb__txns_rollback(sql->txns, savepoints));
+    sdb__txns_release(sql->txns, savepoints);
+    return forget_schema_on_error(sql, status);
+}
+
+/* ---- all tables --------------------------------------------------------------------------- */
+
+/* Does an error end the statement that is about to run, even if it did not ask for a migration? */
+static bool ends_statement(sdb_status status)
+{
+    return status == SDB_NOMEM || status == SDB_CANCELLED;
+}
+
+/* One table's failure does not stop the others. Returns the last error. */
+static sdb_status migrate_all(struct migration *m)
+{
+    struct sdb_sql *sql = m->sql;
+    struct schema *schema;
+    sdb_status result = SDB_OK;
+
+    TRY(sdb__session_look(sql));
+    schema = sql->schema;
+    if (!schema->stale_entries && !m->is_explicit) return SDB_OK;
+    TRY(sdb__schema_parse(schema, NULL));
+    schema->uses++;
+    for (const struct table *t = schema->tables; t && !ends_statement(result); t = t->next) {
+        sdb_status status;
+
+        if (!needs_migration(m, t) || (!m->is_explicit && sql->databases[t->database].is_readonly))
+            continue;
+        m->database = t->database;
+        m->table_id = t->id;
+        status = m->is_explicit ? sdb__session_may_write(sql) : SDB_OK;
+        if (status == SDB_OK)
+            status = session_is_open(sql) ? migrate_in_open_txn(m)
+                                          : sdb__txn_try(migrate_in_own_txn, m, 0);
+        if (status != SDB_OK) result = status;
+    }
+    sdb__schema_free(schema, sql->allocator);
+    return result;
+}
+
+/* Is this a good moment to write? */
+static bool may_migrate_before(const struct sdb_stmt *stmt)
+{
+    const struct sdb_sql *sql = stmt->sql;
+    const struct statement *s = stmt->parse.statement;
+
+    if (sql->depth || sql->running > 1 || sql->query_only || s->kind == STATEMENT_REINDEX)
+        return false;
+    if (session_is_open(sql)) /* only a transaction that writes anyway */
+        return (s->kind >= STATEMENT_INSERT && s->kind <= STATEMENT_DELETE) ||
+               s->kind == STATEMENT_ALTER_TABLE;
+    /* Programs begin with PRAGMAs, and some of them change results: case_sensitive_like. */
+    return s->kind != STATEMENT_PRAGMA || ascii_casecmp(s->name, "integrity_check") == 0 ||
+           ascii_casecmp(s->name, "quick_check") == 0;
+}
+
+sdb_status sdb__migrate_before(const struct sdb_stmt *stmt)
+{
+    struct sdb_sql *sql = stmt->sql;
+    struct migration m = {.sql = sql};
+    sdb_status status;
+
+    if (sql->schema->migration_tried == sql->settings + 1 || !may_migrate_before(stmt))
+        return SDB_OK;
+    status = migrate_all(&m);
+    if (ends_statement(status)) return status;
+    TRY(sdb__session_look(sql));
+    sql->schema->migration_tried = sql->settings + 1;
+    return SDB_OK; /* I1; PRAGMA integrity_check lists what is left, and REINDEX says why */
+}
+
+sdb_status sdb__migrate_reindex(struct sdb_sql *sql)
+{
+    struct migration m = {.sql = sql, .is_explicit = true};
+
+    if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
+    TRY(migrate_all(&m));
+    TRY(sdb__session_look(sql));
+    for (const struct table *t = sql->schema->tables; t; t = t->next)
+        for (const struct index *i = t->indexes; i; i = i->next)
+            if (i->state == INDEX_DUPLICATES)
+                return FAIL(SDB_CONSTRAINT, "UNIQUE constraint failed: index '%s' has duplicate "
+                            "keys; change or delete those rows, then run REINDEX", i->name);
+    return SDB_OK;
+}

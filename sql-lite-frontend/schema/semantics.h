@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * semantics.h: which definitions store results that an earlier release computed differently.
+ *
+ * Indexes and generated columns store the results of expressions. The semantics version counts the
+ * releases in which a built-in function changed a result. A schema entry that uses such a function
+ * records the version that computed its data (docs/format/sql.md), and api/migrate.c brings it up
+ * to date.
+ *
+ * To change a function's result: raise SEMANTICS_VERSION, list the function in semantics.c with
+ * that version, and add a feature bit so that earlier releases stop writing to migrated files.
+ */
+#ifndef SDB_SQL_SEMANTICS_H
+#define SDB_SQL_SEMANTICS_H
+
+enum { SEMANTICS_VERSION = 1 };
+
+/*
+ * Returns the last version that changed something which a definition stores, or 0. `kind` and
+ * `text` are those of a schema entry; `text` may be NULL. The text is tokenized, not parsed, so a
+ * false positive is possible. It costs one needless rebuild.
+ */
+int sdb__semantics_needed(const char *kind, const char *text);
+
+#endif

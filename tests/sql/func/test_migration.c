@@ -1,0 +1,303 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_migration.c: indexes and generated columns of semantics version 0 (semantics0.sql). */
+#include <sdb/function.h>
+
+#include "engine/pager/superblock.h"
+#include "sql-lite-frontend/schema/semantics.h"
+#include "tests/golden/golden_file.h"
+#include "tests/sql/sql_fixture.h"
+
+#define BY_ROUND "SELECT id FROM price INDEXED BY price_rounded WHERE round(x, 1) = 1.3"
+#define BY_LIKE "SELECT id FROM price INDEXED BY price_partial WHERE note LIKE 'a' ORDER BY id"
+#define BY_MONTH "SELECT k, next FROM due INDEXED BY due_month WHERE month = '2021-05-31'"
+
+static struct io *io;
+static sdb_options options;
+static sdb_db *db;
+static sdb_sql *sql;
+
+static void open_sql(void)
+{
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+}
+
+static void open_golden(const char *name, unsigned flags)
+{
+    static uint8_t bytes[ROOM];
+    char path[64];
+
+    (void)snprintf(path, sizeof path, "../sql/func/%s", name);
+    io = kv_disk(1);
+    options = kv_options(0);
+    place(io, KV_PATH, bytes, read_golden(path, bytes));
+    OK(sdb__sim_restart(io, UINT64_MAX)); /* makes the file durable */
+    options.flags |= flags;
+    open_sql();
+}
+
+static void setup(void)
+{
+    open_golden("semantics0.db", 0);
+}
+
+static void teardown(void)
+{
+    sdb_sql_close(sql);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+
+static sdb_status give_one(sdb_call *call)
+{
+    sdb_give_int(call, 1);
+    return SDB_OK;
+}
+
+static sdb_status refuse(sdb_call *call)
+{
+    return sdb_call_fail(call, SDB_INVALID, "one() refuses");
+}
+
+static void define_one(sdb_call_fn fn)
+{
+    const sdb_function f = {.size = sizeof f, .name = "one", .args = 0, .each = fn,
+                            .flags = SDB_FUNCTION_PURE};
+
+    OK(sdb_sql_define(sql, &f));
+}
+
+static bool uses_index(void)
+{
+    return strstr(sql_rows(sql, "EXPLAIN " BY_ROUND), "price_rounded") != NULL;
+}
+
+static bool has_feature(void)
+{
+    return sdb__pager_superblock(db->pager)->features & FEATURE_SQL_SEMANTICS;
+}
+
+static void expect_migrated(void)
+{
+    GIVES(BY_ROUND, "1");
+    GIVES(BY_LIKE, "1;2");
+    GIVES(BY_MONTH, "a|2021-05-31");
+    GIVES("SELECT id FROM clash WHERE round(x, 1) = 1.3 ORDER BY 1", "1;2");
+    GIVES("SELECT count(*) FROM clash_column WHERE r = 1.3", "2");
+    GIVES("PRAGMA integrity_check(price); PRAGMA integrity_check(due)", "ok;ok");
+    ck_assert(uses_index());
+    ck_assert(has_feature());
+}
+
+START_TEST(first_statement_migrates_and_later_opens_do_not)
+{
+    uint64_t steps;
+
+    DO("PRAGMA foreign_keys = ON");
+    ck_assert(!has_feature());
+    expect_migrated();
+    GIVES("SELECT count(*) FROM due WHERE made = made_copy", "2");
+    GIVES("SELECT changes(), total_changes()", "0|0");
+    sdb_sql_close(sql);
+    db = kv_lose_power(io, &options, db);
+    OK(sdb_sql_open(db, NULL, &sql));
+    steps = sdb__sim_steps(io);
+    expect_migrated();
+    ck_assert_uint_eq(sdb__sim_steps(io), steps);
+}
+END_TEST
+
+START_TEST(read_only_connection_ignores_stale_indexes)
+{
+    teardown();
+    open_golden("semantics0.db", SDB_OPEN_READONLY);
+    GIVES(BY_ROUND, "1");
+    GIVES(BY_LIKE, "1;2");
+    GIVES("SELECT count(*) FROM price WHERE round(x, 1) = 1.2", "1");
+    ck_assert(!uses_index());
+    GIVES("PRAGMA integrity_check(price); PRAGMA integrity_check(clash)", "ok;ok");
+    BALKS("REINDEX", "reading only");
+}
+END_TEST
+
+START_TEST(migrated_golden_file_is_trusted_as_it_is)
+{
+    teardown();
+    open_golden("semantics1.db", SDB_OPEN_READONLY);
+    expect_migrated();
+}
+END_TEST
+
+START_TEST(colliding_keys_keep_their_rows_and_admit_no_more)
+{
+    ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check(clash)"),
+                     "non-unique entry in index clash_rounded"));
+    BALKS("INSERT INTO clash(x) VALUES(1.31)", "UNIQUE");
+    BALKS("UPDATE clash SET x = 5 WHERE id = 1", "UNIQUE");
+    BALKS("INSERT INTO clash_column VALUES(1.31)", "UNIQUE");
+    DO("INSERT INTO clash(x) VALUES(6), (NULL); UPDATE clash SET note = 'n'");
+    DO("ALTER TABLE clash RENAME x TO y; DELETE FROM clash WHERE id = 1");
+    BALKS("INSERT INTO clash(y) VALUES(1.31)", "UNIQUE");
+    GIVES("INSERT INTO clash(y) VALUES(6.01) ON CONFLICT DO UPDATE SET y = 8 RETURNING id", "6");
+    GIVES("PRAGMA integrity_check(clash)", "ok");
+    define_one(give_one);
+    BALKS("REINDEX", "clash_column_1' has duplicate keys");
+    DO("UPDATE clash_column SET x = 2 WHERE x = 1.25; REINDEX");
+    GIVES("PRAGMA integrity_check", "ok");
+    ck_assert(strstr(sql_rows(sql, "EXPLAIN SELECT id FROM clash INDEXED BY clash_rounded "
+                                   "WHERE round(y, 1) = 5"), "clash_rounded"));
+}
+END_TEST
+
+START_TEST(concurrent_writers_add_no_duplicate)
+{
+    sdb_sql *other;
+
+    OK(sdb_sql_open(db, NULL, &other));
+    DO("BEGIN; INSERT INTO clash VALUES(10, 9, NULL)");
+    ck_assert_str_eq(sql_rows(other, "INSERT INTO clash VALUES(11, 9, NULL)"), "");
+    BALKS("COMMIT", "CONFLICT");
+    sdb_sql_close(other);
+}
+END_TEST
+
+START_TEST(index_waits_for_its_user_defined_function)
+{
+    GIVES("SELECT x FROM custom WHERE round(x, 1) = 1.3", "1.25");
+    BALKS("REINDEX", "no function one()");
+    if (_i) DO("BEGIN");
+    define_one(give_one);
+    if (_i) DO("INSERT INTO custom VALUES(2); ROLLBACK; BEGIN");
+    BALKS("INSERT INTO custom VALUES(1.3)", "UNIQUE constraint");
+    GIVES("PRAGMA integrity_check(custom)", "ok");
+}
+END_TEST
+
+START_TEST(failed_rebuild_is_reported_and_can_be_repaired)
+{
+    define_one(refuse);
+    expect_migrated();
+    DO("ALTER TABLE custom RENAME x TO y"); /* it stays stale */
+    ck_assert(strstr(sql_rows(sql, "PRAGMA integrity_check(custom)"), "run REINDEX"));
+    BALKS("INSERT INTO custom VALUES(1.3)", "cannot be enforced");
+    BALKS("REINDEX", "cannot rebuild index \"custom_rounded\": one() refuses");
+    DO("DELETE FROM custom WHERE y > 0; DROP TABLE clash; DROP TABLE clash_column; REINDEX");
+    GIVES("PRAGMA integrity_check", "ok");
+}
+END_TEST
+
+static sdb_status attach_file(void *context, const char *path, sdb_db **out)
+{
+    (void)path;
+    *out = context;
+    return SDB_OK;
+}
+
+static void keep_open(void *context, sdb_db *attached)
+{
+    ck_assert_ptr_eq(context, attached);
+}
+
+START_TEST(attached_database_is_migrated)
+{
+    const sdb_sql_options how = {
+        .size = sizeof how, .attach = attach_file, .detach = keep_open, .context = db};
+    sdb_db *memory;
+
+    sdb_sql_close(sql);
+    OK(sdb_open(":memory:", NULL, &memory));
+    OK(sdb_sql_open(memory, &how, &sql));
+    DO("ATTACH 'old' AS old");
+    expect_migrated();
+    sdb_sql_close(sql);
+    sql = NULL;
+    OK(sdb_close(memory));
+}
+END_TEST
+
+START_TEST(power_failure_at_any_step_loses_nothing)
+{
+    bool was_cut = true;
+
+    for (uint64_t step = 1; was_cut; step++) {
+        sdb__sim_power_off_at(io, sdb__sim_steps(io) + step);
+        (void)sql_rows(sql, "SELECT 1");
+        was_cut = sdb__sim_is_off(io);
+        ck_assert(was_cut || step > 4);
+        sdb_sql_close(sql);
+        ck_assert(sdb_close(db) == SDB_OK || sdb__sim_is_off(io));
+        sdb__sim_power_off_at(io, 0);
+        OK(sdb__sim_restart(io, step));
+        open_sql();
+        expect_migrated();
+        teardown();
+        setup();
+    }
+}
+END_TEST
+
+START_TEST(full_disk_postpones_the_migration)
+{
+    sdb__sim_set_faults(io, &(struct sim_faults){.capacity = 1});
+    GIVES(BY_ROUND, "1");
+    GIVES(BY_LIKE, "1;2");
+    sdb__sim_set_faults(io, &(struct sim_faults){0});
+    sdb_sql_close(sql);
+    db = kv_lose_power(io, &options, db);
+    OK(sdb_sql_open(db, NULL, &sql));
+    expect_migrated();
+}
+END_TEST
+
+START_TEST(only_affected_definitions_exclude_earlier_releases)
+{
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+    io = kv_disk(2);
+    open_sql();
+    DO("CREATE TABLE date(date DEFAULT (date('now')) CHECK(date LIKE '2%'), g AS (abs(date)));"
+       "CREATE INDEX time ON date(date, lower(date), CAST(date AS INTEGER))");
+    ck_assert(!has_feature());
+    DO("CREATE INDEX i ON date(substr(date, 1, 4))");
+    ck_assert(has_feature());
+}
+END_TEST
+
+START_TEST(every_spelling_of_a_changed_operation_is_found)
+{
+    static const char *const indexes[] = {
+        "(a ->> 'k')", "(a) WHERE b NOT GLOB 'x'", "([round] /**/ (a))", "(`JSONB_set`(a))",
+        "(CAST(a AS DECIMAL(5)))", "(a + -9_223_372_036_854_775_808)", "((a), like(a, b))"};
+
+    for (size_t i = 0; i < sizeof indexes / sizeof *indexes; i++)
+        ck_assert_msg(sdb__semantics_needed("index", indexes[i]) == 1, "%s", indexes[i]);
+    ck_assert_int_eq(sdb__semantics_needed("table", "t(a, b AS (a), c as -- c\n(time(a)))"), 1);
+    ck_assert_int_eq(sdb__semantics_needed("table", "t(a, b AS (a) CHECK(time(a)))"), 0);
+    ck_assert_int_eq(sdb__semantics_needed("index", "(a) WHERE b = 'round(a)'"), 0);
+    ck_assert_int_eq(sdb__semantics_needed("view", "v AS (round(1))"), 0);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("migration");
+    TCase *cases = tcase_create("semantics");
+
+    tcase_add_checked_fixture(cases, setup, teardown);
+    tcase_add_test(cases, first_statement_migrates_and_later_opens_do_not);
+    tcase_add_test(cases, read_only_connection_ignores_stale_indexes);
+    tcase_add_test(cases, migrated_golden_file_is_trusted_as_it_is);
+    tcase_add_test(cases, colliding_keys_keep_their_rows_and_admit_no_more);
+    tcase_add_test(cases, concurrent_writers_add_no_duplicate);
+    tcase_add_loop_test(cases, index_waits_for_its_user_defined_function, 0, 2);
+    tcase_add_test(cases, failed_rebuild_is_reported_and_can_be_repaired);
+    tcase_add_test(cases, attached_database_is_migrated);
+    tcase_add_test(cases, power_failure_at_any_step_loses_nothing);
+    tcase_add_test(cases, full_disk_postpones_the_migration);
+    tcase_add_test(cases, only_affected_definitions_exclude_earlier_releases);
+    tcase_add_test(cases, every_spelling_of_a_changed_operation_is_found);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
