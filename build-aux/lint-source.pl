@@ -19,9 +19,12 @@ my @allocators = qw(malloc calloc realloc reallocarray free strdup strndup aspri
 my @never = qw(strcpy strcat sprintf vsprintf gets strtok tmpnam mktemp alloca system popen);
 my @not_in_library = qw(printf fprintf vprintf vfprintf dprintf puts fputs putchar perror exit _exit
     quick_exit abort signal sigaction sigprocmask atexit rand srand getenv setenv);
-my ($allocators, $never, $not_in_library) =
+my @by_locale = qw(strcasecmp strncasecmp strcasestr tolower toupper isalnum isalpha isblank iscntrl
+    isdigit isgraph islower isprint ispunct isspace isupper isxdigit strtod strtof strtold atof
+    strcoll strxfrm strftime fnmatch regcomp mbtowc mbrtowc towlower towupper setlocale);
+my ($allocators, $never, $not_in_library, $by_locale) =
     map { my $any = join '|', @$_; qr/(?<![\w.>])($any)\s*\(/ }
-    \(@allocators, @never, @not_in_library);
+    \(@allocators, @never, @not_in_library, @by_locale);
 
 my $findings = 0;
 my (%allowed, %allowed_used);
@@ -178,6 +181,23 @@ sub check_calls {
     }
 }
 
+# Code that runs in a host process must not depend on its locale. That includes the drop-in library.
+sub check_locale {
+    my ($path, $floor, $text, $code) = @_;
+    return unless defined $floor && ($in_library{$floor} || $floor =~ m{/sqlite3$});
+    return if $path eq 'engine/base/c_locale.h';
+    my $advice = 'depends on the locale: use engine/base/ascii.h or engine/base/c_locale.h';
+    my $blanked = join "\n", @$code;
+    while ($blanked =~ /$by_locale|(?<![\w.>])(v?snprintf|sscanf)\s*\([^;]*/g) {
+        my ($name, $is_format, $from, $to) = ($1 // $2, defined $2, $-[0], $+[0]);
+        if ($is_format) {    # only conversions of reals
+            my $literals = join ' ', substr($text, $from, $to - $from) =~ /"(?:\\.|[^"\\])*"/g;
+            next unless $literals =~ s/%%//gr =~ /%[-+ #0-9.*]*[lL]?[aAeEfFgG]/;
+        }
+        finding('banned', $path, 1 + substr($text, 0, $from) =~ tr/\n//, "$name() $advice", $name);
+    }
+}
+
 my (%by_name, %files_in);
 for my $path (sort @sources) {
     my $text = slurp($path);
@@ -189,6 +209,7 @@ for my $path (sort @sources) {
     check_includes($path, $floor, \@lines);
     check_functions($path, $floor, \@code);
     check_calls($path, $floor, \@code);
+    check_locale($path, $floor, $text, \@code);
     next unless $path =~ m{^(.*)/([^/]+)\.c$};
     my ($folder, $name) = ($1, $2);
     finding('name', $path, 1, "there is $by_name{$name} already") if $by_name{$name};
