@@ -21,6 +21,10 @@
  *     for a connection: OFF is SDB_DURABILITY_NONE, NORMAL is GROUP, FULL and EXTRA are FULL.
  *   - Temporary tables are in memory. ATTACH adds databases to a connection; a transaction that
  *     changes several is committed in all of them or in none, but for a crash in between.
+ *     A write-protected file is attached read-only.
+ *   - After fork(), the child cannot use a connection whose main or attached database is a file.
+ *     Preparing, binding, stepping, blobs and Arrow streams return SDB_INVALID. Resetting, freeing
+ *     and closing succeed, change no file and free no memory. See sdb_is_inherited.
  *   - What is not there yet: docs/sql.md has the list.
  */
 #ifndef SDB_SQL_H

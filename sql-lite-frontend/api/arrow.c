@@ -21,6 +21,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of a column in a batch */ };
@@ -427,6 +428,7 @@ static int get_next(struct ArrowArrayStream *stream, struct ArrowArray *out)
     struct reader *r = stream->private_data;
 
     *out = (struct ArrowArray){0};
+    if (!r->failure) r->failure = answer(r, session_check_process(r->stmt->sql));
     if (r->failure) return r->failure;
     if (!r->has_first) return r->failure = answer(r, read_batch(r, true, out));
     *out = r->first;

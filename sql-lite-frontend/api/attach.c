@@ -15,6 +15,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
@@ -32,10 +33,12 @@ static sdb_status open_memory(uint64_t cache_bytes, sdb_db **out)
 static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb_db **out)
 {
     const sdb_sql_options *o = &sql->options;
+    sdb_options options = SDB_OPTIONS_INIT;
 
     if (o->attach) return o->attach(o->context, path, out);
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(0, out);
-    return sdb_open(path, NULL, out);
+    options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK;
+    return sdb_open(path, &options, out);
 }
 
 static sdb_status close_database(const struct sdb_sql *sql, sdb_db *db)
@@ -214,6 +217,13 @@ static unsigned count_attached(const struct sdb_sql *sql)
     return count;
 }
 
+/* Several read-only handles of one file can be open at once. */
+static bool is_same_database(const sdb_db *a, const sdb_db *b)
+{
+    return a == b || (sdb_is_readonly(b) && *sdb_path(b) == '/' &&
+                      strcmp(sdb_path(a), sdb_path(b)) == 0);
+}
+
 sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
 {
     int place = find_place(sql, name);
@@ -226,9 +236,9 @@ sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
     TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
     assert(place < DATABASES_MOST);
     TRY(open_database(sql, path, &db));
-    status = SDB_OK;
+    status = sdb_is_inherited(db) ? fail_inherited() : SDB_OK;
     for (int i = 0; i < DATABASES_MOST; i++)
-        if (sql->databases[i].db == db)
+        if (sql->databases[i].db && is_same_database(sql->databases[i].db, db))
             status = FAIL(SDB_INVALID, "%s is there already: it is \"%s\"", path,
                           sql->databases[i].name);
     sql->databases[place].db = db;
@@ -257,7 +267,7 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
 
 static sdb_status judge_target(const sdb_db *db, const char *path)
 {
-    if (strcmp(sdb__db_path(db), ":memory:") == 0)
+    if (strcmp(sdb_path(db), ":memory:") == 0)
         return FAIL(SDB_INVALID, "VACUUM INTO makes a file: \"%s\" is none", path);
     if (!sdb__db_is_unused(db))
         return FAIL(SDB_INVALID, "output file already exists: %s; remove it, or name another",
@@ -279,7 +289,7 @@ static sdb_status find_target(const struct sdb_sql *sql, const char *path, char 
     TRY(open_database(sql, path, &db));
     status = judge_target(db, path);
     if (status == SDB_OK) {
-        *out_path = sdb__mem_strdup(sql->allocator, sdb__db_path(db));
+        *out_path = sdb__mem_strdup(sql->allocator, sdb_path(db));
         if (*out_path) return close_database(sql, db);
         status = SDB_NOMEM;
     }

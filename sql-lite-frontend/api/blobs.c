@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/schema/rowkey.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 struct sdb_blob {
@@ -324,6 +325,7 @@ static sdb_status leave_row(struct sdb_blob *b)
 sdb_status sdb_blob_reopen(sdb_blob *blob, int64_t row)
 {
     if (!blob) return FAIL(SDB_INVALID, "sdb_blob_reopen: an argument is NULL");
+    TRY(session_check_process(blob->sql));
     TRY(leave_row(blob));
     blob->row = row;
     TRY(look(blob, load));
@@ -372,7 +374,7 @@ sdb_status sdb_blob_close(sdb_blob *blob)
     struct sdb_blob **at;
     sdb_status status;
 
-    if (!blob) return SDB_OK;
+    if (!blob || session_is_inherited(blob->sql)) return SDB_OK;
     status = leave_row(blob);
     for (at = &blob->sql->blobs; *at != blob;) at = &(*at)->next;
     *at = blob->next;
@@ -402,6 +404,7 @@ static sdb_status judge_piece(struct sdb_blob *b, size_t offset, size_t size)
 sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size)
 {
     if (!blob || (!to && size)) return FAIL(SDB_INVALID, "sdb_blob_read: an argument is NULL");
+    TRY(session_check_process(blob->sql));
     TRY(judge_piece(blob, offset, size));
     if (size) memcpy(to, blob->value.data + offset, size);
     return SDB_OK;
@@ -410,6 +413,7 @@ sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size)
 sdb_status sdb_blob_write(sdb_blob *blob, size_t offset, const void *from, size_t size)
 {
     if (!blob || (!from && size)) return FAIL(SDB_INVALID, "sdb_blob_write: an argument is NULL");
+    TRY(session_check_process(blob->sql));
     if (!blob->writes) return FAIL(SDB_READONLY, "the blob was opened for reading");
     TRY(sdb__session_may_write(blob->sql));
     TRY(judge_piece(blob, offset, size));

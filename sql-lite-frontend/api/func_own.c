@@ -15,6 +15,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 /* ---- what the engine calls ---------------------------------------------------------------- */
@@ -139,6 +140,7 @@ static sdb_status judge(const struct sdb_sql *sql, const sdb_function *f)
 {
     const struct own_function *there;
 
+    TRY(session_check_process(sql));
     if (!f->name || !*f->name || f->args < SDB_ARGS_ANY || f->args > ARGS_MOST)
         return FAIL(SDB_INVALID, "sdb_sql_define: a function has a name, and 0 to %d arguments",
                     ARGS_MOST);

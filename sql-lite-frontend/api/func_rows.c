@@ -157,6 +157,8 @@ const struct row_function *sdb__own_source(struct resolver *r, const struct sour
     const sdb_function *what;
 
     if (!own) return NULL;
+    sdb__resolve_direct_only(r, (const struct own_function *)own, NULL, source->at);
+    if (r->p->status != SDB_OK) return NULL;
     what = &((const struct own_function *)own)->own;
     f = sdb__parse_alloc(r->p, sizeof *f);
     *f = (struct row_function){.name = own->name, .least = source->args.count,

@@ -10,6 +10,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 sdb_status sdb__params_begin(struct sdb_stmt *stmt)
@@ -59,6 +60,7 @@ static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct val
 {
     struct buffer *bound;
 
+    TRY(session_check_process(stmt->sql));
     if (stmt->state == STMT_ROWS)
         return FAIL(SDB_INVALID, "the statement is running: sdb_stmt_reset ends it");
     if (number < 1 || number > stmt->run.param_count)

@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/plan/sample.h"
@@ -164,6 +165,7 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     sdb_status status;
 
     if (!db || !out_sql) return FAIL(SDB_INVALID, "sdb_sql_open: an argument is NULL");
+    if (sdb_is_inherited(db)) return fail_inherited();
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
     sql->allocator = sql->collations.arena.allocator = sdb__db_allocator(db);
@@ -190,6 +192,10 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
 void sdb_sql_close(sdb_sql *sql)
 {
     if (!sql) return;
+    if (session_is_inherited(sql)) {
+        if (!sdb_is_inherited(sql->databases[DATABASE_MAIN].db)) sdb__txns_abort(sql->txns);
+        return;
+    }
     sdb__plans_done(sql);
     assert(!sql->stmts);
     assert(!sql->blobs);

@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/dml/quota.h"
+#include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
@@ -225,6 +226,7 @@ sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stm
 
     if (!sql || !text || !out_stmt)
         return FAIL(SDB_INVALID, "sdb_stmt_prepare: an argument is NULL");
+    TRY(session_check_process(sql));
     if (size == SDB_SQL_WHOLE) size = strlen(text);
     sql->wrong_at = SDB_SQL_WHOLE;
     status = sdb__plans_take(sql, text, size, &s);
@@ -252,6 +254,12 @@ sdb_status sdb_stmt_prepare(sdb_sql *sql, const char *text, size_t size, sdb_stm
 void sdb_stmt_free(sdb_stmt *stmt)
 {
     if (!stmt) return;
+    if (session_is_inherited(stmt->sql)) {
+        if (sdb_is_inherited(stmt->sql->databases[DATABASE_MAIN].db)) return;
+        sdb__parallel_abandon(&stmt->run);
+        if (stmt->own_txns) sdb__txns_abort(stmt->run.txns);
+        return;
+    }
     sdb__stmt_stop(stmt, false);
     if (stmt->next) stmt->next->before = stmt->before;
     *(stmt->before ? &stmt->before->next : &stmt->sql->stmts) = stmt->next;
@@ -652,6 +660,7 @@ sdb_status sdb_stmt_step(sdb_stmt *stmt)
 {
     sdb_status status;
 
+    TRY(session_check_process(stmt->sql));
     if (stmt->state == STMT_BROKEN) {
         stmt->state = STMT_READY;
         return FAIL(SDB_CANCELLED, "the transaction ended while this was being read, and there was "
@@ -673,26 +682,6 @@ sdb_status sdb_stmt_step(sdb_stmt *stmt)
 void sdb_stmt_reset(sdb_stmt *stmt)
 {
     /* one that has run to its end was stopped then */
-    if (stmt->state != STMT_READY || stmt->steps) sdb__stmt_stop(stmt, false);
-}
-
-sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)
-{
-    sdb_status status = SDB_OK;
-    sdb_stmt *stmt;
-    size_t size;
-
-    if (!sql || !text) return FAIL(SDB_INVALID, "sdb_sql_exec: an argument is NULL");
-    while (*text && status == SDB_OK) {
-        TRY(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size));
-        while (stmt && (status = sdb_stmt_step(stmt)) == SDB_OK)
-            if (fn && fn(context, stmt)) {
-                status = FAIL(SDB_CANCELLED, "sdb_sql_exec: its function asked to stop");
-                break;
-            }
-        sdb_stmt_free(stmt);
-        if (status == SDB_END) status = SDB_OK;
-        text += size;
-    }
-    return status;
+    if ((stmt->state != STMT_READY || stmt->steps) && !session_is_inherited(stmt->sql))
+        sdb__stmt_stop(stmt, false);
 }

@@ -413,6 +413,13 @@ void sdb__parallel_end(struct parallel *p)
     sdb__mem_free(run->allocator, p);
 }
 
+void sdb__parallel_abandon(const struct run *run)
+{
+    for (const struct parallel *p = run->parallels; p; p = p->next)
+        for (unsigned i = 0; i < MORSELS_MOST && p->morsels[i]; i++)
+            sdb__txns_abort(p->morsels[i]->twin.run.txns);
+}
+
 /* Is its work that of its rows? Then the twin is its operator and the feed, and no other. */
 static bool is_bounded(const struct morsel *m)
 {

@@ -70,6 +70,8 @@ SDB_MUST_USE sdb_status sdb__parallel_next(struct parallel *p);
 /* Waits until none of a run's morsels is being worked on. CANCELLED, TIMEOUT. */
 SDB_MUST_USE sdb_status sdb__parallel_rest(struct run *run);
 void sdb__parallel_end(struct parallel *p);
+/* In a child after fork(): aborts the workers' transactions, without touching the thread pool. */
+void sdb__parallel_abandon(const struct run *run);
 
 /* For an operator that is opened or closed. */
 static inline void effort_end(struct effort *effort)

@@ -6,6 +6,12 @@
 #include <pthread.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+#include <sdb/arrow.h>
+#include <sdb/blob.h>
+#include <sdb/function.h>
 
 #include "tests/lib/suite.h"
 #include "tests/sql/sql_fixture.h"
@@ -272,6 +278,157 @@ START_TEST(what_a_serializable_one_has_only_read_in_a_database_counts)
 }
 END_TEST
 
+/* ---- files, and fork() -------------------------------------------------------------------- */
+
+static sdb_status attach_file(sdb_sql *to, const char *path, const char *name)
+{
+    char text[600];
+
+    (void)snprintf(text, sizeof text, "ATTACH '%s' AS %s", path, name);
+    return sdb_sql_exec(to, text, NULL, NULL);
+}
+
+START_TEST(a_write_protected_file_is_attached_once_and_read_only)
+{
+    const bool is_root = geteuid() == 0;
+    struct kv_folder folder;
+    sdb_sql *own;
+
+    kv_folder_make(&folder);
+    OK(sdb_sql_open(handles[0].db, NULL, &own));
+    OK(attach_file(own, kv_in(&folder, "a.sdb"), "a"));
+    OK(sdb_sql_exec(own, "CREATE TABLE a.kept AS SELECT 5; DETACH a", NULL, NULL));
+    ck_assert(!chmod(kv_in(&folder, "a.sdb"), 0444) && !chmod(kv_in(&folder, "."), 0755));
+    ck_assert(!symlink("a.sdb", kv_in(&folder, "link")));
+    if (is_root) ck_assert(!seteuid(65534));
+    OK(attach_file(own, kv_in(&folder, "link"), "a"));
+    ck_assert_str_eq(sql_rows(own, "SELECT * FROM kept"), "5");
+    IS(sdb_sql_exec(own, "DELETE FROM kept", NULL, NULL), SDB_READONLY);
+    SAYS(attach_file(own, kv_in(&folder, "a.sdb"), "b"), SDB_INVALID, "is there already");
+    if (is_root) ck_assert(!seteuid(0));
+    sdb_sql_close(own);
+    kv_folder_remove(&folder);
+}
+END_TEST
+
+/* A connection with one of each kind of handle in use. */
+struct in_use {
+    sdb_db *db;
+    sdb_sql *sql;
+    sdb_stmt *scan, *exported, *idle;
+    struct ArrowArrayStream stream;
+    sdb_blob *blob;
+    int64_t rows; /* that `scan` has returned */
+};
+
+enum { SCANNED = 20000 };
+
+/* `attached` NULL: the table is in the main database. */
+static void start_using(struct in_use *u, const char *path, const char *attached)
+{
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_sql_options sql_options = SDB_SQL_OPTIONS_INIT;
+    sdb_stats stats = {.size = sizeof stats};
+    char text[200];
+
+    options.scan_threads = 3;
+    sql_options.morsel_rows = 100;
+    OK(sdb_open(path, &options, &u->db));
+    OK(sdb_sql_open(u->db, &sql_options, &u->sql));
+    if (attached) OK(attach_file(u->sql, attached, "a"));
+    (void)snprintf(text, sizeof text, "CREATE TABLE %s.t AS SELECT value AS n, 'text' AS b FROM "
+                   "generate_series(1, %d)", attached ? "a" : "main", SCANNED);
+    OK(sdb_sql_exec(u->sql, text, NULL, NULL));
+    OK(sdb_stmt_prepare(u->sql, "SELECT n FROM t WHERE n % 2 = 0", SDB_SQL_WHOLE, &u->scan, NULL));
+    OK(sdb_stmt_prepare(u->sql, "SELECT b FROM t", SDB_SQL_WHOLE, &u->exported, NULL));
+    OK(sdb_stmt_prepare(u->sql, "DELETE FROM t WHERE n > ?", SDB_SQL_WHOLE, &u->idle, NULL));
+    for (u->rows = 0; u->rows < SCANNED / 4; u->rows++) MUST(sdb_stmt_step(u->scan));
+    OK(sdb_stat(u->db, &stats));
+    ck_assert_uint_gt(stats.scan_parts, 0);
+    OK(sdb_stmt_arrow(u->exported, 10, &u->stream));
+    OK(sdb_blob_open(u->sql, NULL, "t", "b", 1, SDB_BLOB_WRITE, &u->blob));
+    OK(sdb_blob_write(u->blob, 0, "T", 1));
+}
+
+static void finish_scan(struct in_use *u)
+{
+    while (sdb_stmt_step(u->scan) == SDB_OK)
+        ck_assert_int_eq(sdb_stmt_int(u->scan, 0), 2 * ++u->rows);
+    ck_assert_int_eq(u->rows, SCANNED / 2);
+    ck_assert_str_eq(sql_rows(u->sql, "SELECT count(*), min(b) FROM t"), "20000|Text");
+}
+
+static void assert_refused(struct in_use *u)
+{
+    struct ArrowArray batch;
+    sdb_blob *blob;
+    char byte;
+
+    SAYS(sdb_stmt_step(u->scan), SDB_INVALID, "fork()");
+    SAYS(sdb_stmt_bind_int(u->idle, 1, 0), SDB_INVALID, "fork()");
+    SAYS(sdb_stmt_step(u->idle), SDB_INVALID, "fork()");
+    SAYS(sdb_sql_exec(u->sql, "SELECT 1", NULL, NULL), SDB_INVALID, "fork()");
+    SAYS(sdb_blob_read(u->blob, 0, &byte, 1), SDB_INVALID, "fork()");
+    SAYS(sdb_blob_write(u->blob, 0, "x", 1), SDB_INVALID, "fork()");
+    SAYS(sdb_blob_open(u->sql, NULL, "t", "b", 2, SDB_BLOB_READ, &blob), SDB_INVALID, "fork()");
+    ck_assert_int_ne(u->stream.get_next(&u->stream, &batch), 0);
+    ck_assert_ptr_nonnull(strstr(u->stream.get_last_error(&u->stream), "fork()"));
+    sdb_stmt_reset(u->scan);
+}
+
+static void stop_using(struct in_use *u)
+{
+    u->stream.release(&u->stream);
+    OK(sdb_blob_close(u->blob));
+    sdb_stmt_free(u->scan);
+    sdb_stmt_free(u->exported);
+    sdb_stmt_free(u->idle);
+    sdb_sql_close(u->sql);
+    OK(sdb_close(u->db));
+}
+
+/* _i = 0: the main database is a file; 1: an attached one is; 2: there is no file. */
+START_TEST(a_child_process_can_use_only_connections_without_files)
+{
+    struct kv_folder folder;
+    struct in_use u;
+    int status;
+    pid_t child;
+
+    kv_folder_make(&folder);
+    start_using(&u, _i ? ":memory:" : kv_in(&folder, "a.sdb"),
+                _i == 1 ? kv_in(&folder, "a.sdb") : NULL);
+    child = fork();
+    if (child == 0) {
+        (_i == 2 ? finish_scan : assert_refused)(&u);
+        stop_using(&u);
+        _exit(0);
+    }
+    ck_assert_int_eq(waitpid(child, &status, 0), child);
+    ck_assert_int_eq(status, 0);
+    finish_scan(&u);
+    stop_using(&u);
+    kv_folder_remove(&folder);
+}
+END_TEST
+
+static sdb_status no_rows(sdb_call *call)
+{
+    (void)call;
+    return SDB_END;
+}
+
+START_TEST(only_temporary_views_can_read_a_direct_only_table_function)
+{
+    OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof(sdb_function), .name = "secrets",
+                                           .flags = SDB_FUNCTION_DIRECT_ONLY, .rows = no_rows,
+                                           .columns = "a"}));
+    DO("CREATE VIEW v AS SELECT * FROM secrets(); CREATE TEMP VIEW w AS SELECT * FROM secrets()");
+    BALKS("SELECT * FROM v", "unsafe use of secrets()");
+    GIVES("SELECT count(*) FROM w, secrets()", "0");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("databases");
@@ -289,6 +446,9 @@ int main(void)
     tcase_add_test(tcase, a_transaction_changes_all_databases_or_none);
     tcase_add_test(tcase, a_conflict_in_one_database_undoes_the_others);
     tcase_add_loop_test(tcase, what_a_serializable_one_has_only_read_in_a_database_counts, 0, 2);
+    tcase_add_test(tcase, a_write_protected_file_is_attached_once_and_read_only);
+    tcase_add_loop_test(tcase, a_child_process_can_use_only_connections_without_files, 0, 3);
+    tcase_add_test(tcase, only_temporary_views_can_read_a_direct_only_table_function);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
 }

@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sql_exec.c: sdb_sql_exec, which runs each statement of a script. */
+#include <sdb/sql.h>
+
+#include "engine/base/status.h"
+
+sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *context)
+{
+    sdb_status status = SDB_OK;
+    sdb_stmt *stmt;
+    size_t size;
+
+    if (!sql || !text) return FAIL(SDB_INVALID, "sdb_sql_exec: an argument is NULL");
+    while (*text && status == SDB_OK) {
+        TRY(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size));
+        while (stmt && (status = sdb_stmt_step(stmt)) == SDB_OK)
+            if (fn && fn(context, stmt)) {
+                status = FAIL(SDB_CANCELLED, "sdb_sql_exec: its function asked to stop");
+                break;
+            }
+        sdb_stmt_free(stmt);
+        if (status == SDB_END) status = SDB_OK;
+        text += size;
+    }
+    return status;
+}
