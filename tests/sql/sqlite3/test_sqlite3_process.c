@@ -327,7 +327,7 @@ int main(void)
     tcase_add_test(cases, one_relative_name_in_two_folders_is_two_databases);
     tcase_add_test(cases, a_deleted_open_file_is_not_recreated_through_a_link);
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
-    tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 1);
+    tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_test(cases, running_out_of_descriptors_is_named);
     tcase_add_loop_test(cases, a_child_cannot_use_or_harm_inherited_handles, 0, 2);
     tcase_add_loop_test(cases, a_child_does_not_wait_for_a_thread_of_its_parent, 0, 2);
