@@ -8,7 +8,9 @@
  * Invariants: I1 no database is made under a name that looks like a misspelt subcommand.
  * Not here: what the subcommands do (cmd_….c, import.c, export.c), the shell (shell.h).
  */
+#include <ctype.h>
 #include <fcntl.h>
+#include <langinfo.h>
 #include <locale.h>
 #include <stdlib.h>
 #include <string.h>
@@ -39,7 +41,8 @@ static const char import_details[] =
     "A key that is there already gets the new value; of rows with the same key the last counts.\n"
     "With --ttl all values expire so long after the import began to put them, whatever the\n"
     "keyspace's time to live, and whatever a dump says of them.\n"
-    "The keyspace is made if need be.";
+    "The keyspace is made if need be. Keyspaces named sql/... hold tables and need --force,\n"
+    "except when a dump is restored into a database that has no tables.";
 static const char export_details[] =
     "The format follows from the ending of TARGET (.csv .tsv .jsonl .ndjson .txt .dump .sqlite\n"
     ".db), or from --format; - is standard output. The export shows one instant, while others may\n"
@@ -78,7 +81,8 @@ static const struct command shell_command = {"",
                                              "FILE [COMMAND...]",
                                              "Open a database in the shell",
                                              shell_details,
-                                             ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(VERSION),
+                                             ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(FORCE) |
+                                                 ACCEPT(VERSION),
                                              1,
                                              -1,
                                              NULL};
@@ -92,22 +96,24 @@ const struct command commands[] = {
     {"kv put", "FILE KEYSPACE KEY VALUE",
      "Set a key to a value; file and keyspace are made if need be",
      bytes_details, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT_BYTES |
-     ACCEPT_OPENING, 4, 4, cmd_kv_put},
+     ACCEPT(FORCE) | ACCEPT_OPENING, 4, 4, cmd_kv_put},
     {"kv merge", "FILE KEYSPACE KEY OPERATOR OPERAND",
      "Merge into a value: add NUMBER, append, max, min BYTES, union ELEMENT",
-     bytes_details, ACCEPT_BYTES | ACCEPT_OPENING, 5, 5, cmd_kv_merge},
+     bytes_details, ACCEPT_BYTES | ACCEPT(FORCE) | ACCEPT_OPENING, 5, 5, cmd_kv_merge},
     {"kv del", "FILE KEYSPACE KEY",
-     "Remove a key", bytes_details, ACCEPT_BYTES | ACCEPT_READING, 3, 3, cmd_kv_del},
+     "Remove a key",
+     bytes_details, ACCEPT_BYTES | ACCEPT(FORCE) | ACCEPT_READING, 3, 3, cmd_kv_del},
     {"kv ttl", "FILE KEYSPACE KEY",
      "Print how long a value has still to live, or (--ttl) set it",
-     bytes_details, ACCEPT(TTL) | ACCEPT_BYTES | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT),
-     3, 3, cmd_kv_ttl},
+     bytes_details, ACCEPT(TTL) | ACCEPT_BYTES | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT) |
+     ACCEPT(FORCE), 3, 3, cmd_kv_ttl},
     {"kv explain", "FILE KEYSPACE KEY",
      "Tell which parts of the keyspace a read of the key looks into, and what that takes",
      bytes_details, ACCEPT_BYTES | ACCEPT(JSON) | ACCEPT_READING, 3, 3, cmd_kv_explain},
     {"kv delrange", "FILE KEYSPACE",
      "Remove all keys of a range, at once",
-     bytes_details, ACCEPT_RANGE | ACCEPT_BYTES | ACCEPT_READING, 2, 2, cmd_kv_delrange},
+     bytes_details, ACCEPT_RANGE | ACCEPT_BYTES | ACCEPT(FORCE) | ACCEPT_READING, 2, 2,
+     cmd_kv_delrange},
     {"kv scan", "FILE KEYSPACE",
      "Print entries in the order of their keys, a line each",
      bytes_details, ACCEPT_RANGE | ACCEPT(REVERSE) | ACCEPT(LIMIT) | ACCEPT(KEYS) | ACCEPT_BYTES |
@@ -347,6 +353,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
     } else if (!done) {
         done = args_opening(tool, &args);
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
+        tool->force_sql = args_has(&args, OPTION_FORCE);
         path = args.operand[0].text;
         if (!done && !may_be_file(path))
             done = no_such_name(tool, path);
@@ -388,16 +395,30 @@ static int run(struct tool *tool, struct word *words, size_t count)
     return command->run(tool, &args);
 }
 
-/* Standard input and outputs that are closed become such that fail: else files would take their
- * numbers. */
-static void fill_standard_files(void)
+/*
+ * Occupies descriptors 0 to 2 if they are closed, with files that cannot be written. Otherwise a
+ * database could get one of them, and be overwritten by a message. Returns false if that fails.
+ */
+static bool fill_standard_files(void)
 {
-    int fd;
+    for (int fd = STDIN_FILENO; fd <= STDERR_FILENO; fd++) {
+        if (fcntl(fd, F_GETFD) >= 0) continue;
+        if (open("/dev/null", O_RDONLY) != fd && open("/", O_PATH) != fd) return false;
+    }
+    return true;
+}
 
-    do {
-        fd = open("/dev/null", O_RDONLY);
-    } while (fd >= 0 && fd <= STDERR_FILENO);
-    if (fd >= 0) (void)close(fd);
+/*
+ * Text is UTF-8 and keywords fold as ASCII, whatever the user's locale. That locale is used only
+ * where C.UTF-8 is missing, and only if it agrees on both: Turkish has no I/i pair.
+ */
+static void choose_locale(void)
+{
+    if (setlocale(LC_CTYPE, "C.UTF-8")) return;
+    if (setlocale(LC_CTYPE, "") && strcmp(nl_langinfo(CODESET), "UTF-8") == 0 &&
+        tolower('I') == 'i')
+        return;
+    if (!setlocale(LC_CTYPE, "en_US.UTF-8")) (void)setlocale(LC_CTYPE, "C");
 }
 
 int main(int argc, char **argv)
@@ -406,10 +427,9 @@ int main(int argc, char **argv)
     struct word *words;
     int done;
 
-    fill_standard_files();
+    if (!fill_standard_files()) return STATUS_FAILED;
     words = calloc((size_t)argc + 1, sizeof *words);
-    (void)setlocale(LC_CTYPE, "");
-    if (MB_CUR_MAX == 1) (void)setlocale(LC_CTYPE, "C.UTF-8"); /* what is typed is kept as it is */
+    choose_locale();
     tool_catch_signals(false);
     if (!words) return tool_fail(&tool, "there is no memory for the arguments");
     for (int i = 1; i < argc; i++) words[i - 1] = (struct word){argv[i], strlen(argv[i]), false};

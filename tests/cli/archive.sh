@@ -44,7 +44,7 @@ for bad in yesterday commit: commit:x lsn:0 2026-01-31 2026-01-31T12:00:00 \
     like "$status:$err" "2:*--until wants a time*" "'$bad' is no moment"
 done
 run "$sdb" restore b.sdb r4.sdb --archive nowhere
-like "$status:$err" "1:*no archive nowhere*" "an archive that is not there"
+like "$status:$err" "1:*no archive *nowhere*" "an archive that is not there"
 
 # ---- a gap, and a crash -------------------------------------------------------------------------
 "$sdb" kv put t.sdb a n 6

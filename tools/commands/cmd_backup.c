@@ -21,10 +21,10 @@
 #include <unistd.h>
 
 #include "tools/commands/commands.h"
+#include "tools/common/files.h"
 #include "tools/common/progress.h"
 
 #define COPY_BYTES ((size_t)1 << 20)
-#define NO_MASK ((mode_t)-1)
 
 /* ---- backup and checkpoint ---------------------------------------------------------------- */
 
@@ -33,14 +33,10 @@ int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
     struct progress progress;
     struct stat facts;
     sdb_status status;
-    mode_t mask = NO_MASK;
     double seconds;
 
     progress_begin(&progress, "backing up", PROGRESS_BYTES);
-    /* whoever may not read the database may not read its backup */
-    if (tool->path && stat(tool->path, &facts) == 0) mask = umask(0777 & ~facts.st_mode);
     status = sdb_backup(db, target, progress_report, &progress);
-    if (mask != NO_MASK) (void)umask(mask);
     seconds = progress_end(&progress);
     if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; there is no backup");
     if (status != SDB_OK) return tool_fail_status(tool, status);
@@ -202,8 +198,8 @@ static int copy_backup(const struct restore *job)
         done = fail_errno(job, job->backup, "cannot be read");
         goto out;
     }
-    to = open(job->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (to >= 0) tool_keep_access(to, job->file);
+    to = open(job->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+    if (to >= 0) tool_keep_access(to, access(job->file, F_OK) == 0 ? job->file : job->backup);
     done = to < 0 ? fail_errno(job, job->part, "cannot be made")
                   : copy_bytes(job, from, to, (uint64_t)facts.st_size);
     if (to >= 0 && close(to) != 0 && !done) done = fail_errno(job, job->part, "cannot be written");

@@ -115,6 +115,7 @@ static int kv_begin(struct kv *kv, struct tool *tool, const struct args *args,
     if (args_has(args, OPTION_HEX)) kv->form = DATA_HEX;
     if (args_has(args, OPTION_BASE64)) kv->form = DATA_BASE64;
     done = args_opening(tool, args);
+    if (!done && access != TOOL_READ) done = data_check_writable(tool, args, kv->keyspace_name);
     if (!done && args->count > 2) done = take_bytes(kv, &args->operand[2], &kv->key);
     if (!done && args->count > 3) done = take_bytes(kv, &args->operand[last], &kv->value);
     /* nothing is made for what is misused */

@@ -44,7 +44,7 @@ int cmd_help(struct tool *tool, const struct args *args);
 #define ACCEPT_IMPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(VALUE) | ACCEPT(SEPARATOR) | ACCEPT(NO_HEADER) |        \
      ACCEPT(KEEP_GOING) | ACCEPT(BATCH) | ACCEPT(BULK) | ACCEPT(PROGRESS_FD) |                     \
-     ACCEPT(COMPRESSION) | ACCEPT(ENGINE) | ACCEPT(TTL) | ACCEPT(JSON))
+     ACCEPT(COMPRESSION) | ACCEPT(ENGINE) | ACCEPT(TTL) | ACCEPT(FORCE) | ACCEPT(JSON))
 #define ACCEPT_EXPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(SEPARATOR) | ACCEPT(NO_HEADER) | ACCEPT(COLUMNS) |      \
      ACCEPT(SQLITE) | ACCEPT(DOCUMENTS) | ACCEPT(FORCE) | ACCEPT(JSON))

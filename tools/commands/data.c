@@ -51,6 +51,19 @@ int data_keyspace(const struct tool *tool, sdb_db *db, const char *name,
     return tool_fail(tool, "there is no keyspace '%s'", name);
 }
 
+bool data_is_sql_keyspace(const char *name)
+{
+    return strncmp(name, "sql/", 4) == 0;
+}
+
+int data_check_writable(const struct tool *tool, const struct args *args, const char *name)
+{
+    if (!data_is_sql_keyspace(name) || tool->force_sql || args_has(args, OPTION_FORCE))
+        return STATUS_DONE;
+    return tool_fail(tool, "keyspace '%s' belongs to SQL, and changing it directly can destroy "
+                     "tables; use SQL statements, or add --force", name);
+}
+
 static const char *const engines[] = {"btree", "lsm", "lsm-leveled", "lsm-tiered", NULL};
 
 const char *data_engine(sdb_engine engine)

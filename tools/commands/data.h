@@ -31,6 +31,10 @@ extern const struct render_column data_columns[2]; /* key, value */
 /* Opens a keyspace. If it is not there: STATUS_FAILED, with the name that may have been meant. */
 int data_keyspace(const struct tool *tool, sdb_db *db, const char *name,
                   sdb_keyspace **out_keyspace);
+/* Whether a keyspace belongs to SQL: its schema, settings, tables and indexes. */
+bool data_is_sql_keyspace(const char *name);
+/* Returns STATUS_FAILED, after a message, for a keyspace of SQL unless --force was given. */
+int data_check_writable(const struct tool *tool, const struct args *args, const char *name);
 /* The options of a keyspace that is made, from --compression and --engine. */
 int data_keyspace_options(const struct tool *tool, const struct args *args,
                           sdb_keyspace_options *out_options);

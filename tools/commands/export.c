@@ -21,6 +21,7 @@
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"
+#include "tools/common/files.h"
 #include "tools/common/progress.h"
 #include "tools/formats/rows.h"
 #include "tools/formats/sqlitefile.h"

@@ -37,6 +37,7 @@ struct import {
     struct rows rows;
     struct progress progress;
     bool keep_going;
+    bool restores_sql;  /* a dump may bring sql/ keyspaces without --force */
     bool bulk;          /* a load instead of a transaction */
     uint64_t batch;     /* rows a commit; 0: one commit in all */
     uint64_t ttl_ms;    /* of --ttl; 0: for ever */
@@ -146,6 +147,7 @@ static int take_options(struct import *job, struct rows_config *config)
     if (args_number(job->tool, args, OPTION_BATCH, 1, &job->batch) ||
         lifetime_option(job->tool, args, &job->ttl_ms))
         return STATUS_MISUSED;
+    if (job->name && data_check_writable(job->tool, args, job->name)) return STATUS_FAILED;
     return take_progress(job);
 }
 
@@ -174,6 +176,27 @@ static int enter_keyspace(struct import *job, const char *name, uint64_t ttl_ms)
         status = sdb_keyspace_make(job->db, name, &how, &job->keyspace);
     }
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
+}
+
+/*
+ * A dump may restore tables into a database that has none, since nothing can be overwritten there.
+ * With --ttl the tables would expire, so that needs --force too.
+ */
+static bool may_restore_sql(const struct import *job)
+{
+    char name[SDB_KEYSPACE_NAME_MAX + 1] = "sql/";
+
+    return !job->ttl_ms && !(data_next_keyspace(job->db, name) && data_is_sql_keyspace(name));
+}
+
+static int enter_dumped_keyspace(struct import *job, const struct row *row)
+{
+    if (!job->restores_sql && data_check_writable(job->tool, job->args, row->keyspace)) {
+        tool_note("sdb: without --force, a dump restores tables only into a database that has "
+                  "none, and not with --ttl");
+        return STATUS_FAILED;
+    }
+    return enter_keyspace(job, row->keyspace, row->ttl_ms);
 }
 
 /* Takes away what an import that failed has made. */
@@ -306,6 +329,7 @@ static int load(struct import *job)
     struct row row;
     int done = job->name ? enter_keyspace(job, job->name, 0) : STATUS_DONE;
 
+    job->restores_sql = may_restore_sql(job);
     job->expiry_ms = lifetime_end(job->ttl_ms);
     progress_begin(&job->progress, "importing", PROGRESS_BYTES);
     for (uint64_t count = 1; !done; count++) {
@@ -318,8 +342,7 @@ static int load(struct import *job)
         if (answer == ROWS_ROW) done = put_row(job, &row);
         if (answer == ROWS_KEYSPACE) done = check_dump(job);
         if (answer == ROWS_KEYSPACE && !done)
-            done = job->name ? take_ttl(job, row.ttl_ms)
-                             : enter_keyspace(job, row.keyspace, row.ttl_ms);
+            done = job->name ? take_ttl(job, row.ttl_ms) : enter_dumped_keyspace(job, &row);
         if (count % POLL) continue;
         if (!done && tool_interrupted()) return interrupted(job);
         progress_at(&job->progress, source_position(&job->rows.source), job->rows.source.size);

@@ -52,7 +52,7 @@ static const struct {
     [OPTION_TTL] = {"ttl", "DURATION|none", "how long values live, as 30s, 15m, 12h or 7d"},
     [OPTION_HOLES] = {"holes", NULL, "move nothing; make holes of free space inside the file"},
     [OPTION_REWRITE] = {"rewrite", NULL, "write all pages anew; otherwise those that change"},
-    [OPTION_FORCE] = {"force", NULL, "replace a file that is there"},
+    [OPTION_FORCE] = {"force", NULL, "replace an existing file, or change a sql/ keyspace"},
     [OPTION_COUNT] = {"count", NULL, "count the entries too"},
     [OPTION_NUM] = {"num", "N", "entries (default 500000)"},
     [OPTION_VALUE_SIZE] = {"value-size", "SIZE", "bytes of a value (default 100)"},
@@ -64,7 +64,7 @@ static const struct {
                            "of a transaction; more goes into the file (default 64M)"},
     [OPTION_LOG_COMPRESSION] = {"log-compression", "none|lz4", "of commits in the log"},
     [OPTION_PAGE_SIZE] = {"page-size", "SIZE", "of a new database: 4K to 64K (default 8K)"},
-    [OPTION_READONLY] = {"readonly", NULL, "change nothing; fails if a crash left work to recover"},
+    [OPTION_READONLY] = {"readonly", NULL, "change nothing; a crashed log is replayed in memory"},
     [OPTION_DISCARD_LOG] = {"discard-log", NULL,
                             "open without a missing or damaged log: "
                             "its commits are lost"},
@@ -191,6 +191,13 @@ static int check_count(const struct tool *tool, const struct command *command,
     return STATUS_DONE;
 }
 
+/* A command that takes only text, such as .print, has no option but --help. */
+static bool is_text(const struct command *command, const struct word *words, size_t count)
+{
+    if (command->most >= 0 || command->accepts || strcmp(words->text, "--help") == 0) return false;
+    return strcmp(words->text, "--") != 0 || count < 2 || !is_option(&words[1]);
+}
+
 int args_parse(const struct tool *tool, const struct command *command, const struct word *words,
                size_t count, struct args *out_args)
 {
@@ -201,7 +208,7 @@ int args_parse(const struct tool *tool, const struct command *command, const str
     for (size_t at = 0; at < count; at++) {
         const struct word *word = &words[at];
 
-        if (!options_ended && is_option(word)) {
+        if (!options_ended && is_option(word) && !is_text(command, word, count - at)) {
             int status;
 
             if (strcmp(word->text, "--") == 0) {

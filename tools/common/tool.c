@@ -14,13 +14,11 @@
 
 #include <ctype.h>
 #include <errno.h>
-#include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -30,7 +28,7 @@
 
 static void say_where(const struct tool *tool, const char *path)
 {
-    (void)fflush(stdout);
+    tool_flush_output();
     (void)fputs("sdb: ", stderr);
     if (path) (void)fprintf(stderr, "%s: ", path);
     if (tool->script) (void)fprintf(stderr, "%s, ", tool->script);
@@ -81,7 +79,7 @@ void tool_note(const char *format, ...)
 {
     va_list arguments;
 
-    (void)fflush(stdout);
+    tool_flush_output();
     va_start(arguments, format);
     (void)vfprintf(stderr, format, arguments);
     va_end(arguments);
@@ -114,13 +112,9 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
     options.progress = show_opening;
     options.progress_context = &progress;
     if (access == TOOL_READ) options.flags |= SDB_OPEN_READONLY;
-    if (access != TOOL_MAKE || told) options.flags |= SDB_OPEN_MUST_EXIST;
+    if (access == TOOL_SHELL) options.flags |= SDB_OPEN_READONLY_FALLBACK;
+    if (access == TOOL_READ || access == TOOL_WRITE || told) options.flags |= SDB_OPEN_MUST_EXIST;
     status = sdb_open(path, &options, &db);
-    if (status == SDB_READONLY && !told) {
-        /* It was left by a crash: only a writer can recover it. */
-        options.flags &= ~(unsigned)SDB_OPEN_READONLY;
-        status = sdb_open(path, &options, &db);
-    }
     (void)progress_end(&progress);
     if (status == SDB_OK && tool->snapshot) {
         tool->beneath = db;
@@ -191,6 +185,7 @@ void tool_catch_signals(bool interactive)
     take_signal(SIGTERM, &action);
     take_signal(SIGHUP, &action);
     (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGXFSZ, SIG_IGN); /* a write past the file size limit fails like any other */
 }
 
 bool tool_interrupted(void)
@@ -224,6 +219,28 @@ void tool_output_failed(void)
     if (!output_errno) output_errno = errno;
 }
 
+void tool_flush_output(void)
+{
+    int before = errno;
+
+    if (fflush(stdout) != 0) tool_output_failed();
+    /* A printf that failed last has left nothing to flush, only its errno. */
+    if (ferror(stdout) && (errno == ENOSPC || errno == EDQUOT || errno == EFBIG || errno == EPIPE))
+        tool_output_failed();
+    errno = before;
+}
+
+int tool_take_output_error(void)
+{
+    int error;
+
+    tool_flush_output();
+    error = output_errno || !ferror(stdout) ? output_errno : EIO;
+    output_errno = 0;
+    clearerr(stdout);
+    return error;
+}
+
 /* Whether standard output is a pipe that nobody reads any more. */
 static bool output_is_closed(void)
 {
@@ -236,7 +253,7 @@ int tool_finish(const struct tool *tool, int status)
 {
     int number = caught;
 
-    if (fflush(stdout) != 0) tool_output_failed();
+    tool_flush_output();
     if (output_errno || ferror(stdout)) {
         if (output_errno == EPIPE || output_is_closed())
             number = SIGPIPE;
@@ -390,15 +407,6 @@ const char *tool_nearest(const char *word, const char *const *names)
     return best;
 }
 
-void tool_keep_access(int fd, const char *path)
-{
-    struct stat facts;
-
-    if (stat(path, &facts) != 0) return;
-    if (fchown(fd, facts.st_uid, facts.st_gid) != 0) facts.st_mode &= ~(mode_t)077; /* not ours */
-    (void)fchmod(fd, facts.st_mode & 0777);
-}
-
 static bool is_of_word(char c)
 {
     return isalnum((unsigned char)c) || c == '_' || (unsigned char)c >= 0x80;
@@ -411,50 +419,4 @@ bool tool_has_word(const char *text, const char *word)
     for (const char *at = text; size && (at = strcasestr(at, word)) != NULL; at++)
         if (!is_of_word(at[size]) && (at == text || !is_of_word(at[-1]))) return true;
     return false;
-}
-
-int tool_begin_file(const struct tool *tool, const char *target, bool force, char **out_part)
-{
-    size_t size = strlen(target) + 32;
-    struct stat facts, database;
-    int fd;
-
-    if (stat(target, &facts) == 0) {
-        if (stat(tool->path, &database) == 0 && database.st_ino == facts.st_ino &&
-            database.st_dev == facts.st_dev) {
-            (void)tool_fail(tool, "%s is the database itself", target);
-            return -1;
-        }
-        if (!S_ISREG(facts.st_mode)) {
-            (void)tool_fail(tool, "%s is no file that could be replaced", target);
-            return -1;
-        }
-        if (!force) {
-            (void)tool_fail(tool, "%s: it is there already; --force replaces it", target);
-            return -1;
-        }
-    }
-    *out_part = malloc(size);
-    if (!*out_part) {
-        (void)tool_fail(tool, "there is no memory for a name");
-        return -1;
-    }
-    (void)snprintf(*out_part, size, "%s.part-%ld", target, (long)getpid());
-    fd = open(*out_part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0666);
-    if (fd < 0) {
-        (void)tool_fail(tool, "%s: cannot be written: %s", target, strerror(errno));
-        free(*out_part);
-    } else {
-        tool_keep_access(fd, target);
-    }
-    return fd;
-}
-
-int tool_end_file(const struct tool *tool, char *part, const char *target, int done)
-{
-    if (!done && rename(part, target) != 0)
-        done = tool_fail(tool, "%s: cannot be named: %s", target, strerror(errno));
-    if (done) (void)unlink(part);
-    free(part);
-    return done;
 }

@@ -26,6 +26,7 @@ struct tool {
     sdb_options options; /* for sdb_open */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
     const char *snapshot; /* the one to read; NULL: the database as it is */
+    bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     sdb_db *beneath;      /* what that was opened from */
 };
 
@@ -41,9 +42,10 @@ int tool_fail_status(const struct tool *tool, sdb_status status);
 void tool_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 enum tool_access {
-    TOOL_READ,  /* for reading where that can be; recovers first where it must */
+    TOOL_READ,  /* read-only; a crashed log is replayed in memory */
     TOOL_WRITE, /* a database that is there */
-    TOOL_MAKE   /* or a new one */
+    TOOL_MAKE,  /* or a new one */
+    TOOL_SHELL  /* as TOOL_MAKE, but read-only if it is write-protected */
 };
 
 /*
@@ -71,6 +73,10 @@ void tool_forget_interrupt(void);
 
 /* To be called right after a write to standard output failed: keeps errno for the message. */
 void tool_output_failed(void);
+/* Flushes standard output, and records the errno of a failure. */
+void tool_flush_output(void);
+/* Flushes standard output. Returns the errno of its first failed write, or 0, and clears it. */
+int tool_take_output_error(void);
 /* Writes out standard output; ends as the signal that came would have. Gives the exit status. */
 int tool_finish(const struct tool *tool, int status);
 
@@ -88,19 +94,5 @@ bool tool_parse_size(const char *text, uint64_t *out_bytes);
 bool tool_has_word(const char *text, const char *word);
 /* The name out of a list (ended by NULL) that is most like `word`, or NULL if none is near. */
 const char *tool_nearest(const char *word, const char *const *names);
-
-/*
- * Makes a file beside `target`, which takes its name when it is whole; `force`: though there is one
- * already, which is not the database itself. A file descriptor and *out_part, the name until then;
- * or -1 after a message.
- */
-int tool_begin_file(const struct tool *tool, const char *target, bool force, char **out_part);
-/*
- * Gives a file its name, or takes it away when `done` is not STATUS_DONE, and frees that of the
- * part. Gives `done` back, or what failed.
- */
-int tool_end_file(const struct tool *tool, char *part, const char *target, int done);
-/* Gives a new file owner and permissions of the one that it will take the place of, if there is. */
-void tool_keep_access(int fd, const char *path);
 
 #endif

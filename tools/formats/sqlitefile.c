@@ -12,6 +12,7 @@
  */
 #include "tools/formats/sqlitefile.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -20,6 +21,7 @@
 
 #include "tools/common/bytebuf.h"
 #include "tools/formats/plaintable.h"
+#include "tools/common/files.h"
 #include "tools/common/progress.h"
 
 #if HAVE_SQLITE_FILES
@@ -51,6 +53,13 @@ struct copy {
 
 static int fail_lite(const struct copy *c)
 {
+    int code = sqlite3_errcode(c->lite), error = code == SQLITE_FULL ? ENOSPC : 0;
+
+    if (code == SQLITE_IOERR &&
+        sqlite3_file_control(c->lite, "main", SQLITE_FCNTL_LAST_ERRNO, &error) != SQLITE_OK)
+        error = 0;
+    if (error && !c->import)
+        return tool_fail(c->tool, "%s: cannot be written: %s", c->path, strerror(error));
     return tool_fail(c->tool, "%s: %s", c->path, sqlite3_errmsg(c->lite));
 }
 
@@ -513,6 +522,8 @@ int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool fo
     if (fd < 0) return STATUS_FAILED;
     if (sqlite3_open_v2(part, &c.lite, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
         done = fail_lite(&c);
+    /* A failed export is removed, so it needs no journal, which a full disk would leave behind. */
+    if (!done) done = run(&c, "PRAGMA journal_mode = OFF");
     if (!done) done = copy_file(&c, db, json);
     if (sqlite3_close(c.lite) != SQLITE_OK && !done)
         done = tool_fail(tool, "%s cannot be closed", target);

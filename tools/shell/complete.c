@@ -120,7 +120,7 @@ void shell_complete(void *context, const char *line, size_t size, struct candida
 
     copy_word(line, size, 0, first, sizeof first);
     copy_word(line, size, index, typed, sizeof typed);
-    if (((struct shell *)context)->in_sql || (shell_is_sql(line, size) && !shell_find(first))) {
+    if (((struct shell *)context)->in_sql || (reader_is_sql(line, size) && !shell_find(first))) {
         offer_names(context, out, line, size);
         return;
     }

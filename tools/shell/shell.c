@@ -2,10 +2,9 @@
 /*
  * shell.c
  *
- * Idea: lines are gathered until they make whole words, the first word finds a command in one of
- *   two tables,
- * and the table says how its options are read. A script and a person differ only in where lines
- * come from and what an error does.
+ * Idea: the reader (reader.h) collects lines until they form a command. The first word of a shell
+ *   command is looked up in one of two tables, which says how its options are parsed. A script
+ *   (script.c) and a terminal differ only in where lines come from and what an error does.
  * Invariants: I1 a transaction that is open when the shell ends is rolled back, and that is said.
  *   I2 Ctrl-C ends the command that runs, or gives up the line that is typed; never the shell.
  * Costs: memory for one command.
@@ -13,15 +12,12 @@
  */
 #include "tools/shell/shell.h"
 
-#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "tools/commands/data.h"
-#include "tools/shell/words.h"
-
-#define COMMAND_BYTES ((size_t)1 << 30) /* of one command, with all its lines */
+#include "tools/shell/reader.h"
 
 const struct shell_command *shell_find(const char *name)
 {
@@ -69,8 +65,7 @@ static int run_words(struct shell *shell, const struct word *words, size_t count
         done = command->run(shell, &args);
     shell->tool->command = NULL;
     if (shell->timer) tool_note("time: %s", tool_duration(tool_seconds() - begun));
-    shell_output_after(shell);
-    return done;
+    return shell_output_after(shell, done);
 }
 
 /* ---- the database ------------------------------------------------------------------------- */
@@ -84,7 +79,7 @@ int shell_open(struct shell *shell, const char *path)
     int done;
 
     if (!copy) return tool_fail(shell->tool, "there is no memory for a name");
-    done = tool_open(shell->tool, copy, TOOL_MAKE, &db);
+    done = tool_open(shell->tool, copy, TOOL_SHELL, &db);
     if (done) {
         shell->tool->path = before;
         free(copy);
@@ -102,6 +97,9 @@ int shell_open(struct shell *shell, const char *path)
     shell->db = db;
     shell_changes_begin(shell);
     shell->use[0] = '\0';
+    if (shell->interactive && sdb_is_readonly(db) &&
+        !(shell->tool->options.flags & SDB_OPEN_READONLY))
+        tool_note("sdb: %s cannot be written, so it is open read-only", path);
     if (shell->interactive && sdb_stat(db, &stats) == SDB_OK && stats.recovered_commits)
         tool_note("sdb: %s was not closed; %s commits were recovered from its log", path,
                   tool_number(stats.recovered_commits));
@@ -122,7 +120,7 @@ static int begin(struct shell *shell, struct tool *tool, const char *path, bool 
 static int end(struct shell *shell, int status)
 {
     shell->tool->line = 0;
-    shell_output_end(shell);
+    status = shell_output_end(shell, status);
     if (shell->txn && !shell->txn_reads) {
         (void)tool_fail(shell->tool, "the transaction that was open is rolled back");
         if (!shell->interactive && !status) status = STATUS_FAILED;
@@ -137,37 +135,20 @@ static int end(struct shell *shell, int status)
     return status;
 }
 
-/* Can a statement end in this line? Most of those of a long one need no further look. */
-static bool may_end(const char *line, size_t size)
-{
-    const char *end = memrchr(line, ';', size);
-
-    if (memmem(line, size, "*/", 2)) return true;
-    if (!end) return false;
-    while (++end < line + size && strchr(" \t\r\n", *end)) {}
-    return end >= line + size || *end == '-' || *end == '/';
-}
-
-/* What a text of the shell is, so far. `before`: its size when it was looked at last. */
-static enum words_answer read_command(struct words *words, struct bytebuf *text, size_t before,
-                                      bool *out_sql)
-{
-    const char *line = bytebuf_text(text) + before;
-
-    *out_sql = shell_is_sql(bytebuf_text(text), text->size);
-    if (*out_sql && before && !may_end(line, text->size - before)) return WORDS_UNFINISHED;
-    if (!*out_sql) return words_split(words, bytebuf_text(text), text->size);
-    return sdb_sql_is_whole(bytebuf_text(text), text->size) ? WORDS_WHOLE : WORDS_UNFINISHED;
-}
-
 static int run_sql(struct shell *shell, const char *text)
 {
     double begun = tool_seconds();
     int done = shell_sql(shell, text);
 
     if (shell->timer) tool_note("time: %s", tool_duration(tool_seconds() - begun));
-    shell_output_after(shell);
-    return done;
+    return shell_output_after(shell, done);
+}
+
+int shell_run_command(struct shell *shell, const struct reader *reader, enum reader_result result)
+{
+    if (result == READER_SQL) return run_sql(shell, reader_command(reader));
+    if (result == READER_WORDS) return run_words(shell, reader->words.list, reader->words.count);
+    return result == READER_ERROR ? tool_fail(shell->tool, "%s", reader->problem) : STATUS_DONE;
 }
 
 /* ---- a person ----------------------------------------------------------------------------- */
@@ -179,149 +160,73 @@ static void after_failure(const struct shell *shell)
                   "gives it up");
 }
 
-static void run_typed(struct shell *shell, struct bytebuf *typed, size_t before,
-                      struct words *words, bool *more)
+static void run_typed(struct shell *shell, struct reader *reader, enum reader_result result)
 {
-    bool sql;
-    enum words_answer answer = read_command(words, typed, before, &sql);
     int done;
 
-    *more = answer == WORDS_UNFINISHED && typed->size < COMMAND_BYTES;
-    shell->in_sql = *more && sql;
-    if (*more) return;
-    if (answer != WORDS_WHOLE) {
-        (void)tool_fail(shell->tool, "%s",
-                        answer == WORDS_WRONG ? words->problem : "the command is too long");
-    } else {
-        done = sql ? run_sql(shell, bytebuf_text(typed))
-                   : run_words(shell, words->list, words->count);
-        if (done == STATUS_FAILED || done == STATUS_MISUSED) after_failure(shell);
-    }
-    (void)fflush(stdout);
-    bytebuf_clear(typed);
-    words_forget(words);
+    if (result == READER_MORE) return;
+    done = shell_run_command(shell, reader, result);
+    if (done == STATUS_FAILED || done == STATUS_MISUSED) after_failure(shell);
+    tool_flush_output();
+    reader_reset(reader);
 }
 
 static int talk(struct shell *shell)
 {
     struct lineedit *edit = lineedit_new(shell_complete, shell);
-    struct words *words = calloc(1, sizeof *words);
-    struct bytebuf typed = {.limit = 2 * COMMAND_BYTES};
-    bool more = false;
+    struct reader *reader = calloc(1, sizeof *reader);
 
-    if (!edit || !words) {
+    if (!edit || !reader) {
         lineedit_free(edit);
-        free(words);
+        free(reader);
         return tool_fail(shell->tool, "there is no memory for the shell");
     }
     (void)printf("sdb %s, %s. Type .help for the commands, .quit to leave.\n", sdb_version(),
                  shell->path);
     while (!shell->leave && !tool_told_to_end()) {
-        const char *prompt = more ? "...> " : shell->txn ? "sdb*> " : "sdb> ";
-        size_t before = typed.size;
-        enum lineedit_answer answer = lineedit_read(edit, prompt, &typed);
+        const char *prompt = reader->text.size ? "...> " : shell->txn ? "sdb*> " : "sdb> ";
+        enum lineedit_answer answer;
 
+        shell->in_sql = reader->kind == KIND_SQL;
+        answer = lineedit_read(edit, prompt, &reader->text);
         if (answer == LINE_INTERRUPTED) {
-            bytebuf_clear(&typed);
-            words_forget(words);
-            more = false;
+            reader_reset(reader);
         } else if (answer == LINE_END) {
+            /* Ctrl-D ends the last statement. After a hangup, isatty fails and nothing runs. */
+            if (shell->in_sql && isatty(STDIN_FILENO))
+                run_typed(shell, reader, reader_finish(reader));
             break;
         } else {
-            run_typed(shell, &typed, before, words, &more);
+            run_typed(shell, reader, reader_scan(reader));
         }
         tool_forget_interrupt();
     }
     lineedit_free(edit);
-    words_done(words);
-    free(words);
-    bytebuf_done(&typed);
+    reader_done(reader);
+    free(reader);
     return STATUS_DONE;
-}
-
-/* ---- a script ----------------------------------------------------------------------------- */
-
-/* Adds the next line, without a byte order mark before the first. False at the end. */
-static bool next_line(FILE *file, struct bytebuf *text, char **line, size_t *capacity, bool first)
-{
-    ssize_t size = getline(line, capacity, file);
-    ssize_t from = first && size >= 3 && memcmp(*line, "\357\273\277", 3) == 0 ? 3 : 0;
-
-    if (size < 0) return false;
-    bytebuf_add(text, *line + from, (size_t)(size - from));
-    if ((*line)[size - 1] != '\n') bytebuf_add_byte(text, '\n');
-    return true;
-}
-
-int shell_script(struct shell *shell, FILE *file)
-{
-    struct words *words = calloc(1, sizeof *words);
-    struct bytebuf text = {.limit = COMMAND_BYTES};
-    uint64_t line = 0, first = 0;
-    char *input = NULL;
-    size_t capacity = 0, before = 0;
-    int status = STATUS_DONE, done = STATUS_DONE;
-    bool overlong, sql = false;
-
-    if (!words) return tool_fail(shell->tool, "there is no memory for the shell");
-    while (!shell->leave && !tool_interrupted() &&
-           next_line(file, &text, &input, &capacity, !line)) {
-        enum words_answer answer = read_command(words, &text, before, &sql);
-
-        line++;
-        if (!first) first = line;
-        before = text.size;
-        if (answer == WORDS_UNFINISHED && !text.failed) continue;
-        shell->tool->line = first;
-        first = 0;
-        overlong = text.failed != BYTEBUF_FINE;
-        if (shell->echo) (void)fwrite(text.data, 1, text.size, stdout);
-        if (overlong)
-            done = tool_fail(shell->tool, "a command is longer than 1 GiB");
-        else if (answer == WORDS_WRONG)
-            done = tool_fail(shell->tool, "%s", words->problem);
-        else
-            done = sql ? run_sql(shell, bytebuf_text(&text))
-                       : run_words(shell, words->list, words->count);
-        (void)fflush(stdout); /* whoever feeds the script may wait for the answer */
-        bytebuf_clear(&text);
-        before = 0;
-        words_forget(words);
-        if (done == STATUS_DONE || done == STATUS_NOT_FOUND) continue;
-        status = STATUS_FAILED;
-        if (shell->bail || overlong) break;
-    }
-    if (ferror(file) && !tool_interrupted())
-        status = tool_fail(shell->tool, "the script cannot be read to its end");
-    shell->tool->line = first;
-    if (first && sql && !tool_interrupted()) { /* the last statement may go without its ; */
-        done = run_sql(shell, bytebuf_text(&text));
-        if (done != STATUS_DONE) status = STATUS_FAILED;
-    } else if (first && !tool_interrupted() && !shell->leave) {
-        status = tool_fail(shell->tool, "the script ends within a command that begins here");
-    }
-    words_done(words);
-    free(words);
-    free(input);
-    bytebuf_done(&text);
-    return status;
 }
 
 /* ---- ways in ------------------------------------------------------------------------------ */
 
-/* Runs the lines that options stand for. */
+/* Runs the commands that options stand for. Each is its own script, so none can swallow another. */
 static int run_startup(struct shell *shell, const char *startup)
 {
-    FILE *file = *startup ? fmemopen((void *)(uintptr_t)startup, strlen(startup), "r") : NULL;
-    int done;
+    int done = STATUS_DONE;
 
-    if (!*startup) return STATUS_DONE;
-    if (!file) return tool_fail(shell->tool, "there is no memory for the options");
     shell->tool->script = "options";
-    done = shell_script(shell, file);
+    for (; *startup && !shell->leave && (!done || !shell->bail); startup += strlen(startup) + 1) {
+        FILE *file = fmemopen((void *)(uintptr_t)startup, strlen(startup), "r");
+
+        if (!file) {
+            done = tool_fail(shell->tool, "there is no memory for the options");
+            break;
+        }
+        if (shell_script(shell, file)) done = STATUS_FAILED;
+        (void)fclose(file);
+    }
     shell->tool->script = NULL;
     shell->tool->line = 0;
-    (void)fclose(file);
     return done;
 }
 
@@ -341,26 +246,53 @@ int shell_main(struct tool *tool, const char *path, const char *startup)
 /* Runs a command that is one argument; shell NULL: only sees whether it is whole. */
 static int run_line(struct tool *tool, struct shell *shell, const struct word *line)
 {
-    bool sql = shell_is_sql(line->text, line->size);
-    struct words *cut;
+    struct reader *reader = calloc(1, sizeof *reader);
+    enum reader_result result;
     int done = STATUS_DONE;
 
-    if (sql) return shell ? run_sql(shell, line->text) : STATUS_DONE;
-    cut = calloc(1, sizeof *cut);
-    if (!cut) return tool_fail(tool, "there is no memory for the shell");
-    if (words_split(cut, line->text, line->size) != WORDS_WHOLE)
-        done = tool_misuse(tool, "%s", cut->problem ? cut->problem : "a quoted word does not end");
+    if (!reader) return tool_fail(tool, "there is no memory for the shell");
+    bytebuf_add(&reader->text, line->text, line->size);
+    result = reader_scan(reader);
+    if (result == READER_MORE && reader->kind != KIND_WORDS) result = reader_finish(reader);
+    if (result == READER_MORE)
+        done = tool_misuse(tool, "a quoted word does not end");
+    else if (result == READER_ERROR)
+        done = tool_misuse(tool, "%s", reader->problem);
     else if (shell)
-        done = run_words(shell, cut->list, cut->count);
-    words_done(cut);
-    free(cut);
+        done = shell_run_command(shell, reader, result);
+    reader_done(reader);
+    free(reader);
     return done;
+}
+
+/* Whether an argument reads as a command, and not as a table name or a pattern. */
+static bool is_command(const struct word *word)
+{
+    size_t size = strcspn(word->text, " \t\n");
+    char name[32];
+
+    if (*word->text != '.') return size < word->size && reader_starts_with_keyword(word->text);
+    (void)snprintf(name, sizeof name, "%.*s", (int)size, word->text);
+    return shell_find(name) != NULL;
+}
+
+/* Whether each argument is a command, or all are the words of one. */
+static bool are_lines(const struct word *words, size_t count)
+{
+    const struct shell_command *first = shell_find(words->text);
+
+    if (count == 1 || strpbrk(words->text, " \t\n")) return true;
+    if (!first) return reader_is_sql(words->text, words->size);
+    /* .tables "SELECT 1": the first needs no operand, and the second is not meant as one. */
+    return first->command.least == 0 && first->command.most >= 0 &&
+           (*words->text == '.' || first->command.most == 0 || strcmp(words->text, "begin") == 0) &&
+           strcmp(words->text, ".help") != 0 && is_command(&words[1]);
 }
 
 int shell_once(struct tool *tool, const char *path, const char *startup, const struct word *words,
                size_t count)
 {
-    bool lines = count == 1 || strpbrk(words->text, " \t\n");
+    bool lines = are_lines(words, count);
     struct shell shell;
     int done = STATUS_DONE;
 

@@ -13,6 +13,7 @@
 #include "tools/common/progress.h"
 #include "tools/output/render.h"
 #include "tools/output/sheet.h"
+#include "tools/shell/reader.h"
 
 /* What a command answers beside STATUS_…: there was nothing to find. It stops no script. */
 enum { STATUS_NOT_FOUND = 3 };
@@ -22,6 +23,8 @@ struct shell_output {
     bool redirected;
     int saved;         /* standard output as it was */
     FILE *pipe;        /* of the program that they go to, or NULL */
+    int fd;            /* of the file, if `pipe` is NULL */
+    char *target;      /* the name of the file, or |COMMAND; owned */
     unsigned commands; /* after so many it ends; 0: after none */
 };
 
@@ -64,8 +67,8 @@ extern const struct shell_command shell_dot_commands[];
 const struct shell_command *shell_find(const char *name);
 
 /*
- * `sdb FILE`: from the terminal, or a script from standard input; after the lines of `startup`.
- * `sdb FILE COMMAND…`: one command, if its first word has no blank; else each word is a line.
+ * `sdb FILE`: from the terminal, or a script from standard input; after `startup` (startup.h).
+ * `sdb FILE COMMAND…`: the words of one command, or a command in each argument.
  */
 int shell_main(struct tool *tool, const char *path, const char *startup);
 int shell_once(struct tool *tool, const char *path, const char *startup, const struct word *words,
@@ -86,8 +89,8 @@ void shell_changes_begin(struct shell *shell);
 void shell_changes_end(struct shell *shell);
 int shell_changes_run(struct shell *shell, const struct args *args);
 
-/* Does a command begin as SQL does? Then it goes on until its semicolon. */
-bool shell_is_sql(const char *text, size_t size);
+/* Runs the command that a reader has completed, or reports its error. */
+int shell_run_command(struct shell *shell, const struct reader *reader, enum reader_result result);
 /* Runs statements, and prints what they give. */
 int shell_sql(struct shell *shell, const char *text);
 /* Says which indexes would help the statement that a text begins with. */
@@ -115,9 +118,12 @@ int shell_nullvalue_run(struct shell *shell, const struct args *args);
 int shell_width_run(struct shell *shell, const struct args *args);
 int shell_show_run(struct shell *shell, const struct args *args);
 
-/* shell_files.c. After each command; at the end. */
-void shell_output_after(struct shell *shell);
-void shell_output_end(struct shell *shell);
+/*
+ * shell_files.c. After each command; at the end. Both return `done`, or STATUS_FAILED if redirected
+ * output could not be written: that is reported, and the incomplete file is removed.
+ */
+int shell_output_after(struct shell *shell, int done);
+int shell_output_end(struct shell *shell, int done);
 /* Runs |COMMAND: "r" reads what it prints, "w" writes what it reads. pclose; NULL: see errno. */
 FILE *shell_program(const char *command, const char *way);
 int shell_output_run(struct shell *shell, const struct args *args);

@@ -50,6 +50,15 @@ static int take_operands(const struct shell *shell, const struct args *args, siz
     return STATUS_DONE;
 }
 
+/* As take_operands, for a command that changes the keyspace. */
+static int take_target(const struct shell *shell, const struct args *args, size_t wanted,
+                       const char **out_name, const struct word **out_first)
+{
+    int done = take_operands(shell, args, wanted, out_name, out_first);
+
+    return done ? done : data_check_writable(shell->tool, args, *out_name);
+}
+
 /* The transaction to read in: the open one, or a new one that end_reading ends. */
 static int begin_reading(const struct shell *shell, sdb_txn **out_txn)
 {
@@ -78,7 +87,7 @@ static int run_put(struct shell *shell, const struct args *args)
     sdb_keyspace *keyspace;
     uint64_t ttl_ms = 0;
     sdb_status status;
-    int done = take_operands(shell, args, 2, &name, &first);
+    int done = take_target(shell, args, 2, &name, &first);
 
     if (!done) done = lifetime_option(shell->tool, args, &ttl_ms);
     if (done) return done;
@@ -94,7 +103,7 @@ static int run_merge(struct shell *shell, const struct args *args)
     const struct word *first = NULL;
     const char *name = NULL;
     sdb_keyspace *keyspace;
-    int done = take_operands(shell, args, 3, &name, &first);
+    int done = take_target(shell, args, 3, &name, &first);
 
     if (!done) done = answer(shell, sdb_keyspace_open(shell->db, name, making(shell), &keyspace));
     return done ? done : data_merge(shell->tool, shell->txn, keyspace, slice_of(&first[0]),
@@ -164,6 +173,7 @@ static int run_ttl(struct shell *shell, const struct args *args)
     int done = take_operands(shell, args, 1, &name, &first);
 
     if (!done) done = lifetime_option(shell->tool, args, &ttl_ms);
+    if (!done && set) done = data_check_writable(shell->tool, args, name);
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     if (!done && !set) done = begin_reading(shell, &txn);
     if (done) return done;
@@ -194,7 +204,7 @@ static int run_del(struct shell *shell, const struct args *args)
     sdb_keyspace *keyspace;
     sdb_txn *txn = shell->txn;
     sdb_status status = SDB_OK;
-    int done = take_operands(shell, args, 1, &name, &first);
+    int done = take_target(shell, args, 1, &name, &first);
 
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     if (done) return done;
@@ -239,7 +249,7 @@ static int run_delrange(struct shell *shell, const struct args *args)
     const char *name = NULL;
     sdb_keyspace *keyspace;
     struct data_view view = {0};
-    int done = take_operands(shell, args, 0, &name, &first);
+    int done = take_target(shell, args, 0, &name, &first);
 
     if (!done) done = take_view(shell, args, &view);
     if (!done && !args_narrow(args))
@@ -303,6 +313,7 @@ static int run_create(struct shell *shell, const struct args *args)
     int done = data_keyspace_options(shell->tool, args, &options);
 
     if (!done) done = lifetime_option(shell->tool, args, &options.ttl_ms);
+    if (!done) done = data_check_writable(shell->tool, args, args->operand[0].text);
     if (done) return done;
     return answer(shell, sdb_keyspace_make(shell->db, args->operand[0].text, &options, &keyspace));
 }
@@ -334,6 +345,7 @@ static int run_alter(struct shell *shell, const struct args *args)
     int done = data_keyspace_options(shell->tool, args, &options);
 
     if (!done) done = lifetime_option(shell->tool, args, &options.ttl_ms);
+    if (!done) done = data_check_writable(shell->tool, args, args->operand[0].text);
     if (!done && !args_has(args, OPTION_TTL) && !args_has(args, OPTION_ENGINE))
         done = tool_misuse(shell->tool, "alter wants --ttl or --engine");
     if (!done) done = data_keyspace(shell->tool, shell->db, args->operand[0].text, &keyspace);
@@ -348,8 +360,9 @@ static int run_drop(struct shell *shell, const struct args *args)
 {
     sdb_keyspace *keyspace;
     const char *name = args->operand[0].text;
-    int done = data_keyspace(shell->tool, shell->db, name, &keyspace);
+    int done = data_check_writable(shell->tool, args, name);
 
+    if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     if (!done) done = answer(shell, sdb_keyspace_drop(keyspace));
     if (!done && strcmp(shell->use, name) == 0) shell->use[0] = '\0';
     return done;
@@ -482,27 +495,29 @@ static int run_export(struct shell *shell, const struct args *args)
 const struct shell_command shell_data_commands[] = {
     {{"put", "[KEYSPACE] KEY VALUE",
       "Set a key to a value, and make the keyspace if need be",
-      NULL, ACCEPT(TTL), 2, 3, NULL}, run_put, true},
+      NULL, ACCEPT(TTL) | ACCEPT(FORCE), 2, 3, NULL}, run_put, true},
     {{"merge", "[KEYSPACE] KEY OPERATOR OPERAND",
       "Merge into a value: add NUMBER, append, max, min BYTES, union ELEMENT",
-      NULL, 0, 3, 4, NULL}, run_merge, true},
+      NULL, ACCEPT(FORCE), 3, 4, NULL}, run_merge, true},
     {{"get", "[KEYSPACE] KEY", "Print the value of a key", NULL, 0, 1, 2, NULL}, run_get, true},
-    {{"del", "[KEYSPACE] KEY", "Remove a key", NULL, 0, 1, 2, NULL}, run_del, true},
+    {{"del", "[KEYSPACE] KEY", "Remove a key", NULL, ACCEPT(FORCE), 1, 2, NULL}, run_del, true},
     {{"ttl", "[KEYSPACE] KEY",
       "Print how long a value has still to live, or (--ttl) set it",
-      NULL, ACCEPT(TTL), 1, 2, NULL}, run_ttl, true},
+      NULL, ACCEPT(TTL) | ACCEPT(FORCE), 1, 2, NULL}, run_ttl, true},
     {{"explain", "[KEYSPACE] KEY",
       "Tell which parts of the keyspace a read of the key looks into, and what that takes",
       NULL, 0, 1, 2, NULL}, run_explain, true},
     {{"delrange", "[KEYSPACE]",
-      "Remove all keys of a range", NULL, ACCEPT_RANGE, 0, 1, NULL}, run_delrange, true},
+      "Remove all keys of a range",
+      NULL, ACCEPT_RANGE | ACCEPT(FORCE), 0, 1, NULL}, run_delrange, true},
     {{"scan", "[KEYSPACE]",
       "Print entries in the order of their keys", NULL, ACCEPT_SCAN, 0, 1, NULL}, run_scan, true},
     {{"count", "[KEYSPACE]",
       "Count entries", NULL, ACCEPT_RANGE | ACCEPT(APPROX), 0, 1, NULL}, run_count, true},
     {{"create", "KEYSPACE",
       "Make a keyspace, at once and by itself",
-      NULL, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL), 1, 1, NULL}, run_create, false},
+      NULL, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT(FORCE), 1, 1, NULL},
+     run_create, false},
     {{"compact", "[KEYSPACE]",
       "Merge all of a keyspace of engine lsm into one run",
       NULL, 0, 0, 1, NULL}, run_compact, false},
@@ -511,10 +526,10 @@ const struct shell_command shell_data_commands[] = {
       NULL, ACCEPT(REWRITE), 0, 1, NULL}, run_train, false},
     {{"alter", "KEYSPACE",
       "Change how long values live that are put from now on, or how an LSM keyspace merges",
-      NULL, ACCEPT(TTL) | ACCEPT(ENGINE), 1, 1, NULL}, run_alter, true},
+      NULL, ACCEPT(TTL) | ACCEPT(ENGINE) | ACCEPT(FORCE), 1, 1, NULL}, run_alter, true},
     {{"drop", "KEYSPACE",
       "Remove a keyspace and all it holds, at once and by itself",
-      NULL, 0, 1, 1, NULL}, run_drop, true},
+      NULL, ACCEPT(FORCE), 1, 1, NULL}, run_drop, true},
     {{"import", "[KEYSPACE] SOURCE",
       "Read csv, tsv, JSON lines, words or a dump; see sdb help import",
       NULL, ACCEPT_IMPORT, 1, 2, NULL}, run_import, true},

@@ -66,8 +66,9 @@ static int run_help(struct shell *shell, const struct args *args)
     list_commands(shell_dot_commands);
     (void)puts(
         "\nA word is bare (up to a blank), 'as it is' ('' is a quote), \"with \\n \\t \\xNN\", or\n"
-        "x'686578'. An open quote, or a backslash at the end, goes on in the next line. # begins\n"
-        "a comment. Outside of begin and commit each change is a transaction of its own.");
+        "x'686578'. An open quote, or a backslash at the end, goes on in the next line. SQL runs\n"
+        "to its semicolon. Comments (#, -- and /* */) may come before any command. Outside of\n"
+        "begin and commit each change is a transaction of its own.");
     return STATUS_DONE;
 }
 

@@ -5,12 +5,16 @@
  * Idea: a file takes the place of standard output itself, so that whatever prints goes there. The
  *   errors stay where they are.
  * Invariants: I1 standard output is back when the shell ends, and when another file is named.
+ *   I2 a file that could not be written in full is removed.
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/common/files.h"
 #include "tools/shell/shell.h"
 
 enum { READ_DEPTH = 25 };
@@ -20,50 +24,91 @@ FILE *shell_program(const char *command, const char *way)
     return popen(command, way); /* the one place: a person has asked for it */
 }
 
-void shell_output_end(struct shell *shell)
+/* Removes an incomplete file. One that was reached through a symbolic link is emptied instead. */
+static void discard_file(const char *path, const struct stat *written)
+{
+    struct stat named;
+
+    if (!S_ISREG(written->st_mode) || stat(path, &named) != 0 || named.st_ino != written->st_ino ||
+        named.st_dev != written->st_dev)
+        return;
+    if (lstat(path, &named) == 0 && S_ISREG(named.st_mode) && unlink(path) == 0) return;
+    if (truncate(path, 0) != 0) tool_note("sdb: %s is incomplete, and cannot be removed", path);
+}
+
+/* Closes the target. Returns `error`, or the errno of a write that failed only now. */
+static int close_target(const struct shell_output *output, int error)
+{
+    struct stat written;
+    bool known;
+
+    if (output->pipe) {
+        if (pclose(output->pipe) != 0) tool_note("sdb: what results went to failed");
+        return error;
+    }
+    known = fstat(output->fd, &written) == 0;
+    if (close(output->fd) != 0 && !error) error = errno;
+    if (error && known) discard_file(output->target, &written);
+    return error;
+}
+
+int shell_output_end(struct shell *shell, int done)
+{
+    struct shell_output *output = &shell->output;
+    int error;
+
+    if (!output->redirected) return done;
+    error = tool_take_output_error();
+    (void)dup2(output->saved, STDOUT_FILENO);
+    (void)close(output->saved);
+    error = close_target(output, error);
+    if (error)
+        done = tool_fail(shell->tool, "%s cannot be written: %s", output->target, strerror(error));
+    free(output->target);
+    *output = (struct shell_output){.redirected = false};
+    return done;
+}
+
+int shell_output_after(struct shell *shell, int done)
 {
     struct shell_output *output = &shell->output;
 
-    if (!output->redirected) return;
-    (void)fflush(stdout);
-    (void)dup2(output->saved, STDOUT_FILENO);
-    (void)close(output->saved);
-    if (output->pipe && pclose(output->pipe) != 0) tool_note("sdb: what results went to failed");
-    *output = (struct shell_output){.redirected = false};
+    if (!output->redirected) return done;
+    tool_flush_output();
+    if (ferror(stdout) || (output->commands && --output->commands == 0))
+        return shell_output_end(shell, done);
+    return done;
 }
 
-void shell_output_after(struct shell *shell)
+/* Opens the file or starts the program. Returns its descriptor, or -1 with errno set. */
+static int open_target(const struct tool *tool, struct shell_output *output)
 {
-    if (shell->output.commands && --shell->output.commands == 0) shell_output_end(shell);
+    if (*output->target != '|') return output->fd = tool_create_file(tool, output->target);
+    output->pipe = shell_program(output->target + 1, "w");
+    return output->pipe ? fileno(output->pipe) : -1;
 }
 
 static int redirect(struct shell *shell, const char *target)
 {
     struct shell_output *output = &shell->output;
-    int fd;
+    int fd = -1, done = shell_output_end(shell, STATUS_DONE);
 
-    shell_output_end(shell);
-    if (strcmp(target, "stdout") == 0) return STATUS_DONE;
-    (void)fflush(stdout);
-    if (*target == '|') {
-        output->pipe = shell_program(target + 1, "w");
-        fd = output->pipe ? fileno(output->pipe) : -1;
-    } else {
-        fd = open(target, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0666);
-    }
+    if (done || strcmp(target, "stdout") == 0) return done;
+    if (tool_is_database(shell->tool, target))
+        return tool_fail(shell->tool, "%s is the database itself", target);
+    tool_flush_output();
+    if (ferror(stdout)) return STATUS_FAILED; /* reported at exit; the file is not to blame */
+    output->target = strdup(target);
     output->saved = fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
-    output->redirected = fd >= 0 && output->saved >= 0 && dup2(fd, STDOUT_FILENO) >= 0;
-    if (!output->redirected) {
-        int done = tool_fail(shell->tool, "%s cannot be written: %s", target, strerror(errno));
-
-        if (output->saved >= 0) (void)close(output->saved);
-        if (output->pipe) (void)pclose(output->pipe);
-        if (!output->pipe && fd >= 0) (void)close(fd);
-        *output = (struct shell_output){.redirected = false};
-        return done;
-    }
-    if (!output->pipe) (void)close(fd);
-    return STATUS_DONE;
+    if (output->target && output->saved >= 0) fd = open_target(shell->tool, output);
+    output->redirected = fd >= 0 && dup2(fd, STDOUT_FILENO) >= 0;
+    if (output->redirected) return STATUS_DONE;
+    done = tool_fail(shell->tool, "%s cannot be written: %s", target, strerror(errno));
+    if (output->saved >= 0) (void)close(output->saved);
+    if (fd >= 0) (void)close_target(output, 0);
+    free(output->target);
+    *output = (struct shell_output){.redirected = false};
+    return done;
 }
 
 /* The words of a command that begins with |, or a file's name. */

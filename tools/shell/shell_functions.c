@@ -17,6 +17,7 @@
 #include <sdb/function.h>
 
 #include "tools/formats/csvtext.h"
+#include "tools/shell/regexp_limits.h"
 #include "tools/shell/shell.h"
 
 enum { SENTENCE = 400 };
@@ -119,10 +120,13 @@ static void free_pattern(void *context)
 static sdb_status compile(sdb_call *call, struct pattern *p, const char *text)
 {
     char why[SENTENCE / 2];
+    const char *limit;
     int answer;
 
     if (p->text && strcmp(p->text, text) == 0) return SDB_OK;
     forget_pattern(p);
+    limit = regexp_exceeded_limit(text);
+    if (limit) return fail_with(call, "the REGEXP pattern", "is too complex", limit);
     answer = regcomp(&p->regex, text, REG_EXTENDED | REG_NOSUB);
     if (answer) {
         (void)regerror(answer, &p->regex, why, sizeof why);

@@ -11,6 +11,7 @@
 
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
+#include "tools/common/files.h"
 #include "tools/formats/plaintable.h"
 #include "tools/shell/shell.h"
 
@@ -23,7 +24,9 @@ static int print_line(void *context, sdb_stmt *row)
     const char *end = context;
 
     (void)fwrite(text.data, 1, text.size, stdout);
-    return fputs(end, stdout) == EOF || tool_interrupted();
+    (void)fputs(end, stdout);
+    if (ferror(stdout)) tool_output_failed();
+    return ferror(stdout) || tool_interrupted();
 }
 
 /* Prints a definition with its semicolon, behind the comment that it may end in. */
@@ -54,6 +57,8 @@ static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, v
     if (text->failed) return tool_fail(shell->tool, "there is no memory for the names");
     if (shell_sql_open(shell)) return STATUS_FAILED;
     status = sdb_sql_exec(shell->sql, bytebuf_text(text), fn, context);
+    /* `fn` stopped it: after reporting an error, or at a failed write, which is reported later. */
+    if (status == SDB_CANCELLED && !tool_interrupted()) return STATUS_FAILED;
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(shell->tool, status);
 }
 
@@ -155,10 +160,12 @@ static int print_database(void *context, sdb_stmt *row)
 {
     const struct shell *shell = context;
     sdb_slice name = sdb_stmt_text(row, 1), path = sdb_stmt_text(row, 2);
+    sdb_db *db = NULL;
 
+    (void)sdb_sql_database(shell->sql, (unsigned)sdb_stmt_int(row, 0), &db);
     (void)printf("%.*s: %.*s %s\n", (int)name.size, (const char *)name.data, (int)path.size,
                  (const char *)path.data,
-                 shell->tool->options.flags & SDB_OPEN_READONLY ? "r/o" : "r/w");
+                 sdb_is_readonly(db ? db : shell->db) ? "r/o" : "r/w");
     return 0;
 }
 
@@ -287,6 +294,8 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
     int done;
 
+    if (shell->output.redirected && !shell->output.pipe)
+        tool_restrict_access(shell->tool, shell->output.fd);
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
                   IN_ORDER, args, dump_one, &d);

@@ -2,60 +2,14 @@
 /*
  * shell_sql.c: SQL in the shell.
  *
- * Idea: a command whose first words begin a statement of SQL is one, and goes on until its
- *   semicolon. What `begin` begins is the transaction of both: SQL's, in which the other commands
- * work too.
+ * Idea: the transaction that `begin` starts is SQL's, and the key-value commands work in it too.
+ * Not here: which commands are SQL, and where they end (reader.h).
  */
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "tools/shell/shell.h"
-
-/* The next word of a text, in small letters. */
-static const char *next_word(const char *at, const char *end, char *word, size_t room)
-{
-    size_t size = 0;
-
-    while (at < end && strchr(" \t\r\n", *at)) at++;
-    for (; at < end && ((*at | 0x20) >= 'a' && (*at | 0x20) <= 'z'); at++)
-        if (size + 1 < room) word[size++] = (char)(*at | 0x20);
-    word[size] = '\0';
-    return at;
-}
-
-static bool is_one_of(const char *word, const char *const *words)
-{
-    while (*words && strcmp(*words, word) != 0) words++;
-    return *words != NULL;
-}
-
-bool shell_is_sql(const char *text, size_t size)
-{
-    static const char *const always[] = {"select", "insert", "update", "delete", "with", "values",
-                                         "replace", "pragma", "release", "reindex", "end",
-                                         "vacuum", "analyze", "attach", "detach", NULL};
-    static const char *const defining[] = {"table", "index", "unique", "view", "temp", "temporary",
-                                           "trigger", "virtual", NULL};
-    static const char *const shared[] = {"begin", "commit", "rollback", "savepoint", NULL};
-    char first[16], second[16];
-    const char *end = text + size, *rest = next_word(text, end, first, sizeof first);
-    const char *at = next_word(rest, end, second, sizeof second);
-
-    if (!*first)
-        return (at < end && *at == ';') ||
-               (size > 1 && (memcmp(text, "--", 2) == 0 || memcmp(text, "/*", 2) == 0));
-    if (strcmp(first, "create") == 0 || strcmp(first, "drop") == 0 || strcmp(first, "alter") == 0)
-        return is_one_of(second, defining) ||
-               (!*second && memchr(text, '\n', size)); /* the next line says what */
-    if (strcmp(first, "explain") == 0 && !*second)
-        return at < end ? *at == '(' : memchr(text, '\n', size) != NULL;
-    if (strcmp(first, "explain") == 0)
-        return strcmp(second, "query") == 0 || (at < end && *at == '(') ||
-               (strcmp(second, first) != 0 && shell_is_sql(rest, (size_t)(end - rest)));
-    /* the shell has commands of these names, which do the same */
-    if (is_one_of(first, shared)) return memchr(text, ';', size) != NULL;
-    return is_one_of(first, always);
-}
 
 /* Shows a person that a statement is at work, until its first row; Ctrl-C ends it. */
 static int at_work(void *context)
@@ -150,12 +104,7 @@ static int explain_first(struct shell *shell, const char *text, size_t size)
 /* EXPLAIN gives a plan, which is a tree; or one value, which is JSON. */
 static bool is_plan(const sdb_stmt *stmt, const char *text)
 {
-    char first[16];
-
-    if (sdb_stmt_columns(stmt) == 1) return false;
-    text += strspn(text, " \t\r\n;");
-    (void)next_word(text, text + strlen(text), first, sizeof first);
-    return strcmp(first, "explain") == 0;
+    return sdb_stmt_columns(stmt) != 1 && strncasecmp(text, "explain", 7) == 0;
 }
 
 /* Shows the line with the mistake, and points at it. */
@@ -175,21 +124,45 @@ static void point_at(const char *text, size_t at)
     tool_note("  %s^", mark);
 }
 
+/* Returns `to`, and adds the lines up to it to the script's line number. */
+static const char *move_to(struct tool *tool, const char *from, const char *to)
+{
+    for (; tool->line && from < to; from++) tool->line += *from == '\n';
+    return to;
+}
+
+/* Reports a statement that could not be prepared. In a script, the line is the script's. */
+static int fail_prepare(struct shell *shell, sdb_status status, const char *all, const char *text)
+{
+    size_t at = sdb_sql_wrong_at(shell->sql);
+    const char *message = sdb_errmsg(), *reason = strstr(message, ": ");
+    int done;
+
+    if (at == SDB_SQL_WHOLE) return tool_fail_status(shell->tool, status);
+    if (shell->tool->line && reason && strncmp(message, "line ", 5) == 0) {
+        (void)move_to(shell->tool, text, text + at);
+        done = tool_fail(shell->tool, "%s", reason + 2);
+    } else {
+        done = tool_fail_status(shell->tool, status);
+    }
+    point_at(all, (size_t)(text - all) + at);
+    return done;
+}
+
 int shell_sql(struct shell *shell, const char *text)
 {
+    const char *all = text, *end = text + strlen(text);
     int done = shell_sql_ready(shell);
     sdb_stmt *stmt;
     size_t size;
 
-    while (!done && *text && !tool_interrupted()) {
-        sdb_status status = sdb_stmt_prepare(shell->sql, text, SDB_SQL_WHOLE, &stmt, &size);
+    while (!done && !tool_interrupted()) {
+        sdb_status status;
 
-        if (status != SDB_OK) {
-            done = tool_fail_status(shell->tool, status);
-            if (sdb_sql_wrong_at(shell->sql) != SDB_SQL_WHOLE)
-                point_at(text, sdb_sql_wrong_at(shell->sql));
-            break;
-        }
+        text = move_to(shell->tool, text, reader_skip_comments(text));
+        if (text == end) break;
+        status = sdb_stmt_prepare(shell->sql, text, (size_t)(end - text), &stmt, &size);
+        if (status != SDB_OK) return fail_prepare(shell, status, all, text);
         if (stmt && shell->expert) {
             shell->expert = false;
             done = shell_expert(shell, text, size);
@@ -202,7 +175,7 @@ int shell_sql(struct shell *shell, const char *text)
         }
         sdb_stmt_free(stmt);
         shell->txn = sdb_sql_txn(shell->sql);
-        text += size;
+        text = move_to(shell->tool, text, text + size);
     }
     return done;
 }

@@ -52,10 +52,8 @@ static void add_line(struct bytebuf *out, size_t option, const struct word *valu
         bytebuf_add_quoted(out, value->text, value->size, '\'');
     } else if (value) {
         bytebuf_add(out, value->text, value->size);
-        if (shell_is_sql(value->text, value->size) && !sdb_sql_is_whole(value->text, value->size))
-            bytebuf_add_byte(out, ';'); /* which may be left out here */
     }
-    bytebuf_add_byte(out, '\n');
+    bytebuf_add(out, "\n", 2); /* with the NUL */
 }
 
 int startup_take(const struct tool *tool, const struct command *command, struct word *words,

@@ -10,8 +10,9 @@
 #include "tools/common/bytebuf.h"
 
 /*
- * Takes such options out of words[0…*count) and adds their commands to `out`, a line each; up to
- * the second operand, for then come statements. STATUS_DONE, or STATUS_MISUSED after a message.
+ * Takes such options out of words[0…*count) and adds their commands to `out`, each ended by a
+ * NUL; up to the second operand, for then come statements. STATUS_DONE, or STATUS_MISUSED after a
+ * message.
  */
 int startup_take(const struct tool *tool, const struct command *command, struct word *words,
                  size_t *count, struct bytebuf *out);

@@ -33,10 +33,20 @@ static bool is_space(char c)
     return c == ' ' || c == '\t' || c == '\n' || c == '\r';
 }
 
-/* A backslash that ends its line. */
+/* The size of a backslash that ends its line, with the LF or CR LF; 0 if there is none. */
+static ptrdiff_t join_size(const struct place *place)
+{
+    ptrdiff_t left = place->end - place->p;
+
+    if (*place->p != '\\') return 0;
+    if (left == 1) return 1;
+    if (place->p[1] == '\n') return 2;
+    return left > 2 && place->p[1] == '\r' && place->p[2] == '\n' ? 3 : 0;
+}
+
 static bool is_join(const struct place *place)
 {
-    return *place->p == '\\' && (place->p + 1 == place->end || place->p[1] == '\n');
+    return join_size(place) > 0;
 }
 
 /* Passes over white space and joined line ends. WORDS_UNFINISHED if the line ends with a join. */
@@ -44,8 +54,8 @@ static enum words_answer skip_space(struct place *place)
 {
     while (place->p < place->end) {
         if (is_join(place)) {
-            if (place->end - place->p <= 2) return WORDS_UNFINISHED;
-            place->p += 2;
+            if (place->end - place->p <= join_size(place)) return WORDS_UNFINISHED;
+            place->p += join_size(place);
         } else if (is_space(*place->p)) {
             place->p++;
         } else {
@@ -86,8 +96,8 @@ static enum words_answer take_escape(struct place *place)
     int high, low;
 
     if (place->end - place->p < 2) return WORDS_UNFINISHED;
-    if (place->p[1] == '\n') {
-        place->p += 2;
+    if (is_join(place)) {
+        place->p += join_size(place);
         return WORDS_WHOLE;
     }
     found = place->p[1] ? strchr(names, place->p[1]) : NULL;

@@ -1,0 +1,88 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# output_files.sh: files that the program writes are as private as the database, and are whole or
+# absent when a write fails.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+umask 022
+"$sdb" t.sdb "CREATE TABLE t AS SELECT randomblob(500) AS a FROM generate_series(1, 1500)"
+"$sdb" t.sdb "SELECT hex(a) FROM t" | "$sdb" import t.sdb k - --format lines >/dev/null
+formats="csv tsv jsonl txt dump"
+all=dump
+if "$sdb" export t.sdb probe.sqlite >/dev/null 2>&1; then all="dump sqlite"; fi
+
+# ---- permissions --------------------------------------------------------------------------------
+# modes MODE: the distinct permissions of every kind of copy of a database with that mode
+modes()
+{
+    chmod "$1" t.sdb
+    mkdir "$1"
+    "$sdb" export t.sdb k "$1/k.csv"
+    for ending in $all; do "$sdb" export t.sdb "$1/all.$ending"; done
+    "$sdb" t.sdb ".once $1/dump.sql" .dump ".output $1/rows" "SELECT 1" ".backup $1/backup.sdb"
+    "$sdb" restore "$1/backup.sdb" "$1/restored.sdb"
+    stat -c %a "$1"/* | sort -u >modes
+}
+for mode in 644 640 600; do
+    modes "$mode" >/dev/null
+    is "$(cat modes)" "$mode" "copies of a database of mode $mode"
+done
+run "$sdb" t.sdb ".once 644/dump.sql" .dump "export k 644/k.csv --force"
+is "$(stat -c %a 644/dump.sql 644/k.csv | sort -u)" 600 "a public file is narrowed when replaced"
+if chgrp 54321 t.sdb 2>/dev/null; then
+    chmod 640 t.sdb
+    run "$sdb" export t.sdb group.dump
+    is "$(stat -c %a:%g group.dump)" 640:54321 "a copy is in the database's group"
+else
+    skip "cannot change the group of a file"
+fi
+ln -s t.sdb link
+run "$sdb" t.sdb ".output link"
+like "$status:$err" "1:*link is the database itself" ".output does not truncate the database"
+
+# ---- failed writes ------------------------------------------------------------------------------
+run "$sdb" t.sdb ".output /dev/full" ".print a" ".print b"
+is "$status:$out:$err" "1::sdb: t.sdb: /dev/full cannot be written: No space left on device" \
+    "a short output fails at its command"
+run sh -c '"$0" t.sdb .dump >/dev/full' "$sdb"
+like "$status:$err" "1:sdb: *standard output cannot be written: No space left on device" \
+    "a dump to standard output"
+
+# Each command runs in $limit, which lets it write 256 KiB into the folder "small".
+mkdir small
+if unshare -rm mount -t tmpfs tmpfs small 2>/dev/null; then
+    limit='mount -t tmpfs -o size=256k tmpfs small'
+    enter="unshare -rm"
+    reason="No space left on device"
+    chgrp "$(id -g)" t.sdb
+else
+    limit='ulimit -f 512'
+    enter=
+    reason="File too large"
+fi
+
+# fails FILE ARGUMENT...: the one message names FILE and the reason, and nothing is left.
+fails()
+{
+    file=$1
+    shift
+    # shellcheck disable=SC2086 # $enter is a command with its options, or nothing
+    run $enter sh -c "$limit"'; "$@"; echo "status $?"; ls -A small' sh "$sdb" "$@"
+    like "$out:$(echo "$err" | wc -l):$err" "status 1:1:*$file*$reason*" "no space: $*"
+}
+
+fails small/o.sql --readonly t.sdb ".output small/o.sql" .dump
+fails small/o.txt --readonly t.sdb ".once small/o.txt" "SELECT hex(a) FROM t"
+fails small/o.txt --readonly t.sdb ".output small/o.txt" "scan k"
+fails small/o.txt --readonly -box t.sdb ".once small/o.txt" "SELECT hex(a) FROM t"
+for ending in $formats; do fails "small/k.$ending" export t.sdb k "small/k.$ending"; done
+for ending in $all; do fails "small/all.$ending" export t.sdb "small/all.$ending"; done
+fails small/b.sdb backup t.sdb small/b.sdb
+fails small/r.sdb restore 600/backup.sdb small/r.sdb
+
+# ---- closed descriptors -------------------------------------------------------------------------
+"$sdb" t.sdb ".once closed.txt" "SELECT count(*) FROM t" "get k none" <&- >&- 2>&-
+is "$(cat closed.txt)" 1500 "with descriptors 0 to 2 closed, a file gets only its own output"
+run "$sdb" check t.sdb
+like "$status:$out" "0:sound*" "and the database is intact"
+done_testing

@@ -1,0 +1,58 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# regexp.sh: REGEXP refuses patterns that would exhaust the stack or memory, and takes usual ones.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+# repeat TEXT COUNT: an SQL expression for COUNT copies of TEXT
+repeat()
+{
+    printf "replace(hex(zeroblob(%d)), '00', '%s')" "$2" "$1"
+}
+
+# refused EXPRESSION REASON
+refused()
+{
+    run "$sdb" :memory: "SELECT 'a' REGEXP ($1)"
+    like "$status:$err" "1:*too complex*$2*" "refused ($2)"
+}
+
+refused "$(repeat '(' 20000) || 'a' || $(repeat ')' 20000)" "250 deep"
+refused "$(repeat '([)]' 20000)" "250 deep"
+refused "'((a{999}){999}){999}'" "100000 elements"
+refused "'a{99999999999999999999}'" "100000 elements"
+refused "'a' || $(repeat '+' 60)" "4000 operators"
+refused "'a' || $(repeat '*' 50000)" "empty loops"
+refused "'^' || $(repeat '(a*)*' 30)" "empty loop"
+refused "$(repeat '(\b' 99) || 'a' || $(repeat ')' 99)" "anchors"
+refused "'(\\b' || $(repeat 'a?' 400) || '){8}'" "anchors"
+refused "$(repeat 'a|' 50000)" "4000 operators"
+refused "'a{0,32767}'" "4000 operators"
+refused "$(repeat '\b' 100)" "anchors"
+refused "'(^|\$){99}'" "anchors"
+refused "'(a|){0,9}{0,9}+'" "500 ways"
+refused "'(|)(\\1\\1)*'" "back-reference"
+
+run "$sdb" :memory: "SELECT 'a' REGEXP ($(repeat '(' 250) || 'a' || $(repeat ')' 250)),
+    'b' REGEXP ($(repeat '^a$|' 300) || '^b$'), 'aab' REGEXP '^(a)\\1+b$', 'ä' REGEXP '^.$',
+    '(' REGEXP '^[](]{1,255}$', '1.2.3.4' REGEXP '\\b([0-9]{1,3}\\.){3}[0-9]{1,3}\\b',
+    'x' REGEXP '^a*$'"
+is "$status:$out" "0:1|1|1|1|1|1|0" "ordinary patterns work, in UTF-8 whatever the locale"
+
+# Random patterns: each gives a result or an error, never a signal.
+seed=${SEED:-1}
+echo "# SEED=$seed"
+awk -v seed="$seed" -v count="${PATTERNS:-500}" 'BEGIN {
+    srand(seed)
+    n = split("( ( ) ) () (a|) | * + ? {2} {0,9} {3,} { } [ ] [a-c] [[:alpha:]] ^ $ \\b \\1 \\ " \
+        "a a b .", piece, " ")
+    print ".bail off"
+    for (i = 0; i < count; i++) {
+        pattern = ""
+        for (k = int(rand() * 12); k >= 0; k--) pattern = pattern piece[int(rand() * n) + 1]
+        printf "SELECT \047aab a\047 REGEXP \047%s\047;\n", pattern
+    }
+    print ".print survived"
+}' >random.sql
+run timeout -s KILL 60 "$sdb" :memory: ".read random.sql"
+like "$status:$out" "1:*survived" "random patterns"
+done_testing

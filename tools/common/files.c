@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* files.c: creation, permissions and atomic replacement of the program's output files. */
+#include "tools/common/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* False for an in-memory database, which has no permissions to inherit. */
+static bool stat_database(const struct tool *tool, struct stat *out)
+{
+    return tool->path && strcmp(tool->path, ":memory:") != 0 && stat(tool->path, out) == 0;
+}
+
+bool tool_is_database(const struct tool *tool, const char *path)
+{
+    struct stat file, database;
+
+    return stat(path, &file) == 0 && stat_database(tool, &database) &&
+           database.st_ino == file.st_ino && database.st_dev == file.st_dev;
+}
+
+/* The permissions that a copy may have. In another group, only what everyone has is safe. */
+static mode_t allowed_mode(const struct stat *database, bool same_group)
+{
+    mode_t everyone = database->st_mode & (database->st_mode >> 3) & S_IRWXO;
+
+    return S_IRWXU | (same_group ? database->st_mode & (S_IRWXG | S_IRWXO)
+                                 : everyone << 3 | everyone);
+}
+
+/* Creates a file that must not exist yet. */
+static int create_copy(const struct tool *tool, const char *path, int access)
+{
+    struct stat database, file;
+    bool inherits = stat_database(tool, &database);
+    mode_t mode = inherits ? 0666 & allowed_mode(&database, false) : 0666;
+    int fd = open(path, access | O_CREAT | O_EXCL | O_CLOEXEC, mode);
+
+    /* A database that is shared with its group alone gets a copy that the same group can read. */
+    if (fd >= 0 && inherits && (database.st_mode & ~mode & S_IRGRP) &&
+        fchown(fd, (uid_t)-1, database.st_gid) == 0 && fstat(fd, &file) == 0)
+        (void)fchmod(fd, (file.st_mode & 0777) | S_IRGRP);
+    return fd;
+}
+
+int tool_create_file(const struct tool *tool, const char *path)
+{
+    struct stat database;
+    int fd = create_copy(tool, path, O_WRONLY);
+
+    if (fd >= 0 || errno != EEXIST) return fd;
+    /* O_CREAT is for a dangling symbolic link. */
+    return open(path, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC,
+                stat_database(tool, &database) ? 0666 & allowed_mode(&database, false) : 0666);
+}
+
+/* Sets the permissions of `fd` to those in `mode` that the database allows. */
+static void set_allowed_mode(const struct tool *tool, int fd, mode_t mode)
+{
+    struct stat database, file;
+
+    if (fstat(fd, &file) != 0) return;
+    if (stat_database(tool, &database))
+        mode &= allowed_mode(&database, file.st_gid == database.st_gid);
+    if ((file.st_mode & 0777) != (mode & 0777)) (void)fchmod(fd, mode & 0777);
+}
+
+void tool_restrict_access(const struct tool *tool, int fd)
+{
+    struct stat file;
+
+    if (fstat(fd, &file) == 0 && S_ISREG(file.st_mode)) set_allowed_mode(tool, fd, file.st_mode);
+}
+
+/* Gives `fd` the owner and group of `model`. Returns the permissions that are then safe. */
+static mode_t take_owner(int fd, const struct stat *model)
+{
+    if (fchown(fd, model->st_uid, model->st_gid) == 0) return model->st_mode & 0777;
+    return model->st_mode & allowed_mode(model, fchown(fd, (uid_t)-1, model->st_gid) == 0);
+}
+
+void tool_keep_access(int fd, const char *path)
+{
+    struct stat model;
+
+    if (stat(path, &model) == 0) (void)fchmod(fd, take_owner(fd, &model) | S_IRUSR | S_IWUSR);
+}
+
+static int check_replaceable(const struct tool *tool, const char *target, mode_t mode, bool force)
+{
+    if (tool_is_database(tool, target)) return tool_fail(tool, "%s is the database itself", target);
+    if (!S_ISREG(mode)) return tool_fail(tool, "%s is no file that could be replaced", target);
+    if (!force) return tool_fail(tool, "%s: it is there already; --force replaces it", target);
+    return STATUS_DONE;
+}
+
+int tool_begin_file(const struct tool *tool, const char *target, bool force, char **out_part)
+{
+    struct stat old;
+    bool replaces = stat(target, &old) == 0;
+    char *part;
+    int fd;
+
+    if (replaces && check_replaceable(tool, target, old.st_mode, force)) return -1;
+    if (asprintf(&part, "%s.part-%ld", target, (long)getpid()) < 0) {
+        (void)tool_fail(tool, "out of memory for a file name");
+        return -1;
+    }
+    fd = replaces ? open(part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)
+                  : create_copy(tool, part, O_RDWR);
+    if (fd < 0) {
+        (void)tool_fail(tool, "%s: cannot be written: %s", target, strerror(errno));
+        free(part);
+        return -1;
+    }
+    if (replaces) set_allowed_mode(tool, fd, take_owner(fd, &old));
+    *out_part = part;
+    return fd;
+}
+
+int tool_end_file(const struct tool *tool, char *part, const char *target, int done)
+{
+    if (!done && rename(part, target) != 0)
+        done = tool_fail(tool, "%s: cannot be named: %s", target, strerror(errno));
+    if (done) (void)unlink(part);
+    free(part);
+    return done;
+}

@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * files.h: files that the program creates from a database's contents. Such a file is never
+ * readable by a user who cannot read the database (tool->path), not even while it is written.
+ */
+#ifndef SDB_TOOLS_FILES_H
+#define SDB_TOOLS_FILES_H
+
+#include "tools/common/tool.h"
+
+/* Whether `path` is the open database, under any name. */
+bool tool_is_database(const struct tool *tool, const char *path);
+
+/*
+ * Opens `path` for writing and truncates it. A new file gets no permission that the database
+ * lacks; an existing one keeps its permissions. Returns a descriptor, or -1 with errno set.
+ */
+int tool_create_file(const struct tool *tool, const char *path);
+/* Removes from an open regular file the group and other permissions that the database lacks. */
+void tool_restrict_access(const struct tool *tool, int fd);
+
+/*
+ * Creates a temporary file beside `target`, to be renamed by tool_end_file. An existing target
+ * needs `force`, and must not be the database. Returns a descriptor and the temporary name in
+ * *out_part, or -1 after a message.
+ */
+int tool_begin_file(const struct tool *tool, const char *target, bool force, char **out_part);
+/*
+ * Renames the temporary file to `target`, or removes it if `done` is not STATUS_DONE. Frees `part`.
+ * Returns `done`, or the status of a failed rename.
+ */
+int tool_end_file(const struct tool *tool, char *part, const char *target, int done);
+/* Gives a new file the owner and permissions of `path`, if that exists. */
+void tool_keep_access(int fd, const char *path);
+
+#endif

@@ -1,0 +1,12 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* regexp_limits.h: rejects patterns that would exhaust the stack or memory in regcomp(3). */
+#ifndef SDB_TOOLS_REGEXP_LIMITS_H
+#define SDB_TOOLS_REGEXP_LIMITS_H
+
+/*
+ * Checks a POSIX extended regular expression in one pass. Returns NULL if it is within the limits,
+ * else a message in static storage. Syntax errors are left for regcomp to report.
+ */
+const char *regexp_exceeded_limit(const char *pattern);
+
+#endif
