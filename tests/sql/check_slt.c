@@ -225,11 +225,17 @@ static bool read_record(FILE *in, char *text)
     return size != 0;
 }
 
+/* Does a condition name the engine "sqlite"? "sqlite340" is another one. */
+static bool names_sqlite(const char *engine)
+{
+    return strcspn(engine, " \t\r\n") == 6 && strncmp(engine, "sqlite", 6) == 0;
+}
+
 /* Does a condition leave the record out? */
 static bool leaves_out(const char *line)
 {
-    return strncmp(line, "skipif sqlite", 13) == 0 ||
-           (strncmp(line, "onlyif ", 7) == 0 && strncmp(line, "onlyif sqlite", 13) != 0);
+    return (strncmp(line, "skipif ", 7) == 0 && names_sqlite(line + 7)) ||
+           (strncmp(line, "onlyif ", 7) == 0 && !names_sqlite(line + 7));
 }
 
 static void run_record(sdb_sql *db, char *text)
