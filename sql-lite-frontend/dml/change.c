@@ -416,6 +416,7 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     bool again = run->sql->last_changer == changer;
 
     run->changes = changer->upserted = 0;
+    changer->epoch = run->runs;
     run->sql->last_changer = changer;
     changer->is_stale = false;
     TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));

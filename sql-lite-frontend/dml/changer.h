@@ -23,6 +23,8 @@ struct changer {
     bool is_stale;          /* others have written since the rows were read */
     struct select *outer;   /* of a trigger whose step this is */
     struct cells *cells;
+    uint64_t epoch;         /* run.runs when this execution began; triggers advance that */
+    bool pins_ctes;         /* RETURNING or an upsert has a subquery, which may read a CTE */
     struct select *returning;
     bool returns_own;       /* a SELECT in it reads the table that is changed */
     uint64_t returns;       /* how often it was computed then */

@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/plan/plan_from.h"
 
 /* The column that a name means; false: there is none. */
 static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
@@ -60,11 +61,64 @@ static void add_old_row(struct resolver *r, struct select *core, const struct so
     }
 }
 
+/* ---- subqueries that run between writes --------------------------------------------------- */
+
+static bool items_have_select(const struct items *items)
+{
+    for (const struct item *i = items->first; i; i = i->next)
+        if (sdb__expr_has_select(i->expr)) return true;
+    return false;
+}
+
+static bool has_late_subquery(const struct change *change)
+{
+    for (const struct upsert *u = change->upsert; u; u = u->next)
+        if (items_have_select(&u->sets) || sdb__expr_has_select(u->where)) return true;
+    return items_have_select(&change->returning);
+}
+
+/*
+ * A CTE on the inner side of a join that cannot be flattened is materialized, as in SQLite, so that
+ * a later subquery sees the rows that the join saw.
+ */
+static void materialize_joined_ctes(const struct select *select)
+{
+    for (const struct source *s = select->from.first; s; s = s->next) {
+        const struct select *body = s->with ? s->with->select : NULL;
+
+        if (body && s != select->from.first && s->with->keeping == KEEP_IF_SHARED &&
+            (!select_keeps_rows(body) || !body->from.first || body->before || body->limit))
+            s->with->keeping = KEEP_ALWAYS;
+    }
+}
+
+/* Has an uncorrelated subquery run once for each execution, whatever triggers write. */
+static bool pin_subquery(void *changer, struct expr *x)
+{
+    if (x->select) x->select->epoch = &((struct changer *)changer)->epoch;
+    return true;
+}
+
+static bool is_other_table(void *changer, struct source *source)
+{
+    return source->table != ((const struct changer *)changer)->writer->table;
+}
+
+/* The same in RETURNING, unless the subquery reads the target table other than through a CTE. */
+static bool pin_returned_subquery(void *changer, struct expr *x)
+{
+    return !x->select || !sdb__select_walk(x->select, is_other_table, NULL, changer) ||
+           pin_subquery(changer, x);
+}
+
+/* ---- plans -------------------------------------------------------------------------------- */
+
 static struct op *plan_rows(struct planner *planner, struct resolver *r, const struct changer *c,
                             struct select *select)
 {
     struct op *op;
 
+    if (c->pins_ctes) materialize_joined_ctes(select);
     planner->next_source = r->next_source;
     op = sdb__plan_select(planner, select, c->cells, planner->next_source++);
     r->next_source = planner->next_source;
@@ -152,6 +206,8 @@ static bool plan_returning(struct planner *planner, struct resolver *r, struct c
     c->returning = over;
     c->returns_own = sdb__select_reads(&(struct select){.result = over->result}, c->writer->table);
     if (c->returns_own) c->is_direct = false; /* what their plan keeps would be void, too */
+    for (const struct item *i = over->result.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, pin_returned_subquery, c);
     planner->next_source = r->next_source;
     c->returned = sdb__plan_codes(planner, &over->result, 0, &scope);
     r->next_source = planner->next_source;
@@ -254,6 +310,9 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
         for (struct item *i = u->sets.first; i; i = i->next) sdb__resolve_over(r, i->expr, over);
         sdb__resolve_over(r, u->where, over);
         if (r->p->status != SDB_OK) return false;
+        for (struct item *i = u->sets.first; i; i = i->next)
+            (void)sdb__expr_walk(i->expr, pin_subquery, c);
+        (void)sdb__expr_walk(u->where, pin_subquery, c);
         to->upsert = u;
         to->targets = find_targets(planner, r, there, &u->sets);
         planner->next_source = r->next_source;
@@ -442,6 +501,17 @@ static void refuse_target(struct resolver *r, const struct source *target)
                         target->name);
 }
 
+/* Finds the column that SHORTEN drops, or the index that CREATE INDEX fills. */
+static void find_named_part(struct changer *c, const char *name)
+{
+    if (c->kind == STATEMENT_SHORTEN)
+        c->index_number = (unsigned)sdb__table_column(c->writer->table, name);
+    if (c->kind != STATEMENT_CREATE_INDEX) return;
+    for (c->index = c->writer->table->indexes;
+         c->index && sdb__name_compare(c->index->name, name) != 0; c->index = c->index->next)
+        c->index_number++;
+}
+
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                  const struct statement *statement, struct select *outer,
                                  struct cells *cells)
@@ -456,6 +526,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     c->kind = statement->kind;
     c->outer = outer;
     c->cells = cells;
+    c->pins_ctes = change->with && has_late_subquery(change);
     names->with = change->with;
     over = sdb__resolve_table(r, change->table, NULL);
     sdb__parse_count(r->p, SDB_LIMIT_COLUMNS, change->columns.count, change->table->at);
@@ -471,14 +542,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
     c->is_direct = c->kind > STATEMENT_DELETE;
-    if (c->kind == STATEMENT_SHORTEN)
-        c->index_number = (unsigned)sdb__table_column(c->writer->table, statement->name);
-    if (c->kind == STATEMENT_CREATE_INDEX) {
-        for (c->index = c->writer->table->indexes;
-             c->index && sdb__name_compare(c->index->name, statement->name) != 0;
-             c->index = c->index->next)
-            c->index_number++;
-    }
+    find_named_part(c, statement->name);
     if (c->kind == STATEMENT_INSERT) {
         good = plan_insert(planner, r, c, change, names);
     } else {
@@ -494,11 +558,12 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     spare_checks(c);
     plan_standards(r, c, over);
     sdb__writer_order(c->writer, r->p);
+    if (r->p->status != SDB_OK || planner->p->status != SDB_OK || !c->writer->trials) return NULL;
     planner->live = true;
-    good = r->p->status == SDB_OK && planner->p->status == SDB_OK && c->writer->trials &&
-           plan_returning(planner, r, c, over, &change->returning);
+    good = plan_returning(planner, r, c, over, &change->returning);
     planner->live = false;
     if (!good) return NULL;
+    for (struct with *w = change->with; w && c->pins_ctes; w = w->next) sdb__with_pin(w, &c->epoch);
     planner->next_source = r->next_source;
     c->old = sdb__plan_alloc(planner, c->writer->table->column_count + 1, sizeof *c->old);
     if (c->kind <= STATEMENT_DELETE &&

@@ -390,6 +390,11 @@ void sdb__explain_scan(struct sql_text *t, const char *name, const struct table 
 /* Rows of WITH, for each of its uses. `once`: this one is opened no more than once. */
 struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,
                         struct cells *outer);
+/*
+ * Makes a materialized CTE keep its rows until *epoch changes, whatever is written meanwhile. Call
+ * it after all uses are planned. It does nothing for a CTE that was inlined.
+ */
+void sdb__with_pin(struct with *with, const uint64_t *epoch);
 
 /*
  * A SELECT within an expression: args of `code` are what stands before IN. What it has found is

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * func_each.c: json_each and json_tree: what stands in a document, a row for each value.
+ * func_each.c: json_each, json_tree and their jsonb forms: a row for each value of a document.
  *
  * `id` numbers values and the names of members in the order of the text, from 0 for the document.
  */
@@ -10,12 +10,13 @@
 
 #include "engine/base/status.h"
 #include "engine/value/json.h"
+#include "sql-lite-frontend/func/jsonb.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 struct listing {
     struct call call;
     struct rowset *rows;
-    bool deep;
+    bool deep, binary;
     int64_t next; /* id */
 };
 
@@ -94,7 +95,8 @@ static sdb_status list_one(struct listing *l, struct json piece, const struct pl
     struct value value = value_null();
     const char *type = sdb__json_type(piece);
 
-    TRY(sdb__json_value(&l->call, piece, &value));
+    TRY(nested && l->binary ? sdb__jsonb_write(&l->call, piece, &value)
+                            : sdb__json_value(&l->call, piece, &value));
     TRY(sdb__rowset_copy(l->rows, l->call.run, (const struct value[]){
         place->key, value, value_text(type, strlen(type)), nested ? value_null() : value,
         value_int(id), place->parent < 0 ? value_null() : value_int(place->parent), place->full,
@@ -186,10 +188,11 @@ static sdb_status list_all(struct listing *l, const struct value *const *args, u
 }
 
 sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct value *const *args,
-                          unsigned count, int deep)
+                          unsigned count, int flags)
 {
     struct arena arena = {.allocator = run->allocator};
-    struct listing l = {{run, &arena, 0, NULL}, rows, deep, 0};
+    struct listing l = {{run, &arena, 0, NULL}, rows, flags & JSON_EACH_DEEP,
+                        flags & JSON_EACH_BINARY, 0};
     sdb_status status = list_all(&l, args, count);
 
     sdb__arena_done(&arena);

@@ -56,7 +56,9 @@ static const struct argument *arguments_of(const struct row_function *f)
                                              {"schema", AFFINITY_TEXT, {.type = VALUE_NULL}}};
 
     if (f->own) return NULL;
-    return !f->list ? series : f->list == sdb__json_each ? json : f->most == 2 ? pragma : NULL;
+    if (!f->list) return series;
+    if (f->list == sdb__json_each) return json;
+    return f->most ? &pragma[2 - f->most] : NULL; /* a setting takes only a schema */
 }
 
 /* ---- a series ----------------------------------------------------------------------------- */
@@ -109,6 +111,7 @@ static sdb_status take_hidden(struct call_op *c, const struct value *const *args
 
     for (unsigned i = 0; i < c->hidden_count; i++) {
         c->hidden[i] = i < c->arg_count ? *args[i] : arguments[i].standard;
+        if (c->hidden[i].type == VALUE_BLOB && c->function->list == sdb__json_each) continue;
         TRY(sdb__value_cast(&c->op.eval.texts, arguments[i].affinity, &c->hidden[i]));
     }
     return SDB_OK;
@@ -123,7 +126,7 @@ static APART sdb_status start_call(struct op *op)
     for (unsigned i = 0; i < c->arg_count; i++) args[i] = code_at(c->args[i], 0);
     TRY(take_hidden(c, args));
     c->is_over = !c->function->own;
-    if (c->function->own) return SDB_OK;
+    if (c->function->own || c->arg_count < c->function->least) return SDB_OK;
     return c->function->list ? c->function->list(op->eval.run, &c->rows, args, c->arg_count,
                                                  c->function->which)
                              : open_series(c, args);
@@ -212,8 +215,10 @@ static const struct row_function *find_function(const char *name)
                                        "path", NULL};
     static const char *const series[] = {"value"};
     static const struct row_function functions[] = {
-        {"json_each", 1, 2, json, 9, sdb__json_each, false, NULL},
-        {"json_tree", 1, 2, json, 9, sdb__json_each, true, NULL},
+        {"json_each", 1, 2, json, 9, sdb__json_each, 0, NULL},
+        {"json_tree", 1, 2, json, 9, sdb__json_each, JSON_EACH_DEEP, NULL},
+        {"jsonb_each", 1, 2, json, 9, sdb__json_each, JSON_EACH_BINARY, NULL},
+        {"jsonb_tree", 1, 2, json, 9, sdb__json_each, JSON_EACH_DEEP | JSON_EACH_BINARY, NULL},
         {"generate_series", 1, 3, series, 1, NULL, 0, NULL},
     };
 
@@ -312,5 +317,10 @@ void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr
         }
         if (given) source->args = sdb__parse_add(p, source->args, given, nameless);
     }
-    if (source->args.count < f->least) miscounted(p, source);
+    /*
+     * A list without its argument is empty. If the query reads that hidden column, it may expect a
+     * term that is not recognized above to supply it: an empty result would then be wrong.
+     */
+    if (source->args.count < f->least && (!arguments || !f->list || source->columns[f->width].used))
+        miscounted(p, source);
 }

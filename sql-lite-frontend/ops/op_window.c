@@ -275,10 +275,6 @@ static sdb_status run_function(struct window_op *w, const struct windowing *wind
     case WINDOW_CUME_DIST:
         *out = value_real((double)(grid_start(s, group + 1) - part->all.from) / (double)count);
         return SDB_OK;
-    case WINDOW_NTILE:
-        TRY(positive(args, "the argument of ntile", &n));
-        *out = value_int(tile_of(at - part->all.from, count, n));
-        return SDB_OK;
     case WINDOW_LAG: case WINDOW_LEAD:
         which = c->arg_count > 1 ? whole_of(args[1]) : value_int(1);
         n = which.i;
@@ -319,6 +315,23 @@ static sdb_status offset_of(struct window_op *w, struct code *code, const struct
                 window->unit == FRAME_RANGE ? "number" : "integer");
 }
 
+/* The number of tiles is the argument's value in the first row of the partition. */
+static sdb_status run_ntile(struct window_op *w, const struct section *part, unsigned number)
+{
+    const size_t first = part->all.from, count = part->all.to - first;
+    const struct value *argument = grid_row(&w->grid, first) + w->by->calls[number].first;
+    int64_t tiles;
+
+    TRY(w->grid.status);
+    TRY(positive(argument, "the argument of ntile", &tiles));
+    for (size_t i = 0; i < count; i++) {
+        const struct value tile = value_int(tile_of(i, count, tiles));
+
+        TRY(sdb__grid_put(&w->grid, first + i, number, &tile));
+    }
+    return SDB_OK;
+}
+
 static sdb_status run_call(struct window_op *w, const struct windowing *window,
                            const struct section *part, unsigned number)
 {
@@ -326,6 +339,7 @@ static sdb_status run_call(struct window_op *w, const struct windowing *window,
 
     w->edges[0] = w->edges[1] = part->all.from;
     if (w->by->calls[number].function->step) return run_aggregate(w, window, part, number);
+    if (w->by->calls[number].function->window == WINDOW_NTILE) return run_ntile(w, part, number);
     for (size_t at = part->all.from; at < part->all.to; at++) {
         TRY(run_function(w, window, part, number, at, &result));
         TRY(sdb__grid_put(&w->grid, at, number, &result));

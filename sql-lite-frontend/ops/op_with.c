@@ -26,6 +26,7 @@ struct shared {
     struct cells *cells;      /* what they need of rows around the statement; NULL: nothing */
     const uint8_t *collations;
     bool distinct;            /* UNION: each row once */
+    bool row_by_row;          /* `again` has a DISTINCT, which applies to each input row alone */
     struct given rows;
     struct rowfile rest;      /* behind those, if it does not read itself */
     struct seen seen;
@@ -34,7 +35,8 @@ struct shared {
     size_t from, to;          /* the rows of the last step */
     struct waiting queue;     /* ORDER BY: rows that have still to be given, and read */
     struct select bounds;     /* LIMIT and OFFSET: for each use from outside */
-    uint64_t run_in;
+    uint64_t run_in;          /* the value of *epoch for which the rows were made */
+    const uint64_t *epoch;    /* run.runs, unless it is pinned (sdb__with_pin) */
     unsigned readers;         /* uses from outside; one that is opened again counts twice */
     bool begun, done, busy;
     bool forgot;              /* the first rows are gone */
@@ -129,6 +131,20 @@ static sdb_status run_step(struct shared *s, struct op *op)
     return status;
 }
 
+/* Runs the recursive SELECTs over the rows of the last step. Returns SDB_END on success. */
+static sdb_status recurse(struct shared *s)
+{
+    const size_t end = s->to;
+    sdb_status status = SDB_END;
+
+    if (!s->row_by_row) return run_step(s, s->again);
+    for (; s->from < end && status == SDB_END; s->from++) {
+        s->to = s->from + 1;
+        status = run_step(s, s->again);
+    }
+    return status;
+}
+
 /* Makes more rows, or finds out that there are none. */
 static sdb_status step(struct shared *s)
 {
@@ -142,7 +158,7 @@ static sdb_status step(struct shared *s)
         return SDB_OK;
     }
     if (s->busy) return FAIL(SDB_INVALID, "a name of WITH reads itself more than once");
-    status = run_step(s, s->begun ? s->again : s->first);
+    status = s->begun ? recurse(s) : run_step(s, s->first);
     if (status != SDB_END) return status;
     s->begun = true;
     if (is_ordered(s)) status = sdb__waiting_give(&s->queue, run, &s->rows);
@@ -202,12 +218,15 @@ static sdb_status with_open(struct op *op)
         cells_set(s->cells, 0);
         TRY(sdb__cells_same(s->cells, op->eval.run, &same));
     }
-    if (!same || s->run_in != op->eval.run->runs) {
+    if (!same || s->run_in != *s->epoch) {
         begin_anew(s, op);
-        s->run_in = op->eval.run->runs;
+        s->run_in = *s->epoch;
         s->begun = s->done = s->busy = s->forgot = false;
         s->from = s->to = 0;
     }
+    /* Rows that a pinned CTE read later would reflect the statement's own changes. */
+    while (s->epoch != &op->eval.run->runs && s->readers > 1 && !s->again && !s->done)
+        TRY(read_more(s));
     assert(!s->forgot || w->inner);
     w->at = w->inner ? s->from : 0;
     op->eval.run->of_step |= w->inner;
@@ -270,8 +289,10 @@ static sdb_status plan_steps(struct planner *planner, const struct with *with, s
     const struct order *orders = NULL;
     bool unites = again->before != NULL;
 
-    for (struct select *i = last; i != again->before; i = i->before)
+    for (struct select *i = last; i != again->before; i = i->before) {
         unites = unites && i->compound <= COMPOUND_UNION;
+        s->row_by_row = s->row_by_row || i->distinct;
+    }
     if (!unites) {
         sdb__parse_fail(planner->p, SDB_INVALID, with->at,
                         "\"%s\" reads itself: that needs UNION or UNION ALL", with->name);
@@ -313,6 +334,7 @@ static sdb_status plan_parts(struct planner *planner, struct with *with)
         if (!s->cells) return planner->p->status;
     }
     with->shared = s;
+    s->epoch = &planner->run->runs;
     s->collations = collations;
     for (unsigned i = 0; i < with->fact_count; i++) collations[i] = with->facts[i].collation;
     sdb__given_init(&s->rows, planner->run, with->fact_count);
@@ -324,6 +346,13 @@ static sdb_status plan_parts(struct planner *planner, struct with *with)
     }
     s->first = sdb__plan_select(planner, last, s->cells, planner->next_source++);
     return planner->p->status;
+}
+
+void sdb__with_pin(struct with *with, const uint64_t *epoch)
+{
+    struct shared *s = with->shared;
+
+    if (s) s->epoch = epoch;
 }
 
 struct op *sdb__op_with(struct planner *planner, struct with *with, int number, bool once,

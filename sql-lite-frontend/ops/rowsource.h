@@ -28,8 +28,12 @@ const struct row_function *sdb__own_source(struct resolver *r, const struct sour
 struct op *sdb__op_call(struct planner *planner, const struct source *source,
                         const struct scope *scope);
 
-/* What stands in an array or object; `deep`: and all that stands in that (func_each.c). */
+enum {
+    JSON_EACH_DEEP = 1,  /* also the members of members */
+    JSON_EACH_BINARY = 2 /* arrays and objects are returned as JSONB */
+};
+/* Lists the members of an array or object (func_each.c). */
 sdb_status sdb__json_each(struct run *run, struct rowset *rows, const struct value *const *args,
-                          unsigned count, int deep);
+                          unsigned count, int flags);
 
 #endif

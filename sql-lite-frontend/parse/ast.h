@@ -90,6 +90,7 @@ struct expr {
     uint8_t collation;  /* enum ordered_text */
     bool was_column;    /* a COLLATE that nobody wrote: it counts as a column's does */
     bool was_computed;  /* a column of groups or windows that has no collation of its own */
+    bool is_unknown;    /* a COLLATE whose collation does not exist (unknown_collation.h) */
     bool quoted;        /* a name in double quotes, which may have been meant as text */
     bool distinct, star; /* of a call: f(DISTINCT x), f(*) */
     uint8_t strict;     /* the type of a STRICT table that its values have (strict.h); 0: none */
@@ -172,6 +173,7 @@ struct fact {
     bool has_collation; /* a column has one, and what somebody wrote */
     const struct table *of; /* and a column of that: what it is in the end; NULL: something else */
     int of_column;
+    bool needs_real;    /* it has REAL affinity, but an arm of its compound may return integers */
     bool hidden;        /* not one of *: the row's number, or: */
     bool is_argument;   /* what a function in FROM was called with */
     bool drops_json;    /* what a function of JSON has made is read of it as a text like another */
@@ -264,9 +266,9 @@ struct select {
     unsigned presorted;     /* they come by so many terms of ORDER BY, if not by all; likewise */
     bool may_window;
     bool may_aggregate, resolving_result; /* of the part that is being resolved */
-    bool resolving_group;   /* which sees no rows around it */
     bool resolving_args;    /* of functions in FROM: bare names do not mean arguments */
     bool resolving_idle;    /* terms of ORDER BY that will not be run */
+    const uint64_t *epoch;  /* if set, an uncorrelated subquery reruns only when this changes */
     struct select *outer;   /* around it */
     struct with *of;        /* the name whose rows it makes; NULL: none */
     const struct names *names;
@@ -369,12 +371,18 @@ struct column_definition {
 
 enum trigger_time { TRIGGER_BEFORE, TRIGGER_AFTER, TRIGGER_INSTEAD };
 
+/* ALTER_LAYOUT: RENAME, ADD COLUMN or DROP COLUMN. */
+enum alter_kind { ALTER_LAYOUT, ALTER_SET_NOT_NULL, ALTER_DROP_NOT_NULL, ALTER_ADD_CHECK,
+                  ALTER_DROP_CONSTRAINT };
+
 struct definition {
     const char *schema, *name, *on; /* on: the table of an index, or a trigger */
     const char *on_schema;
     int database;                   /* that `schema` means, or the rest; ddl.c finds it out */
-    const char *old, *to;           /* ALTER: a column that is renamed, or NULL; its new name */
+    const char *old, *to;           /* ALTER: the column or constraint, or NULL; its new name */
     bool quoted;                    /* that was written in quotes */
+    uint8_t alter;                  /* enum alter_kind */
+    uint32_t constraint_at;         /* where the text of the constraint that ALTER adds begins */
     bool unique, temporary;
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict;

@@ -147,21 +147,12 @@ static void put_over(struct parse *p, struct expr *x, const struct expr *child)
                         DEPTH_MOST);
 }
 
-/* Is the text's character at a place one of these? */
-static bool is_in(const struct parse *p, size_t at, const char *these)
-{
-    return p->text + at < p->end && p->text[at] && strchr(these, p->text[at]);
-}
-
 struct expr *sdb__parse_unary(struct parse *p, enum expr_op op, struct token at, struct expr *x)
 {
-    static const char least[] = "9223372036854775808";
     struct expr *y;
 
     if (op == OP_NEGATE && x->kind == EXPR_VALUE && x->value.type == VALUE_REAL &&
-        p->end - p->text >= (ptrdiff_t)(x->at + sizeof least) - 1 &&
-        memcmp(p->text + x->at, least, sizeof least - 1) == 0 && x->value.r == 0x1p63 &&
-        !is_in(p, x->at + sizeof least - 1, ".eE")) {
+        sdb__token_is_two_to_the_63(p->text + x->at, p->end)) {
         x->value = value_int(INT64_MIN);
         return x;
     }

@@ -26,6 +26,7 @@ struct parse {
     struct statement *statement;
     struct token last;           /* the one that is read: where a mistake is */
     bool in_trigger, ended;      /* whose steps are ended by semicolons, too */
+    bool has_unknown_collation;  /* some expression has `is_unknown` set */
     const char *constraint_name; /* CONSTRAINT name: of the one that comes next */
     const char *databases[2];    /* two different ones of those that stand before a table's name */
     int params;                  /* the highest number */

@@ -166,6 +166,15 @@ static int read_number(const char *at, const char *end, uint32_t *out_size)
     return *out_size == size ? code : TOKEN_WRONG;
 }
 
+bool sdb__token_is_two_to_the_63(const char *at, const char *end)
+{
+    const char *digit = "9223372036854775808";
+
+    while (at < end && (*at == '0' || *at == '_')) at++;
+    for (; at < end && *digit && (*at == *digit || *at == '_'); at++) digit += *at != '_';
+    return !*digit && (at == end || !memchr("0123456789_.eE", *at, 14));
+}
+
 /* Goes on in a name, in which a $ is a letter. */
 static uint32_t run_name(const char *at, const char *end, uint32_t size)
 {

@@ -205,6 +205,7 @@ static struct op *build_select(struct from *f, struct source *source, struct cel
         op = sdb__plan_select(f->planner, source->select, outer, source->number);
         sdb__group_end(f->planner, group);
     }
+    if (op) op = sdb__plan_real_affinity(f->planner, source, op);
     if (!op) return NULL;
     source->bindings = op->bindings;
     source->binding_count = op->width;

@@ -120,6 +120,10 @@ static inline bool select_keeps_rows(const struct select *s)
     return !s->values && !s->distinct && !s->aggregates && !s->group.count && !s->windowed;
 }
 
+/* Converts integers in the `needs_real` columns of a source, whose rows `op` returns, to reals. */
+struct op *sdb__plan_real_affinity(struct planner *planner, const struct source *source,
+                                   struct op *op);
+
 /* About how many rows a LIMIT lets through; 0: there is none. */
 double sdb__from_limit(const struct select *core);
 /* The sources that an expression needs, with the queries in it. */

@@ -20,6 +20,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 enum { NODES_MOST = 64 }; /* of what is copied for each use: views of views multiply it */
@@ -390,4 +391,45 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
         prune(p, s);
     }
     return p->status == SDB_OK;
+}
+
+/* ---- REAL affinity of a compound ---------------------------------------------------------- */
+
+static sdb_status integer_to_real(const struct call *call, const struct value *const *args,
+                                  unsigned count, struct value *out)
+{
+    (void)call;
+    (void)count;
+    *out = args[0]->type == VALUE_INT ? value_real((double)args[0]->i) : *args[0];
+    return SDB_OK;
+}
+
+struct op *sdb__plan_real_affinity(struct planner *planner, const struct source *source,
+                                   struct op *op)
+{
+    static const struct function convert = {.name = "real", 1, 1, PURE, integer_to_real};
+    const struct scope scope = {op->bindings, op->width, NULL};
+    struct code **codes;
+    bool is_needed = false;
+
+    for (unsigned i = 0; i < source->column_count; i++) is_needed |= source->columns[i].needs_real;
+    if (!is_needed) return op;
+    codes = sdb__plan_alloc(planner, source->column_count, sizeof(struct code *));
+    if (!codes) return NULL;
+    for (unsigned i = 0; i < source->column_count; i++) {
+        struct expr column = {.kind = EXPR_COLUMN, .source = source->number, .column = (int)i};
+        struct item argument = {.expr = &column};
+        const struct expr call = {.kind = EXPR_CALL, .function = &convert,
+                                  .list = {&argument, &argument, 1}};
+
+        if (sdb__compile(planner, source->columns[i].needs_real ? &call : &column, &scope,
+                         &codes[i]) != SDB_OK)
+            return NULL;
+    }
+    op = sdb__op_project(planner, op, codes, source->column_count);
+    for (unsigned i = 0; op && i < op->width; i++) {
+        op->bindings[i].source = source->number;
+        op->bindings[i].column = (int)i;
+    }
+    return op;
 }

@@ -33,6 +33,8 @@ struct subquery {
     struct pick pick;     /* the first of them */
     const struct value **values; /* room for a row of IN */
     struct since since;   /* it was found */
+    const uint64_t *epoch; /* of its SELECT; may be NULL */
+    uint64_t found_in;    /* the value of *epoch then */
     struct arena arena;   /* what it points to */
     struct spillset set;  /* of IN */
     const struct keyset *lent; /* of a twin: the original's, in its place */
@@ -101,7 +103,15 @@ static sdb_status run_plan(struct subquery *q, struct eval *e)
     if (status < SDB_OK) return status;
     op_close(q->plan);
     since_made(&q->since, e->run, outer);
+    if (q->epoch) q->found_in = *q->epoch;
     return SDB_OK;
+}
+
+/* Is the result of the last run still valid, given the same outer values? */
+static bool is_current(const struct subquery *q, struct run *run)
+{
+    if (q->epoch && !q->cells.first) return q->since.run && q->found_in == *q->epoch;
+    return since_holds(&q->since, run) && !(q->live && q->cells.first);
 }
 
 /* Could the row be one of them, if what is nothing were something? END: no. */
@@ -164,8 +174,7 @@ static sdb_status run_subquery(struct code *code, struct eval *e, const uint16_t
     for (unsigned k = 0; k < count; k++) {
         cells_set(&q->cells, rows[k]);
         TRY(sdb__cells_same(&q->cells, e->run, &same));
-        same = same && since_holds(&q->since, e->run) && !(q->live && q->cells.first);
-        if (!same) TRY(run_plan(q, e));
+        if (!same || !is_current(q, e->run)) TRY(run_plan(q, e));
         for (struct pick *p = &q->pick; p; p = p->next) {
             p->out[rows[k]] = p->found;
             /* the next row may need another value, in the same memory */
@@ -286,6 +295,7 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     q->cells.outside = outside;
     q->live = planner->live ||
               !sdb__expr_is_steady(&(struct expr){.kind = EXPR_EXISTS, .select = x->select}, true);
+    q->epoch = x->select->epoch;
     q->pick.column = (unsigned)x->column;
     if (x->kind == EXPR_IN) TRY(prepare_in(planner, q, x));
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */

@@ -107,8 +107,8 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
 
         if (own)
             add(&list, (const struct value[]){text(t->is_view ? "view" : "table"), text(t->name),
-                                              text(t->name), value_int(t->id), text(t->text),
-                                              value_int(t->id)});
+                                              text(t->name), value_int(t->is_view ? 0 : t->id),
+                                              text(t->text), value_int(t->id)});
         for (const struct index *i = own ? t->indexes : NULL; i; i = i->next)
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
                                               value_int(i->id), text(i->text),
@@ -167,6 +167,16 @@ static struct value type_of(const char *type)
     return text(type ? type : "");
 }
 
+/* The declared type, unless a compound has dropped the affinity that this type implies. */
+static struct value view_column_type(const struct fact *column)
+{
+    const bool is_dropped = column->affinity == AFFINITY_BLOB && column->type &&
+                            column->strict != STRICT_ANY &&
+                            sdb__affinity_of(column->type) != AFFINITY_BLOB;
+
+    return type_of(is_dropped ? "BLOB" : column->type);
+}
+
 /* Without the brackets of DEFAULT (…): programs put their own around it. */
 static struct value standard_of(struct parse *p, const struct column *c)
 {
@@ -202,8 +212,8 @@ static void list_columns(struct listing *list, const struct schema *schema,
         facts = sdb__catalog_view(list->p, schema, table, &count);
         for (unsigned i = 0; i < count; i++)
             add(list, (const struct value[]){
-                          value_int(i), text(facts[i].name), type_of(facts[i].type), value_int(0),
-                          text(NULL), value_int(0), value_int(0)});
+                          value_int(i), text(facts[i].name), view_column_type(&facts[i]),
+                          value_int(0), text(NULL), value_int(0), value_int(0)});
         return;
     }
     for (unsigned i = 0; table && i < table->column_count; i++) {
@@ -408,7 +418,8 @@ static void list_collations(struct listing *list, const struct schema *schema)
 /* Functions that stand in FROM are modules in SQLite. */
 static void list_modules(struct listing *list, const struct schema *schema)
 {
-    static const char *const built_in[] = {"generate_series", "json_each", "json_tree"};
+    static const char *const built_in[] = {"generate_series", "json_each", "json_tree",
+                                           "jsonb_each", "jsonb_tree"};
 
     for (size_t i = 0; i < sizeof built_in / sizeof *built_in; i++)
         add(list, (const struct value[]){text(built_in[i])});
@@ -460,18 +471,23 @@ struct select *sdb__catalog_text(struct parse *p, const char *name, const char *
     return sdb__catalog_value(p, name, value_text(text, strlen(text)));
 }
 
-/* The query that one of the pragmas …_check stands for; `table` "": of all. */
+/* The query that one of the pragmas …_check stands for; `table` "", `place` NULL: of all. */
 static struct select *check(struct parse *p, const struct schema *schema, const char *pragma,
-                            const char *table)
+                            const char *place, const char *table)
 {
+    const int database = sdb__schema_database(schema, place);
     struct sql_text t = {.allocator = p->arena->allocator};
     bool whole = sdb__name_compare(pragma, "integrity_check") == 0;
 
+    if (database == DATABASES_MOST) {
+        sdb__parse_fail(p, SDB_INVALID, 0, "there is no database \"%s\"", place);
+        return NULL;
+    }
     if (sdb__name_compare(pragma, "foreign_key_check") == 0) {
         /* no rows would say that a table is sound whose name is misspelt */
-        if (!*table || sdb__schema_table(schema, DATABASE_ANY, table) ||
+        if (!*table || sdb__schema_table(schema, database, table) ||
             sdb__catalog_of(DATABASE_ANY, table) != DATABASE_ANY)
-            return sdb__references_check(p, schema, table);
+            return sdb__references_check(p, schema, database, table);
         sdb__parse_fail(p, SDB_INVALID, 0, "there is no table \"%s\"", table);
         return NULL;
     }
@@ -604,19 +620,33 @@ static sdb_status name_of(struct arena *arena, const struct value *value, const 
     return *out ? SDB_OK : SDB_NOMEM;
 }
 
+sdb_status sdb__catalog_place(const struct run *run, const struct value *argument,
+                              int *out_database)
+{
+    struct arena arena = {.allocator = run->allocator};
+    const char *name = NULL;
+    sdb_status status = SDB_OK;
+
+    if (argument && argument->type != VALUE_NULL) status = name_of(&arena, argument, &name);
+    *out_database = sdb__schema_database(run->schema, name);
+    sdb__arena_done(&arena);
+    return status;
+}
+
 static sdb_status list_rows(struct run *run, struct rowset *rows, const struct value *const *args,
                             unsigned count, int kind)
 {
     struct arena arena = {.allocator = run->allocator};
     struct parse p = {.arena = &arena};
-    const char *name = "", *place = NULL;
+    const char *name = "";
+    int place = DATABASE_ANY;
     const struct select *select;
     sdb_status status = count ? name_of(&arena, args[0], &name) : SDB_OK;
 
-    if (status == SDB_OK && count > 1) status = name_of(&arena, args[1], &place);
+    if (status == SDB_OK && count > 1) status = sdb__catalog_place(run, args[1], &place);
     if (status == SDB_OK) status = sdb__schema_parse(run->schema, NULL);
     if (status == SDB_OK) {
-        select = make_list(&p, run->schema, kind, sdb__schema_database(run->schema, place), name);
+        select = make_list(&p, run->schema, kind, place, name);
         status = p.status;
         for (const struct rows *row = select->values; row && !select->limit && status == SDB_OK;
              row = row->next) {
@@ -640,7 +670,7 @@ struct select *sdb__catalog_pragma(struct parse *p, const struct schema *schema,
         if (sdb__name_compare(lists[i].name + strlen("pragma_"), pragma->name) == 0)
             return make_list(p, schema, i, sdb__schema_database(schema, pragma->schema),
                              argument(pragma));
-    return check(p, schema, pragma->name, argument(pragma));
+    return check(p, schema, pragma->name, pragma->schema, argument(pragma));
 }
 
 bool sdb__catalog_is_check(const char *name)
@@ -653,13 +683,17 @@ bool sdb__catalog_is_check(const char *name)
 struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
                                   const struct source *source)
 {
-    struct expr *x = source->args.first ? source->args.first->expr : NULL;
+    const char *words[2] = {NULL, NULL}; /* the table and its database */
+    const struct item *item = source->args.first;
 
     if (!schema_complete(p, schema)) return NULL;
-    if (source->args.count <= 1 && (!x || sdb__expr_is_literal(x)))
-        return check(p, schema, source->name + strlen("pragma_"),
-                     argument(&(struct statement){.expr = x}));
-    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() takes nothing, or the name of a table, which "
-                    "has to be written out", source->name);
+    for (unsigned i = 0; i < 2 && item && sdb__expr_is_literal(item->expr); i++, item = item->next)
+        if (sdb__expr_literal(item->expr).type != VALUE_NULL)
+            words[i] = argument(&(struct statement){.expr = item->expr});
+    if (!item)
+        return check(p, schema, source->name + strlen("pragma_"), words[1],
+                     words[0] ? words[0] : "");
+    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() takes at most the names of a table and of "
+                    "its database, which have to be written out", source->name);
     return NULL;
 }

@@ -32,6 +32,10 @@ struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
 struct row_function;
 /* pragma_table_info(table) and the like, in FROM; NULL: there is none of that name. */
 const struct row_function *sdb__catalog_function(const char *name);
+/* The database that their `schema` argument names, as sdb__schema_database; NULL means any. */
+struct run;
+SDB_MUST_USE sdb_status sdb__catalog_place(const struct run *run, const struct value *argument,
+                                           int *out_database);
 /* Those of them that tell one setting: pragma_user_version (settings.c). */
 const struct row_function *sdb__setting_function(const char *name);
 /* The names of all pragmas, by numbers from 0; NULL: there are no more (settings.c). */

@@ -431,7 +431,7 @@ static sdb_status list_setting(struct run *run, struct rowset *rows,
 /* The column is called as the pragma is, but for one, as in SQLite. */
 #define AS_ENTRY(id, how, ...)                                                                     \
     {.name = #id, .flags = how, __VA_ARGS__,                                                       \
-     .table = {"pragma_" #id, 0, 0,                                                                \
+     .table = {"pragma_" #id, 0, ((how) & OF_DATABASE) != 0,                                       \
                (const char *const[]){PRAGMA_##id == PRAGMA_busy_timeout ? "timeout" : #id, NULL},  \
                2, list_setting, PRAGMA_##id, NULL}},
 static const struct pragma pragmas[] = {PRAGMAS(AS_ENTRY)};
@@ -525,17 +525,19 @@ sdb_status sdb__setting_tell(const struct run *run, int64_t place, sdb_slice nam
 
 /* ---- settings in FROM --------------------------------------------------------------------- */
 
-/* What the PRAGMA would answer now, of database main, and the number of that one row. */
+/* What the PRAGMA would answer now, of that database or main, and the row's number. */
 static sdb_status list_setting(struct run *run, struct rowset *rows,
                                const struct value *const *args, unsigned count, int which)
 {
     const char *name = pragmas[which].name;
-    struct value row[] = {tell(run->sql, &pragmas[which], DATABASE_MAIN, NULL), value_int(1)};
+    struct value row[] = {value_null(), value_int(1)};
+    int place;
 
-    (void)args;
-    (void)count;
+    TRY(sdb__catalog_place(run, count ? args[0] : NULL, &place));
+    if (place == DATABASE_ANY) place = DATABASE_MAIN;
+    row[0] = tell(run->sql, &pragmas[which], place, NULL);
     if (pragmas[which].flags & KEPT)
-        TRY(sdb__setting_read(run, DATABASE_MAIN, (sdb_slice){name, strlen(name)}, row));
+        TRY(sdb__setting_read(run, place, (sdb_slice){name, strlen(name)}, row));
     return row[0].type == VALUE_NULL ? SDB_OK : sdb__rowset_copy(rows, run, row);
 }
 

@@ -7,6 +7,8 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/resolve/compound_affinity.h"
+#include "sql-lite-frontend/resolve/unknown_collation.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
 
@@ -157,7 +159,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
 {
     bool truth = sdb__name_compare(x->name, "true") == 0;
 
-    for (struct select *s = core; s; s = s->resolving_group ? NULL : s->outer) {
+    for (struct select *s = core; s; s = s->outer) {
         unsigned count = find_column(r, x, s, false);
 
         if (count > 1)
@@ -261,7 +263,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (x->op == OP_AND) sdb__resolve_between(r->p, x, false);
     sdb__resolve_rows(r->p, x);
     if (r->p->status != SDB_OK) return;
-    sdb__collate_resolve(r, x);
+    sdb__collation_resolve_or_mark(r, x);
     truth = sdb__truth_word(x);
     if (x->kind == EXPR_CALL) {
         if (!sdb__ask_plain(r, SDB_CALL, x->name, x->at)) {
@@ -287,6 +289,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
     if (is_aggregate) sdb__resolve_aggregate(r, x, core);
     if (truth && truth->kind == EXPR_VALUE) sdb__ask_truth(r->p, x, truth);
     if (x->select) resolve_within(r, x, core);
+    sdb__collation_check_operation(r, x);
     if (r->p->status == SDB_OK && !r->is_definition) sdb__resolve_strict(r, x);
     if (r->p->status == SDB_OK) sdb__resolve_between(r->p, x, true);
 }
@@ -482,9 +485,7 @@ static void resolve_core(struct resolver *r, struct select *core)
     resolve_expr(r, core->where, core);
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
         if (s->function) sdb__resolve_call_terms(r->p, s, core->where);
-    core->resolving_group = !resolver_is_stored(r);
     sdb__resolve_terms(r, core, &core->group, false);
-    core->resolving_group = false;
     core->may_aggregate = true;
     resolve_expr(r, core->having, core);
     sdb__resolve_windows(r, core);
@@ -497,19 +498,25 @@ static void resolve_core(struct resolver *r, struct select *core)
 }
 
 /* A compound's columns are called as those of its first select; how they compare all have a say. */
-static void take_names(struct select *select, const struct select *first)
+static void take_names(struct parse *p, struct select *const *arms, unsigned count)
 {
-    for (unsigned i = 0; i < select->column_count; i++) {
-        struct fact *fact = &select->columns[i];
-        const struct fact compared = *fact;
+    struct select *select = arms[0];
+    struct fact *facts = sdb__parse_array(p, select->column_count, sizeof *facts);
 
-        *fact = first->columns[i];
-        fact->collation = compared.collation;
-        fact->own_affinity = compared.own_affinity;
-        fact->own_collation = compared.own_collation;
-        fact->has_collation = compared.has_collation;
-        fact->drops_json = fact->drops_json || compared.drops_json;
+    if (!facts) return;
+    for (unsigned i = 0; i < select->column_count; i++) {
+        const struct fact *compared = &select->columns[i];
+        struct fact *fact = &facts[i];
+
+        *fact = arms[count - 1]->columns[i];
+        fact->collation = compared->collation;
+        fact->own_affinity = compared->own_affinity;
+        fact->own_collation = compared->own_collation;
+        fact->has_collation = compared->has_collation;
+        fact->drops_json = fact->drops_json || compared->drops_json;
     }
+    sdb__affinity_of_compound(arms, count, facts);
+    select->columns = facts;
 }
 
 static bool count_window(void *count, struct expr *x)
@@ -543,7 +550,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     struct names *own = sdb__parse_array(r->p, 1, sizeof *own);
     struct with *with = r->with;
     struct select *first = select, **chain = &select;
-    unsigned count = 0;
+    unsigned count = 0, arm_count;
 
     if (!own) return;
     if (!select->values && !select->is_part) (void)sdb__ask_plain(r, SDB_SELECT, NULL, select->at);
@@ -563,6 +570,7 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     }
     if (count > 1 && !(chain = sdb__parse_array(r->p, count, sizeof *chain))) return;
     for (unsigned i = 0; i < count; i++) chain[i] = i ? chain[i - 1]->before : select;
+    arm_count = count;
     while (count-- && r->p->status == SDB_OK) { /* the first one first */
         unsigned uses = with ? with->uses : 0;
 
@@ -578,8 +586,9 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     if (r->p->status != SDB_OK) return;
     if (select != first) {
         sdb__resolve_compound_order(r, select);
-        take_names(select, first);
+        take_names(r->p, chain, arm_count);
     }
+    sdb__collation_check_clauses(r, select);
     if (select->limit) { /* which sees names of WITH, and no rows but a trigger's */
         struct select *over = sdb__parse_alloc(r->p, sizeof *over);
 

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/unknown_collation.h"
 
 struct open_view {
     const struct open_view *outer;
@@ -51,6 +52,7 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     if (own.status == SDB_OK) {
         source->select = own.statement->definition->select;
         sdb__resolve_select(&inner, source->select, NULL, NULL);
+        sdb__collation_check_result(&inner, source->select);
     }
     r->next_source = inner.next_source;
     r->view_count = inner.view_count;
@@ -141,13 +143,18 @@ int sdb__resolve_place(const struct resolver *r, const struct source *source)
 static void resolve_check(struct resolver *r, struct source *source)
 {
     struct resolver aside = resolver_aside(r);
+    struct parse own = *r->p; /* the query has its own text, and the limits do not apply to it */
 
     sdb__ask_call_source(r, source);
-    if (r->p->status == SDB_OK) source->select = sdb__catalog_check(r->p, r->schema, source);
     if (r->p->status != SDB_OK) return;
+    own.limits = NULL;
+    aside.p = &own;
+    source->select = sdb__catalog_check(&own, r->schema, source);
+    r->p->wrong_at = own.wrong_at;
+    if (own.status == SDB_OK) sdb__resolve_select(&aside, source->select, NULL, NULL);
+    r->p->status = own.status;
     source->is_call = false;
     source->args = (struct items){0};
-    sdb__resolve_select(&aside, source->select, NULL, NULL);
     r->next_source = aside.next_source;
     if (r->p->status == SDB_OK)
         take_facts(r, source, source->select->columns, source->select->column_count);
@@ -170,6 +177,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
     }
     if (source->select) {
         sdb__resolve_select(r, source->select, source->lateral ? core : core->outer, core->names);
+        sdb__collation_check_result(r, source->select);
     } else if (!sdb__resolve_with(r, source, core)) {
         place = sdb__resolve_place(r, source);
         source->select = sdb__catalog_schema(r->p, r->schema, place, source->name);

@@ -7,7 +7,9 @@
  *   belongs to, but none of that statement's own.
  */
 #include "engine/base/status.h"
+#include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/unknown_collation.h"
 
 void sdb__with_publish(struct resolver *r, struct with *with, const struct select *first)
 {
@@ -60,6 +62,8 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     with->height = sdb__nesting_end(r, before);
     with->busy = false;
     sdb__with_publish(r, with, with->select);
+    sdb__collation_check_result(r, with->select);
+    if (r->p->status == SDB_OK) sdb__affinity_of_cte(with);
 }
 
 bool sdb__resolve_with(struct resolver *r, struct source *source, const struct select *core)

@@ -3,6 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 static const char *result_name(struct resolver *r, const struct item *item)
@@ -90,6 +91,7 @@ void sdb__resolve_facts(struct resolver *r, struct select *core)
         }
         fact->merged = core->grouped && i->merged;
     }
+    if (core->values && r->p->status == SDB_OK) sdb__affinity_of_values(core);
     count_lists(r->p, core);
 }
 

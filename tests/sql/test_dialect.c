@@ -457,7 +457,7 @@ END_TEST
 START_TEST(names_reach_as_far_as_in_sqlite)
 {
     DO("CREATE TABLE seat(no, who COLLATE NOCASE); INSERT INTO seat VALUES (1, 'ann')");
-    BALKS("SELECT (SELECT 1 GROUP BY no) FROM seat", "no column \"no\"");
+    GIVES("SELECT (SELECT 1 GROUP BY no) FROM seat", "1");
     GIVES("SELECT (SELECT no AS n GROUP BY n HAVING no) FROM seat", "1");
     DO("CREATE TRIGGER sat AFTER UPDATE ON seat BEGIN SELECT 1 GROUP BY new.no; END");
     DO("UPDATE seat SET no = 2; ATTACH ':memory:' AS hall");

@@ -138,10 +138,11 @@ START_TEST(what_a_program_defines_is_listed_while_it_is_there)
 
     for (int i = 0; i < 4; i++) OK(sdb_sql_define(sql, &own[i]));
     GIVES(lists, "each|s|-1;many|a|2;0|odd;1|DECIMAL;2|RTRIM;3|NOCASE;4|BINARY;"
-          "generate_series;json_each;json_tree;lines");
+          "generate_series;json_each;json_tree;jsonb_each;jsonb_tree;lines");
     for (int i = 0; i < 4; i++)
         OK(sdb_sql_define(sql, &(sdb_function){.size = sizeof *own, own[i].name, own[i].args}));
-    GIVES(lists, "0|DECIMAL;1|RTRIM;2|NOCASE;3|BINARY;generate_series;json_each;json_tree");
+    GIVES(lists, "0|DECIMAL;1|RTRIM;2|NOCASE;3|BINARY;generate_series;json_each;json_tree;"
+          "jsonb_each;jsonb_tree");
 }
 END_TEST
 
