@@ -6,25 +6,16 @@
  *   saw the name: in the table itself, its indexes, and the foreign keys of others. No row is
  *   touched, but by DROP COLUMN, and see needs_writing: a row from before a column was added has
  *   the column's DEFAULT.
- * Not here: names within views and triggers (rename.c).
+ * Not here: names within views and triggers (rename.c); constraints (alter_constraint.c).
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/rename.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
-
-static bool is_word(struct token word, const char *what)
-{
-    char text[16];
-
-    if (word.size >= sizeof text) return false;
-    memcpy(text, word.text, word.size);
-    text[word.size] = '\0';
-    return sdb__name_compare(text, what) == 0;
-}
 
 /* How often a text has a name. */
 static unsigned count_name(struct sdb_stmt *stmt, const char *text, const char *name)
@@ -512,6 +503,7 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
 
     TRY(judge_table(stmt->sql, d, &r.table));
     TRY(sdb__ddl_claim(stmt, r.table));
+    if (d->alter != ALTER_LAYOUT) return sdb__alter_constraint(stmt, r.table);
     if (d->columns || (d->old && d->to)) {
         TRY(sdb__rename_texts(stmt, r.table, d->columns ? d->columns->name : d->to));
         TRY(judge_table(stmt->sql, d, &r.table)); /* the schema may have been read anew */

@@ -17,6 +17,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
@@ -408,10 +409,22 @@ sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *t
                 d->name);
 }
 
+sdb_status sdb__ddl_qualify_target(struct sdb_stmt *stmt, int trigger_database, int table_database,
+                                   const char **name)
+{
+    struct sql_text t = {.allocator = stmt->run.allocator};
+
+    if (trigger_database == table_database) return SDB_OK;
+    sdb__text_add(&t, stmt->sql->schema->names[table_database]);
+    sdb__text_add(&t, ".");
+    sdb__text_add(&t, *name);
+    return sdb__text_keep(&t, &stmt->arena, name);
+}
+
 static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition *d)
 {
     const struct table *table = sdb__schema_fires(stmt->sql->schema, d->database, d);
-    const char *text;
+    const char *text, *target;
 
     if (sdb__schema_trigger(stmt->sql->schema, d->database, d->name))
         return d->lenient ? SDB_OK
@@ -424,7 +437,9 @@ static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition 
     TRY(judge_owner(table->name));
     TRY(sdb__ddl_text(&stmt->parse, &text));
     if (d->database == table->database) TRY(sdb__ddl_claim(stmt, table)); /* else it is its own */
-    return put_entry(stmt, d->database, "trigger", d->name, table->name, text, NO_ROWS);
+    target = table->name;
+    TRY(sdb__ddl_qualify_target(stmt, d->database, table->database, &target));
+    return put_entry(stmt, d->database, "trigger", d->name, target, text, NO_ROWS);
 }
 
 static sdb_status keep_name(struct sdb_stmt *stmt, const char **name)

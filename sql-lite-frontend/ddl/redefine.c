@@ -18,6 +18,8 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/alter_constraint.h"
+#include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 /* ---- planning ----------------------------------------------------------------------------- */
@@ -281,8 +283,8 @@ static sdb_status keep_standards(struct sdb_stmt *stmt, const struct table *tabl
 }
 
 /* I3, of a column or else of a CHECK. */
-static sdb_status judge_rows(struct sdb_stmt *stmt, const struct table *table, const char *column,
-                             const struct check *check)
+sdb_status sdb__redefine_validate_rows(struct sdb_stmt *stmt, const struct table *table,
+                                       const char *column, const struct check *check)
 {
     struct sql_text t = {.allocator = stmt->run.allocator};
     sdb_status status;
@@ -308,7 +310,7 @@ static sdb_status judge_checks(struct sdb_stmt *stmt, const struct table *table,
         const struct check *was = table->checks;
 
         while (was && strcmp(was->text, c->text) != 0) was = was->next;
-        if (!was) TRY(judge_rows(stmt, table, NULL, c));
+        if (!was) TRY(sdb__redefine_validate_rows(stmt, table, NULL, c));
     }
     return SDB_OK;
 }
@@ -331,7 +333,7 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
     TRY(sdb__ddl_claim(stmt, table));
     for (unsigned i = 0; i < table->column_count; i++) /* while no plan relies on it */
         if (new.table->columns[i].not_null && !table->columns[i].not_null)
-            TRY(judge_rows(stmt, table, table->columns[i].name, NULL));
+            TRY(sdb__redefine_validate_rows(stmt, table, table->columns[i].name, NULL));
     TRY(keep_standards(stmt, table, new.table));
     if (table->autoincrement && !new.table->autoincrement)
         TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
@@ -390,10 +392,11 @@ static sdb_status set_text(struct sdb_stmt *stmt, int database, const struct def
     if (d->kind == STATEMENT_CREATE_TABLE) return set_table(stmt, d->table, &entry);
     if (d->kind == STATEMENT_CREATE_VIEW)
         TRY(sdb__ddl_judge_view(stmt->sql->schema, &p));
-    else if (sdb__schema_fires(stmt->sql->schema, database, new) == d->table)
+    else if (sdb__schema_fires(stmt->sql->schema, d->table->database, new) == d->table)
         TRY(sdb__ddl_judge_time(new, d->table));
     else
         return FAIL(SDB_INVALID, "it has to stay one of \"%s\"", d->table->name);
+    TRY(sdb__ddl_qualify_target(stmt, database, d->table->database, &entry.table));
     return put(stmt, database, &entry);
 }
 

@@ -6,6 +6,17 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
+/* Compares a token with a keyword or punctuation mark, ignoring case. */
+static inline bool is_word(struct token word, const char *what)
+{
+    char text[16];
+
+    if (word.size >= sizeof text) return false;
+    memcpy(text, word.text, word.size);
+    text[word.size] = '\0';
+    return sdb__name_compare(text, what) == 0;
+}
+
 /* places: where the name stands in the text that is being changed. */
 struct renaming {
     struct sdb_stmt *stmt;
@@ -36,6 +47,13 @@ sdb_status sdb__rename_refuse(const char *kind, const char *name, const char *ol
  */
 SDB_MUST_USE sdb_status sdb__rename_texts(struct sdb_stmt *stmt, const struct table *table,
                                           const char *name);
+
+/*
+ * Prepares the `table` field of a trigger's schema entry: *name becomes "database.table" if the
+ * table is not in the trigger's database (ddl.c; trigger_target in schema.c reads it).
+ */
+SDB_MUST_USE sdb_status sdb__ddl_qualify_target(struct sdb_stmt *stmt, int trigger_database,
+                                                int table_database, const char **name);
 
 /* What is to become of a view or a trigger that has the name. */
 struct renamed {

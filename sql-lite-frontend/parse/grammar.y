@@ -49,6 +49,19 @@ static struct statement *new_table(struct parse *p, struct token schema, struct 
     s->definition->temporary = temporary;
     return s;
 }
+
+/* `name`: the column or constraint. `added`: the first token of the constraint that is added. */
+static struct statement *alter_constraint(struct parse *p, struct source *table,
+                                          enum alter_kind kind, struct token name,
+                                          struct token added)
+{
+    struct statement *s = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, table, false);
+
+    s->definition->alter = (uint8_t)kind;
+    s->definition->old = sdb__parse_name(p, name);
+    if (added.size) s->definition->constraint_at = PLACE(added);
+    return s;
+}
 }
 
 %syntax_error {
@@ -873,6 +886,21 @@ statement(A) ::= ALTER TABLE full_name(F) ADD column_word column(C). {
 statement(A) ::= ALTER TABLE full_name(F) DROP column_word name(O). {
     A = sdb__parse_definition(p, STATEMENT_ALTER_TABLE, F, false);
     A->definition->old = sdb__parse_name(p, O);
+}
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) SET NOT(T) NULL on_conflict. {
+    A = alter_constraint(p, F, ALTER_SET_NOT_NULL, N, T);
+}
+statement(A) ::= ALTER TABLE full_name(F) ALTER column_word name(N) DROP NOT NULL. {
+    A = alter_constraint(p, F, ALTER_DROP_NOT_NULL, N, NOTHING);
+}
+statement(A) ::= ALTER TABLE full_name(F) ADD CHECK(T) LP expr RP on_conflict. {
+    A = alter_constraint(p, F, ALTER_ADD_CHECK, NOTHING, T);
+}
+statement(A) ::= ALTER TABLE full_name(F) ADD CONSTRAINT(T) name(N) CHECK LP expr RP on_conflict. {
+    A = alter_constraint(p, F, ALTER_ADD_CHECK, N, T);
+}
+statement(A) ::= ALTER TABLE full_name(F) DROP CONSTRAINT name(N). {
+    A = alter_constraint(p, F, ALTER_DROP_CONSTRAINT, N, NOTHING);
 }
 column_word ::= .
 column_word ::= COLUMN.

@@ -43,6 +43,8 @@ static const struct {
     {"CREATE INDEX i ON l(a)", "INSERT INTO l(a) VALUES(2)"},
     {"ALTER TABLE t DROP COLUMN b", "INSERT INTO t(a, c) VALUES(2, 3)"},
     {"ALTER TABLE t ADD COLUMN d CHECK (a < 9)", "INSERT INTO t(a) VALUES(2)"},
+    {"ALTER TABLE t ADD CHECK (a < 9)", "INSERT INTO t(a) VALUES(2)"},
+    {"ALTER TABLE t ALTER a SET NOT NULL", "INSERT INTO t(a) VALUES(2)"},
     {"CREATE TRIGGER g AFTER INSERT ON t BEGIN SELECT 1; END", "INSERT INTO t(a) VALUES(2)"},
     {"UPDATE sqlite_schema SET sql = 'CREATE TABLE t(a NOT NULL, b, c)' WHERE name = 't'",
      "INSERT INTO t(a) VALUES(2)"}};
