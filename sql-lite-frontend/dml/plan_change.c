@@ -81,13 +81,16 @@ static bool has_late_subquery(const struct change *change)
  * A CTE on the inner side of a join that cannot be flattened is materialized, as in SQLite, so that
  * a later subquery sees the rows that the join saw.
  */
-static void materialize_joined_ctes(const struct select *select)
+static void materialize_joined_ctes(const struct source *s)
 {
-    for (const struct source *s = select->from.first; s; s = s->next) {
-        const struct select *body = s->with ? s->with->select : NULL;
+    for (; s; s = s->next) {
+        const struct select *body = s->with ? s->with->select : s->select;
 
-        if (body && s != select->from.first && s->with->keeping == KEEP_IF_SHARED &&
-            (!select_keeps_rows(body) || !body->from.first || body->before || body->limit))
+        if (!body || (s->with && (with_is_kept(s->with) || s->with->keeping == KEEP_NEVER)))
+            continue;
+        if (select_keeps_rows(body) && body->from.first && !body->before && !body->limit)
+            materialize_joined_ctes(body->from.first); /* flattening joins its sources instead */
+        else if (s->with)
             s->with->keeping = KEEP_ALWAYS;
     }
 }
@@ -118,7 +121,7 @@ static struct op *plan_rows(struct planner *planner, struct resolver *r, const s
 {
     struct op *op;
 
-    if (c->pins_ctes) materialize_joined_ctes(select);
+    if (c->pins_ctes && select->from.first) materialize_joined_ctes(select->from.first->next);
     planner->next_source = r->next_source;
     op = sdb__plan_select(planner, select, c->cells, planner->next_source++);
     r->next_source = planner->next_source;

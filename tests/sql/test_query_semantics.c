@@ -82,6 +82,8 @@ static const struct {
 } returned[] = {
     {"WITH c(n) AS (SELECT max(i) FROM t) UPDATE u SET a = n FROM c "
      "RETURNING a, (SELECT n FROM c)", "3|3;3|3"},
+    {"WITH c(n) AS (SELECT max(i) FROM t), d AS (SELECT n FROM c) UPDATE u SET a = n FROM d "
+     "RETURNING (SELECT n FROM d)", "3;3"},
     {"WITH c(n) AS (SELECT sum(a) FROM u) UPDATE u SET a = n FROM c "
      "RETURNING (SELECT n FROM c)", "30;30"},
     {"WITH c(n) AS MATERIALIZED (SELECT i FROM t) UPDATE u SET a = (SELECT n FROM c) "
