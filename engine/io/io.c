@@ -366,7 +366,10 @@ void sdb__io_queue_free(struct io_queue *queue)
 
 void sdb__io_submit(struct io_queue *queue, struct io_op *const *ops, size_t count)
 {
-    if (queue->io->backend->submit)
+    bool has_overlay = false;
+
+    for (size_t i = 0; i < count; i++) has_overlay = has_overlay || ops[i]->file->overlay;
+    if (queue->io->backend->submit && !has_overlay)
         queue->io->backend->submit(queue, ops, count);
     else
         submit_each(queue, ops, count);

@@ -121,6 +121,8 @@ SDB_MUST_USE sdb_status sdb__io_resolve(struct io *io, const sdb_allocator *allo
                                         const char *path, unsigned flags, char **out_path);
 /* True if `path` leads to the open file. Always false unless the backend is native. */
 bool sdb__io_is_same_file(const struct io_file *file, const char *path);
+/* True if `path`, which begins with a resolved path, can neither be written nor created. */
+bool sdb__io_is_write_protected(const struct io *io, const char *path);
 /*
  * Files and folders that the backend creates from now on get the mode and owner that `model` has at
  * that time; their owner may always read and write. `model` stays open. NULL: the umask decides.

@@ -20,13 +20,27 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/magic.h>
 #include <sys/mman.h>
 #include <sys/stat.h>
+#include <sys/vfs.h>
 #include <unistd.h>
 
 enum { PIECES_MOST = 8192 };         /* of IO_BURST; a larger file has larger ones */
 enum { FLUSH_NS = 2 * 1000 * 1000 }; /* of writing: clean pieces are not worth a flush each */
 enum { PASSES_MOST = 6, SHORT_PASS_NS = 30 * 1000 * 1000 };
+
+/*
+ * A full btrfs tries to write into preallocated space instead. If that range is being written back
+ * just then, a blocking write fails with EAGAIN, although the cause is the lack of space.
+ */
+static int write_error(int fd, int error)
+{
+    struct statfs about;
+
+    if (error != EAGAIN || fstatfs(fd, &about) != 0) return error;
+    return (uint32_t)about.f_type == BTRFS_SUPER_MAGIC ? ENOSPC : error;
+}
 
 /* Reads or writes what is missing of the operation; returns an errno, or 0. */
 static int transfer(struct io_op *op, int fd)
@@ -48,7 +62,7 @@ static int transfer(struct io_op *op, int fd)
             /* The end of the file; or nothing was written, without a reason. */
             return op->kind == IO_READ ? 0 : EIO;
         } else if (errno != EINTR) {
-            return errno;
+            return op->kind == IO_WRITE ? write_error(fd, errno) : errno;
         }
     }
     return 0;

@@ -58,23 +58,22 @@ static int follow_links(char path[PATH_MAX])
     return ELOOP;
 }
 
-/*
- * Writes the absolute name of `folder` and returns 0, or returns the errno that prevented it.
- * In that case `out` is a best effort, good for messages and for a folder that appears later.
- */
-static int absolute_folder(const char *folder, char out[PATH_MAX])
+/* Writes the absolute name of `folder`. Links stay in it if it is missing or out of reach. */
+static void absolute_folder(const char *folder, char out[PATH_MAX])
 {
     size_t used;
-    int error;
 
-    if (realpath(folder, out)) return 0;
-    error = errno;
+    if (realpath(folder, out)) return;
     if (folder[0] == '/' || !getcwd(out, PATH_MAX)) out[0] = 0;
     used = strlen(out);
     if (snprintf(out + used, PATH_MAX - used, "%s%s", used > 1 ? "/" : "", folder) >=
         (int)(PATH_MAX - used))
         (void)snprintf(out, PATH_MAX, "%s", folder);
-    return error;
+}
+
+static bool is_reachable(const char *folder)
+{
+    return faccessat(AT_FDCWD, folder, X_OK, AT_EACCESS) == 0;
 }
 
 static sdb_status add_anchor(struct io *io, const char *folder, const char *path)
@@ -101,6 +100,7 @@ sdb_status sdb__posix_resolve(struct io *io, const char *path, unsigned flags,
 {
     char followed[PATH_MAX], folder[PATH_MAX] = ".";
     size_t size = strlen(path), at, used;
+    bool anchored;
     int error = 0;
 
     while ((flags & IO_RESOLVE_FOLDER) && size > 1 && path[size - 1] == '/') size--;
@@ -113,15 +113,15 @@ sdb_status sdb__posix_resolve(struct io *io, const char *path, unsigned flags,
     }
     at = name_offset(followed);
     if (at) (void)snprintf(folder, sizeof folder, "%.*s", (int)(at > 1 ? at - 1 : 1), followed);
-    error = absolute_folder(folder, resolved);
+    absolute_folder(folder, resolved);
+    /* A folder is used by name if possible, since a file system may be mounted there later. */
+    anchored = followed[at] && (!(flags & IO_RESOLVE_FOLDER) ||
+                                (is_reachable(folder) &&
+                                 (resolved[0] != '/' || !is_reachable(resolved))));
     used = strcmp(resolved, "/") == 0 ? 0 : strlen(resolved);
     if (snprintf(resolved + used, PATH_MAX - used, "/%s", followed + at) >= (int)(PATH_MAX - used))
         return sdb__posix_fail("open", path, ENAMETOOLONG);
-    /* A folder is used by name if possible, since a file system may be mounted there later. */
-    if (followed[at] && (!(flags & IO_RESOLVE_FOLDER) ||
-                         (error && faccessat(AT_FDCWD, folder, X_OK, AT_EACCESS) == 0)))
-        TRY(add_anchor(io, folder, resolved));
-    return SDB_OK;
+    return anchored ? add_anchor(io, folder, resolved) : SDB_OK;
 }
 
 struct posix_name sdb__posix_name(const struct io *io, const char *path)
@@ -156,4 +156,13 @@ bool sdb__io_is_same_file(const struct io_file *file, const char *path)
     return sdb__io_is_native(file->io) && fstat(posix_fd(file), &opened) == 0 &&
            fstatat(name.folder, name.path, &named, 0) == 0 && opened.st_dev == named.st_dev &&
            opened.st_ino == named.st_ino;
+}
+
+bool sdb__io_is_write_protected(const struct io *io, const char *path)
+{
+    struct posix_name name = sdb__posix_name(io, path);
+
+    return name.folder != AT_FDCWD && faccessat(name.folder, name.path, W_OK, AT_EACCESS) != 0 &&
+           faccessat(name.folder, ".", W_OK, AT_EACCESS) != 0 &&
+           (errno == EACCES || errno == EROFS);
 }

@@ -157,8 +157,7 @@ static void push_window(struct uring_queue *queue, unsigned index)
     for (struct io_op *op = chain->head; op && chain->window < chain->reserved; op = op->next_) {
         struct io_uring_sqe *sqe;
 
-        if (op != chain->head && (op->file->overlay || !sdb__io_judge(op)))
-            break; /* judged again as head */
+        if (op != chain->head && !sdb__io_judge(op)) break; /* judged again as head */
         sqe = push(queue, index, op);
         if (before) before->flags |= IOSQE_IO_LINK;
         before = sqe;
@@ -202,7 +201,7 @@ static bool ensure_ring(struct uring_queue *queue)
 static bool run_without_ring(struct uring_queue *queue, const struct chain *chain)
 {
     struct io_op *op = chain->head;
-    bool wants_ring = !chain->is_refused && !op->file->overlay;
+    bool wants_ring = !chain->is_refused;
 
     if (wants_ring && !chain->is_carried && ((struct uring_io *)queue->base.io)->falls_back &&
         !sdb__io_is_direct(op->file) && !sdb__thread_is_internal()) {
@@ -210,7 +209,7 @@ static bool run_without_ring(struct uring_queue *queue, const struct chain *chai
         wants_ring = op->kind == IO_READ;
     }
     if (wants_ring && ensure_ring(queue)) return false;
-    sdb__io_run_now(op);
+    sdb__posix_run(op);
     return true;
 }
 

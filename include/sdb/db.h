@@ -107,7 +107,7 @@ enum {
      * nothing, if much was written.
      */
     SDB_OPEN_KEEP_SPACE = 1 << 8,
-    /* Open read-only if the file or its file system is write-protected; see sdb_is_readonly. */
+    /* Open read-only if the file or its folder is write-protected; see sdb_is_readonly. */
     SDB_OPEN_READONLY_FALLBACK = 1 << 9,
     /* With READONLY or MUST_EXIST, a file of 0 bytes is an empty database, not SDB_INVALID. */
     SDB_OPEN_EMPTY_OK = 1 << 10

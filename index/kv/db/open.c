@@ -10,7 +10,6 @@
  * Not here: recovery (recover.c), checkpoints (checkpoint_run.c).
  */
 #include <errno.h>
-#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -311,22 +310,6 @@ static sdb_status open_empty(sdb_db *db)
     return db->readonly ? run_in_memory(db, make_database) : make_with_marker(db);
 }
 
-/* Returns SDB_READONLY if there is no writable log folder and none can be created. */
-static sdb_status check_log_access(const sdb_db *db)
-{
-    char *path = with_suffix(db, "-wal"), *slash = path ? strrchr(path, '/') : NULL;
-    bool denied = false;
-
-    if (!path) return SDB_NOMEM;
-    if (slash && faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) != 0) {
-        slash[1] = '\0';
-        denied = faccessat(AT_FDCWD, path, W_OK, AT_EACCESS) != 0 &&
-                 (errno == EACCES || errno == EROFS);
-    }
-    sdb__mem_free(db->allocator, path);
-    return denied ? FAIL(SDB_READONLY, "%s: its folder is write-protected", db->path) : SDB_OK;
-}
-
 /* Opens or makes the file of the handle. SDB_END: repeat it with `in_memory` set. */
 static sdb_status open_file(sdb_db *db, bool in_memory)
 {
@@ -340,8 +323,9 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     TRY(resolve_paths(db));
     TRY(sdb__io_open(db->io, db->real_path, how, &db->file));
     if (db->owns_io) sdb__io_inherit_access(db->io, db->file);
-    if (flags & SDB_OPEN_READONLY_FALLBACK && !db->readonly && db->owns_io && !db->is_memory)
-        TRY(check_log_access(db));
+    if ((flags & SDB_OPEN_READONLY_FALLBACK) && !db->readonly &&
+        sdb__io_is_write_protected(db->io, db->wal_folder))
+        return FAIL(SDB_READONLY, "%s: its folder is write-protected", db->path);
     TRY(lock_file(db));
     TRY(sdb__io_size(db->file, &bytes));
     TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
