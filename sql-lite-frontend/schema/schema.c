@@ -7,6 +7,7 @@
 #include <string.h>
 #include <sdb/trie.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -296,10 +297,31 @@ static sdb_status take_index(struct schema *schema, int database, struct parse *
     return SDB_OK;
 }
 
+/*
+ * The table of a trigger, or NULL. The entry of a temporary trigger on a table of another database
+ * names it as "database.table", so that a later table of the same name does not take the trigger.
+ */
+static struct table *trigger_target(const struct schema *schema, int database,
+                                    const struct made *made)
+{
+    const char *qualified = made->entry.table, *name = made->definition->on;
+
+    if (database != DATABASE_TEMP || strlen(qualified) <= strlen(name))
+        return sdb__schema_fires(schema, database, made->definition);
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        const char *place = schema->names[i];
+
+        if (place && strlen(place) + 1 + strlen(name) == strlen(qualified) &&
+            ascii_ncasecmp(place, qualified, strlen(place)) == 0)
+            return sdb__schema_table(schema, i, name);
+    }
+    return NULL;
+}
+
 static sdb_status take_trigger(struct schema *schema, int database, const struct made *made)
 {
     const struct definition *d = made->definition;
-    struct table *table = sdb__schema_fires(schema, database, d);
+    struct table *table = trigger_target(schema, database, made);
     struct trigger *trigger, **list = table ? &table->triggers : &schema->strays;
 
     if ((!table && database != DATABASE_TEMP) || !d->steps)

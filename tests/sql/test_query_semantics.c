@@ -76,6 +76,21 @@ START_TEST(a_table_made_from_a_mixed_compound_converts_nothing)
 }
 END_TEST
 
+START_TEST(a_temporary_trigger_stays_on_its_table)
+{
+    DO("ATTACH ':memory:' AS side; CREATE TABLE side.u(a); CREATE TEMP TABLE log(a);"
+       "CREATE TEMP TRIGGER g AFTER INSERT ON u BEGIN INSERT INTO log VALUES(new.a); END;"
+       "CREATE TABLE main.u(a); CREATE TEMP TABLE u(a); ALTER TABLE side.u RENAME a TO b;"
+       "INSERT INTO main.u VALUES(1); INSERT INTO temp.u VALUES(2); INSERT INTO side.u VALUES(3)");
+    GIVES("SELECT a FROM log", "3");
+    DO("PRAGMA writable_schema = ON; DROP TABLE temp.u;"
+       "UPDATE sqlite_temp_schema SET sql = replace(sql, 'new.b', '-new.b') WHERE name = 'g';"
+       "ALTER TABLE side.u RENAME TO t; INSERT INTO side.t VALUES(4); INSERT INTO t(i) VALUES(5)");
+    GIVES("SELECT a FROM log; SELECT tbl_name FROM sqlite_temp_schema WHERE name = 'g'", "3;-4;t");
+    GIVES("DETACH side; INSERT INTO t(i) VALUES(6); SELECT count(*) FROM log", "2");
+}
+END_TEST
+
 /* Each statement changes two rows of u, and a trigger adds 1 to t.i before each change. */
 static const struct {
     const char *statement, *rows;
@@ -215,6 +230,7 @@ int main(void)
     tcase_add_loop_test(cases, a_compound_keeps_an_affinity_only_if_all_arms_fit_it, 0,
                         COUNT(affinities));
     tcase_add_test(cases, a_table_made_from_a_mixed_compound_converts_nothing);
+    tcase_add_test(cases, a_temporary_trigger_stays_on_its_table);
     tcase_add_loop_test(cases, returning_does_not_recompute_a_cte, 0, COUNT(returned));
     tcase_add_test(cases, a_pinned_cte_is_recomputed_by_the_next_execution);
     tcase_add_test(cases, views_and_triggers_have_no_root_page);
