@@ -35,19 +35,22 @@ void kv_fill(uint8_t *to, size_t size, uint64_t seed)
         size_t n = size - i < 8 ? size - i : 8;
 
         word = next_word(&state, seed);
-        memcpy(to + i, &word, n);
+        /* A constant size is inlined; sanitizers make the library call very slow. */
+        if (n == 8) memcpy(to + i, &word, 8);
+        else memcpy(to + i, &word, n);
     }
 }
 
 bool kv_is_filled(const uint8_t *data, size_t size, uint64_t seed)
 {
-    uint64_t state = seed * 2 + 1, word = 0;
+    uint64_t state = seed * 2 + 1, word = 0, found = 0;
 
     for (size_t i = 0; i < size; i += 8) {
         size_t n = size - i < 8 ? size - i : 8;
 
         word = next_word(&state, seed);
-        if (memcmp(data + i, &word, n) != 0) return false;
+        if (n == 8) memcpy(&found, data + i, 8);
+        if (n == 8 ? found != word : memcmp(data + i, &word, n) != 0) return false;
     }
     return true;
 }

@@ -400,14 +400,14 @@ static const char *const kinds[] = {
 START_TEST(a_failure_ends_the_statement_and_nothing_else)
 {
     static const struct sim_faults none = {0};
-    const char *kind = kinds[_i / 3];
+    const char *kind = kinds[_i / (int)suite_count(1, 3)]; /* by default one failure per kind */
     const int how_it_fails = _i % 3;
     struct answer answer;
     sdb_status status = SDB_IO;
     uint64_t before = kv_stats(db).spilled_bytes;
 
     GIVES_ALSO("DELETE FROM t WHERE id > 8000; PRAGMA soft_heap_limit = 500000", "500000");
-    for (uint64_t n = 1; n < 100000; n += n * suite_count(6, 1) / 2 + 1) {
+    for (uint64_t n = 1; n < 100000; n += n * suite_count(2, 1) / 2 + 1) {
         struct sim_faults faults = {.fail_at = how_it_fails == 0 ? n : 0,
                                     .fail_full_at = how_it_fails == 1 ? n : 0};
 
@@ -509,7 +509,7 @@ int main(void)
     tcase_add_test(cases, without_a_file_there_is_a_limit);
     tcase_add_test(cases, the_file_has_a_limit_too);
     tcase_add_loop_test(cases, a_failure_ends_the_statement_and_nothing_else, 0,
-                        3 * sizeof kinds / sizeof *kinds);
+                        (int)(suite_count(1, 3) * sizeof kinds / sizeof *kinds));
     tcase_add_test(cases, merges_with_many_rows_of_one_key);
     tcase_add_test(cases, changes_rows_by_those_of_others);
     tcase_add_test(cases, calls_in_order);
