@@ -9,7 +9,7 @@
  *   I2 nothing runs while a function is changed, and what was planned before is planned anew: so it
  *   is changed in its place, and what still points to it finds one.
  */
-#include "sql-lite-frontend/api/own.h"
+#include "sql-lite-frontend/exec/own.h"
 
 #include <stddef.h>
 #include <string.h>

@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/own.h"
+#include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/api/session.h"

@@ -16,7 +16,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/api/own.h"
+#include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 /* The hidden column of an argument. */

@@ -8,7 +8,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
-#include "sql-lite-frontend/api/own.h"
+#include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/api/session.h"

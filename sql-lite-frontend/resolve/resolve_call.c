@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/own.h"
+#include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * fuzz_load.c: any bytes as what a log says of a load (index/kv/lsm/load.c): they are refused, or
- * the keyspace can be read, changed and merged afterwards, without a crash.
+ * fuzz_load.c: any bytes as what a log says of a load (index/kv/extras/load.c): they are refused,
+ * or the keyspace can be read, changed and merged afterwards, without a crash.
  *
  * The input is the value of the OP_LOAD. There are tables for it to name, of load number 1.
  */

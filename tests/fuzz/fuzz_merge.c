@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

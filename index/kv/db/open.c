@@ -26,7 +26,7 @@
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
-#include "index/kv/recovery/log_folder.h"
+#include "index/kv/core/log_folder.h"
 #include "wal/wal_archive.h"
 
 #ifndef PACKAGE_VERSION

@@ -6,7 +6,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 
 static const uint64_t megabyte = UINT64_C(1) << 20;
 

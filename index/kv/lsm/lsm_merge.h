@@ -25,7 +25,7 @@
 
 #include "index/kv/lsm/lsm_build.h"
 #include "index/kv/lsm/lsm_scan.h"
-#include "index/kv/read/range.h"
+#include "index/kv/core/range.h"
 
 /* A range that was deleted during a merge. */
 struct merge_cut {

@@ -11,7 +11,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/read/range.h"
+#include "index/kv/core/range.h"
 
 struct estimate {
     struct bytes lower;

@@ -17,8 +17,8 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "index/kv/txn/merge.h"
-#include "index/kv/read/range.h"
+#include "index/kv/core/merge.h"
+#include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
 #include "index/kv/txn/txn.h"
 

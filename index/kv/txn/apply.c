@@ -14,7 +14,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/txn/txn.h"
 

@@ -27,7 +27,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/txn/txn.h"
 
 enum { SEGMENT_BYTES = 64 * 1024 * 1024, KEYS_TOLD = 16 };

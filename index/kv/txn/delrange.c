@@ -21,7 +21,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/read/range.h"
+#include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
 #include "index/kv/txn/txn.h"
 

@@ -22,7 +22,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 #include "index/kv/txn/txn.h"
 
 /* What a key has while the operations are passed. Behind its node in the list. */

@@ -28,7 +28,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/read/range.h"
+#include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
 
 enum {

@@ -17,7 +17,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
-#include "index/kv/recovery/log_folder.h"
+#include "index/kv/core/log_folder.h"
 #include "index/kv/verify/verify.h"
 
 static sdb_status judge_result(const sdb_check_result *result)

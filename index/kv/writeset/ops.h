@@ -6,7 +6,7 @@
  *   code u8, keyspace varint, key size varint, value size varint, key, value
  *   code 1 put · 2 delete (value empty) · 3 make keyspace (key: its name; value: packing u32,
  *   or empty for 0) · 4 drop keyspace (both empty) · 5 merge (value: operator number u8, operand)
- *   6 load (value: index/kv/lsm/load.c)
+ *   6 load (value: index/kv/extras/load.c)
  *   8 delete range (all keys >= key and, unless value is empty, < value)
  *   9 by the form u8 with which the value begins:
  *     0 put with an expiry: then expiry u64 (Unix ms, not 0), and what the value shall be

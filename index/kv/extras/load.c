@@ -31,7 +31,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm_build.h"
-#include "index/kv/read/range.h"
+#include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
 #include "index/kv/txn/txn.h"
 

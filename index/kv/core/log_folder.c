@@ -7,7 +7,7 @@
  * in the file's own folder. A candidate must lead to the same inode: a copy of the database has the
  * same identity, and must not take the original's log.
  */
-#include "index/kv/recovery/log_folder.h"
+#include "index/kv/core/log_folder.h"
 
 #include <limits.h>
 #include <stdio.h>

@@ -14,7 +14,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 
 struct sdb_merge_result {
     const sdb_allocator *allocator;

@@ -10,7 +10,7 @@
  * Invariants: I1 a key is in the range exactly if it is between the bounds.
  * Costs: a copy of the bounds. Not here: looking for keys (cursor.c, delrange.c).
  */
-#include "index/kv/read/range.h"
+#include "index/kv/core/range.h"
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"

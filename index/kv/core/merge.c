@@ -13,7 +13,7 @@
  *   operands in the log as in RocksDB, which keeps them in the tables too.
  * Not here: what operators do (merge_ops.c); commits (merge_commit.c).
  */
-#include "index/kv/txn/merge.h"
+#include "index/kv/core/merge.h"
 
 #include <string.h>
 

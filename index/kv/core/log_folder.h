@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* log_folder.h: where a database's log is, including one that release 0.1.0 left beside a link. */
-#ifndef SDB_INDEX_KV_RECOVERY_LOG_FOLDER_H
-#define SDB_INDEX_KV_RECOVERY_LOG_FOLDER_H
+#ifndef SDB_INDEX_KV_CORE_LOG_FOLDER_H
+#define SDB_INDEX_KV_CORE_LOG_FOLDER_H
 
 #include "engine/pager/superblock.h"
 
