@@ -347,7 +347,7 @@ static sdb_status see_timed(void *context, uint64_t lsn, const uint8_t *body, si
     seen->bodies++;
     seen->made_ms = get_u64(body + 8);
     while (at < end) {
-        struct op op;
+        struct kv_op op;
         size_t step = sdb__op_read(at, end, &op);
 
         ck_assert_uint_gt(step, 0);
@@ -402,7 +402,7 @@ struct seen {
     uint64_t bytes;
 };
 
-static void expect_range(const struct op *op, unsigned number)
+static void expect_range(const struct kv_op *op, unsigned number)
 {
     const char *lower = number ? "\xff" : "gone", *upper = number ? "" : "gone2";
 
@@ -411,7 +411,7 @@ static void expect_range(const struct op *op, unsigned number)
     ck_assert(kv_is((sdb_slice){op->value.data, op->value.size}, upper));
 }
 
-static void expect_merge(const struct op *op, unsigned number)
+static void expect_merge(const struct kv_op *op, unsigned number)
 {
     static const char *const keys[] = {"count", "count", "text"};
     static const uint8_t values[][9] = {{1, 5}, {1, 254, 255, 255, 255, 255, 255, 255, 255},
@@ -431,7 +431,7 @@ static sdb_status see_body(void *context, uint64_t lsn, const uint8_t *body, siz
     (void)lsn;
     ck_assert_uint_eq(get_u64(body), ++seen->bodies);
     while (at < end) {
-        struct op op;
+        struct kv_op op;
         size_t step = sdb__op_read(at, end, &op);
 
         ck_assert_uint_gt(step, 0);

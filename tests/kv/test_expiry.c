@@ -475,7 +475,7 @@ END_TEST
 
 START_TEST(removal_is_judged_when_it_is_applied)
 {
-    struct op op = {.code = OP_REAP, .keyspace = keyspace->tree.id, .time = START + 50};
+    struct kv_op op = {.code = OP_REAP, .keyspace = keyspace->tree.id, .time = START + 50};
     static const char *const names[] = {"gone", "longer", "for ever", "missing"};
     struct write_set writes;
 

@@ -40,7 +40,7 @@ START_TEST(the_order_is_that_of_the_keys)
 
     for (uint32_t i = 0; i < count; i++) {
         struct made *key = &keys[i];
-        struct op op = {.keyspace = (uint32_t)random_below(&random, keyspaces)};
+        struct kv_op op = {.keyspace = (uint32_t)random_below(&random, keyspaces)};
 
         key->size = random_below(&random, longest + 1);
         for (size_t k = 0; k < key->size; k++)

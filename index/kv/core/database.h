@@ -505,7 +505,7 @@ SDB_MUST_USE sdb_status sdb__apply_sorted(sdb_db *db, const struct write_set *wr
 /* Gives the extent of an old value (NULL: none) back: no snapshot wants it. */
 SDB_MUST_USE sdb_status sdb__apply_release(sdb_db *db, const struct btree_value *old);
 /* Appends the cell of a put with an expiry to `cell`; the put's value is in there from then on. */
-SDB_MUST_USE sdb_status sdb__apply_cell(sdb_db *db, struct op *put, struct buffer *cell);
+SDB_MUST_USE sdb_status sdb__apply_cell(sdb_db *db, struct kv_op *put, struct buffer *cell);
 /* The same, as a part of a run of puts that the caller ends (btree.h). */
 SDB_MUST_USE sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size,
                                        uint64_t commit, bool keep, struct prepared *prepared,
@@ -516,7 +516,7 @@ SDB_MUST_USE sdb_status sdb__apply_del(sdb_keyspace *keyspace, struct bytes key,
 
 /* ---- delrange.c ---- */
 /* Applies OP_DELRANGE. */
-SDB_MUST_USE sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct op *op,
+SDB_MUST_USE sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op,
                                              uint64_t commit, bool keep);
 /*
  * For a write set that may leave very many versions, in place of sdb__snapshot_apply and before the

@@ -501,7 +501,7 @@ static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
 static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct bytes name,
                             struct bytes value, uint64_t ttl_ms)
 {
-    const struct op ttl = {.code = OP_TTL, .keyspace = id, .time = ttl_ms};
+    const struct kv_op ttl = {.code = OP_TTL, .keyspace = id, .time = ttl_ms};
     struct write_set writes;
     sdb_status status;
 

@@ -85,7 +85,7 @@ static sdb_status fold(const sdb_txn *txn, const sdb_keyspace *keyspace,
     sdb_status status = SDB_OK;
 
     while (count-- && status == SDB_OK) {
-        struct op op = sdb__writes_op(ops[count]);
+        struct kv_op op = sdb__writes_op(ops[count]);
 
         if (op.code != OP_MERGE) { /* the oldest: a put or a delete */
             sofar = op.value;
@@ -111,7 +111,7 @@ static size_t list(const struct write_link *newest, const struct buffer *spilled
 {
     const uint8_t *at = spilled->data, *end = at + spilled->size;
     size_t count = 0, own;
-    struct op op;
+    struct kv_op op;
 
     for (const struct write_link *link = newest; link; link = link->before, count++)
         if (ops) ops[count] = link->at;

@@ -113,7 +113,7 @@ static sdb_status keep(const sdb_load *load, struct buffer *to, struct bytes key
 }
 
 /* Adds what does not fit into a leaf to what is logged. */
-static sdb_status add_large(sdb_load *load, const struct op *op)
+static sdb_status add_large(sdb_load *load, const struct kv_op *op)
 {
     uint64_t most = load->keyspace->db->options.txn_memory_bytes;
 
@@ -125,9 +125,9 @@ static sdb_status add_large(sdb_load *load, const struct op *op)
 }
 
 /* Adds an entry to the tables, in the form that a leaf has. */
-static sdb_status add_small(sdb_load *load, const struct op *op)
+static sdb_status add_small(sdb_load *load, const struct kv_op *op)
 {
-    struct op put = *op;
+    struct kv_op put = *op;
 
     if (!op->time) return sdb__lsm_build_add(&load->build, op->key, NODE_INLINE, op->value);
     if (!load->first_expiry || op->time < load->first_expiry) load->first_expiry = op->time;
@@ -136,7 +136,7 @@ static sdb_status add_small(sdb_load *load, const struct op *op)
     return sdb__lsm_build_add(&load->build, op->key, NODE_EXPIRING, view(&load->cell));
 }
 
-static sdb_status add(sdb_load *load, const struct op *op)
+static sdb_status add(sdb_load *load, const struct kv_op *op)
 {
     uint32_t page_size = sdb__pager_page_size(load->keyspace->db->pager);
 
@@ -152,7 +152,7 @@ static sdb_status add(sdb_load *load, const struct op *op)
 sdb_status sdb_load_put_expiring(sdb_load *load, sdb_slice key, sdb_slice value,
                                  uint64_t expiry_ms)
 {
-    struct op op = {.code = OP_PUT, .key = bytes_of(key), .value = bytes_of(value),
+    struct kv_op op = {.code = OP_PUT, .key = bytes_of(key), .value = bytes_of(value),
                     .time = expiry_ms};
     sdb_status status;
 
@@ -189,7 +189,7 @@ struct replacing {
 static sdb_status put_anew(void *context, const struct btree_value *value)
 {
     struct replacing *r = context;
-    const struct op op = {.code = OP_PUT, .keyspace = r->load->keyspace->tree.id, .key = r->key,
+    const struct kv_op op = {.code = OP_PUT, .keyspace = r->load->keyspace->tree.id, .key = r->key,
                           .value = value ? value->data : (struct bytes){NULL, 0},
                           .time = value ? value->expiry : 0};
 

@@ -60,7 +60,7 @@ static void list(const struct sorter *s, struct placed *placed)
     const uint8_t *at = s->ops.data, *end = at + s->ops.size;
 
     for (uint32_t rank = 0; at < end; rank++) {
-        struct op op;
+        struct kv_op op;
         size_t step = sdb__op_read(at, end, &op);
 
         placed[rank] = sdb__placed_make(&op, at, step, rank);

@@ -168,7 +168,7 @@ static inline bool is_outside(const sdb_cursor *c, struct bytes key)
 }
 
 /* Arrives at an entry: the scan's (`op` NULL) or an own one. */
-static sdb_status arrive(sdb_cursor *c, const struct op *op, sdb_slice *out_key,
+static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_key,
                          sdb_slice *out_value)
 {
     struct bytes key = op ? op->key : view(&c->scan.key), value;
@@ -230,7 +230,7 @@ static sdb_status end_of(sdb_cursor *c)
 }
 
 /* What an own merge makes of the scan's entry, if that has the same key, becomes its value. */
-static sdb_status merge_here(sdb_cursor *c, struct op *op, bool has_base)
+static sdb_status merge_here(sdb_cursor *c, struct kv_op *op, bool has_base)
 {
     struct bytes base;
 
@@ -252,7 +252,7 @@ static sdb_status settle(sdb_cursor *c, const struct bytes *from, bool behind, s
     struct write_set *writes = &c->txn->writes;
     uint32_t id = c->keyspace->tree.id;
     struct bytes at = from ? *from : (struct bytes){NULL, 0};
-    struct op op;
+    struct kv_op op;
 
     for (;;) {
         bool has_scan, has_entry = false;

@@ -226,7 +226,7 @@ sdb_status sdb__txn_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb
                         uint64_t *out_expiry)
 {
     struct buffer lent = txn->value; /* the key may lie in it */
-    struct op op;
+    struct kv_op op;
     sdb_status status;
 
     TRY(sdb__txn_may_read(txn, keyspace));

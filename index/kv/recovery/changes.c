@@ -170,7 +170,7 @@ static const char *name_of(sdb_db *db, uint32_t id)
 }
 
 /* What is told of an operation: of a put that has expired meanwhile, that there is nothing. */
-static sdb_change change_of(sdb_db *db, const struct op *op, uint64_t now_ms)
+static sdb_change change_of(sdb_db *db, const struct kv_op *op, uint64_t now_ms)
 {
     sdb_change change = {.kind = (sdb_change_kind)op->code, .keyspace = op->keyspace,
                          .keyspace_name = name_of(db, op->keyspace),
@@ -201,7 +201,7 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
     size_t count = 0;
 
     while (here < end && count < most) {
-        struct op op;
+        struct kv_op op;
         size_t step = sdb__op_read(here, end, &op);
 
         if (step == 0)

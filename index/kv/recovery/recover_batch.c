@@ -31,7 +31,7 @@ sdb_status sdb__recover_batch_judge(const uint8_t *ops, size_t size, bool *out_k
     size_t count = 0;
 
     while (at < end) {
-        struct op op;
+        struct kv_op op;
         size_t step = sdb__op_read(at, end, &op);
 
         if (!step) return SDB_CORRUPT;
@@ -79,7 +79,7 @@ static size_t list(const struct recover_batch *batch, struct placed *placed)
         const uint8_t *body_end = at + BODY_MARK + get_u64(at + 8);
 
         for (at += BODY_MARK; at < body_end;) {
-            struct op op;
+            struct kv_op op;
             size_t step = sdb__op_read(at, body_end, &op);
 
             if (!op.superseded) placed[count++] = sdb__placed_make(&op, at, step, rank);
@@ -127,7 +127,7 @@ static sdb_status apply_in_order(sdb_db *db, const struct recover_batch *batch)
 /* True when what `next` does makes an operation before it, on the same key, void. */
 static bool is_replaced_by(const struct placed *next)
 {
-    struct op op;
+    struct kv_op op;
 
     return sdb__op_read(next->at, next->at + next->size, &op) && op_replaces(op.code);
 }

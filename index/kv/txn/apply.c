@@ -114,7 +114,7 @@ static sdb_status apply_reap(sdb_keyspace *keyspace, struct change *change)
 }
 
 /* The form of a value in the tree: inline, or an extent, prepared or written now. */
-static sdb_status place_value(sdb_db *db, const struct op *op, struct prepared *prepared,
+static sdb_status place_value(sdb_db *db, const struct kv_op *op, struct prepared *prepared,
                               struct btree_value *out)
 {
     struct extent extent;
@@ -137,7 +137,7 @@ static sdb_status bad_operation(sdb_db *db, uint64_t commit)
                 "restore a backup", db->path, commit);
 }
 
-sdb_status sdb__apply_cell(sdb_db *db, struct op *put, struct buffer *cell)
+sdb_status sdb__apply_cell(sdb_db *db, struct kv_op *put, struct buffer *cell)
 {
     uint8_t head[OP_TIMED_HEAD];
     size_t size = sdb__op_timed_head(head, OP_PUT, put->time);
@@ -149,12 +149,12 @@ sdb_status sdb__apply_cell(sdb_db *db, struct op *put, struct buffer *cell)
 }
 
 /* Merges into what the key has now: in recovery, where the operations are applied one by one. */
-static sdb_status apply_merge(sdb_keyspace *keyspace, const struct op *op, struct change *change)
+static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op, struct change *change)
 {
     sdb_db *db = keyspace->db;
     struct buffer old = {0}, merged = {0}, cell = {0};
     struct btree_value value;
-    struct op put = *op;
+    struct kv_op put = *op;
     struct bytes base;
     sdb_status status = sdb__read_entry(keyspace, op->key, NULL, db->commit_ms, &old, &put.time);
 
@@ -182,7 +182,7 @@ static sdb_status apply_merge(sdb_keyspace *keyspace, const struct op *op, struc
     return status;
 }
 
-static sdb_status apply_one(sdb_db *db, const struct op *op, uint64_t commit, bool keep,
+static sdb_status apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit, bool keep,
                             struct prepared *prepared, struct btree_run *run)
 {
     struct change change = {db, op->keyspace, op->key, commit, keep, op->time};
@@ -235,7 +235,7 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
                           struct prepared *prepared, struct btree_run *run)
 {
     const uint8_t *at = ops, *end = ops + size;
-    struct op op;
+    struct kv_op op;
 
     db->changed = true;
     while (at < end) {

@@ -34,7 +34,7 @@ static bool is_in_order(const struct write_set *w)
         const uint8_t *at = chunk->data, *end = at + chunk->used;
 
         while (at < end) {
-            struct op op = {0};
+            struct kv_op op = {0};
 
             at += sdb__op_read(at, end, &op);
             if (op.code != OP_PUT || op.keyspace < keyspace ||
@@ -57,7 +57,7 @@ static bool list(const struct write_set *w, struct placed *placed, size_t *out_c
         const uint8_t *at = chunk->data, *end = at + chunk->used;
 
         while (at < end) {
-            struct op op;
+            struct kv_op op;
             size_t step = sdb__op_read(at, end, &op);
 
             if (!op_is_keyed(op.code) && op.code != OP_DELRANGE) return false;
@@ -80,7 +80,7 @@ static sdb_status apply_ranges(sdb_db *db, const struct write_set *w, uint64_t c
         const uint8_t *at = chunk->data, *end = at + chunk->used;
 
         while (at < end) {
-            struct op op;
+            struct kv_op op;
             size_t step = sdb__op_read(at, end, &op);
 
             if (op.code == OP_DELRANGE) {

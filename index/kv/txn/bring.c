@@ -40,7 +40,7 @@ static void land(struct bringing *b)
 }
 
 /* The page that applying an operation would have to read first. */
-static uint64_t find_missing(struct bringing *b, const struct op *op)
+static uint64_t find_missing(struct bringing *b, const struct kv_op *op)
 {
     if (!op_is_keyed(op->code) || op->superseded) return PAGE_NONE;
     if (!b->keyspace || b->keyspace->tree.id != op->keyspace) {
@@ -60,7 +60,7 @@ static bool bring(struct bringing *b, const struct write_set *w)
 
     for (const struct write_chunk *chunk = w->first; chunk; chunk = chunk->next) {
         const uint8_t *at = chunk->data, *end = at + chunk->used;
-        struct op op;
+        struct kv_op op;
 
         for (size_t size; at < end && (size = sdb__op_read(at, end, &op)) != 0; at += size) {
             uint64_t id = find_missing(b, &op);

@@ -35,7 +35,7 @@ enum { SAMPLE = 8 }; /* of so many commits one is asked whether it had to read *
 
 /* Calls fn for each operation, superseded ones too. */
 static sdb_status each_op(const struct write_set *w,
-                          sdb_status (*fn)(void *context, const struct op *op), void *context)
+                          sdb_status (*fn)(void *context, const struct kv_op *op), void *context)
 {
     struct write_walk walk = {.w = w};
     sdb_status status;
@@ -44,7 +44,7 @@ static sdb_status each_op(const struct write_set *w,
 
     while ((status = sdb__writes_next(&walk, &at, &size)) == SDB_OK) {
         const uint8_t *end = at + size;
-        struct op op;
+        struct kv_op op;
 
         while (at < end && status == SDB_OK) {
             at += sdb__op_read(at, end, &op);
@@ -61,7 +61,7 @@ struct preparing {
     struct prepared *prepared;
 };
 
-static sdb_status prepare_op(void *context, const struct op *op)
+static sdb_status prepare_op(void *context, const struct kv_op *op)
 {
     struct preparing *p = context;
     struct prepared *prepared = p->prepared;
@@ -118,7 +118,7 @@ struct validating {
 };
 
 /* Refuses an operation that does not fit what was committed meanwhile. */
-static sdb_status validate_op(void *context, const struct op *op)
+static sdb_status validate_op(void *context, const struct kv_op *op)
 {
     struct validating *v = context;
     sdb_db *db = v->db;

@@ -51,13 +51,13 @@ static sdb_status note_cut(void *context, uint64_t root)
 }
 
 /* Moves a scan to the first key of an operation's range; SDB_END: there is none. */
-static sdb_status range_first(struct scan *scan, const struct op *op)
+static sdb_status range_first(struct scan *scan, const struct kv_op *op)
 {
     return sdb__scan_seek(scan, op->key, false);
 }
 
 /* SDB_END when the scan's entry lies behind the range. */
-static sdb_status range_judge(const struct scan *scan, const struct op *op)
+static sdb_status range_judge(const struct scan *scan, const struct kv_op *op)
 {
     const struct bytes *upper = op_upper(op);
 
@@ -66,7 +66,7 @@ static sdb_status range_judge(const struct scan *scan, const struct op *op)
 }
 
 /* Deletes the keys one by one; they leave versions. */
-static sdb_status delete_each(sdb_keyspace *keyspace, const struct op *op, uint64_t commit)
+static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
     struct scan scan;
@@ -83,7 +83,7 @@ static sdb_status delete_each(sdb_keyspace *keyspace, const struct op *op, uint6
     return status == SDB_END ? SDB_OK : status;
 }
 
-sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct op *op, uint64_t commit,
+sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit,
                                 bool keep)
 {
     sdb_db *db = keyspace->db;
@@ -104,7 +104,7 @@ sdb_status sdb__apply_del_range(sdb_keyspace *keyspace, const struct op *op, uin
 /* ---- before the commit -------------------------------------------------------------------- */
 
 /* Adds up what the versions of a range would take, up to a limit. */
-static sdb_status add_cost(sdb_keyspace *keyspace, const struct op *op, uint64_t limit,
+static sdb_status add_cost(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t limit,
                            uint64_t *cost)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
@@ -123,7 +123,7 @@ static sdb_status add_cost(sdb_keyspace *keyspace, const struct op *op, uint64_t
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_keyspace *keyspace_of(sdb_db *db, const struct op *op)
+static sdb_keyspace *keyspace_of(sdb_db *db, const struct kv_op *op)
 {
     return sdb__keyspace_by_id(db, op->keyspace);
 }
@@ -135,7 +135,7 @@ static sdb_status note_size(void *context, const struct btree_value *value)
 }
 
 /* Adds what the version of one key would take. */
-static sdb_status add_key_cost(sdb_keyspace *keyspace, const struct op *op, uint64_t *cost)
+static sdb_status add_key_cost(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t *cost)
 {
     size_t size = 0;
     sdb_status status = sdb__btree_get(&keyspace->tree, op->key, note_size, &size);
@@ -145,7 +145,7 @@ static sdb_status add_key_cost(sdb_keyspace *keyspace, const struct op *op, uint
 }
 
 /* Adds what the versions would take that an operation leaves. */
-static sdb_status add_op_cost(sdb_db *db, const struct op *op, uint64_t limit, uint64_t *cost)
+static sdb_status add_op_cost(sdb_db *db, const struct kv_op *op, uint64_t limit, uint64_t *cost)
 {
     if (op->code == OP_DELRANGE) return add_cost(keyspace_of(db, op), op, limit, cost);
     /* what merges come to is a set of its own; what has expired leaves none */
@@ -164,7 +164,7 @@ static sdb_status add_set_cost(sdb_db *db, const struct write_set *w, uint64_t l
 
     while (*cost <= limit && (status = sdb__writes_next(&walk, &at, &size)) == SDB_OK) {
         const uint8_t *end = at + size;
-        struct op op;
+        struct kv_op op;
 
         while (status == SDB_OK && *cost <= limit && at < end) {
             at += sdb__op_read(at, end, &op);

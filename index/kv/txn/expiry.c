@@ -141,7 +141,7 @@ sdb_status sdb_expiry_set(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, u
 
 sdb_status sdb__keyspace_change(sdb_keyspace *keyspace, enum op_code code, uint64_t argument)
 {
-    struct op op = {.code = code, .time = argument};
+    struct kv_op op = {.code = code, .time = argument};
     struct write_set writes;
     sdb_status status;
 

@@ -49,7 +49,7 @@ struct resolving {
     bool begun;
 };
 
-typedef sdb_status (*op_fn)(struct resolving *r, const struct op *op);
+typedef sdb_status (*op_fn)(struct resolving *r, const struct kv_op *op);
 
 static struct state *state_of(struct skip_node *node)
 {
@@ -65,7 +65,7 @@ static sdb_status each_op(struct resolving *r, const struct write_set *w, op_fn 
 
     while ((status = sdb__writes_next(&walk, &at, &size)) == SDB_OK) {
         const uint8_t *end = at + size;
-        struct op op;
+        struct kv_op op;
 
         while (at < end && status == SDB_OK) {
             at += sdb__op_read(at, end, &op);
@@ -78,7 +78,7 @@ static sdb_status each_op(struct resolving *r, const struct write_set *w, op_fn 
 }
 
 /* Makes a state for each key that is merged into. */
-static sdb_status add_state(struct resolving *r, const struct op *op)
+static sdb_status add_state(struct resolving *r, const struct kv_op *op)
 {
     struct skip_path path;
     struct skip_node *node;
@@ -106,7 +106,7 @@ static void set_state(struct state *s, const struct bytes *value, uint64_t expir
     if (value) s->value = *value;
 }
 
-static void delete_range(struct resolving *r, const struct op *op)
+static void delete_range(struct resolving *r, const struct kv_op *op)
 {
     const struct bytes *upper = op_upper(op);
     struct skip_node *node = sdb__skip_seek(&r->states, op->keyspace, op->key.data, op->key.size);
@@ -119,7 +119,7 @@ static void delete_range(struct resolving *r, const struct op *op)
 }
 
 /* Finds out what is committed. */
-static sdb_status learn(struct resolving *r, const struct op *op, struct state *s)
+static sdb_status learn(struct resolving *r, const struct kv_op *op, struct state *s)
 {
     sdb_keyspace *keyspace = sdb__keyspace_by_id(r->db, op->keyspace);
     sdb_status status = sdb__read_entry(keyspace, op->key, NULL, r->db->commit_ms, &s->own,
@@ -133,7 +133,7 @@ static sdb_status learn(struct resolving *r, const struct op *op, struct state *
 }
 
 /* Merges into what a key has. */
-static sdb_status merge(struct resolving *r, const struct op *op, struct state *s)
+static sdb_status merge(struct resolving *r, const struct kv_op *op, struct state *s)
 {
     struct buffer result;
 
@@ -150,7 +150,7 @@ static sdb_status merge(struct resolving *r, const struct op *op, struct state *
 }
 
 /* Passes an operation. */
-static sdb_status pass(struct resolving *r, const struct op *op)
+static sdb_status pass(struct resolving *r, const struct kv_op *op)
 {
     struct skip_node *node;
     struct state *s;
@@ -173,7 +173,7 @@ static sdb_status pass(struct resolving *r, const struct op *op)
 static sdb_status add_put(struct resolving *r, uint32_t keyspace, struct bytes key,
                           const struct state *s, struct write_set *puts)
 {
-    const struct op put = {.code = OP_PUT, .keyspace = keyspace, .key = key, .value = s->value,
+    const struct kv_op put = {.code = OP_PUT, .keyspace = keyspace, .key = key, .value = s->value,
                            .time = s->expiry};
 
     if (!s->merged) return SDB_OK;
@@ -184,7 +184,7 @@ static sdb_status add_put(struct resolving *r, uint32_t keyspace, struct bytes k
 /* ---- of a spilled write set --------------------------------------------------------------- */
 
 /* Adds the outcome of the key that was passed last, and begins another one. */
-static sdb_status next_key(struct resolving *r, const struct op *op)
+static sdb_status next_key(struct resolving *r, const struct kv_op *op)
 {
     struct bytes key = {r->key.data, r->key.size};
     const struct write_set *w = r->writes;
@@ -201,7 +201,7 @@ static sdb_status next_key(struct resolving *r, const struct op *op)
 }
 
 /* Passes an operation; those on one key come together, and deleted ranges before all. */
-static sdb_status pass_sorted(struct resolving *r, const struct op *op)
+static sdb_status pass_sorted(struct resolving *r, const struct kv_op *op)
 {
     struct state *s = &r->state;
 
@@ -257,7 +257,7 @@ sdb_status sdb__merge_resolve(sdb_db *db, const struct write_set *w, struct writ
 void sdb__merge_hide(uint8_t *at, size_t size)
 {
     uint8_t *end = at + size;
-    struct op op;
+    struct kv_op op;
 
     while (at < end) {
         size_t step = sdb__op_read(at, end, &op);

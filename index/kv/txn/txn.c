@@ -414,7 +414,7 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
 }
 
 /* A change without a transaction: a batch of its own, which lives on the stack if it is small. */
-static sdb_status change_alone(sdb_db *db, const struct op *op, bool is_large)
+static sdb_status change_alone(sdb_db *db, const struct kv_op *op, bool is_large)
 {
     struct write_set writes;
     struct write_room room;
@@ -434,7 +434,7 @@ static sdb_status change_alone(sdb_db *db, const struct op *op, bool is_large)
 sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code code, sdb_slice key,
                            sdb_slice value, uint64_t expiry)
 {
-    const struct op op = {.code = code, .keyspace = keyspace->tree.id, .key = bytes_of(key),
+    const struct kv_op op = {.code = code, .keyspace = keyspace->tree.id, .key = bytes_of(key),
                           .value = bytes_of(value), .time = expiry};
     bool is_large;
 
@@ -454,7 +454,7 @@ sdb_status sdb_put(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
 /* Whether the transaction sees a value for the key. */
 static sdb_status has_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, bool *out_has)
 {
-    struct op op;
+    struct kv_op op;
     sdb_status status;
 
     TRY(sdb__txn_may_read(txn, keyspace));

@@ -67,7 +67,7 @@ static sdb_status look_at(struct reaping *r, const struct scan *scan, uint64_t l
     enum node_kind kind;
     struct bytes payload = node_payload(scan->leaf.node, scan->at, &kind);
     uint64_t expiry = node_take_expiry(&kind, &payload);
-    const struct op op = {.code = OP_REAP, .keyspace = r->keyspace, .key = view(&scan->key),
+    const struct kv_op op = {.code = OP_REAP, .keyspace = r->keyspace, .key = view(&scan->key),
                           .time = limit_ms};
 
     if (is_gone(expiry, limit_ms)) return sdb__writes_add_timed(writes, &op, false);

@@ -33,7 +33,7 @@ struct reading {
 /* NULL, or what is wrong with a body's operations. */
 static const char *judge_ops(const uint8_t *at, const uint8_t *end)
 {
-    struct op op;
+    struct kv_op op;
 
     while (at < end) {
         size_t step = sdb__op_read(at, end, &op);

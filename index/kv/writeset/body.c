@@ -53,7 +53,7 @@ sdb_status sdb__body_take(struct body *b, const struct wal_part *part)
     b->ops = b->room.data;
     end = b->room.data + b->room.size;
     for (;;) {
-        struct op op;
+        struct kv_op op;
         size_t step = sdb__op_read(b->room.data + b->given, end, &op);
 
         if (!step) break;

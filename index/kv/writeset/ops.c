@@ -37,7 +37,7 @@ size_t sdb__op_timed_head(uint8_t to[OP_TIMED_HEAD], enum op_code code, uint64_t
     return OP_TIMED_HEAD;
 }
 
-bool sdb__op_is_inline(uint32_t page_size, const struct op *op)
+bool sdb__op_is_inline(uint32_t page_size, const struct kv_op *op)
 {
     return sdb__btree_is_inline(page_size, op->key.size,
                                 op->value.size + (op->time ? OP_TIMED_HEAD : 0));
@@ -49,7 +49,7 @@ static bool is_code(unsigned code)
 }
 
 /* Takes the head off an OP_TIMED's value. False: it is none. */
-static bool read_timed(struct op *op)
+static bool read_timed(struct kv_op *op)
 {
     static const enum op_code codes[] = {OP_PUT, OP_TTL, OP_REAP, OP_STRATEGY};
     unsigned form;
@@ -64,7 +64,7 @@ static bool read_timed(struct op *op)
     return op->value.size == 0 && (form == OP_FORM_REAP || op->key.size == 0);
 }
 
-size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct op *out_op)
+size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct kv_op *out_op)
 {
     const uint8_t *from = at;
     uint64_t field[3];

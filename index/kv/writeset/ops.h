@@ -38,7 +38,7 @@ enum op_code {
 enum { OP_TIMED = 9, OP_TIMED_HEAD = 9, OP_FORM_PUT = 0, OP_FORM_REAP = 2, OP_FORM_MOST = 3 };
 enum { OP_SUPERSEDED = 0x80, OP_HEAD_MOST = 1 + 3 * VARINT_MAX, BODY_HEAD = 16 };
 
-struct op {
+struct kv_op {
     enum op_code code;
     bool superseded;
     uint32_t keyspace;
@@ -62,7 +62,7 @@ static inline bool op_replaces(enum op_code code) { return code == OP_PUT || cod
 static inline uint64_t keyspace_bit(uint32_t keyspace) { return UINT64_C(1) << (keyspace & 63); }
 
 /* True when an operation leaves its key without a value for whoever reads at `now_ms`. */
-static inline bool op_is_gone(const struct op *op, uint64_t now_ms)
+static inline bool op_is_gone(const struct kv_op *op, uint64_t now_ms)
 {
     return op->code == OP_DEL || (op->code == OP_PUT && op->time && op->time <= now_ms);
 }
@@ -76,21 +76,21 @@ size_t sdb__op_head(uint8_t *to, unsigned code, uint32_t keyspace, size_t key_si
  */
 size_t sdb__op_timed_head(uint8_t to[OP_TIMED_HEAD], enum op_code code, uint64_t time);
 /* True when the value of an OP_PUT stands in the leaf of its key. */
-bool sdb__op_is_inline(uint32_t page_size, const struct op *op);
+bool sdb__op_is_inline(uint32_t page_size, const struct kv_op *op);
 
 /* The bounds of OP_DELRANGE: lower is op->key; upper, or NULL. Borrowed like the operation's. */
-static inline const struct bytes *op_upper(const struct op *op)
+static inline const struct bytes *op_upper(const struct kv_op *op)
 {
     return op->value.size ? &op->value : NULL;
 }
 
-size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct op *out_op);
+size_t sdb__op_read_any(const uint8_t *at, const uint8_t *end, struct kv_op *out_op);
 
 /*
  * Reads the operation at `at`; returns its whole size, 0 when it is not one. Each is read several
  * times on its way into a tree, and most are puts or deletions whose numbers take a byte each.
  */
-static inline size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct op *out_op)
+static inline size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct kv_op *out_op)
 {
     enum { HEAD = 4 };
     size_t size;
@@ -99,7 +99,7 @@ static inline size_t sdb__op_read(const uint8_t *at, const uint8_t *end, struct 
         return sdb__op_read_any(at, end, out_op);
     size = (size_t)HEAD + at[2] + at[3];
     if (size > (size_t)(end - at)) return 0;
-    *out_op = (struct op){.code = (enum op_code)(*at & 0x7f),
+    *out_op = (struct kv_op){.code = (enum op_code)(*at & 0x7f),
                           .superseded = (*at & OP_SUPERSEDED) != 0, .keyspace = at[1],
                           .key = {at + HEAD, at[2]}, .value = {at + HEAD + at[2], at[3]}};
     return size;

@@ -18,7 +18,7 @@ struct placed {
 };
 
 /* Lists one operation, which takes `size` bytes at `at`. */
-static inline struct placed sdb__placed_make(const struct op *op, const uint8_t *at, size_t size,
+static inline struct placed sdb__placed_make(const struct kv_op *op, const uint8_t *at, size_t size,
                                              uint32_t rank)
 {
     return (struct placed){.head = node_word(op->key), .at = at, .key = op->key.data,

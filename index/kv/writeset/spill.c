@@ -222,7 +222,7 @@ static sdb_status copy_bound(struct spill *s, struct bytes from, struct bytes *o
     return SDB_OK;
 }
 
-sdb_status sdb__spill_add_range(struct spill *s, uint64_t seq, const struct op *op)
+sdb_status sdb__spill_add_range(struct spill *s, uint64_t seq, const struct kv_op *op)
 {
     struct spill_range range = {.seq = seq, .keyspace = op->keyspace,
                                 .has_upper = op_upper(op) != NULL};

@@ -90,7 +90,7 @@ struct spill {
 
 /* An operation and its sequence number; borrowed from the run until it is asked again. */
 struct spill_entry {
-    struct op op;
+    struct kv_op op;
     const uint8_t *at;
     size_t size;
     uint64_t seq;
@@ -103,7 +103,7 @@ SDB_MUST_USE sdb_status sdb__spill_new(const sdb_allocator *allocator, struct pa
 /* Gives the runs' space back. NULL is allowed. */
 void sdb__spill_free(struct spill *s);
 /* Remembers a deleted range, newer than all there is. The bounds are copied. */
-SDB_MUST_USE sdb_status sdb__spill_add_range(struct spill *s, uint64_t seq, const struct op *op);
+SDB_MUST_USE sdb_status sdb__spill_add_range(struct spill *s, uint64_t seq, const struct kv_op *op);
 /* Forgets the ranges but the first `count`: there is memory for what they come to. */
 void sdb__spill_ranges_cut(struct spill *s, size_t count);
 /*
@@ -216,7 +216,7 @@ SDB_MUST_USE sdb_status sdb__spill_finish(struct spill *s, struct spill_writer *
 
 /* The newest operation on a key that counts; SDB_END: none. Borrowed until the next call. */
 SDB_MUST_USE sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
-                                        struct op *out_op);
+                                        struct kv_op *out_op);
 /* What counts of a key, encoded one after the other: the last put or del, then merges. */
 SDB_MUST_USE sdb_status sdb__spill_chain(struct spill *s, uint32_t keyspace, struct bytes key,
                                          struct buffer *out_ops);
@@ -225,9 +225,9 @@ SDB_MUST_USE sdb_status sdb__spill_chain(struct spill *s, uint32_t keyspace, str
  * < *key (NULL: of the keyspace). SDB_END: none.
  */
 SDB_MUST_USE sdb_status sdb__spill_seek(struct spill *s, uint32_t keyspace, struct bytes key,
-                                        bool behind, struct op *out_op);
+                                        bool behind, struct kv_op *out_op);
 SDB_MUST_USE sdb_status sdb__spill_seek_before(struct spill *s, uint32_t keyspace,
-                                               const struct bytes *key, struct op *out_op);
+                                               const struct bytes *key, struct kv_op *out_op);
 
 static inline int compare_place(uint32_t a_keyspace, struct bytes a, uint32_t b_keyspace,
                                 struct bytes b)

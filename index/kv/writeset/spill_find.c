@@ -16,7 +16,7 @@
 #include "engine/base/status.h"
 
 /* Copies an operation to `found`. */
-static sdb_status give(struct spill *s, const struct spill_entry *entry, struct op *out_op)
+static sdb_status give(struct spill *s, const struct spill_entry *entry, struct kv_op *out_op)
 {
     s->found.size = 0;
     TRY(sdb__buffer_append(s->allocator, &s->found, entry->at, entry->size));
@@ -52,7 +52,7 @@ static sdb_status newest_in(struct spill *s, struct spill_run *run, uint32_t key
 }
 
 sdb_status sdb__spill_find(struct spill *s, uint32_t keyspace, struct bytes key,
-                           struct op *out_op)
+                           struct kv_op *out_op)
 {
     const uint64_t hash = spill_hash(keyspace, key);
 
@@ -146,7 +146,7 @@ static sdb_status last_in(struct spill *s, struct spill_run *run, uint32_t keysp
 
 /* The nearest of what the runs have: forward from `key`, or (`forward` false) before it. */
 static sdb_status nearest(struct spill *s, uint32_t keyspace, const struct bytes *key,
-                          bool forward, bool behind, struct op *out_op)
+                          bool forward, bool behind, struct kv_op *out_op)
 {
     bool found = false; /* its key is in `target` */
     struct spill_entry entry;
@@ -176,13 +176,13 @@ static sdb_status nearest(struct spill *s, uint32_t keyspace, const struct bytes
 }
 
 sdb_status sdb__spill_seek(struct spill *s, uint32_t keyspace, struct bytes key, bool behind,
-                           struct op *out_op)
+                           struct kv_op *out_op)
 {
     return nearest(s, keyspace, &key, true, behind, out_op);
 }
 
 sdb_status sdb__spill_seek_before(struct spill *s, uint32_t keyspace, const struct bytes *key,
-                                  struct op *out_op)
+                                  struct kv_op *out_op)
 {
     return nearest(s, keyspace, key, false, false, out_op);
 }

@@ -72,7 +72,7 @@ static sdb_status hold(struct merging *m, const struct spill_entry *entry)
 }
 
 /* Is what is held back on the key of an operation? */
-static bool holds_key(const struct merging *m, const struct op *op)
+static bool holds_key(const struct merging *m, const struct kv_op *op)
 {
     struct spill_entry held;
 

@@ -39,7 +39,7 @@ static sdb_status write_parts(struct spill *s, const uint8_t *bytes, size_t size
 }
 
 /* The shortest key > the one before and <= `key`; or `key`, if they are the same. */
-static sdb_status make_fence(struct spill_writer *w, const struct op *op,
+static sdb_status make_fence(struct spill_writer *w, const struct kv_op *op,
                              struct spill_block *block)
 {
     size_t common = 0;
@@ -62,7 +62,7 @@ static sdb_status make_fence(struct spill_writer *w, const struct op *op,
 
 /* Writes a block that begins with `first` and ends with an operation on `last`. */
 static sdb_status add_block(struct spill_writer *w, const uint8_t *bytes, size_t size,
-                            const struct op *first, const struct op *last, uint64_t lone)
+                            const struct kv_op *first, const struct kv_op *last, uint64_t lone)
 {
     struct spill *s = w->s;
     struct spill_run *run = w->run;
@@ -85,10 +85,10 @@ static sdb_status add_block(struct spill_writer *w, const uint8_t *bytes, size_t
 }
 
 /* The operation at a place of the block in the making. */
-static struct op op_at(const struct spill_writer *w, size_t at)
+static struct kv_op op_at(const struct spill_writer *w, size_t at)
 {
     const uint8_t *from = w->block.data + at, *end = w->block.data + w->block.size;
-    struct op op = {0};
+    struct kv_op op = {0};
     uint64_t seq;
     size_t step;
 
@@ -101,7 +101,7 @@ static struct op op_at(const struct spill_writer *w, size_t at)
 
 static sdb_status flush(struct spill_writer *w)
 {
-    struct op first, last;
+    struct kv_op first, last;
 
     if (w->block.size == 0) return SDB_OK;
     first = op_at(w, 0);
@@ -176,7 +176,7 @@ static sdb_status list(struct spill *s, struct spill_run *run)
 
     for (run->ops = 0; at < end; run->ops++) {
         uint64_t seq;
-        struct op op;
+        struct kv_op op;
 
         TRY(sdb__mem_reserve(s->allocator, &run->starts, &run->starts_capacity, run->ops + 1,
                              sizeof *run->starts));

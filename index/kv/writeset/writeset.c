@@ -141,9 +141,9 @@ static sdb_status make_room(struct write_set *w, size_t size)
     return SDB_OK;
 }
 
-struct op sdb__writes_op(const uint8_t *at)
+struct kv_op sdb__writes_op(const uint8_t *at)
 {
-    struct op op = {0};
+    struct kv_op op = {0};
     size_t size = sdb__op_read(at, at + OP_HEAD_MOST + SDB_KEY_MAX + OP_TIMED_HEAD +
                                                 (size_t)SDB_VALUE_MAX, &op);
 
@@ -161,7 +161,8 @@ struct index_place {
 };
 
 /* Memory for what the index will need, so that nothing can fail once the operation is written. */
-static sdb_status prepare_index(struct write_set *w, const struct op *op, struct index_place *place)
+static sdb_status prepare_index(struct write_set *w, const struct kv_op *op,
+                                struct index_place *place)
 {
     struct write_entry *entry;
 
@@ -200,7 +201,7 @@ static void set_index(struct write_set *w, struct index_place *place, uint8_t *a
 
     if (w->mark_count) w->undo[w->undo_count++] = (struct write_undo){entry, *link, false};
     if (place->is_new) {
-        struct op op = sdb__writes_op(at);
+        struct kv_op op = sdb__writes_op(at);
 
         sdb__write_index_add(&w->index, entry, op.keyspace, op.key, place->hash);
     } else if (place->below) {
@@ -212,7 +213,7 @@ static void set_index(struct write_set *w, struct index_place *place, uint8_t *a
 }
 
 /* Encodes an operation behind the others; there is room. Returns where it stands. */
-static uint8_t *write_op(struct write_set *w, const struct op *op)
+static uint8_t *write_op(struct write_set *w, const struct kv_op *op)
 {
     uint8_t *at = w->last->data + w->last->used, *to = at, timed[OP_TIMED_HEAD];
     size_t head = sdb__op_timed_head(timed, op->code, op->time);
@@ -234,7 +235,7 @@ static uint8_t *write_op(struct write_set *w, const struct op *op)
 sdb_status sdb__writes_add(struct write_set *w, enum op_code code, uint32_t keyspace,
                            struct bytes key, struct bytes value, bool is_large)
 {
-    const struct op op = {.code = code, .keyspace = keyspace, .key = key, .value = value};
+    const struct kv_op op = {.code = code, .keyspace = keyspace, .key = key, .value = value};
 
     return sdb__writes_add_timed(w, &op, is_large);
 }
@@ -254,7 +255,7 @@ static sdb_status index_late(struct write_set *w)
     while (w->late_count) {
         uint8_t *at = w->late->data + w->late_at;
         struct index_place place;
-        struct op op = {0};
+        struct kv_op op = {0};
         size_t size;
 
         if (w->late_at == w->late->used) {
@@ -290,7 +291,7 @@ static void unindex(struct write_set *w)
     assert(!w->merges && !w->range_ops);
     for (struct write_chunk *chunk = w->first; chunk; chunk = chunk->next)
         for (uint8_t *at = chunk->data, *end = at + chunk->used; at < end;) {
-            struct op op;
+            struct kv_op op;
 
             if (!MUTANT(index_anew_keeps_marks)) *at &= (uint8_t)~OP_SUPERSEDED;
             at += sdb__op_read(at, end, &op);
@@ -320,7 +321,7 @@ sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace)
 }
 
 /* May the index learn of it later? What merges and ranges come upon has to be known at once. */
-static bool may_wait(const struct write_set *w, const struct op *op)
+static bool may_wait(const struct write_set *w, const struct kv_op *op)
 {
     return (op->code == OP_PUT || op->code == OP_DEL) && !w->merges && !w->range_ops;
 }
@@ -335,7 +336,7 @@ static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
     w->late_at = (size_t)(at - w->last->data);
 }
 
-sdb_status sdb__writes_add_timed(struct write_set *w, const struct op *op, bool is_large)
+sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bool is_large)
 {
     bool waits = w->indexed && may_wait(w, op);
     struct index_place place = {0};
@@ -446,7 +447,7 @@ static void hide_entries(struct write_set *w, uint32_t keyspace, struct bytes lo
 /* Remembers the range whose operation, the newest, stands at `at`. */
 static void add_range(struct write_set *w, const uint8_t *at)
 {
-    struct op op = sdb__writes_op(at);
+    struct kv_op op = sdb__writes_op(at);
     size_t to = ranges_before(w, op.keyspace, op.key);
 
     memmove(w->ranges + to + 1, w->ranges + to, (w->range_ops - to) * sizeof *w->ranges);
@@ -460,7 +461,7 @@ static void add_range(struct write_set *w, const uint8_t *at)
 sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct bytes lower,
                                  const struct bytes *upper)
 {
-    const struct op op = {.code = OP_DELRANGE, .keyspace = keyspace, .key = lower,
+    const struct kv_op op = {.code = OP_DELRANGE, .keyspace = keyspace, .key = lower,
                           .value = upper ? *upper : (struct bytes){NULL, 0}};
     const struct skip_node *entry = NULL;
     size_t hidden = 0;

@@ -121,7 +121,7 @@ void sdb__writes_done(struct write_set *w);
 SDB_MUST_USE sdb_status sdb__writes_add(struct write_set *w, enum op_code code, uint32_t keyspace,
                                         struct bytes key, struct bytes value, bool is_large);
 /* The same for an operation with a time (ops.h; 0: it has none). */
-SDB_MUST_USE sdb_status sdb__writes_add_timed(struct write_set *w, const struct op *op,
+SDB_MUST_USE sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op,
                                               bool is_large);
 /* Adds the deletion of all keys >= lower and < *upper (NULL: to the end). */
 SDB_MUST_USE sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace,
@@ -145,7 +145,7 @@ const struct write_range *sdb__writes_covering(const struct write_set *w, uint32
  * until the next of them.
  */
 SDB_MUST_USE sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace,
-                                         struct bytes key, struct op *out_op);
+                                         struct bytes key, struct kv_op *out_op);
 /*
  * What counts of a key and is in memory, newest first; NULL: nothing (a deleted range does not come
  * into it).
@@ -153,15 +153,15 @@ SDB_MUST_USE sdb_status sdb__writes_find(const struct write_set *w, uint32_t key
 const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t keyspace,
                                            struct bytes key);
 /* The operation at a link's place. */
-struct op sdb__writes_op(const uint8_t *at);
+struct kv_op sdb__writes_op(const uint8_t *at);
 /*
  * The first entry of the keyspace with a key >= key (`behind`: > key), or with `before` the last
  * one < key; SDB_END: none. key.data NULL: from the end.
  */
 SDB_MUST_USE sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace,
-                                         struct bytes key, bool behind, struct op *out_op);
+                                         struct bytes key, bool behind, struct kv_op *out_op);
 SDB_MUST_USE sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace,
-                                                const struct bytes *key, struct op *out_op);
+                                                const struct bytes *key, struct kv_op *out_op);
 /* May operations on a keyspace be missing in the index? */
 static inline bool writes_are_late(const struct write_set *w, uint32_t keyspace)
 {

@@ -32,7 +32,7 @@ bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct byt
 }
 
 sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace, struct bytes key,
-                            struct op *out_op)
+                            struct kv_op *out_op)
 {
     const struct write_link *link = sdb__writes_chain(w, keyspace, key);
     struct write_range range;
@@ -47,7 +47,7 @@ sdb_status sdb__writes_find(const struct write_set *w, uint32_t keyspace, struct
         if (status != SDB_END) return status;
     }
     if (!sdb__writes_covers(w, keyspace, key, &range)) return SDB_END;
-    *out_op = (struct op){.code = OP_DEL, .keyspace = keyspace, .key = key};
+    *out_op = (struct kv_op){.code = OP_DEL, .keyspace = keyspace, .key = key};
     return SDB_OK;
 }
 
@@ -63,8 +63,8 @@ const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t k
 }
 
 /* Gives the entry in memory, unless it lies behind the spilled one in the direction of the move. */
-static bool give_own(const struct skip_node *entry, const struct op *spilled, int direction,
-                     struct op *out_op)
+static bool give_own(const struct skip_node *entry, const struct kv_op *spilled, int direction,
+                     struct kv_op *out_op)
 {
     if (!entry || direction * compare_bytes(entry->key, entry->key_size, spilled->key.data,
                                             spilled->key.size) > 0)
@@ -81,7 +81,7 @@ static sdb_status ready_list(struct write_set *w, uint32_t keyspace)
 }
 
 sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes key, bool behind,
-                            struct op *out_op)
+                            struct kv_op *out_op)
 {
     struct skip_node *entry = NULL;
     sdb_status status = SDB_END;
@@ -113,7 +113,7 @@ sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes
 }
 
 sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace, const struct bytes *key,
-                                   struct op *out_op)
+                                   struct kv_op *out_op)
 {
     struct skip_node *entry = NULL;
     sdb_status status = SDB_END;

@@ -35,7 +35,7 @@ static size_t list(const struct write_set *w, struct placed *placed)
         const uint8_t *at = chunk->data, *end = at + chunk->used;
 
         for (; at < end; rank++) {
-            struct op op;
+            struct kv_op op;
             size_t step = sdb__op_read(at, end, &op);
 
             if (op_is_keyed(op.code) && (!op.superseded || w->mark_count))
@@ -49,7 +49,7 @@ static size_t list(const struct write_set *w, struct placed *placed)
 /* True when the next one of the list replaces an operation for good. */
 static bool is_replaced(const struct write_set *w, const struct placed *p, size_t left)
 {
-    struct op next;
+    struct kv_op next;
 
     if (left < 2 || w->mark_count || !sdb__placed_same_key(p, p + 1)) return false;
     (void)sdb__op_read(p[1].at, p[1].at + p[1].size, &next);
@@ -111,7 +111,7 @@ static sdb_status add_ranges(struct write_set *w)
         const uint8_t *at = chunk->data, *end = at + chunk->used;
 
         for (; at < end; seq++) {
-            struct op op;
+            struct kv_op op;
 
             at += sdb__op_read(at, end, &op);
             if (op.code == OP_DELRANGE) TRY(sdb__spill_add_range(w->spill, seq, &op));
