@@ -140,7 +140,8 @@ if test -e "$shared"; then
     # Until every floor that LAYERS names is built, something must be missing.
     missing=
     for floor in $(sed '/^#/d;/^include/d;/^tools/d;/^bench/d;/sqlite3$/d' "$src/LAYERS"); do
-        case " $floors " in *" $floor "*) ;; *) missing="$missing $floor" ;; esac
+        case " $floors " in *" $floor "* | *" ${floor%/*} "*) ;;
+        *) missing="$missing $floor" ;; esac
     done
     if test -z "$missing"; then
         for symbol in $(comm -13 "$temp/exported" "$temp/declared"); do

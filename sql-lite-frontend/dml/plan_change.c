@@ -8,7 +8,8 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
 /* The column that a name means; false: there is none. */

@@ -6,7 +6,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/change.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 struct step {
     struct step *next;

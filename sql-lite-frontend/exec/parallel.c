@@ -15,7 +15,7 @@
 #include "engine/sync/futex.h"
 #include "engine/sync/workers.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 enum { MORSEL_BYTES = 1 << 18, MORSELS_EACH = 4, MORSELS_MOST = 32, MEMORY_LEAST = 64 << 20 };
 enum { LOOKS = 64, WAIT_MS = 10 }; /* before it sleeps; and looks whether it is to end */

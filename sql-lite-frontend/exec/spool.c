@@ -15,7 +15,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/extras/sorter.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 enum { MEMORY_LEAST = 65536 }; /* bytes that a sorter gathers */
 enum { BATCH_MOST = 1 << 20 }; /* bytes of a batch, unless a row is larger */

@@ -3,8 +3,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/exprs.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/resolve/resolve.h"
 
 enum affinity sdb__expr_affinity(const struct expr *x)
 {

@@ -14,8 +14,6 @@
 #include "sql-lite-frontend/expr/collate.h"
 #include "engine/value/json.h"
 
-enum { ARGS_MOST = 1000 };
-
 /* A text up to its first NUL, where SQLite's functions of characters take it to end. */
 static inline struct value text_to_nul(struct value text)
 {

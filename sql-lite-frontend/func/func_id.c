@@ -4,7 +4,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 static sdb_status make(const struct call *call, void (*fn)(sdb_ids *ids, sdb_id *out),
                        struct value *out)

@@ -14,7 +14,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/pragma/catalog.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/ops/rowsource.h"

@@ -13,7 +13,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/spool.h"
 
 enum { LEFT = 1, RIGHT = 2 };

@@ -17,7 +17,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/ordered_call.h"
 #include "sql-lite-frontend/exec/spillset.h"
 #include "sql-lite-frontend/exec/twin.h"

@@ -14,7 +14,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/finder.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/spool.h"
 
 enum { PASSES = 3 };

@@ -18,7 +18,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ops/merge_join.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/spool.h"
 
 enum { FIRST_BATCH = 4, IN_VAIN_MOST = 2 }; /* rows on the right; batches */

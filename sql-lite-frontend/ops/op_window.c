@@ -18,7 +18,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/ops/grid.h"
 
 struct window_op {

@@ -210,6 +210,8 @@ enum affinity sdb__affinity_of(const char *type);
 /* False: there is none of that name. */
 bool sdb__collation_of(const char *name, enum ordered_text *out);
 const char *sdb__collation_name(enum ordered_text collation);
+/* Is this a name of a row's number? */
+bool sdb__name_is_rowid(const char *name);
 
 /* Runs the grammar over the text of `p`, up to a semicolon or the end. In grammar.y. */
 void sdb__grammar_run(struct parse *p);

@@ -3,8 +3,7 @@
 #include "sql-lite-frontend/parse/sql_limit.h"
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/parse/parse.h"
 
 #define SENTENCE "%s: the connection allows %u %s"
 
@@ -55,20 +54,4 @@ void sdb__limits_hold(struct parse *p, const uint32_t *limits)
     for (int i = 0; i < LIMITS; i++)
         if (p->peaks[i].count > limits[i])
             sdb__limit_fail_at(p, (sdb_limit)i, limits[i], p->peaks[i].at);
-}
-
-uint64_t sdb_sql_limit(const sdb_sql *sql, sdb_limit which)
-{
-    return (unsigned)which < LIMITS ? sql->limits[which] : 0;
-}
-
-sdb_status sdb_sql_set_limit(sdb_sql *sql, sdb_limit which, uint64_t most)
-{
-    if (!sql) return FAIL(SDB_INVALID, "sdb_sql_set_limit: sql is NULL");
-    if ((unsigned)which >= LIMITS)
-        return FAIL(SDB_INVALID, "sdb_sql_set_limit: %d is no sdb_limit", (int)which);
-    if (most > known[which].most) most = known[which].most;
-    if (most != sql->limits[which]) sql->settings++;
-    sql->limits[which] = (uint32_t)most;
-    return SDB_OK;
 }

@@ -44,3 +44,9 @@ bool sdb__collation_of(const char *name, enum ordered_text *out)
         }
     return false;
 }
+
+bool sdb__name_is_rowid(const char *name)
+{
+    return sdb__name_compare(name, "rowid") == 0 || sdb__name_compare(name, "_rowid_") == 0 ||
+           sdb__name_compare(name, "oid") == 0;
+}

@@ -12,8 +12,9 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/schema/rowkey.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
 

@@ -12,7 +12,7 @@
 #include "engine/value/record.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/rowkey.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 enum { TEXT_MOST = 256, KEY_MOST = 64 }; /* bytes: kept of a text; that a place is made of */
 

@@ -7,11 +7,10 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/ops/rowsource.h"
-#include "sql-lite-frontend/api/session.h"
 
 enum { FIELDS_MOST = 8 };
 

@@ -10,7 +10,8 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 
 static void add_problem(void *context, const char *problem)
 {

@@ -19,7 +19,8 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/pragma/catalog.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 

@@ -6,8 +6,9 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 #define MISSING "there is no collation \"%s\""
 

@@ -37,12 +37,6 @@ static bool is_of(const struct source *source, const struct fact *fact, const st
     return name && sdb__name_compare(name, x->table) == 0;
 }
 
-bool sdb__name_is_rowid(const char *name)
-{
-    return sdb__name_compare(name, "rowid") == 0 || sdb__name_compare(name, "_rowid_") == 0 ||
-           sdb__name_compare(name, "oid") == 0;
-}
-
 static bool is_called(const struct fact *fact, const char *name, bool hidden)
 {
     if (fact->hidden != hidden) return false;

@@ -12,7 +12,8 @@
 
 #include <sdb/access.h>
 
-#include "sql-lite-frontend/schema/schema.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 /* Somebody who wants to know where a table is named, or one of its columns (alter.c). */
 struct watching {
@@ -22,12 +23,6 @@ struct watching {
     bool is_unsure;                /* there is such a place, or sdb__watch_any was needed */
     bool has_missed;               /* a name means no table, or no column */
     void (*found)(struct watching *watching, uint32_t at);
-};
-
-/* Somebody who is asked what may be done (access.c). */
-struct guard {
-    sdb_access_fn fn;
-    void *context;
 };
 
 struct resolver {
@@ -175,36 +170,7 @@ static inline int resolver_only(int database)
 {
     return database == DATABASE_TEMP ? 0 : database + 1;
 }
-/* Is this a name of a row's number? */
-bool sdb__name_is_rowid(const char *name);
 
-enum affinity sdb__expr_affinity(const struct expr *x);
-/* The type that a column of a select was declared with; NULL: it is none. */
-const struct fact *sdb__expr_fact(const struct expr *x, const struct select *core);
-/* Its collation; *out_written: somebody wrote COLLATE. */
-enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written);
-/* Has it one at all? What is computed has none. */
-bool sdb__expr_has_collation(const struct expr *x);
-/* How x and y are compared. */
-enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y);
-enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y);
-
-bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
-/* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
-bool sdb__expr_is_steady(const struct expr *x, bool deep);
-/* Do they mean the same? Selects never do. */
-bool sdb__expr_same(const struct expr *x, const struct expr *y);
-/* A copy without what was resolved in it; of a tree without selects. */
-struct expr *sdb__expr_copy(struct parse *p, const struct expr *x);
-struct items sdb__items_copy(struct parse *p, const struct items *items);
-/* A number, text, blob or NULL as it is written, with a sign or without; then its value. */
-bool sdb__expr_is_literal(const struct expr *x);
-struct value sdb__expr_literal(const struct expr *x);
-/* The value of such a one within any signs and CASTs. False: it is something else. */
-bool sdb__expr_fold(struct parse *p, const struct expr *x, struct value *out);
-/* A literal, or a parameter. */
-bool sdb__expr_is_constant(const struct expr *x);
-bool sdb__items_are_constant(const struct items *items);
 /* (a, b) = (c, d) and the like become comparisons of their values. */
 void sdb__resolve_rows(struct parse *p, struct expr *x);
 /* What the types of STRICT tables mean for an operation that was resolved (resolve_strict.c). */
@@ -230,18 +196,5 @@ struct window *sdb__window_whole(struct parse *p, const struct window *w,
 bool sdb__name_is_call(const char *name);
 void sdb__resolve_call_source(struct resolver *r, struct source *source);
 void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr *where);
-/* Does it read a table, wherever in it? It has been resolved. */
-bool sdb__select_reads(const struct select *select, const struct table *table);
-/* A select that has been resolved, whole: planning changes what it plans. */
-struct select *sdb__select_copy(struct parse *p, const struct select *select);
-
-/* Calls fn for an expression and all below it, but for selects in it, until it answers false. */
-typedef bool (*expr_fn)(void *context, struct expr *x);
-bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context);
-/* The same with all that is in selects in it, too. */
-bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
-/* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
-typedef bool (*source_fn)(void *context, struct source *source);
-bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);
 
 #endif

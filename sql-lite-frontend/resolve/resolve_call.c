@@ -9,7 +9,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 

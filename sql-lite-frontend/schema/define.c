@@ -10,7 +10,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/schema/schema.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 /* Decision 042. */

@@ -24,6 +24,7 @@
 #include <sdb/kv.h>
 
 #include "sql-lite-frontend/parse/parse.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/schema/strict.h"
 
 #define SCHEMA_KEYSPACE "sql/schema"
@@ -57,7 +58,7 @@ struct part {
     double alike, alike_of; /* rows with the same key up to here, of how many (estimate.c); 0: ? */
 };
 
-enum { ROWID = -1, EXPRESSION = -2, COLUMNS_MOST = 2000, REFERENCE_MOST = 32 };
+enum { ROWID = -1, EXPRESSION = -2, REFERENCE_MOST = 32 };
 enum origin { ORIGIN_CREATED, ORIGIN_UNIQUE, ORIGIN_PRIMARY };
 
 /* The planner reads only an index that is READY. The other states come from api/migrate.c. */
@@ -274,5 +275,10 @@ const char *sdb__constraint_name(struct parse *p, const struct table *table, uns
 SDB_MUST_USE sdb_status sdb__table_key_last(struct parse *p, struct table *table);
 SDB_MUST_USE sdb_status sdb__index_define(struct parse *p, const struct definition *definition,
                                           struct table *table, struct index **out);
+
+static inline void sdb__text_table(struct sql_text *t, const struct table *table)
+{
+    sdb__text_place(t, table->schema, table->name);
+}
 
 #endif

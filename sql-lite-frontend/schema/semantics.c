@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/parse/sql_text.h"
 
 enum use { AS_CALL, AS_OPERATOR, AS_CALL_PREFIX };
 

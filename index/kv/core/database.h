@@ -362,6 +362,9 @@ uint64_t sdb__keyspace_expiry(const sdb_keyspace *keyspace);
 uint64_t sdb__keyspace_expiry_at(const sdb_keyspace *keyspace, uint64_t now_ms);
 /* Takes note of a value with an expiry that is about to be put. Under commit_lock. */
 SDB_MUST_USE sdb_status sdb__keyspace_note_expiry(sdb_keyspace *keyspace, uint64_t expiry);
+/* Commits an operation that concerns the whole keyspace: OP_TTL, OP_STRATEGY (expiry.c). */
+SDB_MUST_USE sdb_status sdb__keyspace_change(sdb_keyspace *keyspace, enum op_code code,
+                                             uint64_t argument);
 /* Applies OP_TTL. */
 SDB_MUST_USE sdb_status sdb__keyspace_apply_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms);
 /* Takes over what the catalog says: the keyspace may have expiring values. */

@@ -20,7 +20,7 @@
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/core/txn_state.h"
 
 static struct bytes text(const char *s)
 {

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * merge.c: merging in a transaction, and reading what was merged there.
+ * merge.c: reading what a transaction has merged.
  *
  * Idea: a merge is a change that does not look: the operand goes into the write set and the log,
  * and meets the value when the transaction commits. Two transactions that merge into the same key
@@ -18,30 +18,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "index/kv/txn/txn.h"
-
-enum { OPERAND_FEW = 256 };
-
-sdb_status sdb_merge(sdb_txn *txn, sdb_keyspace *keyspace, unsigned number, sdb_slice key,
-                     sdb_slice operand)
-{
-    uint8_t few[OPERAND_FEW], *value = few;
-    sdb_status status;
-
-    if (!keyspace) return FAIL(SDB_INVALID, "sdb_merge: keyspace is NULL");
-    TRY(sdb__txn_may_change(txn, keyspace, key, operand));
-    TRY(sdb__merge_judge(keyspace->db, number, bytes_of(operand)));
-    if (operand.size >= sizeof few) {
-        value = sdb__mem_alloc(keyspace->db->allocator, operand.size + 1);
-        if (!value) return SDB_NOMEM;
-    }
-    value[0] = (uint8_t)number;
-    if (operand.size) memcpy(value + 1, operand.data, operand.size);
-    status = sdb__txn_change(txn, keyspace, OP_MERGE, key, (sdb_slice){value, operand.size + 1},
-                             0);
-    if (value != few) sdb__mem_free(keyspace->db->allocator, value);
-    return status;
-}
+#include "index/kv/core/txn_state.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */
 

@@ -16,7 +16,7 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/core/txn_state.h"
 
 bool sdb__packing_is_known(uint32_t packing)
 {

@@ -14,7 +14,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/core/txn_state.h"
 
 sdb_status sdb__buffer_set(const sdb_allocator *allocator, struct buffer *buffer,
                            struct bytes from)

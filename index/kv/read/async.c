@@ -18,7 +18,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/fetch.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/read/read.h"
 
 enum { HERE_MOST = 8, BUSY_MOST = 64, PAUSE_NS = 20000, SENTENCE = 512 };
 

@@ -20,7 +20,7 @@
 #include "index/kv/core/merge.h"
 #include "index/kv/core/range.h"
 #include "index/kv/read/scan.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/read/read.h"
 
 enum { SPARE_VALUE_MOST = 65536, TAKEN_MOST = 128 };
 

@@ -16,7 +16,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/range.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/read/read.h"
 
 struct reading {
     sdb_db *db;

@@ -31,7 +31,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/read/read.h"
 
 enum { CELLS_FIRST = 4, CELLS_MOST = 32 };
 

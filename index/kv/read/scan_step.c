@@ -13,7 +13,7 @@
 
 #include "engine/base/mutant.h"
 #include "index/kv/read/scan.h"
-#include "index/kv/txn/txn.h"
+#include "index/kv/read/read.h"
 
 /* Copies what is mostly short, and stands in a copied leaf: LEAF_SLACK bytes at least. */
 static inline uint8_t *put_bytes(uint8_t *to, struct bytes from)

@@ -266,3 +266,26 @@ void sdb__merge_hide(uint8_t *at, size_t size)
         at += step;
     }
 }
+
+enum { OPERAND_FEW = 256 };
+
+sdb_status sdb_merge(sdb_txn *txn, sdb_keyspace *keyspace, unsigned number, sdb_slice key,
+                     sdb_slice operand)
+{
+    uint8_t few[OPERAND_FEW], *value = few;
+    sdb_status status;
+
+    if (!keyspace) return FAIL(SDB_INVALID, "sdb_merge: keyspace is NULL");
+    TRY(sdb__txn_may_change(txn, keyspace, key, operand));
+    TRY(sdb__merge_judge(keyspace->db, number, bytes_of(operand)));
+    if (operand.size >= sizeof few) {
+        value = sdb__mem_alloc(keyspace->db->allocator, operand.size + 1);
+        if (!value) return SDB_NOMEM;
+    }
+    value[0] = (uint8_t)number;
+    if (operand.size) memcpy(value + 1, operand.data, operand.size);
+    status = sdb__txn_change(txn, keyspace, OP_MERGE, key, (sdb_slice){value, operand.size + 1},
+                             0);
+    if (value != few) sdb__mem_free(keyspace->db->allocator, value);
+    return status;
+}

@@ -1,0 +1,42 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* txn_state.h: the state of a transaction, shared by the read path and the write path. */
+#ifndef SDB_INDEX_KV_CORE_TXN_STATE_H
+#define SDB_INDEX_KV_CORE_TXN_STATE_H
+
+#include "index/kv/core/database.h"
+
+struct sdb_txn {
+    sdb_db *db;
+    unsigned flags;
+    bool has_snapshot;
+    struct snapshot snapshot;
+    uint64_t own_ms;          /* the time for own values, if the snapshot has none; 0: not yet */
+    struct write_set writes;  /* unindexed for a batch */
+    struct read_set reads;    /* kept in a transaction that may write and read */
+    struct buffer value;      /* what the last sdb_get lent out */
+    sdb_durability durability;
+    struct sdb_cursor *cursors; /* open ones */
+    struct sdb_cursor *spare;   /* a closed one, for the next to open */
+    struct sdb_txn *next_idle;
+    sdb_keyspace *claims;     /* the last one that it has claimed (claim.c) */
+    bool numbers;             /* it has taken some (numbers.c) */
+    struct buffer before;     /* `value` of the sdb_get before: the next one's key may lie there */
+};
+
+/* The one time of a transaction: what expires by then is not there for it. */
+static inline uint64_t txn_now_ms(const sdb_txn *txn)
+{
+    return txn->snapshot.now_ms ? txn->snapshot.now_ms : txn->own_ms;
+}
+
+static inline struct bytes bytes_of(sdb_slice slice)
+{
+    return (struct bytes){slice.data, slice.size};
+}
+
+static inline sdb_slice slice_of(struct bytes bytes)
+{
+    return (sdb_slice){bytes.data, bytes.size};
+}
+
+#endif

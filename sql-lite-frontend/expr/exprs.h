@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* exprs.h: properties of syntax tree expressions, and copying and walking them. */
+#ifndef SDB_SQL_EXPR_EXPRS_H
+#define SDB_SQL_EXPR_EXPRS_H
+
+#include "sql-lite-frontend/parse/parse.h"
+
+struct table;
+
+enum affinity sdb__expr_affinity(const struct expr *x);
+/* The type that a column of a select was declared with; NULL: it is none. */
+const struct fact *sdb__expr_fact(const struct expr *x, const struct select *core);
+/* Its collation; *out_written: somebody wrote COLLATE. */
+enum ordered_text sdb__expr_collation(const struct expr *x, bool *out_written);
+/* Has it one at all? What is computed has none. */
+bool sdb__expr_has_collation(const struct expr *x);
+/* How x and y are compared. */
+enum affinity sdb__compare_affinity(const struct expr *x, const struct expr *y);
+enum ordered_text sdb__compare_collation(const struct expr *x, const struct expr *y);
+
+bool sdb__expr_has_select(const struct expr *x); /* NULL has none */
+/* Is it the same each time for the same rows, unlike random()? `deep`: the selects in it, too. */
+bool sdb__expr_is_steady(const struct expr *x, bool deep);
+/* Do they mean the same? Selects never do. */
+bool sdb__expr_same(const struct expr *x, const struct expr *y);
+/* A copy without what was resolved in it; of a tree without selects. */
+struct expr *sdb__expr_copy(struct parse *p, const struct expr *x);
+struct items sdb__items_copy(struct parse *p, const struct items *items);
+/* A number, text, blob or NULL as it is written, with a sign or without; then its value. */
+bool sdb__expr_is_literal(const struct expr *x);
+struct value sdb__expr_literal(const struct expr *x);
+/* The value of such a one within any signs and CASTs. False: it is something else. */
+bool sdb__expr_fold(struct parse *p, const struct expr *x, struct value *out);
+/* A literal, or a parameter. */
+bool sdb__expr_is_constant(const struct expr *x);
+bool sdb__items_are_constant(const struct items *items);
+/* Does it read a table, wherever in it? It has been resolved. */
+bool sdb__select_reads(const struct select *select, const struct table *table);
+/* A select that has been resolved, whole: planning changes what it plans. */
+struct select *sdb__select_copy(struct parse *p, const struct select *select);
+
+/* Calls fn for an expression and all below it, but for selects in it, until it answers false. */
+typedef bool (*expr_fn)(void *context, struct expr *x);
+bool sdb__expr_walk(struct expr *x, expr_fn fn, void *context);
+/* The same with all that is in selects in it, too. */
+bool sdb__expr_walk_deep(struct expr *x, expr_fn fn, void *context);
+/* The same for a select and its sources, without what names of WITH stand for. fn may be NULL. */
+typedef bool (*source_fn)(void *context, struct source *source);
+bool sdb__select_walk(struct select *select, source_fn source, expr_fn fn, void *context);
+
+#endif

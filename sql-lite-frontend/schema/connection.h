@@ -1,0 +1,171 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* connection.h: the state of a connection: its databases, transactions, settings and limits. */
+#ifndef SDB_SQL_SCHEMA_CONNECTION_H
+#define SDB_SQL_SCHEMA_CONNECTION_H
+
+#include <sdb/access.h>
+#include <sdb/hook.h>
+
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/expr/collate.h"
+#include "sql-lite-frontend/schema/schema.h"
+
+/* Somebody who is asked what may be done (access.c). */
+struct guard {
+    sdb_access_fn fn;
+    void *context;
+};
+
+/* A keyspace that may belong to nobody once the transaction has ended: it was made or dropped. */
+struct loose {
+    struct loose *next;
+    sdb_keyspace *keyspace;
+    int database;
+};
+
+struct doubt;
+
+struct mark {
+    struct mark *next;
+    char *name;
+    uint64_t savepoints[DATABASES_MOST];
+};
+
+#define STATEMENT_MEMORY (UINT64_C(1) << 30) /* bytes, unless somebody says otherwise */
+
+/* Who is told of what (hook.h). */
+struct hooks {
+    sdb_row_change_fn row;
+    int (*commit)(void *context);
+    void (*rollback)(void *context);
+    void *row_context, *commit_context, *rollback_context;
+};
+
+/* Statements that were freed, and may be asked for again (plan_cache.c). */
+enum { PLANS_SEEN = 512, PLAN_BYTES = 1024 * 1024 };
+struct plans {
+    struct sdb_cache *cache;     /* NULL: there are none */
+    const struct schema *schema; /* theirs; only compared */
+    unsigned heads;              /* times that functions were asked what columns they have now */
+    uint16_t seen[PLANS_SEEN];   /* marks of texts, in pairs */
+};
+
+struct sdb_sql {
+    struct hooks hooks;
+    struct database databases[DATABASES_MOST];
+    sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
+    const sdb_allocator *allocator;
+    struct schema *schema;     /* as it was read last; NULL: not yet */
+    uint64_t schema_stirred;   /* sdb__schema_stirred when `txns` had this schema; 0: look */
+    unsigned temporaries;      /* definitions since the temporary database was made */
+    unsigned attached;         /* raised when a database comes or goes: then it is read anew */
+    bool serializable;         /* BEGIN has said so of the transaction */
+    bool txn_by_savepoint;     /* no: SAVEPOINT did, and releasing it commits */
+    struct mark *marks;        /* the last first */
+    struct loose *loose;
+    struct sdb_stmt *stmts;
+    struct sdb_blob *blobs;
+    struct plans plans;
+    struct doubt *doubts;      /* foreign keys that may not hold */
+    int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
+    bool cache_spill;          /* changes beyond that go to the file before the commit */
+    bool has_quota;            /* one of its databases was given a `pages_most` */
+    bool references;           /* PRAGMA foreign_keys */
+    unsigned settings;         /* raised when a statement has to be planned anew */
+    bool defer_references;     /* PRAGMA defer_foreign_keys: until the transaction ends */
+    int depth;                 /* of statements that run within others */
+    int no_triggers;           /* > 0: what is planned runs none */
+    bool is_migrating;         /* STATEMENT_WIDEN recomputes generated columns (migrate.c) */
+    bool is_judging;           /* sdb__nested_judge plans, with this trigger alone: */
+    const struct trigger *judged;
+    bool recursive_triggers;   /* PRAGMA recursive_triggers, and those of these names: */
+    bool query_only, count_changes, exact_like; /* exact_like: case_sensitive_like */
+    bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
+    bool ignores_checks;       /* ignore_check_constraints */
+    bool bears_mistakes;       /* writable_schema, by which ALTER passes over what is not good */
+    unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
+    uint32_t limits[LIMITS];   /* by sdb_limit */
+    struct guard guard;        /* fn NULL: there is none */
+    struct watching *watching; /* whoever renames something that triggers may name */
+    int64_t changes, total_changes, last_rowid;
+    const struct changer *last_changer; /* that has written last in the transaction; NULL: ? */
+    struct own_function *functions; /* func_own.c */
+    struct collations collations;
+    int running;               /* statements that are within a step */
+    uint64_t random;
+    sdb_sql_options options;
+    size_t wrong_at;
+    struct watch watch;
+    struct sample *samples;
+    struct sdb_ids *ids;       /* NULL: nobody has asked for one yet */
+};
+
+/* Has BEGIN begun a transaction that is open still? */
+static inline bool session_is_open(const struct sdb_sql *sql)
+{
+    return sql->txns[DATABASE_MAIN] != NULL;
+}
+
+/* PRAGMA cache_size is told SQLite's pages, or KiB as a number below zero. */
+static inline uint64_t cache_size_bytes(int64_t size)
+{
+    return (uint64_t)(size < 0 ? -size * 1024 : size * 4096);
+}
+
+/* Who is asked what a statement may do that is planned now; NULL: nobody. */
+static inline const struct guard *session_guard(const struct sdb_sql *sql)
+{
+    return sql->guard.fn && !sql->depth ? &sql->guard : NULL;
+}
+
+/* A trigger or a foreign key's action begins; the caller lowers trigger_depth when it ends. */
+static inline sdb_status session_descend(struct sdb_sql *sql)
+{
+    sdb_status status = limit_judge(sql->limits, SDB_LIMIT_TRIGGER_DEPTH, sql->trigger_depth + 1);
+
+    if (status == SDB_OK) sql->trigger_depth++;
+    return status;
+}
+
+/*
+ * How a transaction that writes is begun. A foreign key is about two rows, of which two
+ * transactions may each change one: they have to notice what the other read.
+ */
+static inline unsigned sdb__session_writing(const struct sdb_sql *sql)
+{
+    return SDB_TXN_WRITE | (sql->references || sql->serializable ? SDB_TXN_SERIALIZABLE : 0u);
+}
+
+/* ---- a transaction of each database (txns.c) ---------------------------------------------- */
+
+/*
+ * Notes what others have committed: before a transaction begins, since they count after their
+ * commits. So what data_version tells is never newer than the rows that are read with it.
+ */
+static inline void database_see(struct database *d)
+{
+    d->seen_commits = sdb__db_sql_commits(d->db) - d->own_commits;
+}
+
+/* The connection has committed a change to it. */
+static inline void database_count(struct database *d)
+{
+    sdb__db_count_sql_commit(d->db);
+    d->own_commits++;
+}
+
+/* `flags` as of sdb_txn_begin; who is open for reading only is read. */
+SDB_MUST_USE sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns);
+SDB_MUST_USE sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags,
+                                            sdb_txn **out);
+/* SDB_READONLY unless the connection may change it: for what goes past its transaction. */
+SDB_MUST_USE sdb_status sdb__database_may_write(const struct database *d);
+/* They end in any case, and are NULL then. */
+SDB_MUST_USE sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns);
+void sdb__txns_abort(sdb_txn **txns);
+/* Savepoints of all of them. */
+SDB_MUST_USE sdb_status sdb__txns_mark(sdb_txn *const *txns, uint64_t *savepoints);
+SDB_MUST_USE sdb_status sdb__txns_rollback(sdb_txn *const *txns, const uint64_t *savepoints);
+void sdb__txns_release(sdb_txn *const *txns, const uint64_t *savepoints);
+
+#endif
