@@ -14,6 +14,7 @@
  */
 #include <assert.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
 #include "index/kv/core/database.h"
@@ -33,6 +34,7 @@ static sdb_status store_locked(sdb_db *db)
     TRY(sdb__recover_archive(db));
     /* Until the newest superblock is durable, the one before it still needs its blocks. */
     TRY(sdb__overlay_confirm(db->file, newest * SUPERBLOCK_SIZE));
+    if (MUTANT(deferred_superblock_stored_first)) TRY(flush_superblock(db, newest ^ 1));
     TRY(sdb__overlay_flush(db->file, (uint64_t)SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE, UINT64_MAX));
     TRY(flush_superblock(db, newest ^ 1));
     TRY(flush_superblock(db, newest));
