@@ -64,7 +64,7 @@ bench_answer bench_checkpointer_start(bench_checkpointer *checkpointer, const be
 
     memset(checkpointer, 0, sizeof *checkpointer);
     if (stage->engine->checkpoint == NULL)
-        return bench_fail("%s has no checkpoint that can be asked for", stage->engine->name);
+        return bench_fail("%s does not support explicit checkpoints", stage->engine->name);
     checkpointer->stage = stage;
     checkpointer->answer = BENCH_OK;
     atomic_init(&checkpointer->epoch, 0);
@@ -77,7 +77,7 @@ bench_answer bench_checkpointer_start(bench_checkpointer *checkpointer, const be
         return BENCH_OK;
     pthread_mutex_destroy(&checkpointer->lock);
     pthread_cond_destroy(&checkpointer->stopped);
-    return bench_fail("the thread that asks for checkpoints cannot be started");
+    return bench_fail("cannot start the checkpoint thread");
 }
 
 bench_answer bench_checkpointer_stop(bench_checkpointer *checkpointer)
@@ -90,5 +90,5 @@ bench_answer bench_checkpointer_stop(bench_checkpointer *checkpointer)
     pthread_mutex_destroy(&checkpointer->lock);
     pthread_cond_destroy(&checkpointer->stopped);
     if (checkpointer->answer == BENCH_OK) return BENCH_OK;
-    return bench_fail("a checkpoint beside it: %s", checkpointer->error);
+    return bench_fail("background checkpoint failed: %s", checkpointer->error);
 }

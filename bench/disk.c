@@ -178,7 +178,7 @@ static bench_answer deep_loop(disk *d, bench_result *result)
 {
     (void)d;
     (void)result;
-    return bench_fail("disk: many reads in flight need io_uring, which this was built without");
+    return bench_fail("disk: concurrent reads require io_uring, which this build lacks");
 }
 #endif
 

@@ -100,7 +100,7 @@ static bench_answer open_as(const bench_setup *setup, sdb_engine engine, bench_d
 
     if (!policy_parse(setup->cache_policy, &options.cache_policy)) {
         free(db);
-        return bench_fail("sdb has no cache policy \"%s\"", setup->cache_policy);
+        return bench_fail("unknown sdb cache policy \"%s\"", setup->cache_policy);
     }
     if (db == NULL) return bench_fail("out of memory");
     snprintf(path, sizeof path, "%s/bench.sdb", setup->directory);

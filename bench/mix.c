@@ -58,7 +58,7 @@ static bench_answer value_check(bench_worker *worker, uint64_t code, bench_bytes
                               job->stage->content.generation, job->generation, value.data,
                               value.size, worker->value))
         return BENCH_OK;
-    return bench_fail("entry %" PRIu64 " has a value that was not written", code / 2);
+    return bench_fail("entry %" PRIu64 " has an unexpected value", code / 2);
 }
 
 static bench_answer read_one(bench_worker *worker, uint64_t code)
@@ -94,9 +94,9 @@ static bench_answer entry_check(bench_worker *worker, const bench_entry *entry, 
     uint64_t found;
 
     if (!bench_generator_code(generator, entry->key.data, entry->key.size, &found))
-        return bench_fail("a key that nobody wrote came back");
+        return bench_fail("read a key that was never written");
     if (first ? found != *code : found <= *code)
-        return bench_fail("after entry %" PRIu64 " the scan came to entry %" PRIu64, *code / 2,
+        return bench_fail("after entry %" PRIu64 " the scan skipped to entry %" PRIu64, *code / 2,
                           found / 2);
     *code = found;
     return value_check(worker, found, entry->value);

@@ -58,40 +58,40 @@ static int usage_error(const char *what, const char *text)
 static int help(void)
 {
     printf("usage: sdb_bench [--NAME=VALUE]...\n\n"
-           "  --engine=LIST       of those that were built:");
+           "  --engine=LIST       engines to run, of those built:");
     for (size_t i = 0; i < bench_engines_count; i++) {
         if (bench_engines[i].engine != NULL) printf(" %s", bench_engines[i].name);
     }
-    printf("\n"
-           "  --benchmarks=LIST   workloads, in order\n"
-           "  --num=N             entries of a full database (1000000)\n"
-           "  --reads=N           operations of a reading workload (--num)\n"
-           "  --syncs=N           writes of fillsync (--num / 100, at least 1000 or --num)\n"
-           "  --nexts=N           entries read behind each seek of seekrandom (10)\n"
-           "  --seconds=N         that overwritesustained lasts (300)\n"
-           "  --key_size=N        bytes (16)\n"
-           "  --value_size=N      bytes (100)\n"
-           "  --threads=N         (1)\n"
-           "  --batch=N           changes in a commit, reads in a snapshot (1)\n"
-           "  --inflight=N        reads in flight in each thread of readrandom and readmissing,\n"
-           "                      of engines that can; the others' lines say inflight=1 (1)\n"
-           "  --direct=0|1        begin with nothing in memory; engines that can use O_DIRECT\n"
-           "                      (io=direct), of the files of the others the kernel keeps\n"
-           "                      at most --cache_mb (io=bounded) (0)\n"
-           "  --compression=NAME  none, or zstd of engines that can (none)\n"
-           "  --cache_mb=N        memory for each engine's cache (1024)\n"
-           "  --cache_policy=NAME who leaves sdb's cache: s3fifo, sieve, clock, lru, lfu,\n"
+    printf("\n  --benchmarks=LIST   workloads to run, in order\n"
+           "  --num=N             entries in a full database (1000000)\n"
+           "  --reads=N           operations per read workload (--num)\n"
+           "  --syncs=N           writes in fillsync (--num / 100, at least 1000 or --num)\n"
+           "  --nexts=N           entries read after each seek in seekrandom (10)\n"
+           "  --seconds=N         duration of overwritesustained (300)\n"
+           "  --key_size=N        key size in bytes (16)\n"
+           "  --value_size=N      value size in bytes (100)\n"
+           "  --threads=N         worker threads (1)\n"
+           "  --batch=N           writes per commit, and reads per snapshot (1)\n"
+           "  --inflight=N        concurrent reads per thread in readrandom and readmissing;\n"
+           "                      engines without support report inflight=1 (1)\n"
+           "  --direct=0|1        start with a cold cache and use O_DIRECT (io=direct); for\n"
+           "                      engines without it, limit the kernel's page cache to\n"
+           "                      --cache_mb (io=bounded) (0)\n"
+           "  --compression=NAME  none, or zstd where the engine supports it (none)\n"
+           "  --cache_mb=N        cache size of each engine, in MiB (1024)\n"
+           "  --cache_policy=NAME sdb's eviction policy: s3fifo, sieve, clock, lru, lfu,\n"
            "                      fifo or tinylfu\n"
-           "  --durability=LEVEL  none, group or full; fillsync is always full (none)\n"
-           "  --db=DIR            where to make the databases; they are removed at the end\n"
-           "  --seed=N            another data set (1)\n"
-           "  --repeat=N          runs; the engines take turns (1)\n"
-           "  --disk              no engine: the disk's own rates, of --syncs times writing 4 KiB\n"
-           "                      and fdatasync, and of --reads random reads with O_DIRECT, one\n"
-           "                      after the other and 32 in flight\n"
-           "  --block_size=N      bytes of each of these reads: 4096 to 65536 (8192)\n"
-           "  --label=WORD        printed on every line (-)\n"
-           "  --json              a JSON object a line\n\nworkloads:\n");
+           "  --durability=LEVEL  none, group or full; fillsync always uses full (none)\n"
+           "  --db=DIR            directory for the databases, which are removed at exit\n"
+           "  --seed=N            random seed of the data set (1)\n"
+           "  --repeat=N          number of runs, alternating between engines (1)\n"
+           "  --disk              measure the raw disk: --syncs writes of 4 KiB with\n"
+           "                      fdatasync, then --reads random O_DIRECT reads at queue\n"
+           "                      depths 1 and 32\n"
+           "  --block_size=N      read size for --disk: 4096 to 65536 bytes (8192)\n"
+           "  --label=WORD        label printed on every line (-)\n"
+           "  --json              print JSON, one object per line\n\n"
+           "workloads:\n");
     for (size_t i = 0; i < bench_workloads_count; i++)
         printf("  %-18s  %s\n", bench_workloads[i].name, bench_workloads[i].text);
     return 0;
@@ -117,7 +117,8 @@ static bool engine_add(arguments *a, const char *name, size_t length)
 
     if (place == NULL || place->engine == NULL) {
         fprintf(stderr, "sdb_bench: engine \"%.*s\" %s\n", (int)length, name,
-                place == NULL ? "is not known" : "was not built: configure did not find it");
+                place == NULL ? "is unknown; see sdb_bench --help" :
+                "was not built; install its library and rerun configure");
         return false;
     }
     if (a->engines_count == BENCH_LIST_MAX) return false;
@@ -132,7 +133,8 @@ static bool workload_add(arguments *a, const char *name, size_t length)
 
     if (workload == NULL || a->workloads_count == BENCH_LIST_MAX) {
         fprintf(stderr, "sdb_bench: workload \"%.*s\" is %s\n", (int)length, name,
-                workload == NULL ? "not known" : "one too many");
+                workload == NULL ? "unknown; see sdb_bench --help" :
+                "over the limit of workloads per run; shorten --benchmarks");
         return false;
     }
     a->workloads[a->workloads_count++] = workload;
@@ -224,19 +226,22 @@ static const char *arguments_complete(arguments *a)
     bench_config *config = &a->config;
     uint64_t num = config->generator.count;
 
-    if (a->key_size < BENCH_KEY_MIN || a->key_size > BENCH_KEY_MAX) return "--key_size is 8 to 256";
+    if (a->key_size < BENCH_KEY_MIN || a->key_size > BENCH_KEY_MAX)
+        return "--key_size must be between 8 and 256";
     if (a->value_size < BENCH_VALUE_MIN || a->value_size > BENCH_VALUE_MAX)
-        return "--value_size is 16 to 1048576";
+        return "--value_size must be between 16 and 1048576";
     if (num == 0 || num > bench_generator_limit(a->key_size))
-        return "--num is at least 1, and at most what --key_size can number";
-    if (a->threads == 0 || a->threads > 512) return "--threads is 1 to 512";
-    if (a->cache_mb == 0 || a->cache_mb > 1u << 24) return "--cache_mb is 1 to 16777216";
-    if (a->inflight == 0 || a->inflight > 1024) return "--inflight is 1 to 1024";
+        return "--num must be at least 1 and fit in a key of --key_size bytes";
+    if (a->threads == 0 || a->threads > 512) return "--threads must be between 1 and 512";
+    if (a->cache_mb == 0 || a->cache_mb > 1u << 24)
+        return "--cache_mb must be between 1 and 16777216";
+    if (a->inflight == 0 || a->inflight > 1024) return "--inflight must be between 1 and 1024";
     if (a->block_size < 4096 || a->block_size > 65536 || a->block_size % 4096 != 0)
-        return "--block_size is a multiple of 4096, at most 65536";
-    if (a->direct > 1) return "--direct is 0 or 1";
-    if (a->inflight > 1 && config->batch > 1) return "--inflight and --batch exclude each other";
-    if (config->batch == 0 || a->repeat == 0) return "--batch and --repeat are at least 1";
+        return "--block_size must be a multiple of 4096, at most 65536";
+    if (a->direct > 1) return "--direct must be 0 or 1";
+    if (a->inflight > 1 && config->batch > 1)
+        return "--inflight and --batch cannot be used together";
+    if (config->batch == 0 || a->repeat == 0) return "--batch and --repeat must be at least 1";
     config->generator.key_size = (size_t)a->key_size;
     config->generator.value_size = (size_t)a->value_size;
     config->threads = (unsigned)a->threads;
@@ -292,7 +297,7 @@ static int arguments_parse(arguments *a, int argc, char **argv)
         }
         if (strncmp(text, "--", 2) != 0 || value == NULL ||
             !argument_parse(a, text + 2, (size_t)(value - text - 2), value + 1))
-            return usage_error("this makes no sense", text);
+            return usage_error("unknown option or invalid value", text);
     }
     wrong = arguments_complete(a);
     return wrong == NULL ? 0 : usage_error(wrong, "");
@@ -409,7 +414,7 @@ int main(int argc, char **argv)
     if (wrong != 0) return wrong;
     a.root_made = access(a.config.root, F_OK) != 0;
     if (!bench_directory_make(a.config.root)) {
-        fprintf(stderr, "sdb_bench: %s cannot be made: %s\n", a.config.root, strerror(errno));
+        fprintf(stderr, "sdb_bench: cannot create %s: %s\n", a.config.root, strerror(errno));
         return 1;
     }
     report.json = a.json;

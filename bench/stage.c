@@ -90,7 +90,7 @@ static bench_answer stage_open(bench_stage *stage, bench_durability durability, 
     };
 
     if (config->zstd && !stage->engine->can_zstd)
-        return bench_fail("%s has no compression with zstd", stage->engine->name);
+        return bench_fail("%s does not support zstd compression", stage->engine->name);
     return stage->engine->open(&setup, &stage->db);
 }
 
@@ -99,9 +99,10 @@ static bench_answer stage_fresh(bench_stage *stage, bench_durability durability,
 {
     if (stage_close(stage) != BENCH_OK) return BENCH_FAILED;
     if (!bench_directory_remove(stage->directory))
-        return bench_fail("%s is in the way and cannot be removed", stage->directory);
+        return bench_fail("cannot remove the existing %s; delete it or change --db",
+                          stage->directory);
     if (!bench_directory_make(stage->directory))
-        return bench_fail("%s cannot be made; choose another place with --db", stage->directory);
+        return bench_fail("cannot create %s; choose another directory with --db", stage->directory);
     stage->passes = 0;
     bench_stage_content(stage, (bench_content){.generation = 0});
     return stage_open(stage, durability, direct, cache_bytes);
@@ -188,7 +189,7 @@ bench_answer bench_stage_change(const bench_stage *stage, bench_session *session
 
         if (answer != BENCH_RETRY) return answer;
     }
-    return bench_fail("a commit was refused %d times", BENCH_RETRY_MAX);
+    return bench_fail("a commit failed after %d attempts", BENCH_RETRY_MAX);
 }
 
 bench_answer bench_stage_put(const bench_stage *stage, bench_session *session, bench_bytes key,
@@ -199,7 +200,7 @@ bench_answer bench_stage_put(const bench_stage *stage, bench_session *session, b
 
         if (answer != BENCH_RETRY) return answer;
     }
-    return bench_fail("a put was refused %d times", BENCH_RETRY_MAX);
+    return bench_fail("a put failed after %d attempts", BENCH_RETRY_MAX);
 }
 
 static bench_answer fill(bench_stage *stage, bench_session *session, const bench_change *change)
@@ -302,9 +303,9 @@ static bench_answer read_all(bench_stage *stage, bench_session *session, uint64_
         answer = stage->engine->cursor_move(session, move, (bench_bytes){.size = 0}, &entry);
         if (answer != BENCH_OK) break;
         if (entry.key.size != key_size)
-            answer = bench_fail("a key of %zu bytes came back", entry.key.size);
+            answer = bench_fail("read a key of unexpected size: %zu bytes", entry.key.size);
         else if (*out_count > 0 && memcmp(last, entry.key.data, key_size) >= 0)
-            answer = bench_fail("the scan does not ascend at \"%.*s\"", (int)key_size,
+            answer = bench_fail("the scan is out of order at \"%.*s\"", (int)key_size,
                                 (const char *)entry.key.data);
         if (answer != BENCH_OK) break;
         memcpy(last, entry.key.data, key_size);
@@ -338,10 +339,10 @@ bench_answer bench_stage_verify(bench_stage *stage, uint64_t *out_digest)
     if (read_all(stage, session, &count, &digest) != BENCH_OK) goto out;
     want = content_digest(stage, key, value);
     if (count != stage->content.count + stage->content.inserted) {
-        answer = bench_fail("it holds %" PRIu64 " entries, and must hold %" PRIu64, count,
+        answer = bench_fail("the database has %" PRIu64 " entries, expected %" PRIu64, count,
                             stage->content.count + stage->content.inserted);
     } else if (digest != want) {
-        answer = bench_fail("its entries have the digest %016" PRIx64 ", and must have %016" PRIx64,
+        answer = bench_fail("the entries have digest %016" PRIx64 ", expected %016" PRIx64,
                             digest, want);
     } else {
         answer = BENCH_OK;

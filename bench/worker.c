@@ -143,7 +143,7 @@ bench_answer bench_worker_check(bench_worker *worker, uint64_t number, bench_ans
     if (answer != BENCH_OK && answer != BENCH_END) return answer;
     if ((answer == BENCH_END) != workload->missing)
         return bench_fail("entry %" PRIu64 " was %s", number,
-                          answer == BENCH_END ? "not found" : "found, and nobody wrote it");
+                          answer == BENCH_END ? "not found" : "found but never written");
     if (workload->missing) value.size = 0;
     if (workload->kind != BENCH_KIND_MIXED) {
         worker->digest += bench_digest(worker->key, generator->key_size, value.data, value.size);
@@ -152,7 +152,7 @@ bench_answer bench_worker_check(bench_worker *worker, uint64_t number, bench_ans
     if (!bench_generator_valid(generator, number, stage->content.generation,
                                atomic_load(&worker->job->newest), value.data, value.size,
                                worker->value))
-        return bench_fail("entry %" PRIu64 " has a value that was not written", number);
+        return bench_fail("entry %" PRIu64 " has an unexpected value", number);
     return BENCH_OK;
 }
 
@@ -239,7 +239,7 @@ static bench_answer loop_scan_while(bench_worker *worker)
 
         if (answer != BENCH_OK) return answer;
         if (worker->digest - before != wanted)
-            return bench_fail("a scan of all entries did not read what was written");
+            return bench_fail("a full scan did not return the data that was written");
     } while (atomic_load_explicit(&worker->job->reading, memory_order_relaxed) > 0);
     return BENCH_OK;
 }
@@ -309,7 +309,7 @@ static bench_answer loop(bench_worker *worker)
         if (!worker->writer) return loop_get(worker);
         return worker->job->workload->scans ? loop_scan_while(worker) : loop_write_while(worker);
     }
-    return bench_fail("no such kind of workload");
+    return bench_fail("unknown workload kind");
 }
 
 static bench_answer prepare(bench_worker *worker)

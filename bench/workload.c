@@ -29,51 +29,50 @@
 
 const bench_workload bench_workloads[] = {
     {.name = "fillseq",
-     .text = "write all entries in the order of their keys, into an empty database",
+     .text = "fill an empty database in key order",
      .kind = BENCH_KIND_WRITE,
      .fresh = true,
      .ascending = true},
     {.name = "fillrandom",
-     .text = "the same in random order",
+     .text = "fill an empty database in random order",
      .kind = BENCH_KIND_WRITE,
      .fresh = true},
     {.name = "fillsync",
-     .text = "write --syncs entries in random order into an empty database, each commit durable",
+     .text = "write --syncs random entries to an empty database, with durable commits",
      .kind = BENCH_KIND_WRITE,
      .fresh = true,
      .sync = true},
     {.name = "overwrite",
-     .text = "give every entry a new value, in random order",
+     .text = "overwrite every entry in random order",
      .kind = BENCH_KIND_WRITE},
     {.name = "overwritesustained",
-     .text = "overwrite by one thread, and again, until --seconds are over",
+     .text = "overwrite repeatedly in one thread for --seconds",
      .kind = BENCH_KIND_WRITE,
      .lasts = true},
     {.name = "overwritecheckpoint",
-     .text = "overwrite, while checkpoints are written half of the time: commits beside one, and "
-             "between",
+     .text = "overwrite with checkpoints running half the time; report both phases",
      .kind = BENCH_KIND_WRITE,
      .checkpoints = true},
     {.name = "readrandom", .text = "read --reads random entries", .kind = BENCH_KIND_GET},
     {.name = "readmissing",
-     .text = "look for --reads random keys that are not there",
+     .text = "look up --reads random missing keys",
      .kind = BENCH_KIND_GET,
      .missing = true},
     {.name = "readseq",
-     .text = "read --reads entries in the order of their keys, in each thread",
+     .text = "read --reads entries in key order, in each thread",
      .kind = BENCH_KIND_SCAN},
     {.name = "readreverse",
-     .text = "the same from the last one backwards",
+     .text = "read --reads entries in reverse key order, in each thread",
      .kind = BENCH_KIND_SCAN,
      .backward = true},
     {.name = "seekrandom",
-     .text = "seek --reads random entries, and read --nexts behind each",
+     .text = "seek to --reads random entries, and read --nexts entries after each",
      .kind = BENCH_KIND_SEEK},
     {.name = "readwhilewriting",
      .text = "readrandom in --threads, while one more thread overwrites",
      .kind = BENCH_KIND_MIXED},
     {.name = "readwhilescanning",
-     .text = "readrandom of the first sixteenth, while one more thread scans all, again and again",
+     .text = "readrandom on the first 1/16 of the keys, while another thread scans all",
      .kind = BENCH_KIND_MIXED,
      .scans = true},
     {.name = "deleterandom",
@@ -81,15 +80,15 @@ const bench_workload bench_workloads[] = {
      .kind = BENCH_KIND_WRITE,
      .remove = true},
     {.name = "mixed",
-     .text = "half reads, half updates, of entries that are each as likely",
+     .text = "50% reads, 50% updates, uniform",
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 50, .update = 50, .chooser = BENCH_UNIFORM}},
     {.name = "ycsba",
-     .text = "YCSB A: half reads, half updates, zipfian",
+     .text = "YCSB A: 50% reads, 50% updates, zipfian",
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 50, .update = 50, .chooser = BENCH_ZIPFIAN}},
     {.name = "ycsbb",
-     .text = "YCSB B: 95 % reads, 5 % updates, zipfian",
+     .text = "YCSB B: 95% reads, 5% updates, zipfian",
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 95, .update = 5, .chooser = BENCH_ZIPFIAN}},
     {.name = "ycsbc",
@@ -97,15 +96,15 @@ const bench_workload bench_workloads[] = {
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 100, .chooser = BENCH_ZIPFIAN}},
     {.name = "ycsbd",
-     .text = "YCSB D: 95 % reads of the latest, 5 % inserts",
+     .text = "YCSB D: 95% reads of recent entries, 5% inserts",
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 95, .insert = 5, .chooser = BENCH_LATEST}},
     {.name = "ycsbe",
-     .text = "YCSB E: 95 % scans of 1 to 100 entries from a zipfian one, 5 % inserts",
+     .text = "YCSB E: 95% scans of 1 to 100 entries (zipfian start), 5% inserts",
      .kind = BENCH_KIND_MIX,
      .mix = {.scan = 95, .insert = 5, .chooser = BENCH_ZIPFIAN}},
     {.name = "ycsbf",
-     .text = "YCSB F: half reads, half read-modify-writes, zipfian",
+     .text = "YCSB F: 50% reads, 50% read-modify-writes, zipfian",
      .kind = BENCH_KIND_MIX,
      .mix = {.read = 50, .modify = 50, .chooser = BENCH_ZIPFIAN}},
 };
@@ -192,7 +191,7 @@ static bench_answer job_run(bench_job *job, bench_worker *workers, unsigned coun
     pthread_barrier_init(&job->start, NULL, count + 1);
     for (unsigned i = 0; i < count; i++) {
         if (pthread_create(&workers[i].thread, NULL, bench_worker_main, &workers[i]) != 0) {
-            fprintf(stderr, "bench: thread %u of %u cannot be started\n", i + 1, count);
+            fprintf(stderr, "bench: cannot start thread %u of %u\n", i + 1, count);
             exit(1); /* the others wait at the barrier, and cannot be told */
         }
     }
@@ -325,7 +324,7 @@ static bench_answer reads_check(const bench_stage *stage, const bench_job *job,
     uint64_t want = reads_digest(stage, job);
 
     if (result->checksum == want) return BENCH_OK;
-    return bench_fail("what it read has the checksum %016" PRIx64 ", and must have %016" PRIx64,
+    return bench_fail("the data read has checksum %016" PRIx64 ", expected %016" PRIx64,
                       result->checksum, want);
 }
 
@@ -384,7 +383,7 @@ static bench_answer run_beside(bench_job *job, bench_worker *workers, unsigned c
 
     if (stage->config->direct) {
         if (!bench_pagecache_hold(&keeper, stage->directory, stage->config->cache_bytes))
-            return bench_fail("the thread that bounds the page cache cannot be started");
+            return bench_fail("cannot start the thread that limits the page cache");
         stage->keeper = &keeper;
     }
     answer = checkpoints ? bench_checkpointer_start(&job->checkpointer, stage) : BENCH_OK;

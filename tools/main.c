@@ -24,62 +24,59 @@
 #define ACCEPT_BYTES (ACCEPT(HEX) | ACCEPT(BASE64))
 
 static const char bytes_details[] =
-    "KEY and VALUE are text as given. @NAME reads the bytes from a file, - from standard\n"
-    "input, both as they are; @@x means the text @x. Put -- before a KEY that begins with -.";
+    "KEY and VALUE are literal text. @NAME reads raw bytes from a file, and - from standard\n"
+    "input; @@x is the text @x. Put -- before a KEY that starts with a dash.";
 static const char import_details[] =
-    "The format follows from the ending of SOURCE (.csv .tsv .jsonl .ndjson .txt .dump .sqlite\n"
-    ".db), or from --format; - is standard input.\n"
-    "  csv, tsv  The first row names the columns. The key is the column --key, or the first; the\n"
-    "            value is the other columns as a JSON object, or the one column --value.\n"
-    "  jsonl     With --key FIELD that field of each line's object is the key and the line the\n"
-    "            value, or the field --value. Without, lines are what an export writes.\n"
-    "  lines     Each line is a key, its number the value.\n"
-    "  dump      What export wrote. Without KEYSPACE all its keyspaces under their own names.\n"
-    "  sqlite    A file of SQLite's: its tables, indexes, views and triggers. FILE may be left\n"
-    "            out: app.sqlite then makes app.sdb, if that is not there.\n"
-    "All or nothing: if a row is bad, it is named with its line, and nothing is imported.\n"
-    "A key that is there already gets the new value; of rows with the same key the last counts.\n"
-    "With --ttl all values expire so long after the import began to put them, whatever the\n"
-    "keyspace's time to live, and whatever a dump says of them.\n"
-    "The keyspace is made if need be. Keyspaces named sql/... hold tables and need --force,\n"
+    "The format comes from --format or the extension of SOURCE (.csv .tsv .jsonl .ndjson .txt\n"
+    ".dump .sqlite .db). SOURCE - is standard input.\n"
+    "  csv, tsv  The first row names the columns. The key is the --key column (default: the\n"
+    "            first). The value is the --value column, or a JSON object of the others.\n"
+    "  jsonl     The key is the --key field; the value is the --value field or the whole\n"
+    "            line. Without --key, lines must be in the form that export writes.\n"
+    "  lines     Each line is a key; its value is the line number.\n"
+    "  dump      A dump written by export. Without KEYSPACE, imports all its keyspaces.\n"
+    "  sqlite    An SQLite database: tables, indexes, views and triggers. FILE is optional:\n"
+    "            app.sqlite is then imported into a new app.sdb.\n"
+    "An import is atomic: a bad row is reported with its line, and nothing is imported.\n"
+    "Existing keys are overwritten; among duplicate keys the last wins.\n"
+    "--ttl counts from the start of writing, and overrides the keyspace's and a dump's TTLs.\n"
+    "The keyspace is created if needed. Keyspaces named sql/... hold tables and need --force,\n"
     "except when a dump is restored into a database that has no tables.";
 static const char export_details[] =
-    "The format follows from the ending of TARGET (.csv .tsv .jsonl .ndjson .txt .dump .sqlite\n"
-    ".db), or from --format; - is standard output. The export shows one instant, while others may\n"
-    "write.\n"
-    "  csv, tsv  Columns key (or --key NAME) and value; or with --columns the fields of values\n"
-    "            that are JSON objects.\n"
-    "  jsonl     {\"key\":...,\"value\":...}; key_base64 and value_base64 for bytes that are not\n"
-    "            UTF-8. With --documents the values alone.\n"
-    "  lines     The keys alone.\n"
-    "  dump      Binary, with checksums. Without KEYSPACE all keyspaces.\n"
-    "  sqlite    A file of SQLite's, with all tables and what stands on them; --sqlite says the\n"
-    "            same. ENGINE is left out, and sdb's own types become INT or TEXT.\n"
-    "A file that is there is not replaced without --force.";
+    "The format comes from --format or the extension of TARGET (.csv .tsv .jsonl .ndjson .txt\n"
+    ".dump .sqlite .db). TARGET - is standard output. An export reads a consistent snapshot.\n"
+    "  csv, tsv  Columns key (or --key NAME) and value. --columns expands JSON objects into\n"
+    "            one column per field.\n"
+    "  jsonl     {\"key\":...,\"value\":...}; key_base64 and value_base64 for bytes that are\n"
+    "            not UTF-8. --documents writes only the values.\n"
+    "  lines     Keys only.\n"
+    "  dump      Binary, with checksums. Without KEYSPACE, exports all keyspaces.\n"
+    "  sqlite    An SQLite database with all tables, indexes, views and triggers (also\n"
+    "            --sqlite). ENGINE is omitted, and sdb's own types become INT or TEXT.\n"
+    "An existing file is replaced only with --force.";
 static const char bench_details[] =
-    "Makes a database in a folder of its own in DIR (the current folder), and removes it at the\n"
-    "end. It is filled in order and at random, overwritten, read at random, for keys that are not\n"
-    "there, forwards and backwards, from random places on, and emptied; fillsync then commits a\n"
-    "hundredth of the entries one by one, each on disk when the call returns. Every result is\n"
-    "verified. CPU is of the whole program, checkpoints included, for each operation; a step of a\n"
-    "scan is one, and a seek with the 10 entries behind it.";
+    "Creates a temporary database in DIR (default: the current directory). Measures sequential\n"
+    "and random fills, overwrites, random reads, reads of missing keys, forward and reverse\n"
+    "scans, seeks and deletes. fillsync then writes 1% of the entries, one durable commit each.\n"
+    "Every result is verified. CPU time is per operation, for the whole process including\n"
+    "checkpoints. A scan step counts as one operation, as does a seek plus the next 10 entries.";
 static const char restore_details[] =
-    "With --archive and --log the copy is rolled forward with the log that was kept while the\n"
-    "database was open with --archive, and with the log that a crash left: up to --until, or as\n"
-    "far as the log goes. FILE must be free then. What lacks is said; nothing is made in part.";
+    "For point-in-time restore, --archive replays the archived log and --log the log left by a\n"
+    "crash, up to --until or the end of the log. FILE must then not exist. If part of the log\n"
+    "is missing, the restore reports it and creates nothing.";
 static const char snapshot_details[] =
-    "What changes afterwards stays in the file beside the new, until the snapshot is dropped. It\n"
-    "is read with --snapshot NAME by kv get, ttl, scan and count, export and backup.";
+    "Old data stays in the file until the snapshot is dropped. To read a snapshot, pass\n"
+    "--snapshot NAME to kv get, kv ttl, kv scan, kv count, export or backup.";
 static const char shell_details[] =
-    "Reads commands from the terminal, or from standard input when that is none: then it ends at\n"
-    "the first error with status 1. With COMMAND it runs that one command and ends; of several\n"
-    "that have blanks each is a command. FILE is made if it is not there. .help in the shell\n"
-    "lists the commands.";
+    "Runs SQL statements, dot commands and key-value commands, creating FILE if needed.\n"
+    "A script on standard input stops at the first error, with status 1. With COMMAND, the\n"
+    "shell runs it and exits; quote each command to pass several. Enter .help in the shell\n"
+    "to list its commands.";
 
 /* The shell, as a command of its own: FILE, then words that are left alone. */
 static const struct command shell_command = {"",
                                              "FILE [COMMAND...]",
-                                             "Open a database in the shell",
+                                             "Open a database in the SQL shell",
                                              shell_details,
                                              ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(FORCE) |
                                                  ACCEPT(VERSION),
@@ -94,28 +91,28 @@ const struct command commands[] = {
      bytes_details, ACCEPT_BYTES | ACCEPT(RAW) | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT),
      3, 3, cmd_kv_get},
     {"kv put", "FILE KEYSPACE KEY VALUE",
-     "Set a key to a value; file and keyspace are made if need be",
+     "Set a key, creating the file and keyspace if needed",
      bytes_details, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT_BYTES |
      ACCEPT(FORCE) | ACCEPT_OPENING, 4, 4, cmd_kv_put},
     {"kv merge", "FILE KEYSPACE KEY OPERATOR OPERAND",
-     "Merge into a value: add NUMBER, append, max, min BYTES, union ELEMENT",
+     "Apply a merge operator: add NUMBER, append|max|min BYTES, union ELEMENT",
      bytes_details, ACCEPT_BYTES | ACCEPT(FORCE) | ACCEPT_OPENING, 5, 5, cmd_kv_merge},
     {"kv del", "FILE KEYSPACE KEY",
-     "Remove a key",
+     "Delete a key",
      bytes_details, ACCEPT_BYTES | ACCEPT(FORCE) | ACCEPT_READING, 3, 3, cmd_kv_del},
     {"kv ttl", "FILE KEYSPACE KEY",
-     "Print how long a value has still to live, or (--ttl) set it",
+     "Print a key's remaining time to live, or set it with --ttl",
      bytes_details, ACCEPT(TTL) | ACCEPT_BYTES | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT) |
      ACCEPT(FORCE), 3, 3, cmd_kv_ttl},
     {"kv explain", "FILE KEYSPACE KEY",
-     "Tell which parts of the keyspace a read of the key looks into, and what that takes",
+     "Show the structures that a lookup reads, and their cost",
      bytes_details, ACCEPT_BYTES | ACCEPT(JSON) | ACCEPT_READING, 3, 3, cmd_kv_explain},
     {"kv delrange", "FILE KEYSPACE",
-     "Remove all keys of a range, at once",
+     "Delete a range of keys atomically",
      bytes_details, ACCEPT_RANGE | ACCEPT_BYTES | ACCEPT(FORCE) | ACCEPT_READING, 2, 2,
      cmd_kv_delrange},
     {"kv scan", "FILE KEYSPACE",
-     "Print entries in the order of their keys, a line each",
+     "Print entries in key order, one per line",
      bytes_details, ACCEPT_RANGE | ACCEPT(REVERSE) | ACCEPT(LIMIT) | ACCEPT(KEYS) | ACCEPT_BYTES |
      ACCEPT(RAW) | ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_kv_scan},
     {"kv count", "FILE KEYSPACE",
@@ -123,53 +120,55 @@ const struct command commands[] = {
      bytes_details, ACCEPT_RANGE | ACCEPT(APPROX) | ACCEPT_BYTES | ACCEPT(JSON) |
      ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_kv_count},
     {"kv train", "FILE KEYSPACE",
-     "Train a dictionary for a keyspace compressed with zstd, if its pages become smaller by it",
+     "Train a zstd dictionary, and keep it if pages shrink",
      NULL, ACCEPT(REWRITE) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2,
      cmd_kv_train},
     {"import", "FILE [KEYSPACE] SOURCE",
-     "Read entries from a file", import_details, ACCEPT_IMPORT | ACCEPT_OPENING, 1, 3, cmd_import},
+     "Import CSV, TSV, JSON Lines, text, a dump or an SQLite file",
+     import_details, ACCEPT_IMPORT | ACCEPT_OPENING, 1, 3, cmd_import},
     {"export", "FILE [KEYSPACE] TARGET",
-     "Write entries to a file",
+     "Export to any of the import formats",
      export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 3, cmd_export},
     {"backup", "FILE TARGET",
-     "Copy a database, as of one instant, to a new file",
+     "Write a consistent copy of a database to a new file",
      NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_backup},
     {"restore", "BACKUP FILE",
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON),
      2, 2, cmd_restore},
     {"bench", "[DIR]",
-     "Measure this machine with a database of its own, in about 20 seconds",
+     "Benchmark a temporary database (about 20 seconds)",
      bench_details, ACCEPT(NUM) | ACCEPT(VALUE_SIZE) | ACCEPT(CACHE) | ACCEPT(JSON), 0, 1,
      cmd_bench},
     {"check", "FILE",
-     "Read a database that is not open and verify every byte in use",
-     "Prints \"sound\" and what was read, or each thing that is damaged, with status 1.",
+     "Verify the integrity of a closed database",
+     "Verifies every byte in use. Prints \"sound\" and a summary, or lists each problem and\n"
+     "exits with status 1.",
      ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(BACKEND), 1, 1, cmd_check},
     {"stat", "FILE [KEYSPACE]",
-     "Print sizes and counters, or how one keyspace is stored",
+     "Print statistics for the database or one keyspace",
      NULL, ACCEPT(JSON) | ACCEPT_READING, 1, 2, cmd_stat},
     {"checkpoint", "FILE",
-     "Recover if need be, and write everything into the database file",
+     "Recover if needed, and write the log into the database file",
      NULL, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_checkpoint},
     {"vacuum", "FILE",
-     "Give free space in the file back to the file system",
+     "Return free space to the file system",
      NULL, ACCEPT(HOLES) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_vacuum},
     {"compact", "FILE KEYSPACE",
-     "Merge all of a keyspace of engine lsm into one run, which is read fastest",
+     "Compact an LSM keyspace into one sorted run for faster reads",
      NULL, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2, cmd_compact},
     {"snapshot make", "FILE NAME",
-     "Keep the database as it is now, under a name",
+     "Create a persistent named snapshot",
      snapshot_details, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2,
      cmd_snapshot_make},
     {"snapshot list", "FILE",
-     "List the snapshots: name, when it was made, its last commit",
+     "List snapshots: name, creation time and last commit",
      NULL, ACCEPT(JSON) | ACCEPT_READING, 1, 1, cmd_snapshot_list},
     {"snapshot drop", "FILE NAME",
-     "Let a snapshot go; the space that only it needed becomes free",
+     "Drop a snapshot and free the space that only it uses",
      NULL, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2, cmd_snapshot_drop},
     {"expire", "FILE",
-     "Remove values that have expired from the file",
+     "Remove expired values from the file",
      NULL, ACCEPT(LIMIT) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_expire},
     {"version", "", "Print the version", NULL, ACCEPT(JSON), 0, 0, cmd_version},
     {"help", "[COMMAND]", "List the commands, or describe one", NULL, 0, 0, 2, cmd_help},
@@ -239,12 +238,12 @@ static int unknown_in(const struct tool *tool, const char *group, const char *na
 
     for (size_t i = 0; i < count; i++)
         at += (size_t)snprintf(list + at, sizeof list - at, "%s%s", i ? ", " : "", names[i]);
-    if (!*name) return tool_misuse(tool, "%s wants one of %s", group, list);
+    if (!*name) return tool_misuse(tool, "%s requires a subcommand: %s", group, list);
     meant = tool_nearest(name, names);
     if (meant)
-        return tool_misuse(tool, "there is no '%s %s'; did you mean '%s %s'?", group, name, group,
-                           meant);
-    return tool_misuse(tool, "there is no '%s %s'; it wants one of %s", group, name, list);
+        return tool_misuse(tool, "unknown command '%s %s'; did you mean '%s %s'?", group, name,
+                           group, meant);
+    return tool_misuse(tool, "unknown command '%s %s'; use one of: %s", group, name, list);
 }
 
 /* Whether `name` can be a database: it is there, or it looks like a path. */
@@ -258,13 +257,14 @@ static int no_such_name(const struct tool *tool, const char *name)
     const char *meant = suggest(name);
 
     if (meant && strcmp(meant, name) == 0)
-        return tool_misuse(tool, "'%s' comes before its options: sdb %s ...", name, name);
+        return tool_misuse(tool, "the command '%s' must come before its options: sdb %s ...",
+                           name, name);
     if (meant)
-        return tool_misuse(tool, "'%s' is neither a command nor a file; did you mean '%s'?", name,
+        return tool_misuse(tool, "no such command or file: %s; did you mean '%s'?", name,
                            meant);
     return tool_misuse(tool,
-                       "'%s' is neither a command nor a file; a new database of that name is "
-                       "made by 'sdb ./%s'",
+                       "no such command or file: %s; to create a database with this name, "
+                       "run 'sdb ./%s'",
                        name, name);
 }
 
@@ -272,10 +272,15 @@ static int no_such_name(const struct tool *tool, const char *name)
 
 static void print_overview(FILE *out)
 {
-    (void)fputs("sdb: an embedded database in one file\n\n"
-                "usage: sdb FILE                 the shell\n"
-                "       sdb FILE COMMAND...      one command of the shell\n"
-                "       sdb NAME ...             one of these:\n\n",
+    (void)fputs("sdb: an embedded SQL database in one file\n\n"
+                "usage: sdb FILE                   open the SQL shell, creating FILE if needed\n"
+                "       sdb FILE SQL...            run SQL or shell commands, then exit\n"
+                "       sdb FILE <SCRIPT           run a script\n"
+                "       sdb COMMAND ...            run one of the commands below\n\n"
+                "Examples:\n"
+                "  sdb app.sdb \"CREATE TABLE t(a, b); INSERT INTO t VALUES (1, 'one')\"\n"
+                "  sdb -box app.sdb \"SELECT * FROM t\"\n\n"
+                "Commands:\n",
                 out);
     for (const struct command *command = commands; command->name; command++) {
         char head[64];
@@ -283,7 +288,8 @@ static void print_overview(FILE *out)
         (void)snprintf(head, sizeof head, "%s %s", command->name, command->operands);
         (void)fprintf(out, "  %-31s %s\n", head, command->about);
     }
-    (void)fputs("\n'sdb help NAME' tells more; 'sdb help shell' about the shell.\n", out);
+    (void)fputs("\nRun 'sdb help COMMAND' for details, or 'sdb help shell' for the shell's "
+                "options.\n", out);
 }
 
 static int no_such_command(const struct tool *tool, const char *name)
@@ -291,8 +297,8 @@ static int no_such_command(const struct tool *tool, const char *name)
     const char *meant = suggest(name);
 
     if (meant)
-        return tool_misuse(tool, "there is no command '%s'; did you mean '%s'?", name, meant);
-    return tool_misuse(tool, "there is no command '%s'", name);
+        return tool_misuse(tool, "unknown command '%s'; did you mean '%s'?", name, meant);
+    return tool_misuse(tool, "unknown command '%s'", name);
 }
 
 static void print_group(const char *group)
@@ -304,7 +310,7 @@ static void print_group(const char *group)
         if (strncmp(command->name, group, size) == 0 && command->name[size] == ' ')
             (void)printf("sdb %s %s\n    %s.\n", command->name, command->operands, command->about);
     (void)words_of(group, names);
-    (void)printf("\n'sdb help %s %s' and so on tell more.\n", group, names[0]);
+    (void)printf("\nFor details, run for example 'sdb help %s %s'.\n", group, names[0]);
 }
 
 int cmd_help(struct tool *tool, const struct args *args)
@@ -431,7 +437,7 @@ int main(int argc, char **argv)
     words = calloc((size_t)argc + 1, sizeof *words);
     choose_locale();
     tool_catch_signals(false);
-    if (!words) return tool_fail(&tool, "there is no memory for the arguments");
+    if (!words) return tool_fail(&tool, "out of memory");
     for (int i = 1; i < argc; i++) words[i - 1] = (struct word){argv[i], strlen(argv[i]), false};
     done = run(&tool, words, argc > 0 ? (size_t)argc - 1 : 0);
     free(words);

@@ -41,7 +41,7 @@ is "$status" 2 "not with --force either"
 for bad in yesterday commit: commit:x lsn:0 2026-01-31 2026-01-31T12:00:00 \
     2026-01-31T12:00:00.1Z; do
     run "$sdb" restore b.sdb r4.sdb --archive kept --until "$bad"
-    like "$status:$err" "2:*--until wants a time*" "'$bad' is no moment"
+    like "$status:$err" "2:*--until must be a time*" "'$bad' is no moment"
 done
 run "$sdb" restore b.sdb r4.sdb --archive nowhere
 like "$status:$err" "1:*no archive *nowhere*" "an archive that is not there"

@@ -45,7 +45,7 @@ run "$sdb" kv get r.sdb numbers 1
 is "$out" 1 "brings the old data"
 ok "leaves no unfinished file" test -z "$(ls r.sdb.part* 2>/dev/null)"
 run "$sdb" restore b.sdb t.sdb
-like "$status:$err" "1:*t.sdb is there already; --force replaces it*" "does not replace a file"
+like "$status:$err" "1:*t.sdb already exists; use --force to replace it*" "does not replace a file"
 run "$sdb" kv get t.sdb numbers 1
 is "$out" again "which is as it was"
 run "$sdb" restore b.sdb t.sdb --force
@@ -73,6 +73,6 @@ run "$sdb" kv get r.sdb numbers 1
 is "$out" 1 "and it is there when it is opened for writing"
 mkdir b.sdb-wal
 run "$sdb" restore b.sdb x.sdb
-like "$status:$err" "1:*is no backup but a database in use*" "a database with its log is no backup"
+like "$status:$err" "1:*is not a backup: it is in use*" "a database with its log is no backup"
 rmdir b.sdb-wal
 done_testing

@@ -58,7 +58,7 @@ run "$sdb" import t.sdb renamed one.dump
 run "$sdb" kv get t.sdb renamed 17
 is "$out" '{"of":"alice"}' "a dump of one keyspace can go into another"
 run "$sdb" import t.sdb renamed all.dump
-like "$status:$err" "1:*holds 3 keyspaces; leave the keyspace out*" "a dump of several cannot"
+like "$status:$err" "1:*contains 3 keyspaces; omit KEYSPACE*" "a dump of several cannot"
 
 # ---- damage -------------------------------------------------------------------------------------
 size=$(wc -c <all.dump)
@@ -79,7 +79,7 @@ for length in 0 7 31 32 47 60 "$((size - 1))"; do
 done
 { cat all.dump; echo; } >long.dump
 run "$sdb" import long.sdb long.dump
-like "$status:$err" "1:*bytes follow the end*" "a byte too much: refused"
+like "$status:$err" "1:*unexpected data after the end*" "a byte too much: refused"
 cp one.dump damaged.dump
 printf X | dd of=damaged.dump bs=1 seek=80 conv=notrunc 2>/dev/null
 run "$sdb" import kept.sdb damaged.dump --keep-going

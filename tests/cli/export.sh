@@ -25,23 +25,24 @@ run "$sdb" export t.sdb people out.tsv
 like "$(head -n 1 out.tsv)" "key	value" "tsv"
 run "$sdb" kv put t.sdb people dave 'no json'
 run "$sdb" export t.sdb people other.csv --columns all
-like "$status:$err" "1:*the value is no JSON object*key dave*" \
+like "$status:$err" "1:*value is not a JSON object*key is dave*" \
     "--columns wants objects, and names the key"
 ok "and leaves no file" test ! -e other.csv
 ok "nor an unfinished one" test -z "$(ls other.csv.part* 2>/dev/null)"
 
 # ---- the file -----------------------------------------------------------------------------------
 run "$sdb" export t.sdb people out.csv
-like "$status:$err" "1:*out.csv: it is there already; --force replaces it" "no file is replaced"
+like "$status:$err" "1:*out.csv already exists; use --force to replace it" "no file is replaced"
 ok "it is as it was" cmp -s people.csv out.csv
 run "$sdb" export t.sdb people out.csv --force
 is "$status" 0 "--force replaces it"
 run "$sdb" export t.sdb people t.sdb --force --format csv
-like "$status:$err" "1:*the database itself" "but never the database"
+like "$status:$err" "1:*the database itself; choose another file" "but never the database"
 run "$sdb" export t.sdb people nowhere/out.csv
 like "$status:$err" "1:*nowhere/out.csv*No such file*" "a folder that is not there"
 run "$sdb" export t.sdb peple out2.csv
-like "$status:$err" "1:*no keyspace 'peple'; did you mean 'people'*" "a keyspace that is not there"
+like "$status:$err" "1:*no such keyspace: peple; did you mean 'people'*" \
+    "a keyspace that is not there"
 ok "makes no file" test ! -e out2.csv
 run "$sdb" export t.sdb people /dev/full --format csv
 like "$status:$err" "1:*/dev/full*No space left*" "a full disk"

@@ -62,8 +62,8 @@ ff	00ff' "jsonl as export writes it"
 printf 'name,age\nalice,30\nbob\ncarol,"3"1\ndave,4\n' >bad.csv
 run "$sdb" import new.sdb people bad.csv
 is "$status:$out" "1:" "bad rows: status 1"
-like "$err" "*bad.csv: line 3: it has 1 column where the header has 2*" "the line and the reason"
-like "$err" "*bad.csv: line 4: text right after a closing quote*" "for each of them"
+like "$err" "*bad.csv: line 3: found 1 column, but the header has 2*" "the line and the reason"
+like "$err" "*bad.csv: line 4: unexpected text after a closing quote*" "for each of them"
 like "$err" "*nothing was imported; --keep-going skips bad rows*" "and what can be done"
 ok "no database is made" test ! -e new.sdb
 run "$sdb" import t.sdb fresh bad.csv
@@ -82,22 +82,22 @@ like "$status:$err" "1:*line 1: the key has 65,537 bytes; at most 65,536*" \
     "a key too long is a bad row"
 printf 'k,k\n1,2\n' >twice.csv
 run "$sdb" import t.sdb fresh twice.csv
-like "$status:$err" '1:*column 2 "k" is there twice*' "a header with a name twice"
+like "$status:$err" '1:*column 2 "k" is a duplicate*' "a header with a name twice"
 printf 'k,v\n"1,2\n3,4\n' >open.csv
 run "$sdb" import t.sdb fresh open.csv
-like "$status:$err" '1:*line 2: a quoted cell does not end*' \
+like "$status:$err" '1:*line 2: unterminated quoted field*' \
     "a quote that does not end, where it began"
 run "$sdb" import t.sdb fresh people.csv --key none
-like "$status:$err" '1:*there is no column "none"*' "a column that is not there"
+like "$status:$err" '1:*no such column: "none"*' "a column that is not there"
 run "$sdb" import t.sdb fresh nowhere.csv
-like "$status:$err" '1:*nowhere.csv: cannot be opened: No such file*' "a source that is not there"
+like "$status:$err" '1:*nowhere.csv: cannot open file: No such file*' "a source that is not there"
 run "$sdb" import t.sdb fresh .
 is "$status" 2 "a folder has no format"
 run "$sdb" import t.sdb fresh . --format lines
 like "$status:$err" '1:*directory*' "and is no source"
 : >empty.csv
 run "$sdb" import t.sdb fresh empty.csv
-like "$status:$err" '1:*it is empty, and has no header*' "an empty csv has no header"
+like "$status:$err" '1:*empty file: no header row*' "an empty csv has no header"
 : >empty.txt
 run "$sdb" import t.sdb nothing empty.txt
 like "$status:$out" '0:imported 0 rows into nothing*' "an empty list is a list"
@@ -109,18 +109,18 @@ bad_json()
     run "$sdb" import t.sdb fresh bad.jsonl --key id
     like "$status:$err" "1:*line 1: $2*" "bad JSON: $1"
 }
-bad_json '{"id":1' 'column 8: a comma or a closing bracket is expected*'
-bad_json '{"id":1,}' 'column 9: a member*'
-bad_json '{"id":01}' 'column 8: a comma or a closing bracket is expected*'
-bad_json '{"id":"\ud800"}' 'column 8: a lone surrogate'
-bad_json '{"id":"a	b"}' 'column 9: a control character*'
-bad_json '{"id":"\x"}' 'column 8: there is no such escape'
-bad_json '{"id":tru}' 'column 7: a value is expected here'
-bad_json '{"id":1} x' 'column 10: text after the object'
-bad_json '[1]' 'column 1: an object is expected here'
-bad_json '{"no":1}' 'there is no field "id"'
-bad_json '{"id":1,"id":2}' 'the field "id" is there twice'
-bad_json '{"id":[1]}' 'the field "id" is no text, number or truth value'
+bad_json '{"id":1' 'column 8: expected a comma or closing bracket*'
+bad_json '{"id":1,}' 'column 9: expected a member name'
+bad_json '{"id":01}' 'column 8: expected a comma or closing bracket*'
+bad_json '{"id":"\ud800"}' 'column 8: unpaired surrogate'
+bad_json '{"id":"a	b"}' 'column 9: control character*'
+bad_json '{"id":"\x"}' 'column 8: invalid escape sequence'
+bad_json '{"id":tru}' 'column 7: expected a value'
+bad_json '{"id":1} x' 'column 10: unexpected text after the object'
+bad_json '[1]' 'column 1: expected an object'
+bad_json '{"no":1}' 'no such field: "id"'
+bad_json '{"id":1,"id":2}' 'duplicate field "id"'
+bad_json '{"id":[1]}' 'field "id" must be a string, number or boolean'
 # nested DEPTH: a line whose field x holds DEPTH arrays.
 nested()
 {
@@ -137,10 +137,10 @@ run "$sdb" import t.sdb deep deep.jsonl --key id
 is "$status" 0 "512 levels are allowed"
 printf '{"id":"%b"}\n' '\377' >bad.jsonl
 run "$sdb" import t.sdb fresh bad.jsonl --key id
-like "$status:$err" "1:*column 8: bytes that are not UTF-8*" "bad JSON: not UTF-8"
+like "$status:$err" "1:*column 8: invalid UTF-8*" "bad JSON: not UTF-8"
 printf '{"key":"a","value":"b","more":1}\n' >bad.jsonl
 run "$sdb" import t.sdb fresh bad.jsonl
-like "$status:$err" '1:*other fields than key and value*' "the export's form has two fields"
+like "$status:$err" '1:*fields other than key and value*' "the export's form has two fields"
 run "$sdb" kv count t.sdb fresh
 is "$status" 1 "after all that there is no keyspace"
 
@@ -160,7 +160,7 @@ is "$out" new "of rows with one key the last counts"
 run "$sdb" import t.sdb unheard words.txt --progress-fd 9 9>&-
 like "$status:$err" "1:*--progress-fd 9 is not open*" "progress needs somewhere to go"
 run "$sdb" import t.sdb unheard words.txt --progress-fd 9 9>/dev/full
-like "$status:$out:$err" "1:imported*:*--progress-fd 9 cannot be written*" "if nobody hears it"
+like "$status:$out:$err" "1:imported*:*cannot write to --progress-fd 9*" "if nobody hears it"
 run "$sdb" kv count t.sdb unheard
 is "$out" 4 "what is committed stays"
 printf 'a"b,1\nc,2\n' >bad.csv

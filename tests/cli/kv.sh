@@ -13,10 +13,10 @@ run "$sdb" kv get --raw t.sdb users alice
 ok "--raw leaves the newline out" test "$(wc -c <.out)" -eq 7
 run "$sdb" kv get t.sdb users nobody
 is "$status:$out" "1:" "a key that is not there: status 1, nothing on standard output"
-like "$err" "sdb: t.sdb: there is no key nobody in 'users'" "and says so"
+like "$err" "sdb: t.sdb: no such key: nobody in keyspace 'users'" "and says so"
 run "$sdb" kv get t.sdb user alice
 is "$status:$out" "1:" "a keyspace that is not there: status 1"
-like "$err" "*no keyspace 'user'; did you mean 'users'*" "with the one that may be meant"
+like "$err" "*no such keyspace: user; did you mean 'users'*" "with the one that may be meant"
 run "$sdb" kv get nowhere.sdb users alice
 is "$status:$out" "1:" "a file that is not there: status 1"
 ok "which get does not make" test ! -e nowhere.sdb
@@ -165,7 +165,7 @@ is "$out" k4 "and commits it"
 for i in 1 2 3 4 5; do "$sdb" kv put t.sdb r "k$i" "v$i"; done
 "$sdb" kv scan t.sdb r >/dev/full 2>err
 is $? 1 "a full disk under standard output: status 1"
-like "$(cat err)" "*standard output cannot be written: No space left*" "and says so"
+like "$(cat err)" "*cannot write to standard output: No space left*" "and says so"
 
 # ---- limits -------------------------------------------------------------------------------------
 head -c 65536 /dev/zero >key-max

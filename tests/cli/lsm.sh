@@ -36,14 +36,14 @@ like "$out" "*lsm-tiered*" "and keeps to it"
 run "$sdb" t.sdb alter s --engine btree
 like "$status:$err" "1:*is an LSM tree, and stays one*" "but does not become a B+tree"
 run "$sdb" t.sdb alter s
-like "$status:$err" "2:*alter wants --ttl or --engine*" "alter wants to know what"
+like "$status:$err" "2:*alter requires --ttl or --engine*" "alter wants to know what"
 
 # ---- filters that know what keys begin with -----------------------------------------------------
 run "$sdb" t.sdb create p --engine lsm:3
 is "$status:$err" "0:" "filters may know how keys begin"
 for engine in btree:3 lsm:0 lsm:256 lsm:x lsm: ls; do
     run "$sdb" t.sdb create q --engine $engine
-    like "$status:$err" "2:*'$engine' is not btree, lsm,*" "$engine is refused"
+    like "$status:$err" "2:*unknown engine '$engine'; use btree, lsm,*" "$engine is refused"
 done
 
 # ---- loads --------------------------------------------------------------------------------------
@@ -56,9 +56,9 @@ run "$sdb" import t.sdb other s.tsv --bulk
 like "$status:$err" "1:*entry 9 of the load does not come behind*nothing was imported*" \
     "others are refused"
 run "$sdb" kv count t.sdb other
-like "$err" "*there is no keyspace 'other'*" "and leave nothing"
+like "$err" "*no such keyspace: other*" "and leave nothing"
 run "$sdb" import t.sdb loaded s.jsonl --bulk --batch 10
-like "$status:$err" "2:*exclude each other*" "a load has no batches"
+like "$status:$err" "2:*cannot be used together*" "a load has no batches"
 run "$sdb" check t.sdb
 is "$status" 0 "the file is sound"
 done_testing

@@ -38,14 +38,15 @@ else
 fi
 ln -s t.sdb link
 run "$sdb" t.sdb ".output link"
-like "$status:$err" "1:*link is the database itself" ".output does not truncate the database"
+like "$status:$err" "1:*link is the database itself; choose another file" \
+    ".output does not truncate the database"
 
 # ---- failed writes ------------------------------------------------------------------------------
 run "$sdb" t.sdb ".output /dev/full" ".print a" ".print b"
-is "$status:$out:$err" "1::sdb: t.sdb: /dev/full cannot be written: No space left on device" \
+is "$status:$out:$err" "1::sdb: t.sdb: cannot write \"/dev/full\": No space left on device" \
     "a short output fails at its command"
 run sh -c '"$0" t.sdb .dump >/dev/full' "$sdb"
-like "$status:$err" "1:sdb: *standard output cannot be written: No space left on device" \
+like "$status:$err" "1:sdb: *cannot write to standard output: No space left on device" \
     "a dump to standard output"
 
 # Each command runs in $limit, which lets it write 256 KiB into the folder "small".

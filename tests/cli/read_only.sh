@@ -39,7 +39,7 @@ if as_user test -r db/t.sdb 2>/dev/null && ! as_user sh -c ': >>db/t.sdb' 2>/dev
     if script -qec true /dev/null >/dev/null 2>&1 </dev/null; then
         out=$(echo .quit | as_user env ASAN_OPTIONS=detect_leaks=0 HOME="$work" \
             XDG_STATE_HOME="$work" TERM=xterm script -qec "exec '$sdb' db/t.sdb" /dev/null)
-        like "$out" "*db/t.sdb cannot be written*read-only*" "a terminal gets a notice"
+        like "$out" "*db/t.sdb is not writable*read-only*" "a terminal gets a notice"
     else
         skip "there is no script(1) to make a terminal with"
     fi

@@ -18,28 +18,30 @@ script 'put a x 1\nget a x\n'
 is "$status:$out:$err" "0:1:" "a script"
 script 'get a nobody\nget a x\n'
 is "$status:$out" "0:1" "a key that is not found does not end it"
-like "$err" "sdb: s.sdb: line 1: there is no key nobody in 'a'" "and is said on standard error"
+like "$err" "sdb: s.sdb: line 1: no such key: nobody in keyspace 'a'" \
+    "and is said on standard error"
 script '\n# comment\n\nfrobnicate\nput a x 2\n'
 is "$status:$out" "1:" "an error ends it with status 1"
-like "$err" "sdb: s.sdb: line 4: there is no command 'frobnicate'*" "and names the line"
+like "$err" "sdb: s.sdb: line 4: unknown command 'frobnicate'*" "and names the line"
 script 'get a x\n'
 is "$out" 1 "what came after was not done"
 script '.bail off\nfrobnicate\nget a x\n'
 is "$status:$out" "1:1" "with .bail off it goes on, with status 1 in the end"
 script 'put a y "open\n'
-like "$status:$err" "1:*line 1: the script ends within a command*" "a quote that does not end"
+like "$status:$err" "1:*line 1: incomplete input: the script ends inside*" \
+    "a quote that does not end"
 script "SELECT 1;\nSELECT\n2"
 is "$status:$out" "0:1
 2" "the last statement of SQL may go without its ;"
 script 'put a "\\q" 1\n'
-like "$status:$err" "1:*line 1: between double quotes a backslash wants*" "a wrong escape"
+like "$status:$err" "1:*line 1: invalid escape in double quotes*" "a wrong escape"
 script 'put a x1 \\\n  2\nnonsense\n'
 like "$err" "*line 3:*" "lines are counted over joined ones"
 script 'begin\nput a z 1\n'
-like "$status:$err" "1:*the transaction that was open is rolled back" \
+like "$status:$err" "1:*the open transaction was rolled back" \
     "an open transaction at the end is an error"
 script 'get a z\n'
-like "$err" "*no key z*" "and is rolled back"
+like "$err" "*no such key: z*" "and is rolled back"
 script 'begin\nput a z 1\nfrobnicate\ncommit\n'
 like "$status:$err" "1:*frobnicate*rolled back" "an error within a transaction rolls it back"
 script 'begin read\nput a z 1\n'
@@ -72,7 +74,7 @@ script 'import n list.txt\nexport n out.csv\ncount n\n.check\n'
 like "$status:$out" "0:imported 50 rows into n*exported 50 entries to out.csv*50
 sound:*" "import, export, .check"
 script 'begin\nput a q 1\nimport n list.txt\n'
-like "$status:$err" "1:*a transaction is open; commit or rollback first*" \
+like "$status:$err" "1:*within a transaction; commit or rollback first*" \
     "import is no part of a transaction"
 
 # ---- single commands ----------------------------------------------------------------------------
@@ -122,5 +124,5 @@ like "$status:$err" "1:*took longer than it may*" "--time-limit ends a statement
 run "$sdb" --time-limit 1h plans.sdb "SELECT count(*) FROM generate_series(1, 9999)"
 is "$status:$out" 0:9999 "but none that is within it"
 run "$sdb" --time-limit 20 plans.sdb "SELECT 1"
-like "$status:$err" "2:*--time-limit: '20' is not a duration*" "it wants a unit"
+like "$status:$err" "2:*--time-limit must be a duration*got '20'*" "it wants a unit"
 done_testing

@@ -25,7 +25,7 @@ is "$out" 2 "and kv count"
 run "$sdb" kv ttl t.sdb house door --snapshot before
 is "$status:$out" "0:for ever" "and kv ttl"
 run "$sdb" kv ttl t.sdb house door --snapshot before --ttl=1h
-like "$status:$err" "2:*exclude each other*" "which changes nothing there"
+like "$status:$err" "2:*cannot be used together*" "which changes nothing there"
 run "$sdb" export t.sdb house - --format jsonl --snapshot before
 is "$out" "$(printf '%s\n%s' '{"key":"color","value":"red"}' '{"key":"door","value":"old"}')" \
     "and export"
@@ -58,7 +58,7 @@ printf '%s\n' '.snapshot make "of the shell"' '.snapshot drop before' .snapshot 
     "$sdb" t.sdb >shell
 like "$(tail -n 1 shell)" "of the shell	*Z	5" "the shell makes, drops and lists"
 printf '%s\n' begin 'put house a b' '.snapshot make x' | "$sdb" t.sdb >shell 2>&1
-like "$(cat shell)" "*a transaction is open*" "but not within a transaction"
+like "$(cat shell)" "*command within a transaction*" "but not within a transaction"
 run "$sdb" snapshot drop t.sdb "of the shell"
 like "$status:$out" "0:snapshot dropped: *" "drops it"
 run "$sdb" snapshot drop t.sdb "of the shell"

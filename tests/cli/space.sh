@@ -11,7 +11,7 @@ for how in none lz4 zstd zstd:9; do
 done
 run "$sdb" import --no-header --compression zip t.sdb more rows.csv
 is "$status" 2 "another compression is misuse"
-like "$err" "*'zip' is not none, lz4, zstd*" "and it says what there is"
+like "$err" "*unknown method 'zip'; use none, lz4, zstd*" "and it says what there is"
 run "$sdb" import --no-header --compression zstd:20 t.sdb more rows.csv
 is "$status" 2 "so is another level"
 

@@ -36,7 +36,7 @@ run "$sdb" export a.sdb b.db --json
 like "$status:$out" '0:{"tables":3,"rows":5,*' "and written"
 is "$(sqlite3 b.db .dump | sort)" "$(sqlite3 a.db .dump | sort)" "the same again"
 run "$sdb" export a.sdb b.db
-like "$status:$err" "1:*b.db: it is there already; --force replaces it" "no file is replaced"
+like "$status:$err" "1:*b.db already exists; use --force to replace it" "no file is replaced"
 run "$sdb" export a.sdb b.db --force
 is "$status:$(ls)" "0:a.db
 a.sdb
@@ -45,9 +45,10 @@ run "$sdb" export --sqlite a.sdb plain
 is "$status:$(sqlite3 plain .dump)" "0:$(sqlite3 b.db .dump)" "--sqlite says what no ending does"
 rm -f plain
 run "$sdb" export --sqlite --format csv a.sdb plain
-like "$status:$err" "2:*both say the format*" "but not beside --format"
+like "$status:$err" "2:*--sqlite and --format cannot be used together*" "but not beside --format"
 run "$sdb" export a.sdb a.sdb --format sqlite --force
-like "$status:$err" "1:*is the database itself" "nor the database itself"
+like "$status:$err" "1:*is the database itself; choose another file" \
+    "nor the database itself; choose another file"
 
 run "$sdb" import a.sdb a.db
 like "$status:$err" "1:*there is already a table named \"goods\"" \
@@ -63,15 +64,15 @@ run "$sdb" import in.here/app.1.sqlite
 is "$status:$("$sdb" in.here/app.1.sdb "SELECT count(*) FROM goods")" 0:2 \
     "a file that stands alone makes a database of its name"
 run "$sdb" import in.here/app.1.sqlite
-like "$status:$err" "1:*app.1.sdb is there already*" "but goes into none that is there"
+like "$status:$err" "1:*app.1.sdb already exists*" "but goes into none that is there"
 run "$sdb" import list.csv
-like "$status:$err" "2:*only a file of SQLite's may stand alone*" "other files want a database"
+like "$status:$err" "2:*optional only if SOURCE is an SQLite file*" "other files want a database"
 run "$sdb" import new.sdb users a.db
 is "$status" 2 "tables go into no keyspace"
 sqlite3 v.db "CREATE TABLE t(a); INSERT INTO t VALUES(1);
     CREATE VIRTUAL TABLE words USING fts5(text)"
 run "$sdb" import v.sdb v.db
-like "$status:$err" "0:*the virtual table words is left out" "a virtual table is named and left out"
+like "$status:$err" "0:*skipped virtual table words" "a virtual table is named and left out"
 is "$("$sdb" v.sdb .tables)" "t" "with the tables behind it"
 sqlite3 c.db "CREATE TABLE t(a CHECK(a > 0)); PRAGMA ignore_check_constraints = on;
     INSERT INTO t VALUES(1), (-1)"
@@ -89,17 +90,17 @@ is "$("$sdb" u2.sdb "SELECT rowid, a FROM t")" "-7|x
 100|y" "both ways"
 echo "changes of another" >u.db-wal
 run "$sdb" export u.sdb u.db --force
-like "$status:$err" "1:*u.db-wal is there: *" "a file with a log beside it is not replaced"
+like "$status:$err" "1:*u.db-wal exists, so *" "a file with a log beside it is not replaced"
 rm u.db-wal
 mkfifo pipe
 run "$sdb" export u.sdb pipe --format sqlite --force
-like "$status:$err" "1:*pipe is no file that could be replaced" "nor what is no file"
+like "$status:$err" "1:*cannot replace pipe: not a regular file" "nor what is no file"
 sqlite3 s.db "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE t;
     CREATE VIRTUAL TABLE mail USING fts5(body); CREATE TABLE mail_accounts(name);
     INSERT INTO mail_accounts VALUES('ada'); CREATE TABLE posts(t);
     CREATE TRIGGER note AFTER INSERT ON posts BEGIN INSERT INTO mail VALUES(new.t); END"
 run "$sdb" import s.sdb s.db
-like "$status:$err" "0:*the trigger note is left out: it needs mail" \
+like "$status:$err" "0:*skipped trigger note, which depends on mail" \
     "a trigger that needs a virtual table is left out, too"
 is "$("$sdb" s.sdb "INSERT INTO posts VALUES(1)" "SELECT name FROM mail_accounts")" "ada" \
     "but no table that is only named like one of its own"

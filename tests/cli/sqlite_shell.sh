@@ -65,7 +65,7 @@ PRAGMA foreign_keys=OFF;
 BEGIN TRANSACTION;
 COMMIT;' "what is temporary or attached is listed, too, and not dumped"
 run "$sdb" -cmd
-is "$status:$err" "2:sdb: -cmd wants a value
+is "$status:$err" "2:sdb: missing argument to -cmd
 Try 'sdb help'." "an option without its value is misuse"
 run "$sdb" -json t.sdb "SELECT x'00ff' AS a, 1e999 AS b, 'ä' AS c"
 is "$out" '[{"a_base64":"AP8=","b":9.0e+999,"c":"ä"}]' "JSON is JSON, whatever the value"
@@ -113,12 +113,12 @@ NO, 1$(printf '\001')" "commands for what is printed, and where"
 is "$(cat once.txt)" "to a file" ".once writes to a file, once"
 echo ".read loop.sql" >loop.sql
 run "$sdb" t.sdb ".read loop.sql"
-like "$status:$err" "1:*loop.sql, line 1: loop.sql: scripts read scripts 25 deep" \
+like "$status:$err" "1:*loop.sql, line 1: loop.sql: input nesting limit (25) reached; *.read" \
     "a script that reads itself ends"
 run "$sdb" t.sdb ".read nothing.sql"
-like "$status:$err" "1:*nothing.sql cannot be read*" "a script that is not there is named"
+like "$status:$err" '1:*cannot open "nothing.sql"*' "a script that is not there is named"
 run "$sdb" t.sdb ".output /nowhere/x"
-like "$status:$err" "1:*/nowhere/x cannot be written*" "and a file that cannot be written"
+like "$status:$err" '1:*cannot write "/nowhere/x"*' "and a file that cannot be written"
 
 printf 'id,name\n1,"a ""q"""\n2,b"c\n3\n4,5,6\n' >rows.csv
 run "$sdb" t.sdb ".import --csv rows.csv u" "SELECT *, name IS NULL FROM u"
@@ -211,7 +211,7 @@ run "$sdb" odd.sdb "CREATE TABLE b(a)" ".import blank.txt b" "SELECT count(*) FR
 is "$out" "3
 3" "a blank line is a row, and passing over lines ends with them"
 run "$sdb" odd.sdb ".mode ascii" ".import blank.txt b"
-like "$status:$err" "2:*wants rows that are lines*" "other ends of rows are refused"
+like "$status:$err" "2:*requires a newline as the row separator*" "other ends of rows are refused"
 
 printf 'name,age\nann,3\n"b, ob",4\n' >people.csv
 run "$sdb" odd.sdb "SELECT name FROM csv('people.csv') WHERE age > '3'" \
@@ -226,10 +226,11 @@ query="SELECT max(name) FROM csv('copy')"
 run "$sdb" odd.sdb "$query" "$query" "SELECT writefile('copy', readfile('turned.csv'))" "$query"
 like "$out" "*cy" "columns of a file are looked up each time, however often the query comes"
 run "$sdb" odd.sdb "SELECT 'a' REGEXP '('"
-like "$status:$err" "1:*( is no pattern: *" "a pattern that is none is told"
+like "$status:$err" "1:*( is not a valid regular expression: *" "a pattern that is none is told"
 printf 'a,b\n"x' >open.csv
 run "$sdb" odd.sdb "SELECT * FROM csv('open.csv')"
-like "$status:$err" "1:*open.csv is no table: line 2: *" "what is no table is told with its line"
+like "$status:$err" "1:*open.csv cannot be read as a table: line 2: *" \
+    "what is no table is told with its line"
 "$sdb" ends.sdb "CREATE VIEW a AS SELECT 1 -- one" "CREATE VIEW b AS SELECT 2 /* two" \
     "CREATE TABLE t AS SELECT char(13, 10) AS c" .dump >ends.sql
 run "$sdb" ends-again.sdb ".read ends.sql" "SELECT *, (SELECT hex(c) FROM t) FROM a, b"

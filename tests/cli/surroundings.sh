@@ -46,20 +46,20 @@ run "$sdb" t.sdb .keyspaces
 is "$(printf '%s\n' "$out" | grep -c fresh)" 0 "who reads makes no keyspace"
 printf 'put numbers a b\nimport numbers - --format lines\nput numbers c d\n' >script
 run sh -c '"$0" t.sdb <script' "$sdb"
-like "$status:$err" "1:*standard input has the commands*" "a script is not its own import"
+like "$status:$err" "1:*cannot import from standard input*" "a script is not its own import"
 run "$sdb" kv get t.sdb numbers a
 is "$out" b "what comes before it is done"
 printf '{"key":null,"value":"a"}\n' >null.jsonl
 run "$sdb" import t.sdb nulls null.jsonl
-like "$status:$err" "1:*the key is no text*" "null is no key"
+like "$status:$err" "1:*the key must be a string*" "null is no key"
 printf '{"id":1,"key":"x"}\n' >twice.jsonl
 run "$sdb" import t.sdb twice twice.jsonl --key id
 run "$sdb" export t.sdb twice - --format csv --columns all
-like "$status:$err" "1:*two columns*" "two columns of one name are not written"
+like "$status:$err" "1:*duplicate column name*" "two columns of one name are not written"
 run "$sdb" restore b.sdb later.sdb --archive nowhere --until 2026-12-21T25:61:61Z
 is "$status" 2 "a time that there is not"
 run "$sdb" kv put t.sdb numbers k v --cache 16000T
 is "$status" 2 "more cache than memory"
 run "$sdb" --readonly stat t.sdb
-like "$err" "*'stat' comes before its options*" "options before the command"
+like "$err" "*'stat' must come before its options*" "options before the command"
 done_testing

@@ -50,10 +50,10 @@ like "$out" "*
 1
 *left with 0" "Ctrl-C gives up what is typed, and not the shell"
 typed t.sdb 'begin\n' 'put users dave 4\n' 'frobnicate\n' '\004'
-like "$out" "*sdb\*> *the transaction is still open*is rolled back*left with 0" \
+like "$out" "*sdb\*> *the transaction is still open*was rolled back*left with 0" \
     "an open transaction shows in the prompt, and is said at the end"
 typed t.sdb 'frobnicate\n' 'get users alice\n' '.quit\n'
-like "$out" "*no command*
+like "$out" "*unknown command*
 1
 *left with 0" "an error does not end it"
 seq 400000 >list.txt

@@ -64,7 +64,7 @@ run "$sdb" i.sdb "import w words.txt --ttl=5m"
 run "$sdb" kv ttl i.sdb w one
 like "$out" "4 m *" "import too"
 run "$sdb" import i.sdb w words.txt --ttl=soon
-like "$status:$err" "2:*'soon' is not a duration*" "but a duration it must be"
+like "$status:$err" "2:*must be a duration*got 'soon'*" "but a duration it must be"
 run "$sdb" import i.sdb w words.txt --ttl 1ms --batch 1
 sleep 0.1
 run "$sdb" kv count i.sdb w

@@ -38,7 +38,7 @@ int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
     progress_begin(&progress, "backing up", PROGRESS_BYTES);
     status = sdb_backup(db, target, progress_report, &progress);
     seconds = progress_end(&progress);
-    if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; there is no backup");
+    if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; no backup was created");
     if (status != SDB_OK) return tool_fail_status(tool, status);
     if (stat(target, &facts) != 0) facts.st_size = 0;
     if (json)
@@ -152,7 +152,7 @@ static int verify_file(const struct restore *job, const char *path, const char *
     if (status == SDB_OK) return STATUS_DONE;
     if (status == SDB_CANCELLED) return tool_fail(job->tool, "interrupted; nothing was restored");
     if (status == SDB_CORRUPT)
-        return tool_fail(job->tool, "%s is damaged; nothing was restored", path);
+        return tool_fail(job->tool, "%s is corrupt; nothing was restored", path);
     return tool_fail_status(job->tool, status);
 }
 
@@ -163,7 +163,7 @@ static int copy_bytes(const struct restore *job, int from, int to, uint64_t tota
     uint64_t copied = 0;
     int done = STATUS_DONE;
 
-    if (!block) return tool_fail(job->tool, "there is no memory for the copy");
+    if (!block) return tool_fail(job->tool, "out of memory");
     progress_begin(&progress, "copying", PROGRESS_BYTES);
     while (!done) {
         ssize_t got = read(from, block, COPY_BYTES);
@@ -200,7 +200,7 @@ static int copy_backup(const struct restore *job)
     }
     to = open(job->part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
     if (to >= 0) tool_keep_access(to, access(job->file, F_OK) == 0 ? job->file : job->backup);
-    done = to < 0 ? fail_errno(job, job->part, "cannot be made")
+    done = to < 0 ? fail_errno(job, job->part, "cannot be created")
                   : copy_bytes(job, from, to, (uint64_t)facts.st_size);
     if (to >= 0 && close(to) != 0 && !done) done = fail_errno(job, job->part, "cannot be written");
 out:
@@ -248,17 +248,17 @@ static int take_place(const struct restore *job)
      * being empty. */
     if (is_there(job->marker)) {
         if (truncate(job->file, 0) != 0 && errno != ENOENT)
-            return fail_errno(job, job->file, "cannot be emptied");
+            return fail_errno(job, job->file, "cannot be truncated");
         if (unlink(job->marker) != 0) return fail_errno(job, job->marker, "cannot be removed");
         sync_folder(job->file);
     }
     if (had_log && rename(job->log, job->aside) != 0)
-        return fail_errno(job, job->log, "cannot be moved aside");
+        return fail_errno(job, job->log, "cannot be renamed");
     if (rename(job->part, job->file) != 0) {
         int done = fail_errno(job, job->file, "cannot be replaced");
 
         if (had_log && rename(job->aside, job->log) != 0)
-            return fail_errno(job, job->aside, "cannot be moved back");
+            return fail_errno(job, job->aside, "cannot be renamed back");
         return done;
     }
     sync_folder(job->file);
@@ -276,11 +276,13 @@ static int check_target(const struct restore *job, bool force)
 
     if (!is_there(job->file) && !is_there(job->log)) return STATUS_DONE;
     if (!force)
-        return tool_fail(job->tool, "%s is there already; --force replaces it",
+        return tool_fail(job->tool, "%s already exists; use --force to replace it",
                          is_there(job->file) ? job->file : job->log);
     if (stat(job->backup, &backup) == 0 && stat(job->file, &file) == 0 &&
         backup.st_ino == file.st_ino && backup.st_dev == file.st_dev)
-        return tool_fail(job->tool, "%s is the backup itself", job->file);
+        return tool_fail(job->tool,
+                         "cannot restore to %s: it is the backup itself; choose another file",
+                         job->file);
     if (!is_there(job->file)) return STATUS_DONE;
     options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
     status = sdb_open(job->file, &options, &db);
@@ -293,11 +295,11 @@ static int check_backup(const struct restore *job)
     char *log = name_with(job->backup, "-wal");
     int done = STATUS_DONE;
 
-    if (!log) return tool_fail(job->tool, "there is no memory for the copy");
+    if (!log) return tool_fail(job->tool, "out of memory");
     if (is_there(log))
         done = tool_fail(job->tool,
-                         "%s is no backup but a database in use, or left by a crash: %s is "
-                         "part of it; take one with sdb backup",
+                         "%s is not a backup: it is in use or was left by a crash, and its log is "
+                         "in %s; create a backup with 'sdb backup'",
                          job->backup, log);
     free(log);
     return done ? done : verify_file(job, job->backup, "checking the backup");
@@ -334,7 +336,7 @@ int cmd_restore(struct tool *tool, const struct args *args)
     (void)snprintf(ending, sizeof ending, "-wal.replaced-%ld", (long)getpid());
     job.aside = name_with(job.file, ending);
     if (!job.part || !job.log || !job.aside || !job.marker)
-        done = tool_fail(tool, "there is no memory for the copy");
+        done = tool_fail(tool, "out of memory");
     else
         done = restore(&job, args_has(args, OPTION_FORCE));
     if (!done && args_has(args, OPTION_JSON))

@@ -32,9 +32,9 @@ static int root_make(const struct tool *tool, const char *directory, bench_confi
     int size = snprintf(config->root, sizeof config->root, "%s/sdb-bench.XXXXXX", directory);
 
     if (size < 0 || (size_t)size >= sizeof config->root)
-        return tool_fail(tool, "the name of the folder is too long: %s", directory);
+        return tool_fail(tool, "directory name too long: %s", directory);
     if (mkdtemp(config->root) == NULL)
-        return tool_fail(tool, "no folder can be made in %s: %s", directory, strerror(errno));
+        return tool_fail(tool, "cannot create a directory in %s: %s", directory, strerror(errno));
     return STATUS_DONE;
 }
 
@@ -48,13 +48,13 @@ static int config_read(struct tool *tool, const struct args *args, bench_config 
     if (!done) done = args_number(tool, args, OPTION_NUM, 1, &count);
     if (done) return done;
     if (value_size && !tool_parse_size(value_size, &bytes))
-        return tool_misuse(tool, "--value-size is a number of bytes, as 100 or 4K, not '%s'",
+        return tool_misuse(tool, "--value-size must be a size such as 100 or 4K, got '%s'",
                            value_size);
     if (bytes < BENCH_VALUE_MIN || bytes > BENCH_VALUE_MAX)
-        return tool_misuse(tool, "--value-size is %d to %d bytes", BENCH_VALUE_MIN,
+        return tool_misuse(tool, "--value-size must be between %d and %d bytes", BENCH_VALUE_MIN,
                            BENCH_VALUE_MAX);
     if (count > bench_generator_limit(KEY_SIZE))
-        return tool_misuse(tool, "--num is at most %s",
+        return tool_misuse(tool, "--num must be at most %s",
                            tool_number(bench_generator_limit(KEY_SIZE)));
     *config = (bench_config){
         .generator = {.seed = 1, .count = count, .key_size = KEY_SIZE, .value_size = bytes},
@@ -142,6 +142,6 @@ int cmd_bench(struct tool *tool, const struct args *args)
     if (!json) head_print(&config);
     done = run_all(tool, &config, json);
     if (!bench_directory_remove(config.root))
-        done = tool_fail(tool, "%s cannot be removed", config.root);
+        done = tool_fail(tool, "cannot remove %s; delete it manually", config.root);
     return done;
 }

@@ -101,9 +101,9 @@ int check_show(struct tool *tool, sdb_db *db, bool json)
         if (!json) print_sound(&result, seconds);
         return STATUS_DONE;
     }
-    if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; the check is not complete");
+    if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; the check is incomplete");
     if (status != SDB_CORRUPT || !check.problems) return tool_fail_status(tool, status);
-    return tool_fail(tool, "damaged: %s %s", tool_number(check.problems),
+    return tool_fail(tool, "integrity check failed: %s %s", tool_number(check.problems),
                      check.problems == 1 ? "problem" : "problems");
 }
 

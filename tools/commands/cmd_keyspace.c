@@ -187,7 +187,8 @@ int compact_show(struct tool *tool, sdb_db *db, const char *name, bool json)
     progress_begin(&progress, "merging", PROGRESS_BYTES);
     status = sdb_compact(keyspace, 0, progress_report, &progress);
     seconds = progress_end(&progress);
-    if (status == SDB_CANCELLED) return tool_fail(tool, "interrupted; what was merged stays so");
+    if (status == SDB_CANCELLED)
+        return tool_fail(tool, "interrupted; the compaction done so far is kept");
     if (status != SDB_OK) return tool_fail_status(tool, status);
     if (json)
         (void)printf("{\"seconds\":%.6f}\n", seconds);

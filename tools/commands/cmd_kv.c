@@ -56,10 +56,10 @@ static int read_file(struct kv *kv, const char *path, struct bytebuf *out)
     if (source.failed)
         status = tool_fail(kv->tool, "%s: %s", path, source.problem);
     else if (out->failed == BYTEBUF_FULL)
-        status = tool_fail(kv->tool, "%s: it has more than the %s bytes that a value may have",
+        status = tool_fail(kv->tool, "%s: file exceeds the maximum value size of %s bytes",
                            path, tool_number(SDB_VALUE_MAX));
     else if (out->failed)
-        status = tool_fail(kv->tool, "%s: there is no memory for it", path);
+        status = tool_fail(kv->tool, "%s: out of memory", path);
     source_close(&source);
     return status;
 }
@@ -81,9 +81,9 @@ static int take_bytes(struct kv *kv, const struct word *word, struct bytebuf *ou
         bytebuf_add_text(out, text);
     if (!good)
         return tool_misuse(kv->tool, "'%s' is not %s", text,
-                           kv->form == DATA_HEX ? "hex: it wants two digits for each byte"
+                           kv->form == DATA_HEX ? "valid hex; use two digits per byte"
                                                 : "base64");
-    return out->failed ? tool_fail(kv->tool, "there is no memory for an argument") : STATUS_DONE;
+    return out->failed ? tool_fail(kv->tool, "out of memory") : STATUS_DONE;
 }
 
 /* Opens the keyspace, or makes it as the options say. */
@@ -109,9 +109,9 @@ static int kv_begin(struct kv *kv, struct tool *tool, const struct args *args,
     kv->args = args;
     kv->keyspace_name = args->operand[1].text;
     if (args_has(args, OPTION_HEX) && args_has(args, OPTION_BASE64))
-        return tool_misuse(tool, "--hex and --base64 exclude each other");
+        return tool_misuse(tool, "--hex and --base64 cannot be used together");
     if (args_has(args, OPTION_RAW) && args_has(args, OPTION_JSON))
-        return tool_misuse(tool, "--raw and --json exclude each other");
+        return tool_misuse(tool, "--raw and --json cannot be used together");
     if (args_has(args, OPTION_HEX)) kv->form = DATA_HEX;
     if (args_has(args, OPTION_BASE64)) kv->form = DATA_BASE64;
     done = args_opening(tool, args);
@@ -169,7 +169,7 @@ static int print_value(struct kv *kv, sdb_slice value)
     } else if (fwrite(value.data, 1, value.size, stdout) != value.size) {
         tool_output_failed();
     }
-    if (text.failed) status = tool_fail(kv->tool, "there is no memory to print the value");
+    if (text.failed) status = tool_fail(kv->tool, "out of memory");
     if (!status) (void)fwrite(bytebuf_text(&text), 1, text.size, stdout);
     if (!status && !raw) (void)fputc('\n', stdout);
     bytebuf_done(&text);
@@ -222,8 +222,8 @@ int cmd_kv_ttl(struct tool *tool, const struct args *args)
     sdb_status status;
 
     if (!done && set && args_has(args, OPTION_SNAPSHOT))
-        done = tool_misuse(tool, "a snapshot does not change: --ttl and --snapshot exclude each "
-                           "other");
+        done = tool_misuse(tool,
+                           "--ttl and --snapshot cannot be used together: snapshots are read-only");
     if (done) return done;
     done = kv_begin(&kv, tool, args, set ? TOOL_WRITE : TOOL_READ);
     if (!done && !set) done = begin_txn(&kv, SDB_TXN_READ);
@@ -317,7 +317,7 @@ int cmd_kv_delrange(struct tool *tool, const struct args *args)
     int done;
 
     if (!args_narrow(args))
-        return tool_misuse(tool, "kv delrange wants --prefix, --from or --to");
+        return tool_misuse(tool, "kv delrange requires --prefix, --from or --to");
     done = kv_begin(&kv, tool, args, TOOL_WRITE);
     if (!done) done = take_range(&kv, &view);
     if (!done) {

@@ -31,7 +31,7 @@ int data_train(struct tool *tool, sdb_keyspace *keyspace, const struct args *arg
     struct progress progress;
     sdb_status status;
 
-    progress_begin(&progress, "writing pages anew", PROGRESS_PAGES);
+    progress_begin(&progress, "rewriting pages", PROGRESS_PAGES);
     status = sdb_keyspace_train(keyspace, 0,
                                 args_has(args, OPTION_REWRITE) ? SDB_TRAIN_REWRITE : 0,
                                 progress_report, &progress, &result);

@@ -29,13 +29,15 @@ static int vacuum(struct tool *tool, sdb_db *db, const char *path, bool holes, b
     double seconds;
     sdb_status status = sdb_stat(db, &before);
 
-    progress_begin(&progress, "giving space back", PROGRESS_BYTES);
+    progress_begin(&progress, "reclaiming space", PROGRESS_BYTES);
     if (status == SDB_OK)
         status = sdb_vacuum(db, holes ? SDB_VACUUM_HOLES : 0, progress_report, &progress);
     seconds = progress_end(&progress);
     if (status == SDB_OK) status = sdb_stat(db, &after);
     if (status == SDB_CANCELLED)
-        return tool_fail(tool, "interrupted; the database is sound, what was given back stays so");
+        return tool_fail(tool,
+                         "interrupted; the database is intact, and the space reclaimed so far "
+                         "stays free");
     if (status != SDB_OK) return tool_fail_status(tool, status);
     disk_after = bytes_on_disk(path);
     if (json)

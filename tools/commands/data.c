@@ -47,8 +47,8 @@ int data_keyspace(const struct tool *tool, sdb_db *db, const char *name,
     if (status == SDB_OK) return STATUS_DONE;
     if (status != SDB_NOTFOUND) return tool_fail_status(tool, status);
     if (nearest_keyspace(db, name, meant))
-        return tool_fail(tool, "there is no keyspace '%s'; did you mean '%s'?", name, meant);
-    return tool_fail(tool, "there is no keyspace '%s'", name);
+        return tool_fail(tool, "no such keyspace: %s; did you mean '%s'?", name, meant);
+    return tool_fail(tool, "no such keyspace: %s", name);
 }
 
 bool data_is_sql_keyspace(const char *name)
@@ -89,8 +89,10 @@ static int engine_option(const struct tool *tool, const struct args *args,
         options->filter_prefix = (unsigned)prefix;
         return STATUS_DONE;
     }
-    return tool_misuse(tool, "--engine: '%s' is not btree, lsm, lsm-leveled or lsm-tiered, the "
-                       "last three perhaps with :N, 1 to %u", text, SDB_FILTER_PREFIX_MAX);
+    return tool_misuse(tool,
+                       "--engine: unknown engine '%s'; use btree, lsm, lsm-leveled or lsm-tiered "
+                       "(LSM engines accept :N, a prefix length from 1 to %u)",
+                       text, SDB_FILTER_PREFIX_MAX);
 }
 
 int data_keyspace_options(const struct tool *tool, const struct args *args,
@@ -110,7 +112,9 @@ int data_keyspace_options(const struct tool *tool, const struct args *args,
     if (strncmp(text, "zstd:", 5) == 0) level = strtoul(text + 5, &end, 10);
     if (strcmp(text, "zstd") != 0 &&
         (!end || *end || level < 1 || level > SDB_COMPRESSION_LEVEL_MAX))
-        return tool_misuse(tool, "--compression: '%s' is not none, lz4, zstd or zstd:1 to zstd:%u",
+        return tool_misuse(tool,
+                           "--compression: unknown method '%s'; use none, lz4, zstd, or zstd:1 to "
+                           "zstd:%u",
                            text, SDB_COMPRESSION_LEVEL_MAX);
     out_options->compression = SDB_COMPRESSION_ZSTD;
     out_options->level = (unsigned)level;
@@ -133,7 +137,8 @@ int data_not_found(const struct tool *tool, sdb_slice key, const char *keyspace)
     bool cut = key.size > 100;
 
     encode_shown(&text, key.data, cut ? 100 : key.size);
-    (void)tool_fail(tool, "there is no key %s%s in '%s'", bytebuf_text(&text), cut ? "..." : "",
+    (void)tool_fail(tool, "no such key: %s%s in keyspace '%s'",
+                    bytebuf_text(&text), cut ? "..." : "",
                     keyspace);
     bytebuf_done(&text);
     return STATUS_FAILED;
@@ -194,7 +199,7 @@ int data_scan(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace,
     fine = render_end(&render, tool_interrupted()) && fine;
     if (status < 0) return tool_fail_status(tool, status);
     if (tool_interrupted()) return STATUS_FAILED;
-    if (!fine && !ferror(out)) return tool_fail(tool, "there is no memory to print an entry");
+    if (!fine && !ferror(out)) return tool_fail(tool, "out of memory");
     return fine ? STATUS_DONE : STATUS_FAILED;
 }
 
@@ -244,7 +249,7 @@ unsigned data_merge_operator(const struct tool *tool, const char *name)
 
     for (unsigned number = SDB_MERGE_ADD; number <= SDB_MERGE_UNION; number++)
         if (strcmp(name, names[number]) == 0) return number;
-    (void)tool_misuse(tool, "there is no operator '%s'; it wants add, append, max, min or union",
+    (void)tool_misuse(tool, "unknown merge operator '%s'; use add, append, max, min or union",
                       name);
     return 0;
 }
@@ -260,7 +265,7 @@ int data_merge(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace, sd
     if (!number) return STATUS_MISUSED;
     if (number == SDB_MERGE_ADD && as_text) {
         if (!number_operand(operand, room))
-            return tool_misuse(tool, "'%.*s' is no number of 64 bits", (int)operand.size,
+            return tool_misuse(tool, "'%.*s' is not a 64-bit integer", (int)operand.size,
                                (const char *)operand.data);
         operand = (sdb_slice){room, sizeof room};
     }
@@ -270,7 +275,7 @@ int data_merge(const struct tool *tool, sdb_txn *txn, sdb_keyspace *keyspace, sd
         bytebuf_add(&set, operand.data, operand.size);
         if (set.failed) {
             bytebuf_done(&set);
-            return tool_fail(tool, "there is no memory for an argument");
+            return tool_fail(tool, "out of memory");
         }
         operand = (sdb_slice){bytebuf_text(&set), set.size};
     }

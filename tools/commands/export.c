@@ -79,7 +79,7 @@ static int open_target(struct export *job)
 /* Writes out what has gathered. */
 static int flush(struct export *job)
 {
-    if (job->out.failed) return tool_fail(job->tool, "there is no memory for an entry");
+    if (job->out.failed) return tool_fail(job->tool, "out of memory");
     if (fwrite(bytebuf_text(&job->out), 1, job->out.size, job->file) != job->out.size) {
         if (job->file != stdout) return fail_target(job, "cannot be written");
         tool_output_failed(); /* tool_finish says why */
@@ -107,8 +107,8 @@ static int fail_entry(const struct export *job, sdb_slice key, const char *what)
     struct bytebuf text = {0};
 
     encode_shown(&text, key.data, key.size < 100 ? key.size : 100);
-    (void)tool_fail(job->tool, "the %s", what);
-    tool_note("sdb: that is the key %s%s", bytebuf_text(&text), key.size > 100 ? "..." : "");
+    (void)tool_fail(job->tool, "cannot export an entry: %s", what);
+    tool_note("sdb: the entry's key is %s%s", bytebuf_text(&text), key.size > 100 ? "..." : "");
     bytebuf_done(&text);
     return STATUS_FAILED;
 }
@@ -129,7 +129,7 @@ static int add_document(struct export *job, sdb_slice key, sdb_slice value)
     struct json_error error;
 
     if (!json_check(value.size ? value.data : "", value.size, &error))
-        return fail_entry(job, key, "value is not JSON, which --documents wants");
+        return fail_entry(job, key, "value is not JSON, which --documents requires");
     bytebuf_add(&job->out, value.data, value.size);
     for (size_t i = from; i < job->out.size; i++)
         if (job->out.data[i] == '\n' || job->out.data[i] == '\r') job->out.data[i] = ' ';
@@ -142,7 +142,7 @@ static int add_line(struct export *job, sdb_slice key)
     const char *text = key.data;
 
     if (key.size && (memchr(text, '\n', key.size) || text[key.size - 1] == '\r'))
-        return fail_entry(job, key, "key holds a line break; jsonl and dump can hold it");
+        return fail_entry(job, key, "key contains a line break; use the jsonl or dump format");
     bytebuf_add(&job->out, key.data, key.size);
     bytebuf_add_byte(&job->out, '\n');
     return STATUS_DONE;
@@ -241,8 +241,9 @@ static int add_header(struct export *job)
     if (!name) name = "key";
     for (size_t i = 0; i < job->columns.count; i++)
         if (strcmp(job->columns.names[i], name) == 0)
-            return tool_fail(job->tool, "there would be two columns \"%s\": --key NAME gives that "
-                             "of the keys another name", name);
+            return tool_fail(job->tool,
+                             "duplicate column name \"%s\"; rename the key column with --key NAME",
+                             name);
     csv_add_cell(&job->out, job->separator, name, strlen(name));
     if (job->columns.count || job->columns.all) {
         columns_add_names(&job->columns, &job->out, job->separator);
@@ -313,7 +314,7 @@ static int export_all(struct export *job)
 
             if (!more) {
                 free(names);
-                return tool_fail(job->tool, "there is no memory for the export");
+                return tool_fail(job->tool, "out of memory");
             }
             names = more;
             capacity += 64;
@@ -346,35 +347,40 @@ static int take_options(struct export *job, const char *keyspace)
     bool table;
 
     if (args_has(args, OPTION_SQLITE)) {
-        if (format) return tool_misuse(job->tool, "--sqlite and --format both say the format");
+        if (format) return tool_misuse(job->tool, "--sqlite and --format cannot be used together");
         format = "sqlite";
     }
     job->format = format ? rows_format_named(format) : rows_format_guess(job->target);
     if (job->format == FORMAT_NONE)
         return tool_misuse(job->tool,
-                           "%s '%s' is none that is known; --format wants csv, tsv, jsonl, "
-                           "lines, dump or sqlite",
-                           format ? "the format" : "the ending of", format ? format : job->target);
+                           "%s '%s'; use --format csv, tsv, jsonl, lines, dump or sqlite",
+                           format ? "unknown format" : "cannot infer the format of",
+                           format ? format : job->target);
     if (keyspace && job->format == FORMAT_SQLITE)
-        return tool_misuse(job->tool, "tables go to SQLite's files, not the keyspace %s", keyspace);
+        return tool_misuse(job->tool,
+                           "cannot export keyspace %s to an SQLite file, which holds only tables; "
+                           "omit KEYSPACE", keyspace);
     if (!keyspace && job->format != FORMAT_DUMP && job->format != FORMAT_SQLITE)
-        return tool_misuse(job->tool, "only a dump can hold all keyspaces; say which one");
+        return tool_misuse(job->tool,
+                           "missing KEYSPACE; only the dump format can hold all keyspaces");
     table = job->format == FORMAT_CSV || job->format == FORMAT_TSV;
     job->separator = job->format == FORMAT_TSV ? '\t' : ',';
     if (text && (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0)) text = "\t";
     if (text && (strlen(text) != 1 || (unsigned char)*text > 0x7e || strchr("\"\r\n", *text)))
-        return tool_misuse(job->tool, "--separator wants one byte (no quote) or tab, not '%s'",
+        return tool_misuse(job->tool,
+                           "--separator must be one byte (not a quote) or 'tab', got '%s'",
                            text);
     if (text) job->separator = *text;
     if (!table && (text || args_has(args, OPTION_KEY) || args_has(args, OPTION_NO_HEADER) ||
                    args_has(args, OPTION_COLUMNS)))
         return tool_misuse(job->tool,
-                           "--separator, --key, --no-header and --columns are for csv and tsv");
+                           "--separator, --key, --no-header and --columns apply only to csv and "
+                           "tsv");
     if (job->format != FORMAT_JSONL && args_has(args, OPTION_DOCUMENTS))
-        return tool_misuse(job->tool, "--documents is for jsonl");
+        return tool_misuse(job->tool, "--documents applies only to jsonl");
     if (args_has(args, OPTION_COLUMNS) &&
         !columns_named(&job->columns, args_text(args, OPTION_COLUMNS)))
-        return tool_misuse(job->tool, "--columns wants all, or names with commas between them");
+        return tool_misuse(job->tool, "--columns must be 'all' or a comma-separated list of names");
     return STATUS_DONE;
 }
 

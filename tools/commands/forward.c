@@ -61,8 +61,9 @@ static int read_until(struct tool *tool, const char *text, sdb_restore_options *
     else
         good = read_time(text, &options->until_ms);
     if (good) return STATUS_DONE;
-    return tool_misuse(tool, "--until wants a time such as 2026-01-31T12:34:56.789Z, commit:N or "
-                       "lsn:N, not '%s'", text);
+    return tool_misuse(tool,
+                       "--until must be a time such as 2026-01-31T12:34:56.789Z, commit:N or "
+                       "lsn:N, got '%s'", text);
 }
 
 static int show(void *context, sdb_phase phase, uint64_t done, uint64_t total)
@@ -70,7 +71,7 @@ static int show(void *context, sdb_phase phase, uint64_t done, uint64_t total)
     struct progress *progress = context;
     static const char *const names[] = {
         [SDB_PHASE_REPLAY] = "applying the log", [SDB_PHASE_CHECKPOINT] = "writing",
-        [SDB_PHASE_COPY] = "copying the backup", [SDB_PHASE_CHECK] = "checking the outcome"};
+        [SDB_PHASE_COPY] = "copying the backup", [SDB_PHASE_CHECK] = "checking the result"};
 
     progress->what = names[phase];
     progress->unit = phase == SDB_PHASE_CHECK ? PROGRESS_PAGES : PROGRESS_BYTES;
@@ -107,8 +108,9 @@ int restore_forward(struct tool *tool, const struct args *args)
     double seconds;
 
     if (args_has(args, OPTION_FORCE))
-        return tool_misuse(tool, "with --archive, --log or --until no file is replaced: leave out "
-                           "--force, and give a name that is free");
+        return tool_misuse(tool,
+                           "--force cannot be used with --archive, --log or --until; restore to a "
+                           "new file");
     if (read_until(tool, args_text(args, OPTION_UNTIL), &options)) return STATUS_MISUSED;
     options.archive_folder = args_text(args, OPTION_ARCHIVE);
     options.log_folder = args_text(args, OPTION_LOG);

@@ -65,7 +65,7 @@ static void note_bad(struct import *job)
     job->bad++;
     if (job->bad <= BAD_SHOWN) (void)fail_at(job, job->rows.where, job->rows.reason);
     if (job->bad == BAD_SHOWN + 1)
-        tool_note("sdb: %s: more bad rows follow, which are only counted", job->label);
+        tool_note("sdb: %s: further bad rows are counted but not listed", job->label);
 }
 
 /* ---- options ------------------------------------------------------------------------------ */
@@ -78,7 +78,8 @@ static int take_separator(struct import *job, struct rows_config *config)
     if (!text) return STATUS_DONE;
     if (strcmp(text, "tab") == 0 || strcmp(text, "\\t") == 0) text = "\t";
     if (strlen(text) != 1 || (unsigned char)*text > 0x7e || strchr("\"\r\n", *text))
-        return tool_misuse(job->tool, "--separator wants one byte (no quote) or tab, not '%s'",
+        return tool_misuse(job->tool,
+                           "--separator must be one byte (not a quote) or 'tab', got '%s'",
                            text);
     config->separator = *text;
     return STATUS_DONE;
@@ -91,12 +92,13 @@ static int take_format(struct import *job, struct rows_config *config)
     config->format = text ? rows_format_named(text) : rows_format_guess(job->source);
     if (text && config->format == FORMAT_NONE)
         return tool_misuse(job->tool,
-                           "--format wants csv, tsv, jsonl, lines, dump or sqlite, not '%s'", text);
+                           "--format must be csv, tsv, jsonl, lines, dump or sqlite, got '%s'",
+                           text);
     if (!text && args_has(job->args, OPTION_SEPARATOR)) config->format = FORMAT_CSV;
     if (config->format == FORMAT_NONE)
         return tool_misuse(job->tool,
-                           "the name '%s' does not tell the format; say --format "
-                           "csv, tsv, jsonl, lines, dump or sqlite",
+                           "cannot infer the format of '%s'; use --format csv, tsv, jsonl, lines, "
+                           "dump or sqlite",
                            job->source);
     return STATUS_DONE;
 }
@@ -112,7 +114,8 @@ static int take_progress(struct import *job)
     if (done || !args_has(job->args, OPTION_PROGRESS_FD)) return done;
     flags = fcntl((int)job->progress_fd, F_GETFD);
     if (flags >= 0 && !(flags & FD_CLOEXEC)) return STATUS_DONE;
-    return tool_fail(job->tool, "--progress-fd %d is not open: in a shell, %d>FILE opens it",
+    return tool_fail(job->tool,
+                     "--progress-fd %d is not open; open it with a redirection such as %d>FILE",
                      (int)job->progress_fd, (int)job->progress_fd);
 }
 
@@ -131,19 +134,21 @@ static int take_options(struct import *job, struct rows_config *config)
     job->keep_going = args_has(args, OPTION_KEEP_GOING);
     job->bulk = args_has(args, OPTION_BULK);
     if (job->bulk && args_has(args, OPTION_BATCH))
-        return tool_misuse(job->tool, "--bulk and --batch exclude each other");
+        return tool_misuse(job->tool, "--bulk and --batch cannot be used together");
     if (job->bulk && !args_has(args, OPTION_ENGINE)) job->how.engine = SDB_ENGINE_LSM;
     if (!table && (args_has(args, OPTION_SEPARATOR) || !config->header))
-        return tool_misuse(job->tool, "--separator and --no-header are for csv and tsv");
+        return tool_misuse(job->tool, "--separator and --no-header apply only to csv and tsv");
     if (!table && config->format != FORMAT_JSONL && (config->key || config->value))
-        return tool_misuse(job->tool, "--key and --value are for csv, tsv and jsonl");
+        return tool_misuse(job->tool, "--key and --value apply only to csv, tsv and jsonl");
     if (config->format == FORMAT_JSONL && config->value && !config->key)
-        return tool_misuse(job->tool, "--value wants --key with it: which field is the key?");
+        return tool_misuse(job->tool, "--value requires --key to name the key field");
     if (config->format == FORMAT_SQLITE)
-        return job->name ? tool_misuse(job->tool, "SQLite's files have tables, which go into no "
-                                       "keyspace") : STATUS_DONE;
+        return job->name ? tool_misuse(job->tool,
+                                       "cannot import an SQLite file into a keyspace, because it "
+                                       "holds tables; omit KEYSPACE") : STATUS_DONE;
     if (config->format != FORMAT_DUMP && !job->name)
-        return tool_misuse(job->tool, "only a dump names its keyspaces; say which one");
+        return tool_misuse(job->tool,
+                           "missing KEYSPACE; only the dump format stores keyspace names");
     if (args_number(job->tool, args, OPTION_BATCH, 1, &job->batch) ||
         lifetime_option(job->tool, args, &job->ttl_ms))
         return STATUS_MISUSED;
@@ -159,7 +164,7 @@ static int remember_made(struct import *job, const char *name)
 
     if (made) job->made = made;
     if (!made || !(made[job->made_count] = strdup(name)))
-        return tool_fail(job->tool, "there is no memory for the import");
+        return tool_fail(job->tool, "out of memory");
     job->made_count++;
     return STATUS_DONE;
 }
@@ -235,10 +240,12 @@ static int check_dump(struct import *job)
 {
     if (job->name && job->rows.dump.keyspaces > 1)
         return tool_fail(job->tool,
-                         "%s: it holds %s keyspaces; leave the keyspace out to import all",
+                         "%s: the dump contains %s keyspaces; omit KEYSPACE to import them all",
                          job->label, tool_number(job->rows.dump.keyspaces));
     if (job->bulk && job->rows.dump.keyspaces > 1)
-        return tool_fail(job->tool, "%s: it holds several keyspaces, and --bulk loads one",
+        return tool_fail(job->tool,
+                         "%s: the dump contains several keyspaces, but --bulk loads only one; omit "
+                         "--bulk",
                          job->label);
     return STATUS_DONE;
 }
@@ -281,7 +288,9 @@ static int commit(struct import *job)
     if (job->progress_fd && !job->unheard &&
         dprintf((int)job->progress_fd, "committed %llu\n",
                 (unsigned long long)job->committed) < 0) {
-        (void)tool_fail(job->tool, "--progress-fd %d cannot be written: the import goes on without",
+        (void)tool_fail(job->tool,
+                        "cannot write to --progress-fd %d; the import continues without progress "
+                        "reports",
                         (int)job->progress_fd);
         job->unheard = true;
     }
@@ -316,9 +325,9 @@ static int put_row(struct import *job, const struct row *row)
     }
     (void)tool_fail_status(job->tool, status);
     if (job->bulk)
-        tool_note("sdb: without --bulk any rows are imported, in any order");
+        tool_note("sdb: omit --bulk to import rows in any order");
     else if (!job->batch && (status == SDB_LIMIT || status == SDB_NOMEM))
-        tool_note("sdb: --batch N imports in pieces, which take less memory");
+        tool_note("sdb: use --batch N to import in smaller transactions, which need less memory");
     return STATUS_FAILED;
 }
 
@@ -385,7 +394,8 @@ static void give_up(struct import *job)
     job->txn = NULL;
     job->load = NULL;
     if (job->unknown) {
-        (void)tool_fail(job->tool, "whether the last rows are there shows when it is opened again");
+        (void)tool_fail(job->tool,
+                        "the last rows may or may not be committed; reopen the database to check");
         return;
     }
     if (!job->batch) drop_made(job);
@@ -405,7 +415,7 @@ int import_into(struct tool *tool, sdb_db **db, const struct args *args, const c
     bool twice;
     int done;
 
-    if (!job) return tool_fail(tool, "there is no memory for the import");
+    if (!job) return tool_fail(tool, "out of memory");
     job->tool = tool;
     job->args = args;
     job->name = keyspace;
@@ -444,13 +454,14 @@ static int name_after(const struct tool *tool, const struct args *args, struct b
     const char *slash = strrchr(source, '/'), *dot = strrchr(slash ? slash : source, '.');
 
     if ((format ? rows_format_named(format) : rows_format_guess(source)) != FORMAT_SQLITE)
-        return tool_misuse(tool, "import wants FILE [KEYSPACE] SOURCE; only a file of SQLite's "
-                           "may stand alone");
+        return tool_misuse(tool,
+                           "import requires FILE [KEYSPACE] SOURCE; FILE is optional only if "
+                           "SOURCE is an SQLite file");
     bytebuf_add(out_path, source, dot ? (size_t)(dot - source) : strlen(source));
     bytebuf_add_text(out_path, ".sdb");
-    if (out_path->failed) return tool_fail(tool, "there is no memory for a name");
+    if (out_path->failed) return tool_fail(tool, "out of memory");
     if (access(bytebuf_text(out_path), F_OK) != 0) return STATUS_DONE;
-    return tool_fail(tool, "%s is there already; to import into it, name it before %s",
+    return tool_fail(tool, "%s already exists; to import into it, name it before %s",
                      bytebuf_text(out_path), source);
 }
 

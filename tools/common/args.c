@@ -21,64 +21,66 @@ static const struct {
     const char *value; /* what the help calls its value; NULL: a flag */
     const char *help;
 } table[OPTION_TOTAL] = {
-    [OPTION_HEX] = {"hex", NULL, "keys and values are hex digits, in and out"},
-    [OPTION_BASE64] = {"base64", NULL, "keys and values are base64, in and out"},
-    [OPTION_RAW] = {"raw", NULL, "print bytes as they are: no quotes, no newline after a value"},
-    [OPTION_APPROX] = {"approx", NULL, "estimate, from a few pages"},
+    [OPTION_HEX] = {"hex", NULL, "read and print keys and values as hex"},
+    [OPTION_BASE64] = {"base64", NULL, "read and print keys and values as base64"},
+    [OPTION_RAW] = {"raw", NULL, "print raw bytes, without quoting or a newline after a value"},
+    [OPTION_APPROX] = {"approx", NULL, "estimate the count from a few pages"},
     [OPTION_KEYS] = {"keys", NULL, "print keys only"},
-    [OPTION_PREFIX] = {"prefix", "BYTES", "only keys that begin with this"},
-    [OPTION_FROM] = {"from", "KEY", "only keys from this one on"},
-    [OPTION_TO] = {"to", "KEY", "only keys before this one"},
-    [OPTION_REVERSE] = {"reverse", NULL, "from the last key to the first"},
-    [OPTION_LIMIT] = {"limit", "N", "at most N entries"},
+    [OPTION_PREFIX] = {"prefix", "BYTES", "only keys with this prefix"},
+    [OPTION_FROM] = {"from", "KEY", "start at this key (inclusive)"},
+    [OPTION_TO] = {"to", "KEY", "stop at this key (exclusive)"},
+    [OPTION_REVERSE] = {"reverse", NULL, "scan in descending key order"},
+    [OPTION_LIMIT] = {"limit", "N", "stop after N entries"},
     [OPTION_FORMAT] = {"format", "csv|tsv|jsonl|lines|dump|sqlite",
-                       "instead of what the file's name says"},
-    [OPTION_KEY] = {"key", "NAME", "the column or field of the key"},
-    [OPTION_VALUE] = {"value", "NAME", "take this column or field alone as the value"},
-    [OPTION_SEPARATOR] = {"separator", "C", "what stands between columns: one byte, or tab"},
-    [OPTION_NO_HEADER] = {"no-header", NULL, "no first row with names: columns are 1, 2, ..."},
-    [OPTION_COLUMNS] = {"columns", "all|A,B,...", "csv, tsv: spread JSON values over columns"},
-    [OPTION_SQLITE] = {"sqlite", NULL, "write what SQLite reads"},
-    [OPTION_DOCUMENTS] = {"documents", NULL, "jsonl: each line is a value, which must be JSON"},
-    [OPTION_KEEP_GOING] = {"keep-going", NULL, "skip bad rows and say how many there were"},
-    [OPTION_BATCH] = {"batch", "N", "commit each N rows: then it is not all or nothing"},
-    [OPTION_BULK] = {"bulk", NULL, "load rows in the order of their keys past the log: quickest"},
+                       "file format (default: from the file extension)"},
+    [OPTION_KEY] = {"key", "NAME", "column or field that holds the key"},
+    [OPTION_VALUE] = {"value", "NAME", "use only this column or field as the value"},
+    [OPTION_SEPARATOR] = {"separator", "C", "column separator: one byte, or 'tab'"},
+    [OPTION_NO_HEADER] = {"no-header", NULL, "no header row; columns are named 1, 2, ..."},
+    [OPTION_COLUMNS] = {"columns", "all|A,B,...",
+                        "csv, tsv: expand JSON object values into columns"},
+    [OPTION_SQLITE] = {"sqlite", NULL, "write SQLite-compatible output"},
+    [OPTION_DOCUMENTS] = {"documents", NULL, "jsonl: write only the values, which must be JSON"},
+    [OPTION_KEEP_GOING] = {"keep-going", NULL, "skip bad rows and report their count"},
+    [OPTION_BATCH] = {"batch", "N", "commit every N rows; the import is then not atomic"},
+    [OPTION_BULK] = {"bulk", NULL, "bulk-load rows sorted by key, bypassing the log (fastest)"},
     [OPTION_PROGRESS_FD] = {"progress-fd", "FD",
-                            "write \"committed ROWS\" there after each commit"},
+                            "write \"committed ROWS\" to FD after each commit"},
     [OPTION_COMPRESSION] = {"compression", "none|lz4|zstd[:LEVEL]",
-                            "of pages in the file, if the keyspace is made (default none)"},
+                            "page compression for a new keyspace (default none)"},
     [OPTION_ENGINE] = {"engine", "btree|lsm|lsm-leveled|lsm-tiered[:N]",
-                       "how entries are stored, if the keyspace is made (default btree)"},
-    [OPTION_TTL] = {"ttl", "DURATION|none", "how long values live, as 30s, 15m, 12h or 7d"},
-    [OPTION_HOLES] = {"holes", NULL, "move nothing; make holes of free space inside the file"},
-    [OPTION_REWRITE] = {"rewrite", NULL, "write all pages anew; otherwise those that change"},
+                       "storage engine for a new keyspace (default btree)"},
+    [OPTION_TTL] = {"ttl", "DURATION|none", "time to live, such as 30s, 15m, 12h or 7d"},
+    [OPTION_HOLES] = {"holes", NULL, "punch holes in free space instead of moving data"},
+    [OPTION_REWRITE] = {"rewrite", NULL, "recompress all pages now, not only as they change"},
     [OPTION_FORCE] = {"force", NULL, "replace an existing file, or change a sql/ keyspace"},
-    [OPTION_COUNT] = {"count", NULL, "count the entries too"},
-    [OPTION_NUM] = {"num", "N", "entries (default 500000)"},
-    [OPTION_VALUE_SIZE] = {"value-size", "SIZE", "bytes of a value (default 100)"},
-    [OPTION_JSON] = {"json", NULL, "print facts as JSON, one object a line"},
+    [OPTION_COUNT] = {"count", NULL, "also count the entries"},
+    [OPTION_NUM] = {"num", "N", "number of entries (default 500000)"},
+    [OPTION_VALUE_SIZE] = {"value-size", "SIZE", "value size in bytes (default 100)"},
+    [OPTION_JSON] = {"json", NULL, "print JSON, one object per line"},
     [OPTION_DURABILITY] = {"durability", "full|group|none",
-                           "what a commit survives (default full)"},
-    [OPTION_CACHE] = {"cache", "SIZE", "memory for pages, as 64M or 2G (default 256M)"},
+                           "commit durability level (default full)"},
+    [OPTION_CACHE] = {"cache", "SIZE", "page cache size, such as 64M or 2G (default 256M)"},
     [OPTION_TXN_MEMORY] = {"txn-memory", "SIZE",
-                           "of a transaction; more goes into the file (default 64M)"},
-    [OPTION_LOG_COMPRESSION] = {"log-compression", "none|lz4", "of commits in the log"},
-    [OPTION_PAGE_SIZE] = {"page-size", "SIZE", "of a new database: 4K to 64K (default 8K)"},
-    [OPTION_READONLY] = {"readonly", NULL, "change nothing; a crashed log is replayed in memory"},
+                           "memory per transaction before it spills to disk (default 64M)"},
+    [OPTION_LOG_COMPRESSION] = {"log-compression", "none|lz4",
+                                "compression of the write-ahead log (default none)"},
+    [OPTION_PAGE_SIZE] = {"page-size", "SIZE",
+                          "page size of a new database: 4K to 64K (default 8K)"},
+    [OPTION_READONLY] = {"readonly", NULL, "open read-only; crash recovery runs in memory"},
     [OPTION_DISCARD_LOG] = {"discard-log", NULL,
-                            "open without a missing or damaged log: "
-                            "its commits are lost"},
-    [OPTION_BACKEND] = {"backend", "auto|io_uring|posix", "how files are read and written"},
-    [OPTION_ARCHIVE] = {"archive", "FOLDER", "where the log is kept, to roll a backup forward"},
-    [OPTION_LOG] = {"log", "FOLDER", "the -wal folder that a crash left"},
+                            "open despite a missing or corrupt log, losing its commits"},
+    [OPTION_BACKEND] = {"backend", "auto|io_uring|posix", "I/O backend (default auto)"},
+    [OPTION_ARCHIVE] = {"archive", "FOLDER", "log archive directory, for point-in-time restore"},
+    [OPTION_LOG] = {"log", "FOLDER", "the -wal directory left by a crash"},
     [OPTION_UNTIL] = {"until", "TIME|commit:N|lsn:N",
-                      "the last moment, as 2026-01-31T12:34:56Z, or commit, or end of the log"},
-    [OPTION_SNAPSHOT] = {"snapshot", "NAME", "as of a snapshot"},
-    [OPTION_LSN] = {"lsn", "LSN", "from this place in the log, a next_lsn printed before"},
-    [OPTION_CSV] = {"csv", NULL, "commas between cells, whatever .separator says"},
-    [OPTION_SKIP] = {"skip", "N", "pass over the first N lines"},
+                      "restore up to this time (2026-01-31T12:34:56Z), commit or LSN"},
+    [OPTION_SNAPSHOT] = {"snapshot", "NAME", "read from a named snapshot"},
+    [OPTION_LSN] = {"lsn", "LSN", "start at this log position, a next_lsn printed earlier"},
+    [OPTION_CSV] = {"csv", NULL, "read comma-separated values, ignoring .separator"},
+    [OPTION_SKIP] = {"skip", "N", "skip the first N lines"},
     [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
-                           "a statement of SQL fails after so long, as 500ms or 30s"},
+                           "time limit per SQL statement, such as 500ms or 30s"},
     [OPTION_VERSION] = {"version", NULL, "print the version"},
     [OPTION_HELP] = {"help", NULL, "print this help"},
 };
@@ -116,13 +118,15 @@ static int unknown_option(const struct tool *tool, const struct command *command
     const char *meant;
 
     if (size < 2 || text[1] != '-' || size - 2 >= sizeof name)
-        return tool_misuse(tool, "there is no option '%s'; put -- before it if it is none", text);
+        return tool_misuse(tool,
+                           "unknown option: %s; put -- before an argument that starts with a dash",
+                           text);
     memcpy(name, text + 2, size - 2);
     name[size - 2] = '\0';
     meant = suggest_option(command, name);
     if (meant)
-        return tool_misuse(tool, "there is no option '--%s'; did you mean '--%s'?", name, meant);
-    return tool_misuse(tool, "there is no option '--%s'", name);
+        return tool_misuse(tool, "unknown option: --%s; did you mean '--%s'?", name, meant);
+    return tool_misuse(tool, "unknown option: --%s", name);
 }
 
 /* The option that a word with dashes names, up to its equals sign, or -1; *out_size: of that. */
@@ -160,16 +164,16 @@ static int take_option(const struct tool *tool, const struct command *command,
     bool equals = size < word->size;
 
     if (id < 0) return unknown_option(tool, command, word->text, size);
-    if (args->option[id]) return tool_misuse(tool, "--%s is there twice", table[id].name);
+    if (args->option[id]) return tool_misuse(tool, "--%s was given twice", table[id].name);
     if (!table[id].value) {
-        if (equals) return tool_misuse(tool, "--%s takes no value", table[id].name);
+        if (equals) return tool_misuse(tool, "--%s takes no argument", table[id].name);
         args->option[id] = word;
     } else if (equals) {
         args->inline_value[id] = (struct word){word->text + size + 1, word->size - size - 1,
                                                    true};
         args->option[id] = &args->inline_value[id];
     } else {
-        if (*at + 1 == count) return tool_misuse(tool, "--%s wants a value", table[id].name);
+        if (*at + 1 == count) return tool_misuse(tool, "missing argument to --%s", table[id].name);
         args->option[id] = &words[++*at];
     }
     return STATUS_DONE;
@@ -182,10 +186,10 @@ static int check_count(const struct tool *tool, const struct command *command,
 
     if (args_has(args, OPTION_HELP) || args_has(args, OPTION_VERSION)) return STATUS_DONE;
     if ((int)args->count < command->least)
-        return tool_misuse(tool, "%s: something is missing; it wants %s%s%s", command->name,
+        return tool_misuse(tool, "%s: missing argument; usage: %s%s%s", command->name,
                            command->name, space, command->operands);
     if (command->most >= 0 && (int)args->count > command->most)
-        return tool_misuse(tool, "%s: '%s' is too much; it wants %s%s%s", command->name,
+        return tool_misuse(tool, "%s: extra argument: \"%s\"; usage: %s%s%s", command->name,
                            args->operand[command->most].text, command->name, space,
                            command->operands);
     return STATUS_DONE;
@@ -241,8 +245,8 @@ int args_number(const struct tool *tool, const struct args *args, enum option_id
     errno = 0;
     number = strtoull(text, &end, 10);
     if (*text < '0' || *text > '9' || *end || errno || number < least)
-        return tool_misuse(tool, "--%s wants a whole number from %llu on, not '%s'", table[id].name,
-                           (unsigned long long)least, text);
+        return tool_misuse(tool, "--%s must be an integer of at least %llu, got '%s'",
+                           table[id].name, (unsigned long long)least, text);
     *out_number = number;
     return STATUS_DONE;
 }
@@ -257,7 +261,7 @@ static int one_of(const struct tool *tool, const struct args *args, enum option_
 
     for (int i = 0; list[i]; i++)
         if (strcmp(list[i], text) == 0) return i;
-    (void)tool_misuse(tool, "--%s wants one of %s, not '%s'", table[id].name, table[id].value,
+    (void)tool_misuse(tool, "--%s must be one of %s, got '%s'", table[id].name, table[id].value,
                       text);
     return -1;
 }
@@ -268,7 +272,8 @@ static int take_size(const struct tool *tool, const struct args *args, enum opti
     const char *text = args_text(args, id);
 
     if (!text || tool_parse_size(text, out_bytes)) return STATUS_DONE;
-    return tool_misuse(tool, "--%s wants a size such as 8K or 64M, not '%s'", table[id].name, text);
+    return tool_misuse(tool, "--%s must be a size such as 8K or 64M, got '%s'",
+                       table[id].name, text);
 }
 
 int args_opening(struct tool *tool, const struct args *args)
@@ -298,7 +303,7 @@ int args_opening(struct tool *tool, const struct args *args)
     if (take_size(tool, args, OPTION_CACHE, &options->cache_bytes)) return STATUS_MISUSED;
     if (args_has(args, OPTION_CACHE) &&
         options->cache_bytes / (uint64_t)sysconf(_SC_PAGESIZE) > (uint64_t)sysconf(_SC_PHYS_PAGES))
-        return tool_misuse(tool, "--cache %s is more than the memory of this machine",
+        return tool_misuse(tool, "--cache %s exceeds this machine's physical memory",
                            args_text(args, OPTION_CACHE));
     if (!args_has(args, OPTION_CACHE)) options->cache_most_bytes = UINT64_MAX;
     if (take_size(tool, args, OPTION_TXN_MEMORY, &options->txn_memory_bytes))
@@ -306,7 +311,7 @@ int args_opening(struct tool *tool, const struct args *args)
     if (take_size(tool, args, OPTION_PAGE_SIZE, &page_size)) return STATUS_MISUSED;
     if (args_has(args, OPTION_PAGE_SIZE) &&
         (page_size < 4096 || page_size > 65536 || (page_size & (page_size - 1))))
-        return tool_misuse(tool, "--page-size wants 4K, 8K, 16K, 32K or 64K, not '%s'",
+        return tool_misuse(tool, "--page-size must be 4K, 8K, 16K, 32K or 64K, got '%s'",
                            args_text(args, OPTION_PAGE_SIZE));
     options->page_size = (uint32_t)page_size;
     options->archive_folder = args_text(args, OPTION_ARCHIVE);
@@ -339,5 +344,6 @@ void args_help(const struct command *command, const char *program, FILE *out)
         else
             (void)fprintf(out, "  %-25s %s\n", head, table[id].help);
     }
-    if (*program) (void)fputs("\nExit status: 0 done, 1 failed or not found, 2 misused.\n", out);
+    if (*program)
+        (void)fputs("\nExit status: 0 success, 1 failure or not found, 2 usage error.\n", out);
 }

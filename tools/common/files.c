@@ -92,9 +92,10 @@ void tool_keep_access(int fd, const char *path)
 
 static int check_replaceable(const struct tool *tool, const char *target, mode_t mode, bool force)
 {
-    if (tool_is_database(tool, target)) return tool_fail(tool, "%s is the database itself", target);
-    if (!S_ISREG(mode)) return tool_fail(tool, "%s is no file that could be replaced", target);
-    if (!force) return tool_fail(tool, "%s: it is there already; --force replaces it", target);
+    if (tool_is_database(tool, target))
+        return tool_fail(tool, "%s is the database itself; choose another file", target);
+    if (!S_ISREG(mode)) return tool_fail(tool, "cannot replace %s: not a regular file", target);
+    if (!force) return tool_fail(tool, "%s already exists; use --force to replace it", target);
     return STATUS_DONE;
 }
 
@@ -113,7 +114,7 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
     fd = replaces ? open(part, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600)
                   : create_copy(tool, part, O_RDWR);
     if (fd < 0) {
-        (void)tool_fail(tool, "%s: cannot be written: %s", target, strerror(errno));
+        (void)tool_fail(tool, "cannot write \"%s\": %s", target, strerror(errno));
         free(part);
         return -1;
     }
@@ -125,7 +126,8 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
 int tool_end_file(const struct tool *tool, char *part, const char *target, int done)
 {
     if (!done && rename(part, target) != 0)
-        done = tool_fail(tool, "%s: cannot be named: %s", target, strerror(errno));
+        done = tool_fail(tool, "cannot rename the temporary file to \"%s\": %s",
+                         target, strerror(errno));
     if (done) (void)unlink(part);
     free(part);
     return done;

@@ -54,8 +54,9 @@ int lifetime_duration(const struct tool *tool, const struct args *args, enum opt
     const char *text = args_text(args, id);
 
     if (!text || parse(text, out_ms)) return STATUS_DONE;
-    return tool_misuse(tool, "--%s: '%s' is not a duration like 500ms, 30s, 15m, 12h or 7d, or "
-                       "none", args_option_name(id), text);
+    return tool_misuse(tool,
+                       "--%s must be a duration such as 500ms, 30s, 15m, 12h or 7d, or none, got "
+                       "'%s'", args_option_name(id), text);
 }
 
 int lifetime_option(const struct tool *tool, const struct args *args, uint64_t *out_ms)

@@ -84,10 +84,10 @@ static bool spool(struct source *source)
 {
     int fd = open_unnamed();
 
-    if (fd < 0) return fail(source, "a temporary file cannot be made");
+    if (fd < 0) return fail(source, "cannot create a temporary file");
     while (source_fill(source)) {
         if (!write_all(fd, source->block, source->have)) {
-            (void)fail(source, "a temporary file cannot be written");
+            (void)fail(source, "cannot write a temporary file");
             (void)close(fd);
             return false;
         }
@@ -109,7 +109,7 @@ bool source_open(struct source *source, const char *path, bool rewindable)
     source->block = malloc(BLOCK_BYTES);
     if (!source->block) return fail(source, "cannot be read");
     source->fd = strcmp(path, "-") == 0 ? STDIN_FILENO : open(path, O_RDONLY | O_CLOEXEC);
-    if (source->fd < 0 || fstat(source->fd, &facts) != 0) return fail(source, "cannot be opened");
+    if (source->fd < 0 || fstat(source->fd, &facts) != 0) return fail(source, "cannot open file");
     if (S_ISDIR(facts.st_mode)) {
         errno = EISDIR;
         return fail(source, "cannot be read");
@@ -131,7 +131,7 @@ void source_close(struct source *source)
 
 bool source_rewind(struct source *source)
 {
-    if (lseek(source->fd, 0, SEEK_SET) != 0) return fail(source, "cannot be read again");
+    if (lseek(source->fd, 0, SEEK_SET) != 0) return fail(source, "cannot be read a second time");
     source->at = 0;
     source->have = 0;
     source->consumed = 0;

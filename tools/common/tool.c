@@ -94,7 +94,7 @@ static int show_opening(void *context, sdb_phase phase, uint64_t done, uint64_t 
     if (phase == SDB_PHASE_REPLAY)
         progress_at(context, done, total);
     else
-        progress_last(context, "writing what was recovered");
+        progress_last(context, "writing recovered data");
     return tool_interrupted();
 }
 
@@ -258,7 +258,7 @@ int tool_finish(const struct tool *tool, int status)
         if (output_errno == EPIPE || output_is_closed())
             number = SIGPIPE;
         else
-            status = tool_fail(tool, "standard output cannot be written: %s",
+            status = tool_fail(tool, "cannot write to standard output: %s",
                                strerror(output_errno ? output_errno : EIO));
     }
     if (number) {

@@ -23,13 +23,13 @@ static const char *add_name(struct columns *columns, const char *text, size_t si
     char *name;
 
     if (columns->count >= CSV_COLUMNS_MAX - 1)
-        return "values have more than 4,095 different fields";
+        return "values have more than 4,095 distinct fields; list the ones to export in --columns";
     names = realloc(columns->names, (columns->count + 1) * sizeof *names);
     if (names) columns->names = names;
     name = malloc(size + 1);
     if (!names || !name) {
         free(name);
-        return "columns find no memory";
+        return "out of memory";
     }
     memcpy(name, text, size);
     name[size] = '\0';
@@ -74,7 +74,7 @@ const char *columns_learn(struct columns *columns, sdb_slice value)
     int more;
 
     if (!json_walk_begin(&walk, value.size ? value.data : "", value.size, &error))
-        return "value is no JSON object, which --columns wants";
+        return "value is not a JSON object, which --columns requires";
     while (!wrong && (more = json_walk_next(&walk, &name, &content, &error)) > 0) {
         struct bytebuf text = {0};
 
@@ -82,12 +82,12 @@ const char *columns_learn(struct columns *columns, sdb_slice value)
         if (hint <= columns->count) continue;
         json_unquote(&text, name);
         if (text.size && memchr(text.data, '\0', text.size))
-            wrong = "value has a field whose name holds a NUL";
+            wrong = "value has a field name that contains a NUL byte";
         else
             wrong = add_name(columns, bytebuf_text(&text), text.size);
         bytebuf_done(&text);
     }
-    if (!wrong && more < 0) wrong = "value is no JSON object, which --columns wants";
+    if (!wrong && more < 0) wrong = "value is not a JSON object, which --columns requires";
     return wrong;
 }
 
@@ -110,16 +110,16 @@ const char *columns_add_cells(struct columns *columns, struct bytebuf *out, char
     int more;
 
     if (!columns->found) columns->found = calloc(columns->count + 1, sizeof *columns->found);
-    if (!columns->found) return "columns find no memory";
+    if (!columns->found) return "out of memory";
     memset(columns->found, 0, (columns->count + 1) * sizeof *columns->found);
     if (!json_walk_begin(&walk, value.size ? value.data : "", value.size, &error))
-        return "value is no JSON object, which --columns wants";
+        return "value is not a JSON object, which --columns requires";
     while ((more = json_walk_next(&walk, &name, &content, &error)) > 0) {
         hint = find(columns, name, hint);
         columns->found[hint] = content;
         hint++;
     }
-    if (more < 0) return "value is no JSON object, which --columns wants";
+    if (more < 0) return "value is not a JSON object, which --columns requires";
     for (size_t i = 0; i < columns->count; i++) {
         bytebuf_add_byte(out, separator);
         bytebuf_clear(&text);

@@ -21,7 +21,7 @@ static const char *read_quoted(struct source *source, char separator, struct byt
     for (;;) {
         int byte = source_byte(source);
 
-        if (byte < 0) return "a quoted cell does not end";
+        if (byte < 0) return "unterminated quoted field";
         if (byte == '"') {
             int next = source_peek(source);
 
@@ -30,7 +30,7 @@ static const char *read_quoted(struct source *source, char separator, struct byt
             } else if (next < 0 || next == '\n' || next == '\r' || next == separator) {
                 return NULL;
             } else {
-                return "text right after a closing quote";
+                return "unexpected text after a closing quote";
             }
         }
         bytebuf_add_byte(text, (char)byte);
@@ -45,7 +45,7 @@ static const char *read_plain(struct source *source, char separator, struct csv_
 
         if (byte < 0 || byte == '\n' || byte == (unsigned char)separator) return NULL;
         if (byte == '"' && !row->lenient)
-            return "a quote inside a cell that does not begin with one";
+            return "quote inside an unquoted field";
         (void)source_byte(source);
         if (byte == '\r' && (source_peek(source) == '\n' || source_peek(source) < 0)) return NULL;
         bytebuf_add_byte(&row->text, (char)byte);
@@ -68,12 +68,12 @@ static const char *read_cells(struct source *source, char separator, struct csv_
         }
         if (wrong) return wrong;
         if (row->text.failed == BYTEBUF_FULL) return "the row is longer than 1 GiB";
-        if (row->text.failed) return "there is no memory for the row";
+        if (row->text.failed) return "out of memory";
         row->ends[row->count++] = row->text.size;
         if (source_peek(source) == '\r') (void)source_byte(source);
         byte = source_byte(source);
         if (byte < 0 || byte == '\n') return NULL;
-        if (byte != (unsigned char)separator) return "text right after a closing quote";
+        if (byte != (unsigned char)separator) return "unexpected text after a closing quote";
     }
 }
 

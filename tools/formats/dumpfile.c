@@ -139,14 +139,14 @@ static enum dump_answer read_header(struct dump_reader *reader, struct source *s
 {
     const char *header;
 
-    if (!read_exactly(reader, source, HEADER_BYTES)) return fatal(reader, "it is not an sdb dump");
+    if (!read_exactly(reader, source, HEADER_BYTES)) return fatal(reader, "not an sdb dump");
     header = reader->payload.data;
-    if (memcmp(header, magic, sizeof magic) != 0) return fatal(reader, "it is not an sdb dump");
+    if (memcmp(header, magic, sizeof magic) != 0) return fatal(reader, "not an sdb dump");
     if (get32(header + 28) != crc32c_add(0, header, 28))
-        return fatal(reader, "the header is damaged");
+        return fatal(reader, "the dump header is corrupt");
     reader->expiries = get32(header + 8) == FORMAT_EXPIRIES;
     if (!reader->expiries && get32(header + 8) != FORMAT_PLAIN)
-        return fatal(reader, "it is a dump of a newer version than this program reads");
+        return fatal(reader, "the dump format is too new; upgrade sdb");
     reader->keyspaces = get32(header + 12);
     reader->begun = true;
     return DUMP_END;
@@ -156,9 +156,9 @@ static enum dump_answer take_keyspace(struct dump_reader *reader, size_t size)
 {
     const char *data = bytebuf_text(&reader->payload);
 
-    if (memchr(data, '\0', size)) return fatal(reader, "a keyspace's name holds a NUL");
+    if (memchr(data, '\0', size)) return fatal(reader, "a keyspace name contains a NUL byte");
     if (++reader->names_seen > reader->keyspaces)
-        return fatal(reader, "it holds more keyspaces than its header says");
+        return fatal(reader, "the dump has more keyspaces than its header declares");
     memcpy(reader->name, data, size);
     reader->name[size] = '\0';
     reader->ttl_ms = reader->payload.size > size ? get64(data + size) : 0;
@@ -179,10 +179,10 @@ static enum dump_answer take_entry(struct dump_reader *reader, size_t key_size, 
                                 reader->payload.size - key_size - time_size};
     order = memcmp(last, data, least);
     if (reader->have_last_key && (order > 0 || (order == 0 && reader->last_key.size >= key_size)))
-        return bad(reader, "its key is not greater than the one before");
+        return bad(reader, "key is out of order or duplicated");
     bytebuf_clear(&reader->last_key);
     bytebuf_add(&reader->last_key, data, key_size);
-    if (reader->last_key.failed) return fatal(reader, "there is no memory for it");
+    if (reader->last_key.failed) return fatal(reader, "out of memory");
     reader->have_last_key = true;
     reader->entries++;
     return DUMP_ENTRY;
@@ -193,11 +193,11 @@ static enum dump_answer take_end(struct dump_reader *reader, struct source *sour
     const char *data = reader->payload.data;
     uint64_t count = get64(data);
 
-    if (source_peek(source) >= 0) return fatal(reader, "bytes follow the end");
+    if (source_peek(source) >= 0) return fatal(reader, "unexpected data after the end of the dump");
     if (reader->names_seen != reader->keyspaces)
-        return fatal(reader, "it holds fewer keyspaces than its header says");
+        return fatal(reader, "the dump has fewer keyspaces than its header declares");
     if (count != reader->entries && !reader->damaged)
-        return fatal(reader, "entries are missing from it");
+        return fatal(reader, "the dump is missing entries");
     return DUMP_END;
 }
 
@@ -223,32 +223,32 @@ enum dump_answer dump_read(struct dump_reader *reader, struct source *source)
     if (!reader->begun && read_header(reader, source) != DUMP_END) return DUMP_FATAL;
     reader->record++;
     reader->offset = source_position(source);
-    if (!read_exactly(reader, source, HEAD_BYTES)) return fatal(reader, "the dump is cut short");
+    if (!read_exactly(reader, source, HEAD_BYTES)) return fatal(reader, "the dump is truncated");
     head = reader->payload.data;
     type = get32(head);
     first = get32(head + 4);
     second = get32(head + 8);
     if (get32(head + 12) != crc32c_add(0, head, 12) ||
         !sizes_fit(reader->expiries, type, first, second))
-        return fatal(reader, "its head is damaged, and what follows cannot be found");
+        return fatal(reader, "corrupt record header; the rest of the dump is unreadable");
     if (!read_exactly(reader, source, (size_t)first + second))
-        return fatal(reader, reader->payload.failed ? "there is no memory for it"
-                                                    : "the dump is cut short");
+        return fatal(reader, reader->payload.failed ? "out of memory"
+                                                    : "the dump is truncated");
     sum = 0;
     for (unsigned i = 0; i < 4; i++) {
         int byte = source_byte(source);
 
-        if (byte < 0) return fatal(reader, "the dump is cut short");
+        if (byte < 0) return fatal(reader, "the dump is truncated");
         sum |= (uint32_t)byte << (8 * i);
     }
     if (sum != crc32c_add(0, bytebuf_text(&reader->payload), reader->payload.size)) {
         if (type != RECORD_ENTRY && type != RECORD_EXPIRING)
-            return fatal(reader, "its checksum is wrong");
-        return bad(reader, "its checksum is wrong");
+            return fatal(reader, "checksum mismatch");
+        return bad(reader, "checksum mismatch");
     }
     if (type == RECORD_KEYSPACE) return take_keyspace(reader, first);
     if (type == RECORD_END) return take_end(reader, source);
-    if (!reader->names_seen) return fatal(reader, "an entry stands before any keyspace");
+    if (!reader->names_seen) return fatal(reader, "an entry precedes the first keyspace record");
     return take_entry(reader, first, type == RECORD_EXPIRING ? TIME_BYTES : 0);
 }
 

@@ -58,18 +58,18 @@ static const char *skip_escape(const struct scan *scan, const char *p)
 {
     int code;
 
-    if (scan->end - p < 2) return wrong(scan, p, "the string does not end");
+    if (scan->end - p < 2) return wrong(scan, p, "unterminated string");
     if (p[1] != 'u') {
-        if (!p[1] || !strchr("\"\\/bfnrt", p[1])) return wrong(scan, p, "there is no such escape");
+        if (!p[1] || !strchr("\"\\/bfnrt", p[1])) return wrong(scan, p, "invalid escape sequence");
         return p + 2;
     }
     code = hex_four(scan, p + 2);
-    if (code < 0) return wrong(scan, p, "\\u wants four hex digits");
-    if (code >= 0xdc00 && code <= 0xdfff) return wrong(scan, p, "a lone surrogate");
+    if (code < 0) return wrong(scan, p, "\\u requires four hex digits");
+    if (code >= 0xdc00 && code <= 0xdfff) return wrong(scan, p, "unpaired surrogate");
     if (code >= 0xd800 && code <= 0xdbff) {
         int low = scan->end - p >= 8 && p[6] == '\\' && p[7] == 'u' ? hex_four(scan, p + 8) : -1;
 
-        if (low < 0xdc00 || low > 0xdfff) return wrong(scan, p, "a lone surrogate");
+        if (low < 0xdc00 || low > 0xdfff) return wrong(scan, p, "unpaired surrogate");
         return p + 12;
     }
     return p + 6;
@@ -83,7 +83,7 @@ static const char *skip_string(const struct scan *scan, const char *p)
         unsigned char c = (unsigned char)*p;
 
         if (c == '"') return p + 1;
-        if (c < 0x20) return wrong(scan, p, "a control character in a string");
+        if (c < 0x20) return wrong(scan, p, "control character in a string");
         if (c == '\\') {
             p = skip_escape(scan, p);
             if (!p) return NULL;
@@ -92,11 +92,11 @@ static const char *skip_string(const struct scan *scan, const char *p)
         } else {
             size_t length = encode_utf8_length(p, (size_t)(scan->end - p), NULL);
 
-            if (!length) return wrong(scan, p, "bytes that are not UTF-8");
+            if (!length) return wrong(scan, p, "invalid UTF-8");
             p += length;
         }
     }
-    return wrong(scan, p, "the string does not end");
+    return wrong(scan, p, "unterminated string");
 }
 
 static const char *skip_digits(const struct scan *scan, const char *p)
@@ -104,7 +104,7 @@ static const char *skip_digits(const struct scan *scan, const char *p)
     const char *from = p;
 
     while (p < scan->end && *p >= '0' && *p <= '9') p++;
-    return p > from ? p : wrong(scan, p, "a digit is missing");
+    return p > from ? p : wrong(scan, p, "expected a digit");
 }
 
 static const char *skip_number(const struct scan *scan, const char *p)
@@ -128,7 +128,7 @@ static const char *skip_word(const struct scan *scan, const char *p, const char 
     size_t size = strlen(word);
 
     if ((size_t)(scan->end - p) < size || memcmp(p, word, size) != 0)
-        return wrong(scan, p, "a value is expected here");
+        return wrong(scan, p, "expected a value");
     return p + size;
 }
 
@@ -143,17 +143,17 @@ static const char *skip_scalar(const struct scan *scan, const char *p)
     default: break;
     }
     if (*p == '-' || (*p >= '0' && *p <= '9')) return skip_number(scan, p);
-    return wrong(scan, p, "a value is expected here");
+    return wrong(scan, p, "expected a value");
 }
 
 /* Past a member's name and colon, to its value. */
 static const char *skip_name(const struct scan *scan, const char *p)
 {
-    if (p >= scan->end || *p != '"') return wrong(scan, p, "a member's name is expected here");
+    if (p >= scan->end || *p != '"') return wrong(scan, p, "expected a member name");
     p = skip_string(scan, p);
     if (!p) return NULL;
     p = skip_space(scan, p);
-    if (p >= scan->end || *p != ':') return wrong(scan, p, "a colon is expected here");
+    if (p >= scan->end || *p != ':') return wrong(scan, p, "expected a colon");
     return skip_space(scan, p + 1);
 }
 
@@ -167,7 +167,7 @@ static const char *skip_value(const struct scan *scan, const char *p)
     size_t depth = 0;
 
     for (;;) {
-        if (p >= scan->end) return wrong(scan, p, "a value is expected here");
+        if (p >= scan->end) return wrong(scan, p, "expected a value");
         if (*p == '{' || *p == '[') {
             char close = *p == '{' ? '}' : ']';
 
@@ -188,9 +188,9 @@ static const char *skip_value(const struct scan *scan, const char *p)
         for (;;) {
             if (!depth) return p;
             p = skip_space(scan, p);
-            if (p >= scan->end) return wrong(scan, p, "a closing bracket is missing");
+            if (p >= scan->end) return wrong(scan, p, "missing closing bracket");
             if (*p == ',') break;
-            if (*p != stack[depth - 1]) return wrong(scan, p, "a comma is expected here");
+            if (*p != stack[depth - 1]) return wrong(scan, p, "expected a comma");
             depth--;
             p++;
         }
@@ -207,7 +207,7 @@ bool json_check(const char *text, size_t size, struct json_error *out_error)
 
     if (!p) return false;
     p = skip_space(&scan, p);
-    if (p < scan.end) return wrong(&scan, p, "text after the value") != NULL;
+    if (p < scan.end) return wrong(&scan, p, "unexpected text after the value") != NULL;
     return true;
 }
 
@@ -217,7 +217,7 @@ bool json_walk_begin(struct json_walk *walk, const char *text, size_t size,
     struct scan scan = {text, text + size, out_error};
     const char *p = skip_space(&scan, text);
 
-    if (p >= scan.end || *p != '{') return wrong(&scan, p, "an object is expected here") != NULL;
+    if (p >= scan.end || *p != '{') return wrong(&scan, p, "expected an object") != NULL;
     walk->begin = text;
     walk->at = p + 1;
     walk->end = scan.end;
@@ -235,12 +235,12 @@ int json_walk_next(struct json_walk *walk, struct json_span *out_name, struct js
     if (p < scan.end && *p == '}') {
         p = skip_space(&scan, p + 1);
         if (p == scan.end) return 0;
-        (void)wrong(&scan, p, "text after the object");
+        (void)wrong(&scan, p, "unexpected text after the object");
         return -1;
     }
     if (!walk->first) {
         if (p >= scan.end || *p != ',') {
-            (void)wrong(&scan, p, "a comma or a closing bracket is expected here");
+            (void)wrong(&scan, p, "expected a comma or closing bracket");
             return -1;
         }
         p = skip_space(&scan, p + 1);

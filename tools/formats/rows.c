@@ -79,7 +79,7 @@ static enum rows_answer next_line(struct rows *rows)
         return ROWS_END;
     }
     if (rows->line.failed == BYTEBUF_FULL) return rows__bad(rows, "the line is longer than 1 GiB");
-    if (rows->line.failed) return rows__fatal(rows, "there is no memory for the line");
+    if (rows->line.failed) return rows__fatal(rows, "out of memory");
     return ROWS_ROW;
 }
 
@@ -91,7 +91,7 @@ static enum rows_answer lines_next(struct rows *rows, struct row *out_row)
     if (answer != ROWS_ROW) return answer;
     bytebuf_clear(&rows->value);
     bytebuf_add_format(&rows->value, "%llu", (unsigned long long)number);
-    if (rows->value.failed) return rows__fatal(rows, "there is no memory for the line");
+    if (rows->value.failed) return rows__fatal(rows, "out of memory");
     out_row->key = (sdb_slice){bytebuf_text(&rows->line), rows->line.size};
     out_row->value = (sdb_slice){bytebuf_text(&rows->value), rows->value.size};
     return ROWS_ROW;
@@ -129,7 +129,7 @@ static enum rows_answer take_member(struct rows *rows, struct json_row *found,
         to = &found->value_base64;
     }
     if (to != &found->other && to->data)
-        return rows__bad(rows, "the field %.*s is there twice",
+        return rows__bad(rows, "duplicate field %.*s",
                          (int)(name.size < 64 ? name.size : 64), name.data);
     *to = value;
     return ROWS_ROW;
@@ -158,17 +158,17 @@ static enum rows_answer take_half(struct rows *rows, struct bytebuf *out, const 
 {
     bytebuf_clear(out);
     if (!text.data == !base64.data)
-        return rows__bad(rows, "it wants one of \"%s\" and \"%s_base64\"%s", name, name,
-                         text.data ? "" : "; --key FIELD takes another field as the key");
+        return rows__bad(rows, "expected exactly one of \"%s\" and \"%s_base64\"%s", name, name,
+                         text.data ? "" : "; use --key FIELD to choose another key field");
     if (text.data && out == &rows->key && strchr("{[n", text.data[0]))
-        return rows__bad(rows, "the key is no text, number or truth value");
+        return rows__bad(rows, "the key must be a string, number or boolean");
     if (text.data) {
         json_plain_text(out, text);
     } else if (base64.data[0] != '"' || memchr(base64.data, '\\', base64.size) ||
                !encode_from_base64(out, base64.data + 1, base64.size - 2)) {
         return rows__bad(rows, "\"%s_base64\" is not base64", name);
     }
-    if (out->failed) return rows__fatal(rows, "there is no memory for the line");
+    if (out->failed) return rows__fatal(rows, "out of memory");
     return ROWS_ROW;
 }
 
@@ -179,21 +179,21 @@ static enum rows_answer take_fields(struct rows *rows, const struct json_row *fo
     const struct rows_config *config = &rows->config;
     char first;
 
-    if (!found->key.data) return rows__bad(rows, "there is no field \"%s\"", config->key);
+    if (!found->key.data) return rows__bad(rows, "no such field: \"%s\"", config->key);
     first = found->key.data[0];
     if (first == '{' || first == '[' || first == 'n')
-        return rows__bad(rows, "the field \"%s\" is no text, number or truth value", config->key);
+        return rows__bad(rows, "field \"%s\" must be a string, number or boolean", config->key);
     bytebuf_clear(&rows->key);
     json_plain_text(&rows->key, found->key);
     out_row->value = (sdb_slice){bytebuf_text(&rows->line), rows->line.size};
     if (config->value) {
-        if (!found->value.data) return rows__bad(rows, "there is no field \"%s\"", config->value);
+        if (!found->value.data) return rows__bad(rows, "no such field: \"%s\"", config->value);
         bytebuf_clear(&rows->value);
         json_plain_text(&rows->value, found->value);
         out_row->value = (sdb_slice){bytebuf_text(&rows->value), rows->value.size};
     }
     if (rows->key.failed || rows->value.failed)
-        return rows__fatal(rows, "there is no memory for the line");
+        return rows__fatal(rows, "out of memory");
     out_row->key = (sdb_slice){bytebuf_text(&rows->key), rows->key.size};
     return ROWS_ROW;
 }
@@ -219,8 +219,9 @@ static enum rows_answer jsonl_next(struct rows *rows, struct row *out_row)
     if (answer == ROWS_ROW)
         answer = take_half(rows, &rows->value, "value", found.value, found.value_base64);
     if (answer == ROWS_ROW && found.other.data)
-        answer = rows__bad(rows, "it has other fields than key and value; "
-                                 "--key FIELD takes the whole line as the value");
+        answer = rows__bad(rows,
+                           "found fields other than key and value; use --key FIELD to import the "
+                           "whole line as the value");
     out_row->key = (sdb_slice){bytebuf_text(&rows->key), rows->key.size};
     out_row->value = (sdb_slice){bytebuf_text(&rows->value), rows->value.size};
     return answer;
@@ -298,7 +299,7 @@ enum rows_answer rows_next(struct rows *rows, struct row *out_row)
     case FORMAT_JSONL: answer = jsonl_next(rows, out_row); break;
     case FORMAT_LINES: answer = lines_next(rows, out_row); break;
     case FORMAT_DUMP: answer = dump_next(rows, out_row); break;
-    default: return rows__fatal(rows, "the format is not known");
+    default: return rows__fatal(rows, "unknown format");
     }
     rows->begun = true;
     if (answer != ROWS_ROW) return answer;

@@ -68,16 +68,16 @@ static size_t column_called(const struct rows *rows, const char *name)
 static enum rows_answer make_columns(struct rows *rows)
 {
     rows->columns = calloc(rows->cells.count, sizeof *rows->columns);
-    if (!rows->columns) return rows__fatal(rows, "there is no memory for the columns");
+    if (!rows->columns) return rows__fatal(rows, "out of memory");
     for (size_t i = 0; i < rows->cells.count; i++) {
         char *name = column_name(rows, i);
 
-        if (!name) return rows__fatal(rows, "there is no memory for the columns");
+        if (!name) return rows__fatal(rows, "out of memory");
         if (column_called(rows, name) < i || !encode_is_utf8(name, strlen(name))) {
             bool twice = column_called(rows, name) < i;
 
-            (void)rows__fatal(rows, "the header's column %zu \"%s\" %s", i + 1, twice ? name : "",
-                              twice ? "is there twice" : "is not UTF-8");
+            (void)rows__fatal(rows, "header column %zu \"%s\" %s", i + 1, twice ? name : "",
+                              twice ? "is a duplicate" : "is not UTF-8");
             free(name);
             return ROWS_FATAL;
         }
@@ -94,11 +94,11 @@ static enum rows_answer choose_columns(struct rows *rows)
     rows->key_column = config->key ? column_called(rows, config->key) : 0;
     rows->value_column = rows->column_count;
     if (rows->key_column == rows->column_count)
-        return rows__fatal(rows, "there is no column \"%s\"", config->key);
+        return rows__fatal(rows, "no such column: \"%s\"", config->key);
     if (config->value) {
         rows->value_column = column_called(rows, config->value);
         if (rows->value_column == rows->column_count)
-            return rows__fatal(rows, "there is no column \"%s\"", config->value);
+            return rows__fatal(rows, "no such column: \"%s\"", config->value);
     }
     return ROWS_ROW;
 }
@@ -111,7 +111,7 @@ static enum rows_answer begin(struct rows *rows)
     /* without its header no row can be understood */
     if (answer == ROWS_BAD) return rows->config.header ? ROWS_FATAL : ROWS_BAD;
     if (answer == ROWS_END && rows->config.header)
-        return rows__fatal(rows, "it is empty, and has no header");
+        return rows__fatal(rows, "empty file: no header row");
     if (answer != ROWS_ROW) return answer;
     answer = make_columns(rows);
     if (answer == ROWS_ROW) answer = choose_columns(rows);
@@ -132,8 +132,8 @@ static enum rows_answer make_object(struct rows *rows)
         if (i == rows->key_column) continue;
         if (!encode_is_utf8(cell.data, cell.size))
             return rows__bad(rows,
-                             "column \"%s\" is not UTF-8; "
-                             "--value COLUMN takes a column's bytes as they are",
+                             "column \"%s\" is not UTF-8; use --value COLUMN to import its raw "
+                             "bytes",
                              rows->columns[i]);
         if (!first) bytebuf_add_byte(out, ',');
         first = false;
@@ -143,7 +143,7 @@ static enum rows_answer make_object(struct rows *rows)
     }
     bytebuf_add_byte(out, '}');
     if (out->failed == BYTEBUF_FULL) return rows__bad(rows, "the value is longer than 1 GiB");
-    if (out->failed) return rows__fatal(rows, "there is no memory for the value");
+    if (out->failed) return rows__fatal(rows, "out of memory");
     return ROWS_ROW;
 }
 
@@ -157,7 +157,7 @@ enum rows_answer rows__csv_next(struct rows *rows, struct row *out_row)
     if (!fresh || rows->config.header) answer = read_cells(rows);
     if (answer != ROWS_ROW) return answer;
     if (rows->cells.count != rows->column_count)
-        return rows__bad(rows, "it has %zu column%s where the %s has %zu", rows->cells.count,
+        return rows__bad(rows, "found %zu column%s, but the %s has %zu", rows->cells.count,
                          rows->cells.count == 1 ? "" : "s",
                          rows->config.header ? "header" : "first row", rows->column_count);
     out_row->key = csv_cell(&rows->cells, rows->key_column);

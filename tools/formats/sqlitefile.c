@@ -59,7 +59,7 @@ static int fail_lite(const struct copy *c)
         sqlite3_file_control(c->lite, "main", SQLITE_FCNTL_LAST_ERRNO, &error) != SQLITE_OK)
         error = 0;
     if (error && !c->import)
-        return tool_fail(c->tool, "%s: cannot be written: %s", c->path, strerror(error));
+        return tool_fail(c->tool, "cannot write \"%s\": %s", c->path, strerror(error));
     return tool_fail(c->tool, "%s: %s", c->path, sqlite3_errmsg(c->lite));
 }
 
@@ -83,7 +83,7 @@ static int read_lite(struct copy *c, const char *select, unsigned columns, take_
         good = take(c, texts);
     }
     (void)sqlite3_finalize(stmt);
-    if (!good) return tool_fail(c->tool, "there is no memory for the definitions");
+    if (!good) return tool_fail(c->tool, "out of memory");
     return answer == SQLITE_DONE ? STATUS_DONE : fail_lite(c);
 }
 
@@ -107,7 +107,7 @@ static int read_sdb(struct copy *c, const char *select, unsigned columns, take_f
         for (unsigned i = 0; i < columns; i++) free(texts[i]);
     }
     sdb_stmt_free(stmt);
-    if (!good) return tool_fail(c->tool, "there is no memory for the definitions");
+    if (!good) return tool_fail(c->tool, "out of memory");
     return status == SDB_END ? STATUS_DONE : tool_fail_status(c->tool, status);
 }
 
@@ -323,10 +323,10 @@ static int copy_rows(struct copy *c, const char *table)
     bytebuf_add_quoted_text(&columns, table, '\'');
     bytebuf_add_text(&columns, ") WHERE hidden = 0");
     done = read_texts(c, bytebuf_text(&columns), 1, take_column);
-    if (!done && !add_numbers(c, table)) done = tool_fail(c->tool, "there is no memory for names");
+    if (!done && !add_numbers(c, table)) done = tool_fail(c->tool, "out of memory");
     write_copying(c, table, &select, &insert);
     if (!done && (select.failed || insert.failed))
-        done = tool_fail(c->tool, "there is no memory for the names of columns");
+        done = tool_fail(c->tool, "out of memory");
     if (!done)
         done = (c->import ? copy_in : copy_out)(c, bytebuf_text(&select), bytebuf_text(&insert));
     bytebuf_done(&select);
@@ -389,7 +389,7 @@ static int define_plain(const struct copy *c, const char *table)
     int done;
 
     plaintable_write(&text, table);
-    done = text.failed ? tool_fail(c->tool, "there is no memory for the definitions")
+    done = text.failed ? tool_fail(c->tool, "out of memory")
                        : run(c, bytebuf_text(&text));
     bytebuf_done(&text);
     return done;
@@ -402,13 +402,13 @@ static int copy_object(struct copy *c, const struct object *o)
     int done;
 
     if (is_virtual(o)) {
-        tool_note("sdb: the virtual table %s is left out", o->name);
+        tool_note("sdb: skipped virtual table %s", o->name);
         return STATUS_DONE;
     }
     if (table && is_shadow(c, o->name)) return STATUS_DONE;
     virtual = table ? NULL : needs_virtual(c, o);
     if (virtual) {
-        tool_note("sdb: the %s %s is left out: it needs %s", o->type, o->name, virtual);
+        tool_note("sdb: skipped %s %s, which depends on %s", o->type, o->name, virtual);
         return STATUS_DONE;
     }
     done = table && !c->import ? define_plain(c, o->sql) : run(c, o->sql);
@@ -501,10 +501,11 @@ static int fail_beside(const struct tool *tool, const char *target)
 
     for (unsigned i = 0; i < 2; i++) {
         if (snprintf(path, sizeof path, "%s%s", target, ends[i]) >= (int)sizeof path)
-            return tool_fail(tool, "the name %.40s... is too long", target);
+            return tool_fail(tool, "file name too long: %.40s...", target);
         if (stat(path, &facts) == 0 && facts.st_size)
-            return tool_fail(tool, "%s is there: %s is open elsewhere, or was not closed; have a "
-                             "program of SQLite's open and close it, or remove both", path, target);
+            return tool_fail(tool,
+                             "%s exists, so %s is in use or was not closed; open and close it with "
+                             "sqlite3, or remove both files", path, target);
     }
     return STATUS_DONE;
 }
@@ -516,7 +517,8 @@ int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool fo
     int done = STATUS_DONE, fd;
 
     if (strcmp(target, "-") == 0)
-        return tool_misuse(tool, "a file of SQLite's cannot go to standard output");
+        return tool_misuse(tool,
+                           "cannot write an SQLite file to standard output; give a file name");
     if (fail_beside(tool, target)) return STATUS_FAILED;
     fd = tool_begin_file(tool, target, force, &part);
     if (fd < 0) return STATUS_FAILED;
@@ -526,7 +528,7 @@ int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool fo
     if (!done) done = run(&c, "PRAGMA journal_mode = OFF");
     if (!done) done = copy_file(&c, db, json);
     if (sqlite3_close(c.lite) != SQLITE_OK && !done)
-        done = tool_fail(tool, "%s cannot be closed", target);
+        done = tool_fail(tool, "cannot close \"%s\"", target);
     (void)close(fd); /* now, for SQLite would lose its locks */
     return tool_end_file(tool, part, target, done);
 }
@@ -535,7 +537,7 @@ int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool fo
 
 static int fail_without(const struct tool *tool, const char *instead)
 {
-    return tool_fail(tool, "this sdb was built without libsqlite3; the same does: %s", instead);
+    return tool_fail(tool, "this sdb was built without libsqlite3; instead, run: %s", instead);
 }
 
 int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)

@@ -332,7 +332,7 @@ enum reader_result reader_finish(struct reader *reader)
     if (reader->kind == KIND_LONE_VERB) return split_words(reader);
     if (reader->kind == KIND_UNDECIDED) return READER_EMPTY;
     if (reader->kind == KIND_SQL) return accept_sql(reader);
-    return fail(reader, "the script ends within a command that begins here");
+    return fail(reader, "incomplete input: the script ends inside the command that starts here");
 }
 
 const char *reader_command(const struct reader *reader)

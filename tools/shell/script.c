@@ -105,7 +105,7 @@ static int run_lines(struct script *script)
     /* A statement that a read error has cut short must not run. */
     if (!feof(script->file)) {
         shell->tool->line = script->lines + 1;
-        return tool_fail(shell->tool, "the script cannot be read to its end: %s", strerror(errno));
+        return tool_fail(shell->tool, "cannot read the rest of the script: %s", strerror(errno));
     }
     if (reader->text.size && !run_command(script, reader_finish(reader))) status = STATUS_FAILED;
     return status;

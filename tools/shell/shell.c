@@ -40,9 +40,9 @@ static int unknown_command(const struct shell *shell, const char *name)
     names[count] = NULL;
     meant = tool_nearest(name, names);
     if (meant)
-        (void)tool_fail(shell->tool, "there is no command '%s'; did you mean '%s'?", name, meant);
+        (void)tool_fail(shell->tool, "unknown command '%s'; did you mean '%s'?", name, meant);
     else
-        (void)tool_fail(shell->tool, "there is no command '%s'; .help lists them", name);
+        (void)tool_fail(shell->tool, "unknown command '%s'; enter \".help\" for help", name);
     return STATUS_MISUSED;
 }
 
@@ -78,7 +78,7 @@ int shell_open(struct shell *shell, const char *path)
     sdb_db *db;
     int done;
 
-    if (!copy) return tool_fail(shell->tool, "there is no memory for a name");
+    if (!copy) return tool_fail(shell->tool, "out of memory");
     done = tool_open(shell->tool, copy, TOOL_SHELL, &db);
     if (done) {
         shell->tool->path = before;
@@ -99,9 +99,9 @@ int shell_open(struct shell *shell, const char *path)
     shell->use[0] = '\0';
     if (shell->interactive && sdb_is_readonly(db) &&
         !(shell->tool->options.flags & SDB_OPEN_READONLY))
-        tool_note("sdb: %s cannot be written, so it is open read-only", path);
+        tool_note("sdb: %s is not writable; opened read-only", path);
     if (shell->interactive && sdb_stat(db, &stats) == SDB_OK && stats.recovered_commits)
-        tool_note("sdb: %s was not closed; %s commits were recovered from its log", path,
+        tool_note("sdb: %s was not closed cleanly; recovered %s commits from its log", path,
                   tool_number(stats.recovered_commits));
     return done;
 }
@@ -122,7 +122,7 @@ static int end(struct shell *shell, int status)
     shell->tool->line = 0;
     status = shell_output_end(shell, status);
     if (shell->txn && !shell->txn_reads) {
-        (void)tool_fail(shell->tool, "the transaction that was open is rolled back");
+        (void)tool_fail(shell->tool, "the open transaction was rolled back");
         if (!shell->interactive && !status) status = STATUS_FAILED;
     } else {
         sdb_txn_abort(shell->txn);
@@ -156,8 +156,8 @@ int shell_run_command(struct shell *shell, const struct reader *reader, enum rea
 static void after_failure(const struct shell *shell)
 {
     if (shell->txn && !shell->txn_reads)
-        tool_note("sdb: the transaction is still open: commit keeps what it did before, rollback "
-                  "gives it up");
+        tool_note("sdb: the transaction is still open; use commit to keep its earlier changes, or "
+                  "rollback to discard them");
 }
 
 static void run_typed(struct shell *shell, struct reader *reader, enum reader_result result)
@@ -179,7 +179,7 @@ static int talk(struct shell *shell)
     if (!edit || !reader) {
         lineedit_free(edit);
         free(reader);
-        return tool_fail(shell->tool, "there is no memory for the shell");
+        return tool_fail(shell->tool, "out of memory");
     }
     (void)printf("sdb %s, %s. Type .help for the commands, .quit to leave.\n", sdb_version(),
                  shell->path);
@@ -219,7 +219,7 @@ static int run_startup(struct shell *shell, const char *startup)
         FILE *file = fmemopen((void *)(uintptr_t)startup, strlen(startup), "r");
 
         if (!file) {
-            done = tool_fail(shell->tool, "there is no memory for the options");
+            done = tool_fail(shell->tool, "out of memory");
             break;
         }
         if (shell_script(shell, file)) done = STATUS_FAILED;
@@ -250,12 +250,12 @@ static int run_line(struct tool *tool, struct shell *shell, const struct word *l
     enum reader_result result;
     int done = STATUS_DONE;
 
-    if (!reader) return tool_fail(tool, "there is no memory for the shell");
+    if (!reader) return tool_fail(tool, "out of memory");
     bytebuf_add(&reader->text, line->text, line->size);
     result = reader_scan(reader);
     if (result == READER_MORE && reader->kind != KIND_WORDS) result = reader_finish(reader);
     if (result == READER_MORE)
-        done = tool_misuse(tool, "a quoted word does not end");
+        done = tool_misuse(tool, "unterminated quoted argument");
     else if (result == READER_ERROR)
         done = tool_misuse(tool, "%s", reader->problem);
     else if (shell)

@@ -40,13 +40,13 @@ static int take_operands(const struct shell *shell, const struct args *args, siz
 
     if (!named && !shell->use[0])
         return tool_misuse(shell->tool,
-                           "%s: in which keyspace? name it first, or choose one with "
-                           "use KEYSPACE",
+                           "%s: missing KEYSPACE; give it as the first argument, or set a default "
+                           "with 'use KEYSPACE'",
                            args->command->name);
     *out_name = named ? args->operand[0].text : shell->use;
     *out_first = &args->operand[named];
     if (named && strlen(*out_name) != args->operand[0].size)
-        return tool_misuse(shell->tool, "a keyspace's name holds no NUL");
+        return tool_misuse(shell->tool, "a keyspace name cannot contain a NUL byte");
     return STATUS_DONE;
 }
 
@@ -121,13 +121,13 @@ static int show_value(const struct shell *shell, sdb_slice key, sdb_slice value)
     if (shell->mode == RENDER_JSON || shell->mode == RENDER_CSV) {
         render_begin(&render, shell->mode, data_columns, 2, NULL, stdout);
         if (!render_row(&render, cells) && !ferror(stdout))
-            done = tool_fail(shell->tool, "there is no memory to print the value");
+            done = tool_fail(shell->tool, "out of memory");
         (void)render_end(&render, false);
         return done;
     }
     encode_shown(&text, value.data, value.size);
     if (text.failed)
-        done = tool_fail(shell->tool, "there is no memory to print the value");
+        done = tool_fail(shell->tool, "out of memory");
     else
         (void)printf("%s\n", bytebuf_text(&text));
     bytebuf_done(&text);
@@ -253,8 +253,9 @@ static int run_delrange(struct shell *shell, const struct args *args)
 
     if (!done) done = take_view(shell, args, &view);
     if (!done && !args_narrow(args))
-        done = tool_misuse(shell->tool, "delrange wants --prefix, --from or --to; drop removes a "
-                           "whole keyspace");
+        done = tool_misuse(shell->tool,
+                           "delrange requires --prefix, --from or --to; use drop to remove a whole "
+                           "keyspace");
     if (!done) done = data_keyspace(shell->tool, shell->db, name, &keyspace);
     return done ? done : answer(shell, sdb_del_range(shell->txn, keyspace, &view.range));
 }
@@ -347,7 +348,7 @@ static int run_alter(struct shell *shell, const struct args *args)
     if (!done) done = lifetime_option(shell->tool, args, &options.ttl_ms);
     if (!done) done = data_check_writable(shell->tool, args, args->operand[0].text);
     if (!done && !args_has(args, OPTION_TTL) && !args_has(args, OPTION_ENGINE))
-        done = tool_misuse(shell->tool, "alter wants --ttl or --engine");
+        done = tool_misuse(shell->tool, "alter requires --ttl or --engine");
     if (!done) done = data_keyspace(shell->tool, shell->db, args->operand[0].text, &keyspace);
     if (!done && args_has(args, OPTION_ENGINE))
         done = answer(shell, sdb_keyspace_set_engine(keyspace, options.engine));
@@ -389,7 +390,7 @@ static int run_use(struct shell *shell, const struct args *args)
 
 static int no_transaction(const struct shell *shell)
 {
-    return tool_fail(shell->tool, "no transaction is open; begin begins one");
+    return tool_fail(shell->tool, "no transaction is active; start one with begin");
 }
 
 static int run_begin(struct shell *shell, const struct args *args)
@@ -398,10 +399,12 @@ static int run_begin(struct shell *shell, const struct args *args)
     int done;
 
     if (reads && strcmp(args->operand[0].text, "read") != 0)
-        return tool_misuse(shell->tool, "begin: '%s' is not known; it wants begin or begin read",
+        return tool_misuse(shell->tool, "begin: unknown argument '%s'; use 'begin' or 'begin read'",
                            args->operand[0].text);
     if (shell->txn)
-        return tool_fail(shell->tool, "a transaction is open already; commit or rollback ends it");
+        return tool_fail(shell->tool,
+                         "cannot start a transaction within a transaction; commit or rollback "
+                         "first");
     shell->txn_reads = reads;
     if (reads) return answer(shell, sdb_txn_begin(shell->db, SDB_TXN_READ, &shell->txn));
     done = shell_sql_open(shell);
@@ -423,8 +426,8 @@ static int run_commit(struct shell *shell, const struct args *args)
     if (status == SDB_OK) return STATUS_DONE;
     (void)tool_fail_status(shell->tool, status);
     if (status != SDB_IO)
-        tool_note("sdb: the transaction is over and has changed nothing%s",
-                  status == SDB_CONFLICT ? "; run it again from begin" : "");
+        tool_note("sdb: the transaction was rolled back%s",
+                  status == SDB_CONFLICT ? "; retry it from begin" : "");
     return STATUS_FAILED;
 }
 
@@ -459,9 +462,9 @@ static int run_rollback(struct shell *shell, const struct args *args)
     number = args->count == 2 ? strtoull(text, &end, 10) : 0;
     if (args->count != 2 || strcmp(args->operand[0].text, "to") != 0 || *text < '0' ||
         *text > '9' || *end || errno)
-        return tool_misuse(shell->tool, "it wants rollback, or rollback to NUMBER");
+        return tool_misuse(shell->tool, "usage: rollback [to NUMBER]");
     status = sdb_savepoint_rollback(shell->txn, number);
-    if (status == SDB_NOTFOUND) return tool_fail(shell->tool, "there is no savepoint %llu", number);
+    if (status == SDB_NOTFOUND) return tool_fail(shell->tool, "no such savepoint: %llu", number);
     return answer(shell, status);
 }
 
@@ -473,8 +476,9 @@ static int run_import(struct shell *shell, const struct args *args)
 
     if (shell_needs_no_transaction(shell)) return STATUS_FAILED;
     if (shell->tool->line && strcmp(args->operand[args->count - 1].text, "-") == 0)
-        return tool_misuse(shell->tool, "standard input has the commands of this script: import "
-                           "wants a file");
+        return tool_misuse(shell->tool,
+                           "cannot import from standard input while the script is read from it; "
+                           "give a file name");
     return import_into(shell->tool, &shell->db, args, keyspace,
                        args->operand[args->count - 1].text);
 }
@@ -494,61 +498,61 @@ static int run_export(struct shell *shell, const struct args *args)
 /* clang-format off */
 const struct shell_command shell_data_commands[] = {
     {{"put", "[KEYSPACE] KEY VALUE",
-      "Set a key to a value, and make the keyspace if need be",
+      "Set a key, creating the keyspace if needed",
       NULL, ACCEPT(TTL) | ACCEPT(FORCE), 2, 3, NULL}, run_put, true},
     {{"merge", "[KEYSPACE] KEY OPERATOR OPERAND",
-      "Merge into a value: add NUMBER, append, max, min BYTES, union ELEMENT",
+      "Apply a merge operator: add NUMBER, append|max|min BYTES, union ELEMENT",
       NULL, ACCEPT(FORCE), 3, 4, NULL}, run_merge, true},
     {{"get", "[KEYSPACE] KEY", "Print the value of a key", NULL, 0, 1, 2, NULL}, run_get, true},
-    {{"del", "[KEYSPACE] KEY", "Remove a key", NULL, ACCEPT(FORCE), 1, 2, NULL}, run_del, true},
+    {{"del", "[KEYSPACE] KEY", "Delete a key", NULL, ACCEPT(FORCE), 1, 2, NULL}, run_del, true},
     {{"ttl", "[KEYSPACE] KEY",
-      "Print how long a value has still to live, or (--ttl) set it",
+      "Print a key's remaining time to live, or set it with --ttl",
       NULL, ACCEPT(TTL) | ACCEPT(FORCE), 1, 2, NULL}, run_ttl, true},
     {{"explain", "[KEYSPACE] KEY",
-      "Tell which parts of the keyspace a read of the key looks into, and what that takes",
+      "Show the structures that a lookup reads, and their cost",
       NULL, 0, 1, 2, NULL}, run_explain, true},
     {{"delrange", "[KEYSPACE]",
-      "Remove all keys of a range",
+      "Delete a range of keys",
       NULL, ACCEPT_RANGE | ACCEPT(FORCE), 0, 1, NULL}, run_delrange, true},
     {{"scan", "[KEYSPACE]",
-      "Print entries in the order of their keys", NULL, ACCEPT_SCAN, 0, 1, NULL}, run_scan, true},
+      "Print entries in key order", NULL, ACCEPT_SCAN, 0, 1, NULL}, run_scan, true},
     {{"count", "[KEYSPACE]",
       "Count entries", NULL, ACCEPT_RANGE | ACCEPT(APPROX), 0, 1, NULL}, run_count, true},
     {{"create", "KEYSPACE",
-      "Make a keyspace, at once and by itself",
+      "Create a keyspace (commits immediately)",
       NULL, ACCEPT(ENGINE) | ACCEPT(COMPRESSION) | ACCEPT(TTL) | ACCEPT(FORCE), 1, 1, NULL},
      run_create, false},
     {{"compact", "[KEYSPACE]",
-      "Merge all of a keyspace of engine lsm into one run",
+      "Compact an LSM keyspace into one sorted run",
       NULL, 0, 0, 1, NULL}, run_compact, false},
     {{"train", "[KEYSPACE]",
-      "Train a dictionary for compression with zstd, if pages become smaller by it",
+      "Train a zstd dictionary, and keep it if pages shrink",
       NULL, ACCEPT(REWRITE), 0, 1, NULL}, run_train, false},
     {{"alter", "KEYSPACE",
-      "Change how long values live that are put from now on, or how an LSM keyspace merges",
+      "Change the default TTL of new values, or the LSM compaction policy",
       NULL, ACCEPT(TTL) | ACCEPT(ENGINE) | ACCEPT(FORCE), 1, 1, NULL}, run_alter, true},
     {{"drop", "KEYSPACE",
-      "Remove a keyspace and all it holds, at once and by itself",
+      "Drop a keyspace and its entries (commits immediately)",
       NULL, ACCEPT(FORCE), 1, 1, NULL}, run_drop, true},
     {{"import", "[KEYSPACE] SOURCE",
-      "Read csv, tsv, JSON lines, words or a dump; see sdb help import",
+      "Import CSV, TSV, JSON Lines, text or a dump; see sdb help import",
       NULL, ACCEPT_IMPORT, 1, 2, NULL}, run_import, true},
     {{"export", "[KEYSPACE] TARGET",
-      "Write csv, tsv, JSON lines, words or a dump; see sdb help export",
+      "Export CSV, TSV, JSON Lines, text or a dump; see sdb help export",
       NULL, ACCEPT_EXPORT, 1, 2, NULL}, run_export, true},
     {{"use", "[KEYSPACE]",
-      "Choose the keyspace of commands that name none, or say which it is",
+      "Set or show the default keyspace",
       NULL, 0, 0, 1, NULL}, run_use, true},
     {{"begin", "[read]",
-      "Begin a transaction; with read, one that sees one instant and changes nothing",
+      "Begin a transaction, or with read a read-only snapshot",
       NULL, 0, 0, 1, NULL}, run_begin, false},
     {{"commit", "",
-      "Make the changes of the transaction, all at once", NULL, 0, 0, 0, NULL}, run_commit, false},
+      "Commit the transaction", NULL, 0, 0, 0, NULL}, run_commit, false},
     {{"rollback", "[to NUMBER]",
-      "Give the transaction up, or what it did since a savepoint",
+      "Roll back the transaction, or roll back to a savepoint",
       NULL, 0, 0, 2, NULL}, run_rollback, false},
     {{"savepoint", "",
-      "Mark a point to roll back to, and print its number",
+      "Create a savepoint and print its number",
       NULL, 0, 0, 0, NULL}, run_savepoint, false},
     {{NULL, NULL, NULL, NULL, 0, 0, 0, NULL}, NULL, false},
 };

@@ -17,7 +17,8 @@
 int shell_needs_no_transaction(const struct shell *shell)
 {
     if (!shell->txn) return STATUS_DONE;
-    return tool_fail(shell->tool, "a transaction is open; commit or rollback first");
+    return tool_fail(shell->tool,
+                     "cannot run this command within a transaction; commit or rollback first");
 }
 
 int shell_switch(const struct shell *shell, const struct args *args, bool *out_on)
@@ -29,7 +30,8 @@ int shell_switch(const struct shell *shell, const struct args *args, bool *out_o
     } else if (strcmp(text, "on") == 0 || strcmp(text, "off") == 0) {
         *out_on = text[1] == 'n';
     } else {
-        return tool_misuse(shell->tool, "%s wants on or off, not '%s'", args->command->name, text);
+        return tool_misuse(shell->tool, "%s must be on or off, got '%s'",
+                           args->command->name, text);
     }
     return STATUS_DONE;
 }
@@ -56,19 +58,20 @@ static int run_help(struct shell *shell, const struct args *args)
     if (args->count) {
         command = shell_find(args->operand[0].text);
         if (!command)
-            return tool_misuse(shell->tool, "there is no command '%s'", args->operand[0].text);
+            return tool_misuse(shell->tool, "unknown command '%s'", args->operand[0].text);
         args_help(&command->command, "", stdout);
         return STATUS_DONE;
     }
-    (void)puts("Entries, keyspaces, transactions:");
+    (void)puts("SQL statements end with a semicolon, for example: SELECT * FROM t;\n\n"
+               "Key-value and transaction commands:");
     list_commands(shell_data_commands);
-    (void)puts("\nThe database, the shell:");
+    (void)puts("\nDot commands:");
     list_commands(shell_dot_commands);
     (void)puts(
-        "\nA word is bare (up to a blank), 'as it is' ('' is a quote), \"with \\n \\t \\xNN\", or\n"
-        "x'686578'. An open quote, or a backslash at the end, goes on in the next line. SQL runs\n"
-        "to its semicolon. Comments (#, -- and /* */) may come before any command. Outside of\n"
-        "begin and commit each change is a transaction of its own.");
+        "\nAn argument is a bare word, 'literal text' ('' is a quote), \"with \\n \\t \\xNN\",\n"
+        "or hex, x'686578'. An open quote or a trailing backslash continues on the next line.\n"
+        "Comments (#, -- and /* */) may precede any command. Outside begin and commit, each\n"
+        "change commits on its own.");
     return STATUS_DONE;
 }
 
@@ -132,8 +135,7 @@ static int run_snapshot(struct shell *shell, const struct args *args)
     if (args->count < 2 && strcmp(what, "list") == 0)
         return snapshot_list(shell->tool, shell->db, shell->mode);
     if (args->count < 2 || (!make && strcmp(what, "drop") != 0))
-        return tool_misuse(shell->tool, ".snapshot wants make NAME, drop NAME, or nothing: then it "
-                           "lists them");
+        return tool_misuse(shell->tool, "usage: .snapshot [list | make NAME | drop NAME]");
     if (shell_needs_no_transaction(shell)) return STATUS_FAILED;
     return snapshot_change(shell->tool, shell->db, args->operand[1].text, make,
                            shell->mode == RENDER_JSON);
@@ -213,99 +215,99 @@ const struct shell_command shell_dot_commands[] = {
     {{".help", "[COMMAND]",
       "List the commands, or describe one", NULL, 0, 0, 1, NULL}, run_help, false},
     {{".tables", "[PATTERN]",
-      "List the tables and views of SQL, all or those that are LIKE something",
+      "List tables and views, optionally matching a LIKE pattern",
       NULL, 0, 0, 1, NULL}, shell_tables_run, false},
-    {{".indexes", "[TABLE]", "List the indexes, all or a table's", NULL, 0, 0, 1, NULL},
+    {{".indexes", "[TABLE]", "List indexes, optionally of one table", NULL, 0, 0, 1, NULL},
      shell_indexes_run, false},
     {{".schema", "[PATTERN]",
-      "Print the statements that define tables, all or those that are LIKE something",
+      "Show CREATE statements, optionally matching a LIKE pattern",
       NULL, 0, 0, 1, NULL}, shell_schema_run, false},
-    {{".databases", "", "List the files that are attached", NULL, 0, 0, 0, NULL},
+    {{".databases", "", "List attached databases", NULL, 0, 0, 0, NULL},
      shell_databases_run, false},
     {{".dump", "[TABLE]",
-      "Print statements that make the tables anew, with their rows",
-      "SQLite's shell reads them, and this one reads those of SQLite's:\n"
+      "Print the schema and rows as SQL",
+      "sdb and sqlite3 read each other's dumps:\n"
       "    sqlite3 old.db .dump | sdb new.sdb\n"
-      "SQLite knows no ENGINE, nor sdb's own types in STRICT tables: --sqlite leaves the first\n"
-      "out, and writes INT for BOOLEAN, TEXT for DATE, TIMESTAMP, DECIMAL and UUID.",
+      "SQLite supports neither ENGINE nor sdb's own types in STRICT tables. --sqlite omits\n"
+      "ENGINE, and writes INT for BOOLEAN and TEXT for DATE, TIMESTAMP, DECIMAL and UUID.",
       ACCEPT(SQLITE), 0, 1, NULL}, shell_dump_run, false},
     {{".keyspaces", "",
       "List the keyspaces", NULL, ACCEPT(COUNT), 0, 0, NULL}, run_keyspaces, false},
-    {{".stat", "[KEYSPACE]", "Print sizes and counters, or how a keyspace is stored", NULL, 0, 0, 1,
+    {{".stat", "[KEYSPACE]", "Print statistics for the database or one keyspace", NULL, 0, 0, 1,
       NULL}, run_stat, false},
     {{".check", "",
-      "Write a checkpoint, read everything back and verify it",
+      "Checkpoint, then verify the integrity of the database",
       NULL, 0, 0, 0, NULL}, run_check, false},
     {{".mode", "[MODE [TABLE]]",
-      "Choose how results are printed, or say how they are",
-      "ascii, csv, list, quote, tabs and tcl print a row as a line, insert as a statement; box,\n"
-      "column, markdown and table put columns side by side; line prints a line for each value;\n"
-      "html and json are what they say. Keys and other facts are printed as what comes nearest.",
+      "Set or show the output mode",
+      "ascii, csv, list, quote, tabs and tcl print one line per row; insert prints INSERT\n"
+      "statements; box, column, markdown and table align columns; line prints one value per\n"
+      "line; html and json print those formats. Output other than SQL uses the closest mode.",
       0, 0, 2, NULL},
      shell_mode_run, false},
     {{".headers", "[on|off]",
-      "Print the names of columns above them, or do not", NULL, 0, 0, 1, NULL},
+      "Turn column headers on or off", NULL, 0, 0, 1, NULL},
      shell_headers_run, false},
     {{".separator", "COLUMN [ROW]",
-      "Choose what stands between cells, and behind rows", NULL, 0, 1, 2, NULL},
+      "Set the column and row separators", NULL, 0, 1, 2, NULL},
      shell_separator_run, false},
     {{".nullvalue", "TEXT",
-      "Choose what stands where there is no value", NULL, 0, 1, 1, NULL},
+      "Set the text printed for NULL", NULL, 0, 1, 1, NULL},
      shell_nullvalue_run, false},
     {{".width", "[N...]",
-      "Choose how wide columns side by side are: 0 by themselves, below 0 to the right",
+      "Set column widths: 0 is automatic, negative right-aligns",
       NULL, 0, 0, -1, NULL}, shell_width_run, false},
-    {{".show", "", "Print these settings", NULL, 0, 0, 0, NULL}, shell_show_run, false},
+    {{".show", "", "Show the current output settings", NULL, 0, 0, 0, NULL}, shell_show_run, false},
     {{".output", "[FILE]",
-      "Write results to a file from now on, to a program (|COMMAND), or again here",
+      "Send output to a file, a pipe (|COMMAND) or standard output",
       NULL, 0, 0, -1, NULL}, shell_output_run, false},
-    {{".once", "FILE", "Write the results of the next command there", NULL, 0, 0, -1, NULL},
+    {{".once", "FILE", "Send the next command's output to a file or pipe", NULL, 0, 0, -1, NULL},
      shell_once_run, false},
-    {{".read", "FILE", "Run the commands of a file, or of a program (|COMMAND)",
+    {{".read", "FILE", "Run commands from a file or pipe (|COMMAND)",
       NULL, 0, 1, 1, NULL}, shell_read_run, false},
-    {{".print", "[TEXT...]", "Print a text", NULL, 0, 0, -1, NULL}, run_print, false},
+    {{".print", "[TEXT...]", "Print literal text", NULL, 0, 0, -1, NULL}, run_print, false},
     {{".import", "SOURCE TABLE",
-      "Insert the rows of a text file, or of a program's output (|COMMAND), into a table",
-      "Cells are separated as .separator says, or by commas. The first row names the columns of a\n"
-      "table that is not there yet. Rows that cannot be inserted are named, and the others kept.\n"
-      "For keyspaces there is import.", ACCEPT(CSV) | ACCEPT(SKIP), 2, 2, NULL},
+      "Import rows from a file or pipe (|COMMAND) into a table",
+      "Fields are split at .separator, or at commas. If the table does not exist, the first row\n"
+      "names its columns. Rows that fail are reported; the rest are kept. To import into a\n"
+      "keyspace, use import.", ACCEPT(CSV) | ACCEPT(SKIP), 2, 2, NULL},
      shell_import_run, false},
     {{".backup", "TARGET",
-      "Copy the database, as of now, to a new file", NULL, 0, 1, 1, NULL}, run_backup, false},
+      "Back up the database to a new file", NULL, 0, 1, 1, NULL}, run_backup, false},
     {{".snapshot", "[make|drop NAME]",
-      "Keep the database as it is under a name, let one go, or list them", NULL, 0, 0, 2, NULL},
+      "Create, drop or list named snapshots", NULL, 0, 0, 2, NULL},
      run_snapshot, false},
     {{".changes", "[KEYSPACE]",
-      "List what was committed since the shell opened the file, or since the last .changes",
-      "One row a change: the number of its commit, the place in the log behind it, what was done,\n"
-      "and where. Of several changes of a transaction to one key only the last is there. Of\n"
-      "delrange, key and value are the bounds; of merge the value is the operand. A large commit\n"
-      "comes in parts, with its own place before the last: --lsn begins there again. A checkpoint\n"
-      "removes what is older than 16 MiB of log; what is gone is said. What other processes did\n"
-      "cannot be seen: a file is open for writing in one. Programs follow with sdb/changes.h.",
+      "List changes committed since opening or the last .changes",
+      "Prints one row per change: the commit number, the next log position, the operation and\n"
+      "its target. Only a transaction's last change to a key is listed. For delrange, key and\n"
+      "value are the bounds; for merge, value is the operand. A large commit comes in parts; all\n"
+      "but the last show the commit's own position, where --lsn can resume. A checkpoint keeps\n"
+      "at most 16 MiB of log, and a gap is reported. Only this process's changes appear, since\n"
+      "one process writes at a time. For the C API, see sdb/changes.h.",
       ACCEPT(LSN), 0, 1, NULL}, shell_changes_run, true},
     {{".expire", "",
-      "Remove values that have expired from the file",
+      "Remove expired values from the file",
       NULL, ACCEPT(LIMIT), 0, 0, NULL}, run_expire, false},
     {{".timer", "[on|off]",
-      "Print how long each command took", NULL, 0, 0, 1, NULL}, run_timer, false},
+      "Turn the command timer on or off", NULL, 0, 0, 1, NULL}, run_timer, false},
     {{".eqp", "[on|off]",
-      "Print the plan of each statement before it runs", NULL, 0, 0, 1, NULL}, run_eqp, false},
+      "Show the query plan before each statement", NULL, 0, 0, 1, NULL}, run_eqp, false},
     {{".explain", "[on|off|auto]",
-      "Draw what EXPLAIN gives as a tree, or print it as rows", NULL, 0, 0, 1, NULL}, run_explain,
+      "Show EXPLAIN output as a tree or as rows", NULL, 0, 0, 1, NULL}, run_explain,
      false},
     {{".expert", "[STATEMENT]",
-      "Say which indexes would help a statement, or the next one, which does not run",
-      "The schema and some thousand rows of its tables are copied into memory for that.", 0, 0, 1,
+      "Suggest indexes for this or the next statement, without running it",
+      "Copies the schema and a sample of a few thousand rows into memory.", 0, 0, 1,
       NULL}, run_expert, false},
     {{".echo", "[on|off]",
-      "Print the commands of a script before they run", NULL, 0, 0, 1, NULL}, run_echo, false},
+      "Echo script commands before running them", NULL, 0, 0, 1, NULL}, run_echo, false},
     {{".bail", "[on|off]",
-      "End a script at its first error (on), or go on", NULL, 0, 0, 1, NULL}, run_bail, false},
+      "Stop a script after an error (default on)", NULL, 0, 0, 1, NULL}, run_bail, false},
     {{".open", "FILE",
       "Close this database and open another", NULL, 0, 1, 1, NULL}, run_open, false},
-    {{".quit", "", "Leave", NULL, 0, 0, 0, NULL}, run_quit, false},
-    {{".exit", "", "Leave", NULL, 0, 0, 0, NULL}, run_quit, false},
+    {{".quit", "", "Exit the shell", NULL, 0, 0, 0, NULL}, run_quit, false},
+    {{".exit", "", "Exit the shell", NULL, 0, 0, 0, NULL}, run_quit, false},
     {{NULL, NULL, NULL, NULL, 0, 0, 0, NULL}, NULL, false},
 };
 /* clang-format on */

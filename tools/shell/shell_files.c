@@ -33,7 +33,8 @@ static void discard_file(const char *path, const struct stat *written)
         named.st_dev != written->st_dev)
         return;
     if (lstat(path, &named) == 0 && S_ISREG(named.st_mode) && unlink(path) == 0) return;
-    if (truncate(path, 0) != 0) tool_note("sdb: %s is incomplete, and cannot be removed", path);
+    if (truncate(path, 0) != 0) tool_note("sdb: cannot remove the incomplete file %s; delete it "
+                                          "manually", path);
 }
 
 /* Closes the target. Returns `error`, or the errno of a write that failed only now. */
@@ -43,7 +44,7 @@ static int close_target(const struct shell_output *output, int error)
     bool known;
 
     if (output->pipe) {
-        if (pclose(output->pipe) != 0) tool_note("sdb: what results went to failed");
+        if (pclose(output->pipe) != 0) tool_note("sdb: the output pipe's command failed");
         return error;
     }
     known = fstat(output->fd, &written) == 0;
@@ -63,7 +64,7 @@ int shell_output_end(struct shell *shell, int done)
     (void)close(output->saved);
     error = close_target(output, error);
     if (error)
-        done = tool_fail(shell->tool, "%s cannot be written: %s", output->target, strerror(error));
+        done = tool_fail(shell->tool, "cannot write \"%s\": %s", output->target, strerror(error));
     free(output->target);
     *output = (struct shell_output){.redirected = false};
     return done;
@@ -95,7 +96,7 @@ static int redirect(struct shell *shell, const char *target)
 
     if (done || strcmp(target, "stdout") == 0) return done;
     if (tool_is_database(shell->tool, target))
-        return tool_fail(shell->tool, "%s is the database itself", target);
+        return tool_fail(shell->tool, "%s is the database itself; choose another file", target);
     tool_flush_output();
     if (ferror(stdout)) return STATUS_FAILED; /* reported at exit; the file is not to blame */
     output->target = strdup(target);
@@ -103,7 +104,7 @@ static int redirect(struct shell *shell, const char *target)
     if (output->target && output->saved >= 0) fd = open_target(shell->tool, output);
     output->redirected = fd >= 0 && dup2(fd, STDOUT_FILENO) >= 0;
     if (output->redirected) return STATUS_DONE;
-    done = tool_fail(shell->tool, "%s cannot be written: %s", target, strerror(errno));
+    done = tool_fail(shell->tool, "cannot write \"%s\": %s", target, strerror(errno));
     if (output->saved >= 0) (void)close(output->saved);
     if (fd >= 0) (void)close_target(output, 0);
     free(output->target);
@@ -120,7 +121,8 @@ int shell_output_run(struct shell *shell, const struct args *args)
     for (size_t i = 0; i < args->count; i++)
         bytebuf_add_format(&target, "%s%s", i ? " " : "", args->rest[i].text);
     if (args->count > 1 && *target.data != '|')
-        done = tool_misuse(shell->tool, "%s wants one file, or |COMMAND", args->command->name);
+        done = tool_misuse(shell->tool, "%s takes one argument: FILE or |COMMAND",
+                           args->command->name);
     else
         done = redirect(shell, args->count ? bytebuf_text(&target) : "stdout");
     bytebuf_done(&target);
@@ -130,7 +132,7 @@ int shell_output_run(struct shell *shell, const struct args *args)
 int shell_once_run(struct shell *shell, const struct args *args)
 {
     int done = args->count ? shell_output_run(shell, args)
-                           : tool_misuse(shell->tool, ".once wants a file, or |COMMAND");
+                           : tool_misuse(shell->tool, ".once requires FILE or |COMMAND");
 
     if (!done) shell->output.commands = 2; /* this one, and the next */
     return done;
@@ -144,9 +146,11 @@ int shell_read_run(struct shell *shell, const struct args *args)
     int done;
 
     if (shell->depth == READ_DEPTH)
-        return tool_fail(shell->tool, "%s: scripts read scripts %d deep", path, READ_DEPTH);
+        return tool_fail(shell->tool,
+                         "%s: input nesting limit (%d) reached; check for recursive .read",
+                         path, READ_DEPTH);
     file = *path == '|' ? shell_program(path + 1, "r") : fopen(path, "re");
-    if (!file) return tool_fail(shell->tool, "%s cannot be read: %s", path, strerror(errno));
+    if (!file) return tool_fail(shell->tool, "cannot open \"%s\": %s", path, strerror(errno));
     shell->depth++;
     shell->tool->script = path;
     done = shell_script(shell, file);

@@ -56,7 +56,7 @@ static sdb_status read_file(sdb_call *call)
         if (source.failed || source.problem[0])
             status = sdb_call_fail(call, SDB_IO, source.problem);
         else if (all.failed)
-            status = fail_with(call, bytebuf_text(&path), "is not read", "it has more than 1 GiB");
+            status = fail_with(call, bytebuf_text(&path), "cannot be read", "larger than 1 GiB");
         else
             sdb_give_blob(call, all.data, all.size);
         source_close(&source);
@@ -74,7 +74,7 @@ static sdb_status write_to(sdb_call *call, const char *path, sdb_slice data)
     if (!file) return fail_with(call, path, "cannot be written", strerror(errno));
     good = fwrite(data.size ? data.data : "", 1, data.size, file) == data.size;
     if (fclose(file) != 0 || !good)
-        return fail_with(call, path, "was not written", strerror(errno));
+        return fail_with(call, path, "cannot be written", strerror(errno));
     sdb_give_int(call, (int64_t)data.size);
     return SDB_OK;
 }
@@ -86,7 +86,7 @@ static sdb_status write_file(sdb_call *call)
 
     status = take_string(call, 0, &path)
                  ? write_to(call, bytebuf_text(&path), sdb_arg_text(call, 1))
-                 : sdb_call_fail(call, SDB_INVALID, "writefile() needs the name of a file");
+                 : sdb_call_fail(call, SDB_INVALID, "writefile() requires a file name");
     bytebuf_done(&path);
     return status;
 }
@@ -130,7 +130,7 @@ static sdb_status compile(sdb_call *call, struct pattern *p, const char *text)
     answer = regcomp(&p->regex, text, REG_EXTENDED | REG_NOSUB);
     if (answer) {
         (void)regerror(answer, &p->regex, why, sizeof why);
-        return fail_with(call, text, "is no pattern", why);
+        return fail_with(call, text, "is not a valid regular expression", why);
     }
     p->text = strdup(text);
     if (!p->text) regfree(&p->regex);
@@ -169,7 +169,7 @@ static sdb_status next_line(sdb_call *call, struct csv_reading *csv, enum csv_an
     if (*out == CSV_BAD) {
         (void)snprintf(where, sizeof where, "line %llu: %s", (unsigned long long)csv->row.line,
                        reason);
-        return fail_with(call, bytebuf_text(&csv->path), "is no table", where);
+        return fail_with(call, bytebuf_text(&csv->path), "cannot be read as a table", where);
     }
     return csv->source.failed ? sdb_call_fail(call, SDB_IO, csv->source.problem) : SDB_OK;
 }
@@ -194,17 +194,18 @@ static sdb_status csv_begin(sdb_call *call, struct csv_reading **out)
     *out = csv;
     if (!csv) return SDB_NOMEM;
     if (!take_string(call, 0, &csv->path))
-        return sdb_call_fail(call, SDB_INVALID, "csv() needs the name of a file");
+        return sdb_call_fail(call, SDB_INVALID, "csv() requires a file name");
     /* it is opened for its columns, and then for its rows */
     if (stat(bytebuf_text(&csv->path), &what) == 0 && !S_ISREG(what.st_mode))
-        return fail_with(call, bytebuf_text(&csv->path), "is no table", "csv() wants a file");
+        return fail_with(call, bytebuf_text(&csv->path), "cannot be read as a table",
+                         "csv() requires a regular file");
     if (!source_open(&csv->source, bytebuf_text(&csv->path), false))
         return sdb_call_fail(call, SDB_IO, csv->source.problem);
     source_skip_mark(&csv->source);
     status = next_line(call, csv, &answer);
     if (status == SDB_OK && answer == CSV_END)
-        status = fail_with(call, bytebuf_text(&csv->path), "is no table",
-                           "it has no line that names columns");
+        status = fail_with(call, bytebuf_text(&csv->path), "cannot be read as a table",
+                           "no header row");
     return status;
 }
 

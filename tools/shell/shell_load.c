@@ -164,7 +164,7 @@ static int load_all(struct load *l)
 
     if (status == SDB_OK) status = load_rows(l);
     if (status == SDB_CANCELLED)
-        done = tool_fail(l->shell->tool, "%s is not imported: it was interrupted", l->path);
+        done = tool_fail(l->shell->tool, "interrupted; %s was not imported", l->path);
     else if (status != SDB_OK)
         done = tool_fail_status(l->shell->tool, status);
     else if (l->source.failed)
@@ -190,19 +190,22 @@ int shell_import_run(struct shell *shell, const struct args *args)
     if (!done) done = shell_sql_ready(shell);
     if (done) return done;
     if (!args_has(args, OPTION_CSV) && strlen(between) != 1)
-        return tool_misuse(shell->tool, ".import wants one byte between cells: see .separator");
+        return tool_misuse(shell->tool,
+                           "multi-character column separators not allowed for import; see "
+                           ".separator");
     if (!args_has(args, OPTION_CSV) && strcmp(shell->style.behind, "\n") != 0 &&
         strcmp(shell->style.behind, "\r\n") != 0)
-        return tool_misuse(shell->tool, ".import wants rows that are lines: see .separator");
+        return tool_misuse(shell->tool,
+                           ".import requires a newline as the row separator; see .separator");
     l.separator = args_has(args, OPTION_CSV) ? ',' : *between;
     if (*l.path == '|') {
         pipe = shell_program(l.path + 1, "r");
-        if (!pipe) return tool_fail(shell->tool, "%s cannot be run", l.path + 1);
+        if (!pipe) return tool_fail(shell->tool, "cannot run \"%s\"", l.path + 1);
         (void)snprintf(piped, sizeof piped, "/dev/fd/%d", fileno(pipe));
     }
     l.row = calloc(1, sizeof *l.row);
     if (!l.row) {
-        done = tool_fail(shell->tool, "there is no memory for a row");
+        done = tool_fail(shell->tool, "out of memory");
     } else if (!source_open(&l.source, pipe ? piped : l.path, false)) {
         done = tool_fail(shell->tool, "%s", l.source.problem);
     } else {

@@ -77,6 +77,6 @@ int shell_plan_show(struct shell *shell, sdb_stmt *stmt)
     for (size_t i = 0; i < plan.count; i++) free(plan.steps[i].text);
     free(plan.steps);
     bytebuf_done(&before);
-    if (!good) return tool_fail(shell->tool, "there is no memory for the plan");
+    if (!good) return tool_fail(shell->tool, "out of memory");
     return status == SDB_END ? STATUS_DONE : tool_fail_status(shell->tool, status);
 }

@@ -54,7 +54,7 @@ static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, v
 {
     sdb_status status;
 
-    if (text->failed) return tool_fail(shell->tool, "there is no memory for the names");
+    if (text->failed) return tool_fail(shell->tool, "out of memory");
     if (shell_sql_open(shell)) return STATUS_FAILED;
     status = sdb_sql_exec(shell->sql, bytebuf_text(text), fn, context);
     /* `fn` stopped it: after reporting an error, or at a failed write, which is reported later. */
@@ -259,7 +259,7 @@ static int print_plain(const struct dumping *d, sdb_slice sql)
     bytebuf_add(&own, sql.data, sql.size);
     plaintable_write(&plain, bytebuf_text(&own));
     if (own.failed || plain.failed)
-        done = tool_fail(d->shell->tool, "there is no memory for a definition");
+        done = tool_fail(d->shell->tool, "out of memory");
     else
         (void)printf("%s;\n", bytebuf_text(&plain));
     bytebuf_done(&own);

@@ -48,7 +48,7 @@ int shell_sql_ready(struct shell *shell)
     int done = shell_sql_open(shell);
 
     if (done || !shell->txn || !shell->txn_reads) return done;
-    return tool_fail(shell->tool, "`begin read` is not for SQL: rollback ends it");
+    return tool_fail(shell->tool, "SQL cannot run inside 'begin read'; end it with rollback first");
 }
 
 void shell_sql_close(struct shell *shell)

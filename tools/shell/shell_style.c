@@ -39,16 +39,16 @@ int shell_mode_run(struct shell *shell, const struct args *args)
     if (mode == SHEET_MODES) {
         for (int i = 0; i < SHEET_MODES; i++)
             bytebuf_add_format(&list, i ? ", %s" : "%s", sheet_mode_name((enum sheet_mode)i));
-        done = tool_misuse(shell->tool, ".mode wants one of %s, not '%s'", bytebuf_text(&list),
+        done = tool_misuse(shell->tool, "mode should be one of: %s; got '%s'", bytebuf_text(&list),
                            name);
         bytebuf_done(&list);
         return done;
     }
     table = args->count > 1 ? args->operand[1].text : "";
     if (args->count > 1 && mode != SHEET_INSERT)
-        return tool_misuse(shell->tool, "only .mode insert wants a table, not %s", name);
+        return tool_misuse(shell->tool, "only .mode insert takes a table name, not .mode %s", name);
     if (strlen(table) >= sizeof shell->style.table)
-        return tool_misuse(shell->tool, "no table has a name of %zu bytes", strlen(table));
+        return tool_misuse(shell->tool, "table name too long: %zu bytes", strlen(table));
     (void)snprintf(shell->style.table, sizeof shell->style.table, "%s", table);
     sheet_choose(&shell->style, mode);
     shell->mode = facts_like(mode);
@@ -68,7 +68,7 @@ static int take_text(const struct shell *shell, const struct args *args, unsigne
     const struct word *word = &args->operand[operand];
 
     if (word->size >= room || memchr(word->text, '\0', word->size))
-        return tool_misuse(shell->tool, "%s wants up to %zu bytes, none of them zero",
+        return tool_misuse(shell->tool, "%s takes at most %zu bytes, with no NUL bytes",
                            args->command->name, room - 1);
     memcpy(to, word->text, word->size + 1);
     return STATUS_DONE;
@@ -109,14 +109,14 @@ int shell_width_run(struct shell *shell, const struct args *args)
     int widths[SHEET_WIDTHS] = {0};
 
     if (args->count > SHEET_WIDTHS)
-        return tool_misuse(shell->tool, ".width is for the first %d columns", SHEET_WIDTHS);
+        return tool_misuse(shell->tool, ".width takes at most %d widths", SHEET_WIDTHS);
     for (size_t i = 0; i < args->count; i++) {
         const char *text = args->rest[i].text;
         char *end;
         long width = strtol(text, &end, 10);
 
         if (end == text || *end || width > INT16_MAX || width < -INT16_MAX)
-            return tool_misuse(shell->tool, ".width wants whole numbers, not '%s'", text);
+            return tool_misuse(shell->tool, ".width requires integers, got '%s'", text);
         widths[i] = (int)width;
     }
     memcpy(shell->style.widths, widths, sizeof widths);

@@ -8,14 +8,14 @@
 static const struct {
     const char *name, *value, *line, *help;
 } table[] = {
-    {"cmd", "COMMAND", NULL, "run a command first"},
-    {"init", "FILE", ".read", "read commands from a file first"},
-    {"header", NULL, ".headers on", "print the names of columns"},
-    {"noheader", NULL, ".headers off", "do not"},
-    {"separator", "TEXT", ".separator", "what stands between cells (default |)"},
-    {"nullvalue", "TEXT", ".nullvalue", "what stands where there is no value"},
-    {"bail", NULL, ".bail on", "end at the first error, as scripts do anyway"},
-    {"echo", NULL, ".echo on", "print commands before they run"},
+    {"cmd", "COMMAND", NULL, "run a command before reading input"},
+    {"init", "FILE", ".read", "run a script before reading input"},
+    {"header", NULL, ".headers on", "turn column headers on"},
+    {"noheader", NULL, ".headers off", "turn column headers off"},
+    {"separator", "TEXT", ".separator", "column separator (default |)"},
+    {"nullvalue", "TEXT", ".nullvalue", "text printed for NULL"},
+    {"bail", NULL, ".bail on", "stop after an error (the default for scripts)"},
+    {"echo", NULL, ".echo on", "print commands before running them"},
     {"ascii", NULL, ".mode ascii", NULL},
     {"box", NULL, ".mode box", NULL},
     {"column", NULL, ".mode column", NULL},
@@ -73,7 +73,7 @@ int startup_take(const struct tool *tool, const struct command *command, struct 
         } else if (!table[option].value) {
             add_line(out, option, NULL);
         } else if (at + 1 == *count) {
-            return tool_misuse(tool, "-%s wants a value", table[option].name);
+            return tool_misuse(tool, "missing argument to -%s", table[option].name);
         } else {
             add_line(out, option, &words[++at]);
         }
@@ -85,7 +85,7 @@ int startup_take(const struct tool *tool, const struct command *command, struct 
 
 void startup_help(FILE *out)
 {
-    (void)fputs("\nOptions of sqlite3, with one dash or two:\n", out);
+    (void)fputs("\nsqlite3 options, with one or two dashes:\n", out);
     for (size_t i = 0; i < COUNT; i++) {
         char head[64];
 
@@ -94,5 +94,5 @@ void startup_help(FILE *out)
                        table[i].value ? table[i].value : "");
         (void)fprintf(out, "  %-25s %s\n", head, table[i].help);
     }
-    (void)fprintf(out, "  %-25s %s\n", "-MODE", "how rows are printed: -csv, -json, -box ...");
+    (void)fprintf(out, "  %-25s %s\n", "-MODE", "output mode: -csv, -json, -box ...");
 }

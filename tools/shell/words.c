@@ -108,10 +108,11 @@ static enum words_answer take_escape(struct place *place)
     }
     if (place->p[1] != 'x')
         return wrong(place,
-                     "between double quotes a backslash wants n, t, r, 0, \\, \" or xNN after it");
+                     "invalid escape in double quotes; a backslash must be followed by n, t, r, 0, "
+                     "\\, \" or xNN");
     high = place->end - place->p >= 4 ? encode_hex_digit(place->p[2]) : -1;
     low = place->end - place->p >= 4 ? encode_hex_digit(place->p[3]) : -1;
-    if (high < 0 || low < 0) return wrong(place, "\\x wants two hex digits");
+    if (high < 0 || low < 0) return wrong(place, "\\x requires two hex digits");
     bytebuf_add_byte(text, (char)(high << 4 | low));
     place->p += 4;
     return WORDS_WHOLE;
@@ -143,7 +144,7 @@ static enum words_answer take_hex(struct place *place)
 
     if (!close && !memchr(from, '\n', (size_t)(place->end - from))) return WORDS_UNFINISHED;
     if (!close || !encode_from_hex(&place->words->text, from, (size_t)(close - from)))
-        return wrong(place, "x'…' wants two hex digits for each byte");
+        return wrong(place, "x'…' requires two hex digits per byte");
     place->p = close + 1;
     return WORDS_WHOLE;
 }
@@ -168,7 +169,8 @@ static enum words_answer take_word(struct place *place)
     bool quoted;
 
     if (!words->open) {
-        if (words->count == WORDS_MAX) return wrong(place, "more than 256 words");
+        if (words->count == WORDS_MAX)
+            return wrong(place, "too many arguments: the limit is 256 words");
         words->from[words->count] = words->text.size;
         if (*place->p == '\'' || *place->p == '"') words->open = *place->p++;
     }
@@ -176,7 +178,7 @@ static enum words_answer take_word(struct place *place)
     if (answer != WORDS_WHOLE) return answer;
     words->open = 0;
     if (quoted && place->p < place->end && !is_space(*place->p) && !is_join(place))
-        return wrong(place, "text right after a closing quote");
+        return wrong(place, "unexpected text after a closing quote");
     words->list[words->count].size = words->text.size - words->from[words->count];
     words->list[words->count].quoted = quoted;
     words->count++;
