@@ -37,7 +37,8 @@ for command in $subcommands kv snapshot; do
 done
 shell=$(echo .help | "$sdb" :memory: | sed -n 's/^  \([.a-z]*\) .*/\1/p')
 for command in $shell; do
-    ok "the page has $command of the shell" grep -q "^.It Ic $command" "$page"
+    ok "the page has $command of the shell" \
+        grep -Eq "^[.]It Ic (.*, (Ic )?)?$command( |,|\$)" "$page"
     ok "the completion has $command of the shell" grep -qw -e "$command" "$completion"
 done
 ok "the shell has many commands" test "$(echo "$shell" | wc -w)" -gt 20
