@@ -33,9 +33,10 @@ static bool ask(const struct resolver *r, sdb_action action, const char *what, c
         sdb__parse_fail(r->p, SDB_DENIED, at, "access to %s%s%s is prohibited", what,
                         *detail ? "." : "", detail);
     else if (action == SDB_CALL)
-        sdb__parse_fail(r->p, SDB_DENIED, at, "not authorized to use function %s()", detail);
+        sdb__parse_fail(r->p, SDB_DENIED, at, "not authorized to use function: %s", detail);
     else
-        sdb__parse_fail(r->p, SDB_DENIED, at, "not authorized%s%s", what ? ": " : "",
+        sdb__parse_fail(r->p, SDB_DENIED, at, "not authorized%s%s", what
+                        ? "; the authorizer denied it for " : "",
                         what ? what : "");
     return false;
 }

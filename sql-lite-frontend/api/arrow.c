@@ -84,7 +84,9 @@ static sdb_status begin_column(struct array *c, uint64_t rows)
 static sdb_status add_bytes(struct array *c, sdb_slice text)
 {
     if (text.size > INT32_MAX - c->size)
-        return FAIL(SDB_LIMIT, "column \"%s\" has a value of more than 1 GiB", c->name);
+        return FAIL(SDB_LIMIT,
+                    "column \"%s\" has a value larger than 1 GiB, the limit for Arrow export",
+                    c->name);
     while (c->capacity - c->size < text.size) {
         char *larger = sdb__mem_resize(memory, c->bytes, 2 * c->capacity);
 
@@ -104,8 +106,9 @@ static char format_of(sdb_type type)
 
 static sdb_status inexact(const struct array *c)
 {
-    return FAIL(SDB_INVALID, "column \"%s\" has a value that its type in Arrow cannot hold: "
-                "CAST it", c->name);
+    return FAIL(SDB_INVALID,
+                "column \"%s\" has a value that its Arrow type cannot represent; use CAST",
+                c->name);
 }
 
 static bool fits_int64(double real)
@@ -241,8 +244,8 @@ static sdb_status add_value(const struct reader *r, unsigned number, uint64_t ro
     if ((c->format == 'l' && type != SDB_INTEGER && (type != SDB_REAL || !fits_int64(real))) ||
         (c->format == 'g' && type != SDB_INTEGER && type != SDB_REAL) ||
         (c->format == 'u' && type == SDB_BLOB))
-        return FAIL(SDB_INVALID, "column \"%s\" has values of several types, and Arrow's have one: "
-                    "CAST it", c->name);
+        return FAIL(SDB_INVALID, "column \"%s\" has values of several types, but an Arrow column "
+                    "has one; use CAST", c->name);
     c->there[row / 8] |= (uint8_t)(1u << row % 8);
     if (c->strict.type) return add_strict(r, number, row);
     if (c->format == 'l') {
@@ -253,8 +256,8 @@ static sdb_status add_value(const struct reader *r, unsigned number, uint64_t ro
     } else {
         TRY(read_text(r, number, &text));
         if (c->format == 'u' && !is_utf8(text))
-            return FAIL(SDB_INVALID, "column \"%s\" has text that is not valid UTF-8: CAST it AS "
-                        "BLOB", c->name);
+            return FAIL(SDB_INVALID,
+                        "column \"%s\" has text that is not valid UTF-8; CAST it AS BLOB", c->name);
         TRY(add_bytes(c, text));
         c->ends[row + 1] = (int32_t)c->size;
     }
@@ -505,7 +508,7 @@ static sdb_status begin(struct reader *r)
         r->columns[i].is_declared = r->columns[i].format != 0;
         if (!r->columns[i].name) return SDB_NOMEM;
         if (!is_utf8((sdb_slice){r->columns[i].name, strlen(r->columns[i].name)}))
-            return FAIL(SDB_INVALID, "the name of column %u is not valid UTF-8: rename it with AS",
+            return FAIL(SDB_INVALID, "the name of column %u is not valid UTF-8; rename it with AS",
                         i + 1);
     }
     TRY(read_batch(r, false, &r->first));
@@ -519,9 +522,10 @@ sdb_status sdb_stmt_arrow(sdb_stmt *stmt, uint64_t rows, struct ArrowArrayStream
     sdb_status status;
 
     if (!stmt || !out_stream) return FAIL(SDB_INVALID, "sdb_stmt_arrow: an argument is NULL");
-    if (rows > UINT32_MAX) return FAIL(SDB_LIMIT, "sdb_stmt_arrow: at most 2^32 rows in a batch");
+    if (rows > UINT32_MAX) return FAIL(SDB_LIMIT,
+                                       "sdb_stmt_arrow: a batch must have fewer than 2^32 rows");
     if (!sdb_stmt_columns(stmt))
-        return FAIL(SDB_INVALID, "sdb_stmt_arrow: the statement gives no rows");
+        return FAIL(SDB_INVALID, "sdb_stmt_arrow: the statement has no result columns");
     r = sdb__mem_zalloc(memory, 1, sizeof *r);
     if (!r) return SDB_NOMEM;
     sdb_stmt_reset(stmt);

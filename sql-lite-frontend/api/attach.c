@@ -231,7 +231,7 @@ sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
     sdb_db *db;
 
     if (place < DATABASE_ATTACHED)
-        return FAIL(SDB_INVALID, "there is already a database called \"%s\": choose another name",
+        return FAIL(SDB_INVALID, "database %s is already in use",
                     name);
     TRY(limit_judge(sql->limits, SDB_LIMIT_ATTACHED, count_attached(sql) + 1));
     assert(place < DATABASES_MOST);
@@ -239,7 +239,7 @@ sdb_status sdb__attach(struct sdb_sql *sql, const char *path, const char *name)
     status = sdb_is_inherited(db) ? fail_inherited() : SDB_OK;
     for (int i = 0; i < DATABASES_MOST; i++)
         if (sql->databases[i].db && is_same_database(sql->databases[i].db, db))
-            status = FAIL(SDB_INVALID, "%s is there already: it is \"%s\"", path,
+            status = FAIL(SDB_INVALID, "database is already attached; %s is open as \"%s\"", path,
                           sql->databases[i].name);
     sql->databases[place].db = db;
     if (status == SDB_OK) status = take_place(sql, place, name, db);
@@ -253,13 +253,13 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
     int place = sdb__schema_database(sql->schema, name);
 
     if (place == DATABASES_MOST)
-        return FAIL(SDB_INVALID, "there is no database \"%s\" to detach", name);
+        return FAIL(SDB_INVALID, "no such database: %s", name);
     if (place < DATABASE_ATTACHED)
-        return FAIL(SDB_INVALID, "database \"%s\" cannot be detached: it belongs to the connection",
+        return FAIL(SDB_INVALID, "cannot detach database %s",
                     name);
     if (is_read(sql) || (sql->txns[place] && sdb__txn_has_changed(sql->txns[place])))
-        return FAIL(SDB_BUSY, "database \"%s\" is in use: end what reads it, and the transaction "
-                    "that has changed it", name);
+        return FAIL(SDB_BUSY, "database %s is locked; finish the statements that read it and the "
+                    "transaction that changed it", name);
     return leave(sql, place);
 }
 
@@ -268,11 +268,12 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
 static sdb_status judge_target(const sdb_db *db, const char *path)
 {
     if (strcmp(sdb_path(db), ":memory:") == 0)
-        return FAIL(SDB_INVALID, "VACUUM INTO makes a file: \"%s\" is none", path);
+        return FAIL(SDB_INVALID, "VACUUM INTO requires a file name, got \"%s\"", path);
     if (!sdb__db_is_unused(db))
-        return FAIL(SDB_INVALID, "output file already exists: %s; remove it, or name another",
+        return FAIL(SDB_INVALID, "output file already exists; remove %s or choose another name",
                     path);
-    if (sdb__db_is_readonly(db)) return FAIL(SDB_READONLY, "%s may only be read", path);
+    if (sdb__db_is_readonly(db)) return FAIL(SDB_READONLY,
+                                             "cannot write to %s: the file is read-only", path);
     return SDB_OK;
 }
 
@@ -321,8 +322,8 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     sdb_status status;
 
     if (session_is_open(sql))
-        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
-    if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+        return FAIL(SDB_INVALID, "cannot VACUUM from within a transaction");
+    if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "unknown database %s", name);
     TRY(sdb__session_may_write(sql));
     if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
     status = find_target(sql, path, &target);

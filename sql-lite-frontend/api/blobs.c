@@ -75,7 +75,7 @@ static const char *find_ties(const struct sdb_sql *sql, struct found *f)
         for (unsigned k = 0; k < r->count; k++)
             if (r->columns[k] == f->column) return "foreign key";
     for (unsigned i = 0; i < table->column_count; i++)
-        if (is_named(f, table->columns[i].generated)) return "the source of a generated";
+        if (is_named(f, table->columns[i].generated)) return "generated-column source";
     return table->columns[f->column].generated ? "generated" : NULL;
 }
 
@@ -86,15 +86,16 @@ static sdb_status find_column(const struct sdb_blob *b, struct found *f)
     const char *ties;
 
     if (database == DATABASES_MOST)
-        return FAIL(SDB_INVALID, "there is no database \"%s\"", b->database);
+        return FAIL(SDB_INVALID, "no such table: %s.%s", b->database, b->table);
     TRY(sdb__schema_use(schema, database, b->table, &f->table));
-    if (!f->table) return FAIL(SDB_INVALID, "there is no table \"%s\"", b->table);
+    if (!f->table) return FAIL(SDB_INVALID, "no such table: %s.%s", b->database ? b->database
+                               : "main", b->table);
     if (f->table->is_view) return FAIL(SDB_INVALID, "cannot open view: %s", b->table);
     if (f->table->without_rowid)
         return FAIL(SDB_INVALID, "cannot open table without rowid: %s", b->table);
     f->column = sdb__table_column(f->table, b->column);
     if (f->column < 0)
-        return FAIL(SDB_INVALID, "table \"%s\" has no column \"%s\"", b->table, b->column);
+        return FAIL(SDB_INVALID, "no such column: \"%s\"", b->column);
     if (!b->writes && !b->is_dirty) return SDB_OK;
     TRY(sdb__database_may_write(&b->sql->databases[f->table->database]));
     ties = find_ties(b->sql, f);
@@ -115,7 +116,7 @@ static sdb_status read_values(struct found *f, sdb_slice record)
         at[i] = &f->values[i];
     }
     if (sdb__record_get(record.data, record.size, wanted, count, f->values, at)) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "a row of table \"%s\" is damaged: run sdb check, restore a backup",
+    return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a backup",
                 f->table->name);
 }
 
@@ -170,8 +171,8 @@ static sdb_status confirm(struct sdb_blob *b, sdb_txn *const *txns, struct found
     if (v && f->table->keyspace == b->keyspace && v->size == b->value.size &&
         (sdb__digest(v->data, v->size, 0) == b->digest || MUTANT(blob_overwrites_another)))
         return SDB_OK;
-    return FAIL(SDB_CONFLICT, "row %lld of table \"%s\", or the table, was changed while a blob of "
-                "it was open: write it anew", (long long)b->row, b->table);
+    return FAIL(SDB_CONFLICT, "row %lld of table \"%s\", or the table itself, changed while a blob "
+                "handle was open; reopen the blob and write again", (long long)b->row, b->table);
 }
 
 static sdb_status put(struct sdb_blob *b, sdb_txn *const *txns, struct found *f)
@@ -315,7 +316,7 @@ static sdb_status leave_row(struct sdb_blob *b)
     sdb_status status = b->writes ? store(b) : SDB_OK; /* else it has a twin that will */
 
     if (status == SDB_OK && b->has_lost)
-        status = FAIL(SDB_CANCELLED, "a blob has expired before what was written to it was stored");
+        status = FAIL(SDB_CANCELLED, "the blob handle expired before its writes were stored");
     b->has_lost = b->is_dirty = b->is_doubted = false;
     b->is_expired = true;
     b->value.size = 0;
@@ -352,7 +353,7 @@ sdb_status sdb_blob_open(sdb_sql *sql, const char *database, const char *table, 
     sdb_status status;
 
     if (!sql || !table || !column || !out_blob || flags > SDB_BLOB_WRITE)
-        return FAIL(SDB_INVALID, "sdb_blob_open: an argument is NULL, or a flag is not known");
+        return FAIL(SDB_INVALID, "sdb_blob_open: an argument is NULL or a flag is unknown");
     if (flags) TRY(sdb__session_may_write(sql));
     b = sdb__mem_alloc(sql->allocator, sizeof *b);
     if (!b) return SDB_NOMEM;
@@ -395,10 +396,11 @@ static sdb_status judge_piece(struct sdb_blob *b, size_t offset, size_t size)
     if (status != SDB_OK && status != SDB_CONFLICT) return status;
     if (status == SDB_CONFLICT) expire(b);
     b->is_doubted = false;
-    if (b->is_expired) return FAIL(SDB_CANCELLED, "the blob has expired: open it anew");
+    if (b->is_expired) return FAIL(SDB_CANCELLED, "the blob handle has expired; open it again");
     if (offset <= b->value.size && size <= b->value.size - offset) return SDB_OK;
-    return FAIL(SDB_INVALID, "the blob has %zu bytes: there are not %zu from %zu on", b->value.size,
-                size, offset);
+    return FAIL(SDB_INVALID,
+                "blob access out of range: %zu bytes at offset %zu, but the blob has %zu bytes",
+                size, offset, b->value.size);
 }
 
 sdb_status sdb_blob_read(sdb_blob *blob, size_t offset, void *to, size_t size)
@@ -414,7 +416,8 @@ sdb_status sdb_blob_write(sdb_blob *blob, size_t offset, const void *from, size_
 {
     if (!blob || (!from && size)) return FAIL(SDB_INVALID, "sdb_blob_write: an argument is NULL");
     TRY(session_check_process(blob->sql));
-    if (!blob->writes) return FAIL(SDB_READONLY, "the blob was opened for reading");
+    if (!blob->writes) return FAIL(SDB_READONLY,
+                                   "the blob handle is read-only; open it with SDB_BLOB_WRITE");
     TRY(sdb__session_may_write(blob->sql));
     TRY(judge_piece(blob, offset, size));
     for (struct sdb_blob *twin = blob->sql->blobs; twin && size; twin = twin->next) {

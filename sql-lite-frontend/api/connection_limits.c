@@ -14,7 +14,7 @@ sdb_status sdb_sql_set_limit(sdb_sql *sql, sdb_limit which, uint64_t most)
 
     if (!sql) return FAIL(SDB_INVALID, "sdb_sql_set_limit: sql is NULL");
     if ((unsigned)which >= LIMITS)
-        return FAIL(SDB_INVALID, "sdb_sql_set_limit: %d is no sdb_limit", (int)which);
+        return FAIL(SDB_INVALID, "sdb_sql_set_limit: %d is not a valid sdb_limit", (int)which);
     sdb__limits_init(highest);
     if (most > highest[which]) most = highest[which];
     if (most != sql->limits[which]) sql->settings++;

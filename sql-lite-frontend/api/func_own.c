@@ -25,7 +25,7 @@ static sdb_status run_own(struct sdb_call *call, sdb_call_fn fn)
     sdb_status status = fn(call);
 
     if (status > 0)
-        return FAIL(SDB_INVALID, "%s() answered %s, which is neither success nor a failure",
+        return FAIL(SDB_INVALID, "%s() returned %s; it must return SDB_OK or an error",
                     own_of(call->call)->name, sdb_status_name(status));
     return status != SDB_OK ? status : call->status;
 }
@@ -142,20 +142,21 @@ static sdb_status judge(const struct sdb_sql *sql, const sdb_function *f)
 
     TRY(session_check_process(sql));
     if (!f->name || !*f->name || f->args < SDB_ARGS_ANY || f->args > ARGS_MOST)
-        return FAIL(SDB_INVALID, "sdb_sql_define: a function has a name, and 0 to %d arguments",
+        return FAIL(SDB_INVALID,
+                    "sdb_sql_define: a function must have a name and 0 to %d arguments",
                     ARGS_MOST);
     if (f->rows && (f->each || f->step || !f->columns == !f->head))
-        return FAIL(SDB_INVALID, "sdb_sql_define: %s() has `rows` with either `columns` or `head`, "
-                    "then perhaps `finish`", f->name);
+        return FAIL(SDB_INVALID, "sdb_sql_define: table-valued function %s() must set exactly one "
+                    "of 'columns' and 'head', and neither 'each' nor 'step'", f->name);
     if ((f->each && f->step) || (!f->step != !f->finish && !f->rows) ||
         ((f->value || f->inverse) && !f->step) || (f->inverse && !f->value))
-        return FAIL(SDB_INVALID, "sdb_sql_define: %s() has either `each`, or `step` and `finish`, "
-                    "then perhaps `value`, then perhaps `inverse`", f->name);
+        return FAIL(SDB_INVALID, "sdb_sql_define: %s() must set either 'each' or both 'step' and "
+                    "'finish'; 'value' requires 'step', and 'inverse' requires 'value'", f->name);
     there = find_own(sql, f); /* a statement may be using it */
     for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
         if (sql->running || (s->state == STMT_ROWS && there && !there->removed))
-            return FAIL(SDB_BUSY, "%s() cannot be defined while a statement is being read: read it "
-                        "to its end, or reset it", f->name);
+            return FAIL(SDB_BUSY, "unable to delete/modify user-function due to active statements; "
+                        "finish or reset them before defining %s()", f->name);
     return SDB_OK;
 }
 
@@ -207,7 +208,8 @@ sdb_status sdb_sql_define(sdb_sql *sql, const sdb_function *function)
     const char *name;
 
     if (!sql || !function || function->size < offsetof(sdb_function, rows))
-        return FAIL(SDB_INVALID, "sdb_sql_define: an argument is NULL, or has no size");
+        return FAIL(SDB_INVALID,
+                    "sdb_sql_define: an argument is NULL or the 'size' field is not set");
     memcpy(&own, function, function->size < sizeof own ? function->size : sizeof own);
     function = &own;
     status = judge(sql, function);

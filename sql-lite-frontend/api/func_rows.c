@@ -23,7 +23,7 @@ void sdb__own_take(sdb_call *call, const struct value *value)
     if (giving->at < giving->width) {
         giving->row[giving->at++] = *value;
     } else if (call->status == SDB_OK) {
-        call->status = FAIL(SDB_INVALID, "%s() gives more than its %u columns",
+        call->status = FAIL(SDB_INVALID, "%s() returned more values than its %u columns",
                             own_of(call->call)->name, giving->width);
     }
 }
@@ -33,7 +33,8 @@ sdb_status sdb_give_row(sdb_call *call)
     struct giving *giving = call->giving;
 
     if (!giving || !giving->rows)
-        return FAIL(SDB_INVALID, "sdb_give_row: %s() gives one value", own_of(call->call)->name);
+        return FAIL(SDB_INVALID, "sdb_give_row: %s() is not a table-valued function",
+                    own_of(call->call)->name);
     TRY(call->status);
     while (giving->at < giving->width) giving->row[giving->at++] = value_null();
     giving->at = 0;
@@ -58,11 +59,12 @@ sdb_status sdb__own_rows(struct own_rows *o, struct run *run, struct rowset *row
     *out_over = status == SDB_END;
     if (status == SDB_END) status = SDB_OK;
     if (status > 0)
-        status = FAIL(SDB_INVALID, "%s() answered %s: OK or END fit", own_of(&outer)->name,
+        status = FAIL(SDB_INVALID, "%s() returned %s; it must return SDB_OK, SDB_END or an error",
+                      own_of(&outer)->name,
                       sdb_status_name(status));
     if (status == SDB_OK) status = call.status;
     if (status == SDB_OK && !*out_over && !rows->count)
-        status = FAIL(SDB_INVALID, "%s() gave no row, and did not end", own_of(&outer)->name);
+        status = FAIL(SDB_INVALID, "%s() returned neither a row nor SDB_END", own_of(&outer)->name);
     sdb__mem_free(run->allocator, giving.row);
     sdb__arena_done(&giving.texts);
     return status;
@@ -120,8 +122,8 @@ static bool ask_names(struct resolver *r, const struct source *source, struct ro
 
     for (const struct item *i = source->args.first; i; i = i->next, call.count++) {
         if (!sdb__expr_is_literal(i->expr)) {
-            sdb__parse_fail(p, SDB_INVALID, i->expr->at, "%s() has columns by its arguments, which "
-                            "have to be written out", source->name);
+            sdb__parse_fail(p, SDB_INVALID, i->expr->at, "the arguments of %s() must be literals, "
+                            "because they determine its columns", source->name);
             return false;
         }
         values[call.count] = sdb__expr_literal(i->expr);

@@ -42,7 +42,8 @@ sdb_status sdb__nested_step(struct sdb_sql *sql, sdb_stmt *stmt)
     sdb_status status;
 
     if (++sql->depth > DEPTH_MOST + 1) /* the last action may look for a parent */
-        status = FAIL(SDB_LIMIT, "foreign keys lead from row to row more than %d deep", DEPTH_MOST);
+        status = FAIL(SDB_LIMIT, "too many levels of trigger recursion; foreign key actions "
+                      "cascade more than %d levels deep", DEPTH_MOST);
     else
         status = sdb_stmt_step(stmt);
     sdb_stmt_reset(stmt);

@@ -62,9 +62,10 @@ static INLINE sdb_status bind(struct sdb_stmt *stmt, unsigned number, struct val
 
     TRY(session_check_process(stmt->sql));
     if (stmt->state == STMT_ROWS)
-        return FAIL(SDB_INVALID, "the statement is running: sdb_stmt_reset ends it");
+        return FAIL(SDB_INVALID, "cannot bind to a running statement; call sdb_stmt_reset first");
     if (number < 1 || number > stmt->run.param_count)
-        return FAIL(SDB_INVALID, "there is no parameter %u: the statement has %u", number,
+        return FAIL(SDB_INVALID,
+                    "parameter index %u is out of range; the statement has %u parameters", number,
                     stmt->run.param_count);
     if (value_is_bytes(&value)) {
         bound = &stmt->bound[number - 1];

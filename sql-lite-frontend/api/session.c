@@ -342,7 +342,8 @@ sdb_status sdb__session_may_commit(const struct sdb_sql *sql, sdb_txn *const *tx
     for (int i = 0; sql->hooks.commit && i < DATABASES_MOST; i++)
         changed = changed || (txns[i] && sdb__txn_has_changed(txns[i]));
     if (!changed || sql->hooks.commit(sql->hooks.commit_context) == 0) return SDB_OK;
-    return FAIL(SDB_CONSTRAINT, "the program has refused to commit: all is rolled back");
+    return FAIL(SDB_CONSTRAINT, "constraint failed; the commit hook rejected the commit, so the "
+                "transaction was rolled back");
 }
 
 static sdb_status commit(struct sdb_sql *sql)
@@ -404,7 +405,7 @@ static sdb_status find_mark(const struct sdb_sql *sql, const char *name, struct 
 {
     for (*out = sql->marks; *out; *out = (*out)->next)
         if (sdb__name_compare((*out)->name, name) == 0) return SDB_OK;
-    return FAIL(SDB_INVALID, "there is no savepoint \"%s\"", name);
+    return FAIL(SDB_INVALID, "no such savepoint: %s", name);
 }
 
 static sdb_status release(struct sdb_sql *sql, const char *name)
@@ -432,13 +433,13 @@ static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
 static sdb_status vacuum(struct sdb_sql *sql, const char *name)
 {
     if (session_is_open(sql))
-        return FAIL(SDB_INVALID, "VACUUM does not fit into a transaction: COMMIT first");
+        return FAIL(SDB_INVALID, "cannot VACUUM from within a transaction");
     for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
         if (!d->name || sdb__name_compare(d->name, name) != 0) continue;
         TRY(sdb__database_may_write(d));
         return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK; /* temp may not be there yet */
     }
-    return FAIL(SDB_INVALID, "there is no database \"%s\"", name);
+    return FAIL(SDB_INVALID, "unknown database %s", name);
 }
 
 bool sdb__session_is_called(const struct sdb_sql *sql)
@@ -452,13 +453,13 @@ bool sdb__session_is_called(const struct sdb_sql *sql)
 sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *statement)
 {
     if (sdb__session_is_called(sql)) /* BEGIN would find one open, too */
-        return FAIL(SDB_BUSY, "a function cannot end or mark the transaction of the statement that "
-                    "calls it");
+        return FAIL(SDB_BUSY,
+                    "cannot change the transaction or its savepoints from within an SQL function");
     switch (statement->kind) {
     case STATEMENT_VACUUM: return vacuum(sql, statement->name ? statement->name : "main");
     case STATEMENT_BEGIN:
         if (session_is_open(sql))
-            return FAIL(SDB_INVALID, "a transaction is open already: COMMIT, ROLLBACK");
+            return FAIL(SDB_INVALID, "cannot start a transaction within a transaction");
         return begin(sql, statement->serializable, false);
     case STATEMENT_SAVEPOINT: return set_mark(sql, statement->name);
     case STATEMENT_RELEASE: return release(sql, statement->name);
@@ -466,7 +467,8 @@ sdb_status sdb__session_run(struct sdb_sql *sql, const struct statement *stateme
     default: break;
     }
     if (!session_is_open(sql))
-        return FAIL(SDB_INVALID, "there is no transaction: BEGIN begins one");
+        return FAIL(SDB_INVALID, "cannot %s - no transaction is active",
+                    statement->kind == STATEMENT_COMMIT ? "commit" : "rollback");
     if (statement->kind == STATEMENT_COMMIT) return commit(sql);
     sdb__session_rollback(sql);
     return SDB_OK;

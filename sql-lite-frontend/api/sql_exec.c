@@ -15,7 +15,7 @@ sdb_status sdb_sql_exec(sdb_sql *sql, const char *text, sdb_row_fn fn, void *con
         TRY(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, &size));
         while (stmt && (status = sdb_stmt_step(stmt)) == SDB_OK)
             if (fn && fn(context, stmt)) {
-                status = FAIL(SDB_CANCELLED, "sdb_sql_exec: its function asked to stop");
+                status = FAIL(SDB_CANCELLED, "sdb_sql_exec: the row callback aborted the query");
                 break;
             }
         sdb_stmt_free(stmt);

@@ -506,9 +506,9 @@ static sdb_status read_word(struct sdb_stmt *s, unsigned column, char **out)
     sdb_slice text = sdb__value_slice(&s->texts, &b->values[0]);
 
     if (is_copy(s) && b->values[0].type != VALUE_TEXT)
-        return FAIL(SDB_INVALID, "non-text filename: VACUUM INTO wants the name of a file");
+        return FAIL(SDB_INVALID, "non-text filename; VACUUM INTO requires a file name");
     if (b->values[0].type == VALUE_NULL)
-        return FAIL(SDB_INVALID, "a database has a name, and is somewhere: NULL is neither");
+        return FAIL(SDB_INVALID, "the file name and schema name of a database must not be NULL");
     *out = sdb__mem_zalloc(s->sql->allocator, 1, text.size + 1);
     if (!*out) return SDB_NOMEM;
     memcpy(*out, text.data, text.size);
@@ -527,7 +527,8 @@ static sdb_status run_attachment(struct sdb_stmt *s)
         return SDB_OK;
     }
     if (status == SDB_OK && sdb__session_is_called(s->sql))
-        status = FAIL(SDB_BUSY, "a function cannot attach or detach databases, nor copy them");
+        status = FAIL(SDB_BUSY,
+                      "cannot run ATTACH, DETACH or VACUUM INTO from within an SQL function");
     if (status == SDB_OK) status = op_open(s->databases);
     if (status == SDB_OK) status = op_next(s->databases, 1);
     if (status == SDB_OK) status = read_word(s, 0, &first);
@@ -663,8 +664,8 @@ sdb_status sdb_stmt_step(sdb_stmt *stmt)
     TRY(session_check_process(stmt->sql));
     if (stmt->state == STMT_BROKEN) {
         stmt->state = STMT_READY;
-        return FAIL(SDB_CANCELLED, "the transaction ended while this was being read, and there was "
-                    "no room for the rest of its rows");
+        return FAIL(SDB_CANCELLED, "the transaction ended while the statement was running, and its "
+                    "remaining rows could not be buffered; run it again");
     }
     sdb__arena_reset(&stmt->texts);
     stmt->steps = true;

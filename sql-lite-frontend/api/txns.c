@@ -45,7 +45,8 @@ sdb_status sdb__txns_begin(struct sdb_sql *sql, unsigned flags, sdb_txn **txns)
 sdb_status sdb__database_may_write(const struct database *d)
 {
     if (!d->is_readonly) return SDB_OK;
-    return FAIL(SDB_READONLY, "database \"%s\" is open for reading only", d->name);
+    return FAIL(SDB_READONLY, "attempt to write a readonly database; \"%s\" is open read-only",
+                d->name);
 }
 
 sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)

@@ -45,8 +45,9 @@ static bool visit(void *context, struct expr *x)
 
     if (x->kind == EXPR_VALUE && x->value.type == VALUE_TEXT && !r->of_table) return true;
     if (!name || sdb__name_compare(name, r->old) != 0) return true;
-    r->status = r->is_alone ? FAIL(SDB_INVALID, "a CHECK or an index says %s.%s: that follows only "
-                                   "with PRAGMA legacy_alter_table = OFF", x->table, x->name)
+    r->status = r->is_alone ? FAIL(SDB_INVALID, "a CHECK constraint or index refers to %s.%s; set "
+                                   "PRAGMA legacy_alter_table = OFF to rename that reference",
+                                   x->table, x->name)
                             : sdb__rename_note(r, x->at);
     return r->status == SDB_OK;
 }
@@ -225,7 +226,8 @@ static sdb_status rename_in_index(struct renaming *r, const struct index *index)
 
 sdb_status sdb__rename_refuse(const char *kind, const char *name, const char *old)
 {
-    return FAIL(SDB_INVALID, "%s \"%s\" uses the name \"%s\": drop it first, and make it anew",
+    return FAIL(SDB_INVALID,
+                "%s \"%s\" uses the name \"%s\"; drop it first and recreate it afterwards",
                 kind, name, old);
 }
 
@@ -312,8 +314,8 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
 
     for (const struct constraint *c = column->constraints.first; c; c = c->next) {
         if (c->kind == CONSTRAINT_PRIMARY || c->kind == CONSTRAINT_UNIQUE)
-            return FAIL(SDB_INVALID, "a column that is added cannot be %s: \"%s\"",
-                        c->kind == CONSTRAINT_UNIQUE ? "UNIQUE" : "a PRIMARY KEY", column->name);
+            return FAIL(SDB_INVALID, "Cannot add a %s column", c->kind == CONSTRAINT_UNIQUE
+                        ? "UNIQUE" : "PRIMARY KEY");
         needs_value = needs_value || c->kind == CONSTRAINT_NOT_NULL;
         refers = refers || (c->kind == CONSTRAINT_REFERENCES && stmt->sql->references);
         if (c->kind == CONSTRAINT_DEFAULT) standard = c->expr;
@@ -323,15 +325,12 @@ static sdb_status judge_column(struct sdb_stmt *stmt, const struct table *table,
     TRY(find_row(stmt, table->database, table->name, NULL, 0, &has_rows));
     if (!has_rows) return SDB_OK;
     if (standard && !sdb__expr_fold(&stmt->parse, standard, &value))
-        return FAIL(SDB_INVALID, "the DEFAULT of \"%s\" is no constant, and there are rows",
-                    column->name);
+        return FAIL(SDB_INVALID, "Cannot add a column with non-constant default");
     TRY(stmt->parse.status);
     if (needs_value && value.type == VALUE_NULL)
-        return FAIL(SDB_INVALID, "\"%s\" is NOT NULL, and there are rows: it needs a DEFAULT",
-                    column->name);
+        return FAIL(SDB_INVALID, "Cannot add a NOT NULL column with default value NULL");
     if (refers && value.type != VALUE_NULL)
-        return FAIL(SDB_INVALID, "\"%s\" refers to another table: its DEFAULT can only be NULL",
-                    column->name);
+        return FAIL(SDB_INVALID, "Cannot add a REFERENCES column with non-NULL default value");
     return SDB_OK;
 }
 
@@ -373,7 +372,7 @@ static sdb_status add_column(struct sdb_stmt *stmt, const struct table *table,
     bool broken;
 
     if (sdb__table_column(table, column->name) >= 0)
-        return FAIL(SDB_INVALID, "table \"%s\" has a column \"%s\"", table->name, column->name);
+        return FAIL(SDB_INVALID, "duplicate column name: %s", column->name);
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, table->column_count + 1));
     TRY(judge_column(stmt, table, column));
     sdb__text_add_bytes(&t, old, (size_t)(at - old));
@@ -417,9 +416,10 @@ static sdb_status judge_drop(struct renaming *r, int column)
 {
     const struct table *table = r->table;
 
-    if (table->column_count == 1 || table->columns[column].is_key || column == table->rowid)
-        return FAIL(SDB_INVALID, "column \"%s\" cannot be dropped: it is %s", r->old,
-                    table->column_count == 1 ? "the only one" : "of the primary key");
+    if (table->columns[column].is_key || column == table->rowid)
+        return FAIL(SDB_INVALID, "cannot drop PRIMARY KEY column: \"%s\"", r->old);
+    if (table->column_count == 1)
+        return FAIL(SDB_INVALID, "cannot drop column \"%s\": no other columns exist", r->old);
     for (const struct index *i = table->indexes; i; i = i->next)
         for (unsigned k = 0; k < i->count; k++)
             if (i->parts[k].column == column ||
@@ -479,8 +479,8 @@ static sdb_status drop_column(struct renaming *r)
     status = sdb__ddl_judge_rules(r->stmt, database, name);
     if (status == SDB_OK) return sdb__rename_users_write(r, users);
     return status == SDB_INVALID
-               ? FAIL(SDB_INVALID, "column \"%s\" cannot be dropped: a CHECK, an index or another "
-                      "column needs it", r->old) : status;
+               ? FAIL(SDB_INVALID, "cannot drop column \"%s\": a CHECK constraint, an index or a "
+                      "generated column uses it", r->old) : status;
 }
 
 /* ---- the whole ---------------------------------------------------------------------------- */
@@ -490,7 +490,7 @@ static sdb_status judge_table(const struct sdb_sql *sql, const struct definition
 {
     *out = sdb__schema_table(sql->schema, d->database, d->name);
     if (*out && !(*out)->is_view) return SDB_OK;
-    return FAIL(SDB_INVALID, *out ? "\"%s\" is a view" : "there is no table \"%s\"", d->name);
+    return FAIL(SDB_INVALID, *out ? "view %s may not be altered" : "no such table: %s", d->name);
 }
 
 sdb_status sdb__alter_run(struct sdb_stmt *stmt)
@@ -510,13 +510,13 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     }
     if (d->columns) return add_column(stmt, r.table, d->columns);
     if (r.of_table) {
-        TRY(sdb__ddl_judge_name(stmt->sql, &(struct definition){.name = d->to,
+        TRY(sdb__ddl_judge_name(stmt->sql, &(struct definition){.name = d->to, .to = d->to,
                                                                 .database = r.table->database}));
     } else if (sdb__table_column(r.table, d->old) < 0) {
-        return FAIL(SDB_INVALID, "table \"%s\" has no column \"%s\"", d->name, d->old);
+        return FAIL(SDB_INVALID, "no such column: \"%s\"", d->old);
     } else if (d->to) {
         if (sdb__table_column(r.table, d->to) >= 0 && sdb__name_compare(d->old, d->to) != 0)
-            return FAIL(SDB_INVALID, "table \"%s\" has a column \"%s\"", d->name, d->to);
+            return FAIL(SDB_INVALID, "duplicate column name: %s", d->to);
     }
     status = d->to ? rename_all(&r) : drop_column(&r);
     sdb__mem_free(stmt->run.allocator, r.places);

@@ -201,7 +201,7 @@ static sdb_status alter_column(struct sdb_stmt *stmt, const struct table *table,
     struct scanner end;
 
     if (column < 0)
-        return FAIL(SDB_INVALID, "table \"%s\" has no column \"%s\"", table->name, name);
+        return FAIL(SDB_INVALID, "no such column: %s", name);
     TRY(remove_not_null(stmt, column, &text, &end));
     if (not_null) {
         /* First, while the planner does not yet assume that the column has no NULL. */
@@ -247,7 +247,8 @@ static sdb_status drop_constraint(struct sdb_stmt *stmt, const struct table *tab
     TRY(stmt->parse.status);
     if (!start) return FAIL(SDB_INVALID, "no such constraint: %s", name);
     if (!is_label_only(s) && !accept_check(&s) && !accept_not_null(&s))
-        return FAIL(SDB_INVALID, "constraint may not be dropped: %s (only CHECK and NOT NULL can)",
+        return FAIL(SDB_INVALID, "constraint may not be dropped: %s; only CHECK and NOT NULL "
+                    "constraints can be dropped",
                     name);
     TRY(cut(stmt, start, s, &text));
     return store(stmt, table, text, &defined);

@@ -179,7 +179,7 @@ static sdb_status find_target(const struct schema *schema, const struct definiti
     out->database = out->table ? out->table->database : sdb__catalog_of(d->database, d->name);
     out->is_schema = !out->table;
     return out->database != DATABASE_ANY
-               ? SDB_OK : FAIL(SDB_INVALID, "there is no table or index \"%s\"", d->name);
+               ? SDB_OK : FAIL(SDB_INVALID, "no such table: %s", d->name);
 }
 
 static bool is_wanted(const struct schema *schema, const struct target *target, int database)

@@ -63,7 +63,13 @@ static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char 
 static sdb_status name_taken(const struct definition *d, const char *kind, bool is_index)
 {
     if (d->lenient && is_index == (d->on != NULL)) return SDB_END;
-    return FAIL(SDB_INVALID, "there is already %s named \"%s\"", kind, d->name);
+    if (d->to)
+        return FAIL(SDB_INVALID, "there is already another table or index with this name: %s",
+                    d->name);
+    if (is_index == (d->on != NULL))
+        return FAIL(SDB_INVALID, "%s %s already exists", kind, d->name);
+    return FAIL(SDB_INVALID, "there is already %s named %s", is_index ? "an index" : "a table",
+                d->name);
 }
 
 sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definition *d)
@@ -71,12 +77,12 @@ sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definitio
     const struct table *table = sdb__schema_table(sql->schema, d->database, d->name);
 
     if (strlen(d->name) > NAME_MOST)
-        return FAIL(SDB_LIMIT, "a name has at most %d bytes", NAME_MOST);
+        return FAIL(SDB_LIMIT, "name exceeds the limit of %d bytes", NAME_MOST);
     if (strncmp(d->name, "sqlite_", 7) == 0)
-        return FAIL(SDB_INVALID, "names that begin with sqlite_ are taken: \"%s\"", d->name);
-    if (table) return name_taken(d, table->is_view ? "a view" : "a table", false);
+        return FAIL(SDB_INVALID, "object name reserved for internal use: %s", d->name);
+    if (table) return name_taken(d, table->is_view ? "view" : "table", false);
     if (sdb__schema_index(sql->schema, d->database, d->name))
-        return name_taken(d, "an index", true);
+        return name_taken(d, "index", true);
     return SDB_OK;
 }
 
@@ -155,8 +161,8 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
 
     TRY(sdb__database_may_write(&stmt->sql->databases[database]));
     if (!entry.id)
-        return FAIL(SDB_FULL, "the schema has an entry with the highest number: none is left for "
-                    "%s \"%s\"", kind, name);
+        return FAIL(SDB_FULL, "cannot create %s \"%s\": the schema has run out of object ids", kind,
+                    name);
     stmt->sql->schema->next_ids[database]++;
     if (engine != NO_ROWS) {
         TRY(make_keyspace(stmt, database, name, entry.id, engine, &keyspace));
@@ -274,11 +280,12 @@ static bool is_steady(void *context, struct expr *x)
 sdb_status sdb__ddl_judge_column(struct sdb_sql *sql, const struct column *c)
 {
     if (!sdb__expr_walk(c->generated, is_steady, sql))
-        return FAIL(SDB_INVALID, "column \"%s\" is computed by a function that is not "
-                    "deterministic", c->name);
+        return FAIL(SDB_INVALID, "non-deterministic functions prohibited in generated columns; "
+                    "column \"%s\" calls one", c->name);
     if (c->standard && *c->standard_text == '(' && !sdb__expr_walk(c->standard, is_no_column, NULL))
-        return FAIL(SDB_INVALID, "the DEFAULT of \"%s\" names a column: a text stands in single "
-                    "quotes", c->name);
+        return FAIL(SDB_INVALID,
+                    "default value of column [%s] is not constant; put a string in single quotes",
+                    c->name);
     return SDB_OK;
 }
 
@@ -309,11 +316,11 @@ static sdb_status create_sequences(struct sdb_stmt *stmt, const struct definitio
     const struct column_definition *c = d->columns;
 
     if (sdb__schema_table(stmt->sql->schema, d->database, d->name))
-        return d->lenient ? SDB_OK : name_taken(d, "a table", false);
+        return d->lenient ? SDB_OK : name_taken(d, "table", false);
     if (!is_plain(c, "name") || !is_plain(c->next, "seq") || c->next->next ||
         d->constraints.first || d->without_rowid || d->strict || d->engine != SDB_ENGINE_BTREE)
-        return FAIL(SDB_INVALID, "AUTOINCREMENT needs it to be sqlite_sequence(name,seq), and "
-                    "nothing else");
+        return FAIL(SDB_INVALID, "sqlite_sequence must be defined as sqlite_sequence(name,seq), "
+                    "because AUTOINCREMENT uses it");
     return sdb__ddl_sequences(stmt, d->database);
 }
 
@@ -368,7 +375,7 @@ sdb_status sdb__ddl_judge_view(const struct schema *schema, const struct parse *
         const char *name = p->databases[i];
 
         if (name && sdb__schema_database(schema, name) != d->database)
-            return FAIL(SDB_INVALID, "view \"%s\" cannot read database \"%s\": a TEMP view can",
+            return FAIL(SDB_INVALID, "view %s cannot reference objects in database %s",
                         d->name, name);
     }
     return SDB_OK;
@@ -394,19 +401,28 @@ sdb_status sdb__ddl_pass(struct sdb_stmt *stmt, enum statement_kind kind, const 
     return run_change(stmt, stmt->sql->schema, fill);
 }
 
-/* Tables of the database's own are written without their indexes and triggers. */
-static sdb_status judge_owner(const char *table)
+/* Reports that the table of a new index or trigger does not exist. */
+static sdb_status no_such_target(const struct sdb_stmt *stmt, const struct definition *d)
 {
-    return strncmp(table, "sqlite_", 7) != 0
-               ? SDB_OK : FAIL(SDB_INVALID, "table \"%s\" can have no indexes and triggers", table);
+    if (d->database == DATABASE_TEMP) return FAIL(SDB_INVALID, "no such table: %s", d->on);
+    return FAIL(SDB_INVALID, "no such table: %s.%s",
+                d->schema ? d->schema : stmt->sql->schema->names[DATABASE_MAIN], d->on);
+}
+
+/* Tables of the database's own are written without their indexes and triggers. */
+static sdb_status judge_owner(const char *table, bool is_index)
+{
+    if (strncmp(table, "sqlite_", 7) != 0) return SDB_OK;
+    return is_index ? FAIL(SDB_INVALID, "table %s may not be indexed", table)
+                    : FAIL(SDB_INVALID, "cannot create trigger on system table");
 }
 
 sdb_status sdb__ddl_judge_time(const struct definition *d, const struct table *table)
 {
     if ((d->time == TRIGGER_INSTEAD) == table->is_view) return SDB_OK;
-    return FAIL(SDB_INVALID, table->is_view ? "a view has INSTEAD OF triggers only: \"%s\""
-                                            : "INSTEAD OF is for triggers of views: \"%s\"",
-                d->name);
+    return FAIL(SDB_INVALID, "cannot create %s trigger on %s: %s",
+                !table->is_view ? "INSTEAD OF" : d->time == TRIGGER_BEFORE ? "BEFORE" : "AFTER",
+                table->is_view ? "view" : "table", table->name);
 }
 
 sdb_status sdb__ddl_qualify_target(struct sdb_stmt *stmt, int trigger_database, int table_database,
@@ -428,13 +444,13 @@ static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition 
 
     if (sdb__schema_trigger(stmt->sql->schema, d->database, d->name))
         return d->lenient ? SDB_OK
-                          : FAIL(SDB_INVALID, "there is already a trigger \"%s\"", d->name);
-    if (!table) return FAIL(SDB_INVALID, "there is no table \"%s\"", d->on);
+                          : FAIL(SDB_INVALID, "trigger %s already exists", d->name);
+    if (!table) return no_such_target(stmt, d);
     if (d->database != DATABASE_TEMP && d->database != table->database)
-        return FAIL(SDB_INVALID, "a trigger of database \"%s\" cannot be of a table in \"%s\"",
-                    stmt->sql->schema->names[d->database], table->schema);
+        return FAIL(SDB_INVALID, "trigger %s cannot reference objects in database %s", d->name,
+                    table->schema);
     TRY(sdb__ddl_judge_time(d, table));
-    TRY(judge_owner(table->name));
+    TRY(judge_owner(table->name, false));
     TRY(sdb__ddl_text(&stmt->parse, &text));
     if (d->database == table->database) TRY(sdb__ddl_claim(stmt, table)); /* else it is its own */
     target = table->name;
@@ -451,9 +467,10 @@ static sdb_status keep_name(struct sdb_stmt *stmt, const char **name)
     return SDB_OK;
 }
 
-static sdb_status unsteady(const char *name)
+static sdb_status unsteady(const char *name, const char *where)
 {
-    return FAIL(SDB_INVALID, "index \"%s\" calls a function that is not deterministic", name);
+    return FAIL(SDB_INVALID, "non-deterministic functions prohibited in %s; index \"%s\" calls one",
+                where, name);
 }
 
 /* Will the schema be able to read it? */
@@ -475,12 +492,14 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
-    if (!table || table->is_view)
-        return FAIL(SDB_INVALID, "there is no table \"%s\"", d->on);
-    TRY(judge_owner(table->name));
-    if (d->where && !sdb__expr_walk(d->where, is_steady, stmt->sql)) return unsteady(d->name);
+    if (!table) return no_such_target(stmt, d);
+    if (table->is_view) return FAIL(SDB_INVALID, "views may not be indexed");
+    TRY(judge_owner(table->name, true));
+    if (d->where && !sdb__expr_walk(d->where, is_steady, stmt->sql))
+        return unsteady(d->name, "partial index WHERE clauses");
     for (const struct item *i = d->keys.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, is_steady, stmt->sql)) return unsteady(d->name);
+        if (!sdb__expr_walk(i->expr, is_steady, stmt->sql))
+            return unsteady(d->name, "index expressions");
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
     TRY(judge_index(stmt, d, table));
     TRY(sdb__ddl_claim(stmt, table));
@@ -536,12 +555,13 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
 
     if (!table || table->is_view != is_view) {
         if (d->lenient && !table) return SDB_OK;
-        return FAIL(SDB_INVALID, table ? is_view ? "\"%s\" is a table: DROP TABLE"
-                                                 : "\"%s\" is a view: DROP VIEW"
-                                       : "there is no table or view \"%s\"", d->name);
+        return FAIL(SDB_INVALID, table ? is_view ? "use DROP TABLE to delete table %s"
+                                                 : "use DROP VIEW to delete view %s"
+                                       : is_view ? "no such view: %s" : "no such table: %s",
+                    d->name);
     }
     if (is_needed(table->name))
-        return FAIL(SDB_INVALID, "table \"%s\" cannot be dropped: others need it", table->name);
+        return FAIL(SDB_INVALID, "table %s may not be dropped", table->name);
     database = table->database;
     if (table->autoincrement)
         TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
@@ -561,10 +581,10 @@ static sdb_status drop_index(struct sdb_stmt *stmt, const struct definition *d)
     int database;
 
     if (!index && d->lenient) return SDB_OK;
-    if (!index) return FAIL(SDB_INVALID, "there is no index \"%s\"", d->name);
+    if (!index) return FAIL(SDB_INVALID, "no such index: %s", d->name);
     if (!index->text)
-        return FAIL(SDB_INVALID, "index \"%s\" is that of a constraint of table \"%s\"", d->name,
-                    index->table->name);
+        return FAIL(SDB_INVALID,
+                    "index associated with UNIQUE or PRIMARY KEY constraint cannot be dropped");
     database = index->table->database;
     TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "idx", index->name));
     index = sdb__schema_index(stmt->sql->schema, database, d->name);
@@ -577,7 +597,7 @@ static sdb_status drop_trigger(struct sdb_stmt *stmt, const struct definition *d
         sdb__schema_trigger(stmt->sql->schema, d->database, d->name);
 
     if (!trigger)
-        return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "there is no trigger \"%s\"", d->name);
+        return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "no such trigger: %s", d->name);
     for (const struct table *t = stmt->sql->schema->tables; t; t = t->next)
         for (const struct trigger *g = t->triggers; g; g = g->next)
             if (g == trigger && g->database == t->database) TRY(sdb__ddl_claim(stmt, t));
@@ -592,11 +612,12 @@ static sdb_status find_database(const struct schema *schema, enum statement_kind
 
     d->database = sdb__schema_database(schema, d->schema);
     if (d->database == DATABASES_MOST)
-        return FAIL(SDB_INVALID, "there is no database \"%s\"", d->schema);
+        return FAIL(SDB_INVALID, "unknown database %s", d->schema);
     if (d->temporary) {
         if (d->schema && d->database != DATABASE_TEMP)
-            return FAIL(SDB_INVALID, "what is temporary is in no database but temp: \"%s\"",
-                        d->name);
+            return FAIL(SDB_INVALID, kind == STATEMENT_CREATE_TRIGGER
+                        ? "temporary trigger may not have qualified name"
+                        : "temporary table name must be unqualified");
         d->database = DATABASE_TEMP;
     }
     if (d->database != DATABASE_ANY || kind > STATEMENT_CREATE_TRIGGER) return SDB_OK;
@@ -609,8 +630,8 @@ sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
 {
     for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
         if (s != stmt && s->steps && !sdb_stmt_reads_only(s))
-            return FAIL(SDB_BUSY, "a function cannot make an index or alter a table while the "
-                        "statement that calls it writes");
+            return FAIL(SDB_BUSY, "cannot create an index or alter a table from within an SQL "
+                        "function while the calling statement writes");
     return SDB_OK;
 }
 
@@ -626,7 +647,10 @@ sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
         TRY(sdb__ddl_judge_callers(stmt));
     TRY(find_database(stmt->sql->schema, kind, d));
     if (stmt->parse.params && (stmt->parse.statement->kind != STATEMENT_CREATE_TABLE || !d->select))
-        return FAIL(SDB_INVALID, "a definition has no parameters: \"%s\"", d->name);
+        return FAIL(SDB_INVALID, kind == STATEMENT_CREATE_VIEW
+                    ? "parameters are not allowed in views"
+                    : kind == STATEMENT_CREATE_TRIGGER ? "trigger cannot use variables"
+                    : "parameters are not allowed in table or index definitions");
     if (kind == STATEMENT_CREATE_TABLE && stmt->sql->bears_mistakes &&
         strcmp(d->name, "sqlite_sequence") == 0)
         return create_sequences(stmt, d);

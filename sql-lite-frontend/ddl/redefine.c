@@ -45,11 +45,12 @@ static void judge_change(struct parse *p, const struct change *change)
 {
     for (const struct item *i = change->columns.first; i; i = i->next)
         if (sdb__name_compare(i->name, "sql") != 0 || i->next)
-            sdb__parse_fail(p, SDB_INVALID, i->at, "of %s only sql can be set: names change by "
-                            "ALTER TABLE", change->table->name);
+            sdb__parse_fail(p, SDB_INVALID, i->at, "only the sql column of %s can be updated; use "
+                            "ALTER TABLE to rename an object", change->table->name);
     if (change->from.count || change->returning.count || change->conflict)
-        sdb__parse_fail(p, SDB_INVALID, change->table->at, "a change of %s has no OR, no FROM and "
-                        "no RETURNING", change->table->name);
+        sdb__parse_fail(p, SDB_INVALID, change->table->at,
+                        "OR, FROM and RETURNING are not supported when modifying %s",
+                        change->table->name);
 }
 
 /* SELECT text, number FROM sqlite_schema WHERE …; of a DELETE the number alone. */
@@ -74,7 +75,7 @@ struct op *sdb__redefine_plan(struct sdb_stmt *stmt, struct resolver *r)
     if (r->p->status == SDB_OK) sdb__resolve_select(r, core, NULL, names);
     if (core->aggregates || core->windowed)
         sdb__parse_fail(r->p, SDB_INVALID, source->at,
-                        "a column is set to something of its row: no aggregate, and no window");
+                        "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
     *number = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .name = "",
                             .column = (int)source->column_count - 1};
@@ -120,7 +121,8 @@ static sdb_status find_entry(const struct schema *schema, int database, int64_t 
             if (i->database == database && i->id == id)
                 *out = defined(STATEMENT_CREATE_TRIGGER, i->id, i->name, t, NULL, i->text);
     }
-    return out->table ? SDB_OK : FAIL(SDB_INVALID, "a function has dropped what was to be changed");
+    return out->table ? SDB_OK : FAIL(SDB_INVALID,
+                                      "an SQL function dropped the object that was being modified");
 }
 
 static sdb_status put(struct sdb_stmt *stmt, int database, const struct entry *entry)
@@ -177,12 +179,12 @@ static const char *column_differs(const struct shape *old, const struct shape *n
 {
     const struct column *a = &old->table->columns[number], *b = &new->table->columns[number];
 
-    if (sdb__name_compare(a->name, b->name) != 0) return "name or place";
+    if (sdb__name_compare(a->name, b->name) != 0) return "name or position";
     if (a->affinity != b->affinity || a->strict.type != b->strict.type ||
         a->strict.precision != b->strict.precision || a->strict.places != b->strict.places)
-        return "kind of values";
+        return "type";
     if (sdb__name_compare(column_collation(a), column_collation(b)) != 0) return "collation";
-    return is_computed_alike(old, new, number) ? NULL : "formula";
+    return is_computed_alike(old, new, number) ? NULL : "generating expression";
 }
 
 static bool is_same_key(const struct index *a, const struct index *b)
@@ -208,29 +210,29 @@ static bool has_same_keys(struct table *old, struct table *new)
            old->twin_place == new->twin_place;
 }
 
-#define COPY_IT "make another table, and copy them"
+#define COPY_IT "create a new table and copy the rows"
 
 static sdb_status judge_shape(struct sdb_sql *sql, const struct shape *old, const struct shape *new)
 {
     struct table *a = old->table, *b = new->table;
 
     if (a->column_count != b->column_count)
-        return FAIL(SDB_INVALID, "its rows have %u columns, not %u: ALTER TABLE adds and drops "
-                    "them", a->column_count, b->column_count);
+        return FAIL(SDB_INVALID, "the stored rows have %u columns, not %u; use ALTER TABLE to add "
+                    "or drop columns", a->column_count, b->column_count);
     if (a->without_rowid != b->without_rowid || a->strict != b->strict || a->engine != b->engine)
-        return FAIL(SDB_INVALID, "its rows are stored as WITHOUT ROWID, STRICT and ENGINE say: "
+        return FAIL(SDB_INVALID, "WITHOUT ROWID, STRICT and ENGINE cannot be changed; "
                     COPY_IT);
     for (unsigned i = 0; i < a->column_count; i++) {
         const char *what = column_differs(old, new, i);
 
         if (what)
-            return FAIL(SDB_INVALID, "column \"%s\" would have another %s than in the rows that "
-                        "are stored: " COPY_IT, a->columns[i].name, what);
+            return FAIL(SDB_INVALID, "column \"%s\" cannot change its %s; " COPY_IT,
+                        a->columns[i].name, what);
         TRY(sdb__ddl_judge_column(sql, &b->columns[i]));
     }
     if (has_same_keys(a, b)) return SDB_OK;
-    return FAIL(SDB_INVALID, "its rows are stored and indexed by its PRIMARY KEY and each UNIQUE, "
-                "in their order: " COPY_IT);
+    return FAIL(SDB_INVALID,
+                "PRIMARY KEY and UNIQUE constraints cannot be changed or reordered; " COPY_IT);
 }
 
 /* ---- rows that are there ------------------------------------------------------------------ */
@@ -324,9 +326,9 @@ static sdb_status set_table(struct sdb_stmt *stmt, const struct table *table,
     struct shape old, new;
 
     if (strncmp(table->name, "sqlite_", 7) == 0)
-        return FAIL(SDB_INVALID, "it is one of the database's own");
+        return FAIL(SDB_INVALID, "it is a system table");
     if (table->references && stmt->sql->doubts) /* which know theirs by its number */
-        return FAIL(SDB_INVALID, "foreign keys wait for the end of the transaction: COMMIT first");
+        return FAIL(SDB_INVALID, "deferred foreign key checks are pending; COMMIT first");
     TRY(read_shape(stmt, table->text, &old));
     TRY(read_shape(stmt, entry->text, &new));
     TRY(judge_shape(stmt->sql, &old, &new));
@@ -353,7 +355,7 @@ static sdb_status read_text(struct sdb_stmt *stmt, const struct defined *d, cons
     size_t size;
 
     if (v->type != VALUE_TEXT || !v->size || memchr(v->data, 0, v->size))
-        return FAIL(SDB_INVALID, "its definition is a text, and no empty one");
+        return FAIL(SDB_INVALID, "the definition must be non-empty text");
     text = sdb__string_keep(&stmt->arena, v->data, v->size);
     if (!text) return SDB_NOMEM;
     end = text + v->size;
@@ -365,11 +367,12 @@ static sdb_status read_text(struct sdb_stmt *stmt, const struct defined *d, cons
     text += size;
     if (s->kind != d->kind || s->explain || s->analyze || next_word(&text, end).size ||
         p->params || (s->kind == STATEMENT_CREATE_TABLE && s->definition->select))
-        return FAIL(SDB_INVALID, "its text has to define such a one, without parameters, and do "
-                    "nothing else");
+        return FAIL(SDB_INVALID, "the definition must be one CREATE statement for the same type of "
+                    "object, without parameters");
     if (s->definition->schema || s->definition->temporary ||
         strcmp(s->definition->name, d->entry.name) != 0)
-        return FAIL(SDB_INVALID, "its text has to keep its name, without TEMP or a database");
+        return FAIL(SDB_INVALID,
+                    "the definition must keep the name, without TEMP or a schema prefix");
     return SDB_OK;
 }
 
@@ -384,7 +387,8 @@ static sdb_status set_text(struct sdb_stmt *stmt, int database, const struct def
 
     if (sdb__value_compare(text, &before, ORDERED_BYTES) == 0) return SDB_OK;
     if (d->kind == STATEMENT_CREATE_INDEX)
-        return FAIL(SDB_INVALID, "its entries were made by its text: drop it, and make it anew");
+        return FAIL(SDB_INVALID,
+                    "an index definition cannot be edited; drop the index and recreate it");
     TRY(read_text(stmt, d, text, &p));
     new = p.statement->definition;
     new->database = database;
@@ -395,7 +399,7 @@ static sdb_status set_text(struct sdb_stmt *stmt, int database, const struct def
     else if (sdb__schema_fires(stmt->sql->schema, d->table->database, new) == d->table)
         TRY(sdb__ddl_judge_time(new, d->table));
     else
-        return FAIL(SDB_INVALID, "it has to stay one of \"%s\"", d->table->name);
+        return FAIL(SDB_INVALID, "the trigger must stay on \"%s\"", d->table->name);
     TRY(sdb__ddl_qualify_target(stmt, database, d->table->database, &entry.table));
     return put(stmt, database, &entry);
 }
@@ -412,7 +416,7 @@ static sdb_status update(struct sdb_stmt *stmt, int database, const struct value
     schema->uses++; /* the connection reads it anew meanwhile */
     status = set_text(stmt, database, &d, &row[0]);
     if (status == SDB_INVALID)
-        (void)sdb__status_add(status, "%s %s cannot be defined so", d.entry.kind, d.entry.name);
+        (void)sdb__status_add(status, "cannot redefine %s %s", d.entry.kind, d.entry.name);
     sdb__schema_free(schema, stmt->sql->allocator);
     return status;
 }
@@ -455,7 +459,7 @@ static sdb_status delete_all(struct sdb_stmt *stmt, int database, const struct r
         TRY(find_entry(stmt->sql->schema, database, going->rows[i][0].i, &d));
         by = needed_by(stmt->sql->schema, database, &d, going);
         if (by)
-            return FAIL(SDB_INVALID, "%s \"%s\" cannot be deleted without \"%s\", which needs it",
+            return FAIL(SDB_INVALID, "cannot delete %s \"%s\": \"%s\" depends on it",
                         d.entry.kind, d.entry.name, by);
         TRY(sdb__ddl_drop_entry(stmt, database, d.entry.id, d.keyspace));
     }

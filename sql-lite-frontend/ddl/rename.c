@@ -110,7 +110,7 @@ static sdb_status look_at_view(struct renaming *r, struct watcher *w, const stru
     sdb__resolve_select(&resolver, own.statement->definition->select, NULL, NULL);
     if (own.status == SDB_NOMEM) return SDB_NOMEM;
     if (own.status != SDB_OK && is_in_the_way(w, view->database))
-        return sdb__status_add(own.status, "view \"%s\"", view->name);
+        return sdb__status_add(own.status, "error in view %s", view->name);
     if (own.status != SDB_OK && r->stmt->sql->bears_mistakes) r->count = 0;
     return add(w, last,
                (struct renamed){.database = view->database, .id = view->id, .kind = "view",
@@ -175,7 +175,7 @@ sdb_status sdb__rename_users_write(struct renaming *r, const struct renamed *lis
         sdb_status status = u->is_judged ? judge(r->stmt, table, trigger) : SDB_OK;
 
         if (status == SDB_INVALID && !trigger) /* which has said its name */
-            return sdb__status_add(status, "view \"%s\"", u->name);
+            return sdb__status_add(status, "error in view %s", u->name);
         TRY(status);
     }
     return SDB_OK;

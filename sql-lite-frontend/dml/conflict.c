@@ -82,8 +82,8 @@ void sdb__writer_order(struct writer *w, struct parse *p)
     for (const struct upsert *u = w->upserts; u; u = u->next) {
         if (!is_for_some(w, u))
             sdb__parse_fail(p, SDB_INVALID, u->target.first->expr->at,
-                            "no primary key or unique index of \"%s\" has exactly these columns "
-                            "(and, if it is partial, this WHERE)", w->table->name);
+                            "ON CONFLICT clause does not match any PRIMARY KEY or UNIQUE "
+                            "constraint");
         if (u->target.first) add_trials(w, u, false);
     }
     add_trials(w, NULL, false);

@@ -35,7 +35,9 @@ static sdb_status compute(struct writer *w, const struct index *index, struct co
     run->now_ms = 0;
     status = sdb__code_value(code, &w->eval, out);
     if (status == SDB_OK && run->now_ms)
-        status = FAIL(SDB_INVALID, "index \"%s\" would depend on what time it is", index->name);
+        status = FAIL(SDB_INVALID,
+                      "non-deterministic use of a date or time function in index \"%s\"",
+                      index->name);
     run->now_ms = now;
     return status;
 }
@@ -309,7 +311,8 @@ sdb_status sdb__writer_verified(struct writer *w)
         if (i->state == INDEX_STALE) continue;
         TRY(sdb_count(writer_txn(w), i->keyspace, NULL, &count));
         if (count != w->entries[at])
-            return FAIL(SDB_CORRUPT, "wrong # of entries in index %s: %llu, of %llu rows", i->name,
+            return FAIL(SDB_CORRUPT, "wrong # of entries in index %s: found %llu, expected %llu",
+                        i->name,
                         (unsigned long long)count, (unsigned long long)w->entries[at]);
     }
     return SDB_OK;

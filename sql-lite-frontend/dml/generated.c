@@ -54,7 +54,7 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
             w->generated[w->generated_count++].column = (int)i;
         }
         if (w->generated_count == before)
-            sdb__parse_fail(r->p, SDB_INVALID, 0, "column \"%s\" is computed of itself",
+            sdb__parse_fail(r->p, SDB_INVALID, 0, "generated column loop on \"%s\"",
                             table->columns[left].name);
     }
 }

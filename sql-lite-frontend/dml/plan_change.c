@@ -14,7 +14,7 @@
 
 /* The column that a name means; false: there is none. */
 static bool find_target(struct resolver *r, const struct source *source, const struct item *name,
-                        int *out)
+                        bool is_insert, int *out)
 {
     struct expr x = {.kind = EXPR_NAME, .name = name->name, .at = name->at};
     const struct table *table = source->table;
@@ -22,23 +22,26 @@ static bool find_target(struct resolver *r, const struct source *source, const s
     *out = sdb__table_column(table, name->name);
     if (*out < ROWID && !table->without_rowid && sdb__name_is_rowid(name->name)) *out = ROWID;
     if (*out >= 0 && table->columns[*out].generated)
-        sdb__parse_fail(r->p, SDB_INVALID, x.at, "column \"%s\" is computed: nothing can be put "
-                        "into it", name->name);
+        sdb__parse_fail(r->p, SDB_INVALID, x.at, "cannot %s generated column \"%s\"", is_insert
+                        ? "INSERT into" : "UPDATE", name->name);
     sdb__watch_target(r, source, *out, name->at);
     if (*out >= ROWID) return true;
-    sdb__parse_fail(r->p, SDB_INVALID, x.at, "table \"%s\" has no column \"%s\"", table->name,
-                    name->name);
+    if (is_insert)
+        sdb__parse_fail(r->p, SDB_INVALID, x.at, "table %s has no column named %s", table->name,
+                        name->name);
+    else
+        sdb__parse_fail(r->p, SDB_INVALID, x.at, "no such column: %s", name->name);
     return false;
 }
 
 static int *find_targets(struct planner *planner, struct resolver *r, const struct source *source,
-                         const struct items *names)
+                         const struct items *names, bool is_insert)
 {
     int *targets = sdb__plan_alloc(planner, names->count, sizeof *targets);
     unsigned count = 0;
 
     for (const struct item *i = names->first; targets && i; i = i->next)
-        if (!find_target(r, source, i, &targets[count++])) return NULL;
+        if (!find_target(r, source, i, is_insert, &targets[count++])) return NULL;
     return targets;
 }
 
@@ -173,7 +176,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
     sdb__resolve_select(r, core, c->outer, names);
     if ((core->aggregates || core->windowed) && !from.count)
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
-                        "a column is set to something of its row: no aggregate, and no window");
+                        "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
     add_old_row(r, core, copy, c->writer->table->column_count);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
@@ -278,7 +281,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
     if (!c->upsert_count) return true;
     if (c->is_view)
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
-                        "\"%s\" is a view: it has no keys for ON CONFLICT", table->name);
+                        "cannot UPSERT a view");
     if (r->p->status != SDB_OK) return false;
     *there = *change->table;
     *excluded = (struct source){.schema = change->table->schema, .name = change->table->name,
@@ -318,7 +321,7 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
             (void)sdb__expr_walk(i->expr, pin_subquery, c);
         (void)sdb__expr_walk(u->where, pin_subquery, c);
         to->upsert = u;
-        to->targets = find_targets(planner, r, there, &u->sets);
+        to->targets = find_targets(planner, r, there, &u->sets, false);
         planner->next_source = r->next_source;
         to->codes = sdb__plan_codes(planner, &u->sets, 0, &scope);
         if (!to->targets || !to->codes ||
@@ -355,7 +358,8 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
 
     c->target_count = change->columns.count ? change->columns.count : source->table->column_count;
     c->targets = sdb__plan_alloc(planner, c->target_count, sizeof *c->targets);
-    if (change->columns.count) c->targets = find_targets(planner, r, source, &change->columns);
+    if (change->columns.count) c->targets = find_targets(planner, r, source, &change->columns,
+                                                         true);
     if (!c->targets) return false;
     if (!change->columns.count) c->target_count = 0;
     for (unsigned i = 0; !change->columns.count && i < source->table->column_count; i++)
@@ -373,7 +377,10 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     if (!change->columns.count && is_copy(select, source->table))
         for (c->target_count = 0; c->target_count < width; c->target_count++)
             c->targets[c->target_count] = (int)c->target_count;
-    if (width != c->target_count)
+    if (width != c->target_count && !change->columns.count)
+        sdb__parse_fail(r->p, SDB_INVALID, select->at, "table %s has %u columns but %u values were "
+                        "supplied", source->name, c->target_count, width);
+    else if (width != c->target_count)
         sdb__parse_fail(r->p, SDB_INVALID, select->at, "%u values for %u columns", width,
                         c->target_count);
     if (r->p->status != SDB_OK) return false;
@@ -498,10 +505,10 @@ static void refuse_target(struct resolver *r, const struct source *target)
 {
     if (sdb__catalog_of(DATABASE_ANY, target->name) == DATABASE_ANY)
         sdb__parse_fail(r->p, SDB_INVALID, target->at,
-                        "\"%s\" is a view: its rows are those of its tables", target->name);
+                        "cannot modify %s because it is a view", target->name);
     else
-        sdb__parse_fail(r->p, SDB_INVALID, target->at, "table %s may not be modified, but with "
-                        "PRAGMA writable_schema by an UPDATE or DELETE outside of triggers",
+        sdb__parse_fail(r->p, SDB_INVALID, target->at, "table %s may not be modified; only a "
+                        "top-level UPDATE or DELETE with PRAGMA writable_schema can change it",
                         target->name);
 }
 
@@ -552,7 +559,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     } else {
         c->target_count = change->columns.count;
         c->is_joined = change->from.count && !c->is_view;
-        c->targets = find_targets(planner, r, change->table, &change->columns);
+        c->targets = find_targets(planner, r, change->table, &change->columns, false);
         c->rows = c->targets ? plan_old_rows(planner, r, change, names, c) : NULL;
         if (c->rows && c->is_joined) c->rows = plan_by_keys(planner, c);
         good = c->rows != NULL;

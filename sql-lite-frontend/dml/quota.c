@@ -35,8 +35,8 @@ static sdb_status judge_database(const struct database *d, uint64_t more_bytes)
     if (sdb__db_content_pages(d->db, more_bytes) <= d->pages_most) return SDB_OK;
     TRY(sdb__db_tidy(d->db));
     if (sdb__db_content_pages(d->db, more_bytes) <= d->pages_most) return SDB_OK;
-    return FAIL(SDB_FULL, "database \"%s\" is full: it may have %u pages; delete rows and commit, "
-                "or raise PRAGMA max_page_count", d->name, d->pages_most);
+    return FAIL(SDB_FULL, "database or disk is full; \"%s\" is limited to %u pages: delete rows "
+                "and commit, or raise PRAGMA max_page_count", d->name, d->pages_most);
 }
 
 sdb_status sdb__quota_judge(const struct run *run)

@@ -99,10 +99,12 @@ static struct link link_of(const struct schema *schema, const struct table *chil
 
 static sdb_status mismatch(const struct link *l)
 {
-    return FAIL(SDB_INVALID, l->parent ? "foreign key mismatch: \"%s\" refers to columns of "
-                                         "\"%s\" that are not there, or no key"
-                                       : "table \"%s\" refers to \"%s\", which is not there",
-                l->child->name, l->reference->parent);
+    if (!l->parent)
+        return FAIL(SDB_INVALID, "no such table: %s.%s; a foreign key of \"%s\" references it",
+                    l->child->schema, l->reference->parent, l->child->name);
+    return FAIL(SDB_INVALID, "foreign key mismatch - \"%s\" referencing \"%s\"; the parent "
+                "columns must exist and have a PRIMARY KEY or UNIQUE constraint", l->child->name,
+                l->reference->parent);
 }
 
 unsigned sdb__references_count(const struct table *table)

@@ -40,7 +40,8 @@ static sdb_status read_sequence(struct writer *w)
     sdb_status status;
 
     if (!w->sequences || w->sequences->is_view)
-        return FAIL(SDB_CORRUPT, "table sqlite_sequence is missing, which \"%s\" needs",
+        return FAIL(SDB_CORRUPT,
+                    "table sqlite_sequence is missing; AUTOINCREMENT table \"%s\" requires it",
                     w->table->name);
     w->sequence_row = 1;
     w->sequence = -1;
@@ -54,8 +55,8 @@ static sdb_status read_sequence(struct writer *w)
             break;
         }
         if (w->sequence_row == INT64_MAX) {
-            status = FAIL(SDB_FULL, "table sqlite_sequence has a row with the highest number: none "
-                          "is left for \"%s\"", w->table->name);
+            status = FAIL(SDB_FULL, "database or disk is full; sqlite_sequence has no rowid left "
+                          "for table \"%s\"", w->table->name);
             break;
         }
         w->sequence_row++; /* behind all others, if there is none */
@@ -127,7 +128,8 @@ static sdb_status free_number(struct writer *w, int64_t *out)
         TRY(is_taken(w, *out, &taken));
         if (!taken) return SDB_OK;
     }
-    return FAIL(SDB_FULL, "table \"%s\" has a row with the highest number", w->table->name);
+    return FAIL(SDB_FULL, "database or disk is full; table \"%s\" has no rowid left",
+                w->table->name);
 }
 
 /* A number that no row has. */
@@ -143,7 +145,7 @@ static sdb_status next_number(struct writer *w, int64_t *out)
 sdb_status sdb__number_mismatch(const struct writer *w)
 {
     w->eval.run->broken = CONFLICT_ABORT;
-    return FAIL(SDB_CONSTRAINT, "the number of a row of table \"%s\" is an integer",
+    return FAIL(SDB_CONSTRAINT, "datatype mismatch; the rowid of table \"%s\" must be an integer",
                 w->table->name);
 }
 

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/dml/references.h"
@@ -161,15 +162,18 @@ static sdb_status judge_type(struct writer *w, const struct column *c, struct va
 {
     static const char *const names[] = {"NULL", "INTEGER", "REAL", "TEXT", "BLOB"};
     sdb_status status = sdb__strict_take(c->strict, &w->eval.texts, v);
+    char type[40];
 
     if (status != SDB_END) return status;
+    (void)snprintf(type, sizeof type, "%s", c->type);
+    for (char *at = type; *at; at++) *at = (char)ascii_to_upper(*at);
     w->eval.run->broken = CONFLICT_ABORT;
     if (v->type == VALUE_TEXT && c->affinity == AFFINITY_TEXT) /* a type of its own */
         return FAIL(SDB_CONSTRAINT, "cannot store '%.*s' in %s column %s.%s",
-                    (int)(v->size < 40 ? v->size : 40), (const char *)v->data, c->type,
+                    (int)(v->size < 40 ? v->size : 40), (const char *)v->data, type,
                     w->table->name, c->name);
     return FAIL(SDB_CONSTRAINT, "cannot store %s value in %s column %s.%s", names[v->type],
-                c->type, w->table->name, c->name);
+                type, w->table->name, c->name);
 }
 
 /* Types, NOT NULL and CHECK. *out_skip: IGNORE. */
@@ -254,7 +258,9 @@ static sdb_status read_other(struct writer *w)
     }
     TRY(sdb_get(writer_txn(w), w->table->keyspace, slice(&w->other_key), &record));
     if (!sdb__record_get(record.data, record.size, wanted, count, missing, out))
-        return FAIL(SDB_CORRUPT, "a row of table \"%s\" is damaged", w->table->name);
+        return FAIL(SDB_CORRUPT,
+                    "table \"%s\" has a corrupt row; run sdb check and restore a backup",
+                    w->table->name);
     for (unsigned i = 0; i < count; i++) TRY(sdb__value_keep(&w->other_texts, &w->other[i]));
     w->other[count] = w->table->without_rowid ? value_null()
                                               : value_int(get_row_number(w->other_key.data));
@@ -553,8 +559,8 @@ static sdb_status read_again(struct writer *w, sdb_slice key, const struct value
     note_stays(w, NULL);
     if (status == SDB_NOTFOUND) {
         w->eval.run->broken = CONFLICT_ABORT;
-        return FAIL(SDB_CONSTRAINT, "constraint failed: what was done for the rows that were in "
-                    "the way has removed this one, too");
+        return FAIL(SDB_CONSTRAINT, "constraint failed: a trigger or foreign key action run by "
+                    "REPLACE deleted the row being updated");
     }
     *old = w->other;
     return status;

@@ -100,7 +100,8 @@ sdb_status sdb__keyset_add(struct keyset *set, struct run *run, const void *data
     *out_new = !slot->number;
     *out_number = *out_new ? set->count : slot->number - 1;
     if (!*out_new) return SDB_OK;
-    if (set->count >= UINT32_MAX - 1) return FAIL(SDB_LIMIT, "more than 4 billion keys");
+    if (set->count >= UINT32_MAX - 1) return FAIL(SDB_LIMIT, "a hash table exceeds the limit of 4 "
+                                                  "billion keys");
     TRY(sdb__mem_reserve(run->allocator, &set->keys, &set->capacity, set->count + 1,
                          sizeof *set->keys));
     if (size > HEAD) {

@@ -91,11 +91,11 @@ sdb_status sdb__run_stop(const struct run *run)
     struct watch *watch = run->watch;
 
     if (atomic_load(&watch->interrupted))
-        return FAIL(SDB_CANCELLED, "the statement was interrupted");
+        return FAIL(SDB_CANCELLED, "interrupted");
     if (run->deadline_ns && sdb__clock_now_ns() > run->deadline_ns)
-        return FAIL(SDB_TIMEOUT, "the statement took longer than it may");
+        return FAIL(SDB_TIMEOUT, "interrupted; the statement exceeded its time limit");
     if (watch->progress && watch->progress(watch->context))
-        return FAIL(SDB_CANCELLED, "the statement was interrupted by its program");
+        return FAIL(SDB_CANCELLED, "interrupted; the progress handler cancelled the statement");
     return SDB_OK;
 }
 
@@ -385,7 +385,7 @@ static sdb_status number_of(struct op *op, struct code *code, int64_t standard, 
     number = *value;
     TRY(sdb__value_apply(&op->eval.texts, AFFINITY_INTEGER, &number));
     if (number.type != VALUE_INT)
-        return FAIL(SDB_INVALID, "LIMIT and OFFSET are whole numbers");
+        return FAIL(SDB_INVALID, "datatype mismatch; LIMIT and OFFSET must be integers");
     *out = number.i;
     return SDB_OK;
 }

@@ -12,8 +12,8 @@ sdb_status sdb__run_hold(struct run *run, uint64_t *counted, uint64_t bytes)
     run->memory = run->memory - *counted + bytes;
     *counted = bytes;
     if (run->memory <= run->memory_most) return SDB_OK;
-    return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory: have it sort, "
-                "group or join less, or raise memory_bytes (PRAGMA soft_heap_limit)",
+    return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of memory; sort, group or "
+                "join fewer rows, or raise memory_bytes (PRAGMA soft_heap_limit)",
                 (unsigned long long)run->memory_most);
 }
 

@@ -116,8 +116,8 @@ static sdb_status judge_order(struct spool *s, sdb_slice key)
 
     if (s->only.size && memcmp(s->only.data, key.data, sure) == 0 &&
         memcmp(s->only.data, key.data, key.size) != 0)
-        return FAIL(SDB_LIMIT, "texts that begin alike for 64 KiB cannot be sorted outside of "
-                    "memory: raise memory_bytes");
+        return FAIL(SDB_LIMIT, "an external sort cannot order keys whose first 64 KiB are equal; "
+                    "raise memory_bytes");
     return note(s, key);
 }
 

@@ -28,7 +28,7 @@ sdb_status sdb__tiers_add(struct tiers *t, struct run *run, sdb_slice key, const
 
     if (key.size < SDB_KEY_MAX) return sdb__spool_add_values(to, run, key, row, t->width);
     if (!t->width) return sdb__spool_add_values(to, run, key, &whole, 1); /* I2 */
-    return FAIL(SDB_LIMIT, "rows cannot wait outside of memory in the order of texts of 64 KiB: "
+    return FAIL(SDB_LIMIT, "a recursive query cannot spill rows with sort keys of 64 KiB or more; "
                 "raise memory_bytes");
 }
 

@@ -446,8 +446,8 @@ struct select *sdb__select_copy(struct parse *p, const struct select *select)
     struct select *s;
 
     if (p->status == SDB_OK && names && !select->before && ++names->copies > COPIES_MOST)
-        sdb__parse_fail(p, SDB_LIMIT, NOWHERE, "queries are nested too deeply: one would be "
-                        "planned more than %d times; have some be MATERIALIZED", COPIES_MOST);
+        sdb__parse_fail(p, SDB_LIMIT, NOWHERE, "queries are nested too deeply: a subquery would be "
+                        "planned more than %d times; mark some CTEs MATERIALIZED", COPIES_MOST);
     s = sdb__parse_alloc(p, sizeof *s);
     *s = *select;
     if (p->status != SDB_OK) return s;

@@ -31,7 +31,7 @@ static sdb_status give(const struct call *call, const struct decimal *d, struct 
 
 static sdb_status too_long(const struct call *call)
 {
-    return FAIL(SDB_LIMIT, "%s(): a decimal of more than %d digits", call->function->name,
+    return FAIL(SDB_LIMIT, "%s(): decimal exceeds the limit of %d digits", call->function->name,
                 DECIMAL_MOST);
 }
 

@@ -12,7 +12,7 @@
 
 static sdb_status alloc(const struct call *call, size_t size, uint8_t **out)
 {
-    if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "a text of more than 2 GiB");
+    if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "string or blob too big; the limit is 2 GiB");
     *out = sdb__arena_alloc(call->arena, size);
     return *out ? SDB_OK : SDB_NOMEM;
 }
@@ -168,7 +168,7 @@ static sdb_status f_unistr(ARGS)
             continue;
         }
         taken = read_escape(++at, end, &code);
-        if (!taken) return FAIL(SDB_INVALID, "unistr(): \\ is followed by no Unicode escape");
+        if (!taken) return FAIL(SDB_INVALID, "invalid Unicode escape");
         size += sdb__utf8_put(data + size, code > 0x10ffff ? 0xfffd : code);
         at += taken;
     }

@@ -161,7 +161,7 @@ static sdb_status find(const struct call *call, struct json document, const stru
     case JSON_FOUND: return SDB_OK;
     case JSON_MISSING: return SDB_END;
     default:
-        return FAIL(SDB_INVALID, "JSON path error near '%.*s'", (int)text.size,
+        return FAIL(SDB_INVALID, "bad JSON path: '%.*s'", (int)text.size,
                     (const char *)text.data);
     }
 }
@@ -320,7 +320,7 @@ static sdb_status f_array(ARGS)
 static sdb_status put_member(const struct call *call, struct grown *g, const struct value *name,
                              const struct value *value)
 {
-    if (name->type != VALUE_TEXT) return FAIL(SDB_INVALID, "names in JSON objects must be TEXT");
+    if (name->type != VALUE_TEXT) return FAIL(SDB_INVALID, "json_object() labels must be TEXT");
     TRY(sdb__json_string(call, g, name->data, name->size));
     TRY(sdb__grown_add(call, g, ":", 1));
     return put_value(call, g, value);
@@ -408,7 +408,8 @@ static sdb_status put_wrapped(const struct call *call, struct grown *g, const ch
 
     *out_good = true;
     if (at == end) return put_value(call, g, value);
-    if (depth > DEPTH_JSON) return FAIL(SDB_LIMIT, "a JSON path of more than %d steps", DEPTH_JSON);
+    if (depth > DEPTH_JSON) return FAIL(SDB_LIMIT, "JSON path too deep; the limit is %d steps",
+                                        DEPTH_JSON);
     if (!sdb__json_step(&at, end, &step) ||
         (!step.name && step.number && step.number != INT64_MAX)) {
         *out_good = false;
@@ -445,7 +446,8 @@ static sdb_status insert_element(const struct call *call, struct grown *g, struc
 {
     if (is_found && place->value.from == document.from) return SDB_OK;
     if (is_found ? *place->inside.from != '[' : place->can_add && place->end[-1] != ']')
-        return FAIL(SDB_INVALID, "json_array_insert(): the path is not an array element");
+        return FAIL(SDB_INVALID, "not an array element; json_array_insert() requires a path that "
+                    "ends in an array index");
     if (!is_found) return SDB_OK;
     TRY(put_json(call, g, document.from, place->value.from));
     TRY(put_value(call, g, value));
@@ -462,7 +464,8 @@ static sdb_status change(ARGS, int what)
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (count % 2 == 0)
-        return FAIL(SDB_INVALID, "a function that changes JSON takes pairs of path and value");
+        return FAIL(SDB_INVALID, "json_%s() needs an odd number of arguments",
+                    strchr(call->function->name, '_') + 1);
     for (unsigned i = 1; i < count; i += 2) {
         struct grown g = {0};
         struct json_place place;

@@ -31,8 +31,8 @@ static sdb_status f_valid(ARGS)
     size_t wrong = 0;
 
     if (wanted < 1 || wanted > VALID_ALL)
-        return FAIL(SDB_INVALID, "json_valid() is asked for 1 to %d, not %lld", VALID_ALL,
-                    (long long)wanted);
+        return FAIL(SDB_INVALID, "FLAGS parameter to json_valid() must be between 1 and %d",
+                    VALID_ALL);
     if (args[0]->type == VALUE_NULL) return SDB_OK;
     if (args[0]->type == VALUE_BLOB && sdb__jsonb_looks_like(args[0]->data, args[0]->size)) {
         bool good = wanted & VALID_LIKE_BLOB;

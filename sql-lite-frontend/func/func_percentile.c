@@ -23,15 +23,16 @@ static sdb_status step_part(const struct call *call, struct numbers *n, const st
     double number;
 
     if (!(part >= 0 && part <= 1))
-        return FAIL(SDB_INVALID, "%s(): the second argument is from 0 to %d", call->function->name,
+        return FAIL(SDB_INVALID, "the fraction argument to %s() is not between 0.0 and %d.0",
+                    call->function->name,
                     strcmp(call->function->name, "percentile") == 0 ? 100 : 1);
     if (n->all.size && part != n->part)
-        return FAIL(SDB_INVALID, "%s(): the second argument is the same for all rows",
+        return FAIL(SDB_INVALID, "the fraction argument to %s() is not the same for all input rows",
                     call->function->name);
     n->part = part;
     if (x->type == VALUE_NULL) return SDB_OK;
     if (!value_is_number(x))
-        return FAIL(SDB_INVALID, "%s() is of numbers, not of text or BLOBs", call->function->name);
+        return FAIL(SDB_INVALID, "input to %s() is not numeric", call->function->name);
     number = sdb__value_double(x);
     if (n->all.size + sizeof number > n->all.capacity) /* they are no value, which has its limit */
         TRY(sdb__grown_widen(call, &n->all, n->all.size + sizeof number, SDB_VALUE_MAX));

@@ -38,7 +38,7 @@ static sdb_status text_of(const struct call *call, const struct value *arg, stru
 
 static sdb_status alloc(const struct call *call, size_t size, uint8_t **out)
 {
-    if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "a text of more than 2 GiB");
+    if (size > SDB_VALUE_MAX) return FAIL(SDB_LIMIT, "string or blob too big; the limit is 2 GiB");
     *out = sdb__arena_alloc(call->arena, size);
     return *out ? SDB_OK : SDB_NOMEM;
 }
@@ -461,7 +461,7 @@ static sdb_status match(ARGS, struct marks marks)
         TRY(text_of(call, args[2], &escape));
         escape = text_to_nul(escape);
         if (!escape.size || char_size(escape.data, escape.data + escape.size) != escape.size)
-            return FAIL(SDB_INVALID, "ESCAPE is followed by one character");
+            return FAIL(SDB_INVALID, "ESCAPE expression must be a single character");
         marks.escape = wide_char(escape.data, escape.size);
     }
     pattern = text_to_nul(pattern);

@@ -547,7 +547,8 @@ static sdb_status f_strftime(ARGS)
     TRY(moment_of(call, args + 1, count - 1, &m));
     if (!m.good) return SDB_OK;
     form = text_to_nul(form);
-    if (form.size > 1 << 24) return FAIL(SDB_LIMIT, "strftime: a format of more than 16 MiB");
+    if (form.size > 1 << 24) return FAIL(SDB_LIMIT,
+                                         "strftime(): the format exceeds the limit of 16 MiB");
     return format(call, (const char *)form.data, form.size, &m, out);
 }
 

@@ -234,8 +234,8 @@ bool sdb__name_is_call(const char *name)
 
 static void miscounted(struct parse *p, const struct source *source)
 {
-    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() does not take %u arguments", source->name,
-                    source->args.count);
+    sdb__parse_fail(p, SDB_INVALID, source->at, "wrong number of arguments to function %s()",
+                    source->name);
 }
 
 void sdb__resolve_call_source(struct resolver *r, struct source *source)
@@ -247,7 +247,8 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     if (r->p->status != SDB_OK) return;
     if (!f) f = find_function(source->name);
     if (!f || source->schema) {
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no function %s() that gives rows",
+        sdb__parse_fail(r->p, SDB_INVALID, source->at,
+                        "no such table: %s; no table-valued function has this name",
                         source->name);
         return;
     }

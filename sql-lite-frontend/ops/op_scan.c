@@ -50,7 +50,7 @@ static sdb_status scan_open(struct op *op)
 
 static sdb_status damaged(const struct scan_op *s)
 {
-    return FAIL(SDB_CORRUPT, "a row of table \"%s\" is damaged: run sdb check, restore a backup",
+    return FAIL(SDB_CORRUPT, "table \"%s\" has a corrupt row; run sdb check and restore a backup",
                 s->table->name);
 }
 

@@ -290,7 +290,7 @@ static sdb_status run_function(struct window_op *w, const struct windowing *wind
     case WINDOW_LAST_VALUE: from = nth(w, window, part, at, -1); break;
     default:
         which = whole_of(args[1]);
-        TRY(positive(&which, "the second argument of nth_value", &n));
+        TRY(positive(&which, "second argument to nth_value", &n));
         from = nth(w, window, part, at, n);
     }
     if (from != SIZE_MAX) *out = grid_row(&w->grid, from)[c->first];
@@ -323,7 +323,7 @@ static sdb_status run_ntile(struct window_op *w, const struct section *part, uns
     int64_t tiles;
 
     TRY(w->grid.status);
-    TRY(positive(argument, "the argument of ntile", &tiles));
+    TRY(positive(argument, "argument of ntile", &tiles));
     for (size_t i = 0; i < count; i++) {
         const struct value tile = value_int(tile_of(i, count, tiles));
 

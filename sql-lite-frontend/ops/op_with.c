@@ -157,7 +157,7 @@ static sdb_status step(struct shared *s)
         s->done = true;
         return SDB_OK;
     }
-    if (s->busy) return FAIL(SDB_INVALID, "a name of WITH reads itself more than once");
+    if (s->busy) return FAIL(SDB_INVALID, "multiple references to a recursive table");
     status = s->begun ? recurse(s) : run_step(s, s->first);
     if (status != SDB_END) return status;
     s->begun = true;
@@ -295,13 +295,15 @@ static sdb_status plan_steps(struct planner *planner, const struct with *with, s
     }
     if (!unites) {
         sdb__parse_fail(planner->p, SDB_INVALID, with->at,
-                        "\"%s\" reads itself: that needs UNION or UNION ALL", with->name);
+                        "circular reference: %s; a recursive CTE requires UNION or UNION ALL",
+                        with->name);
         return planner->p->status;
     }
     for (const struct select *i = last; i != again->before; i = i->before)
         if (i->aggregates || i->group.count || i->windowed)
-            sdb__parse_fail(planner->p, SDB_INVALID, i->at, "\"%s\" reads itself: a SELECT that "
-                            "does can have no aggregates and windows", with->name);
+            sdb__parse_fail(planner->p, SDB_INVALID, i->at, "%s", i->windowed
+                            ? "cannot use window functions in recursive queries"
+                            : "recursive aggregate queries not supported");
     TRY(planner->p->status);
     if (last->order.count) orders = sdb__plan_orders(planner, last);
     sdb__waiting_init(&s->queue, planner->run, with->fact_count, orders,

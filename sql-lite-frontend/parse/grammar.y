@@ -62,18 +62,58 @@ static struct statement *alter_constraint(struct parse *p, struct source *table,
     if (added.size) s->definition->constraint_at = PLACE(added);
     return s;
 }
+
+/* An unterminated literal or quoted name is reported with the rest of the text, as in SQLite. */
+static void fail_unrecognized(struct parse *p, struct token token)
+{
+    const bool is_blob = (*token.text | 0x20) == 'x' && token.text + 1 < p->end;
+
+    if (*token.text == '!')
+        token.size = 1;
+    else if (memchr("'\"`[", token.text[is_blob], 4))
+        token.size = (uint32_t)(p->end - token.text);
+    sdb__parse_fail(p, SDB_INVALID, PLACE(token), "unrecognized token: \"%.*s\"",
+                    token_shown(token), token.text);
+}
+
+/* Returns the module that a CREATE VIRTUAL TABLE statement names, or an empty token. */
+static struct token virtual_module(struct parse *p)
+{
+    struct token token = {p->text, 0};
+    int previous = TOKEN_END, count = 0;
+
+    for (; token.text < p->end; token.text += token.size) {
+        const int code = sdb__token_read(token.text, p->end, &token.size);
+
+        if (code == TOKEN_BLANK) continue;
+        if (code <= TOKEN_END || code == TK_SEMI || code == TK_LP) break;
+        if (previous == TK_USING) return token;
+        if ((count == 0 && code != TK_CREATE) || (count == 1 && !is_word(p, token, "VIRTUAL")) ||
+            (count == 2 && code != TK_TABLE) || ++count > 10)
+            break;
+        previous = code;
+    }
+    return (struct token){0};
+}
 }
 
 %syntax_error {
+    const struct token module = virtual_module(p);
+
     (void)yymajor;
-    if (TOKEN.size)
-        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "\"%.*s\" does not fit here",
-                        TOKEN.size > 40 ? 40 : (int)TOKEN.size, TOKEN.text);
+    if (module.size)
+        sdb__parse_fail(p, SDB_INVALID, PLACE(module),
+                        "no such module: %.*s; sdb does not support virtual tables",
+                        token_shown(module), module.text);
+    else if (TOKEN.size)
+        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "near \"%.*s\": syntax error",
+                        token_shown(TOKEN), TOKEN.text);
     else
-        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "the statement is not complete");
+        sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "incomplete input");
 }
 %stack_overflow {
-    sdb__parse_fail(p, SDB_LIMIT, PLACE(p->last), "the statement is nested too deeply");
+    sdb__parse_fail(p, SDB_LIMIT, PLACE(p->last),
+                    "Recursion limit; the statement is nested too deeply");
 }
 
 %fallback ID
@@ -113,7 +153,8 @@ input ::= EXPLAIN LP ANALYZE COMMA plan_format RP step(S). {
 }
 plan_format ::= name(F) name(J). {
     if (!is_word(p, F, "FORMAT") || !is_word(p, J, "JSON"))
-        sdb__parse_fail(p, SDB_INVALID, PLACE(F), "EXPLAIN (FORMAT JSON), or (ANALYZE, FORMAT JSON)");
+        sdb__parse_fail(p, SDB_INVALID, PLACE(F),
+                        "unknown EXPLAIN option; use (FORMAT JSON) or (ANALYZE, FORMAT JSON)");
 }
 
 %type statement {struct statement *}
@@ -257,7 +298,7 @@ from(A) ::= . { A = (struct sources){0}; }
 from(A) ::= FROM sources(L). { A = L; }
 sources(A) ::= source(S) on(X). {
     A = sdb__parse_join(p, (struct sources){0}, S, JOIN_INNER);
-    if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "ON belongs to a join");
+    if (X) sdb__parse_fail(p, SDB_INVALID, X->at, "a JOIN clause is required before ON");
 }
 sources(A) ::= sources(L) join(J) source(S) on(X) using(U). {
     A = sdb__parse_join(p, L, S, J);
@@ -1009,7 +1050,8 @@ isolation(A) ::= . { A = false; }
 isolation(A) ::= ISOLATION name(L) name(X). {
     A = is_word(p, X, "SERIALIZABLE");
     if (!is_word(p, L, "LEVEL") || (!A && !is_word(p, X, "SNAPSHOT")))
-        sdb__parse_fail(p, SDB_INVALID, PLACE(L), "BEGIN ISOLATION LEVEL SNAPSHOT or SERIALIZABLE");
+        sdb__parse_fail(p, SDB_INVALID, PLACE(L),
+                        "unknown isolation level; use ISOLATION LEVEL SNAPSHOT or SERIALIZABLE");
 }
 begin_kind ::= .
 begin_kind ::= DEFERRED|IMMEDIATE|EXCLUSIVE.
@@ -1123,8 +1165,7 @@ static void read_words(struct parse *p)
         } while (code == TOKEN_BLANK);
         if ((size_t)(p->at - p->text) > p->most_bytes)
             sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
-        if (code == TOKEN_WRONG)
-            sdb__parse_fail(p, SDB_INVALID, PLACE(p->last), "this does not end, or is no SQL");
+        if (code == TOKEN_WRONG) fail_unrecognized(p, p->last);
         if (p->status != SDB_OK) break;
         if (code == TK_ON && is_conflict_clause(p)) code = TK_ON_CONFLICT;
         if ((code == TK_WINDOW && !is_window_clause(p)) ||

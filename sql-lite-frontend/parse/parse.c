@@ -143,7 +143,7 @@ static void put_over(struct parse *p, struct expr *x, const struct expr *child)
     x->depth = (uint16_t)(child->depth + 1);
     if (p->escape) sdb__parse_count(p, SDB_LIMIT_EXPR_DEPTH, x->depth, x->at); /* as written */
     if (x->depth > DEPTH_MOST)
-        sdb__parse_fail(p, SDB_LIMIT, x->at, "an expression is nested more than %d deep",
+        sdb__parse_fail(p, SDB_LIMIT, x->at, "Expression tree is too large (maximum depth %d)",
                         DEPTH_MOST);
 }
 
@@ -190,11 +190,13 @@ static void read_blob(struct parse *p, struct expr *x, struct token token)
 {
     size_t size = (token.size - 3) / 2;
     char *data = sdb__parse_array(p, size, 1);
+    bool is_hex = true;
 
     for (size_t i = 0; i < 2 * size; i++)
-        if (!strchr("0123456789abcdefABCDEF", token.text[2 + i])) token.size = 0;
-    if (token.size % 2 == 0)
-        sdb__parse_fail(p, SDB_INVALID, x->at, "a blob has two hexadecimal digits a byte");
+        if (!strchr("0123456789abcdefABCDEF", token.text[2 + i])) is_hex = false;
+    if (!is_hex || token.size % 2 == 0)
+        sdb__parse_fail(p, SDB_INVALID, x->at, "unrecognized token: \"%.*s\"", token_shown(token),
+                        token.text);
     if (!data || p->status != SDB_OK) return;
     for (size_t i = 0; i < size; i++)
         data[i] = (char)(hex(token.text[2 + 2 * i]) << 4 | hex(token.text[3 + 2 * i]));
@@ -207,7 +209,8 @@ static void read_hex(struct parse *p, struct expr *x, struct token token)
 
     for (uint32_t i = 2; i < token.size; i++) {
         if (sum >> 60)
-            sdb__parse_fail(p, SDB_INVALID, x->at, "a hexadecimal number has at most 64 bits");
+            sdb__parse_fail(p, SDB_INVALID, x->at, "hex literal too big: %.*s", token_shown(token),
+                            token.text);
         sum = sum << 4 | (unsigned)hex(token.text[i]);
     }
     x->value = value_int((int64_t)sum);
@@ -273,7 +276,8 @@ struct expr *sdb__parse_param(struct parse *p, struct token token)
         x->column = number.type == VALUE_INT && number.i <= PARAM_MOST ? (int)number.i : 0;
     }
     if (x->column < 1 || x->column > PARAM_MOST)
-        sdb__parse_fail(p, SDB_LIMIT, x->at, "parameters have numbers from 1 to %d", PARAM_MOST);
+        sdb__parse_fail(p, SDB_LIMIT, x->at, "variable number must be between ?1 and ?%d",
+                        PARAM_MOST);
     if (x->column > p->params) p->params = x->column;
     sdb__parse_count(p, SDB_LIMIT_PARAM_NUMBER, (uint32_t)x->column, x->at);
     return x;
@@ -341,7 +345,7 @@ struct with *sdb__parse_with(struct parse *p, struct with *list, struct with *wi
 {
     for (const struct with *w = list; w; w = w->next)
         if (sdb__name_compare(w->name, with->name) == 0)
-            sdb__parse_fail(p, SDB_INVALID, with->at, "WITH names \"%s\" twice", with->name);
+            sdb__parse_fail(p, SDB_INVALID, with->at, "duplicate WITH table name: %s", with->name);
     with->next = list;
     return with;
 }
@@ -382,7 +386,7 @@ struct expr *sdb__parse_collate(struct parse *p, struct expr *x, struct token na
     y->name = sdb__parse_name(p, name);
     if (y->name && strlen(y->name) > COLLATION_MOST)
         sdb__parse_fail(p, SDB_LIMIT, (uint32_t)(name.text - p->text),
-                        "the name of a collation has at most %d bytes", COLLATION_MOST);
+                        "collation name exceeds the limit of %d bytes", COLLATION_MOST);
     y->left = x;
     y->collation = y->name && sdb__collation_of(y->name, &how) ? (uint8_t)how : COLLATION_OWN;
     put_over(p, y, x);
@@ -411,7 +415,7 @@ struct window *sdb__parse_frame(struct parse *p, int unit, struct bound from, st
     w->from = from;
     w->to = to;
     if (from.kind > to.kind || from.kind == BOUND_LAST || to.kind == BOUND_FIRST)
-        sdb__parse_fail(p, SDB_INVALID, w->at, "a frame ends before it begins");
+        sdb__parse_fail(p, SDB_INVALID, w->at, "unsupported frame specification");
     return w;
 }
 
@@ -474,8 +478,8 @@ struct items sdb__parse_set_row(struct parse *p, struct items names, struct expr
         return names;
     }
     if (x->kind != EXPR_SELECT && (x->kind != EXPR_ROW || x->list.count != names.count))
-        sdb__parse_fail(p, SDB_INVALID, x->at, "%u columns are set to another number of values",
-                        names.count);
+        sdb__parse_fail(p, SDB_INVALID, x->at, "%u columns assigned %u values", names.count,
+                        x->kind == EXPR_ROW ? x->list.count : 1);
     if (p->status != SDB_OK) return names;
     for (struct item *name = names.first; name; name = name->next) {
         name->expr = value ? value->expr : sdb__parse_pick(p, x, column++, names.count);
@@ -538,7 +542,7 @@ struct select *sdb__parse_all_of(struct parse *p, struct token at, struct source
 
 int sdb__parse_join_kind(struct parse *p, struct token a, struct token b, struct token c)
 {
-    const struct token words[3] = {a, b, c};
+    const struct token words[3] = {a, b, c}, last = c.size ? c : b.size ? b : a;
     int kind = 0;
     bool inner = false, outer = false;
 
@@ -556,7 +560,7 @@ int sdb__parse_join_kind(struct parse *p, struct token a, struct token b, struct
     if ((inner && (outer || kind & JOIN_FULL)) || (outer && !(kind & JOIN_FULL)) ||
         (kind & JOIN_CROSS && kind & JOIN_FULL))
         sdb__parse_fail(p, SDB_INVALID, (uint32_t)(a.text - p->text),
-                        "there is no such kind of join");
+                        "unknown join type: %.*s", (int)(last.text + last.size - a.text), a.text);
     return kind;
 }
 
@@ -645,7 +649,7 @@ struct statement *sdb__parse_step(struct parse *p, struct statement *steps, stru
 
     if (step->change && step->change->returning.count)
         sdb__parse_fail(p, SDB_INVALID, step->change->table->at,
-                        "a trigger has nobody to give rows to: no RETURNING");
+                        "cannot use RETURNING in a trigger");
     if (!steps) return step;
     while (last->next) last = last->next;
     last->next = step;
@@ -675,7 +679,7 @@ sdb_status sdb__parse_within(struct arena *arena, const char *text, size_t size,
                              uint32_t most_bytes, struct parse *parse, size_t *out_size)
 {
     if (size > UINT32_MAX / 2)
-        return FAIL(SDB_LIMIT, "a statement has at most 2 GiB; this one has %zu bytes", size);
+        return FAIL(SDB_LIMIT, "statement too long; the limit is 2 GiB, got %zu bytes", size);
     parse_init(parse, arena, text);
     parse->end = text + size;
     parse->most_bytes = most_bytes;

@@ -46,6 +46,15 @@ struct param_name {
     int number;
 };
 
+/* Returns how many bytes of a token an error message quotes. Never splits a UTF-8 character. */
+static inline int token_shown(struct token token)
+{
+    uint32_t size = token.size < 200 ? token.size : 200;
+
+    while (size && size < token.size && (token.text[size] & 0xc0) == 0x80) size--;
+    return (int)size;
+}
+
 #define NOWHERE UINT32_MAX /* as wrong_at */
 
 /* The spare node, which is most of it, is cleared when it is given. */

@@ -6,7 +6,8 @@ int sdb__parse_option(struct parse *p, struct token name, const char *known, int
 {
     if (sdb__name_compare(sdb__parse_name(p, name), known) != 0)
         sdb__parse_fail(p, SDB_INVALID, (uint32_t)(name.text - p->text),
-                        "a table may be WITHOUT ROWID, STRICT, and have an ENGINE");
+                        "unknown table option: %.*s; use WITHOUT ROWID, STRICT or ENGINE",
+                        token_shown(name), name.text);
     return bit;
 }
 
@@ -21,7 +22,7 @@ int sdb__parse_engine(struct parse *p, struct token word, struct token name)
     for (int i = 0; i < (int)(sizeof names / sizeof *names); i++)
         if (sdb__name_compare(wanted, names[i]) == 0) return i;
     sdb__parse_fail(p, SDB_INVALID, (uint32_t)(name.text - p->text),
-                    "an ENGINE is btree, lsm, lsm_leveled or lsm_tiered");
+                    "unknown storage engine; use btree, lsm, lsm_leveled or lsm_tiered");
     return 0;
 }
 
@@ -32,6 +33,6 @@ int sdb__parse_stored(struct parse *p, struct token word)
 
     if (!stored && sdb__name_compare(name, "virtual") != 0)
         sdb__parse_fail(p, SDB_INVALID, (uint32_t)(word.text - p->text),
-                        "a column that is computed is STORED, or VIRTUAL");
+                        "a generated column must be STORED or VIRTUAL");
     return stored;
 }

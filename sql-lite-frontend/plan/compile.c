@@ -170,7 +170,7 @@ static sdb_status compile_call(struct planner *planner, const struct expr *x,
     bool written;
 
     if (!x->function || !x->function->scalar) {
-        sdb__parse_fail(planner->p, SDB_INVALID, x->at, "%s() does not fit here", x->name);
+        sdb__parse_fail(planner->p, SDB_INVALID, x->at, "misuse of aggregate: %s()", x->name);
         return planner->p->status;
     }
     TRY(compile_list(planner, &x->list, scope, code->args));
@@ -224,8 +224,11 @@ static sdb_status compile_leaf(struct planner *planner, const struct expr *x,
     }
     binding = x->kind == EXPR_COLUMN ? sdb__scope_find(planner, scope, x->source, x->column) : NULL;
     if (!binding) {
-        sdb__parse_fail(planner->p, SDB_INVALID, x->at, "%s does not fit here",
-                        x->kind == EXPR_ROW ? "a row of values" : x->name ? x->name : "this");
+        if (x->kind == EXPR_ROW)
+            sdb__parse_fail(planner->p, SDB_INVALID, x->at, "row value misused");
+        else
+            sdb__parse_fail(planner->p, SDB_INVALID, x->at, "%s cannot be used in this context",
+                            x->name ? x->name : "the expression");
         return planner->p->status;
     }
     code->out = binding->values;

@@ -422,7 +422,8 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
     if (!join) return NULL;
     if (source->join & JOIN_RIGHT && is_lateral(f, source)) {
         sdb__parse_fail(f->planner->p, SDB_INVALID, source->at,
-                        "%s: its rows belong to those on the left: RIGHT does not fit",
+                        "%s references tables to its left, so it cannot be the right side of a "
+                        "RIGHT or FULL JOIN",
                         source->lateral ? "LATERAL" : source->name);
         return NULL;
     }
@@ -494,7 +495,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     *out_ordered = false;
     for (struct source *s = core->from.first; s; s = s->next) {
         if (f.count == SOURCES_MOST) {
-            sdb__parse_fail(planner->p, SDB_LIMIT, s->at, "at most 64 tables can be joined");
+            sdb__parse_fail(planner->p, SDB_LIMIT, s->at, "at most 64 tables in a join");
             return NULL;
         }
         if (s->join & JOIN_RIGHT) f.last_right = (int)f.count;
@@ -507,7 +508,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     for (const struct term *t = f.terms; t && t < f.terms + f.term_count; t++)
         if (t->only >= 0 && t->needs >> t->only > 1)
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
-                            "the ON of an outer join names a table that stands behind it");
+                            "ON clause references tables to its right");
     if (f.count > 2) sdb__from_conclude(&f);
     sdb__from_judge_indexed(&f, core);
     once = take_terms(&f, SOURCES_MOST, 0, true, &none, &count);
@@ -521,7 +522,8 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     if (cost >= 0) cost = sdb__from_try_lists(&f, cost);
     if (cost < 0) {
         sdb__parse_fail(planner->p, SDB_INVALID, core->at,
-                        "what a function in FROM or LATERAL needs stands before it");
+                        "a table-valued function or LATERAL subquery references tables to its "
+                        "right");
         return NULL;
     }
     sdb__from_try_order(&f, core, cost);

@@ -75,8 +75,8 @@ void sdb__from_judge_indexed(const struct from *f, const struct select *core)
         for (index = s->table->indexes; index && !sdb__from_has_rows(f, i, index);)
             index = index->next;
         if (!index)
-            sdb__parse_fail(f->planner->p, SDB_INVALID, s->at, "no query solution: index \"%s\" "
-                            "may lack rows, unless the query says what its WHERE does",
+            sdb__parse_fail(f->planner->p, SDB_INVALID, s->at, "no query solution; the query does "
+                            "not imply the WHERE clause of partial index \"%s\"",
                             s->indexed_by);
     }
 }

@@ -106,7 +106,7 @@ static bool take_grouping(struct groups *g, struct expr *x)
 
     while (i < count && !sdb__expr_same(g->keys[i], key)) i++;
     if (i == count)
-        sdb__parse_fail(p, SDB_INVALID, x->at, "GROUPING is of something in GROUP BY");
+        sdb__parse_fail(p, SDB_INVALID, x->at, "an argument of GROUPING must be a GROUP BY term");
     rolled = is_rolled(g, i, g->number, (int)count);
     if (p->status != SDB_OK) return false; /* what was made may be no tree */
     *x = *rolled;

@@ -25,17 +25,17 @@ struct window *sdb__window_whole(struct parse *p, const struct window *w,
     if (!w->base) return whole;
     while (base && sdb__name_compare(base->name, w->base) != 0) base = base->next;
     if (!base || depth > 50) {
-        sdb__parse_fail(p, SDB_INVALID, w->at, "there is no window \"%s\"", w->base);
+        sdb__parse_fail(p, SDB_INVALID, w->at, "no such window: %s", w->base);
         return whole;
     }
     base = sdb__window_whole(p, base, core, depth + 1);
     if (w->is_base || p->status != SDB_OK) return (struct window *)base;
     if (base->has_frame)
-        sdb__parse_fail(p, SDB_INVALID, w->at, "window \"%s\" has a frame: another cannot "
-                        "be made of it", w->base);
+        sdb__parse_fail(p, SDB_INVALID, w->at, "cannot override frame specification of window: %s",
+                        w->base);
     if (w->partition.count || (w->order.count && base->order.count))
-        sdb__parse_fail(p, SDB_INVALID, w->at, "window \"%s\" has a %s already", w->base,
-                        w->partition.count ? "PARTITION" : "ORDER BY");
+        sdb__parse_fail(p, SDB_INVALID, w->at, "cannot override %s clause of window: %s",
+                        w->partition.count ? "PARTITION" : "ORDER BY", w->base);
     whole->partition = base->partition;
     if (!w->order.count) whole->order = base->order;
     return whole;
@@ -49,7 +49,8 @@ static bool gather(void *context, struct expr *x)
     for (unsigned i = 0; i < g->count; i++)
         if (g->found[i] == x) return true;
     if (g->count == CALLS_MOST) {
-        sdb__parse_fail(g->planner->p, SDB_LIMIT, x->at, "at most %d calls OVER windows",
+        sdb__parse_fail(g->planner->p, SDB_LIMIT, x->at,
+                        "too many window function calls; the limit is %d",
                         CALLS_MOST);
         return false;
     }
@@ -213,7 +214,7 @@ static void add_window(struct building *b, const struct window *x)
         return;
     if (w->unit == FRAME_RANGE && (x->from.offset || x->to.offset) && x->order.count != 1)
         sdb__parse_fail(b->planner->p, SDB_INVALID, x->at,
-                        "RANGE with an offset needs one ORDER BY term");
+                        "RANGE with offset PRECEDING/FOLLOWING requires one ORDER BY expression");
 }
 
 static void add_call(struct building *b, const struct expr *x, unsigned window)

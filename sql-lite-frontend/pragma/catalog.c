@@ -479,7 +479,7 @@ static struct select *check(struct parse *p, const struct schema *schema, const 
     bool whole = sdb__name_compare(pragma, "integrity_check") == 0;
 
     if (database == DATABASES_MOST) {
-        sdb__parse_fail(p, SDB_INVALID, 0, "there is no database \"%s\"", place);
+        sdb__parse_fail(p, SDB_INVALID, 0, "unknown database %s", place);
         return NULL;
     }
     if (sdb__name_compare(pragma, "foreign_key_check") == 0) {
@@ -487,7 +487,7 @@ static struct select *check(struct parse *p, const struct schema *schema, const 
         if (!*table || sdb__schema_table(schema, database, table) ||
             sdb__catalog_of(DATABASE_ANY, table) != DATABASE_ANY)
             return sdb__references_check(p, schema, database, table);
-        sdb__parse_fail(p, SDB_INVALID, 0, "there is no table \"%s\"", table);
+        sdb__parse_fail(p, SDB_INVALID, 0, "no such table: %s", table);
         return NULL;
     }
     sdb__text_add(&t, "SELECT integrity_check(");
@@ -692,7 +692,8 @@ struct select *sdb__catalog_check(struct parse *p, const struct schema *schema,
     if (!item)
         return check(p, schema, source->name + strlen("pragma_"), words[1],
                      words[0] ? words[0] : "");
-    sdb__parse_fail(p, SDB_INVALID, source->at, "%s() takes at most the names of a table and of "
-                    "its database, which have to be written out", source->name);
+    sdb__parse_fail(p, SDB_INVALID, source->at,
+                    "%s() takes at most a table name and a schema name, both as literals",
+                    source->name);
     return NULL;
 }

@@ -96,7 +96,7 @@ sdb_status sdb__setting_read(const struct run *run, int64_t place, sdb_slice nam
                                SDB_KEYSPACE_MUST_EXIST, &keyspace);
     if (status == SDB_OK) status = sdb_get(run->txns[place], keyspace, name, &value);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
-    if (value.size != sizeof number) return FAIL(SDB_CORRUPT, "a setting is damaged");
+    if (value.size != sizeof number) return FAIL(SDB_CORRUPT, "a stored PRAGMA setting is corrupt");
     memcpy(&number, value.data, sizeof number);
     *out = value_int((int64_t)le64toh(number));
     return SDB_OK;
@@ -107,7 +107,8 @@ static sdb_status f_setting(const struct call *call, const struct value *const *
                             unsigned count, struct value *out)
 {
     (void)count;
-    if (args[0]->type != VALUE_TEXT) return FAIL(SDB_INVALID, "setting() wants a name");
+    if (args[0]->type != VALUE_TEXT) return FAIL(SDB_INVALID,
+                                                 "the argument of setting() must be TEXT");
     return sdb__setting_tell(call->run, sdb__value_integer(args[1]),
                              (sdb_slice){args[0]->data, args[0]->size}, out);
 }

@@ -102,8 +102,8 @@ static sdb_status set_switch(struct sdb_sql *sql, const struct statement *pragma
 sdb_status sdb__session_may_write(const struct sdb_sql *sql)
 {
     if (sql->query_only && !sql->depth)
-        return FAIL(SDB_READONLY, "the connection may only read: PRAGMA query_only = OFF lets it "
-                    "write");
+        return FAIL(SDB_READONLY, "attempt to write a readonly database; set PRAGMA query_only = "
+                    "OFF to allow writes");
     return SDB_OK;
 }
 
@@ -124,7 +124,7 @@ static int place_of(const struct sdb_sql *sql, const struct statement *pragma)
 
 static sdb_status no_database(const struct statement *pragma)
 {
-    return FAIL(SDB_INVALID, "there is no database \"%s\"", pragma->schema);
+    return FAIL(SDB_INVALID, "unknown database %s", pragma->schema);
 }
 
 /* Outside of a transaction it is a commit of its own, as durable as the connection wants them. */
@@ -154,7 +154,7 @@ static sdb_status keep_setting(struct sdb_sql *sql, const struct statement *prag
     if (v.type == VALUE_TEXT) TRY(sdb__value_apply(NULL, AFFINITY_INTEGER, &v));
     if (v.type == VALUE_REAL) v = value_int(sdb__value_integer(&v));
     if (v.type != VALUE_INT || v.i > INT32_MAX || v.i < INT32_MIN)
-        return FAIL(SDB_INVALID, "PRAGMA %s wants a number of 32 bits", name);
+        return FAIL(SDB_INVALID, "PRAGMA %s requires a 32-bit integer", name);
     if (place == DATABASES_MOST || !sql->databases[place].db) return no_database(pragma);
     return put_setting(sql, place, name, htole64((uint64_t)v.i));
 }

@@ -10,7 +10,7 @@
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/schema/connection.h"
 
-#define MISSING "there is no collation \"%s\""
+#define MISSING "no such collation sequence: %s"
 
 enum { OWN_MOST = COLLATION_OWN - COLLATION_FIRST_OWN };
 
@@ -37,7 +37,8 @@ static uint8_t number_of(struct resolver *r, const char *name)
         if (sdb__name_compare(c->items[i].name, name) == 0)
             return (uint8_t)(COLLATION_FIRST_OWN + i);
     if (c->count == OWN_MOST) {
-        sdb__parse_fail(r->p, SDB_LIMIT, 0, "a connection uses at most %d collations of its own",
+        sdb__parse_fail(r->p, SDB_LIMIT, 0,
+                        "a connection can use at most %d user-defined collations",
                         OWN_MOST);
         return ORDERED_BYTES;
     }

@@ -26,8 +26,8 @@ bool sdb__nesting_reach(struct resolver *r, struct nesting height, uint32_t at)
     if (to.queries > QUERIES_MOST + 1)
         sdb__limit_fail_at(r->p, SDB_LIMIT_QUERY_DEPTH, QUERIES_MOST, at);
     if (to.steps > STEPS_MOST)
-        sdb__parse_fail(r->p, SDB_LIMIT, at, "queries are nested too deeply: more than %d "
-                        "operations, joins, windows and SELECTs of compounds lie within each other",
+        sdb__parse_fail(r->p, SDB_LIMIT, at, "queries are nested too deeply: more than %d levels "
+                        "of operators, joins, windows and compound SELECTs",
                         STEPS_MOST);
     return r->p->status == SDB_OK;
 }

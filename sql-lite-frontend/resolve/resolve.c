@@ -157,8 +157,8 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         unsigned count = find_column(r, x, s, false);
 
         if (count > 1)
-            sdb__parse_fail(r->p, SDB_INVALID, x->at, "several tables have a column \"%s\"",
-                            x->name);
+            sdb__parse_fail(r->p, SDB_INVALID, x->at, "ambiguous column name: %s%s%s", x->table
+                            ? x->table : "", x->table ? "." : "", x->name);
         if (count) sdb__watch_name(r, x, s);
         if (count && !x->table && x->kind == EXPR_COLUMN) merge_column(r, x, s, NULL);
         if (count || find_column(r, x, s, true) ||
@@ -175,7 +175,7 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         x->value = value_int(truth);
     } else {
         sdb__watch_miss(r);
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "there is no column \"%s%s%s\"",
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s",
                         x->table ? x->table : "", x->table ? "." : "", x->name);
     }
 }
@@ -227,7 +227,7 @@ static void resolve_within(struct resolver *r, struct expr *x, struct select *co
         x->select->order = (struct items){0}; /* neither changes whether there is a row */
         x->select->distinct = false; /* (and OFFSET counts equal ones, as in SQLite) */
     } else if (x->select->column_count != count)
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "this SELECT has %u columns, not %u",
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "sub-select returns %u columns - expected %u",
                         x->select->column_count, count);
     else if (x->kind == EXPR_IN && !x->select->values)
         take_collations(r->p, x);
@@ -347,7 +347,8 @@ static void resolve_join(struct resolver *r, struct select *core, struct source 
             i++;
         if (i == right->column_count || !find_left(core, right, name->name, &left)) {
             sdb__watch_miss(r);
-            sdb__parse_fail(r->p, SDB_INVALID, name->at, "not both sides have a column \"%s\"",
+            sdb__parse_fail(r->p, SDB_INVALID, name->at,
+                            "cannot join using column %s - column not present in both tables",
                             name->name);
             return;
         }
@@ -411,7 +412,7 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
             if (fact->hidden || (!is_of(s, fact, star) && !core->grouped)) continue;
             if (is_twice(core, s, i)) {
                 sdb__parse_fail(r->p, SDB_INVALID, star->at,
-                                "several tables have a column \"%s.%s\"", s->table->name,
+                                "ambiguous column name: %s.%s", s->table->name,
                                 fact->name);
                 return list;
             }
@@ -430,8 +431,10 @@ static struct items expand(struct resolver *r, const struct expr *star, struct s
             x = sdb__expr_copy(r->p, &own); /* table.name is not what the join made of it */
             list = add_starred(r->p, list, x, fact->name, true);
         }
-    if (!list.count)
-        sdb__parse_fail(r->p, SDB_INVALID, star->at, "there is no table that * could mean");
+    if (!list.count && star->table)
+        sdb__parse_fail(r->p, SDB_INVALID, star->at, "no such table: %s", star->table);
+    else if (!list.count)
+        sdb__parse_fail(r->p, SDB_INVALID, star->at, "no tables specified");
     return list;
 }
 
@@ -457,7 +460,8 @@ static void resolve_core(struct resolver *r, struct select *core)
     sdb__resolve_values(r, core);
     for (struct rows *row = core->values; row; row = row->next) {
         if (row->items.count != core->values->items.count)
-            sdb__parse_fail(r->p, SDB_INVALID, core->at, "rows of VALUES are not equally long");
+            sdb__parse_fail(r->p, SDB_INVALID, core->at,
+                            "all VALUES must have the same number of terms");
         sdb__resolve_items(r, &row->items, core);
     }
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)
@@ -538,6 +542,16 @@ static void resolve_part(struct resolver *r, struct select *core, unsigned behin
     (void)sdb__nesting_reach(r, height, core->at);
 }
 
+static const char *compound_name(const struct select *select)
+{
+    switch (select->compound) {
+    case COMPOUND_UNION: return "UNION";
+    case COMPOUND_EXCEPT: return "EXCEPT";
+    case COMPOUND_INTERSECT: return "INTERSECT";
+    default: return "UNION ALL";
+    }
+}
+
 static void resolve_compound(struct resolver *r, struct select *select, struct select *outer,
                              const struct names *names)
 {
@@ -552,7 +566,8 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
     *own = (struct names){names, select->with, outer, 0};
     for (struct select *s = select; s; s = s->before) {
         if (count == COMPOUND_MOST) {
-            sdb__parse_fail(r->p, SDB_LIMIT, s->at, "a compound has at most %d SELECTs",
+            sdb__parse_fail(r->p, SDB_LIMIT, s->at,
+                            "too many terms in compound SELECT; the limit is %d",
                             COMPOUND_MOST);
             return;
         }
@@ -573,8 +588,8 @@ static void resolve_compound(struct resolver *r, struct select *select, struct s
         if (r->p->status != SDB_OK) return;
         if (chain[count]->column_count != first->column_count)
             sdb__parse_fail(r->p, SDB_INVALID, chain[count]->at,
-                            "this SELECT has %u columns, the one before it %u",
-                            chain[count]->column_count, first->column_count);
+                            "SELECTs to the left and right of %s do not have the same number of "
+                            "result columns", compound_name(chain[count]));
         if (with && chain[count] == first && select->before) sdb__with_publish(r, with, first);
     }
     if (r->p->status != SDB_OK) return;

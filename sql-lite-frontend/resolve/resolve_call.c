@@ -15,11 +15,13 @@
 
 static void resolve_window(struct resolver *r, struct expr *x, struct select *core)
 {
-    if (x->function->scalar || x->distinct || (x->function->drop && !x->function->value))
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, x->distinct ? "%s(): no DISTINCT OVER a window"
-                                                              : "%s() does not take OVER", x->name);
+    if (x->distinct)
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "DISTINCT is not supported for window functions");
+    else if (x->function->scalar || (x->function->drop && !x->function->value))
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() may not be used as a window function",
+                        x->name);
     else if (!core || !core->may_window)
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() OVER a window does not fit here", x->name);
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "misuse of window function %s()", x->name);
     if (r->p->status != SDB_OK) return;
     x->window = sdb__window_whole(r->p, x->window, core, 0);
     if (r->p->status != SDB_OK) return;
@@ -71,8 +73,9 @@ void sdb__resolve_direct_only(struct resolver *r, const struct own_function *fun
                               const struct select *core, uint32_t at)
 {
     if (function->own.flags & SDB_FUNCTION_DIRECT_ONLY && runs_stored_sql(r, function->sql, core))
-        sdb__parse_fail(r->p, SDB_INVALID, at, "unsafe use of %s(): stored SQL cannot call a "
-                        "direct-only function", function->own.name);
+        sdb__parse_fail(r->p, SDB_INVALID, at,
+                        "unsafe use of %s(); stored SQL cannot call a direct-only function",
+                        function->own.name);
 }
 
 void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
@@ -87,31 +90,36 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     if (!x->function) {
         if (!x->window && count <= ARGS_MOST && (x->function = sdb__watch_any(r)) != NULL) return;
         sdb__parse_fail(r->p, SDB_INVALID, x->at,
-                        exists ? "%s() does not take %u arguments" : "there is no function %s()",
-                        x->name, count);
+                        exists ? "wrong number of arguments to function %s()"
+                               : "no such function: %s", x->name);
         return;
     }
     if (sdb__name_compare(x->name, "raise") == 0 && !r->row)
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "RAISE() is for what a trigger does");
+        sdb__parse_fail(r->p, SDB_INVALID, x->at,
+                        "RAISE() may only be used within a trigger-program");
     if (x->sorted && (x->window || x->function->scalar))
         sdb__parse_fail(r->p, SDB_INVALID, x->at,
-                        x->window ? "%s(): no ORDER BY OVER a window" : "%s() is not an aggregate",
+                        "ORDER BY may not be used with non-aggregate %s()",
                         x->name);
     if (x->window) {
         if (x->function->window && x->filter)
-            sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() is no aggregate: it has no FILTER",
-                            x->name);
+            sdb__parse_fail(r->p, SDB_INVALID, x->at,
+                            "FILTER clause may only be used with aggregate window functions");
         resolve_window(r, x, core);
         return;
     }
     if (x->function->window) {
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() needs OVER", x->name);
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "misuse of window function %s()", x->name);
         return;
     }
     if (x->function->scalar && (x->distinct || x->filter || (x->star && x->function->least)))
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() is not an aggregate", x->name);
+        sdb__parse_fail(r->p, SDB_INVALID, x->at,
+                        x->filter     ? "FILTER may not be used with non-aggregate %s()"
+                        : x->distinct ? "DISTINCT may not be used with non-aggregate %s()"
+                                      : "wrong number of arguments to function %s()", x->name);
     if (!x->function->scalar && x->distinct && count != 1)
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "DISTINCT takes one argument");
+        sdb__parse_fail(r->p, SDB_INVALID, x->at,
+                        "DISTINCT aggregates must have exactly one argument");
 }
 
 /* ---- whose rows an aggregate is of --------------------------------------------------------- */
@@ -132,6 +140,23 @@ static bool look_for_column(void *context, struct expr *x)
     return !l->found;
 }
 
+static bool is_other(void *wanted, struct expr *x)
+{
+    return x != wanted;
+}
+
+static void fail_misused_aggregate(struct resolver *r, struct expr *x, const struct select *core)
+{
+    const struct item *term = core ? core->group.first : NULL;
+
+    while (term && sdb__expr_walk(term->expr, is_other, x)) term = term->next;
+    if (term)
+        sdb__parse_fail(r->p, SDB_INVALID, x->at,
+                        "aggregate functions are not allowed in the GROUP BY clause");
+    else
+        sdb__parse_fail(r->p, SDB_INVALID, x->at, "misuse of aggregate function %s()", x->name);
+}
+
 void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *core)
 {
     struct select *owner = core;
@@ -146,8 +171,7 @@ void sdb__resolve_aggregate(struct resolver *r, struct expr *x, struct select *c
     }
     if (!owner || !owner->may_aggregate) owner = core; /* such as a trigger's row: one value */
     if (!owner || !owner->may_aggregate) {
-        sdb__parse_fail(r->p, SDB_INVALID, x->at, "%s() does not fit here: it is an aggregate",
-                        x->name);
+        fail_misused_aggregate(r, x, core);
         return;
     }
     x->owner = owner;

@@ -23,12 +23,13 @@ static bool may_open(struct resolver *r, const struct source *source, const stru
     for (const struct open_view *v = r->views; v; v = v->outer)
         if (v->view == view) {
             sdb__watch_miss(r);
-            sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" reads itself", view->name);
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "view %s is circularly defined",
+                            view->name);
             return false;
         }
     if (r->view_count < COPIES_MOST) return true;
     sdb__parse_fail(r->p, SDB_LIMIT, source->at, "too many references to views: more than %d, "
-                    "with those in views; put some rows into a table", COPIES_MOST);
+                    "including nested views; store intermediate results in a table", COPIES_MOST);
     return false;
 }
 
@@ -69,8 +70,8 @@ static void resolve_view(struct resolver *r, struct source *source, const struct
     }
     (void)sdb__nesting_reach(r, sdb__nesting_end(&inner, r->at), source->at);
     if (name && view->names.count != source->select->column_count)
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "view \"%s\" names %u of %u columns",
-                        view->name, view->names.count, source->select->column_count);
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "expected %u columns for '%s' but got %u",
+                        view->names.count, view->name, source->select->column_count);
     for (unsigned i = 0; name && r->p->status == SDB_OK; i++, name = name->next)
         source->select->columns[i].name = name->name;
 }
@@ -130,8 +131,7 @@ static void find_index(struct resolver *r, struct source *source, const struct t
         source->not_indexed = true;
         return;
     }
-    sdb__parse_fail(r->p, SDB_INVALID, source->at, "table \"%s\" has no index \"%s\"",
-                    table->name, source->indexed_by);
+    sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such index: %s", source->indexed_by);
 }
 
 int sdb__resolve_place(const struct resolver *r, const struct source *source)
@@ -204,7 +204,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         }
         if (!table && !source->select) {
             if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
-            sdb__parse_fail(r->p, SDB_INVALID, source->at, "there is no table \"%s%s%s\"",
+            sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s",
                             source->schema ? source->schema : "", source->schema ? "." : "",
                             source->name);
             return;

@@ -19,8 +19,8 @@ void sdb__with_publish(struct resolver *r, struct with *with, const struct selec
     with->facts = first->columns;
     with->fact_count = first->column_count;
     if (name && with->columns.count != with->fact_count)
-        sdb__parse_fail(r->p, SDB_INVALID, with->at, "\"%s\" names %u of %u columns", with->name,
-                        with->columns.count, with->fact_count);
+        sdb__parse_fail(r->p, SDB_INVALID, with->at, "table %s has %u values for %u columns",
+                        with->name, with->fact_count, with->columns.count);
     for (unsigned i = 0; name && r->p->status == SDB_OK; i++, name = name->next)
         with->facts[i].name = name->name;
 }
@@ -29,8 +29,8 @@ void sdb__with_note(const struct resolver *r, struct with *with, struct select *
 {
     if (reads && !with->again) with->again = one;
     if (!reads && with->again)
-        sdb__parse_fail(r->p, SDB_INVALID, one->at, "\"%s\" reads itself: those of its SELECTs "
-                        "that do come last", with->name);
+        sdb__parse_fail(r->p, SDB_INVALID, one->at,
+                        "circular reference: %s; the recursive SELECTs must come last", with->name);
 }
 
 void sdb__with_reaches(const struct select *from, const struct select *to)
@@ -48,7 +48,8 @@ static void resolve(struct resolver *r, struct source *source, struct with *with
     source->with = with;
     with->uses++;
     if (with->busy && !with->facts) {
-        sdb__parse_fail(r->p, SDB_INVALID, source->at, "\"%s\" reads itself before it has rows",
+        sdb__parse_fail(r->p, SDB_INVALID, source->at,
+                        "circular reference: %s; the first SELECT must not be recursive",
                         with->name);
         return;
     }

@@ -123,7 +123,7 @@ void sdb__resolve_rows(struct parse *p, struct expr *x)
     right = row_of(p, x->right, width);
     if (p->status != SDB_OK) return;
     if (x->op < OP_EQ || x->op > OP_IS_NOT || !left || !right)
-        sdb__parse_fail(p, SDB_INVALID, x->at, "a row of values is compared with one as long");
+        sdb__parse_fail(p, SDB_INVALID, x->at, "row value misused");
     else
         *x = *compare_rows(p, (enum expr_op)x->op, left, right);
 }

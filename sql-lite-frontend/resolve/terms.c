@@ -22,18 +22,32 @@ static void watch_result(const struct resolver *r, const struct item *item, cons
                         core);
 }
 
+static const char *ordinal_suffix(unsigned number)
+{
+    static const char *const suffixes[] = {"th", "st", "nd", "rd"};
+
+    return suffixes[number % 10 > 3 || number / 10 % 10 == 1 ? 0 : number % 10];
+}
+
+/* `number` is the term's 1-based position in its clause, which is "ORDER" or "GROUP". */
+static void fail_out_of_range(struct resolver *r, const struct expr *x, const char *clause,
+                              unsigned number, unsigned columns)
+{
+    sdb__parse_fail(r->p, SDB_INVALID, x->at,
+                    "%u%s %s BY term out of range - should be between 1 and %u", number,
+                    ordinal_suffix(number), clause, columns);
+}
+
 /* ORDER BY 2, GROUP BY name: a column of the result. NULL: it is not one. */
 static struct expr *result_term(struct resolver *r, const struct select *core, const struct expr *x,
-                                bool names)
+                                const char *clause, unsigned number, bool names)
 {
     const struct item *item = core->result.first;
     int64_t place;
 
     if (is_place(x, &place)) {
         for (int64_t i = 1; item && i < place; i++) item = item->next;
-        if (!item || place < 1)
-            sdb__parse_fail(r->p, SDB_INVALID, x->at, "there is no column %lld in the result",
-                            (long long)place);
+        if (!item || place < 1) fail_out_of_range(r, x, clause, number, core->result.count);
         return item && r->p->status == SDB_OK ? item->expr : NULL;
     }
     if (!names || x->kind != EXPR_NAME || x->table) return NULL;
@@ -45,9 +59,12 @@ static struct expr *result_term(struct resolver *r, const struct select *core, c
 void sdb__resolve_terms(struct resolver *r, struct select *core, const struct items *terms,
                         bool names)
 {
-    for (struct item *i = terms->first; i && r->p->status == SDB_OK; i = i->next) {
+    const bool is_group = terms->first == core->group.first;
+    unsigned number = is_group ? 1 : core->order.count + 1; /* ORDER BY is resolved in parts */
+
+    for (struct item *i = terms->first; i && r->p->status == SDB_OK; i = i->next, number++) {
         struct expr *plain = i->expr->kind == EXPR_COLLATE ? i->expr->left : i->expr;
-        struct expr *x = result_term(r, core, plain, names);
+        struct expr *x = result_term(r, core, plain, is_group ? "GROUP" : "ORDER", number, names);
 
         sdb__collate_resolve(r, i->expr);
         if (x && plain == i->expr)
@@ -166,7 +183,9 @@ static int find_in_result(struct resolver *r, const struct expr *x, struct selec
 
 void sdb__resolve_compound_order(struct resolver *r, struct select *select)
 {
-    for (struct item *i = select->order.first; i && r->p->status == SDB_OK; i = i->next) {
+    unsigned number = 1;
+
+    for (struct item *i = select->order.first; i && r->p->status == SDB_OK; i = i->next, number++) {
         struct expr *x = i->expr->kind == EXPR_COLLATE ? i->expr->left : i->expr;
         int column = -1;
         int64_t place;
@@ -176,8 +195,11 @@ void sdb__resolve_compound_order(struct resolver *r, struct select *select)
             column = (int)place - 1;
         if (column < 0) column = find_in_result(r, x, select);
         if (column < 0) {
-            sdb__parse_fail(r->p, SDB_INVALID, x->at,
-                            "ORDER BY: this is no column of the result");
+            if (is_place(x, &place))
+                fail_out_of_range(r, x, "ORDER", number, select->column_count);
+            else
+                sdb__parse_fail(r->p, SDB_INVALID, x->at, "%u%s ORDER BY term does not match any "
+                                "column in the result set", number, ordinal_suffix(number));
             return;
         }
         x->kind = EXPR_COLUMN;

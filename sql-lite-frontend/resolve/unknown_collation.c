@@ -51,7 +51,7 @@ static void check(struct resolver *r, const struct expr *x, const struct expr *o
 
     if (!collate) collate = explicit_collate(other);
     if (collate && collate->is_unknown)
-        sdb__parse_fail(r->p, SDB_INVALID, collate->at, "there is no collation \"%s\"",
+        sdb__parse_fail(r->p, SDB_INVALID, collate->at, "no such collation sequence: %s",
                         collate->name);
 }
 

@@ -17,8 +17,8 @@
 /* Decision 042. */
 static void refuse_collation(struct parse *p, uint32_t at, const char *name)
 {
-    sdb__parse_fail(p, SDB_INVALID, at, "keys and indexes cannot have the collation \"%s\": say "
-                    "COLLATE BINARY, NOCASE or RTRIM there", name);
+    sdb__parse_fail(p, SDB_INVALID, at, "collation \"%s\" cannot be used in a key or index; "
+                    "specify COLLATE BINARY, NOCASE or RTRIM", name);
 }
 
 /* The parts of a key: columns by name, perhaps with a collation; of an index, expressions, too. */
@@ -52,13 +52,13 @@ static struct part *parts_of(struct parse *p, const struct table *table, const s
             continue;
         }
         if (!word) {
-            sdb__parse_fail(p, SDB_INVALID, name ? name->at : 0, "keys are made of columns only");
+            sdb__parse_fail(p, SDB_INVALID, name ? name->at : 0,
+                            "expressions prohibited in PRIMARY KEY and UNIQUE constraints");
             return NULL;
         }
         column = sdb__table_column(table, word);
         if (column < ROWID) {
-            sdb__parse_fail(p, SDB_INVALID, name->at, "table \"%s\" has no column \"%s\"",
-                            table->name, word);
+            sdb__parse_fail(p, SDB_INVALID, name->at, "no such column: %s", word);
             return NULL;
         }
         parts[count++] = (struct part){
@@ -92,17 +92,17 @@ static const char *text_at(struct parse *p, uint32_t at, uint32_t size)
 }
 
 /* What belongs to a row can be seen from the row alone. */
-static void judge_rule(struct parse *p, struct expr *x)
+static void judge_rule(struct parse *p, struct expr *x, const char *where)
 {
     if (sdb__expr_has_select(x))
-        sdb__parse_fail(p, SDB_INVALID, x->at, "there can be no SELECT in a rule for rows");
+        sdb__parse_fail(p, SDB_INVALID, x->at, "subqueries prohibited in %s", where);
 }
 
 static void add_check(struct parse *p, struct table *table, const struct constraint *c)
 {
     struct check *check = sdb__parse_array(p, 1, sizeof *check), **last = &table->checks;
 
-    judge_rule(p, c->expr);
+    judge_rule(p, c->expr, "CHECK constraints");
     if (!check) return;
     *check = (struct check){NULL, c->name, text_at(p, c->at, c->size), c->expr};
     while (*last) last = &(*last)->next;
@@ -120,7 +120,7 @@ static void constrain_column(struct parse *p, struct table *table, struct column
         column->null_conflict = c->conflict;
         break;
     case CONSTRAINT_DEFAULT:
-        judge_rule(p, c->expr);
+        judge_rule(p, c->expr, "DEFAULT values");
         column->standard = c->expr;
         column->standard_text = text_at(p, c->at, c->size);
         if (!c->expr || !sdb__expr_fold(p, c->expr, &column->missing)) break;
@@ -130,7 +130,7 @@ static void constrain_column(struct parse *p, struct table *table, struct column
         break;
     case CONSTRAINT_CHECK: add_check(p, table, c); break;
     case CONSTRAINT_GENERATED:
-        judge_rule(p, c->expr);
+        judge_rule(p, c->expr, "generated columns");
         column->generated = c->expr;
         column->stored = c->stored;
         break;
@@ -142,17 +142,25 @@ static void constrain_column(struct parse *p, struct table *table, struct column
     }
 }
 
+#define STRICT_TYPES                                                                               \
+    "; a STRICT table allows INT, INTEGER, REAL, TEXT, BLOB, ANY, BOOLEAN, DATE, TIMESTAMP, "      \
+    "DECIMAL and UUID"
+
 /* The type that a column of a STRICT table has. */
-static void take_type(struct parse *p, const struct column_definition *c, struct column *column)
+static void take_type(struct parse *p, const char *table, const struct column_definition *c,
+                      struct column *column)
 {
     bool known = sdb__strict_find(c->type, &column->strict);
 
     column->affinity = (uint8_t)sdb__strict_affinity(column->strict);
     column->collation = (uint8_t)sdb__strict_collation(column->strict);
-    if (!known)
-        sdb__parse_fail(p, SDB_INVALID, c->at, "column \"%s\" of a STRICT table has type \"%s\": "
-                        "it needs INT, INTEGER, REAL, TEXT, BLOB, ANY, BOOLEAN, DATE, TIMESTAMP, "
-                        "DECIMAL or UUID", c->name, c->type);
+    if (known) return;
+    if (*c->type)
+        sdb__parse_fail(p, SDB_INVALID, c->at, "unknown datatype for %s.%s: \"%s\"" STRICT_TYPES,
+                        table, c->name, c->type);
+    else
+        sdb__parse_fail(p, SDB_INVALID, c->at, "missing datatype for %s.%s" STRICT_TYPES, table,
+                        c->name);
 }
 
 static void add_columns(struct parse *p, struct table *table, const struct definition *d)
@@ -161,27 +169,27 @@ static void add_columns(struct parse *p, struct table *table, const struct defin
 
     for (const struct column_definition *c = d->columns; c; c = c->next) count++;
     if (count > COLUMNS_MOST)
-        sdb__parse_fail(p, SDB_LIMIT, d->at, "a table has at most %d columns", COLUMNS_MOST);
+        sdb__parse_fail(p, SDB_LIMIT, d->at, "too many columns on %s; the limit is %d", table->name,
+                        COLUMNS_MOST);
     table->columns = sdb__parse_array(p, count, sizeof *table->columns);
     for (const struct column_definition *c = d->columns; c && p->status == SDB_OK; c = c->next) {
         struct column *column = &table->columns[table->column_count];
 
         if (sdb__table_column(table, c->name) >= 0)
-            sdb__parse_fail(p, SDB_INVALID, c->at, "there are two columns \"%s\"", c->name);
+            sdb__parse_fail(p, SDB_INVALID, c->at, "duplicate column name: %s", c->name);
         column->name = c->name;
         column->type = c->type;
         column->affinity = (uint8_t)sdb__affinity_of(c->type);
-        if (table->strict) take_type(p, c, column);
+        if (table->strict) take_type(p, table->name, c, column);
         for (const struct constraint *k = c->constraints.first; k; k = k->next)
             constrain_column(p, table, column, k);
         if (column->generated && column->standard)
-            sdb__parse_fail(p, SDB_INVALID, c->at, "column \"%s\" is computed: it has no DEFAULT",
-                            c->name);
+            sdb__parse_fail(p, SDB_INVALID, c->at, "cannot use DEFAULT on a generated column");
         own += !column->generated;
         table->column_count++;
     }
     if (!own)
-        sdb__parse_fail(p, SDB_INVALID, d->at, "all columns are computed: of what?");
+        sdb__parse_fail(p, SDB_INVALID, d->at, "must have at least one non-generated column");
 }
 
 /* ---- keys --------------------------------------------------------------------------------- */
@@ -213,8 +221,7 @@ static struct index *find_same(const struct table *table, const struct part *par
 static void merge_unique(struct parse *p, struct index *index, const struct constraint *c)
 {
     if (c->conflict && index->conflict && c->conflict != index->conflict)
-        sdb__parse_fail(p, SDB_INVALID, c->at, "two constraints of one key say different things "
-                        "ON CONFLICT");
+        sdb__parse_fail(p, SDB_INVALID, c->at, "conflicting ON CONFLICT clauses specified");
     if (c->conflict) index->conflict = c->conflict;
     if (c->kind == CONSTRAINT_PRIMARY) index->origin = ORIGIN_PRIMARY;
 }
@@ -258,11 +265,12 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
     for (const struct index *i = table->indexes; i; i = i->next)
         has_one = has_one || i->origin == ORIGIN_PRIMARY;
     if (has_one)
-        sdb__parse_fail(p, SDB_INVALID, c->at, "table \"%s\" has two primary keys", table->name);
+        sdb__parse_fail(p, SDB_INVALID, c->at, "table \"%s\" has more than one primary key",
+                        table->name);
     for (unsigned i = 0; i < count; i++) {
         if (table->columns[parts[i].column].generated)
-            sdb__parse_fail(p, SDB_INVALID, c->at, "a column that is computed cannot be of the "
-                            "primary key");
+            sdb__parse_fail(p, SDB_INVALID, c->at,
+                            "generated columns cannot be part of the PRIMARY KEY");
         table->columns[parts[i].column].is_key = true;
         if (table->without_rowid) table->columns[parts[i].column].not_null = true;
     }
@@ -282,7 +290,7 @@ static void add_primary(struct parse *p, struct table *table, struct part *parts
             table->columns[parts[i].column].not_null = true;
         if (c->autoincrement)
             sdb__parse_fail(p, SDB_INVALID, c->at,
-                            "AUTOINCREMENT is for an INTEGER PRIMARY KEY only");
+                            "AUTOINCREMENT is only allowed on an INTEGER PRIMARY KEY");
         add_unique(p, table, parts, count, c);
     }
 }
@@ -354,18 +362,18 @@ static void add_reference(struct parse *p, struct table *table, const struct con
     for (const struct item *i = c->columns.first; i; i = i->next) {
         r->columns[count] = sdb__table_column(table, i->name);
         if (r->columns[count++] < 0)
-            sdb__parse_fail(p, SDB_INVALID, i->at, "table \"%s\" has no column \"%s\"",
-                            table->name, i->name);
+            sdb__parse_fail(p, SDB_INVALID, i->at,
+                            "unknown column \"%s\" in foreign key definition", i->name);
     }
     if (r->count > REFERENCE_MOST)
-        sdb__parse_fail(p, SDB_LIMIT, c->at, "a foreign key has at most %d columns",
+        sdb__parse_fail(p, SDB_LIMIT, c->at, "too many columns in a foreign key; the limit is %d",
                         REFERENCE_MOST);
     r->parent = c->text;
     r->target = c->target;
     r->actions = c->actions;
     if (r->target.count && r->target.count != r->count)
-        sdb__parse_fail(p, SDB_INVALID, c->at, "%u columns refer to %u", r->count,
-                        r->target.count);
+        sdb__parse_fail(p, SDB_INVALID, c->at, "number of columns in foreign key does not match "
+                        "the number of columns in the referenced table");
     while (*last) last = &(*last)->next;
     *last = r;
 }
@@ -420,7 +428,7 @@ static void add_keys(struct parse *p, struct table *table, const struct definiti
         add_key(p, table, parts, count, k);
     }
     if (table->without_rowid && !table->key_count)
-        sdb__parse_fail(p, SDB_INVALID, d->at, "a table WITHOUT ROWID needs a primary key");
+        sdb__parse_fail(p, SDB_INVALID, d->at, "PRIMARY KEY missing on table %s", table->name);
     if (table->without_rowid && p->status == SDB_OK) spare_twin(p, table);
 }
 
@@ -455,13 +463,13 @@ sdb_status sdb__index_define(struct parse *p, const struct definition *definitio
     if (!index) return SDB_NOMEM;
     index->name = definition->name;
     index->unique = definition->unique;
-    judge_rule(p, definition->where);
+    judge_rule(p, definition->where, "partial index WHERE clauses");
     index->where = definition->where;
     index->text = p->text;
     index->parts = parts_of(p, table, &definition->keys, true, &index->count);
     TRY(p->status);
     for (unsigned i = 0; i < index->count; i++) {
-        judge_rule(p, index->parts[i].expr);
+        judge_rule(p, index->parts[i].expr, "index expressions");
         index->has_expressions = index->has_expressions || index->parts[i].expr;
     }
     TRY(p->status);

@@ -51,7 +51,7 @@ sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
     if (status == SDB_OK) status = sdb_get(txn, keyspace, key_of(0, &room), &value);
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
-    if (value.size != 8) return FAIL(SDB_CORRUPT, "the schema's number is damaged");
+    if (value.size != 8) return FAIL(SDB_CORRUPT, "the schema version is corrupt; run sdb check");
     *out_version = get_u64(value.data);
     return SDB_OK;
 }
@@ -68,8 +68,8 @@ static sdb_status raise_version(sdb_db *db, sdb_txn *txn, sdb_keyspace *keyspace
 
     TRY(sdb__schema_version(db, txn, &version));
     if (version >= INT64_MAX)
-        return FAIL(SDB_CORRUPT, "the schema's number is damaged: it cannot be raised any more. "
-                    "Copy the tables into a new database");
+        return FAIL(SDB_CORRUPT, "the schema version is corrupt and cannot be incremented; copy "
+                    "the tables into a new database");
     (void)sdb__schema_stirred(true);
     put_u64(value, sdb__db_next_schema(db, version));
     return sdb_put(txn, keyspace, key_of(0, &room), (sdb_slice){value, sizeof value});
@@ -156,7 +156,7 @@ static sdb_status read_fields(sdb_slice key, sdb_slice value, uint32_t *out_id,
     for (int i = 0; i < FIELDS; i++) at[i] = &fields[i];
     if (key.size != sizeof *out_id ||
         !sdb__record_get(value.data, value.size, wanted, FIELDS, missing, at) || !has_types(fields))
-        return FAIL(SDB_CORRUPT, "an entry of the schema is damaged: run sdb check");
+        return FAIL(SDB_CORRUPT, "a schema entry is corrupt; run sdb check");
     memcpy(out_id, key.data, sizeof *out_id);
     *out_id = be32toh(*out_id);
     return SDB_OK;
@@ -236,7 +236,7 @@ sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schem
 static sdb_status blame(sdb_status status, const struct entry *entry)
 {
     if (status == SDB_OK || status == SDB_NOMEM) return status;
-    return sdb__status_add(SDB_CORRUPT, "the schema's entry of %s \"%s\"", entry->kind,
+    return sdb__status_add(SDB_CORRUPT, "malformed database schema (%s %s)", entry->kind,
                            entry->name);
 }
 
@@ -325,9 +325,9 @@ static sdb_status take_trigger(struct schema *schema, int database, const struct
     struct trigger *trigger, **list = table ? &table->triggers : &schema->strays;
 
     if ((!table && database != DATABASE_TEMP) || !d->steps)
-        return FAIL(SDB_CORRUPT, "its table is missing, or what it does");
+        return FAIL(SDB_CORRUPT, "its table or its body is missing");
     if (database != DATABASE_TEMP && sdb__name_compare(d->on, made->entry.table) != 0)
-        return FAIL(SDB_CORRUPT, "its text is of another table");
+        return FAIL(SDB_CORRUPT, "its definition names a different table");
     trigger = sdb__arena_alloc(&schema->arena, sizeof *trigger);
     if (!trigger) return SDB_NOMEM;
     while (*list && (*list)->database == DATABASE_TEMP) list = &(*list)->next; /* SQLite's order */
@@ -390,7 +390,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         TRY(sdb__parse_statement(p.arena, entry->text, strlen(entry->text), &p, &size));
         made->definition = p.statement->definition;
         if (!defines(p.statement, entry->kind) || p.params)
-            return FAIL(SDB_CORRUPT, "its text does not define it");
+            return FAIL(SDB_CORRUPT, "its SQL text is not a definition of this type of object");
     }
     if (strcmp(entry->kind, "index") == 0) {
         TRY(take_index(schema, database, &p, made, before));
@@ -399,7 +399,7 @@ static sdb_status take_entry(struct schema *schema, int database, struct made *m
         made->index->keyspace = made->keyspace;
         return SDB_OK;
     }
-    if (!entry->text) return FAIL(SDB_CORRUPT, "it has no text");
+    if (!entry->text) return FAIL(SDB_CORRUPT, "it has no SQL text");
     if (strcmp(entry->kind, "trigger") == 0) return take_trigger(schema, database, made);
     TRY(take_table(schema, database, &p, made, before));
     made->table->keyspace = made->keyspace;
@@ -413,10 +413,11 @@ static sdb_status open_entry(const sdb_txn *txn, struct made *made)
     const struct entry *entry = &made->entry;
 
     if (!entry->keyspace == (!strcmp(entry->kind, "table") || !strcmp(entry->kind, "index")))
-        return FAIL(SDB_CORRUPT, "tables and indexes have a keyspace, and nothing else has");
+        return FAIL(SDB_CORRUPT,
+                    "a table or index must have a keyspace, and a view or trigger must not");
     if (strcmp(entry->kind, "index") != 0 && strcmp(entry->kind, "trigger") != 0 &&
         sdb__name_compare(entry->name, entry->table) != 0)
-        return FAIL(SDB_CORRUPT, "it has two names");
+        return FAIL(SDB_CORRUPT, "its name and tbl_name differ");
     if (!entry->keyspace) return SDB_OK;
     return sdb__keyspace_seen(txn, entry->keyspace, &made->keyspace);
 }
@@ -461,7 +462,8 @@ static sdb_status judge_constraints(const struct schema *schema)
     for (const struct table *t = schema->tables; t; t = t->next)
         for (const struct index *i = t->indexes; i; i = i->next)
             if (!i->keyspace)
-                return FAIL(SDB_CORRUPT, "the schema has no entry of index \"%s\"", i->name);
+                return FAIL(SDB_CORRUPT,
+                            "malformed database schema (index %s): its entry is missing", i->name);
     return SDB_OK;
 }
 

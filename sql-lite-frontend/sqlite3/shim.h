@@ -166,6 +166,12 @@ static inline void shim_note_ok(sqlite3 *db)
     db->wrong_at = -1;
 }
 int shim_fail(sqlite3 *db, int code, const char *message);
+/* A user-defined function failed: shim_note will keep its message unchanged. */
+void shim_note_function_error(void);
+/* Copies sdb's message to `to` without its position and hint (shim_message.c). */
+void shim_message(const char *message, char *to, size_t size);
+/* Returns the extended result code for the message of an SDB_CONSTRAINT. */
+int shim_constraint_code(const char *message);
 /* Which resource ran out, if the errno value says so; else NULL. */
 const char *shim_exhausted(int error);
 /* Gives another connection of sdb's the limits that this one has. */

@@ -236,10 +236,10 @@ int sqlite3_create_collation_v2(sqlite3 *db, const char *name, int encoding, voi
     if (shim_refuses(db) || !db->sql || !name) return SQLITE_MISUSE;
     if (encoding == SQLITE_UTF16_ALIGNED) encoding = SQLITE_UTF16;
     if (encoding < SQLITE_UTF8 || encoding > SQLITE_UTF16)
-        return shim_fail(db, SQLITE_MISUSE, "a collation is of UTF-8 or of UTF-16");
+        return shim_fail(db, SQLITE_MISUSE, "the encoding of a collation must be UTF-8 or UTF-16");
     if (compare && (is_builtin(name) || strlen(name) > 200))
-        return shim_fail(db, SQLITE_ERROR, "a collation has a name of at most 200 bytes, and does "
-                         "not replace BINARY, NOCASE, RTRIM or DECIMAL");
+        return shim_fail(db, SQLITE_ERROR, "a collation name must have at most 200 bytes and must "
+                         "not be BINARY, NOCASE, RTRIM or DECIMAL");
     (void)snprintf(own, sizeof own, "collate %.200s", name);
     function.name = own;
     shim_lock(db);

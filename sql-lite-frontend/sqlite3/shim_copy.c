@@ -105,7 +105,7 @@ static int fail_temporary(sqlite3 *db, int error)
     char message[200];
 
     db->system_error = error;
-    (void)sqlite3_snprintf(sizeof message, message, "no temporary file could be written: %s",
+    (void)sqlite3_snprintf(sizeof message, message, "cannot write a temporary file: %s",
                            shim_exhausted(error) ? shim_exhausted(error) : strerror(error));
     return shim_fail(db, shim_exhausted(error) ? SQLITE_CANTOPEN
                          : is_full             ? SQLITE_FULL : SQLITE_IOERR, message);
@@ -137,7 +137,7 @@ int sqlite3_deserialize(sqlite3 *db, const char *schema, unsigned char *data, sq
     if (shim_refuses(db)) {
         code = SQLITE_MISUSE;
     } else if (schema && strcmp(schema, "main") != 0) {
-        code = shim_fail(db, SQLITE_ERROR, "unknown database: only \"main\" is there");
+        code = shim_fail(db, SQLITE_ERROR, "unknown database: only \"main\" is supported");
     } else if (!sqlite3_get_autocommit(db) || shim_is_reading(db) || db->blobs) {
         code = shim_fail(db, SQLITE_BUSY, "database is locked: a statement or transaction is open");
     } else {

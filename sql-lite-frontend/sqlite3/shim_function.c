@@ -329,6 +329,7 @@ void sqlite3_result_error(sqlite3_context *context, const char *text, int size)
     char *sentence = text ? strndup(text, size < 0 ? strlen(text) : (size_t)size) : NULL;
 
     context->status = sdb_call_fail(context->call, SDB_INVALID, sentence ? sentence : "");
+    shim_note_function_error();
     free(sentence);
 }
 

@@ -195,7 +195,7 @@ int sqlite3_txn_state(sqlite3 *db, const char *schema)
 
 int sqlite3_load_extension(sqlite3 *db, const char *file, const char *entry, char **error)
 {
-    static const char sentence[] = "sdb does not load SQLite's extensions";
+    static const char sentence[] = "sdb does not support loadable SQLite extensions";
 
     (void)file;
     (void)entry;
@@ -209,11 +209,11 @@ int sqlite3_create_module_v2(sqlite3 *db, const char *name, const void *module, 
     (void)name;
     (void)module;
     if (done) done(context);
-    return shim_fail(db, SQLITE_ERROR, "sdb has no virtual tables");
+    return shim_fail(db, SQLITE_ERROR, "sdb does not support virtual tables");
 }
 
 int sqlite3_declare_vtab(sqlite3 *db, const char *text)
 {
     (void)text;
-    return shim_fail(db, SQLITE_MISUSE, "sdb has no virtual tables");
+    return shim_fail(db, SQLITE_MISUSE, "sdb does not support virtual tables");
 }

@@ -53,8 +53,13 @@ static int read_uri(sqlite3 *db, const char *at, struct place *place)
     place->name = shim_uri_read(at);
     if (!place->name) return shim_note(db, SDB_NOMEM);
     for (at = shim_behind(place->name); *at; at = shim_behind(shim_behind(at)))
-        if (!take_option(place, at, shim_behind(at)))
-            return shim_fail(db, SQLITE_ERROR, "no such access mode");
+        if (!take_option(place, at, shim_behind(at))) {
+            char message[200];
+
+            (void)sqlite3_snprintf(sizeof message, message, "no such %s mode: %s",
+                                   strcmp(at, "mode") == 0 ? "access" : at, shim_behind(at));
+            return shim_fail(db, SQLITE_ERROR, message);
+        }
     return SQLITE_OK;
 }
 
@@ -128,7 +133,7 @@ static int note_open(sqlite3 *db, sdb_status status)
     if (status == SDB_INVALID && strstr(db->message, "not an sdb database")) code = SQLITE_NOTADB;
     else if (status != SDB_BUSY && status != SDB_CORRUPT && !is_full) code = SQLITE_CANTOPEN;
     db->system_error = sdb_errno();
-    (void)sqlite3_snprintf(sizeof why, why, "%s: %s", sqlite3_errstr(code), db->message);
+    (void)sqlite3_snprintf(sizeof why, why, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
     return shim_fail(db, code, why);
 }
 
@@ -197,8 +202,8 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
     while (d && !is_shared(d, place, name)) d = d->next;
     if (d && !place->memory && was_replaced(d)) {
         free(name);
-        return shim_fail(db, SQLITE_BUSY, "database is locked: its file was deleted or replaced "
-                         "while a connection had it open, which is to be closed first");
+        return shim_fail(db, SQLITE_BUSY, "database is locked: the file was deleted or replaced "
+                         "while another connection had it open; close that connection first");
     }
     if (d) {
         d->uses++;
@@ -469,7 +474,10 @@ int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
     *out = db = new_connection();
     if (!db) return SQLITE_NOMEM;
     if (vfs && strncmp(vfs, "unix", 4) != 0) {
-        (void)shim_fail(db, SQLITE_ERROR, "no such vfs");
+        char message[200];
+
+        (void)sqlite3_snprintf(sizeof message, message, "no such vfs: %s", vfs);
+        (void)shim_fail(db, SQLITE_ERROR, message);
         return SQLITE_ERROR;
     }
     if (open_connection(db, name, flags) != SQLITE_OK) sqlite3_log(db->code, "%s", db->message);
@@ -567,8 +575,10 @@ int sqlite3_close(sqlite3 *db)
 {
     if (!db || shim_is_inherited(db)) return SQLITE_OK;
     if (db->stmts || db->blobs)
-        return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinalized statements");
-    if (db->backups) return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinished backups");
+        return shim_fail(db, SQLITE_BUSY,
+                         "unable to close due to unfinalized statements or unfinished backups");
+    if (db->backups) return shim_fail(db, SQLITE_BUSY, "unable to close due to unfinalized "
+                                      "statements or unfinished backups");
     release(db);
     return SQLITE_OK;
 }

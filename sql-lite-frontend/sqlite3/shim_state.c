@@ -1,9 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * shim_state.c: what a connection answers of itself: its errors, counts and settings.
- *
- * Errors: programs look for words of SQLite's in them ("no such table"), so the best known of sdb's
- * sentences are given in those. Others stay as they are: they say more.
  */
 #include <errno.h>
 #include <limits.h>
@@ -23,87 +20,6 @@ void *shim_new(size_t size)
 
 /* ---- errors ------------------------------------------------------------------------------- */
 
-struct phrase {
-    const char *ours, *theirs; /* %: a name, the same in both */
-};
-
-static const struct phrase phrases[] = {
-    {"there is no table \"%\"", "no such table: %"},
-    {"there is no table or view \"%\"", "no such table: %"},
-    {"there is no column \"%\"", "no such column: %"},
-    {"there is no function %()", "no such function: %"},
-    {"there is no index \"%\"", "no such index: %"},
-    {"there is no savepoint \"%\"", "no such savepoint: %"},
-    {"there is no collation \"%\"", "no such collation sequence: %"},
-    {"there is already a table named \"%\"", "table % already exists"},
-    {"there is already a view named \"%\"", "view % already exists"},
-    {"there is already an index named \"%\"", "index % already exists"},
-    {"has no column \"%\"", "no such column: %"},
-    {"several tables have a column \"%\"", "ambiguous column name: %"},
-    {"\"%\" does not fit here", "near \"%\": syntax error"},
-    {"the statement is not complete", "incomplete input"},
-    {"this does not end, or is no SQL", "unrecognized token"},
-    {"there is no database \"%\"", "no such database: %"},
-    {"there is already a database called \"%\"", "database % is already in use"},
-    {"a transaction is open already", "cannot start a transaction within a transaction"},
-    {"there is no transaction: BEGIN", "cannot commit - no transaction is active"},
-    {"a transaction that was opened for reading", "attempt to write a readonly database"},
-    {"is open for reading only", "attempt to write a readonly database"},
-    {"table % may not be modified", "table % may not be modified"},
-    {"the statement was interrupted", "interrupted"},
-    {"access to % is prohibited", "access to % is prohibited"},
-    {"not authorized to use function %()", "not authorized to use function: %"},
-    {"not authorized", "not authorized"},
-    {"unsafe use of %(): stored SQL", "unsafe use of %()"},
-    {"the number of a row of table", "datatype mismatch"},
-    {"string or blob too big:", "string or blob too big"},
-    {"output file already exists:", "output file already exists"},
-    {"non-text filename:", "non-text filename"},
-    {"too many SQL variables:", "too many SQL variables"},
-};
-
-/* Writes `theirs` with the name that stands in `message` where `ours` has %. */
-static bool rephrase(const struct phrase *p, const char *message, char *to, size_t size)
-{
-    size_t before = strcspn(p->ours, "%");
-    const char *behind = p->ours + before, *end, *name = NULL;
-    char start[64];
-
-    memcpy(start, p->ours, before);
-    start[before] = '\0';
-    message = strstr(message, start);
-    if (!message) return false;
-    if (*behind) {
-        name = message + before;
-        end = strstr(name, behind + 1);
-        if (!end) return false;
-        before = strcspn(p->theirs, "%");
-        (void)sqlite3_snprintf((int)size, to, "%.*s%.*s%s", (int)before, p->theirs,
-                               (int)(end - name), name, p->theirs + before + 1);
-        return true;
-    }
-    (void)sqlite3_snprintf((int)size, to, "%s", p->theirs);
-    return true;
-}
-
-static int constraint_of(const char *message)
-{
-    static const struct {
-        const char *begins;
-        int code;
-    } rules[] = {
-        {"UNIQUE", SQLITE_CONSTRAINT_UNIQUE},       {"NOT NULL", SQLITE_CONSTRAINT_NOTNULL},
-        {"CHECK", SQLITE_CONSTRAINT_CHECK},         {"FOREIGN KEY", SQLITE_CONSTRAINT_FOREIGNKEY},
-        {"the program has refused to commit", SQLITE_CONSTRAINT_COMMITHOOK},
-        {"the number of a row", SQLITE_MISMATCH},
-        {"cannot store", SQLITE_CONSTRAINT_DATATYPE}, {"", SQLITE_CONSTRAINT_TRIGGER},
-    };
-    size_t i = 0;
-
-    while (strncmp(message, rules[i].begins, strlen(rules[i].begins)) != 0) i++;
-    return rules[i].code;
-}
-
 static int code_of(sdb_status status, const char *message)
 {
     switch (status) {
@@ -117,7 +33,7 @@ static int code_of(sdb_status status, const char *message)
     case SDB_READONLY: return SQLITE_READONLY;
     case SDB_CANCELLED: return SQLITE_INTERRUPT;
     case SDB_TIMEOUT: return SQLITE_INTERRUPT;
-    case SDB_CONSTRAINT: return constraint_of(message);
+    case SDB_CONSTRAINT: return shim_constraint_code(message);
     case SDB_DENIED: return SQLITE_AUTH;
     case SDB_LIMIT:
         return strstr(message, "too long") || strstr(message, "too big") ? SQLITE_TOOBIG
@@ -133,9 +49,18 @@ const char *shim_exhausted(int error)
     return error == EAGAIN ? "a thread cannot be started" : NULL;
 }
 
+/* The message of the last user-defined function that failed on this thread. */
+static _Thread_local char function_error[512];
+
+void shim_note_function_error(void)
+{
+    (void)sqlite3_snprintf(sizeof function_error, function_error, "%s", sdb_errmsg());
+}
+
 int shim_note(sqlite3 *db, sdb_status status)
 {
     const char *message = status == SDB_OK ? "" : sdb_errmsg();
+    const bool is_verbatim = status == SDB_INVALID && strcmp(message, function_error) == 0;
 
     if (status == SDB_NOMEM && shim_exhausted(sdb_errno())) {
         db->system_error = sdb_errno();
@@ -149,10 +74,12 @@ int shim_note(sqlite3 *db, sdb_status status)
     db->wrong_at = -1;
     if (status == SDB_OK) return SQLITE_OK;
     if (status == SDB_IO || status == SDB_FULL) db->system_error = sdb_errno();
-    for (size_t i = 0; i < sizeof phrases / sizeof *phrases; i++)
-        if (rephrase(&phrases[i], message, db->message, sizeof db->message)) return db->code;
-    (void)sqlite3_snprintf(sizeof db->message, db->message, "%s",
-                           status == SDB_NOMEM ? "out of memory" : message);
+    if (is_verbatim || db->code == SQLITE_CONSTRAINT_TRIGGER)
+        (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", message);
+    else if (status == SDB_NOMEM || (status == SDB_READONLY && !sdb_errno()))
+        (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", sqlite3_errstr(db->code));
+    else
+        shim_message(message, db->message, sizeof db->message);
     return db->code;
 }
 
@@ -397,7 +324,8 @@ int sqlite3_trace_v2(sqlite3 *db, unsigned mask, int (*fn)(unsigned, void *, voi
 
 int sqlite3_enable_load_extension(sqlite3 *db, int on)
 {
-    return on ? shim_fail(db, SQLITE_ERROR, "sdb does not load SQLite's extensions") : SQLITE_OK;
+    return on ? shim_fail(db, SQLITE_ERROR, "sdb does not support loadable SQLite extensions")
+        : SQLITE_OK;
 }
 
 int sqlite3_enable_shared_cache(int on)
@@ -422,7 +350,8 @@ int sqlite3_db_config(sqlite3 *db, int what, ...)
     va_list list;
 
     if (what == CONFIG_LOOKASIDE) return SQLITE_OK;
-    if (what != CONFIG_REFERENCES) return shim_fail(db, SQLITE_ERROR, "sdb has no such setting");
+    if (what != CONFIG_REFERENCES) return shim_fail(db, SQLITE_ERROR,
+                                                    "unsupported sqlite3_db_config option");
     va_start(list, what);
     on = va_arg(list, int);
     out = va_arg(list, int *);

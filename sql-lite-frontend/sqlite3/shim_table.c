@@ -83,7 +83,8 @@ int sqlite3_get_table(sqlite3 *db, const char *text, char ***out_cells, int *out
         g.code = SQLITE_NOMEM;
     if (g.code)
         code = shim_fail(db, g.code, g.code == SQLITE_ERROR
-                                         ? "the queries of one table differ in their columns"
+                                         ? "sqlite3_get_table() called with two or more "
+                         "incompatible queries"
                                          : sqlite3_errstr(g.code));
     if (code != SQLITE_OK) {
         if (error) *error = sqlite3_mprintf("%s", sqlite3_errmsg(db));

@@ -80,7 +80,7 @@ missing()
     for name in $(code "${2#-}"); do
         printf 'SELECT "%s"();\n' "$name"
     done | "$1" -init /dev/null -cmd ".bail off" :memory: 2>&1 |
-        sed -n 's/.*no such function: //p; s/.*there is no function \(.*\)()$/\1/p' |
+        sed -n 's/.*no such function: //p' |
         paste -s -d ' ' -
 }
 

@@ -111,7 +111,7 @@ START_TEST(what_is_denied_does_not_happen)
     ck_assert_int_eq(sdb_sql_exec(sql, "DELETE FROM t", NULL, NULL), SDB_DENIED); /* by g */
     answer(SDB_CALL, "abs", (sdb_verdict)77);
     GIVES("SELECT abs(a) FROM t",
-          "SDB_DENIED: line 1, column 8: not authorized to use function abs()");
+          "SDB_DENIED: line 1, column 8: not authorized to use function: abs");
     sdb_sql_on_access(sql, NULL, NULL);
     GIVES("SELECT count(*), sum(c) FROM t; SELECT name FROM sqlite_schema WHERE name = 'copy'",
           "2|32");

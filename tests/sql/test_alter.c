@@ -19,7 +19,7 @@ START_TEST(a_table_takes_all_with_it_to_its_new_name)
 {
     DO("ALTER TABLE t RENAME TO 'new name'");
     GIVES("SELECT a, b FROM \"new name\" WHERE b = 'two'", "2|two");
-    GIVES("SELECT * FROM t", "SDB_INVALID: line 1, column 15: there is no table \"t\"");
+    GIVES("SELECT * FROM t", "SDB_INVALID: line 1, column 15: no such table: t");
     GIVES("INSERT INTO \"new name\" VALUES(3, 'one', 1, 1)",
           "SDB_CONSTRAINT: UNIQUE constraint failed: new name.b");
     GIVES("INSERT INTO \"new name\" VALUES(3, 'x', 0, 1)",
@@ -42,7 +42,7 @@ START_TEST(a_column_is_renamed_wherever_it_stands)
           "d INT CHECK(t.d > 0 AND d < 99), up REFERENCES t(a), "
           "CHECK(\"b b\" <> 'c'));CREATE INDEX i ON t(d, \"b b\") WHERE d > 1;"
           "CREATE TABLE child(x REFERENCES t(\"b b\"))");
-    GIVES("ALTER TABLE t RENAME a TO d", "SDB_INVALID: table \"t\" has a column \"d\"");
+    GIVES("ALTER TABLE t RENAME a TO d", "SDB_INVALID: duplicate column name: d");
 }
 END_TEST
 
@@ -56,12 +56,12 @@ START_TEST(a_column_that_is_added_has_its_default)
     DO("CREATE INDEX ns ON t(n)");
     GIVES("SELECT count(*) FROM t WHERE n = -5", "2");
     GIVES("ALTER TABLE t ADD m NOT NULL",
-          "SDB_INVALID: \"m\" is NOT NULL, and there are rows: it needs a DEFAULT");
+          "SDB_INVALID: Cannot add a NOT NULL column with default value NULL");
     GIVES("ALTER TABLE t ADD m DEFAULT 3 CHECK(m > 3)",
           "SDB_CONSTRAINT: CHECK constraint failed: m > 3");
     GIVES("ALTER TABLE t ADD m UNIQUE",
-          "SDB_INVALID: a column that is added cannot be UNIQUE: \"m\"");
-    GIVES("SELECT m FROM t", "SDB_INVALID: line 1, column 8: there is no column \"m\"");
+          "SDB_INVALID: Cannot add a UNIQUE column");
+    GIVES("SELECT m FROM t", "SDB_INVALID: line 1, column 8: no such column: m");
 }
 END_TEST
 
@@ -80,12 +80,12 @@ START_TEST(a_column_that_is_dropped_leaves_the_others)
     DO("INSERT INTO d(k) VALUES('new')");
     GIVES("SELECT w FROM d WHERE k = 'new'; PRAGMA quick_check", "7;ok");
     GIVES("ALTER TABLE d DROP w",
-          "SDB_INVALID: column \"w\" cannot be dropped: a CHECK, an index or another column needs "
-          "it");
+          "SDB_INVALID: cannot drop column \"w\": a CHECK constraint, an index or a generated "
+          "column uses it");
     GIVES("ALTER TABLE t DROP b", "SDB_INVALID: index \"sqlite_autoindex_t_1\" uses the name "
-                                  "\"b\": drop it first, and make it anew");
+          "\"b\"; drop it first and recreate it afterwards");
     GIVES("ALTER TABLE t DROP a",
-          "SDB_INVALID: column \"a\" cannot be dropped: it is of the primary key");
+          "SDB_INVALID: cannot drop PRIMARY KEY column: \"a\"");
     GIVES("SELECT count(*) FROM d WHERE w = 7", "1"); /* and nothing came of what failed */
 }
 END_TEST
@@ -121,9 +121,9 @@ START_TEST(what_cannot_follow_is_told)
 {
     DO("CREATE VIEW v AS SELECT b FROM t; CREATE VIEW w AS SELECT b FROM v");
     GIVES("ALTER TABLE t RENAME b TO bb",
-          "SDB_INVALID: view \"w\": view \"w\": line 1, column 25: there is no column \"b\"");
+          "SDB_INVALID: error in view w: view \"w\": line 1, column 25: no such column: b");
     GIVES("ALTER TABLE t DROP c",
-          "SDB_INVALID: index \"i\" uses the name \"c\": drop it first, and make it anew");
+          "SDB_INVALID: index \"i\" uses the name \"c\"; drop it first and recreate it afterwards");
     GIVES("SELECT count(*) FROM w", "2");
 }
 END_TEST
@@ -137,7 +137,7 @@ START_TEST(views_and_triggers_mind_only_what_they_mean)
     DO("ALTER TABLE p DROP COLUMN b; ALTER TABLE p RENAME a TO date; ALTER TABLE p RENAME TO r");
     GIVES("UPDATE pv SET date = 0; SELECT * FROM r", "7|3");
     DO("CREATE VIEW whole AS SELECT * FROM r; CREATE VIEW part AS SELECT c FROM whole");
-    BALKS("ALTER TABLE r DROP COLUMN c", "view \"part\"");
+    BALKS("ALTER TABLE r DROP COLUMN c", "error in view part:");
     DO("CREATE VIEW own AS SELECT f(b) FROM q ORDER BY b COLLATE c; ALTER TABLE q RENAME b TO e");
     GIVES("SELECT sql FROM sqlite_schema WHERE name = 'own'",
           "CREATE VIEW own AS SELECT f(e) FROM q ORDER BY e COLLATE c");
@@ -164,16 +164,16 @@ END_TEST
 START_TEST(what_names_nothing_stands_in_the_way)
 {
     DO("CREATE VIEW stale AS SELECT x, lost FROM child");
-    BALKS("ALTER TABLE t RENAME TO u", "view \"stale\"");
+    BALKS("ALTER TABLE t RENAME TO u", "error in view stale:");
     DO("PRAGMA writable_schema = ON; ALTER TABLE child RENAME x TO y; PRAGMA writable_schema = 0");
     GIVES("SELECT sql FROM sqlite_schema WHERE name = 'stale'",
           "CREATE VIEW stale AS SELECT x, lost FROM child");
     DO("DROP VIEW stale; CREATE VIEW ring AS SELECT 1 FROM ring");
-    BALKS("ALTER TABLE t RENAME c TO d", "view \"ring\"");
+    BALKS("ALTER TABLE t RENAME c TO d", "error in view ring:");
     DO("DROP VIEW ring; DROP TABLE child; CREATE TABLE pair(m, n)");
     BALKS("ALTER TABLE pair DROP n", "trigger \"r\"");
     DO("CREATE TEMP TABLE apart(m); ALTER TABLE apart RENAME TO elsewhere");
-    BALKS("PRAGMA legacy_alter_table = ON; ALTER TABLE t RENAME TO u", "says t.c");
+    BALKS("PRAGMA legacy_alter_table = ON; ALTER TABLE t RENAME TO u", "refers to t.c");
 }
 END_TEST
 
@@ -183,7 +183,7 @@ START_TEST(a_column_that_a_trigger_only_writes_can_be_dropped)
        "UPDATE log SET who = 1 WHERE day; END");
     BALKS("ALTER TABLE log DROP day", "trigger \"note\"");
     DO("ALTER TABLE log DROP who; ALTER TABLE t RENAME TO u");
-    BALKS("INSERT INTO child VALUES ('two')", "has no column \"who\"");
+    BALKS("INSERT INTO child VALUES ('two')", "no such column: who");
 }
 END_TEST
 
@@ -193,7 +193,7 @@ START_TEST(a_window_that_nobody_uses_follows)
     GIVES("ALTER TABLE t RENAME c TO d; SELECT sql FROM sqlite_schema WHERE name = 'v'",
           "CREATE VIEW v AS SELECT c IN () FROM t WINDOW w AS (ORDER BY d)");
     GIVES("SELECT * FROM v; SELECT max(a) NOT IN () FROM t", "0;0;1");
-    BALKS("SELECT 1 WINDOW w AS (), later AS (absent)", "there is no window \"absent\"");
+    BALKS("SELECT 1 WINDOW w AS (), later AS (absent)", "no such window: absent");
 }
 END_TEST
 
@@ -236,8 +236,9 @@ START_TEST(rows_that_are_there_get_a_default_with_casts_and_signs)
        "ALTER TABLE few ADD c TEXT NOT NULL DEFAULT (- -CAST(1.5 AS INT));"
        "ALTER TABLE few ADD d DEFAULT +'a'; INSERT INTO few(a) VALUES(2)");
     GIVES("SELECT b, quote(c), d FROM few", "12|'1'|a;12|'1'|a");
-    BALKS("ALTER TABLE few ADD e NOT NULL DEFAULT (CAST(NULL AS INT))", "needs a DEFAULT");
-    BALKS("ALTER TABLE few ADD e DEFAULT (CAST(1 + 1 AS INT))", "no constant");
+    BALKS("ALTER TABLE few ADD e NOT NULL DEFAULT (CAST(NULL AS INT))",
+          "NOT NULL column with default value NULL");
+    BALKS("ALTER TABLE few ADD e DEFAULT (CAST(1 + 1 AS INT))", "non-constant default");
 }
 END_TEST
 

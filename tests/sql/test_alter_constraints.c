@@ -80,17 +80,17 @@ START_TEST(invalid_statements_change_nothing)
 {
     DO("CREATE TABLE t(a CONSTRAINT u UNIQUE, CONSTRAINT f FOREIGN KEY(a) REFERENCES p);"
        "CREATE VIEW v AS SELECT 1 AS a; ANALYZE; BEGIN");
-    BALKS("ALTER TABLE t ALTER b SET NOT NULL", "no column \"b\"");
-    BALKS("ALTER TABLE t ALTER rowid DROP NOT NULL", "no column \"rowid\"");
+    BALKS("ALTER TABLE t ALTER b SET NOT NULL", "no such column: b");
+    BALKS("ALTER TABLE t ALTER rowid DROP NOT NULL", "no such column: rowid");
     BALKS("ALTER TABLE t ADD CONSTRAINT U CHECK(a)", "constraint U already exists");
-    BALKS("ALTER TABLE t ADD CHECK(b)", "no column \"b\"");
-    BALKS("ALTER TABLE t ADD CHECK((SELECT 1))", "no SELECT");
+    BALKS("ALTER TABLE t ADD CHECK(b)", "no such column: b");
+    BALKS("ALTER TABLE t ADD CHECK((SELECT 1))", "subqueries prohibited in CHECK constraints");
     BALKS("ALTER TABLE t ADD CHECK(count(*))", "aggregate");
-    BALKS("ALTER TABLE t ADD CHECK(?)", "no parameters");
+    BALKS("ALTER TABLE t ADD CHECK(?)", "parameters are not allowed");
     BALKS("ALTER TABLE t DROP CONSTRAINT u", "may not be dropped: u");
     BALKS("ALTER TABLE t DROP CONSTRAINT f", "may not be dropped: f");
     BALKS("ALTER TABLE t DROP CONSTRAINT a", "no such constraint: a");
-    BALKS("ALTER TABLE v ADD CHECK(a)", "is a view");
+    BALKS("ALTER TABLE v ADD CHECK(a)", "view v may not be altered");
     BALKS("ALTER TABLE sqlite_stat1 ALTER idx SET NOT NULL", "may not be altered");
     GIVES("COMMIT;" DEFINITION,
           "CREATE TABLE t(a CONSTRAINT u UNIQUE, CONSTRAINT f FOREIGN KEY(a) REFERENCES p)");

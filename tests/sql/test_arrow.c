@@ -197,12 +197,12 @@ START_TEST(only_exact_conversions_are_made)
 {
     static const char *const cases[][2] = {
         {"SELECT a FROM t", "several types"},
-        {"VALUES(0.5), (9007199254740993), (1)", "cannot hold"},
-        {"VALUES(0.5), (9223372036854775807)", "cannot hold"},
-        {"VALUES(9007199254740993), (0.5)", "CAST it"},
+        {"VALUES(0.5), (9007199254740993), (1)", "cannot represent"},
+        {"VALUES(0.5), (9223372036854775807)", "cannot represent"},
+        {"VALUES(9007199254740993), (0.5)", "use CAST"},
         {"VALUES(0.5), (9007199254740992), (-9223372036854775807 - 1)", ""},
-        {"VALUES('a'), (0.1 + 0.2)", "cannot hold"},
-        {"VALUES(x'00'), (0.1 + 0.2)", "cannot hold"},
+        {"VALUES('a'), (0.1 + 0.2)", "cannot represent"},
+        {"VALUES(x'00'), (0.1 + 0.2)", "cannot represent"},
         {"VALUES('a'), (0.25), (9007199254740993)", ""},
         {"VALUES('a'), (char(0, 127, 128, 2047, 2048, 55295, 57344, 65536, 1114111))", ""},
         {"VALUES('a'), (CAST(x'ff' AS TEXT))", "UTF-8"},

@@ -73,7 +73,7 @@ START_TEST(handles_of_one_row_agree)
     OK(sdb_blob_write(blob, 1, "B", 1));
     OK(sdb_blob_write(added, 1, "J", 1));
     HAS(twin, "ABcd");
-    SAYS(sdb_blob_write(twin, 0, "x", 1), SDB_READONLY, "for reading");
+    SAYS(sdb_blob_write(twin, 0, "x", 1), SDB_READONLY, "read-only");
     OK(sdb_blob_close(added));
     GIVES("SELECT * FROM t LIMIT 1", "1|ABcd|efgh|iJ");
     OK(sdb_blob_close(twin));
@@ -125,7 +125,7 @@ START_TEST(what_another_has_written_stays)
     OK(sdb_blob_write(blob, 1, "B", 1));
     OK(sdb_sql_exec(other, "UPDATE t SET a = 'mine'", NULL, NULL));
     BALKS("SELECT a FROM t", "SDB_CONFLICT");
-    SAYS(sdb_blob_reopen(blob, 1), SDB_CANCELLED, "before what was written");
+    SAYS(sdb_blob_reopen(blob, 1), SDB_CANCELLED, "before its writes were stored");
     GIVES("SELECT a FROM t LIMIT 1", "mine");
     sdb_sql_close(other);
 }
@@ -134,7 +134,8 @@ END_TEST
 START_TEST(not_everything_can_be_opened)
 {
     static const char *const refused[][3] = {
-        {"no", "a", "no table"}, {"t", "no", "no column"}, {"t", "id", "type integer"},
+        {"no", "a", "no such table: main.no"}, {"t", "no", "no such column: \"no\""}, {"t", "id",
+            "type integer"},
         {"v", "a", "view"}, {"w", "a", "without rowid"}, {"u", "a", "indexed"},
         {"u", "b", "indexed"}, {"u", "c", "indexed"}, {"u", "d", "foreign key"},
         {"u", "e", "generated"}, {"u", "f", "generated"}};

@@ -87,7 +87,7 @@ START_TEST(temporary_tables_hide_others_and_are_seen_by_nobody_else)
     DO("DROP TABLE t");
     GIVES("SELECT * FROM t", "lasting");
     GIVES("CREATE TEMP TABLE main.u(a)",
-          "SDB_INVALID: what is temporary is in no database but temp: \"u\"");
+          "SDB_INVALID: temporary table name must be unqualified");
     sdb_sql_close(other);
 }
 END_TEST
@@ -130,7 +130,7 @@ START_TEST(what_is_temporary_is_rolled_back_as_the_rest_is)
     DO("SAVEPOINT c; INSERT INTO t VALUES(2); ROLLBACK TO c");
     GIVES("SELECT * FROM t", "1");
     GIVES("ROLLBACK TO b; SELECT * FROM t",
-          "SDB_INVALID: line 1, column 16: there is no table \"t\"");
+          "SDB_INVALID: line 1, column 16: no such table: t");
     DO("CREATE TEMP TABLE t(a); RELEASE a; COMMIT; BEGIN; INSERT INTO t VALUES(3); ROLLBACK");
     GIVES("SELECT count(*) FROM t; DROP TABLE t; SELECT count(*) FROM sqlite_temp_schema", "0;0");
 }
@@ -144,7 +144,7 @@ START_TEST(names_find_attached_tables_behind_the_own_ones)
     GIVES("SELECT * FROM t, u; SELECT * FROM x.t, y.u", "1|3;2|4");
     GIVES("SELECT main.t.a, x.t.a FROM main.t, x.t", "1|2");
     GIVES("SELECT t.a FROM main.t, x.t",
-          "SDB_INVALID: line 1, column 8: several tables have a column \"a\"");
+          "SDB_INVALID: line 1, column 8: ambiguous column name: t.a");
     GIVES("PRAGMA database_list; SELECT name FROM pragma_database_list WHERE seq = 3",
           "0|main|;2|x|;3|y|;y");
     GIVES("PRAGMA x.table_info(t); SELECT name FROM pragma_table_info('u', 'y')",
@@ -152,7 +152,7 @@ START_TEST(names_find_attached_tables_behind_the_own_ones)
     GIVES("PRAGMA x.user_version = 5; PRAGMA x.user_version; PRAGMA user_version", "5;0");
     DO("DETACH x");
     GIVES("SELECT * FROM u; SELECT * FROM x.t",
-          "SDB_INVALID: line 1, column 18: there is no table \"x.t\"");
+          "SDB_INVALID: line 1, column 18: no such table: x.t");
 }
 END_TEST
 
@@ -181,20 +181,18 @@ START_TEST(what_is_in_use_stays)
     sdb_stmt *stmt;
 
     DO("ATTACH 'two' AS x; CREATE TABLE x.t(a); INSERT INTO t VALUES(1), (2)");
-    GIVES("ATTACH 'two' AS y", "SDB_INVALID: two is there already: it is \"x\"");
-    GIVES("ATTACH 'three' AS X", "SDB_INVALID: there is already a database called \"X\": choose "
-                                 "another name");
-    GIVES("DETACH main", "SDB_INVALID: database \"main\" cannot be detached: it belongs to the "
-                         "connection");
-    GIVES("DETACH 'y' || 1", "SDB_INVALID: there is no database \"y1\" to detach");
-    GIVES("ATTACH NULL AS z", "SDB_INVALID: a database has a name, and is somewhere: NULL is "
-                              "neither");
+    GIVES("ATTACH 'two' AS y", "SDB_INVALID: database is already attached; two is open as \"x\"");
+    GIVES("ATTACH 'three' AS X", "SDB_INVALID: database X is already in use");
+    GIVES("DETACH main", "SDB_INVALID: cannot detach database main");
+    GIVES("DETACH 'y' || 1", "SDB_INVALID: no such database: y1");
+    GIVES("ATTACH NULL AS z",
+          "SDB_INVALID: the file name and schema name of a database must not be NULL");
     ck_assert_str_eq(strstr(sql_rows(sql, "ATTACH 'four' AS z"), "No such"),
                      "No such file or directory; check the path, and that its folder is there");
     OK(sdb_stmt_prepare(sql, "SELECT * FROM t", SDB_SQL_WHOLE, &stmt, NULL));
     OK(sdb_stmt_step(stmt));
-    GIVES("DETACH x", "SDB_BUSY: database \"x\" is in use: end what reads it, and the transaction "
-                      "that has changed it");
+    GIVES("DETACH x", "SDB_BUSY: database x is locked; finish the statements that read it and the "
+          "transaction that changed it");
     sdb_stmt_reset(stmt);
     DO("BEGIN; INSERT INTO t VALUES(3)");
     ck_assert_int_eq(strncmp(sql_rows(sql, "DETACH x"), "SDB_BUSY", 8), 0);
@@ -304,7 +302,8 @@ START_TEST(a_write_protected_file_is_attached_once_and_read_only)
     OK(attach_file(own, kv_in(&folder, "link"), "a"));
     ck_assert_str_eq(sql_rows(own, "SELECT * FROM kept"), "5");
     IS(sdb_sql_exec(own, "DELETE FROM kept", NULL, NULL), SDB_READONLY);
-    SAYS(attach_file(own, kv_in(&folder, "a.sdb"), "b"), SDB_INVALID, "is there already");
+    SAYS(attach_file(own, kv_in(&folder, "a.sdb"), "b"), SDB_INVALID,
+         "database is already attached");
     if (is_root) ck_assert(!seteuid(0));
     sdb_sql_close(own);
     kv_folder_remove(&folder);

@@ -315,8 +315,8 @@ START_TEST(merged_columns_are_found_whatever_indexes_there_are)
     DO("CREATE TABLE p(x INTEGER PRIMARY KEY, b TEXT); INSERT INTO p VALUES(1, '1.0');"
        "CREATE TABLE q(y INTEGER PRIMARY KEY, b INT); INSERT INTO q VALUES(1, 1)");
     GIVES("SELECT b FROM p RIGHT JOIN q USING(b); SELECT b FROM p FULL JOIN q USING(b)", "1;1.0");
-    GIVES("SELECT x, y FROM e JOIN p ON b = '1.0' JOIN q USING(b)", "SDB_INVALID: line 1, column "
-          "30: several tables have a column \"b\"");
+    GIVES("SELECT x, y FROM e JOIN p ON b = '1.0' JOIN q USING(b)",
+          "SDB_INVALID: line 1, column 30: ambiguous column name: b");
     GIVES("SELECT x, y FROM (SELECT 1) JOIN p ON b = '1.0' JOIN q USING(b)", "1|1");
     GIVES("SELECT sum(i) OVER (ORDER BY (SELECT c FROM (SELECT 1 AS c))) FROM e", "1");
 }
@@ -343,7 +343,8 @@ START_TEST(names_are_found_where_sqlite_finds_them)
     GIVES("SELECT \"id:1\" FROM (SELECT p.id, q.id FROM p, q) WHERE id = 1", "2");
     GIVES("SELECT id, q.id FROM (q FULL JOIN p USING (id)) ORDER BY 1", "1|NULL;2|2");
     GIVES("SELECT name FROM sqlite_schema ORDER BY rowid DESC LIMIT 1", "q");
-    BALKS("SELECT 1 FROM p LEFT JOIN q ON q.id = z.id, p z", "stands behind it");
+    BALKS("SELECT 1 FROM p LEFT JOIN q ON q.id = z.id, p z",
+          "ON clause references tables to its right");
     GIVES("SELECT 'a' IN (SELECT 'A' COLLATE NOCASE), '[1,2]' ->> '[1]', date('2020-12-31 "
           "23:59:59.999999')", "1|2|2020-12-31");
     GIVES("SELECT json_patch(json_object(k, 1), json_object(k, NULL)) FROM (SELECT char(10) || "
@@ -355,7 +356,7 @@ START_TEST(a_change_is_of_the_rows_that_it_names)
 {
     DO("CREATE TABLE p(id INTEGER PRIMARY KEY DEFAULT 0, a); INSERT INTO p(a) VALUES (1), (2)");
     GIVES("UPDATE p SET a = 0 ORDER BY a DESC LIMIT 1; SELECT * FROM p", "1|1;2|0");
-    BALKS("UPDATE p SET a = max(a)", "no aggregate");
+    BALKS("UPDATE p SET a = max(a)", "misuse of aggregate");
     GIVES("UPDATE p SET a = d FROM (SELECT 7 id) JOIN (SELECT 7 id, 9 d) USING (id) RETURNING a",
           "9;9");
     GIVES("CREATE TEMP TABLE p AS SELECT * FROM p; SELECT count(*) FROM temp.p", "2");
@@ -369,7 +370,7 @@ START_TEST(a_change_is_of_the_rows_that_it_names)
        "VALUES ('x'), ('{}'); DELETE FROM j WHERE rowid");
     GIVES("PRAGMA integrity_check", "ok");
     GIVES("PRAGMA user_version = '5'; PRAGMA query_only = '1'; PRAGMA user_version", "5");
-    BALKS("PRAGMA user_version = 6", "may only read");
+    BALKS("PRAGMA user_version = 6", "PRAGMA query_only = OFF");
 }
 END_TEST
 
@@ -439,7 +440,7 @@ START_TEST(odd_names_mean_what_they_do_in_sqlite)
     DO("CREATE TABLE \"\"(\"\" UNIQUE, b); INSERT INTO \"\" VALUES (1, 2); ANALYZE");
     GIVES("SELECT \"\".\"\", rowid FROM \"\"; PRAGMA integrity_check", "1|1;ok");
     GIVES("ALTER TABLE \"\" RENAME TO n; SELECT n.b FROM n JOIN n USING (b)", "2");
-    BALKS("SELECT n.b FROM n JOIN n", "several tables");
+    BALKS("SELECT n.b FROM n JOIN n", "ambiguous column name: n.b");
 }
 END_TEST
 
@@ -450,7 +451,7 @@ START_TEST(what_cannot_decide_an_order_is_not_run)
     GIVES("SELECT count(*) FROM seat ORDER BY json(who), who IN seat", "2");
     DO("SELECT 7 WHERE 0 ORDER BY count(*)");
     GIVES("SELECT b.no FROM seat a, seat b ORDER BY a.no, b.no DESC", "2;1;2;1");
-    BALKS("SELECT no FROM seat ORDER BY no, nobody", "no column \"nobody\"");
+    BALKS("SELECT no FROM seat ORDER BY no, nobody", "no such column: nobody");
 }
 END_TEST
 
@@ -461,9 +462,10 @@ START_TEST(names_reach_as_far_as_in_sqlite)
     GIVES("SELECT (SELECT no AS n GROUP BY n HAVING no) FROM seat", "1");
     DO("CREATE TRIGGER sat AFTER UPDATE ON seat BEGIN SELECT 1 GROUP BY new.no; END");
     DO("UPDATE seat SET no = 2; ATTACH ':memory:' AS hall");
-    BALKS("CREATE VIEW hall.seats AS SELECT * FROM main.seat", "cannot read database \"main\"");
+    BALKS("CREATE VIEW hall.seats AS SELECT * FROM main.seat",
+          "cannot reference objects in database main");
     DO("CREATE TEMP VIEW seats AS SELECT * FROM main.seat; CREATE VIEW own AS SELECT 1 IN main.n");
-    BALKS("SELECT left(who, 1) FROM seat", "there is no function left()");
+    BALKS("SELECT left(who, 1) FROM seat", "no such function: left");
     GIVES("SELECT (SELECT no, who FROM seat) = (2, 'ANN'), (SELECT who FROM seat) = 'ANN'", "1|0");
 }
 END_TEST
@@ -473,7 +475,7 @@ START_TEST(a_table_with_computed_columns_is_copied_whole)
     DO("CREATE TABLE box(area AS (side * side), side); INSERT INTO box VALUES (3)");
     DO("CREATE TABLE cube(area AS (6 * side * side), side); CREATE TABLE turned(a, b AS (a))");
     GIVES("INSERT INTO cube SELECT * FROM box; SELECT * FROM cube", "54|3");
-    BALKS("INSERT INTO turned SELECT * FROM box", "2 values for 1 columns");
+    BALKS("INSERT INTO turned SELECT * FROM box", "has 1 columns but 2 values were supplied");
 }
 END_TEST
 
@@ -494,9 +496,9 @@ START_TEST(a_default_is_looked_at_only_where_it_is_needed)
     DO("CREATE TABLE tag(k, word NOT NULL DEFAULT (elsewhere()), r REAL DEFAULT -0.0)");
     DO("INSERT INTO tag(k, word) VALUES (1, 'a'); UPDATE tag SET k = 2");
     GIVES("SELECT atan2(r, -1) > 0 FROM tag; DELETE FROM tag", "1");
-    BALKS("INSERT INTO tag(k) VALUES (1)", "no function elsewhere()");
-    BALKS("CREATE TABLE sums(k, n DEFAULT (k + 1))", "names a column");
-    BALKS("ALTER TABLE tag ADD n DEFAULT (k)", "names a column");
+    BALKS("INSERT INTO tag(k) VALUES (1)", "no such function: elsewhere");
+    BALKS("CREATE TABLE sums(k, n DEFAULT (k + 1))", "default value of column [n] is not constant");
+    BALKS("ALTER TABLE tag ADD n DEFAULT (k)", "default value of column [n] is not constant");
     DO("CREATE TABLE fine(a DEFAULT word, b DEFAULT (true), c DEFAULT (NOT false))");
 }
 END_TEST
@@ -510,8 +512,9 @@ START_TEST(a_setting_is_a_table_too)
     }
     GIVES("SELECT e.rowid, encoding, page_size FROM pragma_encoding e, pragma_page_size",
           "1|UTF-8|8192");
-    BALKS("SELECT * FROM pragma_user_version(4)", "does not take 1 arguments");
-    BALKS("SELECT setting(4, 0)", "wants a name");
+    BALKS("SELECT * FROM pragma_user_version(4)",
+          "wrong number of arguments to function pragma_user_version()");
+    BALKS("SELECT setting(4, 0)", "must be TEXT");
 }
 END_TEST
 
@@ -571,7 +574,7 @@ START_TEST(a_function_may_be_the_side_that_a_join_keeps)
           "NULL|7;1|1;3|NULL");
     GIVES("SELECT (SELECT count(*) FROM t RIGHT JOIN generate_series(1, o.a) ON value = t.a) "
           "FROM t o", "1;3");
-    BALKS("SELECT * FROM t RIGHT JOIN generate_series(1, a)", "RIGHT does not fit");
+    BALKS("SELECT * FROM t RIGHT JOIN generate_series(1, a)", "right side of a RIGHT or FULL JOIN");
 }
 END_TEST
 
@@ -582,11 +585,11 @@ START_TEST(what_would_not_do_what_it_says_is_refused)
        "CREATE INDEX IF NOT EXISTS i ON t(a); CREATE TABLE IF NOT EXISTS v(a)");
     BALKS("CREATE UNIQUE INDEX IF NOT EXISTS t ON t(a)", "already a table");
     BALKS("CREATE TABLE IF NOT EXISTS i(a)", "already an index");
-    BALKS("CREATE TABLE n(a, b AS (a + random()))", "not deterministic");
-    BALKS("ALTER TABLE t ADD COLUMN b AS (random())", "not deterministic");
-    BALKS("INSERT INTO v VALUES(1) ON CONFLICT DO NOTHING", "no keys for ON CONFLICT");
+    BALKS("CREATE TABLE n(a, b AS (a + random()))", "non-deterministic functions prohibited");
+    BALKS("ALTER TABLE t ADD COLUMN b AS (random())", "non-deterministic functions prohibited");
+    BALKS("INSERT INTO v VALUES(1) ON CONFLICT DO NOTHING", "cannot UPSERT a view");
     BALKS("WITH r(n) AS (SELECT 1 UNION ALL SELECT max(n) + 1 FROM r WHERE n < 3) "
-          "SELECT * FROM r LIMIT 9", "no aggregates");
+          "SELECT * FROM r LIMIT 9", "recursive aggregate queries not supported");
 }
 END_TEST
 

@@ -83,7 +83,7 @@ START_TEST(foreign_key_check_takes_a_database)
     GIVES("PRAGMA main.foreign_key_check", "t|1|p|0");
     GIVES("SELECT * FROM pragma_foreign_key_check('t', 'side')", "t|1|q|0");
     GIVES("SELECT * FROM pragma_foreign_key_check(NULL, 'side')", "t|1|q|0");
-    BALKS("SELECT * FROM pragma_foreign_key_check('t', 'none')", "no database \"none\"");
+    BALKS("SELECT * FROM pragma_foreign_key_check('t', 'none')", "unknown database none");
 }
 END_TEST
 

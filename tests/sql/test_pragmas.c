@@ -198,8 +198,8 @@ START_TEST(checks_are_tables_too)
           "pragma_quick_check('c')", "ok|ok");
     GIVES("DELETE FROM c WHERE rowid IN (SELECT rowid FROM pragma_foreign_key_check) RETURNING a;"
           "SELECT * FROM v", "5");
-    BALKS("PRAGMA foreign_key_check(typo)", "there is no table \"typo\"");
-    BALKS("SELECT * FROM c, pragma_foreign_key_check(c.a)", "written out");
+    BALKS("PRAGMA foreign_key_check(typo)", "no such table: typo");
+    BALKS("SELECT * FROM c, pragma_foreign_key_check(c.a)", "both as literals");
     sdb_sql_on_access(sql, no_pragmas, NULL);
     BALKS("SELECT * FROM pragma_foreign_key_check", "SDB_DENIED");
 }

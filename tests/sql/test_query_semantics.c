@@ -173,8 +173,9 @@ START_TEST(a_table_function_without_arguments_is_empty)
 {
     DO("SELECT * FROM json_each; SELECT * FROM jsonb_tree(); SELECT * FROM pragma_index_info;"
        "SELECT * FROM pragma_table_info WHERE schema = 'main'");
-    BALKS("SELECT * FROM generate_series", "does not take 0 arguments");
-    BALKS("SELECT * FROM json_each WHERE json IN ('[1]', '[2]')", "does not take 0 arguments");
+    BALKS("SELECT * FROM generate_series", "wrong number of arguments to function");
+    BALKS("SELECT * FROM json_each WHERE json IN ('[1]', '[2]')",
+          "wrong number of arguments to function");
 }
 END_TEST
 
@@ -205,7 +206,7 @@ START_TEST(an_unknown_collation_fails_only_where_it_is_used)
           "3|1|0|1|1");
     GIVES("SELECT sum(i COLLATE nope) FROM t UNION ALL SELECT 'a' COLLATE nope", "3;a");
     for (size_t i = 0; i < COUNT(uses_of_a_collation); i++)
-        BALKS(uses_of_a_collation[i], "there is no collation \"nope\"");
+        BALKS(uses_of_a_collation[i], "no such collation sequence: nope");
 }
 END_TEST
 

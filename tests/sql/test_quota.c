@@ -110,7 +110,7 @@ START_TEST(a_full_database_hinders_no_other_and_no_delete)
     ck_assert_int_gt(number("PRAGMA o.max_page_count = 1"), 50);
     FULL("INSERT INTO u SELECT * FROM t");
     GIVES("SELECT * FROM pragma_max_page_count", "200");
-    BALKS("PRAGMA absent.max_page_count = 1", "no database");
+    BALKS("PRAGMA absent.max_page_count = 1", "unknown database absent");
 }
 END_TEST
 

@@ -57,7 +57,7 @@ START_TEST(a_new_rule_has_to_hold_of_the_rows)
 {
     BALKS(EDIT("t", "up REF", "up NOT NULL REF"), "NOT NULL constraint failed: t.up");
     BALKS(EDIT("t", "b > 0", "t.b > 1 -- more\n"), "CHECK constraint failed: t.b > 1");
-    BALKS(EDIT("t", "b > 0", "c > 0"), "no column");
+    BALKS(EDIT("t", "b > 0", "c > 0"), "no such column: c");
     DO(EDIT("t", "b INT CHECK(b > 0)", "b INT NOT NULL CHECK(b < 3) CHECK(up > 0)"));
     BALKS("INSERT INTO t(a) VALUES('x')", "NOT NULL constraint failed: t.b");
     BALKS("INSERT INTO t(a, b) VALUES('x', 3)", "CHECK constraint failed: b < 3");
@@ -84,8 +84,8 @@ START_TEST(autoincrement_comes_and_goes)
     DO(EDIT("t", "PRIMARY KEY", "PRIMARY KEY AUTOINCREMENT"));
     DO("INSERT INTO t(a) VALUES('x'); DELETE FROM t WHERE id = 3");
     GIVES("INSERT INTO t(a) VALUES('y') RETURNING id; SELECT * FROM sqlite_sequence", "4;t|4");
-    BALKS(EDIT("sqlite_sequence", "seq)", "seq NOT NULL)"), "the database's own");
-    BALKS("DELETE FROM sqlite_schema WHERE name = 'sqlite_sequence'", "without \"t\"");
+    BALKS(EDIT("sqlite_sequence", "seq)", "seq NOT NULL)"), "a system table");
+    BALKS("DELETE FROM sqlite_schema WHERE name = 'sqlite_sequence'", "\"t\" depends on it");
     DO(EDIT("t", " AUTOINCREMENT", "") "SELECT * FROM sqlite_sequence");
 }
 END_TEST
@@ -102,48 +102,48 @@ START_TEST(views_and_triggers_are_edited_and_kept_as_create_keeps_them)
 END_TEST
 
 static const char *const refused[][2] = {
-    {EDIT("t", "VARCHAR(9)", "INT"), "column \"a\" would have another kind of values"},
-    {EDIT("t", "up", "down"), "column \"up\" would have another name or place"},
-    {EDIT("t", "b INT", "b INT COLLATE NOCASE"), "another collation"},
-    {EDIT("t", "(2 + 1))", "(2 + 1) + 1)"), "another formula"},
-    {EDIT("t", " AS (b * (2 + 1))", ""), "another formula"},
+    {EDIT("t", "VARCHAR(9)", "INT"), "column \"a\" cannot change its type"},
+    {EDIT("t", "up", "down"), "column \"up\" cannot change its name or position"},
+    {EDIT("t", "b INT", "b INT COLLATE NOCASE"), "cannot change its collation"},
+    {EDIT("t", "(2 + 1))", "(2 + 1) + 1)"), "cannot change its generating expression"},
+    {EDIT("t", " AS (b * (2 + 1))", ""), "cannot change its generating expression"},
     {EDIT("t", ", UNIQUE(b", ", more, UNIQUE(b"), "have 5 columns, not 6"},
-    {EDIT("t", "NULL UNIQUE", "NULL"), "each UNIQUE"},
-    {EDIT("t", ", UNIQUE(b, up)", ""), "each UNIQUE"},
-    {EDIT("t", "(b, up)", "(b, up), UNIQUE(up)"), "each UNIQUE"},
-    {EDIT("t", "(b, up)", "(up, b)"), "each UNIQUE"},
-    {EDIT("t", "(b, up)", "(b, up DESC)"), "each UNIQUE"},
-    {EDIT("t", "(b, up)", "(b COLLATE NOCASE, up)"), "each UNIQUE"},
+    {EDIT("t", "NULL UNIQUE", "NULL"), "UNIQUE constraints cannot be changed"},
+    {EDIT("t", ", UNIQUE(b, up)", ""), "UNIQUE constraints cannot be changed"},
+    {EDIT("t", "(b, up)", "(b, up), UNIQUE(up)"), "UNIQUE constraints cannot be changed"},
+    {EDIT("t", "(b, up)", "(up, b)"), "UNIQUE constraints cannot be changed"},
+    {EDIT("t", "(b, up)", "(b, up DESC)"), "UNIQUE constraints cannot be changed"},
+    {EDIT("t", "(b, up)", "(b COLLATE NOCASE, up)"), "UNIQUE constraints cannot be changed"},
     {EDIT("t", " PRIMARY KEY", ""), "PRIMARY KEY"},
     {EDIT("t", "up))", "up)) WITHOUT ROWID"), "WITHOUT ROWID, STRICT and ENGINE"},
     {EDIT("t", "up))", "up)) ENGINE = LSM"), "WITHOUT ROWID, STRICT and ENGINE"},
     {EDIT("w", "KEY(k, d)", "KEY(d, k)"), "PRIMARY KEY"},
-    {EDIT("w", "(5, 2)", "(5, 1)"), "another kind of values"},
-    {EDIT("t", "b INT", "b INT DEFAULT (a)"), "names a column"},
-    {EDIT("t", "up))", "up)); DROP TABLE log"), "do nothing else"},
-    {EDIT("t", "up))", "up)"), "not complete"},
-    {EDIT("t", "TABLE t", "TABLE u"), "keep its name"},
-    {EDIT("t", "TABLE t", "TEMP TABLE t"), "keep its name"},
-    {EDIT("t", "CREATE", "EXPLAIN CREATE"), "define such a one"},
-    {EDIT("log", "(x)", " AS SELECT 1 AS x"), "define such a one"},
-    {EDIT("v", "VIEW", "TABLE"), "define such a one"},
+    {EDIT("w", "(5, 2)", "(5, 1)"), "cannot change its type"},
+    {EDIT("t", "b INT", "b INT DEFAULT (a)"), "is not constant"},
+    {EDIT("t", "up))", "up)); DROP TABLE log"), "must be one CREATE statement"},
+    {EDIT("t", "up))", "up)"), "incomplete input"},
+    {EDIT("t", "TABLE t", "TABLE u"), "keep the name"},
+    {EDIT("t", "TABLE t", "TEMP TABLE t"), "keep the name"},
+    {EDIT("t", "CREATE", "EXPLAIN CREATE"), "for the same type of object"},
+    {EDIT("log", "(x)", " AS SELECT 1 AS x"), "for the same type of object"},
+    {EDIT("v", "VIEW", "TABLE"), "for the same type of object"},
     {EDIT("v", "max(b)", "?"), "without parameters"},
-    {EDIT("v", "FROM t", "FROM temp.t"), "cannot read database"},
-    {EDIT("r", "ON t", "ON log"), "stay one of \"t\""},
-    {EDIT("r", "AFTER", "INSTEAD OF"), "INSTEAD OF is for"},
-    {EDIT("i", "(g)", "(b)"), "drop it, and make it anew"},
-    {"UPDATE sqlite_schema SET sql = NULL WHERE name = 'v'", "is a text"},
-    {"UPDATE sqlite_schema SET sql = '--' WHERE name = 'v'", "define such a one"},
-    {"UPDATE sqlite_schema SET sql = sql || char(0) WHERE name = 'v'", "is a text"},
+    {EDIT("v", "FROM t", "FROM temp.t"), "cannot reference objects in database"},
+    {EDIT("r", "ON t", "ON log"), "must stay on \"t\""},
+    {EDIT("r", "AFTER", "INSTEAD OF"), "cannot create INSTEAD OF trigger on table"},
+    {EDIT("i", "(g)", "(b)"), "drop the index and recreate it"},
+    {"UPDATE sqlite_schema SET sql = NULL WHERE name = 'v'", "non-empty text"},
+    {"UPDATE sqlite_schema SET sql = '--' WHERE name = 'v'", "for the same type of object"},
+    {"UPDATE sqlite_schema SET sql = sql || char(0) WHERE name = 'v'", "non-empty text"},
     {"UPDATE sqlite_schema SET sql = replace(replace(sql, 'b > 0', '1'), '(x)', '(y)')", "log"},
-    {"UPDATE sqlite_schema SET sql = max(sql)", "no aggregate"},
-    {"UPDATE sqlite_schema SET sql = sql, rootpage = 2", "only sql can be set"},
-    {"UPDATE OR IGNORE sqlite_schema SET sql = sql", "no OR"},
-    {"DELETE FROM sqlite_schema RETURNING name", "no RETURNING"},
-    {"DELETE FROM sqlite_schema WHERE name = 't'", "without \"sqlite_autoindex_t_1\""},
-    {"DELETE FROM sqlite_schema WHERE type <> 'trigger'", "without \"r\""},
-    {"DELETE FROM sqlite_schema WHERE sql IS NULL", "without \"t\""},
-    {"DELETE FROM nowhere.sqlite_schema", "no table"},
+    {"UPDATE sqlite_schema SET sql = max(sql)", "misuse of aggregate"},
+    {"UPDATE sqlite_schema SET sql = sql, rootpage = 2", "only the sql column"},
+    {"UPDATE OR IGNORE sqlite_schema SET sql = sql", "OR, FROM and RETURNING are not supported"},
+    {"DELETE FROM sqlite_schema RETURNING name", "OR, FROM and RETURNING are not supported"},
+    {"DELETE FROM sqlite_schema WHERE name = 't'", "\"sqlite_autoindex_t_1\" depends on it"},
+    {"DELETE FROM sqlite_schema WHERE type <> 'trigger'", "\"r\" depends on it"},
+    {"DELETE FROM sqlite_schema WHERE sql IS NULL", "\"t\" depends on it"},
+    {"DELETE FROM nowhere.sqlite_schema", "no such table: nowhere.sqlite_schema"},
     {"INSERT INTO sqlite_schema SELECT * FROM sqlite_schema", "may not be modified"},
     {"CREATE TABLE sqlite_sequence(name PRIMARY KEY, seq)", "sqlite_sequence(name,seq)"},
     {"CREATE TABLE sqlite_sequence(name)", "sqlite_sequence(name,seq)"},
@@ -182,7 +182,7 @@ START_TEST(each_database_has_its_own)
     DO("WITH sqlite_temp_schema(w) AS (SELECT 'new') UPDATE sqlite_temp_schema "
        "SET sql = replace(sql, 'old', (SELECT w FROM sqlite_temp_schema))");
     BALKS("INSERT INTO log VALUES(1)", "new");
-    BALKS("DELETE FROM sqlite_schema WHERE name = 'log'", "without \"q\"");
+    BALKS("DELETE FROM sqlite_schema WHERE name = 'log'", "\"q\" depends on it");
     DO("DELETE FROM temp.sqlite_master; INSERT INTO log VALUES(1)");
     GIVES("SELECT sql FROM sqlite_schema WHERE name = 't'", TABLE);
 }
@@ -206,11 +206,11 @@ START_TEST(it_takes_the_pragma_a_statement_of_the_program_and_the_authorizer)
     DO("PRAGMA writable_schema = RESET");
     SAYS(sdb_stmt_step(stmt), SDB_INVALID, "table sqlite_schema may not be modified");
     sdb_stmt_free(stmt);
-    BALKS("CREATE TABLE sqlite_sequence(name,seq)", "are taken");
+    BALKS("CREATE TABLE sqlite_sequence(name,seq)", "reserved for internal use");
     DO("PRAGMA writable_schema = ON;"
        "CREATE TRIGGER bad AFTER INSERT ON log BEGIN DELETE FROM sqlite_schema; END");
     BALKS("INSERT INTO log VALUES(1)", "may not be modified");
-    BALKS("PRAGMA query_only = ON; DELETE FROM sqlite_schema", "may only read");
+    BALKS("PRAGMA query_only = ON; DELETE FROM sqlite_schema", "PRAGMA query_only = OFF");
     DO("PRAGMA query_only = OFF");
     sdb_sql_on_access(sql, guard, NULL);
     BALKS("DELETE FROM sqlite_schema", "not authorized");

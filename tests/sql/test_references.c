@@ -94,8 +94,8 @@ START_TEST(keys_of_several_columns_refer_as_a_whole)
     GIVES("SELECT x FROM c WHERE y = 1", "two");
     DO("CREATE TABLE bad(x REFERENCES p(a))");
     GIVES("INSERT INTO bad VALUES(1)",
-          "SDB_INVALID: foreign key mismatch: \"bad\" refers to columns of \"p\" that are not "
-          "there, or no key");
+          "SDB_INVALID: foreign key mismatch - \"bad\" referencing \"p\"; the parent columns must "
+          "exist and have a PRIMARY KEY or UNIQUE constraint");
 }
 END_TEST
 
@@ -183,7 +183,7 @@ START_TEST(a_key_without_a_parent_hinders_only_who_needs_it)
        "REFERENCES mum(none), n); INSERT INTO kid VALUES (1, 2, 3); CREATE TABLE mum AS SELECT 1");
     GIVES("PRAGMA foreign_keys = ON; UPDATE kid SET n = 4 RETURNING n", "4");
     BALKS("UPDATE kid SET p = 5", "mismatch");
-    BALKS("UPDATE kid SET rowid = 5", "which is not there");
+    BALKS("UPDATE kid SET rowid = 5", "no such table: main.");
     BALKS("DELETE FROM mum", "mismatch");
     DO("DROP TABLE mum");
 }

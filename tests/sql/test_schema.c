@@ -60,7 +60,7 @@ START_TEST(what_others_define_is_seen)
     OK(sdb_sql_open(db, NULL, &other));
     GIVES("SELECT * FROM child", "1|5");
     ck_assert_str_eq(sql_rows(other, "ALTER TABLE parent RENAME TO elder; DROP TABLE child"), "");
-    BALKS("SELECT * FROM child", "no table");
+    BALKS("SELECT * FROM child", "no such table: child");
     GIVES("INSERT INTO elder VALUES (2, 'two'); SELECT count(*) FROM log", "2");
     sdb_sql_close(other);
 }
@@ -77,7 +77,7 @@ START_TEST(a_damaged_definition_hides_no_other_table)
     connect_anew();
     for (int i = 0; i < 2; i++) {
         BALKS("SELECT * FROM v", "SDB_CORRUPT");
-        BALKS("PRAGMA integrity_check", "entry of view \"v\"");
+        BALKS("PRAGMA integrity_check", "malformed database schema (view v)");
         GIVES("SELECT * FROM child", "1|5");
     }
 }

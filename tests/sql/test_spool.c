@@ -235,7 +235,7 @@ START_TEST(the_queue_of_a_recursion_keeps_its_order)
     ck_assert_ptr_nonnull(strstr(
         sql_rows(narrow, RECURSIVE("SELECT id, printf('%.*c', 70000, 'x') FROM t", "UNION ALL",
                                    "SELECT * FROM r WHERE 0 ORDER BY 2") "SELECT n FROM r"),
-        "SDB_LIMIT: rows cannot wait outside of memory"));
+        "SDB_LIMIT: a recursive query cannot spill rows"));
 }
 END_TEST
 
@@ -276,8 +276,8 @@ START_TEST(long_texts_are_sorted_and_grouped)
     ask("SELECT sum(n), count(*) FROM (SELECT count(*) AS n FROM d GROUP BY doc)", 1, true);
     ask("SELECT id, length(doc) FROM d ORDER BY doc", 40, true);
     ask("SELECT count(*) FROM d a JOIN d b ON a.doc = b.doc", 1, true);
-    GIVES_ALSO("SELECT id FROM d ORDER BY substr(doc, 3)", "SDB_LIMIT: texts that begin alike for "
-               "64 KiB cannot be sorted outside of memory: raise memory_bytes");
+    GIVES_ALSO("SELECT id FROM d ORDER BY substr(doc, 3)", "SDB_LIMIT: an external sort cannot "
+               "order keys whose first 64 KiB are equal; raise memory_bytes");
 }
 END_TEST
 

@@ -67,7 +67,10 @@ START_TEST(a_limit_allows_so_much_and_no_more)
     if (strncmp(n->text, "SELECT", 6) == 0) /* its plan is kept then */
         for (int i = 0; i < 3; i++) OK(sdb_sql_exec(sql, n->text, NULL, NULL));
     OK(sdb_sql_set_limit(sql, n->which, n->count - 1));
-    SAYS(sdb_sql_exec(sql, n->text, NULL, NULL), SDB_LIMIT, "the connection allows");
+    SAYS(sdb_sql_exec(sql, n->text, NULL, NULL), SDB_LIMIT,
+         n->which == SDB_LIMIT_EXPR_DEPTH ? "too large (maximum depth "
+         : n->which == SDB_LIMIT_ATTACHED ? "too many attached databases - max "
+                                          : "the connection allows");
     OK(sdb_sql_set_limit(sql, n->which, n->count));
     OK(sdb_sql_exec(sql, n->text, NULL, NULL));
 }
@@ -78,7 +81,7 @@ START_TEST(it_is_of_one_connection_and_never_higher_than_at_first)
     sdb_sql *other;
 
     OK(sdb_sql_set_limit(sql, SDB_LIMIT_COLUMNS, 1));
-    BALKS("SELECT 1, 2", "too many columns: the connection allows 1 in one list");
+    BALKS("SELECT 1, 2", "too many columns; the connection allows 1 in one list");
     OK(sdb_sql_open(db, NULL, &other));
     ck_assert_str_eq(sql_rows(other, "SELECT 1, 2"), "1|2");
     sdb_sql_close(other);
@@ -202,7 +205,7 @@ END_TEST
 START_TEST(more_levels_are_refused)
 {
     BALKS(chain(_i, "SELECT a FROM @", _i ? 100 : 5000, "SELECT * FROM"),
-          "queries are nested too deeply: the connection allows 100 levels");
+          "queries are nested too deeply; the connection allows 100 levels");
 }
 END_TEST
 
@@ -211,7 +214,7 @@ START_TEST(what_is_deep_at_each_level_adds_up)
     const char *body = _i / 2 ? repeated("SELECT a FROM @", " UNION SELECT 1", 400)
                               : repeated("SELECT (SELECT 1 FROM @)", " + 0", 400);
 
-    BALKS(chain(_i % 2, body, 6, "SELECT * FROM"), "more than 2000 operations");
+    BALKS(chain(_i % 2, body, 6, "SELECT * FROM"), "more than 2000 levels of operators");
 }
 END_TEST
 
@@ -231,7 +234,7 @@ END_TEST
 START_TEST(a_view_that_reads_itself_is_told_so)
 {
     BALKS("CREATE VIEW x AS SELECT * FROM y; CREATE VIEW y AS SELECT * FROM x; SELECT * FROM x",
-          "view \"x\" reads itself");
+          "view x is circularly defined");
 }
 END_TEST
 

@@ -95,7 +95,7 @@ START_TEST(savepoints_nest)
     DO("RELEASE one");
     ck_assert_ptr_null(sdb_sql_txn(sql));
     GIVES("SELECT a FROM t", "1;3");
-    GIVES("ROLLBACK TO one", "SDB_INVALID: there is no savepoint \"one\"");
+    GIVES("ROLLBACK TO one", "SDB_INVALID: no such savepoint: one");
 }
 END_TEST
 
@@ -106,7 +106,7 @@ START_TEST(a_statement_that_fails_leaves_the_transaction_as_it_was)
     GIVES("INSERT OR FAIL INTO t VALUES(3), (1)", "SDB_CONSTRAINT: UNIQUE constraint failed: t.a");
     GIVES("SELECT a FROM t", "1;3");
     GIVES("INSERT OR ROLLBACK INTO t VALUES(1)", "SDB_CONSTRAINT: UNIQUE constraint failed: t.a");
-    GIVES("COMMIT", "SDB_INVALID: there is no transaction: BEGIN begins one");
+    GIVES("COMMIT", "SDB_INVALID: cannot commit - no transaction is active");
     GIVES("SELECT count(*) FROM t", "0");
 }
 END_TEST
@@ -186,7 +186,7 @@ START_TEST(a_program_may_end_a_statement_that_runs)
 
     sdb_sql_on_progress(sql, count_to_three, &calls);
     GIVES("WITH n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n) SELECT count(*) FROM n",
-          "SDB_CANCELLED: the statement was interrupted by its program");
+          "SDB_CANCELLED: interrupted; the progress handler cancelled the statement");
     ck_assert_int_eq(calls, 3);
     sdb_sql_on_progress(sql, NULL, NULL);
     GIVES("WITH n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n LIMIT 9999) "
@@ -273,7 +273,8 @@ START_TEST(a_transaction_may_be_serializable)
     ck_assert_str_eq(sql_rows(other, "UPDATE duty SET there = 0 WHERE who = 'bob'"), "");
     DO("COMMIT; BEGIN TRANSACTION isolate; COMMIT");
     GIVES("BEGIN ISOLATION LEVEL 'none'",
-          "SDB_INVALID: line 1, column 17: BEGIN ISOLATION LEVEL SNAPSHOT or SERIALIZABLE");
+          "SDB_INVALID: line 1, column 17: unknown isolation level; use ISOLATION LEVEL SNAPSHOT "
+          "or SERIALIZABLE");
     sdb_sql_close(other);
 }
 END_TEST
@@ -389,8 +390,8 @@ START_TEST(synchronous_is_of_one_database_of_a_connection)
     GIVES("PRAGMA other.synchronous(0); PRAGMA synchronous; PRAGMA other.synchronous", "1;0");
     BALKS("PRAGMA synchronous = ful", "OFF, NORMAL");
     BALKS("PRAGMA synchronous = NULL", "OFF, NORMAL");
-    BALKS("PRAGMA none.synchronous = 1", "no database");
-    BALKS("PRAGMA none.wal_checkpoint", "no database");
+    BALKS("PRAGMA none.synchronous = 1", "unknown database none");
+    BALKS("PRAGMA none.wal_checkpoint", "unknown database none");
     BALKS("BEGIN; PRAGMA synchronous = OFF", "within a transaction");
 }
 END_TEST

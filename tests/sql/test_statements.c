@@ -137,10 +137,10 @@ END_TEST
 
 START_TEST(mistakes_are_told_with_their_place)
 {
-    GIVES("SELECT 1 +", "SDB_INVALID: line 1, column 11: the statement is not complete");
-    GIVES("SELECT a\nFROM nowhere", "SDB_INVALID: line 2, column 6: there is no table \"nowhere\"");
-    GIVES("SELECT nope()", "SDB_INVALID: line 1, column 8: there is no function nope()");
-    GIVES("SELECT 'open", "SDB_INVALID: line 1, column 8: this does not end, or is no SQL");
+    GIVES("SELECT 1 +", "SDB_INVALID: line 1, column 11: incomplete input");
+    GIVES("SELECT a\nFROM nowhere", "SDB_INVALID: line 2, column 6: no such table: nowhere");
+    GIVES("SELECT nope()", "SDB_INVALID: line 1, column 8: no such function: nope");
+    GIVES("SELECT 'open", "SDB_INVALID: line 1, column 8: unrecognized token: \"'open\"");
     ck_assert_uint_eq(sdb_sql_wrong_at(sql), 7);
     ck_assert(sdb_sql_is_whole("SELECT ';' /* ; */;", 19));
     ck_assert(!sdb_sql_is_whole("SELECT ';'", 10));
@@ -167,7 +167,7 @@ START_TEST(a_prepared_statement_follows_the_schema)
     ck_assert(kv_is(sdb_stmt_text(stmt, 2), "q"));
     sdb_stmt_reset(stmt);
     DO("DROP TABLE t");
-    for (int i = 0; i < 2; i++) SAYS(sdb_stmt_step(stmt), SDB_INVALID, "there is no table");
+    for (int i = 0; i < 2; i++) SAYS(sdb_stmt_step(stmt), SDB_INVALID, "no such table");
     DO("CREATE TABLE t(a); INSERT INTO t VALUES(7)");
     OK(sdb_stmt_step(stmt));
     sdb_stmt_free(stmt);
@@ -239,7 +239,7 @@ END_TEST
 START_TEST(rows_are_compared_as_a_whole)
 {
     GIVES("SELECT (1, 2) = (SELECT * FROM nowhere a LEFT JOIN nowhere b)",
-          "SDB_INVALID: line 1, column 32: there is no table \"nowhere\"");
+          "SDB_INVALID: line 1, column 32: no such table: nowhere");
     DO("CREATE TABLE t(a, b, c); INSERT INTO t VALUES(1, 2, 3), (1, 3, 1)");
     GIVES("SELECT c FROM t WHERE (a, b) > (1, 2)", "1");
     GIVES("SELECT c FROM t WHERE (a, b) = (SELECT 1, max(b) FROM t)", "1");
@@ -247,7 +247,7 @@ START_TEST(rows_are_compared_as_a_whole)
     DO("UPDATE t SET (b, c) = (SELECT a, 9) WHERE c = 1");
     GIVES("SELECT * FROM t ORDER BY c", "1|2|3;1|1|9");
     GIVES("UPDATE t SET (a, b, c) = (SELECT 1, 2)",
-          "SDB_INVALID: line 1, column 26: this SELECT has 2 columns, not 3");
+          "SDB_INVALID: line 1, column 26: sub-select returns 2 columns - expected 3");
 }
 END_TEST
 
@@ -294,7 +294,7 @@ START_TEST(more_than_its_time_is_an_error)
     DO("CREATE TABLE t(a); WITH RECURSIVE n(i) AS (VALUES(1) UNION ALL SELECT i + 1 FROM n)"
        "INSERT INTO t SELECT i FROM n LIMIT 999");
     GIVES("SELECT count(*) FROM t a, t b, t c, t d",
-          "SDB_TIMEOUT: the statement took longer than it may");
+          "SDB_TIMEOUT: interrupted; the statement exceeded its time limit");
     GIVES("SELECT count(*) FROM t", "999");
 }
 END_TEST
@@ -329,13 +329,14 @@ START_TEST(indexes_of_expressions_find_what_they_say)
        "INSERT INTO t(b) VALUES(300) ON CONFLICT((b + 1)) DO UPDATE SET a = 'found'");
     GIVES("SELECT a FROM t WHERE b = 300", "found");
     GIVES("CREATE INDEX r ON t(f)",
-          "SDB_INVALID: line 1, column 21: table \"t\" has no column \"f\"");
+          "SDB_INVALID: line 1, column 21: no such column: f");
     GIVES("CREATE INDEX r ON t(random())",
-          "SDB_INVALID: index \"r\" calls a function that is not deterministic");
+          "SDB_INVALID: non-deterministic functions prohibited in index expressions; index \"r\" "
+          "calls one");
     GIVES("CREATE INDEX r ON t(datetime('now', a))",
-          "SDB_INVALID: index \"r\" would depend on what time it is");
+          "SDB_INVALID: non-deterministic use of a date or time function in index \"r\"");
     GIVES("ALTER TABLE t DROP COLUMN d",
-          "SDB_INVALID: index \"j\" uses the name \"d\": drop it first, and make it anew");
+          "SDB_INVALID: index \"j\" uses the name \"d\"; drop it first and recreate it afterwards");
 }
 END_TEST
 
@@ -386,7 +387,7 @@ START_TEST(a_view_is_changed_by_what_its_triggers_do)
        "CREATE VIEW v AS SELECT id, a || '!' AS loud FROM t;"
        "INSERT INTO t VALUES(1, 'x'), (2, 'y')");
     GIVES("INSERT INTO v VALUES(3, 'z!')",
-          "SDB_INVALID: line 1, column 13: \"v\" is a view: its rows are those of its tables");
+          "SDB_INVALID: line 1, column 13: cannot modify v because it is a view");
     DO("CREATE TRIGGER i INSTEAD OF INSERT ON v BEGIN INSERT INTO t VALUES(new.id, "
        "rtrim(new.loud, '!')); END;"
        "CREATE TRIGGER u INSTEAD OF UPDATE ON v BEGIN UPDATE t SET a = new.loud WHERE id = old.id; "
@@ -399,7 +400,7 @@ START_TEST(a_view_is_changed_by_what_its_triggers_do)
     GIVES("SELECT * FROM v", "1|X!!;3|n3!;4|n4!");
     GIVES("SELECT * FROM log; SELECT changes()", "x! X!;y! Y!;0");
     GIVES("CREATE TRIGGER x BEFORE INSERT ON v BEGIN SELECT 1; END",
-          "SDB_INVALID: a view has INSTEAD OF triggers only: \"x\"");
+          "SDB_INVALID: cannot create BEFORE trigger on view: v");
     DO("DROP VIEW v; DROP TABLE t");
     GIVES("SELECT name FROM sqlite_schema", "log");
 }
@@ -535,7 +536,7 @@ START_TEST(groups_are_rolled_up)
           "s|8|1;n|16|2;NULL|NULL|3");
     GIVES("SELECT GROUPING(region) FROM sale GROUP BY region", "0;0");
     GIVES("SELECT GROUPING(n), GROUPING(region) + 1 FROM sale GROUP BY ROLLUP(region)",
-          "SDB_INVALID: line 1, column 8: GROUPING is of something in GROUP BY");
+          "SDB_INVALID: line 1, column 8: an argument of GROUPING must be a GROUP BY term");
     GIVES("SELECT count(*) FROM (SELECT region, kind, n FROM sale GROUP BY ROLLUP(1, 2, 3) EXCEPT "
           "SELECT region, kind, n FROM sale)", "6");
     GIVES("SELECT region, kind, n, count(*), sum(n), group_concat(n ORDER BY n), GROUPING(kind) "

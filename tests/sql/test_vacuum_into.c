@@ -102,12 +102,12 @@ static int stop_once_begun(void *context)
 START_TEST(what_is_refused_leaves_no_file)
 {
     BALKS("BEGIN; VACUUM INTO 'a'", "transaction");
-    BALKS("COMMIT; VACUUM other INTO 'a'", "there is no database \"other\"");
+    BALKS("COMMIT; VACUUM other INTO 'a'", "unknown database other");
     BALKS("VACUUM INTO NULL", "non-text filename");
     BALKS("VACUUM INTO 1", "non-text filename");
     BALKS("VACUUM INTO a", "column");
-    BALKS("VACUUM INTO ':memory:'", "makes a file");
-    BALKS("VACUUM INTO ''", "makes a file");
+    BALKS("VACUUM INTO ':memory:'", "requires a file name");
+    BALKS("VACUUM INTO ''", "requires a file name");
     BALKS("VACUUM INTO 'a/b'", "a/b");
     BALKS("PRAGMA query_only = ON; VACUUM INTO 'a'", "SDB_READONLY");
     OK(sdb_sql_exec(sql, "PRAGMA query_only = OFF; EXPLAIN VACUUM INTO 'a'", NULL, NULL));

@@ -79,23 +79,24 @@ START_TEST(an_entry_of_no_row_is_found)
     key[size - 1] ^= 1;
     OK(sdb_put(txn, keyspace, (sdb_slice){key, size}, (sdb_slice){NULL, 0}));
     OK(sdb_txn_commit(txn));
-    GIVES("PRAGMA quick_check", "wrong # of entries in index all_b: 5, of 4 rows");
+    GIVES("PRAGMA quick_check", "wrong # of entries in index all_b: found 5, expected 4");
 }
 END_TEST
 
 /* The fields of an entry, and what is said of it. NULL: nothing; "": a number. */
 static const char *const forged[][6] = {
-    {"table", "u", "u", "sql/t/1", "", "is damaged"},
-    {"table", "u", "u", "", "CREATE TABLE u(a)", "is damaged"},
+    {"table", "u", "u", "sql/t/1", "", "is corrupt"},
+    {"table", "u", "u", "", "CREATE TABLE u(a)", "is corrupt"},
     {"table", "u", "u", NULL, "CREATE TABLE u(a)", "have a keyspace"},
     {"index", "u", "t", NULL, "CREATE INDEX u ON t(b)", "have a keyspace"},
     {"table", "u", "u", "sql/u/9", "CREATE TABLE u(a)", "sql/u/9"},
-    {"table", "u", "u", "sql/t/1", "DROP TABLE u", "does not define"},
-    {"index", "u", "t", "sql/t/1", "CREATE TABLE u(a)", "does not define"},
-    {"view", "v", "u", NULL, "CREATE VIEW v AS SELECT 1", "two names"},
-    {"trigger", "g", "u", NULL, "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1; END", "another"},
-    {"view", "u", "u", NULL, "CREATE VIEW u AS SELECT ?9", "does not define"},
-    {"table", "u", "u", "sql/t/1", "CREATE TABLE u(a UNIQUE)", "no entry of index"}};
+    {"table", "u", "u", "sql/t/1", "DROP TABLE u", "is not a definition of"},
+    {"index", "u", "t", "sql/t/1", "CREATE TABLE u(a)", "is not a definition of"},
+    {"view", "v", "u", NULL, "CREATE VIEW v AS SELECT 1", "name and tbl_name differ"},
+    {"trigger", "g", "u", NULL, "CREATE TRIGGER g DELETE ON t BEGIN SELECT 1; END",
+     "a different table"},
+    {"view", "u", "u", NULL, "CREATE VIEW u AS SELECT ?9", "is not a definition of"},
+    {"table", "u", "u", "sql/t/1", "CREATE TABLE u(a UNIQUE)", "its entry is missing"}};
 
 START_TEST(an_entry_of_the_schema_that_cannot_be_is_damage)
 {
@@ -178,12 +179,12 @@ START_TEST(the_number_of_a_schema_does_not_wrap)
     sdb_keyspace *schema = kv_keyspace(db, "sql/schema");
 
     OK(sdb_put(NULL, schema, TEXT("\0\0\0\0"), TEXT("\xff\xff\xff\xff\xff\xff\xff\xff")));
-    BALKS("CREATE TABLE u(a)", "cannot be raised");
-    BALKS("DROP TABLE t", "cannot be raised");
+    BALKS("CREATE TABLE u(a)", "cannot be incremented");
+    BALKS("DROP TABLE t", "cannot be incremented");
     GIVES("SELECT count(*) FROM t", "4");
     OK(sdb_put(NULL, schema, TEXT("\0\0\0\0"), TEXT("\xfe\xff\xff\xff\xff\xff\xff\x7f")));
     DO("CREATE TABLE u(a)");
-    BALKS("CREATE TABLE v(a)", "cannot be raised");
+    BALKS("CREATE TABLE v(a)", "cannot be incremented");
     DO("CREATE TEMP TABLE x(a); CREATE TEMP TABLE y(a)"); /* other databases do not catch it */
 }
 END_TEST
@@ -198,7 +199,8 @@ START_TEST(the_numbers_of_entries_do_not_wrap)
     OK(sdb_get_copy(schema, TEXT("\0\0\0\x06"), entry, sizeof entry, &size));
     OK(sdb_put(NULL, schema, TEXT("\xff\xff\xff\xff"), (sdb_slice){entry, size}));
     DO("DROP INDEX vs"); /* which has the schema read anew */
-    for (int i = 0; i < 2; i++) BALKS("CREATE TABLE u(a)", "none is left for table \"u\"");
+    for (int i = 0; i < 2; i++) BALKS("CREATE TABLE u(a)", "cannot create table \"u\": the schema "
+                                      "has run out of object ids");
     GIVES("SELECT count(*) FROM t", "4");
 }
 END_TEST
@@ -207,7 +209,7 @@ START_TEST(the_rows_of_sequences_do_not_wrap)
 {
     DO("CREATE TABLE u(a INTEGER PRIMARY KEY AUTOINCREMENT);"
        "INSERT INTO sqlite_sequence(rowid, name, seq) VALUES(9223372036854775807, 'other', 7)");
-    BALKS("INSERT INTO u VALUES(NULL)", "sqlite_sequence has a row with the highest number");
+    BALKS("INSERT INTO u VALUES(NULL)", "sqlite_sequence has no rowid left");
     GIVES("UPDATE sqlite_sequence SET name = 'u'; INSERT INTO u VALUES(NULL) RETURNING a", "8");
 }
 END_TEST

@@ -81,8 +81,9 @@ START_TEST(windows_come_after_groups)
           "row_number() OVER (ORDER BY g DESC) FROM t GROUP BY g ORDER BY g",
           "0|20|20|3;1|20|40|2;2|20|60|1");
     GIVES("SELECT g FROM t WHERE row_number() OVER () = 1",
-          "SDB_INVALID: line 1, column 23: row_number() OVER a window does not fit here");
-    GIVES("SELECT rank() FROM t", "SDB_INVALID: line 1, column 8: rank() needs OVER");
+          "SDB_INVALID: line 1, column 23: misuse of window function row_number()");
+    GIVES("SELECT rank() FROM t",
+          "SDB_INVALID: line 1, column 8: misuse of window function rank()");
     GIVES("SELECT 1 AS over, 2 AS window", "1|2");
 }
 END_TEST
@@ -92,9 +93,10 @@ START_TEST(windows_are_made_of_others)
     GIVES("SELECT max(count(*)) OVER w, sum(g) OVER (w ORDER BY g) FROM t GROUP BY g "
           "WINDOW w AS (PARTITION BY g % 2)", "20|0;20|2;20|1");
     GIVES("SELECT sum(g) OVER (w) FROM t WINDOW w AS (ORDER BY g ROWS 1 PRECEDING)",
-          "SDB_INVALID: line 1, column 22: window \"w\" has a frame: another cannot be made of it");
+          "SDB_INVALID: line 1, column 22: cannot override frame specification of window: w");
     GIVES("SELECT row_number() FILTER (WHERE g) OVER () FROM t",
-          "SDB_INVALID: line 1, column 8: row_number() is no aggregate: it has no FILTER");
+          "SDB_INVALID: line 1, column 8: FILTER clause may only be used with aggregate window "
+          "functions");
 }
 END_TEST
 
@@ -108,7 +110,8 @@ START_TEST(rows_of_values_have_windows_of_their_own)
        "INSERT INTO t VALUES (100, rank() OVER () + 4, 0)");
     GIVES("SELECT * FROM l", "100|5;0|0");
     GIVES("VALUES (1, row_number() OVER ()), (2)",
-          "SDB_INVALID: line 1, column 1: this SELECT has 1 columns, the one before it 2");
+          "SDB_INVALID: line 1, column 1: SELECTs to the left and right of UNION ALL do not have "
+          "the same number of result columns");
 }
 END_TEST
 

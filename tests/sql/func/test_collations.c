@@ -65,13 +65,13 @@ END_TEST
 START_TEST(who_lacks_it_reads_but_does_not_compare)
 {
     define(NULL);
-    BALKS("SELECT s FROM t ORDER BY s", "there is no collation \"fold\"");
+    BALKS("SELECT s FROM t ORDER BY s", "no such collation sequence: fold");
     sdb_sql_close(sql);
     OK(sdb_sql_open(db, NULL, &sql));
     GIVES("SELECT s, length(s) FROM t LIMIT 1", "b|1");
-    BALKS("SELECT s FROM t WHERE s = 'a'", "there is no collation \"fold\"");
-    BALKS("CREATE TABLE u(s COLLATE fold)", "there is no collation \"fold\"");
-    BALKS("ALTER TABLE t ADD z COLLATE fold", "there is no collation \"fold\"");
+    BALKS("SELECT s FROM t WHERE s = 'a'", "no such collation sequence: fold");
+    BALKS("CREATE TABLE u(s COLLATE fold)", "no such collation sequence: fold");
+    BALKS("ALTER TABLE t ADD z COLLATE fold", "no such collation sequence: fold");
     define(fold);
     GIVES("ALTER TABLE t ADD z COLLATE fold DEFAULT 'c'; SELECT s FROM t WHERE z = s", "C");
 }
@@ -79,10 +79,10 @@ END_TEST
 
 START_TEST(keys_and_indexes_refuse_it)
 {
-    BALKS("CREATE INDEX j ON t(s)", "keys and indexes cannot");
-    BALKS("CREATE INDEX j ON t(lower(s) COLLATE fold)", "keys and indexes cannot");
-    BALKS("CREATE TABLE u(s UNIQUE COLLATE fold)", "keys and indexes cannot");
-    BALKS("CREATE TABLE u(s COLLATE fold, PRIMARY KEY(s))", "keys and indexes cannot");
+    BALKS("CREATE INDEX j ON t(s)", "cannot be used in a key or index");
+    BALKS("CREATE INDEX j ON t(lower(s) COLLATE fold)", "cannot be used in a key or index");
+    BALKS("CREATE TABLE u(s UNIQUE COLLATE fold)", "cannot be used in a key or index");
+    BALKS("CREATE TABLE u(s COLLATE fold, PRIMARY KEY(s))", "cannot be used in a key or index");
     GIVES("CREATE TABLE u(k PRIMARY KEY, s COLLATE fold) WITHOUT ROWID;"
           "SELECT coll FROM pragma_index_xinfo('u')", "BINARY;fold");
 }

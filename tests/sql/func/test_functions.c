@@ -83,7 +83,7 @@ START_TEST(aggregates_take_rows_in_an_order)
           "Z,p,q,x,y|[null,5]");
     GIVES("SELECT max(b ORDER BY a), a FROM t", "5|q");
     GIVES("SELECT abs(b ORDER BY a) FROM t",
-          "SDB_INVALID: line 1, column 8: abs() is not an aggregate");
+          "SDB_INVALID: line 1, column 8: ORDER BY may not be used with non-aggregate abs()");
     GIVES("SELECT median(b), percentile(b, 25), percentile_cont(b, 0.9), percentile_disc(b, 0.9) "
           "FROM t",
           "2.0|1.0|4.2|3.0");

@@ -30,7 +30,7 @@ START_TEST(paths_lead_to_values)
           "[1,2.5,\"x y\"]|x y|{\"c d\":null}|1");
     GIVES("SELECT json_type(d), json_type(d, '$.a[0]'), json_array_length(d, '$.a') FROM t",
           "object|integer|3");
-    GIVES("SELECT json_extract(d, 'a') FROM t", "SDB_INVALID: JSON path error near 'a'");
+    GIVES("SELECT json_extract(d, 'a') FROM t", "SDB_INVALID: bad JSON path: 'a'");
 }
 END_TEST
 
@@ -96,7 +96,7 @@ START_TEST(documents_are_changed)
     GIVES("SELECT json_insert('[1,2]', '$[#]', 3, '$[0]', 9), json_replace('[1,2]', '$[0]', 9, "
           "'$[2]', 3)", "[1,2,3]|[9,2]");
     GIVES("SELECT json_set('{}', '$' || replace(hex(zeroblob(100000)), '00', '.a'), 1)",
-          "SDB_LIMIT: a JSON path of more than 1000 steps");
+          "SDB_LIMIT: JSON path too deep; the limit is 1000 steps");
     GIVES("SELECT json_remove('{\"a\":1,\"b\":[1,2,3],\"c\":0}', '$.a', '$.b[1]', '$.nix')",
           "{\"b\":[1,3],\"c\":0}");
     GIVES("SELECT json_patch('{\"a\":1,\"b\":{\"c\":2}}', '{\"a\":null,\"b\":{\"d\":3}}')",
@@ -120,8 +120,8 @@ START_TEST(what_stands_in_a_document_is_rows)
     GIVES("SELECT id FROM docs WHERE 'a' IN (SELECT value FROM json_each(d))", "1");
     GIVES("SELECT value, count(*) FROM docs t JOIN json_each(t.d) GROUP BY value", "a|1;b|2");
     GIVES("SELECT * FROM json_each(a.value) b, json_each(b.key) a",
-          "SDB_INVALID: line 1, column 1: what a function in FROM or LATERAL needs stands "
-          "before it");
+          "SDB_INVALID: line 1, column 1: a table-valued function or LATERAL subquery references "
+          "tables to its right");
 }
 END_TEST
 
@@ -135,7 +135,8 @@ START_TEST(a_series_gives_its_numbers_as_they_are_asked_for)
     GIVES("SELECT a.value, b.value FROM generate_series(1, 2) a, generate_series(1, a.value) b",
           "1|1;2|1;2|2");
     GIVES("SELECT * FROM generate_series()",
-          "SDB_INVALID: line 1, column 15: generate_series() does not take 0 arguments");
+          "SDB_INVALID: line 1, column 15: wrong number of arguments to function "
+          "generate_series()");
 }
 END_TEST
 
@@ -169,7 +170,8 @@ START_TEST(arguments_are_hidden_columns)
           "generate_series(1, 99) a, generate_series(1, a.value) b", "328350|4950|99");
     GIVES("SELECT (SELECT count(*) FROM json_each(json)) FROM docs", "1;0");
     GIVES("SELECT name, arg, schema FROM pragma_table_info WHERE arg = 'docs'", "json|docs|NULL");
-    BALKS("SELECT * FROM json_each WHERE json = value", "does not take 0 arguments");
+    BALKS("SELECT * FROM json_each WHERE json = value",
+          "wrong number of arguments to function json_each()");
 }
 END_TEST
 

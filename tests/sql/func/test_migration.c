@@ -117,7 +117,7 @@ START_TEST(read_only_connection_ignores_stale_indexes)
     GIVES("SELECT count(*) FROM price WHERE round(x, 1) = 1.2", "1");
     ck_assert(!uses_index());
     GIVES("PRAGMA integrity_check(price); PRAGMA integrity_check(clash)", "ok;ok");
-    BALKS("REINDEX", "reading only");
+    BALKS("REINDEX", "read-only");
 }
 END_TEST
 
@@ -165,7 +165,7 @@ END_TEST
 START_TEST(index_waits_for_its_user_defined_function)
 {
     GIVES("SELECT x FROM custom WHERE round(x, 1) = 1.3", "1.25");
-    BALKS("REINDEX", "no function one()");
+    BALKS("REINDEX", "no such function: one");
     if (_i) DO("BEGIN");
     define_one(give_one);
     if (_i) DO("INSERT INTO custom VALUES(2); ROLLBACK; BEGIN");

@@ -127,7 +127,7 @@ START_TEST(a_function_takes_and_gives_values_of_every_type)
     GIVES("SELECT twice(x'01')", "SDB_INVALID: twice() takes no bytes");
     GIVES("SELECT twice(v) FROM t WHERE twice(v) > 5", "6;10;14");
     GIVES("SELECT twice(1, 2)",
-          "SDB_INVALID: line 1, column 8: twice() does not take 2 arguments");
+          "SDB_INVALID: line 1, column 8: wrong number of arguments to function twice()");
 }
 END_TEST
 
@@ -171,7 +171,7 @@ START_TEST(aggregates_have_a_state_for_each_group)
     GIVES("SELECT product(v) FILTER (WHERE v > 2), product(DISTINCT 2), sum(v) FROM t", "105|2|18");
     GIVES("SELECT product(v) FROM t WHERE 0", "NULL");
     GIVES("SELECT product(v) OVER () FROM t",
-          "SDB_INVALID: line 1, column 8: product() does not take OVER");
+          "SDB_INVALID: line 1, column 8: product() may not be used as a window function");
     ck_assert_int_eq(begun, 4);
     ck_assert_int_eq(finished, begun);
 }
@@ -272,15 +272,14 @@ START_TEST(a_function_may_run_statements_and_not_define_functions)
     DO("UPDATE t SET v = v_of(id) + 1");
     GIVES("SELECT v FROM t", "3;4;6;8;2");
     ck_assert_int_eq(define("d", 1, defines), SDB_OK);
-    GIVES("INSERT INTO t(v) SELECT d(1)", "SDB_BUSY: g() cannot be defined while a statement is "
-          "being read: read it to its end, or reset it");
+    GIVES("INSERT INTO t(v) SELECT d(1)", "SDB_BUSY: unable to delete/modify user-function due to "
+          "active statements; finish or reset them before defining g()");
     ck_assert_int_eq(define("ends", 0, ends_transaction), SDB_OK);
     GIVES("BEGIN; SELECT ends() FROM t",
-          "SDB_BUSY: a function cannot end or mark the transaction of the statement that calls it");
+          "SDB_BUSY: cannot change the transaction or its savepoints from within an SQL function");
     DO("COMMIT");
     ck_assert_int_eq(define("bad", 0, answers_end), SDB_OK);
-    GIVES("SELECT bad()", "SDB_INVALID: bad() answered SDB_END, which is neither success nor a "
-          "failure");
+    GIVES("SELECT bad()", "SDB_INVALID: bad() returned SDB_END; it must return SDB_OK or an error");
 }
 END_TEST
 
@@ -304,7 +303,7 @@ START_TEST(a_collation_is_a_function_that_gives_what_is_compared)
 
     DO("CREATE TABLE w(s, n INT); INSERT INTO w VALUES('ab', 1), ('ba', 2), ('aa', 3), ('cb', 4)");
     GIVES("SELECT s FROM w ORDER BY s COLLATE ends",
-          "SDB_INVALID: line 1, column 26: there is no collation \"ends\"");
+          "SDB_INVALID: line 1, column 26: no such collation sequence: ends");
     OK(sdb_sql_define(sql, &order));
     GIVES("SELECT s FROM w ORDER BY s COLLATE ends", "aa;ba;ab;cb");
     GIVES("SELECT s AS x FROM w ORDER BY x COLLATE Ends DESC LIMIT 2", "cb;ab");
@@ -401,9 +400,9 @@ START_TEST(functions_give_rows_in_from)
     GIVES("SELECT text, word FROM line LEFT JOIN words(text) ON at = 2", "x y|y;z|NULL;NULL|NULL");
     ck_assert_int_eq(begun, finished);
     ck_assert_int_ge(begun, 6);
-    GIVES("SELECT words('a')", "SDB_INVALID: line 1, column 8: there is no function words()");
-    GIVES("SELECT * FROM words()", "SDB_INVALID: line 1, column 15: there is no function words() "
-          "that gives rows");
+    GIVES("SELECT words('a')", "SDB_INVALID: line 1, column 8: no such function: words");
+    GIVES("SELECT * FROM words()", "SDB_INVALID: line 1, column 15: no such table: words; no "
+          "table-valued function has this name");
 }
 END_TEST
 
@@ -414,8 +413,8 @@ START_TEST(columns_may_depend_on_the_arguments)
     OK(sdb_sql_define(sql, &f));
     GIVES("SELECT * FROM wide(3)", "0|1|2;10|11|12");
     GIVES("SELECT b, a FROM wide(2) WHERE a", "11|10");
-    GIVES("SELECT * FROM wide(1 + 1)", "SDB_INVALID: line 1, column 20: wide() has columns by its "
-          "arguments, which have to be written out");
+    GIVES("SELECT * FROM wide(1 + 1)", "SDB_INVALID: line 1, column 20: the arguments of wide() "
+          "must be literals, because they determine its columns");
 }
 END_TEST
 
@@ -425,10 +424,10 @@ START_TEST(what_rows_are_not_is_told)
                       .columns = "x"};
 
     OK(sdb_sql_define(sql, &f));
-    GIVES("SELECT * FROM bad()", "SDB_INVALID: bad() gave no row, and did not end");
+    GIVES("SELECT * FROM bad()", "SDB_INVALID: bad() returned neither a row nor SDB_END");
     f.rows = gives_too_much;
     OK(sdb_sql_define(sql, &f));
-    GIVES("SELECT * FROM bad()", "SDB_INVALID: bad() gives more than its 1 columns");
+    GIVES("SELECT * FROM bad()", "SDB_INVALID: bad() returned more values than its 1 columns");
     f.columns = NULL;
     ck_assert_int_eq(sdb_sql_define(sql, &f), SDB_INVALID);
 }

@@ -234,9 +234,10 @@ START_TEST(a_lateral_select_sees_the_rows_before_it)
     GIVES("SELECT count(*) FROM LATERAL (SELECT 1), who a JOIN who b JOIN LATERAL (SELECT b.id "
           "WHERE a.id > b.id) WHERE a.name <> 'bob'", "2");
     GIVES("SELECT * FROM who RIGHT JOIN LATERAL (SELECT who.id) ON 1", "SDB_INVALID: line 1, "
-          "column 30: LATERAL: its rows belong to those on the left: RIGHT does not fit");
+          "column 30: LATERAL references tables to its left, so it cannot be the right side of a "
+          "RIGHT or FULL JOIN");
     GIVES("SELECT * FROM LATERAL (SELECT who.id), who",
-          "SDB_INVALID: line 1, column 31: there is no column \"who.id\"");
+          "SDB_INVALID: line 1, column 31: no such column: who.id");
     GIVES("CREATE TABLE lateral(lateral); INSERT INTO lateral VALUES(7); "
           "SELECT lateral.lateral FROM who, lateral LIMIT 1", "7");
 }

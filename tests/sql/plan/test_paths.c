@@ -268,7 +268,8 @@ START_TEST(it_fits_a_left_join_only_if_that_has_to_find_a_row)
 {
     DO("CREATE TABLE t(a, b); CREATE INDEX i ON t(a) WHERE b IS NULL;"
        "INSERT INTO t VALUES (1, NULL), (2, 2)");
-    BALKS("SELECT 1 FROM t u LEFT JOIN t INDEXED BY i USING (a) WHERE t.b IS NULL", "may lack");
+    BALKS("SELECT 1 FROM t u LEFT JOIN t INDEXED BY i USING (a) WHERE t.b IS NULL",
+          "does not imply the WHERE clause");
     GIVES("SELECT a FROM t u LEFT JOIN t INDEXED BY i USING (a) WHERE t.b IS NULL AND t.a", "1");
     GIVES("SELECT count(*) FROM t INDEXED BY i", "2");
     GIVES("CREATE VIEW v AS SELECT a FROM t INDEXED BY i; SELECT * FROM v", "1;2");

@@ -106,8 +106,8 @@ START_TEST(a_plan_may_be_json)
     plan = sql_rows(sql, "EXPLAIN (ANALYZE, FORMAT JSON) DELETE FROM goods WHERE id <= 10");
     ck_assert_msg(strstr(plan, "(rowid<?)\", \"rows\": 10, \"opened\": 1, \"ns\": "), "%s", plan);
     GIVES("SELECT count(*) FROM goods WHERE id <= 10; EXPLAIN (FORMAT JSON) SELECT 1", "0;[]");
-    GIVES("EXPLAIN (FORMAT TEXT) SELECT 1", "SDB_INVALID: line 1, column 10: "
-          "EXPLAIN (FORMAT JSON), or (ANALYZE, FORMAT JSON)");
+    GIVES("EXPLAIN (FORMAT TEXT) SELECT 1", "SDB_INVALID: line 1, column 10: unknown EXPLAIN "
+          "option; use (FORMAT JSON) or (ANALYZE, FORMAT JSON)");
 }
 END_TEST
 
@@ -126,7 +126,7 @@ START_TEST(a_plan_tells_what_it_did)
     GIVES("SELECT count(*) FROM goods WHERE kind = 9", "10"); /* it was done */
     DO("EXPLAIN ANALYZE; EXPLAIN ANALYZE goods"); /* the plan of ANALYZE, which has no parts */
     GIVES("EXPLAIN ANALYZE SELECT unheard",
-          "SDB_INVALID: line 1, column 24: there is no column \"unheard\"");
+          "SDB_INVALID: line 1, column 24: no such column: unheard");
 }
 END_TEST
 

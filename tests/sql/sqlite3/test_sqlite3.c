@@ -629,7 +629,7 @@ START_TEST(who_may_write_a_blob_is_the_writer)
     ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_OK);
     RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES('abc')");
     ck_assert_int_eq(sqlite3_blob_open(db, "main", "t", "b", 1, 1, &blob), SQLITE_ERROR);
-    ck_assert_str_eq(sqlite3_errmsg(db), "no such column: b");
+    ck_assert_str_eq(sqlite3_errmsg(db), "no such column: \"b\"");
     ck_assert_int_eq(sqlite3_blob_open(other, "main", "t", "a", 1, 1, &blob), SQLITE_OK);
     ck_assert_int_eq(sqlite3_blob_write(blob, "A", 1, 0), SQLITE_OK);
     RUN(other, "BEGIN");

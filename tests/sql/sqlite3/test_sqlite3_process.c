@@ -80,7 +80,8 @@ START_TEST(every_path_to_a_file_reaches_one_database)
     assert_filename(other, "main", "data/a.db");
     RUN(other, "INSERT INTO t VALUES(1)");
     RETURNS(db, "SELECT a FROM t", "1");
-    ck_assert_ptr_nonnull(strstr(query(db, "ATTACH '../link' AS again"), "is there already"));
+    ck_assert_ptr_nonnull(strstr(query(db, "ATTACH '../link' AS again"),
+                                 "database is already attached"));
     OK(sqlite3_close(other));
     OK(sqlite3_open(":memory:", &other));
     RETURNS(other, "ATTACH '../chain' AS aux; SELECT a FROM t", "1");

@@ -270,7 +270,7 @@ START_TEST(the_log_is_told_of_failures_and_of_what_the_program_says)
     ck_assert_str_eq(sqlite3_str_value(str),
                      "28 'own';1 no such column: b in \"SELECT b FROM t\";"
                      "1299 NOT NULL constraint failed: t.a in \"INSERT INTO t SELECT NUL;"
-                     "1 no such access mode;");
+                     "1 no such access mode: odd;");
     sqlite3_free(sqlite3_str_finish(str));
 }
 END_TEST

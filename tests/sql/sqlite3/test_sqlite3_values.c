@@ -189,7 +189,8 @@ START_TEST(a_table_that_fails_is_none)
 
     ck_assert_int_eq(sqlite3_get_table(db, texts[_i], &cells, &rows, NULL, &error), SQLITE_ERROR);
     ck_assert(!cells && rows == 0);
-    ck_assert_ptr_nonnull(strstr(error, _i ? "no such table: t" : "differ in their columns"));
+    ck_assert_ptr_nonnull(strstr(error, _i ? "no such table: t"
+                                 : "two or more incompatible queries"));
     sqlite3_free(error);
 }
 END_TEST

@@ -1,0 +1,143 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shim_message.c: reduces sdb's error messages to SQLite's.
+ *
+ * The SQL layer words an error as SQLite does, and may add a context, a position and a hint:
+ *
+ *     view "v": line 1, column 8: unsafe use of f(); stored SQL cannot call a direct-only function
+ *
+ * Programs compare sqlite3_errmsg() with SQLite's text, so all three are removed. A message for
+ * which SQLite has no equivalent keeps its hint.
+ *
+ * Names, CHECK expressions and RAISE messages may contain anything, so every match is anchored at
+ * the start of the message, and only the messages listed here lose a hint.
+ */
+#include <string.h>
+
+#include "sql-lite-frontend/sqlite3/shim.h"
+
+#define COUNT(array) (sizeof(array) / sizeof *(array))
+
+/* Messages that are complete before their hint. */
+static const char *const fixed_messages[] = {
+    "constraint failed", "database is already attached", "database or disk is full",
+    "datatype mismatch", "interrupted", "JSON path too deep", "LIKE or GLOB pattern too complex",
+    "no query solution", "non-deterministic functions prohibited in generated columns",
+    "non-deterministic functions prohibited in index expressions",
+    "non-deterministic functions prohibited in partial index WHERE clauses", "non-text filename",
+    "not an array element", "not authorized", "output file already exists", "Recursion limit",
+    "statement too long", "string or blob too big", "too many levels of trigger recursion",
+    "too many SQL variables", "too many terms in compound SELECT",
+    "unable to delete/modify user-function due to active statements",
+};
+
+/* Messages that contain a name, by their start and the start of their hint. */
+static const struct {
+    const char *start, *hint;
+} named_messages[] = {
+    {"circular reference: ", "; a recursive CTE requires"},
+    {"circular reference: ", "; the first SELECT must"},
+    {"circular reference: ", "; the recursive SELECTs must"},
+    {"constraint may not be dropped: ", "; only CHECK"},
+    {"database ", "; finish the statements"},
+    {"default value of column [", "; put a string"},
+    {"foreign key mismatch - ", "; the parent columns"},
+    {"missing datatype for ", "; a STRICT table allows"},
+    {"no such module: ", "; sdb does not support"},
+    {"no such table: ", "; a foreign key of"},
+    {"no such table: ", "; no table-valued function"},
+    {"table ", "; only a top-level UPDATE"},
+    {"too many columns on ", "; the limit is"},
+    {"unknown datatype for ", "; a STRICT table allows"},
+    {"unknown table option: ", "; use WITHOUT ROWID"},
+    {"unsafe use of ", "; stored SQL cannot"},
+};
+
+static bool starts_with(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+/* Returns the text after `word` and a number, or NULL if `text` does not start with them. */
+static const char *skip_number(const char *text, const char *word)
+{
+    size_t digits;
+
+    if (!text || !starts_with(text, word)) return NULL;
+    text += strlen(word);
+    digits = strspn(text, "0123456789");
+    return digits ? text + digits : NULL;
+}
+
+/* Skips any number of `view "v": `, `trigger "g": ` and `line 1, column 8: `. */
+static const char *skip_location(const char *text)
+{
+    for (;;) {
+        const char *end = skip_number(skip_number(text, "line "), ", column ");
+
+        if (starts_with(text, "view \"") || starts_with(text, "trigger \"")) {
+            end = strstr(text, "\": ");
+            if (end) end++;
+        }
+        if (!end || !starts_with(end, ": ")) return text;
+        text = end + 2;
+    }
+}
+
+/* Returns the length of a leading context that is kept, such as "error in view v: ", or 0. */
+static size_t kept_context(const char *text)
+{
+    const char *end = strstr(text, ": ");
+    const bool is_kept = starts_with(text, "error in view ") ||
+                         starts_with(text, "cannot redefine ") ||
+                         starts_with(text, "malformed database schema (");
+
+    return is_kept && end ? (size_t)(end + 2 - text) : 0;
+}
+
+static size_t length_without_hint(const char *text)
+{
+    for (size_t i = 0; i < COUNT(fixed_messages); i++) {
+        const size_t length = strlen(fixed_messages[i]);
+
+        if (starts_with(text, fixed_messages[i]) && text[length] == ';') return length;
+    }
+    for (size_t i = 0; i < COUNT(named_messages); i++) {
+        const char *hint = strstr(text, named_messages[i].hint);
+
+        if (hint && starts_with(text, named_messages[i].start)) return (size_t)(hint - text);
+    }
+    return strlen(text);
+}
+
+void shim_message(const char *message, char *to, size_t size)
+{
+    const size_t context = kept_context(message);
+    const char *text = skip_location(message + context);
+
+    (void)sqlite3_snprintf((int)size, to, "%.*s%.*s", (int)context, message,
+                           (int)length_without_hint(text), text);
+}
+
+/* Limit: a RAISE message that starts exactly like one of these gets that constraint's code. */
+int shim_constraint_code(const char *message)
+{
+    static const struct {
+        const char *start;
+        int code;
+    } rules[] = {
+        {"UNIQUE constraint failed: ", SQLITE_CONSTRAINT_UNIQUE},
+        {"NOT NULL constraint failed: ", SQLITE_CONSTRAINT_NOTNULL},
+        {"CHECK constraint failed: ", SQLITE_CONSTRAINT_CHECK},
+        {"FOREIGN KEY constraint failed", SQLITE_CONSTRAINT_FOREIGNKEY},
+        {"constraint failed; the commit hook ", SQLITE_CONSTRAINT_COMMITHOOK},
+        {"datatype mismatch; the rowid ", SQLITE_MISMATCH},
+    };
+
+    for (size_t i = 0; i < COUNT(rules); i++)
+        if (starts_with(message, rules[i].start)) return rules[i].code;
+    if (starts_with(message, "cannot store ") && strstr(message, " in ") &&
+        strstr(message, " column "))
+        return SQLITE_CONSTRAINT_DATATYPE;
+    return SQLITE_CONSTRAINT_TRIGGER;
+}
