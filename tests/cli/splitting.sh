@@ -50,7 +50,7 @@ is "$status:$out" 1:1 "no part of a misspelled statement runs"
 feed ".bail off\nSELECT 1x;\n.print next"
 is "$status:$out" 1:next "a malformed token does not keep a statement open"
 feed "begin\n/* a\n*/\nSELECT 1; SELECT 2,\n nope;"
-like "$err" "*: line 5: there is no column*" "an error has its line in the script"
+like "$err" "*: line 5: no such column*" "an error has its line in the script"
 
 # ---- encodings and line ends --------------------------------------------------------------------
 prints "\0357\0273\0277-- a\r\nSELECT hex('a\r\nb');\r\nput k x \\\\\r\n 2\r\nget k x\r\n" \

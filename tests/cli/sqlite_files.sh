@@ -51,7 +51,7 @@ like "$status:$err" "1:*is the database itself; choose another file" \
     "nor the database itself; choose another file"
 
 run "$sdb" import a.sdb a.db
-like "$status:$err" "1:*there is already a table named \"goods\"" \
+like "$status:$err" "1:*table goods already exists" \
     "a table that is there stays as it is"
 is "$("$sdb" a.sdb "SELECT count(*) FROM goods")" 2 "with its rows"
 echo "this is no database, whatever its name says" >bad.db

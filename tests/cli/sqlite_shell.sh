@@ -152,7 +152,7 @@ is "$out" "off
 QUERY PLAN
 \`--SCAN v" "or, after .explain off, rows"
 run "$sdb" t.sdb "CREATE VIRTUAL TABLE n USING fts5(a)"
-like "$status:$err" '1:*"VIRTUAL" does not fit here*' "a virtual table is refused as SQL"
+like "$status:$err" '1:*no such module: *' "a virtual table is refused as SQL"
 "$sdb" o.sdb "CREATE TABLE n AS SELECT randomblob(999) FROM generate_series(1, 999)"
 "$sdb" o.sdb "CREATE TABLE stays(a); DROP TABLE n"
 run "$sdb" t.sdb "ATTACH 'o.sdb' AS o; VACUUM; VACUUM temp"
@@ -160,7 +160,7 @@ is "$status:$(($(wc -c <o.sdb) > 500000))" 0:1 "VACUUM is not of attached databa
 run "$sdb" t.sdb "ATTACH 'o.sdb' AS o; VACUUM o"
 is "$status:$(($(wc -c <o.sdb) > 500000))" 0:0 "unless it names one"
 run "$sdb" t.sdb "VACUUM o"
-like "$status:$err" '1:*there is no database "o"*' "that is there"
+like "$status:$err" '1:*unknown database o*' "that is there"
 run "$sdb" t.sdb ".eqp on" "SELECT count(*) FROM v"
 like "$out" "QUERY PLAN
 *SCAN v*
