@@ -368,9 +368,9 @@ sdb_status sdb__wal_append(struct wal *wal, const struct wal_piece *pieces, size
 
     for (size_t i = 0; i < count; i++) {
         if (__builtin_add_overflow(r.left, pieces[i].size, &r.left))
-            return FAIL(SDB_LIMIT, "a log body is larger than 2^64 bytes");
+            return FAIL(SDB_LIMIT, "a log record's payload is larger than 2^64 bytes");
     }
-    if (r.left == 0) return FAIL(SDB_INVALID, "a log body needs at least one byte");
+    if (r.left == 0) return FAIL(SDB_INVALID, "a log record's payload must not be empty");
     pthread_mutex_lock(&wal->mutex);
     status = reserve_locked(wal, r.left);
     while (status == SDB_OK && r.left) status = append_record_locked(wal, &r);

@@ -38,7 +38,7 @@ static sdb_status begin(struct archiving *a, struct io *io, const sdb_allocator 
                                   .identity = *identity},
                             .archive = archive, .end_lsn = UINT64_MAX};
     if (strlen(archive) > WAL_FOLDER_MAX - 17)
-        return FAIL(SDB_LIMIT, "the path of the archive has more than %d bytes",
+        return FAIL(SDB_LIMIT, "the archive path is longer than %d bytes",
                     WAL_FOLDER_MAX - 17);
     (void)snprintf(a->folder, sizeof a->folder, "%s/%016llx", archive,
                    (unsigned long long)identity->log_id);
@@ -96,7 +96,7 @@ static sdb_status copy_to(struct archiving *a, const char *path, uint64_t end)
 
         status = sdb__wal_window_get(&a->r, at, size, &bytes);
         if (status == SDB_OK && !bytes)
-            status = FAIL(SDB_CORRUPT, "%s became shorter while it was archived",
+            status = FAIL(SDB_CORRUPT, "%s was truncated while being archived",
                           sdb__io_path(a->r.file));
         if (status == SDB_OK) status = sdb__io_write(a->r.queue, file, bytes, size, at);
         at += size;
@@ -210,9 +210,9 @@ static sdb_status archive_all(struct archiving *a, uint64_t end_lsn)
         if (any && !whole) break; /* also at one whose header is damaged */
     }
     if (!any || a->reached >= end_lsn) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "the log in %s is damaged at LSN %llu, and goes on up to %llu: make a "
-                "new backup", a->r.folder, (unsigned long long)a->reached,
-                (unsigned long long)end_lsn);
+    return FAIL(SDB_CORRUPT,
+                "the log in %s is corrupt at LSN %llu and continues to %llu: make a new backup",
+                a->r.folder, (unsigned long long)a->reached, (unsigned long long)end_lsn);
 }
 
 /* Says what failed, and that it was archiving. */
@@ -254,7 +254,7 @@ sdb_status sdb__wal_archive_before(struct wal *wal, uint64_t lsn)
         if (number == 0) break;
         status = archive_one(&a, number, &ours, &whole);
         if (status == SDB_OK && !whole)
-            status = FAIL(SDB_CORRUPT, "log segment %llu in %s is damaged: make a new backup",
+            status = FAIL(SDB_CORRUPT, "log segment %llu in %s is corrupt: make a new backup",
                           (unsigned long long)number, wal->folder);
         if (status == SDB_OK) segment->archived = true;
     }

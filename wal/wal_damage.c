@@ -54,11 +54,11 @@ static sdb_status try_at(struct search *s, uint64_t offset, const uint8_t *at)
     s->budget -= record.bytes;
     if (!sdb__wal_format_verify(bytes, &record, s->r->identity.log_id, lsn)) return SDB_OK;
     if (s->any)
-        return FAIL(SDB_CORRUPT, "%s: the header is damaged, but there is a record at byte %llu",
+        return FAIL(SDB_CORRUPT, "%s: the header is corrupt, but there is a record at byte %llu",
                     sdb__io_path(s->r->file), (unsigned long long)offset);
     return FAIL(SDB_CORRUPT,
-                "the log in %s is damaged at LSN %llu, which was durable when the record at "
-                "LSN %llu was written",
+                "the log in %s is corrupt at LSN %llu, which was durable when the record at LSN "
+                "%llu was written",
                 s->r->folder, (unsigned long long)s->place, (unsigned long long)lsn);
 }
 

@@ -65,6 +65,8 @@ sdb_status sdb__wal_find(struct io *io, const char *folder, const uint8_t databa
     if (status != SDB_OK) return status;
     if (s.found) return SDB_OK;
     if (!s.seen) return SDB_NOTFOUND;
-    return FAIL(SDB_CORRUPT, "%s holds a log of this database that does not go on from its last "
-                "readable superblock: restore a backup, or open with the log discarded", folder);
+    return FAIL(SDB_CORRUPT,
+                "%s holds a log of this database that does not continue from its last readable "
+                "superblock: restore a backup, or open with the log discarded",
+                folder);
 }

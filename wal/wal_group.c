@@ -55,7 +55,7 @@ void sdb__wal_group_die_locked(struct wal *wal)
 sdb_status sdb__wal_group_alive_locked(struct wal *wal)
 {
     if (!wal->dead) return SDB_OK;
-    (void)FAIL(SDB_IO, "the log stopped at an earlier failure: %s", wal->reason);
+    (void)FAIL(SDB_IO, "the log stopped after an earlier failure: %s", wal->reason);
     return sdb__status_system(wal->reason_errno, SDB_IO);
 }
 

@@ -22,7 +22,7 @@ static sdb_status judge_options(const struct wal_options *options)
         return FAIL(SDB_INVALID, "a log cannot begin at LSN %llu",
                     (unsigned long long)options->first_lsn);
     if (strlen(options->folder) > WAL_FOLDER_MAX)
-        return FAIL(SDB_LIMIT, "the path of the log's folder is longer than %d bytes",
+        return FAIL(SDB_LIMIT, "the log directory path is longer than %d bytes",
                     WAL_FOLDER_MAX);
     return SDB_OK;
 }
@@ -87,12 +87,12 @@ sdb_status sdb__wal_begin(const struct wal_options *options, struct wal **out_wa
     atomic_init(&wal->end, options->first_lsn);
     if (pthread_mutex_init(&wal->mutex, NULL) != 0) {
         sdb__mem_free(options->allocator, wal);
-        return FAIL(SDB_NOMEM, "the system refused a mutex");
+        return FAIL(SDB_NOMEM, "cannot initialize a mutex");
     }
     if (!sdb__cond_init(&wal->changed)) {
         pthread_mutex_destroy(&wal->mutex);
         sdb__mem_free(options->allocator, wal);
-        return FAIL(SDB_NOMEM, "the system refused a condition variable");
+        return FAIL(SDB_NOMEM, "cannot initialize a condition variable");
     }
     status = fill_handle(wal, options);
     if (status != SDB_OK) {

@@ -52,8 +52,10 @@ sdb_status sdb__wal_unpack(const sdb_allocator *allocator, const struct wal_reco
     size = LZ4_decompress_safe((const char *)payload, (char *)*room, (int)record->payload,
                                (int)record->raw);
     if (size != (int)record->raw)
-        return FAIL(SDB_CORRUPT, "the log's record at LSN %llu is compressed, and does not unpack "
-                    "to the %u bytes that it says", (unsigned long long)lsn, record->raw);
+        return FAIL(
+            SDB_CORRUPT,
+            "the compressed log record at LSN %llu does not decompress to its stated %u bytes",
+            (unsigned long long)lsn, record->raw);
     *out_payload = *room;
     return SDB_OK;
 }

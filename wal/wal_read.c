@@ -124,7 +124,8 @@ static sdb_status take(struct replaying *p, const struct wal_record *record, uin
     case WAL_KIND_MIDDLE:
     case WAL_KIND_LAST:
         if (!p->parts_open)
-            return FAIL(SDB_CORRUPT, "the log in %s has a body without a beginning at LSN %llu",
+            return FAIL(SDB_CORRUPT,
+                        "the log in %s has a record fragment without a first fragment at LSN %llu",
                         p->r.folder, (unsigned long long)lsn);
         break;
     }
@@ -240,7 +241,8 @@ static sdb_status replay_whole(struct replaying *p, uint64_t from_lsn,
 
     p->result.end_lsn = from_lsn;
     if (from_lsn % WAL_ALIGN)
-        return FAIL(SDB_INVALID, "LSN %llu is no place in a log", (unsigned long long)from_lsn);
+        return FAIL(SDB_INVALID, "LSN %llu is not a valid log position",
+                    (unsigned long long)from_lsn);
     status = replay(p, from_lsn);
     sdb__buffer_done(p->r.allocator, &p->parts);
     sdb__wal_window_done(&p->r);

@@ -36,7 +36,7 @@ sdb_status sdb__wal_segment_path(const char *folder, uint64_t number, char out_p
     size_t size = strlen(folder);
 
     if (size > WAL_FOLDER_MAX)
-        return FAIL(SDB_LIMIT, "the path of the log's folder has %zu bytes, more than %d", size,
+        return FAIL(SDB_LIMIT, "the log directory path has %zu bytes; the maximum is %d", size,
                     WAL_FOLDER_MAX);
     memcpy(out_path, folder, size);
     out_path[size] = '/';
@@ -64,8 +64,10 @@ static sdb_status open_locked(struct io *io, const char *path, unsigned flags,
     }
     sdb__io_close(file);
     if (status != SDB_BUSY) return status;
-    return FAIL(SDB_BUSY, "%s is the log of a database that is open, and whose file was renamed, "
-                "deleted or replaced: close it first", path);
+    return FAIL(SDB_BUSY,
+                "%s is the log of an open database whose file was renamed, deleted or replaced: "
+                "close that database first",
+                path);
 }
 
 /* Zeros up to the file's end, from so many bytes behind the header's. */

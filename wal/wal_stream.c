@@ -145,7 +145,7 @@ static sdb_status judge(struct wal_stream *s, uint64_t lsn)
     if (number == 0) return gone(s, oldest);
     if (s->opened && lsn == s->next)
         return FAIL(SDB_INVALID, "no commit begins at LSN %llu", (unsigned long long)lsn);
-    return FAIL(SDB_CORRUPT, "the log in %s is damaged at LSN %llu: make a backup",
+    return FAIL(SDB_CORRUPT, "the log in %s is corrupt at LSN %llu: make a backup",
                 s->wal->folder, (unsigned long long)lsn);
 }
 

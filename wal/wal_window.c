@@ -39,7 +39,8 @@ static sdb_status judge_header(struct wal_reader *r, uint64_t number, const uint
 
     if (status == SDB_INVALID) {
         if (same_identity(&r->header.identity, &r->identity))
-            return FAIL(SDB_INVALID, "%s is a log of a newer format", sdb__io_path(r->file));
+            return FAIL(SDB_INVALID, "%s has a newer log format: use a newer sdb",
+                        sdb__io_path(r->file));
         *out_found = WAL_FOUND_NONE;
         return SDB_OK;
     }
@@ -161,7 +162,7 @@ sdb_status sdb__wal_window_survey(struct wal_reader *r, uint64_t from_lsn)
     }
     if (r->holder) return SDB_OK;
     if (suspect)
-        return FAIL(SDB_CORRUPT, "the header of log segment %llu in %s is damaged",
+        return FAIL(SDB_CORRUPT, "the header of log segment %llu in %s is corrupt",
                     (unsigned long long)suspect, r->folder);
     return FAIL(SDB_NOTFOUND, "no log segment in %s holds LSN %llu", r->folder,
                 (unsigned long long)from_lsn);
@@ -178,9 +179,9 @@ sdb_status sdb__wal_window_next(struct wal_reader *r, uint64_t number, uint64_t 
         return FAIL(SDB_CORRUPT, "log segment %llu in %s is missing", (unsigned long long)number,
                     r->folder);
     if (*out_found == WAL_FOUND_DAMAGED && number < r->last)
-        return FAIL(SDB_CORRUPT, "%s: the header is damaged", sdb__io_path(r->file));
+        return FAIL(SDB_CORRUPT, "%s: the header is corrupt", sdb__io_path(r->file));
     if (*out_found == WAL_FOUND_OURS && r->header.first_lsn != lsn)
-        return FAIL(SDB_CORRUPT, "%s begins at LSN %llu, the one before it ends at %llu",
+        return FAIL(SDB_CORRUPT, "%s begins at LSN %llu, but the previous segment ends at %llu",
                     sdb__io_path(r->file), (unsigned long long)r->header.first_lsn,
                     (unsigned long long)lsn);
     return SDB_OK;

@@ -39,7 +39,7 @@ static sdb_status add_part(sdb_filter *f, const struct filter_part *part)
     void *memory;
 
     if (!size)
-        return FAIL(SDB_LIMIT, "a filter for %llu keys would be larger than may be",
+        return FAIL(SDB_LIMIT, "a filter for %llu keys would exceed the maximum filter size",
                     (unsigned long long)part->room);
     memory = sdb__mem_zalloc(f->allocator, 1, size + LINE + FILTER_SPARE);
     if (!memory) return SDB_NOMEM;
@@ -85,14 +85,17 @@ sdb_status sdb_filter_new(const sdb_allocator *allocator, const sdb_filter_optio
 
     if (!o || !out_filter) return FAIL(SDB_INVALID, "sdb_filter_new: an argument is NULL");
     if (o->size != sizeof *o)
-        return FAIL(SDB_INVALID, "sdb_filter_new: options.size is %zu, not %zu: begin with "
-                    "SDB_FILTER_OPTIONS_INIT", o->size, sizeof *o);
-    if ((unsigned)o->kind >= KINDS) return FAIL(SDB_INVALID, "filter %d is unknown", (int)o->kind);
+        return FAIL(
+            SDB_INVALID,
+            "sdb_filter_new: options.size is %zu, not %zu: initialize with SDB_FILTER_OPTIONS_INIT",
+            o->size, sizeof *o);
+    if ((unsigned)o->kind >= KINDS)
+        return FAIL(SDB_INVALID, "unknown filter kind %d", (int)o->kind);
     if (!o->keys || o->keys > SDB_FILTER_KEYS_MOST)
-        return FAIL(SDB_INVALID, "a filter is for 1 to 2^31 keys, not %llu",
+        return FAIL(SDB_INVALID, "filter capacity must be between 1 and 2^31 keys, got %llu",
                     (unsigned long long)o->keys);
     if (o->wrong != 0 && !is_rate(o->wrong))
-        return FAIL(SDB_INVALID, "a filter is wrong of 0.0001 to 0.5 of the keys, not of %g",
+        return FAIL(SDB_INVALID, "false-positive rate must be between 0.0001 and 0.5, got %g",
                     o->wrong);
     f = new_filter(allocator, o->kind, o->wrong != 0 ? o->wrong : 0.01);
     if (!f) return SDB_NOMEM;
@@ -116,9 +119,9 @@ void sdb_filter_free(sdb_filter *f)
 
 static sdb_status collect(sdb_filter *f, uint64_t hash)
 {
-    if (f->part_count) return FAIL(SDB_LIMIT, "the filter has been sealed");
+    if (f->part_count) return FAIL(SDB_LIMIT, "the filter is sealed and accepts no more keys");
     if (f->hash_count == SDB_FILTER_KEYS_MOST)
-        return FAIL(SDB_LIMIT, "the filter has 2^31 keys, as many as may be");
+        return FAIL(SDB_LIMIT, "the filter has reached the maximum of 2^31 keys");
     TRY(sdb__mem_reserve(f->allocator, &f->hashes, &f->hash_capacity, f->hash_count + 1,
                          sizeof *f->hashes));
     f->hashes[f->hash_count++] = hash;
@@ -134,12 +137,14 @@ sdb_status sdb_filter_add(sdb_filter *f, sdb_slice key)
     last = &f->parts[f->part_count - 1];
     if (f->kind == SDB_FILTER_BLOOM && last->count >= last->room) {
         if (f->part_count == PARTS_MOST)
-            return FAIL(SDB_LIMIT, "the filter has become 20,000 times as large as it was made");
+            return FAIL(
+                SDB_LIMIT,
+                "the filter has grown to 20,000 times its initial capacity: create a larger one");
         TRY(grow(f, last->room * GROWTH));
         last++;
     }
     if (!kinds[f->kind]->add(last, hash))
-        return FAIL(SDB_LIMIT, "the filter is full: it was made for %llu keys, and has %llu",
+        return FAIL(SDB_LIMIT, "the filter is full: it was created for %llu keys and holds %llu",
                     (unsigned long long)last->room, (unsigned long long)last->count);
     last->count++;
     return SDB_OK;
@@ -156,7 +161,8 @@ int sdb_filter_has(const sdb_filter *f, sdb_slice key)
 
 sdb_status sdb_filter_del(sdb_filter *f, sdb_slice key)
 {
-    if (!kinds[f->kind]->del) return FAIL(SDB_INVALID, "keys of such a filter stay");
+    if (!kinds[f->kind]->del)
+        return FAIL(SDB_INVALID, "this kind of filter does not support deleting keys");
     if (!kinds[f->kind]->del(&f->parts[0], sdb__digest(key.data, key.size, 0)))
         return SDB_NOTFOUND;
     f->parts[0].count -= f->parts[0].count != 0;
@@ -232,7 +238,7 @@ sdb_status sdb_filter_save(const sdb_filter *f, void *to)
 
 static sdb_status damaged(const char *what)
 {
-    return FAIL(SDB_CORRUPT, "these bytes are no filter: %s: make it again from its keys", what);
+    return FAIL(SDB_CORRUPT, "invalid serialized filter: %s; rebuild it from its keys", what);
 }
 
 /* Reads the heads of all parts, whose cells are the `left` bytes that follow. */
@@ -247,11 +253,11 @@ static sdb_status read_parts(sdb_filter *f, const uint8_t *at, unsigned count, u
         uint64_t size = kinds[f->kind]->size(&part);
 
         if (!size || size > left - sizes || part.room > UINT64_MAX / GROWTH)
-            return damaged("its parts do not fit");
+            return damaged("a segment has an invalid size");
         sizes += size;
         TRY(add_part(f, &part));
     }
-    return sizes == left ? SDB_OK : damaged("there is more than its parts");
+    return sizes == left ? SDB_OK : damaged("trailing bytes after the last segment");
 }
 
 sdb_status sdb_filter_load(const sdb_allocator *allocator, sdb_slice bytes, sdb_filter **out_filter)
@@ -264,16 +270,18 @@ sdb_status sdb_filter_load(const sdb_allocator *allocator, sdb_slice bytes, sdb_
 
     if (!out_filter) return FAIL(SDB_INVALID, "sdb_filter_load: out_filter is NULL");
     if (bytes.size < HEAD + PART_HEAD + TAIL || memcmp(at, magic, sizeof magic) != 0)
-        return damaged("they begin otherwise");
-    if (at[4] != FORMAT) return FAIL(SDB_CORRUPT, "the filter has format %d, this is 1", at[4]);
+        return damaged("bad magic number");
+    if (at[4] != FORMAT)
+        return FAIL(SDB_CORRUPT, "unsupported filter format %d; this library reads format 1",
+                    at[4]);
     if (get_u64(at + bytes.size - TAIL) != sdb__digest(at, bytes.size - TAIL, 0))
-        return damaged("they have changed since");
+        return damaged("checksum mismatch");
     kind = at[5];
     count = get_u16(at + 6);
     memcpy(&wrong, &(uint64_t){get_u64(at + 8)}, sizeof wrong);
     if (kind >= KINDS || !count || count > (kind == SDB_FILTER_BLOOM ? PARTS_MOST : 1u) ||
         !is_rate(wrong) || bytes.size < HEAD + TAIL + count * PART_HEAD)
-        return damaged("its head says nothing");
+        return damaged("invalid header");
     f = new_filter(allocator, (sdb_filter_kind)kind, wrong);
     if (!f) return SDB_NOMEM;
     at += HEAD;

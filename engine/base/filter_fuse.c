@@ -192,8 +192,10 @@ sdb_status sdb__fuse_make(const sdb_allocator *allocator, struct filter_part *pa
     sdb__mem_free(allocator, taken);
     if (!has_memory) return SDB_NOMEM;
     if (!is_made)
-        return FAIL(SDB_LIMIT, "%zu keys, %d seeds, and no filter of kind FUSE: use another kind",
-                    count, SEEDS);
+        return FAIL(
+            SDB_LIMIT,
+            "cannot build a FUSE filter for %zu keys after trying %d seeds: use another kind",
+            count, SEEDS);
     return SDB_OK;
 }
 

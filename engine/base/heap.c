@@ -103,7 +103,7 @@ sdb_status sdb_heap_put_all(sdb_heap *h, const uint64_t *ranks, void *const *thi
     TRY(sdb__mem_reserve(h->allocator, &h->entries, &h->capacity, h->count + count,
                          sizeof *h->entries));
     for (size_t i = 0; i < count; i++) {
-        if (!things[i]) return FAIL(SDB_INVALID, "sdb_heap_put_all: thing %zu is NULL", i);
+        if (!things[i]) return FAIL(SDB_INVALID, "sdb_heap_put_all: element %zu is NULL", i);
         h->entries[h->count + i] = (struct entry){ranks[i], things[i]};
     }
     h->count += count;

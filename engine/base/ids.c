@@ -123,7 +123,8 @@ sdb_status sdb_ids_new(const sdb_allocator *allocator, unsigned machine, sdb_ids
 
     if (!out_ids) return FAIL(SDB_INVALID, "sdb_ids_new: out_ids is NULL");
     if (machine > SDB_MACHINE_MOST)
-        return FAIL(SDB_INVALID, "machine %u: at most %d", machine, SDB_MACHINE_MOST);
+        return FAIL(SDB_INVALID, "machine id %u exceeds the maximum of %d", machine,
+                    SDB_MACHINE_MOST);
     if (!allocator) allocator = &sdb__mem_default;
     ids = sdb__mem_zalloc(allocator, 1, sizeof *ids);
     if (!ids) return SDB_NOMEM;
@@ -228,8 +229,10 @@ sdb_status sdb_snowflake_make(sdb_ids *ids, uint64_t *out_id)
             return SDB_OK;
         }
         if (id - now > SDB_SNOWFLAKE_WAIT_MS)
-            return FAIL(SDB_BUSY, "the clock was set back: it is %llu ms behind the last snowflake",
-                        (unsigned long long)(id - now));
+            return FAIL(
+                SDB_BUSY,
+                "the clock moved backwards: it is %llu ms earlier than the last snowflake id",
+                (unsigned long long)(id - now));
         sdb__clock_sleep_ns(100000);
     }
 }

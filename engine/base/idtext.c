@@ -70,17 +70,17 @@ sdb_status sdb_uuid_parse(const char *text, size_t size, sdb_id *out_id)
     }
     hyphens = end - at == SDB_UUID_TEXT - 1;
     if (!hyphens && end - at != 2 * sizeof id.bytes)
-        return FAIL(SDB_INVALID, "a UUID has 36 characters, or 32 without hyphens, not %zu",
+        return FAIL(SDB_INVALID, "a UUID must have 36 characters, or 32 without hyphens, got %zu",
                     end - at);
     for (unsigned i = 0; i < sizeof id.bytes; i++) {
         int high, low;
 
         if (hyphens && HYPHENS >> i & 1 && text[at++] != '-')
-            return FAIL(SDB_INVALID, "there is no hyphen at character %zu of the UUID", at);
+            return FAIL(SDB_INVALID, "expected a hyphen at character %zu of the UUID", at);
         high = hex_digit(text[at++]);
         low = hex_digit(text[at++]);
         if (high < 0 || low < 0)
-            return FAIL(SDB_INVALID, "character %zu of the UUID is no hexadecimal digit",
+            return FAIL(SDB_INVALID, "character %zu of the UUID is not a hexadecimal digit",
                         high < 0 ? at - 1 : at);
         id.bytes[i] = (uint8_t)(high << 4 | low);
     }
@@ -95,14 +95,14 @@ sdb_status sdb_ulid_parse(const char *text, size_t size, sdb_id *out_id)
 
     if (!text || !out_id) return FAIL(SDB_INVALID, "sdb_ulid_parse: an argument is NULL");
     if (size != SDB_ULID_TEXT - 1)
-        return FAIL(SDB_INVALID, "a ULID has 26 characters, not %zu", size);
+        return FAIL(SDB_INVALID, "a ULID must have 26 characters, got %zu", size);
     for (size_t i = 0; i < size; i++) {
         int digit = base32_digit(text[i]);
 
         if (digit < 0)
-            return FAIL(SDB_INVALID, "character %zu of the ULID is no digit of base 32", i + 1);
-        if (i == 0 && digit > 7) return FAIL(SDB_INVALID, "the ULID is too large: it begins with 7 "
-                                             "at most");
+            return FAIL(SDB_INVALID, "character %zu of the ULID is not a base-32 digit", i + 1);
+        if (i == 0 && digit > 7)
+            return FAIL(SDB_INVALID, "the ULID is too large: its first character must be 0 to 7");
         value = value << 5 | (unsigned)digit;
         bits += i ? 5 : 3;
         if (bits < 8) continue;

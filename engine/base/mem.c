@@ -46,7 +46,7 @@ void *sdb__mem_resize(const sdb_allocator *a, void *memory, size_t size)
 {
     void *result = a->resize(a->context, memory, size ? size : 1);
 
-    if (!result) (void)FAIL(SDB_NOMEM, "the allocator refused %zu bytes", size);
+    if (!result) (void)FAIL(SDB_NOMEM, "out of memory: cannot allocate %zu bytes", size);
     return result;
 }
 
@@ -61,7 +61,7 @@ void *sdb__mem_zalloc(const sdb_allocator *a, size_t count, size_t size)
     void *memory;
 
     if (__builtin_mul_overflow(count, size, &bytes)) {
-        (void)FAIL(SDB_NOMEM, "%zu times %zu bytes are more than memory can hold", count, size);
+        (void)FAIL(SDB_NOMEM, "allocation size overflows: %zu times %zu bytes", count, size);
         return NULL;
     }
     memory = sdb__mem_alloc(a, bytes);

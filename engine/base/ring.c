@@ -123,7 +123,7 @@ static sdb_status place_maglev(sdb_ring *r)
     uint32_t most = 0;
 
     if (r->count > SDB_RING_MAGLEV_MOST)
-        return FAIL(SDB_LIMIT, "a ring of this kind has %d nodes at most, not %zu",
+        return FAIL(SDB_LIMIT, "a ring of this kind can have at most %d nodes, got %zu",
                     SDB_RING_MAGLEV_MOST, r->count);
     r->point_count = r->count > MAGLEV_NODES ? MAGLEV_MORE : MAGLEV_POINTS;
     r->points = sdb__mem_alloc(r->allocator, r->point_count * sizeof *r->points);
@@ -304,9 +304,9 @@ static sdb_status enter_nodes(sdb_ring *r, const sdb_ring_node *nodes)
         r->weight += nodes[i].weight;
         status = sdb_table_put(names, (sdb_slice){nodes[i].name, size}, r, &old);
         if (status == SDB_OK && old)
-            status = FAIL(SDB_INVALID, "two nodes of a ring are called %s", nodes[i].name);
+            status = FAIL(SDB_INVALID, "duplicate ring node name %s", nodes[i].name);
         else if (status == SDB_OK && !size)
-            status = FAIL(SDB_INVALID, "node %zu of a ring has no name", i);
+            status = FAIL(SDB_INVALID, "ring node %zu has no name", i);
     }
     sdb_table_free(names);
     if (!MUTANT(nodes_stay_as_given))
@@ -321,10 +321,10 @@ sdb_status sdb_ring_new(const sdb_allocator *allocator, sdb_ring_kind kind,
     sdb_ring *r;
 
     if (!nodes || !count || !out_ring)
-        return FAIL(SDB_INVALID, "sdb_ring_new: there are no nodes, or an argument is NULL");
+        return FAIL(SDB_INVALID, "sdb_ring_new: the node list is empty or an argument is NULL");
     if ((unsigned)kind > SDB_RING_KETAMA)
-        return FAIL(SDB_INVALID, "sdb_ring_new: there is no kind %d", (int)kind);
-    if (count >= UINT32_MAX) return FAIL(SDB_LIMIT, "%zu nodes are too many for a ring", count);
+        return FAIL(SDB_INVALID, "sdb_ring_new: unknown ring kind %d", (int)kind);
+    if (count >= UINT32_MAX) return FAIL(SDB_LIMIT, "too many nodes for a ring: %zu", count);
     if (!allocator) allocator = &sdb__mem_default;
     r = sdb__mem_zalloc(allocator, 1, sizeof *r + count * sizeof *r->members);
     if (!r) return SDB_NOMEM;
@@ -333,7 +333,7 @@ sdb_status sdb_ring_new(const sdb_allocator *allocator, sdb_ring_kind kind,
     r->count = count;
     status = enter_nodes(r, nodes);
     if (status == SDB_OK && !r->weight)
-        status = FAIL(SDB_INVALID, "none of %zu nodes of a ring has a weight", count);
+        status = FAIL(SDB_INVALID, "all %zu ring nodes have weight 0", count);
     if (status == SDB_OK && kind == SDB_RING_KETAMA) status = place_ketama(r, nodes);
     if (status == SDB_OK && kind == SDB_RING_MAGLEV) status = place_maglev(r);
     if (status == SDB_OK)

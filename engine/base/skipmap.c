@@ -170,7 +170,7 @@ static struct skip_node *make_node(sdb_skiplist *l, sdb_slice key, sdb_slice val
     if (__builtin_add_overflow(value.size, ALIGN - 1, &room) ||
         __builtin_add_overflow(room & ~(size_t)(ALIGN - 1), key.size, &room) ||
         room > SIZE_MAX / 2) {
-        (void)FAIL(SDB_NOMEM, "an entry of %zu and %zu bytes is more than memory can hold",
+        (void)FAIL(SDB_NOMEM, "skip list entry is too large: key of %zu bytes, value of %zu bytes",
                    key.size, value.size);
         return NULL;
     }
@@ -194,7 +194,8 @@ sdb_status sdb_skiplist_add(sdb_skiplist *l, sdb_slice key, sdb_slice value,
     struct skip_node *node, *there;
     struct skip_path path;
 
-    if (!l || (!key.data && key.size)) return FAIL(SDB_INVALID, "sdb_skiplist_add: no list or key");
+    if (!l || (!key.data && key.size))
+        return FAIL(SDB_INVALID, "sdb_skiplist_add: the list or the key is NULL");
     there = sdb__skip_find_path(&l->list, 0, key.data, key.size, &path);
     node = there ? NULL : make_node(l, key, value);
     if (!there && !node) return SDB_NOMEM;

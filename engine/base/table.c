@@ -238,7 +238,8 @@ sdb_status sdb_table_put(sdb_table *t, sdb_slice key, void *value, void **out_ol
     if (!t || !value || (key.size && !key.data))
         return FAIL(SDB_INVALID, "sdb_table_put: an argument is NULL");
     if (key.size > UINT32_MAX)
-        return FAIL(SDB_LIMIT, "a key of %zu bytes: below 4 GiB is possible", key.size);
+        return FAIL(SDB_LIMIT, "a hash table key must be smaller than 4 GiB, got %zu bytes",
+                    key.size);
     w = want(t, key);
     bring_near(bucket_at(place_of(t, &w, 0)));
     if (find(t, &w, &p)) {

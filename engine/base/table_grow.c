@@ -186,7 +186,7 @@ static sdb_status part_segment(sdb_table *t, uint32_t hash)
     uint32_t bit = UINT32_C(1) << old->bits, moved = 0;
 
     if (old->bits + SEGMENT_BITS == HASH_BITS)
-        return FAIL(SDB_LIMIT, "a table of %llu keys is as large as one can be",
+        return FAIL(SDB_LIMIT, "the hash table has reached its maximum size at %llu keys",
                     (unsigned long long)t->count);
     TRY(double_directory(t, old->bits == t->segment_bits));
     TRY(new_segment(t, 1 << SEGMENT_BITS, &s));

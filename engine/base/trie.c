@@ -222,7 +222,7 @@ sdb_status sdb_trie_put(sdb_trie *t, sdb_slice key, void *value, void **out_old)
     trie_ref *at;
 
     if (!t || !value) return FAIL(SDB_INVALID, "sdb_trie_put: the trie or the value is NULL");
-    if (key.size > UINT32_MAX) return FAIL(SDB_LIMIT, "a key of a trie has less than 4 GiB");
+    if (key.size > UINT32_MAX) return FAIL(SDB_LIMIT, "a trie key must be smaller than 4 GiB");
     at = find_place(t, key, &depth, &same);
     leaf = leaf_at(*at, key, depth, same);
     if (out_old) *out_old = leaf ? leaf->value : NULL;

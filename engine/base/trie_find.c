@@ -270,8 +270,9 @@ sdb_status sdb_trie_near(const sdb_trie *t, sdb_slice key, unsigned distance, sd
 
     if (!t || !fn) return FAIL(SDB_INVALID, "sdb_trie_near: an argument is NULL");
     if (key.size > SDB_TRIE_NEAR_MOST || distance > SDB_TRIE_NEAR_MOST)
-        return FAIL(SDB_LIMIT, "what comes near is looked for with up to %d bytes, and as many "
-                    "changes", SDB_TRIE_NEAR_MOST);
+        return FAIL(SDB_LIMIT,
+                    "sdb_trie_near: the key size and the edit distance must each be at most %d",
+                    SDB_TRIE_NEAR_MOST);
     if (!t->root) return SDB_OK;
     n.rows = sdb__mem_alloc(t->allocator, (key.size + distance + 2) * (key.size + 1) *
                                               sizeof *n.rows);

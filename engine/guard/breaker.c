@@ -65,16 +65,21 @@ sdb_status sdb_breaker_new(const sdb_allocator *allocator, const sdb_breaker_opt
 
     if (!out_breaker) return FAIL(SDB_INVALID, "sdb_breaker_new: out_breaker is NULL");
     if (options && options->size != sizeof o)
-        return FAIL(SDB_INVALID, "sdb_breaker_new: options.size is %zu, not %zu: begin with "
-                    "SDB_BREAKER_OPTIONS_INIT", options->size, sizeof o);
+        return FAIL(SDB_INVALID,
+                    "sdb_breaker_new: options.size is %zu, not %zu: initialize with "
+                    "SDB_BREAKER_OPTIONS_INIT",
+                    options->size, sizeof o);
     if (options) o = *options;
     set_defaults(&o);
     if (o.failed_percent > 100 || o.slow_percent > 100)
-        return FAIL(SDB_INVALID, "a breaker opens at 1 to 100 percent, not at %u",
+        return FAIL(SDB_INVALID,
+                    "a circuit breaker threshold must be between 1 and 100 percent, got %u",
                     o.failed_percent > 100 ? o.failed_percent : o.slow_percent);
     if (o.calls > SDB_RATE_LOG_MOST)
-        return FAIL(SDB_INVALID, "a breaker judges %d calls at most, not %u: take window_ns",
-                    SDB_RATE_LOG_MOST, o.calls);
+        return FAIL(
+            SDB_INVALID,
+            "a circuit breaker window can have at most %d calls, got %u: use window_ns instead",
+            SDB_RATE_LOG_MOST, o.calls);
     if (!allocator) allocator = &sdb__mem_default;
     count = o.window_ns ? TIME_SLOTS : o.calls;
     b = sdb__mem_zalloc(allocator, 1, sizeof *b + count * sizeof(struct slot));

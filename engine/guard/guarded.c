@@ -25,8 +25,8 @@ sdb_status sdb_limiter_call(sdb_limiter *limiter, uint64_t patience_ns, sdb_call
         bool passes = sdb__limiter_take(limiter, 1, now, left, &answer);
 
         if (!passes && answer.wait_ns > left)
-            return FAIL(SDB_LIMIT, "the limit is reached: it lets this through in %llu ms at the "
-                        "earliest", (unsigned long long)(answer.wait_ns / SDB_MS_NS));
+            return FAIL(SDB_LIMIT, "rate limit reached: try again in %llu ms",
+                        (unsigned long long)(answer.wait_ns / SDB_MS_NS));
         if (answer.wait_ns) sdb__clock_sleep_ns(answer.wait_ns);
         if (passes) return call.fn(call.context);
     }
@@ -48,10 +48,12 @@ sdb_status sdb_breaker_call(sdb_breaker *breaker, sdb_call call)
     if (!breaker || !call.fn) return FAIL(SDB_INVALID, "sdb_breaker_call: an argument is NULL");
     ticket = sdb_breaker_enter(breaker, begun, &wait);
     if (!ticket && wait)
-        return FAIL(SDB_BUSY, "so many calls have failed, or were slow, that none is made for "
-                    "another %llu ms", (unsigned long long)(wait / SDB_MS_NS));
+        return FAIL(SDB_BUSY,
+                    "the circuit breaker is open after failed or slow calls: try again in %llu ms",
+                    (unsigned long long)(wait / SDB_MS_NS));
     if (!ticket)
-        return FAIL(SDB_BUSY, "as many calls are on their way as may be at a time: try again");
+        return FAIL(SDB_BUSY,
+                    "the circuit breaker has reached its limit of concurrent calls: try again");
     status = call.fn(call.context);
     now = sdb__clock_now_ns();
     sdb_breaker_leave(breaker, ticket, now, now - begun, is_failure(status));
@@ -71,8 +73,10 @@ sdb_status sdb_retry_call(const sdb_retry_options *options, sdb_call call)
 
     if (!call.fn) return FAIL(SDB_INVALID, "sdb_retry_call: call.fn is NULL");
     if (options && options->size != sizeof *options)
-        return FAIL(SDB_INVALID, "sdb_retry_call: options.size is %zu, not %zu: begin with "
-                    "SDB_RETRY_OPTIONS_INIT", options->size, sizeof *options);
+        return FAIL(
+            SDB_INVALID,
+            "sdb_retry_call: options.size is %zu, not %zu: initialize with SDB_RETRY_OPTIONS_INIT",
+            options->size, sizeof *options);
     sdb_retry_begin(&retry, options, sdb__clock_now_ns(), sdb__random_seed());
     for (;;) {
         sdb_status status = call.fn(call.context);
@@ -83,6 +87,6 @@ sdb_status sdb_retry_call(const sdb_retry_options *options, sdb_call call)
             !sdb_retry_again(&retry, sdb__clock_now_ns(), &wait))
             return status;
         if (!sdb__clock_sleep_unless(wait, ask_cancelled, &retry))
-            return sdb__status_add(SDB_CANCELLED, "cancelled while it waited to try again");
+            return sdb__status_add(SDB_CANCELLED, "cancelled while waiting to retry");
     }
 }

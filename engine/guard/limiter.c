@@ -32,8 +32,8 @@ sdb_status sdb_limiter_new(const sdb_allocator *allocator, const sdb_rate *rates
 
     if (!rates || !out_limiter) return FAIL(SDB_INVALID, "sdb_limiter_new: an argument is NULL");
     if (count == 0 || count > SDB_LIMITER_RATES_MOST)
-        return FAIL(SDB_INVALID, "a limiter has 1 to %d rates, not %zu", SDB_LIMITER_RATES_MOST,
-                    count);
+        return FAIL(SDB_INVALID, "a limiter must have 1 to %d rates, got %zu",
+                    SDB_LIMITER_RATES_MOST, count);
     for (size_t i = 0; i < count; i++) {
         const char *wrong = sdb__rate_judge(&rates[i]);
 
@@ -65,7 +65,7 @@ sdb_status sdb_limiter_within(sdb_limiter *outer, const sdb_rate *rates, size_t 
     if (!outer) return FAIL(SDB_INVALID, "sdb_limiter_within: outer is NULL");
     for (const sdb_limiter *l = outer; l; l = l->outer) depth++;
     if (depth > SDB_LIMITER_DEPTH_MOST)
-        return FAIL(SDB_LIMIT, "up to %d limiters lie within each other", SDB_LIMITER_DEPTH_MOST);
+        return FAIL(SDB_LIMIT, "limiters can be nested at most %d deep", SDB_LIMITER_DEPTH_MOST);
     TRY(sdb_limiter_new(outer->allocator, rates, count, out_limiter));
     (*out_limiter)->outer = outer;
     return SDB_OK;

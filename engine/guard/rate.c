@@ -39,10 +39,11 @@ static uint64_t add(uint64_t a, uint64_t b)
 
 const char *sdb__rate_judge(const sdb_rate *rate)
 {
-    if ((unsigned)rate->kind > SDB_RATE_LOG) return "it is of no known kind";
-    if (rate->count == 0 || rate->period_ns == 0) return "its count and its period are at least 1";
+    if ((unsigned)rate->kind > SDB_RATE_LOG) return "unknown rate kind";
+    if (rate->count == 0 || rate->period_ns == 0)
+        return "the count and the period must be at least 1";
     if (rate->kind == SDB_RATE_LOG && rate->count > SDB_RATE_LOG_MOST)
-        return "a LOG remembers 1048576 at most: take SLIDING";
+        return "the count of a LOG rate must be at most 1048576: use SLIDING instead";
     return NULL;
 }
 

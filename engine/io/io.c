@@ -46,7 +46,7 @@ sdb_status sdb__io_new(sdb_backend backend, const sdb_allocator *allocator, stru
     case SDB_BACKEND_POSIX: return sdb__posix_new(allocator, out_io);
     case SDB_BACKEND_URING: return sdb__uring_new(allocator, false, out_io);
     case SDB_BACKEND_AUTO: break;
-    default: return FAIL(SDB_INVALID, "there is no I/O backend number %d", (int)backend);
+    default: return FAIL(SDB_INVALID, "unknown I/O backend %d", (int)backend);
     }
     status = sdb__uring_new(allocator, true, out_io);
     if (status != SDB_INVALID) return status;
@@ -94,9 +94,9 @@ static sdb_status check_path(const char *path)
 {
     size_t length = strlen(path);
 
-    if (length == 0) return FAIL(SDB_INVALID, "the path is empty; give the name of a file");
+    if (length == 0) return FAIL(SDB_INVALID, "the path is empty; specify a file name");
     if (length >= IO_PATH_MAX)
-        return FAIL(SDB_INVALID, "the path %.40s… has %zu bytes; at most %d are possible", path,
+        return FAIL(SDB_INVALID, "the path %.40s… has %zu bytes; the maximum is %d", path,
                     length, IO_PATH_MAX - 1);
     return SDB_OK;
 }
@@ -159,10 +159,10 @@ sdb_status sdb__io_size(struct io_file *file, uint64_t *out_bytes)
 sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
 {
     if (!(file->flags & IO_OPEN_WRITE))
-        return FAIL(SDB_READONLY, "cannot set the size of %s: it is open for reading only",
+        return FAIL(SDB_READONLY, "cannot resize %s: it is open read-only",
                     file->path);
     if (bytes > INT64_MAX)
-        return FAIL(SDB_FULL, "cannot set the size of %s to %llu bytes: no file can be that large",
+        return FAIL(SDB_FULL, "cannot resize %s to %llu bytes: that exceeds the maximum file size",
                     file->path, (unsigned long long)bytes);
     if (sdb__overlay_truncate(file, bytes)) return SDB_OK;
     return file->io->backend->truncate(file, bytes);
@@ -171,7 +171,7 @@ sdb_status sdb__io_truncate(struct io_file *file, uint64_t bytes)
 sdb_status sdb__io_lock(struct io_file *file, enum io_lock lock, int64_t *out_holder)
 {
     if (lock == IO_LOCK_EXCLUSIVE && !(file->flags & IO_OPEN_WRITE))
-        return FAIL(SDB_READONLY, "cannot lock %s for writing: it is open for reading only",
+        return FAIL(SDB_READONLY, "cannot lock %s for writing: it is open read-only",
                     file->path);
     return file->io->backend->lock(file, lock, out_holder);
 }
@@ -443,25 +443,25 @@ sdb_status sdb__io_run(struct io_queue *queue, struct io_op *ops, size_t count)
 static const char *advice(const struct io_op *op)
 {
     if (op->status == SDB_NOMEM) return "give the process more memory";
-    if (op->error == EFBIG) return "the file would pass the largest size that is allowed for it";
+    if (op->error == EFBIG) return "the file would exceed the maximum allowed size";
     if (op->status == SDB_FULL) return "free some space on that disk, or raise the quota";
     if (op->status == SDB_INVALID && (op->kind == IO_READ || op->kind == IO_WRITE))
-        return "direct I/O moves whole blocks of 512 bytes";
-    if (op->status == SDB_INVALID) return "this file system cannot do that";
-    if (op->error == EBADF) return "the file is open for reading only";
+        return "direct I/O requires whole blocks of 512 bytes";
+    if (op->status == SDB_INVALID) return "the file system does not support this operation";
+    if (op->error == EBADF) return "the file is open read-only";
     if (op->kind == IO_SYNC) return "the disk may be failing: close the database and open it again";
     return "check the disk and the kernel's log";
 }
 
 sdb_status sdb__io_fail(const struct io_op *op)
 {
-    static const char *const verbs[] = {"read", "write", "sync", "reserve space for", "give back"};
+    static const char *const verbs[] = {"read", "write", "sync", "reserve space for", "deallocate"};
     const char *path = op->file->path, *verb = verbs[op->kind];
 
     if (op->status == SDB_OK) return SDB_OK;
     if (op->status == SDB_CANCELLED)
         return FAIL(SDB_CANCELLED,
-                    "cannot %s %s: an operation that had to come before it has failed", verb, path);
+                    "cannot %s %s: an earlier operation that it depends on failed", verb, path);
     if (op->kind == IO_SYNC)
         (void)FAIL(op->status, "cannot sync %s: %s; %s", path, strerror(op->error), advice(op));
     else

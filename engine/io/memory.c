@@ -62,7 +62,7 @@ static struct memory_node *node_new(const sdb_allocator *allocator, bool is_fold
     if (!node) return NULL;
     if (pthread_rwlock_init(&node->lock, NULL) != 0) {
         sdb__mem_free(allocator, node);
-        (void)FAIL(SDB_NOMEM, "the system refused a lock");
+        (void)FAIL(SDB_NOMEM, "cannot initialize a lock");
         return NULL;
     }
     node->base.refs = 1;
@@ -149,7 +149,7 @@ static sdb_status memory_truncate(struct io_file *base, uint64_t bytes)
     sdb_status status;
 
     if (bytes > FILE_MOST)
-        return FAIL(SDB_FULL, "cannot set the size of %s to %llu bytes: at most %llu are possible",
+        return FAIL(SDB_FULL, "cannot resize %s to %llu bytes: the maximum is %llu",
                     base->path, (unsigned long long)bytes, (unsigned long long)FILE_MOST);
     (void)pthread_rwlock_wrlock(&node->lock);
     status = sdb__ram_image_resize(&node->image, bytes);
@@ -339,7 +339,7 @@ sdb_status sdb__io_new_memory(const sdb_allocator *allocator, struct io **out_io
     if (pthread_mutex_init(&io->mutex, NULL) != 0) {
         sdb__ram_unref(&root->base);
         sdb__mem_free(allocator, io);
-        return FAIL(SDB_NOMEM, "the system refused a lock");
+        return FAIL(SDB_NOMEM, "cannot initialize a lock");
     }
     io->base.backend = &memory_backend;
     io->base.allocator = allocator;

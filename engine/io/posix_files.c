@@ -53,19 +53,19 @@ enum { LOCK_PAUSE_MS = 5, LOCK_PATIENCE_MS = 3000 };
 static sdb_status judge_name(int error, const char **out_advice)
 {
     switch (error) {
-    case ENOENT: *out_advice = "check the path, and that its folder is there"; return SDB_NOTFOUND;
+    case ENOENT: *out_advice = "check the path, and that its directory exists"; return SDB_NOTFOUND;
     case EEXIST: *out_advice = "choose another name, or remove it first"; return SDB_EXISTS;
     case EACCES:
     case EPERM:
-        *out_advice = "change the permissions of the file or its folder, or run as another user";
+        *out_advice = "change the permissions of the file or its directory, or run as another user";
         return SDB_READONLY;
     case EROFS:
-        *out_advice = "open it for reading only, or mount the file system for writing";
+        *out_advice = "open it read-only, or mount the file system read-write";
         return SDB_READONLY;
     case ENOSPC:
     case EDQUOT: *out_advice = "free some space on that disk, or raise the quota"; return SDB_FULL;
     case EFBIG:
-        *out_advice = "the file system or a limit of the process does not allow that size";
+        *out_advice = "the file system or a process limit does not allow that size";
         return SDB_FULL;
     case EISDIR:
     case ENOTDIR:
@@ -75,10 +75,10 @@ static sdb_status judge_name(int error, const char **out_advice)
     case ENAMETOOLONG:
     case ENOTEMPTY:
     case EINVAL:
-    case EXDEV: *out_advice = "give another path"; return SDB_INVALID;
+    case EXDEV: *out_advice = "use another path"; return SDB_INVALID;
     case EBUSY:
     case ETXTBSY: *out_advice = "close the program that uses it"; return SDB_BUSY;
-    case ENOMEM: *out_advice = "the system is short of memory"; return SDB_NOMEM;
+    case ENOMEM: *out_advice = "the system is low on memory"; return SDB_NOMEM;
     case EMFILE:
     case ENFILE:
         *out_advice = "no file descriptor is free: close some files, or raise ulimit -n";
@@ -122,14 +122,20 @@ static sdb_status make_direct(const char *path, int fd)
     if (statx(fd, "", AT_EMPTY_PATH, STATX_DIOALIGN, &about) == 0 &&
         (about.stx_mask & STATX_DIOALIGN) &&
         (about.stx_dio_offset_align > IO_BLOCK || about.stx_dio_mem_align > IO_BLOCK))
-        return FAIL(SDB_INVALID, "cannot open %s for direct I/O: its disk wants blocks of %u "
-                    "bytes, and they have %d here; open it without direct I/O", path,
+        return FAIL(SDB_INVALID,
+                    "cannot open %s for direct I/O: the disk requires blocks of %u bytes, but sdb "
+                    "uses %d; open it without direct I/O",
+                    path,
                     about.stx_dio_offset_align > about.stx_dio_mem_align
-                        ? about.stx_dio_offset_align : about.stx_dio_mem_align, IO_BLOCK);
+                        ? about.stx_dio_offset_align
+                        : about.stx_dio_mem_align,
+                    IO_BLOCK);
 #endif
     if (fcntl(fd, F_SETFL, O_DIRECT) != 0)
-        return FAIL(SDB_INVALID, "cannot open %s for direct I/O: %s; its file system cannot do it: "
-                    "open it without direct I/O", path, strerror(errno));
+        return FAIL(SDB_INVALID,
+                    "cannot open %s for direct I/O: %s; the file system does not support it: open "
+                    "it without direct I/O",
+                    path, strerror(errno));
     return SDB_OK;
 }
 
@@ -144,8 +150,8 @@ static sdb_status ready_regular(const char *path, unsigned flags, int fd)
     if (fstat(fd, &about) != 0) return sdb__posix_fail("examine", path, errno);
     if (!S_ISREG(about.st_mode))
         return FAIL(SDB_INVALID,
-                    "cannot open %s: it is %s and not a regular file; give another path", path,
-                    S_ISDIR(about.st_mode)    ? "a folder"
+                    "cannot open %s: it is %s, not a regular file; use another path", path,
+                    S_ISDIR(about.st_mode)    ? "a directory"
                     : S_ISFIFO(about.st_mode) ? "a pipe"
                                               : "a device");
     if (fcntl(fd, F_SETFL, 0) != 0) return sdb__posix_fail("open", path, errno);
@@ -216,7 +222,7 @@ sdb_status sdb__posix_truncate(struct io_file *base, uint64_t bytes)
     } while (result != 0 && errno == EINTR);
     /* The size was judged before, so EINVAL means that it is too large for this file system. */
     if (result != 0)
-        return sdb__posix_fail("set the size of", base->path, errno == EINVAL ? EFBIG : errno);
+        return sdb__posix_fail("resize", base->path, errno == EINVAL ? EFBIG : errno);
     return SDB_OK;
 }
 
@@ -341,7 +347,7 @@ sdb_status sdb__posix_folder_make(struct io *io, const char *path)
 {
     int error = sdb__posix_create_folder(io, sdb__posix_name(io, path));
 
-    return error ? sdb__posix_fail("make the folder", path, error) : SDB_OK;
+    return error ? sdb__posix_fail("create the directory", path, error) : SDB_OK;
 }
 
 sdb_status sdb__posix_folder_remove(struct io *io, const char *path)
@@ -349,7 +355,7 @@ sdb_status sdb__posix_folder_remove(struct io *io, const char *path)
     struct posix_name name = sdb__posix_name(io, path);
 
     if (unlinkat(name.folder, name.path, AT_REMOVEDIR) != 0)
-        return sdb__posix_fail("remove the folder", path, errno == EEXIST ? ENOTEMPTY : errno);
+        return sdb__posix_fail("remove the directory", path, errno == EEXIST ? ENOTEMPTY : errno);
     return SDB_OK;
 }
 
@@ -359,7 +365,7 @@ sdb_status sdb__posix_folder_list(struct io *io, const char *path, io_name_fn fn
     sdb_status status = SDB_OK;
     int error = 0;
 
-    if (!folder) return sdb__posix_fail("list the folder", path, errno);
+    if (!folder) return sdb__posix_fail("list the directory", path, errno);
     while (status == SDB_OK) {
         struct dirent *entry;
 
@@ -373,7 +379,7 @@ sdb_status sdb__posix_folder_list(struct io *io, const char *path, io_name_fn fn
         status = fn(context, entry->d_name);
     }
     (void)closedir(folder);
-    return error ? sdb__posix_fail("list the folder", path, error) : status;
+    return error ? sdb__posix_fail("list the directory", path, error) : status;
 }
 
 /*
@@ -388,10 +394,10 @@ static sdb_status sync_unreadable_folder(struct posix_name name, const char *pat
         sync();
         return SDB_OK;
     }
-    if (fd < 0) return sdb__posix_fail("open the folder", path, errno);
+    if (fd < 0) return sdb__posix_fail("open the directory", path, errno);
     error = syncfs(fd) != 0 ? errno : 0;
     (void)close(fd);
-    return error ? sdb__posix_fail("sync the folder", path, error) : SDB_OK;
+    return error ? sdb__posix_fail("sync the directory", path, error) : SDB_OK;
 }
 
 sdb_status sdb__posix_folder_sync(struct io *io, const char *path)
@@ -400,13 +406,13 @@ sdb_status sdb__posix_folder_sync(struct io *io, const char *path)
     int fd = sdb__fd_open(name.folder, name.path, O_RDONLY | O_DIRECTORY, 0), result, error;
 
     if (fd < 0 && errno == EACCES) return sync_unreadable_folder(name, path);
-    if (fd < 0) return sdb__posix_fail("open the folder", path, errno);
+    if (fd < 0) return sdb__posix_fail("open the directory", path, errno);
     do {
         result = fsync(fd);
     } while (result != 0 && errno == EINTR);
     error = result != 0 ? errno : 0;
     (void)close(fd);
     /* EINVAL: some file systems (of networks) have no sync for folders; they keep names anyway. */
-    if (error && error != EINVAL) return sdb__posix_fail("sync the folder", path, error);
+    if (error && error != EINVAL) return sdb__posix_fail("sync the directory", path, error);
     return SDB_OK;
 }

@@ -48,8 +48,8 @@ static sdb_status fetch(const struct io_file *file, void *memory, size_t size)
     error = errno;
 #endif
     if (error == ENOMEM || error == EAGAIN)
-        return FAIL(SDB_NOMEM, "%s: no memory for its pages", file->path);
-    return FAIL(error == EINVAL ? SDB_INVALID : SDB_IO, "%s: its pages cannot be had: %s",
+        return FAIL(SDB_NOMEM, "%s: out of memory for mapped pages", file->path);
+    return FAIL(error == EINVAL ? SDB_INVALID : SDB_IO, "%s: cannot load mapped pages: %s",
                 file->path, strerror(error));
 }
 
@@ -103,7 +103,8 @@ sdb_status sdb__posix_map(struct io_file *file, uint64_t offset, size_t size,
 sdb_status sdb__io_map(struct io_file *file, uint64_t offset, size_t size, uint8_t **out_memory)
 {
     if (!file->io->backend->map)
-        return FAIL(SDB_INVALID, "files of the backend %s are no memory", file->io->backend->name);
+        return FAIL(SDB_INVALID, "the %s backend does not support memory mapping",
+                    file->io->backend->name);
     return file->io->backend->map(file, offset, size, out_memory);
 }
 

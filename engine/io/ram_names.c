@@ -94,14 +94,16 @@ sdb_status sdb__ram_names_find(const struct ram_names *names, const char *path,
 
     while (next_component(&rest, text, &length)) {
         if (length > IO_NAME_MAX)
-            return FAIL(SDB_INVALID, "a name in %s has %zu bytes; at most %d are possible", path,
+            return FAIL(SDB_INVALID, "a name in %s has %zu bytes; the maximum is %d", path,
                         length, IO_NAME_MAX);
         if (strcmp(text, "..") == 0)
-            return FAIL(SDB_INVALID, "%s: \"..\" is not possible here; give the whole path", path);
+            return FAIL(SDB_INVALID,
+                        "%s: \"..\" is not supported by this backend; use the full path", path);
         if (!place.node)
-            return FAIL(SDB_NOTFOUND, "%s: there is no folder %s; make it first", path, place.text);
+            return FAIL(SDB_NOTFOUND, "%s: no such directory %s; create it first", path,
+                        place.text);
         if (!place.node->is_folder)
-            return FAIL(SDB_INVALID, "%s: %s is a file and not a folder; give another path", path,
+            return FAIL(SDB_INVALID, "%s: %s is not a directory; use another path", path,
                         place.text);
         place.folder = place.node;
         memcpy(place.text, text, length + 1);
@@ -184,7 +186,7 @@ sdb_status sdb__ram_names_tell(const struct buffer *list, io_name_fn fn, void *c
 
 static sdb_status not_found(const char *path)
 {
-    return FAIL(SDB_NOTFOUND, "there is no file or folder %s; check the path", path);
+    return FAIL(SDB_NOTFOUND, "no such file or directory %s; check the path", path);
 }
 
 sdb_status sdb__ram_judge_open(const struct ram_names *names, const char *path, unsigned flags,
@@ -193,9 +195,9 @@ sdb_status sdb__ram_judge_open(const struct ram_names *names, const char *path, 
     TRY(sdb__ram_names_find(names, path, out_place));
     if (!out_place->node) return (flags & IO_OPEN_CREATE) ? SDB_OK : not_found(path);
     if ((flags & IO_OPEN_CREATE) && (flags & IO_OPEN_NEW))
-        return FAIL(SDB_EXISTS, "%s is there already; choose another name, or remove it", path);
+        return FAIL(SDB_EXISTS, "%s already exists; choose another name, or remove it", path);
     if (out_place->node->is_folder)
-        return FAIL(SDB_INVALID, "cannot open %s: it is a folder; give another path", path);
+        return FAIL(SDB_INVALID, "cannot open %s: it is a directory; use another path", path);
     return SDB_OK;
 }
 
@@ -205,7 +207,7 @@ sdb_status sdb__ram_judge_remove(const struct ram_names *names, const char *path
     TRY(sdb__ram_names_find(names, path, out_place));
     if (!out_place->node) return not_found(path);
     if (out_place->node->is_folder)
-        return FAIL(SDB_INVALID, "cannot remove the file %s: it is a folder", path);
+        return FAIL(SDB_INVALID, "cannot remove the file %s: it is a directory", path);
     return SDB_OK;
 }
 
@@ -231,13 +233,16 @@ sdb_status sdb__ram_judge_rename(const struct ram_names *names, const char *from
     TRY(sdb__ram_names_find(names, to, out_to));
     if (!out_from->node) return not_found(from);
     if (!out_from->folder || !out_to->folder)
-        return FAIL(SDB_INVALID, "cannot rename %s to %s: the root stays as it is", from, to);
+        return FAIL(SDB_INVALID,
+                    "cannot rename %s to %s: the root directory cannot be moved or replaced", from,
+                    to);
     if (out_from->node->is_folder && contains(names, out_from->node, out_to->folder))
-        return FAIL(SDB_INVALID, "cannot rename %s to %s, which would be in itself", from, to);
+        return FAIL(SDB_INVALID, "cannot rename %s to %s: a directory cannot be moved into itself",
+                    from, to);
     if (!out_to->node || out_to->node == out_from->node) return SDB_OK;
     if (out_to->node->is_folder != out_from->node->is_folder)
-        return FAIL(SDB_INVALID, "cannot rename %s to %s: one is a file, the other a folder", from,
-                    to);
+        return FAIL(SDB_INVALID, "cannot rename %s to %s: one is a file, the other a directory",
+                    from, to);
     if (out_to->node->is_folder && !sdb__ram_names_is_empty(names, out_to->node))
         return FAIL(SDB_INVALID, "cannot rename %s to %s, which is not empty", from, to);
     return SDB_OK;
@@ -247,7 +252,7 @@ sdb_status sdb__ram_judge_folder_make(const struct ram_names *names, const char 
                                       struct ram_place *out_place)
 {
     TRY(sdb__ram_names_find(names, path, out_place));
-    if (out_place->node) return FAIL(SDB_EXISTS, "%s is there already; choose another name", path);
+    if (out_place->node) return FAIL(SDB_EXISTS, "%s already exists; choose another name", path);
     return SDB_OK;
 }
 
@@ -258,7 +263,7 @@ sdb_status sdb__ram_judge_folder(const struct ram_names *names, const char *path
 
     TRY(sdb__ram_names_find(names, path, &place));
     if (!place.node) return not_found(path);
-    if (!place.node->is_folder) return FAIL(SDB_INVALID, "%s is a file and not a folder", path);
+    if (!place.node->is_folder) return FAIL(SDB_INVALID, "%s is not a directory", path);
     *out_folder = place.node;
     return SDB_OK;
 }
@@ -268,11 +273,11 @@ sdb_status sdb__ram_judge_folder_remove(const struct ram_names *names, const cha
 {
     TRY(sdb__ram_names_find(names, path, out_place));
     if (!out_place->node) return not_found(path);
-    if (!out_place->folder) return FAIL(SDB_INVALID, "the root folder cannot be removed");
+    if (!out_place->folder) return FAIL(SDB_INVALID, "the root directory cannot be removed");
     if (!out_place->node->is_folder)
-        return FAIL(SDB_INVALID, "%s is a file and not a folder", path);
+        return FAIL(SDB_INVALID, "%s is not a directory", path);
     if (!sdb__ram_names_is_empty(names, out_place->node))
-        return FAIL(SDB_INVALID, "cannot remove the folder %s: it is not empty", path);
+        return FAIL(SDB_INVALID, "cannot remove the directory %s: it is not empty", path);
     return SDB_OK;
 }
 

@@ -46,7 +46,7 @@ static void unlock_io(struct sim_io *io)
 static sdb_status check_power(const struct sim_io *io, const char *path)
 {
     if (!io->is_off) return SDB_OK;
-    return FAIL(SDB_IO, "%s: the power of the simulated disk is off; restart it", path);
+    return FAIL(SDB_IO, "%s: the simulated disk is powered off; restart it", path);
 }
 
 static sdb_status check_file(const struct sim_io *io, const struct sim_file *file)
@@ -64,7 +64,7 @@ static sdb_status begin_name(struct sim_io *io, const char *path, bool is_step)
 {
     if (sdb__sim_begin(io, is_step) == 0) return SDB_OK;
     TRY(check_power(io, path));
-    return FAIL(SDB_IO, "%s: the simulated disk failed as ordered", path);
+    return FAIL(SDB_IO, "%s: injected failure of the simulated disk", path);
 }
 
 static void sim_run(struct io_op *op)
@@ -202,7 +202,7 @@ static sdb_status sim_truncate(struct io_file *base, uint64_t bytes)
 
     if (status == SDB_OK) status = begin_name(io, base->path, true);
     if (status == SDB_OK && bytes > SIM_FILE_MOST)
-        status = FAIL(SDB_FULL, "cannot set the size of %s: it would be too large", base->path);
+        status = FAIL(SDB_FULL, "cannot resize %s: it would be too large", base->path);
     if (status == SDB_OK) status = sdb__sim_node_resize(file->node, bytes);
     unlock_io(io);
     return status;
@@ -303,7 +303,7 @@ static sdb_status sim_folder_sync(struct io *base, const char *path)
     if (status == SDB_OK) status = sdb__ram_judge_folder(&io->disk->cached, path, &folder);
     if (status == SDB_OK) status = begin_name(io, path, true);
     if (status == SDB_OK && sdb__sim_strikes(io, io->faults.sync_error))
-        status = FAIL(SDB_IO, "cannot sync the folder %s: the simulated disk failed", path);
+        status = FAIL(SDB_IO, "cannot sync the directory %s: the simulated disk failed", path);
     if (status == SDB_OK && !io->faults.lying_sync)
         status = sdb__sim_disk_sync_folder(io->disk, folder);
     unlock_io(io);
@@ -348,7 +348,7 @@ static sdb_status io_over(const sdb_allocator *allocator, struct sim_disk *disk,
     if (!io) return SDB_NOMEM;
     if (pthread_mutex_init(&io->mutex, NULL) != 0) {
         sdb__mem_free(allocator, io);
-        return FAIL(SDB_NOMEM, "the system refused a lock");
+        return FAIL(SDB_NOMEM, "cannot initialize a lock");
     }
     io->base.backend = &sim_backend;
     io->base.allocator = allocator;
@@ -460,8 +460,9 @@ sdb_status sdb__sim_flip(struct io *base, const char *path, uint64_t offset, uns
         struct sim_node *node = (struct sim_node *)place.node;
 
         if (offset >= node->cached.size && offset >= node->durable.size)
-            status = FAIL(SDB_NOTFOUND, "%s has no byte %llu to flip a bit of", path,
-                          (unsigned long long)offset);
+            status = FAIL(SDB_NOTFOUND,
+                          "%s: cannot flip a bit of byte %llu, which is past the end of the file",
+                          path, (unsigned long long)offset);
         else
             status = sdb__sim_node_flip(node, offset, bit & 7);
     }

@@ -185,8 +185,8 @@ static bool ensure_ring(struct uring_queue *queue)
     queue->ring_failed = !queue->has_ring;
     if (queue->ring_failed)
         atomic_store(&queue->base.io->late_note,
-                     "the kernel refused a ring for one more queue (too many open files, too "
-                     "little memory, or an old kernel); it works by posix");
+                     "the kernel refused another io_uring ring (too many open files, too little "
+                     "memory, or an old kernel); this queue uses posix");
     return queue->has_ring;
 }
 

@@ -105,8 +105,8 @@ sdb_status sdb__uring_fail(int error, bool falls_back)
 
     if (error == ENOSYS) what = "this kernel has no io_uring";
     if (error == EPERM || error == EACCES) what = "io_uring is not permitted here";
-    if (error == ENOMEM) what = "io_uring got no memory (see ulimit -l)";
-    if (error == EOPNOTSUPP) what = "io_uring of this kernel is too old or restricted";
+    if (error == ENOMEM) what = "not enough memory for io_uring (see ulimit -l)";
+    if (error == EOPNOTSUPP) what = "this kernel's io_uring is too old or restricted";
     if (error == EMFILE || error == ENFILE) what = "no descriptor for io_uring (see ulimit -n)";
     return sdb__status_system(error, FAIL(SDB_INVALID, "%s (%s)%s", what, strerror(error),
                                           falls_back ? "" : "; choose the posix backend"));

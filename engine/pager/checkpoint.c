@@ -187,9 +187,10 @@ sdb_status sdb__pager_checkpoint_write(struct pager *p)
     sdb__mem_free(p->allocator, ids);
     if (status == SDB_OK && atomic_load(&p->spoiled)) {
         status = (sdb_status)atomic_load(&p->spoiled);
-        status = FAIL(status, "%s: %s: a page was changed before it could be written: make room, "
-                      "and the next checkpoint has it", sdb__io_path(p->options.file),
-                      sdb_status_text(status));
+        status = FAIL(status,
+                      "%s: %s: a page was modified before the checkpoint could write it: free some "
+                      "space; the next checkpoint will include it",
+                      sdb__io_path(p->options.file), sdb_status_text(status));
     }
     if (status == SDB_OK) status = sdb__pool_queue_get(p, &queue);
     if (status == SDB_OK) {

@@ -46,7 +46,7 @@ static sdb_status move(struct pager *p, enum io_kind kind, uint64_t offset, void
         status = sdb__io_run(queue, ops, count);
         for (size_t i = 0; status == SDB_OK && i < count; i++)
             if (ops[i].done < ops[i].size)
-                status = FAIL(SDB_CORRUPT, "%s ends before byte %llu: restore a backup",
+                status = FAIL(SDB_CORRUPT, "%s is truncated before byte %llu: restore a backup",
                               sdb__io_path(p->options.file),
                               (unsigned long long)(ops[i].offset + ops[i].size));
     }
@@ -60,9 +60,9 @@ sdb_status sdb__pager_extent_write(struct pager *p, const void *data, uint64_t s
     struct extent extent = {.size = size};
     sdb_status status;
 
-    if (size == 0) return FAIL(SDB_INVALID, "an extent of 0 bytes");
+    if (size == 0) return FAIL(SDB_INVALID, "an extent cannot be empty");
     if (size > EXTENT_MOST)
-        return FAIL(SDB_LIMIT, "%llu bytes in one piece: no more than %llu can be stored",
+        return FAIL(SDB_LIMIT, "an extent of %llu bytes exceeds the maximum of %llu",
                     (unsigned long long)size, (unsigned long long)EXTENT_MOST);
     extent.checksum = sdb__digest(data, size, 0);
     TRY(sdb__pool_take(p, size, PLACE_EXTENT, &extent.place));
@@ -99,8 +99,9 @@ static sdb_status find_locked(struct pager *p, uint64_t id, uint64_t size,
 
     if (entry.place == 0 || place_kind(entry.place) != PLACE_EXTENT ||
         place_blocks(entry.place) != (size + SPACE_BLOCK - 1) / SPACE_BLOCK)
-        return FAIL(SDB_CORRUPT, "%s: extent %llu of %llu bytes is referred to, but there is no "
-                    "such extent: run sdb check, restore a backup",
+        return FAIL(SDB_CORRUPT,
+                    "%s: extent %llu of %llu bytes is referenced but does not exist: run sdb "
+                    "check, then restore a backup",
                     sdb__io_path(p->options.file), (unsigned long long)id,
                     (unsigned long long)size);
     *out_extent = (struct extent){entry.place, entry.checksum, size};
@@ -151,8 +152,9 @@ sdb_status sdb__pager_extent_read(struct pager *p, const struct extent *extent, 
     TRY(move(p, IO_READ, place_offset(extent->place), memory, extent->size));
     if (sdb__digest(memory, extent->size, 0) != extent->checksum &&
         !MUTANT(extent_checksum_ignored))
-        return FAIL(SDB_CORRUPT, "%s: a large value of %llu bytes at byte %llu is damaged "
-                    "(checksum): run sdb check, restore a backup",
+        return FAIL(SDB_CORRUPT,
+                    "%s: a large value of %llu bytes at byte %llu is corrupt (checksum): run sdb "
+                    "check, then restore a backup",
                     sdb__io_path(p->options.file), (unsigned long long)extent->size,
                     (unsigned long long)place_offset(extent->place));
     return SDB_OK;

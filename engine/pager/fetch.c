@@ -27,9 +27,10 @@ sdb_status sdb__fetch_find(struct pager *p, uint64_t id, struct map_entry *out_e
 {
     *out_entry = sdb__pool_entry(p, id);
     if (!place_is_page(out_entry->place))
-        return FAIL(SDB_CORRUPT, "%s: page %llu is referred to, but there is no such page: run "
-                    "sdb check, restore a backup", sdb__io_path(p->options.file),
-                    (unsigned long long)id);
+        return FAIL(
+            SDB_CORRUPT,
+            "%s: page %llu is referenced but does not exist: run sdb check, then restore a backup",
+            sdb__io_path(p->options.file), (unsigned long long)id);
     return SDB_OK;
 }
 
@@ -60,15 +61,17 @@ static sdb_status judge(struct pager *p, const struct fetch *f)
     const char *wrong = NULL;
 
     if (sdb__digest(data, f->op.size, 0) != f->entry.checksum && !MUTANT(page_checksum_ignored))
-        return FAIL(SDB_CORRUPT, "%s: page %llu at byte %llu is damaged (checksum): run sdb "
-                    "check, restore a backup", sdb__io_path(p->options.file),
-                    (unsigned long long)f->id,
+        return FAIL(SDB_CORRUPT,
+                    "%s: page %llu at byte %llu is corrupt (checksum): run sdb check, then restore "
+                    "a backup",
+                    sdb__io_path(p->options.file), (unsigned long long)f->id,
                     (unsigned long long)place_offset(f->entry.place));
     if (place_kind(f->entry.place) == PLACE_PACKED) TRY(unpack(p, f, &wrong));
     if (!wrong && p->options.verify) wrong = p->options.verify(data, p->at.page_size, f->id);
     if (wrong)
-        return FAIL(SDB_CORRUPT, "%s: page %llu makes no sense (%s): run sdb check, restore "
-                    "a backup", sdb__io_path(p->options.file), (unsigned long long)f->id, wrong);
+        return FAIL(SDB_CORRUPT,
+                    "%s: page %llu is corrupt (%s): run sdb check, then restore a backup",
+                    sdb__io_path(p->options.file), (unsigned long long)f->id, wrong);
     return SDB_OK;
 }
 
@@ -209,9 +212,9 @@ sdb_status sdb__fetch_end(struct pager *p, struct fetch *f)
     }
     status = f->op.status == SDB_OK ? SDB_OK : sdb__io_fail(&f->op);
     if (status == SDB_OK && f->op.done < f->op.size)
-        status = FAIL(SDB_CORRUPT, "%s ends before page %llu at byte %llu: restore a backup",
-                      sdb__io_path(f->op.file), (unsigned long long)f->id,
-                      (unsigned long long)f->op.offset);
+        status = FAIL(
+            SDB_CORRUPT, "%s is truncated before page %llu at byte %llu: restore a backup",
+            sdb__io_path(f->op.file), (unsigned long long)f->id, (unsigned long long)f->op.offset);
     if (status == SDB_OK) status = judge(p, f);
     if (status == SDB_OK) {
         publish(p, f, 0);

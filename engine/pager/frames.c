@@ -74,7 +74,7 @@ static sdb_status provide(struct pager *p, uint32_t count)
     if (mprotect(p->at.arena - OPTIMISTIC_APRON, arena_bytes(p, count), use) != 0 ||
         mprotect(p->frames, count * sizeof *p->frames, use) != 0 ||
         mprotect((void *)p->at.uses, count * sizeof *p->at.uses, use) != 0)
-        return FAIL(SDB_NOMEM, "the system refuses a cache of %zu bytes: ask for less", bytes);
+        return FAIL(SDB_NOMEM, "cannot allocate a cache of %zu bytes: use a smaller cache", bytes);
     if (bytes >= ARENA_AHEAD)
         (void)madvise(p->at.arena, bytes, MADV_HUGEPAGE);
     else
@@ -93,7 +93,8 @@ sdb_status sdb__pool_init(struct pager *p)
 
     /* where addresses are short, what is needed now goes before what may be wanted later */
     if (!(most > count && reserve(p, most)) && !reserve(p, count))
-        return FAIL(SDB_NOMEM, "no address space for a cache of %zu bytes: ask for less",
+        return FAIL(SDB_NOMEM,
+                    "not enough address space for a cache of %zu bytes: use a smaller cache",
                     arena_bytes(p, count));
     TRY(provide(p, count));
     p->missed = sdb__mem_zalloc(p->allocator, count, sizeof *p->missed);
@@ -119,9 +120,10 @@ static sdb_status grow_locked(struct pager *p, uint64_t bytes)
 
     if (bytes <= p->budget_bytes) return SDB_OK;
     if (count > p->frames_most)
-        return FAIL(SDB_NOMEM, "there was no address space for a cache of %llu bytes when %s was "
-                    "opened: ask for less", (unsigned long long)bytes,
-                    sdb__io_path(p->options.file));
+        return FAIL(SDB_NOMEM,
+                    "not enough address space was reserved for a cache of %llu bytes when %s was "
+                    "opened: use a smaller cache",
+                    (unsigned long long)bytes, sdb__io_path(p->options.file));
     TRY(provide(p, count));
     for (uint32_t i = p->frame_count; i < count; i++) p->frames[i].is_retired = true;
     p->frame_count = count;

@@ -145,9 +145,9 @@ sdb_status sdb__pager_may_keep(struct pager *p, const char *name)
     there = find_kept(&p->kept.list, name) != NULL;
     count = p->kept.list.count;
     (void)pthread_mutex_unlock(&p->map_lock);
-    if (there) return FAIL(SDB_EXISTS, "there is a snapshot \"%s\" already", name);
+    if (there) return FAIL(SDB_EXISTS, "snapshot \"%s\" already exists", name);
     if (count >= SUPERBLOCK_KEPT_MOST)
-        return FAIL(SDB_LIMIT, "%s has %d snapshots, and there cannot be more: drop some",
+        return FAIL(SDB_LIMIT, "%s already has the maximum of %d snapshots: drop some",
                     sdb__io_path(p->options.file), SUPERBLOCK_KEPT_MOST);
     return SDB_OK;
 }
@@ -163,7 +163,7 @@ sdb_status sdb__pager_may_let_go(struct pager *p, const char *name)
     (void)pthread_mutex_unlock(&p->map_lock);
     if (!kept) return no_such(p, name);
     if (users)
-        return FAIL(SDB_BUSY, "the snapshot \"%s\" is being read: close it first", name);
+        return FAIL(SDB_BUSY, "snapshot \"%s\" is open: close it first", name);
     return SDB_OK;
 }
 
@@ -301,7 +301,7 @@ sdb_status sdb__pager_let_go(struct pager *p, const char *name)
     k->goes = find_kept(&k->list, name);
     if (k->goes && k->goes->users + k->users) { /* opened since sdb__pager_may_let_go */
         k->goes = NULL;
-        status = FAIL(SDB_BUSY, "the snapshot \"%s\" is being read: close it first", name);
+        status = FAIL(SDB_BUSY, "snapshot \"%s\" is open: close it first", name);
     }
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK && !k->goes) status = no_such(p, name);

@@ -54,7 +54,7 @@ sdb_status sdb__kept_read(const sdb_allocator *allocator, struct io_queue *queue
     }
     sdb__mem_free(allocator, records);
     if (status != SDB_OK && status != SDB_CORRUPT) return status;
-    return FAIL(SDB_CORRUPT, "%s: the table of snapshots at byte %llu is damaged: restore a backup",
+    return FAIL(SDB_CORRUPT, "%s: the snapshot table at byte %llu is corrupt: restore a backup",
                 sdb__io_path(file), (unsigned long long)place_offset(s->kept_place));
 }
 
@@ -211,9 +211,9 @@ sdb_status sdb__kept_load(struct pager *p, struct io_queue *queue, const struct 
         status = sdb__space_claim(&p->map.space, place_first(s->kept_place),
                                   place_blocks(s->kept_place));
     if (status == SDB_CORRUPT)
-        return FAIL(SDB_CORRUPT, "%s: the table of snapshots at byte %llu stands where something "
-                    "else does: restore a backup", sdb__io_path(p->options.file),
-                    (unsigned long long)place_offset(s->kept_place));
+        return FAIL(SDB_CORRUPT,
+                    "%s: the snapshot table at byte %llu overlaps other data: restore a backup",
+                    sdb__io_path(p->options.file), (unsigned long long)place_offset(s->kept_place));
     if (status != SDB_OK) return status;
     p->kept.table = (struct map_entry){s->kept_place, s->kept_checksum};
     return p->options.readonly ? SDB_OK : hold(p, queue);

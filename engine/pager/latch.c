@@ -82,7 +82,7 @@ void sdb__pool_count_miss(struct pager *p)
 sdb_status sdb__pool_judge_id(const struct pager *p, uint64_t id)
 {
     if (id != PAGE_NONE && id < p->at.word_limit) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "%s: page number %llu is impossible: run sdb check, restore a backup",
+    return FAIL(SDB_CORRUPT, "%s: invalid page number %llu: run sdb check, then restore a backup",
                 sdb__io_path(p->options.file), (unsigned long long)id);
 }
 
@@ -240,9 +240,11 @@ sdb_status sdb__pool_take_id(struct pager *p, uint64_t *out_id)
     if (p->free_id_count) {
         id = p->free_ids[--p->free_id_count];
     } else if (p->next_id >= p->at.word_limit) {
-        status = FAIL(SDB_LIMIT, "%s: the database has no more than %llu pages of %u bytes: "
-                      "make one with larger pages", sdb__io_path(p->options.file),
-                      (unsigned long long)p->at.word_limit, p->at.page_size);
+        status = FAIL(SDB_LIMIT,
+                      "%s: the database has reached the maximum of %llu pages of %u bytes: create "
+                      "one with larger pages",
+                      sdb__io_path(p->options.file), (unsigned long long)p->at.word_limit,
+                      p->at.page_size);
     } else {
         status = sdb__map_reach(&p->map, p->next_id);
         if (status == SDB_OK) id = p->next_id++;

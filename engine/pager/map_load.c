@@ -78,7 +78,7 @@ static sdb_status read_verified(struct loader *l, struct map_entry at, uint8_t *
         return SDB_OK;
     }
     (void)snprintf(format, sizeof format,
-                   "page map: %s %%llu at byte %%llu is damaged: restore a backup", what);
+                   "page map: %s %%llu at byte %%llu is corrupt: restore a backup", what);
     return complain(l, format, (unsigned long long)index,
                     (unsigned long long)place_offset(at.place));
 }
@@ -97,7 +97,7 @@ static sdb_status take_entry(struct loader *l, struct map_chunk *chunk, uint64_t
         (place_kind(entry.place) == PLACE_PACKED &&
          (place_blocks(entry.place) >= page_blocks ||
           !(l->superblock->features & FEATURE_PACKING))))
-        return complain(l, "page map: page %llu has an impossible place %#llx", id, entry.place);
+        return complain(l, "page map: page %llu has an invalid address %#llx", id, entry.place);
     if (place_first(entry.place) + place_blocks(entry.place) > l->file_blocks) {
         l->beyond++;
         return SDB_OK;
@@ -105,7 +105,7 @@ static sdb_status take_entry(struct loader *l, struct map_chunk *chunk, uint64_t
     status = sdb__space_claim(&l->map->space, place_first(entry.place),
                               place_blocks(entry.place));
     if (status == SDB_CORRUPT)
-        return complain(l, "page map: page %llu at block %llu uses space that is in use already",
+        return complain(l, "page map: page %llu at block %llu overlaps other data",
                         id, place_first(entry.place));
     if (status != SDB_OK) return status;
     chunk->entries[id % l->map->per_chunk] = entry;
@@ -143,7 +143,7 @@ sdb_status sdb__map_load(struct map *map, struct io_queue *queue, struct io_file
     TRY(sdb__io_size(file, &file_bytes));
     l.file_blocks = (file_bytes + SPACE_BLOCK - 1) / SPACE_BLOCK;
     if (superblock->chunks > file_bytes / superblock->page_size)
-        return complain(&l, "superblock: %llu map chunks cannot be in a file of %llu bytes",
+        return complain(&l, "superblock: %llu page map chunks do not fit in a file of %llu bytes",
                         superblock->chunks, file_bytes);
     map->directory = (struct map_entry){superblock->directory_place,
                                         superblock->directory_checksum};
@@ -163,8 +163,9 @@ sdb_status sdb__map_load(struct map *map, struct io_queue *queue, struct io_file
     sdb__mem_free(map->allocator, directory);
     sdb__mem_free(map->allocator, chunk);
     if (status == SDB_OK && l.beyond)
-        status = complain(&l, "the file has %llu bytes, and %llu pages and large values stand "
-                          "beyond its end: it was cut short; restore a backup", file_bytes,
-                          l.beyond);
+        status = complain(&l,
+                          "the file is truncated: it has %llu bytes, and %llu pages and large "
+                          "values lie past its end; restore a backup",
+                          file_bytes, l.beyond);
     return status;
 }

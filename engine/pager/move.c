@@ -194,9 +194,11 @@ sdb_status sdb__pager_move_extent(struct pager *p, uint64_t id)
     sdb__mem_free(p->allocator, memory);
     if (status != SDB_END) return status;
     if (sdb__pool_entry(p, id).place != from.place) return SDB_OK; /* it went while it was read */
-    return FAIL(SDB_CORRUPT, "%s: extent %llu at byte %llu is damaged (checksum): run sdb check, "
-                "restore a backup", sdb__io_path(p->options.file), (unsigned long long)id,
-                (unsigned long long)place_offset(from.place));
+    return FAIL(
+        SDB_CORRUPT,
+        "%s: extent %llu at byte %llu is corrupt (checksum): run sdb check, then restore a backup",
+        sdb__io_path(p->options.file), (unsigned long long)id,
+        (unsigned long long)place_offset(from.place));
 }
 
 /* ---- what cannot be read ------------------------------------------------------------------ */

@@ -144,8 +144,8 @@ static sdb_status unpack_with(struct pack_room *room, uint32_t number, uint8_t *
         *out_made = ZSTD_decompress_usingDDict(room->unzstd, memory, room->page_size, room->spare,
                                                packed, unpack);
     else
-        *out_wrong = d ? "packed with a dictionary that is damaged"
-                       : "packed with a dictionary that there is not";
+        *out_wrong = d ? "compressed with a corrupt dictionary"
+                       : "compressed with a missing dictionary";
     return SDB_OK;
 }
 
@@ -167,7 +167,7 @@ static sdb_status release(struct pack_room *room, uint32_t algorithm, size_t pac
     } else if ((algorithm & 0xff) == PACK_ZSTD_WITH) {
         return unpack_with(room, algorithm >> 8, to, packed, out_made, out_wrong);
     } else {
-        *out_wrong = "packed in an unknown way";
+        *out_wrong = "unknown compression method";
     }
     return SDB_OK;
 }
@@ -177,10 +177,10 @@ static const char *judge_sizes(const struct pack_room *room, const uint8_t *memo
 {
     uint32_t packed;
 
-    if (size < SPACE_BLOCK || size >= room->page_size) return "packed into an impossible size";
+    if (size < SPACE_BLOCK || size >= room->page_size) return "invalid compressed size";
     packed = get_u32(memory);
     return packed > size - PACK_HEAD || packed + PACK_HEAD + SPACE_BLOCK <= size
-               ? "packed bytes of an impossible number" : NULL;
+               ? "invalid compressed data length" : NULL;
 }
 
 sdb_status sdb__unpack(struct pack_room *room, uint8_t *memory, size_t size,
@@ -202,7 +202,7 @@ sdb_status sdb__unpack(struct pack_room *room, uint8_t *memory, size_t size,
     if (dense && made != 0 && made <= room->page_size)
         *out_wrong = room->dense->undo(room->form, made, memory, room->page_size);
     else if (dense || made != room->page_size)
-        *out_wrong = "its packed bytes do not make a page";
+        *out_wrong = "the data does not decompress to a page";
     return SDB_OK;
 }
 

@@ -405,8 +405,10 @@ sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
         if (taken) return SDB_OK;
         if (!deadline) deadline = sdb__clock_now_ns() + EVICT_PATIENCE_MS * UINT64_C(1000000);
         if (sdb__clock_now_ns() > deadline)
-            return FAIL(SDB_LIMIT, "all %u page frames of the cache are in use at once: open the "
-                        "database with a larger cache", p->frame_count);
+            return FAIL(
+                SDB_LIMIT,
+                "all %u page frames of the cache are pinned: open the database with a larger cache",
+                p->frame_count);
         (void)sched_yield();
     }
 }

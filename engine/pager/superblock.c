@@ -76,19 +76,19 @@ sdb_status sdb__superblock_decode(const uint8_t from[SUPERBLOCK_SIZE], struct su
     uint32_t format = get_u32(from + 8), features = get_u32(from + 12);
 
     if (memcmp(from, magic, sizeof magic) != 0)
-        return FAIL(SDB_INVALID, "this is not an sdb database (it does not begin as one)");
+        return FAIL(SDB_INVALID, "this is not an sdb database (bad magic number)");
     if (get_u64(from + AT_DIGEST) != sdb__digest(from, AT_DIGEST, 0))
         return FAIL(format > SUPERBLOCK_FORMAT && format < 1000 ? SDB_INVALID : SDB_CORRUPT,
                     format > SUPERBLOCK_FORMAT && format < 1000
-                        ? "the database has format %u, which is newer than the %u this library "
-                          "knows: use a newer sdb"
-                        : "superblock (format %u, %u known): checksum does not match",
+                        ? "the database has format %u, but this library supports formats up to %u: "
+                          "use a newer sdb"
+                        : "superblock (format %u, %u supported): checksum does not match",
                     format, (unsigned)SUPERBLOCK_FORMAT);
     if (format != SUPERBLOCK_FORMAT || (features & ~(uint32_t)SUPERBLOCK_FEATURES) != 0 ||
         get_u32(from + 20) != SPACE_BLOCK)
         return FAIL(SDB_INVALID,
-                    "the database has format %u, features %#x, block size %u; this library knows "
-                    "format %u with features %#x: use a newer sdb",
+                    "the database has format %u, features %#x, block size %u; this library "
+                    "supports format %u with features %#x: use a newer sdb",
                     format, features, get_u32(from + 20), (unsigned)SUPERBLOCK_FORMAT,
                     (unsigned)SUPERBLOCK_FEATURES);
     s.features = features;
@@ -111,9 +111,9 @@ sdb_status sdb__superblock_decode(const uint8_t from[SUPERBLOCK_SIZE], struct su
     s.kept_count = get_u64(from + 152);
     s.history = get_u64(from + 160);
     if (!sdb__superblock_is_plausible(&s) || !has_plausible_kept(&s))
-        return FAIL(SDB_CORRUPT, "superblock: its fields contradict each other (page size %u, "
-                    "%llu pages, %llu chunks)", s.page_size, (unsigned long long)s.page_limit,
-                    (unsigned long long)s.chunks);
+        return FAIL(SDB_CORRUPT,
+                    "superblock: inconsistent fields (page size %u, %llu pages, %llu chunks)",
+                    s.page_size, (unsigned long long)s.page_limit, (unsigned long long)s.chunks);
     *out = s;
     return SDB_OK;
 }
@@ -137,9 +137,9 @@ static sdb_status judge_stub(struct io_queue *queue, struct io_file *file, uint6
 
     if (common) TRY(sdb__io_read(queue, file, bytes, common, 0));
     if (common == 0 || memcmp(bytes, magic, common) != 0)
-        return FAIL(SDB_INVALID, "%s: this is not an sdb database (it does not begin as one)",
+        return FAIL(SDB_INVALID, "%s: this is not an sdb database (bad magic number)",
                     sdb__io_path(file));
-    return FAIL(SDB_CORRUPT, "%s: the file has only %llu bytes: it was cut short; restore a backup",
+    return FAIL(SDB_CORRUPT, "%s: the file is truncated to %llu bytes; restore a backup",
                 sdb__io_path(file), (unsigned long long)size);
 }
 

@@ -328,9 +328,10 @@ static struct item *new_item(const sdb_cache *c, struct part *p, sdb_slice key, 
 
 static sdb_status check_key(sdb_slice key)
 {
-    if (key.size && !key.data) return FAIL(SDB_INVALID, "a cache's key is NULL");
+    if (key.size && !key.data) return FAIL(SDB_INVALID, "the cache key is NULL");
     if (key.size > KEY_MOST)
-        return FAIL(SDB_LIMIT, "a cache's key of %zu bytes: %d are possible", key.size, KEY_MOST);
+        return FAIL(SDB_LIMIT, "a cache key of %zu bytes exceeds the maximum of %d", key.size,
+                    KEY_MOST);
     return SDB_OK;
 }
 
@@ -543,13 +544,16 @@ static sdb_status check_options(const sdb_cache_options *options, sdb_cache_opti
     sdb_cache_options o = SDB_CACHE_OPTIONS_INIT;
 
     if (options && options->size != sizeof o)
-        return FAIL(SDB_INVALID, "sdb_cache_new: options.size is %zu, not %zu: begin with "
-                    "SDB_CACHE_OPTIONS_INIT", options->size, sizeof o);
+        return FAIL(
+            SDB_INVALID,
+            "sdb_cache_new: options.size is %zu, not %zu: initialize with SDB_CACHE_OPTIONS_INIT",
+            options->size, sizeof o);
     if (options) o = *options;
     if (!sdb__policy_name(o.policy))
-        return FAIL(SDB_INVALID, "sdb_cache_new: policy %d is unknown", (int)o.policy);
+        return FAIL(SDB_INVALID, "sdb_cache_new: unknown policy %d", (int)o.policy);
     if (o.parts > PARTS_MOST)
-        return FAIL(SDB_INVALID, "a cache has %d parts at most, not %u", PARTS_MOST, o.parts);
+        return FAIL(SDB_INVALID, "a cache can have at most %d shards (options.parts), got %u",
+                    PARTS_MOST, o.parts);
     if (!o.bytes) o.bytes = BYTES_DEFAULT;
     for (unsigned parts = PARTS; !o.parts; parts /= 2)
         if (parts == 1 || o.bytes / parts >= SHARE_LEAST) o.parts = parts;

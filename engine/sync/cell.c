@@ -54,7 +54,7 @@ sdb_status sdb_cell_new(const sdb_allocator *allocator, const void *value, size_
 
     if (!out_cell) return FAIL(SDB_INVALID, "sdb_cell_new: out_cell is NULL");
     if (!size || size > SDB_CELL_MOST)
-        return FAIL(SDB_INVALID, "a cell has 1 to %d bytes, not %zu", SDB_CELL_MOST, size);
+        return FAIL(SDB_INVALID, "a cell must have 1 to %d bytes, got %zu", SDB_CELL_MOST, size);
     if (!allocator) allocator = &sdb__mem_default;
     cell = sdb__mem_zalloc(allocator, 1, sizeof *cell + (size + WORD - 1) / WORD * WORD);
     if (!cell) return SDB_NOMEM;

@@ -160,7 +160,8 @@ sdb_status sdb_fan_run(sdb_workers *workers, const sdb_fan *fan)
     uint32_t here;
 
     if (!fan || fan->size != sizeof *fan || !fan->part)
-        return FAIL(SDB_INVALID, "sdb_fan_run: begin with SDB_FAN_INIT, and set count and part");
+        return FAIL(SDB_INVALID,
+                    "sdb_fan_run: initialize with SDB_FAN_INIT, and set count and part");
     r.failed = fan->count;
     (void)pthread_mutex_init(&r.lock, NULL);
     seats = sdb_fan_seats(workers, fan);

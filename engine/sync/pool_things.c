@@ -44,8 +44,8 @@ sdb_status sdb_pool_new(const sdb_allocator *allocator, const sdb_pool_options *
 
     if (!options || !out_pool) return FAIL(SDB_INVALID, "sdb_pool_new: an argument is NULL");
     if (options->size != sizeof *options || !options->open || !options->close)
-        return FAIL(SDB_INVALID, "sdb_pool_new: begin with SDB_POOL_OPTIONS_INIT, and set open and "
-                    "close");
+        return FAIL(SDB_INVALID,
+                    "sdb_pool_new: initialize with SDB_POOL_OPTIONS_INIT, and set open and close");
     if (!allocator) allocator = &sdb__mem_default;
     p = sdb__mem_zalloc(allocator, 1, sizeof *p);
     if (!p) return SDB_NOMEM;
@@ -164,7 +164,7 @@ sdb_status sdb_pool_take(sdb_pool *p, uint64_t deadline_ns, void **out_thing)
         (void)pthread_mutex_lock(&p->lock);
         p->timeouts++;
         (void)pthread_mutex_unlock(&p->lock);
-        return FAIL(SDB_TIMEOUT, "all %u of the pool are in use, and none came back in time",
+        return FAIL(SDB_TIMEOUT, "timed out waiting for a pooled resource: all %u are in use",
                     p->options.most);
     }
     while ((found = take_idle(p, &place)) && !is_good(p, &place, sdb__clock_now_ns()))

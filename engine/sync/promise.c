@@ -79,7 +79,7 @@ void sdb_promise_release(sdb_promise *p)
     if (!p || atomic_fetch_sub(&p->references, 1) != 1) return;
     if (!sdb_promise_has_ended(p)) {
         atomic_store(&p->references, 1);
-        (void)FAIL(SDB_CANCELLED, "the promise was given up by all who could keep it");
+        (void)FAIL(SDB_CANCELLED, "the promise was abandoned before it was fulfilled or rejected");
         (void)sdb_promise_end(p, SDB_CANCELLED, NULL, NULL);
         sdb_promise_release(p); /* unless those that follow still need it */
         return;
@@ -239,7 +239,7 @@ sdb_status sdb_promise_wait(sdb_promise *p, uint64_t deadline_ns, void **out_val
 
     while ((state = atomic_load(&p->state)) != ENDED && in_time)
         in_time = deadline_ns != 0 && sdb__futex_wait(&p->state, state, deadline_ns);
-    if (state != ENDED) return FAIL(SDB_TIMEOUT, "the promise has not ended by the deadline");
+    if (state != ENDED) return FAIL(SDB_TIMEOUT, "timed out waiting for the promise");
     source = p->source ? p->source : p;
     if (p->outcome.status != SDB_OK)
         return FAIL(p->outcome.status, "%s", source->sentence ? source->sentence : "");
@@ -256,7 +256,7 @@ sdb_status sdb_promise_then(sdb_promise *p, sdb_workers *workers, sdb_promise_wh
 
     if (!p || !fn) return FAIL(SDB_INVALID, "sdb_promise_then: an argument is NULL");
     if ((unsigned)when > SDB_THEN_ENDED)
-        return FAIL(SDB_INVALID, "sdb_promise_then: %d says nothing", (int)when);
+        return FAIL(SDB_INVALID, "sdb_promise_then: unknown condition %d", (int)when);
     TRY(sdb_promise_new(p->allocator, &next));
     next->workers = workers;
     next->when = when;

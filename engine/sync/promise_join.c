@@ -102,7 +102,7 @@ sdb_status sdb_promise_join(const sdb_allocator *allocator, sdb_promise_of kind,
     if (!out_promise || (count && !promises))
         return FAIL(SDB_INVALID, "sdb_promise_join: an argument is NULL");
     if ((unsigned)kind > SDB_PROMISE_FIRST || (!count && kind >= SDB_PROMISE_ANY))
-        return FAIL(SDB_INVALID, "sdb_promise_join: kind %d of %zu promises says nothing",
+        return FAIL(SDB_INVALID, "sdb_promise_join: join kind %d is not valid for %zu promises",
                     (int)kind, count);
     j = join_new(allocator ? allocator : &sdb__mem_default, kind, promises, count);
     if (!j) return SDB_NOMEM;

@@ -85,14 +85,19 @@ sdb_status sdb_queue_new(const sdb_allocator *allocator, const sdb_queue_options
 
     if (!o || !out_queue) return FAIL(SDB_INVALID, "sdb_queue_new: an argument is NULL");
     if (o->size != sizeof *o)
-        return FAIL(SDB_INVALID, "sdb_queue_new: options.size is %zu, not %zu: begin with "
-                    "SDB_QUEUE_OPTIONS_INIT", o->size, sizeof *o);
+        return FAIL(
+            SDB_INVALID,
+            "sdb_queue_new: options.size is %zu, not %zu: initialize with SDB_QUEUE_OPTIONS_INIT",
+            o->size, sizeof *o);
     if (!o->element_size || o->element_size > SDB_QUEUE_ELEMENT_MOST || !o->capacity ||
         o->capacity > SDB_QUEUE_CAPACITY_MOST)
-        return FAIL(SDB_INVALID, "a queue has 1 to 2^24 elements of 1 to 4096 bytes, not %zu of "
-                    "%zu", o->capacity, o->element_size);
+        return FAIL(SDB_INVALID,
+                    "a queue must have 1 to 2^24 elements of 1 to 4096 bytes, got %zu elements of "
+                    "%zu bytes",
+                    o->capacity, o->element_size);
     if (o->one_to_one && o->full == SDB_QUEUE_DROP_OLDEST)
-        return FAIL(SDB_INVALID, "a queue that drops the oldest is not one_to_one: who puts takes");
+        return FAIL(SDB_INVALID, "a one_to_one queue cannot use SDB_QUEUE_DROP_OLDEST: the "
+                                 "producer would also be a consumer");
     while (count < o->capacity) count *= 2;
     if (!allocator) allocator = &sdb__mem_default;
     memory = sdb__mem_zalloc(allocator, 1, sizeof *q + count * cell_size(o->element_size) + LINE);

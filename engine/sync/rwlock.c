@@ -46,11 +46,13 @@ sdb_status sdb_rwlock_new(const sdb_allocator *allocator, const sdb_rwlock_optio
 
     if (!out_lock) return FAIL(SDB_INVALID, "sdb_rwlock_new: out_lock is NULL");
     if (options && options->size != sizeof o)
-        return FAIL(SDB_INVALID, "sdb_rwlock_new: options.size is %zu, not %zu: begin with "
-                    "SDB_RWLOCK_OPTIONS_INIT", options->size, sizeof o);
+        return FAIL(
+            SDB_INVALID,
+            "sdb_rwlock_new: options.size is %zu, not %zu: initialize with SDB_RWLOCK_OPTIONS_INIT",
+            options->size, sizeof o);
     if (options) o = *options;
     if ((unsigned)o.preference > SDB_PREFER_WRITERS)
-        return FAIL(SDB_INVALID, "preference %d is unknown", (int)o.preference);
+        return FAIL(SDB_INVALID, "unknown lock preference %d", (int)o.preference);
     if (!allocator) allocator = &sdb__mem_default;
     lock = sdb__mem_zalloc(allocator, 1, sizeof *lock);
     if (!lock) return SDB_NOMEM;
@@ -72,7 +74,7 @@ void sdb_rwlock_free(sdb_rwlock *lock)
 
 static sdb_status too_late(void)
 {
-    return FAIL(SDB_TIMEOUT, "the lock was not free by the deadline");
+    return FAIL(SDB_TIMEOUT, "timed out waiting for the lock");
 }
 
 static APART sdb_status take_in_turn(sdb_rwlock *lock, bool writes, uint64_t deadline_ns)
@@ -96,8 +98,8 @@ static sdb_status upgrade(sdb_rwlock *lock, uint64_t deadline_ns)
     int has_all;
 
     if (atomic_exchange(&lock->upgrading, true) && !MUTANT(two_upgrade))
-        return FAIL(SDB_CONFLICT, "another reader wants to write, too, and waits for this one: "
-                    "give the lock back, and begin again");
+        return FAIL(SDB_CONFLICT, "upgrading the lock would deadlock with another reader's "
+                                  "upgrade: release the lock and try again");
     has_all = semaphore_take_at_once(&lock->places, PLACES - 1) ||
               sdb__semaphore_take_in_turn(&lock->places, PLACES - 1, RANK_FIRST, deadline_ns);
     atomic_store(&lock->upgrading, false);
@@ -137,7 +139,7 @@ static APART sdb_status take_again(sdb_rwlock *lock, bool writes, uint64_t deadl
     bool turns = writes && h && !h->written_at;
 
     if (!h)
-        return FAIL(SDB_LIMIT, "this thread has %d reentrant locks already, as many as may",
+        return FAIL(SDB_LIMIT, "this thread already holds the maximum of %d reentrant locks",
                     SDB_RWLOCK_HELD_MOST);
     if (!h->depth)
         TRY(take(lock, writes, deadline_ns));

@@ -41,7 +41,7 @@ sdb_status sdb_semaphore_new(const sdb_allocator *allocator, uint64_t count,
 
     if (!out_semaphore) return FAIL(SDB_INVALID, "sdb_semaphore_new: out_semaphore is NULL");
     if (count > SDB_SEMAPHORE_MOST)
-        return FAIL(SDB_INVALID, "a semaphore counts to 2^62, not further");
+        return FAIL(SDB_INVALID, "a semaphore's count must be at most 2^62");
     if (!allocator) allocator = &sdb__mem_default;
     s = sdb__mem_zalloc(allocator, 1, sizeof *s);
     if (!s) return SDB_NOMEM;

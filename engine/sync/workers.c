@@ -258,14 +258,16 @@ sdb_status sdb_workers_new(const sdb_allocator *allocator, const sdb_workers_opt
 
     if (!out_workers) return FAIL(SDB_INVALID, "sdb_workers_new: out_workers is NULL");
     if (options && options->size != sizeof o)
-        return FAIL(SDB_INVALID, "sdb_workers_new: options.size is %zu, not %zu: begin with "
-                    "SDB_WORKERS_OPTIONS_INIT", options->size, sizeof o);
+        return FAIL(SDB_INVALID,
+                    "sdb_workers_new: options.size is %zu, not %zu: initialize with "
+                    "SDB_WORKERS_OPTIONS_INIT",
+                    options->size, sizeof o);
     if (options) o = *options;
     if (o.threads > SDB_WORKERS_MOST || o.threads_most > SDB_WORKERS_MOST)
-        return FAIL(SDB_INVALID, "a pool has %d threads at most, not %u", SDB_WORKERS_MOST,
-                    o.threads > o.threads_most ? o.threads : o.threads_most);
+        return FAIL(SDB_INVALID, "a worker pool can have at most %d threads, got %u",
+                    SDB_WORKERS_MOST, o.threads > o.threads_most ? o.threads : o.threads_most);
     if (o.threads_most && o.threads > o.threads_most)
-        return FAIL(SDB_INVALID, "%u threads are more than threads_most, %u", o.threads,
+        return FAIL(SDB_INVALID, "the thread count %u exceeds threads_most (%u)", o.threads,
                     o.threads_most);
     if (!o.threads) {
         long processors = sysconf(_SC_NPROCESSORS_ONLN);
@@ -319,9 +321,9 @@ sdb_status sdb_workers_give(sdb_workers *w, sdb_task *task)
     if (!w || !task || !task->run)
         return FAIL(SDB_INVALID, "sdb_workers_give: an argument, or task->run, is NULL");
     if ((unsigned)task->priority >= PRIORITIES)
-        return FAIL(SDB_INVALID, "priority %d is unknown", (int)task->priority);
+        return FAIL(SDB_INVALID, "unknown task priority %d", (int)task->priority);
     if (w->waiting_most && atomic_load(&w->waiting) >= w->waiting_most)
-        return FAIL(SDB_BUSY, "%llu tasks wait already, as many as may",
+        return FAIL(SDB_BUSY, "the task queue is full: %llu tasks are waiting",
                     (unsigned long long)w->waiting_most);
     if (!atomic_load(&w->threads)) (void)hire(w);
     if (!atomic_load(&w->threads)) return sdb__thread_fail("a worker pool");

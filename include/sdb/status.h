@@ -64,22 +64,22 @@ extern "C" {
  */
 #define SDB_STATUS_LIST(X)                                                                         \
     X(OK, 0, "done")                                                                               \
-    X(END, 1, "no further entry")                                                                  \
+    X(END, 1, "no more entries")                                                                   \
     X(NOTFOUND, 2, "not found")                                                                    \
-    X(EXISTS, 3, "exists already")                                                                 \
+    X(EXISTS, 3, "already exists")                                                                 \
     X(NOMEM, -1, "out of memory")                                                                  \
-    X(IO, -2, "input or output failed")                                                            \
-    X(CORRUPT, -3, "data is damaged")                                                              \
+    X(IO, -2, "I/O error")                                                                         \
+    X(CORRUPT, -3, "data is corrupt")                                                              \
     X(FULL, -4, "no space left")                                                                   \
     X(INVALID, -5, "invalid argument or file")                                                     \
     X(BUSY, -6, "in use elsewhere")                                                                \
     X(CONFLICT, -7, "another transaction committed first")                                         \
-    X(READONLY, -8, "opened for reading only")                                                     \
-    X(LIMIT, -9, "limit passed")                                                                   \
+    X(READONLY, -8, "read-only")                                                                   \
+    X(LIMIT, -9, "limit exceeded")                                                                 \
     X(CANCELLED, -10, "cancelled")                                                                 \
     X(TIMEOUT, -11, "timed out")                                                                   \
     X(PEER, -12, "the peer failed")                                                                \
-    X(CONSTRAINT, -13, "a constraint does not hold")                                             \
+    X(CONSTRAINT, -13, "constraint failed")                                                        \
     X(DENIED, -14, "not allowed")
 
 typedef enum sdb_status {
@@ -91,7 +91,7 @@ typedef enum sdb_status {
 /* The name of a status ("SDB_CORRUPT"), or "SDB_?" for a number that is none. Static storage. */
 SDB_API const char *sdb_status_name(sdb_status status);
 
-/* A few words for a status ("data is damaged"). Static storage. */
+/* A few words for a status ("data is corrupt"). Static storage. */
 SDB_API const char *sdb_status_text(sdb_status status);
 
 /*

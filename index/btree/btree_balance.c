@@ -44,7 +44,7 @@ static sdb_status grow_root(const struct btree *tree, const struct page *root, s
     uint8_t id[NODE_CHILD];
 
     if (node_level(n) >= 60)
-        return FAIL(SDB_CORRUPT, "tree %u is impossibly deep: run sdb check", tree->id);
+        return FAIL(SDB_CORRUPT, "tree %u exceeds the maximum depth: run sdb check", tree->id);
     TRY(sdb__pager_dirty(tree->pager, root));
     TRY(sdb__pager_page_new(tree->pager, child));
     c = node_of(tree, child);
@@ -162,7 +162,7 @@ sdb_status sdb__btree_latch_child(const struct btree *tree, const struct page *p
     sdb_status status;
 
     if (id == parent->id)
-        return FAIL(SDB_CORRUPT, "page %llu leads to itself: run sdb check, restore a backup",
+        return FAIL(SDB_CORRUPT, "page %llu points to itself: run sdb check, then restore a backup",
                     (unsigned long long)id);
     TRY(sdb__pager_latch_exclusive(tree->pager, id, child));
     status = sdb__btree_expect_child(tree, parent, slot, child);
@@ -284,8 +284,10 @@ static sdb_status latch_pair(const struct btree *tree, const struct page *parent
     sdb_status status;
 
     if (left_id == right_id)
-        return FAIL(SDB_CORRUPT, "page %llu has two places in page %llu: run sdb check, restore "
-                    "a backup", (unsigned long long)left_id, (unsigned long long)parent->id);
+        return FAIL(
+            SDB_CORRUPT,
+            "page %llu is referenced twice by page %llu: run sdb check, then restore a backup",
+            (unsigned long long)left_id, (unsigned long long)parent->id);
     TRY(sdb__btree_latch_child(tree, parent, slot, left));
     status = sdb__btree_latch_child(tree, parent, slot + 1, right);
     if (status != SDB_OK) unlatch(tree, left, true);

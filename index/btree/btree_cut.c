@@ -96,7 +96,7 @@ static sdb_status bundle(struct cutting *c, struct made *made, struct node n, un
     if (to - from == 1) return SDB_OK;
     TRY(make_page(c, made, node_level(n), lower, upper, &b));
     if (!sdb__node_copy(b, n, from, to))
-        return FAIL(SDB_CORRUPT, "page %llu cannot be cut: run sdb check",
+        return FAIL(SDB_CORRUPT, "page %llu cannot be split for a range delete: run sdb check",
                     (unsigned long long)node_id(n));
     *out_root = node_id(b);
     return SDB_OK;
@@ -114,7 +114,8 @@ static sdb_status touch_last(struct cutting *c, const struct page *page)
 
     for (n = node_of(c->tree, &at); node_level(n) > 0; n = node_of(c->tree, &at)) {
         if (node_child(n, node_count(n) - 1) == page->id)
-            status = FAIL(SDB_CORRUPT, "page %llu leads to itself: run sdb check, restore a backup",
+            status = FAIL(SDB_CORRUPT,
+                          "page %llu points to itself: run sdb check, then restore a backup",
                           (unsigned long long)page->id);
         else
             status = sdb__btree_latch_child(c->tree, &at, node_count(n) - 1, &child);

@@ -51,9 +51,10 @@ sdb_status sdb__btree_expect(const struct btree *tree, const struct page *page, 
     struct node n = node_of(tree, page);
 
     if (node_level(n) == level && node_tree(n) == tree->id) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "page %llu is of tree %u, level %u where tree %u, level %u is "
-                "expected: run sdb check, restore a backup", (unsigned long long)page->id,
-                node_tree(n), node_level(n), tree->id, level);
+    return FAIL(SDB_CORRUPT,
+                "page %llu belongs to tree %u, level %u; expected tree %u, level %u: run sdb "
+                "check, then restore a backup",
+                (unsigned long long)page->id, node_tree(n), node_level(n), tree->id, level);
 }
 
 static bool same(struct bytes a, struct bytes b)
@@ -76,9 +77,10 @@ sdb_status sdb__btree_expect_child(const struct btree *tree, const struct page *
                                  ? node_upper(p)
                                  : (struct bytes){room, sdb__node_key(p, slot + 1, room)})))
         return SDB_OK;
-    return FAIL(SDB_CORRUPT, "page %llu does not hold the keys that page %llu says: run sdb check, "
-                "restore a backup", (unsigned long long)child->id,
-                (unsigned long long)parent->id);
+    return FAIL(SDB_CORRUPT,
+                "the key range of page %llu does not match its parent page %llu: run sdb check, "
+                "then restore a backup",
+                (unsigned long long)child->id, (unsigned long long)parent->id);
 }
 
 /* Fails with SDB_CORRUPT unless a page can be a root: it has all keys there are. */
@@ -88,7 +90,8 @@ static sdb_status expect_root(const struct btree *tree, const struct page *page)
 
     TRY(sdb__btree_expect(tree, page, node_level(n)));
     if (node_is_last(n) && node_lower(n).size == 0) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "page %llu is no root of tree %u: run sdb check, restore a backup",
+    return FAIL(SDB_CORRUPT,
+                "page %llu is not a root of tree %u: run sdb check, then restore a backup",
                 (unsigned long long)page->id, tree->id);
 }
 
@@ -106,7 +109,7 @@ bool sdb__btree_holds(struct node n, struct bytes key, bool before)
 /* What must be noticed before it is latched: nobody waits for himself. */
 static sdb_status leads_to_itself(uint64_t id)
 {
-    return FAIL(SDB_CORRUPT, "page %llu leads to itself: run sdb check, restore a backup",
+    return FAIL(SDB_CORRUPT, "page %llu points to itself: run sdb check, then restore a backup",
                 (unsigned long long)id);
 }
 
@@ -164,8 +167,10 @@ sdb_status sdb__btree_descend(const struct btree *tree, uint64_t root, struct by
         status = sdb__btree_expect(tree, &page, level - 1);
     }
     if (status == SDB_OK && !sdb__btree_holds(node_of(tree, &page), key, before))
-        status = FAIL(SDB_CORRUPT, "page %llu does not hold the keys that lead to it: run sdb "
-                      "check, restore a backup", (unsigned long long)page.id);
+        status = FAIL(SDB_CORRUPT,
+                      "the key range of page %llu does not match its parent: run sdb check, then "
+                      "restore a backup",
+                      (unsigned long long)page.id);
     if (status != SDB_OK) {
         unlatch(tree, &page, is_exclusive);
         return status;

@@ -23,7 +23,7 @@ static sdb_status judge_child(const struct page *path, unsigned count, uint64_t 
 {
     for (unsigned i = 0; i < count; i++)
         if (path[i].id == id)
-            return FAIL(SDB_CORRUPT, "page %llu leads to itself: run sdb check",
+            return FAIL(SDB_CORRUPT, "page %llu points to itself: run sdb check",
                         (unsigned long long)id);
     return SDB_OK;
 }
@@ -47,7 +47,8 @@ static sdb_status latch_last(const struct btree *tree, uint64_t root, unsigned l
 
         status = judge_child(path, count, id);
         if (count == DEPTH_MOST)
-            status = FAIL(SDB_CORRUPT, "tree %u is impossibly deep: run sdb check", tree->id);
+            status =
+                FAIL(SDB_CORRUPT, "tree %u exceeds the maximum depth: run sdb check", tree->id);
         if (status == SDB_OK)
             status = sdb__pager_latch_exclusive(tree->pager, id, &path[count]);
         if (status != SDB_OK) break;
@@ -221,7 +222,7 @@ static sdb_status free_steps(const struct btree *tree, bool *changed, bool *out_
         while (count) unlatch(tree, &path[--count], true);
         if (status != SDB_OK) return status;
         if (layer && depth == LAYERS_MOST)
-            return FAIL(SDB_CORRUPT, "tree %u has impossibly many layers: run sdb check",
+            return FAIL(SDB_CORRUPT, "tree %u exceeds the maximum number of layers: run sdb check",
                         tree->id);
         if (layer) {
             depth++;

@@ -36,9 +36,11 @@ static sdb_status descend(const struct btree *tree, struct bytes key, btree_page
             return SDB_OK;
         }
         id = node_child(n, sdb__node_route(n, key, false));
-        status = id == page.id ? FAIL(SDB_CORRUPT, "page %llu leads to itself: run sdb check, "
-                                      "restore a backup", (unsigned long long)id)
-                               : sdb__pager_latch_shared(tree->pager, id, &child);
+        status = id == page.id
+                     ? FAIL(SDB_CORRUPT,
+                            "page %llu points to itself: run sdb check, then restore a backup",
+                            (unsigned long long)id)
+                     : sdb__pager_latch_shared(tree->pager, id, &child);
         if (status != SDB_OK) break;
         sdb__pager_unlatch_shared(tree->pager, &page);
         page = child;
@@ -73,8 +75,10 @@ sdb_status sdb__btree_pages(const struct btree *tree, btree_page_fn fn, void *co
         }
         sdb__pager_unlatch_shared(tree->pager, &page);
         if (!grows)
-            return FAIL(SDB_CORRUPT, "page %llu does not hold the keys that lead to it: run sdb "
-                        "check, restore a backup", (unsigned long long)page.id);
+            return FAIL(SDB_CORRUPT,
+                        "the key range of page %llu does not match its parent: run sdb check, then "
+                        "restore a backup",
+                        (unsigned long long)page.id);
     }
     return SDB_OK;
 }

@@ -407,10 +407,10 @@ static const char *verify_cell(struct node n, unsigned i, size_t slots_end, size
         payload = (struct bytes){n.data + at + suffix + NODE_VALUE_HEAD, head & 0x3fff};
         if (!is_known_form(head >> 14, payload) ||
             (head >> 14 == NODE_LAYER) != (node_prefix_size(n) + suffix == n.size / 16 + 1))
-            return "a value has an unknown form";
+            return "a value has an unknown type";
     }
     if (get_u32(slot) != node_head((struct bytes){n.data + at, suffix}))
-        return "a slot's head is not its key's";
+        return "a slot's key head does not match its key";
     *out_size = size;
     return NULL;
 }
@@ -496,20 +496,20 @@ const char *sdb__node_verify(const uint8_t *data, uint32_t page_size, uint64_t i
     bool stacked = true; /* each cell ends where the one before it begins */
 
     if (get_u16(data + 14) > page_size / 16 + 1 || get_u16(data + 16) > page_size / 16 + 1)
-        return "a fence is too long";
+        return "a fence key is too long";
     cells_end = page_size - node_fence_bytes(n);
-    if (node_id(n) != id) return "it is another page";
+    if (node_id(n) != id) return "wrong page number";
     if (get_heap(n) > cells_end || slots_end > get_heap(n)) return "its heap lies outside the page";
     lower = node_lower(n);
     upper = node_upper(n);
     while (!node_is_last(n) && prefix < lower.size && prefix < upper.size &&
            lower.data[prefix] == upper.data[prefix])
         prefix++;
-    if (node_prefix_size(n) != prefix) return "its prefix is not that of its fences";
+    if (node_prefix_size(n) != prefix) return "its prefix does not match its fence keys";
     if (node_is_last(n) ? upper.size != 0
                         : compare_bytes(lower.data, lower.size, upper.data, upper.size) >= 0)
-        return "its fences are out of order";
-    if (node_level(n) > 0 && node_count(n) == 0) return "an inner node without children";
+        return "its fence keys are out of order";
+    if (node_level(n) > 0 && node_count(n) == 0) return "an inner node has no children";
     edge = cells_end;
     sound = verify_stacked(n, &edge);
     cells = cells_end - edge;
@@ -527,8 +527,9 @@ const char *sdb__node_verify(const uint8_t *data, uint32_t page_size, uint64_t i
         if (compare_bytes(a.data, a.size, b.data, b.size) >= 0) return "its keys are out of order";
     }
     if (!stacked && !are_apart(n)) return "two cells overlap";
-    if (get_heap(n) + cells + get_u32(data + 8) != cells_end) return "its space does not add up";
+    if (get_heap(n) + cells + get_u32(data + 8) != cells_end)
+        return "its space accounting is inconsistent";
     if (!is_between_fences(n) && !MUTANT(keys_beyond_fences_accepted))
-        return "its keys lie outside its fences";
+        return "its keys lie outside its fence keys";
     return NULL;
 }

@@ -89,12 +89,12 @@ static const char *take_apart(const uint8_t *dense, size_t size, uint32_t page_s
 {
     size_t fixed, suffixes = 0, payloads = 0;
 
-    if (size < NODE_HEADER) return "its dense form ends too soon";
+    if (size < NODE_HEADER) return "its compressed layout is truncated";
     d->count = get_u16(dense + 2);
     d->head = head_bytes(dense);
     d->fences = (size_t)get_u16(dense + 14) + get_u16(dense + 16);
     fixed = NODE_HEADER + d->fences + d->count * (2 + d->head);
-    if (fixed > size) return "its dense form ends too soon";
+    if (fixed > size) return "its compressed layout is truncated";
     d->sizes = dense + NODE_HEADER + d->fences;
     d->heads = d->sizes + 2 * d->count;
     d->suffixes = dense + fixed;
@@ -102,10 +102,10 @@ static const char *take_apart(const uint8_t *dense, size_t size, uint32_t page_s
         suffixes += size_at(d->sizes, d->count, i);
         payloads += payload_at(d, i);
     }
-    if (fixed + suffixes + payloads != size) return "its dense form does not add up";
+    if (fixed + suffixes + payloads != size) return "its compressed layout is inconsistent";
     if (NODE_HEADER + d->fences + d->count * (NODE_SLOT + d->head) + suffixes + payloads >
         page_size)
-        return "its dense form is of more than a page";
+        return "its compressed layout expands to more than a page";
     d->payloads = d->suffixes + suffixes;
     return NULL;
 }

@@ -152,7 +152,8 @@ sdb_status sdb__filter_open(const sdb_allocator *allocator, struct pager *pager,
     n.data = page.data;
     *out = (struct filter){.pager = pager, .count = node_level(n) ? node_count(n) : 1};
     if (node_tree(n) != id || node_level(n) > 1)
-        status = FAIL(SDB_CORRUPT, "page %llu is no filter: run sdb check, restore a backup",
+        status = FAIL(SDB_CORRUPT,
+                      "page %llu is not a Bloom filter page: run sdb check, then restore a backup",
                       (unsigned long long)root);
     if (status == SDB_OK) out->pages = sdb__mem_alloc(allocator, out->count * sizeof *out->pages);
     if (status == SDB_OK && !out->pages) status = SDB_NOMEM;

@@ -238,12 +238,12 @@ END_TEST
 static const struct {
     const char *text, *why;
     bool is_ulid;
-} wrong[] = {{"017f22e2-79b0-7cc3-98c4-dc0c0c07398", "not 35", false},
-             {"017f22e2-79b0-7cc3-98c4_dc0c0c07398f", "no hyphen at character 24", false},
+} wrong[] = {{"017f22e2-79b0-7cc3-98c4-dc0c0c07398", "got 35", false},
+             {"017f22e2-79b0-7cc3-98c4_dc0c0c07398f", "a hyphen at character 24", false},
              {"017f22e2-79b0-7cc3-98c4-dc0c0c07398g", "character 36 ", false},
              {"x17f22e279b07cc398c4dc0c0c07398f", "character 1 ", false},
-             {"", "not 0", false},
-             {"01ARYZ6S41TSV4RRFFQ69G5FA", "not 25", true},
+             {"", "got 0", false},
+             {"01ARYZ6S41TSV4RRFFQ69G5FA", "got 25", true},
              {"01ARYZ6S41TSV4RRFFQ69G5FAU", "character 26 ", true},
              {"81ARYZ6S41TSV4RRFFQ69G5FAV", "too large", true}};
 

@@ -63,7 +63,7 @@ START_TEST(zeroed_memory_is_zero_and_overflow_is_refused)
     for (int i = 0; i < 1000; i++) ck_assert_uint_eq(piece[i], 0);
     sdb__mem_free(&counted, piece);
     ck_assert_ptr_null(sdb__mem_zalloc(&counted, SIZE_MAX / 2, 3));
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "more than memory can hold"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "allocation size overflows"));
 }
 END_TEST
 
@@ -74,7 +74,7 @@ START_TEST(refusal_leaves_a_sentence_and_the_old_piece)
     ck_assert_ptr_nonnull(piece);
     ledger.left = 0;
     ck_assert_ptr_null(sdb__mem_resize(&counted, piece, 1 << 20));
-    ck_assert_str_eq(sdb_errmsg(), "the allocator refused 1048576 bytes");
+    ck_assert_str_eq(sdb_errmsg(), "out of memory: cannot allocate 1048576 bytes");
     ck_assert_ptr_null(sdb__mem_strdup(&counted, "more"));
     ck_assert_str_eq(piece, "kept");
     sdb__mem_free(&counted, piece);

@@ -158,7 +158,7 @@ START_TEST(wrong_nodes_are_refused)
     nodes[3].weight = 1;
     nodes[1].name = nodes[7].name;
     ck_assert_int_eq(sdb_ring_new(NULL, 0, nodes, NODES, &ring), SDB_INVALID);
-    ck_assert_str_eq(sdb_errmsg(), "two nodes of a ring are called 10.0.0.7:7000");
+    ck_assert_str_eq(sdb_errmsg(), "duplicate ring node name 10.0.0.7:7000");
     nodes[1].name = NULL;
     ck_assert_int_eq(sdb_ring_new(NULL, 0, nodes, NODES, &ring), SDB_INVALID);
     ck_assert_ptr_null(ring);

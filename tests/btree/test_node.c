@@ -529,24 +529,25 @@ START_TEST(each_kind_of_damage_has_a_name)
     random_work(&state, 100, 10);
     slot = node_slot(s.node, 1);
     cell = get_u16(slot + 4);
-    damage(24, 8, 1235, "it is another page");
-    damage(14, 2, 4096, "a fence is too long");
-    damage(16, 2, 300, "a fence is too long");
+    damage(24, 8, 1235, "wrong page number");
+    damage(14, 2, 4096, "a fence key is too long");
+    damage(16, 2, 300, "a fence key is too long");
     damage(2, 2, 4000, "its heap lies outside the page");
     damage(4, 4, 4095, "its heap lies outside the page");
-    damage(12, 2, 2, "its prefix is not that of its fences");
-    damage(8, 4, 1, "its space does not add up");
-    damage(4096 - 3, 1, 1, "its prefix is not that of its fences");
-    damage((size_t)(slot - s.node.data), 4, get_u32(slot) + 1, "a slot's head is not its key's");
+    damage(12, 2, 2, "its prefix does not match its fence keys");
+    damage(8, 4, 1, "its space accounting is inconsistent");
+    damage(4096 - 3, 1, 1, "its prefix does not match its fence keys");
+    damage((size_t)(slot - s.node.data), 4, get_u32(slot) + 1,
+           "a slot's key head does not match its key");
     damage((size_t)(slot - s.node.data) + 4, 2, 40, "a cell lies outside the page");
     damage((size_t)(slot - s.node.data) + 6, 2, 300, "a key is too long");
     damage(cell + get_u16(slot + 6), 2, 0x3fff, "a value lies outside the page");
     damage(cell + get_u16(slot + 6), 2,
            0xc000 | (get_u16(s.node.data + cell + get_u16(slot + 6)) & 0x3fff),
-           "a value has an unknown form");
+           "a value has an unknown type");
     end();
     begin(4096, 1, 3, false);
-    ck_assert_str_eq(sdb__node_verify(s.node.data, 4096, 1234), "an inner node without children");
+    ck_assert_str_eq(sdb__node_verify(s.node.data, 4096, 1234), "an inner node has no children");
     end();
 }
 END_TEST
@@ -589,7 +590,7 @@ START_TEST(keys_outside_the_fences_are_rejected)
                          (struct bytes){pair.value, 8});
         if (i == 1) ck_assert_ptr_null(sdb__node_verify(n.data, n.size, 1234));
         else ck_assert_str_eq(sdb__node_verify(n.data, n.size, 1234),
-                              "its keys lie outside its fences");
+                              "its keys lie outside its fence keys");
     }
     end();
 }

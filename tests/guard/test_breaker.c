@@ -239,7 +239,7 @@ START_TEST(calls_are_judged_by_their_answers)
     for (int i = 0; i < 5; i++)
         ck_assert_int_eq(sdb_breaker_call(breaker, (sdb_call){answer, &bad}), bad);
     ck_assert_int_eq(sdb_breaker_call(breaker, (sdb_call){answer, &good}), SDB_BUSY);
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "none is made for another"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "the circuit breaker is open"));
 }
 END_TEST
 

@@ -120,7 +120,7 @@ START_TEST(a_call_waits_for_its_turn_if_it_has_the_patience)
         ck_assert(sdb_limiter_take(limiter, 1, sdb_clock_ns() + 3600 * SDB_SECOND_NS, NULL));
         ck_assert_int_eq(sdb_limiter_call(limiter, i ? SDB_MS_NS : 0,
                                           (sdb_call){count_call, &calls}), SDB_LIMIT);
-        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "the limit is reached"));
+        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "rate limit reached"));
         sdb_limiter_free(limiter);
     }
     ck_assert_uint_eq(calls, 8);

@@ -269,7 +269,7 @@ START_TEST(waiting_can_be_cancelled)
     options.is_cancelled = cancel_after_some;
     options.context = &asked;
     ck_assert_int_eq(sdb_retry_call(&options, (sdb_call){flaky_call, &flaky}), SDB_CANCELLED);
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "cancelled while it waited"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "cancelled while waiting"));
     ck_assert_uint_eq(flaky.calls, 1);
 }
 END_TEST

@@ -149,7 +149,7 @@ START_TEST(file_open_for_reading_refuses_changes)
     sdb__io_close(make_file(&f, "a"));
     file = open_file(&f, "a", 0);
     IS(sdb__io_write(f.queue, file, &byte, 1, 0), SDB_IO);
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "open for reading only"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "open read-only"));
     IS(sdb__io_truncate(file, 5), SDB_READONLY);
     IS(sdb__io_lock(file, IO_LOCK_EXCLUSIVE, &holder), SDB_READONLY);
     OK(sdb__io_lock(file, IO_LOCK_SHARED, &holder));

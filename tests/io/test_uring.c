@@ -254,7 +254,7 @@ static int check_no_ring_left(void)
     if (sdb__io_queue_new(automatic, 4, &queue) != SDB_OK) return 5;
     ops[0] = ops[1] = op_of(file, IO_READ, &byte, 1, 0, 0); /* not cached: they ask for a ring */
     if (sdb__io_run(queue, ops, 2) != SDB_OK) return 8;
-    if (!strstr(sdb__io_note(automatic), "it works by posix")) return 6;
+    if (!strstr(sdb__io_note(automatic), "this queue uses posix")) return 6;
     ops[0] = op_of(file, IO_WRITE, &byte, 1, 0, IO_LINK);
     ops[1] = op_of(file, IO_SYNC, NULL, 0, 0, 0);
     if (sdb__io_run(queue, ops, 2) != SDB_OK) return 7;

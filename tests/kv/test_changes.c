@@ -365,7 +365,7 @@ START_TEST(too_large_a_commit_is_not_given_whole)
     ck_assert(commit.first && commit.last);
     ck_assert_uint_eq(commit.count, 60);
     expect_many(&commit, 0, MIB);
-    SAYS(sdb_changes_next(changes, 0, &commit), SDB_LIMIT, "larger than 64 MiB: take it in parts");
+    SAYS(sdb_changes_next(changes, 0, &commit), SDB_LIMIT, "larger than 64 MiB: read it in parts");
     SAYS(sdb_changes_next(changes, 0, &commit), SDB_LIMIT, "sdb_changes_next_part");
     ck_assert_uint_le(atomic_load(&ledger.largest), 2 * SDB_CHANGES_WHOLE_MAX);
     ck_assert_uint_gt(take_many(counts[_i], sizes[_i]), 1);
@@ -383,7 +383,7 @@ START_TEST(whole_commits_and_parts_do_not_mix_within_one)
     commit_many(3, 10);
     OK(sdb_changes_next_part(changes, 0, &commit));
     lsn = commit.lsn;
-    SAYS(sdb_changes_next(changes, 0, &commit), SDB_INVALID, "is being taken in parts");
+    SAYS(sdb_changes_next(changes, 0, &commit), SDB_INVALID, "is being read in parts");
     while (!commit.last) OK(sdb_changes_next_part(changes, 0, &commit));
     OK(sdb_changes_next(changes, 0, &commit));
     ck_assert_uint_eq(commit.count, 3);
@@ -470,8 +470,8 @@ START_TEST(senseless_places_are_refused)
     OK(sdb_changes_next(changes, 0, &commit));
     next = commit.next_lsn;
     sdb_changes_close(changes);
-    SAYS(sdb_changes_open(db, next + 1, 0, &changes), SDB_INVALID, "no place in the log");
-    SAYS(sdb_changes_open(db, next + (1 << 20), 0, &changes), SDB_INVALID, "no place in the log");
+    SAYS(sdb_changes_open(db, next + 1, 0, &changes), SDB_INVALID, "not a valid position");
+    SAYS(sdb_changes_open(db, next + (1 << 20), 0, &changes), SDB_INVALID, "not a valid position");
     OK(sdb_changes_open(db, next + 8, 0, &changes));
     SAYS(sdb_changes_next(changes, 0, &commit), SDB_INVALID, "no commit begins");
 }

@@ -306,7 +306,7 @@ START_TEST(a_damaged_page_fails_its_reads_only)
         ck_assert_uint_eq(count, DEPTH);
         for (unsigned i = 0; i < DEPTH; i++) {
             if (results[i].status == SDB_OK) fine++;
-            else if (results[i].status == SDB_CORRUPT && strstr(sdb_errmsg(), "damaged")) failed++;
+            else if (results[i].status == SDB_CORRUPT && strstr(sdb_errmsg(), "corrupt")) failed++;
             else ck_abort_msg("%s", sdb_errmsg());
         }
     }

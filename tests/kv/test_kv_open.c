@@ -122,7 +122,7 @@ START_TEST(readers_share_a_file_and_change_nothing)
     OK(sdb_open(path, &options, &second));
     OK(sdb_keyspace_open(second, "a", 0, &keyspace));
     kv_expect(keyspace, "key", "value");
-    SAYS(sdb_keyspace_open(second, "b", 0, &keyspace), SDB_READONLY, "reading only");
+    SAYS(sdb_keyspace_open(second, "b", 0, &keyspace), SDB_READONLY, "read-only");
     IS(sdb_put(NULL, keyspace, TEXT("x"), TEXT("y")), SDB_READONLY);
     IS(sdb_del(NULL, keyspace, TEXT("x")), SDB_READONLY);
     IS(sdb_keyspace_drop(keyspace), SDB_READONLY);
@@ -147,7 +147,7 @@ START_TEST(flags_say_whether_a_file_is_made_or_found)
     options.flags ^= SDB_OPEN_MUST_EXIST | SDB_OPEN_MUST_MAKE;
     OK(sdb_open(path, &options, &db));
     OK(sdb_close(db));
-    SAYS(sdb_open(path, &options, &db), SDB_EXISTS, "exists already");
+    SAYS(sdb_open(path, &options, &db), SDB_EXISTS, "already exists");
     options.flags = SDB_OPEN_READONLY;
     IS(sdb_open(kv_in(&folder, "none"), &options, &db), SDB_NOTFOUND);
     ck_assert(!is_there("none"));

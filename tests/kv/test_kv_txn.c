@@ -329,7 +329,7 @@ START_TEST(first_committer_wins)
     put(first, "k", "1");
     put(second, "k", "2");
     OK(sdb_txn_commit(second));
-    SAYS(sdb_txn_commit(first), SDB_CONFLICT, "run it again");
+    SAYS(sdb_txn_commit(first), SDB_CONFLICT, "retry it");
     kv_expect(keyspace, "k", "2");
     OK(sdb_stat(db, &stats));
     ck_assert_uint_eq(stats.conflicts, 1);
@@ -653,8 +653,8 @@ START_TEST(nonsense_is_answered)
     OK(sdb_open(":memory:", NULL, &other));
     elsewhere = kv_keyspace(other, "a");
     txn = begin(SDB_TXN_WRITE);
-    SAYS(sdb_put(txn, elsewhere, TEXT("k"), TEXT("v")), SDB_INVALID, "another database");
-    SAYS(sdb_get(txn, elsewhere, TEXT("k"), &value), SDB_INVALID, "another database");
+    SAYS(sdb_put(txn, elsewhere, TEXT("k"), TEXT("v")), SDB_INVALID, "different database");
+    SAYS(sdb_get(txn, elsewhere, TEXT("k"), &value), SDB_INVALID, "different database");
     sdb_txn_abort(txn);
     sdb_txn_abort(NULL);
     sdb_cursor_close(NULL);

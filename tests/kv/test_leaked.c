@@ -151,7 +151,7 @@ static void expect_one_problem(sdb_db *db, const char *words)
 
     IS(sdb_check(db, note_problem, NULL, &found, &result), SDB_CORRUPT);
     ck_assert_msg(found.count == 1 && strstr(found.text, words) &&
-                  strstr(found.text, "its space cannot be given back"), "%u problems, last: %s",
+                  strstr(found.text, "its space cannot be reclaimed"), "%u problems, last: %s",
                   found.count, found.text);
 }
 
@@ -177,7 +177,7 @@ END_TEST
 /* Each page in turn. */
 START_TEST(damage_in_remains_costs_their_space_and_nothing_else)
 {
-    const char *words = _i ? "what was cut off keyspace" : "dropped keyspace";
+    const char *words = _i ? "a deleted range of keyspace" : "dropped keyspace";
     unsigned passed_over = 0;
     struct stage s;
 
@@ -207,7 +207,7 @@ START_TEST(damage_in_remains_costs_their_space_and_nothing_else)
         status = sdb_vacuum(db, 0, NULL, NULL);
         ck_assert_msg(status == SDB_OK || status == SDB_CORRUPT, "%s", sdb_errmsg());
         if (status == SDB_CORRUPT) {
-            ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "stays where it is"));
+            ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "moves of corrupt data"));
             passed_over++;
         }
         expect_kept(db, 1);
@@ -295,7 +295,7 @@ START_TEST(dictionaries_outlive_leaked_pages)
     ck_assert_uint_eq(kv_stats(db).leaked_trees, 2);
     db = kv_reopen(s.io, &s.options, db);
     ck_assert_uint_eq(kv_stats(db).leaked_trees, 2);
-    expect_one_problem(db, "what was cut off keyspace");
+    expect_one_problem(db, "a deleted range of keyspace");
     OK(sdb_close(db));
     sdb__io_free(s.io);
 }

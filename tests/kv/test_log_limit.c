@@ -159,7 +159,7 @@ END_TEST
 START_TEST(log_is_compressed_with_lz4_or_not_at_all)
 {
     options.log_compression = SDB_COMPRESSION_ZSTD;
-    SAYS(sdb_open(kv_in(&folder, "t.sdb"), &options, &db), SDB_INVALID, "compressed with LZ4");
+    SAYS(sdb_open(kv_in(&folder, "t.sdb"), &options, &db), SDB_INVALID, "must be LZ4 or none");
 }
 END_TEST
 

@@ -163,7 +163,7 @@ START_TEST(what_an_operator_refuses_the_commit_refuses_whole)
     OK(add(txn, "text", 1));
     SAYS(sdb_txn_commit(txn), SDB_INVALID, "3 bytes");
     kv_expect(keyspace, "other", NULL);
-    SAYS(add(NULL, "most", 1), SDB_LIMIT, "64 bits");
+    SAYS(add(NULL, "most", 1), SDB_LIMIT, "overflows a 64-bit integer");
     OK(add(NULL, "most", -1));
     ck_assert_int_eq(committed("most"), INT64_MAX - 1);
     OK(sdb_put(NULL, keyspace, TEXT("least"), number(INT64_MIN)));

@@ -464,7 +464,7 @@ START_TEST(a_damaged_table_is_refused_with_a_sentence)
     (void)look(io, &table);
     for (unsigned i = 0; i < KEPT_RECORD; i += 7) {
         OK(sdb__sim_flip(io, KV_PATH, table + i, i % 8));
-        SAYS(sdb__db_open(io, KV_PATH, &options, &db), SDB_CORRUPT, "table of snapshots");
+        SAYS(sdb__db_open(io, KV_PATH, &options, &db), SDB_CORRUPT, "snapshot table");
         report = check_file(io);
         ck_assert_uint_eq(report.of_snapshot + report.others, 1);
         OK(sdb__sim_flip(io, KV_PATH, table + i, i % 8));

@@ -251,7 +251,7 @@ START_TEST(given_log_of_another_history_is_refused)
     OK(sdb_sync(db));
     archive_die();
     o.log_folder = KV_PATH "-wal";
-    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, &result), SDB_INVALID, "another history");
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, &result), SDB_INVALID, "different history");
     expect_nothing();
     o.archive_folder = NULL;
     OK(sdb__restore(io, "b.sdb", "r.sdb", &o, &result));

@@ -77,12 +77,12 @@ START_TEST(moment_outside_of_what_there_is_is_refused)
     archive_begin(8);
     write_much();
     OK(sdb_close(db));
-    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "later moment");
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "is newer than");
     o = to_commit(last + 1);
     SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "log ends with commit");
     o = to_commit(0);
     o.until_ms = 1;
-    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "later moment");
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "is newer than");
     o.until_ms = 0;
     o.until_lsn = UINT64_C(1) << 60;
     SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "log ends with commit");
@@ -91,7 +91,7 @@ START_TEST(moment_outside_of_what_there_is_is_refused)
     SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_NOTFOUND, "no archive");
     expect_nothing();
     o = to_commit(200);
-    SAYS(sdb__restore(io, "b.sdb", "b.sdb", &o, NULL), SDB_EXISTS, "b.sdb is there already");
+    SAYS(sdb__restore(io, "b.sdb", "b.sdb", &o, NULL), SDB_EXISTS, "b.sdb already exists");
     open_database();
     archive_end();
 }

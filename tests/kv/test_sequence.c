@@ -158,7 +158,7 @@ START_TEST(a_sequence_ends_and_other_values_are_none)
     ck_assert_uint_eq(next(sequence), UINT64_MAX - 1);
     SAYS(sdb_sequence_next(sequence, &number), SDB_LIMIT, "no numbers left");
     OK(sdb_put(NULL, keyspace, TEXT("numbers"), TEXT("text")));
-    SAYS(sdb_sequence_next(sequence, &number), SDB_INVALID, "is no sequence's");
+    SAYS(sdb_sequence_next(sequence, &number), SDB_INVALID, "is not a sequence");
     sdb_sequence_close(sequence);
     IS(sdb_sequence_open(NULL, TEXT("x"), 0, &sequence), SDB_INVALID);
     sdb_sequence_close(NULL);
@@ -185,14 +185,14 @@ START_TEST(a_number_is_its_owners_until_its_time_is_over)
     ck_assert_uint_eq(lease("b"), 1);
     ck_assert_uint_eq(lease("c"), 2);
     SAYS(sdb_lease_take(NULL, keyspace, TEXT("d"), 2, 1000, &number, NULL), SDB_LIMIT,
-         "all numbers below 3");
+         "all lease numbers below 3");
     atomic_fetch_add(&kv_clock_ms, 600);
     ck_assert_uint_eq(lease("b"), 1); /* for a second more */
     atomic_fetch_add(&kv_clock_ms, 600);
     ck_assert_uint_eq(lease("d"), 0);
     ck_assert_uint_eq(lease("b"), 1);
     OK(sdb_lease_give(NULL, keyspace, TEXT("d")));
-    SAYS(sdb_lease_give(NULL, keyspace, TEXT("d")), SDB_NOTFOUND, "the owner has no number");
+    SAYS(sdb_lease_give(NULL, keyspace, TEXT("d")), SDB_NOTFOUND, "the owner holds no lease");
     ck_assert_uint_eq(lease("e"), 0);
     use(kv_reopen(io, &options, db));
     ck_assert_uint_eq(lease("b"), 1);
@@ -220,11 +220,11 @@ START_TEST(what_is_no_lease_is_refused)
 
     IS(sdb_lease_take(NULL, NULL, TEXT("a"), 2, 1, &number, NULL), SDB_INVALID);
     IS(sdb_lease_take(NULL, keyspace, TEXT("a"), 2, 1, NULL, NULL), SDB_INVALID);
-    SAYS(sdb_lease_take(NULL, keyspace, TEXT("a"), 2, 0, &number, NULL), SDB_INVALID, "no time");
+    SAYS(sdb_lease_take(NULL, keyspace, TEXT("a"), 2, 0, &number, NULL), SDB_INVALID, "duration");
     SAYS(sdb_lease_take(NULL, keyspace, TEXT("a"), 65536, 1, &number, NULL), SDB_INVALID, "65535");
-    SAYS(sdb_lease_take(NULL, keyspace, TEXT(""), 2, 1, &number, NULL), SDB_INVALID, "not 0");
+    SAYS(sdb_lease_take(NULL, keyspace, TEXT(""), 2, 1, &number, NULL), SDB_INVALID, "got 0");
     SAYS(sdb_lease_take(NULL, keyspace, (sdb_slice){name, sizeof name}, 2, 1, &number, NULL),
-         SDB_INVALID, "not 1025");
+         SDB_INVALID, "got 1025");
     kv_put_text(keyspace, "something", "else");
     SAYS(sdb_lease_take(NULL, keyspace, TEXT("a"), 2, 1, &number, NULL), SDB_INVALID,
          "a key of 9 bytes");
@@ -278,7 +278,7 @@ START_TEST(what_is_taken_in_a_transaction_counts_if_it_commits)
     ck_assert(!passes(&rate, "ann", NULL));
     ck_assert(passes(&other, "ann", NULL)); /* another rate begins anew */
     SAYS(sdb_limit_take(NULL, keyspace, TEXT("a"), &short_, 1, &let, NULL), SDB_INVALID,
-         "at least a millisecond");
+         "at least 1 ms");
 }
 END_TEST
 

@@ -221,7 +221,7 @@ START_TEST(deletes_are_changes)
 
     read_key(txn);
     OK(sdb_del(NULL, keyspace, TEXT("30")));
-    SAYS(commit_after(txn, "90"), SDB_CONFLICT, "has read in keyspace \"a\"");
+    SAYS(commit_after(txn, "90"), SDB_CONFLICT, "this one read in keyspace \"a\"");
 }
 END_TEST
 

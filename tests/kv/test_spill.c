@@ -308,7 +308,7 @@ START_TEST(versions_that_do_not_fit_refuse_the_commit)
     reader = kv_begin(db, SDB_TXN_READ);
     txn = kv_begin(db, SDB_TXN_WRITE);
     OK(run_script(txn, keyspace, 2));
-    SAYS(sdb_txn_commit(txn), SDB_LIMIT, "the transaction changes too much for open snapshots");
+    SAYS(sdb_txn_commit(txn), SDB_LIMIT, "the transaction changes too much data to keep");
     ck_assert_uint_eq(sum_of(db, keyspace), before);
     OK(look(reader, keyspace, &sum));
     ck_assert_uint_eq(sum, before);
@@ -335,7 +335,7 @@ START_TEST(a_commit_of_many_small_changes_leaves_no_more_than_may)
     reader = kv_begin(db, SDB_TXN_READ);
     txn = kv_begin(db, SDB_TXN_BATCH);
     for (int i = 0; i < 1000; i++) OK(sdb_del(txn, keyspace, (sdb_slice){&i, sizeof i}));
-    SAYS(sdb_txn_commit(txn), SDB_LIMIT, "the transaction changes too much for open snapshots");
+    SAYS(sdb_txn_commit(txn), SDB_LIMIT, "the transaction changes too much data to keep");
     sdb_txn_abort(reader);
     txn = kv_begin(db, SDB_TXN_BATCH);
     for (int i = 0; i < 1000; i++) OK(sdb_del(txn, keyspace, (sdb_slice){&i, sizeof i}));

@@ -516,9 +516,9 @@ START_TEST(a_damaged_dictionary_is_told_by_pages_and_check)
     for (uint32_t row = 0; status == SDB_OK && row < ROWS; row++)
         status = sdb_get_copy(rows, row_key(row, key), value, sizeof value, &size);
     ck_assert_int_eq(status, SDB_CORRUPT);
-    ck_assert_msg(strstr(sdb_errmsg(), "dictionary that is damaged"), "%s", sdb_errmsg());
+    ck_assert_msg(strstr(sdb_errmsg(), "with a corrupt dictionary"), "%s", sdb_errmsg());
     IS(sdb_check(db, note_problem, NULL, NULL, NULL), SDB_CORRUPT);
-    ck_assert_msg(strstr(problem_seen, "is damaged"), "%s", problem_seen);
+    ck_assert_msg(strstr(problem_seen, "is corrupt"), "%s", problem_seen);
     (void)!sdb_close(db);
     OK(sdb__sim_flip(io, KV_PATH, place_offset(extent.place) + 100, 3));
     db = kv_open(io, &options);
@@ -571,7 +571,7 @@ static void forge_entries(unsigned count, size_t size)
 
 static void note_too_many(void *context, const char *problem)
 {
-    *(bool *)context |= strstr(problem, "dictionaries count for more than") != NULL;
+    *(bool *)context |= strstr(problem, "dictionaries exceed the total limit") != NULL;
 }
 
 START_TEST(a_forged_number_of_them_costs_no_more_than_its_limit)
@@ -580,7 +580,7 @@ START_TEST(a_forged_number_of_them_costs_no_more_than_its_limit)
     bool told = false;
 
     forge_entries(5000, 65536);
-    SAYS(sdb__db_open(io, KV_PATH, &options, &db), SDB_CORRUPT, "count for more than");
+    SAYS(sdb__db_open(io, KV_PATH, &options, &db), SDB_CORRUPT, "exceed the total limit");
     IS(sdb__check_file(io, &sdb__mem_default, KV_PATH, note_too_many, NULL, &told, NULL),
        SDB_CORRUPT);
     ck_assert(told);
@@ -621,7 +621,7 @@ START_TEST(there_is_an_end_to_their_bytes)
         status = sdb__dict_keep(keyspace, bytes, sizeof bytes, &dictionary);
     }
     ck_assert_int_eq(status, SDB_LIMIT);
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "all dictionaries together"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "may total at most"));
     ck_assert_uint_gt(count, 100);
     open_again();
     expect_rows(rows, 0, ROWS, 0);

@@ -543,7 +543,7 @@ START_TEST(what_the_disk_does_not_give_stays_and_all_else_moves)
     place = sdb__pool_entry(db->pager, id).place;
     faults.unreadable = place_offset(place) + 100;
     sdb__sim_set_faults(io, &faults);
-    SAYS(sdb_vacuum(db, 0, NULL, NULL), SDB_CORRUPT, "stays where it is");
+    SAYS(sdb_vacuum(db, 0, NULL, NULL), SDB_CORRUPT, "moves of corrupt data");
     ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "cannot read"));
     ck_assert_uint_eq(sdb__pool_entry(db->pager, id).place, place);
     ck_assert_uint_lt(kv_stats(db).file_bytes, before);

@@ -91,7 +91,7 @@ START_TEST(what_was_given_back_is_used_again)
     first = take();
     second = take();
     ck_assert_int_eq(sdb_pool_take(pool, sdb_clock_ns() + SDB_MS_NS, &third), SDB_TIMEOUT);
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "all 2 of the pool"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "all 2 are in use"));
     ck_assert_uint_eq(stats().out, 2);
     ck_assert_uint_gt(stats().out_ns, SDB_MS_NS / 2); /* somebody may have forgotten them */
     sdb_pool_give(pool, first, 0);

@@ -182,7 +182,7 @@ START_TEST(what_nobody_can_keep_is_broken)
 
     sdb_promise_release(p);
     ck_assert_int_eq(sdb_promise_wait(next, 0, NULL), SDB_CANCELLED);
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "given up"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "abandoned"));
     sdb_promise_release(next);
     sdb_promise_release(NULL);
     expect_nothing_left();

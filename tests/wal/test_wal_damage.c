@@ -95,7 +95,7 @@ START_TEST(damaged_durable_record_is_corrupt)
     flip(1, offset_of(2) + 500, 3);
     ck_assert_int_eq(fixture_replay(&f, 0), SDB_CORRUPT);
     ck_assert_uint_eq(f.delivered, 2); /* what came before it */
-    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "damaged at LSN"));
+    ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "corrupt at LSN"));
     flip(1, offset_of(2) + 500, 3);
     fixture_replay_all(&f, 0);
 }

@@ -153,7 +153,7 @@ START_TEST(payload_that_does_not_unpack_is_damage)
         if (i == 3) packed[0] = (char)0xff; /* literals beyond the end */
         forge((uint8_t *)packed, (size_t)size, raw[i]);
         ck_assert_int_eq(fixture_replay(&f, 0), SDB_CORRUPT);
-        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "does not unpack"));
+        ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "does not decompress"));
         ck_assert_uint_eq(f.delivered, 0);
     }
 }

@@ -80,11 +80,14 @@ static sdb_status read_one(sdb_db *db, const struct kept_dict *dict, unsigned le
     status = sdb__dictionaries_add(&db->dictionaries, dict->number, *out_good ? memory : NULL,
                                    (size_t)dict->size, level, out);
     if (status == SDB_EXISTS)
-        return FAIL(SDB_CORRUPT, "%s: two dictionaries have the number %u: run sdb check, restore "
-                    "a backup", db->path, dict->number);
+        return FAIL(SDB_CORRUPT,
+                    "%s: duplicate dictionary id %u: run sdb check, then restore a backup",
+                    db->path, dict->number);
     if (status == SDB_LIMIT)
-        return FAIL(SDB_CORRUPT, "%s: its dictionaries count for more than %u bytes, which sdb "
-                    "never writes: run sdb check, restore a backup", db->path, DICTIONARIES_MOST);
+        return FAIL(SDB_CORRUPT,
+                    "%s: its dictionaries exceed the total limit of %u bytes: run sdb check, then "
+                    "restore a backup",
+                    db->path, DICTIONARIES_MOST);
     return status; /* of one that is damaged the pages that name it say so */
 }
 
@@ -105,8 +108,10 @@ sdb_status sdb__dicts_ready(sdb_db *db)
         bool good = false;
 
         if (!keyspace)
-            status = FAIL(SDB_CORRUPT, "%s: dictionary %u is of no keyspace: run sdb check, "
-                          "restore a backup", db->path, dict->number);
+            status = FAIL(
+                SDB_CORRUPT,
+                "%s: dictionary %u belongs to no keyspace: run sdb check, then restore a backup",
+                db->path, dict->number);
         else
             status = read_one(db, dict, newest && !db->readonly ? level : 0, memory, &d, &good);
         if (status == SDB_OK && newest && good) keyspace->dictionary = d;
@@ -177,17 +182,21 @@ sdb_status sdb__dict_keep(sdb_keyspace *keyspace, const void *bytes, size_t size
     sdb_status status;
 
     if (sdb__dict_count(db, keyspace->tree.id) >= DICTS_OF_A_KEYSPACE)
-        return FAIL(SDB_LIMIT, "keyspace \"%s\" has %u dictionaries, which is the most: copy it to "
-                    "another one, and drop it", keyspace->name, DICTS_OF_A_KEYSPACE);
+        return FAIL(SDB_LIMIT,
+                    "keyspace \"%s\" already has the maximum of %u dictionaries: copy it to "
+                    "another keyspace and drop it",
+                    keyspace->name, DICTS_OF_A_KEYSPACE);
     if (number > DICTIONARY_NUMBER_MOST)
-        return FAIL(SDB_LIMIT, "%s has used up the numbers for dictionaries: copy what it holds to "
-                    "a new database", db->path);
+        return FAIL(SDB_LIMIT, "%s has run out of dictionary ids: copy its data to a new database",
+                    db->path);
     status = sdb__dictionaries_add(&db->dictionaries, number, bytes, size,
                                    keyspace->packing >> 8, out);
     if (status == SDB_LIMIT)
-        return FAIL(SDB_LIMIT, "%s: all dictionaries together, with those that were dropped or "
-                    "could not be kept since it was opened, count for at most %u bytes: drop "
-                    "keyspaces that have some, and open it again", db->path, DICTIONARIES_MOST);
+        return FAIL(
+            SDB_LIMIT,
+            "%s: dictionaries, including those dropped or discarded since it was opened, may total "
+            "at most %u bytes: drop keyspaces that have dictionaries, then reopen it",
+            db->path, DICTIONARIES_MOST);
     TRY(status);
     TRY(sdb__dictionary_ready(*out));
     TRY(sdb__pager_extent_write(db->pager, bytes, size, &extent));

@@ -157,8 +157,9 @@ static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, 
 
 static sdb_status bad_entry(sdb_db *db)
 {
-    return FAIL(SDB_CORRUPT, "%s: the catalog of keyspaces is damaged: run sdb check, restore a "
-                "backup", db->path);
+    return FAIL(SDB_CORRUPT,
+                "%s: the keyspace catalog is corrupt: run sdb check, then restore a backup",
+                db->path);
 }
 
 /* Could a keyspace have this name? */
@@ -468,9 +469,9 @@ const char *sdb__keyspace_judge_name(struct bytes name)
     while (at < end) {
         size_t step = utf8_size(at, end);
 
-        if (!step) return "a keyspace's name must be UTF-8";
+        if (!step) return "a keyspace name must be UTF-8";
         if (*at < 0x20 || *at == 0x7f)
-            return "a keyspace's name must not contain control characters";
+            return "a keyspace name must not contain control characters";
         at += step;
     }
     return NULL;
@@ -482,7 +483,7 @@ static sdb_status check_name(const char *name)
 
     if (wrong) return FAIL(SDB_INVALID, "%s", wrong);
     if (strlen(name) > SDB_KEYSPACE_NAME_MAX)
-        return FAIL(SDB_LIMIT, "a keyspace's name has at most %u bytes; this one has %zu",
+        return FAIL(SDB_LIMIT, "a keyspace name can have at most %u bytes, got %zu",
                     SDB_KEYSPACE_NAME_MAX, strlen(name));
     return SDB_OK;
 }
@@ -527,7 +528,7 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
     for (;;) {
         keyspace = name ? find_by_name(db, name) : NULL;
         if (keyspace && (flags & SDB_KEYSPACE_MUST_MAKE))
-            return FAIL(SDB_EXISTS, "there is a keyspace \"%s\" already", name);
+            return FAIL(SDB_EXISTS, "keyspace \"%s\" already exists", name);
         if (keyspace) {
             *out_keyspace = keyspace;
             return SDB_OK;
@@ -536,15 +537,16 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
         if (flags & SDB_KEYSPACE_MUST_EXIST)
             return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
         if (db->readonly)
-            return FAIL(SDB_READONLY, "there is no keyspace \"%s\", and %s is open for reading "
-                        "only", name, db->path);
+            return FAIL(SDB_READONLY, "there is no keyspace \"%s\", and %s is open read-only", name,
+                        db->path);
         (void)pthread_mutex_lock(&db->keyspace_lock);
         id = db->next_keyspace; /* whoever loses a race for the name wastes a number */
         if (id < UINT32_MAX) db->next_keyspace++;
         (void)pthread_mutex_unlock(&db->keyspace_lock);
         if (id >= LSM_LARGE - 1)
-            return FAIL(SDB_LIMIT, "%s has used up the numbers for keyspaces: copy what it holds "
-                        "to a new database", db->path);
+            return FAIL(SDB_LIMIT,
+                        "%s has run out of keyspace ids: copy its data to a new database",
+                        db->path);
         status = commit_op(db, OP_MAKE, id, text(name),
                            (struct bytes){options, packing ? sizeof options : 0}, ttl_ms);
         if (status != SDB_OK && status != SDB_EXISTS) return status;
@@ -582,7 +584,7 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_drop: keyspace is NULL");
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
-        return FAIL(SDB_READONLY, "%s is open for reading only", keyspace->db->path);
+        return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
                   (struct bytes){NULL, 0}, 0));
     return sdb__keyspaces_tidy(keyspace->db);

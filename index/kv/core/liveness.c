@@ -19,7 +19,8 @@ sdb_status sdb__db_alive(sdb_db *db)
     if (db->inherited)
         return FAIL(SDB_INVALID, "%s was opened before fork(), and a child process cannot use its "
                     "parent's handle: open the database again in the child", db->path);
-    (void)FAIL((sdb_status)dead, "%s: the handle is dead (%s): close it and open it again",
+    (void)FAIL((sdb_status)dead,
+               "%s: the handle is unusable after a failure (%s): close it and open it again",
                db->path, db->dead_text);
     return sdb__status_system(db->dead_errno, (sdb_status)dead);
 }

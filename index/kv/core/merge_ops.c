@@ -26,7 +26,7 @@ sdb_status sdb_merge_emit(sdb_merge_result *result, const void *data, size_t siz
     if (!result || (!data && size))
         return FAIL(SDB_INVALID, "sdb_merge_emit: an argument is NULL");
     if (size > SDB_VALUE_MAX - result->out->size)
-        return FAIL(SDB_LIMIT, "a merge makes a value of more than %u bytes", SDB_VALUE_MAX);
+        return FAIL(SDB_LIMIT, "the merged value exceeds the maximum of %u bytes", SDB_VALUE_MAX);
     return sdb__buffer_append(result->allocator, result->out, data, size);
 }
 
@@ -38,11 +38,11 @@ static sdb_status add(const struct bytes *base, struct bytes operand, sdb_merge_
     uint8_t bytes[8];
 
     if (base && base->size != sizeof bytes)
-        return FAIL(SDB_INVALID, "add: the key has a value of %zu bytes, which is no number of 8",
+        return FAIL(SDB_INVALID, "add: the stored value has %zu bytes; expected an 8-byte integer",
                     base->size);
     if (base) left = (int64_t)get_u64(base->data);
     if (__builtin_add_overflow(left, (int64_t)get_u64(operand.data), &sum))
-        return FAIL(SDB_LIMIT, "add: %" PRId64 " and %" PRId64 " make more than 64 bits hold",
+        return FAIL(SDB_LIMIT, "add: %" PRId64 " + %" PRId64 " overflows a 64-bit integer",
                     left, (int64_t)get_u64(operand.data));
     put_u64(bytes, (uint64_t)sum);
     return sdb_merge_emit(result, bytes, sizeof bytes);
@@ -104,8 +104,8 @@ static sdb_status unite(const struct bytes *base, struct bytes operand, sdb_merg
     bool has_a, has_b;
 
     if (!is_set(left))
-        return FAIL(SDB_INVALID, "union: the key has a value that is no set: elements, each with "
-                    "its size as 4 bytes before it, in order");
+        return FAIL(SDB_INVALID, "union: the stored value is not a set: expected sorted elements, "
+                                 "each prefixed with its 4-byte size");
     has_a = next_element(left, &left_at, &a);
     has_b = next_element(operand, &right_at, &b);
     while (has_a || has_b) {
@@ -135,10 +135,12 @@ sdb_status sdb__merge_judge_options(const sdb_options *options)
         const sdb_merge_operator *own = &options->merge_operators[i];
 
         if (own->number < SDB_MERGE_USER || own->number > UINT8_MAX || !own->merge)
-            return FAIL(SDB_INVALID, "options: merge operator %u: numbers are %d to %d, and each "
-                        "has a function", own->number, SDB_MERGE_USER, UINT8_MAX);
+            return FAIL(SDB_INVALID,
+                        "options: merge operator %u is invalid: it needs a number from %d to %d "
+                        "and a function",
+                        own->number, SDB_MERGE_USER, UINT8_MAX);
         if (find_own(options, own->number) != own)
-            return FAIL(SDB_INVALID, "options: merge operator %u is there twice", own->number);
+            return FAIL(SDB_INVALID, "options: merge operator %u is listed twice", own->number);
     }
     return SDB_OK;
 }
@@ -146,14 +148,16 @@ sdb_status sdb__merge_judge_options(const sdb_options *options)
 sdb_status sdb__merge_judge(const sdb_db *db, unsigned number, struct bytes operand)
 {
     if (number == SDB_MERGE_ADD && operand.size != 8)
-        return FAIL(SDB_INVALID, "add: an operand has 8 bytes; this one has %zu", operand.size);
+        return FAIL(SDB_INVALID, "add: the operand must have 8 bytes, got %zu", operand.size);
     if (number == SDB_MERGE_UNION && !is_set(operand))
-        return FAIL(SDB_INVALID, "union: an operand is a set: elements, each with its size as 4 "
-                    "bytes before it, in order, none twice");
+        return FAIL(SDB_INVALID, "union: the operand is not a set: expected sorted, unique "
+                                 "elements, each prefixed with its 4-byte size");
     if (number >= SDB_MERGE_ADD && number <= SDB_MERGE_UNION) return SDB_OK;
     if (find_own(&db->options, number)) return SDB_OK;
-    return FAIL(SDB_INVALID, "there is no merge operator %u: name it in merge_operators when the "
-                "database is opened", number);
+    return FAIL(
+        SDB_INVALID,
+        "there is no merge operator %u: list it in merge_operators when opening the database",
+        number);
 }
 
 sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base, struct bytes value,
@@ -179,6 +183,6 @@ sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base, struc
     }
     status = own->merge(own->context, base ? &old : NULL, &given, &result);
     if (status == SDB_OK || status == SDB_NOMEM || status == SDB_LIMIT) return status;
-    return FAIL(SDB_INVALID, "merge operator %u refuses the value that the key has, or the operand",
+    return FAIL(SDB_INVALID, "merge operator %u rejected the stored value or the operand",
                 number);
 }

@@ -34,24 +34,27 @@ sdb_status sdb__packing_of_options(const sdb_keyspace_options *options, uint32_t
 
     if (options) {
         if (options->size < sizeof(size_t) + sizeof o.compression)
-            return FAIL(SDB_INVALID, "keyspace options: size is not set: begin with "
-                        "SDB_KEYSPACE_OPTIONS_INIT");
+            return FAIL(
+                SDB_INVALID,
+                "keyspace options: size is not set: initialize with SDB_KEYSPACE_OPTIONS_INIT");
         memcpy(&o, options, options->size < sizeof o ? options->size : sizeof o);
     }
     if (o.compression < SDB_COMPRESSION_NONE || o.compression > SDB_COMPRESSION_ZSTD)
-        return FAIL(SDB_INVALID, "keyspace options: compression %d is unknown",
+        return FAIL(SDB_INVALID, "keyspace options: unknown compression %d",
                     (int)o.compression);
     if (o.level && o.compression != SDB_COMPRESSION_ZSTD)
-        return FAIL(SDB_INVALID, "keyspace options: only zstd has levels");
+        return FAIL(SDB_INVALID, "keyspace options: only zstd has compression levels");
     if (o.level > SDB_COMPRESSION_LEVEL_MAX)
-        return FAIL(SDB_INVALID, "keyspace options: level %u: it must be from 1 to %u", o.level,
-                    SDB_COMPRESSION_LEVEL_MAX);
+        return FAIL(
+            SDB_INVALID,
+            "keyspace options: compression level %u is invalid: it must be between 1 and %u",
+            o.level, SDB_COMPRESSION_LEVEL_MAX);
     if (o.compression == SDB_COMPRESSION_ZSTD && !o.level) o.level = PACK_ZSTD_LEVEL;
     if (o.engine < SDB_ENGINE_BTREE || o.engine > SDB_ENGINE_LSM_TIERED)
-        return FAIL(SDB_INVALID, "keyspace options: engine %d is unknown", (int)o.engine);
+        return FAIL(SDB_INVALID, "keyspace options: unknown engine %d", (int)o.engine);
     if (o.filter_prefix > SDB_FILTER_PREFIX_MAX)
-        return FAIL(SDB_INVALID, "keyspace options: filters know at most %u bytes that keys begin "
-                    "with, not %u", SDB_FILTER_PREFIX_MAX, o.filter_prefix);
+        return FAIL(SDB_INVALID, "keyspace options: filter_prefix must be at most %u bytes, got %u",
+                    SDB_FILTER_PREFIX_MAX, o.filter_prefix);
     if (o.filter_prefix && o.engine == SDB_ENGINE_BTREE)
         return FAIL(SDB_INVALID, "keyspace options: a B+tree has no filters: filter_prefix is for "
                     "LSM keyspaces");
@@ -83,11 +86,12 @@ sdb_status sdb_keyspace_set_engine(sdb_keyspace *keyspace, sdb_engine engine)
 {
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: keyspace is NULL");
     if (engine < SDB_ENGINE_BTREE || engine > SDB_ENGINE_LSM_TIERED)
-        return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: engine %d is unknown", (int)engine);
+        return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: unknown engine %d", (int)engine);
     if (!keyspace->lsm != (engine == SDB_ENGINE_BTREE))
-        return FAIL(SDB_INVALID, "keyspace \"%s\" is %s, and stays one: copy it to a keyspace that "
-                    "is made with the other engine", keyspace->name,
-                    keyspace->lsm ? "an LSM tree" : "a B+tree");
+        return FAIL(SDB_INVALID,
+                    "keyspace \"%s\" is %s and cannot be converted: copy it to a keyspace created "
+                    "with the other engine",
+                    keyspace->name, keyspace->lsm ? "an LSM tree" : "a B+tree");
     TRY(sdb__keyspace_alive(keyspace));
     return keyspace->lsm ? sdb__keyspace_change(keyspace, OP_STRATEGY, engine - SDB_ENGINE_LSM)
                          : SDB_OK;

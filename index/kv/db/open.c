@@ -294,10 +294,14 @@ static sdb_status lock_file(sdb_db *db)
 
     if (status != SDB_BUSY) return status;
     if (holder > 0)
-        return FAIL(SDB_BUSY, "%s is open in process %" PRId64 ": end that process, or go through "
-                    "it", db->path, holder);
-    return FAIL(SDB_BUSY, "%s is open in another process: end that process, or go through it",
-                db->path);
+        return FAIL(SDB_BUSY,
+                    "%s is open in process %" PRId64
+                    ": stop that process, or access the database through it",
+                    db->path, holder);
+    return FAIL(
+        SDB_BUSY,
+        "%s is open in another process: stop that process, or access the database through it",
+        db->path);
 }
 
 /* The file has no database in it yet. */
@@ -306,7 +310,7 @@ static sdb_status open_empty(sdb_db *db)
     const unsigned flags = db->options.flags;
 
     if ((flags & (SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST)) && !(flags & SDB_OPEN_EMPTY_OK))
-        return FAIL(SDB_INVALID, "%s is empty: it is no sdb database yet", db->path);
+        return FAIL(SDB_INVALID, "%s is empty: no database has been created in it yet", db->path);
     return db->readonly ? run_in_memory(db, make_database) : make_with_marker(db);
 }
 
@@ -325,12 +329,12 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     if (db->owns_io) sdb__io_inherit_access(db->io, db->file);
     if ((flags & SDB_OPEN_READONLY_FALLBACK) && !db->readonly &&
         sdb__io_is_write_protected(db->io, db->wal_folder))
-        return FAIL(SDB_READONLY, "%s: its folder is write-protected", db->path);
+        return FAIL(SDB_READONLY, "%s: its directory is write-protected", db->path);
     TRY(lock_file(db));
     TRY(sdb__io_size(db->file, &bytes));
     TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
     if (bytes == 0 || birth == BIRTH_CUT) return open_empty(db);
-    if (flags & SDB_OPEN_MUST_MAKE) return FAIL(SDB_EXISTS, "%s exists already", db->path);
+    if (flags & SDB_OPEN_MUST_MAKE) return FAIL(SDB_EXISTS, "%s already exists", db->path);
     if (in_memory) return run_in_memory(db, open_database);
     status = open_database(db);
     if (status == SDB_FULL || (status == SDB_IO && sdb_errno() == ENOSPC)) return SDB_END;
@@ -370,7 +374,7 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
     if (status == SDB_OK && !io) {
         db->is_memory = strcmp(path, ":memory:") == 0;
         if (db->is_memory && filled->archive_folder)
-            status = FAIL(SDB_INVALID, ":memory: has no log that could be archived");
+            status = FAIL(SDB_INVALID, ":memory: has no log to archive");
     }
     if (status == SDB_OK && !io) {
         status = db->is_memory ? sdb__io_new_memory(db->allocator, &io)
@@ -498,7 +502,7 @@ sdb_status sdb_checkpoint(sdb_db *db)
     if (!db) return FAIL(SDB_INVALID, "sdb_checkpoint: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly)
-        return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+        return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     return sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
 }
 
@@ -582,8 +586,9 @@ sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *pat
     options.flags = SDB_OPEN_READONLY | SDB_OPEN_NO_THREADS;
     options.allocator = allocator;
     TRY(sdb_open(path, &options, &db));
-    status = sdb__db_is_unused(db) ? sdb__io_remove(db->io, path)
-                                   : FAIL(SDB_EXISTS, "%s is there, and has been written to", path);
+    status = sdb__db_is_unused(db)
+                 ? sdb__io_remove(db->io, path)
+                 : FAIL(SDB_EXISTS, "%s already exists and has been written to", path);
     ASIDE(sdb_close(db));
     return status;
 }

@@ -47,7 +47,7 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
 
     if (given) {
         if (given->size < sizeof(size_t) + sizeof(unsigned))
-            return FAIL(SDB_INVALID, "options: size is not set: begin with SDB_OPTIONS_INIT");
+            return FAIL(SDB_INVALID, "options: size is not set: initialize with SDB_OPTIONS_INIT");
         memcpy(&o, given, given->size < sizeof o ? given->size : sizeof o);
     }
     o.size = sizeof o;
@@ -67,35 +67,43 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
     if (!o.allocator) o.allocator = &sdb__mem_default;
     if (o.page_size < PAGE_SIZE_LEAST || o.page_size > PAGE_SIZE_MOST ||
         (o.page_size & (o.page_size - 1)) != 0)
-        return FAIL(SDB_INVALID, "options: page size %u: it must be a power of two from %d to %d",
+        return FAIL(SDB_INVALID,
+                    "options: page size %u is invalid: it must be a power of two from %d to %d",
                     o.page_size, PAGE_SIZE_LEAST, PAGE_SIZE_MOST);
     if (o.cache_bytes < megabyte)
-        return FAIL(SDB_INVALID, "options: a cache of %" PRIu64 " bytes: it must have at least "
-                    "1 MiB", o.cache_bytes);
+        return FAIL(SDB_INVALID,
+                    "options: a cache of %" PRIu64 " bytes is too small: it must be at least 1 MiB",
+                    o.cache_bytes);
     if (o.log_limit_bytes < megabyte)
-        return FAIL(SDB_INVALID, "options: a log limit of %" PRIu64 " bytes: it must be at least "
-                    "1 MiB", o.log_limit_bytes);
+        return FAIL(SDB_INVALID,
+                    "options: a log limit of %" PRIu64
+                    " bytes is too small: it must be at least 1 MiB",
+                    o.log_limit_bytes);
     if (o.txn_memory_bytes < TXN_MEMORY_LEAST)
-        return FAIL(SDB_INVALID, "options: %" PRIu64 " bytes of memory for a transaction: it must "
-                    "be at least 4 KiB", o.txn_memory_bytes);
+        return FAIL(SDB_INVALID,
+                    "options: a transaction memory limit of %" PRIu64
+                    " bytes is too small: it must be at least 4 KiB",
+                    o.txn_memory_bytes);
     if (o.lsm_memory_bytes < TXN_MEMORY_LEAST)
-        return FAIL(SDB_INVALID, "options: %" PRIu64 " bytes of memory for what LSM keyspaces "
-                    "gather: it must be at least 4 KiB", o.lsm_memory_bytes);
+        return FAIL(SDB_INVALID,
+                    "options: a memtable limit of %" PRIu64
+                    " bytes is too small: it must be at least 4 KiB",
+                    o.lsm_memory_bytes);
     if (o.merge_threads > LSM_PARTS_MOST)
-        return FAIL(SDB_INVALID, "options: %u threads to merge with: at most %d", o.merge_threads,
-                    LSM_PARTS_MOST);
+        return FAIL(SDB_INVALID, "options: %u compaction threads exceed the maximum of %d",
+                    o.merge_threads, LSM_PARTS_MOST);
     if (o.scan_threads > SCAN_THREADS_MOST)
-        return FAIL(SDB_INVALID, "options: %u threads to read with: at most %d", o.scan_threads,
-                    SCAN_THREADS_MOST);
+        return FAIL(SDB_INVALID, "options: %u read threads exceed the maximum of %d",
+                    o.scan_threads, SCAN_THREADS_MOST);
     if (o.durability > SDB_DURABILITY_NONE || o.durability < SDB_DURABILITY_DEFAULT)
-        return FAIL(SDB_INVALID, "options: durability %d is unknown", (int)o.durability);
+        return FAIL(SDB_INVALID, "options: unknown durability %d", (int)o.durability);
     if (o.cache_policy > SDB_CACHE_TINYLFU || o.cache_policy < SDB_CACHE_DEFAULT)
-        return FAIL(SDB_INVALID, "options: cache policy %d is unknown", (int)o.cache_policy);
+        return FAIL(SDB_INVALID, "options: unknown cache policy %d", (int)o.cache_policy);
     if (o.log_compression != SDB_COMPRESSION_NONE && o.log_compression != SDB_COMPRESSION_LZ4)
-        return FAIL(SDB_INVALID, "options: the log can be compressed with LZ4 or not at all, not "
-                    "with %d", (int)o.log_compression);
+        return FAIL(SDB_INVALID, "options: log compression must be LZ4 or none, got %d",
+                    (int)o.log_compression);
     if (o.archive_folder && !*o.archive_folder)
-        return FAIL(SDB_INVALID, "options: the archive folder's name is empty");
+        return FAIL(SDB_INVALID, "options: the archive directory name is empty");
     if (!o.allocator->resize)
         return FAIL(SDB_INVALID, "options: the allocator has no resize function");
     TRY(sdb__merge_judge_options(&o));

@@ -38,7 +38,8 @@ static sdb_status find(struct lease *l, sdb_cursor *cursor)
 
     for (; status == SDB_OK; status = sdb_cursor_next(cursor, &key, &owner)) {
         if (key.size != KEY_SIZE)
-            return FAIL(SDB_INVALID, "keyspace \"%s\" has a key of %zu bytes, which is no lease's",
+            return FAIL(SDB_INVALID,
+                        "keyspace \"%s\" has a key of %zu bytes that is not a lease key",
                         l->keyspace->name, key.size);
         l->number = be16toh(get_u16(key.data));
         if (owner.size == l->owner.size && memcmp(owner.data, l->owner.data, owner.size) == 0)
@@ -69,9 +70,11 @@ static sdb_status take(sdb_txn *txn, void *context)
 
     if (status != SDB_OK && status != SDB_NOTFOUND) return status;
     if (l->number > l->most)
-        return FAIL(SDB_LIMIT, status == SDB_OK ? "the owner has number %u of keyspace \"%s\", "
-                    "which is too great: give it back" : "all numbers below %u of keyspace \"%s\" "
-                    "are taken", l->number, l->keyspace->name);
+        return FAIL(SDB_LIMIT,
+                    status == SDB_OK ? "the owner holds number %u in keyspace \"%s\", which "
+                                       "exceeds the maximum: release it first"
+                                     : "all lease numbers below %u in keyspace \"%s\" are taken",
+                    l->number, l->keyspace->name);
     l->until_ms = l->ms < UINT64_MAX - now_ms ? now_ms + l->ms : UINT64_MAX;
     return sdb_put_expiring(txn, l->keyspace, key_of(l->number, data), l->owner, l->until_ms);
 }
@@ -83,7 +86,7 @@ static sdb_status give(sdb_txn *txn, void *context)
     sdb_status status = find_in(txn, l);
 
     if (status == SDB_NOTFOUND)
-        return FAIL(SDB_NOTFOUND, "the owner has no number of keyspace \"%s\"", l->keyspace->name);
+        return FAIL(SDB_NOTFOUND, "the owner holds no lease in keyspace \"%s\"", l->keyspace->name);
     TRY(status);
     return sdb_del(txn, l->keyspace, key_of(l->number, data));
 }
@@ -91,9 +94,9 @@ static sdb_status give(sdb_txn *txn, void *context)
 /* In the caller's transaction, or in one of its own. */
 static sdb_status run(sdb_txn *txn, sdb_txn_fn fn, struct lease *l)
 {
-    if (!l->keyspace || !l->owner.data) return FAIL(SDB_INVALID, "a lease: an argument is NULL");
+    if (!l->keyspace || !l->owner.data) return FAIL(SDB_INVALID, "lease: an argument is NULL");
     if (!l->owner.size || l->owner.size > OWNER_MOST)
-        return FAIL(SDB_INVALID, "the owner of a lease has a name of 1 to %d bytes, not %zu",
+        return FAIL(SDB_INVALID, "a lease owner name must have 1 to %d bytes, got %zu",
                     OWNER_MOST, l->owner.size);
     return txn ? fn(txn, l) : sdb_txn_run(l->keyspace->db, SDB_TXN_WRITE, fn, l, 0);
 }
@@ -104,8 +107,10 @@ sdb_status sdb_lease_take(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice owner,
     struct lease l = {.keyspace = keyspace, .owner = owner, .most = most, .ms = ms};
 
     if (!out_number || !ms || most > NUMBER_MOST)
-        return FAIL(SDB_INVALID, "sdb_lease_take: %s", !out_number ? "out_number is NULL"
-                    : !ms ? "a lease of no time" : "numbers end at 65535");
+        return FAIL(SDB_INVALID, "sdb_lease_take: %s",
+                    !out_number ? "out_number is NULL"
+                    : !ms       ? "the lease duration must not be 0"
+                                : "the maximum lease number is 65535");
     TRY(run(txn, take, &l));
     *out_number = l.number;
     if (out_until_ms) *out_until_ms = l.until_ms;

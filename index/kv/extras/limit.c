@@ -109,8 +109,8 @@ sdb_status sdb_limit_take(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
     if (!keyspace || !rate || !out_passes)
         return FAIL(SDB_INVALID, "sdb_limit_take: an argument is NULL");
     wrong = sdb__rate_judge(rate);
-    if (!wrong && rate->period_ns < SDB_MS_NS) wrong = "its period is at least a millisecond";
-    if (wrong) return FAIL(SDB_INVALID, "the rate of a limit: %s", wrong);
+    if (!wrong && rate->period_ns < SDB_MS_NS) wrong = "the period must be at least 1 ms";
+    if (wrong) return FAIL(SDB_INVALID, "invalid rate limit: %s", wrong);
     TRY(txn ? ask(txn, &a) : sdb_txn_run(keyspace->db, SDB_TXN_WRITE, ask, &a, 0));
     *out_passes = a.passes;
     if (out_answer) *out_answer = a.answer;

@@ -81,8 +81,10 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
     db = keyspace->db;
     TRY(sdb__txn_may_change(NULL, keyspace, (sdb_slice){NULL, 0}, (sdb_slice){NULL, 0}));
     if (!keyspace->lsm)
-        return FAIL(SDB_INVALID, "keyspace \"%s\" is a B+tree; only an LSM keyspace takes loads: "
-                    "use transactions", keyspace->name);
+        return FAIL(
+            SDB_INVALID,
+            "keyspace \"%s\" is a B+tree; bulk loads need an LSM keyspace: use transactions",
+            keyspace->name);
     load = sdb__mem_zalloc(db->allocator, 1, sizeof *load);
     if (!load) return SDB_NOMEM;
     (void)pthread_mutex_lock(&db->commit_lock);
@@ -118,8 +120,9 @@ static sdb_status add_large(sdb_load *load, const struct kv_op *op)
     uint64_t most = load->keyspace->db->options.txn_memory_bytes;
 
     if (load->writes.bytes + op->value.size > most)
-        return FAIL(SDB_LIMIT, "the values of this load that are too large for a page come to more "
-                    "than %llu bytes: raise txn_memory_bytes, or use transactions",
+        return FAIL(SDB_LIMIT,
+                    "the large values of this bulk load exceed %llu bytes: raise txn_memory_bytes, "
+                    "or use transactions",
                     (unsigned long long)most);
     return sdb__writes_add_timed(&load->writes, op, true);
 }
@@ -164,9 +167,10 @@ sdb_status sdb_load_put_expiring(sdb_load *load, sdb_slice key, sdb_slice value,
     }
     op.keyspace = load->keyspace->tree.id;
     if (load->count && compare_keys(op.key, view(&load->last)) <= 0)
-        return FAIL(SDB_INVALID, "entry %llu of the load does not come behind the one before it: a "
-                    "load takes keys in ascending order, each once",
-                    (unsigned long long)load->count + 1);
+        return FAIL(
+            SDB_INVALID,
+            "entry %llu of the bulk load is out of order: keys must be unique and ascending",
+            (unsigned long long)load->count + 1);
     status = add(load, &op);
     if (status != SDB_OK) load->failed = true;
     return status;
@@ -284,7 +288,7 @@ static sdb_status commit(sdb_load *load)
     sdb_status status;
 
     if (load->failed)
-        return FAIL(SDB_INVALID, "the load has failed before: nothing was loaded");
+        return FAIL(SDB_INVALID, "the bulk load failed earlier: nothing was loaded");
     if (load->logged) {
         status = sdb_txn_commit(load->logged);
         load->logged = NULL;
@@ -319,7 +323,7 @@ void sdb_load_abort(sdb_load *load)
 
 static sdb_status bad_load(const sdb_db *db, const char *what)
 {
-    return FAIL(SDB_CORRUPT, "%s: the log has a load %s: restore a backup", db->path, what);
+    return FAIL(SDB_CORRUPT, "%s: the log has a bulk load %s: restore a backup", db->path, what);
 }
 
 /* Takes over the table that an entry describes, as the next of a run. */
@@ -376,7 +380,7 @@ sdb_status sdb__apply_load(sdb_keyspace *keyspace, struct bytes value, uint64_t 
     size_t count;
     sdb_status status;
 
-    if (!lsm || !count_tables(value, &count)) return bad_load(db, "of no known form");
+    if (!lsm || !count_tables(value, &count)) return bad_load(db, "in an unknown format");
     TRY(sdb__lsm_is_empty(db, &keyspace->tree, &empty));
     /* the commit's other operations come before */
     if (!empty) TRY(sdb__lsm_freeze(lsm, commit, NULL));

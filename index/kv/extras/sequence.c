@@ -42,8 +42,9 @@ static sdb_status read_free(sdb_txn *txn, const sdb_sequence *s, uint64_t *out_f
     if (status == SDB_NOTFOUND) return SDB_OK;
     if (status != SDB_OK) return status;
     if (value.size != VALUE_SIZE)
-        return FAIL(SDB_INVALID, "a value of %zu bytes in keyspace \"%s\" is no sequence's: that "
-                    "has 8", value.size, s->keyspace->name);
+        return FAIL(SDB_INVALID,
+                    "a value of %zu bytes in keyspace \"%s\" is not a sequence: expected 8 bytes",
+                    value.size, s->keyspace->name);
     *out_free = get_u64(value.data);
     return SDB_OK;
 }

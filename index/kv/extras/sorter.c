@@ -108,8 +108,9 @@ static sdb_status write_run(struct sorter *s)
     spill->next_seq = run.end_seq;
     s->ops.size = s->count = 0;
     if (spill->bytes > s->file_bytes)
-        return FAIL(SDB_LIMIT, "the statement needs more than %llu bytes of the database file to "
-                    "sort, group or join in: have it do less, or raise file_bytes",
+        return FAIL(SDB_LIMIT,
+                    "the statement needs more than %llu bytes of temporary space in the database "
+                    "file to sort, group or join: process fewer rows, or raise file_bytes",
                     (unsigned long long)s->file_bytes);
     return sdb__spill_compact(spill, true);
 }
@@ -135,8 +136,9 @@ sdb_status sdb__sorter_add(struct sorter *s, sdb_slice key, sdb_slice value)
     uint8_t *to;
 
     if (value.size > SDB_VALUE_MAX)
-        return FAIL(SDB_LIMIT, "a row of %zu bytes is too large to be sorted or grouped outside of "
-                    "memory: raise memory_bytes", value.size);
+        return FAIL(SDB_LIMIT,
+                    "a row of %zu bytes is too large to sort or group on disk: raise memory_bytes",
+                    value.size);
     TRY(sdb__sorter_key(s, key, &key));
     need = OP_HEAD_MOST + key.size + value.size;
     if (s->ops.size + need + (s->count + 1) * sizeof(struct placed) > s->memory_bytes)

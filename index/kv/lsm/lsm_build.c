@@ -138,8 +138,10 @@ sdb_status sdb__lsm_build_add(struct lsm_build *b, struct bytes key, enum node_k
     uint64_t expiry;
 
     if (b->tree.open && compare_keys(last, key) >= 0)
-        return FAIL(SDB_CORRUPT, "%s: tables of keyspace \"%s\" are out of order: run sdb check, "
-                    "restore a backup", b->keyspace->db->path, b->keyspace->name);
+        return FAIL(
+            SDB_CORRUPT,
+            "%s: tables of keyspace \"%s\" are out of order: run sdb check, then restore a backup",
+            b->keyspace->db->path, b->keyspace->name);
     if (b->bytes + b->shorter >= sdb__lsm_table_bytes(b->keyspace->db)) {
         size_t size = separator_size(last, key);
 

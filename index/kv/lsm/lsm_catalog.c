@@ -85,7 +85,7 @@ const char *sdb__lsm_parse(struct bytes key, struct bytes value, struct lsm_tabl
 
     if (key.size != 9 || flags > ENTRY_KNOWN || value.size < head ||
         value.size > head + LSM_LOWER_MOST)
-        return "has no known form";
+        return "has an unknown format";
     *out = (struct lsm_table){.tree = {.root = get_u64(value.data),
                                        .id = be32toh(get_u32(key.data + 1)),
                                        .plain = flags & ENTRY_PLAIN},
@@ -103,8 +103,8 @@ const char *sdb__lsm_parse(struct bytes key, struct bytes value, struct lsm_tabl
         out->stale_ms = get_u64(value.data + LSM_ENTRY_HEAD + 8);
     }
     memcpy(out->lower, value.data + head, out->lower_size);
-    if (out->number >= LSM_NUMBERS || out->run >= LSM_NUMBERS) return "has an impossible number";
-    return out->level < LSM_LEVELS ? NULL : "has an impossible level";
+    if (out->number >= LSM_NUMBERS || out->run >= LSM_NUMBERS) return "has an invalid id";
+    return out->level < LSM_LEVELS ? NULL : "has an invalid level";
 }
 
 const char *sdb__lsm_read(uint32_t keyspace, uint32_t number, struct bytes value,
@@ -188,8 +188,10 @@ struct found {
 
 static sdb_status damaged(sdb_db *db, const char *what)
 {
-    return FAIL(SDB_CORRUPT, "%s: the catalog of keyspaces is damaged (a table %s): run sdb check, "
-                "restore a backup", db->path, what);
+    return FAIL(SDB_CORRUPT,
+                "%s: the keyspace catalog is corrupt (an LSM table %s): run sdb check, then "
+                "restore a backup",
+                db->path, what);
 }
 
 static sdb_status take_entry(sdb_db *db, struct found *found, struct bytes key, struct bytes value)
@@ -199,7 +201,7 @@ static sdb_status take_entry(sdb_db *db, struct found *found, struct bytes key, 
     sdb_keyspace *keyspace = wrong ? NULL : sdb__keyspace_by_id(db, entry.tree.id);
 
     if (wrong) return damaged(db, wrong);
-    if (!keyspace || !keyspace->lsm) return damaged(db, "is of no keyspace");
+    if (!keyspace || !keyspace->lsm) return damaged(db, "belongs to no keyspace");
     TRY(sdb__mem_reserve(db->allocator, &found->tables, &found->capacity, found->count + 1,
                          sizeof *found->tables));
     table = sdb__mem_alloc(db->allocator, sizeof *table);
@@ -370,7 +372,7 @@ static sdb_status find_large(sdb_db *db)
         TRY(sdb__btree_get(&db->catalog, figures_key(lsm, room), take_figures, lsm));
         lsm->large = sdb__keyspace_by_id(db, db->keyspaces[i]->tree.id | LSM_LARGE);
         if (!lsm->large || atomic_load(&lsm->large->dropped))
-            status = damaged(db, "has no place for large values");
+            status = damaged(db, "has no tree for large values");
         if (status == SDB_OK)
             status = sdb__lsm_is_empty(db, &lsm->large->tree, &empty);
         atomic_store(&lsm->has_large, !empty);

@@ -147,7 +147,7 @@ static sdb_status tell(const struct lsm_merge *m)
     if (!watch) return SDB_OK;
     done = atomic_load(&m->lsm->merged_bytes) - watch->before + atomic_load(&m->built);
     if (!watch->fn(watch->context, done, watch->total < done ? done : watch->total)) return SDB_OK;
-    return FAIL(SDB_CANCELLED, "merging was cancelled; what was merged stays so");
+    return FAIL(SDB_CANCELLED, "compaction was cancelled; completed work is kept");
 }
 
 /* Whether there is a reason to go on. */

@@ -132,7 +132,7 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_compact: keyspace is NULL");
     db = keyspace->db;
     TRY(sdb__db_alive(db));
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (!MUTANT(dropped_keyspace_is_frozen)) TRY(sdb__keyspace_alive(keyspace));
     if (!keyspace->lsm) return SDB_OK;

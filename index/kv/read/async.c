@@ -202,7 +202,7 @@ sdb_status sdb_get_queue_open(sdb_db *db, unsigned depth, sdb_get_queue **out_qu
 
     if (!db || !out_queue) return FAIL(SDB_INVALID, "sdb_get_queue_open: an argument is NULL");
     if (depth == 0 || depth > SDB_GET_QUEUE_DEPTH_MAX)
-        return FAIL(SDB_INVALID, "a get queue has a depth of 1 to %u, not %u",
+        return FAIL(SDB_INVALID, "get queue depth must be between 1 and %u, got %u",
                     SDB_GET_QUEUE_DEPTH_MAX, depth);
     TRY(sdb__db_alive(db));
     q = sdb__mem_zalloc(db->allocator, 1, sizeof *q + depth * sizeof *q->gets);
@@ -232,12 +232,14 @@ sdb_status sdb_get_async(sdb_get_queue *q, sdb_keyspace *keyspace, sdb_slice key
     if (!q || !keyspace || (!buffer && capacity))
         return FAIL(SDB_INVALID, "sdb_get_async: an argument is NULL");
     if (keyspace->db != q->db)
-        return FAIL(SDB_INVALID, "keyspace \"%s\" is of another database than the queue",
+        return FAIL(SDB_INVALID, "keyspace \"%s\" belongs to a different database than the queue",
                     keyspace->name);
     TRY(sdb__db_alive(q->db));
     TRY(sdb__key_judge(key));
     if (q->out == q->depth)
-        return FAIL(SDB_BUSY, "all %u reads of the queue are out: wait for some", q->depth);
+        return FAIL(SDB_BUSY,
+                    "the get queue is full with %u pending reads: wait for some to complete",
+                    q->depth);
     get = q->idle.first;
     get->key.size = 0;
     TRY(sdb__buffer_append(q->db->allocator, &get->key, key.data, key.size));

@@ -104,8 +104,10 @@ static sdb_status read_extent(sdb_keyspace *keyspace, struct bytes key, struct r
         if (status == SDB_OK) r->value->size = (size_t)r->extent.size;
         if (status == SDB_CORRUPT) TRY(sdb__btree_get(&keyspace->tree, key, take_value, r));
         if (status == SDB_CORRUPT && !(r->found && r->is_extent))
-            return FAIL(SDB_CORRUPT, "%s: a large value has gone while it was read: run sdb check, "
-                        "restore a backup", keyspace->db->path);
+            return FAIL(SDB_CORRUPT,
+                        "%s: a large value disappeared while being read: run sdb check, then "
+                        "restore a backup",
+                        keyspace->db->path);
     } while (status == SDB_CORRUPT && r->extent.place != place);
     return status;
 }
@@ -188,7 +190,8 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
     if (!txn->has_snapshot)
         return FAIL(SDB_INVALID, "a batch cannot read: begin the transaction with SDB_TXN_WRITE");
     if (keyspace->db != txn->db)
-        return FAIL(SDB_INVALID, "keyspace \"%s\" is of another database than the transaction",
+        return FAIL(SDB_INVALID,
+                    "keyspace \"%s\" belongs to a different database than the transaction",
                     keyspace->name);
     if (dropped && txn->snapshot.commit >= dropped)
         return sdb__keyspace_gone(keyspace);
@@ -198,7 +201,7 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
 sdb_status sdb__key_judge(sdb_slice key)
 {
     if (key.size <= SDB_KEY_MAX) return SDB_OK;
-    return FAIL(SDB_LIMIT, "a key has at most %u bytes; this one has %zu", SDB_KEY_MAX, key.size);
+    return FAIL(SDB_LIMIT, "a key can have at most %u bytes, got %zu", SDB_KEY_MAX, key.size);
 }
 
 /* The value of a key that the transaction has merged into. */
@@ -325,7 +328,8 @@ sdb_status sdb__copy_end(struct copying *c, sdb_status status, size_t *out_size)
     if (!c->found) return SDB_NOTFOUND;
     *out_size = c->size;
     if (c->size > c->capacity)
-        return FAIL(SDB_LIMIT, "the value has %zu bytes, the buffer %zu", c->size, c->capacity);
+        return FAIL(SDB_LIMIT, "the value has %zu bytes, but the buffer holds only %zu", c->size,
+                    c->capacity);
     return SDB_OK;
 }
 

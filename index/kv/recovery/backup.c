@@ -110,9 +110,10 @@ static void note_extents(struct copy *c, struct node n)
 static sdb_status damaged(struct copy *c, const char *what, uint64_t id, uint64_t place,
                           const char *wrong)
 {
-    return FAIL(SDB_CORRUPT, "%s: %s %" PRIu64 " at byte %" PRIu64 " is damaged (%s): run sdb "
-                "check; an older backup may have it", c->db->path, what, id, place_offset(place),
-                wrong);
+    return FAIL(SDB_CORRUPT,
+                "%s: %s %" PRIu64 " at byte %" PRIu64
+                " is corrupt (%s): run sdb check; an older backup may have it",
+                c->db->path, what, id, place_offset(place), wrong);
 }
 
 /* Judges a page that was read, and notes what it names; its bytes stay as they are in the file. */
@@ -122,7 +123,7 @@ static sdb_status judge_page(struct copy *c, const struct io_op *op, uint64_t id
     uint8_t *page = op->memory;
     const char *wrong = NULL;
 
-    if (op->done < op->size) return damaged(c, "page", id, entry.place, "the file ends in it");
+    if (op->done < op->size) return damaged(c, "page", id, entry.place, "the file is truncated");
     if (sdb__digest(page, op->size, 0) != entry.checksum)
         return damaged(c, "page", id, entry.place, "checksum");
     if (place_kind(entry.place) == PLACE_PACKED) {
@@ -345,7 +346,7 @@ sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn
 
     if (!db || !path || !*path) return FAIL(SDB_INVALID, "sdb_backup: an argument is missing");
     if (strcmp(path, ":memory:") == 0)
-        return FAIL(SDB_INVALID, "sdb_backup: a backup goes to a file, not to :memory:");
+        return FAIL(SDB_INVALID, "sdb_backup: the destination must be a file, not :memory:");
     TRY(sdb__db_alive(db));
     c.io = db->io;
     if ((db->parent ? db->parent : db)->owns_io) { /* its backend's paths are fixed by now */

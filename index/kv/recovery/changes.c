@@ -83,8 +83,10 @@ static sdb_status judge_place(sdb_db *db, uint64_t *from_lsn)
     look_at_log(db, &first, &end);
     if (*from_lsn == 0) *from_lsn = end;
     if (*from_lsn > end || *from_lsn % 8)
-        return FAIL(SDB_INVALID, "LSN %" PRIu64 " is no place in the log of %s, which ends at "
-                    "%" PRIu64, *from_lsn, db->path, end);
+        return FAIL(SDB_INVALID,
+                    "LSN %" PRIu64
+                    " is not a valid position in the log of %s, which ends at %" PRIu64,
+                    *from_lsn, db->path, end);
     if (*from_lsn < first)
         return FAIL(SDB_NOTFOUND, "LSN %" PRIu64 " of the log of %s has been removed: the oldest "
                     "is %" PRIu64, *from_lsn, db->path, first);
@@ -101,7 +103,7 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     TRY(sdb__db_alive(db));
     if (db->is_memory) return FAIL(SDB_INVALID, ":memory: has no log to read changes from");
     if (db->readonly)
-        return FAIL(SDB_READONLY, "%s is open for reading only: nobody changes it", db->path);
+        return FAIL(SDB_READONLY, "%s is open read-only, so it has no changes to stream", db->path);
     c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;
     c->db = db;
@@ -205,8 +207,10 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
         size_t step = sdb__op_read(here, end, &op);
 
         if (step == 0)
-            return FAIL(SDB_CORRUPT, "the commit at LSN %" PRIu64 " of the log of %s holds "
-                        "something that is no operation", c->part.part.lsn, c->db->path);
+            return FAIL(SDB_CORRUPT,
+                        "the commit at LSN %" PRIu64
+                        " of the log of %s contains an invalid operation",
+                        c->part.part.lsn, c->db->path);
         here += step;
         if (op.superseded || op.code == OP_REAP || op.code == OP_STRATEGY)
             continue; /* that changes nothing for anybody */
@@ -318,15 +322,19 @@ static sdb_status look_whole(sdb_changes *c, struct wal *wal, sdb_committed *out
     sdb_status status;
 
     if (c->within)
-        return FAIL(SDB_INVALID, "the commit at LSN %" PRIu64 " is being taken in parts: take "
-                    "them up to the last one", c->part.part.lsn);
+        return FAIL(SDB_INVALID,
+                    "the commit at LSN %" PRIu64
+                    " is being read in parts: read its remaining parts first",
+                    c->part.part.lsn);
     TRY(read_part(c, wal));
     status = list_whole(c, wal, SDB_CHANGES_WHOLE_MAX, &count);
     if (status != SDB_OK) rewind_commit(c);
     if (status == SDB_LIMIT)
-        return FAIL(SDB_LIMIT, "the commit at LSN %" PRIu64 " of the log of %s is larger than %zu "
-                    "MiB: take it in parts, with sdb_changes_next_part", c->part.part.lsn,
-                    c->db->path, SDB_CHANGES_WHOLE_MAX >> 20);
+        return FAIL(
+            SDB_LIMIT,
+            "the commit at LSN %" PRIu64
+            " of the log of %s is larger than %zu MiB: read it in parts with sdb_changes_next_part",
+            c->part.part.lsn, c->db->path, SDB_CHANGES_WHOLE_MAX >> 20);
     TRY(status);
     c->at = NULL;
     c->resume = c->part.next_lsn;

@@ -30,11 +30,11 @@ static sdb_status judge_name(const char *name)
 
     if (!*name) return FAIL(SDB_INVALID, "a snapshot needs a name");
     if (strlen(name) > SDB_SNAPSHOT_NAME_MAX)
-        return FAIL(SDB_LIMIT, "a snapshot's name has at most %u bytes; this one has %zu",
+        return FAIL(SDB_LIMIT, "a snapshot name can have at most %u bytes, got %zu",
                     SDB_SNAPSHOT_NAME_MAX, strlen(name));
     wrong = sdb__keyspace_judge_name((struct bytes){(const uint8_t *)name, strlen(name)});
     if (wrong)
-        return FAIL(SDB_INVALID, "a snapshot's name must be UTF-8 without control characters");
+        return FAIL(SDB_INVALID, "a snapshot name must be UTF-8 without control characters");
     return SDB_OK;
 }
 
@@ -43,9 +43,11 @@ static sdb_status change(sdb_db *db, const char *name, enum checkpoint_kind kind
     if (!db || !name) return FAIL(SDB_INVALID, "sdb_snapshot: an argument is NULL");
     TRY(sdb__db_alive(db));
     if (db->parent)
-        return FAIL(SDB_READONLY, "%s is open as of a snapshot: make and drop them with the "
-                    "database itself", db->path);
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+        return FAIL(SDB_READONLY,
+                    "%s is open as of a snapshot: create and drop snapshots through the database's "
+                    "own handle",
+                    db->path);
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (kind == CHECKPOINT_KEEP) TRY(judge_name(name));
     return sdb__db_checkpoint_kind(db, kind, name);
 }
@@ -89,8 +91,8 @@ static sdb_status count_in(sdb_db *db)
     if (!full) db->opened++;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     if (!full) return SDB_OK;
-    return FAIL(SDB_LIMIT, "%s: %u snapshots are open, and there cannot be more at once: close "
-                "some", db->path, SDB_SNAPSHOTS_OPEN_MAX);
+    return FAIL(SDB_LIMIT, "%s already has the maximum of %u open snapshots: close some", db->path,
+                SDB_SNAPSHOTS_OPEN_MAX);
 }
 
 static void count_out(sdb_db *db)

@@ -63,8 +63,7 @@ static sdb_status tell(sdb_db *db, sdb_phase phase, uint64_t done, uint64_t tota
     const sdb_options *options = &db->options;
 
     if (options->progress && options->progress(options->progress_context, phase, done, total) != 0)
-        return FAIL(SDB_CANCELLED, "%s: opening was cancelled while it was being recovered: open "
-                    "it again", db->path);
+        return FAIL(SDB_CANCELLED, "%s: recovery was cancelled: open the database again", db->path);
     return SDB_OK;
 }
 
@@ -88,7 +87,7 @@ static sdb_status give(struct recovery *r)
 {
     (void)sdb_queue_put(r->full, &r->filling, 1, SDB_FOREVER);
     if (sdb_queue_take(r->empty, &r->filling, 1, SDB_FOREVER)) return SDB_OK;
-    return FAIL(SDB_CANCELLED, "applying the log has ended");
+    return FAIL(SDB_CANCELLED, "log replay has stopped");
 }
 
 static sdb_status apply(struct recovery *r, struct recover_batch *batch)
@@ -134,8 +133,9 @@ static sdb_status gather_ops(struct recovery *r, const uint8_t *ops, size_t size
     bool keyed;
 
     if (sdb__recover_batch_judge(ops, size, &keyed, &count) != SDB_OK)
-        return FAIL(SDB_CORRUPT, "%s: commit %" PRIu64 " holds something that is no operation: "
-                    "restore a backup", r->db->path, r->body.commit);
+        return FAIL(SDB_CORRUPT,
+                    "%s: commit %" PRIu64 " contains an invalid operation: restore a backup",
+                    r->db->path, r->body.commit);
     if (is_full(r, size) || !keyed) TRY(hand_over(r));
     batch = r->filling;
     TRY(sdb__recover_batch_take(batch, r->body.commit, r->body.time_ms, ops, size,
@@ -153,8 +153,10 @@ static sdb_status gather(void *context, const struct wal_part *part)
     if (part->first && part->size >= BODY_HEAD && r->body.commit == r->last_commit + 1) {
         if (is_beyond(r->what, part->lsn, &r->body)) return SDB_END;
     } else if (part->first) {
-        return FAIL(SDB_CORRUPT, "%s: the log at %" PRIu64 " does not go on from commit %" PRIu64
-                    ": restore a backup", r->what->folders[0], part->lsn, r->last_commit);
+        return FAIL(SDB_CORRUPT,
+                    "%s: the log at LSN %" PRIu64 " does not continue from commit %" PRIu64
+                    ": restore a backup",
+                    r->what->folders[0], part->lsn, r->last_commit);
     }
     if (status == SDB_CORRUPT)
         return FAIL(SDB_CORRUPT, "%s: commit %" PRIu64 " %s: restore a backup", r->db->path,
@@ -268,9 +270,11 @@ static sdb_status run(struct recovery *r)
 static sdb_status log_trouble(sdb_db *db, sdb_status status)
 {
     if (status == SDB_NOTFOUND)
-        return FAIL(SDB_CORRUPT, "%s was not closed cleanly, and its log %s is missing or is not "
-                    "its own: put it back, or open with the log discarded (commits since the "
-                    "last checkpoint are then lost)", db->path, db->old_log.folder);
+        return FAIL(SDB_CORRUPT,
+                    "%s was not closed cleanly, and its log %s is missing or belongs to another "
+                    "database: put the log back, or open with the log discarded (commits since the "
+                    "last checkpoint are then lost)",
+                    db->path, db->old_log.folder);
     return status;
 }
 

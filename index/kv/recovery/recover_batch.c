@@ -166,7 +166,7 @@ static sdb_status apply_by_key(sdb_db *db, const struct recover_batch *batch,
     }
     sdb__btree_run_end(&run);
     if (status != SDB_OK || !broken) return status;
-    return FAIL(SDB_CORRUPT, "%s: a commit of the log cannot be applied: restore a backup",
+    return FAIL(SDB_CORRUPT, "%s: a commit in the log cannot be replayed: restore a backup",
                 db->path);
 }
 

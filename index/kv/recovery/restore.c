@@ -72,7 +72,7 @@ static sdb_status expect_nothing(struct restore *r, const char *ending)
     status = sdb__io_open(r->io, name, 0, &file);
     if (status == SDB_OK) {
         sdb__io_close(file);
-        status = FAIL(SDB_EXISTS, "%s is there already: choose another name, or remove it", name);
+        status = FAIL(SDB_EXISTS, "%s already exists: choose another name, or remove it", name);
     }
     sdb__mem_free(r->allocator, name);
     return status == SDB_NOTFOUND ? SDB_OK : status;
@@ -173,8 +173,8 @@ static sdb_status find_logs(struct restore *r)
     }
     if (r->options.log_folder) TRY(add_live(r));
     if (r->log_count == 0 && r->options.archive_folder)
-        return FAIL(SDB_NOTFOUND, "the archive %s holds no log of the database that %s is a backup "
-                    "of", r->options.archive_folder, r->backup);
+        return FAIL(SDB_NOTFOUND, "the archive %s has no log for the backup %s",
+                    r->options.archive_folder, r->backup);
     return forget_empty_logs(r);
 }
 
@@ -195,9 +195,10 @@ static sdb_status expect_earlier(const struct restore *r)
     if ((o->until_commit && o->until_commit < r->from.commit) ||
         (o->until_lsn && o->until_lsn < r->from.lsn) ||
         (o->until_ms && o->until_ms < r->from.written_ms))
-        return FAIL(SDB_NOTFOUND, "%s is of a later moment (commit %" PRIu64 ", LSN %" PRIu64
-                    ", time %" PRIu64 " ms) than the one wanted: take an older backup", r->backup,
-                    r->from.commit, r->from.lsn, r->from.written_ms);
+        return FAIL(SDB_NOTFOUND,
+                    "the backup %s (commit %" PRIu64 ", LSN %" PRIu64 ", time %" PRIu64
+                    " ms) is newer than the restore target: use an older backup",
+                    r->backup, r->from.commit, r->from.lsn, r->from.written_ms);
     return SDB_OK;
 }
 
@@ -224,9 +225,11 @@ static sdb_status copy_backup(struct restore *r, const sdb_options *options)
 
 static sdb_status gap(const struct restore *r, uint64_t lsn)
 {
-    return FAIL(SDB_NOTFOUND, "the log has a gap: what follows on commit %" PRIu64 " at LSN "
-                "%" PRIu64 " is not there: give the folder that has it, restore up to that "
-                "commit, or take a newer backup", r->db->last_commit, lsn);
+    return FAIL(SDB_NOTFOUND,
+                "the log has a gap after commit %" PRIu64 " at LSN %" PRIu64
+                ": specify the directory with the missing log, restore up to that commit, or use a "
+                "newer backup",
+                r->db->last_commit, lsn);
 }
 
 static uint64_t or_most(uint64_t until)
@@ -264,9 +267,10 @@ static bool is_there(const struct restore *r, uint64_t lsn)
 
 static sdb_status two_histories(const struct restore *r, size_t a, size_t b, uint64_t lsn)
 {
-    return FAIL(SDB_INVALID, "two histories of the database go on from commit %" PRIu64 " at LSN "
-                "%" PRIu64 ", with the logs %016" PRIx64 " and %016" PRIx64 ": move the folder of "
-                "the one that is not meant out of the archive, or take a backup made since",
+    return FAIL(SDB_INVALID,
+                "two histories of the database diverge after commit %" PRIu64 " at LSN %" PRIu64
+                ", in logs %016" PRIx64 " and %016" PRIx64
+                ": move the unwanted log's directory out of the archive, or use a newer backup",
                 r->db->last_commit, lsn, r->logs[a].identity.log_id, r->logs[b].identity.log_id);
 }
 
@@ -353,8 +357,9 @@ static sdb_status find_first(struct restore *r, uint64_t lsn, size_t *out)
 /* The log that was given by its folder has commits behind the backup, and was not come to. */
 static sdb_status other_history(const struct restore *r)
 {
-    return FAIL(SDB_INVALID, "the log in %s belongs to another history of the database than what "
-                "follows on %s in the archive: restore without one of them",
+    return FAIL(SDB_INVALID,
+                "the log in %s belongs to a different history than the archived log that follows "
+                "%s: restore without one of them",
                 r->options.log_folder, r->backup);
 }
 
@@ -378,8 +383,10 @@ static sdb_status replay_all(struct restore *r)
     if (!reached && misses_some(r, id, lsn)) return gap(r, lsn);
     if (!reached && !lived && r->logs[r->live].first_lsn >= r->from.lsn) return other_history(r);
     if ((r->options.until_commit || r->options.until_lsn) && !is_there(r, lsn) && !reached)
-        return FAIL(SDB_NOTFOUND, "the log ends with commit %" PRIu64 " at LSN %" PRIu64 ", before "
-                    "what is wanted", r->db->last_commit, lsn);
+        return FAIL(SDB_NOTFOUND,
+                    "the log ends with commit %" PRIu64 " at LSN %" PRIu64
+                    ", before the restore target",
+                    r->db->last_commit, lsn);
     r->result.commit = r->db->last_commit;
     r->result.commits = r->db->last_commit - r->from.commit;
     r->result.lsn = lsn;
@@ -426,8 +433,10 @@ static sdb_status verify_part(struct restore *r, unsigned flags)
     r->phase = SDB_PHASE_CHECK;
     status = sdb__check_path(what, r->part, NULL);
     if (status != SDB_CORRUPT) return status;
-    return FAIL(status, "what was restored from %s is not sound: check the backup, and the memory "
-                "of this machine", r->backup);
+    return FAIL(status,
+                "the database restored from %s failed its integrity check: check the backup and "
+                "this machine's memory",
+                r->backup);
 }
 
 /* The backup is resolved when it is opened, which is before the first progress callback. */
@@ -510,7 +519,7 @@ sdb_status sdb_restore(const char *backup, const char *path, const sdb_restore_o
     if (!backup || !*backup || !path || !*path)
         return FAIL(SDB_INVALID, "sdb_restore: a path is missing");
     if (strcmp(path, ":memory:") == 0 || strcmp(backup, ":memory:") == 0)
-        return FAIL(SDB_INVALID, "sdb_restore: a backup is restored from a file to a file");
+        return FAIL(SDB_INVALID, "sdb_restore: the backup and the destination must both be files");
     TRY(sdb__io_new(SDB_BACKEND_AUTO, &sdb__mem_default, &io));
     status = sdb__restore(io, backup, path, options, out_result);
     sdb__io_free(io);

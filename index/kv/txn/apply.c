@@ -133,8 +133,9 @@ static sdb_status place_value(sdb_db *db, const struct kv_op *op, struct prepare
 
 static sdb_status bad_operation(sdb_db *db, uint64_t commit)
 {
-    return FAIL(SDB_CORRUPT, "%s: commit %" PRIu64 " holds something that is no operation: "
-                "restore a backup", db->path, commit);
+    return FAIL(SDB_CORRUPT,
+                "%s: commit %" PRIu64 " contains an invalid operation: restore a backup", db->path,
+                commit);
 }
 
 sdb_status sdb__apply_cell(sdb_db *db, struct kv_op *put, struct buffer *cell)
@@ -163,10 +164,11 @@ static sdb_status apply_merge(sdb_keyspace *keyspace, const struct kv_op *op, st
     if (status >= SDB_OK)
         status = sdb__merge_evaluate(db, status == SDB_OK ? &base : NULL, op->value, &merged);
     if (status == SDB_INVALID || status == SDB_LIMIT)
-        status = FAIL(SDB_INVALID, "%s: commit %" PRIu64 " in the log merges with operator %u, "
-                      "which is not given, or is not the one it was: open with the merge_operators "
-                      "it was written with", db->path, change->commit,
-                      op->value.size ? op->value.data[0] : 0);
+        status = FAIL(SDB_INVALID,
+                      "%s: commit %" PRIu64
+                      " in the log uses merge operator %u, which is missing or has changed: open "
+                      "with the merge_operators it was written with",
+                      db->path, change->commit, op->value.size ? op->value.data[0] : 0);
     put.code = OP_PUT;
     put.value = (struct bytes){merged.data, merged.size};
     if (status == SDB_OK && put.time) status = sdb__apply_cell(db, &put, &cell);
@@ -199,8 +201,10 @@ static sdb_status apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit,
     if (op->code == OP_DROP) return sdb__keyspace_apply_drop(db, op->keyspace, commit);
     keyspace = sdb__keyspace_by_id(db, op->keyspace);
     if (!keyspace || atomic_load(&keyspace->dropped))
-        return FAIL(SDB_CORRUPT, "%s: commit %" PRIu64 " changes keyspace %u, which is not there: "
-                    "restore a backup", db->path, commit, op->keyspace);
+        return FAIL(SDB_CORRUPT,
+                    "%s: commit %" PRIu64
+                    " changes keyspace %u, which does not exist: restore a backup",
+                    db->path, commit, op->keyspace);
     if (op->code == OP_DEL) return del(keyspace, &change, run);
     if (op->code == OP_DELRANGE) return sdb__apply_del_range(keyspace, op, commit, keep);
     if (op->code == OP_MERGE) return apply_merge(keyspace, op, &change);

@@ -31,8 +31,9 @@ sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace, const struct sn
                                                  MUTANT(claim_forgotten_at_its_commit))))
         return SDB_OK;
     atomic_fetch_add_explicit(&keyspace->db->conflicts, 1, memory_order_relaxed);
-    return FAIL(SDB_CONFLICT, "another transaction %s what keyspace \"%s\" holds: run this one "
-                "again", claim->by ? "is defining anew" : "has defined anew", keyspace->name);
+    return FAIL(SDB_CONFLICT,
+                "another transaction %s the schema of keyspace \"%s\": retry this transaction",
+                claim->by ? "is changing" : "has changed", keyspace->name);
 }
 
 sdb_status sdb__claim_judge(const sdb_txn *txn, const sdb_keyspace *keyspace)

@@ -105,8 +105,10 @@ bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
 sdb_status sdb__keyspace_conflict(const sdb_keyspace *keyspace)
 {
     atomic_fetch_add_explicit(&keyspace->db->conflicts, 1, memory_order_relaxed);
-    return FAIL(SDB_CONFLICT, "another transaction has changed a key in keyspace \"%s\" since "
-                "this one began: run it again", keyspace->name);
+    return FAIL(SDB_CONFLICT,
+                "write conflict: another transaction has changed a key in keyspace \"%s\" since "
+                "this one began: retry it",
+                keyspace->name);
 }
 
 struct validating {
@@ -131,7 +133,7 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
         const sdb_keyspace *taken = sdb_trie_get(db->names,
                                                  (sdb_slice){op->key.data, op->key.size});
 
-        return taken ? FAIL(SDB_EXISTS, "there is a keyspace \"%s\" already", taken->name) : SDB_OK;
+        return taken ? FAIL(SDB_EXISTS, "keyspace \"%s\" already exists", taken->name) : SDB_OK;
     }
     if (op->code == OP_TTL && !keyspace) return SDB_OK; /* the operation before makes it */
     if (keyspace && v->own) TRY(sdb__claim_judge_locked(keyspace, v->own));
@@ -165,8 +167,8 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
 
     if (reads->everything) {
         atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
-        return FAIL(SDB_CONFLICT, "this transaction has read too much to remember what, and "
-                    "another one has committed since it began: run it again");
+        return FAIL(SDB_CONFLICT, "this transaction has read too much to track its read set, and "
+                                  "another one has committed since it began: retry it");
     }
     while ((range = sdb__reads_next(reads, range, &v)) != NULL) {
         const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, v.keyspace);
@@ -174,8 +176,10 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
         if (MUTANT(read_ranges_not_validated)) continue;
         if (sdb__keyspace_touched(keyspace, v.lower, v.has_upper ? &v.upper : NULL, snapshot)) {
             atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
-            return FAIL(SDB_CONFLICT, "another transaction has changed what this one has read in "
-                        "keyspace \"%s\" since it began: run it again", keyspace->name);
+            return FAIL(SDB_CONFLICT,
+                        "another transaction has changed what this one read in keyspace \"%s\" "
+                        "since it began: retry it",
+                        keyspace->name);
         }
     }
     return SDB_OK;
@@ -340,8 +344,9 @@ static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read
     if (!w->spill && /* of that it is seen what it would leave */
         atomic_load_explicit(&db->versions.bytes, memory_order_relaxed) + w->bytes > limit &&
         atomic_load_explicit(&db->versions.count, memory_order_relaxed))
-        return FAIL(SDB_LIMIT, "old versions for open snapshots already take %" PRIu64 " of "
-                    "%" PRIu64 " bytes: end long-running readers, or raise version_bytes",
+        return FAIL(SDB_LIMIT,
+                    "old versions kept for open snapshots already use %" PRIu64 " of %" PRIu64
+                    " bytes: end long-running readers, or raise version_bytes",
                     (uint64_t)atomic_load(&db->versions.bytes), limit);
     if (merged) {
         if (w->spill)

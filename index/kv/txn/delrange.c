@@ -189,10 +189,11 @@ sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
     if (*out_keep && status == SDB_OK && merged)
         status = add_set_cost(db, merged, limit, &cost);
     if (status == SDB_OK && *out_keep && cost > limit)
-        status = FAIL(SDB_LIMIT, "the %s too much for open snapshots, which would still see it, to "
-                      "be kept in %" PRIu64 " bytes: end long-running readers, delete or change "
-                      "less at once, or raise version_bytes",
-                      w->range_ops ? "ranges to delete hold" : "transaction changes", limit);
+        status = FAIL(SDB_LIMIT,
+                      "the %s too much data to keep its old versions for open snapshots in %" PRIu64
+                      " bytes: end long-running readers, delete or change less at once, or raise "
+                      "version_bytes",
+                      w->range_ops ? "deleted ranges contain" : "transaction changes", limit);
     if (status == SDB_OK && *out_keep) /* leaves that lose keys, and what is above them */
         status = sdb__pager_reserve(db->pager,
                                     2 * cost / sdb__pager_page_size(db->pager) + RESERVE_RANGE);
@@ -210,7 +211,7 @@ static sdb_status add(sdb_txn *txn, sdb_keyspace *keyspace, const struct bounds 
     sdb_status status;
 
     if (b->lower.size > SDB_KEY_MAX || b->upper.size > SDB_KEY_MAX)
-        return FAIL(SDB_LIMIT, "a bound of a range to delete has at most %u bytes, like a key",
+        return FAIL(SDB_LIMIT, "a bound of a range delete can have at most %u bytes, like a key",
                     SDB_KEY_MAX);
     if (sdb__bounds_are_empty(b)) return SDB_OK;
     if (!txn) TRY(sdb_txn_begin(keyspace->db, SDB_TXN_BATCH, &own));

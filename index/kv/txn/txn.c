@@ -141,10 +141,10 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
 
     if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
     if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
-        return FAIL(SDB_INVALID, "sdb_txn_begin: flags %#x are unknown", flags);
+        return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
     TRY(sdb__db_alive(db));
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
-        return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+        return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     txn = txn_take(db, !(flags & SDB_TXN_BATCH));
     if (!txn) {
         db_leave(db);
@@ -393,17 +393,18 @@ sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice k
 
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
-        return FAIL(SDB_READONLY, "%s is open for reading only", keyspace->db->path);
+        return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     if (txn && !(txn->flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)))
-        return FAIL(SDB_READONLY, "the transaction was begun for reading only");
+        return FAIL(SDB_READONLY, "the transaction is read-only");
     if (txn && txn->db != keyspace->db)
-        return FAIL(SDB_INVALID, "keyspace \"%s\" is of another database than the transaction",
+        return FAIL(SDB_INVALID,
+                    "keyspace \"%s\" belongs to a different database than the transaction",
                     keyspace->name);
     if (key.size > SDB_KEY_MAX)
-        return FAIL(SDB_LIMIT, "a key has at most %u bytes; this one has %zu", SDB_KEY_MAX,
+        return FAIL(SDB_LIMIT, "a key can have at most %u bytes, got %zu", SDB_KEY_MAX,
                     key.size);
     if (value.size > SDB_VALUE_MAX)
-        return FAIL(SDB_LIMIT, "a value has at most %u bytes; this one has %zu", SDB_VALUE_MAX,
+        return FAIL(SDB_LIMIT, "a value can have at most %u bytes, got %zu", SDB_VALUE_MAX,
                     value.size);
     if ((!key.data && key.size) || (!value.data && value.size))
         return FAIL(SDB_INVALID, "a slice has a size but no data");
@@ -478,7 +479,7 @@ sdb_status sdb_insert(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_s
     TRY(sdb__txn_may_change(txn, keyspace, key, value));
     TRY(has_key(txn, keyspace, key, &has));
     if (has)
-        return FAIL(SDB_EXISTS, "the key is in keyspace \"%s\" already", keyspace->name);
+        return FAIL(SDB_EXISTS, "the key already exists in keyspace \"%s\"", keyspace->name);
     return sdb__txn_change(txn, keyspace, OP_PUT, key, value, sdb__keyspace_expiry(keyspace));
 }
 

@@ -236,8 +236,10 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
 
 static sdb_status log_is_full(sdb_db *db, sdb_status status, const char *why)
 {
-    return FAIL(status, "%s: the log has reached its limit of %" PRIu64 " bytes, and no "
-                "checkpoint can be made: %s", db->path, db->options.log_limit_bytes, why);
+    return FAIL(status,
+                "%s: the log has reached its limit of %" PRIu64
+                " bytes, and the checkpoint failed: %s",
+                db->path, db->options.log_limit_bytes, why);
 }
 
 /* Has a checkpoint made, by the thread for it if there is one. `why`: what it said if it failed. */

@@ -280,7 +280,7 @@ sdb_status sdb_expire(sdb_db *db, uint64_t limit, uint64_t *out_removed)
 
     if (!db) return FAIL(SDB_INVALID, "sdb_expire: db is NULL");
     TRY(sdb__db_alive(db));
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (limit == 0) limit = UINT64_MAX;
     (void)pthread_mutex_lock(&db->reap_lock);

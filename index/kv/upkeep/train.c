@@ -169,8 +169,9 @@ static sdb_status train(struct training *t)
 
     TRY(take_pages(t));
     if (t->page_count < PAGES_LEAST)
-        return FAIL(SDB_NOTFOUND, "keyspace \"%s\" has %zu pages: a dictionary is trained with %u "
-                    "at least", t->keyspace->name, t->page_count, PAGES_LEAST);
+        return FAIL(SDB_NOTFOUND,
+                    "keyspace \"%s\" has %zu pages: training a dictionary needs at least %u",
+                    t->keyspace->name, t->page_count, PAGES_LEAST);
     TRY(make_samples(t));
     status = sdb__dictionary_train(t->bytes, t->capacity, t->samples, t->sizes, t->sample_count,
                                    &t->size);
@@ -187,9 +188,10 @@ static sdb_status train(struct training *t)
     gain = t->result.bytes_before > t->result.bytes_after
                ? t->result.bytes_before - t->result.bytes_after : 0;
     if (gain * GAIN_PART >= t->result.bytes_before) return SDB_OK;
-    return FAIL(SDB_NOTFOUND, "a dictionary of %zu bytes does not pay for keyspace \"%s\": %llu "
-                "pages took %llu bytes with it, %llu before", t->size, t->keyspace->name,
-                (unsigned long long)t->result.tried_pages,
+    return FAIL(SDB_NOTFOUND,
+                "a dictionary of %zu bytes does not save enough space in keyspace \"%s\": %llu "
+                "pages took %llu bytes with it, %llu before",
+                t->size, t->keyspace->name, (unsigned long long)t->result.tried_pages,
                 (unsigned long long)t->result.bytes_after,
                 (unsigned long long)t->result.bytes_before);
 }
@@ -234,15 +236,16 @@ static sdb_status judge(sdb_keyspace *keyspace, size_t dictionary_bytes,
                     "sizeof(sdb_train_result) first");
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
-        return FAIL(SDB_READONLY, "%s is open for reading only", keyspace->db->path);
+        return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
     if ((keyspace->packing & 0xff) != PACK_ZSTD)
-        return FAIL(SDB_INVALID, "keyspace \"%s\" is not compressed with zstd: only that has "
-                    "dictionaries", keyspace->name);
+        return FAIL(SDB_INVALID,
+                    "keyspace \"%s\" is not compressed with zstd: only zstd supports dictionaries",
+                    keyspace->name);
     if (dictionary_bytes && (dictionary_bytes < DICTIONARY_LEAST ||
                              dictionary_bytes > DICTIONARY_MOST))
-        return FAIL(SDB_INVALID, "a dictionary has %d to %d bytes, not %zu", DICTIONARY_LEAST,
+        return FAIL(SDB_INVALID, "a dictionary must have %d to %d bytes, got %zu", DICTIONARY_LEAST,
                     DICTIONARY_MOST, dictionary_bytes);
     return SDB_OK;
 }

@@ -122,7 +122,7 @@ static sdb_status tell(const struct vacuum *v, uint64_t end)
 
     if (!v->progress || !v->progress(v->context, given * SPACE_BLOCK, total * SPACE_BLOCK))
         return SDB_OK;
-    return FAIL(SDB_CANCELLED, "the vacuum was cancelled; what was given back stays so");
+    return FAIL(SDB_CANCELLED, "the vacuum was cancelled; space already reclaimed stays reclaimed");
 }
 
 /* True when there is too little to gain. The file cannot end before what snapshots hold. */
@@ -175,7 +175,7 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
 
     if (!db) return FAIL(SDB_INVALID, "sdb_vacuum: db is NULL");
     TRY(sdb__db_alive(db));
-    if (db->readonly) return FAIL(SDB_READONLY, "%s is open for reading only", db->path);
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     TRY(sdb__db_checkpoint(db, false));
     if (flags & SDB_VACUUM_HOLES) return sdb__pager_punch(db->pager, HOLE_BYTES, &holes);
@@ -184,7 +184,8 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
     v.steps = 64 + (unsigned)(v.begun_end / (db->options.cache_bytes / 4 / SPACE_BLOCK)) * 4;
     TRY(run(&v));
     if (v.passed.count == 0) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "%s: what is damaged stays where it is, which cost %" PRIu64
-                " moves; all else was moved as far as it can be: %s", db->path, v.passed.count,
-                v.passed.why);
+    return FAIL(SDB_CORRUPT,
+                "%s: the vacuum skipped %" PRIu64
+                " moves of corrupt data and moved everything else: %s",
+                db->path, v.passed.count, v.passed.why);
 }

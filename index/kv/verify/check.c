@@ -89,11 +89,14 @@ static sdb_status judge_birth(struct io *io, const sdb_allocator *allocator, con
     uint64_t bytes;
 
     TRY(sdb__io_size(file, &bytes));
-    if (bytes == 0) return FAIL(SDB_INVALID, "%s is empty: it is no sdb database yet", path);
+    if (bytes == 0)
+        return FAIL(SDB_INVALID, "%s is empty: no database has been created in it yet", path);
     TRY(sdb__birth_judge(io, allocator, path, file, &birth));
     if (birth == BIRTH_CUT)
-        return FAIL(SDB_INVALID, "%s was being made when power failed: it is no sdb database yet; "
-                    "opening it begins again", path);
+        return FAIL(SDB_INVALID,
+                    "the creation of %s was interrupted, so it holds no database yet: open it to "
+                    "create it again",
+                    path);
     return bytes < SUPERBLOCK_SLOTS * SUPERBLOCK_SIZE ? judge_short(io, file) : SDB_OK;
 }
 
@@ -104,10 +107,13 @@ static sdb_status lock_shared(struct io_file *file)
 
     if (status != SDB_BUSY) return status;
     if (holder > 0)
-        return FAIL(SDB_BUSY, "%s is open for writing in process %" PRId64 ": check it there, or "
-                    "end that process", sdb__io_path(file), holder);
-    return FAIL(SDB_BUSY, "%s is open for writing in another process: check it there, or end that "
-                "process", sdb__io_path(file));
+        return FAIL(SDB_BUSY,
+                    "%s is open for writing in process %" PRId64
+                    ": check it there, or stop that process",
+                    sdb__io_path(file), holder);
+    return FAIL(SDB_BUSY,
+                "%s is open for writing in another process: check it there, or stop that process",
+                sdb__io_path(file));
 }
 
 /* Checks an open file. `given_path` is the name by which the caller knows it. */
@@ -164,7 +170,7 @@ sdb_status sdb_check_file(const char *path, const sdb_options *options, sdb_prob
     sdb_options filled;
     sdb_status status;
 
-    if (!path || !*path) return FAIL(SDB_INVALID, "sdb_check_file: there is no path");
+    if (!path || !*path) return FAIL(SDB_INVALID, "sdb_check_file: the path is missing");
     if (strcmp(path, ":memory:") == 0)
         return FAIL(SDB_INVALID, ":memory: has no file: check it with sdb_check");
     TRY(judge_result(out_result));

@@ -82,16 +82,20 @@ static void judge_pair(struct verify_run *run, const struct superblock *s)
 
     if (s[0].page_size != s[1].page_size ||
         memcmp(s[0].database_id, s[1].database_id, sizeof s[0].database_id) != 0)
-        sdb__verify_problem(run, "superblock: the two copies are of different databases: a write "
-                            "of another file went astray; restore a backup");
+        sdb__verify_problem(run, "superblock: the two copies belong to different databases (a "
+                                 "misdirected write); restore a backup");
     else if (newer == older && memcmp(run->what->slots->bytes[0], run->what->slots->bytes[1],
                                       SUPERBLOCK_SIZE) != 0)
-        sdb__verify_problem(run, "superblock: the two copies have the same number (%" PRIu64
-                            ") and differ: restore a backup", newer);
+        sdb__verify_problem(run,
+                            "superblock: the two copies have the same sequence number (%" PRIu64
+                            ") but differ: restore a backup",
+                            newer);
     else if (newer - older > 1)
-        sdb__verify_problem(run, "superblock: the older copy has number %" PRIu64 " where %" PRIu64
-                            " is the least it can have: a write was lost; the database opens from "
-                            "the newer copy", older, newer - 1);
+        sdb__verify_problem(run,
+                            "superblock: the older copy has sequence number %" PRIu64
+                            ", expected at least %" PRIu64
+                            ": a write was lost; the database opens from the newer copy",
+                            older, newer - 1);
 }
 
 /* Judges both slots, and chooses the checkpoint to walk. SDB_END: there is none. */
@@ -120,7 +124,7 @@ static sdb_status judge_slots(struct verify_run *run)
         bool other = status[i ^ 1] == SDB_OK;
 
         if (status[i] == SDB_OK) continue;
-        sdb__verify_problem(run, "superblock copy %u (at byte %u) is damaged: %s; %s", i,
+        sdb__verify_problem(run, "superblock copy %u (at byte %u) is corrupt: %s; %s", i,
                             i * SUPERBLOCK_SIZE, sentence[i],
                             other ? "the database opens from the other copy"
                                   : "restore a backup");
@@ -198,14 +202,17 @@ static sdb_status report_unreached(struct verify_run *run, uint64_t id, uint8_t 
 
     if (verify_bit(run->unsound, id)) {
         TRY(sdb__verify_page(run, id, page, room, &wrong));
-        sdb__verify_problem(run, "page %" PRIu64 " at byte %" PRIu64 " %s; nothing that can be "
-                            "read leads to it: restore a backup", id, place_offset(place),
-                            wrong ? wrong : "is damaged");
+        sdb__verify_problem(run,
+                            "page %" PRIu64 " at byte %" PRIu64
+                            " %s; no readable page references it: restore a backup",
+                            id, place_offset(place), wrong ? wrong : "is corrupt");
     } else if (!run->incomplete && ++*lost <= LOST_NAMED) {
-        sdb__verify_problem(run, "%s %" PRIu64 " at byte %" PRIu64 " is lost: nothing leads to it; "
-                            "no data is missing, but %" PRIu64 " bytes are wasted",
-                            place_is_page(place) ? "page" : "extent", id,
-                            place_offset(place), place_blocks(place) * SPACE_BLOCK);
+        sdb__verify_problem(run,
+                            "%s %" PRIu64 " at byte %" PRIu64
+                            " is leaked: nothing references it; no data is missing, but %" PRIu64
+                            " bytes are wasted",
+                            place_is_page(place) ? "page" : "extent", id, place_offset(place),
+                            place_blocks(place) * SPACE_BLOCK);
     }
     return SDB_OK;
 }
@@ -220,7 +227,7 @@ static sdb_status find_unreached(struct verify_run *run)
         if (sdb__map_get(&run->map, id).place && !verify_bit(run->reached, id))
             status = report_unreached(run, id, page, &lost);
     if (status == SDB_OK && lost > LOST_NAMED)
-        sdb__verify_problem(run, "%" PRIu64 " more pages and extents are lost",
+        sdb__verify_problem(run, "%" PRIu64 " more pages and extents are leaked",
                             lost - LOST_NAMED);
     sdb__mem_free(run->what->allocator, page);
     return status;

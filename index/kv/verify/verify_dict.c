@@ -34,13 +34,13 @@ const char *sdb__verify_dict(struct verify_run *run, struct bytes key, enum node
     uint64_t size;
 
     if (kind != NODE_EXTENT || !sdb__dict_parse(key, out_keyspace, &number))
-        return "has no known form";
+        return "has an unknown format";
     size = get_u64(value.data + 8);
     if (size < DICTIONARY_LEAST || size > DICTIONARY_MOST ||
         !(run->superblock.features & FEATURE_DICTIONARIES))
-        return "has an impossible value";
+        return "has an invalid value";
     d = sdb__dictionaries_find(&run->dictionaries, number);
-    if (d && d->size != size) return "has the number of another dictionary";
+    if (d && d->size != size) return "has the id of another dictionary";
     return NULL;
 }
 
@@ -61,8 +61,10 @@ static sdb_status take(struct search *s, struct bytes key, enum node_kind kind,
     if (s->too_many) return SDB_OK;
     if (!sdb__dictionaries_have_room(&run->dictionaries, op.size)) {
         s->too_many = true;
-        sdb__verify_problem(run, "the catalog: its dictionaries count for more than %u bytes: the "
-                            "database cannot be opened; restore a backup", DICTIONARIES_MOST);
+        sdb__verify_problem(run,
+                            "the catalog: its dictionaries exceed the total limit of %u bytes: the "
+                            "database cannot be opened; restore a backup",
+                            DICTIONARIES_MOST);
         return SDB_OK;
     }
     at = get_u64(value.data) < run->id_limit ? sdb__map_get(&run->map, get_u64(value.data))
@@ -78,8 +80,10 @@ static sdb_status take(struct search *s, struct bytes key, enum node_kind kind,
     status = sdb__dictionaries_add(&run->dictionaries, number, good ? s->bytes : NULL, op.size, 0,
                                    NULL);
     if (status == SDB_EXISTS)
-        sdb__verify_problem(run, "the catalog: two dictionaries have the number %u: the database "
-                            "cannot be opened; restore a backup", number);
+        sdb__verify_problem(run,
+                            "the catalog: duplicate dictionary id %u: the database cannot be "
+                            "opened; restore a backup",
+                            number);
     return status == SDB_NOMEM ? SDB_NOMEM : SDB_OK;
 }
 

@@ -86,8 +86,9 @@ sdb_status sdb__verify_kept(struct verify_run *run)
     if (status != SDB_OK || !records) return status;
     status = sdb__space_claim(space, place_first(s->kept_place), place_blocks(s->kept_place));
     if (status == SDB_CORRUPT) {
-        sdb__verify_problem(run, "the table of snapshots at byte %" PRIu64 " uses space that is in "
-                            "use already: restore a backup", place_offset(s->kept_place));
+        sdb__verify_problem(
+            run, "the snapshot table at byte %" PRIu64 " overlaps other data: restore a backup",
+            place_offset(s->kept_place));
         status = SDB_OK;
     }
     qsort(records, s->kept_count, sizeof *records, compare_records);

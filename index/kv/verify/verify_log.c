@@ -38,20 +38,21 @@ static const char *judge_ops(const uint8_t *at, const uint8_t *end)
     while (at < end) {
         size_t step = sdb__op_read(at, end, &op);
 
-        if (step == 0) return "holds something that is no operation";
+        if (step == 0) return "contains an invalid operation";
         if ((op.code == OP_DEL || op.code == OP_DROP) && op.value.size)
-            return "holds an operation with a value that it cannot have";
+            return "contains an operation with an unexpected value";
         if (op.code == OP_DELRANGE && op.value.size > SDB_KEY_MAX)
-            return "holds an operation with a bound that is no key";
-        if (op.code == OP_MERGE && op.value.size == 0) return "merges without an operator";
+            return "contains a range delete with an invalid bound";
+        if (op.code == OP_MERGE && op.value.size == 0)
+            return "contains a merge without an operator";
         if ((op.code == OP_DROP || op.code == OP_LOAD) && op.key.size)
-            return "holds an operation with a key that it cannot have";
+            return "contains an operation with an unexpected key";
         if (op.code == OP_MAKE && (op.key.size > SDB_KEYSPACE_NAME_MAX ||
                                    sdb__keyspace_judge_name(op.key)))
-            return "makes a keyspace with an impossible name";
+            return "creates a keyspace with an invalid name";
         if (op.code == OP_MAKE && op.value.size &&
             (op.value.size != PACKING_SIZE || !sdb__packing_is_known(get_u32(op.value.data))))
-            return "makes a keyspace with options that are unknown";
+            return "creates a keyspace with unknown options";
         if (op.keyspace == 0) return "changes the catalog";
         at += step;
     }
@@ -66,7 +67,7 @@ static sdb_status judge_part(void *context, const struct wal_part *part)
 
     if (status != SDB_OK && status != SDB_CORRUPT) return status;
     if (part->first && part->size >= BODY_HEAD && r->body.commit != r->last_commit + 1)
-        wrong = "does not go on from the one before it";
+        wrong = "does not follow the previous commit";
     else if (status == SDB_CORRUPT)
         wrong = r->body.wrong;
     else
@@ -100,11 +101,13 @@ sdb_status sdb__verify_log(struct verify_run *run)
     sdb__body_done(&r.body);
     run->result.log_records = status == SDB_OK ? replay.records : r.bodies;
     if (status == SDB_NOTFOUND)
-        sdb__verify_problem(run, "the database was not closed cleanly, and its log %s is missing "
-                            "or is not its own: put it back; without it the commits after number "
-                            "%" PRIu64 " are lost", what->log_folder, superblock->commit);
+        sdb__verify_problem(
+            run,
+            "the database was not closed cleanly, and its log %s is missing or belongs to another "
+            "database: put the log back; without it the commits after number %" PRIu64 " are lost",
+            what->log_folder, superblock->commit);
     else if (status == SDB_CORRUPT && !r.reported)
-        sdb__verify_problem(run, "log %s is damaged after commit %" PRIu64 ": %s",
+        sdb__verify_problem(run, "log %s is corrupt after commit %" PRIu64 ": %s",
                             what->log_folder, r.last_commit, sdb_errmsg());
     return status == SDB_NOTFOUND || status == SDB_CORRUPT ? SDB_OK : status;
 }

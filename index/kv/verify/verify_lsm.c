@@ -71,16 +71,20 @@ void sdb__verify_named(struct verify_run *run, const struct verify_tree *trees, 
         const struct verify_tree *tree = &trees[i];
 
         if (!is_complete(trees, count, tree))
-            sdb__verify_problem(run, "the catalog: keyspace %" PRIu32 " is a log-structured "
-                                "merge tree only in part: the database cannot be opened; restore a "
-                                "backup", tree->id & ~LSM_LARGE);
+            sdb__verify_problem(
+                run,
+                "the catalog: LSM keyspace %" PRIu32
+                " has incomplete entries: the database cannot be opened; restore a backup",
+                tree->id & ~LSM_LARGE);
         if (tree->id == CATALOG_TREE || (tree->id & ~LSM_LARGE) >= next_keyspace)
-            sdb__verify_problem(run, "the catalog: keyspace '%s' has the impossible number %"
-                                PRIu32 ": the database cannot be opened; restore a backup",
+            sdb__verify_problem(run,
+                                "the catalog: keyspace '%s' has the invalid id %" PRIu32
+                                ": the database cannot be opened; restore a backup",
                                 tree->is_table ? "" : tree->name, tree->id);
         if (i && tree->id == trees[i - 1].id && !tree->is_cut && !tree->is_table)
-            sdb__verify_problem(run, "the catalog: keyspaces '%s' and '%s' have the same number "
-                                "%" PRIu32 ": the database cannot be opened; restore a backup",
+            sdb__verify_problem(run,
+                                "the catalog: keyspaces '%s' and '%s' have the same id %" PRIu32
+                                ": the database cannot be opened; restore a backup",
                                 trees[i - 1].name, tree->name, tree->id);
     }
 }
@@ -122,13 +126,13 @@ const char *sdb__verify_table_key(const struct verify_table *table, uint32_t pag
     const struct bytes prefix = {key.data, table->prefix};
 
     if (!table->is_clipped && compare_keys(key, table->lower) < 0)
-        return "that comes before the first of its table: restore a backup";
+        return "that is below the lower bound of its LSM table: restore a backup";
     if (table->has_upper && compare_keys(key, table->upper) >= 0)
-        return "that belongs into the next table: restore a backup";
+        return "that belongs in the next LSM table: restore a backup";
     if (table->filter_pages == 0) return NULL;
     if (!is_known(table, page_size, key) ||
         (prefix.size && key.size >= prefix.size && !is_known(table, page_size, prefix)))
-        return "that the filter of its table has not: it may not be found; export, and import into "
-               "a new file";
+        return "that is missing from its table's Bloom filter: lookups may miss it; export, and "
+               "import into a new file";
     return NULL;
 }

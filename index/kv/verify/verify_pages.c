@@ -33,9 +33,9 @@ static const char *judge_bytes(const struct io_op *op, uint64_t checksum,
         (void)snprintf(room, VERIFY_WRONG_ROOM, "cannot be read (%s)", sdb_errmsg());
         return room;
     }
-    if (op->done < op->size) return "cannot be read (the file ends in it)";
+    if (op->done < op->size) return "cannot be read (the file is truncated)";
     if (sdb__digest(op->memory, op->size, 0) != checksum)
-        return "is damaged (its checksum does not match)";
+        return "is corrupt (its checksum does not match)";
     return NULL;
 }
 
@@ -57,7 +57,7 @@ static sdb_status judge_page(const struct verify_run *run, struct pack_room *unp
         TRY(sdb__unpack(unpack, op->memory, op->size, &wrong));
     if (!wrong) wrong = sdb__node_verify(op->memory, run->page_size, id);
     if (!wrong) return SDB_OK;
-    (void)snprintf(room, VERIFY_WRONG_ROOM, "is damaged (%s)", wrong);
+    (void)snprintf(room, VERIFY_WRONG_ROOM, "is corrupt (%s)", wrong);
     *out_wrong = room;
     return SDB_OK;
 }

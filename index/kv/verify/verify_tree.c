@@ -104,11 +104,12 @@ static const char *show_tree(const struct walk *w, unsigned layer, char to[TEXT_
     if (w->tree->id == CATALOG_TREE)
         (void)snprintf(to, TEXT_ROOM, "the catalog");
     else if (w->tree->is_cut)
-        (void)snprintf(to, TEXT_ROOM, "what was cut off keyspace %" PRIu32, w->tree->id);
+        (void)snprintf(to, TEXT_ROOM, "a deleted range of keyspace %" PRIu32, w->tree->id);
     else if (w->tree->is_dropped)
         (void)snprintf(to, TEXT_ROOM, "dropped keyspace %" PRIu32, w->tree->id);
     else if (w->tree->is_table)
-        (void)snprintf(to, TEXT_ROOM, "a part of keyspace %" PRIu32, w->tree->id & ~LSM_LARGE);
+        (void)snprintf(to, TEXT_ROOM, "an LSM table of keyspace %" PRIu32,
+                       w->tree->id & ~LSM_LARGE);
     else
         (void)snprintf(to, TEXT_ROOM, "keyspace '%s'", w->tree->name);
     for (size_t i = 0; layer && i < w->depth; i++) {
@@ -125,8 +126,8 @@ static const char *show_tree(const struct walk *w, unsigned layer, char to[TEXT_
 /* What to do when a part of the tree cannot be read. */
 static const char *advice(const struct walk *w)
 {
-    return w->tree->is_dropped ? "no data is missing, but its space cannot be given back; export "
-                                 "to a dump, and import that into a new file, to have it"
+    return w->tree->is_dropped ? "no data is missing, but its space cannot be reclaimed; to "
+                                 "recover the space, export to a dump and import it into a new file"
                                : "restore a backup";
 }
 
@@ -159,12 +160,15 @@ static bool reach(struct walk *w, const struct expected *e, enum place_kind kind
     if (place == 0 && run->map_damaged) {
         w->missing++;
     } else if (place == 0 || place_is_page(place) != (kind == PLACE_PAGE)) {
-        sdb__verify_problem(run, "%s: page %" PRIu64 " leads to %s %" PRIu64 ", which does not "
-                            "exist: it cannot be read %s; %s", show_tree(w, e->layer, tree),
-                            e->parent, what, e->id, show_range(e, range), advice(w));
+        sdb__verify_problem(run,
+                            "%s: page %" PRIu64 " points to %s %" PRIu64
+                            ", which does not exist: the data cannot be read %s; %s",
+                            show_tree(w, e->layer, tree), e->parent, what, e->id,
+                            show_range(e, range), advice(w));
     } else if (verify_bit(run->reached, e->id)) {
-        sdb__verify_problem(run, "%s: %s %" PRIu64 ", to which page %" PRIu64 " leads, is used "
-                            "twice: its keys %s are not to be trusted; %s",
+        sdb__verify_problem(run,
+                            "%s: %s %" PRIu64 ", referenced by page %" PRIu64
+                            ", is used twice: its keys %s are unreliable; %s",
                             show_tree(w, e->layer, tree), what, e->id, e->parent,
                             show_range(e, range), advice(w));
     } else {
@@ -209,11 +213,12 @@ static const char *judge_node(const struct walk *w, struct node n, const struct 
         return "has the wrong level";
     *out_enter = true;
     if (e->is_root && e->layer == 0 && w->tree->is_cut) return NULL;
-    if (!same(lower, e->lower)) return "begins at another key than its parent says";
-    if (!upper_suits(n, e)) return "ends at another key than its parent says";
+    if (!same(lower, e->lower)) return "has a lower bound that does not match its parent";
+    if (!upper_suits(n, e)) return "has an upper bound that does not match its parent";
     if (node_level(n) == 0 && !w->tree->is_cut &&
         sdb__filter_is_page(n.data) != w->tree->is_filter)
-        return w->tree->is_filter ? "is no page of a filter" : "is a page of a filter";
+        return w->tree->is_filter ? "is not a Bloom filter page"
+                                  : "is an unexpected Bloom filter page";
     if (node_level(n) == 0) return NULL;
     if (same(node_suffix(n, 0), (struct bytes){lower.data + prefix, lower.size - prefix}))
         return NULL;
@@ -259,10 +264,11 @@ static sdb_status enter(struct walk *w, const struct expected *e)
     step->layer = e->layer;
     wrong = judge_node(w, step->node, e, &can_enter);
     if (wrong)
-        sdb__verify_problem(run, "page %" PRIu64 " at byte %" PRIu64 ", to which page %" PRIu64
-                            " leads, %s: %s is not to be trusted %s; %s", e->id,
-                            place_offset(sdb__map_get(&run->map, e->id).place), e->parent, wrong,
-                            show_tree(w, e->layer, tree), show_range(e, range), advice(w));
+        sdb__verify_problem(run,
+                            "page %" PRIu64 " at byte %" PRIu64 ", referenced by page %" PRIu64
+                            ", %s: %s is unreliable %s; %s",
+                            e->id, place_offset(sdb__map_get(&run->map, e->id).place), e->parent,
+                            wrong, show_tree(w, e->layer, tree), show_range(e, range), advice(w));
     if (can_enter) w->depth++;
     else run->incomplete = true;
     return can_enter && w->tree->is_filter && node_level(step->node) == 0
@@ -291,7 +297,7 @@ static sdb_status read_extent(struct walk *w, struct map_entry at, uint64_t size
         if (op.status != SDB_OK || op.done < op.size) {
             if (op.status != SDB_OK) (void)sdb__io_fail(&op);
             (void)snprintf(room, VERIFY_WRONG_ROOM, "cannot be read (%s)",
-                           op.status != SDB_OK ? sdb_errmsg() : "the file ends in it");
+                           op.status != SDB_OK ? sdb_errmsg() : "the file is truncated");
             *out_wrong = room;
             return SDB_OK;
         }
@@ -299,7 +305,7 @@ static sdb_status read_extent(struct walk *w, struct map_entry at, uint64_t size
         TRY(sdb__verify_step(run, (op.size + page_size - 1) / page_size));
     }
     if (sdb__digest_end(&digest) != at.checksum)
-        *out_wrong = "is damaged (its checksum does not match)";
+        *out_wrong = "is corrupt (its checksum does not match)";
     return SDB_OK;
 }
 
@@ -333,7 +339,7 @@ static sdb_status check_extent(struct walk *w, const struct step *leaf, struct b
     at = sdb__map_get(&run->map, id);
     if (size == 0 || size > SDB_VALUE_MAX ||
         place_blocks(at.place) != (size + SPACE_BLOCK - 1) / SPACE_BLOCK)
-        wrong = "has not the size that its key gives";
+        wrong = "does not have the size recorded with its key";
     else
         TRY(judge_extent(w, id, size, room, &wrong));
     if (!wrong) {
@@ -341,10 +347,11 @@ static sdb_status check_extent(struct walk *w, const struct step *leaf, struct b
         return SDB_OK;
     }
     show(text, sizeof text, "'", key, "'");
-    sdb__verify_problem(run, "extent %" PRIu64 " at byte %" PRIu64 " %s: %s, the value of key %s "
-                        "(%" PRIu64 " bytes) cannot be read; restore a backup, or set it anew", id,
-                        place_offset(at.place), wrong, show_tree(w, leaf->layer, tree), text,
-                        size);
+    sdb__verify_problem(
+        run,
+        "extent %" PRIu64 " at byte %" PRIu64 " %s: %s, the value of key %s (%" PRIu64
+        " bytes) cannot be read; restore a backup, or write the key again",
+        id, place_offset(at.place), wrong, show_tree(w, leaf->layer, tree), text, size);
     return SDB_OK;
 }
 
@@ -373,16 +380,18 @@ static sdb_status dict_entry(struct walk *w, const struct step *leaf, struct byt
     for (size_t i = 0; i < w->tree_count && !known; i++) /* "z" comes behind "d" and "k" */
         known = w->trees[i].id == keyspace && !w->trees[i].is_cut;
     if (!known && !w->run->incomplete)
-        return catalog_problem(w, key, "is a dictionary of no keyspace");
+        return catalog_problem(w, key, "is a dictionary that belongs to no keyspace");
     (void)sdb__dict_parse(key, &keyspace, &number);
     TRY(check_extent(w, leaf, key, get_u64(value.data), get_u64(value.data + 8)));
     d = sdb__dictionaries_find(&w->run->dictionaries, number);
     status = d ? sdb__dictionary_ready(d) : SDB_OK;
     if (status == SDB_NOMEM) return status;
     if (status != SDB_OK)
-        sdb__verify_problem(w->run, "dictionary %" PRIu32 " of keyspace %" PRIu32 " is damaged: "
-                            "what was compressed with it cannot be read; restore a backup", number,
-                            keyspace);
+        sdb__verify_problem(
+            w->run,
+            "dictionary %" PRIu32 " of keyspace %" PRIu32
+            " is corrupt: pages compressed with it cannot be read; restore a backup",
+            number, keyspace);
     return SDB_OK;
 }
 
@@ -392,14 +401,14 @@ static sdb_status expiry_entry(struct walk *w, struct bytes key)
     uint32_t id = be32toh(get_u32(key.data + 1));
 
     if (!(w->run->superblock.features & FEATURE_EXPIRY))
-        return catalog_problem(w, key, "stands there though the superblock knows of no expiries");
+        return catalog_problem(w, key, "exists although the superblock lacks the expiry feature");
     for (size_t i = 0; i < w->tree_count; i++) { /* they stand before it */
         if (w->trees[i].id != id || w->trees[i].is_dropped) continue;
         w->trees[i].expires = true;
         return SDB_OK;
     }
     if (w->run->incomplete) return SDB_OK;
-    return catalog_problem(w, key, "is of a keyspace that is not there");
+    return catalog_problem(w, key, "belongs to a keyspace that does not exist");
 }
 
 static sdb_status add_tree(struct walk *w, const struct verify_tree *tree)
@@ -418,7 +427,7 @@ static sdb_status lsm_entry(struct walk *w, struct bytes key, struct bytes value
     const char *wrong;
 
     if (!(w->run->superblock.features & FEATURE_LSM))
-        return catalog_problem(w, key, "stands there though the superblock knows of no such tree");
+        return catalog_problem(w, key, "exists although the superblock lacks the LSM feature");
     if (key.data[0] == 'b') {
         tree.id = be32toh(get_u32(key.data + 1)) | LSM_LARGE;
         tree.root = get_u64(value.data);
@@ -444,7 +453,8 @@ static sdb_status catalog_entry(struct walk *w, struct bytes key, enum node_kind
     struct verify_tree tree = {0};
     uint32_t packing;
 
-    if (kind != NODE_INLINE || key.size == 0) return catalog_problem(w, key, "has no known form");
+    if (kind != NODE_INLINE || key.size == 0)
+        return catalog_problem(w, key, "has an unknown format");
     if (key.data[0] == 'n' && key.size == 1 && value.size == 4) {
         w->next_keyspace = get_u32(value.data);
         return SDB_OK;
@@ -452,7 +462,7 @@ static sdb_status catalog_entry(struct walk *w, struct bytes key, enum node_kind
     if (key.data[0] == 'k' && key.size > 1 && key.size <= SDB_KEYSPACE_NAME_MAX + 1 &&
         value.size == CATALOG_VALUE) {
         if (sdb__keyspace_judge_name((struct bytes){key.data + 1, key.size - 1}))
-            return catalog_problem(w, key, "is no name");
+            return catalog_problem(w, key, "is not a valid keyspace name");
         tree.id = get_u32(value.data);
         packing = get_u32(value.data + 4);
         tree.expires = tree.is_lsm = packing_engine(packing); /* which needs no entry for it */
@@ -463,7 +473,7 @@ static sdb_status catalog_entry(struct walk *w, struct bytes key, enum node_kind
             (packing && !(w->run->superblock.features & FEATURE_PACKING)) ||
             (packing_engine(packing) && !(w->run->superblock.features & FEATURE_LSM)) ||
             get_u64(value.data + 16) > w->run->superblock.commit)
-            return catalog_problem(w, key, "has an impossible value");
+            return catalog_problem(w, key, "has an invalid value");
         w->run->result.keyspaces++;
     } else if (key.data[0] == 'd' && key.size == 5 && value.size == 8) {
         tree.id = (uint32_t)key.data[1] << 24 | (uint32_t)key.data[2] << 16 |
@@ -481,7 +491,7 @@ static sdb_status catalog_entry(struct walk *w, struct bytes key, enum node_kind
                                       (value.size == 8 || value.size == LSM_FIGURES))) {
         return lsm_entry(w, key, value);
     } else {
-        return catalog_problem(w, key, "has no known form");
+        return catalog_problem(w, key, "has an unknown format");
     }
     return add_tree(w, &tree);
 }
@@ -514,9 +524,9 @@ static struct bytes whole_key(const struct walk *w, struct bytes key)
 /* Tells of the first key that does not belong into an LSM keyspace's table, or its filter. */
 static void judge_table_key(struct walk *w, const struct step *leaf, struct bytes key)
 {
-    const char *wrong = w->tree->is_filter ? "where none can be: restore a backup"
-                                           : sdb__verify_table_key(&w->table, w->run->page_size,
-                                                                   whole_key(w, key));
+    const char *wrong =
+        w->tree->is_filter ? "in a Bloom filter tree, which must have no keys: restore a backup"
+                           : sdb__verify_table_key(&w->table, w->run->page_size, whole_key(w, key));
 
     if (wrong && !w->is_told) key_problem(w, leaf, key, wrong);
     w->is_told |= wrong != NULL;
@@ -541,13 +551,13 @@ static sdb_status leaf_slot(struct walk *w, unsigned slot)
                              .is_root = true, .layer = leaf->layer + 1, .is_last = true};
 
         if (w->tree->plain)
-            key_problem(w, leaf, key, "that leads to longer ones, though the catalog says that "
-                                      "there are none: their space will be lost; export, and "
-                                      "import into a new file");
+            key_problem(w, leaf, key,
+                        "that points to a subtree of long keys, although the catalog records none: "
+                        "their space will leak; export, and import into a new file");
         return enter(w, &e);
     }
     if (kind == NODE_LAYER || leaf->layer * w->key_most + key.size > SDB_KEY_MAX) {
-        key_problem(w, leaf, key, "that is impossible: restore a backup");
+        key_problem(w, leaf, key, "that is invalid: restore a backup");
         w->run->incomplete = true;
         return SDB_OK;
     }
@@ -555,12 +565,13 @@ static sdb_status leaf_slot(struct walk *w, unsigned slot)
     if (!w->tree->is_dropped) w->run->result.entries++;
     expiry = node_take_expiry(&kind, &payload);
     if (expiry && !w->tree->expires && !w->tree->is_dropped)
-        key_problem(w, leaf, key, "whose value has an expiry, though the catalog says that none "
-                                  "has: it is never removed; set the key anew");
+        key_problem(w, leaf, key,
+                    "whose value has an expiry, although the catalog records none: it will never "
+                    "be removed; write the key again");
     if (kind == NODE_EXTENT && w->tree->plain)
-        key_problem(w, leaf, key, "whose value stands elsewhere, though the catalog says that none "
-                                  "does: its space will be lost; export, and import into a new "
-                                  "file");
+        key_problem(w, leaf, key,
+                    "whose value is stored in an extent, although the catalog records none: its "
+                    "space will leak; export, and import into a new file");
     if (kind == NODE_EXTENT)
         return check_extent(w, leaf, key, get_u64(payload.data), get_u64(payload.data + 8));
     return SDB_OK;
@@ -604,9 +615,10 @@ static sdb_status walk_tree(struct walk *w, const struct verify_tree *tree)
         else status = leaf_slot(w, slot);
     }
     if (status == SDB_OK && w->missing)
-        sdb__verify_problem(w->run, "%s: %" PRIu64 " parts of it cannot be found, since the page "
-                            "map is damaged: restore a backup", show_tree(w, 0, text),
-                            w->missing);
+        sdb__verify_problem(w->run,
+                            "%s: %" PRIu64 " of its pages or extents cannot be found because the "
+                                           "page map is corrupt: restore a backup",
+                            show_tree(w, 0, text), w->missing);
     return status;
 }
 

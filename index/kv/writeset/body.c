@@ -62,7 +62,7 @@ sdb_status sdb__body_take(struct body *b, const struct wal_part *part)
     b->size = b->given;
     if (b->given < b->room.size &&
         (part->last || !sdb__op_is_begun(b->room.data + b->given, end)))
-        return wrong(b, "holds something that is no operation");
+        return wrong(b, "contains an invalid operation");
     return SDB_OK;
 }
 

@@ -289,7 +289,7 @@ START_TEST(what_is_no_load_is_refused)
     lsm_begin(SDB_ENGINE_LSM);
     load = begin_load();
     OK(sdb_load_put(load, TEXT("b"), TEXT("1")));
-    SAYS(sdb_load_put(load, TEXT("a"), TEXT("2")), SDB_INVALID, "entry 2 of the load");
+    SAYS(sdb_load_put(load, TEXT("a"), TEXT("2")), SDB_INVALID, "entry 2 of the bulk load");
     IS(sdb_load_put(load, TEXT("b"), TEXT("2")), SDB_INVALID);
     OK(sdb_load_put(load, TEXT("c"), TEXT("3")));
     OK(sdb_load_commit(load));

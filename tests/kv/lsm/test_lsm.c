@@ -314,7 +314,7 @@ START_TEST(a_keyspace_merges_in_another_way_from_now_on)
     for (unsigned i = 1; i < count; i++) ck_assert_uint_le(level_of(i).runs, 1);
     expect_now(7, 0);
     SAYS(sdb_keyspace_set_engine(space, SDB_ENGINE_BTREE), SDB_INVALID, "is an LSM tree");
-    SAYS(sdb_keyspace_set_engine(space, (sdb_engine)9), SDB_INVALID, "engine 9 is unknown");
+    SAYS(sdb_keyspace_set_engine(space, (sdb_engine)9), SDB_INVALID, "unknown engine 9");
     IS(sdb_keyspace_set_engine(NULL, SDB_ENGINE_LSM), SDB_INVALID);
     lsm_end();
 }
@@ -650,7 +650,7 @@ START_TEST(a_btree_has_no_levels_and_nothing_to_merge)
     IS(sdb_keyspace_level(space, 0, &level), SDB_END);
     OK(sdb_compact(space, 0, NULL, NULL));
     how.engine = (sdb_engine)9;
-    SAYS(sdb_keyspace_make(db, "other", &how, &other), SDB_INVALID, "engine 9 is unknown");
+    SAYS(sdb_keyspace_make(db, "other", &how, &other), SDB_INVALID, "unknown engine 9");
     IS(sdb_compact(NULL, 0, NULL, NULL), SDB_INVALID);
     IS(sdb_keyspace_level(space, 0, NULL), SDB_INVALID);
     lsm_end();

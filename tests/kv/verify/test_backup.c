@@ -193,7 +193,7 @@ START_TEST(what_nothing_leads_to_is_left_out)
     OK(sdb_close(db));
     check_on(io, FILE_NAME, &p);
     ck_assert_uint_eq(p.count, 1);
-    ck_assert(problem_says(&p, "extent", "is lost", NULL));
+    ck_assert(problem_says(&p, "extent", "is leaked", NULL));
     sdb__io_free(io);
 }
 END_TEST

@@ -221,7 +221,7 @@ START_TEST(one_damaged_page_is_one_problem_that_names_the_keys_it_costs)
     check_image(&image, &p);
     ck_assert_uint_eq(p.count, 2);
     SAYS(&p, "keyspace 'users'", "from the first key", "to the last");
-    SAYS(&p, number, "nothing that can be read leads to it");
+    SAYS(&p, number, "no readable page references it");
     free(image.bytes);
 }
 END_TEST
@@ -287,7 +287,7 @@ START_TEST(damage_of_the_map_is_not_told_once_a_page)
     check_image(&image, &p);
     ck_assert_uint_eq(p.count, 2);
     SAYS(&p, "page map: chunk 1 at byte");
-    SAYS(&p, "keyspace 'wide'", "parts of it cannot be found", "page map is damaged");
+    SAYS(&p, "keyspace 'wide'", "pages or extents cannot be found", "page map is corrupt");
     image_entry(&image, 300)[9] ^= 1;
     image.bytes[(get_u64(image.bytes + 72) & 0xffffffffff) * 512 + 3] ^= 1;
     check_image(&image, &p);
@@ -311,7 +311,7 @@ START_TEST(superblocks_are_judged_each_and_together)
     put_u64(image.bytes + 120, 12345); /* when it was made */
     put_u64(image.bytes + 4088, sdb__digest(image.bytes, 4088, 0));
     check_image(&image, &p);
-    SAYS(&p, "the two copies have the same number");
+    SAYS(&p, "the two copies have the same sequence number");
     put_u64(image.bytes + 40, get_u64(image.bytes + 40) + 1); /* a later one is as it should be */
     put_u64(image.bytes + 4088, sdb__digest(image.bytes, 4088, 0));
     check_image(&image, &p);

@@ -29,7 +29,7 @@ static uint8_t *child_page(const struct image *image, unsigned slot)
 
 START_TEST(forged_children_are_noticed)
 {
-    static const char *const says[] = {"begins at another key", "is used twice",
+    static const char *const says[] = {"lower bound that does not match", "is used twice",
                                        "belongs to another tree", "which does not exist",
                                        "is used twice", "wrong level"};
     struct image image = sample_copy();
@@ -63,7 +63,7 @@ START_TEST(a_child_that_ends_early_is_noticed)
 
     page[4096 - get_u16(page + 14) - 1] += 1; /* the last byte of the upper fence */
     check_forged(&image, &p);
-    SAYS(&p, "ends at another key", "keyspace 'users'");
+    SAYS(&p, "upper bound that does not match", "keyspace 'users'");
 }
 END_TEST
 
@@ -77,7 +77,7 @@ START_TEST(a_child_that_does_not_end_is_noticed)
     put_u32(page + 8, get_u32(page + 8) + get_u16(page + 16));
     put_u16(page + 16, 0);
     check_forged(&image, &p);
-    SAYS(&p, "ends at another key", "keyspace 'users'");
+    SAYS(&p, "upper bound that does not match", "keyspace 'users'");
 }
 END_TEST
 
@@ -107,8 +107,8 @@ START_TEST(a_tree_without_its_end_is_noticed)
 
     slot_remove(root, get_u16(root + 2) - 1u);
     check_forged(&image, &p);
-    SAYS(&p, "ends at another key", "keyspace 'users'");
-    SAYS(&p, "page", "is lost");
+    SAYS(&p, "upper bound that does not match", "keyspace 'users'");
+    SAYS(&p, "page", "is leaked");
 }
 END_TEST
 
@@ -122,7 +122,7 @@ START_TEST(a_key_outside_its_node_is_noticed)
     cell_of(page, last)[0] = 0xff;
     page[32 + last * 8 + 3] = 0xff; /* the head, little-endian */
     check_forged(&image, &p);
-    SAYS(&p, "its keys lie outside its fences", "keyspace 'users'");
+    SAYS(&p, "its keys lie outside its fence keys", "keyspace 'users'");
 }
 END_TEST
 
@@ -142,8 +142,9 @@ END_TEST
 
 START_TEST(forged_extents_are_noticed)
 {
-    static const char *const says[] = {"has not the size", "which does not exist", "is used twice",
-                                       "which does not exist", "has not the size"};
+    static const char *const says[] = {"does not have the size", "which does not exist",
+                                       "is used twice", "which does not exist",
+                                       "does not have the size"};
     struct image image = sample_copy();
     uint8_t *leaf = image_page(&image, image_root(&image, "files")), *value, *other;
     struct problems p;
@@ -179,9 +180,9 @@ END_TEST
 
 START_TEST(forged_catalog_entries_are_noticed)
 {
-    static const char *const says[] = {"impossible number", "the same number", "impossible value",
-                                       "impossible value", "impossible number", "is used twice",
-                                       "is no name", "impossible value"};
+    static const char *const says[] = {"invalid id", "the same id", "invalid value",
+                                       "invalid value", "invalid id", "is used twice",
+                                       "is not a valid keyspace name", "invalid value"};
     struct image image = sample_copy();
     uint8_t *users = image_catalog(&image, "kusers"), *files = image_catalog(&image, "kfiles");
     struct problems p;
@@ -203,8 +204,8 @@ END_TEST
 
 START_TEST(forged_places_are_noticed)
 {
-    static const char *const says[] = {"in use already", "impossible place", "impossible place",
-                                       "impossible place", "is lost", "which does not exist"};
+    static const char *const says[] = {"overlaps other data", "invalid address", "invalid address",
+                                       "invalid address", "is leaked", "which does not exist"};
     struct image image = sample_copy();
     uint64_t users = image_root(&image, "users"), files = image_root(&image, "files"), free_id = 1;
     uint64_t place = get_u64(image_entry(&image, files));
@@ -259,7 +260,7 @@ START_TEST(forged_sizes_do_not_cost_memory)
     put_u64(image.bytes + 4088, sdb__digest(image.bytes, 4088, 0));
     memcpy(image.bytes + 4096, image.bytes, 4096);
     check_image(&image, &p);
-    SAYS(&p, "map chunks cannot be in a file of");
+    SAYS(&p, "map chunks do not fit in a file of");
     memcpy(image.bytes, sample.bytes, sample.size);
     put_u64(image.bytes + 112, UINT64_C(1) << 40);
     put_u64(image_entry(&image, 2), (UINT64_C(1) << 39) | UINT64_C(7) << 40);
@@ -274,7 +275,7 @@ START_TEST(forged_sizes_do_not_cost_memory)
         memcpy(image.bytes + 4096, image.bytes, 4096);
     }
     check_image(&image, &p);
-    SAYS(&p, "it was cut short");
+    SAYS(&p, "the file is truncated");
     free(image.bytes);
 }
 END_TEST

@@ -70,10 +70,10 @@ END_TEST
 /* A log with the right checksums that no commit wrote. */
 START_TEST(a_log_that_recovery_could_not_use_is_a_problem)
 {
-    static const char *const says[] = {"does not go on from the one before it",
-                                       "does not go on from the one before it", "is too short",
-                                       "no operation", "impossible name", "changes the catalog",
-                                       "a value that it cannot have", "a key that it cannot have"};
+    static const char *const says[] = {"does not follow the previous commit",
+                                       "does not follow the previous commit", "is too short",
+                                       "invalid operation", "invalid name", "changes the catalog",
+                                       "an unexpected value", "an unexpected key"};
     static const uint8_t ops[][6] = {{OP_PUT, 1, 0, 0}, {OP_PUT, 1, 0, 0}, {0}, {9, 1, 0, 0},
                                      {OP_MAKE, 9, 0, 0}, {OP_PUT, 0, 0, 0},
                                      {OP_DEL, 1, 0, 1, 0}, {OP_DROP, 1, 1, 0, 0}};
@@ -150,7 +150,7 @@ START_TEST(a_damaged_or_missing_log_is_a_problem)
     check_on(io, FILE_NAME, &p);
     ck_assert_int_eq(p.status, SDB_CORRUPT);
     ck_assert_uint_eq(p.count, 1);
-    SAYS(&p, "log " FILE_NAME "-wal is damaged");
+    SAYS(&p, "log " FILE_NAME "-wal is corrupt");
     OK(sdb__io_remove(io, s.path));
     check_on(io, FILE_NAME, &p);
     ck_assert_uint_eq(p.count, 1);
