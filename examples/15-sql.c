@@ -8,7 +8,7 @@
  *
  *     ann has 70
  *     bob has 80
- *     the next one: a constraint does not hold
+ *     the next one: constraint failed
  *     2 accounts, and the journal says 1
  */
 #include <stdio.h>

@@ -31,11 +31,11 @@ is "$(value r3.sdb)" 5 "which is there"
 run "$sdb" check r3.sdb
 is "$status" 0 "and sound"
 run "$sdb" restore b.sdb r4.sdb --archive kept --until lsn:8
-like "$status:$err" "1:*later moment*take an older backup*" "too young a backup is refused"
+like "$status:$err" "1:*is newer than*use an older backup*" "too young a backup is refused"
 run "$sdb" restore b.sdb r4.sdb --archive kept --until commit:99
 like "$status:$err" "1:*the log ends with commit 7*" "so is a commit that never was"
 run "$sdb" restore b.sdb r3.sdb --archive kept
-like "$status:$err" "1:*r3.sdb is there already*" "nothing is replaced"
+like "$status:$err" "1:*r3.sdb already exists*" "nothing is replaced"
 run "$sdb" restore b.sdb r3.sdb --archive kept --force
 is "$status" 2 "not with --force either"
 for bad in yesterday commit: commit:x lsn:0 2026-01-31 2026-01-31T12:00:00 \
@@ -50,7 +50,7 @@ like "$status:$err" "1:*no archive *nowhere*" "an archive that is not there"
 "$sdb" kv put t.sdb a n 6
 "$sdb" kv put t.sdb a n 7 --archive kept
 run "$sdb" restore b.sdb r4.sdb --archive kept
-like "$status:$err" "1:*the log has a gap: what follows on commit 7 *" "a gap is said"
+like "$status:$err" "1:*the log has a gap after commit 7 *" "a gap is said"
 run "$sdb" restore b.sdb r4.sdb --archive kept --until commit:7
 is "$status" 0 "up to it everything is there"
 is "$(value r4.sdb)" 5 "and right"

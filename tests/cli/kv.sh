@@ -120,7 +120,7 @@ is "$out" k "min"
 run "$sdb" kv get m.sdb c all
 is "$out" mzk "append"
 run "$sdb" kv merge m.sdb c all add 1
-like "$status:$err" "1:*add: the key has a value of 3 bytes*" "what does not fit is refused"
+like "$status:$err" "1:*add: the stored value has 3 bytes*" "what does not fit is refused"
 for operand in 1.5 "" x 9223372036854775808 " 1" +1; do
     run "$sdb" kv merge m.sdb c visits add "$operand"
     is "$status" 2 "no number: '$operand'"

@@ -34,7 +34,7 @@ is "$status:$err" "0:" "a keyspace merges in another way"
 run "$sdb" stat t.sdb s
 like "$out" "*lsm-tiered*" "and keeps to it"
 run "$sdb" t.sdb alter s --engine btree
-like "$status:$err" "1:*is an LSM tree, and stays one*" "but does not become a B+tree"
+like "$status:$err" "1:*is an LSM tree and cannot be converted*" "but does not become a B+tree"
 run "$sdb" t.sdb alter s
 like "$status:$err" "2:*alter requires --ttl or --engine*" "alter wants to know what"
 
@@ -53,7 +53,7 @@ like "$status:$out" "0:imported 19,999 rows into loaded*" "sorted rows are loade
 run "$sdb" export t.sdb loaded l.jsonl
 ok "and are what they were" cmp s.jsonl l.jsonl
 run "$sdb" import t.sdb other s.tsv --bulk
-like "$status:$err" "1:*entry 9 of the load does not come behind*nothing was imported*" \
+like "$status:$err" "1:*entry 9 of the bulk load is out of order*nothing was imported*" \
     "others are refused"
 run "$sdb" kv count t.sdb other
 like "$err" "*no such keyspace: other*" "and leave nothing"

@@ -7,7 +7,7 @@ run "$sdb" :memory: .changes
 like "$status:$err" "1:*no log to read changes from*" "a database without a log has none"
 "$sdb" kv put t.sdb a k 1
 run "$sdb" --readonly t.sdb .changes
-like "$status:$err" "1:*open for reading only*" "nor one that nobody can change"
+like "$status:$err" "1:*open read-only*" "nor one that nobody can change"
 run "$sdb" t.sdb .changes
 is "$status:$out" "0:" "what was committed before the file was opened is not there"
 printf 'put a k 2\n.changes\n' | "$sdb" --durability none t.sdb >out

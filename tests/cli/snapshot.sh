@@ -11,7 +11,7 @@ run "$sdb" snapshot make t.sdb before
 like "$status:$out" "0:snapshot made: *" "makes one"
 run "$sdb" snapshot make t.sdb before
 is "$status" 1 "not twice under a name"
-like "$err" "*there is a snapshot \"before\" already*" "and it says so"
+like "$err" "*snapshot \"before\" already exists*" "and it says so"
 "$sdb" kv put t.sdb house color blue
 "$sdb" kv del t.sdb house door
 run "$sdb" kv get t.sdb house color

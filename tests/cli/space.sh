@@ -46,7 +46,7 @@ like "$status:$out" '1:{"kept":false,"dictionary_bytes":*,"bytes_after":*}*' "th
 run "$sdb" kv train t.sdb hand
 like "$status:$err" "1:*not compressed with zstd*" "others have no dictionaries"
 run "$sdb" t.sdb train "in zstd"
-like "$status:$err" "1:*a dictionary is trained with*" "nor do small ones"
+like "$status:$err" "1:*training a dictionary needs*" "nor do small ones"
 run "$sdb" check t.sdb
 is "$status" 0 "it is sound"
 run "$sdb" kv get t.sdb docs doc01499

@@ -188,7 +188,7 @@ START_TEST(what_is_in_use_stays)
     GIVES("ATTACH NULL AS z",
           "SDB_INVALID: the file name and schema name of a database must not be NULL");
     ck_assert_str_eq(strstr(sql_rows(sql, "ATTACH 'four' AS z"), "No such"),
-                     "No such file or directory; check the path, and that its folder is there");
+                     "No such file or directory; check the path, and that its directory exists");
     OK(sdb_stmt_prepare(sql, "SELECT * FROM t", SDB_SQL_WHOLE, &stmt, NULL));
     OK(sdb_stmt_step(stmt));
     GIVES("DETACH x", "SDB_BUSY: database x is locked; finish the statements that read it and the "
