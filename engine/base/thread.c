@@ -13,6 +13,23 @@
 
 static _Thread_local bool is_internal;
 
+/* musl's default stack of 128 KiB is too small for a deeply nested query. Use glibc's default. */
+static bool create_thread(pthread_t *out_thread, void *(*body)(void *context), void *context)
+{
+#ifdef __GLIBC__
+    return pthread_create(out_thread, NULL, body, context) == 0;
+#else
+    pthread_attr_t attributes;
+    bool started;
+
+    if (pthread_attr_init(&attributes) != 0) return false;
+    started = pthread_attr_setstacksize(&attributes, (size_t)8 << 20) == 0 &&
+              pthread_create(out_thread, &attributes, body, context) == 0;
+    (void)pthread_attr_destroy(&attributes);
+    return started;
+#endif
+}
+
 bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void *context)
 {
     static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGPROF,
@@ -23,7 +40,7 @@ bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void
     (void)sigfillset(&all);
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) (void)sigdelset(&all, faults[i]);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    started = pthread_create(out_thread, NULL, body, context) == 0;
+    started = create_thread(out_thread, body, context);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return started;
 }

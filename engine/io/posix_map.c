@@ -16,12 +16,17 @@
 #include <linux/magic.h>
 #include <stdatomic.h>
 #include <string.h>
-#include <sys/ioctl.h>
 #include <sys/mman.h>
+#include <sys/syscall.h>
 #include <sys/vfs.h>
+#include <unistd.h>
 
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
+
+#ifndef MADV_POPULATE_WRITE
+#define MADV_POPULATE_WRITE 23 /* missing from older C libraries */
+#endif
 
 /*
  * Writes to each page what is there. Under some hypervisors a page that the system has is still
@@ -41,12 +46,10 @@ static void touch(uint8_t *memory, size_t size)
 /* Fetches pages of a map for writing. */
 static sdb_status fetch(const struct io_file *file, void *memory, size_t size)
 {
-    int error = EINVAL;
+    int error;
 
-#ifdef MADV_POPULATE_WRITE
     if (madvise(memory, size, MADV_POPULATE_WRITE) == 0) return SDB_OK;
     error = errno;
-#endif
     if (error == ENOMEM || error == EAGAIN)
         return FAIL(SDB_NOMEM, "%s: out of memory for mapped pages", file->path);
     return FAIL(error == EINVAL ? SDB_INVALID : SDB_IO, "%s: cannot load mapped pages: %s",
@@ -63,7 +66,8 @@ bool sdb__io_overwrites_in_place(const struct io_file *file)
     if (about.f_type == EXT4_SUPER_MAGIC || about.f_type == TMPFS_MAGIC) return true;
     /* overlayfs passes on the flags of the file below it, and only ext4 sets this one. */
     return about.f_type == OVERLAYFS_SUPER_MAGIC &&
-           ioctl(posix_fd(file), FS_IOC_GETFLAGS, &flags) == 0 && (flags & FS_EXTENT_FL);
+           syscall(SYS_ioctl, posix_fd(file), FS_IOC_GETFLAGS, &flags) == 0 &&
+           (flags & FS_EXTENT_FL);
 }
 
 /* A mapping keeps its file open and locked, so a forked child must not inherit it. */

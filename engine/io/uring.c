@@ -38,6 +38,13 @@
 #include <string.h>
 #include <sys/uio.h>
 
+#ifndef __GLIBC__ /* musl has no preadv2 before 1.2.5 */
+#include <sys/syscall.h>
+#include <unistd.h>
+#define preadv2(fd, parts, count, offset, flags)                                                   \
+    syscall(SYS_preadv2, fd, parts, (long)(count), offset, 0L, flags)
+#endif
+
 /* The most that one entry of the ring moves; its length field has 32 bits. */
 enum { PIECE = 64 * 1024 * 1024 };
 

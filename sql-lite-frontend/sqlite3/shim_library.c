@@ -96,7 +96,7 @@ void sqlite3_randomness(int size, void *to)
 /* Of the whole program: its memory and the library's are the same. */
 sqlite3_int64 sqlite3_memory_used(void)
 {
-#if defined __GLIBC__ && __GLIBC_PREREQ(2, 33)
+#if defined __GLIBC__ && (__GLIBC__ > 2 || __GLIBC_MINOR__ >= 33)
     return (sqlite3_int64)mallinfo2().uordblks;
 #else
     return 0;
