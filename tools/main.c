@@ -170,6 +170,11 @@ const struct command commands[] = {
     {"expire", "FILE",
      "Remove expired values from the file",
      NULL, ACCEPT(LIMIT) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_expire},
+    {"demo", "[DIR]", "Run a short tour: SQL, key-value data, crash recovery and backup",
+     "The tour works in a temporary directory and removes it. With DIR, it creates that directory\n"
+     "and keeps the database there. It reads the data of the Debian packages unicode-data and\n"
+     "wamerican-insane from /usr/share or $SDB_DEMO_DATA, and generates data if they are absent.",
+     0, 0, 1, cmd_demo},
     {"version", "", "Print the version", NULL, ACCEPT(JSON), 0, 0, cmd_version},
     {"help", "[COMMAND]", "List the commands, or describe one", NULL, 0, 0, 2, cmd_help},
     {NULL, NULL, NULL, NULL, 0, 0, 0, NULL},
@@ -384,6 +389,7 @@ static int run(struct tool *tool, struct word *words, size_t count)
         return STATUS_MISUSED;
     }
     command = find_command(words, count, &used);
+    if (command && command->run == cmd_demo && demo_names_database()) command = NULL;
     if (!command && is_group(words[0].text)) {
         if (count < 2 || strcmp(words[1].text, "--help") != 0)
             return unknown_in(tool, words[0].text, count > 1 ? words[1].text : "");

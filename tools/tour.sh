@@ -1,242 +1,243 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# tour.sh BUILDDIR: sdb on real data, from import to crash and recovery. `./bootstrap run` does it.
+# tour.sh SDB [DIR]: the tour that `sdb demo` runs. SDB is the absolute path of the program.
 #
-# Idea: each step is a command that you could type, shown with what it printed and the time it took.
-# Invariants: I1 every number was measured in this run. I2 what an import acknowledged before it was
-# killed is compared row by row with what is there afterwards; if one is missing the tour fails.
-# The database stays in BUILDDIR/tour.
+# Every command shown is run, and its output and time come from that run. The tour fails if a
+# command fails, or if a committed row is missing after the crash. It works in a temporary
+# directory that it removes, or in DIR, which it creates and keeps.
 set -u
-LC_ALL=C.UTF-8
+LC_ALL=C
 export LC_ALL
 
-usage()
-{
-    echo "usage: tour.sh BUILDDIR" >&2
-    exit 2
-}
-test $# -eq 1 || usage
-build=$(cd "$1" && pwd) || usage
-source=$(cd "$(dirname "$0")/.." && pwd) || exit 1
-program=$build/sdb
-tour=$build/tour
+program=${1:?usage: tour.sh SDB [DIR]}
+data=${SDB_DEMO_DATA:-/usr/share}
 db=tour.sdb
-unicode=/usr/share/unicode/UnicodeData.txt
+step_number=0
+temporary=
 writer=
-test -x "$program" || { echo "tour: there is no $program: build first" >&2; exit 1; }
-typed=$program
-# Before it is installed, sdb is a script that finds the library and starts this. What is measured
-# here is the program alone.
-if test -x "$build/.libs/sdb"; then
-    program=$build/.libs/sdb
-    LD_LIBRARY_PATH=$build/.libs${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
-    export LD_LIBRARY_PATH
-fi
 
-leave()
+clean_up()
 {
-    test -z "$writer" || kill -9 "$writer" 2>/dev/null
-    exit "$1"
+    if [ -n "$writer" ]; then
+        kill -9 "$writer" 2>/dev/null
+        wait "$writer" 2>/dev/null
+    fi
+    [ -z "$temporary" ] || rm -rf "$temporary"
 }
-trap 'leave 130' INT
-trap 'leave 143' TERM
+trap clean_up EXIT
+trap 'exit 129' HUP
+trap 'exit 130' INT
+trap 'exit 141' PIPE
+trap 'exit 143' TERM
 
 fail()
 {
-    echo "tour: $*" >&2
-    echo "tour: what is there is in $tour" >&2
-    leave 1
+    printf 'sdb: demo: %s\n' "$*" >&2
+    exit 1
 }
 
-now()
+absolute()
 {
-    date +%s%N
+    case $1 in
+    /*) printf '%s\n' "$1" ;;
+    *) printf '%s\n' "$PWD/$1" ;;
+    esac
 }
 
-# since NANOSECONDS: the time gone since then, as "12.3 ms" or "1.23 s".
-since()
+# printf in a subshell, which SIGPIPE ends without a message if the reader has gone.
+print()
 {
-    awk -v ns=$(($(now) - $1)) 'BEGIN {
-        if (ns < 1e9) printf "%.1f ms", ns / 1e6; else printf "%.2f s", ns / 1e9 }'
-}
-
-# 1234567 as 1,234,567
-commas()
-{
-    echo "$1" | sed -e ':again' -e 's/^\([0-9]*\)\([0-9]\{3\}\)/\1,\2/;tagain'
+    # shellcheck disable=SC2059 # the callers pass constant formats
+    (printf "$@") || exit
 }
 
 step()
 {
-    step_number=$((${step_number:-0} + 1))
-    printf '\n%d. %s\n' "$step_number" "$1"
+    step_number=$((step_number + 1))
+    print '\n%d. %s\n' "$step_number" "$1"
 }
 
-# show ARGUMENT…: runs sdb, shown as a person would type it, with what it prints and how long.
-show()
+say()
 {
-    shown=sdb
-    for word in "$@"; do
-        case $word in
-        *[!A-Za-z0-9_./=:-]* | '') shown="$shown '$word'" ;;
-        *) shown="$shown $word" ;;
-        esac
-    done
-    printf '   $ %s\n' "$shown"
+    print '   %s\n' "$@"
+}
+
+# Prints the time in nanoseconds, or nothing if date(1) has no %N.
+now()
+{
+    date +%s%N | grep -x '[0-9]\{19,\}'
+}
+
+# timed ARGUMENT...: runs sdb, prints its output and elapsed time, and returns its exit status.
+timed()
+{
     start=$(now)
     "$program" "$@" >.out 2>&1
     status=$?
-    took=$(since "$start")
+    end=$(now)
     sed 's/^/     /' .out
-    test $status -eq 0 || fail "that command ended with status $status"
-    printf '     (%s, the start of the program included)\n' "$took"
+    [ -z "$start" ] || print '     (%d ms)\n' $(((end - start) / 1000000))
+    return $status
 }
 
-# shell LINE…: the same for lines of the shell, whose `.timer on` ends each answer with its time.
+# show ARGUMENT...: prints and runs a command line.
+show()
+{
+    say "\$ sdb $*"
+    timed "$@" || fail "the command failed with status $status"
+}
+
+# shell LINE...: prints and runs lines of input for the sdb shell.
 shell()
 {
-    { echo '.timer on'; printf '%s\n' "$@"; } >.in
-    "$program" "$db" <.in >.out 2>&1 || { sed 's/^/     /' .out; fail "the shell failed"; }
-    printf '   $ sdb %s\n' "$db"
-    awk 'NR == FNR { command[NR] = $0; next }
-        /^time: / { sub(/^time: /, ""); if (at++) printf "       (%s)\n", $0
-                    if (command[at + 1] != "") print "     sdb> " command[at + 1]; next }
-        { print "       " $0 }' .in .out
+    printf '%s\n' "$@" >.in
+    sed -e 's/^[^ ]/sdb> &/' -e 's/^ /...>  /' -e 's/^/   /' .in
+    timed -box -bail "$db" <.in || fail "the shell failed with status $status"
 }
 
-# A list of many words: the largest there is.
-find_words()
+# Writes characters.txt, with lines of "code|name|category".
+prepare_characters()
 {
-    for words in /usr/share/dict/american-english-insane /usr/share/dict/american-english-huge \
-        /usr/share/dict/american-english /usr/share/dict/words; do
-        test -r "$words" && return
-    done
-    fail "there is no list of words in /usr/share/dict (Debian: apt-get install wamerican-insane)"
+    if [ -r "$data/unicode/UnicodeData.txt" ]; then
+        say "The data is the Unicode Character Database, $data/unicode/UnicodeData.txt."
+        cut -d';' -f1-3 "$data/unicode/UnicodeData.txt" | tr ';' '|' >characters.txt
+    else
+        say "This step uses generated data. For real data, install the package unicode-data."
+        awk 'BEGIN {
+            split("Lo Lo Lo Lo So So So Ll Ll Lu Sc", category)
+            for (i = 8192; i < 10240; i++)
+                printf "%04X|GENERATED CHARACTER %d|%s\n", i, i, category[i % 11 + 1]
+        }' >characters.txt
+    fi || fail "cannot write characters.txt"
 }
 
-find_words
-rm -rf "$tour"
-mkdir -p "$tour" || fail "$tour cannot be made"
-cd "$tour" || fail "$tour cannot be entered"
-printf '%s on real data. The database: %s\n' "$("$program" version | cut -d' ' -f1,2)" "$tour/$db"
+# Sets $words to the largest word list available.
+prepare_words()
+{
+    for list in american-english-insane american-english-huge american-english words; do
+        words=$data/dict/$list
+        [ -s "$words" ] && [ -r "$words" ] && return
+    done
+    say "This step uses generated data. For real data, install the package wamerican-insane."
+    words=words.txt
+    awk 'BEGIN {
+        n = split("ba ce di fo gu ha ki lo mu ne pa ro su ti ve zo", part)
+        for (i = 0; i < n * n * n; i++)
+            print part[int(i / n / n) + 1] part[int(i / n) % n + 1] part[i % n + 1]
+    }' >"$words" || fail "cannot write $words"
+}
 
-# ---- import -------------------------------------------------------------------------------------
-step "Import: a list of words, and the names of all characters"
-show import "$db" words "$words" --format lines
-if test -r "$unicode"; then
-    show import "$db" characters "$unicode" --separator ';' --no-header
+tour_sql()
+{
+    step "Load a table and query it with SQL"
+    prepare_characters
+    shell 'CREATE TABLE characters(code TEXT PRIMARY KEY, name TEXT, category TEXT);' \
+        '.import characters.txt characters' \
+        'SELECT category, count(*) AS total FROM characters' \
+        '  GROUP BY category ORDER BY total DESC, category LIMIT 4;'
+
+    step "Add an index and join the table with itself"
+    query="SELECT other.code, other.name FROM characters AS one
+  JOIN characters AS other USING (category)
+  WHERE one.code = '20AC' ORDER BY other.code LIMIT 4;"
+    shell 'CREATE INDEX by_category ON characters(category);' "$query"
+    shell "EXPLAIN QUERY PLAN SELECT name FROM characters WHERE category = 'Sc';"
+
+    step "Commit one transaction and roll back another"
+    shell 'CREATE TABLE accounts(name TEXT PRIMARY KEY, balance INTEGER);' \
+        "INSERT INTO accounts VALUES ('checking', 100), ('savings', 0);" \
+        'BEGIN;' \
+        "UPDATE accounts SET balance = balance - 30 WHERE name = 'checking';" \
+        "UPDATE accounts SET balance = balance + 30 WHERE name = 'savings';" \
+        'COMMIT;' \
+        'BEGIN; DELETE FROM accounts; ROLLBACK;' \
+        'SELECT * FROM accounts;'
+}
+
+tour_key_value()
+{
+    step "Store key-value data in the same file"
+    prepare_words
+    say "Each word becomes a key, and its line number is the value."
+    show import "$db" words "$words" --format lines
+    show kv get "$db" words "$(tail -n 1 "$words")"
+    show kv scan "$db" words --prefix su --limit 4
+    show kv count "$db" words --prefix su
+}
+
+# The import reads a pipe that stays open, so it cannot finish before it is killed.
+tour_crash()
+{
+    step "Kill an import with SIGKILL, then recover"
+    awk 'BEGIN { for (i = 1; i <= 30000; i++) printf "order-%09d\n", i }' >.orders
+    mkfifo .pipe || fail "cannot create a named pipe in $PWD"
+    : >.progress
+    say "The input is a stream of generated keys. The import reports each commit." \
+        "\$ sdb import $db orders - --format lines --batch 500 --progress-fd 3 &"
+    "$program" import "$db" orders - --format lines --batch 500 --progress-fd 3 \
+        <.pipe >.out 2>&1 3>.progress &
+    writer=$!
+    exec 4>.pipe
+    cat .orders >&4 || fail "the import stopped: $(tail -n 1 .out)"
+    seconds=0
+    until [ -s .progress ]; do
+        [ $((seconds += 1)) -le 60 ] || fail "the import committed nothing in 60 seconds"
+        sleep 1
+    done
+    say "\$ kill -9 $writer"
+    kill -9 "$writer"
+    wait "$writer" 2>/dev/null
+    writer=
+    exec 4>&-
+    committed=$(sed -n 's/^committed \([0-9]*\)$/\1/p' .progress | tail -n 1)
+    say "Opening the database replays the write-ahead log in $db-wal."
+    show checkpoint "$db"
+    "$program" kv scan "$db" orders --keys --raw >.recovered || fail "cannot read the keyspace"
+    missing=$(head -n "$committed" .orders | comm -23 - .recovered | wc -l)
+    say "The import had reported $committed rows as committed. Missing after recovery: $missing."
+    [ "$missing" -eq 0 ] || fail "committed rows are missing"
+}
+
+tour_backup()
+{
+    step "Take a backup and detect corruption"
+    show backup "$db" backup.sdb
+    show check backup.sdb
+    cp backup.sdb damaged.sdb || fail "cannot copy the backup"
+    offset=$(($(wc -c <damaged.sdb) / 3))
+    byte=$(od -An -tu1 -j "$offset" -N 1 damaged.sdb)
+    printf '%b' "\\0$(printf '%o' $((byte ^ 1)))" |
+        dd of=damaged.sdb bs=1 seek="$offset" conv=notrunc 2>/dev/null
+    say "damaged.sdb is a copy of the backup with one bit flipped." "\$ sdb check damaged.sdb"
+    if timed check damaged.sdb; then
+        say "Byte $offset is in unused space, so no data was harmed."
+    fi
+    rm -f damaged.sdb
+}
+
+data=$(absolute "$data")
+if [ $# -gt 1 ]; then
+    directory=$(absolute "$2")
+    [ ! -e "$directory" ] || fail "$2 already exists; name a new directory"
+    mkdir "$directory" || fail "cannot create the directory $2"
 else
-    echo "   (There is no $unicode; Debian: apt-get install unicode-data)"
+    temporary=$(mktemp -d "$(absolute "${TMPDIR:-/tmp}")/sdb-demo.XXXXXX") ||
+        fail "cannot create a temporary directory; set TMPDIR to a writable one"
+    directory=$temporary
 fi
-show "$db" .keyspaces --count
-printf '     The file: %s bytes.\n' "$(commas "$(wc -c <"$db" | tr -d ' ')")"
+cd "$directory" || exit 1
+print 'A tour of %s, in %s.\n' "$("$program" version | cut -d' ' -f1,2)" "$directory"
+print 'Times include starting the program and opening the database.\n'
 
-# ---- reads --------------------------------------------------------------------------------------
-step "Read one entry: by a program of its own, and in the shell"
-show kv get "$db" words zebra
-if test -r "$unicode"; then
-    shell 'get words zebra' 'get words aardvark' 'get words zebra' 'get characters 20AC'
+tour_sql
+tour_key_value
+tour_crash
+tour_backup
+rm -f .in .out .orders .pipe .progress .recovered
+
+if [ -n "$temporary" ]; then
+    print '\nThe tour is complete, and its files are removed. To keep them: sdb demo DIR\n'
 else
-    shell 'get words zebra' 'get words aardvark' 'get words zebra'
+    print '\nThe tour is complete. To explore its database, run this and type .help:\n\n'
+    print '    %s %s\n' "${SDB_DEMO_COMMAND:-sdb}" "$directory/$db"
 fi
-reads=20000
-shuf -n "$reads" "$words" | sed "s/'/''/g; s/^/get words '/; s/\$/'/" >.in
-reads=$(wc -l <.in | tr -d ' ')
-start=$(now)
-"$program" "$db" <.in >.out 2>&1 || fail "reading failed: $(tail -n 1 .out)"
-gone=$(($(now) - start))
-test "$(wc -l <.out | tr -d ' ')" -eq "$reads" || fail "some of the reads found nothing"
-printf '   %s reads of random words in one script: %s us each, with opening and closing\n' \
-    "$(commas "$reads")" \
-    "$(awk -v ns="$gone" -v n="$reads" 'BEGIN { printf "%.1f", ns / n / 1000 }')"
-
-step "Scan a prefix and a range"
-shell 'scan words --prefix zymu' 'scan words --from quartz --to quash --limit 5' \
-    'scan words --reverse --limit 3' 'count words --prefix un' 'count words'
-
-# ---- transactions -------------------------------------------------------------------------------
-step "Change two keyspaces in one transaction"
-shell 'put checking alice 100' 'put savings alice 0' \
-    'begin' 'put checking alice 70' 'put savings alice 30' 'commit' \
-    'get checking alice' 'get savings alice'
-echo "   One that is given up leaves nothing:"
-shell 'begin' 'put checking alice 0' 'put savings alice 999' 'rollback' \
-    'get checking alice' 'get savings alice'
-
-step "Open it again"
-show kv get "$db" savings alice
-ls -d "$db"* >.out
-printf '     In the folder after a clean close: %s\n' "$(tr '\n' ' ' <.out)"
-
-# ---- crash --------------------------------------------------------------------------------------
-step "Crash: kill -9 an import while it writes"
-: >.acknowledged
-"$program" import "$db" crash "$words" --format lines --batch 500 --progress-fd 3 \
-    >.out 2>&1 3>.acknowledged &
-writer=$!
-printf '   $ sdb import %s crash %s --format lines --batch 500 --progress-fd 3 &\n' "$db" "$words"
-tries=0
-while test "$(wc -l <.acknowledged)" -lt 100 && kill -0 "$writer" 2>/dev/null; do
-    tries=$((tries + 1))
-    test $tries -lt 3000 || fail "the import does not come forward"
-    sleep 0.01
-done
-kill -9 "$writer" 2>/dev/null ||
-    fail "the import ended before it could be killed: $(tail -n 1 .out)"
-wait "$writer" 2>/dev/null
-writer=
-acknowledged=$(sed -n 's/^committed \([0-9]*\)$/\1/p' .acknowledged | tail -n 1)
-printf '   $ kill -9 %%1\n'
-printf '     Killed after it had acknowledged %s rows.\n' "$(commas "$acknowledged")"
-printf '     Beside the database now: %s (%s bytes, to recover from)\n' "$db-wal" \
-    "$(commas "$(cat "$db-wal"/* 2>/dev/null | wc -c | tr -d ' ')")"
-show checkpoint "$db"
-show kv count "$db" crash
-found=$(tail -n 1 .out)
-"$program" kv scan "$db" crash --keys --raw >.there || fail "the keyspace cannot be read"
-LC_ALL=C sort .there >.there.sorted
-head -n "$acknowledged" "$words" | LC_ALL=C sort >.acknowledged.sorted
-missing=$(LC_ALL=C comm -13 .there.sorted .acknowledged.sorted | wc -l | tr -d ' ')
-printf '   Compared row by row: %s acknowledged, %s there, %s of the acknowledged missing.\n' \
-    "$(commas "$acknowledged")" "$(commas "$found")" "$missing"
-test "$missing" -eq 0 || fail "acknowledged rows are missing"
-
-# ---- check and backup ---------------------------------------------------------------------------
-step "Check everything, and take a backup"
-show check "$db"
-show backup "$db" backup.sdb
-show check backup.sdb
-echo "   A copy of it with one bit turned:"
-cp backup.sdb damaged.sdb
-at=$(($(wc -c <damaged.sdb) / 3))
-byte=$(od -An -tu1 -j "$at" -N 1 damaged.sdb | tr -d ' ')
-# shellcheck disable=SC2059
-printf "$(printf '\\%03o' $((byte ^ 1)))" |
-    dd of=damaged.sdb bs=1 seek="$at" conv=notrunc 2>/dev/null
-printf '   $ sdb check damaged.sdb\n'
-if "$program" check damaged.sdb >.out 2>&1; then
-    sed 's/^/     /' .out
-    printf '     (byte %s is in no use, so nothing was harmed)\n' "$at"
-else
-    sed 's/^/     /' .out
-fi
-rm -f damaged.sdb .in .out .there .there.sorted .acknowledged .acknowledged.sorted
-
-# ---- what next ----------------------------------------------------------------------------------
-cat <<NEXT
-
-It is yours now. Type
-
-    $typed $tour/$db
-
-and there, for example
-
-    .keyspaces --count
-    scan characters --prefix 1F6 --limit 20
-    scan words --from sea --to seb --limit 10
-    put words sdb 'a small database'
-    .stat
-    .help
-
-'$typed help' lists what else it does; 'man $source/docs/man/sdb.1' tells all.
-NEXT

@@ -36,8 +36,11 @@ int cmd_snapshot_make(struct tool *tool, const struct args *args);
 int cmd_snapshot_list(struct tool *tool, const struct args *args);
 int cmd_snapshot_drop(struct tool *tool, const struct args *args);
 int cmd_expire(struct tool *tool, const struct args *args);
+int cmd_demo(struct tool *tool, const struct args *args);
 int cmd_version(struct tool *tool, const struct args *args);
 int cmd_help(struct tool *tool, const struct args *args);
+/* True if ./demo is a regular, non-executable file. `sdb demo` then opens it as a database. */
+bool demo_names_database(void);
 
 /* ---- on an open database, for the shell too ----------------------------------------------- */
 

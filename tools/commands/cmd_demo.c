@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * cmd_demo.c: `sdb demo` runs the tour, tools/tour.sh.
+ *
+ * The script is compiled into the program, so the command works wherever sdb is installed. It
+ * needs /bin/sh and /proc.
+ */
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "tools/commands/commands.h"
+
+/* The bytes of tools/tour.sh and a NUL. tools/local.am generates the definition. */
+extern const unsigned char tour_script[];
+
+bool demo_names_database(void)
+{
+    struct stat file;
+
+    return stat("demo", &file) == 0 && S_ISREG(file.st_mode) && !(file.st_mode & S_IXUSR);
+}
+
+int cmd_demo(struct tool *tool, const struct args *args)
+{
+    const char *directory = args->count ? args->operand[0].text : NULL;
+    char program[PATH_MAX];
+    ssize_t size = readlink("/proc/self/exe", program, sizeof program - 1);
+
+    if (size < 0) return tool_fail(tool, "cannot read /proc/self/exe: %s", strerror(errno));
+    program[size] = '\0';
+    /* An ignored signal stays ignored across exec, and the script could not trap it. */
+    (void)signal(SIGPIPE, SIG_DFL);
+    (void)execl("/bin/sh", "sh", "-c", (const char *)tour_script, "sdb demo", program, directory,
+                (char *)NULL);
+    return tool_fail(tool, "cannot run /bin/sh: %s", strerror(errno));
+}
