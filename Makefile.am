@@ -46,8 +46,7 @@ CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir cove
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
 EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md CONTRIBUTING.md \
-  LICENSE README.md docs/api.md docs/architecture.md docs/compatibility.md docs/design \
-  docs/format docs/sql.md docs/topics.md \
+  LICENSE README.md docs build-aux/aarch64-sysroot.sh \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
   build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh \
@@ -113,7 +112,8 @@ include tools/local.am
 include bench/local.am
 include examples/local.am
 include docs/guide/local.am
-if WITH_TESTS
+include debian/local.am
+# Included even without libcheck, because `make dist` takes its list of files from them.
 include tests/lib/local.am
 include tests/base/local.am
 include tests/guard/local.am
@@ -134,7 +134,7 @@ include tests/examples/local.am
 include tests/compat/local.am
 include tests/safety/local.am
 include tests/infra/local.am
-endif
+include tests/package/local.am
 include tests/histories/local.am
 include tests/mutants/local.am
 include tests/fuzz/local.am
@@ -156,7 +156,8 @@ check-area: valid-area
 	+@$(call run_tests,$(call in_area,$(TESTS)))
 
 # make check-all [AREA=folder] [STEPS='mutants fuzz']. The steps are in build-aux/run-steps.sh.
-STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),,lint clang distcheck)
+STEPS = tests suites mutants fuzz asan tsan $(if $(AREA),,lint clang distcheck $(PACKAGE_STEPS))
+PACKAGE_STEPS = install-tarball install-deb install-clone musl aarch64
 check-all: valid-area
 	@AREA='$(AREA)' sh $(srcdir)/build-aux/run-steps.sh . check-all.dir $(STEPS)
 
@@ -291,8 +292,8 @@ check-suites check-suites-sample: valid-area all-am bench/cache_sim $(SUITE_TOOL
 	  sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
 
 if !WITH_TESTS
-check-local:
-	@echo 'The tests were not built: install the check library, then run configure again.' >&2; exit 1
+tests_missing := $(if $(filter check check-area,$(MAKECMDGOALS)), \
+  $(error the tests need the check library: install it, then run configure again))
 endif
 
 # For run-steps.sh: the tests that must have left a log.

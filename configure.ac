@@ -9,6 +9,16 @@ AM_INIT_AUTOMAKE([1.16 foreign subdir-objects parallel-tests dist-xz no-dist-gzi
   -Wno-portability])
 AM_SILENT_RULES([yes])
 
+# The code uses futexes, open file description locks, /proc and 128-bit integers. It has never run
+# on a big-endian processor.
+AC_CANONICAL_HOST
+sdb_supported="sdb needs 64-bit little-endian Linux, such as x86_64 or aarch64"
+AS_CASE([$host_cpu-$host_os],
+  [x86_64-linux* | aarch64-linux*], [],
+  [powerpc64le-linux* | riscv64-linux* | loongarch64-linux* | mips64el-linux*],
+    [AC_MSG_WARN([sdb is not tested on $host_cpu; run make check before you rely on it])],
+  [AC_MSG_ERROR([unsupported target $host: $sdb_supported])])
+
 # With the default flags, test programs get less optimization and debug information than the
 # library, which more than halves their compile time. CFLAGS given by the user apply to everything.
 TEST_CFLAGS=
@@ -17,11 +27,18 @@ AC_SUBST([TEST_CFLAGS])
 AC_USE_SYSTEM_EXTENSIONS
 AC_PROG_CC
 AS_IF([test "$ac_cv_prog_cc_c11" = no], [AC_MSG_ERROR([sdb needs a compiler for C11])])
+AC_COMPILE_IFELSE([AC_LANG_SOURCE([[
+    #if !defined __linux__ || __SIZEOF_POINTER__ != 8 || __BYTE_ORDER__ != __ORDER_LITTLE_ENDIAN__
+    #error unsupported target
+    #endif
+  ]])], [], [AC_MSG_ERROR([unsupported target of $CC $CFLAGS: $sdb_supported])])
 AC_CHECK_PROGS([CXX], [g++ clang++ c++])
 AC_SYS_LARGEFILE
 AM_PROG_AR
 AC_CHECK_PROGS([LEMON], [lemon])
-AS_IF([test -z "$LEMON"], [AC_MSG_ERROR([lemon is missing: it makes the parser (Debian: lemon)])])
+sdb_parse=$srcdir/sql-lite-frontend/parse
+AS_IF([test -z "$LEMON" && ! cmp -s "$sdb_parse/grammar.y" "$sdb_parse/generated/grammar.y"],
+  [AC_MSG_ERROR([lemon is needed to generate the SQL parser (Debian: apt-get install lemon)])])
 # The tests load the library as a shared object even with --disable-shared.
 LT_INIT([pic-only])
 PKG_PROG_PKG_CONFIG([0.29])

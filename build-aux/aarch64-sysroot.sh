@@ -1,0 +1,23 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# aarch64-sysroot.sh DIR: unpacks the arm64 development packages of sdb's dependencies into DIR,
+# for `make check-aarch64`. apt runs with its own state, so the system is not changed.
+set -eu
+sysroot=${1:?usage: aarch64-sysroot.sh DIR}
+state=$(mktemp -d)
+trap 'rm -rf "$state"' EXIT
+mkdir -p "$sysroot" "$state/lists/partial"
+
+apt_arm64()
+{
+    (cd "$state" && apt-get -q -o APT::Architecture=arm64 -o APT::Architectures=arm64 \
+        -o Dir::State::Lists="$state/lists" -o Dir::State::status=/dev/null \
+        -o Dir::Cache="$state" "$@")
+}
+
+# An unrelated source may fail; the download fails if one that matters did.
+apt_arm64 update || echo 'some package lists could not be fetched' >&2
+apt_arm64 download libxxhash-dev libzstd-dev liblz4-dev libmd-dev liburing-dev
+for package in "$state"/*.deb; do
+    dpkg-deb -x "$package" "$sysroot"
+done

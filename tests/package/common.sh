@@ -1,0 +1,44 @@
+# SPDX-License-Identifier: Apache-2.0
+# common.sh: helpers for install.sh and portability.sh, on top of tests/lib/tap.sh.
+. "${srcdir:-.}/tests/lib/tap.sh"
+unset MAKEFLAGS MFLAGS MAKELEVEL CC CFLAGS CPPFLAGS LDFLAGS LD_LIBRARY_PATH
+
+# require COMMAND...: skips the rest of the test unless all are installed.
+require()
+{
+    for command; do
+        command -v "$command" >/dev/null && continue
+        skip "$command is missing; ./bootstrap deps all installs it"
+        done_testing
+    done
+}
+
+# must NAME COMMAND...: a step that the rest of the test depends on.
+must()
+{
+    name=$1
+    shift
+    run "$@"
+    is "${status:?}" 0 "$name"
+    [ "$status" -ne 0 ] || return 0
+    tap_show output "${out?}"
+    tap_show errors "${err?}"
+    done_testing
+}
+
+# check_examples LABEL LINK_FLAGS [RUNNER...]: links a key-value and an SQL example with $cc, and
+# runs them.
+check_examples()
+{
+    label=$1 flags=$2
+    shift 2
+    for example in '01-hello:hello, alice' '15-sql:ann has 70*'; do
+        file=${example%%:*}
+        mkdir "${work:?}/$label-$file" && cd "$work/$label-$file" || exit 1
+        # shellcheck disable=SC2086 # $flags is a list
+        must "$file.c links, $label" "${cc:-cc}" "${top:?}/examples/$file.c" -o program $flags
+        run "$@" ./program
+        like "$status:$out" "0:${example#*:}" "$file.c runs, $label"
+    done
+    cd "$work" || exit 1
+}
