@@ -1,10 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# features.sh: each row of the tables of features and functions in docs/sql.md is true, of sdb and,
-# where its shell is installed, of SQLite 3.40. The page says how to read a row.
+# features.sh: each row of features.md, and of the table of functions in docs/sql.md, is true of sdb
+# and, where its shell is installed, of SQLite 3.40. features.md says how to read a row.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
-page=$top/docs/sql.md
+page=$top/tests/sql/features.md
 tab=$(printf '\t')
 sqlite=
 if command -v sqlite3 >/dev/null && sqlite3 -version | grep -q '^3[.]40[.]'; then
@@ -84,6 +84,7 @@ missing()
         paste -s -d ' ' -
 }
 
+page=$top/docs/sql.md
 rows_of "All functions" >functions
 while IFS=$tab read -r kind both ours theirs; do
     is "$(missing "$sdb" "$both")$(missing "$sdb" "$ours"):$(missing "$sdb" "$theirs")" \

@@ -22,7 +22,7 @@ is "$(words sqlite3/shim_keyword.c | comm -3 - grammar | tr -d '",' | xargs)" \
 
 . "$top/tests/sql/sqlite3/shim.sh"
 nm -D --defined-only "$library" | sed -n 's/.* sqlite3_//p' | sort >exported
-is "$(listed 'The calls that there are' | diff - exported)" "" "it has the calls that are listed"
-listed 'The calls that are absent' >absent
+is "$(listed 'Implemented functions' | diff - exported)" "" "it has the calls that are listed"
+listed 'Missing functions' >absent
 is "$(grep -c '^vfs_register$' absent):$(comm -12 absent exported)" 1: "and none of the absent ones"
 done_testing
