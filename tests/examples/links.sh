@@ -1,0 +1,30 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# links.sh: the relative links and repository paths of every Markdown file resolve.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+checker=$top/tests/examples/links.pl
+
+# Build trees are recognised by their config.status.
+(cd "$top" && find . -type d ! -name . \
+    \( -name '.*' -o -name 'sdb-[0-9]*' -o -path ./build -o -path './debian/*' \
+    -o -exec test -e '{}/config.status' ';' \) -prune -o -name '*.md' -print) >pages
+ok "the pages were found" test "$(wc -l <pages)" -gt 30
+run xargs -a pages perl "$checker" "$top"
+is "$status:$err" 0: "the pages can be read"
+
+# CONTRIBUTING.md invents these to show how to add a layer, a test and a fuzz target.
+invented='^[.]/CONTRIBUTING[.]md: missing path ((engine|tests)/net|tests/fuzz/.*fuzz_wal)'
+is "$(printf '%s\n' "$out" | grep -Ev "$invented")" "" "all links and paths resolve"
+
+mkdir docs
+cat >docs/page.md <<'END'
+# A `heading`
+[good](page.md#a-heading), [remote](https://example.org/), `docs/page.md`
+[file](gone.md), [heading](#gone), `docs/gone.md`, `docs/*.c`
+END
+is "$(perl "$checker" . docs/page.md)" "docs/page.md: broken link gone.md
+docs/page.md: broken link #gone
+docs/page.md: missing path docs/gone.md
+docs/page.md: missing path docs/*.c" "a missing file, heading or path is reported"
+done_testing

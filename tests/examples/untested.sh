@@ -1,0 +1,51 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# untested.sh: every command in a code block of the README or the guide is run by a test.
+#
+# readme.sh and guide.sh run the "sh run" blocks, and transcript.sh runs the one "console" block of
+# chapter 7. Apart from C and expected output, any other line of code must be listed below.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+# A command, a tab, and the file that runs it.
+cat >exceptions <<'END'
+./bootstrap check	build-aux/run-steps.sh
+./bootstrap run	tests/examples/bootstrap.sh
+END
+
+# untested FILE...: prints each line of code that no test runs.
+untested()
+{
+    awk '
+        NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }
+        FNR == 1 { inside = indented = consoles = 0; last = previous = "" }
+        inside && /^ *(```|~~~)/ { inside = 0; last = ""; next }
+        /^ *(```|~~~)/ {
+            inside = 1
+            covered = /^```(c|sh run( (cc|python|sqlite))?)$/ ||
+                (/^```output$/ && previous ~ /^```sh run/) ||
+                (/^```console$/ && FILENAME ~ /07-sql[.]md$/ && ++consoles == 1)
+            previous = $0
+            next
+        }
+        !inside { indented = /^(    |\t)/ && (indented || last == ""); last = $0 }
+        inside ? !covered : indented {
+            command = $0
+            sub(/ +#.*/, "", command)
+            if (!(command in excepted)) print FILENAME ":" FNR ": " $0
+        }' exceptions "$@"
+}
+
+is "$(untested "$top/README.md" "$top"/docs/guide/*.md)" "" "every command is tested"
+
+while IFS=$(printf '\t') read -r command runner; do
+    ok "the README still has $command" grep -qF "$command " "$top/README.md"
+    ok "$runner runs it" grep -q "^[^#]*/bootstrap\"* ${command#* }" "$top/$runner"
+done <exceptions
+
+for fence in '' sh bash console text output 'sh run unknown'; do
+    printf '%s\n' "\`\`\`$fence" 'sdb help' '```' >page.md
+    is "$(untested page.md)" "page.md:2: sdb help" "a block marked '$fence' is reported"
+done
+printf 'Run:\n\n    sdb help\n' >page.md
+is "$(untested page.md)" "page.md:3:     sdb help" "an indented block is reported"
+done_testing
