@@ -157,26 +157,26 @@ static void expect_dead(sdb_txn *reader, sdb_txn *writer, sdb_cursor *cursor)
     uint64_t count;
     sdb_txn *txn;
 
-    SAYS(sdb_get(reader, keyspace, TEXT("old"), &value), SDB_IO, "dead");
-    SAYS(sdb_count(reader, keyspace, NULL, &count), SDB_IO, "dead");
-    SAYS(sdb_cursor_next(cursor, &key, &value), SDB_IO, "dead");
-    SAYS(sdb_cursor_seek(cursor, TEXT("x"), &key, &value), SDB_IO, "dead");
-    SAYS(sdb_put(writer, keyspace, TEXT("x"), TEXT("y")), SDB_IO, "dead");
-    SAYS(sdb_del(writer, keyspace, TEXT("x")), SDB_IO, "dead");
-    SAYS(sdb_insert(writer, keyspace, TEXT("x"), TEXT("y")), SDB_IO, "dead");
-    SAYS(sdb_put(NULL, keyspace, TEXT("x"), TEXT("y")), SDB_IO, "dead");
-    SAYS(sdb_get_copy(keyspace, TEXT("old"), NULL, 0, &size), SDB_IO, "dead");
-    SAYS(sdb_txn_begin(db, SDB_TXN_READ, &txn), SDB_IO, "dead");
-    SAYS(sdb_keyspace_open(db, "a", 0, &other), SDB_IO, "dead");
-    SAYS(sdb_keyspace_next(db, NULL, name), SDB_IO, "dead");
-    SAYS(sdb_keyspace_drop(keyspace), SDB_IO, "dead");
-    SAYS(sdb_checkpoint(db), SDB_IO, "dead");
-    SAYS(sdb_sync(db), SDB_IO, "dead");
-    SAYS(sdb_backup(db, "copy.sdb", NULL, NULL), SDB_IO, "dead");
-    SAYS(sdb_check(db, NULL, NULL, NULL, NULL), SDB_IO, "dead");
+    SAYS(sdb_get(reader, keyspace, TEXT("old"), &value), SDB_IO, "unusable");
+    SAYS(sdb_count(reader, keyspace, NULL, &count), SDB_IO, "unusable");
+    SAYS(sdb_cursor_next(cursor, &key, &value), SDB_IO, "unusable");
+    SAYS(sdb_cursor_seek(cursor, TEXT("x"), &key, &value), SDB_IO, "unusable");
+    SAYS(sdb_put(writer, keyspace, TEXT("x"), TEXT("y")), SDB_IO, "unusable");
+    SAYS(sdb_del(writer, keyspace, TEXT("x")), SDB_IO, "unusable");
+    SAYS(sdb_insert(writer, keyspace, TEXT("x"), TEXT("y")), SDB_IO, "unusable");
+    SAYS(sdb_put(NULL, keyspace, TEXT("x"), TEXT("y")), SDB_IO, "unusable");
+    SAYS(sdb_get_copy(keyspace, TEXT("old"), NULL, 0, &size), SDB_IO, "unusable");
+    SAYS(sdb_txn_begin(db, SDB_TXN_READ, &txn), SDB_IO, "unusable");
+    SAYS(sdb_keyspace_open(db, "a", 0, &other), SDB_IO, "unusable");
+    SAYS(sdb_keyspace_next(db, NULL, name), SDB_IO, "unusable");
+    SAYS(sdb_keyspace_drop(keyspace), SDB_IO, "unusable");
+    SAYS(sdb_checkpoint(db), SDB_IO, "unusable");
+    SAYS(sdb_sync(db), SDB_IO, "unusable");
+    SAYS(sdb_backup(db, "copy.sdb", NULL, NULL), SDB_IO, "unusable");
+    SAYS(sdb_check(db, NULL, NULL, NULL, NULL), SDB_IO, "unusable");
     sdb_cursor_close(cursor);
-    SAYS(sdb_txn_commit(writer), SDB_IO, "dead");
-    SAYS(sdb_txn_commit(reader), SDB_IO, "dead");
+    SAYS(sdb_txn_commit(writer), SDB_IO, "unusable");
+    SAYS(sdb_txn_commit(reader), SDB_IO, "unusable");
 }
 
 /* A handle with a reader, a writer and a cursor open dies from `kill`; a new one has `old`. */
@@ -197,7 +197,7 @@ static void expect_death(sdb_status (*kill)(void))
     sdb__sim_set_faults(io, &none);
     steps = sdb__sim_steps(io);
     expect_dead(reader, writer, cursor);
-    SAYS(sdb_close(db), SDB_IO, "dead");
+    SAYS(sdb_close(db), SDB_IO, "unusable");
     ck_assert_uint_eq(sdb__sim_steps(io), steps); /* nothing more was written */
     OK(sdb__sim_restart(io, 0));
     db = kv_open(io, &options);
@@ -278,9 +278,9 @@ START_TEST(promised_commits_stay)
     sdb_promise_release(all);
     IS(kill_by_sync(), SDB_IO);
     OK(sdb_sync_promise(db, workers, &all));
-    SAYS(sdb_promise_wait(all, SDB_FOREVER, NULL), SDB_IO, "dead");
+    SAYS(sdb_promise_wait(all, SDB_FOREVER, NULL), SDB_IO, "unusable");
     set_sync_error(false);
-    SAYS(sdb_close(db), SDB_IO, "dead");
+    SAYS(sdb_close(db), SDB_IO, "unusable");
     sdb_promise_release(all); /* it may outlive the database */
     sdb_workers_free(workers);
     OK(sdb__sim_restart(io, 0));
@@ -455,7 +455,10 @@ START_TEST(full_disk_at_close_loses_nothing)
         OK(sdb_put(NULL, keyspace, (sdb_slice){&c, 1}, (sdb_slice){db->path, 3}));
     sdb__sim_set_faults(io, &full);
     IS(sdb_close(db), SDB_FULL);
-    IS(sdb__db_open(io, KV_PATH, &options, &db), SDB_FULL);
+    db = kv_open(io, &options);
+    kv_expect(kv_keyspace(db, "a"), "y", "t.s");
+    IS(sdb_checkpoint(db), SDB_FULL);
+    OK(sdb_close(db));
     sdb__sim_set_faults(io, &none);
     db = kv_open(io, &options);
     kv_expect(kv_keyspace(db, "a"), "y", "t.s");

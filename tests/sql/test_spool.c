@@ -332,8 +332,9 @@ START_TEST(the_file_has_a_limit_too)
     options.file_bytes = 300000;
     OK(sdb_sql_open(db, &options, &sql));
     ck_assert_str_eq(sql_rows(sql, "SELECT s FROM t ORDER BY k"),
-                     "SDB_LIMIT: the statement needs more than 300000 bytes of the database file "
-                     "to sort, group or join in: have it do less, or raise file_bytes");
+                     "SDB_LIMIT: the statement needs more than 300000 bytes of temporary space in "
+                     "the database file to sort, group or join: process fewer rows, or raise "
+                     "file_bytes");
     ck_assert_uint_le(kv_stats(db).used_bytes, used);
     sdb_sql_close(sql);
 }
