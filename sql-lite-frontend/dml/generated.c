@@ -6,6 +6,9 @@
  * deterministic says the same when a row is written as when it is read, and reading is what is done
  * more often. They are computed in an order in which each finds those that it needs.
  */
+#include <string.h>
+
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/dml/writer.h"
 
@@ -31,6 +34,42 @@ static bool look_for_missing(void *context, struct expr *x)
     return !n->missing;
 }
 
+/* Returns false at the date modifiers that depend on the process's time zone. */
+static bool ignores_time_zone(void *context, struct expr *x)
+{
+    static const char *const modifiers[] = {"localtime", "utc"};
+
+    (void)context;
+    if (x->kind != EXPR_VALUE || x->value.type != VALUE_TEXT) return true;
+    for (size_t i = 0; i < sizeof modifiers / sizeof *modifiers; i++)
+        if (x->value.size == strlen(modifiers[i]) &&
+            ascii_ncasecmp((const char *)x->value.data, modifiers[i], x->value.size) == 0)
+            return false;
+    return true;
+}
+
+static bool is_parent_key(const struct schema *schema, const struct table *table, int column)
+{
+    for (const struct table *t = schema->tables; t; t = t->next)
+        for (const struct reference *key = t->references; key; key = key->next) {
+            if (t->database != table->database || sdb__name_compare(key->parent, table->name) != 0)
+                continue;
+            for (const struct item *i = key->target.first; i; i = i->next)
+                if (sdb__table_column(table, i->name) == column) return true;
+        }
+    return false;
+}
+
+/*
+ * A migration must not recompute a value that depends on where it was computed, nor a parent key:
+ * its children would then belong to another row, or to none.
+ */
+static bool survives_migration(const struct schema *schema, const struct table *table, int column)
+{
+    return !sdb__expr_walk(table->columns[column].generated, ignores_time_zone, NULL) ||
+           is_parent_key(schema, table, column);
+}
+
 void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *over)
 {
     const struct table *table = w->table;
@@ -51,6 +90,8 @@ void sdb__generated_plan(struct writer *w, struct resolver *r, struct select *ov
             if (n.missing) continue;
             w->generated[w->generated_count].code =
                 sdb__writer_compile(w, r, over, table->columns[i].generated);
+            w->generated[w->generated_count].is_kept =
+                table->is_stale && survives_migration(r->schema, table, (int)i);
             w->generated[w->generated_count++].column = (int)i;
         }
         if (w->generated_count == before)
@@ -93,8 +134,8 @@ sdb_status sdb__writer_regenerate(struct writer *w, bool *out_changed)
 
         run->now_ms = 0;
         TRY(sdb__code_value(g->code, &w->eval, &value));
-        g->reads_clock = g->reads_clock || run->now_ms; /* a constant is evaluated only once */
-        if (g->reads_clock) continue;
+        g->is_kept = g->is_kept || run->now_ms; /* a constant is evaluated only once */
+        if (g->is_kept) continue;
         fresh = *value;
         TRY(sdb__value_apply(&w->eval.texts, (enum affinity)column->affinity, &fresh));
         status = sdb__strict_take(column->strict, &w->eval.texts, &fresh);

@@ -24,7 +24,7 @@ struct writer {
     struct generating {
         int column;
         struct code *code;
-        bool reads_clock;    /* noticed by sdb__writer_regenerate */
+        bool is_kept;        /* sdb__writer_regenerate leaves its stored value alone */
     } *generated;            /* columns that are computed, in the order in which that is done */
     unsigned generated_count;
     struct code **checks;    /* NULL: one that is not tried */

@@ -280,6 +280,18 @@ START_TEST(every_spelling_of_a_changed_operation_is_found)
 }
 END_TEST
 
+START_TEST(parent_keys_and_local_times_keep_their_values)
+{
+    teardown();
+    open_golden("semantics0_kept.db", 0);
+    ck_assert_int_eq(setenv("TZ", "UTC0", 1), 0);
+    GIVES("SELECT g, h FROM parent ORDER BY x", "1.2|1.3;1.3|1.3");
+    GIVES("SELECT shown FROM zoned", "2020-01-01 09:00:00");
+    DO("PRAGMA foreign_keys = ON; DELETE FROM parent WHERE x = 1.25");
+    GIVES("SELECT r FROM child", "1.3");
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("migration");
@@ -293,6 +305,7 @@ int main(void)
     tcase_add_test(cases, concurrent_writers_add_no_duplicate);
     tcase_add_loop_test(cases, index_waits_for_its_user_defined_function, 0, 2);
     tcase_add_test(cases, failed_rebuild_is_reported_and_can_be_repaired);
+    tcase_add_test(cases, parent_keys_and_local_times_keep_their_values);
     tcase_add_test(cases, attached_database_is_migrated);
     tcase_add_test(cases, power_failure_at_any_step_loses_nothing);
     tcase_add_test(cases, full_disk_postpones_the_migration);
