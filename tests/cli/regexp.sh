@@ -20,17 +20,21 @@ refused "$(repeat '(' 20000) || 'a' || $(repeat ')' 20000)" "250 deep"
 refused "$(repeat '([)]' 20000)" "250 deep"
 refused "'((a{999}){999}){999}'" "100000 elements"
 refused "'a{99999999999999999999}'" "100000 elements"
-refused "'a' || $(repeat '+' 60)" "4000 operators"
+refused "'a' || $(repeat '+' 60)" "10000 operators"
 refused "'a' || $(repeat '*' 50000)" "empty loops"
 refused "'^' || $(repeat '(a*)*' 30)" "empty loop"
 refused "$(repeat '(\b' 99) || 'a' || $(repeat ')' 99)" "anchors"
 refused "'(\\b' || $(repeat 'a?' 400) || '){8}'" "anchors"
-refused "$(repeat 'a|' 50000)" "4000 operators"
-refused "'a{0,32767}'" "4000 operators"
+refused "$(repeat 'a|' 50000)" "10000 operators"
+refused "'a{0,32767}'" "10000 operators"
 refused "$(repeat '\b' 100)" "anchors"
 refused "'(^|\$){99}'" "anchors"
 refused "'(a|){0,9}{0,9}+'" "500 ways"
 refused "'(|)(\\1\\1)*'" "back-reference"
+
+run "$sdb" :memory: "SELECT 'aa' REGEXP '^.{1,5000}\$',
+    'a.b' REGEXP '^([a-z0-9-]{1,63}\\.){1,125}[a-z]{1,63}\$'"
+is "$out" "1|1" "long counted repeats are accepted"
 
 run "$sdb" :memory: "SELECT 'a' REGEXP ($(repeat '(' 250) || 'a' || $(repeat ')' 250)),
     'b' REGEXP ($(repeat '^a$|' 300) || '^b$'), 'aab' REGEXP '^(a)\\1+b$', 'ä' REGEXP '^.$',

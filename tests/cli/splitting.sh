@@ -47,6 +47,8 @@ prints "/* plan */ EXPLAIN QUERY PLAN SELECT * FROM t;" 'QUERY PLAN\n`--SCAN t' 
 
 feed ".bail off\nselct 1 /*\nDELETE FROM t;\n*/;\nEXPLAN\nDELETE FROM t;\n$count;"
 is "$status:$out" 1:1 "no part of a misspelled statement runs"
+feed ".bail off\ndrop trigge x /* old\ndelete from t;\n*/;\n$count;"
+is "$out" 1 "a comment also stays open after a misspelled DROP"
 feed ".bail off\nSELECT 1x;\n.print next"
 is "$status:$out" 1:next "a malformed token does not keep a statement open"
 feed "begin\n/* a\n*/\nSELECT 1; SELECT 2,\n nope;"

@@ -266,6 +266,9 @@ static void decide_kind(struct reader *reader)
     if (span_size(verb) && !names_shell_command(verb)) {
         (void)scan_sql(reader);
         if (reader->scan.closer) return;
+    } else if (is_one_of(verb, "create drop alter") && memmem(line.at, span_size(line), " /*", 3)) {
+        (void)scan_sql(reader); /* so may the word after these, which SQL shares with the shell */
+        if (reader->scan.closer) return;
     }
     reader->kind = KIND_WORDS;
     if (reader->lone_verbs && rest.at == rest.end && is_one_of(verb, reader->lone_verbs)) {

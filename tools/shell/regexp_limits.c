@@ -21,9 +21,9 @@
 enum {
     DEPTH_MAX = 250,
     NODES_MAX = 100000,
-    OPERATORS_MAX = 4000,
+    OPERATORS_MAX = 10000,
     ADJACENT_ANCHORS_MAX = 8,
-    ANCHORED_OPERATORS_MAX = 16000, /* operators, doubled for each anchor in a row */
+    ANCHORED_OPERATORS_MAX = 20000, /* operators, doubled for each anchor in a row */
     EMPTY_PATHS_MAX = 500,
     COUNT_MAX = 1000000, /* where a repeat count saturates; regcomp refuses far smaller ones */
     BACKREFS = 10        /* \1 to \9 */
@@ -66,7 +66,7 @@ static void check(struct parser *parser, const struct cost *cost)
     if (cost->nodes > NODES_MAX)
         parser->problem = "it has more than 100000 elements once repeats are expanded";
     else if (cost->operators > OPERATORS_MAX)
-        parser->problem = "it has more than 4000 operators once repeats are expanded";
+        parser->problem = "it has more than 10000 operators once repeats are expanded";
     else if (parser->anchors > ADJACENT_ANCHORS_MAX)
         parser->problem = "it has more than 8 anchors or empty loops in a row";
     else if (cost->operators << parser->anchors > ANCHORED_OPERATORS_MAX)
