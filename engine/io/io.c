@@ -368,7 +368,8 @@ void sdb__io_submit(struct io_queue *queue, struct io_op *const *ops, size_t cou
 {
     bool has_overlay = false;
 
-    for (size_t i = 0; i < count; i++) has_overlay = has_overlay || ops[i]->file->overlay;
+    for (size_t i = 0; i < count; i++)
+        if (ops[i]->file->overlay && sdb__overlay_is_active(ops[i]->file)) has_overlay = true;
     if (queue->io->backend->submit && !has_overlay)
         queue->io->backend->submit(queue, ops, count);
     else

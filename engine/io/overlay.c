@@ -18,11 +18,13 @@
 #include "engine/io/backend.h"
 #include "engine/io/ram_image.h"
 
+enum overlay_state { OVERLAY_OPEN, OVERLAY_SEALED, OVERLAY_ENDED };
+
 struct io_overlay {
     pthread_rwlock_t lock;
     struct ram_image blocks;
     uint64_t size;
-    enum { OVERLAY_OPEN, OVERLAY_SEALED, OVERLAY_ENDED } state;
+    _Atomic enum overlay_state state;
 };
 
 struct block {
@@ -133,12 +135,17 @@ static void write_to_memory(struct io_overlay *overlay, struct io_op *op)
     op->done = op->size;
 }
 
+bool sdb__overlay_is_active(const struct io_file *file)
+{
+    return file->overlay && file->overlay->state != OVERLAY_ENDED;
+}
+
 /* Locks the file's overlay and returns it, or returns NULL if there is no active one. */
 static struct io_overlay *lock_active(struct io_file *file, bool exclusive)
 {
     struct io_overlay *overlay = file->overlay;
 
-    if (!overlay) return NULL;
+    if (!sdb__overlay_is_active(file)) return NULL;
     if (exclusive)
         (void)pthread_rwlock_wrlock(&overlay->lock);
     else

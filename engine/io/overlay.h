@@ -33,6 +33,7 @@ void sdb__overlay_end(struct io_file *file);
 
 /* ---- for io.c; each returns false if the file has no active overlay ------------------------ */
 
+bool sdb__overlay_is_active(const struct io_file *file);
 bool sdb__overlay_run(struct io_op *op);
 bool sdb__overlay_size(struct io_file *file, uint64_t *out_bytes);
 bool sdb__overlay_truncate(struct io_file *file, uint64_t bytes);

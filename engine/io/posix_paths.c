@@ -58,6 +58,19 @@ static int follow_links(char path[PATH_MAX])
     return ELOOP;
 }
 
+/*
+ * True if the kernel follows `link` to `target` too. It does not for a descriptor's link in /proc
+ * whose file has no name, nor for a link that fs.protected_symlinks forbids.
+ */
+static bool leads_to(const char *link, const char *target)
+{
+    struct stat followed, named;
+
+    if (stat(link, &followed) != 0) return errno == ENOENT;
+    return stat(target, &named) == 0 && followed.st_dev == named.st_dev &&
+           followed.st_ino == named.st_ino;
+}
+
 /* Writes the absolute name of `folder`. Links stay in it if it is missing or out of reach. */
 static void absolute_folder(const char *folder, char out[PATH_MAX])
 {
@@ -107,6 +120,8 @@ sdb_status sdb__posix_resolve(struct io *io, const char *path, unsigned flags,
     (void)snprintf(followed, sizeof followed, "%.*s", (int)size, path);
     if (flags & IO_RESOLVE_LINK) error = follow_links(followed);
     if (error) return sdb__posix_fail("open", path, error);
+    if ((flags & IO_RESOLVE_LINK) && strcmp(followed, path) != 0 && !leads_to(path, followed))
+        (void)snprintf(followed, sizeof followed, "%s", path);
     if (sdb__posix_name(io, followed).folder != AT_FDCWD) { /* resolved before */
         memcpy(resolved, followed, strlen(followed) + 1);
         return SDB_OK;

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_resolved_paths.c: a path means what it meant when the call that took it began. */
+#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -83,9 +84,28 @@ START_TEST(log_beside_a_link_is_found)
     OK(sdb_check_file(cases[_i].opened, NULL, NULL, NULL, NULL, NULL));
     db = safety_open(cases[_i].opened, SDB_OPEN_READONLY);
     kv_expect(kv_keyspace(db, "k"), "a", "kept");
+    ck_assert_int_eq(db->old_log.folder[0], '/'); /* a full disk can postpone its removal */
     OK(sdb_close(db));
     safety_expect(cases[_i].opened, "a", "kept");
     ck_assert(!safety_exists(cases[_i].log));
+}
+END_TEST
+
+START_TEST(unnamed_file_is_read_through_its_descriptor)
+{
+    char path[64];
+    sdb_db *db;
+    int fd;
+
+    leave_crashed("a.sdb");
+    safety_expect("a.sdb", "a", "kept");
+    fd = open("a.sdb", O_RDONLY | O_CLOEXEC);
+    SYSTEM_OK(unlink("a.sdb"));
+    (void)snprintf(path, sizeof path, "/proc/self/fd/%d", fd);
+    db = safety_open(path, SDB_OPEN_READONLY);
+    kv_expect(kv_keyspace(db, "k"), "a", "kept");
+    OK(sdb_close(db));
+    SYSTEM_OK(close(fd));
 }
 END_TEST
 
@@ -177,6 +197,7 @@ int main(void)
     tcase_add_test(tests, log_follows_a_renamed_folder);
     tcase_add_test(tests, log_is_beside_the_target_of_a_chain_of_dangling_links);
     tcase_add_loop_test(tests, log_beside_a_link_is_found, 0, 2);
+    tcase_add_test(tests, unnamed_file_is_read_through_its_descriptor);
     tcase_add_test(tests, log_of_another_file_is_not_taken);
     tcase_add_test(tests, archive_backup_and_restore_ignore_chdir);
     tcase_add_test(tests, relative_paths_work_below_a_folder_that_cannot_be_searched);

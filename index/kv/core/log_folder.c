@@ -23,8 +23,9 @@ struct search {
     struct io *io;
     const struct io_file *file;
     const struct superblock *superblock;
-    char folder[PATH_MAX];                /* that is being listed, with a final slash */
-    char found[PATH_MAX + sizeof suffix]; /* the latest candidate */
+    char folder[PATH_MAX];                   /* that is being listed, with a final slash */
+    char found[PATH_MAX + sizeof suffix];    /* the latest candidate */
+    char fallback[PATH_MAX + sizeof suffix]; /* the first with any segment of this database */
 };
 
 /* SDB_END: the log is beside `path`. SDB_OK: it is not, or it cannot be read from there. */
@@ -40,6 +41,9 @@ static sdb_status try_path(struct search *search, const char *path)
                            &identity);
     if (status == SDB_OK && (!superblock->log_id || identity.log_id == superblock->log_id))
         return SDB_END;
+    /* A log that ends exactly at the checkpoint has no segment that holds its LSN. */
+    if (status == SDB_CORRUPT && !search->fallback[0])
+        memcpy(search->fallback, search->found, sizeof search->fallback);
     return status == SDB_NOMEM || status == SDB_IO ? status : SDB_OK;
 }
 
@@ -79,10 +83,11 @@ sdb_status sdb__log_folder_find(struct io *io, const sdb_allocator *allocator,
         status = try_neighbours(&search, given_path);
         if (status == SDB_OK) status = try_neighbours(&search, path);
     }
-    if (status == SDB_OK)
+    if (status == SDB_OK && search.fallback[0])
+        memcpy(search.found, search.fallback, sizeof search.found);
+    else if (status == SDB_OK)
         (void)snprintf(search.found, sizeof search.found, "%s%s", path, suffix);
     else if (status != SDB_END)
         return status;
-    *out_folder = sdb__mem_strdup(allocator, search.found);
-    return *out_folder ? SDB_OK : SDB_NOMEM;
+    return sdb__io_resolve(io, allocator, search.found, 0, out_folder);
 }

@@ -337,7 +337,9 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     if (flags & SDB_OPEN_MUST_MAKE) return FAIL(SDB_EXISTS, "%s already exists", db->path);
     if (in_memory) return run_in_memory(db, open_database);
     status = open_database(db);
-    if (status == SDB_FULL || (status == SDB_IO && sdb_errno() == ENOSPC)) return SDB_END;
+    if (status == SDB_FULL ||
+        (status == SDB_IO && (sdb_errno() == ENOSPC || sdb_errno() == EDQUOT)))
+        return SDB_END;
     if (status != SDB_OK || birth == BIRTH_DONE || db->readonly) return status;
     return sdb__birth_end(db->io, db->allocator, db->real_path);
 }
