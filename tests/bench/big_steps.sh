@@ -3,6 +3,7 @@
 # big_steps.sh: `make bench-big`, `bench-lsm-sim` and `bench-recovery`, small: every step runs,
 # contents are compared, memory is judged, a log that a kill left is recovered.
 . "${srcdir:-.}/tests/lib/tap.sh"
+slow_under_sanitizers
 
 big()
 {

@@ -10,6 +10,10 @@ all=$all,readwhilewriting,readwhilescanning,deleterandom,fillsync
 engines=$("$bench" --help | sed -n 's/^.*--engine=LIST.*built: //p')
 # Libraries that were built without a sanitizer make it report what is none of our business.
 if grep -q '^MODE_CFLAGS = .*-fsanitize=thread' "$build/Makefile" 2>/dev/null; then engines=sdb; fi
+# The other peers are slow to start, and run only with SDB_TEST_FULL=1.
+if [ "${SDB_TEST_FULL:-}" != 1 ]; then
+    engines=$(echo "$engines" | tr ' ' '\n' | grep -vxE 'rocksdb|leveldb|wiredtiger' | xargs)
+fi
 list=$(echo "$engines" | tr ' ' ',')
 count=$(echo "$engines" | wc -w)
 

@@ -4,6 +4,7 @@
 # comparison detects deliberate breaks. See README.md.
 # shellcheck disable=SC1091,SC2154,SC2317
 . "${srcdir:-.}/tests/lib/tap.sh"
+slow_under_sanitizers
 compat=$top/tests/compat
 cc=$(sed -n 's/^CC = //p' "$build/Makefile")
 . "$compat/abi_lib.sh"

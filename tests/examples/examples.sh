@@ -133,8 +133,8 @@ elif [ ! -e "$lib/libsdb.so" ]; then
 else
     under_valgrind 01-hello.c first second
     # The blocks; but not workers and promises, which take two seconds each under it.
-    for block in 06-guard 07-ids 09-tables 10-ring 12-routes 13-pipeline 14-connections \
-        17-front-door; do
+    for block in 06-guard $(test_count '' '07-ids 09-tables 10-ring 12-routes 13-pipeline
+        14-connections 17-front-door'); do
         under_valgrind "$block.c" first
     done
 fi

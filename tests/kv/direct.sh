@@ -2,6 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # direct.sh: what holds for databases holds for those that are open for direct I/O.
 . "${srcdir:-.}/tests/lib/tap.sh"
+slow_under_sanitizers
 
 SDB_TEST_DIRECT=1
 export SDB_TEST_DIRECT

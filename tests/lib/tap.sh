@@ -118,6 +118,16 @@ test_count()
     if [ "${SDB_TEST_FULL:-}" = 1 ]; then echo "$2"; else echo "$1"; fi
 }
 
+# slow_under_sanitizers: ends the test as skipped in a sanitizer build, unless SDB_TEST_FULL=1. For
+# long tests whose code other tests run there too.
+slow_under_sanitizers()
+{
+    [ "${SDB_TEST_FULL:-}" != 1 ] || return 0
+    grep -q '^MODE_CFLAGS = .*-fsanitize=' "$build/Makefile" || return 0
+    skip "needs SDB_TEST_FULL=1 in a sanitizer build"
+    done_testing
+}
+
 done_testing()
 {
     echo "1..$claims"

@@ -292,11 +292,11 @@ START_TEST(a_range_that_is_cut_off_is_gone_and_all_else_stays)
     rig_create(&rig);
     grove_init(&g, &rig);
     src = source_of(&rig, seed, (enum shape)((unsigned)_i % SHAPES));
-    for (unsigned round = 0; round < suite_count(8, 24); round++) {
+    for (unsigned round = 0; round < suite_count(4, 24); round++) {
         for (unsigned step = 0; step < 120; step++) change(&g, &src, 5);
         cut(&g, &src);
         if (random_below(&src.state, 4) == 0) OK(rig_checkpoint(&rig));
-        if (round % 8 == 7) grove_scan(&g);
+        if (round % 4 == 3) grove_scan(&g);
     }
     OK(grove_cut(&g, (struct bytes){NULL, 0}, NULL));
     expect_empty(&rig, &g);

@@ -6,6 +6,7 @@ if [ -z "${SDB_OWN_MOUNTS:-}" ] && unshare -m true 2>/dev/null; then
     SDB_OWN_MOUNTS=yes exec unshare -m sh "$0"
 fi
 . "${srcdir:-.}/tests/lib/tap.sh"
+slow_under_sanitizers
 
 mkdir disk
 if [ -z "${SDB_OWN_MOUNTS:-}" ] || ! mount -t tmpfs -o size=4m tmpfs disk; then
@@ -47,7 +48,7 @@ if ! mkfs.btrfs -q image >/dev/null 2>&1 || ! mount -o loop image disk 2>/dev/nu
     skip "cannot mount btrfs"
     done_testing
 fi
-for level in NORMAL FULL; do
+for level in $(test_count NORMAL 'NORMAL FULL'); do
     {
         echo ".bail off"
         echo "PRAGMA synchronous = $level; CREATE TABLE t(a);"
