@@ -484,18 +484,20 @@ int main(void)
 
     tcase_set_timeout(tcase, 120);
     tcase_add_checked_fixture(tcase, setup, teardown);
-    tcase_add_loop_test(tcase, commits_come_in_order_with_what_they_changed, 0, 2);
-    tcase_add_test(tcase, only_durable_commits_come);
-    tcase_add_test(tcase, commits_of_any_size_come_whole);
+    if (!suite_is_quick_tsan()) { /* these have one thread */
+        tcase_add_loop_test(tcase, commits_come_in_order_with_what_they_changed, 0, 2);
+        tcase_add_test(tcase, only_durable_commits_come);
+        tcase_add_test(tcase, commits_of_any_size_come_whole);
+        tcase_add_loop_test(tcase, stream_that_falls_behind_is_told_so, 0, 2);
+        tcase_add_loop_test(tcase, place_outlives_a_crash, 0, 2);
+        tcase_add_loop_test(tcase, large_commits_come_in_parts_and_small_memory, 0, 2);
+        tcase_add_loop_test(tcase, too_large_a_commit_is_not_given_whole, 0, 2);
+        tcase_add_test(tcase, whole_commits_and_parts_do_not_mix_within_one);
+        tcase_add_test(tcase, a_commit_is_kept_while_it_is_taken);
+        tcase_add_loop_test(tcase, refused_memory_loses_no_change, 0, 2);
+        tcase_add_test(tcase, senseless_places_are_refused);
+    }
     tcase_add_loop_test(tcase, nothing_is_missed_while_the_log_is_recycled, 0, 4);
-    tcase_add_loop_test(tcase, stream_that_falls_behind_is_told_so, 0, 2);
-    tcase_add_loop_test(tcase, place_outlives_a_crash, 0, 2);
-    tcase_add_loop_test(tcase, large_commits_come_in_parts_and_small_memory, 0, 2);
-    tcase_add_loop_test(tcase, too_large_a_commit_is_not_given_whole, 0, 2);
-    tcase_add_test(tcase, whole_commits_and_parts_do_not_mix_within_one);
-    tcase_add_test(tcase, a_commit_is_kept_while_it_is_taken);
-    tcase_add_loop_test(tcase, refused_memory_loses_no_change, 0, 2);
-    tcase_add_test(tcase, senseless_places_are_refused);
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }

@@ -641,21 +641,23 @@ int main(void)
     TCase *cases = tcase_create("named");
 
     tcase_set_timeout(cases, 60);
-    tcase_add_test(cases, a_snapshot_is_a_database_that_can_only_be_read);
-    tcase_add_test(cases, names_are_judged);
-    tcase_add_test(cases, there_is_a_limit_to_how_many_and_how_many_open);
+    if (!suite_is_quick_tsan()) { /* these have one thread */
+        tcase_add_test(cases, a_snapshot_is_a_database_that_can_only_be_read);
+        tcase_add_test(cases, names_are_judged);
+        tcase_add_test(cases, there_is_a_limit_to_how_many_and_how_many_open);
+        tcase_add_test(cases, a_backup_has_none_and_can_be_made_of_one);
+        tcase_add_test(cases, space_is_held_until_the_last_that_needs_it_is_dropped);
+        tcase_add_test(cases, a_vacuum_gives_back_what_no_snapshot_needs);
+        tcase_add_test(cases, the_cache_is_shared_and_comes_back);
+        tcase_add_test(cases, a_full_disk_makes_none_and_harms_none);
+        tcase_add_test(cases, a_damaged_page_map_costs_its_snapshot_alone);
+        tcase_add_test(cases, a_damaged_page_of_a_snapshot_is_told_with_its_name);
+        tcase_add_test(cases, a_damaged_table_is_refused_with_a_sentence);
+        tcase_add_test(cases, checking_does_not_read_all_that_is_shared_again);
+        tcase_add_loop_test(cases, damage_that_is_shared_is_told_for_all_who_have_it, 0, 2);
+        tcase_add_test(cases, forged_records_are_refused);
+    }
     tcase_add_test(cases, memory_databases_have_them_too);
-    tcase_add_test(cases, a_backup_has_none_and_can_be_made_of_one);
-    tcase_add_test(cases, space_is_held_until_the_last_that_needs_it_is_dropped);
-    tcase_add_test(cases, a_vacuum_gives_back_what_no_snapshot_needs);
-    tcase_add_test(cases, the_cache_is_shared_and_comes_back);
-    tcase_add_test(cases, a_full_disk_makes_none_and_harms_none);
-    tcase_add_test(cases, a_damaged_page_map_costs_its_snapshot_alone);
-    tcase_add_test(cases, a_damaged_page_of_a_snapshot_is_told_with_its_name);
-    tcase_add_test(cases, a_damaged_table_is_refused_with_a_sentence);
-    tcase_add_test(cases, checking_does_not_read_all_that_is_shared_again);
-    tcase_add_loop_test(cases, damage_that_is_shared_is_told_for_all_who_have_it, 0, 2);
-    tcase_add_test(cases, forged_records_are_refused);
     tcase_add_test(cases, they_are_read_made_and_dropped_while_writers_go_on);
     suite_add_tcase(suite, cases);
     return kv_main(suite);

@@ -675,7 +675,7 @@ int main(void)
     tcase_add_test(cases, the_change_stream_tells_all_of_a_spilled_commit);
     tcase_add_test(cases, a_value_of_its_own_may_be_put_again);
     tcase_add_test(cases, who_reads_what_he_has_not_changed_reads_nothing_of_what_was_spilled);
-    suite_add_tcase(suite, cases);
+    if (!suite_is_quick_tsan()) suite_add_tcase(suite, cases); /* these have one thread */
     tcase_add_checked_fixture(threads, setup, teardown);
     tcase_set_timeout(threads, 300);
     tcase_add_test(threads, many_threads_spill_at_once);

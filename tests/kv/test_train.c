@@ -675,24 +675,25 @@ int main(void)
 {
     Suite *suite = suite_create("kv/train");
     TCase *cases = tcase_create("dictionaries");
-
     tcase_set_timeout(cases, 120);
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_add_test(cases, pages_become_smaller_and_come_back);
-    tcase_add_test(cases, snapshots_keep_the_dictionaries_that_they_need);
-    tcase_add_test(cases, older_pages_stay_readable);
-    tcase_add_test(cases, what_does_not_pay_is_not_kept);
-    tcase_add_test(cases, senseless_wishes_are_refused);
-    tcase_add_test(cases, a_dictionary_ends_with_its_keyspace);
-    tcase_add_test(cases, a_load_keeps_the_dictionaries_of_its_tables);
-    tcase_add_test(cases, a_checkpoint_has_the_dictionaries_of_its_pages);
-    tcase_add_test(cases, a_crash_at_any_step_of_training_leaves_a_sound_database);
-    tcase_add_test(cases, refused_memory_and_a_full_disk_leave_all_as_it_was);
-    tcase_add_test(cases, a_damaged_dictionary_is_told_by_pages_and_check);
-    tcase_add_test(cases, there_is_an_end_to_their_number);
-    tcase_add_test(cases, a_forged_number_of_them_costs_no_more_than_its_limit);
-    tcase_add_test(cases, many_small_ones_are_no_burden);
-    tcase_add_test(cases, there_is_an_end_to_their_bytes);
+    if (!suite_is_quick_tsan()) { /* these have one thread */
+        tcase_add_test(cases, pages_become_smaller_and_come_back);
+        tcase_add_test(cases, snapshots_keep_the_dictionaries_that_they_need);
+        tcase_add_test(cases, older_pages_stay_readable);
+        tcase_add_test(cases, what_does_not_pay_is_not_kept);
+        tcase_add_test(cases, senseless_wishes_are_refused);
+        tcase_add_test(cases, a_dictionary_ends_with_its_keyspace);
+        tcase_add_test(cases, a_load_keeps_the_dictionaries_of_its_tables);
+        tcase_add_test(cases, a_checkpoint_has_the_dictionaries_of_its_pages);
+        tcase_add_test(cases, a_crash_at_any_step_of_training_leaves_a_sound_database);
+        tcase_add_test(cases, refused_memory_and_a_full_disk_leave_all_as_it_was);
+        tcase_add_test(cases, a_damaged_dictionary_is_told_by_pages_and_check);
+        tcase_add_test(cases, there_is_an_end_to_their_number);
+        tcase_add_test(cases, a_forged_number_of_them_costs_no_more_than_its_limit);
+        tcase_add_test(cases, many_small_ones_are_no_burden);
+        tcase_add_test(cases, there_is_an_end_to_their_bytes);
+    }
     tcase_add_test(cases, several_may_be_the_first_to_use_one);
     tcase_add_test(cases, others_read_and_write_meanwhile);
     suite_add_tcase(suite, cases);

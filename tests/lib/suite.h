@@ -50,6 +50,16 @@ static inline unsigned suite_count(unsigned quick, unsigned full)
     return text && text[0] == '1' ? full : quick;
 }
 
+/* True under ThreadSanitizer, which is about 20 times slower, unless SDB_TEST_FULL is 1. */
+static inline bool suite_is_quick_tsan(void)
+{
+#ifdef __SANITIZE_THREAD__
+    return suite_count(true, false);
+#else
+    return false;
+#endif
+}
+
 /* Runs the suite, which it takes, as check's environment (CK_VERBOSITY …) says. */
 static inline int suite_run(Suite *suite)
 {

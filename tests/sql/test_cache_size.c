@@ -166,11 +166,13 @@ int main(void)
     TCase *cases = tcase_create("cache size");
 
     tcase_set_timeout(cases, 60);
-    tcase_add_loop_test(cases, what_did_not_fit_stays_in_memory_afterwards, SDB_CACHE_S3FIFO,
-                        SDB_CACHE_TINYLFU + 1);
-    tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_never_shrinks);
-    tcase_add_test(cases, it_stays_unless_the_program_allows_more);
-    tcase_add_test(cases, without_memory_it_works_on_as_it_was);
+    if (!suite_is_quick_tsan()) { /* these have one thread */
+        tcase_add_loop_test(cases, what_did_not_fit_stays_in_memory_afterwards, SDB_CACHE_S3FIFO,
+                            SDB_CACHE_TINYLFU + 1);
+        tcase_add_test(cases, it_grows_as_far_as_is_allowed_and_never_shrinks);
+        tcase_add_test(cases, it_stays_unless_the_program_allows_more);
+        tcase_add_test(cases, without_memory_it_works_on_as_it_was);
+    }
     tcase_add_test(cases, it_grows_under_readers_writers_and_checkpoints);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -686,8 +686,10 @@ int main(void)
     tcase_add_loop_test(meanwhile, a_cancelled_merge_changes_no_answer, 0, all);
     tcase_add_loop_test(meanwhile, readers_writers_and_merges_go_together, 0, all);
     tcase_add_test(meanwhile, threads_merge_parts_side_by_side);
-    suite_add_tcase(suite, stays);
-    suite_add_tcase(suite, goes);
+    if (!suite_is_quick_tsan()) { /* these have one thread */
+        suite_add_tcase(suite, stays);
+        suite_add_tcase(suite, goes);
+    }
     suite_add_tcase(suite, meanwhile);
     return kv_main(suite);
 }
