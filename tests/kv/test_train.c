@@ -13,7 +13,6 @@
 #include "index/kv/verify/verify.h"
 
 #define COPY "copy.sdb"
-
 enum { ROWS = 1200, VALUE_MOST = 900, PAGE = 4096, DICTIONARY = 8192 };
 
 static struct io *io;

@@ -446,7 +446,11 @@ int main(void)
     tcase_add_test(tcase, a_conflict_in_one_database_undoes_the_others);
     tcase_add_loop_test(tcase, what_a_serializable_one_has_only_read_in_a_database_counts, 0, 2);
     tcase_add_test(tcase, a_write_protected_file_is_attached_once_and_read_only);
+#ifdef __SANITIZE_THREAD__ /* it cannot start threads in the child of a threaded process */
+    tcase_add_loop_test(tcase, a_child_process_can_use_only_connections_without_files, 0, 2);
+#else
     tcase_add_loop_test(tcase, a_child_process_can_use_only_connections_without_files, 0, 3);
+#endif
     tcase_add_test(tcase, only_temporary_views_can_read_a_direct_only_table_function);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);
