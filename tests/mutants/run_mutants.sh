@@ -64,6 +64,7 @@ END
 fi
 
 temp=$(mktemp -d "${TMPDIR:-/tmp}/sdb-mutants.XXXXXX") || exit 1
+chmod 755 "$temp" || exit 1 # some tests drop their privileges
 trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 MUTANTS_TEMP=$temp
