@@ -98,6 +98,7 @@ START_TEST(a_key_leads_to_no_row_of_which_its_term_is_not_true)
     }
     /* a column that prefers texts, and has numbers */
     expect_found("(SELECT s FROM given UNION ALL SELECT 1 LIMIT -1)", "x IS s");
+    expect_found("(SELECT (SELECT 1 UNION ALL SELECT s FROM given) AS s LIMIT -1)", "x IS s");
 }
 END_TEST
 
