@@ -2,12 +2,13 @@
 # One makefile for the whole tree. Each folder adds to these variables in its local.am, by += only.
 ACLOCAL_AMFLAGS = -I m4
 LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS)' \
-  CPPFLAGS='$(CPPFLAGS) $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS)'
+  CPPFLAGS='$(CPPFLAGS) $(SYSTEM_CFLAGS)'
+SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS) \
+  $(UTF8PROC_CFLAGS) $(STEMMER_CFLAGS) $(GEOS_CFLAGS)
 
 # config.h comes first in every file, so that no file can forget it.
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
-  -I$(top_srcdir)/include -DSDB_BUILDING \
-  $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS)
+  -I$(top_srcdir)/include -DSDB_BUILDING $(SYSTEM_CFLAGS)
 AM_CFLAGS = $(WARNING_CFLAGS) $(CALL_CFLAGS) $(PTHREAD_CFLAGS) $(MODE_CFLAGS)
 AM_LDFLAGS = $(MODE_LDFLAGS) -Wl,--as-needed
 # Most programs here are tests, which call internal functions. -Wl,--wrap has no effect on a shared
@@ -43,7 +44,8 @@ dist_man_MANS =
 CLEANFILES = libsdb-test.so
 CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
   fuzz-smoke.dir mutants.dir
-SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) $(PTHREAD_LIBS) -lm
+SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
+  $(UTF8PROC_LIBS) $(STEMMER_LIBS) $(DL_LIBS) $(PTHREAD_LIBS) -lm
 TEST_LIBS = $(CHECK_LIBS)
 EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md CONTRIBUTING.md \
   LICENSE README.md docs build-aux/aarch64-sysroot.sh \
@@ -106,10 +108,15 @@ include wal/local.am
 include index/btree/local.am
 include index/lsm/local.am
 include index/kv/local.am
+include index/model/local.am
+include index/inverted/local.am
+include index/geo/local.am
 include sql-lite-frontend/local.am
 include sql-lite-frontend/sqlite3/local.am
 include tools/local.am
 include bench/local.am
+include bench/text/local.am
+include bench/geo/local.am
 include examples/local.am
 include docs/guide/local.am
 include debian/local.am
@@ -125,6 +132,14 @@ include tests/lsm/local.am
 include tests/prop/local.am
 include tests/kv/local.am
 include tests/sql/local.am
+include tests/text/analysis/local.am
+include tests/text/store/local.am
+include tests/text/search/local.am
+include tests/text/sql/local.am
+include tests/geo/geometry/local.am
+include tests/geo/spatial/local.am
+include tests/module/local.am
+include tests/method/local.am
 include tests/crash/local.am
 include tests/golden/local.am
 include tests/wal/local.am

@@ -97,6 +97,18 @@ AS_IF([test "$with_liburing" != no], [
   AC_DEFINE([HAVE_LIBURING], [1], [Define to 1 to build the io_uring backend.])
 ])
 AM_CONDITIONAL([HAVE_LIBURING], [test "$with_liburing" != no])
+
+SDB_OPTIONAL([UTF8PROC], [utf8proc], [libutf8proc >= 2.4], [], [], [], [libutf8proc-dev],
+  [the Unicode tokenizers of full-text search])
+AS_IF([test "$have_UTF8PROC" = yes], [REQUIRED_MODULES="$REQUIRED_MODULES, libutf8proc >= 2.4"])
+SDB_OPTIONAL([STEMMER], [stemmer], [], [libstemmer.h], [stemmer], [sb_stemmer_new],
+  [libstemmer-dev], [Snowball stemming])
+# GEOS is loaded when it is first needed, so that other programs do not load a C++ runtime.
+SDB_OPTIONAL([GEOS], [geos], [geos >= 3.10], [], [], [], [libgeos-dev],
+  [predicates between lines and polygons])
+DL_LIBS=
+AC_CHECK_FUNC([dlopen], [], [DL_LIBS=-ldl])
+AC_SUBST([DL_LIBS])
 AC_SUBST([REQUIRED_MODULES])
 
 have_libedit=no
@@ -226,6 +238,9 @@ sdb $VERSION
   shared, static    $enable_shared, $enable_static
   io_uring          $with_liburing
   line editing      $have_libedit
+  utf8proc          $have_UTF8PROC
+  libstemmer        $have_STEMMER
+  GEOS              $have_GEOS
   tests             $have_tests
   warnings fatal    $enable_werror
   sanitizers        $enable_sanitizers

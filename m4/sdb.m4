@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# sdb.m4: the three questions that configure asks more than once.
+# sdb.m4: the questions that configure asks more than once.
 
 # SDB_FLAG(FLAG, VARIABLE): adds FLAG to VARIABLE when the compiler knows it. Clang only warns about
 # flags it does not know, hence -Werror while asking.
@@ -43,4 +43,24 @@ AC_DEFUN([SDB_REQUIRE], [
     [AC_MSG_ERROR([sdb needs $2 for $4 (Debian: apt-get install $3)
 $$1_PKG_ERRORS])])
   REQUIRED_MODULES="${REQUIRED_MODULES:+$REQUIRED_MODULES, }$2"
+])
+
+# SDB_OPTIONAL(NAME, OPTION, MODULE, HEADER, LIBRARY, FUNCTION, DEBIAN-PACKAGE, WHAT-FOR): a library
+# that sdb uses if it is found: by pkg-config or, if MODULE is empty, by header and library.
+# --with-OPTION makes its absence an error, and --without-OPTION ignores it.
+AC_DEFUN([SDB_OPTIONAL], [
+  AC_ARG_WITH([$2], [AS_HELP_STRING([--with-$2], [$8: yes, no, or auto (the default)])],
+    [], [with_$2=auto])
+  have_$1=no
+  AS_IF([test "$with_$2" != no], [
+    m4_ifval([$3], [PKG_CHECK_MODULES([$1], [$3], [have_$1=yes], [have_$1=no])],
+      [AC_CHECK_HEADER([$4], [AC_CHECK_LIB([$5], [$6], [have_$1=yes $1_LIBS=-l$5])])])
+  ])
+  AS_IF([test "$with_$2$have_$1" = yesno],
+    [AC_MSG_ERROR([$2 is missing (Debian: apt-get install $7)])])
+  AS_IF([test "$have_$1" = yes], [AC_DEFINE([HAVE_$1], [1], [Define to 1 for $8.])],
+    [$1_CFLAGS= $1_LIBS=])
+  AC_SUBST([$1_CFLAGS])
+  AC_SUBST([$1_LIBS])
+  AM_CONDITIONAL([HAVE_$1], [test "$have_$1" = yes])
 ])

@@ -5,9 +5,10 @@
 
 for folder in "$top"/tests/fuzz/corpus/*/; do
     target=$(basename "$folder")
+    program=$(find "$build/tests" -name "run_$target" ! -path '*/.libs/*')
     files=0
     for file in "$folder"*; do
-        run timeout 60 "$build/tests/fuzz/run_$target" "$file"
+        run timeout 60 "$program" "$file"
         [ "$status" -eq 0 ] || tap_show "$target" "$err"
         is "$status" 0 "$target: ${file##*/}"
         files=$((files + 1))

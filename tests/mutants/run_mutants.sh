@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# run_mutants.sh SRCDIR: checks that a test notices each bug of tests/mutants/list. `make mutants`
+# run_mutants.sh SRCDIR: checks that a test notices each bug of tests/mutants/*list. `make mutants`
 # runs it in the build whose library contains them (engine/base/mutant.h).
 #
 # Each test must pass without a mutant, and one of its cases must fail with it; a timeout does not
@@ -83,7 +83,7 @@ in_parallel()
     xargs -r -d '\n' -n 1 -P $(($(nproc) + 1)) sh "$0" "$src" "$1"
 }
 
-sed "/^#/d;s/ *| */|/g" "$src/tests/mutants/list" >"$temp/all"
+sed "/^#/d;s/ *| */|/g" "$src"/tests/mutants/*list >"$temp/all"
 sed 's/|.*//' "$temp/all" | sort >"$temp/listed"
 mutants_in engine wal index sql-lite-frontend >"$temp/present"
 if ! diff "$temp/listed" "$temp/present" >"$temp/diff"; then
