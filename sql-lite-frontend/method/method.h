@@ -1,0 +1,308 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * method.h: access methods, the interface between SQL and a data model.
+ *
+ * A table method implements CREATE VIRTUAL TABLE t USING name(arguments). An index method
+ * implements CREATE INDEX i ON t USING name(keys) WITH (arguments), for a row table with rowids.
+ * Both are a `struct method`. The planner offers it terms, an order and a limit; the executor then
+ * reads its cursor a batch at a time. An index method returns rowids, and the executor fetches the
+ * rows.
+ *
+ * A connection opens one `struct instance` for each such table or index when it first needs it.
+ * All callbacks run on the connection's thread. They report errors as the rest of the library does.
+ *
+ * Column numbers. For a table method they count the declared columns, hidden ones included. For an
+ * index method, 0 to key_count - 1 are the keys, and the columns that it declares follow: queries
+ * of the table see those as hidden columns, which are NULL unless this index produces the rows.
+ * ROWID is the rowid in both cases.
+ */
+#ifndef SDB_SQL_METHOD_METHOD_H
+#define SDB_SQL_METHOD_METHOD_H
+
+#include "sql-lite-frontend/expr/code.h"
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/schema/connection.h"
+
+enum { METHOD_KEYSPACES_MAX = 4, METHOD_TERM_ARGS_MAX = 8 };
+
+/* A table or index, opened by one connection. Its strings and arrays last until `close`. */
+struct instance {
+    const struct method *method;
+    void *self; /* the method's own state */
+    struct sdb_sql *sql;
+    const sdb_allocator *allocator;
+    sdb_db *db;
+    int database;
+    const char *schema, *name;
+    /* The text of each argument, trimmed but not unquoted. */
+    const char *const *args;
+    unsigned arg_count;
+    /* Of an index: its table, and each key's column name, or NULL for an expression. */
+    const char *table;
+    const char *const *keys;
+    unsigned key_count;
+    /* 1 + method->extra_keyspaces of them. SQL creates and drops them. An eponymous table has none. */
+    sdb_keyspace *keyspaces[METHOD_KEYSPACES_MAX];
+    /* The write transaction, from the first write until it ends; otherwise NULL. */
+    sdb_txn *txn;
+};
+
+/* The transaction in which a statement reads. It may be older than instance->txn. */
+static inline sdb_txn *instance_txn(const struct instance *instance, const struct run *run)
+{
+    return run->txns[instance->database];
+}
+
+/* ---- planning ----------------------------------------------------------------------------- */
+
+enum term_op {
+    TERM_EQ, TERM_NE, TERM_LT, TERM_LE, TERM_GT, TERM_GE, TERM_IS, TERM_IS_NOT,
+    TERM_IS_NULL, TERM_NOT_NULL,
+    TERM_CALL,  /* function(…, column, …). `a MATCH b`, LIKE, GLOB and REGEXP are f(b, a). */
+    TERM_COLUMN /* only in an order: the column itself */
+};
+
+/*
+ * A conjunct of WHERE or ON, or a term of ORDER BY, in which one operand is a column and the others
+ * do not depend on this table. A comparison is turned so that the column is on the left, and its
+ * value has had the comparison's affinity applied. FROM t(a, b) is a TERM_EQ on each of the first
+ * hidden columns.
+ */
+struct method_term {
+    int column;
+    uint8_t op;           /* enum term_op */
+    uint8_t collation;    /* of a comparison: enum ordered_text, or a number from collate.h */
+    const char *function; /* TERM_CALL: its name in lower case */
+    bool is_user_function; /* TERM_CALL: the program defined it, so its meaning is unknown */
+    unsigned position;    /* TERM_CALL: the argument that is the column */
+    unsigned arg_count;   /* the other operands */
+    /* While planning, each literal and otherwise NULL. During a scan, all of a used term's. */
+    const struct value *args[METHOD_TERM_ARGS_MAX];
+    bool usable;                 /* false: an operand comes from a table that is joined later */
+    bool descending, nulls_last; /* in an order */
+    /* Set by the method. */
+    bool used;  /* its operands are passed to the scan */
+    bool exact; /* and SQL need not check it again */
+};
+
+enum path_verdict {
+    PATH_NONE,      /* an index cannot help */
+    PATH_FOUND,
+    PATH_REQUIRED,  /* this index must produce the rows, whatever it costs */
+    PATH_IMPOSSIBLE /* the method needs a term that is not usable in this join order */
+};
+
+/* A request for the best way to read. The planner makes several, and runs at most one. */
+struct method_path {
+    struct run *run; /* has no transaction yet */
+    struct method_term *terms, *orders;
+    unsigned term_count, order_count;
+    const bool *needed;  /* by column: the query reads it, if only in a term */
+    bool has_limit;      /* LIMIT applies to these rows, if all terms are exact and all sorted */
+    double table_rows;   /* an estimate */
+    struct arena *arena; /* the plan's */
+    /* Set by the method. */
+    uint8_t verdict;     /* enum path_verdict */
+    unsigned sorted;     /* rows come in the order of so many leading `orders` */
+    double rows;         /* for each scan */
+    double cost;         /* reading a row in sequence costs 1, a search 10; without row fetches */
+    const void *data;    /* in `arena`; it must not point into the instance, which may be reopened */
+    const char *description; /* for EXPLAIN; may be NULL */
+};
+
+/* ---- reading ------------------------------------------------------------------------------ */
+
+/* One run of a path. It and the operands stay valid until the cursor is restarted or closed. */
+struct method_scan {
+    struct run *run;
+    sdb_txn *txn;
+    const struct method_path *path;
+    const bool *needed; /* by column: the batch has a place for it */
+    uint64_t limit;     /* no more rows than this will be read; 0: unknown */
+    uint64_t expected;  /* about so many will be read, but perhaps all; 0: unknown */
+};
+
+struct method_batch {
+    unsigned want;  /* 1 to ROWS: return at most so many */
+    unsigned count; /* 0 on entry */
+    int64_t *rowids;
+    bool needs_rowids;            /* if not, they may be left unset */
+    struct value *const *columns; /* by column; NULL: not needed, as the keys of an index never are */
+    struct arena *texts;          /* for text and blobs, which must last until the next call */
+};
+
+/* A call of one of the method's functions. */
+struct method_call {
+    const struct call *call; /* the run, and the arena for the result */
+    sdb_txn *txn;
+    const void *function; /* as find_function returned it */
+    int column;           /* the argument that selected the method */
+    /* Of that column's row; NULL where an outer join found none, or the table has no rowids. */
+    const struct value *rowid;
+    const struct value *const *args; /* all of them, in the order of the call */
+    unsigned count;
+    void **state; /* for this call site: NULL at first; free_call_state gets it when the run ends */
+};
+
+/* ---- writing ------------------------------------------------------------------------------ */
+
+enum change_kind { CHANGE_INSERT, CHANGE_UPDATE, CHANGE_DELETE };
+
+/*
+ * A change of one row, in instance->txn. An index gets an update as a delete and an insert, and
+ * only if a key changed; `values` are its keys, also for a delete. A table gets all columns as they
+ * were given, without affinity, or NULL for a delete; the old row may be gone already.
+ */
+struct method_change {
+    struct run *run;
+    uint8_t kind;     /* enum change_kind */
+    uint8_t conflict; /* enum conflict: the statement's OR clause */
+    /* A WITHOUT ROWID table has the first column of its primary key in these. */
+    struct value old_rowid; /* update and delete */
+    struct value rowid;     /* insert and update, as given. If NULL, a table sets it to its choice. */
+    const struct value *values;
+    const bool *assigned; /* update: by column, whether SET names it */
+    bool keeps_last_rowid; /* set by the method: this INSERT was a command, and added no row */
+};
+
+/* The rows that an index covers, in rowid order. */
+struct method_rows;
+/* SDB_END after the last. The keys are valid until the next call. */
+SDB_MUST_USE sdb_status sdb__method_rows_next(struct method_rows *rows, int64_t *out_rowid,
+                                              const struct value **out_keys);
+
+/* As SQLite's xBegin to xRollbackTo. Every statement inside a transaction is a savepoint. */
+enum txn_event {
+    TXN_BEGIN, TXN_SYNC, TXN_COMMIT, TXN_ROLLBACK, TXN_SAVEPOINT, TXN_RELEASE, TXN_ROLLBACK_TO
+};
+
+/* ---- the method --------------------------------------------------------------------------- */
+
+/* Only open, close, plan, start, next and close_cursor are required. */
+struct method {
+    const char *name;
+    bool is_index;
+    bool is_eponymous;   /* FROM name works without CREATE */
+    bool is_eponymous_only;
+    bool reads_buffer;   /* scans and calls see buffered writes, so SQL does not flush first */
+    bool computes_hidden; /* hidden columns are not stored, so UPDATE passes NULL for them */
+    unsigned extra_keyspaces;
+
+    /*
+     * Checks the arguments, sets `self` and calls sdb__method_declare. `is_new`: this is CREATE, and
+     * instance->txn is set. After a failure, `close` is not called.
+     */
+    sdb_status (*open)(struct instance *instance, bool is_new);
+    void (*close)(struct instance *instance);
+    /* DROP TABLE and ALTER TABLE RENAME TO, for state outside the keyspaces. `close` follows. */
+    sdb_status (*drop)(struct instance *instance);
+    sdb_status (*rename)(struct instance *instance, const char *name);
+
+    /* About how many rows a table has. It is asked at every planning, so it must be cheap. */
+    uint64_t (*estimate)(struct instance *instance);
+    sdb_status (*plan)(struct instance *instance, struct method_path *path);
+
+    /*
+     * Begins a scan. *cursor is NULL, or the cursor of the previous scan of this path in this run.
+     * If it is not NULL afterwards, close_cursor gets it, also after a failure. A cursor must stay
+     * safe if its transaction writes to the instance between two calls of `next`.
+     */
+    sdb_status (*start)(struct instance *instance, const struct method_scan *scan, void **cursor);
+    /* Returns at least one row, or SDB_END. A long search calls run_check() (exec/op.h). */
+    sdb_status (*next)(void *cursor, struct method_batch *batch);
+    void (*close_cursor)(void *cursor);
+
+    /*
+     * Overloads a scalar function whose first argument is one of the columns; for match, like, glob
+     * and regexp it is the second. `name` is in lower case. Returns NULL, or an identifier that is
+     * static or lies in `arena`. A term that the path does not make exact is evaluated this way, too.
+     */
+    const void *(*find_function)(struct instance *instance, const char *name, unsigned count,
+                                 int column, struct arena *arena);
+    sdb_status (*call)(struct instance *instance, const struct method_call *call, struct value *out);
+    void (*free_call_state)(struct instance *instance, void *state);
+
+    /*
+     * NULL: the table is read-only. A table method resolves OR REPLACE itself. For any other
+     * conflict it returns SDB_CONSTRAINT before it changes anything, and SQL applies the clause.
+     */
+    sdb_status (*write)(struct instance *instance, struct method_change *change);
+    /* Of an index: deletes all entries; loads a new index. If NULL, `write` gets each row. */
+    sdb_status (*clear)(struct instance *instance);
+    sdb_status (*build)(struct instance *instance, struct run *run, struct method_rows *rows);
+    /* PRAGMA integrity_check and sdb check. `rows` is NULL for a table. SDB_CORRUPT says why. */
+    sdb_status (*check)(struct instance *instance, struct run *run, struct method_rows *rows);
+
+    /*
+     * For a method that buffers writes. These are called only while instance->txn is set.
+     *   flush             writes the buffer to the transaction: before a commit, a savepoint, a
+     *                     nested statement that writes, a definition, and a read
+     *   mark              a statement is about to write, after a storage savepoint. It must be O(1).
+     *                     There is at most one mark.
+     *   rollback_to_mark  storage is back at that savepoint. The buffer must again hold what it held
+     *                     at the mark, even if it was flushed since. The mark ends.
+     *   release           the mark ends, and the writes stay
+     *   discard           drops the buffer and all that is cached from this transaction: after a
+     *                     rollback to a point where it was flushed, and when the transaction has
+     *                     ended either way. Storage must not be touched. A mark stays valid.
+     */
+    sdb_status (*flush)(struct instance *instance);
+    void (*mark)(struct instance *instance);
+    void (*rollback_to_mark)(struct instance *instance);
+    void (*release)(struct instance *instance);
+    void (*discard)(struct instance *instance);
+    /*
+     * Tells a method of the transactions in which it writes. `level` numbers savepoints from 0. Only
+     * TXN_BEGIN, TXN_SYNC and TXN_SAVEPOINT may fail. TXN_COMMIT follows the commit of the storage.
+     */
+    sdb_status (*on_txn)(struct instance *instance, enum txn_event event, unsigned level);
+};
+
+/* ---- services for methods ----------------------------------------------------------------- */
+
+/*
+ * During `open`: declares the columns by the text of a CREATE TABLE, which is copied. HIDDEN in a
+ * type hides the column. An index need not declare any, and all of its columns are hidden.
+ */
+SDB_MUST_USE sdb_status sdb__method_declare(struct instance *instance, const char *text);
+
+/* The keys of an index for one row, valid until the next call. SDB_NOTFOUND: there is no such row. */
+SDB_MUST_USE sdb_status sdb__method_read_keys(struct instance *instance, struct run *run,
+                                              int64_t rowid, const struct value **out_keys);
+
+/*
+ * Queries of other tables. The statement is the caller's, and may be kept until `close`: bind, read,
+ * reset and free it with sdb/sql.h. sdb__method_step reads in the transactions of `run`; reset the
+ * statement before that run ends. Nesting beyond METHOD_DEPTH_MAX is SDB_LIMIT.
+ */
+enum { METHOD_DEPTH_MAX = 8 };
+SDB_MUST_USE sdb_status sdb__method_prepare(struct instance *instance, const char *text,
+                                            sdb_stmt **out);
+SDB_MUST_USE sdb_status sdb__method_step(struct run *run, sdb_stmt *stmt);
+/* A column of its present row. */
+const struct value *sdb__method_column(const sdb_stmt *stmt, unsigned column);
+
+/*
+ * Finds and opens another virtual table, or an index with a method, flushed for reading in `run`.
+ * sdb__method_unuse gives it back. SDB_NOTFOUND has no message. `schema` may be NULL.
+ */
+SDB_MUST_USE sdb_status sdb__method_use(struct run *run, const char *schema, const char *name,
+                                        struct instance **out);
+void sdb__method_unuse(struct instance *instance);
+
+/*
+ * Adds a method to a connection. It hides a built-in one of the same name and kind, and replaces one
+ * that was added before. `release` is called when nothing needs the method any more, also if this
+ * fails.
+ */
+SDB_MUST_USE sdb_status sdb__method_register(struct sdb_sql *sql, const struct method *method,
+                                             void (*release)(const struct method *method));
+/* Removes the table method of that name, if one was added. */
+void sdb__method_unregister(struct sdb_sql *sql, const char *name);
+/* Closes the instances that no cursor or transaction uses. They are reopened on demand. */
+void sdb__methods_close_idle(struct sdb_sql *sql);
+
+/* The built-in methods (method_list.c). It ends with NULL. */
+extern const struct method *const sdb__methods_builtin[];
+
+#endif
