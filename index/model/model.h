@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * model.h: what every data model needs from a database handle: shared state for its keyspace,
+ * unique ids, background maintenance, and reads that stay out of a serializable read set.
+ *
+ * See README.md for the rules that a model must follow. index/kv/core/txn_hook.h ties a write
+ * buffer to a transaction. All functions are thread-safe, given a transaction per thread.
+ */
+#ifndef SDB_INDEX_MODEL_MODEL_H
+#define SDB_INDEX_MODEL_MODEL_H
+
+#include <pthread.h>
+#include <stdbool.h>
+#include <sdb/kv.h>
+
+#include "engine/base/mem.h"
+
+/* A maintenance step should write about this much, and take a few milliseconds. */
+enum { MODEL_STEP_BYTES = 256 * 1024 };
+
+/* How much maintenance is waiting. */
+enum model_backlog {
+    MODEL_IDLE,   /* none */
+    MODEL_DUE,    /* some, for the background thread */
+    MODEL_OVERDUE /* so much that committing threads must help */
+};
+
+struct model;
+
+/* A static description of a model. Every callback may be NULL. */
+struct model_type {
+    const char *name;  /* for messages: "full-text index" */
+    size_t state_size; /* of model->state, which starts zeroed */
+    /* Reports the highest id that is stored, or 0. Called once, before the state is shared. */
+    sdb_status (*last_id)(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id);
+    /*
+     * Frees what the state holds and leaves it valid. Called at sdb_close, and after the keyspace
+     * is dropped, when older transactions may still be using the model. No step is running.
+     */
+    void (*clear)(struct model *model);
+    /*
+     * Does a bounded amount of maintenance in `txn`, which is committed if this returns SDB_OK,
+     * and reports the backlog. One step runs at a time in a database. The commit may fail.
+     */
+    sdb_status (*step)(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
+};
+
+/* The shared part of one model in one keyspace. The pointer is valid until sdb_close. */
+struct model {
+    const struct model_type *type;
+    sdb_keyspace *keyspace;
+    const sdb_allocator *allocator;
+    void *state;
+    pthread_mutex_t lock; /* for the model's own use; call nothing in index/kv while holding it */
+};
+
+/* ---- shared state ------------------------------------------------------------------------- */
+
+/* Returns the keyspace's model, creating it on first use. SDB_INVALID if it has another type. */
+SDB_MUST_USE sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type,
+                                        struct model **out_model);
+
+/* True once the keyspace is dropped. Test it under model->lock before caching anything. */
+bool sdb__model_is_dropped(const struct model *model);
+
+/*
+ * Returns an id above all that are stored and all that were returned since the database was
+ * opened, whether or not their transactions committed.
+ */
+uint64_t sdb__model_next_id(struct model *model);
+/* The highest id that is stored or was returned. */
+uint64_t sdb__model_current_id(const struct model *model);
+
+/* Helps last_id: raises *id to the highest big-endian uint64 that follows `prefix` in a key. */
+SDB_MUST_USE sdb_status sdb__model_scan_ids(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t prefix,
+                                            uint64_t *id);
+
+/* ---- maintenance -------------------------------------------------------------------------- */
+
+/*
+ * Schedules maintenance for after the transaction commits. With MODEL_OVERDUE, or if the database
+ * has no threads, the commit itself then runs steps, in proportion to the bytes that it wrote.
+ * Their errors do not affect the commit.
+ */
+SDB_MUST_USE sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn,
+                                            enum model_backlog backlog);
+
+/*
+ * Runs steps in the calling thread until nothing is due, or `max_steps` times (0: no limit).
+ * Returns SDB_OK if the model is idle, SDB_END if work remains, or the error of a step. Does
+ * nothing if no model has been opened in the keyspace.
+ */
+SDB_MUST_USE sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps);
+
+/* ---- untracked reads ---------------------------------------------------------------------- */
+
+/*
+ * Reads between these two calls do not enter the transaction's read set. Pass the result of the
+ * first to the second; pairs nest. A cursor is untracked for the moves made in between.
+ */
+unsigned sdb__model_untracked_begin(sdb_txn *txn);
+void sdb__model_untracked_end(sdb_txn *txn, unsigned saved);
+
+/*
+ * An untracked sdb_get into `value`, which uses the database's allocator. Values borrowed from
+ * sdb_get stay valid. SDB_NOTFOUND has no message. Not for keys written with sdb_merge.
+ */
+SDB_MUST_USE sdb_status sdb__model_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                       struct buffer *value);
+/*
+ * The same for a key that only ever has one value. It looks in the snapshot first, so it still
+ * finds a committed key that the transaction has deleted.
+ */
+SDB_MUST_USE sdb_status sdb__model_get_immutable(sdb_txn *txn, sdb_keyspace *keyspace,
+                                                 sdb_slice key, struct buffer *value);
+
+/*
+ * Writes a lock key, which stores nothing. The commit conflicts with concurrent transactions that
+ * lock the same key, and with serializable ones that track it.
+ */
+SDB_MUST_USE sdb_status sdb__model_lock_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key);
+/* Adds the keys from `first` to `last`, inclusive, to a serializable transaction's read set. */
+void sdb__model_track(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb_slice last);
+
+#endif
