@@ -4,9 +4,9 @@
  *
  * A search is a cursor over the matching documents, in rowid order or best first. For its current
  * document it reports what FTS5 gives to auxiliary functions: phrase instances, token counts and
- * scores. Phrase counts and sizes are in the query, and token totals are in the snapshot.
+ * scores. Phrase counts and sizes are in the query, and token totals are in the reader.
  *
- * The snapshot and the query must outlive the search. One thread uses a search at a time. After a
+ * The reader and the query must outlive the search. One thread uses a search at a time. After a
  * function has failed, all later ones return the same status.
  */
 #ifndef SDB_INDEX_INVERTED_SEARCH_TEXT_SEARCH_H
@@ -14,8 +14,8 @@
 
 #include "index/inverted/analysis/highlight.h"
 #include "index/inverted/analysis/text_query.h"
+#include "index/inverted/store/inv_reader.h"
 
-struct text_snapshot;
 struct text_search;
 
 #define TEXT_SEARCH_MEMORY_DEFAULT ((size_t)256 << 20)
@@ -30,13 +30,16 @@ enum text_formula {
      * 1e-6 if that is not positive. FTS5's bm25() is exactly -1.0 times this score.
      */
     TEXT_FORMULA_FTS5,
-    /* The same with idf = ln(1 + (N - n + 0.5) / (n + 0.5)), summed over the terms of a phrase. */
+    /*
+     * The same with idf = ln(1 + (N - n + 0.5) / (n + 0.5)), summed over the terms of the phrase.
+     * Here n counts the documents that contain the term in any column.
+     */
     TEXT_FORMULA_BM25,
     /* idf * sqrt(f / L), with idf = 1 + ln((N + 1) / (n + 1)), summed likewise. */
     TEXT_FORMULA_TFIDF,
 };
 
-/* Higher scores are better. */
+/* Higher scores are better. With INV_DETAIL_NONE, weights other than 1 give SDB_INVALID. */
 struct text_ranking {
     enum text_formula formula;
     const double *weights; /* by column; copied. Columns from weight_count on have weight 1. */
@@ -59,8 +62,8 @@ struct text_search_options {
     bool colocated; /* the tokenizer may put several tokens at one position (synonyms) */
     /*
      * SDB_LIMIT if the search needs more bytes; 0 means TEXT_SEARCH_MEMORY_DEFAULT. A prefix,
-     * suffix or fuzzy term takes 8 bytes per document, and 8 per occurrence if positions are
-     * needed. Ranking without a limit takes 24 bytes per match.
+     * suffix or fuzzy term takes 8 bytes per document; with positions 16, and 8 per occurrence.
+     * Ranking without a limit takes 24 bytes per match.
      */
     size_t memory_max;
     /*
@@ -76,7 +79,7 @@ struct text_search_options {
         .allocator = &sdb__mem_default, .min_rowid = INT64_MIN, .max_rowid = INT64_MAX})
 
 /* Opens a search before its first document. */
-sdb_status sdb__text_search_open(struct text_snapshot *snapshot, const struct text_query *query,
+sdb_status sdb__text_search_open(const struct inv_reader *reader, const struct text_query *query,
                                  const struct text_search_options *options,
                                  struct text_search **out);
 /* Accepts NULL. */
@@ -94,7 +97,7 @@ sdb_status sdb__text_search_seek(struct text_search *search, int64_t rowid, int6
 /* Counts the matches within the rowid bounds, whatever the limit. The cursor does not move. */
 sdb_status sdb__text_search_count(struct text_search *search, uint64_t *out_count);
 
-/* The number of documents in the snapshot that contain a phrase, within its column filter. */
+/* The number of documents in the index that contain a phrase, within its column filter. */
 sdb_status sdb__text_search_phrase_documents(struct text_search *search, uint32_t phrase,
                                              uint64_t *out_count);
 
@@ -105,7 +108,8 @@ size_t sdb__text_search_memory(const struct text_search *search);
 
 /*
  * The instances that take part in the match, sorted by column, position and phrase. They are
- * borrowed until the cursor moves.
+ * borrowed until the cursor moves. They have what sdb__inv_postings_positions reports: with
+ * INV_DETAIL_COLUMN all positions are 0, and with INV_DETAIL_NONE there are no instances.
  */
 sdb_status sdb__text_search_instances(struct text_search *search,
                                       const struct text_instance **out_instances,
