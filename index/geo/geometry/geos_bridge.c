@@ -1,0 +1,424 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * geos_bridge.c: calls into the reentrant C API of GEOS, loaded with dlopen().
+ *
+ * Geometries cross as WKB. Each geo_env has its own GEOS context, and GEOS objects are never shared
+ * between threads, because GEOS builds parts of them lazily.
+ *
+ * Interruption: GEOS has one callback and one request flag for the whole process. Our callback
+ * calls the one that it replaced, and then polls the geo_env of the calling thread, if that thread
+ * is inside one of our calls. Another thread can consume the request in the instant before this one
+ * reads it, so a call that is interrupted without having been cancelled is simply run again.
+ */
+#include "index/geo/geometry/geos_bridge.h"
+
+#include "engine/base/status.h"
+
+#ifdef HAVE_GEOS
+
+#include <dlfcn.h>
+#include <pthread.h>
+#include <stdio.h>
+#define GEOS_USE_ONLY_R_API
+#include <geos_c.h>
+
+#include "index/geo/geometry/wkb.h"
+
+#define GEOS_LIBRARY "libgeos_c.so.1"
+
+#define GEOS_FUNCTIONS(X)                                                                          \
+    X(GEOS_init_r) X(GEOS_finish_r) X(GEOSContext_setErrorMessageHandler_r) X(GEOSFree_r)          \
+    X(GEOS_interruptRegisterCallback) X(GEOS_interruptRequest) X(GEOSGeom_destroy_r)               \
+    X(GEOSWKBReader_create_r) X(GEOSWKBReader_destroy_r) X(GEOSWKBReader_read_r)                   \
+    X(GEOSWKBWriter_create_r) X(GEOSWKBWriter_destroy_r) X(GEOSWKBWriter_write_r)                  \
+    X(GEOSWKBWriter_setOutputDimension_r) X(GEOSPrepare_r) X(GEOSPreparedGeom_destroy_r)           \
+    X(GEOSPreparedContains_r) X(GEOSPreparedCovers_r) X(GEOSContains_r) X(GEOSCovers_r)            \
+    X(GEOSTouches_r) X(GEOSCrosses_r) X(GEOSOverlaps_r) X(GEOSEquals_r) X(GEOSRelate_r)            \
+    X(GEOSisValidReason_r) X(GEOSIntersection_r) X(GEOSUnion_r) X(GEOSDifference_r)                \
+    X(GEOSSymDifference_r) X(GEOSUnaryUnion_r) X(GEOSConvexHull_r) X(GEOSBoundary_r)               \
+    X(GEOSBufferWithStyle_r)
+
+/* Written once, by load_library(). */
+static struct {
+#define DECLARE(name) __typeof__(name) *name; /* NOLINT(bugprone-macro-parentheses): a declarator */
+    GEOS_FUNCTIONS(DECLARE)
+#undef DECLARE
+    GEOSInterruptCallback *previous_callback;
+    bool is_loaded;
+    char problem[256];
+} geos;
+
+enum { ATTEMPTS_MAX = 8, POLL_INTERVAL = 16 };
+
+struct geos_context {
+    GEOSContextHandle_t handle;
+    GEOSWKBReader *reader;
+    GEOSWKBWriter *writer;
+    sdb_status stopped; /* what env->check() returned during this call */
+    unsigned polls;
+    char message[256];
+};
+
+static _Thread_local struct geo_env *calling_env;
+
+/* ---- the library and its contexts --------------------------------------------------------- */
+
+static void poll_interruption(void)
+{
+    struct geo_env *env = calling_env;
+
+    if (geos.previous_callback) geos.previous_callback();
+    if (!env || !env->check) return;
+    if (env->geos->stopped == SDB_OK && ++env->geos->polls % POLL_INTERVAL == 0)
+        env->geos->stopped = env->check(env->context);
+    if (env->geos->stopped != SDB_OK) geos.GEOS_interruptRequest();
+}
+
+static bool load_function(void *library, const char *name, void *out_pointer)
+{
+    void *address = dlsym(library, name);
+
+    memcpy(out_pointer, &address, sizeof address);
+    return address != NULL;
+}
+
+static void load_library(void)
+{
+    void *library = dlopen(GEOS_LIBRARY, RTLD_NOW | RTLD_LOCAL);
+    bool complete = library != NULL;
+
+#define LOAD(name) complete = complete && load_function(library, #name, (void *)&geos.name);
+    GEOS_FUNCTIONS(LOAD)
+#undef LOAD
+    if (complete) {
+        geos.previous_callback = geos.GEOS_interruptRegisterCallback(poll_interruption);
+        geos.is_loaded = true;
+    } else {
+        const char *problem = dlerror();
+
+        (void)snprintf(geos.problem, sizeof geos.problem, "%s", problem ? problem : GEOS_LIBRARY);
+    }
+}
+
+/* GEOS stays loaded, and must not keep a callback into sdb if sdb is unloaded. */
+__attribute__((destructor)) static void remove_callback(void)
+{
+    GEOSInterruptCallback *current;
+
+    if (!geos.is_loaded) return;
+    current = geos.GEOS_interruptRegisterCallback(geos.previous_callback);
+    if (current != poll_interruption) (void)geos.GEOS_interruptRegisterCallback(current);
+}
+
+static void record_message(const char *message, void *context)
+{
+    struct geos_context *c = context;
+
+    (void)snprintf(c->message, sizeof c->message, "%s", message);
+}
+
+void sdb__geo_env_done(struct geo_env *env)
+{
+    struct geos_context *c = env->geos;
+
+    if (!c) return;
+    if (c->reader) geos.GEOSWKBReader_destroy_r(c->handle, c->reader);
+    if (c->writer) geos.GEOSWKBWriter_destroy_r(c->handle, c->writer);
+    if (c->handle) geos.GEOS_finish_r(c->handle);
+    sdb__mem_free(env->allocator, c);
+    env->geos = NULL;
+}
+
+static sdb_status open_context(struct geo_env *env)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    struct geos_context *c;
+
+    if (env->geos) return SDB_OK;
+    (void)pthread_once(&once, load_library);
+    if (!geos.is_loaded)
+        return FAIL(SDB_INVALID, "this operation needs the GEOS library; install the package "
+                    "libgeos-c1v5 (Debian, Ubuntu) or geos (%s)", geos.problem);
+    c = env->geos = sdb__mem_zalloc(env->allocator, 1, sizeof *c);
+    if (!c) return SDB_NOMEM;
+    c->handle = geos.GEOS_init_r();
+    if (c->handle) {
+        (void)geos.GEOSContext_setErrorMessageHandler_r(c->handle, record_message, c);
+        c->reader = geos.GEOSWKBReader_create_r(c->handle);
+        c->writer = geos.GEOSWKBWriter_create_r(c->handle);
+    }
+    if (c->reader && c->writer) return SDB_OK;
+    sdb__geo_env_done(env);
+    return FAIL(SDB_NOMEM, "out of memory while starting GEOS");
+}
+
+static sdb_status failure(const struct geos_context *c)
+{
+    if (strstr(c->message, "bad_alloc")) return FAIL(SDB_NOMEM, "out of memory in GEOS");
+    return FAIL(SDB_INVALID, "GEOS failed: %s%s", c->message,
+                strstr(c->message, "TopologyException") ? " (see ST_IsValidReason())" : "");
+}
+
+void sdb__geos_unprepare(struct geo_env *env, struct geo_prepared *prepared)
+{
+    if (prepared->geos_prepared)
+        geos.GEOSPreparedGeom_destroy_r(env->geos->handle, prepared->geos_prepared);
+    if (prepared->geos) geos.GEOSGeom_destroy_r(env->geos->handle, prepared->geos);
+    prepared->geos_prepared = NULL;
+    prepared->geos = NULL;
+}
+
+/* ---- calls -------------------------------------------------------------------------------- */
+
+struct request {
+    bool (*run)(GEOSContextHandle_t handle, struct request *r); /* false: GEOS failed */
+    const struct geometry *inputs[2];                           /* the second may be NULL */
+    GEOSGeometry *operands[2];
+    unsigned code; /* the predicate or operation */
+    const struct geo_buffer_style *style;
+    char truth;
+    char *text;
+    GEOSGeometry *result;
+};
+
+/* GEOS reads EWKB with Z. A geometry with M is passed as X and Y. */
+static sdb_status convert(struct geo_env *env, const struct geometry *g, GEOSGeometry **out)
+{
+    struct geos_context *c = env->geos;
+    struct buffer copy = {0};
+    struct geo_writer w = geo_writer_begin(env->allocator, &copy);
+
+    *out = g->prepared ? g->prepared->geos : NULL;
+    if (*out) return SDB_OK;
+    if (g->ordinates)
+        (void)sdb__wkb_copy(&w, g->wkb,
+                            &(struct wkb_format){.only_xy = (g->ordinates & GEO_HAS_M) != 0});
+    if (w.status == SDB_OK)
+        *out = geos.GEOSWKBReader_read_r(c->handle, c->reader, copy.size ? copy.data : g->wkb,
+                                         copy.size ? copy.size : g->size);
+    sdb__buffer_done(env->allocator, &copy);
+    TRY(w.status);
+    if (g->prepared) g->prepared->geos = *out;
+    return *out ? SDB_OK : failure(c);
+}
+
+/* SDB_END: it was interrupted on behalf of another thread. */
+static sdb_status attempt(struct geo_env *env, struct request *r)
+{
+    struct geos_context *c = env->geos;
+    struct geo_env *outer = calling_env;
+    sdb_status status = SDB_OK;
+    bool done = false;
+
+    c->stopped = SDB_OK;
+    c->message[0] = '\0';
+    r->operands[0] = r->operands[1] = NULL;
+    for (unsigned i = 0; i < 2 && r->inputs[i] && status == SDB_OK; i++)
+        status = convert(env, r->inputs[i], &r->operands[i]);
+    calling_env = env;
+    if (status == SDB_OK) done = r->run(c->handle, r);
+    calling_env = outer;
+    for (unsigned i = 0; i < 2 && r->operands[i]; i++) {
+        if (!r->inputs[i]->prepared) geos.GEOSGeom_destroy_r(c->handle, r->operands[i]);
+        else if (!done) sdb__geos_unprepare(env, r->inputs[i]->prepared); /* may be half built */
+    }
+    if (done || status != SDB_OK) return status;
+    TRY(c->stopped);
+    return strstr(c->message, "InterruptedException") ? SDB_END : failure(c);
+}
+
+static sdb_status perform(struct geo_env *env, struct request *r)
+{
+    if (r->inputs[1]) TRY(sdb__geo_check_srids(r->inputs[0], r->inputs[1]));
+    TRY(open_context(env));
+    for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
+        sdb_status status = attempt(env, r);
+
+        if (status != SDB_END) return status;
+    }
+    return FAIL(SDB_CANCELLED, "interrupted by another user of GEOS in this process");
+}
+
+/* GEOS has faster prepared forms of these two predicates, for polygons. */
+static bool run_prepared_test(GEOSContextHandle_t handle, struct request *r)
+{
+    struct geo_prepared *prepared = r->inputs[0]->prepared;
+
+    if (!prepared->geos_prepared)
+        prepared->geos_prepared = geos.GEOSPrepare_r(handle, prepared->geos);
+    if (!prepared->geos_prepared) return false;
+    r->truth = (r->code == GEO_CONTAINS ? geos.GEOSPreparedContains_r : geos.GEOSPreparedCovers_r)(
+        handle, prepared->geos_prepared, r->operands[1]);
+    return r->truth != 2;
+}
+
+static bool run_test(GEOSContextHandle_t handle, struct request *r)
+{
+    const GEOSGeometry *a = r->operands[0], *b = r->operands[1];
+
+    switch (r->code) {
+    case GEO_CONTAINS: r->truth = geos.GEOSContains_r(handle, a, b); break;
+    case GEO_WITHIN: r->truth = geos.GEOSContains_r(handle, b, a); break;
+    case GEO_COVERS: r->truth = geos.GEOSCovers_r(handle, a, b); break;
+    case GEO_COVERED_BY: r->truth = geos.GEOSCovers_r(handle, b, a); break;
+    case GEO_TOUCHES: r->truth = geos.GEOSTouches_r(handle, a, b); break;
+    case GEO_CROSSES: r->truth = geos.GEOSCrosses_r(handle, a, b); break;
+    case GEO_OVERLAPS: r->truth = geos.GEOSOverlaps_r(handle, a, b); break;
+    default: r->truth = geos.GEOSEquals_r(handle, a, b); break;
+    }
+    return r->truth != 2;
+}
+
+sdb_status sdb__geos_test(struct geo_env *env, enum geo_predicate predicate,
+                          const struct geometry *a, const struct geometry *b, bool *out)
+{
+    bool prepared = a->prepared && (predicate == GEO_CONTAINS || predicate == GEO_COVERS) &&
+                    (a->type == GEO_POLYGON || a->type == GEO_MULTIPOLYGON);
+    struct request r = {.run = prepared ? run_prepared_test : run_test, .inputs = {a, b},
+                        .code = predicate};
+
+    TRY(perform(env, &r));
+    *out = r.truth == 1;
+    return SDB_OK;
+}
+
+static bool run_describe(GEOSContextHandle_t handle, struct request *r)
+{
+    r->text = r->inputs[1] ? geos.GEOSRelate_r(handle, r->operands[0], r->operands[1])
+                           : geos.GEOSisValidReason_r(handle, r->operands[0]);
+    return r->text != NULL;
+}
+
+/* The matrix of two geometries, or the validity of one. */
+static sdb_status describe(struct geo_env *env, const struct geometry *a, const struct geometry *b,
+                           char *out, size_t capacity)
+{
+    struct request r = {.run = run_describe, .inputs = {a, b}};
+
+    TRY(perform(env, &r));
+    (void)snprintf(out, capacity, "%s", r.text);
+    geos.GEOSFree_r(env->geos->handle, r.text);
+    return SDB_OK;
+}
+
+sdb_status sdb__geos_relate(struct geo_env *env, const struct geometry *a, const struct geometry *b,
+                            char out[10])
+{
+    return describe(env, a, b, out, 10);
+}
+
+sdb_status sdb__geos_validate(struct geo_env *env, const struct geometry *g, bool *out_valid,
+                              char out_reason[GEO_REASON_MAX])
+{
+    TRY(describe(env, g, NULL, out_reason, GEO_REASON_MAX));
+    *out_valid = strcmp(out_reason, "Valid Geometry") == 0;
+    return SDB_OK;
+}
+
+static bool run_build(GEOSContextHandle_t handle, struct request *r)
+{
+    const GEOSGeometry *a = r->operands[0], *b = r->operands[1];
+    const struct geo_buffer_style *style = r->style;
+
+    switch (r->code) {
+    case GEO_INTERSECTION: r->result = geos.GEOSIntersection_r(handle, a, b); break;
+    case GEO_UNION: r->result = geos.GEOSUnion_r(handle, a, b); break;
+    case GEO_DIFFERENCE: r->result = geos.GEOSDifference_r(handle, a, b); break;
+    case GEO_SYM_DIFFERENCE: r->result = geos.GEOSSymDifference_r(handle, a, b); break;
+    case GEO_UNARY_UNION: r->result = geos.GEOSUnaryUnion_r(handle, a); break;
+    case GEO_CONVEX_HULL: r->result = geos.GEOSConvexHull_r(handle, a); break;
+    case GEO_BOUNDARY: r->result = geos.GEOSBoundary_r(handle, a); break;
+    default:
+        r->result = geos.GEOSBufferWithStyle_r(handle, a, style->radius, style->quadrant_segments,
+                                               (int)style->cap, (int)style->join,
+                                               style->mitre_limit);
+    }
+    return r->result != NULL;
+}
+
+/* Validates what GEOS made, and gives it our byte order and the SRID. */
+static sdb_status take_result(struct geo_env *env, const GEOSGeometry *result, bool has_z,
+                              uint32_t srid, struct buffer *out)
+{
+    struct geos_context *c = env->geos;
+    struct geo_writer w = geo_writer_begin(env->allocator, out);
+    struct geometry g;
+    size_t size = 0;
+    uint8_t *wkb;
+
+    geos.GEOSWKBWriter_setOutputDimension_r(c->handle, c->writer, has_z ? 3 : 2);
+    wkb = geos.GEOSWKBWriter_write_r(c->handle, c->writer, result, &size);
+    if (!wkb) return failure(c);
+    w.status = sdb__geo_view(wkb, size, &g);
+    if (w.status == SDB_OK) (void)sdb__wkb_copy(&w, wkb, &(struct wkb_format){.srid = srid});
+    else if (has_z && w.status == SDB_INVALID)
+        (void)FAIL(w.status, "the result has Z for only some of its vertices; remove Z from the "
+                   "arguments with ST_Force2D()");
+    else
+        (void)sdb__status_add(w.status, "the result of GEOS cannot be stored");
+    geos.GEOSFree_r(c->handle, wkb);
+    return w.status;
+}
+
+sdb_status sdb__geos_build(struct geo_env *env, enum geo_operation operation,
+                           const struct geometry *a, const struct geometry *b,
+                           const struct geo_buffer_style *style, struct buffer *out)
+{
+    struct request r = {.run = run_build, .inputs = {a, b}, .code = operation, .style = style};
+    unsigned ordinates = operation == GEO_BUFFER ? 0 : a->ordinates | (b ? b->ordinates : 0);
+    sdb_status status;
+
+    if (ordinates & GEO_HAS_M)
+        return FAIL(SDB_INVALID, "this operation cannot keep M ordinates; remove them with "
+                    "ST_Force2D()");
+    TRY(perform(env, &r));
+    status = take_result(env, r.result, ordinates != 0, a->srid || !b ? a->srid : b->srid, out);
+    geos.GEOSGeom_destroy_r(env->geos->handle, r.result);
+    return status;
+}
+
+#else
+
+static sdb_status unavailable(void)
+{
+    return FAIL(SDB_INVALID, "this operation needs GEOS, and sdb was built without it; install "
+                "libgeos-dev and build sdb again");
+}
+
+void sdb__geo_env_done(struct geo_env *env) { (void)env; }
+
+void sdb__geos_unprepare(struct geo_env *env, struct geo_prepared *prepared)
+{
+    (void)env, (void)prepared;
+}
+
+sdb_status sdb__geos_test(struct geo_env *env, enum geo_predicate predicate,
+                          const struct geometry *a, const struct geometry *b, bool *out)
+{
+    (void)env, (void)predicate, (void)a, (void)b, (void)out;
+    return unavailable();
+}
+
+sdb_status sdb__geos_relate(struct geo_env *env, const struct geometry *a, const struct geometry *b,
+                            char out[10])
+{
+    (void)env, (void)a, (void)b, (void)out;
+    return unavailable();
+}
+
+sdb_status sdb__geos_validate(struct geo_env *env, const struct geometry *g, bool *out_valid,
+                              char out_reason[GEO_REASON_MAX])
+{
+    (void)env, (void)g, (void)out_valid, (void)out_reason;
+    return unavailable();
+}
+
+sdb_status sdb__geos_build(struct geo_env *env, enum geo_operation operation,
+                           const struct geometry *a, const struct geometry *b,
+                           const struct geo_buffer_style *style, struct buffer *out)
+{
+    (void)env, (void)operation, (void)a, (void)b, (void)style, (void)out;
+    return unavailable();
+}
+
+#endif
