@@ -10,7 +10,7 @@
  *   porter [TOKENIZER...]                      FTS5's Porter stemmer
  *   snowball LANGUAGE [TOKENIZER...]           a Snowball stemmer
  *   stopwords english|'WORDS' [TOKENIZER...]   drops the listed words
- *   english [unicode61 options]                possessives, English stop words, Porter
+ *   english [remove_diacritics 0|1|2]          Lucene's EnglishAnalyzer
  *
  * An empty list means unicode61, also as the inner tokenizer of a wrapper.
  *
@@ -27,6 +27,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sdb/db.h>
+#include "engine/base/ascii.h"
 
 #define TEXT_TOKEN_MAX 32768u      /* bytes; a longer token is truncated, as in FTS5 */
 #define TEXT_INPUT_MAX 0x7fffffffu /* bytes of one text */
@@ -107,5 +108,11 @@ void sdb__tokenizer_free(struct tokenizer *tokenizer);
 /* Calls `emit` for each token of `text`. SDB_LIMIT if `size` exceeds TEXT_INPUT_MAX. */
 sdb_status sdb__tokenizer_run(struct tokenizer *tokenizer, unsigned flags, const void *text,
                               size_t size, text_token_fn emit, void *context);
+
+/* Whether a byte may be part of an unquoted word, in a query or in a tokenizer's description. */
+static inline bool text_is_bareword(unsigned char c)
+{
+    return c >= 0x80 || ascii_is_alnum(c) || c == '_' || c == 0x1a;
+}
 
 #endif
