@@ -58,6 +58,7 @@ static void unplan(struct sdb_stmt *s)
     sdb__change_done(s->changer);
     sdb__ops_done(s->planner.ops);
     sdb__subqueries_close(s->planner.subqueries, &s->run);
+    run_free_caches(&s->run);
     sdb__rowlist_done(&s->returned, &s->run);
     sdb__arena_done(&s->arena);
     s->arena = (struct arena){.allocator = s->sql->allocator};
@@ -305,6 +306,7 @@ void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
 {
     sdb__ops_close(stmt->planner.ops);
     sdb__subqueries_close(stmt->planner.subqueries, &stmt->run);
+    run_free_caches(&stmt->run);
     sdb__rowlist_done(&stmt->returned, &stmt->run);
     if (stmt->own_txns) sdb__txns_abort(stmt->run.txns);
     forget_txns(stmt);

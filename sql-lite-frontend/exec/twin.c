@@ -26,6 +26,7 @@ void sdb__twin_init(struct twin *t, const struct run *of)
     t->run.memory = 0;
     t->run.is_twin = true;
     t->run.parallels = NULL;
+    t->run.geo_cache = NULL;
     memset(t->run.txns, 0, sizeof t->run.txns);
     for (unsigned i = 0; i < DATABASES_MOST && t->parse.status == SDB_OK; i++)
         if (of->txns[i]) t->parse.status = sdb__txn_twin(of->txns[i], &t->run.txns[i]);
@@ -35,6 +36,7 @@ void sdb__twin_done(struct twin *t)
 {
     sdb__ops_done(t->planner.ops);
     sdb__subqueries_close(t->planner.subqueries, &t->run);
+    run_free_caches(&t->run);
     for (unsigned i = 0; i < DATABASES_MOST; i++) sdb_txn_abort(t->run.txns[i]);
     sdb__arena_done(&t->arena);
 }

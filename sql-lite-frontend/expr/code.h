@@ -35,6 +35,11 @@ struct watch {
     void *context;
 };
 
+/* State that functions keep between rows, until the statement is reset. */
+struct run_cache {
+    void (*free)(struct run_cache *cache);
+};
+
 /* A statement while it runs: what all its parts share. */
 struct run {
     struct sdb_sql *sql;
@@ -64,7 +69,14 @@ struct run {
     struct parallel *parallels;   /* those operators */
     bool drains;                  /* all rows of what is being asked will be read (op_read) */
     bool is_twin;                 /* it is one of those who help (twin.h) */
+    struct run_cache *geo_cache;  /* of the ST_ functions; NULL: none yet */
 };
+
+static inline void run_free_caches(struct run *run)
+{
+    if (run->geo_cache) run->geo_cache->free(run->geo_cache);
+    run->geo_cache = NULL;
+}
 
 /* May it have a text or blob of that size? SDB_LIMIT: no. */
 static inline sdb_status run_judge_size(const struct run *run, uint64_t size)

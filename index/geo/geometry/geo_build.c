@@ -3,7 +3,6 @@
 #include "index/geo/geometry/geo_build.h"
 
 #include "engine/base/status.h"
-#include "index/geo/geometry/geos_bridge.h"
 #include "index/geo/geometry/measure.h"
 
 static void write_xy(struct geo_writer *w, double x, double y)
@@ -54,44 +53,26 @@ void sdb__geo_build_centroid(struct geo_writer *w, const struct geometry *g)
     write_xy(w, centre.x, centre.y);
 }
 
-static sdb_status check_line_parts(const struct geometry *const parts[2])
+void sdb__geo_build_line(struct geo_writer *w, const struct geometry *g)
 {
-    TRY(sdb__geo_check_srids(parts[0], parts[1]));
-    if (parts[0]->ordinates != parts[1]->ordinates)
-        return FAIL(SDB_INVALID, "the geometries have different Z and M ordinates");
-    for (unsigned i = 0; i < 2; i++) {
-        unsigned type = parts[i]->type;
-
-        if (type != GEO_POINT && type != GEO_MULTIPOINT && type != GEO_LINESTRING)
-            return FAIL(SDB_INVALID, "expected a Point, MultiPoint or LineString, got a %s",
-                        sdb__geo_type_name(type));
-    }
-    return SDB_OK;
-}
-
-void sdb__geo_build_line(struct geo_writer *w, const struct geometry *a, const struct geometry *b)
-{
-    const struct geometry *const parts[2] = {a, b};
     struct geo_xy last = {NAN, NAN};
     uint32_t count = 0;
     size_t count_at;
 
-    w->status = check_line_parts(parts);
-    sdb__wkb_write_header(w, GEO_LINESTRING, a->ordinates, a->srid ? a->srid : b->srid);
+    if (g->dimension == 2) w->status = FAIL(SDB_INVALID, "expected points or lines, got a polygon");
+    sdb__wkb_write_header(w, GEO_LINESTRING, g->ordinates, g->srid);
     count_at = w->to->size;
     sdb__wkb_write_u32(w, 0);
-    for (unsigned part = 0; part < 2; part++) {
-        for (struct geo_walk walk = geo_walk_begin(parts[part]); sdb__geo_walk_next(&walk);) {
-            const struct geo_path *path = &walk.path;
-            struct geo_xy first = path_xy(path, 0);
-            /* A line that starts where the result ends does not repeat that vertex. */
-            bool joins = path->kind == PATH_LINE && first.x == last.x && first.y == last.y;
+    for (struct geo_walk walk = geo_walk_begin(g); sdb__geo_walk_next(&walk);) {
+        const struct geo_path *path = &walk.path;
+        struct geo_xy first = path_xy(path, 0);
+        /* A line that starts where the result ends does not repeat that vertex. */
+        bool joins = path->kind == PATH_LINE && first.x == last.x && first.y == last.y;
 
-            for (uint32_t i = joins; i < path->count; i++, count++)
-                for (unsigned k = 0; k < path->width; k++)
-                    sdb__wkb_write_double(w, path_ordinate(path, i, k));
-            last = path_xy(path, path->count - 1);
-        }
+        for (uint32_t i = joins; i < path->count; i++, count++)
+            for (unsigned k = 0; k < path->width; k++)
+                sdb__wkb_write_double(w, path_ordinate(path, i, k));
+        last = path_xy(path, path->count - 1);
     }
     sdb__wkb_set_count(w, count_at, count);
     if (count == 1 && w->status == SDB_OK)
@@ -117,7 +98,7 @@ void sdb__geo_build_member(struct geo_writer *w, const struct geometry *g, uint3
 
 static sdb_status to_mercator(struct geo_xy *p)
 {
-    TRY(sdb__sphere_check(&(struct geometry){.box = {p->x, p->y, p->x, p->y}}));
+    TRY(sdb__sphere_check_range(0, &(struct geo_box){p->x, p->y, p->x, p->y}));
     if (fabs(p->y) >= 90) return FAIL(SDB_INVALID, "Web Mercator cannot represent a pole");
     *p = (struct geo_xy){WGS84_A * (p->x * GEO_DEGREE), WGS84_A * asinh(tan(p->y * GEO_DEGREE))};
     return SDB_OK;

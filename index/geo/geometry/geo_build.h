@@ -10,8 +10,8 @@ void sdb__geo_build_rectangle(struct geo_writer *w, const struct geo_box *box, u
 /* The bounding box as a polygon, or as the line or point that it degenerates to. */
 void sdb__geo_build_envelope(struct geo_writer *w, const struct geometry *g);
 void sdb__geo_build_centroid(struct geo_writer *w, const struct geometry *g);
-/* A line through the vertices of two points, multipoints or lines. */
-void sdb__geo_build_line(struct geo_writer *w, const struct geometry *a, const struct geometry *b);
+/* A line through the vertices of a collection of points and lines, in order. */
+void sdb__geo_build_line(struct geo_writer *w, const struct geometry *g);
 /* Converts between SRIDs 4326 and 3857 (Web Mercator). */
 void sdb__geo_build_transformed(struct geo_writer *w, const struct geometry *g, uint32_t srid);
 

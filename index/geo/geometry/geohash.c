@@ -97,13 +97,11 @@ static struct geohash encode(double x, double y, unsigned length)
                             fine_index(y, 90) >> (AXIS_BITS_MAX - row_bits(length)), length};
 }
 
-sdb_status sdb__geohash_encode(const struct geo_box *box, unsigned length, struct geohash *out)
+sdb_status sdb__geohash_encode(const struct geometry *g, unsigned length, struct geohash *out)
 {
-    struct geo_box corner = {box->min_x, box->min_y, box->min_x, box->min_y};
+    const struct geo_box *box = &g->box;
 
-    TRY(sdb__sphere_check(&(struct geometry){.box = corner}));
-    corner = (struct geo_box){box->max_x, box->max_y, box->max_x, box->max_y};
-    TRY(sdb__sphere_check(&(struct geometry){.box = corner}));
+    TRY(sdb__sphere_check_range(g->srid, box));
     if (length > GEOHASH_MAX)
         return FAIL(SDB_LIMIT, "a geohash has at most %d characters", GEOHASH_MAX);
     *out = encode((box->min_x + box->max_x) / 2, (box->min_y + box->max_y) / 2,
@@ -121,6 +119,7 @@ sdb_status sdb__geohash_parse(const void *text, size_t size, struct geohash *out
 {
     struct geohash hash = {.length = (unsigned)size};
 
+    if (!size) return FAIL(SDB_INVALID, "a geohash needs at least 1 character");
     if (size > GEOHASH_MAX)
         return FAIL(SDB_LIMIT, "a geohash has at most %d characters", GEOHASH_MAX);
     for (unsigned i = 0; i < size; i++) {

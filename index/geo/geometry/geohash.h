@@ -16,10 +16,11 @@ struct geohash {
 };
 
 /*
- * The cell of `length` characters that holds the centre of `box`. Length 0 asks for the smallest
- * cell that holds all of it. SDB_INVALID: the box is not within longitude and latitude.
+ * The cell of `length` characters that holds the centre of the box of `g`, which must not be empty.
+ * Length 0 asks for the smallest cell that holds all of the box. SDB_INVALID: the coordinates are
+ * not longitude and latitude.
  */
-SDB_MUST_USE sdb_status sdb__geohash_encode(const struct geo_box *box, unsigned length,
+SDB_MUST_USE sdb_status sdb__geohash_encode(const struct geometry *g, unsigned length,
                                             struct geohash *out);
 /* Ignores case. SDB_INVALID names the position of a bad character. */
 SDB_MUST_USE sdb_status sdb__geohash_parse(const void *text, size_t size, struct geohash *out);

@@ -93,7 +93,9 @@ struct geo_vector {
     double x, y, z;
 };
 
-/* SDB_INVALID unless the coordinates are longitude and latitude and no edge joins antipodes. */
+/* SDB_INVALID unless the SRID and the coordinates suit longitude and latitude. */
+SDB_MUST_USE sdb_status sdb__sphere_check_range(uint32_t srid, const struct geo_box *box);
+/* The same, and no edge may join antipodes. */
 SDB_MUST_USE sdb_status sdb__sphere_check(const struct geometry *g);
 /* Exact at multiples of 90 degrees. */
 void sdb__sphere_sincos(double degrees, double *out_sin, double *out_cos);

@@ -25,13 +25,11 @@ static sdb_status check_edges(const struct geometry *g)
     return SDB_OK;
 }
 
-sdb_status sdb__sphere_check(const struct geometry *g)
+sdb_status sdb__sphere_check_range(uint32_t srid, const struct geo_box *box)
 {
-    const struct geo_box *box = &g->box;
-
-    if (g->srid && g->srid != GEO_SRID_WGS84)
+    if (srid && srid != GEO_SRID_WGS84)
         return FAIL(SDB_INVALID, "longitude and latitude (SRID 4326) are needed, but the geometry "
-                    "has SRID %u; see ST_Transform()", (unsigned)g->srid);
+                    "has SRID %u; see ST_Transform()", (unsigned)srid);
     if (box->min_y < -90 - GEO_RANGE_SLACK || box->max_y > 90 + GEO_RANGE_SLACK)
         return FAIL(SDB_INVALID, "latitude %.12g is outside -90 to 90; are the coordinates "
                     "swapped? X is the longitude and Y the latitude",
@@ -39,6 +37,14 @@ sdb_status sdb__sphere_check(const struct geometry *g)
     if (box->min_x < -180 - GEO_RANGE_SLACK || box->max_x > 180 + GEO_RANGE_SLACK)
         return FAIL(SDB_INVALID, "longitude %.12g is outside -180 to 180",
                     box->max_x > 180 ? box->max_x : box->min_x);
+    return SDB_OK;
+}
+
+sdb_status sdb__sphere_check(const struct geometry *g)
+{
+    const struct geo_box *box = &g->box;
+
+    TRY(sdb__sphere_check_range(g->srid, box));
     if (box->max_x - box->min_x < 179 && box->max_y - box->min_y < 179) return SDB_OK;
     return check_edges(g);
 }
