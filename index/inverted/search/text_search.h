@@ -61,6 +61,11 @@ struct text_search_options {
     uint64_t limit; /* TEXT_ORDER_RANK: returns only the best `limit`, and prunes; 0: all */
     bool colocated; /* the tokenizer may put several tokens at one position (synonyms) */
     /*
+     * Lets searches of one query on one reader share the documents per phrase, which can be costly
+     * to count: an entry for each phrase, UINT64_MAX until a search fills it in. May be NULL.
+     */
+    uint64_t *phrase_documents;
+    /*
      * SDB_LIMIT if the search needs more bytes; 0 means TEXT_SEARCH_MEMORY_DEFAULT. A prefix,
      * suffix or fuzzy term takes 8 bytes per document; with positions 16, and 8 per occurrence.
      * Ranking without a limit takes 24 bytes per match.
