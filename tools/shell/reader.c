@@ -262,12 +262,13 @@ static void decide_kind(struct reader *reader)
     reader->start = reader->scan.at;
     reader->kind = KIND_SQL;
     if (reader_is_sql(line.at, span_size(line))) return;
-    /* An unknown word may be a misspelled keyword: a comment or quote that it opens stays open. */
-    if (span_size(verb) && !names_shell_command(verb)) {
+    /*
+     * An unknown word may be a misspelled keyword: a comment or quote that it opens stays open. So
+     * may the word after a verb that SQL shares with the shell.
+     */
+    if ((span_size(verb) && !names_shell_command(verb)) ||
+        (is_one_of(verb, "create drop alter") && memmem(line.at, span_size(line), " /*", 3))) {
         (void)scan_sql(reader);
-        if (reader->scan.closer) return;
-    } else if (is_one_of(verb, "create drop alter") && memmem(line.at, span_size(line), " /*", 3)) {
-        (void)scan_sql(reader); /* so may the word after these, which SQL shares with the shell */
         if (reader->scan.closer) return;
     }
     reader->kind = KIND_WORDS;
