@@ -17,6 +17,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/method/instance.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
 enum { TEMPORARIES_MOST = 1000 };            /* definitions for which one is good */
@@ -132,6 +133,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
 {
     const struct database d = sql->databases[place];
 
+    sdb__instances_retire(sql, place, NULL);
     forget_loose(sql, place);
     sdb_txn_abort(sql->txns[place]);
     sql->txns[place] = NULL;
@@ -257,7 +259,8 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
     if (place < DATABASE_ATTACHED)
         return FAIL(SDB_INVALID, "cannot detach database %s",
                     name);
-    if (is_read(sql) || (sql->txns[place] && sdb__txn_has_changed(sql->txns[place])))
+    if (is_read(sql) || (sql->txns[place] && sdb__txn_has_changed(sql->txns[place])) ||
+        sdb__methods_have_written(sql, place))
         return FAIL(SDB_BUSY, "database %s is locked; finish the statements that read it and the "
                     "transaction that changed it", name);
     return leave(sql, place);

@@ -91,6 +91,7 @@ static sdb_status find_column(const struct sdb_blob *b, struct found *f)
     if (!f->table) return FAIL(SDB_INVALID, "no such table: %s.%s", b->database ? b->database
                                : "main", b->table);
     if (f->table->is_view) return FAIL(SDB_INVALID, "cannot open view: %s", b->table);
+    if (f->table->spec) return FAIL(SDB_INVALID, "cannot open virtual table: %s", b->table);
     if (f->table->without_rowid)
         return FAIL(SDB_INVALID, "cannot open table without rowid: %s", b->table);
     f->column = sdb__table_column(f->table, b->column);

@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/exec/parallel.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
@@ -57,6 +58,7 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
     }
     sql->schema->functions = sql->functions;
     sql->schema->collations = &sql->collations;
+    sql->schema->sql = sql;
     return SDB_OK;
 }
 
@@ -82,15 +84,32 @@ sdb_status sdb__session_loosen(struct sdb_sql *sql, int database, sdb_keyspace *
     return SDB_OK;
 }
 
+/* The length of a keyspace's name, without the suffix of an access method's extra keyspace. */
+static size_t owner_length(const char *name)
+{
+    const char *id = strrchr(name, '/'), *mark = id ? strchr(id, EXTRA_KEYSPACE_MARK) : NULL;
+
+    return mark ? (size_t)(mark - name) : strlen(name);
+}
+
+static bool owns(const sdb_keyspace *keyspace, const char *name, size_t length)
+{
+    const char *own = keyspace ? sdb_keyspace_name(keyspace) : "";
+
+    return strncmp(own, name, length) == 0 && !own[length];
+}
+
 /* Is a keyspace in the schema? */
 static bool is_known(const struct schema *schema, int database, const char *name)
 {
+    const size_t length = MUTANT(extra_keyspace_swept) ? strlen(name) : owner_length(name);
+
     assert(schema->is_whole);
     for (const struct table *t = schema->tables; t; t = t->next) {
         if (t->database != database) continue;
-        if (t->keyspace && strcmp(sdb_keyspace_name(t->keyspace), name) == 0) return true;
+        if (owns(t->keyspace, name, length)) return true;
         for (const struct index *i = t->indexes; i; i = i->next)
-            if (i->keyspace && strcmp(sdb_keyspace_name(i->keyspace), name) == 0) return true;
+            if (owns(i->keyspace, name, length)) return true;
     }
     return false;
 }
@@ -113,10 +132,16 @@ static sdb_status next_keyspace(sdb_db *db, char name[SDB_KEYSPACE_NAME_MAX + 1]
     return status;
 }
 
+/* Extra keyspaces are created after their owner and dropped before it, so they need no count. */
+static bool is_owner(const char *name)
+{
+    return has_rows(name) && !name[owner_length(name)];
+}
+
 /* Has a database as many of them as the schema names? All of those are there. */
 static bool is_swept(const struct sdb_sql *sql, int database)
 {
-    return sdb__keyspaces_count(sql->databases[database].db, has_rows) <=
+    return sdb__keyspaces_count(sql->databases[database].db, is_owner) <=
            sdb__schema_keyspaces(sql->schema, database);
 }
 
@@ -151,8 +176,10 @@ void sdb__session_settle(struct sdb_sql *sql)
         sql->loose = loose->next;
         /* one that cannot be dropped now is found when a connection is opened */
         if (status == SDB_OK &&
-            !is_known(sql->schema, loose->database, sdb_keyspace_name(loose->keyspace)))
+            !is_known(sql->schema, loose->database, sdb_keyspace_name(loose->keyspace))) {
+            sdb__instances_retire(sql, loose->database, loose->keyspace);
             ASIDE(sdb_keyspace_drop(loose->keyspace));
+        }
         sdb__mem_free(sql->allocator, loose);
     }
 }
@@ -196,11 +223,12 @@ void sdb_sql_close(sdb_sql *sql)
         if (!sdb_is_inherited(sql->databases[DATABASE_MAIN].db)) sdb__txns_abort(sql->txns);
         return;
     }
-    sdb__plans_done(sql);
-    assert(!sql->stmts);
     assert(!sql->blobs);
     sql->hooks.rollback = NULL;
     sdb__session_rollback(sql);
+    sdb__methods_done(sql); /* which frees statements of its own */
+    sdb__plans_done(sql);
+    assert(!sql->stmts);
     sdb__functions_free(sql);
     sdb__arena_done(&sql->collations.arena);
     sdb__samples_free(sql->samples, sql->allocator);
@@ -330,6 +358,7 @@ void sdb__session_rollback(struct sdb_sql *sql)
     sdb__blobs_undo(sql);
     sdb__txns_abort(sql->txns);
     end(sql);
+    sdb__methods_end_txn(sql, false);
     sql->serializable = false;
     sdb__session_settle(sql);
     sdb__session_tell_rollback(sql);
@@ -352,7 +381,8 @@ static sdb_status commit(struct sdb_sql *sql)
     sdb_status status;
 
     TRY(sdb__references_settle(sql, true)); /* else it stays open, to be put right */
-    status = sdb__session_may_commit(sql, sql->txns);
+    status = sdb__methods_sync(sql);
+    if (status == SDB_OK) status = sdb__session_may_commit(sql, sql->txns);
     if (status != SDB_OK) {
         bool aside = sdb__status_aside(true);
 
@@ -364,6 +394,7 @@ static sdb_status commit(struct sdb_sql *sql)
     memcpy(txns, sql->txns, sizeof txns);
     end(sql);
     status = sdb__txns_end(sql, txns);
+    sdb__methods_end_txn(sql, status == SDB_OK);
     sql->serializable = false;
     if (status != SDB_OK) sdb__blobs_undo(sql);
     sdb__session_settle(sql);
@@ -388,6 +419,7 @@ static sdb_status set_mark(struct sdb_sql *sql, const char *name)
     struct mark *mark;
 
     if (!session_is_open(sql)) TRY(begin(sql, false, true));
+    TRY(sdb__methods_savepoint(sql));
     mark = sdb__mem_zalloc(sql->allocator, 1, sizeof *mark);
     if (!mark) return SDB_NOMEM;
     mark->name = sdb__mem_strdup(sql->allocator, name);
@@ -416,18 +448,22 @@ static sdb_status release(struct sdb_sql *sql, const char *name)
     if (!mark->next && sql->txn_by_savepoint) return commit(sql);
     sdb__txns_release(sql->txns, mark->savepoints);
     free_marks(sql, mark->next);
+    sdb__methods_release(sql);
     return SDB_OK;
 }
 
 static sdb_status rollback_to(struct sdb_sql *sql, const char *name)
 {
     struct mark *mark;
+    sdb_status status;
 
     TRY(find_mark(sql, name, &mark));
     keep_rows(sql);
     sql->last_changer = NULL;
     free_marks(sql, mark);
-    return sdb__txns_rollback(sql->txns, mark->savepoints);
+    status = sdb__txns_rollback(sql->txns, mark->savepoints);
+    sdb__methods_rollback_to(sql);
+    return status;
 }
 
 static sdb_status vacuum(struct sdb_sql *sql, const char *name)

@@ -41,6 +41,10 @@ struct sdb_stmt {
     const struct value *present; /* or of `returned` */
     unsigned want;
     struct arena texts;        /* made for sdb_stmt_text */
+    /* Access methods (method/instance.h). */
+    const struct run *caller;  /* a method's query reads in the transactions of this run */
+    bool calls_method;         /* a definition, whose method may run definitions of its own */
+    bool reads_index_keys;     /* its expressions are those of an index definition */
 };
 
 /* Is its plan one for the schema that was read last, and for the connection's settings? */
@@ -158,6 +162,9 @@ SDB_MUST_USE sdb_status sdb__ddl_judge_rules(struct sdb_stmt *stmt, int database
  * a column, where a word alone is a text.
  */
 SDB_MUST_USE sdb_status sdb__ddl_judge_column(struct sdb_sql *sql, const struct column *c);
+/* Writes the entry of the table or index that `d` defines, with a new keyspace. */
+SDB_MUST_USE sdb_status sdb__ddl_put_entry(struct sdb_stmt *stmt, const struct definition *d,
+                                           const char *table);
 /* Makes a table of the database's own, if it is not there: sqlite_sequence and the like. */
 SDB_MUST_USE sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
                                            const char *text);

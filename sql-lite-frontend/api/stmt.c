@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/method/instance.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
@@ -132,7 +133,7 @@ static sdb_status plan(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
     struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
-                         .guard = session_guard(s->sql)};
+                         .guard = session_guard(s->sql), .is_definition = s->reads_index_keys};
     const unsigned heads = s->sql->plans.heads;
     struct select *pragma;
 
@@ -383,6 +384,16 @@ static sdb_status write(struct sdb_stmt *s)
     return judged == SDB_OK ? status : judged;
 }
 
+/* Has access methods write their buffers before the statement's own transaction commits. */
+static sdb_status sync_methods(struct sdb_stmt *s, sdb_status status)
+{
+    const sdb_status synced = sdb__methods_sync(s->sql);
+
+    if (synced == SDB_OK) return status;
+    s->run.broken = CONFLICT_ABORT;
+    return synced;
+}
+
 /* A transaction of its own. */
 static sdb_status write_alone(void *context, bool *out_again)
 {
@@ -399,6 +410,7 @@ static sdb_status write_alone(void *context, bool *out_again)
     status = write(s);
     sdb__ops_close(s->planner.ops);
     status = settle(s, true, status);
+    if (sql->methods.writers && stays(s, status)) status = sync_methods(s, status);
     take_txns(s); /* a function may have made the temporary database */
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL; /* others may write before its next time */
@@ -409,10 +421,13 @@ static sdb_status write_alone(void *context, bool *out_again)
     if (status == SDB_OK || s->failed) {
         status = sdb__session_may_commit(sql, s->run.txns);
         *out_again = status == SDB_OK;
-        if (status == SDB_OK) return sdb__txns_end(sql, s->run.txns);
-        s->failed = false;
+        if (status == SDB_OK)
+            status = sdb__txns_end(sql, s->run.txns);
+        else
+            s->failed = false;
     }
-    sdb__txns_abort(s->run.txns);
+    if (status != SDB_OK) sdb__txns_abort(s->run.txns);
+    sdb__methods_end_txn(sql, status == SDB_OK);
     return status;
 }
 
@@ -422,20 +437,29 @@ static sdb_status write_within(struct sdb_stmt *s)
     sdb_status status;
 
     take_txns(s);
-    TRY(sdb__txns_mark(s->run.txns, savepoints));
+    TRY(sdb__methods_begin_statement(s->sql, is_definition(s)));
+    status = sdb__txns_mark(s->run.txns, savepoints);
+    if (status != SDB_OK) {
+        sdb__methods_end_statement(s->sql, true); /* nothing was written */
+        return status;
+    }
     status = write(s);
     sdb__ops_close(s->planner.ops);
     if (stays(s, status)) {
         sdb__txns_release(s->run.txns, savepoints);
+        sdb__methods_end_statement(s->sql, true);
         return status;
     }
     s->sql->last_changer = NULL;
     if (!s->sql->depth) sdb__references_forget(s->sql, false);
     if (status == SDB_CONSTRAINT && s->run.broken == CONFLICT_ROLLBACK && !s->sql->depth &&
-        !sdb__session_is_called(s->sql))
+        !sdb__session_is_called(s->sql)) {
+        s->sql->methods.statements--;
         sdb__session_rollback(s->sql);
-    else
-        ASIDE(sdb__txns_rollback(s->run.txns, savepoints));
+        return status;
+    }
+    ASIDE(sdb__txns_rollback(s->run.txns, savepoints));
+    sdb__methods_end_statement(s->sql, false);
     return status;
 }
 
@@ -486,7 +510,9 @@ static sdb_status run_writing(struct sdb_stmt *s)
 static sdb_status begin_reading(struct sdb_stmt *s)
 {
     take_txns(s);
-    if (!session_is_open(s->sql)) {
+    if (s->caller) {
+        memcpy(s->run.txns, s->caller->txns, sizeof s->run.txns);
+    } else if (!session_is_open(s->sql)) {
         TRY(sdb__txns_begin(s->sql, SDB_TXN_READ, s->run.txns));
         s->own_txns = true;
     }
@@ -599,7 +625,7 @@ static sdb_status begin(struct sdb_stmt *s)
     s->run.deadline_ns =
         s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;
     s->row = 0;
-    if (s->sql->schema->stale_entries) TRY(sdb__migrate_before(s));
+    if (s->sql->schema->stale_entries && !s->caller) TRY(sdb__migrate_before(s));
     if (statement->explain) return begin_reading(s); /* it is no SELECT if planning has failed */
     if (is_change(s) || is_definition(s)) return run_writing(s);
     if (is_attachment(s)) return run_attachment(s);

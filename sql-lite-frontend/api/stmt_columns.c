@@ -5,6 +5,7 @@
  */
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/method/method.h"
 
 unsigned sdb_stmt_columns(const sdb_stmt *stmt)
 {
@@ -43,6 +44,11 @@ static const struct value *value_at(const sdb_stmt *s, unsigned column)
     if (!s->rows || s->kept) return &s->present[column];
     b = &s->rows->bindings[column];
     return &b->values[s->row & b->mask];
+}
+
+const struct value *sdb__method_column(const sdb_stmt *stmt, unsigned column)
+{
+    return value_at(stmt, column);
 }
 
 sdb_type sdb_stmt_type(const sdb_stmt *stmt, unsigned column)

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/rename.h"
+#include "sql-lite-frontend/method/instance.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -502,6 +503,8 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     sdb_status status;
 
     TRY(judge_table(stmt->sql, d, &r.table));
+    if (r.table->spec && (d->old || !d->to))
+        return FAIL(SDB_INVALID, "virtual tables may not be altered");
     TRY(sdb__ddl_claim(stmt, r.table));
     if (d->alter != ALTER_LAYOUT) return sdb__alter_constraint(stmt, r.table);
     if (d->columns || (d->old && d->to)) {
@@ -520,5 +523,5 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     }
     status = d->to ? rename_all(&r) : drop_column(&r);
     sdb__mem_free(stmt->run.allocator, r.places);
-    return status;
+    return status == SDB_OK && r.table->spec ? sdb__method_rename(stmt, r.table, d->to) : status;
 }

@@ -106,8 +106,10 @@ static sdb_status look_at_index(struct analysis *a, const struct index *index)
 {
     const sdb_allocator *allocator = a->run->allocator;
     uint64_t *counts = sdb__mem_zalloc(allocator, index->count, sizeof *counts), rows;
-    sdb_status status = counts ? count_keys(a, index, counts, &rows) : SDB_NOMEM;
+    sdb_status status = counts ? SDB_OK : SDB_NOMEM;
 
+    rows = 0;
+    if (counts && !index->spec) status = count_keys(a, index, counts, &rows);
     if (status == SDB_OK && rows)
         add_line(a, index->table->name, index->name, rows, counts, index->count);
     sdb__mem_free(allocator, counts);
@@ -121,12 +123,12 @@ static sdb_status look_at_table(struct analysis *a, struct table *table)
     bool has_all = table->without_rowid;
     uint64_t rows;
 
-    if (table->is_view || strncmp(table->name, "sqlite_", 7) == 0) return SDB_OK;
+    if (table->is_view || table->spec || strncmp(table->name, "sqlite_", 7) == 0) return SDB_OK;
     indexes = sdb__table_indexes(&a->arena, table);
     if (!indexes) return SDB_NOMEM;
     for (; *indexes; indexes++) {
         TRY(look_at_index(a, *indexes));
-        has_all = has_all || !(*indexes)->where;
+        has_all = has_all || (!(*indexes)->where && !(*indexes)->spec);
     }
     if (table->without_rowid) return look_at_index(a, &key);
     if (has_all) return SDB_OK;

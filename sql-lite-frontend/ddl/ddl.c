@@ -19,6 +19,7 @@
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
 enum { NAME_MOST = 200 };
@@ -91,8 +92,9 @@ sdb_status sdb__ddl_text(const struct parse *p, const char **out)
     static const char *const heads[] = {"CREATE TABLE ", "CREATE INDEX ", "CREATE VIEW ",
                                         "CREATE TRIGGER "};
     const struct definition *d = p->statement->definition;
-    const char *head = d->unique ? "CREATE UNIQUE INDEX "
-                                 : heads[p->statement->kind - STATEMENT_CREATE_TABLE];
+    const char *head = d->unique              ? "CREATE UNIQUE INDEX "
+                       : d->method && !d->on ? "CREATE VIRTUAL TABLE "
+                                              : heads[p->statement->kind - STATEMENT_CREATE_TABLE];
     const char *from = p->text + d->at, *end = p->at;
     size_t size;
     char *text;
@@ -169,6 +171,15 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
         entry.keyspace = sdb_keyspace_name(keyspace);
     }
     return sdb__schema_put(stmt->sql->databases[database].db, stmt->run.txns[database], &entry);
+}
+
+sdb_status sdb__ddl_put_entry(struct sdb_stmt *stmt, const struct definition *d, const char *table)
+{
+    const char *text;
+
+    TRY(sdb__ddl_text(&stmt->parse, &text));
+    return put_entry(stmt, d->database, d->on ? "index" : "table", d->name, table, text,
+                     SDB_ENGINE_BTREE);
 }
 
 sdb_status sdb__ddl_own_table(struct sdb_stmt *stmt, int database, const char *name,
@@ -335,6 +346,7 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     sdb_status status = sdb__ddl_judge_name(stmt->sql, d);
 
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
+    if (d->method) return sdb__method_create(stmt, d, d->name);
     if (d->select) {
         struct parse first = {.arena = &stmt->arena}; /* it is resolved twice */
 
@@ -446,6 +458,7 @@ static sdb_status create_trigger(struct sdb_stmt *stmt, const struct definition 
         return d->lenient ? SDB_OK
                           : FAIL(SDB_INVALID, "trigger %s already exists", d->name);
     if (!table) return no_such_target(stmt, d);
+    if (table->spec) return FAIL(SDB_INVALID, "cannot create triggers on virtual tables");
     if (d->database != DATABASE_TEMP && d->database != table->database)
         return FAIL(SDB_INVALID, "trigger %s cannot reference objects in database %s", d->name,
                     table->schema);
@@ -494,6 +507,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (!table) return no_such_target(stmt, d);
     if (table->is_view) return FAIL(SDB_INVALID, "views may not be indexed");
+    if (table->spec) return FAIL(SDB_INVALID, "virtual tables may not be indexed");
     TRY(judge_owner(table->name, true));
     if (d->where && !sdb__expr_walk(d->where, is_steady, stmt->sql))
         return unsteady(d->name, "partial index WHERE clauses");
@@ -503,6 +517,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     TRY(limit_judge(stmt->run.limits, SDB_LIMIT_COLUMNS, d->keys.count));
     TRY(judge_index(stmt, d, table));
     TRY(sdb__ddl_claim(stmt, table));
+    if (d->method) return sdb__method_create(stmt, d, table->name);
     TRY(sdb__ddl_text(&stmt->parse, &text));
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
@@ -520,7 +535,9 @@ sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
     TRY(sdb__schema_del(stmt->sql->databases[database].db, stmt->run.txns[database], id));
     if (keyspace && MUTANT(rows_dropped_before_the_commit) && !stmt->sql->marks)
         return sdb_keyspace_drop(keyspace);
-    return keyspace ? sdb__session_loosen(stmt->sql, database, keyspace) : SDB_OK;
+    if (!keyspace) return SDB_OK;
+    TRY(sdb__session_loosen(stmt->sql, database, keyspace));
+    return sdb__method_drop_keyspaces(stmt, database, keyspace);
 }
 
 sdb_status sdb__ddl_forget(struct sdb_sql *sql, int database, const char *table,
@@ -563,6 +580,7 @@ static sdb_status drop_table(struct sdb_stmt *stmt, const struct definition *d, 
     if (is_needed(table->name))
         return FAIL(SDB_INVALID, "table %s may not be dropped", table->name);
     database = table->database;
+    if (table->spec) return sdb__method_drop(stmt, table);
     if (table->autoincrement)
         TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_sequence", "name", table->name));
     TRY(sdb__ddl_forget(stmt->sql, database, "sqlite_stat1", "tbl", table->name));
@@ -629,7 +647,7 @@ static sdb_status find_database(const struct schema *schema, enum statement_kind
 sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
 {
     for (const struct sdb_stmt *s = stmt->sql->stmts; s; s = s->next)
-        if (s != stmt && s->steps && !sdb_stmt_reads_only(s))
+        if (s != stmt && s->steps && !sdb_stmt_reads_only(s) && !s->calls_method)
             return FAIL(SDB_BUSY, "cannot create an index or alter a table from within an SQL "
                         "function while the calling statement writes");
     return SDB_OK;

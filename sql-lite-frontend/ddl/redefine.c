@@ -391,6 +391,8 @@ static sdb_status set_text(struct sdb_stmt *stmt, int database, const struct def
                     "an index definition cannot be edited; drop the index and recreate it");
     TRY(read_text(stmt, d, text, &p));
     new = p.statement->definition;
+    if (d->kind == STATEMENT_CREATE_TABLE && (new->method || d->table->spec))
+        return FAIL(SDB_INVALID, "a virtual table cannot be edited; " COPY_IT);
     new->database = database;
     TRY(sdb__ddl_text(&p, &entry.text));
     if (d->kind == STATEMENT_CREATE_TABLE) return set_table(stmt, d->table, &entry);

@@ -14,6 +14,8 @@
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/method/table_method.h"
 
 /* Tells whoever wants to know; `old`, `row`: as note_row has them. */
 static void tell(const struct changer *c, const struct value *old, const struct value *row)
@@ -22,7 +24,7 @@ static void tell(const struct changer *c, const struct value *old, const struct 
     const struct table *table = w->table;
     const struct hooks *hooks = &w->eval.run->sql->hooks;
 
-    if (!hooks->row || c->is_view || table->without_rowid) return;
+    if (!hooks->row || c->is_view || table->without_rowid || table->spec) return;
     hooks->row(hooks->row_context, !old ? SDB_INSERT : row ? SDB_UPDATE : SDB_DELETE, table->schema,
                table->name, row ? w->number_at->i : old[table->column_count].i);
 }
@@ -118,7 +120,7 @@ static sdb_status hold_row(struct changer *c, const struct value **row, bool *ou
     *out_gone = false;
     look_around(c);
     if ((c->is_stale || w->has_replaced) && !c->is_view) {
-        status = sdb__writer_read(w, row);
+        status = w->table->method->fetch(w, row);
         *out_gone = status == SDB_NOTFOUND;
         if (status != SDB_OK) return *out_gone ? SDB_OK : status;
     }
@@ -172,7 +174,7 @@ static sdb_status update_row(struct changer *c, const struct value *old, const s
     if (skip) return SDB_OK;
     if (c->triggers) set_targets(w, values, targets, count); /* on the row that they left */
     TRY(key_of(w, old, &key));
-    TRY(sdb__writer_update(w, key, old, &written));
+    TRY(w->table->method->update(w, key, old, &written));
     return written == WRITTEN_ROW ? note_row(c, old, w->row, returned) : SDB_OK;
 }
 
@@ -238,7 +240,7 @@ static sdb_status insert_row(struct changer *c, const struct binding *from, unsi
         if (skip) return SDB_OK;
     }
     look_around(c);
-    TRY(sdb__writer_insert(w, &written, &upsert));
+    TRY(w->table->method->insert(w, &written, &upsert));
     if (written == WRITTEN_IN_THE_WAY) return upsert_row(c, upsert, returned);
     return written == WRITTEN_ROW ? note_row(c, NULL, w->row, returned) : SDB_OK;
 }
@@ -261,7 +263,7 @@ static sdb_status change_row(struct changer *c, const struct value *row, struct 
     TRY(run_before(c, &old, &skip));
     if (skip) return SDB_OK;
     TRY(key_of(w, old, &key));
-    TRY(sdb__writer_delete(w, key, old));
+    TRY(w->table->method->remove(w, key, old));
     return note_row(c, old, NULL, returned);
 }
 
@@ -387,7 +389,7 @@ static sdb_status delete_all(struct changer *c)
     sdb__blobs_expire(run->sql, table, NULL);
     TRY(sdb_del_range(txn, table->keyspace, NULL));
     for (const struct index *i = table->indexes; i; i = i->next)
-        TRY(sdb_del_range(txn, i->keyspace, NULL));
+        TRY(i->spec ? sdb__method_clear(run, i) : sdb_del_range(txn, i->keyspace, NULL));
     run->changes = (int64_t)count;
     return SDB_OK;
 }
@@ -419,7 +421,8 @@ static sdb_status run_all(struct changer *changer, struct rowlist *returned)
     changer->epoch = run->runs;
     run->sql->last_changer = changer;
     changer->is_stale = false;
-    TRY(sdb__writer_begin(changer->writer, again && changer->kind == STATEMENT_INSERT));
+    again = again && changer->kind == STATEMENT_INSERT && !changer->writer->table->spec;
+    TRY(sdb__writer_begin(changer->writer, again));
     if (changer->kind == STATEMENT_INSERT && changer->writer->sequences) /* rows or none */
         TRY(sdb__number_use(changer->writer, 0));
     if (changer->is_all) return delete_all(changer);

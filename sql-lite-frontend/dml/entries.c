@@ -6,6 +6,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/dml/writer.h"
+#include "sql-lite-frontend/method/instance.h"
 
 static sdb_slice slice(const struct buffer *b)
 {
@@ -116,6 +117,37 @@ sdb_status sdb__entry_has(struct writer *w, const struct index *index, unsigned 
     return SDB_OK;
 }
 
+/* Computes the keys of w->row in w->method_keys, unless a partial index leaves the row out. */
+static sdb_status method_keys(struct writer *w, const struct index *index, unsigned at,
+                              int64_t number, bool *out_has)
+{
+    TRY(sdb__entry_has(w, index, at, out_has));
+    for (unsigned i = 0; *out_has && i < index->count; i++) {
+        const int column = index->parts[i].column;
+        const struct value *value = column >= 0 ? &w->row[column] : NULL;
+
+        if (!value) TRY(compute(w, index, w->parts[at][i], &value));
+        w->method_keys[i] = column >= 0 && column == w->table->rowid ? value_int(number) : *value;
+    }
+    return SDB_OK;
+}
+
+static sdb_status write_method_entry(struct writer *w, const struct index *index,
+                                     enum change_kind kind, const struct value *row, int64_t number)
+{
+    const unsigned at = number_of(w, index);
+    const struct value shown = *w->number_at;
+    sdb_status status;
+    bool has;
+
+    show_row(w, row, number, false);
+    status = method_keys(w, index, at, number, &has);
+    show_row(w, row, number, true);
+    *w->number_at = shown;
+    if (status != SDB_OK || !has) return status;
+    return sdb__method_write_entry(w->eval.run, &w->method_refs[at], kind, number, w->method_keys);
+}
+
 sdb_status sdb__entry_put(struct writer *w, const struct index *index, const struct value *row,
                             int64_t number, sdb_slice key)
 {
@@ -123,6 +155,7 @@ sdb_status sdb__entry_put(struct writer *w, const struct index *index, const str
     sdb_slice value = key;
     bool alone;
 
+    if (index->spec) return write_method_entry(w, index, CHANGE_INSERT, row, number);
     TRY(sdb__entry_key(w, index, row, number, &alone));
     if (!alone) {
         TRY(sdb__buffer_append(a, &w->entry, key.data, key.size));
@@ -140,6 +173,7 @@ sdb_status sdb__entry_del(struct writer *w, const struct index *index, const str
     bool alone, has;
 
     if (index->state == INDEX_STALE) return SDB_OK;
+    if (index->spec) return write_method_entry(w, index, CHANGE_DELETE, row, number);
     if (index->where && index->has_expressions) { /* which may fail for rows that it has not */
         struct value shown = *w->number_at;
 
@@ -241,6 +275,7 @@ sdb_status sdb__entry_verify(struct writer *w, const struct index *index, unsign
     sdb_status status;
     bool has, alone;
 
+    if (index->spec) return SDB_OK; /* sdb__method_check does it */
     TRY(sdb__entry_has(w, index, at, &has));
     if (!has) return SDB_OK;
     w->entries[at]++;
@@ -308,7 +343,7 @@ sdb_status sdb__writer_verified(struct writer *w)
     uint64_t count;
 
     for (const struct index *i = w->table->indexes; i; i = i->next, at++) {
-        if (i->state == INDEX_STALE) continue;
+        if (i->state == INDEX_STALE || i->spec) continue;
         TRY(sdb_count(writer_txn(w), i->keyspace, NULL, &count));
         if (count != w->entries[at])
             return FAIL(SDB_CORRUPT, "wrong # of entries in index %s: found %llu, expected %llu",

@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
@@ -45,15 +46,25 @@ static int *find_targets(struct planner *planner, struct resolver *r, const stru
     return targets;
 }
 
+/* Columns of a virtual table may be costly, so they are read only if the change needs them. */
+static bool needs_old_value(const struct changer *c, const struct change *change, unsigned column)
+{
+    const struct table *table = c->writer->table;
+
+    if (!table->spec || column == table->column_count) return true;
+    if (table->without_rowid && table->key[0].column == (int)column) return true;
+    if (table->computes_hidden && table->columns[column].is_hidden) return false;
+    return c->kind == STATEMENT_UPDATE ? !c->writer->assigned[column] : change->returning.count;
+}
+
 /* Columns of the table as they are, and the row's number, as a result's first ones. */
 static void add_old_row(struct resolver *r, struct select *core, const struct source *source,
-                        unsigned count)
+                        const struct changer *c, const struct change *change)
 {
-
-    for (unsigned i = 0; i <= count; i++) {
+    for (unsigned i = 0; i <= c->writer->table->column_count; i++) {
         struct expr *x = sdb__parse_alloc(r->p, sizeof *x);
 
-        if (i < source->column_count) {
+        if (i < source->column_count && needs_old_value(c, change, i)) {
             x->kind = EXPR_COLUMN;
             x->source = source->number;
             x->column = (int)i;
@@ -178,7 +189,9 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
-    add_old_row(r, core, copy, c->writer->table->column_count);
+    for (unsigned i = 0; c->writer->assigned && i < c->target_count; i++)
+        if (c->targets[i] >= 0) c->writer->assigned[c->targets[i]] = true;
+    add_old_row(r, core, copy, c, change);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
 }
 
@@ -282,6 +295,9 @@ static bool plan_upserts(struct planner *planner, struct resolver *r, struct cha
     if (c->is_view)
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "cannot UPSERT a view");
+    if (table->spec)
+        sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
+                        "UPSERT not implemented for virtual table \"%s\"", table->name);
     if (r->p->status != SDB_OK) return false;
     *there = *change->table;
     *excluded = (struct source){.schema = change->table->schema, .name = change->table->name,
@@ -337,7 +353,7 @@ static bool is_copy(const struct select *select, const struct table *table)
 {
     const struct item *item = select->result.first;
 
-    if (select->before || select->result.count != table->column_count) return false;
+    if (select->before || select->result.count != table->column_count || table->spec) return false;
     for (unsigned i = 0; item; i++, item = item->next) {
         const struct fact *from = &select->columns[i];
 
@@ -363,7 +379,8 @@ static bool plan_insert(struct planner *planner, struct resolver *r, struct chan
     if (!c->targets) return false;
     if (!change->columns.count) c->target_count = 0;
     for (unsigned i = 0; !change->columns.count && i < source->table->column_count; i++)
-        if (!source->table->columns[i].generated) c->targets[c->target_count++] = (int)i;
+        if (!source->table->columns[i].generated && !source->table->columns[i].is_hidden)
+            c->targets[c->target_count++] = (int)i;
     if (!select) {
         c->target_count = 0;
         c->rows = sdb__op_one(planner);
@@ -420,7 +437,7 @@ static struct table *shape_of(struct planner *planner, const struct resolver *r,
     *table = (struct table){.name = view->name, .schema = view->schema,
                             .database = view->database, .rowid = ROWID, .without_rowid = true,
                             .triggers = view->triggers, .column_count = source->column_count,
-                            .is_view = true};
+                            .is_view = true, .method = &sdb__row_tables};
     table->columns = sdb__plan_alloc(planner, source->column_count, sizeof *table->columns);
     for (unsigned i = 0; table->columns && i < source->column_count; i++) {
         table->columns[i].name = source->columns[i].name;
@@ -587,7 +604,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     if (c->writer->references && c->kind == STATEMENT_INSERT && sdb__change_is_wide(c))
         c->is_direct = false; /* rows that go with others may be among those that are read */
     c->is_all = c->kind == STATEMENT_DELETE && !c->is_view && !change->where && !change->limit &&
-                !c->returning && !c->triggers && !c->writer->references;
+                !c->returning && !c->triggers && !c->writer->references &&
+                sdb__method_can_clear(planner->run->sql, c->writer->table);
     return c;
 }
 

@@ -93,7 +93,7 @@ static struct link link_of(const struct schema *schema, const struct table *chil
     struct link l = {.child = child, .reference = reference,
                      .parent = sdb__schema_table(schema, child->database, reference->parent)};
 
-    l.is_mismatch = !l.parent || l.parent->is_view || !find_parent_columns(&l);
+    l.is_mismatch = !l.parent || l.parent->is_view || l.parent->spec || !find_parent_columns(&l);
     return l;
 }
 

@@ -78,7 +78,7 @@ static void add_row(struct planner *planner, struct resolver *r, const struct ta
     if (r->p->status != SDB_OK) return;
     sdb__resolve_apart(source);
     for (unsigned i = 0; i < source->column_count; i++) {
-        bool is_number = source->columns[i].hidden || (int)i == table->rowid;
+        bool is_number = fact_is_rowid(&source->columns[i]) || (int)i == table->rowid;
 
         bindings[i] = (struct binding){source->number, (int)i, is_number ? number : &values[i], 0,
                                        false};

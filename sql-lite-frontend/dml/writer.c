@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/exec/spool.h"
@@ -37,7 +38,7 @@ struct code *sdb__writer_compile(struct writer *w, struct resolver *r, struct se
 static void bind_row(struct writer *w, const struct source *source)
 {
     for (unsigned i = 0; i < w->width; i++) {
-        bool is_number = source->columns[i].hidden || (int)i == w->table->rowid;
+        bool is_number = fact_is_rowid(&source->columns[i]) || (int)i == w->table->rowid;
 
         w->bindings[i] = (struct binding){source->number, (int)i,
                                           is_number ? w->number_at : &w->row[i], 0, false};
@@ -96,6 +97,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     w->stays = sdb__plan_alloc(planner, indexes, sizeof *w->stays);
     if (planner->p->status != SDB_OK) return NULL;
     bind_row(w, source);
+    sdb__method_plan_writer(w, indexes);
     compile_all(w, r, over);
     sdb__generated_plan(w, r, over);
     return planner->p->status == SDB_OK ? w : NULL;

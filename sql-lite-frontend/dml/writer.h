@@ -54,6 +54,10 @@ struct writer {
     bool knows_last;
     bool goes_on;            /* the statement has given a row a number, or was asked for one */
     bool has_replaced;       /* it has removed rows that were in the way */
+    /* By index, for those with a method; or of a virtual table. NULL: the table has neither. */
+    struct method_ref *method_refs;
+    struct value *method_keys;
+    bool *assigned;          /* by column of a virtual table: UPDATE sets it */
     struct triggers *removal; /* what is done when it does; NULL: nothing (recursive_triggers) */
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
     int64_t sequence_row, sequence; /* what it says; -1: it is not there */

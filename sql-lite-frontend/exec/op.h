@@ -190,6 +190,7 @@ struct planner {
     } sized[SIZED_MOST];  /* tables that are read, and how large they were when that was planned */
     unsigned sized_count;
     struct planned_pattern *patterns; /* that an index was looked at for */
+    struct method_choice *method_choices; /* answers of access methods (plan_method.c) */
     const struct schema *schema;
     struct run *run;
     struct op *ops;       /* all that were made, the last first */

@@ -45,6 +45,10 @@ struct instance {
     sdb_keyspace *keyspaces[METHOD_KEYSPACES_MAX];
     /* The write transaction, from the first write until it ends; otherwise NULL. */
     sdb_txn *txn;
+    /* Set by sdb__method_declare. */
+    unsigned column_count;
+    bool without_rowid;
+    bool is_direct_only; /* `open` may set it: views and triggers in a file cannot use the table */
 };
 
 /* The transaction in which a statement reads. It may be older than instance->txn. */
@@ -156,7 +160,7 @@ enum change_kind { CHANGE_INSERT, CHANGE_UPDATE, CHANGE_DELETE };
 struct method_change {
     struct run *run;
     uint8_t kind;     /* enum change_kind */
-    uint8_t conflict; /* enum conflict: the statement's OR clause */
+    uint8_t conflict; /* enum conflict: the OR clause; the method may change it to ABORT */
     /* A WITHOUT ROWID table has the first column of its primary key in these. */
     struct value old_rowid; /* update and delete */
     struct value rowid;     /* insert and update, as given. If NULL, a table sets it to its choice. */

@@ -349,7 +349,7 @@ static sdb_status scan_next(struct op *op, unsigned want)
 /* Is this column the row's number? */
 static bool is_number(const struct source *source, unsigned column)
 {
-    return source->columns[column].hidden || (int)column == source->table->rowid;
+    return fact_is_rowid(&source->columns[column]) || (int)column == source->table->rowid;
 }
 
 struct binding *sdb__scan_bindings(struct planner *planner, const struct source *source,
@@ -367,8 +367,11 @@ struct binding *sdb__scan_bindings(struct planner *planner, const struct source 
         if (!values) values = sdb__arena_alloc(p->arena, ROWS * sizeof *values);
         if (is_number(source, i)) number = values;
         if (!values) p->status = SDB_NOMEM;
+        /* A column that an index declares is NULL unless that index fills it. */
+        if (values && i > source->table->column_count) memset(values, 0, ROWS * sizeof *values);
         list[count++] = (struct binding){source->number, (int)i, values, UINT32_MAX,
-                                         source->columns[i].affinity >= AFFINITY_NUMERIC};
+                                         source->columns[i].affinity >= AFFINITY_NUMERIC &&
+                                             !source->table->spec};
     }
     *out_count = count;
     return p->status == SDB_OK ? list : NULL;
@@ -424,6 +427,10 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
 
         if (is_number(source, (unsigned)column)) {
             s->number = (int)i;
+            continue;
+        }
+        if (column > (int)table->column_count) {
+            s->has_index_columns = true;
             continue;
         }
         s->places[s->wanted_count] = (uint16_t)i;

@@ -37,6 +37,7 @@ struct scan_op {
     size_t equal_size;         /* bytes of the parts that are known; behind them: */
     struct spellings spellings;
     struct buffer target;      /* of a jump */
+    bool has_index_columns;    /* which are NULL here (method/method.h) */
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
     unsigned size;             /* of the next batch */

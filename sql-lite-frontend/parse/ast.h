@@ -182,6 +182,11 @@ struct fact {
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
 };
 
+static inline bool fact_is_rowid(const struct fact *fact)
+{
+    return fact->hidden && !fact->is_argument;
+}
+
 struct sources {
     struct source *first, *last;
     unsigned count;
@@ -375,6 +380,14 @@ enum trigger_time { TRIGGER_BEFORE, TRIGGER_AFTER, TRIGGER_INSTEAD };
 enum alter_kind { ALTER_LAYOUT, ALTER_SET_NOT_NULL, ALTER_DROP_NOT_NULL, ALTER_ADD_CHECK,
                   ALTER_DROP_CONSTRAINT };
 
+/* USING name(arguments), of a virtual table or an index. */
+struct method_spec {
+    const char *name;
+    const char *const *args;
+    unsigned arg_count;
+    const char *keys_text, *where_text; /* of an index; where_text may be NULL */
+};
+
 struct definition {
     const char *schema, *name, *on; /* on: the table of an index, or a trigger */
     const char *on_schema;
@@ -387,6 +400,7 @@ struct definition {
     bool lenient;                   /* IF EXISTS, or IF NOT EXISTS */
     bool without_rowid, strict;
     uint8_t engine;                 /* sdb_engine */
+    struct method_spec *method;     /* NULL: there is no USING */
     struct column_definition *columns;
     struct constraints constraints;
     struct items keys;              /* of an index; or a view's column names */

@@ -75,37 +75,11 @@ static void fail_unrecognized(struct parse *p, struct token token)
     sdb__parse_fail(p, SDB_INVALID, PLACE(token), "unrecognized token: \"%.*s\"",
                     token_shown(token), token.text);
 }
-
-/* Returns the module that a CREATE VIRTUAL TABLE statement names, or an empty token. */
-static struct token virtual_module(struct parse *p)
-{
-    struct token token = {p->text, 0};
-    int previous = TOKEN_END, count = 0;
-
-    for (; token.text < p->end; token.text += token.size) {
-        const int code = sdb__token_read(token.text, p->end, &token.size);
-
-        if (code == TOKEN_BLANK) continue;
-        if (code <= TOKEN_END || code == TK_SEMI || code == TK_LP) break;
-        if (previous == TK_USING) return token;
-        if ((count == 0 && code != TK_CREATE) || (count == 1 && !is_word(p, token, "VIRTUAL")) ||
-            (count == 2 && code != TK_TABLE) || ++count > 10)
-            break;
-        previous = code;
-    }
-    return (struct token){0};
-}
 }
 
 %syntax_error {
-    const struct token module = virtual_module(p);
-
     (void)yymajor;
-    if (module.size)
-        sdb__parse_fail(p, SDB_INVALID, PLACE(module),
-                        "no such module: %.*s; sdb does not support virtual tables",
-                        token_shown(module), module.text);
-    else if (TOKEN.size)
+    if (TOKEN.size)
         sdb__parse_fail(p, SDB_INVALID, PLACE(TOKEN), "near \"%.*s\": syntax error",
                         token_shown(TOKEN), TOKEN.text);
     else
@@ -890,6 +864,24 @@ statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) LP ter
     A->definition->keys = L;
     A->definition->where = X;
 }
+statement(A) ::= CREATE unique(Q) INDEX unless(U) full_name(F) ON name(N) USING name(M) LP(O)
+                 exprs(L) RP(C) index_arguments(R) where(X). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_INDEX, F, U);
+    A->definition->unique = Q;
+    A->definition->on = sdb__parse_name(p, N);
+    A->definition->keys = L;
+    A->definition->where = X;
+    A->definition->method = sdb__parse_method(p, M, R);
+    sdb__parse_index_texts(p, A->definition->method, O, C);
+}
+index_arguments(A) ::= . { A = NOTHING; }
+index_arguments(A) ::= WITH ARGUMENTS(R). { A = R; }
+statement(A) ::= CREATE VIRTUAL TABLE unless(U) full_name(F) USING name(M) arguments(R). {
+    A = sdb__parse_definition(p, STATEMENT_CREATE_TABLE, F, U);
+    A->definition->method = sdb__parse_method(p, M, R);
+}
+arguments(A) ::= . { A = NOTHING; }
+arguments(A) ::= ARGUMENTS(A).
 %type unique {int}
 unique(A) ::= . { A = false; }
 unique(A) ::= UNIQUE. { A = true; }
@@ -1150,9 +1142,28 @@ static bool is_before_lp(const struct parse *p)
     return next_word(p, &at) == TK_LP;
 }
 
+/* The statements in which a parenthesis may open the arguments of an access method. */
+enum method_clause { CLAUSE_NONE, CLAUSE_VIRTUAL, CLAUSE_INDEX, CLAUSE_INDEX_USING };
+
+static int read_method_clause(struct parse *p, int code, int last, enum method_clause *clause)
+{
+    if (code == TK_ID && last == TK_CREATE && p->last.size == strlen("VIRTUAL") &&
+        is_word(p, p->last, "VIRTUAL")) {
+        *clause = CLAUSE_VIRTUAL;
+        return TK_VIRTUAL;
+    }
+    if (code == TK_INDEX && (last == TK_CREATE || last == TK_UNIQUE)) *clause = CLAUSE_INDEX;
+    if (code == TK_USING && *clause == CLAUSE_INDEX) *clause = CLAUSE_INDEX_USING;
+    if (code == TK_LP &&
+        (*clause == CLAUSE_VIRTUAL || (*clause == CLAUSE_INDEX_USING && last == TK_WITH)))
+        return sdb__parse_skip_arguments(p);
+    return code;
+}
+
 static void read_words(struct parse *p)
 {
     yyParser engine;
+    enum method_clause clause = CLAUSE_NONE;
     int code, last = 0;
     bool ended;
 
@@ -1163,6 +1174,8 @@ static void read_words(struct parse *p)
             code = sdb__token_read(p->at, p->end, &p->last.size);
             p->at += p->last.size;
         } while (code == TOKEN_BLANK);
+        if (clause || last == TK_CREATE || last == TK_UNIQUE)
+            code = read_method_clause(p, code, last, &clause);
         if ((size_t)(p->at - p->text) > p->most_bytes)
             sdb__limit_fail_at(p, SDB_LIMIT_SQL_BYTES, p->most_bytes, PLACE(p->last));
         if (code == TOKEN_WRONG) fail_unrecognized(p, p->last);

@@ -211,6 +211,16 @@ int sdb__parse_option(struct parse *p, struct token name, const char *known, int
 enum { OPTION_ENGINE = 2 /* above the bits of the others */ };
 int sdb__parse_engine(struct parse *p, struct token word, struct token name);
 
+/*
+ * USING (parse_method.c). After an opening parenthesis, makes p->last the whole argument list and
+ * returns its code, or that of the token that cuts it short.
+ */
+int sdb__parse_skip_arguments(struct parse *p);
+struct method_spec *sdb__parse_method(struct parse *p, struct token name, struct token arguments);
+/* Copies the text of an index's keys, which lie between two parentheses, and of its WHERE. */
+void sdb__parse_index_texts(struct parse *p, struct method_spec *spec, struct token open,
+                            struct token close);
+
 /* STORED: 1, VIRTUAL: 0. */
 int sdb__parse_stored(struct parse *p, struct token word);
 

@@ -13,6 +13,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/schema/connection.h"
 
@@ -23,7 +24,7 @@ enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
  * a table that was small, if anything was committed: it may have been filled since, and a plan for
  * few rows never ends with many.
  */
-uint64_t sdb__estimate_rows(struct table *table)
+uint64_t sdb__rows_estimate(struct table *table)
 {
     uint64_t now = table->keyspace ? 1 + sdb__keyspace_commits(table->keyspace) : 0;
 
@@ -33,6 +34,11 @@ uint64_t sdb__estimate_rows(struct table *table)
     table->counted = now;
     ASIDE(sdb_count_approx(table->keyspace, NULL, &table->rows));
     return table->rows;
+}
+
+uint64_t sdb__estimate_rows(struct table *table)
+{
+    return table->method->estimate(table);
 }
 
 double sdb__estimate_partial(const struct index *index)

@@ -25,7 +25,7 @@ enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row t
 /* Is x the beginning of a key, as far as one can tell without looking at the rest? */
 static bool may_lead(const struct table *table, int column)
 {
-    bool found = column == ROWID;
+    bool found = column == ROWID || table->spec;
 
     for (unsigned i = 0; i < table->key_count; i++) found = found || table->key[i].column == column;
     for (const struct index *index = table->indexes; index; index = index->next)
@@ -80,11 +80,12 @@ static bool begins_key(const struct table *table, int column, enum ordered_text 
 {
     const struct part *key = table->without_rowid ? table->key : NULL;
 
-    if (column < ROWID) return false;
+    if (column < ROWID || table->spec) return false;
     if (column == ROWID || (key && key->column == column && key->collation == collation))
         return true;
     for (const struct index *index = table->indexes; index; index = index->next)
-        if (!index->where && index->parts->column == column && index->parts->collation == collation)
+        if (!index->where && !index->spec && index->parts->column == column &&
+            index->parts->collation == collation)
             return true;
     return false;
 }

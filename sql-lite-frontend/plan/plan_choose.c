@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 /* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
@@ -49,8 +49,8 @@ static struct expr *resolve_over(const struct from *f, const struct source *sour
 }
 
 /* What stands in an index, over a source: to be compared with other terms. NULL: it fails. */
-static struct expr *over_source(const struct from *f, const struct source *source,
-                                const struct expr *of)
+struct expr *sdb__from_over(const struct from *f, const struct source *source,
+                            const struct expr *of)
 {
     struct resolved *r = *f->resolved;
 
@@ -67,8 +67,9 @@ int sdb__from_column(const struct expr *x, const struct source *source)
 {
     if (x->kind != EXPR_COLUMN || x->source != source->number) return ROWID - 1;
     if (!source->table) return x->column;
-    return source->columns[x->column].hidden || x->column == source->table->rowid ? ROWID
-                                                                                 : x->column;
+    if (x->column > (int)source->table->column_count) return ROWID - 1; /* an index declares it */
+    return fact_is_rowid(&source->columns[x->column]) || x->column == source->table->rowid
+               ? ROWID : x->column;
 }
 
 /* Would the column's values be compared as they are, and the other side take its affinity? */
@@ -122,7 +123,8 @@ static const struct expr *known_side(const struct from *f, const struct term *te
 static void look_at_part(const struct from *f, unsigned i, const struct part *part,
                          struct choice *c, bool *out_equal)
 {
-    const struct expr *own = part && part->expr ? over_source(f, f->sources[i], part->expr) : NULL;
+    const struct expr *own =
+        part && part->expr ? sdb__from_over(f, f->sources[i], part->expr) : NULL;
     int column = part ? part->column : ROWID, collation = part ? part->collation : -1;
     enum expr_op op;
 
@@ -167,7 +169,7 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
         return false;
     if (!index) return true;
     if (index->state != INDEX_READY) return false;
-    where = index->where ? over_source(f, source, index->where) : NULL;
+    where = index->where ? sdb__from_over(f, source, index->where) : NULL;
     return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
 }
 
@@ -265,17 +267,25 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
 }
 
 /* By its key, or an index: whatever leads to its rows. */
-static void consider_keys(const struct from *f, unsigned i, struct choice *best)
+void sdb__rows_consider(const struct from *f, unsigned i, struct choice *best)
 {
     struct table *table = f->sources[i]->table;
+    bool has_methods = false;
 
-    if (!table) return;
+    if (f->alone && f->sources[i]->join & JOIN_RIGHT) return;
     consider_key(f, i, NULL, false, best);
     for (struct index *index = table->indexes; index; index = index->next) {
-        if (!sdb__from_has_rows(f, i, index)) continue;
+        has_methods = has_methods || index->spec;
+        if (!from_has_keys(f, i, index)) continue;
         if (f->sources[i]->indexed_by) sdb__from_path(f, i, index, best); /* whatever it costs */
         consider_key(f, i, index, false, best);
     }
+    if (has_methods) sdb__method_consider_indexes(f, i, best);
+}
+
+static void consider_keys(const struct from *f, unsigned i, struct choice *best)
+{
+    if (f->sources[i]->table) f->sources[i]->table->method->consider(f, i, best);
 }
 
 void sdb__from_alone(struct from *f, unsigned i, struct choice *out)
@@ -287,7 +297,7 @@ void sdb__from_alone(struct from *f, unsigned i, struct choice *out)
     f->alone = true;
     *out = (struct choice){.cost = fmax(rows, ROWS_LEAST),
                            .rows = rows * sdb__from_left(f, i, NULL)};
-    if (!(f->sources[i]->join & JOIN_RIGHT)) consider_keys(f, i, out);
+    consider_keys(f, i, out);
     f->alone = false;
     f->placed = placed;
 }
@@ -359,7 +369,7 @@ void sdb__from_consider(const struct from *f, unsigned i, struct choice *best)
         best->cost += f->own[i].rows + asking;
     }
     consider_keys(f, i, best);
-    consider_hash(f, i, rows, best);
+    if (!best->is_required) consider_hash(f, i, rows, best);
     best->rows = fmin(best->rows, rows);
     if (best->rows < 1 && f->sources[i]->join & JOIN_LEFT) best->rows = 1;
 }

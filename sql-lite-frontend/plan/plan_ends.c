@@ -46,8 +46,8 @@ static void note_all(struct ends *e, const struct items *list)
 /* Is it never nothing? */
 static bool is_there(const struct table *table, const struct expr *column)
 {
-    return column->column >= (int)table->column_count || column->column == table->rowid ||
-           table->columns[column->column].not_null;
+    return column->column == (int)table->column_count || column->column == table->rowid ||
+           (column->column < (int)table->column_count && table->columns[column->column].not_null);
 }
 
 bool sdb__plan_ends(struct planner *planner, const struct select *core, struct select *out)

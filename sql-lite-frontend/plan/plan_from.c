@@ -15,6 +15,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/keep.h"
 #include "sql-lite-frontend/ops/merge_join.h"
 #include "sql-lite-frontend/plan/plan_from.h"
@@ -131,35 +132,49 @@ static struct op *build_apart(struct from *f, struct source *source, const struc
                         sdb__op_scan(f->planner, source, &paths[1], filters, count));
 }
 
-/* A table's rows by a path, which begins with what `outer` has. */
-static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
-                             struct cells *outer, uint64_t there, bool where)
+struct code **sdb__from_filters(struct from *f, unsigned i, const struct choice *c,
+                                struct scan_place place, unsigned *out_count)
+{
+    const struct scope scope = {f->sources[i]->bindings, f->sources[i]->binding_count, place.outer};
+
+    if (f->planner->p->status != SDB_OK) return NULL;
+    return take_terms(f, c->whole ? SOURCES_MOST : i, place.there, place.where, &scope, out_count);
+}
+
+struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
+                          struct scan_place place)
 {
     struct source *source = f->sources[i];
-    const struct scope known = {NULL, 0, outer};
+    const struct scope known = {NULL, 0, place.outer};
     struct path path = {.index = c->index, .one = c->one, .equal_count = c->equal_count,
                         .skipped = c->skipped, .pattern = c->pattern, .is = c->is,
                         .lower_included = c->lower_included,
                         .upper_included = c->upper_included, .backwards = c->backwards};
-    struct scope scope;
     struct code **filters;
     struct op *op;
     unsigned count;
 
+    if (c->method) return sdb__method_scan(f, i, c, place);
     source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
-    scope = (struct scope){source->bindings, source->binding_count, outer};
     path.equal = compile_known(f, c, &known);
     if (c->lower) path.lower = compile(f, c->lower, &known);
     if (c->upper) path.upper = compile(f, c->upper, &known);
     for (unsigned k = 0; k < c->equal_count; k++) spend(f, c, k, c->equal[k], c->equal_by[k]);
     spend(f, c, c->equal_count, c->lower, c->lower_by);
     spend(f, c, c->equal_count, c->upper, c->upper_by);
-    filters = take_terms(f, c->whole ? SOURCES_MOST : i, there, where, &scope, &count);
+    filters = sdb__from_filters(f, i, c, place, &count);
     if (!filters) return NULL;
     op = c->nulls ? build_apart(f, source, &path, (enum nulls)c->nulls, filters, count)
                   : sdb__op_scan(f->planner, source, &path, filters, count);
     if (op) op->rows = c->rows;
     return op;
+}
+
+/* A table's rows by a path, which begins with what `outer` has. */
+static struct op *build_scan(struct from *f, unsigned i, const struct choice *c,
+                             struct cells *outer, uint64_t there, bool where)
+{
+    return f->sources[i]->table->method->scan(f, i, c, (struct scan_place){outer, there, where});
 }
 
 /* Rows of a function, called with what `outer` has. */
@@ -392,7 +407,7 @@ static struct op *build_first(struct from *f, unsigned i, const struct choice *c
     uint64_t there = UINT64_C(1) << i;
 
     if (c->hash) return build_kept(f, i, f->cells, !is_late(f, i));
-    if (c->nulls) return build_scan(f, i, c, f->cells, there, !is_late(f, i));
+    if (c->nulls || c->method) return build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->table) return f->scan = build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->is_call) return build_call(f, i, f->cells, there, !is_late(f, i));
     return build_filtered(f, i, f->cells, there, !is_late(f, i));

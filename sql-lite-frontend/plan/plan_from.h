@@ -35,6 +35,8 @@ enum nulls { NULLS_IN_PLACE, NULLS_BEFORE, NULLS_BEHIND };
 
 /* How a source's rows may be found, and what that costs for each row so far. */
 struct choice {
+    const struct method_choice *method; /* an access method's path; NULL: a B-tree's */
+    bool is_required;                   /* no other path may replace it */
     struct index *index;
     const struct part *parts; /* of the index or key; NULL: by the row's number */
     const struct expr *equal[PARTS_MOST];
@@ -201,6 +203,15 @@ bool sdb__from_says(const struct from *f, unsigned i, struct expr *where);
 void sdb__from_judge_indexed(const struct from *f, const struct select *core);
 /* May an index be used (NULL: the table's key), and has it all wanted rows of source `i`? */
 bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *index);
+/* The same for a B-tree, whose order and keys the planner knows. */
+static inline bool from_has_keys(const struct from *f, unsigned i, const struct index *index)
+{
+    return !(index ? index->spec : f->sources[i]->table->spec) && sdb__from_has_rows(f, i, index);
+}
+
+/* An expression of an index, resolved over a source. NULL: that failed. */
+struct expr *sdb__from_over(const struct from *f, const struct source *source,
+                            const struct expr *of);
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
 void sdb__from_path(const struct from *f, unsigned i, struct index *index, struct choice *out);
 /* Does the first source, which is a table, give its rows in this order? */

@@ -91,7 +91,7 @@ static bool find_merge(struct from *f, unsigned i, struct index *index, struct m
     unsigned count = index ? index->count : table->without_rowid ? table->key_count : 1, at;
     uint64_t placed = f->placed;
 
-    if (!sdb__from_has_rows(f, i, index)) return false;
+    if (!from_has_keys(f, i, index)) return false;
     f->placed = 0; /* by what is said of it alone */
     sdb__from_path(f, i, index, &m->path);
     f->placed = placed;
@@ -143,7 +143,7 @@ bool sdb__from_merges(struct from *f, unsigned i, const struct choice *chosen, d
 
     rows = fmin(rows, f->wanted);
     if (!table || !f->scan || f->cells || f->last_right >= 0 || rows < MERGED_LEAST ||
-        table->rows < MERGED_LEAST)
+        table->rows < MERGED_LEAST || chosen->method || f->own[i].method)
         return false;
     least = rows * chosen->cost;
     do {

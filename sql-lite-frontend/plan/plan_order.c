@@ -17,7 +17,7 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/method/table_method.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
 #define DOUBT 2.0 /* rows that are wanted may all lie far behind: it has to be so much better */
@@ -89,7 +89,7 @@ static struct match match_order(const struct from *f, unsigned i, const struct c
     unsigned count = count_parts(table, c, &unique);
     struct match m = {.parts = c->equal_count};
 
-    if (c->skipped) return m;
+    if (c->skipped || c->method) return m;
     if (c->one) return whole_if(m, is_own(f, i, order->first));
     for (const struct item *o = order->first; o; o = o->next, m.terms++) {
         const struct expr *x = o->expr->kind == EXPR_COLLATE ? o->expr->left : o->expr;
@@ -182,7 +182,7 @@ static void consider(const struct from *f, const struct select *core, unsigned i
     struct match m;
     double left, part;
 
-    if (!sdb__from_has_rows(f, i, index)) return;
+    if (chosen->is_required || !from_has_keys(f, i, index)) return;
     sdb__from_path(f, i, index, &c);
     m = match_order(f, i, &c, &core->order);
     c.backwards = m.backwards;
@@ -290,6 +290,12 @@ bool sdb__from_order(const struct from *f, struct select *core, unsigned i, stru
         return false;
     m = match_order(f, i, c, &core->order);
     if (!m.whole && take_limited(f, core, i, c)) m = match_order(f, i, c, &core->order);
+    if (!m.whole && !core->distinct) {
+        const unsigned sorted = sdb__method_order(f, core, i, c);
+
+        if (sorted < core->order.count) core->presorted = sorted;
+        if (sorted) return sorted == core->order.count;
+    }
     if (!m.whole && is_presorted(core, c, &m)) core->presorted = m.terms;
     if (!m.whole && !core->presorted) return false;
     c->backwards = m.backwards;

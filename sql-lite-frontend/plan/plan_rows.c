@@ -14,7 +14,7 @@
 #include <math.h>
 #include <string.h>
 
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/plan/sample.h"
 
 enum { REMEMBERED_MOST = 20000 /* searches: memo.h */ };
@@ -58,6 +58,7 @@ static bool leads(const struct choice *c, const struct term *term)
     bool found = c && (c->lower_by == term || c->upper_by == term ||
                        (c->pattern && c->pattern_by == term));
 
+    if (c && c->method) return sdb__method_uses_term(c->method, term);
     for (unsigned i = 0; c && i < c->equal_count && !found; i++) found = c->equal_by[i] == term;
     return found;
 }
@@ -214,7 +215,7 @@ static double count_values(const struct from *f, const struct side *side, double
     if (table->without_rowid && table->key_count == 1 && table->key[0].column == side->of)
         return rows;
     for (const struct index *index = table->indexes; index; index = index->next)
-        if (index->parts[0].column == side->of && !index->where)
+        if (index->parts[0].column == side->of && !index->where && !index->spec)
             return rows / sdb__estimate_alike(f->planner, table, index, 1);
     if (!f->samples[side->source]) return rows * supposed + 1;
     return sdb__sample_distinct(f->samples[side->source], (unsigned)side->of);
@@ -264,7 +265,7 @@ void sdb__from_sample(struct from *f)
     for (unsigned i = 0; i < f->count; i++) {
         const struct table *table = f->sources[i]->table;
 
-        if (!table || !table->keyspace || taken == SAMPLES_MOST) continue;
+        if (!table || !table->keyspace || table->spec || taken == SAMPLES_MOST) continue;
         f->samples[i] = sdb__sample(f->planner, table);
         if (!f->samples[i]) continue;
         taken++;

@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/dml/references.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 enum { FIELDS_MOST = 8 };
@@ -106,7 +107,8 @@ struct select *sdb__catalog_schema(struct parse *p, const struct schema *schema,
 
         if (own)
             add(&list, (const struct value[]){text(t->is_view ? "view" : "table"), text(t->name),
-                                              text(t->name), value_int(t->is_view ? 0 : t->id),
+                                              text(t->name),
+                                              value_int(t->is_view || t->spec ? 0 : t->id),
                                               text(t->text), value_int(t->id)});
         for (const struct index *i = own ? t->indexes : NULL; i; i = i->next)
             add(&list, (const struct value[]){text("index"), text(i->name), text(t->name),
@@ -218,11 +220,11 @@ static void list_columns(struct listing *list, const struct schema *schema,
     for (unsigned i = 0; table && i < table->column_count; i++) {
         const struct column *c = &table->columns[i];
 
-        if (c->generated && !all) continue;
+        if ((c->generated || c->is_hidden) && !all) continue;
         add(list, (const struct value[]){value_int(count++), text(c->name), type_of(c->type),
                                          value_int(c->not_null), standard_of(list->p, c),
                                          value_int(place_in_key(table, i)),
-                                         value_int(!c->generated ? 0 : c->stored ? 3 : 2)});
+                                         value_int(c->generated ? 2 + c->stored : c->is_hidden)});
     }
 }
 
@@ -322,11 +324,13 @@ static void list_tables(struct listing *list, const struct schema *schema, int d
     for (const struct table *t = schema->tables; t; t = t->next) {
         unsigned columns = t->column_count;
 
-        if (t->is_view) (void)sdb__catalog_view(list->p, schema, t, &columns);
+        if (t->is_view || t->spec) (void)sdb__catalog_view(list->p, schema, t, &columns);
+        if (t->spec) columns = t->column_count;
         if ((database == DATABASE_ANY || t->database == database) &&
             (!*name || sdb__name_compare(t->name, name) == 0))
             add(list, (const struct value[]){
-                          text(t->schema), text(t->name), text(t->is_view ? "view" : "table"),
+                          text(t->schema), text(t->name),
+                          text(t->is_view ? "view" : t->spec ? "virtual" : "table"),
                           value_int(columns), value_int(t->without_rowid),
                           value_int(t->strict)});
     }
@@ -424,6 +428,8 @@ static void list_modules(struct listing *list, const struct schema *schema)
         add(list, (const struct value[]){text(built_in[i])});
     for (const struct own_function *f = schema->functions; f; f = f->next)
         if (!f->removed && f->own.rows) add(list, (const struct value[]){text(f->own.name)});
+    for (unsigned i = 0; sdb__method_name(schema->sql, i); i++)
+        add(list, (const struct value[]){text(sdb__method_name(schema->sql, i))});
 }
 
 static void list_names(struct listing *list, const char *(*name)(int64_t number))
@@ -583,9 +589,11 @@ static struct select *make_list(struct parse *p, const struct schema *schema, in
     const struct index *index = sdb__schema_index(schema, database, name);
     struct index key;
 
+    if (kind == LIST_TABLE || kind == LIST_TABLE_WHOLE)
+        table = sdb__method_listed_table(p, schema, database, name);
     if (!index && !table && (kind == LIST_INDEX || kind == LIST_INDEX_WHOLE))
         table = table_of_key(p, schema, database, name);
-    if (!index && table && table->without_rowid) {
+    if (!index && table && table->without_rowid && !table->spec) {
         key = listed_key(p, table);
         index = &key;
     }

@@ -11,6 +11,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
 static void add_problem(void *context, const char *problem)
@@ -43,7 +44,8 @@ static sdb_status verify_tables(struct run *run, const char *name, struct sql_te
 
         if (i->is_view || (*name && sdb__name_compare(i->name, name) != 0)) continue;
         report_stale(run->sql, i, problems);
-        status = sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
+        status = i->spec ? SDB_OK : sdb__ddl_pass_apart(run, run->schema, STATEMENT_VERIFY, i);
+        if (status == SDB_OK) status = sdb__method_check(run, i);
         if (status == SDB_CORRUPT) add_problem(problems, sdb_errmsg());
         if (status != SDB_OK && status != SDB_CORRUPT) return status;
     }

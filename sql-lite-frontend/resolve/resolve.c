@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
@@ -167,6 +168,11 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
             return;
         }
     }
+    for (struct select *s = core; s; s = s->outer) {
+        if (!sdb__resolve_index_column(r, x, s) || !find_column(r, x, s, true)) continue;
+        sdb__with_reaches(core, s);
+        return;
+    }
     if (x->quoted) { /* as others take it */
         x->kind = EXPR_VALUE;
         x->value = value_text(x->name, strlen(x->name));
@@ -178,6 +184,11 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         sdb__parse_fail(r->p, SDB_INVALID, x->at, "no such column: %s%s%s",
                         x->table ? x->table : "", x->table ? "." : "", x->name);
     }
+}
+
+void sdb__resolve_column_name(struct resolver *r, struct expr *x, struct select *core)
+{
+    if (x->kind == EXPR_NAME && !x->star) resolve_name(r, x, core);
 }
 
 /* ---- expressions -------------------------------------------------------------------------- */
@@ -264,7 +275,7 @@ static void resolve_operation(struct resolver *r, struct expr *x, struct select 
             *x = (struct expr){.kind = EXPR_VALUE, .at = x->at, .value = value_null()};
             return;
         }
-        sdb__resolve_call(r, x, core);
+        if (!sdb__resolve_method_call(r, x, core)) sdb__resolve_call(r, x, core);
     }
     is_aggregate = x->kind == EXPR_CALL && x->function && !x->function->scalar && !x->window;
     if ((is_aggregate || x->window) && core) core->may_window = false;
@@ -479,6 +490,7 @@ static void resolve_core(struct resolver *r, struct select *core)
         core->resolving_args = true;
         sdb__resolve_items(r, &s->args, core);
         core->resolving_args = false;
+        if (s->table) sdb__resolve_table_args(r, s);
     }
     resolve_expr(r, core->where, core);
     for (struct source *s = core->from.first; s && r->p->status == SDB_OK; s = s->next)

@@ -135,6 +135,8 @@ void sdb__collate_resolve(struct resolver *r, struct expr *x);
 uint8_t sdb__collate_column(struct resolver *r, const struct column *column);
 SDB_MUST_USE sdb_status sdb__collate_judge(const struct schema *schema,
                                            const struct column *column);
+/* Resolves `x` if it is a name. Resolving it again later does nothing. */
+void sdb__resolve_column_name(struct resolver *r, struct expr *x, struct select *core);
 /* An expression over one table, such as a CHECK, or what a column is set to. */
 void sdb__resolve_over(struct resolver *r, struct expr *x, struct select *over);
 /* A select over a table alone, for sdb__resolve_over: its source. */

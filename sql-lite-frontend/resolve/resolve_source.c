@@ -9,6 +9,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
@@ -80,6 +81,7 @@ static void take_table(struct resolver *r, struct source *source, struct table *
 {
     source->table = table;
     sdb__watch_source(r, source);
+    if (table->spec && !sdb__resolve_connect(r, source, table)) return;
     source->columns = sdb__parse_array(r->p, table->column_count + 1, sizeof *source->columns);
     if (!source->columns) return;
     for (unsigned i = 0; i < table->column_count; i++) {
@@ -87,7 +89,8 @@ static void take_table(struct resolver *r, struct source *source, struct table *
 
         source->columns[i] = (struct fact){.name = c->name, .type = c->type, .of = table,
                                            .of_column = (int)i, .affinity = c->affinity,
-                                           .strict = c->strict.type,
+                                           .strict = c->strict.type, .hidden = c->is_hidden,
+                                           .is_argument = c->is_hidden,
                                            .collation = sdb__collate_column(r, c)};
     }
     source->column_count = table->column_count;
@@ -170,6 +173,11 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
         resolve_check(r, source);
         return;
     }
+    if (source->is_call && (table = sdb__resolve_virtual(r, source)) != NULL) {
+        source->is_call = false; /* its arguments become terms once they are resolved */
+        take_table(r, source, table);
+        return;
+    }
     if (source->is_call) {
         sdb__ask_call_source(r, source);
         sdb__resolve_call_source(r, source);
@@ -196,6 +204,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             resolve_check(r, source);
             return;
         }
+        if (!table && !source->select) table = sdb__resolve_virtual(r, source);
         if (!table && !source->select && sdb__name_is_call(source->name)) {
             source->is_call = true; /* FROM pragma_table_list */
             sdb__ask_call_source(r, source);

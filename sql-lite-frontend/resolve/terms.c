@@ -87,7 +87,8 @@ static bool tells_all_apart(const struct select *core, const struct expr *x)
     const struct source *s = core->from.first;
 
     if (!s || s->next || !s->table || core->group.count || x->kind != EXPR_COLUMN) return false;
-    return x->source == s->number && (s->columns[x->column].hidden || x->column == s->table->rowid);
+    return x->source == s->number &&
+           (fact_is_rowid(&s->columns[x->column]) || x->column == s->table->rowid);
 }
 
 static bool is_idle(void *context, struct expr *x)

@@ -50,8 +50,19 @@ struct plans {
     uint16_t seen[PLANS_SEEN];   /* marks of texts, in pairs */
 };
 
+/* Access methods (method/instance.h). */
+struct methods {
+    struct registration *registrations;
+    struct opened *instances;
+    unsigned generation; /* raised when an instance is retired or closed */
+    unsigned writers;    /* instances that have written in the open transaction */
+    unsigned statements; /* savepoints of running statements */
+    unsigned depth;      /* of methods that run SQL inside each other */
+};
+
 struct sdb_sql {
     struct hooks hooks;
+    struct methods methods;
     struct database databases[DATABASES_MOST];
     sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
     const sdb_allocator *allocator;

@@ -443,16 +443,32 @@ sdb_status sdb__table_define(struct parse *p, const struct definition *definitio
     table->without_rowid = definition->without_rowid;
     table->strict = definition->strict;
     table->engine = definition->engine;
+    table->spec = definition->method;
+    table->method = table->spec ? &sdb__virtual_tables : &sdb__row_tables;
     if (definition->select && !definition->columns) {
         table->is_view = true;
         table->names = definition->keys;
-    } else {
+    } else if (!table->spec) {
         add_columns(p, table, definition);
         if (p->status == SDB_OK) add_keys(p, table, definition);
     }
     TRY(p->status);
     *out = table;
     return SDB_OK;
+}
+
+static void check_method_index(struct parse *p, const struct definition *d,
+                               const struct table *table)
+{
+    if (d->unique)
+        sdb__parse_fail(p, SDB_INVALID, d->at, "a %s index cannot be UNIQUE", d->method->name);
+    if (table->without_rowid)
+        sdb__parse_fail(p, SDB_INVALID, d->at, "a %s index needs rowids, and %s is a WITHOUT ROWID "
+                        "table", d->method->name, table->name);
+    for (const struct item *key = d->keys.first; key; key = key->next)
+        if (key->expr->kind == EXPR_VALUE || key->expr->kind == EXPR_COLLATE)
+            sdb__parse_fail(p, SDB_INVALID, key->expr->at, "a key of a %s index cannot be a "
+                            "literal or have COLLATE", d->method->name);
 }
 
 sdb_status sdb__index_define(struct parse *p, const struct definition *definition,
@@ -466,6 +482,8 @@ sdb_status sdb__index_define(struct parse *p, const struct definition *definitio
     judge_rule(p, definition->where, "partial index WHERE clauses");
     index->where = definition->where;
     index->text = p->text;
+    index->spec = definition->method;
+    if (index->spec) check_method_index(p, definition, table);
     index->parts = parts_of(p, table, &definition->keys, true, &index->count);
     TRY(p->status);
     for (unsigned i = 0; i < index->count; i++) {

@@ -285,8 +285,8 @@ static sdb_status take_index(struct schema *schema, int database, struct parse *
     struct table *table = table_of(schema, database, made->entry.table);
     struct index **last, *copy;
 
-    if (!table || table->is_view) return FAIL(SDB_CORRUPT, "its table is missing");
-    if (!before || !table->is_kept) return make_index(p, made, table);
+    if (!table || table->is_view || table->spec) return FAIL(SDB_CORRUPT, "its table is missing");
+    if (!before || !table->is_kept || before->index->spec) return make_index(p, made, table);
     copy = sdb__arena_alloc(&schema->arena, sizeof *copy);
     if (!copy) return SDB_NOMEM;
     *copy = *before->index;
@@ -342,7 +342,7 @@ static sdb_status take_table(struct schema *schema, int database, struct parse *
 {
     struct table *table;
 
-    if (before) {
+    if (before && !before->table->spec) { /* declared columns go with their schema */
         table = sdb__arena_alloc(&schema->arena, sizeof *table);
         if (!table) return SDB_NOMEM;
         *table = *before->table;
@@ -583,6 +583,17 @@ size_t sdb__schema_keyspaces(const struct schema *schema, int database)
 
     for (size_t i = 0; i < list->count; i++) count += list->items[i].keyspace != NULL;
     return count;
+}
+
+bool sdb__schema_defines(const struct schema *schema, int database, const sdb_keyspace *keyspace,
+                         const char *text)
+{
+    const struct made_list *list = &schema->made[database];
+
+    for (size_t i = 0; i < list->count; i++)
+        if (list->items[i].keyspace == keyspace)
+            return list->items[i].entry.text && strcmp(list->items[i].entry.text, text) == 0;
+    return false;
 }
 
 /* ---- parsing later -------------------------------------------------------------------------- */

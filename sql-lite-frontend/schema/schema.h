@@ -28,12 +28,15 @@
 #include "sql-lite-frontend/schema/strict.h"
 
 #define SCHEMA_KEYSPACE "sql/schema"
+/* An access method's extra keyspace is named like its first one, plus this and a number. */
+#define EXTRA_KEYSPACE_MARK '+'
 
 struct column {
     const char *name, *type;
     uint8_t affinity, collation, null_conflict;
     struct strict strict;  /* its type in a STRICT table */
     bool not_null, is_key; /* is_key: of the primary key */
+    bool is_hidden;        /* of a virtual table: `*` leaves it out */
     struct expr *generated; /* what it is computed of; NULL: it has values of its own */
     bool stored;           /* that is what it was called: all are */
     struct expr *standard; /* DEFAULT; NULL: nothing */
@@ -84,6 +87,11 @@ struct index {
     const char *text;         /* NULL: of a constraint */
     sdb_keyspace *keyspace;
     uint64_t rows;            /* about */
+    const struct method_spec *spec; /* NULL: it is a B-tree */
+    /* The columns that its method declares, once sdb__method_connect has asked. */
+    struct column *columns;
+    unsigned column_count;
+    bool is_connected;
 };
 
 struct trigger {
@@ -139,7 +147,14 @@ struct table {
     uint64_t rows;            /* about */
     unsigned asked;           /* how often that was looked at behind a commit */
     uint64_t counted;         /* 1 + sdb__keyspace_commits by then; 0: it never was */
+    const struct table_method *method;
+    /* A virtual table has a `spec`. It has no columns until sdb__method_connect sets `sql`. */
+    const struct method_spec *spec;
+    struct sdb_sql *sql;
+    bool computes_hidden, is_direct_only; /* as in method/method.h */
 };
+
+extern const struct table_method sdb__row_tables, sdb__virtual_tables;
 
 /* The primary key of a WITHOUT ROWID table as the index that it is. */
 static inline struct index table_key(struct table *table)
@@ -178,6 +193,7 @@ struct schema {
     unsigned uses; /* of the connection, and of statements that were planned for it */
     const struct own_function *functions; /* that the connection has of its own */
     struct collations *collations;        /* likewise */
+    struct sdb_sql *sql;
 };
 
 /* One of a connection's databases; its place among them is its number. */
@@ -206,6 +222,9 @@ void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator);
 SDB_MUST_USE sdb_status sdb__schema_parse(const struct schema *schema, const char *name);
 /* How many keyspaces its entries of a database name. */
 size_t sdb__schema_keyspaces(const struct schema *schema, int database);
+/* Does an entry with that keyspace have that text? */
+bool sdb__schema_defines(const struct schema *schema, int database, const sdb_keyspace *keyspace,
+                         const char *text);
 /* The number that says which schema `txn` sees; 0: there is none. */
 SDB_MUST_USE sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version);
 /*

@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* method_write.c: passes the rows that DML changes to table and index methods. */
+#include "engine/base/status.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/method/table_method.h"
+
+void sdb__method_plan_writer(struct writer *w, unsigned index_count)
+{
+    const struct table *table = w->table;
+    unsigned keys = 0, at = 0;
+
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (index->spec && index->count > keys) keys = index->count;
+    if (!keys && !table->spec) return;
+    w->method_refs = sdb__plan_alloc(w->planner, index_count + 1, sizeof *w->method_refs);
+    w->method_keys = sdb__plan_alloc(w->planner, keys + 1, sizeof *w->method_keys);
+    w->assigned = sdb__plan_alloc(w->planner, table->column_count, sizeof *w->assigned);
+    if (!w->method_refs) return;
+    w->method_refs[0].table = table;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        w->method_refs[at++] = (struct method_ref){.table = table, .index = index};
+}
+
+static sdb_status write_change(struct method_ref *ref, struct method_change *change)
+{
+    struct opened *o;
+    sdb_status status;
+
+    TRY(sdb__instance_get(change->run->sql, ref, false, &o));
+    if (!o->instance.method->write)
+        status = FAIL(SDB_INVALID, "table %s may not be modified", o->instance.name);
+    else
+        status = sdb__instance_begin_write(o, instance_txn(&o->instance, change->run));
+    o->busy++;
+    if (status == SDB_OK) status = o->instance.method->write(&o->instance, change);
+    o->busy--;
+    sdb__instance_put(o);
+    return status;
+}
+
+/* ---- indexes ------------------------------------------------------------------------------ */
+
+sdb_status sdb__method_write_entry(struct run *run, struct method_ref *ref, enum change_kind kind,
+                                   int64_t rowid, const struct value *keys)
+{
+    struct method_change change = {.run = run, .kind = (uint8_t)kind, .conflict = CONFLICT_ABORT,
+                                   .old_rowid = value_int(rowid), .rowid = value_int(rowid),
+                                   .values = keys};
+    const sdb_status status = write_change(ref, &change);
+
+    /* The row is half written, so not even OR FAIL may keep it. */
+    if (status != SDB_OK) run->broken = CONFLICT_ABORT;
+    return status;
+}
+
+bool sdb__method_can_clear(const struct sdb_sql *sql, const struct table *table)
+{
+    for (const struct index *index = table->indexes; index; index = index->next) {
+        const struct method *method = index->spec ? sdb__method_find(sql, index->spec->name, true)
+                                                  : NULL;
+
+        if (index->spec && (!method || !method->clear)) return false;
+    }
+    return !table->spec;
+}
+
+sdb_status sdb__method_clear(struct run *run, const struct index *index)
+{
+    struct method_ref ref = {.table = index->table, .index = index};
+    struct opened *o;
+    sdb_status status;
+
+    TRY(sdb__instance_get(run->sql, &ref, false, &o));
+    status = sdb__instance_begin_write(o, instance_txn(&o->instance, run));
+    if (status == SDB_OK) status = o->instance.method->clear(&o->instance);
+    sdb__instance_put(o);
+    return status;
+}
+
+/* ---- virtual tables ----------------------------------------------------------------------- */
+
+static sdb_status write_row(struct writer *w, struct method_change *change,
+                            enum written *out_written)
+{
+    sdb_status status;
+
+    change->run = w->eval.run;
+    change->conflict = (uint8_t)(w->conflict == CONFLICT_DEFAULT ? CONFLICT_ABORT : w->conflict);
+    status = write_change(w->method_refs, change);
+    *out_written = status == SDB_OK ? WRITTEN_ROW : WRITTEN_NOTHING;
+    if (status != SDB_CONSTRAINT) return status;
+    if (change->conflict == CONFLICT_IGNORE) return SDB_OK;
+    w->eval.run->broken = change->conflict == CONFLICT_REPLACE ? CONFLICT_ABORT : change->conflict;
+    return status;
+}
+
+/* The rowid that the statement gives, or the key of a table without rowids. */
+static sdb_status new_key(struct writer *w, bool may_be_null, struct value *out)
+{
+    if (w->table->without_rowid) {
+        *out = w->row[w->table->key[0].column];
+        return SDB_OK;
+    }
+    *out = w->number;
+    TRY(sdb__value_apply(&w->eval.texts, AFFINITY_INTEGER, out));
+    if (out->type == VALUE_INT || (out->type == VALUE_NULL && may_be_null)) return SDB_OK;
+    return sdb__number_mismatch(w);
+}
+
+static struct value old_key(const struct table *table, const struct value *old)
+{
+    return old[table->without_rowid ? (unsigned)table->key[0].column : table->column_count];
+}
+
+sdb_status sdb__virtual_insert(struct writer *w, enum written *out_written,
+                               struct upsert **out_upsert)
+{
+    struct method_change change = {.kind = CHANGE_INSERT, .values = w->row};
+
+    *out_upsert = NULL;
+    TRY(new_key(w, true, &change.rowid));
+    TRY(write_row(w, &change, out_written));
+    if (*out_written != WRITTEN_ROW || w->table->without_rowid) return SDB_OK;
+    *w->number_at = change.rowid;
+    if (!change.keeps_last_rowid) w->eval.run->last_rowid = sdb__value_integer(&change.rowid);
+    return SDB_OK;
+}
+
+sdb_status sdb__virtual_update(struct writer *w, sdb_slice key, const struct value *old,
+                               enum written *out_written)
+{
+    struct method_change change = {.kind = CHANGE_UPDATE, .old_rowid = old_key(w->table, old),
+                                   .values = w->row, .assigned = w->assigned};
+
+    (void)key;
+    TRY(new_key(w, false, &change.rowid));
+    if (!w->table->without_rowid) *w->number_at = change.rowid;
+    return write_row(w, &change, out_written);
+}
+
+sdb_status sdb__virtual_delete(struct writer *w, sdb_slice key, const struct value *old)
+{
+    struct method_change change = {.kind = CHANGE_DELETE, .old_rowid = old_key(w->table, old)};
+    enum written written;
+
+    (void)key;
+    return write_row(w, &change, &written);
+}

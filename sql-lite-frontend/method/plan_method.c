@@ -1,0 +1,510 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_method.c: offers the terms and the order of a query to access methods.
+ *
+ * Join ordering asks for the path to a source many times, mostly with the same usable terms. The
+ * answers are therefore cached for the FROM clause.
+ */
+#include <math.h>
+#include <string.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/method/table_method.h"
+
+enum { OFFERS_MAX = 64, ROWS_DEFAULT = 1000, FUNCTION_NAME_MAX = 64 };
+#define FETCH_COST 10.0      /* of a row that an index finds, as in plan_choose.c */
+#define IMPOSSIBLE_COST 1e30 /* any other join order is cheaper */
+
+/* A term or an order as the query has it. */
+struct offer {
+    const struct expr *expr;
+    const struct expr *column; /* the operand that the method knows */
+    int only;                  /* as in struct term */
+    int number;                /* the method's, for that column */
+    bool usable;
+};
+
+struct method_choice {
+    struct method_choice *next;
+    const struct source *source;
+    struct method_plan plan;
+    struct offer *offers; /* the terms, then the orders */
+    bool uses_terms;
+};
+
+struct offers {
+    const struct from *from;
+    unsigned source;
+    const struct index *index;
+    struct offer list[OFFERS_MAX];
+    unsigned terms, orders;
+};
+
+uint64_t sdb__virtual_estimate(struct table *table)
+{
+    struct method_ref ref = {.table = table};
+    struct opened *o;
+    sdb_status status;
+
+    table->rows = ROWS_DEFAULT;
+    ASIDE(status = sdb__instance_get(table->sql, &ref, false, &o));
+    if (status != SDB_OK) return table->rows; /* planning its path reports the error */
+    if (o->instance.method->estimate) table->rows = o->instance.method->estimate(&o->instance);
+    sdb__instance_put(o);
+    return table->rows;
+}
+
+/* ---- what can be offered ------------------------------------------------------------------ */
+
+static unsigned operand_count(const struct expr *x)
+{
+    if (x->kind == EXPR_CALL) return x->list.count - sdb__function_is_method(x->function);
+    return x->kind == EXPR_BINARY ? 2 : 1;
+}
+
+static const struct expr *operand(const struct expr *x, unsigned number)
+{
+    const struct item *item = x->list.first;
+
+    if (x->kind != EXPR_CALL) return number ? x->right : x->left;
+    while (number--) item = item->next;
+    return item->expr;
+}
+
+/* The method's number for an expression; below ROWID if it has none. */
+static int column_number(const struct offers *o, const struct expr *x)
+{
+    const struct source *source = o->from->sources[o->source];
+
+    if (x->kind == EXPR_COLUMN && x->source == source->number)
+        return sdb__method_column_number(source, o->index, (unsigned)x->column);
+    for (unsigned i = 0; o->index && i < o->index->count; i++) {
+        const struct expr *key = o->index->parts[i].expr;
+
+        if (key && sdb__expr_same(x, sdb__from_over(o->from, source, key))) return (int)i;
+    }
+    return ROWID - 1;
+}
+
+static bool has_known_shape(const struct expr *x)
+{
+    if (x->kind == EXPR_BINARY) return x->op >= OP_EQ && x->op <= OP_IS_NOT;
+    if (x->kind == EXPR_UNARY) return x->op == OP_IS_NULL || x->op == OP_NOT_NULL;
+    return x->kind == EXPR_CALL && x->function && x->function->scalar && !x->window &&
+           operand_count(x) <= METHOD_TERM_ARGS_MAX + 1 && strlen(x->name) < FUNCTION_NAME_MAX;
+}
+
+/* Is one operand a column of the method, and are the others independent of its table? */
+static bool match_operands(const struct offers *o, const struct expr *x, struct offer *out)
+{
+    const uint64_t own = UINT64_C(1) << o->source;
+    const struct from *f = o->from;
+
+    *out = (struct offer){.expr = x, .only = -1, .usable = true};
+    if (!has_known_shape(x)) return false;
+    for (unsigned i = 0; i < operand_count(x); i++) {
+        const struct expr *y = operand(x, i);
+        const uint64_t needs = sdb__from_needs(f, y);
+
+        if (!(needs & own)) {
+            if (needs & ~f->placed) out->usable = false;
+            continue;
+        }
+        if (out->column) return false;
+        out->column = y;
+        out->number = column_number(o, y->kind == EXPR_COLLATE && x->kind == EXPR_BINARY ? y->left
+                                                                                         : y);
+    }
+    return out->column && out->number >= ROWID;
+}
+
+static void collect_terms(struct offers *o)
+{
+    const struct from *f = o->from;
+
+    /* The right side of a RIGHT JOIN is read whole. */
+    if (f->sources[o->source]->join & JOIN_RIGHT) return;
+    for (unsigned t = 0; t < f->term_count && o->terms < OFFERS_MAX; t++) {
+        const struct term *term = &f->terms[t];
+        struct offer *offer = &o->list[o->terms];
+
+        if (!(term->needs >> o->source & 1) || !term_may_lead(f, term, o->source) ||
+            !match_operands(o, term->expr, offer))
+            continue;
+        offer->only = term->only;
+        if (f->alone && term->outside) offer->usable = false;
+        o->terms++;
+    }
+}
+
+/* Offers the leading terms of ORDER BY that the method could sort by. */
+static void collect_orders(struct offers *o, const struct select *core)
+{
+    for (const struct item *i = core->order.first; i && o->terms + o->orders < OFFERS_MAX;
+         i = i->next) {
+        struct offer *offer = &o->list[o->terms + o->orders];
+        const int number = column_number(o, i->expr);
+        bool written;
+
+        if (sdb__expr_collation(i->expr, &written) != ORDERED_BYTES) return;
+        if (number >= ROWID)
+            *offer = (struct offer){i->expr, i->expr, -1, number, true};
+        else if (i->expr->kind != EXPR_CALL || !match_operands(o, i->expr, offer) ||
+                 !offer->usable || !sdb__expr_is_steady(i->expr, true))
+            return;
+        o->orders++;
+    }
+}
+
+/* ---- asking ------------------------------------------------------------------------------- */
+
+static enum term_op comparison(const struct expr *x, bool is_turned)
+{
+    switch (is_turned ? turned((enum expr_op)x->op) : (enum expr_op)x->op) {
+    case OP_EQ: return TERM_EQ;
+    case OP_NE: return TERM_NE;
+    case OP_LT: return TERM_LT;
+    case OP_LE: return TERM_LE;
+    case OP_GT: return TERM_GT;
+    case OP_GE: return TERM_GE;
+    case OP_IS: return TERM_IS;
+    case OP_IS_NOT: return TERM_IS_NOT;
+    case OP_IS_NULL: return TERM_IS_NULL;
+    default: return TERM_NOT_NULL;
+    }
+}
+
+static const struct value *literal(struct planner *planner, const struct expr *x)
+{
+    struct value *value = sdb__expr_is_literal(x) ? sdb__plan_alloc(planner, 1, sizeof *value)
+                                                  : NULL;
+
+    if (value) *value = sdb__expr_literal(x);
+    return value;
+}
+
+static void name_function(struct planner *planner, const struct expr *x, struct method_term *term)
+{
+    char *name = sdb__plan_alloc(planner, strlen(x->name) + 1, 1);
+    bool exists;
+
+    for (size_t i = 0; name && x->name[i]; i++) name[i] = (char)ascii_to_lower(x->name[i]);
+    term->function = name;
+    term->is_user_function = x->function == sdb__function_own(planner->schema->functions, x->name,
+                                                              x->list.count, false, &exists);
+}
+
+static struct method_term describe_offer(struct planner *planner, const struct offer *offer)
+{
+    const struct expr *x = offer->expr;
+    struct method_term term = {.column = offer->number, .op = TERM_COLUMN, .usable = offer->usable};
+
+    if (x == offer->column) return term;
+    for (unsigned i = 0; i < operand_count(x); i++) {
+        if (operand(x, i) == offer->column)
+            term.position = i;
+        else
+            term.args[term.arg_count++] = literal(planner, operand(x, i));
+    }
+    term.op = (uint8_t)(x->kind == EXPR_CALL ? TERM_CALL : comparison(x, term.position == 1));
+    if (x->kind == EXPR_CALL) name_function(planner, x, &term);
+    if (x->kind == EXPR_BINARY) term.collation = (uint8_t)sdb__compare_collation(x->left, x->right);
+    return term;
+}
+
+static const bool *needed_columns(struct planner *planner, const struct source *source,
+                                  const struct index *index, unsigned count)
+{
+    bool *needed = sdb__plan_alloc(planner, count + 1, sizeof *needed);
+
+    for (unsigned i = 0; needed && i < source->column_count; i++) {
+        const int number = sdb__method_column_number(source, index, i);
+
+        if (source->columns[i].used && number >= (index ? (int)index->count : 0))
+            needed[number] = true;
+    }
+    return needed;
+}
+
+static struct method_choice *new_choice(const struct offers *o, const struct select *core)
+{
+    struct planner *planner = o->from->planner;
+    const struct source *source = o->from->sources[o->source];
+    const unsigned count = o->terms + o->orders;
+    struct method_choice *c = sdb__plan_alloc(planner, 1, sizeof *c);
+    struct method_term *terms = sdb__plan_alloc(planner, count + 1, sizeof *terms);
+    struct offer *offers = sdb__plan_alloc(planner, count + 1, sizeof *offers);
+    const struct item *order = core ? core->order.first : NULL;
+
+    if (!c || !terms || !offers) return NULL;
+    for (unsigned i = 0; i < count; i++) terms[i] = describe_offer(planner, &o->list[i]);
+    for (unsigned i = o->terms; order && i < count; i++, order = order->next) {
+        terms[i].descending = order->descending;
+        terms[i].nulls_last = order->descending ? !order->nulls_first : order->nulls_last;
+    }
+    c->source = source;
+    c->offers = memcpy(offers, o->list, count * sizeof *offers);
+    c->plan.ref = (struct method_ref){.table = source->table, .index = o->index};
+    c->plan.column_count = o->index ? o->index->count + o->index->column_count
+                                    : source->table->column_count;
+    c->plan.path = (struct method_path){
+        .run = planner->run, .terms = terms, .orders = terms + o->terms, .term_count = o->terms,
+        .order_count = o->orders, .table_rows = from_rows(source), .arena = planner->p->arena,
+        .needed = needed_columns(planner, source, o->index, c->plan.column_count),
+        .has_limit = o->from->count == 1 && (core ? core->limit && o->orders == core->order.count
+                                                  : o->from->wanted < INFINITY)};
+    return planner->p->status == SDB_OK ? c : NULL;
+}
+
+/* Makes an answer consistent, whatever the method wrote. */
+static void check_answer(struct method_choice *c)
+{
+    struct method_path *path = &c->plan.path;
+    const struct table *table = c->plan.ref.table;
+
+    if (path->sorted > path->order_count) path->sorted = path->order_count;
+    if (!(path->rows >= 0)) path->rows = 1;
+    if (!(path->cost >= 0)) path->cost = 1;
+    path->rows = fmin(path->rows, IMPOSSIBLE_COST / 1e15);
+    path->cost = fmin(path->cost, IMPOSSIBLE_COST / 1e15);
+    if (!c->plan.ref.index && path->verdict == PATH_NONE) path->verdict = PATH_FOUND;
+    for (unsigned i = 0; i < path->term_count; i++) {
+        struct method_term *term = &path->terms[i];
+
+        if (term->used && !term->usable) path->verdict = PATH_IMPOSSIBLE;
+        term->exact = term->exact && term->used;
+        c->uses_terms = c->uses_terms || term->used;
+        /* A term on a hidden column is an argument, which a hash join could not replace. */
+        if (term->used && table->spec && term->column >= 0 && path->verdict == PATH_FOUND &&
+            table->columns[term->column].is_hidden)
+            path->verdict = PATH_REQUIRED;
+    }
+}
+
+static bool is_same_request(const struct method_choice *c, const struct offers *o)
+{
+    if (c->source != o->from->sources[o->source] || c->plan.ref.index != o->index ||
+        c->plan.path.term_count != o->terms)
+        return false;
+    for (unsigned i = 0; i < o->terms; i++)
+        if (c->offers[i].expr != o->list[i].expr || c->offers[i].only != o->list[i].only ||
+            c->offers[i].usable != o->list[i].usable)
+            return false;
+    return true;
+}
+
+/* `core`: its ORDER BY is offered too. NULL: planning has failed, or there is nothing to offer. */
+static struct method_choice *ask(const struct from *f, unsigned i, struct index *index,
+                                 const struct select *core)
+{
+    struct planner *planner = f->planner;
+    struct offers o = {.from = f, .source = i, .index = index};
+    struct method_choice *c = core ? NULL : planner->method_choices;
+    struct opened *opened;
+    sdb_status status;
+
+    if (planner->p->status != SDB_OK) return NULL;
+    collect_terms(&o);
+    if (core) collect_orders(&o, core);
+    if (core ? !o.orders : index && !o.terms) return NULL;
+    while (c && !is_same_request(c, &o)) c = c->next;
+    if (c) return c;
+    if (index)
+        planner->p->status = sdb__method_connect(planner->schema,
+                                                 (struct arena *)&planner->schema->arena,
+                                                 index->table, index);
+    c = new_choice(&o, core);
+    if (!c) return NULL;
+    status = sdb__instance_get(planner->run->sql, &c->plan.ref, false, &opened);
+    if (status == SDB_OK) {
+        status = opened->instance.method->plan(&opened->instance, &c->plan.path);
+        sdb__instance_put(opened);
+    }
+    if (status != SDB_OK) {
+        planner->p->status = status;
+        return NULL;
+    }
+    check_answer(c);
+    if (core) return c;
+    c->next = planner->method_choices;
+    planner->method_choices = c;
+    return c;
+}
+
+/* ---- choosing ----------------------------------------------------------------------------- */
+
+bool sdb__method_uses_term(const struct method_choice *choice, const struct term *term)
+{
+    for (unsigned i = 0; i < choice->plan.path.term_count; i++)
+        if (choice->offers[i].expr == term->expr && choice->plan.path.terms[i].used) return true;
+    return false;
+}
+
+static struct choice choice_of(const struct from *f, unsigned i, const struct method_choice *m)
+{
+    const struct method_path *path = &m->plan.path;
+    struct choice c = {.method = m, .by_key = m->uses_terms,
+                       .is_required = path->verdict >= PATH_REQUIRED};
+
+    c.rows = path->rows * sdb__from_left(f, i, &c);
+    c.cost = path->cost + (m->plan.ref.index ? path->rows * FETCH_COST : 0);
+    if (path->verdict == PATH_IMPOSSIBLE) c.cost = IMPOSSIBLE_COST;
+    return c;
+}
+
+void sdb__virtual_consider(const struct from *f, unsigned i, struct choice *best)
+{
+    const struct method_choice *m = ask(f, i, NULL, NULL);
+    struct choice c;
+
+    if (!m) return;
+    c = choice_of(f, i, m);
+    /* On the inner side of a join, *best keeps the rows of one scan, which may be cheaper. */
+    if (!f->placed || c.is_required || (c.by_key && c.cost < best->cost)) *best = c;
+}
+
+void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choice *best)
+{
+    bool is_impossible = false;
+
+    for (struct index *index = f->sources[i]->table->indexes; index; index = index->next) {
+        const struct method_choice *m;
+        struct choice c;
+
+        if (!index->spec || !sdb__from_has_rows(f, i, index)) continue;
+        m = ask(f, i, index, NULL);
+        if (!m || m->plan.path.verdict == PATH_NONE) continue;
+        if (m->plan.path.verdict == PATH_IMPOSSIBLE) {
+            is_impossible = true;
+            continue;
+        }
+        c = choice_of(f, i, m);
+        c.is_required = c.is_required || f->sources[i]->indexed_by;
+        if (c.is_required > best->is_required ||
+            (c.is_required == best->is_required && c.cost < best->cost))
+            *best = c;
+    }
+    /* Any path would still be right, because the method's function checks each row. */
+    if (is_impossible && !best->is_required) best->cost = IMPOSSIBLE_COST;
+}
+
+/* Does reading an index in order, until a LIMIT is reached, cost less than path `c`? */
+static bool pays_to_sort(const struct from *f, const struct select *core, const struct choice *c,
+                         const struct choice *sorted)
+{
+    const double limit = sdb__from_limit(core);
+    const double results = fmin(c->rows, sorted->rows) * (f->count > 1 && f->yield > 0 ? f->yield
+                                                                                       : 1);
+
+    return limit > 0 && sorted->cost * fmin(limit / fmax(results, 1), 1) < c->cost;
+}
+
+static unsigned try_order(const struct from *f, const struct select *core, unsigned i,
+                          struct index *index, struct choice *c)
+{
+    const bool is_chosen = c->method && c->method->plan.ref.index == index;
+    struct method_choice *m = is_chosen || !c->is_required ? ask(f, i, index, core) : NULL;
+    const unsigned sorted = m ? m->plan.path.sorted : 0;
+    struct choice found;
+
+    if (!sorted || m->plan.path.verdict == PATH_NONE || m->plan.path.verdict == PATH_IMPOSSIBLE)
+        return 0;
+    if (sorted < core->order.count && sdb__from_limit(core) <= 0) return 0;
+    found = choice_of(f, i, m);
+    if (!is_chosen && !f->sources[i]->indexed_by && !pays_to_sort(f, core, c, &found)) return 0;
+    m->plan.expected = (uint64_t)fmin(sdb__from_limit(core), UINT32_MAX);
+    *c = found;
+    return sorted;
+}
+
+unsigned sdb__method_order(const struct from *f, const struct select *core, unsigned i,
+                           struct choice *c)
+{
+    const struct table *table = f->sources[i]->table;
+    unsigned sorted = 0;
+
+    if (table->spec) return try_order(f, core, i, NULL, c);
+    for (struct index *index = table->indexes; index && !sorted; index = index->next)
+        if (index->spec && sdb__from_has_rows(f, i, index)) sorted = try_order(f, core, i, index, c);
+    return sorted;
+}
+
+/* ---- the scan ----------------------------------------------------------------------------- */
+
+/* What a comparison converts its other operand to. It never converts the method's column. */
+static enum affinity operand_affinity(const struct offer *offer)
+{
+    const struct expr *x = offer->expr;
+    enum affinity mine, compared;
+
+    if (x->kind != EXPR_BINARY) return AFFINITY_NONE;
+    mine = sdb__expr_affinity(offer->column);
+    compared = sdb__compare_affinity(x->left, x->right);
+    if (mine >= AFFINITY_NUMERIC) return AFFINITY_NUMERIC;
+    return mine == compared ? mine : AFFINITY_NONE;
+}
+
+static void compile_operands(struct from *f, const struct method_choice *m, struct cells *outer,
+                             struct method_plan *plan)
+{
+    const unsigned count = plan->path.term_count + plan->path.sorted;
+    const struct scope known = {NULL, 0, outer};
+    unsigned at = 0;
+
+    plan->operands = sdb__plan_alloc(f->planner, count * METHOD_TERM_ARGS_MAX + 1,
+                                     sizeof(struct code *));
+    plan->affinities = sdb__plan_alloc(f->planner, count * METHOD_TERM_ARGS_MAX + 1, 1);
+    for (unsigned t = 0; t < count && f->planner->p->status == SDB_OK; t++) {
+        const struct offer *offer = &m->offers[t];
+        const struct method_term *term = &plan->path.terms[t];
+
+        for (unsigned k = 0; (term->used || t >= plan->path.term_count) && k < term->arg_count;
+             k++) {
+            plan->affinities[at] = (uint8_t)operand_affinity(offer);
+            if (sdb__compile(f->planner, operand(offer->expr, k + (k >= term->position)), &known,
+                             &plan->operands[at++]) != SDB_OK)
+                return;
+        }
+    }
+}
+
+static void spend_exact_terms(struct from *f, const struct method_choice *m)
+{
+    for (unsigned i = 0; i < m->plan.path.term_count; i++) {
+        if (!m->plan.path.terms[i].exact && !(m->plan.path.terms[i].used &&
+                                              MUTANT(inexact_term_trusted)))
+            continue;
+        for (unsigned t = 0; t < f->term_count; t++)
+            if (f->terms[t].expr == m->offers[i].expr && f->terms[t].only == m->offers[i].only)
+                f->terms[t].done = true;
+    }
+}
+
+struct op *sdb__method_scan(struct from *f, unsigned i, const struct choice *c,
+                            struct scan_place place)
+{
+    struct source *source = f->sources[i];
+    const struct method_choice *m = c->method;
+    struct method_plan plan;
+    struct code **filters;
+    struct op *op;
+    unsigned count;
+
+    if (!m || m->plan.path.verdict == PATH_IMPOSSIBLE) {
+        sdb__parse_fail(f->planner->p, SDB_INVALID, source->at, "no query solution; %s needs an "
+                        "argument that is missing, or that no join order provides", source->name);
+        return NULL;
+    }
+    plan = m->plan;
+    if (!plan.expected && f->wanted < UINT32_MAX && !f->placed) plan.expected = (uint64_t)f->wanted;
+    source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
+    compile_operands(f, m, place.outer, &plan);
+    spend_exact_terms(f, m);
+    filters = sdb__from_filters(f, i, c, place, &count);
+    op = filters ? sdb__op_method(f->planner, source, &plan, filters, count) : NULL;
+    if (op) op->rows = c->rows;
+    return op;
+}
