@@ -40,7 +40,8 @@ struct model_type {
     void (*clear)(struct model *model);
     /*
      * Does a bounded amount of maintenance in `txn`, which is committed if this returns SDB_OK,
-     * and reports the backlog. One step runs at a time in a database. The commit may fail.
+     * and reports the backlog. One step runs at a time in a database, and its reads are
+     * untracked. The commit may fail.
      */
     sdb_status (*step)(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog);
 };
@@ -59,6 +60,9 @@ struct model {
 /* Returns the keyspace's model, creating it on first use. SDB_INVALID if it has another type. */
 SDB_MUST_USE sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type,
                                         struct model **out_model);
+
+/* The number of the last commit that the transaction sees, to tell newer snapshots from older. */
+uint64_t sdb__model_snapshot(const sdb_txn *txn);
 
 /* True once the keyspace is dropped. Test it under model->lock before caching anything. */
 bool sdb__model_is_dropped(const struct model *model);
@@ -92,6 +96,24 @@ SDB_MUST_USE sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn,
  */
 SDB_MUST_USE sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps);
 
+/* ---- writing ------------------------------------------------------------------------------ */
+
+/*
+ * Makes a group of writes atomic, with a savepoint that sends no hook events. The second call
+ * takes the group's status, undoes the group unless that is SDB_OK, and returns it.
+ */
+SDB_MUST_USE sdb_status sdb__model_atomic_begin(sdb_txn *txn, uint64_t *out_savepoint);
+SDB_MUST_USE sdb_status sdb__model_atomic_end(sdb_txn *txn, uint64_t savepoint, sdb_status status);
+
+/* A value size at which four entries with keys of up to 16 bytes fill a B+tree leaf. */
+size_t sdb__model_chunk_size(const sdb_keyspace *keyspace);
+
+/*
+ * Makes the transaction spill its changes to disk beyond `bytes` of memory, if its limit is higher.
+ * For a model that flushes a large buffer and must keep the sum of both bounded.
+ */
+void sdb__model_limit_txn_memory(sdb_txn *txn, uint64_t bytes);
+
 /* ---- untracked reads ---------------------------------------------------------------------- */
 
 /*
@@ -113,6 +135,9 @@ SDB_MUST_USE sdb_status sdb__model_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb
  */
 SDB_MUST_USE sdb_status sdb__model_get_immutable(sdb_txn *txn, sdb_keyspace *keyspace,
                                                  sdb_slice key, struct buffer *value);
+/* SDB_OK if the key is in the transaction's snapshot, else SDB_NOTFOUND. Untracked. */
+SDB_MUST_USE sdb_status sdb__model_is_committed(sdb_txn *txn, sdb_keyspace *keyspace,
+                                                sdb_slice key);
 
 /*
  * Writes a lock key, which stores nothing. The commit conflicts with concurrent transactions that

@@ -62,6 +62,10 @@ SDB_MUST_USE sdb_status sdb__inv_reader_open(sdb_txn *txn, const struct inv_inde
 /* Accepts NULL. Must be called before sdb_close. */
 void sdb__inv_reader_close(struct inv_reader *reader);
 
+/* The number of live documents in the newest committed state, for a query planner. */
+SDB_MUST_USE sdb_status sdb__inv_count_documents(const struct inv_index *index,
+                                                 uint64_t *out_count);
+
 /* Finds the live document with a rowid. Returns NULL if there is none. */
 const struct inv_segment *sdb__inv_reader_find(const struct inv_reader *reader, int64_t rowid,
                                                uint32_t *out_ordinal);
@@ -87,7 +91,7 @@ uint32_t sdb__inv_segment_column_length(const struct inv_segment *segment, uint3
 
 /* Private: a cached part of one of a segment's byte streams. */
 struct inv_window {
-    struct buffer bytes;
+    struct buffer bytes, chunk;
     uint64_t segment_id, start;
 };
 

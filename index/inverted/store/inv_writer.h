@@ -50,6 +50,12 @@ SDB_MUST_USE sdb_status sdb__inv_writer_delete(struct inv_writer *writer, int64_
 SDB_MUST_USE sdb_status sdb__inv_writer_contains(struct inv_writer *writer, int64_t rowid,
                                                  bool *out_found);
 
+/*
+ * The highest rowid of a live document, or SDB_END if there is none. Flushes only if the buffer
+ * deletes the highest one. Not tracked by a serializable transaction.
+ */
+SDB_MUST_USE sdb_status sdb__inv_writer_last_rowid(struct inv_writer *writer, int64_t *out_rowid);
+
 /* Flushes, then opens a reader (inv_reader.h) that sees the transaction's writes so far. */
 SDB_MUST_USE sdb_status sdb__inv_writer_read(struct inv_writer *writer,
                                              struct inv_reader **out_reader);
@@ -60,7 +66,7 @@ SDB_MUST_USE sdb_status sdb__inv_writer_read(struct inv_writer *writer,
 SDB_MUST_USE sdb_status sdb__inv_writer_flush(struct inv_writer *writer);
 /* Marks the buffer in O(1), just after a storage savepoint was set. There is at most one mark. */
 void sdb__inv_writer_mark(struct inv_writer *writer);
-/* Restores the buffer of the mark, after storage was rolled back to its savepoint. Ends the mark. */
+/* Restores the marked buffer, after storage was rolled back to the savepoint. Ends the mark. */
 void sdb__inv_writer_rollback_to_mark(struct inv_writer *writer);
 /* Ends the mark and keeps the changes. */
 void sdb__inv_writer_release(struct inv_writer *writer);

@@ -5,6 +5,7 @@
  * Locks, in this order
  *   reap_lock        one removal of expired values at a time
  *   merge_lock       one thread at a time merges LSM keyspaces
+ *   step lock        one maintenance step of a data model at a time (maintenance.h)
  *   checkpoint_lock  one checkpoint (backup, check) at a time
  *   commit_lock      log order, the trees' changes, the catalog, the cut of a checkpoint
  *   page latches     (engine/pager)
@@ -43,6 +44,7 @@
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/versions.h"
 #include "index/kv/core/kv_worker.h"
+#include "index/kv/core/maintenance.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
 
@@ -81,6 +83,8 @@ struct sdb_keyspace {
     _Atomic int64_t number;   /* the last one that was taken (numbers.c) */
     _Atomic uint64_t dropped; /* the commit that dropped it; 0: it is there */
     struct claim claim;
+    struct attachment *_Atomic attachment; /* of the data model that lives in it, or NULL */
+    uint64_t last_user_commit; /* the last change that was no maintenance step; under commit_lock */
     bool freed;               /* its pages are gone, or leaked; under commit_lock */
     char name[];              /* empty: it has none */
 };
@@ -170,6 +174,7 @@ struct sdb_db {
     _Atomic unsigned commits_waiting; /* that found the lock taken: freeing.c lets them pass */
     uint64_t commit_ms;        /* the time of the commit that is being made, as the log has it */
     uint64_t last_commit;      /* number of the last commit that was applied */
+    uint64_t last_user_commit; /* the same, without maintenance steps */
     unsigned claims;           /* keyspaces that somebody has to himself */
     struct wal *_Atomic wal;   /* NULL before the first commit */
     uint64_t log_id;           /* of the log in use; 0: none */
@@ -248,6 +253,8 @@ struct sdb_db {
     uint64_t tended_commit;     /* the last one when it looked; the tender's */
     _Atomic bool closing;       /* merges end */
     _Atomic uint64_t lsm_debt_ns, merge_waits; /* commits wait for merges */
+
+    struct maintenance maintenance;
 
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */
     _Atomic unsigned sql_connections; /* the SQL front end's */

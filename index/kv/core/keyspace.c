@@ -581,12 +581,20 @@ sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_op
 
 sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
 {
+    struct attachment *attachment;
+
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_drop: keyspace is NULL");
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
                   (struct bytes){NULL, 0}, 0));
+    attachment = atomic_load(&keyspace->attachment);
+    if (attachment) {
+        sdb__maintenance_lock(&keyspace->db->maintenance);
+        attachment->dropped(attachment);
+        sdb__maintenance_unlock(&keyspace->db->maintenance);
+    }
     return sdb__keyspaces_tidy(keyspace->db);
 }
 

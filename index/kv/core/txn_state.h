@@ -4,6 +4,7 @@
 #define SDB_INDEX_KV_CORE_TXN_STATE_H
 
 #include "index/kv/core/database.h"
+#include "index/kv/core/txn_hook.h"
 
 struct sdb_txn {
     sdb_db *db;
@@ -21,6 +22,7 @@ struct sdb_txn {
     sdb_keyspace *claims;     /* the last one that it has claimed (claim.c) */
     bool numbers;             /* it has taken some (numbers.c) */
     struct buffer before;     /* `value` of the sdb_get before: the next one's key may lie there */
+    struct txn_hook *hooks;
 };
 
 /* The one time of a transaction: what expires by then is not there for it. */

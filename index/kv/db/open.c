@@ -53,10 +53,12 @@ static void init_locks(sdb_db *db)
     sdb__worker_init(&db->keeper);
     sdb__worker_init(&db->reaper);
     sdb__worker_init(&db->tender);
+    sdb__maintenance_init(&db->maintenance);
 }
 
 static void done_locks(sdb_db *db)
 {
+    sdb__maintenance_done(&db->maintenance);
     sdb__worker_done(&db->tender);
     sdb__worker_done(&db->reaper);
     sdb__worker_done(&db->keeper);
@@ -477,10 +479,12 @@ sdb_status sdb_close(sdb_db *db)
     sdb_status status;
 
     if (!db || db->inherited) return SDB_OK;
+    sdb__maintenance_lock(&db->maintenance); /* a step's transaction does not count */
     (void)pthread_mutex_lock(&db->snapshot_lock);
     open = db->transaction_count;
     opened = db->opened;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
+    sdb__maintenance_unlock(&db->maintenance);
     if (open)
         return FAIL(SDB_BUSY, "%s: %" PRIu64 " transactions are still open: end them first (a "
                     "get queue counts as one)",

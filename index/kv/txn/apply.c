@@ -205,6 +205,7 @@ static sdb_status apply_one(sdb_db *db, const struct kv_op *op, uint64_t commit,
                     "%s: commit %" PRIu64
                     " changes keyspace %u, which does not exist: restore a backup",
                     db->path, commit, op->keyspace);
+    if (commit == db->last_user_commit) keyspace->last_user_commit = commit;
     if (op->code == OP_DEL) return del(keyspace, &change, run);
     if (op->code == OP_DELRANGE) return sdb__apply_del_range(keyspace, op, commit, keep);
     if (op->code == OP_MERGE) return apply_merge(keyspace, op, &change);

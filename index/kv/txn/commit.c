@@ -98,6 +98,9 @@ static void unprepare(sdb_db *db, struct prepared *prepared)
 bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
                            const struct bytes *upper, uint64_t since)
 {
+    if (atomic_load(&keyspace->attachment) && keyspace->last_user_commit <= since &&
+        !MUTANT(maintenance_counts_as_change))
+        return atomic_load(&keyspace->dropped) != 0;
     return atomic_load(&keyspace->dropped) || lsm_is_loaded_since(keyspace->lsm, since) ||
            sdb__versions_touched(&keyspace->db->versions, keyspace->tree.id, lower, upper, since);
 }
@@ -149,6 +152,9 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     if (snapshot && lsm_is_loaded_since(keyspace->lsm, snapshot->commit) &&
         !MUTANT(load_conflicts_with_nobody))
         return sdb__keyspace_conflict(keyspace);
+    if (op->code == OP_DELRANGE && snapshot && keyspace->claim.by == snapshot &&
+        atomic_load(&keyspace->attachment))
+        return SDB_OK; /* only maintenance steps can have changed the range */
     if (op->code == OP_DELRANGE)
         return snapshot && sdb__versions_touched(&db->versions, op->keyspace, op->key,
                                                  op_upper(op), snapshot->commit)
@@ -165,6 +171,7 @@ static sdb_status validate_reads(sdb_db *db, const struct read_set *reads, uint6
     const struct read_range *range = NULL;
     struct read_view v;
 
+    if (db->last_user_commit <= snapshot) return SDB_OK;
     if (reads->everything) {
         atomic_fetch_add_explicit(&db->conflicts, 1, memory_order_relaxed);
         return FAIL(SDB_CONFLICT, "this transaction has read too much to track its read set, and "
@@ -404,6 +411,7 @@ static sdb_status change(sdb_db *db, struct write_set *w, uint64_t commit, uint6
     bool large = w->count > QUIET_MOST && !w->spill;
     sdb_status status;
 
+    if (!maintenance_in_step(&db->maintenance)) db->last_user_commit = commit;
     if (!needs_ready(db, w)) keep = sdb__snapshot_apply(db, w->count, keys);
     if (w->merges && !w->spill) hide_merges(w);
     status = large ? sdb__apply_sorted(db, w, commit, keep) : SDB_END;
@@ -443,6 +451,16 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
+/* Waits for a running maintenance step if its snapshot could make this commit fail. */
+static bool pause_maintenance(sdb_db *db, const struct write_set *w)
+{
+    if (!atomic_load_explicit(&db->maintenance.attachments, memory_order_relaxed) ||
+        !needs_ready(db, w) || maintenance_in_step(&db->maintenance))
+        return false;
+    sdb__maintenance_lock(&db->maintenance);
+    return true;
+}
+
 static void take_turn(sdb_db *db)
 {
     if (pthread_mutex_trylock(&db->commit_lock) == 0) return;
@@ -472,7 +490,7 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
     struct prepared prepared = {0};
     struct outcome room, *merged = NULL;
     uint64_t lsn = 0, keys = 0, misses = 0;
-    bool is_sample;
+    bool is_sample, paused;
     bool keep = false;
     sdb_status status = w->spill ? sdb__db_alive(db) : SDB_OK;
 
@@ -486,6 +504,7 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
     if (status == SDB_OK) sdb__lsm_slow_down(db);
     if (status == SDB_OK) status = prepare(db, w, &prepared);
     if (status == SDB_OK) sdb__commit_bring(db, w);
+    paused = pause_maintenance(db, w);
     take_turn(db);
     is_sample = db->last_commit % SAMPLE == 0;
     if (is_sample) misses = sdb__pager_own_misses(db->pager);
@@ -503,6 +522,7 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
             sdb__snapshot_publish(db, db->last_commit);
     }
     (void)pthread_mutex_unlock(&db->commit_lock);
+    if (paused) sdb__maintenance_unlock(&db->maintenance);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);
     unprepare(db, &prepared);
     if (merged) {

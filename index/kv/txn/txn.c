@@ -68,7 +68,7 @@ static sdb_txn *txn_take(sdb_db *db, bool reads)
     sdb_txn *txn;
 
     (void)pthread_mutex_lock(&db->snapshot_lock);
-    if (db->user != &me) {
+    if (db->user != &me && !maintenance_in_step(&db->maintenance)) {
         if (db->user) atomic_store_explicit(&db->shared, true, memory_order_relaxed);
         db->user = &me;
     }
@@ -155,6 +155,7 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
     txn->own_ms = 0;
     if (!txn->has_snapshot) txn->snapshot.now_ms = 0;
     txn->cursors = NULL;
+    txn->hooks = NULL;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     begin_reads(txn);
     *out_txn = txn;
@@ -172,13 +173,16 @@ sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out)
 
 void sdb_txn_abort(sdb_txn *txn)
 {
+    struct txn_hook *hooks;
     sdb_db *db;
 
     if (!txn || txn->db->inherited) return;
     db = txn->db;
+    hooks = txn->hooks;
     sdb__cursors_orphan(txn);
     if (txn->claims) sdb__claims_end(txn, 0, false);
     txn_put(db, txn);
+    if (hooks) sdb__txn_hooks_after(hooks, TXN_ABORTED);
     db_leave(db);
 }
 
@@ -195,6 +199,7 @@ static sdb_status tidy(sdb_db *db)
 
 static sdb_status commit(sdb_txn *txn, struct commit_with *with)
 {
+    struct txn_hook *hooks = txn->hooks;
     sdb_db *db = txn->db;
     sdb_status status;
 
@@ -216,14 +221,27 @@ static sdb_status commit(sdb_txn *txn, struct commit_with *with)
     /* after another failure than a conflict it may be committed all the same */
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     txn_put(db, txn);
+    if (hooks) sdb__txn_hooks_after(hooks, status == SDB_OK ? TXN_COMMITTED : TXN_ABORTED);
     if (status == SDB_OK) status = tidy(db);
     db_leave(db);
     return status;
 }
 
+static sdb_status before_commit(sdb_txn *txn)
+{
+    return txn->hooks && !txn->db->inherited ? sdb__txn_hooks_before(txn, TXN_BEFORE_COMMIT)
+                                             : SDB_OK;
+}
+
 sdb_status sdb_txn_commit(sdb_txn *txn)
 {
-    return txn ? commit(txn, NULL) : FAIL(SDB_INVALID, "sdb_txn_commit: txn is NULL");
+    sdb_status status;
+
+    if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit: txn is NULL");
+    status = before_commit(txn);
+    if (status == SDB_OK) return commit(txn, NULL);
+    sdb_txn_abort(txn);
+    return status;
 }
 
 /* ---- several databases -------------------------------------------------------------------- */
@@ -284,6 +302,7 @@ sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one)
     sdb_status status = SDB_OK;
     bool changes = false;
 
+    for (size_t i = 0; i < count && status == SDB_OK; i++) status = before_commit(txns[i]);
     for (size_t i = 0; i < count; i++) changes = changes || txns[i]->writes.count;
     for (size_t i = 0; i < count; i++) {
         sdb_txn *txn = txns[i];
@@ -366,6 +385,7 @@ sdb_status sdb_savepoint_set(sdb_txn *txn, uint64_t *out_savepoint)
     if (!txn || !out_savepoint)
         return FAIL(SDB_INVALID, "sdb_savepoint_set: an argument is NULL");
     if (txn->db->inherited) return sdb__db_alive(txn->db);
+    if (txn->hooks) TRY(sdb__txn_hooks_before(txn, TXN_BEFORE_SAVEPOINT));
     return sdb__writes_mark(&txn->writes, out_savepoint);
 }
 
@@ -381,6 +401,7 @@ sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
     TRY(sdb__writes_rollback(&txn->writes, savepoint));
     if (txn->claims) sdb__claims_end(txn, savepoint, false);
     sdb__cursors_unsettle(txn);
+    if (txn->hooks) sdb__txn_hooks_after(txn->hooks, TXN_AFTER_ROLLBACK);
     return SDB_OK;
 }
 

@@ -324,6 +324,7 @@ sdb_status sdb__workers_start(sdb_db *db)
 void sdb__workers_stop(sdb_db *db)
 {
     atomic_store(&db->closing, true); /* merges end, whoever makes them */
+    sdb__maintenance_stop(&db->maintenance);
     sdb__reaper_stop(db);             /* it may wake them */
     sdb__lsm_stop(db);
     sdb__worker_stop(&db->keeper);

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* maintenance.c: the step lock and the lifetime of attachments. See maintenance.h. */
+#include "index/kv/core/maintenance.h"
+
+void sdb__maintenance_init(struct maintenance *m)
+{
+    sdb__worker_init(&m->worker);
+    (void)pthread_mutex_init(&m->mutex, NULL);
+    (void)pthread_cond_init(&m->cond, NULL);
+}
+
+void sdb__maintenance_stop(struct maintenance *m)
+{
+    atomic_store(&m->worker_state, MAINTENANCE_STOPPED);
+    sdb__worker_stop(&m->worker);
+}
+
+void sdb__maintenance_done(struct maintenance *m)
+{
+    struct attachment *attachment = atomic_load(&m->attachments);
+
+    sdb__worker_done(&m->worker);
+    while (attachment) {
+        struct attachment *next = attachment->next;
+
+        attachment->free(attachment);
+        attachment = next;
+    }
+    (void)pthread_cond_destroy(&m->cond);
+    (void)pthread_mutex_destroy(&m->mutex);
+}
+
+void sdb__maintenance_lock(struct maintenance *m)
+{
+    uint64_t ticket;
+
+    (void)pthread_mutex_lock(&m->mutex);
+    ticket = m->next_ticket++;
+    while (m->serving != ticket) (void)pthread_cond_wait(&m->cond, &m->mutex);
+    (void)pthread_mutex_unlock(&m->mutex);
+}
+
+void sdb__maintenance_unlock(struct maintenance *m)
+{
+    (void)pthread_mutex_lock(&m->mutex);
+    m->serving++;
+    (void)pthread_cond_broadcast(&m->cond);
+    (void)pthread_mutex_unlock(&m->mutex);
+}

@@ -1,0 +1,53 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * maintenance.h: the key-value store's part in the background work of data models (index/model).
+ *
+ * A maintenance step is a transaction that reorganizes a model without changing its content. It
+ * runs under the step lock, which is taken after merge_lock and before checkpoint_lock. A step must
+ * not make a user's transaction fail, so:
+ *   - its commit does not count as a change for keyspace locks and serializable reads;
+ *   - a commit that could fail for lack of memory for old versions takes the step lock, so that it
+ *     never finds a step's snapshot open.
+ */
+#ifndef SDB_INDEX_KV_CORE_MAINTENANCE_H
+#define SDB_INDEX_KV_CORE_MAINTENANCE_H
+
+#include "engine/base/thread.h"
+#include "index/kv/core/kv_worker.h"
+
+/* The state that a model keeps for one keyspace. */
+struct attachment {
+    struct attachment *next;
+    void (*dropped)(struct attachment *attachment); /* called under the step lock */
+    void (*free)(struct attachment *attachment);
+};
+
+enum { MAINTENANCE_NOT_STARTED, MAINTENANCE_STARTED, MAINTENANCE_STOPPED };
+
+struct maintenance {
+    struct attachment *_Atomic attachments; /* only grows until the database is freed */
+    struct worker worker;
+    _Atomic int worker_state;
+    _Atomic uintptr_t step_thread; /* thread_self() of the running step, or 0 */
+    /* The step lock is a ticket lock, so that a busy worker cannot starve other threads. */
+    pthread_mutex_t mutex;
+    pthread_cond_t cond;
+    uint64_t next_ticket, serving;
+};
+
+void sdb__maintenance_init(struct maintenance *m);
+/* Ends the worker after its current step, for good. */
+void sdb__maintenance_stop(struct maintenance *m);
+/* Frees the attachments and the locks. */
+void sdb__maintenance_done(struct maintenance *m);
+
+void sdb__maintenance_lock(struct maintenance *m);
+void sdb__maintenance_unlock(struct maintenance *m);
+
+/* True if the calling thread is running a step. */
+static inline bool maintenance_in_step(const struct maintenance *m)
+{
+    return atomic_load_explicit(&m->step_thread, memory_order_relaxed) == thread_self();
+}
+
+#endif

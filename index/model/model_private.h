@@ -1,0 +1,26 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* model_private.h: the part of a model that only index/model uses. */
+#ifndef SDB_INDEX_MODEL_MODEL_PRIVATE_H
+#define SDB_INDEX_MODEL_MODEL_PRIVATE_H
+
+#include "index/kv/core/database.h"
+#include "index/model/model.h"
+
+struct model_entry {
+    struct attachment attachment;
+    struct model model;
+    _Atomic uint64_t last_id;
+    _Atomic bool due; /* the background thread should run a step */
+};
+
+static inline struct model_entry *entry_of_attachment(struct attachment *attachment)
+{
+    return (struct model_entry *)attachment;
+}
+
+static inline struct model_entry *entry_of_model(const struct model *model)
+{
+    return (struct model_entry *)((const char *)model - offsetof(struct model_entry, model));
+}
+
+#endif

@@ -1,0 +1,134 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * model_state.c: a model's shared state and its ids.
+ *
+ * The id counter is never stored, so writers share no key for it. It starts above the highest
+ * committed id. An id that was lost in a crash may be returned again, but nothing refers to it.
+ */
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "index/kv/core/txn_state.h"
+#include "index/model/model_private.h"
+
+static void clear_entry(struct attachment *attachment)
+{
+    struct model *model = &entry_of_attachment(attachment)->model;
+
+    if (model->type->clear) model->type->clear(model);
+}
+
+static void free_entry(struct attachment *attachment)
+{
+    struct model_entry *entry = entry_of_attachment(attachment);
+    const sdb_allocator *allocator = entry->model.allocator;
+
+    clear_entry(attachment);
+    (void)pthread_mutex_destroy(&entry->model.lock);
+    sdb__mem_free(allocator, entry->model.state);
+    sdb__mem_free(allocator, entry);
+}
+
+/* Uses a transaction of its own: the caller's may have deleted ids, and may yet roll back. */
+static sdb_status read_last_id(sdb_keyspace *keyspace, const struct model_type *type,
+                               uint64_t *out_id)
+{
+    sdb_status status;
+    sdb_txn *txn;
+
+    *out_id = 0;
+    if (!type->last_id) return SDB_OK;
+    TRY(sdb_txn_begin(keyspace->db, SDB_TXN_READ, &txn));
+    status = type->last_id(txn, keyspace, out_id);
+    sdb_txn_abort(txn);
+    if (status == SDB_NOTFOUND && atomic_load(&keyspace->dropped)) return SDB_OK;
+    if (status == SDB_OK && *out_id > INT64_MAX)
+        return FAIL(SDB_CORRUPT, "%s \"%s\" is corrupt: a stored id is out of range", type->name,
+                    keyspace->name);
+    return status;
+}
+
+static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
+{
+    sdb_db *db = keyspace->db;
+    struct attachment *none = NULL;
+    struct model_entry *entry;
+    uint64_t last_id;
+    void *state;
+
+    TRY(read_last_id(keyspace, type, &last_id));
+    entry = sdb__mem_zalloc(db->allocator, 1, sizeof *entry);
+    state = sdb__mem_zalloc(db->allocator, 1, type->state_size ? type->state_size : 1);
+    if (!entry || !state) {
+        sdb__mem_free(db->allocator, entry);
+        sdb__mem_free(db->allocator, state);
+        return SDB_NOMEM;
+    }
+    entry->attachment = (struct attachment){.dropped = clear_entry, .free = free_entry};
+    entry->model = (struct model){.type = type, .keyspace = keyspace, .allocator = db->allocator,
+                                  .state = state};
+    (void)pthread_mutex_init(&entry->model.lock, NULL);
+    atomic_init(&entry->last_id, last_id);
+    if (!atomic_compare_exchange_strong(&keyspace->attachment, &none, &entry->attachment)) {
+        free_entry(&entry->attachment); /* another thread was first */
+        return SDB_OK;
+    }
+    while (!atomic_compare_exchange_weak(&db->maintenance.attachments, &entry->attachment.next,
+                                         &entry->attachment))
+        continue;
+    return SDB_OK;
+}
+
+sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type,
+                           struct model **out_model)
+{
+    struct model *model;
+
+    TRY(sdb__db_alive(keyspace->db));
+    if (!atomic_load(&keyspace->attachment)) TRY(attach(keyspace, type));
+    model = &entry_of_attachment(atomic_load(&keyspace->attachment))->model;
+    if (model->type != type)
+        return FAIL(SDB_INVALID, "keyspace \"%s\" is in use as a %s, not as a %s", keyspace->name,
+                    model->type->name, type->name);
+    *out_model = model;
+    return SDB_OK;
+}
+
+uint64_t sdb__model_snapshot(const sdb_txn *txn)
+{
+    return txn->snapshot.commit;
+}
+
+bool sdb__model_is_dropped(const struct model *model)
+{
+    return atomic_load(&model->keyspace->dropped) != 0;
+}
+
+uint64_t sdb__model_next_id(struct model *model)
+{
+    return atomic_fetch_add(&entry_of_model(model)->last_id, 1) + 1;
+}
+
+uint64_t sdb__model_current_id(const struct model *model)
+{
+    return atomic_load(&entry_of_model(model)->last_id);
+}
+
+sdb_status sdb__model_scan_ids(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t prefix, uint64_t *id)
+{
+    const sdb_range range = {.prefix = {&prefix, 1}};
+    sdb_cursor *cursor;
+    sdb_status status;
+    sdb_slice key;
+
+    TRY(sdb_cursor_open(txn, keyspace, &range, &cursor));
+    do {
+        status = sdb_cursor_prev(cursor, &key, NULL);
+    } while (status == SDB_OK && key.size < 1 + sizeof *id);
+    if (status == SDB_OK) {
+        const uint64_t found = __builtin_bswap64(get_u64((const uint8_t *)key.data + 1));
+
+        if (found > *id) *id = found;
+    }
+    sdb_cursor_close(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}

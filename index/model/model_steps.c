@@ -1,0 +1,169 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * model_steps.c: running the maintenance steps of models.
+ *
+ * A commit that has scheduled maintenance wakes the database's maintenance thread, which is started
+ * on first use and takes one step of each due model in turn. When the backlog is overdue, the
+ * committing thread runs steps too. That bounds the backlog if the thread is too slow, and if
+ * processes exit before it gets to run.
+ *
+ * A step that fails is not retried until the next commit schedules it. Steps commit without a sync,
+ * because losing one loses no data.
+ */
+#include <inttypes.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/txn_state.h"
+#include "index/model/model_private.h"
+
+enum {
+    /* A wake-up that arrives just as a round ends is lost; this interval catches it. */
+    POLL_INTERVAL_MS = 250,
+    /* A commit that helps may write this many times its own bytes. */
+    WRITE_AMPLIFICATION = 8,
+    /* Steps stop while old versions use more than this fraction of version_bytes. */
+    VERSION_SHARE = 4
+};
+
+static sdb_status step_locked(struct model *model, enum model_backlog *out_backlog)
+{
+    sdb_db *db = model->keyspace->db;
+    sdb_status status;
+    unsigned tracking;
+    sdb_txn *txn;
+
+    *out_backlog = MODEL_IDLE;
+    if (!model->type->step || sdb__model_is_dropped(model)) return SDB_OK;
+    if (atomic_load(&db->versions.bytes) > db->options.version_bytes / VERSION_SHARE)
+        return FAIL(SDB_LIMIT,
+                    "maintenance of %s \"%s\" is postponed, because old versions use over a "
+                    "quarter of version_bytes (%" PRIu64 "): end long-running readers",
+                    model->type->name, model->keyspace->name, db->options.version_bytes);
+    TRY(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    tracking = sdb__model_untracked_begin(txn);
+    status = model->type->step(model, txn, out_backlog);
+    sdb__model_untracked_end(txn, tracking);
+    if (status == SDB_OK) return sdb_txn_commit(txn);
+    sdb_txn_abort(txn);
+    return status;
+}
+
+static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
+{
+    struct maintenance *m = &model->keyspace->db->maintenance;
+    sdb_status status;
+
+    sdb__maintenance_lock(m);
+    atomic_store_explicit(&m->step_thread, thread_self(), memory_order_relaxed);
+    status = step_locked(model, out_backlog);
+    atomic_store_explicit(&m->step_thread, 0, memory_order_relaxed);
+    sdb__maintenance_unlock(m);
+    return status;
+}
+
+sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps)
+{
+    struct attachment *attachment = atomic_load(&keyspace->attachment);
+    enum model_backlog backlog;
+
+    TRY(sdb__db_alive(keyspace->db));
+    if (!attachment) return SDB_OK;
+    do {
+        TRY(run_step(&entry_of_attachment(attachment)->model, &backlog));
+    } while (backlog != MODEL_IDLE && (max_steps == 0 || --max_steps > 0));
+    return backlog == MODEL_IDLE ? SDB_OK : SDB_END;
+}
+
+/* ---- the background thread ---------------------------------------------------------------- */
+
+static sdb_status run_round(void *context, bool woken)
+{
+    sdb_db *db = context;
+    bool worked;
+
+    (void)woken;
+    do {
+        struct attachment *attachment = atomic_load(&db->maintenance.attachments);
+
+        worked = false;
+        for (; attachment && !atomic_load(&db->closing); attachment = attachment->next) {
+            struct model_entry *entry = entry_of_attachment(attachment);
+            enum model_backlog backlog;
+
+            if (!atomic_exchange(&entry->due, false)) continue;
+            worked = true;
+            if (run_step(&entry->model, &backlog) == SDB_OK && backlog != MODEL_IDLE)
+                atomic_store(&entry->due, true);
+        }
+    } while (worked);
+    return SDB_OK;
+}
+
+/* Returns false if there is no background thread. */
+static bool wake_thread(struct model *model)
+{
+    /* Normal priority, because commits may wait for the step lock. */
+    static const struct job job = {"sdb-models", false, POLL_INTERVAL_MS, run_round};
+    sdb_db *db = model->keyspace->db;
+    struct maintenance *m = &db->maintenance;
+    int expected = MAINTENANCE_NOT_STARTED;
+
+    if (!db->has_workers) return false;
+    if (atomic_compare_exchange_strong(&m->worker_state, &expected, MAINTENANCE_STARTED) &&
+        !sdb__worker_start(&m->worker, &job, db)) {
+        atomic_store(&m->worker_state, MAINTENANCE_NOT_STARTED);
+        return false;
+    }
+    atomic_store(&entry_of_model(model)->due, true);
+    sdb__worker_wake(&m->worker);
+    return true;
+}
+
+/* ---- after a commit ----------------------------------------------------------------------- */
+
+struct schedule {
+    struct txn_hook hook;
+    struct model *model;
+    enum model_backlog backlog;
+    uint64_t written_bytes;
+};
+
+static void after_commit(const struct schedule *schedule)
+{
+    const enum model_backlog tolerated = wake_thread(schedule->model) ? MODEL_DUE : MODEL_IDLE;
+    uint64_t steps = 1 + schedule->written_bytes * WRITE_AMPLIFICATION / MODEL_STEP_BYTES;
+    enum model_backlog backlog = schedule->backlog;
+
+    if (MUTANT(commit_never_helps)) return;
+    for (; backlog > tolerated && steps > 0; steps--)
+        if (run_step(schedule->model, &backlog) != SDB_OK) break;
+}
+
+static sdb_status on_txn_event(struct txn_hook *hook, enum txn_event event)
+{
+    struct schedule *schedule = (struct schedule *)hook;
+
+    if (event == TXN_COMMITTED) after_commit(schedule);
+    if (event == TXN_COMMITTED || event == TXN_ABORTED)
+        sdb__mem_free(schedule->model->allocator, schedule);
+    return SDB_OK;
+}
+
+sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn, enum model_backlog backlog)
+{
+    const void *owner = &entry_of_model(model)->due;
+    struct schedule *schedule = (struct schedule *)sdb__txn_hook_find(txn, owner);
+
+    if (backlog == MODEL_IDLE || maintenance_in_step(&txn->db->maintenance)) return SDB_OK;
+    if (!schedule) {
+        schedule = sdb__mem_alloc(model->allocator, sizeof *schedule);
+        if (!schedule) return SDB_NOMEM;
+        *schedule = (struct schedule){.hook = {owner, on_txn_event, NULL}, .model = model};
+        sdb__txn_hook_add(txn, &schedule->hook);
+    }
+    if (backlog > schedule->backlog) schedule->backlog = backlog;
+    schedule->written_bytes = txn->writes.bytes;
+    return SDB_OK;
+}

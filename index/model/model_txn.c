@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * model_txn.c: untracked reads, lock keys and atomic groups of writes.
+ *
+ * A lock key is the deletion of a key that does not exist. It leaves nothing in the tree, but the
+ * version store records it for open snapshots, so conflicts are detected as for any other write.
+ */
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/read/read.h"
+#include "index/model/model.h"
+
+enum { TRACKS_RANGES = 1, TRACKS_KEYS = 2 };
+enum { CHUNK_OVERHEAD = 48 }; /* a key, a slot, and a quarter of the page header and fences */
+
+unsigned sdb__model_untracked_begin(sdb_txn *txn)
+{
+    const unsigned saved =
+        (txn->reads.active ? TRACKS_RANGES : 0u) | (txn->reads.sees ? TRACKS_KEYS : 0u);
+
+    txn->reads.active = txn->reads.sees = false;
+    return saved;
+}
+
+void sdb__model_untracked_end(sdb_txn *txn, unsigned saved)
+{
+    txn->reads.active = saved & TRACKS_RANGES;
+    txn->reads.sees = saved & TRACKS_KEYS;
+}
+
+/* Reads the transaction's own write. SDB_END if it has not written the key. */
+static sdb_status get_own(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, struct buffer *value)
+{
+    struct kv_op op;
+
+    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+    TRY(sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op));
+    if (op.code == OP_MERGE)
+        return FAIL(SDB_INVALID, "a key of the model in keyspace \"%s\" was written by sdb_merge",
+                    keyspace->name);
+    if (op_is_gone(&op, txn_now_ms(txn))) return SDB_NOTFOUND;
+    value->size = 0;
+    return sdb__buffer_append(txn->db->allocator, value, op.value.data, op.value.size);
+}
+
+sdb_status sdb__model_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, struct buffer *value)
+{
+    sdb_status status;
+
+    TRY(sdb__txn_may_read(txn, keyspace));
+    status = get_own(txn, keyspace, key, value);
+    if (status != SDB_END) return status;
+    return sdb__read_committed(keyspace, bytes_of(key), &txn->snapshot, value);
+}
+
+sdb_status sdb__model_get_immutable(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                    struct buffer *value)
+{
+    sdb_status status;
+
+    TRY(sdb__txn_may_read(txn, keyspace));
+    status = sdb__read_committed(keyspace, bytes_of(key), &txn->snapshot, value);
+    if (status == SDB_NOTFOUND) status = get_own(txn, keyspace, key, value);
+    return status == SDB_END ? SDB_NOTFOUND : status;
+}
+
+sdb_status sdb__model_is_committed(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)
+{
+    TRY(sdb__txn_may_read(txn, keyspace));
+    return sdb__read_committed(keyspace, bytes_of(key), &txn->snapshot, NULL);
+}
+
+sdb_status sdb__model_atomic_begin(sdb_txn *txn, uint64_t *out_savepoint)
+{
+    TRY(sdb__db_alive(txn->db));
+    return sdb__writes_mark(&txn->writes, out_savepoint);
+}
+
+sdb_status sdb__model_atomic_end(sdb_txn *txn, uint64_t savepoint, sdb_status status)
+{
+    if (status != SDB_OK) {
+        struct txn_hook *hooks = txn->hooks;
+
+        txn->hooks = NULL;
+        ASIDE(sdb_savepoint_rollback(txn, savepoint));
+        txn->hooks = hooks;
+    }
+    sdb__savepoint_release(txn, savepoint);
+    return status;
+}
+
+size_t sdb__model_chunk_size(const sdb_keyspace *keyspace)
+{
+    return sdb__pager_page_size(keyspace->db->pager) / 4 - CHUNK_OVERHEAD;
+}
+
+void sdb__model_limit_txn_memory(sdb_txn *txn, uint64_t bytes)
+{
+    if (bytes < txn->writes.limit_bytes) txn->writes.limit_bytes = bytes;
+}
+
+sdb_status sdb__model_lock_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)
+{
+    return sdb__del_known(txn, keyspace, key);
+}
+
+void sdb__model_track(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice first, sdb_slice last)
+{
+    if (txn->reads.active)
+        sdb__reads_add(&txn->reads, keyspace->tree.id, bytes_of(first), READ_WITH, bytes_of(last));
+}
