@@ -11,6 +11,7 @@
 
 #include <pthread.h>
 #include <stdbool.h>
+#include <sdb/cache.h>
 #include <sdb/kv.h>
 
 #include "engine/base/mem.h"
@@ -49,6 +50,7 @@ struct model_type {
 /* The shared part of one model in one keyspace. The pointer is valid until sdb_close. */
 struct model {
     const struct model_type *type;
+    sdb_db *db;
     sdb_keyspace *keyspace;
     const sdb_allocator *allocator;
     void *state;
@@ -60,6 +62,13 @@ struct model {
 /* Returns the keyspace's model, creating it on first use. SDB_INVALID if it has another type. */
 SDB_MUST_USE sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type,
                                         struct model **out_model);
+
+/*
+ * Returns the cache that all models of the database share, for decoded data. It has an eighth of
+ * cache_bytes, at least 1 MiB, and lasts until sdb_close. Begin each key with the model's address.
+ * A value is one allocation from model->allocator, which the cache frees.
+ */
+SDB_MUST_USE sdb_status sdb__model_cache(struct model *model, sdb_cache **out_cache);
 
 /* The number of the last commit that the transaction sees, to tell newer snapshots from older. */
 uint64_t sdb__model_snapshot(const sdb_txn *txn);

@@ -10,6 +10,8 @@
 #include "index/kv/core/txn_state.h"
 #include "index/model/model_private.h"
 
+enum { CACHE_SHARE = 8, CACHE_BYTES_MIN = 1024 * 1024 };
+
 static void clear_entry(struct attachment *attachment)
 {
     struct model *model = &entry_of_attachment(attachment)->model;
@@ -64,8 +66,8 @@ static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
         return SDB_NOMEM;
     }
     entry->attachment = (struct attachment){.dropped = clear_entry, .free = free_entry};
-    entry->model = (struct model){.type = type, .keyspace = keyspace, .allocator = db->allocator,
-                                  .state = state};
+    entry->model = (struct model){.type = type, .db = db, .keyspace = keyspace,
+                                  .allocator = db->allocator, .state = state};
     (void)pthread_mutex_init(&entry->model.lock, NULL);
     atomic_init(&entry->last_id, last_id);
     if (!atomic_compare_exchange_strong(&keyspace->attachment, &none, &entry->attachment)) {
@@ -90,6 +92,33 @@ sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct model_type *type
         return FAIL(SDB_INVALID, "keyspace \"%s\" is in use as a %s, not as a %s", keyspace->name,
                     model->type->name, type->name);
     *out_model = model;
+    return SDB_OK;
+}
+
+static void free_cached(void *context, void *value)
+{
+    const sdb_db *db = context;
+
+    sdb__mem_free(db->allocator, value);
+}
+
+sdb_status sdb__model_cache(struct model *model, sdb_cache **out_cache)
+{
+    sdb_cache_options options = SDB_CACHE_OPTIONS_INIT;
+    sdb_db *db = model->db;
+    sdb_cache *created;
+
+    *out_cache = atomic_load(&db->maintenance.cache);
+    if (*out_cache) return SDB_OK;
+    options.bytes = db->options.cache_bytes / CACHE_SHARE;
+    if (options.bytes < CACHE_BYTES_MIN) options.bytes = CACHE_BYTES_MIN;
+    options.drop = free_cached;
+    options.context = db;
+    TRY(sdb_cache_new(db->allocator, &options, &created));
+    if (atomic_compare_exchange_strong(&db->maintenance.cache, out_cache, created))
+        *out_cache = created;
+    else
+        sdb_cache_free(created);
     return SDB_OK;
 }
 

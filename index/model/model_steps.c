@@ -28,7 +28,7 @@ enum {
 
 static sdb_status step_locked(struct model *model, enum model_backlog *out_backlog)
 {
-    sdb_db *db = model->keyspace->db;
+    sdb_db *db = model->db;
     sdb_status status;
     unsigned tracking;
     sdb_txn *txn;
@@ -52,7 +52,7 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
 
 static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
 {
-    struct maintenance *m = &model->keyspace->db->maintenance;
+    struct maintenance *m = &model->db->maintenance;
     sdb_status status;
 
     sdb__maintenance_lock(m);
@@ -106,7 +106,7 @@ static bool wake_thread(struct model *model)
 {
     /* Normal priority, because commits may wait for the step lock. */
     static const struct job job = {"sdb-models", false, POLL_INTERVAL_MS, run_round};
-    sdb_db *db = model->keyspace->db;
+    sdb_db *db = model->db;
     struct maintenance *m = &db->maintenance;
     int expected = MAINTENANCE_NOT_STARTED;
 
@@ -141,7 +141,7 @@ static void after_commit(const struct schedule *schedule)
         if (run_step(schedule->model, &backlog) != SDB_OK) break;
 }
 
-static sdb_status on_txn_event(struct txn_hook *hook, enum txn_event event)
+static sdb_status on_txn_event(struct txn_hook *hook, enum txn_hook_event event)
 {
     struct schedule *schedule = (struct schedule *)hook;
 

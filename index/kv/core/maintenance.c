@@ -26,6 +26,7 @@ void sdb__maintenance_done(struct maintenance *m)
         attachment->free(attachment);
         attachment = next;
     }
+    sdb_cache_free(atomic_load(&m->cache));
     (void)pthread_cond_destroy(&m->cond);
     (void)pthread_mutex_destroy(&m->mutex);
 }

@@ -12,6 +12,8 @@
 #ifndef SDB_INDEX_KV_CORE_MAINTENANCE_H
 #define SDB_INDEX_KV_CORE_MAINTENANCE_H
 
+#include <sdb/cache.h>
+
 #include "engine/base/thread.h"
 #include "index/kv/core/kv_worker.h"
 
@@ -26,6 +28,7 @@ enum { MAINTENANCE_NOT_STARTED, MAINTENANCE_STARTED, MAINTENANCE_STOPPED };
 
 struct maintenance {
     struct attachment *_Atomic attachments; /* only grows until the database is freed */
+    sdb_cache *_Atomic cache;               /* sdb__model_cache, or NULL */
     struct worker worker;
     _Atomic int worker_state;
     _Atomic uintptr_t step_thread; /* thread_self() of the running step, or 0 */
@@ -38,7 +41,7 @@ struct maintenance {
 void sdb__maintenance_init(struct maintenance *m);
 /* Ends the worker after its current step, for good. */
 void sdb__maintenance_stop(struct maintenance *m);
-/* Frees the attachments and the locks. */
+/* Frees the attachments, the cache and the locks. */
 void sdb__maintenance_done(struct maintenance *m);
 
 void sdb__maintenance_lock(struct maintenance *m);

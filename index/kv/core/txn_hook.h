@@ -11,7 +11,7 @@
 
 #include <sdb/kv.h>
 
-enum txn_event {
+enum txn_hook_event {
     TXN_BEFORE_COMMIT,    /* may write; an error aborts the transaction and is the result */
     TXN_BEFORE_SAVEPOINT, /* may write; an error fails sdb_savepoint_set */
     TXN_AFTER_ROLLBACK,   /* to a savepoint */
@@ -22,7 +22,7 @@ enum txn_event {
 struct txn_hook {
     const void *owner; /* the key for sdb__txn_hook_find */
     /* The result counts only for the two BEFORE events. */
-    sdb_status (*notify)(struct txn_hook *hook, enum txn_event event);
+    sdb_status (*notify)(struct txn_hook *hook, enum txn_hook_event event);
     struct txn_hook *next; /* private */
 };
 

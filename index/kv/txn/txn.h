@@ -35,8 +35,8 @@ SDB_MUST_USE sdb_status sdb__txn_may_change(sdb_txn *txn, sdb_keyspace *keyspace
                                             sdb_slice value);
 
 /* Sends a BEFORE event to the hooks, up to the first that fails. */
-SDB_MUST_USE sdb_status sdb__txn_hooks_before(sdb_txn *txn, enum txn_event event);
+SDB_MUST_USE sdb_status sdb__txn_hooks_before(sdb_txn *txn, enum txn_hook_event event);
 /* Sends any other event to a list of hooks. Keeps the thread's error message. */
-void sdb__txn_hooks_after(struct txn_hook *hooks, enum txn_event event);
+void sdb__txn_hooks_after(struct txn_hook *hooks, enum txn_hook_event event);
 
 #endif

@@ -17,14 +17,14 @@ struct txn_hook *sdb__txn_hook_find(const sdb_txn *txn, const void *owner)
     return hook;
 }
 
-sdb_status sdb__txn_hooks_before(sdb_txn *txn, enum txn_event event)
+sdb_status sdb__txn_hooks_before(sdb_txn *txn, enum txn_hook_event event)
 {
     for (struct txn_hook *hook = txn->hooks; hook; hook = hook->next)
         TRY(hook->notify(hook, event));
     return SDB_OK;
 }
 
-void sdb__txn_hooks_after(struct txn_hook *hooks, enum txn_event event)
+void sdb__txn_hooks_after(struct txn_hook *hooks, enum txn_hook_event event)
 {
     while (hooks) {
         struct txn_hook *next = hooks->next;
