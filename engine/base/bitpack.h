@@ -75,7 +75,8 @@ size_t sdb__bitpack_patched_size(const uint8_t *from, const uint8_t *end, size_t
 /* The width of the largest value in a patched block whose size is not 0. */
 static inline unsigned bitpack_patched_width(const uint8_t *from)
 {
-    return from[0] < BITPACK_HAS_OUTLIERS ? from[0] : from[0] - BITPACK_HAS_OUTLIERS + from[2];
+    return from[0] % (unsigned)BITPACK_HAS_OUTLIERS +
+           (from[0] & BITPACK_HAS_OUTLIERS ? from[2] : 0u);
 }
 /* Decodes a patched block and adds `base` to each value. Returns its size, or 0 likewise. */
 size_t sdb__bitpack_patched_get(const uint8_t *from, const uint8_t *end, size_t count,

@@ -81,6 +81,8 @@ bool sdb__model_is_dropped(const struct model *model);
  * opened, whether or not their transactions committed.
  */
 uint64_t sdb__model_next_id(struct model *model);
+/* Keeps `id` and all below from being returned. For data that was copied in by other means. */
+void sdb__model_reserve_id(struct model *model, uint64_t id);
 /* The highest id that is stored or was returned. */
 uint64_t sdb__model_current_id(const struct model *model);
 
@@ -106,6 +108,9 @@ SDB_MUST_USE sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn,
 SDB_MUST_USE sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps);
 
 /* ---- writing ------------------------------------------------------------------------------ */
+
+/* SDB_OK if the transaction can both read and write the model's keyspace. */
+SDB_MUST_USE sdb_status sdb__model_may_write(const struct model *model, sdb_txn *txn);
 
 /*
  * Makes a group of writes atomic, with a savepoint that sends no hook events. The second call

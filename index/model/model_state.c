@@ -137,6 +137,14 @@ uint64_t sdb__model_next_id(struct model *model)
     return atomic_fetch_add(&entry_of_model(model)->last_id, 1) + 1;
 }
 
+void sdb__model_reserve_id(struct model *model, uint64_t id)
+{
+    _Atomic uint64_t *last_id = &entry_of_model(model)->last_id;
+    uint64_t last = atomic_load(last_id);
+
+    while (last < id && !atomic_compare_exchange_weak(last_id, &last, id)) continue;
+}
+
 uint64_t sdb__model_current_id(const struct model *model)
 {
     return atomic_load(&entry_of_model(model)->last_id);

@@ -7,7 +7,7 @@
  */
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
-#include "index/kv/read/read.h"
+#include "index/kv/txn/txn.h"
 #include "index/model/model.h"
 
 enum { TRACKS_RANGES = 1, TRACKS_KEYS = 2 };
@@ -68,6 +68,14 @@ sdb_status sdb__model_is_committed(sdb_txn *txn, sdb_keyspace *keyspace, sdb_sli
 {
     TRY(sdb__txn_may_read(txn, keyspace));
     return sdb__read_committed(keyspace, bytes_of(key), &txn->snapshot, NULL);
+}
+
+sdb_status sdb__model_may_write(const struct model *model, sdb_txn *txn)
+{
+    const sdb_slice none = {NULL, 0};
+
+    TRY(sdb__txn_may_change(txn, model->keyspace, none, none));
+    return sdb__txn_may_read(txn, model->keyspace);
 }
 
 sdb_status sdb__model_atomic_begin(sdb_txn *txn, uint64_t *out_savepoint)
