@@ -28,7 +28,7 @@ sdb_status sdb__st_relate(struct geo_call *c, struct value *out)
     for (unsigned i = 0; i < 9 && is_pattern; i++) {
         int wanted = ascii_to_upper(pattern->data[i]);
 
-        is_pattern = memchr("TF*012", wanted, 6) != NULL;
+        is_pattern = wanted && strchr("TF*012", wanted);
         matches &= wanted == '*' || wanted == matrix[i] || (wanted == 'T' && matrix[i] != 'F');
     }
     if (!is_pattern)

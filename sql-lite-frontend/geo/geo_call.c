@@ -197,10 +197,9 @@ static sdb_status look_up(struct geo_cache *cache, const struct run *run, const 
 
 /* Converts argument `index`, which is not NULL and serves `rows` rows. */
 static sdb_status convert(const struct geo_function *f, struct geo_call *c, unsigned index,
-                          unsigned rows)
+                          const struct value *v, unsigned rows)
 {
     struct geo_cache *cache = (struct geo_cache *)c->run->geo_cache;
-    const struct value *v = c->args[index];
     bool is_repeated = rows >= BATCH_ROWS_MIN;
 
     cache->in_use[index] = NULL;
@@ -232,8 +231,8 @@ static sdb_status call_body(const struct geo_function *f, struct geo_call *c, un
     *out = value_null();
     for (unsigned i = 0; i < c->count; i++)
         if (c->args[i]->type == VALUE_NULL) return SDB_OK;
-    for (unsigned i = 0; i < f->geometries && i < 2; i++) {
-        if (shared[i]) TRY(convert(f, c, i, shared[i]));
+    for (unsigned i = 0; i < f->geometries && i < c->count && i < 2; i++) {
+        if (shared[i]) TRY(convert(f, c, i, c->args[i], shared[i]));
         if (shared[i] > 1) shared[i] = 0;
         bytes += c->g[i].size;
     }

@@ -238,9 +238,10 @@ static sdb_status search_nodes(const struct search *s, uint32_t a_index, uint32_
         double distance;
         uint32_t index;
     } order[FANOUT];
+    uint32_t count = parent->count;
 
     if (a_is_leaf && b_is_leaf) return search_leaves(s, a, b);
-    for (uint32_t i = 0; i < parent->count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         double distance = node_distance(&nodes[parent->first + i], split_a ? b : a);
         uint32_t at = i;
 
@@ -248,7 +249,7 @@ static sdb_status search_nodes(const struct search *s, uint32_t a_index, uint32_
         order[at].distance = distance;
         order[at].index = parent->first + i;
     }
-    for (uint32_t i = 0; i < parent->count; i++) {
+    for (uint32_t i = 0; i < count; i++) {
         if (s->best->distance <= s->enough || order[i].distance >= s->best->distance) break;
         TRY(search_nodes(s, split_a ? order[i].index : a_index,
                          split_a ? b_index : order[i].index));

@@ -123,9 +123,9 @@ sdb_status sdb__geohash_parse(const void *text, size_t size, struct geohash *out
     if (size > GEOHASH_MAX)
         return FAIL(SDB_LIMIT, "a geohash has at most %d characters", GEOHASH_MAX);
     for (unsigned i = 0; i < size; i++) {
-        const char *digit = memchr(alphabet, ascii_to_lower(((const uint8_t *)text)[i]), 32);
+        const char *digit = strchr(alphabet, ascii_to_lower(((const uint8_t *)text)[i]));
 
-        if (!digit)
+        if (!digit || !*digit)
             return FAIL(SDB_INVALID, "invalid geohash at position %u: expected a digit, or a "
                         "letter other than a, i, l and o", i + 1);
         for (unsigned bit = 0; bit < 5; bit++) {

@@ -136,9 +136,11 @@ static sdb_status open_context(struct geo_env *env)
 
     if (env->geos) return SDB_OK;
     (void)pthread_once(&once, load_library);
-    if (!geos.is_loaded)
-        return FAIL(SDB_INVALID, "this operation needs the GEOS library; install the package "
-                    "libgeos-c1v5 (Debian, Ubuntu) or geos (%s)", geos.problem);
+    if (!geos.is_loaded) {
+        (void)FAIL(SDB_INVALID, "this operation needs the GEOS library; install the package "
+                   "libgeos-c1v5 on Debian, or geos elsewhere (%s)", geos.problem);
+        return SDB_INVALID;
+    }
     c = env->geos = sdb__mem_zalloc(env->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;
     c->handle = geos.GEOS_init_r();
@@ -149,7 +151,8 @@ static sdb_status open_context(struct geo_env *env)
     }
     if (c->reader && c->writer) return SDB_OK;
     sdb__geo_env_done(env);
-    return FAIL(SDB_NOMEM, "out of memory while starting GEOS");
+    (void)FAIL(SDB_NOMEM, "out of memory while starting GEOS");
+    return SDB_NOMEM;
 }
 
 static sdb_status failure(const struct geos_context *c)
@@ -371,6 +374,12 @@ sdb_status sdb__geos_build(struct geo_env *env, enum geo_operation operation,
     if (ordinates & GEO_HAS_M)
         return FAIL(SDB_INVALID, "this operation cannot keep M ordinates; remove them with "
                     "ST_Force2D()");
+    if (operation == GEO_UNARY_UNION && geo_is_empty(a)) { /* GEOS would forget its type */
+        struct geo_writer w = geo_writer_begin(env->allocator, out);
+
+        (void)sdb__wkb_copy(&w, a->wkb, &(struct wkb_format){.srid = a->srid});
+        return w.status;
+    }
     TRY(perform(env, &r));
     status = take_result(env, r.result, ordinates != 0, a->srid || !b ? a->srid : b->srid, out);
     geos.GEOSGeom_destroy_r(env->geos->handle, r.result);
