@@ -15,7 +15,8 @@
 #include "engine/base/mem.h"
 #include "index/inverted/analysis/tokenizer.h"
 
-#define TEXT_QUERY_DEPTH_MAX 256     /* levels of the tree, and nested parentheses */
+#define TEXT_QUERY_DEPTH_MAX 256     /* levels of the tree */
+#define TEXT_QUERY_NESTING_MAX 100   /* nested parentheses; each takes about 600 bytes of stack */
 #define TEXT_QUERY_TERMS_MAX 65536u  /* terms, and phrases, of one parsed query */
 #define TEXT_QUERY_EDITS_MAX 2u      /* edit distance of a fuzzy term */
 #define TEXT_QUERY_NEAR_DEFAULT 10u

@@ -323,7 +323,9 @@ static sdb_status parse_operator(struct query_parser *parser, int level, struct 
 
 static sdb_status parse_parentheses(struct query_parser *parser, struct query_node **out)
 {
-    if (++parser->depth > TEXT_QUERY_DEPTH_MAX) return TEXT_QUERY_TOO_DEEP();
+    if (++parser->depth > TEXT_QUERY_NESTING_MAX)
+        return FAIL(SDB_LIMIT, "fts5: parser stack overflow (maximum %d nested parentheses)",
+                    TEXT_QUERY_NESTING_MAX);
     TRY(advance(parser));
     TRY(parse_operator(parser, 0, out));
     parser->depth--;

@@ -271,10 +271,13 @@ static void capture(const Fts5ExtensionApi *api, Fts5Context *row, sqlite3_conte
     }
 }
 
-/* Appends a valid query. */
+/*
+ * Appends a valid query. No single filter excludes every column, since SQLite 3.40 then evaluates
+ * an enclosing NOT wrongly.
+ */
 static void append_query(struct buffer *out, unsigned depth)
 {
-    static const char *const filters[] = {"", "", "", "", "x:", "{y Z} : ", "-y:", "-{x y z}:"};
+    static const char *const filters[] = {"", "", "", "", "x:", "{y Z} : ", "-y:", "-{x y}:"};
     static const char *const phrases[] = {"a",         "b",       "c",         "ab",
                                           "a*",        "\"a b\"", "b + c",     "\"\"",
                                           "\"b a\" *", "x",       "a* + \"\"", "a + \".\"*"};
@@ -473,7 +476,7 @@ START_TEST(highlights_and_snippets_are_those_of_fts5)
                                          TEXT_QUERY_DETAIL_FULL, TEXT_SYNTAX_FTS5};
     struct text_highlight highlight = {
         &sdb__mem_default, options.tokenizer, NULL, captured.instances, 0, "[", "]", false};
-    unsigned rounds = suite_count(500, 30000), compared = 0, corrupt = 0;
+    unsigned rounds = suite_count(500, 30000), compared = 0;
     struct buffer text = {0};
     sqlite3_stmt *select;
 
@@ -488,6 +491,10 @@ START_TEST(highlights_and_snippets_are_those_of_fts5)
 
         text.size = 0;
         append_query(&text, random_below(3));
+        /* For a NEAR below an OR or NOT, SQLite 3.40 can report the instances of another row. */
+        if (strstr(buffer_text(&text), "NEAR") &&
+            (strstr(buffer_text(&text), " OR ") || strstr(buffer_text(&text), " NOT ")))
+            continue;
         ASSERT_OK(sdb__text_query_parse(&options, buffer_text(&text), text.size, &query, NULL));
         highlight.query = query;
         sqlite3_bind_text(select, 1, buffer_text(&text), -1, SQLITE_TRANSIENT);
@@ -495,12 +502,10 @@ START_TEST(highlights_and_snippets_are_those_of_fts5)
         sqlite3_bind_int(select, 3, max_tokens);
         for (; sqlite3_step(select) == SQLITE_ROW; compared++)
             compare_row(&highlight, select, buffer_text(&text), column, max_tokens);
-        /* SQLite 3.40 reports corruption for a few valid queries with a NEAR below an OR. */
-        corrupt += sqlite3_reset(select) != SQLITE_OK;
+        ck_assert_msg(sqlite3_reset(select) == SQLITE_OK, "%s: %s", text.data, sqlite3_errmsg(db));
         sdb__text_query_free(query);
     }
     ck_assert_uint_gt(compared, rounds);
-    ck_assert_uint_lt(corrupt, rounds / 20);
     sqlite3_finalize(select);
     sdb__tokenizer_free(options.tokenizer);
     sdb__buffer_done(&sdb__mem_default, &text);

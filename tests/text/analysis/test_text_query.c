@@ -220,8 +220,9 @@ START_TEST(depth_and_size_are_limited)
     ck_assert_uint_eq(query->phrase_count, TEXT_QUERY_DEPTH_MAX + 1);
     sdb__text_query_free(query);
     assert_error(repeat("a NOT ", 257, "b", ""), SDB_LIMIT, 257 * 6 + 1, too_deep);
-    ASSERT_TREE(repeat("(", TEXT_QUERY_DEPTH_MAX, "a", ")"), "a");
-    assert_error(repeat("(", 100000, "a", ")"), SDB_LIMIT, 256, too_deep);
+    ASSERT_TREE(repeat("(", TEXT_QUERY_NESTING_MAX, "a", ")"), "a");
+    assert_error(repeat("(", 100000, "a", ")"), SDB_LIMIT, 100,
+                 "fts5: parser stack overflow (maximum 100 nested parentheses)");
     query = parse(repeat("a OR ", TEXT_QUERY_TERMS_MAX - 1, "b", ""));
     ck_assert_uint_eq(query->root->child_count, TEXT_QUERY_TERMS_MAX);
     ck_assert_int_eq(sdb__text_query_and(&query, parse("a")), SDB_LIMIT);
