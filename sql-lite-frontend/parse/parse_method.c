@@ -38,6 +38,9 @@ int sdb__parse_skip_arguments(struct parse *p)
     for (size_t depth = 1; depth;) {
         const int code = read_token(&p->at, p->end, &p->last);
 
+        if (code == TOKEN_END || code == TK_SEMI)
+            sdb__parse_fail(p, SDB_INVALID, (uint32_t)(start - p->text),
+                            "incomplete input; this parenthesis is not closed");
         if (code == TOKEN_END || code == TOKEN_WRONG || code == TK_SEMI) return code;
         if (code == TK_LP) depth++;
         if (code == TK_RP) depth--;

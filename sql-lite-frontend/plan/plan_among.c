@@ -284,11 +284,21 @@ static struct expr *as_list(struct from *f, const struct term *term, double cost
     return x;
 }
 
+/* Is it IN on a hidden column of a virtual table? That needs each value as an argument. */
+static bool lists_arguments(const struct from *f, const struct term *term)
+{
+    const struct source *source = term->expr->kind == EXPR_IN ? table_of(f, term) : NULL;
+    const int column = source ? sdb__from_column(term->expr->left, source) : ROWID;
+
+    return column >= 0 && source->table->columns[column].is_hidden;
+}
+
 double sdb__from_try_lists(struct from *f, double cost)
 {
     unsigned terms = f->term_count;
 
-    for (unsigned t = 0; t < terms && cost > WORTH && f->last_right < 0; t++) {
+    for (unsigned t = 0; t < terms && f->last_right < 0; t++) {
+        const bool is_needed = lists_arguments(f, &f->terms[t]);
         unsigned count = f->count, term_count = f->term_count;
         struct choice *own = f->own;
         uint8_t order[SOURCES_MOST];
@@ -296,13 +306,14 @@ double sdb__from_try_lists(struct from *f, double cost)
         struct expr *list;
 
         if (count == SOURCES_MOST || count - f->named == AMONG_MOST) break;
-        list = f->terms[t].done ? NULL : as_list(f, &f->terms[t], cost, &rows);
+        if (f->terms[t].done || (cost <= WORTH && !is_needed)) continue;
+        list = as_list(f, &f->terms[t], cost, &rows);
         if (!list) continue;
         memcpy(order, f->order, sizeof order);
         f->terms[t].done = f->terms[t].expr->left->kind != EXPR_ROW; /* the list says all of it */
         if (!add_source(f, list, rows)) return cost;
         with = sdb__from_order_joins(f);
-        if (with >= 0 && with < cost) {
+        if (with >= 0 && (with < cost || is_needed)) {
             cost = with;
             continue;
         }
