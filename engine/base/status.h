@@ -13,7 +13,11 @@
 #include <stdbool.h>
 #include <sdb/status.h>
 
+#ifdef __clang_analyzer__ /* which cannot see that the call returns its first argument */
+#define FAIL(status, ...) ((void)sdb__status_fail((status), __VA_ARGS__), (sdb_status)(status))
+#else
 #define FAIL(status, ...) sdb__status_fail((status), __VA_ARGS__)
+#endif
 
 #define TRY(call)                                                                                  \
     do {                                                                                           \

@@ -204,6 +204,8 @@ void sdb__params_done(struct sdb_stmt *stmt);
 SDB_MUST_USE sdb_status sdb__stmt_bind(struct sdb_stmt *stmt, unsigned number, struct value value);
 /* Reads the rest of a SELECT's rows, and keeps them: its transaction ends. */
 SDB_MUST_USE sdb_status sdb__stmt_keep(struct sdb_stmt *stmt);
+/* Runs a statement that has begun to its end, and replaces its rows with the measured plan. */
+SDB_MUST_USE sdb_status sdb__stmt_measure(struct sdb_stmt *s);
 /* Ends what a statement is doing (stmt.c). */
 void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken);
 /* SDB_READONLY while PRAGMA query_only is on. */

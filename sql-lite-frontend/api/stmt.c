@@ -572,45 +572,6 @@ static sdb_status run_attachment(struct sdb_stmt *s)
     return status;
 }
 
-static sdb_status keep_json(struct sdb_stmt *s)
-{
-    const char *json = sdb__explain_json(&s->planner, true);
-    struct value v;
-
-    if (!json) return s->parse.status;
-    v = value_text(json, strlen(json));
-    return sdb__rowset_copy(&s->returned.rows, &s->run, &v);
-}
-
-static sdb_status keep_lines(struct sdb_stmt *s)
-{
-    unsigned count;
-    const struct plan_line *lines = sdb__explain(&s->planner, true, &count);
-
-    if (!lines) return s->parse.status;
-    for (unsigned i = 0; i < count; i++) {
-        const struct value row[PLAN_WIDTH] = {value_int(i + 1), value_int(lines[i].parent),
-                                              value_int(0),
-                                              value_text(lines[i].text, strlen(lines[i].text))};
-
-        TRY(sdb__rowset_copy(&s->returned.rows, &s->run, row));
-    }
-    return SDB_OK;
-}
-
-/* Runs to the end what has begun, and tells what each part of the plan did. */
-static sdb_status tell_measures(struct sdb_stmt *s)
-{
-    sdb_status status = SDB_END;
-
-    while (s->rows && (status = op_next(s->rows, ROWS)) == SDB_OK) continue;
-    if (status != SDB_END) return status;
-    sdb__rowlist_done(&s->returned, &s->run);
-    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
-    s->kept = true;
-    return s->parse.statement->in_json ? keep_json(s) : keep_lines(s);
-}
-
 /* Begins to run: SDB_OK: there may be rows. */
 static sdb_status begin(struct sdb_stmt *s)
 {
@@ -678,7 +639,7 @@ static sdb_status step(struct sdb_stmt *s)
 {
     if (s->state == STMT_READY) {
         TRY(begin(s));
-        if (s->parse.statement->analyze) TRY(tell_measures(s));
+        if (s->parse.statement->analyze) TRY(sdb__stmt_measure(s));
         s->state = STMT_ROWS;
     }
     TRY(next_row(s));

@@ -41,7 +41,7 @@ struct instance {
     const char *table;
     const char *const *keys;
     unsigned key_count;
-    /* 1 + method->extra_keyspaces of them. SQL creates and drops them. An eponymous table has none. */
+    /* 1 + method->extra_keyspaces, which SQL creates and drops. An eponymous table has none. */
     sdb_keyspace *keyspaces[METHOD_KEYSPACES_MAX];
     /* The write transaction, from the first write until it ends; otherwise NULL. */
     sdb_txn *txn;
@@ -110,7 +110,7 @@ struct method_path {
     unsigned sorted;     /* rows come in the order of so many leading `orders` */
     double rows;         /* for each scan */
     double cost;         /* reading a row in sequence costs 1, a search 10; without row fetches */
-    const void *data;    /* in `arena`; it must not point into the instance, which may be reopened */
+    const void *data;    /* in `arena`; not pointing into the instance, which may be reopened */
     const char *description; /* for EXPLAIN; may be NULL */
 };
 
@@ -131,7 +131,7 @@ struct method_batch {
     unsigned count; /* 0 on entry */
     int64_t *rowids;
     bool needs_rowids;            /* if not, they may be left unset */
-    struct value *const *columns; /* by column; NULL: not needed, as the keys of an index never are */
+    struct value *const *columns; /* by column; NULL: not needed. The keys of an index never are. */
     struct arena *texts;          /* for text and blobs, which must last until the next call */
 };
 
@@ -163,7 +163,7 @@ struct method_change {
     uint8_t conflict; /* enum conflict: the OR clause; the method may change it to ABORT */
     /* A WITHOUT ROWID table has the first column of its primary key in these. */
     struct value old_rowid; /* update and delete */
-    struct value rowid;     /* insert and update, as given. If NULL, a table sets it to its choice. */
+    struct value rowid;     /* insert and update, as given. If it is NULL, a table chooses one. */
     const struct value *values;
     const bool *assigned; /* update: by column, whether SET names it */
     bool keeps_last_rowid; /* set by the method: this INSERT was a command, and added no row */
@@ -193,8 +193,8 @@ struct method {
     unsigned extra_keyspaces;
 
     /*
-     * Checks the arguments, sets `self` and calls sdb__method_declare. `is_new`: this is CREATE, and
-     * instance->txn is set. After a failure, `close` is not called.
+     * Checks the arguments, sets `self` and calls sdb__method_declare. `is_new`: this is CREATE,
+     * and instance->txn is set. After a failure, `close` is not called.
      */
     sdb_status (*open)(struct instance *instance, bool is_new);
     void (*close)(struct instance *instance);
@@ -219,11 +219,12 @@ struct method {
     /*
      * Overloads a scalar function whose first argument is one of the columns; for match, like, glob
      * and regexp it is the second. `name` is in lower case. Returns NULL, or an identifier that is
-     * static or lies in `arena`. A term that the path does not make exact is evaluated this way, too.
+     * static or lies in `arena`. A term that the path does not make exact is also evaluated so.
      */
     const void *(*find_function)(struct instance *instance, const char *name, unsigned count,
                                  int column, struct arena *arena);
-    sdb_status (*call)(struct instance *instance, const struct method_call *call, struct value *out);
+    sdb_status (*call)(struct instance *instance, const struct method_call *call,
+                       struct value *out);
     void (*free_call_state)(struct instance *instance, void *state);
 
     /*
@@ -241,10 +242,10 @@ struct method {
      * For a method that buffers writes. These are called only while instance->txn is set.
      *   flush             writes the buffer to the transaction: before a commit, a savepoint, a
      *                     nested statement that writes, a definition, and a read
-     *   mark              a statement is about to write, after a storage savepoint. It must be O(1).
+     *   mark              a statement is about to write, after a storage savepoint. Must be O(1).
      *                     There is at most one mark.
-     *   rollback_to_mark  storage is back at that savepoint. The buffer must again hold what it held
-     *                     at the mark, even if it was flushed since. The mark ends.
+     *   rollback_to_mark  storage is back at that savepoint. The buffer must again hold what it
+     *                     held at the mark, even if it was flushed since. The mark ends.
      *   release           the mark ends, and the writes stay
      *   discard           drops the buffer and all that is cached from this transaction: after a
      *                     rollback to a point where it was flushed, and when the transaction has
@@ -256,8 +257,8 @@ struct method {
     void (*release)(struct instance *instance);
     void (*discard)(struct instance *instance);
     /*
-     * Tells a method of the transactions in which it writes. `level` numbers savepoints from 0. Only
-     * TXN_BEGIN, TXN_SYNC and TXN_SAVEPOINT may fail. TXN_COMMIT follows the commit of the storage.
+     * Tells a method of the transactions in which it writes. `level` numbers savepoints from 0.
+     * Only TXN_BEGIN, TXN_SYNC and TXN_SAVEPOINT may fail. TXN_COMMIT follows the storage commit.
      */
     sdb_status (*on_txn)(struct instance *instance, enum txn_event event, unsigned level);
 };
@@ -270,14 +271,14 @@ struct method {
  */
 SDB_MUST_USE sdb_status sdb__method_declare(struct instance *instance, const char *text);
 
-/* The keys of an index for one row, valid until the next call. SDB_NOTFOUND: there is no such row. */
+/* The keys of an index for one row, valid until the next call. SDB_NOTFOUND: it has no entry. */
 SDB_MUST_USE sdb_status sdb__method_read_keys(struct instance *instance, struct run *run,
                                               int64_t rowid, const struct value **out_keys);
 
 /*
- * Queries of other tables. The statement is the caller's, and may be kept until `close`: bind, read,
- * reset and free it with sdb/sql.h. sdb__method_step reads in the transactions of `run`; reset the
- * statement before that run ends. Nesting beyond METHOD_DEPTH_MAX is SDB_LIMIT.
+ * Queries of other tables. The statement is the caller's, and may be kept until `close`: bind,
+ * read, reset and free it with sdb/sql.h. sdb__method_step reads in the transactions of `run`;
+ * reset the statement before that run ends. Nesting beyond METHOD_DEPTH_MAX is SDB_LIMIT.
  */
 enum { METHOD_DEPTH_MAX = 8 };
 SDB_MUST_USE sdb_status sdb__method_prepare(struct instance *instance, const char *text,
@@ -295,9 +296,9 @@ SDB_MUST_USE sdb_status sdb__method_use(struct run *run, const char *schema, con
 void sdb__method_unuse(struct instance *instance);
 
 /*
- * Adds a method to a connection. It hides a built-in one of the same name and kind, and replaces one
- * that was added before. `release` is called when nothing needs the method any more, also if this
- * fails.
+ * Adds a method to a connection. It hides a built-in one of the same name and kind, and replaces
+ * one that was added before. `release` is called when nothing needs the method any more, also if
+ * this fails.
  */
 SDB_MUST_USE sdb_status sdb__method_register(struct sdb_sql *sql, const struct method *method,
                                              void (*release)(const struct method *method));

@@ -428,7 +428,8 @@ unsigned sdb__method_order(const struct from *f, const struct select *core, unsi
 
     if (table->spec) return try_order(f, core, i, NULL, c);
     for (struct index *index = table->indexes; index && !sorted; index = index->next)
-        if (index->spec && sdb__from_has_rows(f, i, index)) sorted = try_order(f, core, i, index, c);
+        if (index->spec && sdb__from_has_rows(f, i, index))
+            sorted = try_order(f, core, i, index, c);
     return sorted;
 }
 

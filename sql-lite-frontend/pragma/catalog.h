@@ -44,4 +44,10 @@ const char *sdb__pragma_name(int64_t number);
 const struct fact *sdb__catalog_view(struct parse *p, const struct schema *schema,
                                      const struct table *view, unsigned *out_count);
 
+/* The argument of a PRAGMA as text; "" if it has none. */
+const char *sdb__catalog_argument(const struct statement *pragma);
+/* The query for one of the …_check pragmas. `table` "" and `place` NULL mean all. */
+struct select *sdb__catalog_check_query(struct parse *p, const struct schema *schema,
+                                        const char *pragma, const char *place, const char *table);
+
 #endif

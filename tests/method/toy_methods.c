@@ -33,7 +33,8 @@ struct toy_cursor {
 static sdb_status toy_open(struct instance *instance, bool is_new)
 {
     (void)is_new;
-    if (instance->arg_count) return FAIL(SDB_INVALID, "unexpected argument [%s]", instance->args[0]);
+    if (instance->arg_count)
+        return FAIL(SDB_INVALID, "unexpected argument [%s]", instance->args[0]);
     TRY(sdb__method_declare(instance, instance->method->is_index
                                           ? "CREATE TABLE x(tens)"
                                           : "CREATE TABLE x(v INTEGER, scale HIDDEN)"));
@@ -147,7 +148,8 @@ static void toy_close_cursor(void *cursor)
     sdb__mem_free(c->instance->allocator, c);
 }
 
-static sdb_status toy_start(struct instance *instance, const struct method_scan *scan, void **cursor)
+static sdb_status toy_start(struct instance *instance, const struct method_scan *scan,
+                            void **cursor)
 {
     const struct method_path *path = scan->path;
     struct toy_cursor *c;
