@@ -520,7 +520,10 @@ static void plan_standards(struct resolver *r, struct changer *c, struct select 
 
 static void refuse_target(struct resolver *r, const struct source *target)
 {
-    if (sdb__catalog_of(DATABASE_ANY, target->name) == DATABASE_ANY)
+    if (target->table)
+        sdb__parse_fail(r->p, SDB_INVALID, target->at, "table %s may not be modified",
+                        target->name);
+    else if (sdb__catalog_of(DATABASE_ANY, target->name) == DATABASE_ANY)
         sdb__parse_fail(r->p, SDB_INVALID, target->at,
                         "cannot modify %s because it is a view", target->name);
     else
@@ -563,7 +566,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         change->table->table = shape_of(planner, r, change, (enum statement_kind)c->kind);
         c->is_view = change->table->table != NULL;
     }
-    if (!change->table->table) {
+    if (!change->table->table || change->table->table->is_readonly) {
         refuse_target(r, change->table);
         return NULL;
     }

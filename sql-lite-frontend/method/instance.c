@@ -435,6 +435,7 @@ sdb_status sdb__method_connect(const struct schema *schema, struct arena *arena,
         table->key_count = declared->key_count;
         table->key_number = declared->key_number;
         table->computes_hidden = o->instance.method->computes_hidden;
+        table->is_readonly = !o->instance.method->write;
         table->is_direct_only = o->instance.is_direct_only;
         table->sql = schema->sql;
     }

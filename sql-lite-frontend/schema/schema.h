@@ -151,7 +151,7 @@ struct table {
     /* A virtual table has a `spec`. It has no columns until sdb__method_connect sets `sql`. */
     const struct method_spec *spec;
     struct sdb_sql *sql;
-    bool computes_hidden, is_direct_only; /* as in method/method.h */
+    bool computes_hidden, is_direct_only, is_readonly; /* as its method says */
 };
 
 extern const struct table_method sdb__row_tables, sdb__virtual_tables;
