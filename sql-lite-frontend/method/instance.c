@@ -399,6 +399,10 @@ sdb_status sdb__method_declare(struct instance *instance, const char *text)
     struct table *table = NULL;
     sdb_status status = read_declaration(&arena, text, &table);
 
+    if (status == SDB_OK && table && table->without_rowid && table->key_count != 1 &&
+        instance->method->write)
+        status = FAIL(SDB_INVALID, "a writable WITHOUT ROWID virtual table needs a primary key "
+                      "of one column");
     if (status == SDB_OK && table) {
         instance->column_count = table->column_count;
         instance->without_rowid = table->without_rowid;
