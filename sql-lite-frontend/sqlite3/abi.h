@@ -39,6 +39,7 @@ enum {
     SQLITE_CONSTRAINT_COMMITHOOK = SQLITE_CONSTRAINT | 2 << 8,
     SQLITE_CONSTRAINT_FOREIGNKEY = SQLITE_CONSTRAINT | 3 << 8,
     SQLITE_CONSTRAINT_NOTNULL = SQLITE_CONSTRAINT | 5 << 8,
+    SQLITE_CONSTRAINT_PRIMARYKEY = SQLITE_CONSTRAINT | 6 << 8,
     SQLITE_CONSTRAINT_TRIGGER = SQLITE_CONSTRAINT | 7 << 8,
     SQLITE_CONSTRAINT_UNIQUE = SQLITE_CONSTRAINT | 8 << 8,
     SQLITE_CONSTRAINT_DATATYPE = SQLITE_CONSTRAINT | 12 << 8,
@@ -111,9 +112,6 @@ ABI int sqlite3_table_column_metadata(sqlite3 *db, const char *schema, const cha
                                       const char **collation, int *not_null, int *key,
                                       int *counts);
 ABI int sqlite3_load_extension(sqlite3 *db, const char *file, const char *entry, char **error);
-ABI int sqlite3_create_module_v2(sqlite3 *db, const char *name, const void *module, void *context,
-                                 sqlite3_free_fn done);
-ABI int sqlite3_declare_vtab(sqlite3 *db, const char *text);
 ABI const char *sqlite3_db_filename(sqlite3 *db, const char *schema);
 ABI const char *sqlite3_db_name(sqlite3 *db, int number);
 ABI const char *sqlite3_uri_key(const char *name, int number);

@@ -9,7 +9,7 @@
  *   I2 of the connections of a database one writes at a time (shim_txn.c), so that no COMMIT meets
  *   another's change: programs do not expect that.
  * Costs: beside sdb_stmt_step some 30 ns for a step; text is copied once, for its NUL.
- * Absent: own collations in indexes, virtual tables, extensions in files. docs/compatibility.md.
+ * Absent: own collations in indexes, extensions in files. docs/compatibility.md.
  */
 #ifndef SDB_SQLITE3_SHIM_H
 #define SDB_SQLITE3_SHIM_H
@@ -23,6 +23,7 @@
 #include <sys/types.h>
 #include <sdb/function.h>
 #include <sdb/hook.h>
+#include <sdb/module.h>
 
 #include "sql-lite-frontend/sqlite3/abi.h"
 
@@ -68,6 +69,22 @@ struct sqlite3_value {
     double real;
     size_t size;
     struct shim_text text, wide; /* a copy always has the first; else once they were asked for */
+    bool is_unchanged; /* an argument of xUpdate for a column that SET does not name */
+};
+
+/* The arguments of a call, in the form that SQLite's callbacks take. */
+enum { ARGS_ON_STACK = 32 };
+struct shim_args {
+    unsigned count;
+    sqlite3_value **pointers, *values; /* the arrays below, or allocated */
+    sqlite3_value *few_pointers[ARGS_ON_STACK], few_values[ARGS_ON_STACK];
+};
+
+struct sqlite3_context {
+    sdb_call *call;
+    sqlite3 *db;
+    void *user_data;
+    sdb_status status;
 };
 
 struct sqlite3 {
@@ -111,6 +128,10 @@ struct sqlite3 {
     void *needed_context;
     struct shim_collation *collations;
     struct program *functions; /* that the program has defined (shim_function.c) */
+    struct shim_module *modules;   /* that the program has registered (shim_module.c) */
+    struct shim_vtab *connecting;  /* the table whose xCreate or xConnect is running */
+    unsigned module_calls;         /* nested callbacks of virtual tables that are running */
+    int on_conflict;               /* for sqlite3_vtab_on_conflict, during xUpdate */
     sqlite3 *principal;    /* of a private connection: the program's connection that it works for */
     bool internal;         /* the statement being prepared or stepped is the library's own */
     unsigned authorizers;  /* incremented by sqlite3_set_authorizer */
@@ -140,6 +161,7 @@ struct sqlite3_stmt {
     enum shim_kind kind;
     bool has_row;
     bool internal;           /* from shim_prepare_internal */
+    bool is_of_module;       /* prepared in a callback of a virtual table */
     bool stepping;           /* sqlite3_step is running it */
     bool must_clear;         /* sqlite3_clear_bindings takes effect when this execution ends */
     bool ignored;            /* of transaction control: the authorizer answered SQLITE_IGNORE */
@@ -168,8 +190,12 @@ static inline void shim_note_ok(sqlite3 *db)
 int shim_fail(sqlite3 *db, int code, const char *message);
 /* A user-defined function failed: shim_note will keep its message unchanged. */
 void shim_note_function_error(void);
+/* Fails a callback of a virtual table: shim_note will report exactly this code and message. */
+sdb_status shim_fail_callback(int code, const char *message);
 /* Copies sdb's message to `to` without its position and hint (shim_message.c). */
 void shim_message(const char *message, char *to, size_t size);
+/* Skips any number of `view "v": `, `trigger "g": ` and `line 1, column 8: `. */
+const char *shim_skip_location(const char *text);
 /* Returns the extended result code for the message of an SDB_CONSTRAINT. */
 int shim_constraint_code(const char *message);
 /* Which resource ran out, if the errno value says so; else NULL. */
@@ -240,6 +266,20 @@ int shim_open_private(sqlite3 *db, sqlite3 **out);
 /* Defines the functions, or the collations, of `from` on `to`. `from` still owns their contexts. */
 int shim_lend_functions(const sqlite3 *from, sqlite3 *to);
 int shim_lend_collations(const sqlite3 *from, sqlite3 *to);
+/* Wraps the arguments of `call`. After a failure there are none. Free them in either case. */
+sdb_status shim_args_init(struct shim_args *args, sdb_call *call);
+void shim_args_done(struct shim_args *args);
+/* Calls a scalar function of the program with the arguments of `call`. */
+sdb_status shim_call(sdb_call *call, sqlite3 *db, void *user_data, sqlite3_call_fn fn);
+
+/* Registers the program's modules on another connection of sdb's (shim_module.c). */
+int shim_register_modules(sqlite3 *db, sdb_sql *sql);
+/* Has the program registered a module of this name? */
+bool shim_has_module(sqlite3 *db, const char *name);
+/* Disconnects virtual tables before a close, so that they finalize their statements. */
+void shim_disconnect_tables(sqlite3 *db);
+void shim_free_modules(sqlite3 *db);
+
 /* Has the program defined a function of this name? */
 bool shim_has_function(const sqlite3 *db, const char *name);
 

@@ -10,16 +10,20 @@
  *   involved. That connection borrows the program's functions and collations, which indexes and
  *   generated columns may need. I2 the source is read through the program's connection, with
  *   internal statements (shim.h), so the copy includes that connection's open transaction.
+ *   I3 no module of the program is called: its tables are copied as definitions, and whatever it
+ *   stores as ordinary tables. vtab_copy.h describes how FTS5 and R*Tree tables are copied.
  */
 #include <stdlib.h>
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/vtab_copy.h"
 
 struct sqlite3_backup {
     sqlite3 *to, *from;
     sqlite3 *writer;  /* the private connection (I1), while its transaction is open */
     char *schema;     /* the source database's name */
+    sqlite3_str *last; /* while copying: statements that need the whole schema */
     int left;         /* pages */
     uint64_t commits; /* of the source's main database, when it was copied */
     int code;
@@ -121,6 +125,14 @@ static int copy_row(sqlite3_stmt *select, sqlite3_stmt *insert)
     return code == SQLITE_DONE ? SQLITE_OK : code;
 }
 
+/* Finalizes both statements. */
+static int transfer(const sqlite3_backup *b, sqlite3_stmt *select, sqlite3_stmt *insert, int code)
+{
+    while (code == SQLITE_OK && sqlite3_step(select) == SQLITE_ROW) code = copy_row(select, insert);
+    (void)sqlite3_finalize(insert);
+    return finish_query(b, select, report(b, b->writer, code));
+}
+
 static int copy_columns(const sqlite3_backup *b, const char *table, const char *names,
                         const char *parameters)
 {
@@ -131,9 +143,7 @@ static int copy_columns(const sqlite3_backup *b, const char *table, const char *
     if (code != SQLITE_OK) return report(b, b->from, code);
     code = shim_prepare_internal(b->writer, &insert, "INSERT INTO main.\"%w\"(%s) VALUES(%s)",
                                  table, names, parameters);
-    while (code == SQLITE_OK && sqlite3_step(select) == SQLITE_ROW) code = copy_row(select, insert);
-    (void)sqlite3_finalize(insert);
-    return finish_query(b, select, report(b, b->writer, code));
+    return transfer(b, select, insert, code);
 }
 
 static int copy_rows(const sqlite3_backup *b, const char *table)
@@ -150,18 +160,87 @@ static int copy_rows(const sqlite3_backup *b, const char *table)
     return code;
 }
 
+/* ---- virtual tables ----------------------------------------------------------------------- */
+
+static int copy_step(const sqlite3_backup *b, const struct vtab_step *step)
+{
+    sqlite3_stmt *select, *insert = NULL;
+    sqlite3_str *parameters;
+    int code;
+
+    if (!step->select) return SQLITE_OK;
+    code = shim_prepare_internal(b->from, &select, "%s", step->select);
+    if (code != SQLITE_OK) return report(b, b->from, code);
+    parameters = sqlite3_str_new(NULL);
+    for (unsigned i = 1; i < step->width; i++) sqlite3_str_appendall(parameters, ",?");
+    code = sqlite3_str_errcode(parameters) != SQLITE_OK
+               ? shim_note(b->writer, SDB_NOMEM)
+               : shim_prepare_internal(b->writer, &insert, "INSERT INTO %s VALUES(?%s)", step->into,
+                                       sqlite3_str_value(parameters));
+    sqlite3_free(sqlite3_str_finish(parameters));
+    return transfer(b, select, insert, code);
+}
+
+static int copy_builtin(const sqlite3_backup *b, const struct vtab_copy *copy, const char *text)
+{
+    sqlite3_int64 rebuilds = 0;
+    int code = report(b, b->writer, shim_run_internal(b->writer, NULL, "%s", text));
+
+    if (code == SQLITE_OK) code = copy_step(b, &copy->settings);
+    if (code != SQLITE_OK) return code;
+    /* If the content table cannot be read, the tokens still can. */
+    if (copy->can_rebuild) (void)shim_run_internal(b->from, &rebuilds, "%s", copy->can_rebuild);
+    if (!rebuilds) return copy_step(b, &copy->rows);
+    sqlite3_str_appendf(b->last, "%s;", copy->rebuild);
+    return SQLITE_OK;
+}
+
+static int copy_virtual(const sqlite3_backup *b, const char *name, const char *text)
+{
+    struct vtab_copy copy = {.schema = b->schema, .name = name};
+    sqlite3 *writer = b->writer;
+    int code;
+
+    if (!vtab_copy_init(&copy, text))
+        code = shim_note(b->to, SDB_NOMEM);
+    else if (vtab_is_builtin(&copy) && !shim_has_module(b->from, copy.module))
+        code = copy_builtin(b, &copy, text);
+    else
+        code = report(b, writer,
+                      shim_note(writer, vtab_create_without_module(writer->sql, &copy, text)));
+    vtab_copy_done(&copy);
+    return code;
+}
+
+/* The writer lacks the program's modules, so it drops such a table through a placeholder. */
+static int drop_virtual(const sqlite3_backup *b, const char *name, const char *text)
+{
+    struct vtab_copy copy = {.schema = "main", .name = name};
+    sqlite3 *writer = b->writer;
+    int code = shim_note(writer, vtab_copy_init(&copy, text) ? SDB_OK : SDB_NOMEM);
+
+    if (code == SQLITE_OK && (!vtab_is_builtin(&copy) || shim_has_module(b->to, copy.module)))
+        code = shim_note(writer, vtab_register_placeholder(writer->sql, copy.module));
+    if (code == SQLITE_OK) code = shim_run_internal(writer, NULL, "DROP TABLE main.\"%w\"", name);
+    sdb_module_unregister(writer->sql, copy.module);
+    vtab_copy_done(&copy);
+    return code;
+}
+
 /* ---- schema ------------------------------------------------------------------------------- */
 
 static int drop_objects(const sqlite3_backup *b)
 {
     sqlite3_stmt *s;
-    int code = shim_prepare_internal(b->writer, &s, "SELECT type, name FROM main.sqlite_schema "
+    int code = shim_prepare_internal(b->writer, &s, "SELECT type, name, sql FROM main.sqlite_schema "
                                      "WHERE type IN ('view', 'table') AND "
                                      "name <> 'sqlite_sequence' ORDER BY type DESC");
 
     while (code == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW)
-        code = shim_run_internal(b->writer, NULL, "DROP %s main.\"%w\"", text_at(s, 0),
-                                 text_at(s, 1));
+        code = text_at(s, 1) && text_at(s, 2) && vtab_is_definition(text_at(s, 2))
+                   ? drop_virtual(b, text_at(s, 1), text_at(s, 2))
+                   : shim_run_internal(b->writer, NULL, "DROP %s main.\"%w\"", text_at(s, 0),
+                                       text_at(s, 1));
     return finish_query(b, s, report(b, b->writer, code));
 }
 
@@ -171,6 +250,7 @@ static int copy_object(const sqlite3_backup *b, const char *type, const char *na
     int code;
 
     if (!type || !name || !text) return shim_note(b->to, SDB_NOMEM);
+    if (vtab_is_definition(text)) return copy_virtual(b, name, text);
     /* CREATE refuses the names of the system tables. */
     if (strcmp(name, "sqlite_sequence") == 0) {
         code = shim_run_internal(b->writer, NULL, "DELETE FROM main.sqlite_sequence");
@@ -195,6 +275,21 @@ static int copy_objects(const sqlite3_backup *b)
     while (code == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW)
         code = copy_object(b, text_at(s, 0), text_at(s, 1), text_at(s, 2));
     return finish_query(b, s, code);
+}
+
+static int copy_schema(sqlite3_backup *b)
+{
+    int code;
+
+    b->last = sqlite3_str_new(NULL);
+    code = copy_objects(b);
+    if (code == SQLITE_OK && sqlite3_str_errcode(b->last) != SQLITE_OK)
+        code = shim_note(b->to, SDB_NOMEM);
+    if (code == SQLITE_OK)
+        code = report(b, b->writer,
+                      sqlite3_exec(b->writer, sqlite3_str_value(b->last), NULL, NULL, NULL));
+    sqlite3_free(sqlite3_str_finish(b->last));
+    return code;
 }
 
 /* Gives the writer the value that a numeric PRAGMA has in a database of `db`. */
@@ -271,7 +366,7 @@ static int copy_snapshot(sqlite3_backup *b)
     if (code == SQLITE_OK && begins)
         code = report(b, b->from, shim_run_internal(b->from, NULL, "BEGIN"));
     if (code == SQLITE_OK) code = drop_objects(b);
-    if (code == SQLITE_OK) code = copy_objects(b);
+    if (code == SQLITE_OK) code = copy_schema(b);
     if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "user_version");
     if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "application_id");
     if (begins && !sqlite3_get_autocommit(b->from)) {

@@ -10,7 +10,7 @@
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 
-enum { ARGS_MOST = 1000, ARGS_ON_STACK = 32 };
+enum { ARGS_MOST = 1000 };
 
 struct program {
     sqlite3 *db;
@@ -24,33 +24,41 @@ struct program {
     int args, flags;
 };
 
-struct sqlite3_context {
-    sdb_call *call;
-    const struct program *program;
-    sdb_status status;
-};
-
 /* ---- calls -------------------------------------------------------------------------------- */
 
-static sdb_status call_with(sdb_call *call, const struct program *p, sqlite3_call_fn fn)
+sdb_status shim_args_init(struct shim_args *args, sdb_call *call)
 {
-    struct sqlite3_context context = {call, p, SDB_OK};
-    unsigned count = sdb_call_args(call);
-    struct sqlite3_value few_values[ARGS_ON_STACK], *values = few_values;
-    sqlite3_value *few_args[ARGS_ON_STACK], **args = few_args;
+    const unsigned count = sdb_call_args(call);
 
+    args->count = 0;
+    args->values = args->few_values;
+    args->pointers = args->few_pointers;
     if (count > ARGS_ON_STACK) {
-        values = sqlite3_malloc64(count * (sizeof *values + sizeof(sqlite3_value *)));
-        if (!values) return sdb_call_fail(call, SDB_NOMEM, "out of memory");
-        args = (sqlite3_value **)(void *)(values + count);
+        args->values = sqlite3_malloc64(count * (sizeof *args->values + sizeof(sqlite3_value *)));
+        if (!args->values) return sdb_call_fail(call, SDB_NOMEM, "out of memory");
+        args->pointers = (sqlite3_value **)(void *)(args->values + count);
     }
     for (unsigned i = 0; i < count; i++) {
-        values[i] = (struct sqlite3_value){.call = call, .arg = i};
-        args[i] = &values[i];
+        args->values[i] = (struct sqlite3_value){.call = call, .arg = i};
+        args->pointers[i] = &args->values[i];
     }
-    fn(&context, (int)count, args);
-    for (unsigned i = 0; i < count; i++) shim_value_done(&values[i]);
-    if (values != few_values) sqlite3_free(values);
+    args->count = count;
+    return SDB_OK;
+}
+
+void shim_args_done(struct shim_args *args)
+{
+    for (unsigned i = 0; i < args->count; i++) shim_value_done(&args->values[i]);
+    if (args->values != args->few_values) sqlite3_free(args->values);
+}
+
+sdb_status shim_call(sdb_call *call, sqlite3 *db, void *user_data, sqlite3_call_fn fn)
+{
+    struct shim_args args;
+    struct sqlite3_context context = {call, db, user_data, shim_args_init(&args, call)};
+
+    if (context.status == SDB_OK) fn(&context, (int)args.count, args.pointers);
+    shim_args_done(&args);
     return context.status;
 }
 
@@ -58,26 +66,27 @@ static sdb_status call_each(sdb_call *call)
 {
     const struct program *p = sdb_call_context(call);
 
-    return call_with(call, p, p->each);
+    return shim_call(call, p->db, p->context, p->each);
 }
 
 static sdb_status call_step(sdb_call *call)
 {
     const struct program *p = sdb_call_context(call);
 
-    return call_with(call, p, p->step);
+    return shim_call(call, p->db, p->context, p->step);
 }
 
 static sdb_status call_inverse(sdb_call *call)
 {
     const struct program *p = sdb_call_context(call);
 
-    return call_with(call, p, p->inverse);
+    return shim_call(call, p->db, p->context, p->inverse);
 }
 
 static sdb_status ask(sdb_call *call, sqlite3_outcome_fn fn)
 {
-    struct sqlite3_context context = {call, sdb_call_context(call), SDB_OK};
+    const struct program *p = sdb_call_context(call);
+    struct sqlite3_context context = {call, p->db, p->context, SDB_OK};
 
     fn(&context);
     return context.status;
@@ -202,12 +211,12 @@ int sqlite3_create_window_function(sqlite3 *db, const char *name, int args, int 
 
 void *sqlite3_user_data(sqlite3_context *context)
 {
-    return context->program->context;
+    return context->user_data;
 }
 
 sqlite3 *sqlite3_context_db_handle(sqlite3_context *context)
 {
-    return context->program->db;
+    return context->db;
 }
 
 void *sqlite3_aggregate_context(sqlite3_context *context, int size)
@@ -293,7 +302,7 @@ int sqlite3_result_zeroblob64(sqlite3_context *context, sqlite3_uint64 size)
 {
     void *zeros;
 
-    if (size > sdb_sql_limit(context->program->db->sql, SDB_LIMIT_VALUE_BYTES)) {
+    if (size > sdb_sql_limit(context->db->sql, SDB_LIMIT_VALUE_BYTES)) {
         sqlite3_result_error_toobig(context);
         return SQLITE_TOOBIG;
     }

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * shim_hook.c: what a program is told of, where columns come from, and what others bring with them:
- * extensions and virtual tables, which sdb does not take.
+ * extensions, which sdb does not take.
  */
 #include <string.h>
 
@@ -201,19 +201,4 @@ int sqlite3_load_extension(sqlite3 *db, const char *file, const char *entry, cha
     (void)entry;
     if (error) *error = sqlite3_mprintf("%s", sentence);
     return shim_fail(db, SQLITE_ERROR, sentence);
-}
-
-int sqlite3_create_module_v2(sqlite3 *db, const char *name, const void *module, void *context,
-                             sqlite3_free_fn done)
-{
-    (void)name;
-    (void)module;
-    if (done) done(context);
-    return shim_fail(db, SQLITE_ERROR, "sdb does not support virtual tables");
-}
-
-int sqlite3_declare_vtab(sqlite3 *db, const char *text)
-{
-    (void)text;
-    return shim_fail(db, SQLITE_MISUSE, "sdb does not support virtual tables");
 }

@@ -51,6 +51,7 @@ static const struct {
     {"unknown datatype for ", "; a STRICT table allows"},
     {"unknown table option: ", "; use WITHOUT ROWID"},
     {"unsafe use of ", "; stored SQL cannot"},
+    {"", "; a plan must number its arguments"},
 };
 
 static bool starts_with(const char *text, const char *start)
@@ -69,8 +70,7 @@ static const char *skip_number(const char *text, const char *word)
     return digits ? text + digits : NULL;
 }
 
-/* Skips any number of `view "v": `, `trigger "g": ` and `line 1, column 8: `. */
-static const char *skip_location(const char *text)
+const char *shim_skip_location(const char *text)
 {
     for (;;) {
         const char *end = skip_number(skip_number(text, "line "), ", column ");
@@ -95,6 +95,15 @@ static size_t kept_context(const char *text)
     return is_kept && end ? (size_t)(end + 2 - text) : 0;
 }
 
+/* The error of a full-text query ends with " (at byte 7 of the query)". */
+static size_t length_without_query_position(const char *text)
+{
+    const char *open = strrchr(text, '(');
+    const char *rest = open && open > text ? skip_number(open - 1, " (at byte ") : NULL;
+
+    return rest && strcmp(rest, " of the query)") == 0 ? (size_t)(open - 1 - text) : strlen(text);
+}
+
 static size_t length_without_hint(const char *text)
 {
     for (size_t i = 0; i < COUNT(fixed_messages); i++) {
@@ -107,13 +116,13 @@ static size_t length_without_hint(const char *text)
 
         if (hint && starts_with(text, named_messages[i].start)) return (size_t)(hint - text);
     }
-    return strlen(text);
+    return length_without_query_position(text);
 }
 
 void shim_message(const char *message, char *to, size_t size)
 {
     const size_t context = kept_context(message);
-    const char *text = skip_location(message + context);
+    const char *text = shim_skip_location(message + context);
 
     (void)sqlite3_snprintf((int)size, to, "%.*s%.*s", (int)context, message,
                            (int)length_without_hint(text), text);
@@ -131,6 +140,7 @@ int shim_constraint_code(const char *message)
         {"CHECK constraint failed: ", SQLITE_CONSTRAINT_CHECK},
         {"FOREIGN KEY constraint failed", SQLITE_CONSTRAINT_FOREIGNKEY},
         {"constraint failed; the commit hook ", SQLITE_CONSTRAINT_COMMITHOOK},
+        {"constraint failed; rowid ", SQLITE_CONSTRAINT_PRIMARYKEY},
         {"datatype mismatch; the rowid ", SQLITE_MISMATCH},
     };
 

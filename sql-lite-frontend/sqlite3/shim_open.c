@@ -508,7 +508,9 @@ static void release(sqlite3 *db)
 {
     if (db->trace && db->trace_mask & SQLITE_TRACE_CLOSE)
         (void)db->trace(SQLITE_TRACE_CLOSE, db->trace_context, db, NULL);
+    db->closing = false; /* a virtual table may still finalize a statement */
     leave(db);
+    shim_free_modules(db);
     (void)pthread_mutex_destroy(&db->mutex);
     free(db->wide_message.data);
     free(db);
@@ -516,8 +518,10 @@ static void release(sqlite3 *db)
 
 void shim_let_go(sqlite3 *db)
 {
-    bool last = db->closing && !db->inherited && !db->stmts && !db->blobs && !db->backups;
+    bool last = db->closing && !db->inherited && !db->module_calls && !db->blobs && !db->backups;
 
+    if (last) shim_disconnect_tables(db);
+    last = last && !db->stmts;
     shim_unlock(db);
     if (last) release(db);
 }
@@ -525,23 +529,39 @@ void shim_let_go(sqlite3 *db)
 /* Prepares the connection's statements for another; what fails has changed nothing. */
 static int move_statements(sqlite3 *db, sdb_sql *to)
 {
+    sqlite3_stmt *const first = db->stmts; /* virtual tables may add theirs before it */
     sdb_stmt **moved;
     unsigned count = 0;
     sdb_status status = SDB_OK;
 
-    for (const sqlite3_stmt *s = db->stmts; s; s = s->next) count++;
+    for (const sqlite3_stmt *s = first; s; s = s->next) count++;
     moved = shim_new((count + 1) * sizeof *moved);
     if (!moved) return shim_note(db, SDB_NOMEM);
     count = 0;
-    for (const sqlite3_stmt *s = db->stmts; s && status == SDB_OK; s = s->next)
+    for (const sqlite3_stmt *s = first; s && status == SDB_OK; s = s->next)
         status = sdb_stmt_prepare(to, s->text, SDB_SQL_WHOLE, &moved[count++], NULL);
     count = 0;
-    for (sqlite3_stmt *s = db->stmts; s; s = s->next, count++) {
+    for (sqlite3_stmt *s = first; s; s = s->next, count++) {
         sdb_stmt_free(status == SDB_OK ? s->stmt : moved[count]);
         if (status == SDB_OK) s->stmt = moved[count];
     }
     free(moved);
     return shim_note(db, status);
+}
+
+/* Gives `sql` the connection's limits, modules and statements. Closes it if that fails. */
+static int take_over(sqlite3 *db, sdb_sql *sql)
+{
+    sdb_sql *const old = db->sql;
+    int code = shim_pass_limits(db, sql);
+
+    sdb_module_close_tables(old);
+    db->sql = sql; /* for the statements of xConnect */
+    if (code == SQLITE_OK) code = shim_register_modules(db, sql);
+    if (code == SQLITE_OK) code = move_statements(db, sql);
+    if (code != SQLITE_OK) sdb_sql_close(sql);
+    db->sql = old;
+    return code;
 }
 
 int shim_replace(sqlite3 *db, char *temporary)
@@ -553,11 +573,7 @@ int shim_replace(sqlite3 *db, char *temporary)
 
     if (code != SQLITE_OK) return code;
     code = open_sql(db, d, &sql);
-    if (code == SQLITE_OK) {
-        code = shim_pass_limits(db, sql);
-        if (code == SQLITE_OK) code = move_statements(db, sql);
-        if (code != SQLITE_OK) sdb_sql_close(sql);
-    }
+    if (code == SQLITE_OK) code = take_over(db, sql);
     if (code != SQLITE_OK) {
         free_database(d);
         return code;
@@ -574,6 +590,9 @@ int shim_replace(sqlite3 *db, char *temporary)
 int sqlite3_close(sqlite3 *db)
 {
     if (!db || shim_is_inherited(db)) return SQLITE_OK;
+    shim_lock(db);
+    shim_disconnect_tables(db);
+    shim_unlock(db);
     if (db->stmts || db->blobs)
         return shim_fail(db, SQLITE_BUSY,
                          "unable to close due to unfinalized statements or unfinished backups");

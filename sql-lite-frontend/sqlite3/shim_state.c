@@ -57,11 +57,41 @@ void shim_note_function_error(void)
     (void)sqlite3_snprintf(sizeof function_error, function_error, "%s", sdb_errmsg());
 }
 
+/* The code and message of the last callback of a virtual table that failed on this thread. */
+static _Thread_local struct {
+    int code;
+    sdb_status status;
+    char message[512];
+} callback_error;
+
+sdb_status shim_fail_callback(int code, const char *message)
+{
+    const int primary = code & 0xff;
+    const sdb_status status = primary == SQLITE_CONSTRAINT ? SDB_CONSTRAINT
+                              : primary == SQLITE_NOMEM    ? SDB_NOMEM : SDB_INVALID;
+
+    callback_error.code = code;
+    callback_error.status = status;
+    (void)sqlite3_snprintf(sizeof callback_error.message, callback_error.message, "%s",
+                           message ? message : sqlite3_errstr(code));
+    return sdb_call_fail(NULL, status, callback_error.message);
+}
+
+/* SQL may have put a position before the callback's message. */
+static bool is_callback_error(sdb_status status, const char *message)
+{
+    return status == callback_error.status &&
+           (strcmp(message, callback_error.message) == 0 ||
+            strcmp(shim_skip_location(message), callback_error.message) == 0);
+}
+
 int shim_note(sqlite3 *db, sdb_status status)
 {
     const char *message = status == SDB_OK ? "" : sdb_errmsg();
     const bool is_verbatim = status == SDB_INVALID && strcmp(message, function_error) == 0;
 
+    if (status != SDB_OK && is_callback_error(status, message))
+        return shim_fail(db, callback_error.code, callback_error.message);
     if (status == SDB_NOMEM && shim_exhausted(sdb_errno())) {
         db->system_error = sdb_errno();
         db->wrong_at = -1;

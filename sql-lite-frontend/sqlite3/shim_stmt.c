@@ -37,6 +37,7 @@ static sqlite3_stmt *new_stmt(sqlite3 *db, sdb_stmt *stmt, const char *text, siz
     }
     s->kind = shim_kind_of(s->text);
     s->internal = db->internal;
+    s->is_of_module = db->module_calls != 0;
     s->ignored = db->ignored;
     s->authorizers = db->authorizers;
     s->db = db;

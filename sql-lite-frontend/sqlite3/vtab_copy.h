@@ -1,0 +1,76 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vtab_copy.h: the SQL that copies a virtual table into a new one with the same definition.
+ *
+ * sqlite3_backup and the sdb program (import, export, .dump) both compile this file. It needs only
+ * libc and sdb's public headers. The caller runs the SQL, on sdb or on SQLite.
+ *
+ * An R*Tree or an FTS5 table with stored content is copied by its rows. A contentless table is
+ * copied by the tokens in its index. An external-content table is rebuilt if it indexes exactly the
+ * rows of its content table, and otherwise copied by its tokens.
+ */
+#ifndef SDB_SQLITE3_VTAB_COPY_H
+#define SDB_SQLITE3_VTAB_COPY_H
+
+#include <stdbool.h>
+#include <sdb/module.h>
+
+enum vtab_kind {
+    VTAB_OF_PROGRAM,  /* a module that some program registers; its data is in ordinary tables */
+    VTAB_UNSUPPORTED, /* a module of SQLite's own that sdb lacks, such as fts4 */
+    VTAB_VOCABULARY,  /* fts5vocab, which stores nothing */
+    VTAB_RTREE, VTAB_FTS5_STORED, VTAB_FTS5_EXTERNAL, VTAB_FTS5_CONTENTLESS
+};
+
+/* Each row of `select` goes to INSERT INTO `into` VALUES(...). `select` is NULL for no step. */
+struct vtab_step {
+    char *select, *into;
+    unsigned width;
+};
+
+struct vtab_copy {
+    /* Set by the caller. The destination is the table of the same name in the default schema. */
+    const char *schema, *name;
+    bool from_sqlite;
+    bool to_sqlite; /* tokens are then inserted as text, for a tokenizer that decodes them */
+
+    enum vtab_kind kind;
+    char *module;
+    unsigned arg_count, column_count;
+    unsigned auxiliary_count; /* of an R*Tree's columns */
+    bool has_content_option, has_sizes, keeps_unindexed;
+    char *setup;             /* NULL, or statements to run on the source first */
+    struct vtab_step settings, rows;
+    bool rows_are_tokens;
+    /* External content: if this query returns 1, skip `rows` and run `rebuild` at the very end. */
+    char *can_rebuild, *rebuild;
+};
+
+/* Both take a text of sqlite_schema. */
+bool vtab_is_definition(const char *sql);
+bool vtab_is_method_index(const char *sql);
+
+/* Fills in the rest of `copy`. Returns false if there is no memory. Free it in either case. */
+bool vtab_copy_init(struct vtab_copy *copy, const char *definition);
+void vtab_copy_done(struct vtab_copy *copy);
+
+/* Is the table's module built into sdb? */
+static inline bool vtab_is_builtin(const struct vtab_copy *copy)
+{
+    return copy->kind >= VTAB_VOCABULARY;
+}
+
+/* What a table of an SQLite file is to the virtual table. */
+enum vtab_shadow { SHADOW_NONE, SHADOW_INDEX, SHADOW_DATA /* the only copy of its rows */ };
+enum vtab_shadow vtab_shadow_of(const struct vtab_copy *copy, const char *table);
+
+/*
+ * Registers a module whose tables are empty. With it, CREATE VIRTUAL TABLE and DROP TABLE change
+ * only the schema, which is what copying a table of VTAB_OF_PROGRAM needs.
+ */
+sdb_status vtab_register_placeholder(sdb_sql *sql, const char *module);
+/* Runs a definition with that module, on a connection that does not have the real one. */
+sdb_status vtab_create_without_module(sdb_sql *sql, const struct vtab_copy *copy,
+                                      const char *definition);
+
+#endif
