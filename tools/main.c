@@ -36,7 +36,8 @@ static const char import_details[] =
     "  lines     Each line is a key; its value is the line number.\n"
     "  dump      A dump written by export. Without KEYSPACE, imports all its keyspaces.\n"
     "  sqlite    An SQLite database: tables, indexes, views and triggers. FILE is optional:\n"
-    "            app.sqlite is then imported into a new app.sdb.\n"
+    "            app.sqlite is then imported into a new app.sdb. FTS5 and R*Tree tables\n"
+    "            are included; of FTS3 and FTS4 only the text is, as an ordinary table.\n"
     "An import is atomic: a bad row is reported with its line, and nothing is imported.\n"
     "Existing keys are overwritten; among duplicate keys the last wins.\n"
     "--ttl counts from the start of writing, and overrides the keyspace's and a dump's TTLs.\n"
@@ -53,6 +54,7 @@ static const char export_details[] =
     "  dump      Binary, with checksums. Without KEYSPACE, exports all keyspaces.\n"
     "  sqlite    An SQLite database with all tables, indexes, views and triggers (also\n"
     "            --sqlite). ENGINE is omitted, and sdb's own types become INT or TEXT.\n"
+    "            Indexes with USING are reported and skipped.\n"
     "An existing file is replaced only with --force.";
 static const char bench_details[] =
     "Creates a temporary database in DIR (default: the current directory). Measures sequential\n"
@@ -142,8 +144,8 @@ const struct command commands[] = {
      cmd_bench},
     {"check", "FILE",
      "Verify the integrity of a closed database",
-     "Verifies every byte in use. Prints \"sound\" and a summary, or lists each problem and\n"
-     "exits with status 1.",
+     "Verifies every byte in use, and the contents of full-text and spatial indexes. Prints\n"
+     "\"sound\" and a summary, or lists each problem and exits with status 1.",
      ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(BACKEND), 1, 1, cmd_check},
     {"stat", "FILE [KEYSPACE]",
      "Print statistics for the database or one keyspace",
@@ -170,10 +172,11 @@ const struct command commands[] = {
     {"expire", "FILE",
      "Remove expired values from the file",
      NULL, ACCEPT(LIMIT) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_expire},
-    {"demo", "[DIR]", "Run a short tour: SQL, key-value data, crash recovery and backup",
+    {"demo", "[DIR]", "Run a short tour: SQL, text and geo search, key-value data, recovery",
      "The tour works in a temporary directory and removes it. With DIR, it creates that directory\n"
-     "and keeps the database there. It reads the data of the Debian packages unicode-data and\n"
-     "wamerican-insane from /usr/share or $SDB_DEMO_DATA, and generates data if they are absent.",
+     "and keeps the database there. It reads the data of the Debian packages unicode-data,\n"
+     "tzdata and wamerican-insane from /usr/share or $SDB_DEMO_DATA, and generates data if they\n"
+     "are absent.",
      0, 0, 1, cmd_demo},
     {"version", "", "Print the version", NULL, ACCEPT(JSON), 0, 0, cmd_version},
     {"help", "[COMMAND]", "List the commands, or describe one", NULL, 0, 0, 2, cmd_help},

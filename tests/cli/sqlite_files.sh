@@ -70,10 +70,10 @@ like "$status:$err" "2:*optional only if SOURCE is an SQLite file*" "other files
 run "$sdb" import new.sdb users a.db
 is "$status" 2 "tables go into no keyspace"
 sqlite3 v.db "CREATE TABLE t(a); INSERT INTO t VALUES(1);
-    CREATE VIRTUAL TABLE words USING fts5(text)"
+    CREATE VIRTUAL TABLE words USING fts4(text)"
 run "$sdb" import v.sdb v.db
-like "$status:$err" "0:*skipped virtual table words" "a virtual table is named and left out"
-is "$("$sdb" v.sdb .tables)" "t" "with the tables behind it"
+like "$status:$err" "0:*skipped virtual table words:*" "an FTS4 table is named and left out"
+is "$("$sdb" v.sdb .tables | xargs)" "t words_content" "with its index, but not its text"
 sqlite3 c.db "CREATE TABLE t(a CHECK(a > 0)); PRAGMA ignore_check_constraints = on;
     INSERT INTO t VALUES(1), (-1)"
 run "$sdb" import c.sdb c.db
@@ -96,12 +96,12 @@ mkfifo pipe
 run "$sdb" export u.sdb pipe --format sqlite --force
 like "$status:$err" "1:*cannot replace pipe: not a regular file" "nor what is no file"
 sqlite3 s.db "CREATE TABLE t(a INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE t;
-    CREATE VIRTUAL TABLE mail USING fts5(body); CREATE TABLE mail_accounts(name);
+    CREATE VIRTUAL TABLE mail USING fts4(body); CREATE TABLE mail_accounts(name);
     INSERT INTO mail_accounts VALUES('ada'); CREATE TABLE posts(t);
     CREATE TRIGGER note AFTER INSERT ON posts BEGIN INSERT INTO mail VALUES(new.t); END"
 run "$sdb" import s.sdb s.db
 like "$status:$err" "0:*skipped trigger note, which depends on mail" \
-    "a trigger that needs a virtual table is left out, too"
+    "a trigger that needs a skipped table is left out, too"
 is "$("$sdb" s.sdb "INSERT INTO posts VALUES(1)" "SELECT name FROM mail_accounts")" "ada" \
     "but no table that is only named like one of its own"
 

@@ -151,8 +151,8 @@ is "$out" "off
 1|0|0|SCAN v
 QUERY PLAN
 \`--SCAN v" "or, after .explain off, rows"
-run "$sdb" t.sdb "CREATE VIRTUAL TABLE n USING fts5(a)"
-like "$status:$err" '1:*no such module: *' "a virtual table is refused as SQL"
+run "$sdb" t.sdb "CREATE VIRTUAL TABLE n USING fts4(a)"
+like "$status:$err" '1:*no such module: *' "an unknown module is refused as SQL"
 "$sdb" o.sdb "CREATE TABLE n AS SELECT randomblob(999) FROM generate_series(1, 999)"
 "$sdb" o.sdb "CREATE TABLE stays(a); DROP TABLE n"
 run "$sdb" t.sdb "ATTACH 'o.sdb' AS o; VACUUM; VACUUM temp"

@@ -5,7 +5,7 @@
  * Idea: check, stat and version print what is so, for people or as JSON, and change nothing.
  * Invariants: I1 "sound" is printed only when every page was read back and verified. I2 every
  *   problem that the check reports is printed.
- * Not here: the checks themselves (sdb_check).
+ * Not here: the checks themselves (sdb_check, check_methods.c).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -80,6 +80,21 @@ static void print_sound(const sdb_check_result *result, double seconds)
                  tool_duration(seconds));
 }
 
+/* The file's pages are sound, so it is safe to open. Nothing is written. */
+static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct check *check)
+{
+    sdb_options options = tool->options;
+    sdb_status status, closed;
+
+    if (db) return check_methods(db, print_problem, check);
+    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
+    status = sdb_open(tool->path, &options, &db);
+    if (status != SDB_OK) return status;
+    status = check_methods(db, print_problem, check);
+    closed = sdb_close(db);
+    return status == SDB_OK ? closed : status;
+}
+
 int check_show(struct tool *tool, sdb_db *db, bool json)
 {
     struct check check = {.json = json};
@@ -92,6 +107,7 @@ int check_show(struct tool *tool, sdb_db *db, bool json)
     status = db ? sdb_check(db, print_problem, progress_report, &check, &result)
                 : sdb_check_file(tool->path, &tool->options, print_problem, progress_report, &check,
                                  &result);
+    if (status == SDB_OK && result.keyspaces) status = check_contents(tool, db, &check);
     seconds = progress_end(&check.progress);
     if (json)
         print_json_end(&result, status == SDB_OK        ? "sound"

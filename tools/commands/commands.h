@@ -80,5 +80,7 @@ int compact_show(struct tool *tool, sdb_db *db, const char *name, bool json);
 int expire_show(const struct tool *tool, sdb_db *db, const struct args *args, bool json);
 /* Checks an open database, or with db NULL the closed file tool->path, and prints the outcome. */
 int check_show(struct tool *tool, sdb_db *db, bool json);
+/* Verifies the full-text and spatial tables and indexes. SDB_CORRUPT: it reported a problem. */
+sdb_status check_methods(sdb_db *db, sdb_problem_fn report, void *context);
 
 #endif

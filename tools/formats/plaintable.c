@@ -188,3 +188,16 @@ void plaintable_write(struct bytebuf *out, const char *definition)
     replace(&r, close.end, close.end, keyed ? " WITHOUT ROWID" : "");
     if (strict) bytebuf_add_text(out, keyed ? ", STRICT" : " STRICT");
 }
+
+void plaintable_write_entry(struct bytebuf *out, const char *name, const char *definition)
+{
+    bytebuf_add_text(out, "PRAGMA writable_schema=ON;\nINSERT INTO sqlite_schema"
+                          "(type,name,tbl_name,rootpage,sql)VALUES('table',");
+    for (int i = 0; i < 2; i++) {
+        bytebuf_add_quoted_text(out, name, '\'');
+        bytebuf_add_byte(out, ',');
+    }
+    bytebuf_add_text(out, "0,");
+    bytebuf_add_quoted_text(out, definition, '\'');
+    bytebuf_add_text(out, ");\nPRAGMA writable_schema=OFF;\n");
+}

@@ -7,5 +7,7 @@
 
 /* Adds a CREATE TABLE of sqlite_schema to `out`; one that SQLite knows all of, as it is. */
 void plaintable_write(struct bytebuf *out, const char *definition);
+/* Adds statements that put a virtual table into sqlite_schema without calling its module. */
+void plaintable_write_entry(struct bytebuf *out, const char *name, const char *definition);
 
 #endif

@@ -8,7 +8,7 @@
  *   last must not see them come.
  * Invariants: I1 each side has one transaction.
  * Costs: memory for the definitions, and a row.
- * Not here: virtual tables, which are named and left out, with the tables that are theirs.
+ * Virtual tables come first, since they decide which shadow tables are left out.
  */
 #include "tools/formats/sqlitefile.h"
 
@@ -19,7 +19,9 @@
 #include <unistd.h>
 #include <sdb/sql.h>
 
+#include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
+#include "tools/formats/fts5_tokens.h"
 #include "tools/formats/plaintable.h"
 #include "tools/common/files.h"
 #include "tools/common/progress.h"
@@ -35,6 +37,7 @@ enum { POLL = 1000 }; /* rows between looks at the clock, and for Ctrl-C */
 
 struct object {
     char *type, *name, *sql;
+    bool is_skipped;
 };
 
 struct copy {
@@ -49,6 +52,8 @@ struct copy {
     size_t column_count;
     uint64_t rows, tables;
     struct progress progress;
+    struct bytebuf last; /* statements that need the whole schema */
+    bool can_send_tokens, sends_tokens; /* fts5_tokens.h */
 };
 
 static int fail_lite(const struct copy *c)
@@ -135,7 +140,7 @@ static bool take_object(struct copy *c, const char *const *texts)
     if (!objects) return false;
     c->objects = objects;
     o = &objects[c->count++];
-    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2])};
+    *o = (struct object){strdup(texts[0]), strdup(texts[1]), strdup(texts[2]), false};
     return o->type && o->name && o->sql;
 }
 
@@ -337,34 +342,11 @@ static int copy_rows(struct copy *c, const char *table)
 
 /* ---- all of it ---------------------------------------------------------------------------- */
 
-static bool is_virtual(const struct object *o)
-{
-    return strncasecmp(o->sql, "CREATE VIRTUAL", 14) == 0;
-}
-
-/* Is it a table in which a virtual one, of full text or places, keeps what is in it? */
-static bool is_shadow(const struct copy *c, const char *name)
-{
-    static const char *const ends[] = {"data", "idx", "content", "docsize", "config", "segments",
-                                       "segdir", "stat", "node", "parent", "rowid"};
-
-    for (size_t i = 0; i < c->count; i++) {
-        const char *other = c->objects[i].name;
-        size_t size = strlen(other);
-
-        if (!is_virtual(&c->objects[i]) || strncmp(other, name, size) != 0 || name[size] != '_')
-            continue;
-        for (size_t k = 0; k < sizeof ends / sizeof *ends; k++)
-            if (strcmp(name + size + 1, ends[k]) == 0) return true;
-    }
-    return false;
-}
-
-/* The virtual table that a view or a trigger names; NULL: none. */
-static const char *needs_virtual(const struct copy *c, const struct object *o)
+/* The skipped table that a view or a trigger names; NULL: none. */
+static const char *needs_skipped(const struct copy *c, const struct object *o)
 {
     for (size_t i = 0; i < c->count; i++)
-        if (is_virtual(&c->objects[i]) && tool_has_word(o->sql, c->objects[i].name))
+        if (c->objects[i].is_skipped && tool_has_word(o->sql, c->objects[i].name))
             return c->objects[i].name;
     return NULL;
 }
@@ -395,20 +377,140 @@ static int define_plain(const struct copy *c, const char *table)
     return done;
 }
 
-static int copy_object(struct copy *c, const struct object *o)
+/* ---- virtual tables (vtab_copy.h) --------------------------------------------------------- */
+
+static int copy_step(struct copy *c, const struct vtab_step *step)
 {
-    bool table = strcmp(o->type, "table") == 0;
-    const char *virtual;
+    struct bytebuf insert = {0};
     int done;
 
-    if (is_virtual(o)) {
-        tool_note("sdb: skipped virtual table %s", o->name);
+    if (!step->select) return STATUS_DONE;
+    bytebuf_add_format(&insert, "INSERT INTO %s VALUES(?", step->into);
+    for (unsigned i = 1; i < step->width; i++) bytebuf_add_text(&insert, ",?");
+    bytebuf_add_byte(&insert, ')');
+    done = insert.failed ? tool_fail(c->tool, "out of memory")
+                         : (c->import ? copy_in : copy_out)(c, step->select, bytebuf_text(&insert));
+    bytebuf_done(&insert);
+    return done;
+}
+
+/* The first value of a query of the source, or 0 if the query fails. */
+static int64_t ask_source(const struct copy *c, const char *select)
+{
+    sqlite3_stmt *lite = NULL;
+    sdb_stmt *stmt = NULL;
+    int64_t value = 0;
+
+    if (c->import && sqlite3_prepare_v2(c->lite, select, -1, &lite, NULL) == SQLITE_OK &&
+        sqlite3_step(lite) == SQLITE_ROW)
+        value = sqlite3_column_int64(lite, 0);
+    if (!c->import && sdb_stmt_prepare(c->sql, select, SDB_SQL_WHOLE, &stmt, NULL) == SDB_OK &&
+        sdb_stmt_step(stmt) == SDB_OK)
+        value = sdb_stmt_int(stmt, 0);
+    (void)sqlite3_finalize(lite);
+    sdb_stmt_free(stmt);
+    return value;
+}
+
+static int fill_virtual(struct copy *c, const struct vtab_copy *vtab)
+{
+    const uint64_t rows = c->rows;
+    int done = copy_step(c, &vtab->settings);
+
+    c->rows = rows;
+    if (!done && vtab->setup && sqlite3_exec(c->lite, vtab->setup, NULL, NULL, NULL) != SQLITE_OK)
+        done = fail_lite(c);
+    if (done) return done;
+    if (vtab->can_rebuild && ask_source(c, vtab->can_rebuild)) {
+        bytebuf_add_format(&c->last, "%s;", vtab->rebuild);
         return STATUS_DONE;
     }
-    if (table && is_shadow(c, o->name)) return STATUS_DONE;
-    virtual = table ? NULL : needs_virtual(c, o);
-    if (virtual) {
-        tool_note("sdb: skipped %s %s, which depends on %s", o->type, o->name, virtual);
+    c->sends_tokens = vtab->rows_are_tokens;
+    done = copy_step(c, &vtab->rows);
+    c->sends_tokens = false;
+    return done;
+}
+
+/* Leaves out the shadow tables. If their table is skipped, those with its only data stay. */
+static void skip_shadows(const struct copy *c, const struct object *o, const struct vtab_copy *vtab)
+{
+    for (size_t i = 0; i < c->count; i++) {
+        struct object *other = &c->objects[i];
+        const enum vtab_shadow shadow =
+            strcmp(other->type, "table") == 0 ? vtab_shadow_of(vtab, other->name) : SHADOW_NONE;
+
+        if (shadow == SHADOW_DATA && o->is_skipped)
+            tool_note("sdb: the rows of %s are imported as table %s", o->name, other->name);
+        else if (shadow != SHADOW_NONE)
+            other->is_skipped = true;
+    }
+}
+
+static int import_virtual(struct copy *c, struct object *o, const struct vtab_copy *vtab)
+{
+    const sdb_status status = vtab->kind == VTAB_OF_PROGRAM
+                                  ? vtab_create_without_module(c->sql, vtab, o->sql)
+                                  : sdb_sql_exec(c->sql, o->sql, NULL, NULL);
+
+    /* sdb lacks its module, its tokenizer or an option. A name that is taken is an error. */
+    o->is_skipped = status == SDB_INVALID && !strstr(sdb_errmsg(), "already");
+    if (status != SDB_OK && !o->is_skipped) return tool_fail_status(c->tool, status);
+    if (o->is_skipped)
+        tool_note("sdb: skipped virtual table %s: %s", o->name, sdb_errmsg());
+    else if (vtab->kind == VTAB_OF_PROGRAM)
+        tool_note("sdb: virtual table %s can be used only by a program with the module %s", o->name,
+                  vtab->module);
+    skip_shadows(c, o, vtab);
+    return o->is_skipped ? STATUS_DONE : fill_virtual(c, vtab);
+}
+
+static int export_virtual(struct copy *c, const struct object *o, const struct vtab_copy *vtab)
+{
+    if (!vtab_is_builtin(vtab)) {
+        plaintable_write_entry(&c->last, o->name, o->sql);
+        return STATUS_DONE;
+    }
+    if (vtab->rows_are_tokens && !c->can_send_tokens) {
+        if (fts5_tokens_install(c->lite, &c->sends_tokens) != SQLITE_OK) return fail_lite(c);
+        c->can_send_tokens = true;
+    }
+    if (sqlite3_exec(c->lite, o->sql, NULL, NULL, NULL) != SQLITE_OK)
+        return tool_fail(c->tool, "SQLite cannot create table %s: %s", o->name,
+                         sqlite3_errmsg(c->lite));
+    return fill_virtual(c, vtab);
+}
+
+static int copy_virtual(struct copy *c, struct object *o)
+{
+    struct vtab_copy vtab = {.schema = "main", .name = o->name, .from_sqlite = c->import,
+                             .to_sqlite = !c->import};
+    int done;
+
+    if (!vtab_copy_init(&vtab, o->sql))
+        done = tool_fail(c->tool, "out of memory");
+    else
+        done = c->import ? import_virtual(c, o, &vtab) : export_virtual(c, o, &vtab);
+    vtab_copy_done(&vtab);
+    c->tables += !o->is_skipped;
+    return done;
+}
+
+/* ---- other objects ------------------------------------------------------------------------ */
+
+static int copy_object(struct copy *c, struct object *o)
+{
+    bool table = strcmp(o->type, "table") == 0;
+    const char *skipped;
+    int done;
+
+    if (o->is_skipped || vtab_is_definition(o->sql)) return STATUS_DONE;
+    if (vtab_is_method_index(o->sql)) {
+        tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", o->name);
+        return STATUS_DONE;
+    }
+    skipped = table ? NULL : needs_skipped(c, o);
+    if (skipped) {
+        tool_note("sdb: skipped %s %s, which depends on %s", o->type, o->name, skipped);
         return STATUS_DONE;
     }
     done = table && !c->import ? define_plain(c, o->sql) : run(c, o->sql);
@@ -436,7 +538,11 @@ static int copy_all(struct copy *c)
     int done = read_texts(c, SCHEMA, 3, take_object);
 
     if (!done) done = run(c, "BEGIN");
+    for (size_t i = 0; i < c->count && !done; i++)
+        if (vtab_is_definition(c->objects[i].sql)) done = copy_virtual(c, &c->objects[i]);
     for (size_t i = 0; i < c->count && !done; i++) done = copy_object(c, &c->objects[i]);
+    if (!done && c->last.failed) done = tool_fail(c->tool, "out of memory");
+    if (!done) done = run(c, bytebuf_text(&c->last));
     if (!done) done = copy_sequences(c);
     if (!done) done = copy_number(c, "user_version");
     if (!done) done = copy_number(c, "application_id");
@@ -468,6 +574,7 @@ static int copy_file(struct copy *c, sdb_db *db, bool json)
     sdb_sql_close(c->sql);
     forget_columns(c);
     free(c->columns);
+    bytebuf_done(&c->last);
     for (size_t i = 0; i < c->count; i++) {
         free(c->objects[i].type);
         free(c->objects[i].name);

@@ -37,6 +37,7 @@ struct shell {
     sdb_txn *txn;                        /* that `begin` began, or NULL; SQL's, but for reading */
     bool txn_reads;                      /* it was begun with `begin read` */
     char use[SDB_KEYSPACE_NAME_MAX + 1]; /* the keyspace that `use` chose, or "" */
+    struct pending_vtab *pending_vtabs;  /* of a dump that is being loaded (shell_vtab.c) */
     struct sheet_style style; /* of rows of SQL */
     enum render_mode mode;    /* of facts, which follow it */
     struct shell_output output;
@@ -106,6 +107,16 @@ int shell_indexes_run(struct shell *shell, const struct args *args);
 int shell_databases_run(struct shell *shell, const struct args *args);
 int shell_schema_run(struct shell *shell, const struct args *args);
 int shell_dump_run(struct shell *shell, const struct args *args);
+/*
+ * shell_vtab.c. Is this statement a dump's INSERT into sqlite_schema? If so, shell_vtab_defer takes
+ * it and sets *out_size to its length.
+ */
+bool shell_vtab_is_entry(const char *text);
+int shell_vtab_defer(struct shell *shell, const char *text, size_t *out_size);
+/* Creates the deferred tables: now, or if the statement `text` ends the dump. */
+int shell_vtab_finish(struct shell *shell);
+int shell_vtab_before(struct shell *shell, const char *text);
+void shell_vtab_forget(struct shell *shell);
 /* shell_load.c */
 int shell_import_run(struct shell *shell, const struct args *args);
 

@@ -422,6 +422,7 @@ static int run_commit(struct shell *shell, const struct args *args)
         shell->txn = NULL;
         return STATUS_DONE;
     }
+    if (shell_vtab_finish(shell)) return STATUS_FAILED;
     status = shell_sql_run(shell, "COMMIT");
     if (status == SDB_OK) return STATUS_DONE;
     (void)tool_fail_status(shell->tool, status);

@@ -229,7 +229,9 @@ const struct shell_command shell_dot_commands[] = {
       "sdb and sqlite3 read each other's dumps:\n"
       "    sqlite3 old.db .dump | sdb new.sdb\n"
       "SQLite supports neither ENGINE nor sdb's own types in STRICT tables. --sqlite omits\n"
-      "ENGINE, and writes INT for BOOLEAN and TEXT for DATE, TIMESTAMP, DECIMAL and UUID.",
+      "ENGINE, and writes INT for BOOLEAN and TEXT for DATE, TIMESTAMP, DECIMAL and UUID.\n"
+      "It also omits indexes with USING. A contentless FTS5 table moves between the two only\n"
+      "with sdb import and sdb export.",
       ACCEPT(SQLITE), 0, 1, NULL}, shell_dump_run, false},
     {{".keyspaces", "",
       "List the keyspaces", NULL, ACCEPT(COUNT), 0, 0, NULL}, run_keyspaces, false},

@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
 #include "tools/common/files.h"
@@ -201,6 +202,7 @@ struct dumping {
     struct shell *shell;
     struct bytebuf select;
     const char *table;
+    struct bytebuf last; /* statements that need the whole schema */
     bool for_sqlite;
     int done;
 };
@@ -209,22 +211,25 @@ struct dumping {
  * The next column: || ',' || quote("name"); but not of texts with a zero byte, which quote() cuts,
  * or with CR LF, of which SQLite's shell reads only the second.
  */
-static int add_column(void *context, sdb_stmt *row)
+static void add_quoted_value(struct dumping *d, sdb_slice name, bool is_first)
 {
-    struct dumping *d = context;
-    sdb_slice name = sdb_stmt_text(row, 1);
     struct bytebuf text = {0};
     static const char *const around[] = {
         "iif(typeof(", ") = 'text' AND instr(", ", char(0)) + instr(",
         ", char(13, 10)), 'CAST(' || quote(CAST(", " AS BLOB)) || ' AS TEXT)', quote(", "))"};
 
     bytebuf_add(&text, name.data, name.size);
-    bytebuf_add_text(&d->select, sdb_stmt_int(row, 0) ? " || ',' || " : " || ");
+    bytebuf_add_text(&d->select, is_first ? " || " : " || ',' || ");
     for (unsigned i = 0; i < 6; i++) {
         bytebuf_add_text(&d->select, around[i]);
         if (i < 5) bytebuf_add_quoted_text(&d->select, bytebuf_text(&text), '"');
     }
     bytebuf_done(&text);
+}
+
+static int add_column(void *context, sdb_stmt *row)
+{
+    add_quoted_value(context, sdb_stmt_text(row, 1), sdb_stmt_int(row, 0) == 0);
     return 0;
 }
 
@@ -267,6 +272,88 @@ static int print_plain(const struct dumping *d, sdb_slice sql)
     return done;
 }
 
+/* Prints an INSERT for each row of a step. */
+static int dump_step(struct dumping *d, const struct vtab_step *step)
+{
+    struct bytebuf head = {0};
+
+    if (!step->select) return STATUS_DONE;
+    bytebuf_add_format(&head, "INSERT INTO %s VALUES(", step->into);
+    bytebuf_clear(&d->select);
+    for (unsigned i = 0; i < step->width; i++)
+        bytebuf_add_format(&d->select, i ? ", v%u" : "WITH sdb_rows(v%u", i);
+    bytebuf_add_format(&d->select, ") AS (%s) SELECT ", step->select);
+    bytebuf_add_quoted_text(&d->select, bytebuf_text(&head), '\'');
+    for (unsigned i = 0; i < step->width; i++) {
+        char name[16];
+
+        add_quoted_value(d, (sdb_slice){name, (size_t)snprintf(name, sizeof name, "v%u", i)}, !i);
+    }
+    bytebuf_add_text(&d->select, " || ')' FROM sdb_rows");
+    if (head.failed) d->select.failed = head.failed;
+    bytebuf_done(&head);
+    return run(d->shell, &d->select, print_line, statement_end);
+}
+
+static int read_truth(void *out, sdb_stmt *row)
+{
+    *(bool *)out = sdb_stmt_int(row, 0) != 0;
+    return 0;
+}
+
+static int dump_builtin(struct dumping *d, const struct vtab_copy *copy, sdb_stmt *row)
+{
+    bool rebuilds = false;
+    int done;
+
+    /* If the content table cannot be read, the tokens still can. */
+    if (copy->can_rebuild)
+        (void)!sdb_sql_exec(d->shell->sql, copy->can_rebuild, read_truth, &rebuilds);
+    if (d->for_sqlite && copy->rows_are_tokens && !rebuilds)
+        return tool_fail(d->shell->tool, "the index of FTS5 table %s cannot be rebuilt from text, "
+                         "so SQLite cannot load it from a dump; use 'sdb export'", copy->name);
+    (void)print_definition(NULL, row);
+    done = dump_step(d, &copy->settings);
+    if (rebuilds) bytebuf_add_format(&d->last, "%s;\n", copy->rebuild);
+    return done || rebuilds ? done : dump_step(d, &copy->rows);
+}
+
+/* A table of a program's module is written as sqlite3 does, so that loading needs no module. */
+static int dump_virtual(struct dumping *d, const char *table, const char *definition, sdb_stmt *row)
+{
+    struct vtab_copy copy = {.schema = "main", .name = table};
+    int done = STATUS_DONE;
+
+    if (!vtab_copy_init(&copy, definition))
+        done = tool_fail(d->shell->tool, "out of memory");
+    else if (vtab_is_builtin(&copy))
+        done = dump_builtin(d, &copy, row);
+    else
+        plaintable_write_entry(&d->last, table, definition);
+    vtab_copy_done(&copy);
+    return done;
+}
+
+/* Returns false if the entry needs no special treatment. */
+static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
+{
+    const sdb_slice sql = sdb_stmt_text(row, 0);
+    struct bytebuf text = {0};
+    bool is_handled = true;
+
+    bytebuf_add(&text, sql.data, sql.size);
+    if (text.failed)
+        d->done = tool_fail(d->shell->tool, "out of memory");
+    else if (vtab_is_definition(bytebuf_text(&text)))
+        d->done = dump_virtual(d, name, bytebuf_text(&text), row);
+    else if (d->for_sqlite && vtab_is_method_index(bytebuf_text(&text)))
+        tool_note("sdb: skipped index %s: SQLite has no CREATE INDEX ... USING", name);
+    else
+        is_handled = false;
+    bytebuf_done(&text);
+    return is_handled;
+}
+
 /* A definition, and a table's rows behind it. */
 static int dump_one(void *context, sdb_stmt *row)
 {
@@ -276,7 +363,9 @@ static int dump_one(void *context, sdb_stmt *row)
     struct bytebuf table = {0};
 
     bytebuf_add(&table, name.data, name.size);
-    if (strcmp(bytebuf_text(&table), "sqlite_sequence") == 0)
+    if (dump_method(d, bytebuf_text(&table), row))
+        is_table = false;
+    else if (strcmp(bytebuf_text(&table), "sqlite_sequence") == 0)
         (void)puts("DELETE FROM sqlite_sequence;"); /* the first table that needs it makes it */
     else if (strcmp(bytebuf_text(&table), "sqlite_stat1") == 0)
         (void)puts("ANALYZE sqlite_schema;"); /* which does no more than to make it */
@@ -299,7 +388,10 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
                   IN_ORDER, args, dump_one, &d);
+    if (!done && d.last.failed) done = tool_fail(shell->tool, "out of memory");
+    if (!done) (void)fputs(bytebuf_text(&d.last), stdout);
     (void)puts(done || d.done ? "ROLLBACK; -- it is not whole" : "COMMIT;");
     bytebuf_done(&d.select);
+    bytebuf_done(&d.last);
     return done;
 }

@@ -54,6 +54,7 @@ int shell_sql_ready(struct shell *shell)
 void shell_sql_close(struct shell *shell)
 {
     if (shell->sql && !shell->txn_reads) shell->txn = NULL; /* it was the connection's */
+    shell_vtab_forget(shell);
     sdb_sql_close(shell->sql);
     shell->sql = NULL;
 }
@@ -63,6 +64,7 @@ sdb_status shell_sql_run(struct shell *shell, const char *statement)
     sdb_status status = sdb_sql_exec(shell->sql, statement, NULL, NULL);
 
     shell->txn = sdb_sql_txn(shell->sql);
+    shell_vtab_forget(shell);
     return status;
 }
 
@@ -161,6 +163,12 @@ int shell_sql(struct shell *shell, const char *text)
 
         text = move_to(shell->tool, text, reader_skip_comments(text));
         if (text == end) break;
+        if (shell_vtab_before(shell, text)) return STATUS_FAILED;
+        if (shell_vtab_is_entry(text)) {
+            if (shell_vtab_defer(shell, text, &size)) return STATUS_FAILED;
+            text = move_to(shell->tool, text, text + size);
+            continue;
+        }
         status = sdb_stmt_prepare(shell->sql, text, (size_t)(end - text), &stmt, &size);
         if (status != SDB_OK) return fail_prepare(shell, status, all, text);
         if (stmt && shell->expert) {
