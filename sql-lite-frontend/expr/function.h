@@ -155,6 +155,7 @@ extern const struct function sdb__functions_id[];
 extern const struct function sdb__functions_traits[];
 extern const struct function sdb__functions_verify[];
 extern const struct function sdb__functions_geo[];
+extern const struct function sdb__functions_rtree[];
 /* All of those; it ends with NULL. */
 extern const struct function *const sdb__functions_all[];
 
