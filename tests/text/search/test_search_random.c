@@ -10,6 +10,7 @@
 #endif
 #include "engine/base/bytes.h"
 #include "index/inverted/search/levenshtein.h"
+#include "index/inverted/search/phrase_cursor.h"
 #include "tests/kv/kv_fixture.h"
 #include "tests/text/search/search_model.h"
 
@@ -271,11 +272,11 @@ START_TEST(fuzzy_search_never_skips_a_match)
 END_TEST
 
 #ifdef COMPARE_WITH_FTS5
-/* An auxiliary function that returns the instances of the current row as a blob. */
-static void list_instances(const Fts5ExtensionApi *api, Fts5Context *match, sqlite3_context *result,
-                           int argument_count, sqlite3_value **arguments)
+/* An auxiliary function that returns the digest of the current row's instances. */
+static void digest_function(const Fts5ExtensionApi *api, Fts5Context *match,
+                            sqlite3_context *result, int argument_count, sqlite3_value **arguments)
 {
-    static struct text_instance instances[MODEL_PHRASES * MODEL_COLUMNS * MODEL_COLUMN_WORDS];
+    uint64_t digest = 0;
     int count = 0, phrase, column, position;
 
     (void)argument_count;
@@ -283,9 +284,9 @@ static void list_instances(const Fts5ExtensionApi *api, Fts5Context *match, sqli
     EXPECT(api->xInstCount(match, &count) == SQLITE_OK);
     for (int i = 0; i < count; i++) {
         EXPECT(api->xInst(match, i, &phrase, &column, &position) == SQLITE_OK);
-        instances[i] = (struct text_instance){(uint32_t)phrase, (uint32_t)column, (uint32_t)position};
+        digest = model_digest(digest, (uint32_t)phrase, (uint32_t)column, (uint32_t)position);
     }
-    sqlite3_result_blob(result, instances, count * (int)sizeof *instances, SQLITE_STATIC);
+    sqlite3_result_int64(result, (int64_t)digest);
 }
 
 static sqlite3_stmt *prepare(sqlite3 *db, const char *sql)
@@ -308,7 +309,7 @@ static sqlite3 *copy_to_fts5(void)
     sqlite3_bind_pointer(statement, 1, (void *)&api, "fts5_api_ptr", NULL);
     sqlite3_step(statement);
     sqlite3_finalize(statement);
-    ck_assert(api && api->xCreateFunction(api, "instances", NULL, list_instances, NULL) == 0);
+    ck_assert(api && api->xCreateFunction(api, "digest", NULL, digest_function, NULL) == SQLITE_OK);
     ck_assert(!sqlite3_exec(db, "CREATE VIRTUAL TABLE t USING fts5(x, y, z); BEGIN", 0, 0, 0));
     statement = prepare(db, "INSERT INTO t(rowid, x, y, z) VALUES(?, ?, ?, ?)");
     for (size_t i = 0; i < model.document_count; i++) {
@@ -329,27 +330,18 @@ static sqlite3 *copy_to_fts5(void)
 }
 
 /*
- * FTS5 may report further instances from a branch that does not match, when a phrase, NEAR or
- * column filter in it has failed on positions. Returns false for such a row.
+ * When a leaf below an OR or NOT fails on positions, FTS5 can keep instances of the failed branch,
+ * or lose those of a later row. Which it does depends on the state of its cursors.
  */
-static bool has_same_instances(struct text_search *search, sqlite3_stmt *statement)
+static bool upsets_fts5(const struct text_node *node, bool is_optional)
 {
-    const struct text_instance *theirs = sqlite3_column_blob(statement, 1), *ours;
-    size_t their_count = (size_t)sqlite3_column_bytes(statement, 1) / sizeof *theirs, count;
-    bool takes_part[MODEL_PHRASES] = {false};
-    size_t at = 0;
-
-    MUST(sdb__text_search_instances(search, &ours, &count));
-    for (size_t i = 0; i < count; i++) takes_part[ours[i].phrase] = true;
-    for (size_t i = 0; i < their_count; i++) {
-        if (!takes_part[theirs[i].phrase]) continue;
-        EXPECT(at < count && memcmp(&ours[at++], &theirs[i], sizeof *ours) == 0);
-    }
-    EXPECT(at == count);
-    return count == their_count;
+    for (uint32_t i = 0; i < node->child_count; i++)
+        if (upsets_fts5(node->children[i], is_optional || node->kind != TEXT_NODE_AND)) return true;
+    return is_optional && node->phrase_count &&
+           (node->phrase_count > 1 || !phrase_is_bare_term(node->phrases[0]));
 }
 
-/* Returns the number of matches, and adds those with further instances in FTS5 to *excused. */
+/* Returns the number of matches, and adds those whose instances differ to *excused. */
 static size_t compare_with_fts5(sqlite3_stmt *statement, size_t *excused)
 {
     double weights[MODEL_COLUMNS];
@@ -365,15 +357,17 @@ static size_t compare_with_fts5(sqlite3_stmt *statement, size_t *excused)
     for (int i = 0; i < MODEL_COLUMNS; i++) sqlite3_bind_double(statement, 1 + i, weights[i]);
     sqlite3_bind_text(statement, 4, text, -1, SQLITE_STATIC);
     for (; sqlite3_step(statement) == SQLITE_ROW; count++) {
-        double score;
+        struct model_match ours;
 
         EXPECT(sdb__text_search_next(search, &rowid) == SDB_OK);
         EXPECT(rowid == sqlite3_column_int64(statement, 0));
-        MUST(sdb__text_search_score(search, NULL, &score));
-        if (has_same_instances(search, statement))
-            EXPECT(-score == sqlite3_column_double(statement, 2));
-        else
+        ours = model_current(search, rowid);
+        if (ours.digest == (uint64_t)sqlite3_column_int64(statement, 1)) {
+            EXPECT(-ours.score == sqlite3_column_double(statement, 2));
+        } else {
+            EXPECT(upsets_fts5(query->root, false));
             ++*excused;
+        }
     }
     EXPECT(sqlite3_reset(statement) == SQLITE_OK);
     EXPECT(sdb__text_search_next(search, &rowid) == SDB_END);
@@ -392,7 +386,7 @@ START_TEST(matches_instances_and_scores_equal_fts5)
 
         begin(round, 300);
         db = copy_to_fts5();
-        statement = prepare(db, "SELECT rowid, instances(t), bm25(t, ?, ?, ?) FROM t(?)");
+        statement = prepare(db, "SELECT rowid, digest(t), bm25(t, ?, ?, ?) FROM t(?)");
         for (int i = 0; i < 400; i++) {
             model_query_text(&model, false, text);
             matches += compare_with_fts5(statement, &excused);
@@ -401,6 +395,8 @@ START_TEST(matches_instances_and_scores_equal_fts5)
         ck_assert_int_eq(sqlite3_close(db), SQLITE_OK);
         end();
     }
+    printf("FTS5 reports other instances for %zu of %zu rows\n", excused, matches);
+    (void)fflush(stdout);
     ck_assert_uint_gt(matches, 5000);
     ck_assert_uint_lt(excused, matches / 50);
 }
