@@ -12,9 +12,9 @@
  * a and b. examples/19-module.c is a complete module.
  *
  * A query calls `open` if the connection has not opened the table yet, and `plan` one or more times
- * while it is prepared. Each scan then calls `start`, and for each row `next`, `column` for the
- * columns that the query reads, and `rowid` if it needs one. Rows are read in batches of up to 128,
- * so a cursor may be ahead of the row that the statement has returned.
+ * while it is prepared. Each scan then calls `start`, and for each row `next`, `rowid` if the
+ * query needs it, and `column` for the columns that it reads. Rows are read in batches of up to
+ * 128, so a cursor may be ahead of the row that the statement has returned.
  *
  * Values pass through an sdb_call, with the sdb_arg_* and sdb_give_* functions of sdb/function.h.
  * Unless a field says otherwise, a callback's arguments are valid only until it returns.
@@ -134,6 +134,12 @@ typedef struct sdb_write {
     const unsigned char *assigned; /* of an update, by column: not 0 if SET names it; else NULL */
     int64_t rowid;                 /* output of an insert whose new rowid is NULL: the one chosen */
 } sdb_write;
+
+/*
+ * During `column`: not 0 if only an UPDATE reads the value, and does not assign it. The module may
+ * then return NULL in place of a costly value, if its `write` keeps the unassigned columns.
+ */
+SDB_API int sdb_call_is_unchanged(const sdb_call *call);
 
 /*
  * A table gets BEGIN before its first write in a transaction, and at the end either SYNC and COMMIT

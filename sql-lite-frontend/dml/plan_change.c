@@ -70,6 +70,8 @@ static void add_old_row(struct resolver *r, struct select *core, const struct so
             x->column = (int)i;
             x->affinity = source->columns[i].affinity;
             x->name = source->columns[i].name;
+            source->columns[i].is_carried = c->kind == STATEMENT_UPDATE &&
+                                            !change->returning.count && !source->columns[i].used;
             source->columns[i].used = true;
         }
         core->result = sdb__parse_add(r->p, core->result, x, (struct token){0});

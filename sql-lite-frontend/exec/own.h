@@ -37,6 +37,7 @@ struct sdb_call {
     struct value out;
     struct giving *giving;   /* NULL: it gives one value */
     sdb_status status;       /* of what it gave */
+    bool is_unchanged;       /* sdb_call_is_unchanged */
 };
 
 static inline const sdb_function *own_of(const struct call *call)

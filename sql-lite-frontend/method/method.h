@@ -102,6 +102,7 @@ struct method_path {
     struct method_term *terms, *orders;
     unsigned term_count, order_count;
     const bool *needed;  /* by column: the query reads it, if only in a term */
+    const bool *carried; /* by column: it is read only for an UPDATE to write it back unchanged */
     bool has_limit;      /* LIMIT applies to these rows, if all terms are exact and all sorted */
     double table_rows;   /* an estimate */
     struct arena *arena; /* the plan's */

@@ -229,6 +229,19 @@ static const bool *needed_columns(struct planner *planner, const struct source *
     return needed;
 }
 
+/* The key of a table without rowids also identifies the row. */
+static const bool *carried_columns(struct planner *planner, const struct source *source,
+                                   unsigned count)
+{
+    const struct table *table = source->table;
+    bool *carried = sdb__plan_alloc(planner, count + 1, sizeof *carried);
+
+    for (unsigned i = 0; carried && table->spec && i < count; i++)
+        carried[i] = source->columns[i].is_carried &&
+                     !(table->without_rowid && table->key[0].column == (int)i);
+    return carried;
+}
+
 static struct method_choice *new_choice(const struct offers *o, const struct select *core)
 {
     struct planner *planner = o->from->planner;
@@ -254,6 +267,7 @@ static struct method_choice *new_choice(const struct offers *o, const struct sel
         .run = planner->run, .terms = terms, .orders = terms + o->terms, .term_count = o->terms,
         .order_count = o->orders, .table_rows = from_rows(source), .arena = planner->p->arena,
         .needed = needed_columns(planner, source, o->index, c->plan.column_count),
+        .carried = carried_columns(planner, source, c->plan.column_count),
         .has_limit = o->from->count == 1 && (core ? core->limit && o->orders == core->order.count
                                                   : o->from->wanted < INFINITY)};
     return planner->p->status == SDB_OK ? c : NULL;

@@ -249,9 +249,10 @@ struct module_cursor {
     struct instance *instance;
     const sdb_module *module;
     struct run *run;
-    void *self;         /* the module's cursor */
-    struct arena arena; /* for the arguments of `start` */
-    int64_t row;        /* rows returned by this scan */
+    const bool *carried; /* of the path */
+    void *self;          /* the module's cursor */
+    struct arena arena;  /* for the arguments of `start` */
+    int64_t row;         /* rows returned by this scan */
     bool at_end;
 };
 
@@ -291,9 +292,22 @@ sdb_status sdb__module_start(struct instance *instance, const struct method_scan
     }
     sdb__arena_reset(&c->arena);
     c->run = scan->run;
+    c->carried = scan->path->carried;
     c->row = 0;
     c->at_end = false;
     return start(c, scan);
+}
+
+int sdb_call_is_unchanged(const sdb_call *call)
+{
+    return call->is_unchanged;
+}
+
+static sdb_status read_rowid(const struct module_cursor *c, int64_t *out)
+{
+    *out = c->row;
+    if (!c->module->rowid || c->instance->without_rowid) return SDB_OK;
+    return sdb__module_result(c->instance, "rowid", c->module->rowid(c->self, out));
 }
 
 static sdb_status read_row(struct module_cursor *c, struct method_batch *batch)
@@ -301,20 +315,18 @@ static sdb_status read_row(struct module_cursor *c, struct method_batch *batch)
     const struct call context = module_call(c->instance, c->run, batch->texts);
     const unsigned row = batch->count;
 
+    c->row++;
+    if (batch->needs_rowids) TRY(read_rowid(c, &batch->rowids[row]));
     for (unsigned i = 0; i < c->instance->column_count; i++) {
         struct sdb_call call;
 
         if (!batch->columns[i]) continue;
-        call = (struct sdb_call){.call = &context};
+        call = (struct sdb_call){.call = &context, .is_unchanged = c->carried[i]};
         TRY(sdb__module_result(c->instance, "column", c->module->column(c->self, &call, i)));
         TRY(call.status);
         batch->columns[i][row] = call.out;
     }
-    c->row++;
-    if (!batch->needs_rowids) return SDB_OK;
-    batch->rowids[row] = c->row;
-    if (!c->module->rowid || c->instance->without_rowid) return SDB_OK;
-    return sdb__module_result(c->instance, "rowid", c->module->rowid(c->self, &batch->rowids[row]));
+    return SDB_OK;
 }
 
 sdb_status sdb__module_next(void *cursor, struct method_batch *batch)

@@ -179,6 +179,7 @@ struct fact {
     bool drops_json;    /* what a function of JSON has made is read of it as a text like another */
     bool merged;        /* the same as one before it: by USING, or NATURAL */
     bool used;          /* something needs it */
+    bool is_carried;    /* only an UPDATE does, to write it back unchanged */
     bool asked, ignored; /* whether it may be read, and that it may not: it gives NULL */
 };
 

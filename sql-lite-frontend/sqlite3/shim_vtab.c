@@ -174,11 +174,9 @@ int sqlite3_vtab_on_conflict(sqlite3 *db)
     return db->on_conflict ? db->on_conflict : SQLITE_ABORT;
 }
 
-/* An UPDATE always reads the columns that it does not assign. */
 int sqlite3_vtab_nochange(sqlite3_context *context)
 {
-    (void)context;
-    return 0;
+    return sdb_call_is_unchanged(context->call);
 }
 
 int sqlite3_value_nochange(sqlite3_value *value)
@@ -245,22 +243,31 @@ static sdb_status send_event(void *self, sdb_vtab_event event, unsigned level)
 
 /* ---- xFindFunction ------------------------------------------------------------------------ */
 
-const struct shim_overload *shim_vtab_overload(struct shim_vtab *table, const char *name,
-                                               unsigned arg_count)
+static struct shim_overload *find_overload(const struct shim_vtab *table, const char *name,
+                                           unsigned arg_count)
 {
     struct shim_overload *o = table->overloads;
 
     while (o && (o->arg_count != arg_count || strcmp(o->name, name) != 0)) o = o->next;
-    if (o) return o;
-    o = shim_new(sizeof *o + strlen(name) + 1);
-    if (!o) return NULL;
-    memcpy(o->name, name, strlen(name) + 1);
-    o->arg_count = arg_count;
+    return o;
+}
+
+const struct shim_overload *shim_vtab_overload(struct shim_vtab *table, const char *name,
+                                               unsigned arg_count)
+{
+    struct shim_overload *o = find_overload(table, name, arg_count);
+
+    if (!o) {
+        o = shim_new(sizeof *o + strlen(name) + 1);
+        if (!o) return NULL;
+        memcpy(o->name, name, strlen(name) + 1);
+        o->arg_count = arg_count;
+        o->next = table->overloads;
+        table->overloads = o;
+    }
     if (table->methods->xFindFunction)
         o->result = table->methods->xFindFunction(table->vtab, (int)arg_count, o->name, &o->fn,
                                                   &o->user_data);
-    o->next = table->overloads;
-    table->overloads = o;
     return o;
 }
 
@@ -275,10 +282,14 @@ static int overloads(void *self, const char *name, unsigned arg_count)
 static sdb_status call_function(void *self, sdb_call *call, const char *name)
 {
     struct shim_vtab *table = self;
-    const struct shim_overload *o = shim_vtab_overload(table, name, sdb_call_args(call));
+    const struct shim_overload *o = find_overload(table, name, sdb_call_args(call));
     sdb_status status;
 
-    if (!o || !o->result) return fail_no_memory();
+    /* The table may have been reconnected since the statement was prepared. */
+    if (!o) o = shim_vtab_overload(table, name, sdb_call_args(call));
+    if (!o) return fail_no_memory();
+    if (!o->result)
+        return fail_named(SQLITE_ERROR, "unable to use function %s in the requested context", name);
     table->db->module_calls++;
     status = shim_call(call, table->db, o->user_data, o->fn);
     table->db->module_calls--;

@@ -21,7 +21,7 @@ struct shim_module {
     char name[];
 };
 
-/* An answer of xFindFunction, which stays valid as long as the table is connected. */
+/* The last answer of xFindFunction, which stays valid as long as the table is connected. */
 struct shim_overload {
     struct shim_overload *next;
     unsigned arg_count;
@@ -65,7 +65,7 @@ static inline sdb_status shim_vtab_result(const struct shim_vtab *table, int cod
 void shim_vtab_fill(const sqlite3_module *methods, sdb_module *out);
 void shim_vtab_fill_scan(sdb_module *out);
 
-/* What xFindFunction says of a function. `result` is 0 if it is not overloaded. NULL: no memory. */
+/* Asks xFindFunction about a function. `result` is 0 if it is not overloaded. NULL: no memory. */
 const struct shim_overload *shim_vtab_overload(struct shim_vtab *table, const char *name,
                                                unsigned arg_count);
 

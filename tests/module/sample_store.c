@@ -244,7 +244,9 @@ static int store_has_ended(sqlite3_vtab_cursor *cursor)
 
 static int read_store(sqlite3_vtab_cursor *cursor, sqlite3_context *context, int column)
 {
-    if (column != SECRET || !sqlite3_vtab_nochange(context))
+    if (column == SECRET && sqlite3_vtab_nochange(context))
+        record((struct store *)cursor->pVtab, "skip ");
+    else
         sqlite3_result_value(context,
                              sqlite3_column_value(((struct store_cursor *)cursor)->rows, column));
     return fault((struct store *)cursor->pVtab, "column");

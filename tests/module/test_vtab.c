@@ -169,8 +169,8 @@ START_TEST(update_gets_rowids_and_columns)
     RUN(db, "BEGIN; INSERT INTO t(rowid, k) VALUES(9, 5)");
     EVENTS("begin (NULL,9,5,NULL,NULL) ");
     ck_assert_int_eq(sqlite3_last_insert_rowid(db), 9);
-    RUN(db, "UPDATE t SET v = v || '!', rowid = 7 WHERE v = 'one'");
-    EVENTS("(1,7,1,one!,same) ");
+    RUN(db, "UPDATE t SET v = v || '!', rowid = 7 WHERE k = 1");
+    EVENTS("[WHERE k = ?1] skip (1,7,1,one!,same) ");
     RUN(db, "DELETE FROM t WHERE k % 2 = 0");
     EVENTS("(2) (4) ");
     ck_assert_int_eq(sqlite3_changes(db), 2);
@@ -187,9 +187,9 @@ START_TEST(without_rowid_tables_are_written_by_key)
 {
     RUN(db, "CREATE VIRTUAL TABLE w USING store(keyed); BEGIN; INSERT INTO w VALUES('z', 0)");
     (void)probe_events(&probe);
-    RUN(db, "INSERT INTO w VALUES('a', 1); UPDATE w SET k = 'b' WHERE v = 1;"
+    RUN(db, "INSERT INTO w VALUES('a', 1); UPDATE w SET k = 'b' WHERE k = 'a';"
             "DELETE FROM w WHERE v = 0");
-    EVENTS("(NULL,NULL,a,1,NULL) (a,b,b,1,same) (z) ");
+    EVENTS("(NULL,NULL,a,1,NULL) [WHERE k = ?1] skip (a,b,b,1,same) (z) ");
     RETURNS(db, "SELECT * FROM w", "b|1");
     FAILS("SELECT rowid FROM w", SQLITE_ERROR, "no such column: rowid");
 }
