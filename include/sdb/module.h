@@ -171,7 +171,10 @@ typedef struct sdb_module {
     sdb_status (*open)(void *context, sdb_vtab_info *info, void **out_table);
     /* Follows every successful `open`. The table may be opened again later. */
     void (*close)(void *table);
-    /* DROP TABLE and ALTER TABLE RENAME TO. If they succeed, `close` follows. */
+    /*
+     * DROP TABLE and ALTER TABLE RENAME TO. If they succeed, `close` follows. To rename tables of
+     * its own, `rename` should turn on PRAGMA legacy_alter_table meanwhile.
+     */
     sdb_status (*drop)(void *table);
     sdb_status (*rename)(void *table, const char *name);
 

@@ -14,7 +14,6 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/ddl/alter_constraint.h"
 #include "sql-lite-frontend/ddl/rename.h"
-#include "sql-lite-frontend/method/instance.h"
 
 /* ---- words -------------------------------------------------------------------------------- */
 
@@ -523,5 +522,5 @@ sdb_status sdb__alter_run(struct sdb_stmt *stmt)
     }
     status = d->to ? rename_all(&r) : drop_column(&r);
     sdb__mem_free(stmt->run.allocator, r.places);
-    return status == SDB_OK && r.table->spec ? sdb__method_rename(stmt, r.table, d->to) : status;
+    return status;
 }

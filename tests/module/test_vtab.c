@@ -305,7 +305,8 @@ START_TEST(rename_and_drop_reach_the_shadow_table)
     probe.fails = "destroy";
     ck_assert_int_ne(sqlite3_exec(db, "DROP TABLE t", NULL, NULL, NULL), SQLITE_OK);
     probe.fails = NULL;
-    RETURNS(db, "ALTER TABLE t RENAME TO u; DELETE FROM u WHERE k = 1; SELECT k FROM u", "2;3");
+    RUN(db, "CREATE VIEW w AS SELECT k FROM t; ALTER TABLE t RENAME TO u");
+    RETURNS(db, "DELETE FROM u WHERE k = 1; SELECT k FROM w; DROP VIEW w", "2;3");
     RETURNS(db, "PRAGMA legacy_alter_table", "0");
     RETURNS(db, "BEGIN; DROP TABLE u; ROLLBACK; SELECT count(*) FROM u, u_rows", "4");
     RUN(db, "BEGIN; INSERT INTO u VALUES(9, 9); DROP TABLE u; COMMIT; SELECT * FROM sqlite_schema");
