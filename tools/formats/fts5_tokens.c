@@ -12,6 +12,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+/* The program must still start where the drop-in library, which lacks this, is libsqlite3. */
+#pragma weak sqlite3_bind_pointer
+
 struct wrapper {
     fts5_tokenizer inner;
     void *inner_context;
@@ -143,7 +146,8 @@ int fts5_tokens_install(struct sqlite3 *db, const bool *is_decoding)
     int code = sqlite3_prepare_v2(db, "SELECT fts5(?1)", -1, &stmt, NULL);
 
     if (code != SQLITE_OK) return code;
-    (void)sqlite3_bind_pointer(stmt, 1, (void *)&api, "fts5_api_ptr", NULL);
+    if (sqlite3_bind_pointer)
+        (void)sqlite3_bind_pointer(stmt, 1, (void *)&api, "fts5_api_ptr", NULL);
     (void)sqlite3_step(stmt);
     code = sqlite3_finalize(stmt);
     if (code == SQLITE_OK && !api) code = SQLITE_ERROR;
