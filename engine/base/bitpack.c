@@ -190,7 +190,7 @@ void sdb__bitpack_undelta(uint32_t *values, size_t count, uint32_t previous, uin
 /* Chooses the width that gives the smallest block. */
 static unsigned best_width(const uint32_t *values, size_t count, unsigned max_width)
 {
-    uint8_t histograms[4][33] = {{0}}; /* several, so that equal widths do not wait for each other */
+    uint8_t histograms[4][33] = {{0}}; /* several, so that increments can overlap */
     size_t best_size = bitpack_size(count, max_width), outliers = 0;
     unsigned best = max_width;
 

@@ -71,6 +71,12 @@ static INLINE uint64_t key_of(const struct inv_buffer *b, const uint8_t *term, s
     return size ? term[0] | (uint64_t)term[size / 2] << 8 | (uint64_t)term[size - 1] << 16 : 0;
 }
 
+static INLINE bool is_term(const struct inv_buffer *b, uint32_t number, const uint8_t *term,
+                           size_t size)
+{
+    return compare_bytes(b->text.data + b->term_ends[number] - size, size, term, size) == 0;
+}
+
 /* The term's slot, or the empty one where it belongs. */
 static INLINE struct inv_slot *find_slot(const struct inv_buffer *b, uint64_t key,
                                          const uint8_t *term, size_t size)
@@ -79,8 +85,7 @@ static INLINE struct inv_slot *find_slot(const struct inv_buffer *b, uint64_t ke
         struct inv_slot *slot = &b->slots[i];
 
         if (slot->key == key && slot->size == size + 1 &&
-            (size <= 8 ||
-             compare_bytes(b->text.data + b->term_ends[slot->number] - size, size, term, size) == 0))
+            (size <= 8 || is_term(b, slot->number, term, size)))
             return slot;
         if (slot->size == 0) return slot;
     }
@@ -147,8 +152,8 @@ static APART sdb_status prepare_token(struct inv_buffer *b, uint64_t position,
     const bool same_column = column == inv_position_column(b->next_position);
 
     if (column >= column_count)
-        return FAIL(SDB_INVALID, "token in column %" PRIu32 ", but the index has %u columns", column,
-                    column_count);
+        return FAIL(SDB_INVALID, "token in column %" PRIu32 ", but the index has %u columns",
+                    column, column_count);
     if (b->next_position && position < b->next_position - 1)
         return FAIL(SDB_INVALID, "the tokens of a document must be in order of position");
     if (b->log_size >= INT32_MAX || offset >= INT32_MAX) return too_long();

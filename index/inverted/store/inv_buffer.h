@@ -58,8 +58,9 @@ void sdb__inv_buffer_truncate(struct inv_buffer *b, size_t op_count);
 void sdb__inv_buffer_reset(struct inv_buffer *b);
 
 /* Adds a token to the open document. See sdb__inv_writer_token. */
-SDB_MUST_USE sdb_status sdb__inv_buffer_token(struct inv_buffer *b, const uint8_t *term, size_t size,
-                                              uint64_t position, unsigned column_count);
+SDB_MUST_USE sdb_status sdb__inv_buffer_token(struct inv_buffer *b, const uint8_t *term,
+                                              size_t size, uint64_t position,
+                                              unsigned column_count);
 /* Adds a deletion, or a document with the tokens since the last operation. */
 SDB_MUST_USE sdb_status sdb__inv_buffer_add(struct inv_buffer *b, int64_t rowid, bool is_delete);
 /* Finds the last operation on a rowid, or NULL. */

@@ -107,7 +107,8 @@ static sdb_status check_documents(struct check *c, size_t index)
 
             total += tokens;
             if (!inv_segment_is_deleted(segment, doc))
-                c->summary.checksum += tokens * hash_column(inv_segment_rowid(segment, doc), column);
+                c->summary.checksum +=
+                    tokens * hash_column(inv_segment_rowid(segment, doc), column);
         }
         if (total != stored->column_tokens[column])
             return inv_stored_corrupt(stored, "wrong token total");
@@ -214,7 +215,7 @@ static sdb_status check_segment(struct check *c, size_t index)
     for (unsigned table = 0; table < INV_TABLE_COUNT; table++)
         TRY(inv_table_need(stored, c->txn, (enum inv_table)table));
     sdb__mem_free(stored->allocator, c->unseen);
-    c->unseen = sdb__mem_zalloc(stored->allocator, (size_t)segment->doc_count + 1, sizeof(uint32_t));
+    c->unseen = sdb__mem_zalloc(stored->allocator, segment->doc_count + 1, sizeof *c->unseen);
     if (!c->unseen) return SDB_NOMEM;
     TRY(check_documents(c, index));
     TRY(check_terms(c, segment));

@@ -69,9 +69,14 @@ static inline uint64_t inv_key_number(sdb_slice key, size_t i)
     return __builtin_bswap64(get_u64((const uint8_t *)key.data + 1 + i * sizeof(uint64_t)));
 }
 
+static inline struct inv_key inv_prefix_key(uint8_t prefix)
+{
+    return (struct inv_key){{prefix}, 1};
+}
+
 static inline struct inv_key inv_id_key(enum inv_prefix prefix, uint64_t number)
 {
-    struct inv_key key = {{(uint8_t)prefix}, 1};
+    struct inv_key key = inv_prefix_key((uint8_t)prefix);
 
     inv_key_append(&key, number);
     return key;
@@ -110,7 +115,10 @@ struct inv_input {
 
 static inline struct inv_input inv_input_of(const uint8_t *data, size_t size)
 {
-    return (struct inv_input){data, size ? data + size : data, false};
+    static const uint8_t nothing[1];
+
+    return data ? (struct inv_input){data, data + size, false}
+                : (struct inv_input){nothing, nothing, false};
 }
 
 static inline uint64_t inv_read(struct inv_input *in)
@@ -119,12 +127,12 @@ static inline uint64_t inv_read(struct inv_input *in)
     size_t size;
 
     if (in->at < in->end && *in->at < 0x80) return *in->at++;
-    if (in->at < in->end && in->at + 1 < in->end && in->at[1] < 0x80) {
+    if (in->end - in->at > 1 && in->at[1] < 0x80) {
         in->at += 2;
         return (in->at[-2] & 0x7fu) | (uint64_t)in->at[-1] << 7;
     }
     size = sdb__varint_get_long(in->at, in->end, &value);
-    if (size) in->at += size;
+    in->at += size;
     in->bad |= size == 0;
     return size ? value : 0;
 }
@@ -146,7 +154,7 @@ static inline const uint8_t *inv_read_bytes(struct inv_input *in, size_t size)
         in->bad = true;
         return NULL;
     }
-    if (size) in->at += size;
+    in->at += size;
     return bytes;
 }
 

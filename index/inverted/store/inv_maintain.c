@@ -109,7 +109,8 @@ sdb_status sdb__inv_pending_parse(const struct model *model, const struct inv_vi
 
         if (stored->id == inv_key_number(key, 0))
             return inv_stored_corrupt(stored, "also the output of an unfinished merge");
-        if (stored->rank < inv_key_number(key, 1) || stored->rank > inv_key_number(key, 2)) continue;
+        if (stored->rank < inv_key_number(key, 1) || stored->rank > inv_key_number(key, 2))
+            continue;
         if (span.count++ == 0) span.first = i;
         span.bytes += stored->bytes;
     }
@@ -234,14 +235,15 @@ static sdb_status open_merge(struct step *step, const struct inv_pending *chosen
 static sdb_status advance(struct step *step, struct inv_pending chosen)
 {
     sdb_keyspace *keyspace = step->model->keyspace;
+    const struct inv_member *members = step->view->members + chosen.span.first;
     struct inv_merge *merge = NULL;
     struct inv_key key;
 
     step->is_new = chosen.id == 0;
     if (step->is_new) chosen.id = sdb__model_next_id(step->model);
     key = inv_id_key(INV_KEY_MERGE, chosen.id);
-    inv_key_append(&key, step->view->members[chosen.span.first].stored->rank);
-    inv_key_append(&key, step->view->members[chosen.span.first + chosen.span.count - 1].stored->rank);
+    inv_key_append(&key, members[0].stored->rank);
+    inv_key_append(&key, members[chosen.span.count - 1].stored->rank);
     TRY(open_merge(step, &chosen, inv_key_slice(&key), &merge));
     TRY(sdb__inv_merge_run(merge, sdb__inv_tuning(step->model).step_bytes));
     if (!merge->is_done) {

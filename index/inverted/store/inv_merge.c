@@ -52,7 +52,7 @@ static sdb_status copy_document_block(struct inv_merge *m)
 
     for (uint32_t i = 0; i < n; i++) {
         /* The plan gives each output ordinal to exactly one input. */
-        while (!has_next_document(&m->inputs[k], first + i)) k = (k + 1) % m->input_count;
+        while (!has_next_document(&m->inputs[k], first + i)) k = k + 1 < m->input_count ? k + 1 : 0;
         sources[i] = m->inputs[k].segment.stored;
         ordinals[i] = m->inputs[k].next++;
         rowids[i] = inv_segment_rowid(&m->inputs[k].segment, ordinals[i]);
@@ -174,7 +174,8 @@ static sdb_status copy_run(struct inv_merge *m, struct inv_merge_input *input, u
     }
     b->count = count;
     input->next = i;
-    if (b->index.detail != INV_DETAIL_NONE) TRY(copy_positions(b, p, p->starts[first], p->starts[i]));
+    if (b->index.detail != INV_DETAIL_NONE)
+        TRY(copy_positions(b, p, p->starts[first], p->starts[i]));
     return skip_dropped(m, input);
 }
 
@@ -316,7 +317,8 @@ static sdb_status parse_record(struct inv_merge *m, const struct buffer *record)
     return SDB_OK;
 }
 
-sdb_status sdb__inv_merge_restore(struct inv_merge *merge, sdb_txn *txn, const struct buffer *record)
+sdb_status sdb__inv_merge_restore(struct inv_merge *merge, sdb_txn *txn,
+                                  const struct buffer *record)
 {
     const struct inv_stored *first = merge->inputs[0].segment.stored;
 

@@ -154,7 +154,8 @@ static sdb_status plan(struct inv_merge *m, sdb_txn *txn, const struct inv_membe
 sdb_status sdb__inv_merge_plan(struct model *model, sdb_txn *txn, const struct inv_member *members,
                                size_t count, uint64_t id, struct inv_merge **out_merge)
 {
-    struct inv_merge *m = sdb__mem_zalloc(model->allocator, 1, sizeof *m + count * sizeof *m->inputs);
+    struct inv_merge *m =
+        sdb__mem_zalloc(model->allocator, 1, sizeof *m + count * sizeof *m->inputs);
     sdb_status status;
 
     if (!m) return SDB_NOMEM;

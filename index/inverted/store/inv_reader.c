@@ -27,7 +27,7 @@ sdb_status sdb__inv_reader_from_view(struct inv_view *view, sdb_txn *txn,
                                      const struct inv_index *index, struct inv_reader **out_reader)
 {
     static const uint64_t no_tokens[INV_COLUMNS_MAX];
-    const struct inv_key first = {{INV_KEY_LOCK}, 1}, last = inv_lock_key(INT64_MAX);
+    const struct inv_key first = inv_prefix_key(INV_KEY_LOCK), last = inv_lock_key(INT64_MAX);
     struct inv_reader *reader =
         sdb__mem_alloc(view->allocator, sizeof *reader + view->count * sizeof *reader->segments);
     struct inv_segment *segments;

@@ -164,11 +164,13 @@ static sdb_status derive(const sdb_allocator *allocator, sdb_txn *txn, const str
                          size_t keep, struct inv_stored *const *segments, size_t count,
                          struct inv_view **out_view)
 {
-    const unsigned columns = keep ? base->column_count : count ? segments[0]->index.column_count : 0;
-    struct inv_view *view = new_view(allocator, (keep ? base->count : 0) + count, columns);
+    const bool has_base = base && keep;
+    const unsigned columns = count ? segments[0]->index.column_count : 0;
+    struct inv_view *view = has_base ? new_view(allocator, base->count + count, base->column_count)
+                                     : new_view(allocator, count, columns);
     sdb_status status = view ? SDB_OK : SDB_NOMEM;
 
-    if (status == SDB_OK && keep) status = copy_prefix(view, txn, base, keep);
+    if (status == SDB_OK && has_base) status = copy_prefix(view, txn, base, keep);
     for (size_t i = 0; i < count && status == SDB_OK; i++)
         status = push_member(view, txn, segments[i]);
     if (status != SDB_OK) {

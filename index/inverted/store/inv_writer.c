@@ -82,11 +82,14 @@ static void abandon_document(struct inv_writer *w)
 static sdb_status need_view(struct inv_writer *w)
 {
     const uint64_t id = sdb__model_current_id(w->model);
+    struct inv_view *view;
 
     if (w->view && w->view_id == id) return SDB_OK;
     forget_view(w);
+    TRY(sdb__inv_view_open(w->model, w->txn, &w->index, &view));
+    w->view = view;
     w->view_id = id;
-    return sdb__inv_view_open(w->model, w->txn, &w->index, &w->view);
+    return SDB_OK;
 }
 
 /* Ignores the buffer. */
@@ -362,7 +365,7 @@ sdb_status sdb__inv_writer_delete(struct inv_writer *writer, int64_t rowid)
 
 sdb_status sdb__inv_writer_contains(struct inv_writer *writer, int64_t rowid, bool *out_found)
 {
-    const struct inv_key key = inv_lock_key(rowid), all = {{INV_KEY_LOCK}, 1};
+    const struct inv_key key = inv_lock_key(rowid), all = inv_prefix_key(INV_KEY_LOCK);
     const struct inv_op *op;
 
     abandon_document(writer);
@@ -436,11 +439,11 @@ static sdb_status delete_keys(struct inv_writer *w, struct inv_key lower, struct
 
 static sdb_status delete_all(struct inv_writer *w)
 {
-    const struct inv_key all = {{INV_KEY_LOCK}, 1};
+    const struct inv_key all = inv_prefix_key(INV_KEY_LOCK);
 
     TRY(sdb__txn_claim(w->txn, w->index.keyspace));
     TRY(delete_keys(w, (struct inv_key){{0}, 0}, all));
-    TRY(delete_keys(w, all, (struct inv_key){{INV_FIRST_FREE_PREFIX}, 1}));
+    TRY(delete_keys(w, all, inv_prefix_key(INV_FIRST_FREE_PREFIX)));
     return sdb__model_lock_key(w->txn, w->index.keyspace, inv_key_slice(&all));
 }
 
@@ -463,11 +466,11 @@ sdb_status sdb__inv_writer_clear(struct inv_writer *writer)
 static sdb_status rewrite(struct inv_writer *w, struct inv_merge *merge, sdb_progress_fn progress,
                           void *context)
 {
-    const struct inv_key segments = {{INV_KEY_SEGMENT}, 1}, chunks = {{INV_KEY_CHUNK}, 1};
+    const struct inv_key chunks = inv_prefix_key(INV_KEY_CHUNK);
     uint64_t done = 0, total = 0;
 
     for (size_t i = 0; i < w->view->count; i++) total += w->view->members[i].stored->bytes;
-    TRY(delete_keys(w, segments, chunks));
+    TRY(delete_keys(w, inv_prefix_key(INV_KEY_SEGMENT), chunks));
     TRY(sdb__inv_merge_restore(merge, w->txn, NULL));
     while (!merge->is_done) {
         if (progress && progress(context, done < total ? done : total, total))
@@ -476,7 +479,7 @@ static sdb_status rewrite(struct inv_writer *w, struct inv_merge *merge, sdb_pro
         done = merge->work;
     }
     TRY(delete_keys(w, chunks, inv_id_key(INV_KEY_CHUNK, merge->id)));
-    return delete_keys(w, (struct inv_key){{INV_KEY_MERGE}, 1}, (struct inv_key){{INV_KEY_LOCK}, 1});
+    return delete_keys(w, inv_prefix_key(INV_KEY_MERGE), inv_prefix_key(INV_KEY_LOCK));
 }
 
 static sdb_status optimize(struct inv_writer *w, sdb_progress_fn progress, void *context)

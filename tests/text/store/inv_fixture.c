@@ -149,7 +149,8 @@ static void expect_documents(const struct inv_reader *reader, const struct corpu
     for (unsigned slot = 0; slot < SLOTS; slot++) {
         struct document *d = &e->documents[slot];
         uint32_t ordinal;
-        const struct inv_segment *segment = sdb__inv_reader_find(reader, slot_rowid(slot), &ordinal);
+        const struct inv_segment *segment =
+            sdb__inv_reader_find(reader, slot_rowid(slot), &ordinal);
 
         ck_assert_msg(!segment == !corpus->seeds[slot], "slot %u", slot);
         if (!segment) continue;
