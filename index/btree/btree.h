@@ -44,6 +44,8 @@ struct btree {
     _Atomic uint64_t *last_leaf;
     /* it has no extents and no layers, and will get none: it can be freed without reading it */
     bool plain;
+    /* Expect ascending runs of keys in the middle of the tree, and fill their leaves. */
+    bool has_runs;
 };
 
 /*

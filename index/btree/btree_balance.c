@@ -83,6 +83,26 @@ static unsigned choose_cut(struct node n, struct bytes key, bool in_order)
     return i ? i : 1;
 }
 
+/*
+ * The slot of `key`, if the two cells before it are the last two that were inserted; otherwise 0.
+ * Cutting there moves the higher keys out of the way of an ascending run. Cutting in half would
+ * carry them along, and leave every leaf of the run half empty.
+ */
+static unsigned cut_after_run(struct node n, struct bytes key)
+{
+    const unsigned count = node_count(n);
+    bool found;
+    const unsigned at = node_level(n) ? 0 : sdb__node_search(n, key, &found);
+
+    if (at < 2 || at == count) return 0;
+    for (unsigned i = 0; i < count; i++) { /* the heap grows downwards */
+        const unsigned later = i == at - 2 ? at - 1 : at - 2;
+
+        if (i != at - 1 && node_suffix(n, i).data < node_suffix(n, later).data) return 0;
+    }
+    return at;
+}
+
 /* The separator for a cut at `at`, written to `to`. */
 static size_t choose_separator(struct node n, unsigned at, struct bytes key, uint8_t *to)
 {
@@ -128,8 +148,9 @@ static sdb_status split_page(const struct btree *tree, const struct page *parent
     struct node n = node_of(tree, page), p = node_of(tree, parent), r;
     struct node scratch = {memory, n.size};
     struct bytes separator, upper = node_upper(n);
-    unsigned at = choose_cut(n, key, true);
+    unsigned at = tree->has_runs ? cut_after_run(n, key) : 0;
 
+    if (at == 0) at = choose_cut(n, key, true);
     separator = (struct bytes){separator_room, choose_separator(n, at, key, separator_room)};
     if (!build_left(n, at, separator, scratch)) {
         at = choose_cut(n, key, false);

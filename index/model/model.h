@@ -119,12 +119,18 @@ SDB_MUST_USE sdb_status sdb__model_may_write(const struct model *model, sdb_txn 
 SDB_MUST_USE sdb_status sdb__model_atomic_begin(sdb_txn *txn, uint64_t *out_savepoint);
 SDB_MUST_USE sdb_status sdb__model_atomic_end(sdb_txn *txn, uint64_t savepoint, sdb_status status);
 
+/*
+ * Tells the keyspace's B+tree to expect ascending runs of keys between other keys, such as the
+ * chunks of a segment. It then fills the leaves of a run. Lasts until sdb_close.
+ */
+void sdb__model_expect_runs(struct model *model);
+
 /* A value size at which four entries with keys of up to 16 bytes fill a B+tree leaf. */
 size_t sdb__model_chunk_size(const sdb_keyspace *keyspace);
 
 /*
- * Makes the transaction spill its changes to disk beyond `bytes` of memory, if its limit is higher.
- * For a model that flushes a large buffer and must keep the sum of both bounded.
+ * Makes the transaction spill its changes to disk beyond `bytes` of memory, unless the program has
+ * asked for more than the default. For a model that must bound the sum of those and its buffer.
  */
 void sdb__model_limit_txn_memory(sdb_txn *txn, uint64_t bytes);
 

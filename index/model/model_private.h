@@ -11,6 +11,7 @@ struct model_entry {
     struct model model;
     _Atomic uint64_t last_id;
     _Atomic bool due; /* the background thread should run a step */
+    _Atomic bool expects_runs;
 };
 
 static inline struct model_entry *entry_of_attachment(struct attachment *attachment)

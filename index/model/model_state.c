@@ -122,6 +122,14 @@ sdb_status sdb__model_cache(struct model *model, sdb_cache **out_cache)
     return SDB_OK;
 }
 
+void sdb__model_expect_runs(struct model *model)
+{
+    if (atomic_exchange(&entry_of_model(model)->expects_runs, true)) return;
+    (void)pthread_mutex_lock(&model->db->commit_lock);
+    model->keyspace->tree.has_runs = true;
+    (void)pthread_mutex_unlock(&model->db->commit_lock);
+}
+
 uint64_t sdb__model_snapshot(const sdb_txn *txn)
 {
     return txn->snapshot.commit;

@@ -11,6 +11,7 @@
 #include "index/model/model.h"
 
 enum { TRACKS_RANGES = 1, TRACKS_KEYS = 2 };
+enum { DEFAULT_TXN_MEMORY = 64 * 1024 * 1024 };
 enum { CHUNK_OVERHEAD = 48 }; /* a key, a slot, and a quarter of the page header and fences */
 
 unsigned sdb__model_untracked_begin(sdb_txn *txn)
@@ -104,7 +105,8 @@ size_t sdb__model_chunk_size(const sdb_keyspace *keyspace)
 
 void sdb__model_limit_txn_memory(sdb_txn *txn, uint64_t bytes)
 {
-    if (bytes < txn->writes.limit_bytes) txn->writes.limit_bytes = bytes;
+    if (bytes < txn->writes.limit_bytes && txn->writes.limit_bytes <= DEFAULT_TXN_MEMORY)
+        txn->writes.limit_bytes = bytes;
 }
 
 sdb_status sdb__model_lock_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key)

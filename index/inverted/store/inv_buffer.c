@@ -4,7 +4,6 @@
 
 #include <inttypes.h>
 
-#include "engine/base/clock.h"
 #include "engine/base/inline.h"
 
 enum {
@@ -157,10 +156,7 @@ static APART sdb_status prepare_token(struct inv_buffer *b, uint64_t position,
     if (b->next_position && position < b->next_position - 1)
         return FAIL(SDB_INVALID, "the tokens of a document must be in order of position");
     if (b->log_size >= INT32_MAX || offset >= INT32_MAX) return too_long();
-    if (b->slot_count == 0) {
-        if (b->seed == 0) b->seed = sdb__random_seed() | 1;
-        TRY(grow_slots(b));
-    }
+    if (b->slot_count == 0) TRY(grow_slots(b));
     TRY(sdb__mem_reserve(b->allocator, &b->log, &b->log_capacity, b->log_size + 4, sizeof *b->log));
     if (position == b->next_position) return SDB_OK;
     if (position > b->next_position) b->gaps += same_column ? position - b->next_position : offset;
@@ -214,7 +210,6 @@ void sdb__inv_buffer_truncate(struct inv_buffer *b, size_t op_count)
 
 static sdb_status index_ops(struct inv_buffer *b)
 {
-    if (b->seed == 0) b->seed = sdb__random_seed() | 1;
     if (b->op_count > b->head_count) {
         size_t count = FIRST_HEADS;
         uint32_t *heads;

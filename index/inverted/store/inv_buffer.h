@@ -28,7 +28,7 @@ struct inv_slot {
     uint32_t number;
 };
 
-/* Zero-initialize it, and set `allocator`. */
+/* Zero-initialize it, and set `allocator` and a random `seed`. */
 struct inv_buffer {
     const sdb_allocator *allocator;
     struct inv_op *ops;

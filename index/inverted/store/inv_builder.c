@@ -17,11 +17,12 @@ enum {
     PROGRESS_FIELDS = sizeof(struct inv_progress) / sizeof(uint64_t)
 };
 
-sdb_status sdb__inv_builder_init(struct inv_builder *b, const struct model *model, sdb_txn *txn,
+sdb_status sdb__inv_builder_init(struct inv_builder *b, struct model *model, sdb_txn *txn,
                                  const struct inv_index *index, uint64_t rank, uint64_t id)
 {
     const struct inv_tuning tuning = sdb__inv_tuning(model);
 
+    sdb__model_expect_runs(model);
     memset(b, 0, offsetof(struct inv_builder, docs));
     b->allocator = model->allocator;
     b->txn = txn;

@@ -44,7 +44,7 @@ struct inv_builder {
 };
 
 /* Call sdb__inv_builder_done even if this fails. */
-SDB_MUST_USE sdb_status sdb__inv_builder_init(struct inv_builder *b, const struct model *model,
+SDB_MUST_USE sdb_status sdb__inv_builder_init(struct inv_builder *b, struct model *model,
                                               sdb_txn *txn, const struct inv_index *index,
                                               uint64_t rank, uint64_t id);
 void sdb__inv_builder_done(struct inv_builder *b);

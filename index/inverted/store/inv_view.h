@@ -55,6 +55,7 @@ struct inv_shared {
     struct inv_view *views[2];
     uint64_t newest_snapshot;
     struct inv_tuning tuning; /* all zero for the defaults; set before the index is used */
+    _Atomic uint64_t seed;    /* of the hash tables of writers; 0 before the first */
     struct inv_merge *merges; /* plans of unfinished merges; used only by maintenance steps */
 };
 

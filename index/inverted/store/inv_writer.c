@@ -10,6 +10,7 @@
  */
 #include "index/inverted/store/inv_writer.h"
 
+#include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "index/inverted/store/inv_buffer.h"
 #include "index/inverted/store/inv_merge.h"
@@ -17,8 +18,9 @@
 
 enum {
     OWN_MERGE_BYTES_MAX = 4 * 1024 * 1024, /* larger merges are left to the background */
-    /* After a full buffer, the write set spills at this size, which bounds the sum of the two. */
-    TXN_MEMORY_BYTES = 16 * 1024 * 1024
+    /* The write set spills at these sizes, beside a full buffer and beside small ones. */
+    TXN_MEMORY_BYTES = 16 * 1024 * 1024,
+    TXN_MEMORY_ALONE_BYTES = 40 * 1024 * 1024
 };
 
 struct inv_writer {
@@ -38,6 +40,14 @@ struct inv_writer {
     struct inv_buffer saved;
 };
 
+static uint64_t hash_seed(struct model *model)
+{
+    struct inv_shared *shared = model->state;
+
+    if (!atomic_load(&shared->seed)) atomic_store(&shared->seed, sdb__random_seed());
+    return atomic_load(&shared->seed);
+}
+
 sdb_status sdb__inv_writer_open(sdb_txn *txn, const struct inv_index *index,
                                 struct inv_writer **out_writer)
 {
@@ -52,8 +62,8 @@ sdb_status sdb__inv_writer_open(sdb_txn *txn, const struct inv_index *index,
                              .model = model,
                              .txn = txn,
                              .buffer_limit = sdb__inv_tuning(model).buffer_bytes,
-                             .buffer = {.allocator = model->allocator},
-                             .saved = {.allocator = model->allocator}};
+                             .buffer = {.allocator = model->allocator, .seed = hash_seed(model)}};
+    w->saved = w->buffer;
     *out_writer = w;
     return SDB_OK;
 }
@@ -111,7 +121,7 @@ static void empty_buffer(struct inv_writer *w)
 {
     if (w->has_mark && !w->flushed_since_mark && w->marked_ops && !MUTANT(marked_buffer_lost)) {
         w->saved = w->buffer;
-        w->buffer = (struct inv_buffer){.allocator = w->saved.allocator};
+        w->buffer = (struct inv_buffer){.allocator = w->saved.allocator, .seed = w->saved.seed};
     } else {
         sdb__inv_buffer_reset(&w->buffer);
     }
@@ -186,6 +196,7 @@ static sdb_status merge_own(struct inv_writer *w, struct inv_span span)
     struct inv_merge *merge;
     sdb_status status;
 
+    sdb__model_limit_txn_memory(w->txn, TXN_MEMORY_ALONE_BYTES);
     TRY(sdb__inv_merge_plan(w->model, w->txn, w->view->members + span.first, span.count,
                             sdb__model_next_id(w->model), &merge));
     status = sdb__inv_merge_restore(merge, w->txn, NULL);

@@ -328,6 +328,35 @@ START_TEST(the_largest_terms_columns_and_documents_survive_a_merge)
 }
 END_TEST
 
+/* ---- space -------------------------------------------------------------------------------- */
+
+START_TEST(chunks_fill_their_pages_though_higher_keys_exist)
+{
+    sdb_db *db = open_memory();
+    const struct inv_index index = {kv_keyspace(db, "text"), 1, INV_DETAIL_FULL};
+    sdb_keyspace_stats stats = {.size = sizeof stats};
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    struct inv_writer *w;
+    uint64_t random = 1;
+
+    OK(sdb_put(NULL, index.keyspace, TEXT("\x10options"), TEXT("")));
+    OK(sdb__inv_writer_open(txn, &index, &w));
+    OK(sdb__inv_writer_begin(w, 1));
+    for (uint32_t i = 0; i < 20000; i++) {
+        const uint64_t term[] = {random_next(&random), i, i, i, i};
+
+        MUST(sdb__inv_writer_token(w, term, sizeof term, 0, i));
+    }
+    OK(sdb__inv_writer_end(w));
+    OK(sdb__inv_writer_flush(w));
+    sdb__inv_writer_close(w);
+    OK(sdb_txn_commit(txn));
+    OK(sdb_keyspace_stat(index.keyspace, &stats));
+    ck_assert_uint_lt(stats.page_bytes, summarize(db, &index).stored_bytes * 11 / 10);
+    OK(sdb_close(db));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("inv_format");
@@ -341,6 +370,7 @@ int main(void)
     tcase_add_test(cases, another_version_or_definition_is_refused);
     tcase_add_test(cases, bad_tokens_are_refused_and_abandon_the_document);
     tcase_add_test(cases, the_largest_terms_columns_and_documents_survive_a_merge);
+    tcase_add_test(cases, chunks_fill_their_pages_though_higher_keys_exist);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }
