@@ -217,17 +217,17 @@ static int64_t window_end(struct ranker *ranker, size_t first, size_t end, int64
 
 /*
  * The next candidate of a clause that every result in [from, to] must match, or a number above
- * `to`. Candidates that cannot reach the threshold with the clauses below it may be skipped.
+ * `to`. It may skip candidates that miss the threshold even if the other clauses add `others`.
  */
 static INLINE int64_t propose(struct ranker *ranker, const struct clause *clause, int64_t from,
-                              int64_t to)
+                              int64_t to, double others)
 {
     struct match_node *node = clause->node;
 
     if (node->doc > to) return node->doc;
-    if (clause->idf > 0 && ranker->threshold > clause->below) {
+    if (clause->idf > 0 && ranker->threshold > others) {
         from = sdb__term_cursor_skip_weak(node->phrases->rarest[0], &ranker->factor, from, to,
-                                          (ranker->threshold - clause->below) / clause->idf);
+                                          (ranker->threshold - others) / clause->idf);
         if (from > to) return from;
     }
     return match_node_advance(ranker->matcher, node, from);
@@ -241,7 +241,7 @@ static void search_window_all(struct ranker *ranker, int64_t from, int64_t to)
     const struct clause *clauses = ranker->clauses, *end = clauses + ranker->clause_count;
 
     while (from <= to && search_work(ranker->state, 1)) {
-        int64_t doc = propose(ranker, clauses, from, to);
+        int64_t doc = propose(ranker, clauses, from, to, clauses->below);
         const struct clause *clause = clauses + 1;
         double sum = 0;
 
@@ -306,18 +306,33 @@ static void order_clauses(struct ranker *ranker, int64_t from, int64_t to)
     }
 }
 
-/* The lowest candidate of the essential clauses, which start at `first`. */
+/*
+ * The next candidate of the essential clauses, which start at `first`. Up to the second lowest of
+ * their candidates, the leading clause has help only from the non-essential ones.
+ */
 static int64_t propose_any(struct ranker *ranker, size_t first, int64_t from, int64_t to)
 {
-    int64_t lowest = DOC_END;
+    const struct clause *begin = ranker->clauses + first;
+    const struct clause *end = ranker->clauses + ranker->clause_count;
 
-    if (first + 1 == ranker->clause_count) return propose(ranker, &ranker->clauses[first], from, to);
-    for (size_t i = first; i < ranker->clause_count; i++) {
-        int64_t doc = match_node_advance(ranker->matcher, ranker->clauses[i].node, from);
+    while (from <= to && search_work(ranker->state, (size_t)(end - begin))) {
+        const struct clause *leader = begin;
+        int64_t lowest = DOC_END, second = to + 1;
 
-        if (doc < lowest) lowest = doc;
+        for (const struct clause *clause = begin; clause < end; clause++) {
+            int64_t doc = match_node_advance(ranker->matcher, clause->node, from);
+            int64_t higher = doc < lowest ? lowest : doc;
+
+            leader = doc < lowest ? clause : leader;
+            lowest = doc < lowest ? doc : lowest;
+            second = higher < second ? higher : second;
+        }
+        if (lowest >= second) return lowest;
+        lowest = propose(ranker, leader, lowest, second - 1, begin->below);
+        if (lowest < second) return lowest;
+        from = second;
     }
-    return lowest;
+    return DOC_END;
 }
 
 /* Returns the index of the first clause that was still essential at the end. */

@@ -14,7 +14,7 @@
 #include "engine/base/status.h"
 #include "index/inverted/search/levenshtein.h"
 
-enum { DENSE_SHARE = 16, INSERTION_SORT_MAX = 24, FUZZY_STEPS = 4 };
+enum { DENSE_SHARE = 4, INSERTION_SORT_MAX = 24, FUZZY_STEPS = 4 };
 
 typedef bool (*visit_fn)(struct search_state *state, const struct inv_term *entry, void *context);
 
