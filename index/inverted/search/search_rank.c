@@ -21,7 +21,7 @@
 #include <stdlib.h>
 #include "engine/base/mutant.h"
 
-/* Bounds and scores are rounded differently; this keeps every tie in the race. */
+/* Bounds and scores are rounded differently; with this margin, no tie is pruned. */
 #define THRESHOLD_SLACK (1 - 1e-9)
 
 enum { WINDOW_PER_CLAUSE = 32, INSERTION_SORT_MAX = 16 };
@@ -180,8 +180,10 @@ static double candidate_bound(struct ranker *ranker, struct match_node *node, ui
 static INLINE double clause_bound(struct ranker *ranker, const struct clause *clause,
                                   uint32_t length)
 {
-    if (!clause->node->term) return candidate_bound(ranker, clause->node, length);
-    return clause->idf * factor_bound(&ranker->factor, term_cursor_freq(clause->node->term), length);
+    struct term_cursor *term = clause->node->term;
+
+    if (!term) return candidate_bound(ranker, clause->node, length);
+    return clause->idf * factor_bound(&ranker->factor, term_cursor_freq(term), length);
 }
 
 /* Where the next block ends among the terms that propose the node's candidates. */

@@ -16,9 +16,8 @@
  * a document length. The factor grows with the frequency and with frequency / length.
  */
 struct factor_bound {
-    bool square_root;      /* scale * sqrt(freq / length), instead of BM25's saturation: */
-    double scale;          /* scale * freq / (freq + base + slope * length) */
-    double base, slope;
+    double scale, base, slope; /* BM25: scale * freq / (freq + base + slope * length) */
+    bool square_root;          /* TF-IDF instead: scale * sqrt(freq / length) */
 };
 
 static inline double factor_bound(const struct factor_bound *bound, uint32_t freq, uint32_t length)
@@ -29,7 +28,7 @@ static inline double factor_bound(const struct factor_bound *bound, uint32_t fre
 
 struct term_cursor {
     int64_t doc;
-    const uint32_t *docs; /* the loaded block, or all of a merged list */
+    const uint32_t *docs;  /* the loaded block, or all of a merged list */
     const uint32_t *freqs; /* likewise, or NULL until they are needed */
     uint32_t at, count;
     bool reversed, is_open;

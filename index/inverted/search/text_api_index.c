@@ -208,7 +208,8 @@ sdb_status sdb__text_api_borrow_tokenizer(sdb_text *text, struct tokenizer **out
     pthread_mutex_lock(&text->lock);
     *out = text->idle_count ? text->idle[--text->idle_count] : NULL;
     pthread_mutex_unlock(&text->lock);
-    return *out ? SDB_OK : sdb__tokenizer_parse(text->allocator, NULL, text->options.tokenizer, out);
+    if (*out) return SDB_OK;
+    return sdb__tokenizer_parse(text->allocator, NULL, text->options.tokenizer, out);
 }
 
 void sdb__text_api_return_tokenizer(sdb_text *text, struct tokenizer *tokenizer)

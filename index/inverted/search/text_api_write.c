@@ -23,9 +23,9 @@ static sdb_status notify(struct txn_hook *hook, enum txn_hook_event event)
 {
     struct attached_writer *attached = (struct attached_writer *)hook;
 
-    if (event == TXN_BEFORE_COMMIT) return sdb__inv_writer_flush(attached->writer);
-    if (event == TXN_BEFORE_SAVEPOINT)
-        return MUTANT(text_savepoint_not_flushed) ? SDB_OK : sdb__inv_writer_flush(attached->writer);
+    if (MUTANT(text_savepoint_not_flushed) && event == TXN_BEFORE_SAVEPOINT) return SDB_OK;
+    if (event == TXN_BEFORE_COMMIT || event == TXN_BEFORE_SAVEPOINT)
+        return sdb__inv_writer_flush(attached->writer);
     if (event == TXN_AFTER_ROLLBACK) {
         sdb__inv_writer_discard(attached->writer);
     } else {
@@ -70,7 +70,8 @@ sdb_status sdb__text_api_read(sdb_txn *txn, sdb_text *text, struct inv_reader **
     struct inv_writer *writer;
 
     TRY(find_writer(txn, text, &writer));
-    return writer ? sdb__inv_writer_read(writer, out) : sdb__inv_reader_open(txn, &text->index, out);
+    if (writer) return sdb__inv_writer_read(writer, out);
+    return sdb__inv_reader_open(txn, &text->index, out);
 }
 
 /* ---- documents ---------------------------------------------------------------------------- */

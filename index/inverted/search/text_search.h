@@ -6,8 +6,8 @@
  * document it reports what FTS5 gives to auxiliary functions: phrase instances, token counts and
  * scores. Phrase counts and sizes are in the query, and token totals are in the reader.
  *
- * The reader and the query must outlive the search. One thread uses a search at a time. After a
- * function has failed, all later ones return the same status.
+ * The reader and the query must outlive the search. One thread uses a search at a time. After an
+ * error other than a wrong argument, all later calls return the same status.
  */
 #ifndef SDB_INDEX_INVERTED_SEARCH_TEXT_SEARCH_H
 #define SDB_INDEX_INVERTED_SEARCH_TEXT_SEARCH_H

@@ -47,7 +47,7 @@ void model_column_text(const struct search_model *model, const struct model_docu
 static void write_document(struct search_model *model, sdb_txn *txn, size_t index)
 {
     struct model_document *document = &model->documents[index];
-    const struct model_document *other = &model->documents[model_random(model, (uint32_t)index + 1)];
+    const struct model_document *other = document - model_random(model, (uint32_t)index + 1);
     char texts[MODEL_COLUMNS][MODEL_TEXT];
     sdb_slice columns[MODEL_COLUMNS];
     bool is_copy = model_random(model, 4) == 0; /* copies make ties */
@@ -249,10 +249,10 @@ static void find_phrases(struct evaluation *run, const struct model_document *do
             run->starts[p][column] = 0;
             if (!text_node_has_column(phrase->node, column)) continue;
             for (uint32_t at = 0; at + phrase->term_count <= document->sizes[column]; at++) {
+                const uint8_t *words = &document->words[column][at];
                 uint32_t i = 0;
 
-                while (i < phrase->term_count && run->accepts[p][i][document->words[column][at + i]])
-                    i++;
+                while (i < phrase->term_count && run->accepts[p][i][words[i]]) i++;
                 if (i == phrase->term_count && !(at && phrase->anchored))
                     run->starts[p][column] |= UINT64_C(1) << at;
             }
@@ -380,7 +380,7 @@ size_t model_evaluate(const struct search_model *model, const struct text_query 
 {
     static struct evaluation run;
     const struct model_document *end = model->documents + model->document_count;
-    double total = 0, tokens = 0, idfs[MODEL_PHRASES];
+    double total = 0, tokens = 0, idfs[MODEL_PHRASES] = {0};
     uint64_t *hits = out_phrase_documents;
     size_t count = 0;
 

@@ -207,19 +207,23 @@ static void check_pruning(void)
     sdb__text_query_free(query);
 }
 
+static void write_flat_or(uint32_t terms)
+{
+    size_t used = 0;
+
+    for (uint32_t i = 0; i < terms; i++)
+        used += (size_t)snprintf(text + used, sizeof text - used, "%s%s", i ? " OR " : "",
+                                 model.words[model_random(&model, 12 + 5 * i)]);
+}
+
 START_TEST(pruned_ranking_equals_exhaustive_ranking)
 {
     for (unsigned round = 0; round < suite_count(1, 20); round++) {
         begin(round, DOCUMENTS_MAX);
         ck_assert_uint_gt(reader->segment_count, 1);
         for (int i = 0; i < 500; i++) {
-            size_t used = 0;
-
-            model_query_text(&model, true, text);
-            if (i % 3 == 0) /* single terms, and flat ORs of up to 25 */
-                for (uint32_t k = 0, count = i % 2 ? 1 : 2 + model_random(&model, 24); k < count; k++)
-                    used += (size_t)snprintf(text + used, sizeof text - used, "%s%s", k ? " OR " : "",
-                                             model.words[model_random(&model, 12 + 5 * k)]);
+            if (i % 3) model_query_text(&model, true, text);
+            else write_flat_or(i % 2 ? 1 : 2 + model_random(&model, 24));
             check_pruning();
         }
         end();

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * text_search.c: the search cursor, over all segments of a reader.
+ * search_cursor.c: the cursor of text_search.h, over all segments of a reader.
  *
  * Rowid order merges the segments with a heap. A segment enters it with the rowid of its next
  * document as a lower bound, and is searched only when that reaches the top. Segments with
@@ -102,8 +102,10 @@ void sdb__text_search_close(struct text_search *search)
     sdb__matchers_done(state);
     if (state->scratch) sdb__inv_postings_done(state->scratch);
     sdb__inv_terms_done(&state->terms);
-    sdb__search_free(state, search->ranked.hits, search->ranked.capacity, sizeof(struct search_hit));
-    sdb__search_free(state, search->instances, search->instance_capacity, sizeof *search->instances);
+    sdb__search_free(state, search->ranked.hits, search->ranked.capacity,
+                     sizeof(struct search_hit));
+    sdb__search_free(state, search->instances, search->instance_capacity,
+                     sizeof *search->instances);
     sdb__arena_done(&state->arena);
     sdb__mem_free(state->options.allocator, search);
 }
