@@ -20,7 +20,7 @@ struct inv_reader;
 /* Opens a writer on an SDB_TXN_WRITE transaction. `index` is copied. */
 SDB_MUST_USE sdb_status sdb__inv_writer_open(sdb_txn *txn, const struct inv_index *index,
                                              struct inv_writer **out_writer);
-/* Frees the writer without flushing it, before or after the transaction ends. Accepts NULL. */
+/* Frees the writer without flushing it, at any time before sdb_close. Accepts NULL. */
 void sdb__inv_writer_close(struct inv_writer *writer);
 
 /* ---- documents ---------------------------------------------------------------------------- */

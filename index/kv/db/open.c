@@ -58,7 +58,6 @@ static void init_locks(sdb_db *db)
 
 static void done_locks(sdb_db *db)
 {
-    sdb__maintenance_done(&db->maintenance);
     sdb__worker_done(&db->tender);
     sdb__worker_done(&db->reaper);
     sdb__worker_done(&db->keeper);
@@ -118,6 +117,7 @@ void sdb__db_free(sdb_db *db)
 
     sdb__fork_watch_remove(&db->fork_watch);
     sdb__workers_stop(db);
+    sdb__maintenance_done(&db->maintenance);
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
     sdb_limiter_free(db->merge_pace);
