@@ -83,7 +83,8 @@ uint32_t sdb__geo_member_count(const struct geometry *g)
 {
     struct wkb_header header = sdb__wkb_header(g->wkb);
 
-    return g->type < GEO_MULTIPOINT ? !geo_is_empty(g) : wkb_u32(header.body, header.big_endian);
+    if (geo_is_empty(g)) return 0;
+    return g->type < GEO_MULTIPOINT ? 1 : wkb_u32(header.body, header.big_endian);
 }
 
 void sdb__geo_build_member(struct geo_writer *w, const struct geometry *g, uint32_t index)

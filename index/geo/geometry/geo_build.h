@@ -15,7 +15,7 @@ void sdb__geo_build_line(struct geo_writer *w, const struct geometry *g);
 /* Converts between SRIDs 4326 and 3857 (Web Mercator). */
 void sdb__geo_build_transformed(struct geo_writer *w, const struct geometry *g, uint32_t srid);
 
-/* The members of a collection. Any other geometry counts as 1, or 0 if it is empty. */
+/* The members of a collection. Any other geometry counts as 1, and an empty one as 0. */
 uint32_t sdb__geo_member_count(const struct geometry *g);
 /* `index` counts from 0 and must be below the member count. */
 void sdb__geo_build_member(struct geo_writer *w, const struct geometry *g, uint32_t index);

@@ -374,7 +374,7 @@ sdb_status sdb__geos_build(struct geo_env *env, enum geo_operation operation,
     if (ordinates & GEO_HAS_M)
         return FAIL(SDB_INVALID, "this operation cannot keep M ordinates; remove them with "
                     "ST_Force2D()");
-    if (operation == GEO_UNARY_UNION && geo_is_empty(a)) { /* GEOS would forget its type */
+    if (!b && operation != GEO_BUFFER && geo_is_empty(a)) { /* GEOS would forget its type */
         struct geo_writer w = geo_writer_begin(env->allocator, out);
 
         (void)sdb__wkb_copy(&w, a->wkb, &(struct wkb_format){.srid = a->srid});

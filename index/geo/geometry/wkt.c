@@ -207,7 +207,10 @@ static const uint8_t *write_geometry(const struct wkt_writer *w, const uint8_t *
     if (header.type < GEO_POLYGON) {
         path = sdb__wkb_path(&header, header.type == GEO_POINT ? PATH_POINT : PATH_LINE, &at);
         if (tagged) write_tag(w, &header, !path.count);
-        write_path(w, &path);
+        if (w->extended && !tagged && path.kind == PATH_POINT && path.count)
+            sdb__geo_write_vertex(w->out, &path, 0, ' ', w->decimals); /* MULTIPOINT(1 2,3 4) */
+        else
+            write_path(w, &path);
         return at;
     }
     count = wkb_u32(at, header.big_endian);
