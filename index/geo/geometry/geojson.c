@@ -27,6 +27,17 @@ static bool is_string(struct json value, const char *text)
     return value.from && *value.from == '"' && sdb__json_is_key(value, text, strlen(text));
 }
 
+/* Like PostGIS, we accept type names in any case. */
+static bool has_type(const struct json members[MEMBERS], const char *name)
+{
+    struct json type = members[MEMBER_TYPE];
+    size_t size = strlen(name);
+
+    return is_string(type, name) ||
+           (type.from && *type.from == '"' && (size_t)(type.to - type.from) == size + 2 &&
+            ascii_ncasecmp((const char *)type.from + 1, name, size) == 0);
+}
+
 static sdb_status find_members(struct geo_reader *r, struct json object, struct json out[MEMBERS])
 {
     static const char *const names[MEMBERS] = {"type", "coordinates", "geometries", "geometry",
@@ -151,8 +162,7 @@ static sdb_status read_geometry(struct geo_reader *r, struct json object,
 
     r->at = object.from;
     TRY(sdb__geo_reader_depth(r, depth));
-    while (type <= GEO_COLLECTION && !is_string(members[MEMBER_TYPE], sdb__geo_type_name(type)))
-        type++;
+    while (type <= GEO_COLLECTION && !has_type(members, sdb__geo_type_name(type))) type++;
     if (type > GEO_COLLECTION)
         return fail_at(r, members[MEMBER_TYPE].from, "expected Point, LineString, Polygon, one of "
                                                      "their Multi forms, or GeometryCollection");
@@ -186,11 +196,11 @@ static sdb_status read_document(struct geo_reader *r)
         return sdb__geo_reader_fail(r, "malformed JSON");
     object = document;
     TRY(find_members(r, object, members));
-    if (is_string(members[MEMBER_TYPE], "FeatureCollection"))
+    if (has_type(members, "FeatureCollection"))
         return fail_at(r, members[MEMBER_TYPE].from,
                        "a FeatureCollection is not one geometry; read its Features with "
                        "json_each(document, '$.features')");
-    if (is_string(members[MEMBER_TYPE], "Feature")) {
+    if (has_type(members, "Feature")) {
         object = members[MEMBER_GEOMETRY];
         if (!object.from) return fail_at(r, document.from, "the Feature has no \"geometry\"");
         if (*object.from == 'n') return SDB_NOTFOUND;

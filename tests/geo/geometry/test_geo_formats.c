@@ -50,7 +50,7 @@ static const char *const readings[][2] = {
     {"GEOMETRYCOLLECTION(POINT EMPTY,GEOMETRYCOLLECTION(LINESTRING(0 0 1,1 1 2)))",
      "GEOMETRYCOLLECTION(POINT EMPTY,GEOMETRYCOLLECTION(LINESTRING(0 0 1,1 1 2)))"},
     {"{\"coordinates\":[1,2,3],\"bbox\":[],\"type\":\"Point\"}", "SRID=4326;POINT(1 2 3)"},
-    {"{\"type\":\"Point\",\"coordinates\":[]}", "SRID=4326;POINT EMPTY"},
+    {"{\"type\":\"POINT\",\"coordinates\":[]}", "SRID=4326;POINT EMPTY"},
     {"{\"type\":\"Feature\",\"properties\":{\"type\":1},\"crs\":{\"type\":\"name\",\"properties\":"
      "{\"name\":\"urn:ogc:def:crs:EPSG::3857\"}},\"geometry\":{\"type\":\"GeometryCollection\","
      "\"geometries\":[{\"type\":\"MultiLineString\",\"coordinates\":[[[0,0],[1,1]],[]]}]}}",
