@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/geo.h: geometries, distances and geohashes. None of this needs a database.
+ * sdb/geo.h: geometries, distances and geohashes, none of which needs a database. It includes
+ * sdb/spatial.h, the R*-tree.
  *
  * A geometry is a point, line, polygon, one of their multi forms, or a collection. Its binary form
  * is EWKB, which is what SQL's ST_ functions store in a blob. X is the longitude and Y the latitude
@@ -18,6 +19,7 @@
 #define SDB_GEO_H
 
 #include <sdb/kv.h>
+#include <sdb/spatial.h>
 
 #ifdef __cplusplus
 extern "C" {

@@ -123,9 +123,16 @@ static struct geo_xy flat(struct geo_vector v) { return (struct geo_xy){v.x, v.y
 /* Leaves are visited in order, so the crossings of one polygon are counted together. */
 struct ray {
     struct geo_xy p;
+    bool on_sphere; /* then it runs north along a meridian, otherwise towards +X */
     uint32_t polygon;
     bool odd, inside, on_path;
 };
+
+static bool may_meet(const struct ray *ray, const struct edge_node *node)
+{
+    if (ray->on_sphere) return node->min.x <= ray->p.x && ray->p.x <= node->max.x;
+    return node->min.y <= ray->p.y && ray->p.y <= node->max.y && ray->p.x <= node->max.x;
+}
 
 static void cast_ray(const struct edge_tree *tree, uint32_t index, struct ray *ray)
 {
@@ -133,12 +140,8 @@ static void cast_ray(const struct edge_tree *tree, uint32_t index, struct ray *r
     const struct geo_vector *v;
 
     if (index >= tree->leaf_count) {
-        for (uint32_t i = node->first; i < node->first + node->count; i++) {
-            const struct edge_node *child = &tree->nodes[i];
-
-            if (child->min.y <= ray->p.y && ray->p.y <= child->max.y && ray->p.x <= child->max.x)
-                cast_ray(tree, i, ray);
-        }
+        for (uint32_t i = node->first; i < node->first + node->count; i++)
+            if (may_meet(ray, &tree->nodes[i])) cast_ray(tree, i, ray);
         return;
     }
     if (node->polygon != ray->polygon) {
@@ -147,6 +150,11 @@ static void cast_ray(const struct edge_tree *tree, uint32_t index, struct ray *r
         ray->polygon = node->polygon;
     }
     v = tree->vertices + node->first;
+    if (ray->on_sphere) {
+        for (uint32_t i = 0; node->polygon && i < node->count; i++)
+            ray->odd ^= sdb__sphere_passes_north(ray->p, flat(v[i]), flat(v[i + 1]));
+        return;
+    }
     ray->on_path |= v[0].x == ray->p.x && v[0].y == ray->p.y;
     for (uint32_t i = 0; i < node->count; i++) {
         enum geo_location crossing = planar_crossing(ray->p, flat(v[i]), flat(v[i + 1]));
@@ -162,6 +170,14 @@ enum geo_location sdb__edge_tree_locate(const struct edge_tree *tree, struct geo
 
     cast_ray(tree, tree->node_count - 1, &ray);
     return ray.on_path ? GEO_ON_PATH : ray.inside || ray.odd ? GEO_INSIDE : GEO_OUTSIDE;
+}
+
+bool sdb__edge_tree_contains_on_sphere(const struct edge_tree *tree, struct geo_xy p)
+{
+    struct ray ray = {.p = p, .on_sphere = true};
+
+    cast_ray(tree, tree->node_count - 1, &ray);
+    return ray.inside || ray.odd;
 }
 
 /* ---- closest points ----------------------------------------------------------------------- */

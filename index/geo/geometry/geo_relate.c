@@ -83,6 +83,20 @@ static sdb_status locate(struct geo_env *env, const struct geometry *g, struct g
     return SDB_OK;
 }
 
+static sdb_status contains_on_sphere(struct geo_env *env, const struct geometry *g, struct geo_xy p,
+                                     bool *out)
+{
+    struct operand o = {g, NULL};
+
+    if (!g->prepared || g->box.max_x - g->box.min_x >= 180) {
+        *out = sdb__sphere_contains(g, p);
+        return geo_poll(env, g->point_count);
+    }
+    TRY(operand_open(env, &o, false));
+    *out = sdb__edge_tree_contains_on_sphere(o.tree, p);
+    return SDB_OK;
+}
+
 /* Sets *distance to 0 if a path of `inner` starts inside a polygon of `outer`. */
 static sdb_status find_enclosed(struct geo_env *env, const struct operand *outer,
                                 const struct geometry *inner, bool on_sphere, double *distance)
@@ -91,12 +105,13 @@ static sdb_status find_enclosed(struct geo_env *env, const struct operand *outer
 
     while (outer->g->dimension == 2 && *distance > 0 && sdb__geo_walk_next(&walk)) {
         struct geo_xy p = path_xy(&walk.path, 0);
+        bool inside = false;
 
-        if (on_sphere ? sdb__sphere_contains(outer->g, p)
-                      : box_holds(&outer->g->box, p) &&
-                            sdb__edge_tree_locate(outer->tree, p) != GEO_OUTSIDE)
-            *distance = 0;
-        TRY(geo_poll(env, on_sphere ? outer->g->point_count : TREE_POINTS_MIN));
+        if (on_sphere) TRY(contains_on_sphere(env, outer->g, p, &inside));
+        else if (box_holds(&outer->g->box, p))
+            inside = sdb__edge_tree_locate(outer->tree, p) != GEO_OUTSIDE;
+        if (inside) *distance = 0;
+        TRY(geo_poll(env, TREE_POINTS_MIN));
     }
     return SDB_OK;
 }
@@ -138,16 +153,20 @@ static sdb_status check_operands(const struct geometry *a, const struct geometry
     return check_on_globe(b);
 }
 
-/* The closest positions on the sphere. Like PostGIS, we also use them on the ellipsoid. */
+/*
+ * The closest positions on the sphere. Like PostGIS, we also use them on the ellipsoid. May return
+ * SDB_END if they are at least `too_far` radians apart.
+ */
 static sdb_status closest_positions(struct geo_env *env, const struct geometry *a,
-                                    const struct geometry *b, struct geo_xy out[2])
+                                    const struct geometry *b, double too_far, struct geo_xy out[2])
 {
-    struct geo_closest best = {.distance = INFINITY};
+    struct geo_closest best = {.distance = too_far}; /* a chord is shorter than its arc */
 
     out[0] = position_of(a);
     out[1] = position_of(b);
     if (geo_is_point(a) && geo_is_point(b)) return SDB_OK;
     TRY(find_closest(env, a, b, true, 0, &best));
+    if (best.distance >= too_far) return SDB_END;
     if (!geo_is_point(a)) out[0] = sdb__sphere_position(best.a);
     if (!geo_is_point(b)) out[1] = sdb__sphere_position(best.b);
     if (best.distance == 0) out[1] = out[0];
@@ -178,7 +197,7 @@ sdb_status sdb__geo_distance(struct geo_env *env, const struct geometry *a,
     *out = NAN;
     if (geo_is_empty(a) || geo_is_empty(b)) return SDB_OK;
     if (metric == GEO_PLANAR) return planar_distance(env, a, b, 0, INFINITY, out);
-    TRY(closest_positions(env, a, b, ends));
+    TRY(closest_positions(env, a, b, INFINITY, ends));
     *out = metric == GEO_SPHERE ? SPHERE_RADIUS * sdb__sphere_angle(ends[0], ends[1])
                                 : sdb__geodesic_distance(ends[0], ends[1]);
     return SDB_OK;
@@ -191,6 +210,7 @@ sdb_status sdb__geo_within_distance(struct geo_env *env, const struct geometry *
     const double margin = 1e-3; /* metres; far more than the rounding of either distance */
     struct geo_xy ends[2];
     double found, angle;
+    sdb_status status;
 
     TRY(check_operands(a, b, metric));
     *out = false;
@@ -200,7 +220,8 @@ sdb_status sdb__geo_within_distance(struct geo_env *env, const struct geometry *
         *out = found <= distance;
         return SDB_OK;
     }
-    TRY(closest_positions(env, a, b, ends));
+    status = closest_positions(env, a, b, (distance + margin) / WGS84_RADIUS_MIN, ends);
+    if (status != SDB_OK) return status == SDB_END ? SDB_OK : status;
     if (fabs(ends[0].y - ends[1].y) * (GEO_DEGREE * WGS84_RADIUS_MIN) > distance + margin)
         return SDB_OK;
     angle = sdb__sphere_angle(ends[0], ends[1]);

@@ -124,6 +124,8 @@ void sdb__sphere_arcs_closest(const struct geo_vector a[2], const struct geo_vec
                               struct geo_closest *best);
 /* 1 or -1 if a ring encloses the north or south pole, else 0. */
 int sdb__sphere_ring_pole(const struct geo_path *ring);
+/* Whether an edge crosses the meridian of p, north of p. An edge owns its western end only. */
+bool sdb__sphere_passes_north(struct geo_xy p, struct geo_xy a, struct geo_xy b);
 /* Whether a polygon of `g` contains p. On the boundary either answer is possible. */
 bool sdb__sphere_contains(const struct geometry *g, struct geo_xy p);
 /* The area between an edge and the equator on the unit sphere; positive eastwards in the north. */

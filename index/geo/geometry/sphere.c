@@ -217,8 +217,7 @@ int sdb__sphere_ring_pole(const struct geo_path *ring)
     return (area < 0) == (turn < 0) ? 1 : -1;
 }
 
-/* Whether an edge crosses the meridian of p, north of p. An edge owns its western end only. */
-static bool passes_north(struct geo_xy p, struct geo_xy a, struct geo_xy b)
+bool sdb__sphere_passes_north(struct geo_xy p, struct geo_xy a, struct geo_xy b)
 {
     double step = sphere_longitude_step(a.x, b.x);
     bool wraps = step != b.x - a.x;
@@ -244,7 +243,7 @@ bool sdb__sphere_contains(const struct geometry *g, struct geo_xy p)
         if (!path_is_ring(ring)) continue;
         odd ^= may_wind && sdb__sphere_ring_pole(ring) > 0;
         for (uint32_t i = 1; i < ring->count; i++)
-            odd ^= passes_north(p, path_xy(ring, i - 1), path_xy(ring, i));
+            odd ^= sdb__sphere_passes_north(p, path_xy(ring, i - 1), path_xy(ring, i));
     }
     return odd;
 }

@@ -252,11 +252,13 @@ START_TEST(a_polygon_on_the_globe_has_an_inside_and_an_outside)
         struct geometry polygon = circle(0, GEO_POLYGON, centre, radius), point;
         double found;
 
+        if (i % 2) MUST(sdb__geo_prepare(&env, &polygon));
         point = circle(1, GEO_POINT, offset(centre, below(2) * radius / 2, uniform(0, 7)), 0);
         ck_assert(distance(&polygon, &point, GEO_SPHEROID) == 0);
         point = circle(1, GEO_POINT, offset(centre, away, uniform(0, 7)), 0);
         found = distance(&point, &polygon, GEO_SPHERE) / SPHERE_RADIUS;
         ck_assert(found >= away - radius - 1e-7 && found <= away - radius / 2 + 1e-7);
+        sdb__geo_unprepare(&env, &polygon);
     }
 }
 END_TEST
