@@ -53,6 +53,7 @@ static sdb_status return_gathered(const struct geo_call *c, struct geo_gathered 
     w = geo_sql_writer(c);
     if (variant == GEO_GATHER_LINE) sdb__geo_build_line(&w, &g);
     else w.status = sdb__geos_build(c->env, GEO_UNARY_UNION, &g, NULL, NULL, w.to);
+    if (w.status == SDB_OK && !w.to->size) return SDB_OK; /* one point makes no line: NULL */
     return geo_sql_finish(c, &w, VALUE_BLOB, out);
 }
 

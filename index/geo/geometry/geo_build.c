@@ -57,7 +57,7 @@ void sdb__geo_build_line(struct geo_writer *w, const struct geometry *g)
 {
     struct geo_xy last = {NAN, NAN};
     uint32_t count = 0;
-    size_t count_at;
+    size_t start = w->to->size, count_at;
 
     if (g->dimension == 2) w->status = FAIL(SDB_INVALID, "expected points or lines, got a polygon");
     sdb__wkb_write_header(w, GEO_LINESTRING, g->ordinates, g->srid);
@@ -75,8 +75,7 @@ void sdb__geo_build_line(struct geo_writer *w, const struct geometry *g)
         last = path_xy(path, path->count - 1);
     }
     sdb__wkb_set_count(w, count_at, count);
-    if (count == 1 && w->status == SDB_OK)
-        w->status = FAIL(SDB_INVALID, "a line needs at least 2 points");
+    if (count == 1) w->to->size = start;
 }
 
 uint32_t sdb__geo_member_count(const struct geometry *g)

@@ -10,7 +10,7 @@ void sdb__geo_build_rectangle(struct geo_writer *w, const struct geo_box *box, u
 /* The bounding box as a polygon, or as the line or point that it degenerates to. */
 void sdb__geo_build_envelope(struct geo_writer *w, const struct geometry *g);
 void sdb__geo_build_centroid(struct geo_writer *w, const struct geometry *g);
-/* A line through the vertices of a collection of points and lines, in order. */
+/* A line through the vertices of points and lines, in order. For just one vertex, nothing. */
 void sdb__geo_build_line(struct geo_writer *w, const struct geometry *g);
 /* Converts between SRIDs 4326 and 3857 (Web Mercator). */
 void sdb__geo_build_transformed(struct geo_writer *w, const struct geometry *g, uint32_t srid);

@@ -47,6 +47,7 @@ static const char *const results[][2] = {
     {"ST_AsText(ST_MakeLine(column1 ORDER BY column1 DESC)), ST_AsText(ST_Collect(column1)), "
      "ST_Collect(NULL) FROM (VALUES ('POINT(1 1)'), (NULL), ('POINT(2 2)'))",
      "LINESTRING(2 2,1 1)|MULTIPOINT((1 1),(2 2))|NULL"},
+    {"ST_MakeLine('POINT(1 1)'), ST_AsText(ST_MakeLine('POINT EMPTY'))", "NULL|LINESTRING EMPTY"},
     {"ST_Area(" RING "), ST_Perimeter(" RING "), ST_Length(" RING "), "
      "ST_Length('LINESTRING(0 0,3 4)')", "15.0|20.0|0.0|5.0"},
     {"ST_Contains(" RING ", 'POINT(1.5 1.5)'), ST_Contains(" RING ", 'POINT(4 1)'), "
