@@ -455,7 +455,7 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
 static bool pause_maintenance(sdb_db *db, const struct write_set *w)
 {
     if (!atomic_load_explicit(&db->maintenance.attachments, memory_order_relaxed) ||
-        maintenance_in_step(&db->maintenance))
+        maintenance_in_step(&db->maintenance) || MUTANT(large_commit_ignores_step))
         return false;
     if (!needs_ready(db, w) && w->bytes < db->options.version_bytes / 2) return false;
     sdb__maintenance_lock(&db->maintenance);

@@ -386,20 +386,55 @@ START_TEST(close_and_drop_succeed_during_a_merge)
 }
 END_TEST
 
-/* The old versions of the range would exceed version_bytes if a step's snapshot were open. */
-START_TEST(a_large_delete_succeeds_during_a_merge)
+static atomic_bool step_has_begun;
+
+/* Keeps its snapshot open until another thread asks for the step lock. */
+static sdb_status step_until_awaited(struct model *model, sdb_txn *txn,
+                                     enum model_backlog *out_backlog)
+{
+    struct maintenance *m = &model->db->maintenance;
+
+    (void)txn;
+    *out_backlog = MODEL_IDLE;
+    step_has_begun = true;
+    for (bool is_awaited = false; !is_awaited; sdb__clock_sleep_ns(100000)) {
+        (void)pthread_mutex_lock(&m->mutex);
+        is_awaited = m->next_ticket > m->serving + 1;
+        (void)pthread_mutex_unlock(&m->mutex);
+    }
+    return SDB_OK;
+}
+
+static void begin_long_step(void)
+{
+    static const struct model_type type = {.name = "test model", .step = step_until_awaited};
+    struct model *model;
+    sdb_txn *txn;
+
+    SAYS(sdb__model_open(text.keyspace, &type, &model), SDB_INVALID, "as a full-text index");
+    OK(sdb__model_open(kv_keyspace(db, "waiting"), &type, &model));
+    step_has_begun = false;
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    OK(sdb__model_schedule(model, txn, MODEL_DUE));
+    OK(sdb_txn_commit(txn));
+    while (!step_has_begun) sdb__clock_sleep_ns(100000);
+}
+
+/* With the step's snapshot open, the range's old versions would exceed version_bytes. */
+START_TEST(a_large_delete_and_close_wait_for_the_running_step)
 {
     static const uint8_t value[900];
     sdb_keyspace *bulk;
 
     options.version_bytes = (uint64_t)256 * KIB;
-    reopen_with(SDB_OPEN_NO_THREADS);
+    reopen_with(0);
     bulk = kv_keyspace(db, "bulk");
     for (uint32_t i = 0; i < 400; i++)
         OK(sdb_put(NULL, bulk, (sdb_slice){&i, sizeof i}, (sdb_slice){value, sizeof value}));
-    wake_for_long_merge();
-    while (!atomic_load(&db->snapshot_count) && atomic_load(&db->commits) < 8) continue;
-    OK(sdb_del_range(NULL, kv_keyspace(db, "bulk"), NULL));
+    begin_long_step();
+    OK(sdb_del_range(NULL, bulk, NULL));
+    begin_long_step();
+    reopen_with(0);
 }
 END_TEST
 
@@ -445,7 +480,7 @@ int main(void)
     tcase_add_test(threads, concurrent_writers_all_commit_beside_merges_backups_and_vacuums);
     tcase_add_test(threads, the_thread_finishes_a_merge_by_itself);
     tcase_add_test(threads, close_and_drop_succeed_during_a_merge);
-    tcase_add_test(threads, a_large_delete_succeeds_during_a_merge);
+    tcase_add_test(threads, a_large_delete_and_close_wait_for_the_running_step);
 #ifndef __SANITIZE_THREAD__
     tcase_add_test(threads, a_child_process_cannot_use_the_index_and_does_not_hang);
 #endif
