@@ -99,9 +99,11 @@ shell()
 prepare_characters()
 {
     if [ -r "$data/unicode/UnicodeData.txt" ]; then
+        search='euro OR dollar'
         say "The data is the Unicode Character Database, $data/unicode/UnicodeData.txt."
         cut -d';' -f1-3 "$data/unicode/UnicodeData.txt" | tr ';' '|' >characters.txt
     else
+        search='8364 OR 8365'
         say "This step uses generated data. For real data, install the package unicode-data."
         awk 'BEGIN {
             split("Lo Lo Lo Lo So So So Ll Ll Lu Sc", category)
@@ -125,6 +127,29 @@ prepare_words()
         for (i = 0; i < n * n * n; i++)
             print part[int(i / n / n) + 1] part[int(i / n) % n + 1] part[i % n + 1]
     }' >"$words" || fail "cannot write $words"
+}
+
+# Writes cities.txt, with lines of "name|longitude|latitude". A coordinate of zone1970.tab is a
+# sign, degrees, 2 digits of minutes and optional seconds.
+prepare_cities()
+{
+    zones=$data/zoneinfo/zone1970.tab
+    if [ -r "$zones" ]; then
+        say "The data is the principal city of each time zone, from $zones."
+        awk -F '\t' 'function degrees(text, digits) {
+            return (substr(text, 1, 1) "1") * \
+                (substr(text, 2, digits) + substr(text, digits + 2, 2) / 60)
+        }
+        !/^#/ && match($2, /[0-9][-+]/) {
+            sub(/.*\//, "", $3)
+            print $3 "|" degrees(substr($2, RSTART + 1), 3) "|" degrees($2, 2)
+        }' "$zones" >cities.txt
+    else
+        say "This step uses generated data. For real data, install the package tzdata."
+        awk 'BEGIN {
+            for (i = 0; i < 300; i++) print "Place_" i "|" i * 37 % 360 - 180 "|" i * 11 % 140 - 70
+        }' >cities.txt
+    fi || fail "cannot write cities.txt"
 }
 
 tour_sql()
@@ -152,6 +177,27 @@ tour_sql()
         'COMMIT;' \
         'BEGIN; DELETE FROM accounts; ROLLBACK;' \
         'SELECT * FROM accounts;'
+}
+
+tour_text()
+{
+    step "Search the names with a full-text index"
+    say "The index follows its table without triggers. Results are ranked by BM25."
+    shell 'CREATE INDEX by_words ON characters USING fulltext(name);' \
+        'SELECT code, name FROM characters' \
+        "  WHERE characters MATCH '$search' ORDER BY rank LIMIT 4;"
+}
+
+tour_geo()
+{
+    step "Find the nearest cities with a spatial index"
+    prepare_cities
+    say "The point is Greenwich, and distances are on the sphere."
+    shell 'CREATE TABLE cities(name TEXT, lon REAL, lat REAL, at AS (ST_Point(lon, lat)));' \
+        '.import cities.txt cities' \
+        'CREATE INDEX by_place ON cities USING spatial(at);' \
+        'SELECT name, round(ST_DistanceSphere(at, ST_Point(0, 51.48)) / 1000) AS km' \
+        '  FROM cities ORDER BY ST_DistanceSphere(at, ST_Point(0, 51.48)) LIMIT 4;'
 }
 
 tour_key_value()
@@ -230,6 +276,8 @@ print 'A tour of %s, in %s.\n' "$("$program" version | cut -d' ' -f1,2)" "$direc
 print 'Times include starting the program and opening the database.\n'
 
 tour_sql
+tour_text
+tour_geo
 tour_key_value
 tour_crash
 tour_backup
