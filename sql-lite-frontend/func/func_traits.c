@@ -13,7 +13,9 @@
 #include "sql-lite-frontend/expr/function.h"
 
 static const char *const traits[] = {
+    "ENABLE_FTS5",
     "ENABLE_MATH_FUNCTIONS",
+    "ENABLE_RTREE",
     "MAX_ATTACHED=10",
     "MAX_COLUMN=2000",
     "MAX_COMPOUND_SELECT=500",

@@ -162,7 +162,7 @@ START_TEST(compile_options_have_the_limits_that_hold)
           "('THREAD'), ('THREADSAFE=0'), ('ENABLE_FTS5'), (''), (NULL))", "1;0;0;0;0;NULL");
     GIVES("SELECT sqlite_compileoption_get(value) FROM generate_series(-1, 99) "
           "EXCEPT SELECT compile_options FROM pragma_compile_options", "NULL");
-    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_MATH_FUNCTIONS|sdb");
+    GIVES("SELECT sqlite_compileoption_get(0), sqlite_source_id()", "ENABLE_FTS5|sdb");
 }
 END_TEST
 
