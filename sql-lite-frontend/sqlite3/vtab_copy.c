@@ -341,6 +341,8 @@ static void read_option(struct vtab_copy *copy, struct token key, struct token v
             copy->kind = is_empty ? VTAB_FTS5_CONTENTLESS : VTAB_FTS5_EXTERNAL;
     } else if (is_prefix_of(key, "columnsize")) {
         copy->has_sizes = !is_word(value, "0");
+    } else if (is_prefix_of(key, "tokenize")) {
+        copy->has_tokenize_option = true;
     } else if (is_word(key, "contentless_unindexed")) {
         copy->keeps_unindexed = is_word(value, "1");
     }
@@ -387,6 +389,7 @@ bool vtab_copy_init(struct vtab_copy *copy, const char *definition)
     if (!copy->module) return false;
     copy->kind = kind_of(copy->module);
     copy->has_sizes = true;
+    copy->arguments_at = (size_t)(next(module).end - definition);
     for (struct token at = next(module); !b.failed && (*at.begin == '(' || *at.begin == ',');) {
         const struct token first = next(at);
 

@@ -38,7 +38,8 @@ struct vtab_copy {
     char *module;
     unsigned arg_count, column_count;
     unsigned auxiliary_count; /* of an R*Tree's columns */
-    bool has_content_option, has_sizes, keeps_unindexed;
+    size_t arguments_at;      /* the offset in the definition after the opening parenthesis */
+    bool has_content_option, has_tokenize_option, has_sizes, keeps_unindexed;
     char *setup;             /* NULL, or statements to run on the source first */
     struct vtab_step settings, rows;
     bool rows_are_tokens;

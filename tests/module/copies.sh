@@ -101,8 +101,7 @@ like "${status:?}:${err?}" "1:*table bare*use 'sdb export'*" "tokens cannot be d
 # The pages stay intact, but an index loses its entries.
 for index in by_name by_box; do
     cp backup.sdb damaged.sdb
-    "$sdb" damaged.sdb .keyspaces >/dev/null
-    keyspace=$("$sdb" damaged.sdb "SELECT keyspace FROM KEYSPACES WHERE name = '$index'")
+    keyspace=$("$sdb" damaged.sdb .keyspaces | grep -m 1 "^sql/$index/")
     "$sdb" damaged.sdb delrange "$keyspace" --from '' --force
     run "$sdb" check damaged.sdb
     like "$status:${out?}" "1:damaged: *" "sdb check verifies the contents of $index"
@@ -136,6 +135,8 @@ is "$("$sdb" imported.sdb .tables b% | xargs)" "bare bodies boxes" "it skips sha
 run "$sdb" export own.sdb exported.db
 like "$status:$err" "0:*skipped index by_name*by_box*by_cell*" "export names the indexes it skips"
 is "$(sqlite3 exported.db <all.query)" "$all" "sdb export"
+is "$(sqlite3 exported.db "SELECT sql FROM sqlite_schema WHERE name = 'part'");" \
+    "$("$sdb" own.sdb .schema part)" "it keeps the definitions"
 ok "SQLite accepts the index" sqlite3 exported.db "INSERT INTO bare(bare) VALUES('integrity-check')"
 
 sqlite3 other.db <<'SQL'

@@ -464,8 +464,27 @@ static int import_virtual(struct copy *c, struct object *o, const struct vtab_co
     return o->is_skipped ? STATUS_DONE : fill_virtual(c, vtab);
 }
 
+/* FTS5 does not look its default tokenizer up by name, so it is named until the tokens are in. */
+static void write_creation(struct copy *c, const struct object *o, const struct vtab_copy *vtab,
+                           struct bytebuf *out)
+{
+    bytebuf_add(out, o->sql, vtab->arguments_at);
+    if (vtab->rows_are_tokens && !vtab->has_tokenize_option) {
+        bytebuf_add_text(out, "tokenize=unicode61, ");
+        bytebuf_add_text(&c->last, "PRAGMA writable_schema=ON; UPDATE sqlite_schema SET sql = ");
+        bytebuf_add_quoted_text(&c->last, o->sql, '\'');
+        bytebuf_add_text(&c->last, " WHERE type = 'table' AND name = ");
+        bytebuf_add_quoted_text(&c->last, o->name, '\'');
+        bytebuf_add_text(&c->last, "; PRAGMA writable_schema=OFF;");
+    }
+    bytebuf_add_text(out, o->sql + vtab->arguments_at);
+}
+
 static int export_virtual(struct copy *c, const struct object *o, const struct vtab_copy *vtab)
 {
+    struct bytebuf create = {0};
+    int done = STATUS_DONE;
+
     if (!vtab_is_builtin(vtab)) {
         plaintable_write_entry(&c->last, o->name, o->sql);
         return STATUS_DONE;
@@ -474,10 +493,14 @@ static int export_virtual(struct copy *c, const struct object *o, const struct v
         if (fts5_tokens_install(c->lite, &c->sends_tokens) != SQLITE_OK) return fail_lite(c);
         c->can_send_tokens = true;
     }
-    if (sqlite3_exec(c->lite, o->sql, NULL, NULL, NULL) != SQLITE_OK)
-        return tool_fail(c->tool, "SQLite cannot create table %s: %s", o->name,
+    write_creation(c, o, vtab, &create);
+    if (create.failed)
+        done = tool_fail(c->tool, "out of memory");
+    else if (sqlite3_exec(c->lite, bytebuf_text(&create), NULL, NULL, NULL) != SQLITE_OK)
+        done = tool_fail(c->tool, "SQLite cannot create table %s: %s", o->name,
                          sqlite3_errmsg(c->lite));
-    return fill_virtual(c, vtab);
+    bytebuf_done(&create);
+    return done ? done : fill_virtual(c, vtab);
 }
 
 static int copy_virtual(struct copy *c, struct object *o)
