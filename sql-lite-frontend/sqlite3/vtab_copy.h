@@ -66,8 +66,8 @@ enum vtab_shadow { SHADOW_NONE, SHADOW_INDEX, SHADOW_DATA /* the only copy of it
 enum vtab_shadow vtab_shadow_of(const struct vtab_copy *copy, const char *table);
 
 /*
- * Registers a module whose tables are empty. With it, CREATE VIRTUAL TABLE and DROP TABLE change
- * only the schema, which is what copying a table of VTAB_OF_PROGRAM needs.
+ * Registers a module whose tables cannot be read. With it, CREATE VIRTUAL TABLE and DROP TABLE
+ * change only the schema, which is what copying a table of VTAB_OF_PROGRAM needs.
  */
 sdb_status vtab_register_placeholder(sdb_sql *sql, const char *module);
 /* Runs a definition with that module, on a connection that does not have the real one. */

@@ -157,7 +157,9 @@ kept="SELECT c0body, x, sql FROM old_content, vectors_data, sqlite_schema WHERE 
 wanted="kept text|42|CREATE VIRTUAL TABLE vectors USING vec(a)"
 is "$("$sdb" other.sdb "$kept")" "$wanted" "and keeps their data"
 ok "sdb check needs no module" "$sdb" check other.sdb
-"$sdb" other.sdb .dump | "$sdb" again.sdb
+"$sdb" other.sdb .dump >other.sql
+run "$sdb" again.sdb ".read other.sql" "SELECT * FROM vectors"
+like "$status:$err" "1:*no such module: vec" "such a table does not read as empty"
 is "$("$sdb" again.sdb "$kept")" "$wanted" ".dump needs no module"
 "$sdb" export other.sdb back.db >/dev/null
 is "$(sqlite3 back.db "$kept")" "$wanted" "export needs no module"

@@ -79,9 +79,11 @@ static void offer_options(struct candidates *out, const char *typed, const struc
 /* Offers the tables that there are, and their columns, for the name that the line ends with. */
 static void offer_names(struct shell *shell, struct candidates *out, const char *line, size_t size)
 {
+    /* The columns of a virtual table are unknown without its module. */
     static const char select[] =
         "SELECT name FROM sqlite_schema WHERE type IN ('table', 'view') UNION SELECT c.name "
-        "FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type IN ('table', 'view')";
+        "FROM sqlite_schema s, pragma_table_info(s.name) c WHERE s.type IN ('table', 'view') AND "
+        "(s.sql NOT LIKE 'CREATE VIRTUAL%' OR s.sql LIKE '%fts5%' OR s.sql LIKE '%rtree%')";
     char typed[SDB_KEYSPACE_NAME_MAX + 1];
     size_t begin = size;
     sdb_stmt *stmt;
