@@ -11,10 +11,11 @@
  */
 #include "index/inverted/search/term_source.h"
 #include <stdlib.h>
+#include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/inverted/search/levenshtein.h"
 
-enum { DENSE_SHARE = 4, INSERTION_SORT_MAX = 24, FUZZY_STEPS = 4 };
+enum { DENSE_SHARE = 4, INSERTION_SORT_MAX = 24, STEPS_BEFORE_SEEK = 16 };
 
 typedef bool (*visit_fn)(struct search_state *state, const struct inv_term *entry, void *context);
 
@@ -46,6 +47,18 @@ static sdb_status visit_affix(struct search_state *state, const struct inv_segme
     return status;
 }
 
+/* The target is often near, and a step costs much less than a seek. */
+static sdb_status skip_terms(struct inv_terms *terms, const struct inv_segment *segment,
+                             sdb_slice target)
+{
+    for (int step = 0; step < STEPS_BEFORE_SEEK; step++) {
+        TRY(sdb__inv_terms_next(terms));
+        if (compare_bytes(terms->text.data, terms->text.size, target.data, target.size) >= 0)
+            return SDB_OK;
+    }
+    return sdb__inv_terms_seek(terms, segment, target);
+}
+
 static sdb_status visit_fuzzy(struct search_state *state, const struct inv_segment *segment,
                               const struct text_term *term, visit_fn visit, void *context)
 {
@@ -53,19 +66,16 @@ static sdb_status visit_fuzzy(struct search_state *state, const struct inv_segme
     struct levenshtein matcher;
     sdb_slice target = {"", 0};
     sdb_status status;
-    unsigned steps = 0;
 
     TRY(sdb__levenshtein_init(&matcher, (sdb_slice){term->text, term->size}, term->max_edits));
     status = sdb__inv_terms_seek(terms, segment, target);
-    while (status == SDB_OK && search_work(state, 8)) {
+    while (status == SDB_OK && search_work(state, STEPS_BEFORE_SEEK)) {
         enum levenshtein_result result = sdb__levenshtein_test(&matcher, terms->text, &target);
 
         if (result == LEVENSHTEIN_END) break;
         if (result == LEVENSHTEIN_MATCH && !visit(state, &terms->term, context)) break;
-        /* The target is often near, and a step costs less than a seek. */
-        steps = result == LEVENSHTEIN_SEEK ? steps + 1 : 0;
-        if (steps % FUZZY_STEPS == 0 && steps) status = sdb__inv_terms_seek(terms, segment, target);
-        else status = sdb__inv_terms_next(terms);
+        status = result == LEVENSHTEIN_SEEK ? skip_terms(terms, segment, target)
+                                            : sdb__inv_terms_next(terms);
     }
     return status;
 }

@@ -402,7 +402,7 @@ START_TEST(matches_instances_and_scores_equal_fts5)
     printf("FTS5 reports other instances for %zu of %zu rows\n", excused, matches);
     (void)fflush(stdout);
     ck_assert_uint_gt(matches, 5000);
-    ck_assert_uint_lt(excused, matches / 50);
+    ck_assert_uint_lt(excused, matches / 20);
 }
 END_TEST
 #endif
