@@ -83,8 +83,10 @@ for engine in ${ENGINES:-sdb api fts5 xapian lucene}; do
     prepare "$engine" || { echo "# $engine: skipped, it is not installed"; continue; }
     empty_folder
     measure "$engine" index index "$index" "$passages" 1
-    bytes=$(find "$temp/db" -type f -exec cat {} + | wc -c)
-    echo "$engine	index	bytes	$bytes" >>"$temp/figures"
+    # sdb leaves holes in its file for space that is free, so the two sizes can differ.
+    find "$temp/db" -type f -exec stat -c '%b %B %s' {} + | awk -v engine="$engine" '
+        { bytes += $1 * $2; total += $3 }
+        END { printf "%s\tindex\tbytes\t%.0f\t%.0f\n", engine, bytes, total }' >>"$temp/figures"
     for task in $steps; do
         case $task:$engine in
         query:*)

@@ -43,12 +43,13 @@ function row(title, values, format, required, target) {
         show(values["xapian"], format), required, target
 }
 
-function print_indexing(    names, i, e, rate, size, longest, commits, peak, speed, budget) {
+function print_indexing(    names, i, e, rate, size, span, longest, commits, peak, speed, budget) {
     split("sdb api fts5 lucene xapian", names, " ")
     for (i in names) {
         e = names[i]
         rate[e] = divide(text_bytes / 1e6, figure[e, "index", "cpu_s"])
         size[e] = divide(figure[e, "index", "bytes"], text_bytes)
+        span[e] = divide(extra[e, "index", "bytes"], text_bytes)
         longest[e] = figure[e, "commit", "longest_ms"]
         commits[e] = divide(documents, figure[e, "commit", "wall_s"])
         peak[e] = figure[e, "memory", "peak_mb"]
@@ -59,8 +60,9 @@ function print_indexing(    names, i, e, rate, size, longest, commits, peak, spe
     print "|---|--:|--:|--:|--:|--:|---|---|"
     row("indexing, MB per CPU second", rate, "%.1f", goal(speed, ">=", 0.7, "%.2fx"),
         goal(speed, ">=", 1.2, "%.2fx"))
-    row("index size / text size", size, "%.3f", goal(size["sdb"], "<=", size["fts5"], "%.3f"),
+    row("space on disk / text size", size, "%.3f", goal(size["sdb"], "<=", size["fts5"], "%.3f"),
         goal(size["sdb"], "<=", 0.32, "%.3f"))
+    row("file length with holes / text size", span, "%.3f", "", "")
     row("one document per commit: longest, ms", longest, "%.1f",
         goal(longest["sdb"], "<=", 100, "%.1f"), goal(longest["sdb"], "<=", 20, "%.1f"))
     row("one document per commit: commits per second", commits, "%.0f", "", "")
