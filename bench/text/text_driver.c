@@ -18,7 +18,8 @@
 #include "bench/text/text_engine.h"
 
 enum { QUERIES_MAX = 4096, PASSES_MIN = 3, PASSES_MAX = 101 };
-#define CLASS_SECONDS 0.3
+#define CLASS_SECONDS 0.3 /* the minimum time for the passes of a class */
+#define SLOW_SECONDS 2.0  /* after this much, fewer than PASSES_MIN are enough */
 
 static void die(const char *what, const char *detail)
 {
@@ -133,7 +134,7 @@ static double time_class(const struct bench_query *queries, int count, const cha
     struct bench_hit hits[BENCH_TOP];
     int done = 0;
 
-    while (done < PASSES_MIN || (done < PASSES_MAX && total < CLASS_SECONDS)) {
+    while (done < PASSES_MAX && total < (done < PASSES_MIN ? SLOW_SECONDS : CLASS_SECONDS)) {
         double start = seconds(CLOCK_THREAD_CPUTIME_ID), took;
         int members = 0;
 
@@ -147,7 +148,7 @@ static double time_class(const struct bench_query *queries, int count, const cha
         passes[done++] = took * 1e6 / members;
     }
     qsort(passes, (size_t)done, sizeof *passes, compare_doubles);
-    return passes[done / 2];
+    return passes[(done - 1) / 2];
 }
 
 static void run_queries(const char *path, const char *source, const char *answers_path)

@@ -70,12 +70,22 @@ function print_indexing(    names, i, e, rate, size, span, longest, commits, pea
         goal(peak["sdb"], "<=", budget + 64, "%.0f"), "")
 }
 
+# Scores may differ by 1e-5 of their value. FTS5 takes characters that are newer than its Unicode
+# tables for letters; a few such tokens change the average document length.
+function same_ranking(a, b,    left, right, count, i) {
+    count = split(a, left, /[: ]/)
+    if (count != split(b, right, /[: ]/)) return 0
+    for (i = 1; i < count; i += 2)
+        if (left[i] != right[i] || (left[i + 1] / right[i + 1] - 1) ^ 2 > 1e-10) return 0
+    return 1
+}
+
 # `share` of the match counts must be equal; with `ranked`, also the ten best ids and scores.
 function compare(a, b, share, ranked,    i, equal) {
     if (figure[a, "answer", 1] == "" || figure[b, "answer", 1] == "") return
     for (i = 1; i <= query_count; i++)
         equal += figure[a, "answer", i] == figure[b, "answer", i] &&
-                 (!ranked || extra[a, "answer", i] == extra[b, "answer", i])
+                 (!ranked || same_ranking(extra[a, "answer", i], extra[b, "answer", i]))
     printf "# %s and %s: the same %s for %d of %d queries%s\n", a, b,
         (ranked ? "counts, ids and scores" : "counts"), equal, query_count,
         (equal >= share * query_count ? "" : ": THEY DISAGREE")
