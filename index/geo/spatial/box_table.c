@@ -3,7 +3,8 @@
  * box_table.c: the rows of a box table.
  *
  * Each change first reserves room in the tree's buffer and then writes the row, so a failure leaves
- * both as they were.
+ * both as they were. A writer remembers the highest id, so that rows added in increasing order are
+ * written without a lookup.
  */
 #include "index/geo/spatial/box_table.h"
 
@@ -48,7 +49,61 @@ sdb_status sdb__box_table_get(const struct rtree_io *io, int64_t id, struct box_
     return decode_row(io->tree, key, value, out);
 }
 
-static sdb_status write_row(const struct rtree_io *io, const struct box_row *row, bool is_new)
+sdb_status sdb__box_table_scan(const struct rtree_io *io, sdb_cursor **out)
+{
+    TRY(sdb__rtree_verify_header(io));
+    return sdb_cursor_open(io->txn, io->tree->keyspace,
+                           &(sdb_range){.prefix = {row_prefix, sizeof row_prefix}}, out);
+}
+
+sdb_status sdb__box_table_next(const struct rtree_io *io, sdb_cursor *cursor, struct box_row *out)
+{
+    sdb_slice key, value;
+
+    TRY(sdb_cursor_next(cursor, &key, &value));
+    return decode_row(io->tree, key, value, out);
+}
+
+/*
+ * An empty table has the highest id INT64_MIN. The read is untracked: concurrent inserts conflict
+ * only if they write the same key.
+ */
+static sdb_status find_highest_id(const struct rtree_io *io)
+{
+    struct box_row last = {.id = INT64_MIN};
+    sdb_cursor *cursor = NULL;
+    sdb_slice key, value;
+    sdb_status status;
+    unsigned saved;
+
+    if (io->tree->knows_highest_id) return SDB_OK;
+    saved = sdb__model_untracked_begin(io->txn);
+    status = sdb__box_table_scan(io, &cursor);
+    if (status == SDB_OK) status = sdb_cursor_last(cursor, &key, &value);
+    if (status == SDB_OK) status = decode_row(io->tree, key, value, &last);
+    sdb_cursor_close(cursor);
+    sdb__model_untracked_end(io->txn, saved);
+    if (status < SDB_OK) return status;
+    io->tree->highest_id = last.id;
+    io->tree->knows_highest_id = true;
+    return SDB_OK;
+}
+
+sdb_status sdb__box_table_new_id(const struct rtree_io *io, int64_t *out_id)
+{
+    int64_t highest;
+
+    TRY(sdb__rtree_reserve(io, 0));
+    TRY(find_highest_id(io));
+    highest = io->tree->highest_id;
+    if (highest >= INT64_MAX - 1)
+        return FAIL(SDB_LIMIT, "cannot choose an id: the highest one is %lld", (long long)highest);
+    *out_id = sdb__number_next(io->txn, io->tree->keyspace, highest == INT64_MIN ? 0 : highest);
+    return SDB_OK;
+}
+
+/* With `must_be_new`, it returns SDB_EXISTS instead of replacing a row. */
+static sdb_status write_row(const struct rtree_io *io, const struct box_row *row, bool must_be_new)
 {
     const struct rtree *tree = io->tree;
     size_t columns = rtree_columns(&tree->shape), size = 4 * columns + row->payload.size;
@@ -59,16 +114,24 @@ static sdb_status write_row(const struct rtree_io *io, const struct box_row *row
     if (!value) return SDB_NOMEM;
     for (size_t c = 0; c < columns; c++) put_u32(value + 4 * c, (uint32_t)row->box[c]);
     if (row->payload.size) memcpy(value + 4 * columns, row->payload.data, row->payload.size);
-    status = (is_new ? sdb_insert : sdb_put)(io->txn, tree->keyspace, row_key(key, row->id),
-                                             (sdb_slice){value, size});
+    status = (must_be_new ? sdb_insert : sdb_put)(io->txn, tree->keyspace, row_key(key, row->id),
+                                                  (sdb_slice){value, size});
     if (value != small) sdb__mem_free(tree->allocator, value);
     return status;
+}
+
+static sdb_status add_row(const struct rtree_io *io, const struct box_row *row)
+{
+    TRY(find_highest_id(io));
+    TRY(write_row(io, row, row->id <= io->tree->highest_id));
+    if (row->id > io->tree->highest_id) io->tree->highest_id = row->id;
+    return SDB_OK;
 }
 
 sdb_status sdb__box_table_insert(const struct rtree_io *io, const struct box_row *row)
 {
     TRY(sdb__rtree_reserve(io, 1));
-    TRY(write_row(io, row, true));
+    TRY(add_row(io, row));
     return sdb__rtree_insert(io, row->id, row->box);
 }
 
@@ -93,6 +156,7 @@ sdb_status sdb__box_table_delete(const struct rtree_io *io, int64_t id)
     TRY(sdb__rtree_reserve(io, 1));
     TRY(sdb__box_table_get(io, id, &old));
     TRY(sdb__del_known(io->txn, io->tree->keyspace, row_key(key, id)));
+    if (id == io->tree->highest_id) io->tree->knows_highest_id = false;
     return sdb__rtree_delete(io, id, old.box);
 }
 
@@ -109,7 +173,7 @@ static sdb_status store_next_row(void *context, int64_t *out_id, int32_t *out_bo
     sdb_status status;
 
     TRY(source->next(source->context, &row.id, row.box));
-    status = write_row(source->io, &row, true);
+    status = add_row(source->io, &row);
     if (status == SDB_EXISTS)
         return FAIL(SDB_CONSTRAINT, "the id %lld is in the spatial index already",
                     (long long)row.id);
@@ -127,41 +191,6 @@ sdb_status sdb__box_table_load(const struct rtree_io *io, rtree_source_fn source
 {
     TRY(sdb__rtree_flush(io)); /* a failure below must not undo that */
     return sdb__rtree_atomically(io, load_rows, &(struct row_source){io, source, context});
-}
-
-sdb_status sdb__box_table_scan(const struct rtree_io *io, sdb_cursor **out)
-{
-    TRY(sdb__rtree_verify_header(io));
-    return sdb_cursor_open(io->txn, io->tree->keyspace,
-                           &(sdb_range){.prefix = {row_prefix, sizeof row_prefix}}, out);
-}
-
-sdb_status sdb__box_table_next(const struct rtree_io *io, sdb_cursor *cursor, struct box_row *out)
-{
-    sdb_slice key, value;
-
-    TRY(sdb_cursor_next(cursor, &key, &value));
-    return decode_row(io->tree, key, value, out);
-}
-
-/* The read is untracked: concurrent inserts get different ids, and need not conflict. */
-sdb_status sdb__box_table_new_id(const struct rtree_io *io, int64_t *out_id)
-{
-    unsigned saved = sdb__model_untracked_begin(io->txn);
-    struct box_row last = {0};
-    sdb_cursor *cursor = NULL;
-    sdb_slice key, value;
-    sdb_status status = sdb__box_table_scan(io, &cursor);
-
-    if (status == SDB_OK) status = sdb_cursor_last(cursor, &key, &value);
-    if (status == SDB_OK) status = decode_row(io->tree, key, value, &last);
-    sdb_cursor_close(cursor);
-    sdb__model_untracked_end(io->txn, saved);
-    if (status < SDB_OK) return status;
-    if (last.id >= INT64_MAX - 1)
-        return FAIL(SDB_LIMIT, "cannot choose an id: the highest one is %lld", (long long)last.id);
-    *out_id = sdb__number_next(io->txn, io->tree->keyspace, last.id);
-    return SDB_OK;
 }
 
 sdb_status sdb__box_table_check(const struct rtree_io *io, struct rtree_report *out)

@@ -99,7 +99,7 @@ static uint64_t space_key(uint32_t *at, unsigned dimensions, unsigned bits)
         }
     }
     for (unsigned shift = 1; shift < 64; shift *= 2) gray ^= gray >> shift;
-    return bits == 64 ? gray : gray >> 32 << 32;
+    return gray >> (64 - bits) << (64 - bits);
 }
 
 uint64_t sdb__hilbert_key(const struct hilbert_grid *grid, const struct rtree_shape *shape,
@@ -184,4 +184,27 @@ void sdb__hilbert_sort(const struct rtree_shape *shape, const void *entries, uin
                        uint64_t *scratch, size_t count)
 {
     sort_range(shape, entries, items, scratch, count, 0);
+}
+
+void sdb__hilbert_sort_node(const struct rtree_shape *shape, struct rtree_node *node)
+{
+    uint64_t items[RTREE_SLOTS_MAX], scratch[RTREE_SLOTS_MAX];
+    int32_t boxes[RTREE_SLOTS_MAX][RTREE_COLUMNS_MAX];
+    int64_t ids[RTREE_SLOTS_MAX];
+    struct hilbert_grid grid;
+
+    sdb__hilbert_grid_init(&grid);
+    for (unsigned i = 0; i < node->count; i++) {
+        ids[i] = node->ids[i];
+        rtree_node_get(node, i, boxes[i]);
+        sdb__hilbert_grid_extend(&grid, shape, boxes[i]);
+    }
+    sdb__hilbert_grid_finish(&grid, shape);
+    for (unsigned i = 0; i < node->count; i++)
+        items[i] = sdb__hilbert_key(&grid, shape, boxes[i], 16) | i;
+    sdb__sort_by_high_half(items, scratch, node->count);
+    for (unsigned i = 0; i < node->count; i++) {
+        node->ids[i] = ids[(uint8_t)items[i]];
+        rtree_node_set(node, i, boxes[(uint8_t)items[i]]);
+    }
 }

@@ -34,7 +34,7 @@ void sdb__hilbert_grid_extend(struct hilbert_grid *grid, const struct rtree_shap
                               const int32_t *box);
 void sdb__hilbert_grid_finish(struct hilbert_grid *grid, const struct rtree_shape *shape);
 
-/* The position of the centre of `box` on the curve, in the highest `bits` (32 or 64) bits. */
+/* The position of the centre of `box` on the curve, in the highest `bits` (16, 32 or 64) bits. */
 uint64_t sdb__hilbert_key(const struct hilbert_grid *grid, const struct rtree_shape *shape,
                           const int32_t *box, unsigned bits);
 
@@ -44,6 +44,9 @@ uint64_t sdb__hilbert_key(const struct hilbert_grid *grid, const struct rtree_sh
  */
 void sdb__hilbert_sort(const struct rtree_shape *shape, const void *entries, uint64_t *items,
                        uint64_t *scratch, size_t count);
+
+/* Puts the slots of a node in Hilbert order, which makes the boxes of its groups small. */
+void sdb__hilbert_sort_node(const struct rtree_shape *shape, struct rtree_node *node);
 
 /* A stable sort by the high 32 bits. `scratch` has room for `count` < 2^32 items. */
 void sdb__sort_by_high_half(uint64_t *items, uint64_t *scratch, size_t count);

@@ -92,6 +92,10 @@ SDB_MUST_USE sdb_status sdb__rtree_search(struct rtree_cursor *cursor, const str
 /* Returns 1 to `max` entries, or SDB_END. `out_boxes`, a box after another, may be NULL. */
 SDB_MUST_USE sdb_status sdb__rtree_next(struct rtree_cursor *cursor, unsigned max,
                                         int64_t *out_ids, int32_t *out_boxes, unsigned *out_count);
+/* Instead of that: some slots, perhaps none, of a leaf that is valid until the next call. */
+SDB_MUST_USE sdb_status sdb__rtree_next_leaf(struct rtree_cursor *cursor,
+                                             const struct rtree_node **out_leaf,
+                                             struct rtree_mask *out_slots);
 
 /* How a nearest-neighbour search measures. */
 struct rtree_metric {

@@ -47,7 +47,7 @@ static sdb_status check_stored_node(struct check *check, uint64_t id, const int3
     check->bytes += tree->value.size;
     digest_node_id(&check->nodes, id);
     if (box && node->level != level)
-        status = sdb__rtree_corrupt(tree, "a node is not one level below its parent");
+        status = sdb__rtree_wrong_level(tree);
     else if (box && memcmp(box, node->box, node->columns * sizeof *box) != 0)
         status = sdb__rtree_corrupt(tree, "a node's box differs from the one in its parent");
     else

@@ -167,6 +167,7 @@ sdb_status sdb__rtree_editor_insert(struct rtree_editor *editor, int64_t id, con
     }
     rtree_node_append(at->node, id, box);
     editor->count++;
+    editor->has_inserted = true;
     for (unsigned level = 1; at->node->count > shape->capacity; at = path.nodes[level++]) {
         if (at == editor->root) return split_root(editor);
         TRY(split_child(editor, path.nodes[level], path.slots[level]));
@@ -350,7 +351,7 @@ sdb_status sdb__rtree_editor_take_leaf(struct rtree_editor *editor,
 
 /* ---- storing ------------------------------------------------------------------------------ */
 
-static sdb_status store(const struct rtree_io *io, struct edit_node *edit, uint64_t *out_id)
+static sdb_status store(const struct rtree_editor *editor, struct edit_node *edit, uint64_t *out_id)
 {
     struct rtree_node *node = edit->node;
 
@@ -358,11 +359,12 @@ static sdb_status store(const struct rtree_io *io, struct edit_node *edit, uint6
         uint64_t id;
 
         if (!edit->children[slot]) continue;
-        TRY(store(io, edit->children[slot], &id));
+        TRY(store(editor, edit->children[slot], &id));
         node->ids[slot] = (int64_t)id;
         rtree_node_set(node, slot, edit->children[slot]->node->box);
     }
-    return sdb__rtree_put_node(io, node, out_id);
+    if (editor->has_inserted) sdb__hilbert_sort_node(&editor->io->tree->shape, node);
+    return sdb__rtree_put_node(editor->io, node, out_id);
 }
 
 sdb_status sdb__rtree_editor_finish(struct rtree_editor *editor, struct rtree_root *out)
@@ -370,5 +372,5 @@ sdb_status sdb__rtree_editor_finish(struct rtree_editor *editor, struct rtree_ro
     *out = (struct rtree_root){.count = editor->count};
     if (!editor->root != !editor->count || editor->count > INT64_MAX)
         return sdb__rtree_corrupt(editor->io->tree, "a tree has the wrong number of entries");
-    return editor->root ? store(editor->io, editor->root, &out->id) : SDB_OK;
+    return editor->root ? store(editor, editor->root, &out->id) : SDB_OK;
 }

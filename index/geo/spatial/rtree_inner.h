@@ -33,6 +33,7 @@ enum {
 enum {
     RTREE_BUFFER_BYTES = 8 * 1024 * 1024,
     RTREE_INLINE_MAX = 32, /* a tree of so few entries is stored in its run's record */
+    RTREE_OWN_IDS_MAX = 64,
     RTREE_MERGE_RUNS = 16  /* so many new runs are worth a merge */
 };
 
@@ -99,7 +100,11 @@ struct rtree {
     size_t buffer_limit;
     uint64_t flush_snapshot; /* that of the last flush, which tells most transactions apart */
     unsigned own_flushes;    /* in that snapshot, since the last merge */
+    uint64_t own_ids[RTREE_OWN_IDS_MAX]; /* the last run ids taken in that snapshot, ascending */
+    size_t own_id_count;
     uint64_t rollbacks;      /* a counter; a rollback may remove nodes from under a cursor */
+    bool knows_highest_id;   /* box_table.c sets it, and a rollback clears it */
+    int64_t highest_id;
     bool has_mark, is_flushed_since_mark;
     size_t mark;                 /* buffer.count at the mark */
     sdb_txn *mark_writer;        /* `writer` at the mark */
@@ -122,6 +127,7 @@ static inline uint64_t rtree_run_size(const struct rtree_run *run)
 
 /* Fails with SDB_CORRUPT and a message that names the index. */
 sdb_status sdb__rtree_corrupt(const struct rtree *tree, const char *problem);
+sdb_status sdb__rtree_wrong_level(const struct rtree *tree);
 sdb_slice sdb__rtree_key(uint8_t to[RTREE_KEY_SIZE], uint8_t kind, uint64_t id);
 SDB_MUST_USE sdb_status sdb__rtree_verify_header(const struct rtree_io *io);
 
@@ -163,6 +169,8 @@ SDB_MUST_USE sdb_status sdb__rtree_guard_visit(const struct rtree *tree, struct 
                                                uint64_t id);
 void sdb__rtree_guard_done(struct rtree_guard *guard);
 
+enum { RTREE_LEAVES_AHEAD = 8 };
+
 /* A depth-first search of one tree, a leaf at a time. */
 struct rtree_walk {
     const struct rtree_io *io;
@@ -175,6 +183,9 @@ struct rtree_walk {
         struct rtree_pin pin; /* that of the root is borrowed */
         struct rtree_mask rest;
     } stack[RTREE_HEIGHT_MAX];
+    /* Sibling leaves are pinned together, so that their cache misses overlap. */
+    struct rtree_pin ahead[RTREE_LEAVES_AHEAD];
+    unsigned ahead_next, ahead_count;
 };
 
 void sdb__rtree_walk_start(struct rtree_walk *walk, const struct rtree_io *io,
@@ -294,6 +305,7 @@ struct rtree_editor {
     struct edit_node *all;  /* a list of the nodes to free */
     uint64_t count;         /* of entries */
     size_t changed;         /* nodes */
+    bool has_inserted;
     struct rtree_guard guard;
     struct rtree_changes orphans; /* entries of underfull leaves, to insert again */
 };

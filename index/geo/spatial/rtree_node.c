@@ -15,7 +15,8 @@
 
 enum {
     NODE_HEAD = 11, /* level u8, count u8, id width u8, smallest id i64 */
-    COLUMN_ALIGNMENT = 32
+    COLUMN_ALIGNMENT = 32,
+    GROUPED_MIN = 2 * RTREE_LANES + 1 /* a smaller node gets no group boxes */
 };
 
 unsigned sdb__rtree_full_capacity(unsigned dimensions)
@@ -87,50 +88,76 @@ void sdb__rtree_filter_within(struct rtree_filter *f, const int32_t *box, unsign
     }
 }
 
-/* Both ends of an entry lie between the min and the max of its parent. */
-void sdb__rtree_filter_parents(const struct rtree_filter *f, unsigned columns,
-                               struct rtree_filter *out)
-{
-    sdb__rtree_filter_all(out);
-    for (unsigned c = 0; c < columns; c += 2) {
-        out->high[c] = smaller(f->high[c], f->high[c + 1]);
-        out->low[c + 1] = larger(f->low[c], f->low[c + 1]);
-    }
-}
+static size_t padded(unsigned slots) { return (size_t)rtree_group_count(slots) * RTREE_LANES; }
 
-static size_t memory_for(size_t columns, size_t stride)
+/* The layout: the node, that of its groups, their columns, its own columns, its ids. */
+static size_t memory_for(size_t columns, size_t stride, size_t group_stride)
 {
-    return sizeof(struct rtree_node) + COLUMN_ALIGNMENT +
-           stride * (columns * sizeof(int32_t) + sizeof(int64_t));
+    return (group_stride ? 2 : 1) * sizeof(struct rtree_node) + COLUMN_ALIGNMENT +
+           (group_stride + stride) * columns * sizeof(int32_t) + stride * sizeof(int64_t);
 }
 
 size_t sdb__rtree_node_memory(const struct rtree_node *node)
 {
-    return memory_for(node->columns, node->stride);
+    return memory_for(node->columns, node->stride, node->groups ? node->groups->stride : 0);
+}
+
+static struct rtree_node *allocate(const sdb_allocator *a, size_t columns, unsigned level,
+                                   unsigned slots, bool is_frozen)
+{
+    size_t stride = padded(slots);
+    size_t group_stride = is_frozen && slots >= GROUPED_MIN ? padded(rtree_group_count(slots)) : 0;
+    struct rtree_node *node = sdb__mem_alloc(a, memory_for(columns, stride, group_stride));
+    uint8_t *data;
+
+    if (!node) return NULL;
+    data = (uint8_t *)(node + (group_stride ? 2 : 1));
+    data += -(uintptr_t)data % COLUMN_ALIGNMENT;
+    memset(data, 0, columns * (group_stride + stride) * sizeof(int32_t)); /* kernels read padding */
+    *node = (struct rtree_node){.stride = (uint16_t)stride, .level = (uint8_t)level,
+                                .columns = (uint8_t)columns, .coordinates = (void *)data};
+    if (group_stride) {
+        node[1] = node[0];
+        node[1].stride = (uint16_t)group_stride;
+        node->groups = node + 1;
+        node->coordinates += columns * group_stride;
+    }
+    node->ids = (void *)(node->coordinates + columns * stride);
+    return node;
 }
 
 struct rtree_node *sdb__rtree_node_new(const sdb_allocator *a, unsigned columns, unsigned level,
                                        unsigned slots)
 {
-    size_t stride = (size_t)(slots + RTREE_LANES - 1) / RTREE_LANES * RTREE_LANES;
-    struct rtree_node *node = sdb__mem_alloc(a, memory_for(columns, stride));
-    uint8_t *data;
-
-    if (!node) return NULL;
-    data = (uint8_t *)(node + 1);
-    data += -(uintptr_t)data % COLUMN_ALIGNMENT;
-    *node = (struct rtree_node){.stride = (uint16_t)stride, .level = (uint8_t)level,
-                                .columns = (uint8_t)columns, .coordinates = (void *)data};
-    node->ids = (void *)(node->coordinates + columns * stride);
-    memset(data, 0, columns * stride * sizeof(int32_t)); /* the kernels read the padding */
-    return node;
+    return allocate(a, columns, level, slots, false);
 }
 
-struct rtree_node *sdb__rtree_node_copy(const sdb_allocator *a, const struct rtree_node *node,
-                                        unsigned slots)
+static void compute_groups(const struct rtree_node *node)
 {
-    struct rtree_node *copy = sdb__rtree_node_new(a, node->columns, node->level, slots);
+    struct rtree_node *groups = node->groups;
 
+    if (!groups) return;
+    groups->count = (uint16_t)rtree_group_count(node->count);
+    for (size_t c = 0; c < node->columns; c += 2) {
+        const int32_t *mins = node->coordinates + c * node->stride, *maxes = mins + node->stride;
+
+        for (size_t group = 0, i = 0; group < groups->count; group++) {
+            size_t end = i + RTREE_LANES < node->count ? i + RTREE_LANES : node->count;
+            int32_t min = INT32_MAX, max = INT32_MIN;
+
+            for (; i < end; i++) {
+                min = smaller(min, mins[i]);
+                max = larger(max, maxes[i]);
+            }
+            groups->coordinates[c * groups->stride + group] = min;
+            groups->coordinates[(c + 1) * groups->stride + group] = max;
+        }
+    }
+}
+
+/* `copy` may be NULL. */
+static struct rtree_node *copy_into(struct rtree_node *copy, const struct rtree_node *node)
+{
     if (!copy) return NULL;
     copy->count = node->count;
     copy->min_id = node->min_id;
@@ -140,7 +167,19 @@ struct rtree_node *sdb__rtree_node_copy(const sdb_allocator *a, const struct rtr
         memcpy(copy->coordinates + c * copy->stride, node->coordinates + c * node->stride,
                node->count * sizeof(int32_t));
     memcpy(copy->ids, node->ids, node->count * sizeof(int64_t));
+    compute_groups(copy);
     return copy;
+}
+
+struct rtree_node *sdb__rtree_node_copy(const sdb_allocator *a, const struct rtree_node *node,
+                                        unsigned slots)
+{
+    return copy_into(allocate(a, node->columns, node->level, slots, false), node);
+}
+
+struct rtree_node *sdb__rtree_node_freeze(const sdb_allocator *a, const struct rtree_node *node)
+{
+    return copy_into(allocate(a, node->columns, node->level, node->count, true), node);
 }
 
 void sdb__rtree_node_summarize(struct rtree_node *node)
@@ -223,8 +262,8 @@ sdb_status sdb__rtree_node_decode(const sdb_allocator *a, const struct rtree_sha
     if (from[0] >= RTREE_HEIGHT_MAX || !count || count > shape->capacity || width > 8 ||
         stored.size != NODE_HEAD + count * (width + 4 * columns))
         return FAIL(SDB_CORRUPT, "a node has an invalid header");
-    node = sdb__rtree_node_new(a, (unsigned)columns, from[0], (unsigned)count);
-    if (!node) return FAIL(SDB_NOMEM, "out of memory for an R-tree node");
+    node = allocate(a, columns, from[0], (unsigned)count, true);
+    if (!node) return SDB_NOMEM;
     node->count = (uint16_t)count;
     base = get_u64(from + 3);
     keep = width == 8 ? UINT64_MAX : (UINT64_C(1) << 8 * width) - 1;
@@ -238,6 +277,7 @@ sdb_status sdb__rtree_node_decode(const sdb_allocator *a, const struct rtree_sha
         sdb__mem_free(a, node);
         return FAIL(SDB_CORRUPT, "a node has an invalid box");
     }
+    compute_groups(node);
     *out = node;
     return SDB_OK;
 }

@@ -5,8 +5,9 @@
  * A box is an array of 2 * dimensions coordinates: min and max of the first axis, then of the
  * second, and so on. A coordinate is an int32_t. A float32 is mapped to the integer that sorts as
  * it does, so that one set of comparisons serves both coordinate types.
- * In memory a node is column-major, so that 8 entries are compared at once. The stored form is
- * described in docs/format/geo.md.
+ * In memory a node is column-major, so that a group of 8 entries is compared at once. A node that no
+ * longer changes also has the bounding box of each group, which lets a search skip most of it. The
+ * stored form is described in docs/format/geo.md.
  */
 #ifndef SDB_INDEX_GEO_RTREE_NODE_H
 #define SDB_INDEX_GEO_RTREE_NODE_H
@@ -22,7 +23,7 @@ enum {
     RTREE_CAPACITY_MIN = 4,
     RTREE_CAPACITY_MAX = 248, /* one more entry, during a split, still has an 8-bit index */
     RTREE_HEIGHT_MAX = 32,
-    RTREE_LANES = 8,          /* columns are padded to a multiple of this */
+    RTREE_LANES = 8,          /* entries in a group; columns are padded to whole groups */
     RTREE_SLOTS_MAX = 256,
     RTREE_NODE_BYTES_MAX = 4096
 };
@@ -106,9 +107,21 @@ void sdb__rtree_filter_all(struct rtree_filter *out);
 void sdb__rtree_filter_intersects(struct rtree_filter *f, const int32_t *box, unsigned columns);
 void sdb__rtree_filter_covers(struct rtree_filter *f, const int32_t *box, unsigned columns);
 void sdb__rtree_filter_within(struct rtree_filter *f, const int32_t *box, unsigned columns);
-/* The filter for the boxes of subtrees that may hold an entry which `f` accepts. */
-void sdb__rtree_filter_parents(const struct rtree_filter *f, unsigned columns,
-                               struct rtree_filter *out);
+
+/*
+ * The filter for the bounding boxes that may hold an entry which `f` accepts: both ends of the
+ * entry lie between their min and max.
+ */
+static inline void rtree_filter_parents(const struct rtree_filter *f, unsigned columns,
+                                        struct rtree_filter *out)
+{
+    for (unsigned c = 0; c < columns; c += 2) {
+        out->low[c] = INT32_MIN;
+        out->high[c] = f->high[c] < f->high[c + 1] ? f->high[c] : f->high[c + 1];
+        out->low[c + 1] = f->low[c] > f->low[c + 1] ? f->low[c] : f->low[c + 1];
+        out->high[c + 1] = INT32_MAX;
+    }
+}
 
 static inline bool rtree_filter_accepts(const struct rtree_filter *f, const int32_t *box,
                                         unsigned columns)
@@ -161,7 +174,13 @@ struct rtree_node {
     int32_t box[RTREE_COLUMNS_MAX];
     int32_t *coordinates;            /* [column * stride + slot] */
     int64_t *ids;                    /* of entries in a leaf, otherwise of child nodes */
+    struct rtree_node *groups;       /* a slot for the box of each group, without ids; or NULL */
 };
+
+static inline unsigned rtree_group_count(unsigned slots)
+{
+    return (slots + RTREE_LANES - 1) / RTREE_LANES;
+}
 
 static inline void rtree_node_get(const struct rtree_node *node, unsigned slot, int32_t *out_box)
 {
@@ -186,13 +205,15 @@ struct rtree_node *sdb__rtree_node_new(const sdb_allocator *a, unsigned columns,
 /* A copy with room for `slots` >= node->count entries, or NULL. */
 struct rtree_node *sdb__rtree_node_copy(const sdb_allocator *a, const struct rtree_node *node,
                                         unsigned slots);
+/* A copy of a summarized node that will not be changed, with group boxes; or NULL. */
+struct rtree_node *sdb__rtree_node_freeze(const sdb_allocator *a, const struct rtree_node *node);
 size_t sdb__rtree_node_memory(const struct rtree_node *node);
 /* Computes the bounding box and the range of ids of a node that is not empty. */
 void sdb__rtree_node_summarize(struct rtree_node *node);
 
 /* Writes a summarized node to `to`, which has RTREE_NODE_BYTES_MAX bytes. Returns the size. */
 size_t sdb__rtree_node_encode(const struct rtree_node *node, uint8_t *to);
-/* Validates a stored node and returns it summarized. SDB_CORRUPT, SDB_NOMEM. */
+/* Validates a stored node and returns it summarized and frozen. SDB_CORRUPT, SDB_NOMEM. */
 SDB_MUST_USE sdb_status sdb__rtree_node_decode(const sdb_allocator *a,
                                                const struct rtree_shape *shape, sdb_slice stored,
                                                struct rtree_node **out);
@@ -202,17 +223,14 @@ SDB_MUST_USE sdb_status sdb__rtree_node_decode(const sdb_allocator *a,
 /* The slots whose boxes the filter accepts. */
 void sdb__rtree_match(const struct rtree_node *node, const struct rtree_filter *filter,
                       struct rtree_mask *out);
-/*
- * The squared Euclidean distance, at most DBL_MAX, from a finite point to each box. `out` has room
- * for node->count rounded up to RTREE_LANES.
- */
+/* The squared Euclidean distance, at most DBL_MAX, from a finite point to the boxes of a group. */
 void sdb__rtree_distances(const struct rtree_shape *shape, const struct rtree_node *node,
-                          const double *point, double *out);
-/* The same two without SIMD: for other processors, and as the reference in tests. */
+                          unsigned group, const double *point, double out[RTREE_LANES]);
+/* The same two without AVX2: for other processors, and as the reference in tests. */
 void sdb__rtree_match_portable(const struct rtree_node *node, const struct rtree_filter *filter,
                                struct rtree_mask *out);
 void sdb__rtree_distances_portable(const struct rtree_shape *shape, const struct rtree_node *node,
-                                   const double *point, double *out);
+                                   unsigned group, const double *point, double out[RTREE_LANES]);
 
 /* ---- R* heuristics (rtree_split.c) -------------------------------------------------------- */
 

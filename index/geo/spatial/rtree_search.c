@@ -3,8 +3,9 @@
  * rtree_search.c: cursors for window queries and for nearest neighbours.
  *
  * Nearest neighbours are found best-first (Hjaltason and Samet, 1999), over all runs at once. The
- * heap holds one item for each open node rather than for each entry: a node keeps the distances of
- * its slots, with the minimum of every 8, and offers only the nearest one that is left.
+ * heap holds one item for each open node rather than for each entry: the node offers its nearest
+ * group of 8 slots. A group counts with the distance to its box until it is the nearest of all, and
+ * only then are its slots measured.
  */
 #include <float.h>
 #include <math.h>
@@ -18,9 +19,11 @@ enum { GROUPS_MAX = RTREE_SLOTS_MAX / RTREE_LANES };
 /* An open node. A slot that has been taken has an infinite distance. */
 struct nearest_node {
     struct rtree_pin pin;
-    bool is_root; /* the view holds its pin */
-    unsigned group, group_count; /* the nearest slot is in `group` */
+    bool is_root;                /* the view holds its pin */
+    unsigned group, group_count; /* `group` is the nearest */
+    uint32_t unmeasured;         /* a bit for each group */
     size_t run;
+    struct rtree_mask live;      /* the slots that exist and have no tombstone */
     struct nearest_node *next_spare;
     double group_min[GROUPS_MAX];
     double distances[RTREE_SLOTS_MAX];
@@ -128,6 +131,17 @@ static sdb_status next_leaf(struct rtree_cursor *cursor)
                                    &cursor->slots);
 }
 
+sdb_status sdb__rtree_next_leaf(struct rtree_cursor *cursor, const struct rtree_node **out_leaf,
+                                struct rtree_mask *out_slots)
+{
+    sdb_status status = cursor->view ? next_leaf(cursor) : SDB_END;
+
+    if (status != SDB_OK) return end(cursor, status);
+    *out_leaf = cursor->leaf;
+    *out_slots = cursor->slots;
+    return SDB_OK;
+}
+
 /* Appends entries of the present leaf to the `count` that there are. Returns the new count. */
 static unsigned take_entries(struct rtree_cursor *cursor, unsigned count, unsigned max,
                              int64_t *ids, int32_t *boxes)
@@ -216,34 +230,61 @@ static struct nearest_item offer(struct nearest_node *open)
     return (struct nearest_item){least, open};
 }
 
-static void measure_slots(const struct rtree_cursor *cursor, const struct rtree_node *node,
-                          double *out)
+/* Measures the slots of a group that are in `wanted`. The others get an infinite distance. */
+static void measure(const struct rtree_cursor *cursor, const struct rtree_node *node,
+                    unsigned group, unsigned wanted, double out[RTREE_LANES])
 {
     const struct rtree_shape *shape = &cursor->io.tree->shape;
     double box[RTREE_COLUMNS_MAX];
 
-    if (!cursor->metric.bound) {
-        sdb__rtree_distances(shape, node, cursor->metric.point, out);
-        return;
-    }
-    for (unsigned slot = 0; slot < node->count; slot++) {
+    if (!cursor->metric.bound) sdb__rtree_distances(shape, node, group, cursor->metric.point, out);
+    for (size_t i = 0; cursor->metric.bound && i < RTREE_LANES; i++) {
+        const int32_t *slot = node->coordinates + (size_t)group * RTREE_LANES + i;
+
+        if (!(wanted >> i & 1)) continue;
         for (size_t c = 0; c < node->columns; c++)
-            box[c] = rtree_to_double(shape, node->coordinates[c * node->stride + slot]);
-        out[slot] = lesser(cursor->metric.bound(cursor->metric.context, box), DBL_MAX);
+            box[c] = rtree_to_double(shape, slot[c * node->stride]);
+        out[i] = lesser(cursor->metric.bound(cursor->metric.context, box), DBL_MAX);
     }
+    for (unsigned rest = wanted ^ 0xff; rest; rest &= rest - 1) out[__builtin_ctz(rest)] = INFINITY;
 }
 
-static sdb_status skip_deleted(struct rtree_cursor *cursor, struct nearest_node *open)
+static void measure_group(const struct rtree_cursor *cursor, struct nearest_node *open,
+                          unsigned group)
 {
-    const struct rtree_node *leaf = open->pin.node;
-    struct rtree_mask live;
+    size_t first = (size_t)group * RTREE_LANES;
 
-    sdb__rtree_match(leaf, &cursor->filter, &live);
-    TRY(sdb__rtree_hide_deleted(&cursor->io, cursor->view, open->run, leaf, &cursor->filter,
-                                &live));
-    for (unsigned slot = 0; slot < leaf->count; slot++)
-        if (!rtree_mask_has(&live, slot)) open->distances[slot] = INFINITY;
-    return SDB_OK;
+    __builtin_prefetch(open->pin.node->ids + first);
+    measure(cursor, open->pin.node, group, (uint8_t)(open->live.words[first / 64] >> first % 64),
+            open->distances + first);
+    open->unmeasured &= ~(UINT32_C(1) << group);
+    update_group(open, group);
+}
+
+static uint64_t low_bits(unsigned count, unsigned skipped)
+{
+    if (count <= skipped) return 0;
+    return count - skipped >= 64 ? UINT64_MAX : (UINT64_C(1) << (count - skipped)) - 1;
+}
+
+static sdb_status prepare_node(struct rtree_cursor *cursor, struct nearest_node *open)
+{
+    const struct rtree_node *node = open->pin.node;
+    unsigned groups = open->group_count = rtree_group_count(node->count);
+
+    for (unsigned w = 0; w < RTREE_SLOTS_MAX / 64; w++)
+        open->live.words[w] = low_bits(node->count, 64 * w);
+    if (!node->level && open->run + 1 < cursor->view->tombstones_end)
+        TRY(sdb__rtree_hide_deleted(&cursor->io, cursor->view, open->run, node, &cursor->filter,
+                                    &open->live));
+    open->unmeasured = UINT32_MAX;
+    for (unsigned first = 0; node->groups && first < groups; first += RTREE_LANES)
+        measure(cursor, node->groups, first / RTREE_LANES, (uint8_t)low_bits(groups, first),
+                open->group_min + first);
+    for (unsigned group = 0; !node->groups && group < groups; group++)
+        measure_group(cursor, open, group);
+    return sdb__mem_reserve(cursor->io.tree->allocator, &cursor->heap, &cursor->heap_capacity,
+                            cursor->heap_count + 1, sizeof *cursor->heap);
 }
 
 /* Adds a node to the heap. It takes the pin of a node that is not a root, also if it fails. */
@@ -251,7 +292,6 @@ static sdb_status open_node(struct rtree_cursor *cursor, size_t run, struct rtre
                             bool is_root)
 {
     const struct rtree *tree = cursor->io.tree;
-    const struct rtree_node *node = pin.node;
     struct nearest_node *open = cursor->spare;
     sdb_status status;
 
@@ -264,18 +304,11 @@ static sdb_status open_node(struct rtree_cursor *cursor, size_t run, struct rtre
     open->pin = pin;
     open->is_root = is_root;
     open->run = run;
-    open->group_count = (node->count + RTREE_LANES - 1u) / RTREE_LANES;
-    measure_slots(cursor, node, open->distances);
-    for (unsigned slot = node->count; slot % RTREE_LANES; slot++) open->distances[slot] = INFINITY;
-    status = sdb__mem_reserve(tree->allocator, &cursor->heap, &cursor->heap_capacity,
-                              cursor->heap_count + 1, sizeof *cursor->heap);
-    if (status == SDB_OK && !node->level && run + 1 < cursor->view->tombstones_end)
-        status = skip_deleted(cursor, open);
+    status = prepare_node(cursor, open);
     if (status != SDB_OK) {
         close_node(cursor, open);
         return status;
     }
-    for (size_t group = 0; group < open->group_count; group++) update_group(open, group);
     settle(cursor, cursor->heap_count++, offer(open));
     return SDB_OK;
 }
@@ -332,11 +365,18 @@ sdb_status sdb__rtree_next_nearest(struct rtree_cursor *cursor, int64_t *out_id,
     while (cursor->heap_count && cursor->heap[0].distance <= DBL_MAX) {
         struct nearest_item top = cursor->heap[0];
         const struct rtree_node *node = top.node->pin.node;
-        unsigned slot = take_nearest_slot(top.node), level = node->level;
+        unsigned slot, level = node->level;
         size_t run = top.node->run;
-        int64_t id = node->ids[slot];
         sdb_status status;
+        int64_t id;
 
+        if (top.node->unmeasured >> top.node->group & 1) {
+            measure_group(cursor, top.node, top.node->group);
+            advance_top(cursor);
+            continue;
+        }
+        slot = take_nearest_slot(top.node);
+        id = node->ids[slot];
         if (!level && out_box) rtree_node_get(node, slot, out_box);
         advance_top(cursor);
         if (!level) {

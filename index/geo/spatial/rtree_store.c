@@ -14,6 +14,7 @@
 #include "index/kv/core/txn_state.h"
 
 enum { FORMAT_VERSION = 1, HEADER_SIZE = 8, RUN_IS_FOLDING = 1 };
+enum { CACHE_LINE = 64, PREFETCH_BYTES = 640 }; /* a node's fields and its group boxes */
 
 /* More entries than any file can hold. It keeps sums of counts from overflowing. */
 #define COUNT_MAX (UINT64_C(1) << 44)
@@ -25,6 +26,11 @@ sdb_status sdb__rtree_corrupt(const struct rtree *tree, const char *problem)
 {
     return FAIL(SDB_CORRUPT, "R-tree \"%s\" is corrupt: %s", sdb_keyspace_name(tree->keyspace),
                 problem);
+}
+
+sdb_status sdb__rtree_wrong_level(const struct rtree *tree)
+{
+    return sdb__rtree_corrupt(tree, "a node is not one level below its parent");
 }
 
 sdb_slice sdb__rtree_key(uint8_t to[RTREE_KEY_SIZE], uint8_t kind, uint64_t id)
@@ -214,13 +220,12 @@ sdb_status sdb__rtree_pin(const struct rtree_io *io, uint64_t id, int level, str
         TRY(sdb__rtree_read_node(io, id, &node));
         TRY(cache_node(tree, id, node, &cached));
     }
-    node = cached->value;
-    if (level != RTREE_ANY_LEVEL && node->level != level) {
-        sdb_cache_unpin(tree->cache, cached);
-        return sdb__rtree_corrupt(tree, "a node is not one level below its parent");
-    }
-    *out = (struct rtree_pin){node, cached};
-    return SDB_OK;
+    *out = (struct rtree_pin){cached->value, cached};
+    for (size_t at = 0; at < PREFETCH_BYTES; at += CACHE_LINE)
+        __builtin_prefetch((const char *)cached->value + at);
+    if (level == RTREE_ANY_LEVEL || out->node->level == level) return SDB_OK;
+    sdb__rtree_unpin(tree, out);
+    return sdb__rtree_wrong_level(tree);
 }
 
 void sdb__rtree_unpin(const struct rtree *tree, struct rtree_pin *pin)
@@ -241,7 +246,7 @@ sdb_status sdb__rtree_put_node(const struct rtree_io *io, struct rtree_node *nod
     sdb__rtree_node_summarize(node);
     TRY(sdb_put(io->txn, tree->keyspace, sdb__rtree_key(key, RTREE_KEY_NODE, id),
                 (sdb_slice){stored, sdb__rtree_node_encode(node, stored)}));
-    copy = sdb__rtree_node_copy(tree->allocator, node, node->count);
+    copy = sdb__rtree_node_freeze(tree->allocator, node);
     if (!copy) return SDB_NOMEM;
     *out_id = id;
     return cache_node(tree, id, copy, NULL);

@@ -52,11 +52,31 @@ void sdb__rtree_walk_start(struct rtree_walk *walk, const struct rtree_io *io,
     walk->io = io;
     walk->filter = filter;
     walk->deletes = false;
-    walk->depth = 0;
+    walk->depth = walk->ahead_next = walk->ahead_count = 0;
     walk->guard = (struct rtree_guard){0};
     if (!node) return;
-    sdb__rtree_filter_parents(filter, node->columns, &walk->parents);
+    rtree_filter_parents(filter, node->columns, &walk->parents);
     if (rtree_filter_accepts(&walk->parents, node->box, node->columns)) push(walk, root->pin);
+}
+
+/* Moves on from an inner node that has slots left. */
+static sdb_status descend(struct rtree_walk *walk, struct rtree_frame *frame)
+{
+    const struct rtree_node *node = frame->pin.node;
+    bool has_leaves = node->level == 1;
+    unsigned slot;
+
+    walk->ahead_next = walk->ahead_count = 0;
+    while (walk->ahead_count < (has_leaves ? RTREE_LEAVES_AHEAD : 1) &&
+           rtree_mask_take(&frame->rest, &slot)) {
+        uint64_t id = (uint64_t)node->ids[slot];
+
+        if (!has_leaves) TRY(sdb__rtree_guard_visit(walk->io->tree, &walk->guard, id));
+        TRY(sdb__rtree_pin(walk->io, id, RTREE_ANY_LEVEL, &walk->ahead[walk->ahead_count]));
+        walk->ahead_count++;
+        if (walk->deletes) TRY(sdb__rtree_delete_node(walk->io, id));
+    }
+    return SDB_OK;
 }
 
 sdb_status sdb__rtree_walk_next(struct rtree_walk *walk, const struct rtree_node **out_leaf,
@@ -65,31 +85,29 @@ sdb_status sdb__rtree_walk_next(struct rtree_walk *walk, const struct rtree_node
     while (walk->depth) {
         struct rtree_frame *frame = &walk->stack[walk->depth - 1];
         const struct rtree_node *node = frame->pin.node;
-        struct rtree_pin child;
-        unsigned slot;
-        uint64_t id;
 
-        if (!node->level && !rtree_mask_is_empty(&frame->rest)) {
+        if (node->level && walk->ahead_next < walk->ahead_count) {
+            if (walk->ahead[walk->ahead_next].node->level != node->level - 1)
+                return sdb__rtree_wrong_level(walk->io->tree);
+            push(walk, walk->ahead[walk->ahead_next++]);
+        } else if (rtree_mask_is_empty(&frame->rest)) {
+            pop(walk);
+        } else if (node->level) {
+            TRY(descend(walk, frame));
+        } else {
             *out_leaf = node;
             *out_slots = frame->rest;
             frame->rest = (struct rtree_mask){{0}};
             return SDB_OK;
         }
-        if (!rtree_mask_take(&frame->rest, &slot)) {
-            pop(walk);
-            continue;
-        }
-        id = (uint64_t)node->ids[slot];
-        if (node->level > 1) TRY(sdb__rtree_guard_visit(walk->io->tree, &walk->guard, id));
-        TRY(sdb__rtree_pin(walk->io, id, node->level - 1, &child));
-        push(walk, child);
-        if (walk->deletes) TRY(sdb__rtree_delete_node(walk->io, id));
     }
     return SDB_END;
 }
 
 void sdb__rtree_walk_done(struct rtree_walk *walk)
 {
+    while (walk->ahead_next < walk->ahead_count)
+        sdb__rtree_unpin(walk->io->tree, &walk->ahead[walk->ahead_next++]);
     while (walk->depth) pop(walk);
     sdb__rtree_guard_done(&walk->guard);
 }

@@ -32,7 +32,9 @@ sdb_status sdb__rtree_atomically(const struct rtree_io *io,
 
     TRY(sdb__model_atomic_begin(io->txn, &savepoint));
     status = sdb__model_atomic_end(io->txn, savepoint, write(io, context));
-    if (status != SDB_OK) sdb__rtree_forget_view(io->tree);
+    if (status == SDB_OK) return SDB_OK;
+    io->tree->knows_highest_id = false;
+    sdb__rtree_forget_view(io->tree);
     return status;
 }
 
@@ -42,13 +44,6 @@ sdb_status sdb__rtree_schedule(const struct rtree_io *io, uint64_t inserts, uint
     struct rtree_shared *shared = tree->shared;
     uint64_t runs, pending;
 
-    TRY(sdb__rtree_verify_header(io));
-    if (!atomic_load(&shared->is_surveyed)) { /* count the runs that earlier processes left */
-        struct rtree_view *view;
-
-        TRY(sdb__rtree_view(io, &view));
-        sdb__rtree_view_release(tree, view);
-    }
     runs = atomic_fetch_add(&shared->new_runs, 1) + 1;
     pending = atomic_fetch_add(&shared->pending, inserts + deletes);
     if (inserts > deletes) atomic_fetch_add(&shared->entries, inserts - deletes);
@@ -57,6 +52,12 @@ sdb_status sdb__rtree_schedule(const struct rtree_io *io, uint64_t inserts, uint
     if (runs >= RTREE_MERGE_RUNS || inserts + deletes >= tree->shape.capacity)
         return sdb__model_schedule(tree->model, io->txn, MODEL_DUE);
     return SDB_OK;
+}
+
+/* Whether the buffer will become a run that is not worth merging. */
+static bool is_large(const struct rtree *tree)
+{
+    return tree->buffer.count >= tree->buffer_limit / 2;
 }
 
 /* The writer's runs come after all others that it sees. Finds the id of the first. */
@@ -100,10 +101,41 @@ static sdb_status merge_own_runs(const struct rtree_io *io, void *context)
     return status == SDB_END ? SDB_OK : status;
 }
 
+/*
+ * Reuses an id that a merge has freed, if one follows all runs. A deleted key stays in the write
+ * set, so always taking a new id would make each scan of the runs longer than the last.
+ */
+static sdb_status choose_run_id(const struct rtree_io *io, uint64_t *out_id)
+{
+    struct rtree *tree = io->tree;
+    uint64_t *ids = tree->own_ids;
+
+    if (tree->own_id_count >= OWN_MERGE_FLUSHES) {
+        struct rtree_view *view;
+        uint64_t last;
+
+        TRY(sdb__rtree_view(io, &view));
+        last = view->count ? view->runs[view->count - 1].id : 0;
+        sdb__rtree_view_release(tree, view);
+        for (size_t i = 0; i < tree->own_id_count; i++) {
+            *out_id = ids[i];
+            if (ids[i] > last) return SDB_OK;
+        }
+    }
+    if (tree->own_id_count == RTREE_OWN_IDS_MAX)
+        memmove(ids, ids + 1, --tree->own_id_count * sizeof *ids);
+    *out_id = ids[tree->own_id_count++] = sdb__model_next_id(tree->model);
+    return SDB_OK;
+}
+
 static sdb_status write_buffer(const struct rtree_io *io, void *context)
 {
+    uint64_t id;
+
     (void)context;
-    return sdb__rtree_pack_run(io, &io->tree->buffer, sdb__model_next_id(io->tree->model));
+    if (is_large(io->tree)) id = sdb__model_next_id(io->tree->model);
+    else TRY(choose_run_id(io, &id));
+    return sdb__rtree_pack_run(io, &io->tree->buffer, id);
 }
 
 static void swap_buffers(struct rtree *tree)
@@ -122,8 +154,11 @@ sdb_status sdb__rtree_flush(const struct rtree_io *io)
     if (!count) return SDB_OK;
     for (size_t i = 0; i < count; i++) deletes += tree->buffer.is_delete[i];
     TRY(sdb__rtree_schedule(io, count - deletes, deletes));
-    if (tree->flush_snapshot != io->txn->snapshot.commit) tree->own_flushes = 0;
-    tree->flush_snapshot = io->txn->snapshot.commit;
+    if (tree->flush_snapshot != io->txn->snapshot.commit) {
+        tree->flush_snapshot = io->txn->snapshot.commit;
+        tree->own_flushes = 0;
+        tree->own_id_count = 0;
+    }
     if (tree->own_flushes >= OWN_MERGE_FLUSHES) {
         TRY(sdb__rtree_atomically(io, merge_own_runs, NULL));
         tree->own_flushes = 0;
@@ -132,7 +167,7 @@ sdb_status sdb__rtree_flush(const struct rtree_io *io)
         TRY(write_buffer(io, NULL)); /* a single put */
     else
         TRY(sdb__rtree_atomically(io, write_buffer, NULL));
-    tree->own_flushes++;
+    tree->own_flushes += !is_large(tree);
     if (tree->has_mark && !tree->is_flushed_since_mark && !MUTANT(rtree_flush_forgets_mark)) {
         tree->is_flushed_since_mark = true;
         if (tree->mark) swap_buffers(tree);
@@ -141,16 +176,29 @@ sdb_status sdb__rtree_flush(const struct rtree_io *io)
     return SDB_OK;
 }
 
+/* It reads before the first write, because a later read would make the transaction index its own. */
+static sdb_status begin_writing(const struct rtree_io *io)
+{
+    struct rtree *tree = io->tree;
+    struct rtree_view *view;
+
+    if (tree->writer)
+        return FAIL(SDB_INVALID, "a spatial index handle has another write transaction");
+    TRY(sdb__model_may_write(tree->model, io->txn));
+    TRY(sdb__rtree_verify_header(io));
+    if (!atomic_load(&tree->shared->is_surveyed)) { /* count the runs that earlier processes left */
+        TRY(sdb__rtree_view(io, &view));
+        sdb__rtree_view_release(tree, view);
+    }
+    tree->writer = io->txn;
+    return SDB_OK;
+}
+
 sdb_status sdb__rtree_reserve(const struct rtree_io *io, unsigned count)
 {
     struct rtree *tree = io->tree;
 
-    if (tree->writer != io->txn) {
-        if (tree->writer)
-            return FAIL(SDB_INVALID, "a spatial index handle has another write transaction");
-        TRY(sdb__model_may_write(tree->model, io->txn));
-        tree->writer = io->txn;
-    }
+    if (tree->writer != io->txn) TRY(begin_writing(io));
     if (tree->buffer.count + count > tree->buffer_limit) TRY(sdb__rtree_flush(io));
     if (tree->buffer.count + count <= tree->buffer.capacity) return SDB_OK;
     return sdb__rtree_changes_reserve(tree, &tree->buffer, tree->buffer.count + count);
@@ -194,6 +242,7 @@ void sdb__rtree_rollback_to_mark(struct rtree *tree)
     if (tree->is_flushed_since_mark || tree->mark < tree->buffer.count)
         tree->buffer.count = tree->mark;
     tree->rollbacks++;
+    tree->knows_highest_id = false;
     sdb__rtree_forget_view(tree);
     sdb__rtree_release(tree);
 }
@@ -205,6 +254,7 @@ void sdb__rtree_discard(struct rtree *tree)
     tree->buffer.count = 0;
     tree->writer = NULL;
     tree->rollbacks++;
+    tree->knows_highest_id = false;
 }
 
 /* ---- deleting everything ------------------------------------------------------------------ */
@@ -240,7 +290,6 @@ static sdb_status delete_each(const struct rtree_io *io)
 /* Range deletes also remove damaged data, but they would take nodes from under a cursor. */
 sdb_status sdb__rtree_clear(const struct rtree_io *io)
 {
-    TRY(sdb__rtree_reserve(io, 0));
     TRY(sdb__rtree_flush(io));
     if (io->tree->searching) return delete_each(io);
     TRY(sdb__txn_claim(io->txn, io->tree->keyspace));

@@ -16,7 +16,7 @@
 #include "index/kv/core/txn_hook.h"
 #include "index/kv/read/read.h"
 
-enum { IDLE_SESSIONS_MAX = 8, CURSOR_BATCH = 64, DEFAULT_DIMENSIONS = 2 };
+enum { IDLE_SESSIONS_MAX = 8, DEFAULT_DIMENSIONS = 2 };
 
 struct sdb_spatial {
     const sdb_allocator *allocator;
@@ -42,9 +42,9 @@ struct sdb_spatial_cursor {
     sdb_spatial_cursor *next_open;
     struct rtree_cursor *search;
     bool is_nearest;
-    unsigned columns, at, count;
-    int64_t ids[CURSOR_BATCH];
-    int32_t boxes[CURSOR_BATCH * RTREE_COLUMNS_MAX];
+    unsigned columns;
+    const struct rtree_node *leaf; /* of a window search, with the slots not returned yet */
+    struct rtree_mask slots;
 };
 
 static sdb_status null_argument(const char *function)
@@ -376,7 +376,7 @@ static sdb_spatial_cursor *take_cursor(struct spatial_session *session, bool is_
 
     session->spare = NULL;
     cursor->is_nearest = is_nearest;
-    cursor->at = cursor->count = 0;
+    cursor->slots = (struct rtree_mask){{0}};
     cursor->next_open = session->open;
     session->open = cursor;
     return cursor;
@@ -425,23 +425,19 @@ sdb_status sdb_spatial_nearest(sdb_txn *txn, sdb_spatial *index, const double *p
 sdb_status sdb_spatial_next(sdb_spatial_cursor *cursor, int64_t *out_id, double *out_box,
                             double *out_distance)
 {
-    const int32_t *box;
+    int32_t box[RTREE_COLUMNS_MAX];
     double distance = 0;
+    unsigned slot;
 
     if (!cursor || !out_id) return null_argument(__func__);
     if (!cursor->session) return FAIL(SDB_INVALID, "the cursor's transaction has ended");
-    box = cursor->boxes;
     if (cursor->is_nearest) {
-        TRY(sdb__rtree_next_nearest(cursor->search, out_id, out_box ? cursor->boxes : NULL,
-                                    &distance));
+        TRY(sdb__rtree_next_nearest(cursor->search, out_id, out_box ? box : NULL, &distance));
     } else {
-        if (cursor->at == cursor->count) {
-            cursor->at = cursor->count = 0;
-            TRY(sdb__rtree_next(cursor->search, CURSOR_BATCH, cursor->ids, cursor->boxes,
-                                &cursor->count));
-        }
-        box += (size_t)cursor->at * cursor->columns;
-        *out_id = cursor->ids[cursor->at++];
+        while (!rtree_mask_take(&cursor->slots, &slot))
+            TRY(sdb__rtree_next_leaf(cursor->search, &cursor->leaf, &cursor->slots));
+        *out_id = cursor->leaf->ids[slot];
+        if (out_box) rtree_node_get(cursor->leaf, slot, box);
     }
     if (out_box) widen(box, cursor->columns, out_box);
     if (out_distance) *out_distance = distance;

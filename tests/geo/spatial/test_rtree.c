@@ -37,7 +37,8 @@ START_TEST(simd_kernels_equal_the_portable_ones)
         struct rtree_node *node =
             sdb__rtree_node_new(&sdb__mem_default, rtree_columns(&shape), 0, count);
         double point[RTREE_DIMENSIONS_MAX] = {round % 9 ? 1.5 : 1e300, -20, 300, 0, 7};
-        double fast[RTREE_SLOTS_MAX], plain[RTREE_SLOTS_MAX];
+        double fast[RTREE_LANES], plain[RTREE_LANES];
+        struct rtree_node *frozen;
         int32_t box[RTREE_COLUMNS_MAX];
         struct rtree_filter filter;
         struct rtree_mask a, b;
@@ -49,12 +50,18 @@ START_TEST(simd_kernels_equal_the_portable_ones)
         sdb__rtree_filter_all(&filter);
         sdb__rtree_filter_intersects(&filter, box, round % 2 ? 2 : node->columns);
         filter.low[0] = round % 3 ? INT32_MIN : node->coordinates[0];
-        sdb__rtree_match(node, &filter, &a);
-        sdb__rtree_match_portable(node, &filter, &b);
+        frozen = sdb__rtree_node_freeze(&sdb__mem_default, node);
+        sdb__rtree_match(round % 4 ? frozen : node, &filter, &a);
+        sdb__rtree_match_portable(round % 4 == 1 ? node : frozen, &filter, &b);
         ck_assert_mem_eq(&a, &b, sizeof a);
-        sdb__rtree_distances(&shape, node, point, fast);
-        sdb__rtree_distances_portable(&shape, node, point, plain);
-        ck_assert_mem_eq(fast, plain, count * sizeof *fast);
+        for (unsigned i = 0; i < count; i++) {
+            rtree_node_get(node, i, box);
+            ck_assert(rtree_mask_has(&a, i) == rtree_filter_accepts(&filter, box, node->columns));
+        }
+        sdb__rtree_distances(&shape, node, round % rtree_group_count(count), point, fast);
+        sdb__rtree_distances_portable(&shape, node, round % rtree_group_count(count), point, plain);
+        ck_assert_mem_eq(fast, plain, sizeof fast);
+        sdb__mem_free(&sdb__mem_default, frozen);
         sdb__mem_free(&sdb__mem_default, node);
     }
 }
@@ -225,7 +232,7 @@ static struct rtree_report verify(struct history *h)
 START_TEST(random_histories_match_the_model)
 {
     static const struct rtree_shape shapes[] = {{2, 4, false}, {2, 9, false}, {2, 0, false},
-                                                {1, 5, true},  {3, 16, true}, {5, 8, false}};
+                                                {1, 5, true},  {3, 27, true}, {5, 8, false}};
     static struct history h;
 
     h = (struct history){.random = suite_seed("histories", 1) * 8 + (uint64_t)_i};
@@ -352,6 +359,23 @@ START_TEST(a_cursor_ignores_later_writes_of_its_transaction)
     ck_assert_uint_eq(seen, 100);
     sdb__rtree_cursor_free(cursor);
     ck_assert_uint_lt(expect_sound(&h.f.io, &h.now).deltas, 20); /* of 100 flushes */
+    tree_commit(&h.f);
+    tree_close(&h.f);
+}
+END_TEST
+
+START_TEST(a_transaction_that_flushes_often_reuses_run_ids)
+{
+    static struct history h;
+
+    h = (struct history){.random = 9, .insert_percent = 100};
+    tree_open(&h.f, (struct rtree_shape){2, 0, false}, NULL);
+    tree_begin(&h.f, SDB_TXN_WRITE);
+    for (unsigned i = 0; i < 1000; i++) {
+        MUST(change_slot(&h, &h.f.io, i % 10));
+        expect_window(&h.f.io, &h.now, &h.random);
+    }
+    ck_assert_uint_lt(sdb__model_current_id(h.f.io.tree->model), 20);
     tree_commit(&h.f);
     tree_close(&h.f);
 }
@@ -495,6 +519,7 @@ int main(void)
     tcase_add_loop_test(model, overlapping_writers_never_conflict, 0, 2);
     tcase_add_test(model, an_old_snapshot_survives_folds);
     tcase_add_test(model, a_cursor_ignores_later_writes_of_its_transaction);
+    tcase_add_test(model, a_transaction_that_flushes_often_reuses_run_ids);
     tcase_add_test(model, a_single_row_commit_writes_no_node);
     tcase_add_loop_test(model, clearing_does_not_conflict_with_maintenance, 0, 2);
     tcase_add_test(model, a_failed_allocation_changes_nothing);
