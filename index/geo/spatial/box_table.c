@@ -196,8 +196,8 @@ sdb_status sdb__box_table_load(const struct rtree_io *io, rtree_source_fn source
 sdb_status sdb__box_table_check(const struct rtree_io *io, struct rtree_report *out)
 {
     struct rtree_digest rows = {0};
+    struct box_row row = {0};
     sdb_cursor *cursor;
-    struct box_row row;
     sdb_status status;
 
     TRY(sdb__rtree_check(io, out));

@@ -188,9 +188,9 @@ void sdb__hilbert_sort(const struct rtree_shape *shape, const void *entries, uin
 
 void sdb__hilbert_sort_node(const struct rtree_shape *shape, struct rtree_node *node)
 {
-    uint64_t items[RTREE_SLOTS_MAX], scratch[RTREE_SLOTS_MAX];
-    int32_t boxes[RTREE_SLOTS_MAX][RTREE_COLUMNS_MAX];
-    int64_t ids[RTREE_SLOTS_MAX];
+    uint64_t items[RTREE_SLOTS_MAX] = {0}, scratch[RTREE_SLOTS_MAX];
+    int32_t boxes[RTREE_SLOTS_MAX][RTREE_COLUMNS_MAX] = {{0}};
+    int64_t ids[RTREE_SLOTS_MAX] = {0};
     struct hilbert_grid grid;
 
     sdb__hilbert_grid_init(&grid);

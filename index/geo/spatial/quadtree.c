@@ -223,7 +223,7 @@ sdb_status sdb__quadtree_search(struct quadtree_cursor *cursor, struct quadtree 
 
 sdb_status sdb__quadtree_next(struct quadtree_cursor *cursor, int64_t *out_id, uint64_t *out_cell)
 {
-    struct point from = {cursor->window.low, INT64_MIN}, at;
+    struct point from = {cursor->window.low, INT64_MIN}, at = {0};
     bool seeks = !cursor->is_started;
 
     cursor->is_started = true;
@@ -307,7 +307,7 @@ static sdb_status expand(struct quadtree_cursor *cursor, const struct quadtree_i
 {
     uint64_t free_bits = quadrant->bits == 64 ? 0 : UINT64_MAX >> quadrant->bits;
     uint64_t base = quadrant->first.cell & ~free_bits;
-    struct point points[BUCKET + 1];
+    struct point points[BUCKET + 1] = {{0}};
     unsigned count = 0;
 
     for (; count <= BUCKET; count++) {

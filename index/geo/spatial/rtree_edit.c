@@ -17,12 +17,6 @@ struct edit_node {
     struct edit_node *children[]; /* of an inner node, by slot; NULL: not copied */
 };
 
-/* The nodes from the root down to the one being visited. */
-struct path {
-    struct edit_node *nodes[RTREE_HEIGHT_MAX]; /* by level; NULL: not copied */
-    unsigned slots[RTREE_HEIGHT_MAX];          /* by level: the child that was taken */
-};
-
 /* Copies `from`, or creates an empty node if that is NULL. */
 static sdb_status new_node(struct rtree_editor *editor, const struct rtree_node *from,
                            unsigned level, struct edit_node **out)
@@ -147,11 +141,11 @@ static sdb_status split_root(struct rtree_editor *editor)
 sdb_status sdb__rtree_editor_insert(struct rtree_editor *editor, int64_t id, const int32_t *box)
 {
     const struct rtree_shape *shape = &editor->io->tree->shape;
-    struct edit_node *at;
-    struct path path;
+    struct edit_node *at, *parents[RTREE_HEIGHT_MAX];
+    unsigned depth = 0, slots[RTREE_HEIGHT_MAX];
 
     if (!editor->root) TRY(new_node(editor, NULL, 0, &editor->root));
-    for (at = editor->root; at->node->level;) {
+    for (at = editor->root; at->node->level; depth++) {
         unsigned slot = sdb__rtree_choose_subtree(shape, at->node, box);
         int32_t grown[RTREE_COLUMNS_MAX] = {0};
 
@@ -161,21 +155,27 @@ sdb_status sdb__rtree_editor_insert(struct rtree_editor *editor, int64_t id, con
             rtree_box_extend(grown, box, at->node->columns);
             rtree_node_set(at->node, slot, grown);
         }
-        path.nodes[at->node->level] = at;
-        path.slots[at->node->level] = slot;
+        parents[depth] = at;
+        slots[depth] = slot;
         at = at->children[slot];
     }
     rtree_node_append(at->node, id, box);
     editor->count++;
     editor->has_inserted = true;
-    for (unsigned level = 1; at->node->count > shape->capacity; at = path.nodes[level++]) {
-        if (at == editor->root) return split_root(editor);
-        TRY(split_child(editor, path.nodes[level], path.slots[level]));
+    for (; at->node->count > shape->capacity; at = parents[depth]) {
+        if (!depth--) return split_root(editor);
+        TRY(split_child(editor, parents[depth], slots[depth]));
     }
     return SDB_OK;
 }
 
 /* ---- deleting ----------------------------------------------------------------------------- */
+
+/* The nodes from the root down to the one being visited. */
+struct path {
+    struct edit_node *nodes[RTREE_HEIGHT_MAX]; /* by level; NULL: not copied */
+    unsigned slots[RTREE_HEIGHT_MAX];          /* by level: the child that was taken */
+};
 
 struct deletion {
     struct rtree_editor *editor;

@@ -5,9 +5,9 @@
  * A box is an array of 2 * dimensions coordinates: min and max of the first axis, then of the
  * second, and so on. A coordinate is an int32_t. A float32 is mapped to the integer that sorts as
  * it does, so that one set of comparisons serves both coordinate types.
- * In memory a node is column-major, so that a group of 8 entries is compared at once. A node that no
- * longer changes also has the bounding box of each group, which lets a search skip most of it. The
- * stored form is described in docs/format/geo.md.
+ * In memory a node is column-major, so that a group of 8 entries is compared at once. A node that
+ * no longer changes also has the bounding box of each group, which lets a search skip most of it.
+ * The stored form is described in docs/format/geo.md.
  */
 #ifndef SDB_INDEX_GEO_RTREE_NODE_H
 #define SDB_INDEX_GEO_RTREE_NODE_H

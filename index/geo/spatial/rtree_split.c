@@ -199,7 +199,7 @@ static void split_by_column(const struct rtree_shape *shape, const struct rtree_
                             unsigned column, struct split *out)
 {
     unsigned count = node->count, min_fill = count * MIN_FILL_PERCENT / 100;
-    int32_t right[RTREE_SLOTS_MAX + 1][RTREE_COLUMNS_MAX]; /* [i]: of the slots from i on */
+    int32_t right[RTREE_SLOTS_MAX][RTREE_COLUMNS_MAX] = {{0}}; /* [i]: of the slots from i on */
     int32_t left[RTREE_COLUMNS_MAX] = {0}, box[RTREE_COLUMNS_MAX] = {0};
 
     *out = (struct split){.overlap = {DBL_MAX, DBL_MAX}, .left = count / 2};

@@ -35,7 +35,7 @@ static void push(struct rtree_walk *walk, struct rtree_pin pin)
 {
     struct rtree_frame *frame = &walk->stack[walk->depth++];
 
-    frame->pin = pin;
+    *frame = (struct rtree_frame){.pin = pin};
     sdb__rtree_match(pin.node, pin.node->level ? &walk->parents : walk->filter, &frame->rest);
 }
 
@@ -87,8 +87,10 @@ sdb_status sdb__rtree_walk_next(struct rtree_walk *walk, const struct rtree_node
         const struct rtree_node *node = frame->pin.node;
 
         if (node->level && walk->ahead_next < walk->ahead_count) {
-            if (walk->ahead[walk->ahead_next].node->level != node->level - 1)
-                return sdb__rtree_wrong_level(walk->io->tree);
+            if (walk->ahead[walk->ahead_next].node->level != node->level - 1) {
+                (void)sdb__rtree_wrong_level(walk->io->tree);
+                return SDB_CORRUPT;
+            }
             push(walk, walk->ahead[walk->ahead_next++]);
         } else if (rtree_mask_is_empty(&frame->rest)) {
             pop(walk);
@@ -135,8 +137,8 @@ sdb_status sdb__rtree_hide_deleted(const struct rtree_io *io, const struct rtree
     sdb__rtree_filter_within(&near, leaf->box, leaf->columns);
     run += !MUTANT(rtree_tombstone_hides_own_run);
     for (; status == SDB_END && run < view->tombstones_end; run++) {
-        const struct rtree_node *tombstones;
-        struct rtree_mask named;
+        const struct rtree_node *tombstones = NULL;
+        struct rtree_mask named = {{0}};
         struct rtree_walk walk;
 
         if (!view->runs[run].tombstones.count) continue;

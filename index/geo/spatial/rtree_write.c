@@ -176,7 +176,7 @@ sdb_status sdb__rtree_flush(const struct rtree_io *io)
     return SDB_OK;
 }
 
-/* It reads before the first write, because a later read would make the transaction index its own. */
+/* It reads before the first write: a later read would make the write set build an index. */
 static sdb_status begin_writing(const struct rtree_io *io)
 {
     struct rtree *tree = io->tree;

@@ -425,7 +425,7 @@ sdb_status sdb_spatial_nearest(sdb_txn *txn, sdb_spatial *index, const double *p
 sdb_status sdb_spatial_next(sdb_spatial_cursor *cursor, int64_t *out_id, double *out_box,
                             double *out_distance)
 {
-    int32_t box[RTREE_COLUMNS_MAX];
+    int32_t box[RTREE_COLUMNS_MAX] = {0};
     double distance = 0;
     unsigned slot;
 

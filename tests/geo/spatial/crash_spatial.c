@@ -22,7 +22,7 @@ static const char *const script[] = {
      "CREATE INDEX q ON t USING quadtree(g);"
      NUMBERS(400) "INSERT INTO t SELECT i, ST_Point(i * 37 % 101, i * 13 % 89) FROM n;"
      "CREATE INDEX i ON t USING spatial(g); COMMIT"),
-    NUMBERS(500) "INSERT INTO r SELECT i, i % 23, i % 23 + 1, i % 29, i % 29 + 2, i FROM n",
+    (NUMBERS(500) "INSERT INTO r SELECT i, i % 23, i % 23 + 1, i % 29, i % 29 + 2, i FROM n"),
     "UPDATE t SET g = iif(id % 50, ST_Point(id % 7, id % 83), NULL) WHERE id % 2 = 0",
     "UPDATE r SET x1 = x1 + 5 WHERE y0 < 20",
     "BEGIN; DELETE FROM r WHERE x0 > 4; DELETE FROM t WHERE id > 150; COMMIT",

@@ -81,6 +81,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     sdb_options options = SDB_OPTIONS_INIT;
     struct rtree_io io = {0};
+    struct rtree_shape shape;
     sdb_keyspace *keyspace;
     sdb_db *db;
 
@@ -90,10 +91,9 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     require(sdb_open(":memory:", &options, &db) == SDB_OK);
     require(sdb_keyspace_open(db, "tree", 0, &keyspace) == SDB_OK);
     store(db, keyspace, data + 1, size - 1);
-    require(sdb__rtree_open(keyspace,
-                            &(struct rtree_shape){1u + (data[0] & 7) % RTREE_DIMENSIONS_MAX,
-                                                  RTREE_CAPACITY_MIN + (data[0] >> 4u), data[0] & 8},
-                            &io.tree) == SDB_OK);
+    shape = (struct rtree_shape){1u + (data[0] & 7) % RTREE_DIMENSIONS_MAX,
+                                 RTREE_CAPACITY_MIN + (data[0] >> 4u), data[0] & 8};
+    require(sdb__rtree_open(keyspace, &shape, &io.tree) == SDB_OK);
     exercise(db, &io);
     sdb__rtree_close(io.tree);
     require(sdb_close(db) == SDB_OK);

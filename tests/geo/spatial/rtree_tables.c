@@ -64,9 +64,12 @@ static void ask_sqlite(sqlite3 *peer, const char *text, struct answer *a)
         for (int i = 0; i < sqlite3_column_count(stmt); i++) {
             int type = sqlite3_column_type(stmt, i);
 
-            if (type == SQLITE_FLOAT) add_text(a, format("%a|", sqlite3_column_double(stmt, i) + 0));
-            else add_text(a, format("%s|", type == SQLITE_NULL ? "" : (const char *)
-                                                                  sqlite3_column_text(stmt, i)));
+            if (type == SQLITE_FLOAT)
+                add_text(a, format("%a|", sqlite3_column_double(stmt, i) + 0)); /* not -0 */
+            else if (type == SQLITE_NULL)
+                add_text(a, "|");
+            else
+                add_text(a, format("%s|", (const char *)sqlite3_column_text(stmt, i)));
         }
     }
     if (sqlite3_finalize(stmt) != SQLITE_OK) add_text(a, sqlite3_errmsg(peer));

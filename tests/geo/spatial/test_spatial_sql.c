@@ -60,7 +60,8 @@ static const char *random_geometry(uint64_t *random, bool points_only)
 /* `rest` follows FROM t. */
 static void expect_same(const char *columns, const char *rest)
 {
-    char *expected = strdup(sql_rows(sql, format("SELECT %s FROM t NOT INDEXED %s", columns, rest)));
+    const char *scan = format("SELECT %s FROM t NOT INDEXED %s", columns, rest);
+    char *expected = strdup(sql_rows(sql, scan));
     const char *indexed = format("SELECT %s FROM t INDEXED BY i %s", columns, rest);
     const char *found = sql_rows(sql, indexed);
 
@@ -97,11 +98,12 @@ static void compare_nearest(uint64_t *random)
     const char *other = random_geometry(random, random_below(random, 3));
     const char *call = format(forms[random_below(random, sizeof forms / sizeof *forms)],
                               format(random_below(random, 2) ? "g, %s" : "%s, g", other));
+    const char *where = random_below(random, 3) ? "" : "WHERE id % 3";
+    const char *nulls = random_below(random, 2) ? "NULLS LAST" : "";
     bool has_tiebreak = random_below(random, 2);
 
     expect_same(has_tiebreak ? format("id, %s", call) : call,
-                format("%s ORDER BY %s %s %s LIMIT %d", random_below(random, 3) ? "" : "WHERE id % 3",
-                       call, random_below(random, 2) ? "NULLS LAST" : "",
+                format("%s ORDER BY %s %s %s LIMIT %d", where, call, nulls,
                        has_tiebreak ? ", id DESC" : "", random_below(random, 8) ? 25 : 1000));
 }
 
