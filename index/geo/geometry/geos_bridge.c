@@ -221,7 +221,7 @@ static sdb_status attempt(struct geo_env *env, struct request *r)
     calling_env = env;
     if (status == SDB_OK) done = r->run(c->handle, r);
     calling_env = outer;
-    for (unsigned i = 0; i < 2 && r->operands[i]; i++) {
+    for (unsigned i = 0; i < 2 && r->inputs[i] && r->operands[i]; i++) {
         if (!r->inputs[i]->prepared) geos.GEOSGeom_destroy_r(c->handle, r->operands[i]);
         else if (!done) sdb__geos_unprepare(env, r->inputs[i]->prepared); /* may be half built */
     }

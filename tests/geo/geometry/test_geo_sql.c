@@ -201,7 +201,7 @@ START_TEST(a_long_call_can_be_cancelled)
     BALKS("SELECT ST_Distance(a, b) FROM t", "SDB_CANCELLED");
 #ifdef HAVE_GEOS
     calls = 0;
-    BALKS("SELECT ST_Buffer(b, 1) FROM t", "SDB_CANCELLED");
+    BALKS("SELECT ST_UnaryUnion(ST_MakeLine(a, b)) FROM t", "SDB_CANCELLED");
     sdb_sql_on_progress(sql, NULL, NULL);
     GIVES("SELECT ST_NPoints(ST_Buffer(ST_GeometryN(b, 1), 1)) FROM t", "33");
 #endif
