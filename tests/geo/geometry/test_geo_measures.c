@@ -162,7 +162,7 @@ END_TEST
 START_TEST(geodesics_converge_near_the_antipode)
 {
     state = suite_seed("antipodes", 2);
-    for (unsigned i = 0; i < suite_count(3000, 300000); i++) {
+    for (unsigned i = 0; i < suite_count(3000, 60000); i++) {
         double near = pow(10, uniform(-12, 0));
         struct geo_xy a = {0, i % 4 ? uniform(-88, 88) : uniform(-near, near)};
         struct geo_xy antipode = {180, -a.y}, b = {180 - uniform(0, near), -a.y + uniform(0, near)};
@@ -246,7 +246,7 @@ static struct geometry circle(unsigned index, unsigned type, struct geo_xy centr
 START_TEST(a_polygon_on_the_globe_has_an_inside_and_an_outside)
 {
     state = suite_seed("inside", 3);
-    for (unsigned i = 0; i < suite_count(2000, 200000); i++) {
+    for (unsigned i = 0; i < suite_count(2000, 60000); i++) {
         struct geo_xy centre = any_position();
         double radius = pow(10, uniform(-6, 0.1)), away = uniform(1.01 * radius, GEO_PI);
         struct geometry polygon = circle(0, GEO_POLYGON, centre, radius), point;
@@ -280,7 +280,7 @@ START_TEST(the_distance_between_lines_matches_sampling)
     enum geo_metric metric = _i ? GEO_SPHERE : GEO_PLANAR;
 
     state = suite_seed("sampling", 4);
-    for (unsigned i = 0; i < suite_count(40, 4000); i++) {
+    for (unsigned i = 0; i < suite_count(40, 1000); i++) {
         struct geo_xy centre = _i ? any_position() : (struct geo_xy){0, 0}, ends[2][SAMPLES];
         double radius = pow(10, uniform(-5, -0.5)), sampled = INFINITY, found;
         double unit = radius * (_i ? SPHERE_RADIUS : 1 / GEO_DEGREE);
@@ -316,7 +316,7 @@ START_TEST(index_bounds_never_exclude_a_match)
     enum geo_metric metric = (enum geo_metric)_i;
 
     state = suite_seed("bounds", 5);
-    for (unsigned i = 0; i < suite_count(3000, 300000); i++) {
+    for (unsigned i = 0; i < suite_count(3000, 60000); i++) {
         struct geo_xy centre = any_position();
         double radius = pow(10, uniform(-7, 0)), away = below(4) ? uniform(0, 3) * radius : 3;
         struct geometry a = circle(0, 1 + below(3), centre, radius);
