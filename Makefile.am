@@ -34,7 +34,8 @@ SH_LOG_COMPILER = $(SHELL)
 FLOORS =
 UNIT_TESTS =
 SHELL_TESTS =
-THREAD_TESTS =
+# The slowest come first, so that no processor waits for them at the end.
+THREAD_TESTS = tests/sql/plan/test_parallel tests/kv/lsm/test_lsm
 FUZZERS =
 SUITE_TOOLS =
 noinst_LTLIBRARIES = $(FLOORS) libsdb-internal.la
@@ -230,7 +231,6 @@ THREAD_TESTS += \
   tests/kv/test_kv_threads \
   tests/kv/test_log_limit \
   tests/kv/lsm/test_load \
-  tests/kv/lsm/test_lsm \
   tests/kv/lsm/test_lsm_common \
   tests/kv/test_spill \
   tests/kv/test_named \
@@ -239,7 +239,6 @@ THREAD_TESTS += \
   tests/pager/test_readahead \
   tests/prop/prop_recovery \
   tests/sql/test_cache_size \
-  tests/sql/plan/test_parallel \
   tests/sync/test_cache_things \
   tests/sync/test_fan \
   tests/sync/test_lock \

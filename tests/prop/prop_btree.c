@@ -679,7 +679,8 @@ int main(void)
     TCase *tcase = tcase_create("btree properties");
 
     tcase_set_timeout(tcase, 120);
-    tcase_add_loop_test(tcase, a_tree_agrees_with_a_sorted_array, 0, 3 * SHAPES);
+    tcase_add_loop_test(tcase, a_tree_agrees_with_a_sorted_array, 0,
+                        (int)suite_count(SHAPES + 1, 3 * SHAPES));
     tcase_add_loop_test(tcase, a_tree_that_is_ended_leaves_nothing, 0, 3 * SHAPES);
     tcase_add_loop_test(tcase, a_range_that_is_cut_off_is_gone_and_all_else_stays, 0, 6 * SHAPES);
     tcase_add_test(tcase, a_cut_takes_time_by_its_edges);

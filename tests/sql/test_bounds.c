@@ -62,9 +62,10 @@ static void fill_keyed(int which)
     fill_given();
     (void)snprintf(text, sizeof text, "CREATE TABLE t(x %s%s; CREATE TABLE plain(x %s);"
                    "INSERT OR IGNORE INTO t SELECT b FROM given WHERE %d OR typeof(b) = 'integer';"
-                   "INSERT OR IGNORE INTO t SELECT value FROM generate_series(300, 2000);"
+                   "INSERT OR IGNORE INTO t SELECT value FROM generate_series(300, %u);"
                    "INSERT INTO plain SELECT * FROM t",
-                   keyed[which].type, keyed[which].key, keyed[which].type, which);
+                   keyed[which].type, keyed[which].key, keyed[which].type, which,
+                   suite_count(700, 2000));
     DO(text);
 }
 

@@ -359,7 +359,9 @@ START_TEST(nothing_is_read_before_its_time)
                      "SDB_LIMIT: integer overflow");
     ask("SELECT sum(id), sum(length(b)), hex(max(b)) FROM t WHERE b <> 'y'");
     /* far apart, then close together */
-    ask("INSERT INTO t SELECT 1000000000000 + value, value, 'far' FROM generate_series(1, 300000)");
+    ask(suite_count(false, true)
+            ? "INSERT INTO t SELECT 1e12 + value, value, 'far' FROM generate_series(1, 300000)"
+            : "INSERT INTO t SELECT 1e12 + value, value, 'far' FROM generate_series(270000, 3e5)");
     ask("SELECT count(*), sum(id) FROM t WHERE a % 1000 = 7 AND b = 'far'");
     ask("SELECT id FROM t WHERE a = 299999 AND b = 'far'");
 }
