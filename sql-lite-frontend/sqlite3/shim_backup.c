@@ -232,8 +232,8 @@ static int drop_virtual(const sqlite3_backup *b, const char *name, const char *t
 static int drop_objects(const sqlite3_backup *b)
 {
     sqlite3_stmt *s;
-    int code = shim_prepare_internal(b->writer, &s, "SELECT type, name, sql FROM main.sqlite_schema "
-                                     "WHERE type IN ('view', 'table') AND "
+    int code = shim_prepare_internal(b->writer, &s, "SELECT type, name, sql FROM "
+                                     "main.sqlite_schema WHERE type IN ('view', 'table') AND "
                                      "name <> 'sqlite_sequence' ORDER BY type DESC");
 
     while (code == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW)
@@ -386,6 +386,7 @@ static int copy_all(sqlite3_backup *b)
     code = sqlite3_get_autocommit(b->to)
                ? open_writer(b) : shim_fail(b->to, SQLITE_ERROR, "destination database is in use");
     shim_unlock(b->to);
+    if (!b->writer) return code;
     if (code == SQLITE_OK && (b->to->readonly || b->to->database->readonly))
         code = shim_fail(b->to, SQLITE_READONLY, sqlite3_errstr(SQLITE_READONLY));
     if (code == SQLITE_OK)
