@@ -121,6 +121,20 @@ static bool match_operands(const struct offers *o, const struct expr *x, struct 
     return out->column && out->number >= ROWID;
 }
 
+/*
+ * IN on a hidden column becomes a join with its list (plan_among.c). Until then it is offered as an
+ * unusable equality, so that a method does not take its argument for missing.
+ */
+static bool match_argument_list(const struct offers *o, const struct term *term, struct offer *out)
+{
+    const struct expr *x = term->expr;
+    const int number = x->kind == EXPR_IN && !term->done && !o->index ? column_number(o, x->left)
+                                                                      : ROWID;
+
+    *out = (struct offer){.expr = x, .column = x->left, .only = -1, .number = number};
+    return number >= 0 && o->from->sources[o->source]->table->columns[number].is_hidden;
+}
+
 static void collect_terms(struct offers *o)
 {
     const struct from *f = o->from;
@@ -132,7 +146,7 @@ static void collect_terms(struct offers *o)
         struct offer *offer = &o->list[o->terms];
 
         if (!(term->needs >> o->source & 1) || !term_may_lead(f, term, o->source) ||
-            !match_operands(o, term->expr, offer))
+            (!match_operands(o, term->expr, offer) && !match_argument_list(o, term, offer)))
             continue;
         offer->only = term->only;
         if (f->alone && term->outside) offer->usable = false;
@@ -203,6 +217,8 @@ static struct method_term describe_offer(struct planner *planner, const struct o
     struct method_term term = {.column = offer->number, .op = TERM_COLUMN, .usable = offer->usable};
 
     if (x == offer->column) return term;
+    if (x->kind == EXPR_IN)
+        return (struct method_term){.column = offer->number, .op = TERM_EQ, .arg_count = 1};
     for (unsigned i = 0; i < operand_count(x); i++) {
         if (operand(x, i) == offer->column)
             term.position = i;
