@@ -4,13 +4,13 @@
 # `make bench-text` runs it. It fails if the engines' answers disagree, not if a goal is missed.
 #
 # SUITES/models/models-dev.tar.zst has the passages and queries. Environment:
-#   DATA     a folder with passages-dev.tsv and queries.tsv, instead of that archive
-#   ENGINES  the engines to run (default: sdb api fts5 xapian lucene). `sdb` is an FTS5 table in
-#            sdb, with the same statements as `fts5`; `api` is <sdb/text.h>
-#   STEPS    the steps after indexing (default: query commit memory)
-#   SQLITE   SQLite's library (default: libsqlite3.so.0)
-#   JARS     the folder with Lucene 8 (default: /usr/share/java)
-#   DB       the folder for the indexes (default: $TMPDIR or /tmp)
+#   TEXT_DATA     a folder with passages-dev.tsv and queries.tsv, instead of that archive
+#   TEXT_ENGINES  the engines to run (default: sdb api fts5 xapian lucene). `sdb` is an FTS5 table
+#                 in sdb, with the same statements as `fts5`; `api` is <sdb/text.h>
+#   TEXT_STEPS    the steps after indexing (default: query commit memory)
+#   SQLITE        SQLite's library (default: libsqlite3.so.0)
+#   JARS          the folder with Lucene 8 (default: /usr/share/java)
+#   DB            the folder for the indexes (default: $TMPDIR or /tmp)
 set -u
 LC_ALL=C
 export LC_ALL
@@ -18,14 +18,14 @@ usage='usage: text.sh BUILD SUITES'
 here=$(cd "$(dirname "$0")" && pwd) || exit 1
 programs=$(cd "${1:?$usage}/bench/text" && pwd) || exit 1
 archive=${2:?$usage}/models/models-dev.tar.zst
-steps=${STEPS:-query commit memory}
+steps=${TEXT_STEPS:-query commit memory}
 sqlite=${SQLITE:-libsqlite3.so.0}
 temp=$(mktemp -d "${DB:-${TMPDIR:-/tmp}}/sdb-text.XXXXXX") || exit 1
 trap 'rm -rf "$temp"' EXIT
 trap 'exit 130' INT TERM
 
-data=${DATA:-$temp/dev/fts}
-if [ -z "${DATA:-}" ]; then
+data=${TEXT_DATA:-$temp/dev/fts}
+if [ -z "${TEXT_DATA:-}" ]; then
     [ -f "$archive" ] || { echo "text.sh: $archive is missing; set SDB_SUITES" >&2; exit 1; }
     zstd -dc "$archive" | tar x -C "$temp" dev/fts/passages-dev.tsv dev/fts/queries.tsv || exit 1
 fi
@@ -79,7 +79,7 @@ empty_folder()
 
 passages=$data/passages-dev.tsv
 index=$temp/db/index
-for engine in ${ENGINES:-sdb api fts5 xapian lucene}; do
+for engine in ${TEXT_ENGINES:-sdb api fts5 xapian lucene}; do
     prepare "$engine" || { echo "# $engine: skipped, it is not installed"; continue; }
     empty_folder
     measure "$engine" index index "$index" "$passages" 1
@@ -102,6 +102,8 @@ for engine in ${ENGINES:-sdb api fts5 xapian lucene}; do
             empty_folder
             measure "$engine" memory index "$index" "$passages" 10
             ;;
+        commit:* | memory:*) ;;
+        *) echo "text.sh: unknown step $task" >&2; exit 1 ;;
         esac
     done
 done

@@ -22,6 +22,11 @@ const char *engine_version(void)
     return sdb_version();
 }
 
+int engine_cache_mb(void)
+{
+    return 64; /* less than the index of ten times the corpus */
+}
+
 void engine_open(const char *path, int create)
 {
     static const char *const columns[] = {"title", "body"};
@@ -29,7 +34,7 @@ void engine_open(const char *path, int create)
                               SDB_TEXT_POSITIONS};
     sdb_options options = SDB_OPTIONS_INIT;
 
-    options.cache_bytes = (uint64_t)BENCH_CACHE_MB << 20;
+    options.cache_bytes = (uint64_t)engine_cache_mb() << 20;
     options.durability = SDB_DURABILITY_GROUP;
     must(sdb_open(path, &options, &db));
     must(create ? sdb_text_create(db, "t", &index, &text) : sdb_text_open(db, "t", &text));

@@ -88,7 +88,7 @@ static void index_corpus(const char *path, const char *passages, long copies, bo
     printf("cpu_s\t%.4f\n", seconds(CLOCK_PROCESS_CPUTIME_ID) - cpu);
     printf("wall_s\t%.4f\n", seconds(CLOCK_MONOTONIC) - wall);
     printf("longest_ms\t%.3f\n", longest * 1e3);
-    printf("peak_mb\t%.1f\ncache_mb\t%d\n", (double)usage.ru_maxrss / 1024, BENCH_CACHE_MB);
+    printf("peak_mb\t%.1f\ncache_mb\t%d\n", (double)usage.ru_maxrss / 1024, engine_cache_mb());
 }
 
 static void append(struct bench_query *query, const char *text)

@@ -13,7 +13,7 @@
 extern "C" {
 #endif
 
-enum { BENCH_TOP = 10, BENCH_WORDS_MAX = 16, BENCH_CACHE_MB = 64 };
+enum { BENCH_TOP = 10, BENCH_WORDS_MAX = 16 };
 
 enum bench_operator { BENCH_OR, BENCH_AND, BENCH_PHRASE, BENCH_PREFIX };
 
@@ -31,6 +31,7 @@ struct bench_hit {
 };
 
 const char *engine_version(void);
+int engine_cache_mb(void); /* the budget of its page cache; 0 if it has none */
 void engine_open(const char *path, int create);
 void engine_close(void);
 

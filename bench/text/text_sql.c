@@ -40,6 +40,11 @@ const char *engine_version(void)
     return version;
 }
 
+int engine_cache_mb(void)
+{
+    return 256; /* sdb's default, which PRAGMA cache_size cannot lower */
+}
+
 void engine_open(const char *path, int create)
 {
     char pragmas[200];
@@ -47,7 +52,7 @@ void engine_open(const char *path, int create)
     (void)snprintf(pragmas, sizeof pragmas,
                    "PRAGMA journal_mode = WAL; PRAGMA synchronous = NORMAL;"
                    "PRAGMA cache_size = -%d",
-                   BENCH_CACHE_MB * 1024);
+                   engine_cache_mb() * 1024);
     must(sqlite3_open(path, &db));
     must(sqlite3_exec(db, pragmas, NULL, NULL, NULL));
     if (create)

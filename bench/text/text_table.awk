@@ -52,10 +52,10 @@ function print_indexing(    names, i, e, rate, size, span, longest, commits, pea
         span[e] = divide(extra[e, "index", "bytes"], text_bytes)
         longest[e] = figure[e, "commit", "longest_ms"]
         commits[e] = divide(documents, figure[e, "commit", "wall_s"])
+        budget[e] = figure[e, "index", "cache_mb"]
         peak[e] = figure[e, "memory", "peak_mb"]
     }
     speed = divide(rate["sdb"], rate["fts5"])
-    budget = figure["sdb", "memory", "cache_mb"]
     print "\n| | sdb, SQL | sdb, C API | FTS5 | Lucene | Xapian | required, SQL | target, SQL |"
     print "|---|--:|--:|--:|--:|--:|---|---|"
     row("indexing, MB per CPU second", rate, "%.1f", goal(speed, ">=", 0.7, "%.2fx"),
@@ -66,8 +66,11 @@ function print_indexing(    names, i, e, rate, size, span, longest, commits, pea
     row("one document per commit: longest, ms", longest, "%.1f",
         goal(longest["sdb"], "<=", 100, "%.1f"), goal(longest["sdb"], "<=", 20, "%.1f"))
     row("one document per commit: commits per second", commits, "%.0f", "", "")
+    delete budget["xapian"]
+    row("page cache, MiB", budget, "%d", "", "")
     row("10 times the corpus: peak memory, MiB", peak, "%.0f",
-        goal(peak["sdb"], "<=", budget + 64, "%.0f"), "")
+        goal(peak["sdb"], "<=", budget["sdb"] + 64, "%.0f") "; C API " \
+        goal(peak["api"], "<=", budget["api"] + 64, "%.0f"), "")
 }
 
 # Scores may differ by 1e-5 of their value. FTS5 takes characters that are newer than its Unicode
@@ -103,7 +106,7 @@ END {
         show(figure["lucene", "index", "version"], "%s"),
         show(figure["xapian", "index", "version"], "%s")
     print "# Queries: CPU time per query in the median warm pass. Lucene does not rank prefixes."
-    print "# No engine stores the text, commits do not wait for the disk, and the cache is 64 MiB."
+    print "# No engine stores the text, and commits do not wait for the disk."
     print_queries()
     print_indexing()
     print ""

@@ -14,6 +14,11 @@ const char *engine_version(void)
     return Xapian::version_string();
 }
 
+int engine_cache_mb(void)
+{
+    return 0;
+}
+
 void engine_open(const char *path, int create)
 {
     if (create)
