@@ -13,7 +13,7 @@
 #include "index/kv/core/txn_state.h"
 #include "index/kv/extras/sorter.h"
 
-enum { CHUNK_ENTRIES = 1024, SPOOL_BYTES = 1024 * 1024, SORT_BYTES = 16 * 1024 * 1024 };
+enum { CHUNK_ENTRIES = 1024, SPOOL_BYTES = 1024 * 1024, SORT_BYTES = 8 * 1024 * 1024 };
 
 struct load {
     const struct rtree_io *io;

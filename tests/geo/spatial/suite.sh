@@ -12,12 +12,12 @@ if ! [ -d "$data/golden" ]; then
     zstd -dc --long=27 "$data/models/models-dev.tar.zst" | tar x --wildcards '*/geo/*' || exit 1
     data=$(dirname "$(find "$work" -type d -name golden)")
 fi
-ln -s "$data/cities.csv" cities.csv
+cut -d, -f1-3 "$data/cities.csv" >cities.csv
 sed 1d "$data/golden/bbox_counts.csv" >windows.csv
 windows=$(wc -l <windows.csv)
 
 "$sdb" geo.sdb >out 2>&1 <<'END'
-CREATE TABLE cities(id INTEGER PRIMARY KEY, x REAL, y REAL, country, people, name);
+CREATE TABLE cities(id INTEGER PRIMARY KEY, x REAL, y REAL);
 CREATE TABLE windows(i INTEGER PRIMARY KEY, x0 REAL, y0 REAL, x1 REAL, y1 REAL, n INT, ids INT);
 .import --csv cities.csv cities
 .import --csv windows.csv windows
