@@ -11,7 +11,7 @@
 
 enum {
     DRAIN_BYTES = 128 * 1024, /* a stream's chunks are written when it has buffered this much */
-    BLOCK_TERMS = 32,
+    BLOCK_TERMS = 16,
     BLOCK_TERM_BYTES = 1024, /* ends a block of long terms early */
     ENTRY_VARINTS = 16,      /* at most, in a dictionary, index or skip entry */
     PROGRESS_FIELDS = sizeof(struct inv_progress) / sizeof(uint64_t)

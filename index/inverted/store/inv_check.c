@@ -139,6 +139,13 @@ static bool is_bounded(const struct inv_block *block, uint64_t freq, uint64_t le
     return false;
 }
 
+static bool is_in_column(const struct inv_stored *stored, uint32_t doc, uint64_t position)
+{
+    const struct inv_extent extent = inv_column_extent(stored, doc, inv_position_column(position));
+
+    return inv_position_offset(position) < (uint64_t)extent.tokens + extent.gaps;
+}
+
 static sdb_status check_block(struct check *c, const struct inv_segment *segment,
                               uint64_t term_hash)
 {
@@ -154,6 +161,8 @@ static sdb_status check_block(struct check *c, const struct inv_segment *segment
             return inv_stored_corrupt(segment->stored, "a posting exceeds its block's impacts");
         c->unseen[doc] -= freq < c->unseen[doc] ? freq : c->unseen[doc];
         TRY(sdb__inv_postings_positions(p, i, &positions, &count));
+        if (count && !is_in_column(segment->stored, doc, positions[count - 1]))
+            return inv_stored_corrupt(segment->stored, "position past the end of its document");
         if (inv_segment_is_deleted(segment, doc)) continue;
         if (count == 0) c->summary.checksum += freq * hash_token(term_hash, rowid, 0);
         for (uint32_t k = 0; k < count; k++)
@@ -305,7 +314,7 @@ static sdb_status check_key(void *context, sdb_slice key)
 static sdb_status check_all(struct check *c, const struct inv_index *index)
 {
     TRY(sdb__inv_view_load(c->model, c->txn, index, &c->view));
-    TRY(sdb__inv_reader_from_view(c->view, c->txn, index, &c->reader));
+    TRY(sdb__inv_reader_from_view(c->model, c->view, c->txn, index, &c->reader));
     for (size_t i = 0; i < c->view->count; i++) {
         c->total += c->view->members[i].stored->bytes;
         for (size_t k = 0; k < i; k++)

@@ -297,54 +297,70 @@ sdb_status sdb__inv_postings_deltas(struct inv_postings *postings, uint64_t at, 
     return SDB_OK;
 }
 
-/* Turns offsets into the whole document into positions. */
-static sdb_status assign_columns(struct inv_postings *p, uint32_t ordinal, uint32_t count)
+/* Turns offsets into the whole document into positions. The last column takes all that remain. */
+static void assign_columns(const struct inv_stored *s, uint32_t ordinal, uint64_t *positions,
+                           uint32_t count)
 {
-    const struct inv_stored *s = p->segment->stored;
     uint64_t start = 0;
     uint32_t i = 0;
 
-    if (s->index.detail == INV_DETAIL_COLUMN) {
-        if (p->positions[count - 1] >= s->index.column_count)
-            return corrupt(p, "column out of range");
-        for (; i < count; i++) p->positions[i] = inv_position((uint32_t)p->positions[i], 0);
-        return SDB_OK;
-    }
-    for (uint32_t column = 0; column < s->index.column_count && i < count; column++) {
-        const struct inv_extent extent = inv_column_extent(s, ordinal, column);
-        const uint64_t end = start + extent.tokens + extent.gaps;
+    for (uint32_t column = 0; i < count; column++) {
+        uint64_t end = UINT64_MAX;
 
-        for (; i < count && p->positions[i] < end; i++)
-            p->positions[i] = inv_position(column, (uint32_t)(p->positions[i] - start));
+        if (column + 1 < s->index.column_count) {
+            const struct inv_extent extent = inv_column_extent(s, ordinal, column);
+
+            end = start + extent.tokens + extent.gaps;
+        }
+        for (; i < count && positions[i] < end; i++)
+            positions[i] += inv_position(column, 0) - start;
         start = end;
     }
-    return i == count ? SDB_OK : corrupt(p, "position past the end of its document");
+}
+
+/* Decodes the stored positions of a posting. The array grows only with data that exists. */
+static sdb_status sum_deltas(struct inv_postings *p, uint32_t i)
+{
+    const uint64_t end = p->starts[i + 1];
+    uint64_t position = 0;
+    size_t count = 0;
+
+    for (uint64_t at = p->starts[i]; at < end;) {
+        const uint32_t *deltas = p->group + at % INV_BLOCK;
+        uint32_t n = (uint32_t)(end - at);
+
+        if (at / INV_BLOCK + 1 != p->next_group || at % INV_BLOCK + n > INV_BLOCK)
+            TRY(sdb__inv_postings_deltas(p, at, end, &deltas, &n));
+        TRY(sdb__mem_reserve(p->allocator, &p->positions, &p->position_capacity, count + INV_BLOCK,
+                             sizeof *p->positions));
+        for (uint32_t k = 0; k < n; k++) p->positions[count++] = position += deltas[k];
+        at += n;
+    }
+    return position < INT32_MAX ? SDB_OK : corrupt(p, "position out of range");
 }
 
 sdb_status sdb__inv_postings_positions(struct inv_postings *postings, uint32_t i,
                                        const uint64_t **out_positions, uint32_t *out_count)
 {
-    uint64_t position = 0;
-    uint32_t count = 0;
+    const struct inv_stored *s = postings->segment->stored;
+    uint64_t *positions;
+    uint32_t count;
 
     *out_positions = postings->positions;
     *out_count = 0;
-    if (postings->segment->stored->index.detail == INV_DETAIL_NONE) return SDB_OK;
+    if (s->index.detail == INV_DETAIL_NONE) return SDB_OK;
     if (!postings->has_starts) TRY(sdb__inv_postings_starts(postings));
-    while (count < postings->freqs[i]) {
-        const uint32_t *deltas;
-        uint32_t n;
-
-        /* The array grows with the data, so a damaged freq cannot allocate much. */
-        TRY(sdb__inv_postings_deltas(postings, postings->starts[i] + count, postings->starts[i + 1],
-                                     &deltas, &n));
-        TRY(sdb__mem_reserve(postings->allocator, &postings->positions,
-                             &postings->position_capacity, (size_t)count + INV_BLOCK,
-                             sizeof *postings->positions));
-        for (uint32_t k = 0; k < n; k++) postings->positions[count++] = position += deltas[k];
+    TRY(sum_deltas(postings, i));
+    positions = postings->positions;
+    count = postings->freqs[i];
+    if (s->index.detail == INV_DETAIL_FULL) {
+        assign_columns(s, postings->docs[i], positions, count);
+    } else {
+        if (positions[count - 1] >= s->index.column_count)
+            return corrupt(postings, "column out of range");
+        for (uint32_t k = 0; k < count; k++) positions[k] = inv_position((uint32_t)positions[k], 0);
     }
-    TRY(assign_columns(postings, postings->docs[i], count));
-    *out_positions = postings->positions;
+    *out_positions = positions;
     *out_count = count;
     return SDB_OK;
 }

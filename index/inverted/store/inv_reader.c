@@ -4,12 +4,46 @@
 #include "index/inverted/store/inv_view.h"
 #include "index/kv/core/above.h"
 
-/* Stops the transaction's writer from merging its own segments away under the reader. */
-static void pin_segments(const struct inv_view *view, bool pin)
+/*
+ * Stops the transaction's writer from merging its own segments away under the reader. The pin is
+ * a rank, because the writer may hold another copy of the same segment.
+ */
+static void pin(struct inv_reader *reader)
 {
-    for (size_t i = 0; i < view->count; i++)
-        if (view->members[i].stored->chunk_size)
-            atomic_fetch_add(&view->members[i].stored->pins, pin ? 1 : SIZE_MAX);
+    struct inv_shared *shared = reader->model->state;
+
+    for (size_t i = 0; i < reader->segment_count; i++)
+        if (reader->segments[i].stored->chunk_size)
+            reader->pinned_rank = reader->segments[i].stored->rank;
+    if (!reader->pinned_rank) return;
+    (void)pthread_mutex_lock(&reader->model->lock);
+    reader->next_pinning = shared->pinning;
+    shared->pinning = reader;
+    (void)pthread_mutex_unlock(&reader->model->lock);
+}
+
+static void unpin(struct inv_reader *reader)
+{
+    struct inv_shared *shared = reader->model->state;
+    struct inv_reader **link = &shared->pinning;
+
+    (void)pthread_mutex_lock(&reader->model->lock);
+    while (*link != reader) link = &(*link)->next_pinning;
+    *link = reader->next_pinning;
+    (void)pthread_mutex_unlock(&reader->model->lock);
+}
+
+uint64_t sdb__inv_pinned_rank(struct model *model, const sdb_txn *txn)
+{
+    const struct inv_shared *shared = model->state;
+    uint64_t rank = 0;
+
+    (void)pthread_mutex_lock(&model->lock);
+    for (const struct inv_reader *reader = shared->pinning; reader; reader = reader->next_pinning)
+        if (reader->segments[0].txn == txn && reader->pinned_rank > rank)
+            rank = reader->pinned_rank;
+    (void)pthread_mutex_unlock(&model->lock);
+    return rank;
 }
 
 static sdb_status describe(struct inv_segment *segment, const struct inv_member *member,
@@ -23,7 +57,7 @@ static sdb_status describe(struct inv_segment *segment, const struct inv_member 
     return SDB_OK;
 }
 
-sdb_status sdb__inv_reader_from_view(struct inv_view *view, sdb_txn *txn,
+sdb_status sdb__inv_reader_from_view(struct model *model, struct inv_view *view, sdb_txn *txn,
                                      const struct inv_index *index, struct inv_reader **out_reader)
 {
     static const uint64_t no_tokens[INV_COLUMNS_MAX];
@@ -48,11 +82,11 @@ sdb_status sdb__inv_reader_from_view(struct inv_view *view, sdb_txn *txn,
                                   .doc_count = view->doc_count,
                                   .column_tokens = view->count ? view->column_tokens : no_tokens,
                                   .view = view,
-                                  .pins = sdb__txn_has_changed(txn)};
+                                  .model = model};
     for (unsigned column = 0; column < view->column_count; column++)
         reader->token_count += view->column_tokens[column];
     atomic_fetch_add_explicit(&view->refs, 1, memory_order_relaxed);
-    if (reader->pins) pin_segments(view, true);
+    if (sdb__txn_has_changed(txn)) pin(reader);
     if (!MUTANT(text_query_not_tracked))
         sdb__model_track(txn, index->keyspace, inv_key_slice(&first), inv_key_slice(&last));
     *out_reader = reader;
@@ -68,7 +102,7 @@ sdb_status sdb__inv_reader_open(sdb_txn *txn, const struct inv_index *index,
 
     TRY(sdb__inv_model_open(index, &model));
     TRY(sdb__inv_view_open(model, txn, index, &view));
-    status = sdb__inv_reader_from_view(view, txn, index, out_reader);
+    status = sdb__inv_reader_from_view(model, view, txn, index, out_reader);
     sdb__inv_view_release(view);
     return status;
 }
@@ -79,7 +113,7 @@ void sdb__inv_reader_close(struct inv_reader *reader)
 
     if (!reader) return;
     view = reader->view;
-    if (reader->pins) pin_segments(view, false);
+    if (reader->pinned_rank) unpin(reader);
     sdb__mem_free(view->allocator, reader);
     sdb__inv_view_release(view);
 }

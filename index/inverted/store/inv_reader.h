@@ -27,6 +27,7 @@ enum {
 
 struct inv_stored;
 struct inv_view;
+struct model;
 
 struct inv_segment {
     uint32_t doc_count;      /* including deleted ones; below 2^31, and may be 0 */
@@ -49,7 +50,9 @@ struct inv_reader {
     const uint64_t *column_tokens; /* the same for each column */
     /* private */
     struct inv_view *view;
-    bool pins;
+    struct model *model;
+    uint64_t pinned_rank;
+    struct inv_reader *next_pinning;
 };
 
 /*

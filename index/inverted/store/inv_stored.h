@@ -24,7 +24,6 @@ enum inv_table {
 
 struct inv_stored {
     _Atomic size_t refs;
-    _Atomic size_t pins; /* open readers of transactions that have written */
     const sdb_allocator *allocator;
     struct inv_index index;
     uint64_t rank, id;

@@ -76,20 +76,15 @@ sdb_status sdb__inv_segment_init(struct inv_segment *segment, struct inv_stored 
 
 uint32_t sdb__inv_segment_seek(const struct inv_segment *segment, int64_t rowid)
 {
-    uint32_t low = 0, high = segment->doc_count;
+    uint32_t low = 0, count = segment->doc_count;
 
     if (rowid <= segment->first_rowid) return 0;
-    if (rowid > segment->last_rowid || high == 0) return high;
+    if (rowid > segment->last_rowid || count == 0) return count;
     if (!segment->rowids) return (uint32_t)(rowid - segment->first_rowid);
-    while (low < high) {
-        const uint32_t middle = low + (high - low) / 2;
-
-        if (segment->rowids[middle] < rowid)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
+    /* rowids[low] is below `rowid`. A conditional move beats a branch that cannot be predicted. */
+    for (; count > 1; count -= count / 2)
+        low += segment->rowids[low + count / 2] < rowid ? count / 2 : 0;
+    return low + 1;
 }
 
 sdb_status sdb__inv_stored_find(struct inv_stored *stored, sdb_txn *txn, int64_t rowid,

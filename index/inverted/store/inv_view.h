@@ -54,6 +54,7 @@ struct inv_shared {
     /* Under the model's lock: the view of the newest snapshot, and that of some older one. */
     struct inv_view *views[2];
     uint64_t newest_snapshot;
+    struct inv_reader *pinning; /* under the lock: open readers whose pinned_rank is not 0 */
     struct inv_tuning tuning; /* all zero for the defaults; set before the index is used */
     _Atomic uint64_t seed;    /* of the hash tables of writers; 0 before the first */
     struct inv_merge *merges; /* plans of unfinished merges; used only by maintenance steps */
@@ -91,9 +92,11 @@ static inline bool inv_member_is_deleted(const struct inv_member *member, uint32
 }
 
 /* Opens a reader that takes its own reference to a view (inv_reader.c). */
-SDB_MUST_USE sdb_status sdb__inv_reader_from_view(struct inv_view *view, sdb_txn *txn,
-                                                  const struct inv_index *index,
+SDB_MUST_USE sdb_status sdb__inv_reader_from_view(struct model *model, struct inv_view *view,
+                                                  sdb_txn *txn, const struct inv_index *index,
                                                   struct inv_reader **out_reader);
+/* The highest rank of a segment whose chunks an open reader of the transaction needs, or 0. */
+uint64_t sdb__inv_pinned_rank(struct model *model, const sdb_txn *txn);
 
 /* Calls `visit` for each key with a prefix, untracked. If it returns SDB_END the scan succeeds. */
 SDB_MUST_USE sdb_status sdb__inv_each_key(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice prefix,

@@ -211,6 +211,7 @@ static sdb_status merge_own(struct inv_writer *w, struct inv_span span)
 /* The segments from *out_first on are the transaction's own, and no reader uses their chunks. */
 static sdb_status find_own(struct inv_writer *w, size_t *out_first)
 {
+    const uint64_t pinned_rank = sdb__inv_pinned_rank(w->model, w->txn);
     size_t first = w->view->count;
 
     for (; first > 0; first--) {
@@ -219,7 +220,7 @@ static sdb_status find_own(struct inv_writer *w, size_t *out_first)
         const sdb_status status =
             sdb__model_is_committed(w->txn, w->index.keyspace, inv_key_slice(&key));
 
-        if (status == SDB_OK || atomic_load(&stored->pins)) break;
+        if (status == SDB_OK || stored->rank <= pinned_rank) break;
         if (status != SDB_NOTFOUND) return status;
     }
     *out_first = first;
@@ -435,7 +436,8 @@ sdb_status sdb__inv_writer_read(struct inv_writer *writer, struct inv_reader **o
 {
     TRY(sdb__inv_writer_flush(writer));
     TRY(need_view(writer));
-    return sdb__inv_reader_from_view(writer->view, writer->txn, &writer->index, out_reader);
+    return sdb__inv_reader_from_view(writer->model, writer->view, writer->txn, &writer->index,
+                                     out_reader);
 }
 
 /* ---- the whole index ---------------------------------------------------------------------- */

@@ -263,6 +263,29 @@ START_TEST(a_transaction_merges_its_own_deltas)
 }
 END_TEST
 
+START_TEST(a_reader_survives_later_writes_of_its_transaction)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_WRITE);
+    struct inv_reader *reader;
+    struct inv_writer *writer;
+
+    OK(sdb__inv_writer_open(txn, &text, &writer));
+    for (unsigned slot = 0; slot < 20; slot++)
+        OK(write_slot(writer, slot, corpus.seeds[slot] = 54 + slot));
+    OK(sdb__inv_writer_read(writer, &reader));
+    ck_assert_uint_gt(reader->segments[0].stored->chunk_size, 0);
+    sdb__inv_writer_discard(writer); /* it will load its own copy of the segment */
+    for (unsigned slot = 0; slot < SLOTS; slot++) {
+        OK(write_slot(writer, slot, 1000 + slot));
+        if (slot % 20 == 19) OK(sdb__inv_writer_flush(writer));
+    }
+    expect_reader(reader, &corpus);
+    sdb__inv_reader_close(reader);
+    sdb__inv_writer_close(writer);
+    sdb_txn_abort(txn);
+}
+END_TEST
+
 /* ---- hooks -------------------------------------------------------------------------------- */
 
 struct recorder {
@@ -474,6 +497,7 @@ int main(void)
     tcase_add_test(alone, steps_pause_before_old_versions_fail_a_commit);
     tcase_add_test(alone, commits_bound_the_backlog_without_the_thread);
     tcase_add_test(alone, a_transaction_merges_its_own_deltas);
+    tcase_add_test(alone, a_reader_survives_later_writes_of_its_transaction);
     tcase_add_loop_test(alone, a_hook_gets_each_event_and_can_veto_the_commit, 0, 4);
     tcase_add_checked_fixture(threads, set_up, tear_down);
     tcase_set_timeout(threads, 600);

@@ -29,7 +29,7 @@ static uint8_t *padded_copy(const uint8_t *data, size_t size)
 static void round_trip32(uint64_t *random, size_t count, unsigned width)
 {
     static uint8_t packed[4 * VALUES_MAX + BITPACK_PADDING];
-    uint32_t values[VALUES_MAX], fast[VALUES_MAX], portable[VALUES_MAX];
+    uint32_t values[VALUES_MAX] = {0}, fast[VALUES_MAX], portable[VALUES_MAX];
     const uint32_t base = (uint32_t)random_next(random);
     uint8_t *copy;
 
@@ -51,7 +51,7 @@ static void round_trip32(uint64_t *random, size_t count, unsigned width)
 static void round_trip64(uint64_t *random, size_t count, unsigned width)
 {
     static uint8_t packed[8 * VALUES_MAX + BITPACK_PADDING];
-    uint64_t values[VALUES_MAX], decoded[VALUES_MAX];
+    uint64_t values[VALUES_MAX] = {0}, decoded[VALUES_MAX];
     const uint64_t base = random_next(random);
     uint8_t *copy;
 
@@ -79,7 +79,7 @@ END_TEST
 START_TEST(patched_blocks_round_trip_and_reject_truncation)
 {
     uint8_t packed[BITPACK_PATCHED_MAX + BITPACK_PADDING];
-    uint32_t values[BITPACK_BLOCK], decoded[BITPACK_BLOCK];
+    uint32_t values[BITPACK_BLOCK] = {0}, decoded[BITPACK_BLOCK];
     uint64_t random = suite_seed("test_inv_format", 31);
     size_t size;
 
