@@ -62,9 +62,17 @@ if applies sql; then
     suite sqlite env STRIDE="$(stride 3)" sh "$src/tests/sql/suite.sh" \
         "$build/tests/sql/check_slt" "$suites/sql/sqlite-tcl-core-dev.tar.zst" \
         "$src/tests/sql/known.txt"
+    suite text/fts5 sh "$src/tests/sql/suite.sh" "$build/tests/sql/check_slt" \
+        "$suites/sql/sqlite-tcl-fts5-dev.tar.zst" "$src/tests/text/sql/known_fts5.txt"
     suite sqltest sh "$src/tests/sql/sqltest.sh" "$build" \
         "$suites/sql/turso-sqltest-dev.tar.zst" "$src/tests/sql/known_sqltest.txt"
     suite tpch env RUNS=0 sh "$src/bench/tpch.sh" "$build" "$suites/sql/tpch"
+fi
+if applies models; then
+    suite text/snowball sh "$src/tests/text/analysis/suite.sh" "$build" "$suites"
+    suite text/ranking sh "$src/tests/text/search/suite.sh" "$build" "$suites"
+    suite geo/geometry sh "$src/tests/geo/geometry/suite.sh" "$build" "$suites"
+    suite geo/spatial sh "$src/tests/geo/spatial/suite.sh" "$build" "$suites"
 fi
 if applies blocks/cache; then
     suite blocks/cache sh "$src/build-aux/check-cache.sh" "$suites/blocks/cache" "$build"

@@ -315,13 +315,19 @@ void sdb__stmt_stop(struct sdb_stmt *stmt, bool broken)
     stmt->state = broken ? STMT_BROKEN : STMT_READY;
 }
 
+/* Stands in for the syntax tree of a statement that ran out of memory while it was parsed again. */
+static const struct statement unparsed = {.kind = STATEMENT_NONE};
+
 static sdb_status plan_anew(struct sdb_stmt *s)
 {
     size_t ignored;
+    sdb_status status;
 
     unplan(s);
-    TRY(sdb__parse_statement(&s->arena, s->text, s->size, &s->parse, &ignored));
-    return plan(s);
+    status = sdb__parse_statement(&s->arena, s->text, s->size, &s->parse, &ignored);
+    if (status == SDB_OK) return plan(s);
+    s->parse.statement = (struct statement *)&unparsed;
+    return status;
 }
 
 /* Has the plan be one for the schema that its transaction sees. */
@@ -638,6 +644,7 @@ sdb_status sdb__stmt_keep(struct sdb_stmt *stmt)
 static sdb_status step(struct sdb_stmt *s)
 {
     if (s->state == STMT_READY) {
+        if (s->parse.statement == &unparsed) TRY(plan_anew(s));
         TRY(begin(s));
         if (s->parse.statement->analyze) TRY(sdb__stmt_measure(s));
         s->state = STMT_ROWS;

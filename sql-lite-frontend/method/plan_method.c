@@ -16,6 +16,7 @@
 
 enum { OFFERS_MAX = 64, ROWS_DEFAULT = 1000, FUNCTION_NAME_MAX = 64 };
 #define FETCH_COST 10.0      /* of a row that an index finds, as in plan_choose.c */
+#define CALL_COST 10.0       /* of a row in a full scan, which must call what the index serves */
 #define IMPOSSIBLE_COST 1e30 /* any other join order is cheaper */
 
 /* A term or an order as the query has it. */
@@ -396,6 +397,14 @@ void sdb__virtual_consider(const struct from *f, unsigned i, struct choice *best
     if (!f->placed || c.is_required || (c.by_key && c.cost < best->cost)) *best = c;
 }
 
+/* A full scan calls the function for each row. Under a LEFT JOIN, WHERE removes none before. */
+static double rival_cost(const struct from *f, unsigned i, const struct choice *c)
+{
+    const double rows = f->sources[i]->join & JOIN_LEFT ? from_rows(f->sources[i]) : 0;
+
+    return c->by_key ? c->cost : fmax(c->cost, rows) * CALL_COST;
+}
+
 void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choice *best)
 {
     bool is_impossible = false;
@@ -414,7 +423,7 @@ void sdb__method_consider_indexes(const struct from *f, unsigned i, struct choic
         c = choice_of(f, i, m);
         c.is_required = c.is_required || f->sources[i]->indexed_by;
         if (c.is_required > best->is_required ||
-            (c.is_required == best->is_required && c.cost < best->cost))
+            (c.is_required == best->is_required && c.cost < rival_cost(f, i, best)))
             *best = c;
     }
     /* Any path would still be right, because the method's function checks each row. */

@@ -293,27 +293,36 @@ static bool lists_arguments(const struct from *f, const struct term *term)
     return column >= 0 && source->table->columns[column].is_hidden;
 }
 
+void sdb__from_add_argument_lists(struct from *f)
+{
+    const unsigned terms = f->term_count;
+
+    for (unsigned t = 0; t < terms && f->last_right < 0 && f->count < SOURCES_MOST; t++) {
+        if (!lists_arguments(f, &f->terms[t]) || !is_list(f, &f->terms[t])) continue;
+        f->terms[t].done = true;
+        if (!add_source(f, f->terms[t].expr, list_rows(f->terms[t].expr))) return;
+    }
+}
+
 double sdb__from_try_lists(struct from *f, double cost)
 {
     unsigned terms = f->term_count;
 
-    for (unsigned t = 0; t < terms && f->last_right < 0; t++) {
-        const bool is_needed = lists_arguments(f, &f->terms[t]);
+    for (unsigned t = 0; t < terms && cost > WORTH && f->last_right < 0; t++) {
         unsigned count = f->count, term_count = f->term_count;
         struct choice *own = f->own;
         uint8_t order[SOURCES_MOST];
         double with, rows;
         struct expr *list;
 
-        if (count == SOURCES_MOST || count - f->named == AMONG_MOST) break;
-        if (f->terms[t].done || (cost <= WORTH && !is_needed)) continue;
-        list = as_list(f, &f->terms[t], cost, &rows);
+        if (count == SOURCES_MOST || count - f->named >= AMONG_MOST) break;
+        list = f->terms[t].done ? NULL : as_list(f, &f->terms[t], cost, &rows);
         if (!list) continue;
         memcpy(order, f->order, sizeof order);
         f->terms[t].done = f->terms[t].expr->left->kind != EXPR_ROW; /* the list says all of it */
         if (!add_source(f, list, rows)) return cost;
         with = sdb__from_order_joins(f);
-        if (with >= 0 && (with < cost || is_needed)) {
+        if (with >= 0 && with < cost) {
             cost = with;
             continue;
         }

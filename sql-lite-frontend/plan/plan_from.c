@@ -533,6 +533,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
         !core->windowed && core->limit)
         f.wanted = fmax(sdb__from_limit(core), 1);
     f.named = f.count;
+    sdb__from_add_argument_lists(&f);
     cost = sdb__from_order_joins(&f);
     if (cost >= 0) cost = sdb__from_try_lists(&f, cost);
     if (cost < 0) {

@@ -260,6 +260,8 @@ double sdb__from_order_behind(struct from *f, unsigned first, uint8_t *order,
 void sdb__from_try_order(struct from *f, const struct select *core, double cost);
 /* Has x IN (SELECT key FROM table) search that table, if the steps leave few rows. */
 void sdb__from_try_searches(struct from *f);
+/* Joins the values of IN on a hidden column, which a virtual table takes as arguments. */
+void sdb__from_add_argument_lists(struct from *f);
 /* Has lists of values lead to rows where that is less than `cost`; returns what it costs then. */
 double sdb__from_try_lists(struct from *f, double cost);
 /* The way to each source's rows in that order: f->steps. */

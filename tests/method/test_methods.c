@@ -310,6 +310,25 @@ START_TEST(running_out_of_memory_changes_nothing)
 }
 END_TEST
 
+START_TEST(a_statement_survives_running_out_of_memory_while_it_is_planned_again)
+{
+    sdb_status status = SDB_NOMEM;
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, "SELECT count(*) FROM b", SDB_SQL_WHOLE, &stmt, NULL));
+    for (long allowed = 0; status != SDB_OK; allowed++) {
+        DO(allowed % 2 ? "DROP VIEW w" : "CREATE VIEW w AS SELECT 1");
+        ledger.left = allowed;
+        status = sdb_stmt_step(stmt);
+        ledger.left = -1;
+        if (status != SDB_OK) OK(sdb_stmt_step(stmt));
+        ck_assert_int_eq(sdb_stmt_int(stmt, 0), 4);
+        sdb_stmt_reset(stmt);
+    }
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("methods");
@@ -331,6 +350,7 @@ int main(void)
     tcase_add_test(cases, a_running_query_outlives_the_drop_of_its_table);
     tcase_add_test(cases, unsupported_statements_are_refused);
     tcase_add_test(cases, running_out_of_memory_changes_nothing);
+    tcase_add_test(cases, a_statement_survives_running_out_of_memory_while_it_is_planned_again);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
