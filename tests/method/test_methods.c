@@ -126,6 +126,7 @@ START_TEST(hidden_columns_are_arguments_in_any_join_order)
     GIVES("SELECT sum(v) FROM b(t.id) JOIN t", "60");
     GIVES("SELECT id, v FROM t LEFT JOIN b(n) ON v > 90", "1|NULL;2|NULL;3|100");
     GIVES("SELECT sum(v) FROM b WHERE scale IN (2, 3)", "50");
+    GIVES("SELECT sum(x.v) FROM b x, b y WHERE x.scale IN (2, 3) AND y.scale IN (1, 2)", "400");
     GIVES("CREATE VIEW w AS SELECT v FROM b(2); SELECT max(v) FROM w", "8");
     BALKS("SELECT * FROM b(1, 2)", "too many arguments on b() - max 1");
     BALKS("SELECT * FROM b(y.v) AS x, b(x.v) AS y", "no query solution");
