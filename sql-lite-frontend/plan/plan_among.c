@@ -301,6 +301,7 @@ void sdb__from_add_argument_lists(struct from *f)
         if (!lists_arguments(f, &f->terms[t]) || !is_list(f, &f->terms[t])) continue;
         f->terms[t].done = true;
         if (!add_source(f, f->terms[t].expr, list_rows(f->terms[t].expr))) return;
+        f->arguments |= UINT64_C(1) << (f->count - 1);
     }
 }
 

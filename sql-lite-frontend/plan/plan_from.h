@@ -79,6 +79,7 @@ struct from {
     struct source *sources[SOURCES_MOST];
     unsigned count, named; /* named: those of the text, which come before the others */
     uint64_t placed;
+    uint64_t arguments;  /* lists of values that a virtual table needs before it can be read */
     struct term *terms;
     unsigned term_count, capacity;
     double rows;         /* so far */

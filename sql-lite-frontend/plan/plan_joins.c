@@ -47,7 +47,7 @@ static bool is_joined(const struct from *f, unsigned i)
 /* The sources that may come next. */
 static uint64_t find_next(const struct from *f)
 {
-    uint64_t next = 0, joined = 0;
+    uint64_t next = 0, joined = f->arguments & ~f->placed;
 
     for (unsigned i = f->named; i < f->count; i++) /* lists of values: whenever it is best */
         if (!(f->placed >> i & 1) && (!f->placed || is_joined(f, i))) joined |= UINT64_C(1) << i;
