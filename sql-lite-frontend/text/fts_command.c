@@ -133,7 +133,8 @@ static int compare_items(const void *a, const void *b)
 }
 
 /* Reads the item at *at into `term`. Its offset is preset. False: it is malformed. */
-static bool read_item(const uint8_t **at, const uint8_t *end, uint8_t *term, struct token_item *item)
+static bool read_item(const uint8_t **at, const uint8_t *end, uint8_t *term,
+                      struct token_item *item)
 {
     const uint8_t *c = *at;
     uint64_t offset = item->offset;

@@ -170,8 +170,7 @@ sdb_status sdb__fts_writer(struct fts_table *table, struct inv_writer **out)
 {
     if (!table->writer) {
         TRY(sdb__inv_writer_open(table->instance->txn, &table->index, &table->writer));
-        if (table->is_marked && !MUTANT(fts_new_writer_unmarked))
-            sdb__inv_writer_mark(table->writer);
+        if (table->is_marked) sdb__inv_writer_mark(table->writer);
     }
     *out = table->writer;
     return SDB_OK;

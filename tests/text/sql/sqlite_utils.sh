@@ -7,7 +7,6 @@
 if ! command -v sqlite-utils >/dev/null; then
     skip "sqlite-utils is not installed"
     done_testing
-    exit
 fi
 
 # utils ARGUMENT…: a command of sqlite-utils succeeds.

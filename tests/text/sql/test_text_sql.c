@@ -295,7 +295,8 @@ START_TEST(rename_reopen_and_drop)
             add_animals(faces[_i]);
             DO("BEGIN; INSERT INTO t(a) VALUES('dog'); ALTER TABLE t RENAME TO u; COMMIT");
         }
-        EXPECT_ROWS("SELECT rowid FROM u WHERE u MATCH 'dog'; PRAGMA integrity_check", "1;2;5;8;ok");
+        EXPECT_ROWS("SELECT rowid FROM u WHERE u MATCH 'dog'; PRAGMA integrity_check",
+                    "1;2;5;8;ok");
         if (round) {
             DO("BEGIN; INSERT INTO u(a) VALUES('dog'); DROP TABLE u; ROLLBACK");
             EXPECT_ROWS("SELECT count(*) FROM u WHERE u MATCH 'dog'; DROP TABLE u", "4");

@@ -1,0 +1,285 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_fts5_differential.c: random changes and queries give the same rows in sdb and in SQLite's
+ * FTS5, and fail in the same cases. Scores are compared to 12 significant digits.
+ */
+#include <sqlite3.h>
+#include <stdarg.h>
+
+#include "engine/base/clock.h"
+#include "tests/sql/sql_memory.h"
+
+enum { TEXT_MAX = 1 << 16, ROWID_MAX = 40 };
+
+#define SYNC_TRIGGERS                                                                              \
+    "CREATE TRIGGER ai AFTER INSERT ON w BEGIN "                                                   \
+    "INSERT INTO t(rowid, a, b) VALUES(new.rowid, new.a, new.b); END; "                            \
+    "CREATE TRIGGER ad AFTER DELETE ON w BEGIN "                                                   \
+    "INSERT INTO t(t, rowid, a, b) VALUES('delete', old.rowid, old.a, old.b); END; "               \
+    "CREATE TRIGGER au AFTER UPDATE ON w BEGIN "                                                   \
+    "INSERT INTO t(t, rowid, a, b) VALUES('delete', old.rowid, old.a, old.b); "                    \
+    "INSERT INTO t(rowid, a, b) VALUES(new.rowid, new.a, new.b); END; "                            \
+    "PRAGMA recursive_triggers = ON"
+
+/* Queries read t. Changes go to `written`. */
+static const struct shape {
+    const char *schema, *written;
+    const char *own_schema; /* if sdb's differs: it then has other scores and no commands */
+} shapes[] = {
+    {"CREATE VIRTUAL TABLE t USING fts5(a, b, prefix = 2)", "t", NULL},
+    {"CREATE VIRTUAL TABLE t USING fts5(a UNINDEXED, b, tokenize = porter)", "t", NULL},
+    {"CREATE VIRTUAL TABLE t USING fts5(a, b, detail = column)", "t", NULL},
+    {"CREATE VIRTUAL TABLE t USING fts5(a, b, detail = none, columnsize = 0)", "t", NULL},
+    {"CREATE TABLE w(a, b); CREATE VIRTUAL TABLE t USING fts5(a, b, content = w); " SYNC_TRIGGERS,
+     "w", NULL},
+    {"CREATE TABLE w(a, b); CREATE VIRTUAL TABLE t USING fts5(a, b, content = ''); " SYNC_TRIGGERS,
+     "w", NULL},
+    {"CREATE VIRTUAL TABLE t USING fts5(a, b)", "t",
+     "CREATE TABLE t(a, b); CREATE INDEX i ON t USING fulltext(a, b)"},
+};
+
+static sqlite3 *peer;
+static uint64_t seed;
+static unsigned answered; /* queries that returned rows */
+
+struct text {
+    char data[TEXT_MAX];
+    size_t size;
+};
+
+__attribute__((format(printf, 2, 3))) static void add(struct text *text, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    text->size += (size_t)vsnprintf(text->data + text->size, TEXT_MAX - text->size, format, args);
+    va_end(args);
+    if (text->size >= TEXT_MAX) ck_abort_msg("the text is too long");
+}
+
+static unsigned below(unsigned limit)
+{
+    return (unsigned)random_below(&seed, limit);
+}
+
+static const char *pick(const char *const *choices, size_t count)
+{
+    return choices[below((unsigned)count)];
+}
+
+#define PICK(...)                                                                                  \
+    pick((const char *const[]){__VA_ARGS__}, sizeof((const char *[]){__VA_ARGS__}) / sizeof(char *))
+
+/* ---- running a statement on both ---------------------------------------------------------- */
+
+static int add_own_row(void *context, sdb_stmt *stmt)
+{
+    for (unsigned i = 0; i < sdb_stmt_columns(stmt); i++) {
+        const sdb_type type = sdb_stmt_type(stmt, i);
+        const sdb_slice text = type == SDB_NULL ? TEXT("NULL") : sdb_stmt_text(stmt, i);
+
+        add(context, "%.*s|", (int)text.size, (const char *)text.data);
+    }
+    add(context, "\n");
+    return 0;
+}
+
+static int add_peer_row(void *context, int count, char **values, char **names)
+{
+    (void)names;
+    for (int i = 0; i < count; i++) add(context, "%s|", values[i] ? values[i] : "NULL");
+    add(context, "\n");
+    return 0;
+}
+
+static void run_both(const char *statement)
+{
+    static struct text own, peers;
+    bool own_fails, peer_fails;
+
+    own.size = peers.size = 0;
+    own.data[0] = peers.data[0] = '\0';
+    own_fails = sdb_sql_exec(sql, statement, add_own_row, &own) != SDB_OK;
+    peer_fails = sqlite3_exec(peer, statement, add_peer_row, &peers, NULL) != SQLITE_OK;
+    if (getenv("VERBOSE")) printf("%s;\n", statement);
+    if (own_fails != peer_fails || (!own_fails && strcmp(own.data, peers.data) != 0)) {
+        printf("sdb:\n%s\nSQLite:\n%s\n", own_fails ? sdb_errmsg() : own.data,
+               peer_fails ? sqlite3_errmsg(peer) : peers.data);
+        (void)fflush(stdout);
+        ck_abort_msg("results differ: %s", statement);
+    }
+    answered += own.size != 0;
+}
+
+/* ---- random statements -------------------------------------------------------------------- */
+
+static const char *word(void)
+{
+    return PICK("ab", "ab", "ab", "abc", "abd", "cd", "cd", "ef", "runs", "running", "Gh", "7");
+}
+
+static void add_document(struct text *text)
+{
+    if (!below(12)) {
+        add(text, "%s", PICK("NULL", "7", "''", "2.7"));
+        return;
+    }
+    add(text, "'");
+    for (unsigned i = 1 + below(14); i; i--) add(text, "%s%s", word(), PICK(" ", " ", ", ", ". "));
+    add(text, "'");
+}
+
+/* A filter that leaves no column upsets FTS5's scores, so under `b MATCH` each one keeps b. */
+static void add_query(struct text *text, bool keeps_b, unsigned depth)
+{
+    const char *first = word(), *second = word();
+
+    switch (below(depth ? 11 : 8)) {
+    case 0: add(text, "\"%s %s\"", first, second); break;
+    case 1: add(text, "%.*s*", (int)(1 + below(2)), first); break;
+    case 2: add(text, "%s : %s", PICK(keeps_b ? "b" : "a", "b", "-a", "{a b}"), first); break;
+    case 3: case 4: case 5: case 6: case 7: add(text, "%s", first); break;
+    default:
+        add(text, "(");
+        add_query(text, keeps_b, depth - 1);
+        add(text, " %s ", PICK("AND", "OR", "OR", "NOT"));
+        add_query(text, keeps_b, depth - 1);
+        add(text, ")");
+    }
+}
+
+static void add_match(struct text *text, const char *column)
+{
+    add(text, "%s MATCH '", column);
+    /* Under OR and NOT, FTS5 also scores the phrases of a NEAR group that does not match. */
+    if (!below(8)) add(text, "NEAR(%s %s, %u) AND ", word(), word(), below(3));
+    add_query(text, *column == 'b', 2);
+    add(text, "'");
+}
+
+static void add_select(struct text *text, const struct shape *shape)
+{
+    const bool has_scores = !shape->own_schema;
+
+    add(text, "SELECT rowid, %s", PICK("*", "highlight(t, 1, '[', ']')", "b",
+                                       "snippet(t, -1, '[', ']', '~', 4)"));
+    if (has_scores)
+        add(text, ", printf('%%.12g', %s)", PICK("rank", "bm25(t)", "bm25(t, 3, 0.5)"));
+    add(text, " FROM t WHERE ");
+    add_match(text, PICK("t", "t", "t", "b"));
+    if (!below(4))
+        add(text, " AND rowid %s %u", PICK("<", "<=", "=", ">", ">="), below(ROWID_MAX));
+    else if (!below(4))
+        add(text, " AND rowid %% 3");
+    if (!below(6) && has_scores) add(text, " AND rank MATCH 'bm25(2, 1)'");
+    add(text, " ORDER BY %s", has_scores && below(2) ? PICK("rank", "bm25(t, 0.5, 2), rowid")
+                                                     : PICK("rowid", "rowid DESC"));
+    if (below(2)) add(text, " LIMIT %u OFFSET %u", 1 + below(6), below(3));
+}
+
+static void add_insert(struct text *text, const struct shape *shape)
+{
+    /* Older versions of FTS5 take OR IGNORE and OR FAIL for OR ABORT. */
+    add(text, "INSERT %s INTO %s(rowid, a, b) VALUES",
+        *shape->written == 't' ? PICK("", "OR REPLACE")
+                               : PICK("", "OR IGNORE", "OR REPLACE", "OR FAIL"), shape->written);
+    for (unsigned rows = 1 + below(3); rows; rows--) {
+        if (below(4))
+            add(text, "(%d, ", (int)below(ROWID_MAX) - 3);
+        else
+            add(text, "(NULL, ");
+        add_document(text);
+        add(text, ", ");
+        add_document(text);
+        add(text, rows > 1 ? "), " : ")");
+    }
+}
+
+static void add_change(struct text *text, const struct shape *shape)
+{
+    const unsigned kind = below(8);
+
+    if (kind < 4) {
+        add_insert(text, shape);
+    } else if (kind == 4) {
+        add(text, "UPDATE %s SET %s = ", shape->written, PICK("a", "b"));
+        add_document(text);
+        add(text, " WHERE rowid %% 9 = %u", below(9));
+    } else if (kind == 5) {
+        add(text, "UPDATE %s %s SET rowid = %u WHERE rowid = %u", PICK("", "OR REPLACE"),
+            shape->written, below(ROWID_MAX), below(ROWID_MAX));
+    } else if (kind == 6) {
+        add(text, "DELETE FROM %s WHERE rowid = %u OR rowid > %d", shape->written, below(ROWID_MAX),
+            2 * ROWID_MAX);
+    } else {
+        add(text, "DELETE FROM %s WHERE rowid IN (SELECT rowid FROM t WHERE ", shape->written);
+        add_match(text, "t");
+        add(text, " ORDER BY rowid LIMIT 2)");
+    }
+}
+
+static void add_statement(struct text *text, const struct shape *shape)
+{
+    const unsigned kind = below(20);
+
+    if (kind < 9)
+        add_select(text, shape);
+    else if (kind < 15)
+        add_change(text, shape);
+    else if (kind < 17)
+        add(text, "%s", PICK("BEGIN", "BEGIN", "COMMIT", "ROLLBACK", "SAVEPOINT s", "RELEASE s",
+                             "ROLLBACK TO s"));
+    else if (kind == 17 || shape->own_schema)
+        add(text, "SELECT rowid, * FROM t WHERE rowid %s %u ORDER BY rowid %s", PICK("<", "=", ">"),
+            below(ROWID_MAX), PICK("", "DESC"));
+    else if (kind == 18)
+        add(text, "SELECT * FROM %s WHERE term %s '%s'", PICK("by_row", "by_col", "by_instance"),
+            PICK("=", "<", ">="), word());
+    else
+        add(text, "INSERT INTO t(t, rank) VALUES(%s)",
+            PICK("'optimize', NULL", "'rebuild', NULL", "'integrity-check', 1", "'merge', 8",
+                 "'automerge', 65", "'usermerge', 16", "'usermerge', 17", "'pgsz', 64"));
+}
+
+START_TEST(random_statements_agree_with_fts5)
+{
+    const struct shape *shape = &shapes[_i];
+    const unsigned steps = suite_count(600, 20000);
+    static struct text statement;
+
+    seed = suite_seed("fts5_differential", 1) * 16 + (uint64_t)_i;
+    answered = 0;
+    ck_assert_int_eq(sqlite3_open(":memory:", &peer), SQLITE_OK);
+    ck_assert_msg(sqlite3_exec(peer, shape->schema, NULL, NULL, NULL) == SQLITE_OK, "%s",
+                  sqlite3_errmsg(peer));
+    DO(shape->own_schema ? shape->own_schema : shape->schema);
+    run_both("CREATE VIRTUAL TABLE by_row USING fts5vocab(t, row); "
+             "CREATE VIRTUAL TABLE by_col USING fts5vocab(t, col); "
+             "CREATE VIRTUAL TABLE by_instance USING fts5vocab(t, instance)");
+    for (unsigned i = 0; i < steps; i++) {
+        statement.size = 0;
+        add_statement(&statement, shape);
+        run_both(statement.data);
+    }
+    GIVES("PRAGMA integrity_check", "ok");
+    ck_assert_uint_gt(answered, steps / 10);
+    ck_assert_int_eq(sqlite3_close(peer), SQLITE_OK);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("fts5_differential");
+    TCase *cases = tcase_create("random");
+
+    if (!sqlite3_compileoption_used("ENABLE_FTS5")) {
+        puts("skipped: libsqlite3 has no FTS5");
+        return 77;
+    }
+    tcase_add_checked_fixture(cases, open_memory, close_memory);
+    tcase_set_timeout(cases, 300);
+    tcase_add_loop_test(cases, random_statements_agree_with_fts5, 0,
+                        sizeof shapes / sizeof *shapes);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
