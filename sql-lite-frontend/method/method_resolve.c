@@ -145,12 +145,12 @@ bool sdb__resolve_index_column(struct resolver *r, const struct expr *x, struct 
     for (struct source *s = r->is_definition ? NULL : core->from.first; s; s = s->next) {
         if (!s->table || s->table->is_view) continue;
         if (x->table && sdb__name_compare(s->alias ? s->alias : s->name, x->table) != 0) continue;
+        /* All of them: a call on a column that two indexes declare is ambiguous. */
+        for (struct index *index = s->table->indexes; index; index = index->next)
+            if (index->spec && !connect_index(r, index, x->at)) return false;
         for (struct index *index = s->table->indexes; index; index = index->next) {
-            int number;
+            const int number = index->spec ? declared_number(index, x->name) : -1;
 
-            if (!index->spec) continue;
-            if (!connect_index(r, index, x->at)) return false;
-            number = declared_number(index, x->name);
             if (number >= 0) return add_index_column(r, s, &index->columns[number]) >= 0;
         }
     }

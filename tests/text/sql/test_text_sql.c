@@ -533,6 +533,8 @@ START_TEST(table_has_several_indexes)
 {
     add_animals("CREATE TABLE t(a, b); CREATE INDEX i ON t USING fulltext(a); "
                 "CREATE INDEX j ON t USING fulltext(b)");
+    EXPECT_ERROR("SELECT rowid FROM t WHERE t MATCH 'dog'", "t is ambiguous");
+    EXPECT_ERROR("SELECT bm25(t) FROM t WHERE b MATCH 'dog'", "t is ambiguous");
     EXPECT_ROWS("SELECT rowid FROM t WHERE i MATCH 'dog'; SELECT rowid FROM t WHERE b MATCH 'dog'",
                 "2;1;5");
     EXPECT_ROWS("SELECT rowid FROM t WHERE a MATCH 'red' AND j MATCH 'dog'", "1");
