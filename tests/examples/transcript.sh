@@ -42,7 +42,10 @@ await()
     echo "left with $?"
 } >>shown 2>&1
 
-tr -d '\r' <shown >seen
+# A line that arrives between the prompt and the switch to raw mode is echoed twice.
+tr -d '\r' <shown | awk -v prompt="$prompt" '
+    typed == "" || $0 != typed { print }
+    { typed = sub(prompt, "") ? $0 : "" }' >seen
 echo "left with 0" >>promised
 # As a pattern: nothing in it is special, but for the …; with as many lines, that hides none.
 like "$(cat seen)" "$(sed 's/[][*?\\]/\\&/g; s/…/*/g' promised)" "the terminal shows the transcript"
