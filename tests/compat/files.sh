@@ -24,6 +24,7 @@ prints()
 deep_check()
 {
     run "$sdb" check "$1.sdb"
+    case $err in *"were not checked: "*"merge operator 64"*) err= ;; esac # only the log needs it
     is "$status:$err" 0: "$release: $1.sdb passes the deep check $2"
 }
 

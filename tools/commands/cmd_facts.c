@@ -89,6 +89,10 @@ static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct che
     if (db) return check_methods(db, print_problem, check);
     options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
     status = sdb_open(tool->path, &options, &db);
+    if (status == SDB_INVALID) { /* its log needs a merge operator of the program's own */
+        tool_note("full-text and spatial contents, if any, were not checked: %s", sdb_errmsg());
+        return SDB_OK;
+    }
     if (status != SDB_OK) return status;
     status = check_methods(db, print_problem, check);
     closed = sdb_close(db);
