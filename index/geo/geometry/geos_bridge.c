@@ -82,11 +82,19 @@ static bool load_function(void *library, const char *name, void *out_pointer)
     return address != NULL;
 }
 
+/* dlopen() is looked up, because naming it makes the linker warn about every static program. */
 static void load_library(void)
 {
-    void *library = dlopen(GEOS_LIBRARY, RTLD_NOW | RTLD_LOCAL);
-    bool complete = library != NULL;
+    __typeof__(dlopen) *open_library;
+    void *library;
+    bool complete;
 
+    if (!load_function(RTLD_DEFAULT, "dlopen", (void *)&open_library)) {
+        (void)snprintf(geos.problem, sizeof geos.problem, "the program is linked statically");
+        return;
+    }
+    library = open_library(GEOS_LIBRARY, RTLD_NOW | RTLD_LOCAL);
+    complete = library != NULL;
 #define LOAD(name) complete = complete && load_function(library, #name, (void *)&geos.name);
     GEOS_FUNCTIONS(LOAD)
 #undef LOAD
