@@ -401,4 +401,9 @@ ABI int sqlite3_auto_extension(void (*fn)(void));
 ABI int sqlite3_cancel_auto_extension(void (*fn)(void));
 ABI void sqlite3_reset_auto_extension(void);
 
+/* `module` is an sqlite3_module. The rest of this interface is in abi_vtab.h. */
+ABI int sqlite3_create_module_v2(sqlite3 *db, const char *name, const void *module, void *context,
+                                 sqlite3_free_fn done);
+ABI int sqlite3_declare_vtab(sqlite3 *db, const char *text);
+
 #endif

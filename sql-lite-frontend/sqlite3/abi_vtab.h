@@ -99,12 +99,9 @@ enum { SQLITE_ROLLBACK = 1, SQLITE_IGNORE = 2, SQLITE_FAIL = 3, SQLITE_REPLACE =
 
 ABI int sqlite3_create_module(sqlite3 *db, const char *name, const sqlite3_module *module,
                               void *context);
-ABI int sqlite3_create_module_v2(sqlite3 *db, const char *name, const sqlite3_module *module,
-                                 void *context, sqlite3_free_fn done);
 ABI int sqlite3_drop_modules(sqlite3 *db, const char **keep);
 ABI int sqlite3_overload_function(sqlite3 *db, const char *name, int args);
 
-ABI int sqlite3_declare_vtab(sqlite3 *db, const char *text);
 ABI int sqlite3_vtab_config(sqlite3 *db, int what, ...);
 ABI int sqlite3_vtab_on_conflict(sqlite3 *db);
 ABI int sqlite3_vtab_nochange(sqlite3_context *context);

@@ -114,8 +114,8 @@ static int drop(sqlite3 *db, const char *name)
     return shim_note(db, SDB_OK);
 }
 
-int sqlite3_create_module_v2(sqlite3 *db, const char *name, const sqlite3_module *module,
-                             void *context, sqlite3_free_fn done)
+int sqlite3_create_module_v2(sqlite3 *db, const char *name, const void *module, void *context,
+                             sqlite3_free_fn done)
 {
     int code;
 
