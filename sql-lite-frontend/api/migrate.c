@@ -16,10 +16,12 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/method/instance.h"
 
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
+    const char *name; /* REINDEX name: the index or table whose method indexes it rebuilds */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
 };
@@ -29,6 +31,10 @@ static bool needs_rebuild(const struct migration *m, const struct index *index)
     const struct table *table = index->table;
 
     if (index->state == INDEX_STALE || (m->is_explicit && index->state == INDEX_DUPLICATES))
+        return true;
+    if (index->spec && m->is_explicit &&
+        (!m->name || sdb__name_compare(m->name, index->name) == 0 ||
+         sdb__name_compare(m->name, table->name) == 0))
         return true;
     if (!table->is_stale) return false;
     for (unsigned i = 0; i < index->count; i++) {
@@ -73,7 +79,8 @@ static sdb_status run_pass(struct sdb_sql *sql, enum statement_kind kind, const 
 static sdb_status refill(struct sdb_sql *sql, struct index *index, enum index_state state)
 {
     index->state = (uint8_t)state;
-    TRY(sdb_del_range(sql->txns[index->table->database], index->keyspace, NULL));
+    TRY(index->spec ? sdb__method_clear(sql, index)
+                    : sdb_del_range(sql->txns[index->table->database], index->keyspace, NULL));
     return run_pass(sql, STATEMENT_CREATE_INDEX, index->table, index->name);
 }
 
@@ -155,10 +162,12 @@ static sdb_status migrate_in_own_txn(void *context, bool *out_again)
     sql->schema_stirred = 0;
     TRY(sdb__txns_begin(sql, SDB_TXN_WRITE, sql->txns));
     status = migrate_table(m);
+    if (status == SDB_OK) status = sdb__methods_sync(sql);
     memcpy(txns, sql->txns, sizeof txns);
     memset(sql->txns, 0, sizeof sql->txns);
     if (status == SDB_OK) status = sdb__txns_end(sql, txns);
     sdb__txns_abort(txns);
+    sdb__methods_end_txn(sql, status == SDB_OK);
     return forget_schema_on_error(sql, status);
 }
 
@@ -168,10 +177,14 @@ static sdb_status migrate_in_open_txn(const struct migration *m)
     uint64_t savepoints[DATABASES_MOST];
     sdb_status status;
 
-    TRY(sdb__txns_mark(sql->txns, savepoints));
-    status = migrate_table(m);
-    if (status != SDB_OK) ASIDE(sdb__txns_rollback(sql->txns, savepoints));
-    sdb__txns_release(sql->txns, savepoints);
+    TRY(sdb__methods_begin_statement(sql, true));
+    status = sdb__txns_mark(sql->txns, savepoints);
+    if (status == SDB_OK) {
+        status = migrate_table(m);
+        if (status != SDB_OK) ASIDE(sdb__txns_rollback(sql->txns, savepoints));
+        sdb__txns_release(sql->txns, savepoints);
+    }
+    sdb__methods_end_statement(sql, status == SDB_OK);
     return forget_schema_on_error(sql, status);
 }
 
@@ -243,9 +256,9 @@ sdb_status sdb__migrate_before(const struct sdb_stmt *stmt)
     return SDB_OK; /* I1; PRAGMA integrity_check lists what is left, and REINDEX says why */
 }
 
-sdb_status sdb__migrate_reindex(struct sdb_sql *sql)
+sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const char *name)
 {
-    struct migration m = {.sql = sql, .is_explicit = true};
+    struct migration m = {.sql = sql, .is_explicit = true, .name = name};
 
     if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
     TRY(migrate_all(&m));

@@ -135,8 +135,11 @@ void sdb__functions_free(struct sdb_sql *sql);
  * an error only if the statement could not run either.
  */
 SDB_MUST_USE sdb_status sdb__migrate_before(const struct sdb_stmt *stmt);
-/* REINDEX: the same, with errors. SDB_CONSTRAINT: a UNIQUE index has duplicate keys. */
-SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql);
+/*
+ * REINDEX: the same, with errors. It also rebuilds the indexes with a method that `name` selects;
+ * NULL selects all. SDB_CONSTRAINT: a UNIQUE index has duplicate keys.
+ */
+SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const char *name);
 
 /* ---- definitions (ddl.c) ------------------------------------------------------------------ */
 

@@ -389,7 +389,7 @@ static sdb_status delete_all(struct changer *c)
     sdb__blobs_expire(run->sql, table, NULL);
     TRY(sdb_del_range(txn, table->keyspace, NULL));
     for (const struct index *i = table->indexes; i; i = i->next)
-        TRY(i->spec ? sdb__method_clear(run, i) : sdb_del_range(txn, i->keyspace, NULL));
+        TRY(i->spec ? sdb__method_clear(run->sql, i) : sdb_del_range(txn, i->keyspace, NULL));
     run->changes = (int64_t)count;
     return SDB_OK;
 }

@@ -158,7 +158,7 @@ SDB_MUST_USE sdb_status sdb__method_write_entry(struct run *run, struct method_r
                                                 const struct value *keys);
 /* Can DELETE empty a table at once? Then sdb__method_clear empties each index with a method. */
 bool sdb__method_can_clear(const struct sdb_sql *sql, const struct table *table);
-SDB_MUST_USE sdb_status sdb__method_clear(struct run *run, const struct index *index);
+SDB_MUST_USE sdb_status sdb__method_clear(struct sdb_sql *sql, const struct index *index);
 
 /* ---- definitions (method_ddl.c) ----------------------------------------------------------- */
 

@@ -233,7 +233,7 @@ struct method {
      * conflict it returns SDB_CONSTRAINT before it changes anything, and SQL applies the clause.
      */
     sdb_status (*write)(struct instance *instance, struct method_change *change);
-    /* Of an index: deletes all entries; loads a new index. If NULL, `write` gets each row. */
+    /* Of an index: deletes all entries, as REINDEX needs; loads a new index. Both may be NULL. */
     sdb_status (*clear)(struct instance *instance);
     sdb_status (*build)(struct instance *instance, struct run *run, struct method_rows *rows);
     /* PRAGMA integrity_check and sdb check. `rows` is NULL for a table. SDB_CORRUPT says why. */

@@ -64,14 +64,17 @@ bool sdb__method_can_clear(const struct sdb_sql *sql, const struct table *table)
     return !table->spec;
 }
 
-sdb_status sdb__method_clear(struct run *run, const struct index *index)
+sdb_status sdb__method_clear(struct sdb_sql *sql, const struct index *index)
 {
     struct method_ref ref = {.table = index->table, .index = index};
     struct opened *o;
     sdb_status status;
 
-    TRY(sdb__instance_get(run->sql, &ref, false, &o));
-    status = sdb__instance_begin_write(o, instance_txn(&o->instance, run));
+    TRY(sdb__instance_get(sql, &ref, false, &o));
+    if (!o->instance.method->clear)
+        status = FAIL(SDB_INVALID, "its method cannot empty it; drop it and create it again");
+    else
+        status = sdb__instance_begin_write(o, sql->txns[o->instance.database]);
     if (status == SDB_OK) status = o->instance.method->clear(&o->instance);
     sdb__instance_put(o);
     return status;

@@ -167,13 +167,16 @@ START_TEST(an_index_method_follows_its_table)
 }
 END_TEST
 
-START_TEST(the_check_of_a_method_finds_a_missing_entry)
+START_TEST(reindex_repairs_what_the_check_of_a_method_finds)
 {
     sdb_keyspace *entries;
 
     OK(sdb_keyspace_open(db, "sql/i/3+1", SDB_KEYSPACE_MUST_EXIST, &entries));
     OK(sdb_del_range(NULL, entries, NULL));
-    GIVES("PRAGMA integrity_check", "index i: row 1 differs");
+    GIVES("REINDEX b; PRAGMA integrity_check", "index i: row 1 differs");
+    GIVES("BEGIN; REINDEX t; PRAGMA integrity_check; ROLLBACK; PRAGMA integrity_check",
+          "ok;index i: row 1 differs");
+    GIVES("REINDEX i; PRAGMA integrity_check; SELECT note FROM t WHERE n = 12", "ok;b");
 }
 END_TEST
 
@@ -343,7 +346,7 @@ int main(void)
     tcase_add_test(cases, hidden_columns_are_arguments_in_any_join_order);
     tcase_add_test(cases, a_method_overloads_functions_of_its_columns);
     tcase_add_test(cases, an_index_method_follows_its_table);
-    tcase_add_test(cases, the_check_of_a_method_finds_a_missing_entry);
+    tcase_add_test(cases, reindex_repairs_what_the_check_of_a_method_finds);
     tcase_add_test(cases, single_row_statements_share_one_flush);
     tcase_add_test(cases, rollbacks_keep_exactly_the_earlier_buffered_rows);
     tcase_add_test(cases, clean_up_drops_only_the_keyspaces_of_dropped_objects);

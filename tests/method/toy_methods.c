@@ -211,6 +211,12 @@ static sdb_status toy_call(struct instance *instance, const struct method_call *
     return SDB_OK;
 }
 
+static sdb_status tens_clear(struct instance *instance)
+{
+    toy_discard(instance);
+    return sdb_del_range(instance->txn, instance->keyspaces[1], NULL);
+}
+
 static sdb_status tens_check(struct instance *instance, struct run *run, struct method_rows *rows)
 {
     sdb_txn *txn = instance_txn(instance, run);
@@ -246,4 +252,4 @@ static sdb_status tens_check(struct instance *instance, struct run *run, struct 
 const struct method toy_bag = {.name = "bag", .computes_hidden = true, TOY_CALLBACKS,
                                .find_function = toy_find_function, .call = toy_call};
 const struct method toy_tens = {.name = "tens", .is_index = true, TOY_CALLBACKS,
-                                .check = tens_check};
+                                .clear = tens_clear, .check = tens_check};
