@@ -3,6 +3,7 @@
 # smoke.sh: sdb_bench runs every workload with sdb and with each peer that was built, verifies what
 # they did, and they agree.
 . "${srcdir:-.}/tests/lib/tap.sh"
+slow_under_sanitizers
 
 bench=$build/bench/sdb_bench
 all=fillseq,fillrandom,overwrite,readrandom,readmissing,readseq,readreverse,seekrandom

@@ -3,6 +3,7 @@
 # features.sh: each row of features.md, and of the table of functions in docs/sql.md, is true of sdb
 # and, where its shell is installed, of SQLite 3.40. features.md says how to read a row.
 . "${srcdir:-.}/tests/lib/tap.sh"
+slow_under_sanitizers
 
 page=$top/tests/sql/features.md
 tab=$(printf '\t')
