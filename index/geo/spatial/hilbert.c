@@ -78,13 +78,13 @@ static INLINE uint64_t plane_key(uint32_t x, uint32_t y, unsigned bits)
         step = plane_steps[(step & 0x30) | x >> 30 << 2 | y >> 30];
         key = key << 4 | (step & 0x0f);
     }
-    return key << (64 - bits);
+    return bits ? key << (64 - bits) : 0;
 }
 
 static uint64_t space_key(uint32_t *at, unsigned dimensions, unsigned bits)
 {
-    unsigned levels = bits / dimensions, used = 0;
-    uint64_t gray = 0;
+    const unsigned levels = bits / dimensions;
+    uint64_t gray = 0, next = UINT64_C(1) << 63;
 
     for (unsigned level = 0; level < levels && level < 32; level++) {
         uint32_t bit = UINT32_C(1) << (31 - level), lower = bit - 1;
@@ -93,13 +93,14 @@ static uint64_t space_key(uint32_t *at, unsigned dimensions, unsigned bits)
             bool is_set = at[d] & bit;
             uint32_t exchanged = is_set ? 0 : (at[0] ^ at[d]) & lower;
 
-            gray |= (uint64_t)is_set << (63 - used++);
+            gray |= is_set ? next : 0;
+            next >>= 1;
             at[0] ^= is_set ? lower : exchanged;
             at[d] ^= exchanged;
         }
     }
     for (unsigned shift = 1; shift < 64; shift *= 2) gray ^= gray >> shift;
-    return gray >> (64 - bits) << (64 - bits);
+    return bits ? gray >> (64 - bits) << (64 - bits) : 0;
 }
 
 uint64_t sdb__hilbert_key(const struct hilbert_grid *grid, const struct rtree_shape *shape,
