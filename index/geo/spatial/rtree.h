@@ -83,6 +83,11 @@ void sdb__rtree_set_buffer_limit(struct rtree *tree, size_t entries);
 struct rtree_cursor;
 SDB_MUST_USE sdb_status sdb__rtree_cursor_new(struct rtree *tree, struct rtree_cursor **out);
 void sdb__rtree_cursor_free(struct rtree_cursor *cursor);
+/* Calls `fn` for every entry, until it fails. */
+typedef sdb_status (*rtree_entry_fn)(const struct rtree_io *io, int64_t id, const int32_t *box,
+                                     void *context);
+SDB_MUST_USE sdb_status sdb__rtree_each(const struct rtree_io *io, rtree_entry_fn fn,
+                                        void *context);
 /* Ends the search early, and keeps the cursor. */
 void sdb__rtree_cursor_stop(struct rtree_cursor *cursor);
 

@@ -104,22 +104,11 @@ static sdb_status digest_node_keys(const struct rtree_io *io, struct rtree_diges
     return status == SDB_END ? SDB_OK : status;
 }
 
-static sdb_status digest_search(const struct rtree_io *io, struct rtree_digest *out)
+static sdb_status digest_entry(const struct rtree_io *io, int64_t id, const int32_t *box,
+                               void *digest)
 {
-    int32_t box[RTREE_COLUMNS_MAX];
-    struct rtree_cursor *cursor;
-    struct rtree_filter all;
-    sdb_status status;
-    unsigned count;
-    int64_t id;
-
-    sdb__rtree_filter_all(&all);
-    TRY(sdb__rtree_cursor_new(io->tree, &cursor));
-    status = sdb__rtree_search(cursor, io, &all);
-    while (status == SDB_OK && (status = sdb__rtree_next(cursor, 1, &id, box, &count)) == SDB_OK)
-        sdb__rtree_digest_add(out, id, box, rtree_columns(&io->tree->shape));
-    sdb__rtree_cursor_free(cursor);
-    return status == SDB_END ? SDB_OK : status;
+    sdb__rtree_digest_add(digest, id, box, rtree_columns(&io->tree->shape));
+    return SDB_OK;
 }
 
 static sdb_status check_view(struct check *check, const struct rtree_view *view,
@@ -137,7 +126,7 @@ static sdb_status check_view(struct check *check, const struct rtree_view *view,
     TRY(digest_node_keys(check->io, &stored));
     if (stored.count != check->nodes.count || stored.sum != check->nodes.sum)
         return sdb__rtree_corrupt(tree, "a node is unreachable or has more than one parent");
-    TRY(digest_search(check->io, &out->entries));
+    TRY(sdb__rtree_each(check->io, digest_entry, &out->entries));
     if (out->entries.count != entries.count - tombstones.count ||
         out->entries.sum != entries.sum - tombstones.sum)
         return sdb__rtree_corrupt(tree, "its tombstones do not match its entries");

@@ -389,3 +389,21 @@ sdb_status sdb__rtree_next_nearest(struct rtree_cursor *cursor, int64_t *out_id,
     }
     return end(cursor, SDB_END);
 }
+
+sdb_status sdb__rtree_each(const struct rtree_io *io, rtree_entry_fn fn, void *context)
+{
+    int32_t box[RTREE_COLUMNS_MAX];
+    struct rtree_cursor *cursor;
+    struct rtree_filter all;
+    sdb_status status;
+    unsigned count;
+    int64_t id;
+
+    sdb__rtree_filter_all(&all);
+    TRY(sdb__rtree_cursor_new(io->tree, &cursor));
+    status = sdb__rtree_search(cursor, io, &all);
+    while (status == SDB_OK && (status = sdb__rtree_next(cursor, 1, &id, box, &count)) == SDB_OK)
+        status = fn(io, id, box, context);
+    sdb__rtree_cursor_free(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}

@@ -269,29 +269,18 @@ static sdb_status delete_keys(const struct rtree_io *io)
     return sdb__rtree_create(io);
 }
 
-static sdb_status delete_each(const struct rtree_io *io)
+static sdb_status delete_entry(const struct rtree_io *io, int64_t id, const int32_t *box,
+                               void *context)
 {
-    int32_t box[RTREE_COLUMNS_MAX];
-    struct rtree_cursor *cursor;
-    struct rtree_filter all;
-    sdb_status status;
-    unsigned count;
-    int64_t id;
-
-    sdb__rtree_filter_all(&all);
-    TRY(sdb__rtree_cursor_new(io->tree, &cursor));
-    status = sdb__rtree_search(cursor, io, &all);
-    while (status == SDB_OK && (status = sdb__rtree_next(cursor, 1, &id, box, &count)) == SDB_OK)
-        status = sdb__rtree_delete(io, id, box);
-    sdb__rtree_cursor_free(cursor);
-    return status == SDB_END ? SDB_OK : status;
+    (void)context;
+    return sdb__rtree_delete(io, id, box);
 }
 
 /* Range deletes also remove damaged data, but they would take nodes from under a cursor. */
 sdb_status sdb__rtree_clear(const struct rtree_io *io)
 {
     TRY(sdb__rtree_flush(io));
-    if (io->tree->searching) return delete_each(io);
+    if (io->tree->searching) return sdb__rtree_each(io, delete_entry, NULL);
     TRY(sdb__txn_claim(io->txn, io->tree->keyspace));
     return delete_keys(io);
 }
