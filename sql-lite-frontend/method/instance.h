@@ -125,6 +125,8 @@ bool sdb__resolve_index_column(struct resolver *r, const struct expr *x, struct 
 void sdb__resolve_table_args(struct resolver *r, struct source *source);
 /* Resolves a call as a method's function, if it is one. The arguments are left to the caller. */
 bool sdb__resolve_method_call(struct resolver *r, struct expr *x, struct select *core);
+/* A function's name as a method gets it. NULL: `p` has failed. */
+const char *sdb__method_lower_case(struct parse *p, const char *name);
 /* Such a call has the rowid as an extra, last argument. */
 bool sdb__function_is_method(const struct function *function);
 /* The function to run for one call site. NULL: planner->p has failed. */

@@ -95,10 +95,6 @@ sdb_status sdb__method_read_keys(struct instance *instance, struct run *run, int
         status = sdb__value_keep(&o->key_texts, &o->key_values[i]);
     }
     sdb_stmt_reset(o->key_lookup);
-    if (status == SDB_NOMEM) { /* planning it again may have lost its syntax tree */
-        sdb_stmt_free(o->key_lookup);
-        o->key_lookup = NULL;
-    }
     *out_keys = o->key_values;
     return status == SDB_END ? SDB_NOTFOUND : status;
 }

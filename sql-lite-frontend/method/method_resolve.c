@@ -319,7 +319,7 @@ static struct source *source_of(const struct expr *column, const struct select *
     return NULL;
 }
 
-static const char *lower_case(struct parse *p, const char *name)
+const char *sdb__method_lower_case(struct parse *p, const char *name)
 {
     char *copy = sdb__parse_array(p, strlen(name) + 1, 1);
 
@@ -338,7 +338,7 @@ static struct method_function *ask_method(struct resolver *r, const struct expr 
 
     if (column < ROWID || !succeeds(r, sdb__instance_get(r->schema->sql, &ref, false, &o), x->at))
         return NULL;
-    if (o->instance.method->find_function) name = lower_case(r->p, x->name);
+    if (o->instance.method->find_function) name = sdb__method_lower_case(r->p, x->name);
     if (name)
         id = o->instance.method->find_function(&o->instance, name, x->list.count, column,
                                                r->p->arena);

@@ -8,7 +8,6 @@
 #include <math.h>
 #include <string.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -203,11 +202,9 @@ static const struct value *literal(struct planner *planner, const struct expr *x
 
 static void name_function(struct planner *planner, const struct expr *x, struct method_term *term)
 {
-    char *name = sdb__plan_alloc(planner, strlen(x->name) + 1, 1);
     bool exists;
 
-    for (size_t i = 0; name && x->name[i]; i++) name[i] = (char)ascii_to_lower(x->name[i]);
-    term->function = name;
+    term->function = sdb__method_lower_case(planner->p, x->name);
     term->is_user_function = x->function == sdb__function_own(planner->schema->functions, x->name,
                                                               x->list.count, false, &exists);
 }
