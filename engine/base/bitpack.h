@@ -78,7 +78,7 @@ static inline unsigned bitpack_patched_width(const uint8_t *from)
     return from[0] % (unsigned)BITPACK_HAS_OUTLIERS +
            (from[0] & BITPACK_HAS_OUTLIERS ? from[2] : 0u);
 }
-/* Decodes a patched block and adds `base` to each value. Returns its size, or 0 likewise. */
+/* Decodes a patched block and adds `base` to each value. Returns its size, or 0 if malformed. */
 size_t sdb__bitpack_patched_get(const uint8_t *from, const uint8_t *end, size_t count,
                                 uint32_t base, uint32_t *out_values);
 

@@ -67,7 +67,7 @@ typedef enum sdb_term_op {
     SDB_TERM_EQ, SDB_TERM_NE, SDB_TERM_LT, SDB_TERM_LE, SDB_TERM_GT, SDB_TERM_GE,
     SDB_TERM_IS, SDB_TERM_IS_NOT,
     SDB_TERM_IS_NULL, SDB_TERM_NOT_NULL, /* their operand is NULL */
-    /* function(column, operand), or `column MATCH operand`, and likewise LIKE, GLOB and REGEXP */
+    /* function(column, operand), or the operator MATCH, LIKE, GLOB or REGEXP */
     SDB_TERM_CALL,
     /*
      * Not a condition: the query reads at most `operand` rows, including those that OFFSET skips.

@@ -29,7 +29,7 @@ static inline double factor_bound(const struct factor_bound *bound, uint32_t fre
 struct term_cursor {
     int64_t doc;
     const uint32_t *docs;  /* the loaded block, or all of a merged list */
-    const uint32_t *freqs; /* likewise, or NULL until they are needed */
+    const uint32_t *freqs; /* the frequency in each of `docs`, or NULL until they are needed */
     uint32_t at, count;
     bool reversed, is_open;
     struct search_state *state;

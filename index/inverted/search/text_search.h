@@ -35,7 +35,7 @@ enum text_formula {
      * Here n counts the documents that contain the term in any column.
      */
     TEXT_FORMULA_BM25,
-    /* idf * sqrt(f / L), with idf = 1 + ln((N + 1) / (n + 1)), summed likewise. */
+    /* idf * sqrt(f / L), with idf = 1 + ln((N + 1) / (n + 1)), summed over the phrase's terms. */
     TEXT_FORMULA_TFIDF,
 };
 

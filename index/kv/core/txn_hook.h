@@ -16,7 +16,7 @@ enum txn_hook_event {
     TXN_BEFORE_SAVEPOINT, /* may write; an error fails sdb_savepoint_set */
     TXN_AFTER_ROLLBACK,   /* to a savepoint */
     TXN_COMMITTED,        /* final: the transaction is gone, and the database is still open */
-    TXN_ABORTED           /* final, likewise; also after a failed commit */
+    TXN_ABORTED           /* final, as TXN_COMMITTED is; also sent after a failed commit */
 };
 
 struct txn_hook {
