@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * tls.h: TLS 1.2 and 1.3 contexts for listeners and outgoing connections.
+ *
+ * A context may be shared by loops and threads. It must outlive the listeners and clients that use
+ * it. In a build without OpenSSL, creating one fails with SDB_INVALID.
+ */
+#ifndef SDB_ENGINE_NET_TLS_H
+#define SDB_ENGINE_NET_TLS_H
+
+#include <sdb/db.h>
+
+struct net_tls;
+
+/* Paths of PEM files. */
+struct net_tls_options {
+    const char *certificate_file; /* the chain, leaf first; optional for a client */
+    const char *key_file;         /* not encrypted */
+    /*
+     * Trusted certificates. For a client, NULL means the system's. A server that sets it requires
+     * a certificate from each client.
+     */
+    const char *ca_file;
+};
+
+/* A NULL allocator means malloc. Both fail with SDB_INVALID, naming the file, or SDB_NOMEM. */
+sdb_status sdb__tls_new_server(const sdb_allocator *allocator,
+                               const struct net_tls_options *options, struct net_tls **out_tls);
+/* A client always verifies the server's certificate and name. `options` may be NULL. */
+sdb_status sdb__tls_new_client(const sdb_allocator *allocator,
+                               const struct net_tls_options *options, struct net_tls **out_tls);
+/* NULL is allowed. */
+void sdb__tls_free(struct net_tls *tls);
+
+#endif
