@@ -1,11 +1,11 @@
 # SPDX-License-Identifier: Apache-2.0
 # One makefile for the whole tree. Each folder adds to these variables in its local.am, by += only.
 ACLOCAL_AMFLAGS = -I m4
-LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS)' \
+LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS) $(SERVER_LIBS)' \
   CPPFLAGS='$(CPPFLAGS) $(SYSTEM_CFLAGS)'
 SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS) \
   $(UTF8PROC_CFLAGS) $(STEMMER_CFLAGS) $(GEOS_CFLAGS) $(ZLIB_CFLAGS) $(PCRE2_CFLAGS) \
-  $(BROTLI_CFLAGS)
+  $(BROTLI_CFLAGS) $(OPENSSL_CFLAGS)
 
 # config.h comes first in every file, so that no file can forget it.
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
@@ -39,6 +39,7 @@ TESTS = $(UNIT_TESTS) $(SHELL_TESTS)
 TEST_EXTENSIONS = .sh
 SH_LOG_COMPILER = $(SHELL)
 FLOORS =
+SERVER_FLOORS =
 UNIT_TESTS =
 SHELL_TESTS =
 # The slowest come first, so that no processor waits for them at the end.
@@ -49,7 +50,7 @@ noinst_LTLIBRARIES = $(FLOORS) libsdb-internal.la
 check_LTLIBRARIES =
 EXTRA_LTLIBRARIES =
 dist_man_MANS =
-CLEANFILES = libsdb-test.so
+CLEANFILES = libsdb.exports libsdb-test.so libsdb-server-test.so
 CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
   fuzz-smoke.dir mutants.dir
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
@@ -60,22 +61,30 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
   build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh \
-  build-aux/area.sh build-aux/quick-libtool.sh build-aux/run-steps.sh tests/areas
+  build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
+  tests/areas
 
 # ---- the library: every floor in one, for users and (with its inside visible) for tests --------
 lib_LTLIBRARIES = libsdb.la
 libsdb_la_SOURCES =
 libsdb_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
 libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
-  -export-symbols-regex '^sdb_[^_]'
+  -export-symbols libsdb.exports -Wl,-Bsymbolic-functions
+EXTRA_libsdb_la_DEPENDENCIES = libsdb.exports
 libsdb_internal_la_SOURCES =
 libsdb_internal_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
 libsdb_sqlite3_la_CFLAGS = $(AM_CFLAGS) -fvisibility=hidden
 
+archives_of = $(join $(dir $(1)),$(patsubst %.la,.libs/%.a,$(notdir $(1))))
+FLOOR_ARCHIVES = $(call archives_of,$(FLOORS))
+SERVER_ARCHIVES = $(call archives_of,$(SERVER_FLOORS))
+libsdb.exports: $(FLOORS) $(SERVER_FLOORS) $(srcdir)/build-aux/list-exports.sh
+	$(AM_V_GEN)NM='$(NM)' sh $(srcdir)/build-aux/list-exports.sh '$(FLOOR_ARCHIVES)' \
+	  '$(SERVER_ARCHIVES)' >$@
+
 # The same objects with every symbol exported. libtool does not link it, so that it is shared in
 # every configuration; its soname is its path, so that tests need no wrapper script. The dependency
 # is order-only: a change in the library relinks no test.
-FLOOR_ARCHIVES = $(join $(dir $(FLOORS)),$(patsubst %.la,.libs/%.a,$(notdir $(FLOORS))))
 libsdb-test.so: $(FLOORS)
 	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
 	  -Wl,-soname,'$(abs_builddir)/$@' \
@@ -86,6 +95,21 @@ CXX_RUNTIME = -Wl,--no-as-needed -lstdc++
 TEST_LIBRARY_USERS = $(sort $(UNIT_TESTS) $(check_PROGRAMS) \
   $(filter-out $(FUZZERS),$(EXTRA_PROGRAMS)))
 $(TEST_LIBRARY_USERS): | libsdb-test.so
+
+# ---- the server library: the network layer and the services ------------------------------------
+SERVER_LIBS = $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(PTHREAD_LIBS) -lm
+SERVER_LDADD = -L. -lsdb-server-test $(LDADD) $(SERVER_LIBS)
+SERVER_STATIC_LDADD = $(SERVER_FLOORS) libsdb-internal.la $(SERVER_LIBS)
+libsdb_server_la_SOURCES =
+libsdb_server_la_LIBADD = $(SERVER_FLOORS) libsdb.la $(SERVER_LIBS)
+libsdb_server_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
+  -Wl,--version-script=$(srcdir)/services/exports.map
+libsdb-server-test.so: $(SERVER_FLOORS) | libsdb-test.so
+	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
+	  -Wl,-soname,'$(abs_builddir)/$@' -Wl,--whole-archive $(SERVER_ARCHIVES) \
+	  -Wl,--no-whole-archive -L. -lsdb-test $(SERVER_LIBS)
+SERVER_TEST_FOLDERS = $(addprefix tests/,net/% server/% resp/% live/% console/%) bench/server/%
+$(filter $(SERVER_TEST_FOLDERS),$(TEST_LIBRARY_USERS)): | libsdb-server-test.so
 
 # Under the name by which programs look for SQLite, in a folder of its own.
 install-exec-hook:
@@ -107,6 +131,11 @@ pkginclude_HEADERS = include/sdb/sdb.h include/sdb/status.h include/sdb/db.h inc
   include/sdb/arrow.h include/sdb/blocks.h \
   include/sdb/hook.h include/sdb/blob.h
 pkgconfig_DATA = sdb.pc
+if WITH_SERVER
+lib_LTLIBRARIES += libsdb-server.la
+noinst_LTLIBRARIES += $(SERVER_FLOORS)
+pkgconfig_DATA += sdb-server.pc
+endif
 
 # ---- floors, bottom first (LAYERS), then what stands on them -----------------------------------
 include engine/base/local.am
@@ -131,6 +160,10 @@ include index/document/local.am
 include index/graph/local.am
 include sql-lite-frontend/local.am
 include sql-lite-frontend/sqlite3/local.am
+if WITH_SERVER
+include engine/net/local.am
+include services/local.am
+endif
 include tools/local.am
 include bench/local.am
 include bench/text/local.am
@@ -140,6 +173,8 @@ include bench/column/local.am
 include bench/series/local.am
 include bench/doc/local.am
 include bench/graph/local.am
+include bench/footprint/local.am
+include bench/processes/local.am
 include examples/local.am
 include docs/guide/local.am
 include debian/local.am
@@ -171,6 +206,20 @@ include tests/jsonpath/local.am
 include tests/graph/local.am
 include tests/cypher/local.am
 include tests/models/local.am
+include tests/scaling/kv/local.am
+include tests/scaling/footprint/local.am
+include tests/scaling/plan/local.am
+include tests/scaling/sql/local.am
+include tests/share/local.am
+include tests/convert/local.am
+if WITH_SERVER
+include tests/net/local.am
+include tests/server/local.am
+include tests/resp/local.am
+include tests/live/local.am
+include tests/console/local.am
+include bench/server/local.am
+endif
 include tests/module/local.am
 include tests/method/local.am
 include tests/crash/local.am
@@ -188,8 +237,8 @@ include tests/mutants/local.am
 include tests/fuzz/local.am
 
 # ---- targets -----------------------------------------------------------------------------------
-lint: libsdb.la $(FLOORS)
-	@$(LINT_ENV) sh $(srcdir)/build-aux/lint.sh '$(srcdir)' . $(FLOORS)
+lint: $(lib_LTLIBRARIES)
+	@$(LINT_ENV) sh $(srcdir)/build-aux/lint.sh '$(srcdir)' . $(FLOORS) $(SERVER_FLOORS)
 
 # AREA=folder restricts the targets below to what tests/areas lists for that folder.
 in_area = $(shell sh $(srcdir)/build-aux/area.sh '$(AREA)' $(1))

@@ -111,13 +111,20 @@ SDB_OPTIONAL([GEOS], [geos], [geos >= 3.10], [], [], [], [libgeos-dev],
 SDB_OPTIONAL([ZLIB], [zlib], [zlib >= 1.2.11], [], [], [], [zlib1g-dev], [gzip input and Parquet])
 AS_IF([test "$have_ZLIB" = yes], [REQUIRED_MODULES="$REQUIRED_MODULES, zlib >= 1.2.11"])
 SDB_OPTIONAL([PCRE2], [pcre2], [libpcre2-8 >= 10.34], [], [], [], [libpcre2-dev],
-  [regular expressions in document and graph queries])
+  [regular expressions])
 AS_IF([test "$have_PCRE2" = yes], [REQUIRED_MODULES="$REQUIRED_MODULES, libpcre2-8 >= 10.34"])
 # These two are loaded at first use as well.
 SDB_OPTIONAL([SNAPPY], [snappy], [], [snappy-c.h], [snappy], [snappy_uncompress], [libsnappy-dev],
   [Parquet files compressed with Snappy])
 SDB_OPTIONAL([BROTLI], [brotli], [libbrotlidec], [], [], [], [libbrotli-dev],
   [Parquet files compressed with Brotli])
+# The server is a second library, so libsdb links none of its dependencies.
+SDB_OPTIONAL([OPENSSL], [openssl], [openssl >= 3.0], [], [], [], [libssl-dev],
+  [the server library and sdb serve])
+have_server=no
+AS_IF([test "$have_OPENSSL$have_ZLIB" = yesyes], [have_server=yes
+  AC_DEFINE([WITH_SERVER], [1], [Define to 1 if libsdb-server is built.])])
+AM_CONDITIONAL([WITH_SERVER], [test "$have_server" = yes])
 DL_LIBS=
 AC_CHECK_FUNC([dlopen], [], [DL_LIBS=-ldl])
 AC_SUBST([DL_LIBS])
@@ -233,7 +240,7 @@ DEFS_LDFLAGS=
 AS_IF([test "x$MODE_CFLAGS" = x], [DEFS_LDFLAGS=-Wl,-z,defs])
 AC_SUBST([DEFS_LDFLAGS])
 
-AC_CONFIG_FILES([Makefile sdb.pc])
+AC_CONFIG_FILES([Makefile sdb.pc sdb-server.pc])
 AC_OUTPUT
 
 sdb_peers=
@@ -256,6 +263,7 @@ sdb $VERSION
   zlib              $have_ZLIB
   PCRE2             $have_PCRE2
   Snappy, Brotli    $have_SNAPPY, $have_BROTLI
+  server            $have_server (needs OpenSSL and zlib)
   tests             $have_tests
   warnings fatal    $enable_werror
   sanitizers        $enable_sanitizers

@@ -132,8 +132,12 @@ done <"$temp/defined"
 
 shared=$build/.libs/libsdb.so
 if test -e "$shared"; then
-    $nm -D --defined-only "$shared" | sed -n 's/^.* [A-Z] \([^ ]*\)$/\1/p' | sed 's/@.*//' |
-        sort -u >"$temp/exported"
+    # The internal symbols are exported for libsdb-server (list-exports.sh).
+    $nm -D --defined-only "$shared" "$build/.libs/libsdb-server.so" |
+        sed -n 's/^.* [A-Z] \([^ ]*\)$/\1/p' | sed 's/@.*//;/^sdb__/d' | sort -u >"$temp/exported"
+    if $nm -D -u "$shared" | grep -q ' SSL_\| EVP_\| sdb_'; then
+        finding "$shared: symbols: libsdb depends on the server or on OpenSSL"
+    fi
     for symbol in $(comm -23 "$temp/exported" "$temp/declared"); do
         finding "include/sdb:1: symbols: libsdb exports $symbol, which no public header declares"
     done

@@ -35,7 +35,7 @@ cd "$work" && mkdir files result || exit 1
 
 for library in libsdb libsdb-sqlite3; do
     symbols=result/$library.symbols
-    exported_symbols "$prefix/lib/$library.so" >"$symbols"
+    exported_symbols "$prefix/lib/$library.so" | grep -v '^sdb__' >"$symbols"
     describe_types "$library" "$source" "$symbols" >"result/$library.abi" ||
         fail "cannot describe the types of $library"
     none_missing "$symbols" identifiers || fail "$library exports symbols that no header declares"

@@ -96,7 +96,7 @@ from_clone()
 
 install_with_dpkg()
 {
-    packages='sdb-tools libsdb-dev libsdb-sqlite3 libsdb0'
+    packages='sdb-tools libsdb-dev libsdb-sqlite3 libsdb-server0 libsdb0'
     if dpkg-query -W -f '${db:Status-Status}\n' libsdb0 2>/dev/null | grep -qx installed; then
         skip "libsdb0 is already installed, and this test would remove it"
         return
@@ -114,7 +114,7 @@ from_deb()
     libdir=/usr/lib/$(dpkg-architecture -qDEB_HOST_MULTIARCH)
     must "make deb succeeds" env DEB_BUILD_OPTIONS='noopt nocheck noautodbgsym' \
         make -C "$build" deb DEB_DIR="$work"
-    for package in libsdb0 libsdb-dev libsdb-sqlite3 sdb-tools; do
+    for package in libsdb0 libsdb-server0 libsdb-dev libsdb-sqlite3 sdb-tools; do
         must "$package unpacks" dpkg-deb -x "$package"_*.deb root
     done
     is "$(find root -name 'libsqlite3*')" "root$libdir/sdb/libsqlite3.so.0" \
