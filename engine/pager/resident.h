@@ -44,6 +44,12 @@ static inline uint8_t *resident_frame(const struct resident *at, uint32_t frame)
     return at->arena + (size_t)frame * at->page_size;
 }
 
+/* The state word of a page id below word_limit. */
+static inline _Atomic uint64_t *resident_word(const struct resident *at, uint64_t id)
+{
+    return &at->words[id];
+}
+
 struct pager;
 
 static inline const struct resident *resident_of(const struct pager *pager)
