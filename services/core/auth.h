@@ -1,0 +1,36 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* auth.h: turns the text of a token into a role. sdb/server.h creates and revokes tokens. */
+#ifndef SDB_SERVICES_CORE_AUTH_H
+#define SDB_SERVICES_CORE_AUTH_H
+
+#include "services/core/service.h"
+
+struct credential {
+    sdb_role role;
+    uint64_t token_id; /* 0 without a token; compare it in service.revoked */
+};
+
+/* The credential of a client that has presented no token. */
+static inline struct credential auth_anonymous(const sdb_server *server)
+{
+    return (struct credential){server->requires_auth ? SDB_ROLE_NONE : SDB_ROLE_ADMIN, 0};
+}
+
+/*
+ * Checks a token in constant time. SDB_DENIED: it is unknown, expired or revoked; that is counted
+ * and logged with the peer's address. Other errors come from reading the database. With
+ * authentication off, any text is an admin's.
+ */
+sdb_status sdb__auth_check(sdb_server *server, const char *text, size_t size,
+                           const struct net_address *peer, struct credential *out_credential);
+
+/*
+ * Counts a request against the token's `max_request_rate`. Returns 0 if it may run, or else the
+ * milliseconds until it could.
+ */
+uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential);
+
+/* Notifies the services of revoked tokens now. A timer also does it twice a second. */
+void sdb__auth_sweep(sdb_server *server);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * durable.h: group commit. Services commit without a sync, and wait here before they reply.
+ *
+ *     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+ *     if (sdb_txn_commit(txn) == SDB_OK) sdb__durable_wait(server, &connection->wait);
+ *
+ * Such a commit has been written to the log, so it survives the death of the process. One thread
+ * syncs the log for all the waits that have gathered during its previous sync.
+ */
+#ifndef SDB_SERVICES_CORE_DURABLE_H
+#define SDB_SERVICES_CORE_DURABLE_H
+
+#include "services/core/service.h"
+
+/* The caller owns the memory, sets the first two fields, and keeps it until `done` is called. */
+struct durable_wait {
+    /* After an error, which sdb_errmsg() describes, the commits may or may not survive a crash. */
+    void (*done)(void *context, sdb_status status);
+    void *context;
+    struct durable_wait *next; /* private */
+};
+
+/*
+ * Calls `done`, never before this function returns, when every commit that ends by the end of this
+ * turn's deferred tasks is as durable as the `durability` setting asks. Waits complete in FIFO
+ * order and cannot be cancelled. If server->syncs_commits is false, the caller may skip the wait.
+ */
+void sdb__durable_wait(sdb_server *server, struct durable_wait *wait);
+
+#endif

@@ -1,0 +1,84 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * service.h: the interface of a service, and the server state that all services share.
+ *
+ * One thread runs the event loop. Every callback and function in services/core is for that thread,
+ * unless it says otherwise. Work that can take long goes to the worker pool (jobs.h).
+ */
+#ifndef SDB_SERVICES_CORE_SERVICE_H
+#define SDB_SERVICES_CORE_SERVICE_H
+
+#include <sdb/server.h>
+#include <stdbool.h>
+
+#include "engine/base/mem.h"
+#include "engine/net/loop.h"
+
+struct route;         /* api.h */
+struct setting;       /* settings.h */
+struct text_writer;   /* text_writer.h */
+struct server_parts;  /* private to services/core */
+
+/* Services read these fields and never change them. */
+struct sdb_server {
+    sdb_db *db;
+    struct net_loop *loop;
+    const sdb_allocator *allocator;
+    struct net_tls *tls;    /* for listeners; NULL without TLS */
+    bool requires_auth;     /* if false, every client is an admin */
+    bool syncs_commits;     /* a reply to a write must wait for sdb__durable_wait */
+    bool is_draining;       /* shutdown has begun */
+    size_t max_connections; /* for each listener */
+    struct server_parts *parts;
+};
+
+/*
+ * A service is a constant of this type, listed in services/server/service_list.c. Every field but
+ * `name` may be NULL. The callbacks after `start` are made only if it succeeded.
+ */
+struct service {
+    const char *name;
+    const struct setting *settings; /* ends with a NULL name */
+    const struct route *routes;     /* ends with a NULL method */
+
+    /* If it returns false, the service is not started and has no routes. */
+    bool (*is_enabled)(const sdb_server *server);
+    /* Called before the loop runs. After a failure, the service must leave nothing behind. */
+    sdb_status (*start)(sdb_server *server, void **out_state);
+    /* Writes gauges and other computed values, with sdb__metric_write. */
+    void (*metrics)(void *state, struct text_writer *out);
+    /* A token was revoked or has expired: connections that presented it must lose their access. */
+    void (*revoked)(void *state, uint64_t token_id);
+
+    /* Shutdown, step 1: stop listening and close idle connections. See sdb__server_hold. */
+    void (*drain)(void *state);
+    /*
+     * Step 2: abort the remaining connections, stop timers and threads. The callbacks of jobs,
+     * durability waits and closed streams still follow. It may be called without `drain`.
+     */
+    void (*stop)(void *state);
+    /* Step 3: the loop and the workers are gone, and no callback is left. */
+    void (*free)(void *state);
+};
+
+/* Graceful shutdown waits, up to its timeout, until each hold is released and each job is done. */
+void sdb__server_hold(sdb_server *server);
+void sdb__server_release(sdb_server *server);
+
+/*
+ * Parses the address in a setting. Fails with SDB_INVALID if it is malformed, or if it is not a
+ * loopback address and authentication is off. Every listener gets its address here.
+ */
+sdb_status sdb__server_listen_address(sdb_server *server, const char *setting,
+                                      struct net_address *out_address);
+/* Logs a bound address, and records it for sdb_server_address. `protocol` must be static. */
+void sdb__server_listening(sdb_server *server, const char *protocol,
+                           const struct net_address *address);
+
+/*
+ * Any thread. False for the keyspaces that clients may not use as plain keys: "sql/..." holds
+ * tables, and "sdb/..." holds the tokens and the private state of services.
+ */
+bool sdb__keyspace_is_public(const char *name);
+
+#endif

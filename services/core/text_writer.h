@@ -1,0 +1,59 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * text_writer.h: builds replies in memory, with functions for JSON values.
+ *
+ * A failure to allocate is remembered, and later writes are ignored, so the caller checks once.
+ */
+#ifndef SDB_SERVICES_CORE_TEXT_WRITER_H
+#define SDB_SERVICES_CORE_TEXT_WRITER_H
+
+#include <sdb/kv.h>
+#include <stdbool.h>
+
+#include "engine/base/mem.h"
+
+/* Zero it and set `allocator`. The text is not NUL-terminated. */
+struct text_writer {
+    const sdb_allocator *allocator;
+    struct buffer buffer;
+    bool failed;
+};
+
+void sdb__write_bytes(struct text_writer *out, const void *data, size_t size);
+
+static inline void write_text(struct text_writer *out, const char *text)
+{
+    sdb__write_bytes(out, text, strlen(text));
+}
+
+static inline void writer_done(struct text_writer *out)
+{
+    sdb__buffer_done(out->allocator, &out->buffer);
+    out->failed = false;
+}
+
+/* Not for floating-point conversions, which depend on the locale. */
+void sdb__write_format(struct text_writer *out, const char *format, ...)
+    __attribute__((format(printf, 2, 3)));
+void sdb__write_int(struct text_writer *out, int64_t value);
+/* Reads back unchanged and has a point or an exponent. Infinity is 9e999, and NaN is null. */
+void sdb__write_real(struct text_writer *out, double value);
+
+/* A JSON string. Bytes that are not UTF-8 become U+FFFD. */
+void sdb__write_string(struct text_writer *out, const void *text, size_t size);
+
+static inline void write_cstring(struct text_writer *out, const char *text)
+{
+    sdb__write_string(out, text, strlen(text));
+}
+
+/* The bytes in base64, as a JSON string. */
+void sdb__write_base64(struct text_writer *out, const void *data, size_t size);
+/* "NAME":"text" if the bytes are UTF-8, and otherwise "NAME_base64":"...". */
+void sdb__write_bytes_member(struct text_writer *out, const char *name, sdb_slice bytes);
+
+/* Returns the length of the valid UTF-8 character at `text`, or 0. `size` is not 0. */
+size_t sdb__text_character(const uint8_t *text, size_t size);
+bool sdb__text_is_utf8(const void *text, size_t size);
+
+#endif
