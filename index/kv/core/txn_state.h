@@ -23,6 +23,7 @@ struct sdb_txn {
     bool numbers;             /* it has taken some (numbers.c) */
     struct buffer before;     /* `value` of the sdb_get before: the next one's key may lie there */
     struct txn_hook *hooks;
+    struct gaps *snapshot_gaps; /* ranges in which the snapshot has no entry (writeset/gaps.h) */
 };
 
 /* The one time of a transaction: what expires by then is not there for it. */

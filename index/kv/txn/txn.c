@@ -37,6 +37,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/txn/txn.h"
+#include "index/kv/writeset/gaps.h"
 
 enum { IDLE_MOST = 16, RUN_TIMEOUT_MS = 10000 };
 enum { RUN_PAUSE_FIRST_NS = 20000, RUN_PAUSE_MOST_NS = 20000000 };
@@ -109,6 +110,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
 
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active) sdb__reads_reset(&txn->reads, false, false);
+    if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
     if (txn->value.capacity > 65536) sdb__buffer_done(db->allocator, &txn->value);
     if (txn->before.capacity > 65536) sdb__buffer_done(db->allocator, &txn->before);
     (void)pthread_mutex_lock(&db->snapshot_lock);
