@@ -181,9 +181,9 @@ void sdb__filter_near(const struct filter *filter, uint64_t hash, unsigned step)
     if (step == 0) {
         __builtin_prefetch(id);
     } else if (step == 1) {
-        if (*id < at->word_limit) __builtin_prefetch((const void *)&at->words[*id]);
+        if (*id < at->word_limit) __builtin_prefetch((const void *)resident_word(at, *id));
     } else if (*id < at->word_limit) {
-        frame = atomic_load_explicit(&at->words[*id], memory_order_relaxed) & WORD_FRAME_MASK;
+        frame = atomic_load(resident_word(at, *id)) & WORD_FRAME_MASK;
         if (frame) __builtin_prefetch(resident_frame(at, (uint32_t)frame - 1) + offset);
     }
 }
