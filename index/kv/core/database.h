@@ -9,6 +9,7 @@
  *   checkpoint_lock  one checkpoint (backup, check) at a time
  *   commit_lock      log order, the trees' changes, the catalog, the cut of a checkpoint
  *   page latches     (engine/pager)
+ *   lsm.gap_lock     the empty ranges of an LSM keyspace (lsm.h)
  *   versions.lock    (versions.h)
  *   pager's locks    (engine/pager/pool.h)
  *   lsm.lock         views of an LSM keyspace (lsm.h)
