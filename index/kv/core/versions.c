@@ -1,22 +1,27 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * versions.c
+ * versions.c: the version store.
  *
- * Idea: a skip list of keys, each with its versions from old to new, and one queue of all versions
- * in commit order. The end of the oldest snapshot drops versions from the head of the queue; a
- * key's oldest version is always the first of its that gets there.
+ * Idea: a tree of keys (versions_tree.h), each with its versions from old to new, and one queue of
+ * all versions in commit order. When the oldest snapshot ends, versions are pruned from the head
+ * of the queue; a key's oldest version is always the first of its versions to get there.
  *
- *     snapshot at 5;  commits 6: a=1→2, 7: a=2→3, b: none→9
- *     a: (6, "1") → (7, "2")      b: (7, absent)        the snapshot reads a = 1, no b
+ *     snapshot at 5;  commits 6: a=1→2, 7: a=2→3, 8: a=3→4, b: none→9
+ *     a: (6, "1") → (7, "2") → (8, "3")      b: (8, absent)      the snapshot reads a = 1, no b
  *
- * Few keys have versions, and all who read would meet those who commit at the list's lock. So its
- * keys are tallied by their hashes (a counting Bloom filter with one probe), and who finds 0 there
- * takes no lock.
+ * Only a snapshot at 6 would read (7, "2"), and none can be opened any more. When a key's chain
+ * has doubled, a *sweep* frees such versions. So a row that is updated again and again beside an
+ * old snapshot keeps a few versions, not one for each update.
+ *
+ * Few keys have versions, and all readers would meet the writer at the store's lock. So the keys
+ * are tallied by their hashes (a counting Bloom filter with one probe), and a reader that finds 0
+ * there takes no lock.
  * Invariants: I1 commits along a key's versions, and along the queue, never decrease. I2 a key
- *   without versions is not in the list. I3 a key is tallied before its leaf is let go, so whoever
- *   sees the changed leaf sees that.
- * Costs: one allocation a version (and one a key); O(log n) to find, a hash for a key that has none
- * while there are some thousand. Nothing at all while nobody reads old data.
+ *   without versions is not in the tree. I3 a key is tallied before its leaf is unlatched, so a
+ *   reader that sees the changed leaf sees the tally. I4 a sweep keeps a key's newest version,
+ *   which conflict checks need.
+ * Costs: one allocation for each version and each key; O(log n) to find a key, or only a hash for
+ *   most keys without versions while there are a few thousand. A chain is O(open snapshots) long.
  * Source: the newest-to-oldest split of Neumann et al., SIGMOD 2015, with before-images kept beside
  * the tree.
  * Not here: deciding which commits leave versions (snapshot.c).
@@ -27,25 +32,23 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+#include "index/kv/core/database.h"
 
 enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which was slower */
-
-/* Behind the skip node of a key: its versions, then its bytes. */
-struct version_key {
-    struct version *oldest, *newest;
-    struct skip_node *node;
-};
+/* A sweep reads the list of snapshots, so it waits for one new version for so many of them. */
+enum { SNAPSHOTS_PER_VERSION = 8 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager)
 {
     memset(v, 0, sizeof *v);
     v->allocator = allocator;
     v->pager = pager;
-    v->keys.random = (uint64_t)(uintptr_t)v;
+    v->random = (uint64_t)(uintptr_t)v;
     (void)pthread_rwlock_init(&v->lock, NULL);
 }
 
@@ -70,25 +73,15 @@ static void lock_to_write(struct versions *v)
     (void)pthread_rwlock_wrlock(&v->lock);
 }
 
-static struct version_key *key_of(struct skip_node *node)
+static uint32_t tally_index(uint32_t keyspace, struct bytes key)
 {
-    return (struct version_key *)(void *)((char *)node + skip_node_size(node->levels));
+    return (uint32_t)(sdb__digest(key.data, key.size, keyspace) % VERSION_TALLIES);
 }
 
-static size_t key_bytes(const struct skip_node *node)
+/* Under the lock, so no other thread writes. */
+static void tally_locked(struct versions *v, const struct version_key *key, int change)
 {
-    return skip_node_size(node->levels) + sizeof(struct version_key) + node->key_size;
-}
-
-static _Atomic uint32_t *tally_of(struct versions *v, uint32_t keyspace, struct bytes key)
-{
-    return &v->tallies[sdb__digest(key.data, key.size, keyspace) % VERSION_TALLIES];
-}
-
-/* Under the lock, so nobody else writes. */
-static void tally_locked(struct versions *v, const struct skip_node *node, int change)
-{
-    _Atomic uint32_t *tally = tally_of(v, node->group, (struct bytes){node->key, node->key_size});
+    _Atomic uint32_t *tally = &v->tallies[key->tally];
 
     atomic_store_explicit(tally,
                           atomic_load_explicit(tally, memory_order_relaxed) + (uint32_t)change,
@@ -98,40 +91,38 @@ static void tally_locked(struct versions *v, const struct skip_node *node, int c
 static inline bool may_have(struct versions *v, uint32_t keyspace, struct bytes key)
 {
     return atomic_load_explicit(&v->count, memory_order_acquire) &&
-           atomic_load_explicit(tally_of(v, keyspace, key), memory_order_acquire);
+           atomic_load_explicit(&v->tallies[tally_index(keyspace, key)], memory_order_acquire);
 }
 
-/* Finds or makes the list's entry for a key. */
-static struct version_key *get_key(struct versions *v, uint32_t keyspace, struct bytes key)
-{
-    struct skip_path path;
-    struct skip_node *node = sdb__skip_find_path(&v->keys, keyspace, key.data, key.size, &path);
-    unsigned height;
-    struct version_key *k;
-    uint8_t *bytes;
+/* ---- adding and freeing ------------------------------------------------------------------- */
 
-    if (node) return key_of(node);
-    height = sdb__skip_height(&v->keys);
-    node = sdb__mem_alloc(v->allocator, skip_node_size(height) + sizeof *k + key.size);
+/* Finds or creates the node of a key that gets a version of `commit`. NULL without memory. */
+static struct version_key *get_key(struct versions *v, uint32_t keyspace, struct bytes key,
+                                   uint64_t commit)
+{
+    struct version_slot slot;
+    struct version_key *node = sdb__version_tree_touch(v->root, keyspace, key, commit, &slot);
+
+    if (node) return node;
+    node = sdb__mem_alloc(v->allocator, sizeof *node + key.size);
     if (!node) return NULL;
-    node->levels = height;
-    k = key_of(node);
-    bytes = (uint8_t *)(k + 1);
-    if (key.size) memcpy(bytes, key.data, key.size);
-    sdb__skip_name(node, keyspace, bytes, key.size);
-    *k = (struct version_key){.node = node};
-    (void)sdb__skip_insert_at(&v->keys, node, &path);
+    *node = (struct version_key){.head = node_word(key), .max_commit = commit,
+                                 .keyspace = keyspace, .key_size = (uint32_t)key.size,
+                                 .priority = (uint32_t)random_next(&v->random),
+                                 .tally = tally_index(keyspace, key)};
+    if (key.size) memcpy(node->key, key.data, key.size);
+    sdb__version_tree_link(&v->root, node, slot);
     tally_locked(v, node, 1);
-    atomic_fetch_add_explicit(&v->bytes, key_bytes(node), memory_order_relaxed);
-    return k;
+    atomic_fetch_add_explicit(&v->bytes, sizeof *node + key.size, memory_order_relaxed);
+    return node;
 }
 
 static void drop_key(struct versions *v, struct version_key *key)
 {
-    atomic_fetch_sub_explicit(&v->bytes, key_bytes(key->node), memory_order_relaxed);
-    tally_locked(v, key->node, -1);
-    sdb__skip_remove(&v->keys, key->node);
-    sdb__mem_free(v->allocator, key->node);
+    atomic_fetch_sub_explicit(&v->bytes, sizeof *key + key->key_size, memory_order_relaxed);
+    tally_locked(v, key, -1);
+    sdb__version_tree_unlink(&v->root, key);
+    sdb__mem_free(v->allocator, key);
 }
 
 /*
@@ -146,7 +137,8 @@ static sdb_status make_version(struct versions *v, uint64_t commit, const struct
     sdb_status status = SDB_OK;
 
     if (!version) return SDB_NOMEM;
-    *version = (struct version){.commit = commit, .size = size, .expiry = old ? old->expiry : 0,
+    *version = (struct version){.commit = commit, .size = (uint32_t)size,
+                                .expiry = old ? old->expiry : 0,
                                 .kind = !old ? VERSION_ABSENT
                                         : old->is_extent ? VERSION_EXTENT : VERSION_INLINE};
     if (size) memcpy(version->data, old->data.data, size);
@@ -168,34 +160,95 @@ static void set_oldest_locked(struct versions *v, struct version *version)
     if (version) atomic_store_explicit(&v->oldest_commit, version->commit, memory_order_relaxed);
 }
 
-sdb_status sdb__versions_add(struct versions *v, uint32_t keyspace, struct bytes key,
-                             uint64_t commit, const struct btree_value *old)
+/* Appends a version to its key's chain and to the queue. */
+static void link_version(struct versions *v, struct version_key *key, struct version *version)
 {
+    assert(!v->newest || v->newest->commit <= version->commit);
+    version->key = key;
+    *(key->newest ? &key->newest->newer : &key->oldest) = version;
+    key->newest = version;
+    key->count++;
+    version->previous = v->newest;
+    if (v->newest)
+        v->newest->next = version;
+    else
+        set_oldest_locked(v, version);
+    v->newest = version;
+    atomic_fetch_add_explicit(&v->count, 1, memory_order_release);
+    atomic_fetch_add_explicit(&v->bytes, sizeof *version + version->size, memory_order_relaxed);
+}
+
+/* Frees a version that is no longer in its key's chain. */
+static void free_version(struct versions *v, struct version *version)
+{
+    if (version->previous)
+        version->previous->next = version->next;
+    else
+        set_oldest_locked(v, version->next);
+    *(version->next ? &version->next->previous : &v->newest) = version->previous;
+    if (version->kind == VERSION_EXTENT && !MUTANT(extent_of_a_version_released))
+        sdb__pager_extent_release(v->pager, &version->extent);
+    atomic_fetch_sub_explicit(&v->bytes, sizeof *version + version->size, memory_order_relaxed);
+    atomic_fetch_sub_explicit(&v->count, 1, memory_order_release);
+    sdb__mem_free(v->allocator, version);
+}
+
+/*
+ * Frees the versions of a key that no snapshot reads. A snapshot reads the first version whose
+ * commit is later than its own. The newest one belongs to the commit that is being applied, so
+ * snapshots that open from now on read at most the first version of that commit.
+ */
+static void sweep(sdb_db *db, struct version_key *key)
+{
+    struct version *unused = NULL, **link = &key->oldest;
+    const struct snapshot *snapshot;
+
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    snapshot = db->oldest; /* the first one that reads none of the versions before *link */
+    while ((*link)->commit < key->newest->commit) {
+        struct version *version = *link;
+
+        if (snapshot && snapshot->commit + MUTANT(sweep_frees_read_version) < version->commit) {
+            while (snapshot && snapshot->commit < version->commit) snapshot = snapshot->after;
+            link = &version->newer;
+            continue;
+        }
+        *link = version->newer;
+        version->newer = unused;
+        unused = version;
+        key->count--;
+    }
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    key->kept = key->count;
+    for (struct version *next; unused; unused = next) {
+        next = unused->newer;
+        free_version(&db->versions, unused);
+    }
+}
+
+static bool is_sweep_due(const sdb_db *db, const struct version_key *key)
+{
+    uint64_t snapshots = atomic_load_explicit(&db->snapshot_count, memory_order_relaxed);
+
+    return key->count > 2 * (uint64_t)key->kept + 2 + snapshots / SNAPSHOTS_PER_VERSION;
+}
+
+sdb_status sdb__versions_add(sdb_db *db, uint32_t keyspace, struct bytes key, uint64_t commit,
+                             const struct btree_value *old)
+{
+    struct versions *v = &db->versions;
     struct version *version = NULL;
-    struct version_key *k;
+    struct version_key *node;
     sdb_status status;
 
     lock_to_write(v);
-    k = get_key(v, keyspace, key);
-    status = k ? make_version(v, commit, old, &version) : SDB_NOMEM;
+    node = get_key(v, keyspace, key, commit);
+    status = node ? make_version(v, commit, old, &version) : SDB_NOMEM;
     if (status == SDB_OK) {
-        assert(!v->newest || v->newest->commit <= commit);
-        version->key = k;
-        if (k->newest)
-            k->newest->newer = version;
-        else
-            k->oldest = version;
-        k->newest = version;
-        if (v->newest)
-            v->newest->next = version;
-        else
-            set_oldest_locked(v, version);
-        v->newest = version;
-        atomic_fetch_add_explicit(&v->count, 1, memory_order_release);
-        atomic_fetch_add_explicit(&v->bytes, sizeof *version + version->size,
-                                  memory_order_relaxed);
-    } else if (k && !k->oldest) {
-        drop_key(v, k);
+        link_version(v, node, version);
+        if (is_sweep_due(db, node)) sweep(db, node);
+    } else if (node && !node->oldest) {
+        drop_key(v, node);
     }
     (void)pthread_rwlock_unlock(&v->lock);
     return status;
@@ -213,99 +266,94 @@ void sdb__versions_prune(struct versions *v, uint64_t limit)
         struct version_key *key = version->key;
 
         assert(key->oldest == version);
-        set_oldest_locked(v, version->next);
-        if (!v->oldest) v->newest = NULL;
         key->oldest = version->newer;
+        if (--key->count < key->kept) key->kept = key->count;
         if (!key->oldest) drop_key(v, key);
-        if (version->kind == VERSION_EXTENT && !MUTANT(extent_of_a_version_released))
-            sdb__pager_extent_release(v->pager, &version->extent);
-        atomic_fetch_sub_explicit(&v->bytes, sizeof *version + version->size,
-                                  memory_order_relaxed);
-        atomic_fetch_sub_explicit(&v->count, 1, memory_order_release);
-        sdb__mem_free(v->allocator, version);
+        free_version(v, version);
     }
     (void)pthread_rwlock_unlock(&v->lock);
 }
 
+/* ---- reading ------------------------------------------------------------------------------ */
+
 uint64_t sdb__versions_newest(struct versions *v, uint32_t keyspace, struct bytes key)
 {
-    struct skip_node *node;
+    const struct version_key *node;
     uint64_t commit = 0;
 
     if (!may_have(v, keyspace, key)) return 0;
     lock_to_read(v);
-    node = sdb__skip_find(&v->keys, keyspace, key.data, key.size);
-    if (node) commit = key_of(node)->newest->commit;
+    node = sdb__version_tree_find(v->root, keyspace, key);
+    if (node) commit = node->newest->commit;
     (void)pthread_rwlock_unlock(&v->lock);
     return commit;
 }
 
-bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes lower,
-                           const struct bytes *upper, uint64_t since)
-{
-    struct skip_node *node;
-    bool touched = false;
-
-    if (atomic_load_explicit(&v->count, memory_order_acquire) == 0) return false;
-    lock_to_read(v);
-    for (node = sdb__skip_seek(&v->keys, keyspace, lower.data, lower.size);
-         node && node->group == keyspace && !touched; node = skip_next(node)) {
-        if (upper && compare_bytes(node->key, node->key_size, upper->data, upper->size) >= 0)
-            break;
-        touched = key_of(node)->newest->commit > since;
-    }
-    (void)pthread_rwlock_unlock(&v->lock);
-    return touched;
-}
-
 /* The version of a key that a snapshot reads, or NULL. */
-static const struct version *pick(struct skip_node *node, uint64_t snapshot)
+static const struct version *pick(const struct version_key *node, uint64_t snapshot)
 {
-    const struct version *version = key_of(node)->oldest;
+    const struct version *version = node->oldest;
 
-    while (version && version->commit <= snapshot) version = version->newer;
+    if (node->newest->commit <= snapshot) return NULL;
+    while (version->commit <= snapshot) version = version->newer;
     return version;
 }
 
 sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct bytes key,
                               uint64_t snapshot, version_fn fn, void *context)
 {
-    struct skip_node *node;
+    const struct version_key *node;
     sdb_status status;
 
     if (!may_have(v, keyspace, key)) return fn(context, key, NULL);
     lock_to_read(v);
-    node = sdb__skip_find(&v->keys, keyspace, key.data, key.size);
+    node = sdb__version_tree_find(v->root, keyspace, key);
     status = fn(context, key, node ? pick(node, snapshot) : NULL);
     (void)pthread_rwlock_unlock(&v->lock);
     return status;
 }
 
-static bool begins_with(const struct skip_node *node, struct bytes prefix)
+/* Whether a walk has not ended before this key. */
+static bool is_inside(const struct version_key *node, const struct version_walk *walk)
 {
-    return node->key_size >= prefix.size &&
-           (prefix.size == 0 || memcmp(node->key, prefix.data, prefix.size) == 0);
+    const struct bytes key = version_key_bytes(node), prefix = walk->prefix;
+
+    if (node->keyspace != walk->keyspace || key.size < prefix.size ||
+        (prefix.size && memcmp(key.data, prefix.data, prefix.size) != 0))
+        return false;
+    return !walk->end || (compare_keys(key, *walk->end) < 0) != walk->backward;
 }
 
-sdb_status sdb__versions_walk(struct versions *v, uint32_t keyspace, struct bytes prefix,
-                              struct bytes lower, const struct bytes *upper, uint64_t snapshot,
-                              version_fn fn, void *context)
+sdb_status sdb__versions_walk(struct versions *v, struct version_walk *walk, version_fn fn,
+                              void *context)
 {
+    const struct version_key *node;
     sdb_status status = SDB_OK;
-    struct skip_node *node;
 
-    if (atomic_load_explicit(&v->count, memory_order_acquire) == 0) return SDB_OK;
     lock_to_read(v);
-    for (node = sdb__skip_seek(&v->keys, keyspace, lower.data, lower.size);
-         status == SDB_OK && node && node->group == keyspace && begins_with(node, prefix);
-         node = skip_next(node)) {
-        const struct version *version = pick(node, snapshot);
-
-        if (upper && compare_bytes(node->key, node->key_size, upper->data, upper->size) >= 0)
-            break;
-        if (version)
-            status = fn(context, (struct bytes){node->key, node->key_size}, version);
+    node = sdb__version_tree_first(v->root, walk);
+    while (status == SDB_OK && node && is_inside(node, walk)) {
+        status = fn(context, version_key_bytes(node), pick(node, walk->snapshot));
+        if (status == SDB_OK) node = sdb__version_tree_next(node, walk);
     }
     (void)pthread_rwlock_unlock(&v->lock);
     return status;
+}
+
+static sdb_status stop_walk(void *context, struct bytes key, const struct version *version)
+{
+    (void)context;
+    (void)key;
+    (void)version;
+    return SDB_END;
+}
+
+bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes lower,
+                           const struct bytes *upper, uint64_t since)
+{
+    struct version_walk walk = {.keyspace = keyspace, .snapshot = since, .start = lower,
+                                .side = START_BEFORE_KEY, .end = upper};
+
+    return atomic_load_explicit(&v->count, memory_order_acquire) &&
+           sdb__versions_walk(v, &walk, stop_walk, NULL) == SDB_END;
 }

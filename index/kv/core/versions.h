@@ -13,23 +13,23 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/base/skiplist.h"
 #include "engine/pager/pager.h"
 #include "index/btree/btree.h"
+#include "index/kv/core/versions_tree.h"
 
 enum version_kind { VERSION_ABSENT, VERSION_INLINE, VERSION_EXTENT };
 
-struct version_key;
+struct sdb_db;
 
 /* What a key had before commit `commit` changed it. */
 struct version {
     struct version *newer;      /* of the same key */
-    struct version *next;       /* in commit order, over all keys */
+    struct version *previous, *next; /* in commit order, over all keys */
     struct version_key *key;
     uint64_t commit;
     enum version_kind kind;
+    uint32_t size;              /* VERSION_INLINE: of data */
     struct extent extent;       /* VERSION_EXTENT: detached, ours to release */
-    size_t size;                /* VERSION_INLINE: of data */
     uint64_t expiry;            /* 0: none */
     uint8_t data[];
 };
@@ -40,11 +40,12 @@ struct versions {
     const sdb_allocator *allocator;
     struct pager *pager;
     pthread_rwlock_t lock;
-    struct skiplist keys; /* group: keyspace */
+    struct version_key *root;
+    uint64_t random;
     struct version *oldest, *newest;
     _Atomic uint64_t count, bytes;
     _Atomic uint64_t oldest_commit; /* that has left one, while there are some */
-    _Atomic uint32_t tallies[VERSION_TALLIES]; /* keys in the list, by their hashes */
+    _Atomic uint32_t tallies[VERSION_TALLIES]; /* keys in the tree, by their hashes */
 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager);
@@ -52,9 +53,9 @@ void sdb__versions_done(struct versions *v);
 
 /*
  * Remembers what a key had (NULL: nothing) before `commit`. An extent is detached from its id and
- * kept.
+ * kept. May free versions of the key that no open snapshot reads, and takes snapshot_lock for that.
  */
-SDB_MUST_USE sdb_status sdb__versions_add(struct versions *v, uint32_t keyspace, struct bytes key,
+SDB_MUST_USE sdb_status sdb__versions_add(struct sdb_db *db, uint32_t keyspace, struct bytes key,
                                           uint64_t commit, const struct btree_value *old);
 
 /* Drops the versions of commits <= limit: no snapshot is older. */
@@ -76,11 +77,10 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
                               uint64_t snapshot, version_fn fn, void *context);
 
 /*
- * Calls fn for each key of the keyspace in [lower, upper) (upper NULL: no end) that begins with
- * `prefix` and for which the snapshot needs a version, in order.
+ * Calls fn for each key of a walk, with the version that the snapshot reads, until it returns
+ * something other than SDB_OK, which is then the result. Always takes the store's lock.
  */
-sdb_status sdb__versions_walk(struct versions *v, uint32_t keyspace, struct bytes prefix,
-                              struct bytes lower, const struct bytes *upper, uint64_t snapshot,
-                              version_fn fn, void *context);
+sdb_status sdb__versions_walk(struct versions *v, struct version_walk *walk, version_fn fn,
+                              void *context);
 
 #endif

@@ -399,6 +399,7 @@ sdb_status sdb__apply_load(sdb_keyspace *keyspace, struct bytes value, uint64_t 
         status = sdb__lsm_view_with(lsm, lsm->newest->top, &run, commit, &view);
     if (status == SDB_OK) {
         view->is_loaded = true;
+        sdb__lsm_forget_gaps(lsm, commit);
         sdb__lsm_view_enter(lsm, view);
         lsm->loaded_at = commit;
     }

@@ -154,6 +154,11 @@ struct lsm {
     _Atomic uint64_t blind;   /* gets that had to look into what has no filter, until: */
     _Atomic bool wants_filter; /* the top is to be frozen though it is not full */
     _Atomic unsigned awaited; /* by so many, who want what is due to be done: it counts as idle */
+    /* ranges of tombstones that scans jump over (read/scan_gaps.c) */
+    pthread_mutex_t gap_lock;
+    struct gaps *gaps;        /* the newest state has no entry in them */
+    uint64_t gaps_from;       /* older snapshots must not use them */
+    _Atomic bool has_gaps;    /* false: a commit need not take gap_lock */
     /* under commit_lock */
     uint32_t next_number;     /* of tables and runs */
     uint64_t loaded_at;       /* the commit of the last load (load.c); 0: there was none */
@@ -309,13 +314,17 @@ const char *sdb__lsm_read(uint32_t keyspace, uint32_t number, struct bytes value
 
 /* ---- lsm_scan.c: reading in order ---- */
 struct scan;
-/* What sdb__scan_… are for a whole keyspace of this kind. */
+/* What sdb__scan_… are for a whole keyspace of this kind. They may return SCAN_PAUSED. */
 SDB_MUST_USE sdb_status sdb__lsm_scan_seek(struct scan *scan, struct bytes key, bool behind);
 SDB_MUST_USE sdb_status sdb__lsm_scan_seek_before(struct scan *scan, const struct bytes *key);
 /* The next entry in the direction of the last seek. */
 SDB_MUST_USE sdb_status sdb__lsm_scan_next(struct scan *scan);
 /* The scan of the tree that the entry is from. */
 struct scan *sdb__lsm_scan_at(const struct scan *scan);
+/* The latest expiry of a value that its trees have found expired, or 0. */
+uint64_t sdb__lsm_scan_expiry(const struct scan *scan);
+/* The sum of scan.steps of its trees. */
+uint64_t sdb__lsm_scan_steps(const struct scan *scan);
 /* Lets go of the view: only a seek may follow. */
 void sdb__lsm_scan_rest(struct scan *scan);
 void sdb__lsm_scan_done(struct scan *scan);
@@ -341,6 +350,10 @@ SDB_MUST_USE sdb_status sdb__lsm_freeze(struct lsm *lsm, uint64_t newest,
                                         struct live_filter *live);
 /* Notes that a key will be put into the top, with so many bytes in all. Under commit_lock. */
 void sdb__lsm_note_put(struct lsm *lsm, struct bytes key, size_t bytes);
+/* Removes a key from the gaps, after it was put and before its commit is visible. */
+void sdb__lsm_fill_gap(struct lsm *lsm, struct bytes key);
+/* Forgets all gaps, for a commit that changes keys without leaving versions. */
+void sdb__lsm_forget_gaps(struct lsm *lsm, uint64_t commit);
 /* A filter for a top that will be filled. NULL: there is no memory. */
 struct live_filter *sdb__lsm_live(const struct lsm *lsm);
 /* Waits for what commits owe because merging does not keep up. Nothing may be locked. */

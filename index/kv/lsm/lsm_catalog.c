@@ -151,6 +151,7 @@ sdb_status sdb__lsm_new(sdb_keyspace *keyspace, enum lsm_strategy strategy, sdb_
         return SDB_NOMEM;
     }
     (void)pthread_mutex_init(&lsm->lock, NULL);
+    (void)pthread_mutex_init(&lsm->gap_lock, NULL);
     sdb__lsm_view_enter(lsm, view);
     keyspace->lsm = lsm;
     return SDB_OK;
@@ -173,6 +174,8 @@ void sdb__lsm_free(sdb_keyspace *keyspace)
     }
     lsm->common_count = 0;
     sdb__lsm_common_done(lsm);
+    sdb__gaps_clear(&lsm->gaps);
+    (void)pthread_mutex_destroy(&lsm->gap_lock);
     (void)pthread_mutex_destroy(&lsm->lock);
     sdb__mem_free(db->allocator, lsm);
     keyspace->lsm = NULL;

@@ -243,7 +243,7 @@ static sdb_status fill_part(struct lsm_merge *m, struct lsm_part *part, unsigned
     }
     sdb__lsm_build_lower(&part->build, part->begin);
     sdb__lsm_sources_seek(&part->scan, part->begin, false);
-    for (uint64_t n = 0; (status = sdb__lsm_sources_next(&part->scan, true, &word)) == SDB_OK;) {
+    for (uint64_t n = 0; (status = sdb__lsm_sources_next(&part->scan, &word)) == SDB_OK;) {
         if (part->has_end &&
             compare_keys(view(&part->scan.sources[part->scan.at].scan.key), part->end) >= 0)
             break;

@@ -248,7 +248,7 @@ static enum scan_word judge(struct lsm_scan *s)
     enum scan_word word = SCAN_OLDER;
 
     for (uint32_t i = s->at; i < s->count; i++) {
-        const struct lsm_source *source = &s->sources[i];
+        struct lsm_source *source = &s->sources[i];
 
         if (i != s->at && order(s, i, s->at) != 0) continue;
         if (source->is_large) { /* what trees say of a large value is that they have none */
@@ -265,12 +265,19 @@ static enum scan_word judge(struct lsm_scan *s)
     return word;
 }
 
-sdb_status sdb__lsm_sources_next(struct lsm_scan *s, bool deleted_too, enum scan_word *out_word)
+/* Moves to the next key that any source has. */
+static inline sdb_status next_key(struct lsm_scan *s, enum scan_word *out_word)
+{
+    TRY(s->at == LOSERS_NOBODY ? find_nearest(s) : pass(s));
+    *out_word = judge(s);
+    return SDB_OK;
+}
+
+sdb_status sdb__lsm_sources_next(struct lsm_scan *s, enum scan_word *out_word)
 {
     do {
-        TRY(s->at == LOSERS_NOBODY ? find_nearest(s) : pass(s));
-        *out_word = judge(s);
-    } while (*out_word != SCAN_VALUE && !(*out_word == SCAN_DELETED && deleted_too));
+        TRY(next_key(s, out_word));
+    } while (*out_word == SCAN_OLDER);
     return SDB_OK;
 }
 
@@ -360,6 +367,7 @@ static sdb_status enter(struct scan *scan)
     for (size_t i = 0; i < view->count; i++) s->sources[i + 1].run = &view->runs[i];
     if (has_large) {
         sdb__scan_reset(&s->sources[s->count - 1].scan, lsm->large, scan->snapshot);
+        s->sources[s->count - 1].scan.gaps = scan->gaps;
         s->sources[s->count - 1].is_large = true;
     }
     for (size_t i = 0; i < s->count; i++)
@@ -393,7 +401,11 @@ sdb_status sdb__lsm_scan_next(struct scan *scan)
     enum scan_word word;
 
     scan->leader = NULL;
-    TRY(sdb__lsm_sources_next(s, false, &word));
+    for (unsigned dead = 1;; dead++) {
+        TRY(next_key(s, &word));
+        if (word == SCAN_VALUE) break;
+        if (dead == DEAD_BATCH) return sdb__scan_pause(scan, key_of(&s->sources[s->at]));
+    }
     TRY(sdb__scan_stand_with(scan, &s->sources[s->from].scan));
     if (may_lead && is_leading(s)) scan->leader = &s->sources[s->at].scan;
     return SDB_OK;
@@ -418,6 +430,23 @@ sdb_status sdb__lsm_scan_seek_before(struct scan *scan, const struct bytes *key)
 struct scan *sdb__lsm_scan_at(const struct scan *scan)
 {
     return &scan->lsm->sources[scan->lsm->from].scan;
+}
+
+uint64_t sdb__lsm_scan_expiry(const struct scan *scan)
+{
+    uint64_t expiry = 0;
+
+    for (size_t i = 0; i < scan->lsm->count; i++)
+        if (scan->lsm->sources[i].scan.expiry > expiry) expiry = scan->lsm->sources[i].scan.expiry;
+    return expiry;
+}
+
+uint64_t sdb__lsm_scan_steps(const struct scan *scan)
+{
+    uint64_t steps = 0;
+
+    for (size_t i = 0; i < scan->lsm->count; i++) steps += scan->lsm->sources[i].scan.steps;
+    return steps;
 }
 
 void sdb__lsm_scan_rest(struct scan *scan)

@@ -41,9 +41,8 @@ struct lsm_scan {
 SDB_MUST_USE sdb_status sdb__lsm_sources_make(struct lsm_scan *s, sdb_keyspace *keyspace,
                                               const struct snapshot *snapshot, size_t count);
 void sdb__lsm_sources_seek(struct lsm_scan *s, struct bytes key, bool behind);
-/* To the next entry; `deleted_too`: also to keys that the newest tree says are deleted. */
-SDB_MUST_USE sdb_status sdb__lsm_sources_next(struct lsm_scan *s, bool deleted_too,
-                                              enum scan_word *out_word);
+/* Moves to the next entry or tombstone. */
+SDB_MUST_USE sdb_status sdb__lsm_sources_next(struct lsm_scan *s, enum scan_word *out_word);
 void sdb__lsm_sources_done(struct lsm_scan *s, const sdb_allocator *allocator);
 
 #endif

@@ -96,6 +96,24 @@ sdb_status sdb__lsm_freeze(struct lsm *lsm, uint64_t newest, struct live_filter 
     return SDB_OK;
 }
 
+/* ---- gaps --------------------------------------------------------------------------------- */
+
+void sdb__lsm_fill_gap(struct lsm *lsm, struct bytes key)
+{
+    (void)pthread_mutex_lock(&lsm->gap_lock);
+    sdb__gaps_remove_key(&lsm->gaps, lsm->keyspace->tree.id, key);
+    if (!lsm->gaps) atomic_store(&lsm->has_gaps, false);
+    (void)pthread_mutex_unlock(&lsm->gap_lock);
+}
+
+void sdb__lsm_forget_gaps(struct lsm *lsm, uint64_t commit)
+{
+    (void)pthread_mutex_lock(&lsm->gap_lock);
+    sdb__gaps_clear(&lsm->gaps);
+    lsm->gaps_from = commit;
+    (void)pthread_mutex_unlock(&lsm->gap_lock);
+}
+
 /* ---- pace --------------------------------------------------------------------------------- */
 
 /*

@@ -4,43 +4,24 @@
  *
  * Idea: two sorted sources are merged: the committed entries that the snapshot sees (scan.c) and
  * the transaction's own newest operations; where both have a key, its own counts. The write set is
- * asked anew at each step, so what the transaction does between two steps is seen.
+ * searched again after each change, so what the transaction does between two steps is seen. A move
+ * that passes many keys which the transaction has deleted records them as a gap (gaps.h), and
+ * later moves jump over it.
  * Invariants: I1 the scan's entry, if it has one, lies on the far side of the cursor's position, or
  * is it. I2 a move that fails leaves the cursor where it was: `key` is its place, and the scan is
  * set up anew from there (direction 0). I3 all keys between two places that a move joined are in
  *   the transaction's read set, if it keeps one.
  * Costs: without own changes, those of the scan. A closed cursor's memory serves the transaction's
- * next. Not here: reading ahead (scan.c).
+ * next. Not here: reading ahead (scan.c); moves over many entries at once (cursor_batch.c).
  */
-#include <string.h>
+#include "index/kv/read/cursor.h"
 
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "index/kv/core/above.h"
 #include "index/kv/core/merge.h"
-#include "index/kv/core/range.h"
-#include "index/kv/read/scan.h"
-#include "index/kv/read/read.h"
+#include "index/kv/lsm/lsm.h"
 
-enum { SPARE_VALUE_MOST = 65536, TAKEN_MOST = 128 };
-
-enum where { AT_START, AT_ENTRY, BEFORE_FIRST, BEHIND_LAST };
-
-struct sdb_cursor {
-    sdb_txn *txn; /* NULL: it has ended */
-    sdb_cursor *before, *after; /* the transaction's other cursors */
-    sdb_keyspace *keyspace;
-    struct scan scan;
-    sdb_status scan_status; /* of its last move */
-    int direction;          /* in which the scan moves: 1, −1; 0: it stands nowhere */
-    bool on_scan;           /* the cursor's entry is the scan's */
-    enum where where;
-    struct buffer key;      /* the position, when it is not the scan's */
-    struct buffer previous; /* `key` before it last came to an own entry */
-    struct buffer value;    /* a large value */
-    struct buffer target;   /* what is being sought */
-    struct bounds bounds;
-};
+enum { SPARE_VALUE_MOST = 65536 };
+enum { GAP_STEPS_MIN = 8 }; /* dead entries and jumps that make a run worth recording */
 
 static const sdb_allocator *allocator_of(const sdb_cursor *c)
 {
@@ -64,11 +45,13 @@ static sdb_cursor *take_cursor(sdb_txn *txn, sdb_keyspace *keyspace)
         c->where = AT_START;
         c->direction = 0;
         c->before = NULL;
+        c->own.is_set = false;
     } else {
         c = sdb__mem_zalloc(txn->db->allocator, 1, sizeof *c);
         if (!c) return NULL;
         sdb__scan_init(&c->scan, keyspace, &txn->snapshot);
     }
+    c->scan.gaps = &txn->snapshot_gaps;
     c->txn = txn;
     c->keyspace = keyspace;
     c->after = txn->cursors;
@@ -122,6 +105,8 @@ void sdb__cursor_free(sdb_cursor *c)
     sdb__buffer_done(allocator, &c->previous);
     sdb__buffer_done(allocator, &c->value);
     sdb__buffer_done(allocator, &c->target);
+    sdb__buffer_done(allocator, &c->own.copy);
+    sdb__dead_run_done(&c->run, allocator);
     sdb__bounds_done(&c->bounds, allocator);
     sdb__mem_free(allocator, c);
 }
@@ -160,20 +145,13 @@ void sdb__cursors_orphan(sdb_txn *txn)
     txn->cursors = NULL;
 }
 
-/* True when a key lies beyond the end that the cursor moves to. */
-static inline bool is_outside(const sdb_cursor *c, struct bytes key)
-{
-    return c->direction > 0 ? c->bounds.has_upper && compare_keys(key, view(&c->bounds.upper)) >= 0
-                            : c->bounds.has_lower && compare_keys(key, view(&c->bounds.lower)) < 0;
-}
-
 /* Arrives at an entry: the scan's (`op` NULL) or an own one. */
 static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_key,
                          sdb_slice *out_value)
 {
     struct bytes key = op ? op->key : view(&c->scan.key), value;
 
-    if (is_outside(c, key)) {
+    if (cursor_is_outside(c, key)) {
         c->where = c->direction > 0 ? BEHIND_LAST : BEFORE_FIRST;
         return SDB_END;
     }
@@ -199,27 +177,31 @@ static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_k
     return SDB_OK;
 }
 
-/* True when the transaction may have changes that the cursor must merge in. */
-static bool has_own(const sdb_cursor *c)
+/* Moves the scan to its next entry. */
+static void step_scan(sdb_cursor *c)
 {
-    return writes_may_change(&c->txn->writes, c->keyspace->tree.id);
+    struct bytes value;
+
+    if (sdb__scan_step(&c->scan, c->direction < 0, &value)) return;
+    c->scan_status = c->direction > 0 ? sdb__scan_next(&c->scan) : sdb__scan_prev(&c->scan);
 }
 
-/* Moves the scan out of ranges that the transaction has deleted. */
-static void skip_deleted(sdb_cursor *c)
+/* Moves the scan out of a range that it stands in. upper NULL: the range has no end. */
+static void leave_range(sdb_cursor *c, const struct bytes *lower, const struct bytes *upper)
+{
+    if (c->direction < 0)
+        c->scan_status = sdb__scan_seek_before(&c->scan, lower);
+    else
+        c->scan_status = upper ? sdb__scan_seek(&c->scan, *upper, false) : SDB_END;
+}
+
+/* Whether the scan stands in a range that the transaction has deleted. */
+static bool is_in_deleted_range(const sdb_cursor *c, struct write_range *out_range)
 {
     const struct write_set *writes = &c->txn->writes;
-    struct write_range range;
 
-    while (c->scan_status == SDB_OK && writes_may_cover(writes, c->keyspace->tree.id) &&
-           sdb__writes_covers(writes, c->keyspace->tree.id, view(&c->scan.key), &range)) {
-        if (c->direction < 0)
-            c->scan_status = sdb__scan_seek_before(&c->scan, &range.lower);
-        else if (range.has_upper)
-            c->scan_status = sdb__scan_seek(&c->scan, range.upper, false);
-        else
-            c->scan_status = SDB_END;
-    }
+    return writes_may_cover(writes, c->keyspace->tree.id) &&
+           sdb__writes_covers(writes, c->keyspace->tree.id, view(&c->scan.key), out_range);
 }
 
 static sdb_status end_of(sdb_cursor *c)
@@ -234,12 +216,88 @@ static sdb_status merge_here(sdb_cursor *c, struct kv_op *op, bool has_base)
 {
     struct bytes base;
 
-    if (op->code != OP_MERGE || is_outside(c, op->key)) return SDB_OK;
+    if (op->code != OP_MERGE || cursor_is_outside(c, op->key)) return SDB_OK;
     if (has_base) TRY(sdb__scan_value(&c->scan, &c->value, &base));
     TRY(sdb__merge_own(c->txn, c->keyspace, op->key,
                        has_base ? &base : NULL, &c->value, NULL));
     op->value = view(&c->value);
     return SDB_OK;
+}
+
+/*
+ * Adds a dead key to the run of the present move, and jumps over the gap that contains it.
+ * SDB_END: the key is outside the cursor's range.
+ */
+static sdb_status pass_dead(sdb_cursor *c, struct bytes key)
+{
+    const bool backward = c->direction < 0;
+    const struct gap *gap;
+
+    if (cursor_is_outside(c, key)) return SDB_END;
+    c->scan.steps++;
+    TRY(sdb__dead_run_pass(&c->run, allocator_of(c), key, backward));
+    gap = sdb__gaps_find(c->txn->writes.gaps, c->keyspace->tree.id, key);
+    if (!gap) return SDB_OK;
+    TRY(sdb__dead_run_jump(&c->run, allocator_of(c), gap, backward));
+    c->own.is_set = false;
+    if (c->scan_status == SDB_OK &&
+        (compare_keys(view(&c->scan.key), backward ? gap->lower : gap->upper) < 0) != backward)
+        leave_range(c, &gap->lower, &gap->upper);
+    return SDB_OK;
+}
+
+/* Passes the scan's entry, which lies in a deleted range and has no own operation. */
+static sdb_status pass_deleted_range(sdb_cursor *c)
+{
+    struct write_range range;
+
+    TRY(pass_dead(c, view(&c->scan.key)));
+    if (c->scan_status == SDB_OK && is_in_deleted_range(c, &range))
+        leave_range(c, &range.lower, range.has_upper ? &range.upper : NULL);
+    return SDB_OK;
+}
+
+/* Finds the transaction's next entry: beyond `from`, or beyond the dead entries passed since. */
+static sdb_status seek_own(sdb_cursor *c, const struct bytes *from, bool behind, struct kv_op *op)
+{
+    const struct bytes passed = view(c->direction > 0 ? &c->run.upper : &c->run.lower);
+
+    return sdb__lookahead_seek(&c->own, &c->txn->writes, c->keyspace->tree.id,
+                               c->run.steps ? &passed : from, behind && !c->run.steps,
+                               c->direction < 0, op);
+}
+
+/* The loop of settle. SDB_END: there is no further entry in the cursor's range. */
+static sdb_status merge_sources(sdb_cursor *c, const struct bytes *from, bool behind,
+                                sdb_slice *out_key, sdb_slice *out_value)
+{
+    const struct write_set *writes = &c->txn->writes;
+
+    for (;;) {
+        bool has_scan = c->scan_status == SDB_OK, has_op = !lookahead_is_valid(&c->own, writes);
+        struct write_range range;
+        struct kv_op op;
+        int order; /* of the own key against the scan's, in the direction of the move */
+
+        if (c->scan_status < SDB_OK) return c->scan_status;
+        if (has_op) TRY(seek_own(c, from, behind, &op));
+        if (!has_scan && !c->own.has_entry) return SDB_END;
+        if (has_scan && c->own.has_entry)
+            order = c->direction * compare_keys(c->own.key, view(&c->scan.key));
+        else
+            order = has_scan ? 1 : -1;
+        if (order > 0) {
+            if (!is_in_deleted_range(c, &range)) return arrive(c, NULL, out_key, out_value);
+            TRY(pass_deleted_range(c));
+            continue;
+        }
+        if (!has_op) TRY(sdb__lookahead_op(&c->own, writes, c->keyspace->tree.id, &op));
+        if (out_value) TRY(merge_here(c, &op, order == 0 && !is_in_deleted_range(c, &range)));
+        lookahead_pass(&c->own, c->direction < 0);
+        if (order == 0) step_scan(c);
+        if (!op_is_gone(&op, txn_now_ms(c->txn))) return arrive(c, &op, out_key, out_value);
+        TRY(pass_dead(c, op.key));
+    }
 }
 
 /*
@@ -249,39 +307,17 @@ static sdb_status merge_here(sdb_cursor *c, struct kv_op *op, bool has_base)
 static sdb_status settle(sdb_cursor *c, const struct bytes *from, bool behind, sdb_slice *out_key,
                          sdb_slice *out_value)
 {
-    struct write_set *writes = &c->txn->writes;
-    uint32_t id = c->keyspace->tree.id;
-    struct bytes at = from ? *from : (struct bytes){NULL, 0};
-    struct kv_op op;
+    sdb_status status;
 
-    for (;;) {
-        bool has_scan, has_entry = false;
-        int order;
-
-        skip_deleted(c);
-        has_scan = c->scan_status == SDB_OK;
-
-        if (c->scan_status != SDB_OK && c->scan_status != SDB_END) return c->scan_status;
-        if (writes_has_entries(writes)) {
-            sdb_status status = c->direction > 0
-                                    ? sdb__writes_seek(writes, id, at, behind, &op)
-                                    : sdb__writes_seek_before(writes, id, from ? &at : NULL, &op);
-
-            if (status < SDB_OK) return status;
-            has_entry = status == SDB_OK;
-        }
-        if (!has_entry) return has_scan ? arrive(c, NULL, out_key, out_value) : end_of(c);
-        order = has_scan ? c->direction * compare_keys(op.key, view(&c->scan.key)) : -1;
-        if (order > 0) return arrive(c, NULL, out_key, out_value);
-        if (out_value) TRY(merge_here(c, &op, order == 0));
-        if (order == 0)
-            c->scan_status = c->direction > 0 ? sdb__scan_next(&c->scan)
-                                              : sdb__scan_prev(&c->scan);
-        if (!op_is_gone(&op, txn_now_ms(c->txn))) return arrive(c, &op, out_key, out_value);
-        at = op.key; /* deleted by this transaction, or expired: go on behind it */
-        from = &at;
-        behind = true;
-    }
+    if (!cursor_has_own(c))
+        return c->scan_status == SDB_OK ? arrive(c, NULL, out_key, out_value) : end_of(c);
+    c->run.steps = 0;
+    status = merge_sources(c, from, behind, out_key, out_value);
+    if (status == SDB_END) c->where = c->direction > 0 ? BEHIND_LAST : BEFORE_FIRST;
+    if (status >= SDB_OK && c->run.steps >= GAP_STEPS_MIN)
+        sdb__gaps_add(&c->txn->writes.gaps, allocator_of(c), c->keyspace->tree.id,
+                      dead_run_gap(&c->run));
+    return status;
 }
 
 /*
@@ -330,6 +366,7 @@ static sdb_status forward_from(sdb_cursor *c, struct bytes target, bool behind, 
 {
     TRY(keep_position(c));
     c->direction = 1;
+    c->own.is_set = false;
     c->scan_status = sdb__scan_seek(&c->scan, target, behind);
     return judge_move(c, note(c, &target, settle(c, &target, behind, out_key, out_value)));
 }
@@ -340,6 +377,7 @@ static sdb_status backward_from(sdb_cursor *c, const struct bytes *target, sdb_s
 {
     TRY(keep_position(c));
     c->direction = -1;
+    c->own.is_set = false;
     c->scan_status = sdb__scan_seek_before(&c->scan, target);
     return judge_move(c, note(c, target, settle(c, target, true, out_key, out_value)));
 }
@@ -374,7 +412,7 @@ static sdb_status step(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
     struct bytes value;
     bool moved = sdb__scan_step(&c->scan, c->direction < 0, &value);
 
-    if (!moved || is_outside(c, view(&c->scan.key)) || c->txn->reads.active)
+    if (!moved || cursor_is_outside(c, view(&c->scan.key)) || c->txn->reads.active)
         return step_on(c, moved, out_key, out_value);
     if (c->txn->reads.sees)
         sdb__reads_see(&c->txn->reads, c->keyspace->tree.id, view(&c->scan.key));
@@ -383,97 +421,9 @@ static sdb_status step(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
     return SDB_OK;
 }
 
-/* Does the cursor give what the scan has in its copy, and nothing else? */
-static bool is_plain(const sdb_cursor *c)
+uint64_t sdb__cursor_steps(const sdb_cursor *c)
 {
-    return c->on_scan && c->direction && !has_own(c) && !c->scan.lsm;
-}
-
-static bool goes_on_plainly(const sdb_cursor *c)
-{
-    return is_plain(c) && c->direction > 0 && c->where == AT_ENTRY;
-}
-
-/* How many of some keys, which are in order, come before the end of its range. */
-static unsigned count_inside(const sdb_cursor *c, const sdb_slice *keys, unsigned count)
-{
-    if (!count || !is_outside(c, bytes_of(keys[count - 1]))) return count;
-    for (unsigned low = 0; low < count;) {
-        unsigned middle = (low + count) / 2;
-
-        if (is_outside(c, bytes_of(keys[middle])))
-            count = middle;
-        else
-            low = middle + 1;
-    }
-    return count;
-}
-
-/* What sdb__cursor_take has told, before the scan passes it. */
-static void note_taken(const sdb_cursor *c, uint8_t (*keys)[SHORT_KEY], unsigned count)
-{
-    struct read_set *reads = &c->txn->reads;
-    uint32_t id = c->keyspace->tree.id;
-
-    for (unsigned i = 0; i < count && reads->sees && !reads->everything; i++)
-        sdb__reads_see(reads, id, (struct bytes){keys[i], SHORT_KEY});
-    if (reads->active)
-        sdb__reads_add(reads, id, view(&c->scan.key), READ_WITH,
-                       (struct bytes){keys[count - 1], SHORT_KEY});
-}
-
-unsigned sdb__cursor_take(sdb_cursor *c, sdb_slice *values, uint8_t (*keys)[8], unsigned most)
-{
-    struct bytes found[TAKEN_MOST];
-    unsigned count;
-
-    if (!goes_on_plainly(c)) return 0;
-    count = sdb__scan_look(&c->scan, found, keys, most < TAKEN_MOST ? most : TAKEN_MOST);
-    if (count && is_outside(c, (struct bytes){keys[count - 1], SHORT_KEY})) {
-        for (unsigned i = 0; i < count; i++) values[i] = (sdb_slice){keys[i], SHORT_KEY};
-        count = count_inside(c, values, count);
-    }
-    for (unsigned i = 0; i < count; i++) values[i] = slice_of(found[i]);
-    if (!count) return 0;
-    note_taken(c, keys, count);
-    sdb__scan_pass(&c->scan, count);
-    return count;
-}
-
-/* May it pass entries without noting that they were read? */
-static bool may_pass(const sdb_cursor *c)
-{
-    return goes_on_plainly(c) &&
-           (MUTANT(passed_keys_not_noted) || (!c->txn->reads.active && !c->txn->reads.sees));
-}
-
-unsigned sdb__cursor_list(sdb_cursor *c, sdb_slice *keys, sdb_slice *values, unsigned most,
-                          uint8_t *room, size_t room_size)
-{
-    unsigned count;
-
-    if (!may_pass(c)) return 0;
-    count = count_inside(c, keys, sdb__scan_list(&c->scan, keys, values, most, room, room_size));
-    if (count) sdb__scan_pass(&c->scan, count);
-    return count;
-}
-
-unsigned sdb__cursor_skip(sdb_cursor *c, unsigned most, sdb_slice *out_key)
-{
-    unsigned count = may_pass(c) ? sdb__scan_count(&c->scan, most) : 0;
-
-    if (!count) return 0;
-    sdb__scan_pass(&c->scan, count);
-    *out_key = slice_of(view(&c->scan.key));
-    return count;
-}
-
-bool sdb__cursor_holds(const sdb_cursor *c, const void *data)
-{
-    const struct scan *scan = &c->scan;
-
-    return is_plain(c) && sdb__scan_can_step(scan, c->direction < 0) &&
-           (uintptr_t)data - (uintptr_t)scan->leaf.page < sdb__pager_page_size(c->txn->db->pager);
+    return c->scan.steps + (c->keyspace->lsm && c->scan.lsm ? sdb__lsm_scan_steps(&c->scan) : 0);
 }
 
 static sdb_status check_cursor(sdb_cursor *c)
@@ -532,13 +482,13 @@ sdb_status sdb_cursor_next(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_val
     if (c->where == AT_START || c->where == BEFORE_FIRST)
         return sdb_cursor_first(c, out_key, out_value);
     if (c->where == BEHIND_LAST) return SDB_END;
-    if (c->direction > 0 && c->on_scan && !has_own(c))
+    if (c->direction > 0 && c->on_scan && !cursor_has_own(c))
         return step(c, out_key, out_value);
     was_on_scan = c->on_scan;
     TRY(keep_position(c));
     position = view(&c->key);
     if (c->direction <= 0) return forward_from(c, position, true, out_key, out_value);
-    if (was_on_scan) c->scan_status = sdb__scan_next(&c->scan);
+    if (was_on_scan) step_scan(c);
     return judge_move(c, note(c, &position, settle(c, &position, true, out_key, out_value)));
 }
 
@@ -551,30 +501,12 @@ sdb_status sdb_cursor_prev(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_val
     if (c->where == AT_START || c->where == BEHIND_LAST)
         return sdb_cursor_last(c, out_key, out_value);
     if (c->where == BEFORE_FIRST) return SDB_END;
-    if (c->direction < 0 && c->on_scan && !has_own(c))
+    if (c->direction < 0 && c->on_scan && !cursor_has_own(c))
         return step(c, out_key, out_value);
     was_on_scan = c->on_scan;
     TRY(keep_position(c));
     position = view(&c->key);
     if (c->direction >= 0) return backward_from(c, &position, out_key, out_value);
-    if (was_on_scan) c->scan_status = sdb__scan_prev(&c->scan);
+    if (was_on_scan) step_scan(c);
     return judge_move(c, note(c, &position, settle(c, &position, true, out_key, out_value)));
-}
-
-sdb_status sdb_count(sdb_txn *txn, sdb_keyspace *keyspace, const sdb_range *range,
-                     uint64_t *out_count)
-{
-    sdb_cursor *cursor;
-    uint64_t count = 0;
-    sdb_slice key;
-    sdb_status status;
-
-    if (!out_count) return FAIL(SDB_INVALID, "sdb_count: out_count is NULL");
-    TRY(sdb_cursor_open(txn, keyspace, range, &cursor));
-    while ((status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK)
-        count += 1 + sdb__cursor_skip(cursor, UINT16_MAX, &key);
-    sdb_cursor_close(cursor);
-    if (status != SDB_END) return status;
-    *out_count = count;
-    return SDB_OK;
 }

@@ -73,6 +73,9 @@ SDB_MUST_USE sdb_status sdb__key_judge(sdb_slice key);
 /* Cuts open cursors off from their transaction, which is about to end; they can still be closed. */
 void sdb__cursors_orphan(sdb_txn *txn);
 
+/* For tests: about how many dead entries and versions a cursor has visited since it was opened. */
+uint64_t sdb__cursor_steps(const struct sdb_cursor *cursor);
+
 /* Frees a cursor that is nobody's any more. NULL is allowed. */
 void sdb__cursor_free(struct sdb_cursor *cursor);
 /*

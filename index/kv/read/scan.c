@@ -12,16 +12,19 @@
  *
  * Who seeks may want one entry, or all: so a scan copies a few cells first, twice as many each time
  * that it comes to their end, and in the end whole leaves. All parts of a copy are of the same
- * instant: the leaf has not changed since the first, or it is read anew.
+ * instant: the leaf has not changed since the first, or it is read anew. Any number of deleted keys
+ * may lie between a leaf's fences, so versions are copied in growing batches too, starting at the
+ * scan's position. At the end of a batch the leaf is read again.
  *
  * A cell that leads to a layer of longer keys is entered when the scan comes to it, by seeking anew
  * from the root: the layer may be gone by then, and its keys be among the versions of the leaf
  * around it.
  * Invariants: I1 keys come strictly in order. I2 every key that the snapshot sees comes exactly
- *   once: a copy says all about the keys between its fences, and the next begins where it ends.
+ *   once: a copy says all about the keys up to its fence or its last version, and the next begins
+ *   where it ends.
  * Costs: a page copy a leaf (a few cells, at a seek), a key copy an entry; some dozens of
  * instructions for an entry with nothing special about it (sdb__scan_step). Not here: a
- * transaction's own changes (cursor.c).
+ * transaction's own changes (cursor.c); long runs of dead entries (scan_gaps.c).
  */
 #include "index/kv/read/scan.h"
 
@@ -30,10 +33,12 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/range.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
 
 enum { CELLS_FIRST = 4, CELLS_MOST = 32 };
+enum { VERSIONS_FIRST = 8, VERSIONS_MAX = 256 };
 
 void sdb__scan_init(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot)
 {
@@ -55,6 +60,8 @@ void sdb__scan_reset(struct scan *scan, sdb_keyspace *keyspace, const struct sna
     scan->from_version = NULL;
     scan->key.size = 0;
     scan->has_lower = scan->has_upper = false;
+    scan->gaps = NULL;
+    scan->expiry = scan->steps = 0;
 }
 
 void sdb__scan_table(struct scan *scan, enum scan_kind kind, const struct lsm_table *table)
@@ -97,6 +104,8 @@ void sdb__scan_done(struct scan *scan)
     sdb__buffer_done(allocator, &scan->bound);
     sdb__buffer_done(allocator, &scan->key);
     sdb__buffer_done(allocator, &scan->previous);
+    sdb__buffer_done(allocator, &scan->dead_key);
+    sdb__dead_run_done(&scan->run, allocator);
 }
 
 static const sdb_allocator *allocator_of(const struct scan *scan)
@@ -114,90 +123,108 @@ static sdb_status copy_bytes(struct scan *scan, const void *data, size_t size, s
     return SDB_OK;
 }
 
+/* Whether a value is gone for the snapshot. A gap that contains it depends on its expiry. */
+static inline bool has_expired(struct scan *scan, uint64_t expiry)
+{
+    if (!is_gone(expiry, scan->snapshot->now_ms)) return false;
+    if (expiry > scan->expiry && expiry != EXPIRY_DELETED) scan->expiry = expiry;
+    return true;
+}
+
+/* Copies a version. SDB_END: the batch is full. */
 static sdb_status add_version(void *context, struct bytes key, const struct version *version)
 {
     struct scan *scan = context;
     struct scan_version *v;
 
-    /* the top was frozen before: it has what it had */
-    if (scan->kind == SCAN_TOP && version->commit > atomic_load(scan->frozen_at)) return SDB_OK;
     TRY(sdb__mem_reserve(allocator_of(scan), &scan->versions, &scan->version_capacity,
                          scan->version_count + 1, sizeof *scan->versions));
     v = &scan->versions[scan->version_count];
-    *v = (struct scan_version){.kind = version->kind, .extent = version->extent,
-                               .commit = version->commit,
-                               .is_gone = is_gone(version->expiry, scan->snapshot->now_ms)};
+    if (scan->version_count == scan->version_limit) {
+        *v = (struct scan_version){0};
+        scan->version_count++;
+        scan->has_more_versions = true;
+        return SDB_END;
+    }
+    if (scan->kind == SCAN_TOP && version->commit > atomic_load(scan->frozen_at)) {
+        *v = (struct scan_version){.kind = VERSION_ABSENT, .commit = UINT64_MAX, .is_later = true};
+    } else {
+        *v = (struct scan_version){.kind = version->kind, .extent = version->extent,
+                                   .commit = version->commit,
+                                   .is_gone = has_expired(scan, version->expiry)};
+        TRY(copy_bytes(scan, version->data, version->size, &v->value));
+    }
     TRY(copy_bytes(scan, key.data, key.size, &v->key));
-    TRY(copy_bytes(scan, version->data, version->size, &v->value));
     scan->version_count++;
     return SDB_OK;
 }
 
-/* Under the latch of the leaf being copied: the versions of the keys between its fences. */
+static void reverse_versions(struct scan *scan)
+{
+    for (size_t low = 0, high = scan->version_count; low + 1 < high; low++, high--) {
+        struct scan_version swap = scan->versions[low];
+
+        scan->versions[low] = scan->versions[high - 1];
+        scan->versions[high - 1] = swap;
+    }
+}
+
+/* Copies a batch of versions from the scan's position to the fence that it moves to. */
+static sdb_status copy_versions(struct scan *scan, const struct btree_leaf *leaf)
+{
+    /* of a layer's keys: the key that is just `outer` is not in it */
+    static const uint8_t least[1] = {0};
+    struct version_walk walk = scan->walk;
+    struct bytes fence = walk.backward ? node_lower(leaf->node) : node_upper(leaf->node);
+    sdb_status status;
+
+    if (walk.backward && leaf->outer_size && !fence.size) fence = (struct bytes){least, 1};
+    sdb__arena_reset(&scan->memory);
+    scan->bound.size = 0;
+    TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, leaf->outer, leaf->outer_size));
+    TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, fence.data, fence.size));
+    fence = view(&scan->bound);
+    walk.keyspace = scan->keyspace->tree.id;
+    walk.snapshot = scan->snapshot->commit;
+    walk.prefix = (struct bytes){leaf->outer, leaf->outer_size};
+    walk.end = walk.backward || !node_is_last(leaf->node) ? &fence : NULL;
+    status = sdb__versions_walk(&scan->keyspace->db->versions, &walk, add_version, scan);
+    scan->steps += walk.steps;
+    if (walk.backward) reverse_versions(scan);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Called at an instant at which the leaf is as it was copied. */
 static sdb_status gather(void *context, const struct btree_leaf *leaf)
 {
     struct scan *scan = context;
-    struct versions *versions = &scan->keyspace->db->versions;
-    struct bytes outer = {leaf->outer, leaf->outer_size}, lower = node_lower(leaf->node), upper;
-    /* of a layer's keys: the key that is just `outer` is not in it */
-    static const uint8_t least[1] = {0};
 
     scan->version_count = 0;
-    if (atomic_load_explicit(&versions->count, memory_order_acquire) == 0 ||
+    scan->has_more_versions = false;
+    if (atomic_load_explicit(&scan->keyspace->db->versions.count, memory_order_acquire) == 0 ||
         scan->kind == SCAN_TABLE)
         return SDB_OK;
-    sdb__arena_reset(&scan->memory);
-    if (outer.size && !lower.size) lower = (struct bytes){least, sizeof least};
-    scan->bound.size = 0;
-    TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, outer.data, outer.size));
-    TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, lower.data, lower.size));
-    upper = node_upper(leaf->node);
-    TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, outer.data, outer.size));
-    TRY(sdb__buffer_append(allocator_of(scan), &scan->bound, upper.data, upper.size));
-    lower = (struct bytes){scan->bound.data, outer.size + lower.size};
-    upper = (struct bytes){lower.size ? lower.data + lower.size : lower.data,
-                           outer.size + upper.size};
-    return sdb__versions_walk(versions, scan->keyspace->tree.id, outer, lower,
-                              node_is_last(leaf->node) ? NULL : &upper, scan->snapshot->commit,
-                              add_version, scan);
-}
-
-/* The first version whose key is >= key. */
-static size_t find_version(const struct scan *scan, struct bytes key, bool *out_found)
-{
-    size_t low = 0, high = scan->version_count;
-
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-        struct bytes at = scan->versions[middle].key;
-
-        if (compare_bytes(at.data, at.size, key.data, key.size) < 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    *out_found = low < scan->version_count && scan->versions[low].key.size == key.size &&
-                 (key.size == 0 ||
-                  memcmp(scan->versions[low].key.data, key.data, key.size) == 0);
-    return low;
+    return copy_versions(scan, leaf);
 }
 
 /*
- * Copies the leaf at `place`, at most `most` cells of it (0: all), and stands between what is < and
- * what is >= place.key (`behind`: > it).
+ * Copies the leaf at `place`, at most `most` cells of it (0: all), and stands at one side of
+ * place.key. For START_AFTER_PREFIX, the prefix is that key without its last byte: it names a layer
+ * that the scan has left, or enters from its end.
  */
-static sdb_status load(struct scan *scan, struct btree_place place, bool before, bool behind,
-                       unsigned most)
+static sdb_status load(struct scan *scan, struct btree_place place, bool before,
+                       enum version_side side, unsigned most)
 {
-    bool found;
-
+    scan->walk.start = place.key;
+    if (side == START_AFTER_PREFIX && place.key.size) scan->walk.start.size--;
+    scan->walk.side = side;
+    scan->walk.backward = before;
     if (!MUTANT(scan_led_by_an_old_place)) scan->at = UINT_MAX; /* it has passed nothing here */
     TRY(sdb__btree_leaf_read(scan->tree, place, before, most, gather, scan,
                              &scan->leaf));
     scan->slot = scan->leaf.slot;
-    if (scan->leaf.found && behind) scan->slot++;
-    scan->version = find_version(scan, place.key, &found);
-    if (found && behind) scan->version++;
+    if (scan->leaf.found && side == START_AFTER_KEY) scan->slot++;
+    scan->version = before ? scan->version_count : 0;
     return SDB_OK;
 }
 
@@ -213,9 +240,23 @@ static unsigned next_cells(struct scan *scan)
 /* The same for the leaf that follows in the direction of the scan. */
 static sdb_status load_next(struct scan *scan, struct btree_place place, bool before)
 {
+    bool after_layer = !before && place.layers < scan->leaf.layers;
+
     if (scan->leaf.layers == 0)
         btree_ahead_step(scan->tree, place, before, &scan->ahead);
-    return load(scan, place, before, false, next_cells(scan));
+    return load(scan, place, before, after_layer ? START_AFTER_PREFIX : START_BEFORE_KEY,
+                next_cells(scan));
+}
+
+/* Reads the leaf again with the next batch of versions. The last one has just been passed. */
+static sdb_status load_versions(struct scan *scan, bool before)
+{
+    const struct scan_version *last = &scan->versions[before ? scan->version : scan->version - 1];
+
+    TRY(sdb__buffer_set(allocator_of(scan), &scan->room, last->key));
+    if (scan->version_limit < VERSIONS_MAX) scan->version_limit *= 2;
+    return load(scan, (struct btree_place){view(&scan->room), BTREE_NATURAL, false}, before,
+                before ? START_BEFORE_KEY : START_AFTER_KEY, next_cells(scan));
 }
 
 /* Makes `key` the entry's key: that of a slot. Leaves room for the next one's (scan_step.c). */
@@ -243,14 +284,14 @@ static bool is_layer(const struct scan *scan, unsigned slot)
  * True when a slot's value has expired for the snapshot. One that knows of no expiries costs a
  * branch.
  */
-static bool slot_is_gone(const struct scan *scan, unsigned slot)
+static bool slot_is_gone(struct scan *scan, unsigned slot)
 {
     struct bytes payload;
     enum node_kind kind;
 
     if (scan->snapshot->now_ms == 0 || scan->kind != SCAN_WHOLE) return false;
     payload = node_payload(scan->leaf.node, slot, &kind);
-    return is_gone(node_take_expiry(&kind, &payload), scan->snapshot->now_ms);
+    return has_expired(scan, node_take_expiry(&kind, &payload));
 }
 
 static sdb_status stand_at_slot(struct scan *scan, unsigned slot)
@@ -333,7 +374,7 @@ static sdb_status load_more(struct scan *scan, bool before)
                          scan->version - 1, 1, &place));
     if (sdb__btree_leaf_more(scan->tree, before, next_cells(scan), &scan->leaf))
         return SDB_OK;
-    return load(scan, place, before, !before, 0);
+    return load(scan, place, before, before ? START_BEFORE_KEY : START_AFTER_KEY, 0);
 }
 
 static bool begins_with(struct bytes key, struct bytes prefix)
@@ -342,40 +383,41 @@ static bool begins_with(struct bytes key, struct bytes prefix)
            (prefix.size == 0 || memcmp(key.data, prefix.data, prefix.size) == 0);
 }
 
-/*
- * Goes past the versions of all keys that a layer holds, or held: those that begin with place.key
- * but its last byte.
- */
-static void skip_layer(struct scan *scan, struct btree_place place)
+sdb_status sdb__scan_pause(struct scan *scan, struct bytes key)
 {
-    struct bytes beginning = {place.key.data, place.key.size - 1};
-
-    while (scan->version < scan->version_count &&
-           begins_with(scan->versions[scan->version].key, beginning))
-        scan->version++;
+    scan->steps += DEAD_BATCH;
+    TRY(sdb__buffer_set(allocator_of(scan), &scan->dead_key, key));
+    return SCAN_PAUSED;
 }
 
-sdb_status sdb__scan_next(struct scan *scan)
+static sdb_status pause_at_slot(struct scan *scan, unsigned slot)
 {
-    if (is_stacked(scan)) return sdb__lsm_scan_next(scan);
-    for (;;) {
+    TRY(set_slot_key(scan, slot, &scan->room));
+    return sdb__scan_pause(scan, view(&scan->room));
+}
+
+/* Moves to the next entry of one tree, or pauses. */
+static sdb_status move_forward(struct scan *scan)
+{
+    for (unsigned dead = 0;;) {
         bool has_slot = scan->slot < node_count(scan->leaf.node);
         bool has_version = scan->version < scan->version_count;
         const struct scan_version *v = has_version ? &scan->versions[scan->version] : NULL;
         struct btree_place place;
         int order = has_slot ? -1 : 1; /* slot's key against version's */
 
+        if (scan->has_more_versions && scan->version + 1 == scan->version_count) {
+            TRY(load_versions(scan, false));
+            continue;
+        }
         if (has_slot && scan->slot >= scan->leaf.to) {
             TRY(load_more(scan, false));
             continue;
         }
         if (!has_slot && !has_version) {
-            unsigned layers = scan->leaf.layers;
-
             TRY(ready_room(scan));
             if (!sdb__btree_leaf_after(&scan->leaf, scan->room.data, &place)) return SDB_END;
             TRY(load_next(scan, place, false));
-            if (place.layers < layers) skip_layer(scan, place); /* the layer told of them */
             continue;
         }
         if (has_slot && has_version) {
@@ -384,16 +426,18 @@ sdb_status sdb__scan_next(struct scan *scan)
         }
         if (has_slot && order <= 0 && is_layer(scan, scan->slot)) {
             TRY(slot_place(scan, scan->slot, &place));
-            TRY(load(scan, place, false, false, 0));
+            TRY(load(scan, place, false, START_BEFORE_KEY, 0));
             continue;
         }
-        if (order < 0) {
+        if (order >= 0) scan->version++;
+        if (order < 0 || (order == 0 && v->is_later)) {
             if (!slot_is_gone(scan, scan->slot++)) return stand_at_slot(scan, scan->slot - 1);
+            if (++dead == DEAD_BATCH) return pause_at_slot(scan, scan->slot - 1);
             continue;
         }
         if (order == 0) scan->slot++;
-        scan->version++;
         if (is_there(scan, v)) return stand_at_version(scan, v);
+        if (++dead == DEAD_BATCH) return sdb__scan_pause(scan, v->key);
     }
 }
 
@@ -407,25 +451,24 @@ static sdb_status enter_layer_end(struct scan *scan, struct btree_place place)
 
     place.layers = layers + 1;
     place.end = true;
-    TRY(load(scan, place, true, false, 0));
-    if (scan->leaf.layers > layers) {
-        scan->slot = node_count(scan->leaf.node);
-        scan->version = scan->version_count;
-        return SDB_OK;
-    }
-    skip_layer(scan, place);
+    TRY(load(scan, place, true, START_AFTER_PREFIX, 0));
+    if (scan->leaf.layers > layers) scan->slot = node_count(scan->leaf.node);
     return SDB_OK;
 }
 
-sdb_status sdb__scan_prev(struct scan *scan)
+/* Moves to the previous entry of one tree, or pauses. */
+static sdb_status move_backward(struct scan *scan)
 {
-    if (is_stacked(scan)) return sdb__lsm_scan_next(scan);
-    for (;;) {
+    for (unsigned dead = 0;;) {
         bool has_slot = scan->slot > 0, has_version = scan->version > 0;
         const struct scan_version *v = has_version ? &scan->versions[scan->version - 1] : NULL;
         struct btree_place place;
         int order = has_slot ? 1 : -1; /* slot's key against version's */
 
+        if (scan->has_more_versions && scan->version == 1) {
+            TRY(load_versions(scan, true));
+            continue;
+        }
         if (has_slot && scan->slot <= scan->leaf.from) {
             TRY(load_more(scan, true));
             continue;
@@ -446,42 +489,81 @@ sdb_status sdb__scan_prev(struct scan *scan)
             TRY(enter_layer_end(scan, place));
             continue;
         }
-        if (order > 0) {
+        if (order <= 0) scan->version--;
+        if (order > 0 || (order == 0 && v->is_later)) {
             if (!slot_is_gone(scan, --scan->slot)) return stand_at_slot(scan, scan->slot);
+            if (++dead == DEAD_BATCH) return pause_at_slot(scan, scan->slot);
             continue;
         }
         if (order == 0) scan->slot--;
-        scan->version--;
         if (is_there(scan, v)) return stand_at_version(scan, v);
+        if (++dead == DEAD_BATCH) return sdb__scan_pause(scan, v->key);
     }
 }
 
-sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind)
+static sdb_status seek_forward(struct scan *scan, struct bytes key, bool behind)
 {
     if (is_stacked(scan)) return sdb__lsm_scan_seek(scan, key, behind);
     sdb__btree_ahead_begin(scan->tree, scan->has_upper ? &scan->upper : NULL,
                            &scan->ahead);
     scan->cells = CELLS_FIRST;
-    TRY(load(scan, (struct btree_place){key, BTREE_NATURAL, false}, false, behind,
-             next_cells(scan)));
-    return sdb__scan_next(scan);
+    scan->version_limit = VERSIONS_FIRST;
+    TRY(load(scan, (struct btree_place){key, BTREE_NATURAL, false}, false,
+             behind ? START_AFTER_KEY : START_BEFORE_KEY, next_cells(scan)));
+    return move_forward(scan);
 }
 
-sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key)
+static sdb_status seek_backward(struct scan *scan, const struct bytes *key)
 {
     if (is_stacked(scan)) return sdb__lsm_scan_seek_before(scan, key);
     sdb__btree_ahead_begin(scan->tree, scan->has_lower ? &scan->lower : NULL,
                            &scan->ahead);
     scan->cells = CELLS_FIRST;
+    scan->version_limit = VERSIONS_FIRST;
     if (key) {
-        TRY(load(scan, (struct btree_place){*key, BTREE_NATURAL, false}, true, false,
+        TRY(load(scan, (struct btree_place){*key, BTREE_NATURAL, false}, true, START_BEFORE_KEY,
                  next_cells(scan)));
     } else {
-        TRY(load(scan, (struct btree_place){{NULL, 0}, 0, true}, true, false, 0));
+        TRY(load(scan, (struct btree_place){{NULL, 0}, 0, true}, true, START_AFTER_PREFIX, 0));
         scan->slot = node_count(scan->leaf.node);
-        scan->version = scan->version_count;
     }
-    return sdb__scan_prev(scan);
+    return move_backward(scan);
+}
+
+sdb_status sdb__scan_resume(struct scan *scan, bool backward)
+{
+    if (is_stacked(scan)) return sdb__lsm_scan_next(scan);
+    return backward ? move_backward(scan) : move_forward(scan);
+}
+
+sdb_status sdb__scan_restart(struct scan *scan, const struct bytes *key, bool backward)
+{
+    return backward ? seek_backward(scan, key) : seek_forward(scan, *key, false);
+}
+
+static inline sdb_status complete(struct scan *scan, bool backward, sdb_status status)
+{
+    return status == SCAN_PAUSED ? sdb__scan_pass_dead(scan, backward) : status;
+}
+
+sdb_status sdb__scan_next(struct scan *scan)
+{
+    return complete(scan, false, sdb__scan_resume(scan, false));
+}
+
+sdb_status sdb__scan_prev(struct scan *scan)
+{
+    return complete(scan, true, sdb__scan_resume(scan, true));
+}
+
+sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind)
+{
+    return complete(scan, false, seek_forward(scan, key, behind));
+}
+
+sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key)
+{
+    return complete(scan, true, seek_backward(scan, key));
 }
 
 sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree)
@@ -497,7 +579,7 @@ sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree)
     return SDB_OK;
 }
 
-enum scan_word sdb__scan_says(const struct scan *scan, uint64_t *out_before)
+enum scan_word sdb__scan_says(struct scan *scan, uint64_t *out_before)
 {
     const struct scan_version *v = scan->from_version;
     struct bytes payload;
@@ -509,8 +591,7 @@ enum scan_word sdb__scan_says(const struct scan *scan, uint64_t *out_before)
     }
     if (v) return v->is_gone ? SCAN_DELETED : SCAN_VALUE;
     payload = node_payload(scan->leaf.node, scan->at, &kind);
-    return is_gone(node_take_expiry(&kind, &payload), scan->snapshot->now_ms) ? SCAN_DELETED
-                                                                            : SCAN_VALUE;
+    return has_expired(scan, node_take_expiry(&kind, &payload)) ? SCAN_DELETED : SCAN_VALUE;
 }
 
 size_t sdb__scan_weight(const struct scan *scan)

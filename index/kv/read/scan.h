@@ -15,6 +15,7 @@ struct scan_version {
     struct bytes key;
     enum version_kind kind;
     bool is_gone;    /* it had a value that has expired */
+    bool is_later;   /* SCAN_TOP: changed after the top was frozen, which has what it had */
     uint64_t commit; /* that changed it */
     struct bytes value;
     struct extent extent;
@@ -40,12 +41,22 @@ struct scan {
     struct arena memory; /* of versions */
     struct scan_version *versions; /* in key order */
     size_t version_count, version_capacity;
+    struct version_walk walk;  /* which versions the next copy takes, */
+    unsigned version_limit;    /* and how many at most */
+    bool has_more_versions;    /* the farthest one of `versions` only marks that the copy ends */
     unsigned slot;  /* forward: the next one; backward: one past the next one */
     size_t version; /* likewise */
     unsigned cells; /* how many it copies next, if there are as many; 0: whole leaves */
     struct buffer room, bound; /* keys being worked on */
     struct bytes lower, upper; /* of sdb__scan_limit */
     bool has_lower, has_upper;
+
+    /* passing dead entries (scan_gaps.c) */
+    struct gaps **gaps;     /* of the snapshot; NULL unless it is open or commit_lock is held */
+    struct buffer dead_key; /* at which a move has paused */
+    struct dead_run run;
+    uint64_t expiry;        /* the latest expiry of a value that it has found expired, or 0 */
+    uint64_t steps;         /* about how many dead entries and versions it has visited */
 
     /* the entry it stands at; borrowed until the next call */
     struct buffer key;
@@ -71,7 +82,8 @@ struct lsm_table;
 void sdb__scan_table(struct scan *scan, enum scan_kind kind, const struct lsm_table *table);
 /*
  * Says that entries < *lower or >= *upper will not be wanted (NULL: there is no such end), so that
- * they are not read ahead; the scan does not end there. Borrowed until the scan is reset, or done.
+ * they are not read ahead. The scan may end anywhere beyond them. Borrowed until the scan is reset,
+ * or done.
  */
 void sdb__scan_limit(struct scan *scan, const struct bytes *lower, const struct bytes *upper);
 /* Waits for what it is reading ahead: to be called when it will not move for long. */
@@ -104,8 +116,8 @@ unsigned sdb__scan_look(const struct scan *scan, struct bytes *values, uint8_t (
 /* The same with keys of any size, which are put together in `room`, as many as fit. */
 unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *values, unsigned most,
                         uint8_t *room, size_t room_size);
-/* How many of them there are, if the copy lies below the upper limit. */
-unsigned sdb__scan_count(const struct scan *scan, unsigned most);
+/* How many of them there are below the upper limit and below *end (NULL: no such bound). */
+unsigned sdb__scan_count(const struct scan *scan, unsigned most, const struct bytes *end);
 /* Goes to the last of `count` (at least 1) of these. */
 void sdb__scan_pass(struct scan *scan, unsigned count);
 
@@ -115,7 +127,7 @@ enum scan_word {
     SCAN_DELETED, /* it has none, whatever older trees say */
     SCAN_OLDER    /* what trees say that were frozen before commit *out_before */
 };
-enum scan_word sdb__scan_says(const struct scan *scan, uint64_t *out_before);
+enum scan_word sdb__scan_says(struct scan *scan, uint64_t *out_before);
 
 /* Makes a copy of the key at which the scan of one of its trees stands the entry's key. */
 SDB_MUST_USE sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree);
@@ -126,5 +138,21 @@ size_t sdb__scan_weight(const struct scan *scan);
 /* The entry's value; a large one is read into `large`. Borrowed like the key. */
 SDB_MUST_USE sdb_status sdb__scan_value(struct scan *scan, struct buffer *large,
                                         struct bytes *out_value);
+
+/* ---- between scan.c, lsm_scan.c and scan_gaps.c --------------------------------------------- */
+
+/* A move that has passed DEAD_BATCH dead entries returns this; `key` is unchanged. */
+#define SCAN_PAUSED SDB_NOTFOUND
+enum { DEAD_BATCH = 16 };
+
+/* Notes the dead key that was passed last, and returns SCAN_PAUSED or SDB_NOMEM. */
+SDB_MUST_USE sdb_status sdb__scan_pause(struct scan *scan, struct bytes key);
+/* Continues a paused move, which may pause again. */
+SDB_MUST_USE sdb_status sdb__scan_resume(struct scan *scan, bool backward);
+/* The same from the first key >= *key, or backward from the last key < *key. */
+SDB_MUST_USE sdb_status sdb__scan_restart(struct scan *scan, const struct bytes *key,
+                                          bool backward);
+/* Completes a paused move. */
+SDB_MUST_USE sdb_status sdb__scan_pass_dead(struct scan *scan, bool backward);
 
 #endif

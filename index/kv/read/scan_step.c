@@ -97,17 +97,38 @@ unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *val
     return count;
 }
 
-unsigned sdb__scan_count(const struct scan *scan, unsigned most)
+/* How many of the next `count` slots, whose cells are copied, have keys below `end`. */
+static unsigned count_below(const struct scan *scan, unsigned count, struct bytes end)
 {
-    const struct btree_leaf *leaf = &scan->leaf;
-    struct bytes value;
-    unsigned count = 0;
+    const struct node node = scan->leaf.node;
+    const struct bytes prefix = {node_lower(node).data, node_prefix_size(node)};
+    unsigned low = 0;
 
-    if (scan->has_upper && !MUTANT(counted_beyond_the_range) &&
-        (leaf->layers || node_is_last(leaf->node) ||
-         compare_keys(node_upper(leaf->node), scan->upper) > 0))
-        return 0;
-    while (count < most && is_plain(scan, false, scan->slot + count, &value)) count++;
+    if (scan->leaf.layers) return 0;
+    if (!node_is_last(node) && compare_keys(node_upper(node), end) <= 0) return count;
+    if (common_size(prefix, end) < prefix.size) return 0; /* it is before the whole leaf */
+    if (prefix.size) end = (struct bytes){end.data + prefix.size, end.size - prefix.size};
+    while (low < count) {
+        unsigned middle = (low + count) / 2;
+
+        if (compare_keys(node_suffix(node, scan->slot + middle), end) < 0)
+            low = middle + 1;
+        else
+            count = middle;
+    }
+    return count;
+}
+
+unsigned sdb__scan_count(const struct scan *scan, unsigned most, const struct bytes *end)
+{
+    unsigned count = scan->slot < scan->leaf.to ? scan->leaf.to - scan->slot : 0;
+    struct bytes value;
+
+    if (count < most) most = count;
+    if (most && scan->has_upper && !MUTANT(counted_beyond_the_range))
+        most = count_below(scan, most, scan->upper);
+    if (most && end) most = count_below(scan, most, *end);
+    for (count = 0; count < most && is_plain(scan, false, scan->slot + count, &value);) count++;
     return count;
 }
 

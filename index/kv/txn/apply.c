@@ -43,7 +43,7 @@ static sdb_status leave_old(void *context, const struct btree_value *old)
     struct change *c = context;
 
     if (c->keep && !MUTANT(version_forgotten))
-        return sdb__versions_add(&c->db->versions, c->keyspace, c->key, c->commit, old);
+        return sdb__versions_add(c->db, c->keyspace, c->key, c->commit, old);
     return sdb__apply_release(c->db, old);
 }
 
@@ -64,6 +64,7 @@ static sdb_status put_lsm(sdb_keyspace *keyspace, const struct btree_value *valu
     const struct btree_value deleted = {.data = {head + sizeof head, 0}, .expiry = EXPIRY_DELETED};
     struct lsm *lsm = keyspace->lsm;
     struct change beside = *change;
+    const bool is_put = value != NULL;
 
     beside.keyspace = lsm->large->tree.id;
     if (value && value->is_extent) {
@@ -77,8 +78,10 @@ static sdb_status put_lsm(sdb_keyspace *keyspace, const struct btree_value *valu
         TRY(sdb__btree_del(&lsm->large->tree, change->key, leave_taken, &beside));
     }
     sdb__lsm_note_put(lsm, change->key, change->key.size + (value ? value->data.size : 0));
-    return sdb__btree_put_run(&keyspace->tree, change->key, value ? value : &deleted, leave_old,
-                              change, run);
+    TRY(sdb__btree_put_run(&keyspace->tree, change->key, value ? value : &deleted, leave_old,
+                           change, run));
+    if (is_put && atomic_load(&lsm->has_gaps)) sdb__lsm_fill_gap(lsm, change->key);
+    return SDB_OK;
 }
 
 static sdb_status del(sdb_keyspace *keyspace, struct change *change, struct btree_run *run)

@@ -51,8 +51,10 @@ static sdb_status note_cut(void *context, uint64_t root)
 }
 
 /* Moves a scan to the first key of an operation's range; SDB_END: there is none. */
-static sdb_status range_first(struct scan *scan, const struct kv_op *op)
+static sdb_status range_first(struct scan *scan, const struct kv_op *op, struct gaps **gaps)
 {
+    scan->gaps = gaps;
+    sdb__scan_limit(scan, NULL, op_upper(op));
     return sdb__scan_seek(scan, op->key, false);
 }
 
@@ -69,17 +71,18 @@ static sdb_status range_judge(const struct scan *scan, const struct kv_op *op)
 static sdb_status delete_each(sdb_keyspace *keyspace, const struct kv_op *op, uint64_t commit)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
+    struct gaps *gaps = NULL;
     struct scan scan;
     sdb_status status;
 
     sdb__scan_init(&scan, keyspace, &newest);
-    sdb__scan_limit(&scan, NULL, op_upper(op));
-    status = range_first(&scan, op);
+    status = range_first(&scan, op, &gaps);
     while (status == SDB_OK && (status = range_judge(&scan, op)) == SDB_OK) {
         status = sdb__apply_del(keyspace, view(&scan.key), commit, true);
         if (status == SDB_OK) status = sdb__scan_next(&scan);
     }
     sdb__scan_done(&scan);
+    sdb__gaps_clear(&gaps);
     return status == SDB_END ? SDB_OK : status;
 }
 
@@ -108,18 +111,19 @@ static sdb_status add_cost(sdb_keyspace *keyspace, const struct kv_op *op, uint6
                            uint64_t *cost)
 {
     const struct snapshot newest = {.commit = UINT64_MAX};
+    struct gaps *gaps = NULL;
     struct scan scan;
     sdb_status status;
 
     sdb__scan_init(&scan, keyspace, &newest);
-    sdb__scan_limit(&scan, NULL, op_upper(op));
-    status = range_first(&scan, op);
+    status = range_first(&scan, op, &gaps);
     while (status == SDB_OK && *cost <= limit &&
            (status = range_judge(&scan, op)) == SDB_OK) {
         *cost += VERSION_COST + scan.key.size + sdb__scan_weight(&scan);
         status = sdb__scan_next(&scan);
     }
     sdb__scan_done(&scan);
+    sdb__gaps_clear(&gaps);
     return status == SDB_END ? SDB_OK : status;
 }
 

@@ -240,6 +240,7 @@ sdb_status sdb__spill_add_range(struct spill *s, uint64_t seq, const struct kv_o
 
 void sdb__spill_ranges_cut(struct spill *s, size_t count)
 {
+    for (size_t i = 0; i < s->run_count; i++) s->runs[i].has_dead = false;
     s->range_count = count;
     s->piece_count = 0;
     for (size_t i = 0; i < count; i++) lay(s, &s->ranges[i]);

@@ -43,6 +43,11 @@ struct spill_block {
     struct bytes fence;
 };
 
+/* The position of an operation in a run. */
+struct spill_place {
+    size_t block, op;
+};
+
 struct spill_run {
     struct spill_block *blocks;
     size_t count, capacity;
@@ -56,6 +61,9 @@ struct spill_run {
     uint32_t *starts;   /* of its operations */
     size_t ops, starts_capacity;
     size_t near;        /* the operation that a search has found last */
+    /* the last long span of operations that a seek has passed because they do not count */
+    struct spill_place dead_first, dead_last;
+    bool has_dead;
 };
 
 /* A deleted range. Bounds lie in the arena `bounds`. */
@@ -156,10 +164,6 @@ SDB_MUST_USE sdb_status sdb__spill_write_end(struct spill_writer *w, sdb_status 
 /* Reads a block of a run for the log: the operations in it. */
 SDB_MUST_USE sdb_status sdb__spill_read_last(struct spill *s, size_t block, struct buffer *buffer);
 
-/* A place in a run. */
-struct spill_place {
-    size_t block, op;
-};
 /* To the first operation with a key >= key. SDB_END: there is none. */
 SDB_MUST_USE sdb_status sdb__spill_place(struct spill *s, struct spill_run *run, uint32_t keyspace,
                                          struct bytes key, struct spill_place *out_place);

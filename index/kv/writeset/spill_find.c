@@ -6,7 +6,8 @@
  *   the answer; for the next key each run is asked for its own, and the nearest one is it.
  * Invariants: I1 what is given is copied out of the runs: it stays until the next call.
  * Costs: a block of each run that holds the key's place; if it is the one that was read last, or
- *   the run's filter says that the key is not there, nothing is read.
+ *   the run's filter says that the key is not there, nothing is read. Each run remembers one long
+ *   span of operations that were rolled back, so repeated seeks do not pass it again.
  * Not here: what has not been spilled yet (writeset.c).
  */
 #include "index/kv/writeset/spill.h"
@@ -14,6 +15,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+
+enum { DEAD_SPAN_MIN = 32 }; /* operations; a shorter span is not remembered */
 
 /* Copies an operation to `found`. */
 static sdb_status give(struct spill *s, const struct spill_entry *entry, struct kv_op *out_op)
@@ -104,24 +107,63 @@ static const struct spill_range *hides_all(const struct spill *s, const struct s
     return range && range->seq >= run->end_seq ? range : NULL;
 }
 
+/* Consecutive operations of a run that one seek has passed because they do not count. */
+struct dead_span {
+    struct spill_place first, last;
+    size_t steps;
+};
+
+static bool is_before(struct spill_place a, struct spill_place b)
+{
+    return a.block != b.block ? a.block < b.block : a.op < b.op;
+}
+
+/* Adds the operation at *place to a span, and moves to the far end of the run's own span. */
+static void pass_dead(struct spill_run *run, struct dead_span *span, struct spill_place *place,
+                      bool forward)
+{
+    bool is_known = run->has_dead && !is_before(*place, run->dead_first) &&
+                    !is_before(run->dead_last, *place);
+
+    if (span->steps++ == 0 || is_before(*place, span->first)) span->first = *place;
+    if (span->steps == 1 || is_before(span->last, *place)) span->last = *place;
+    if (is_known) {
+        if (is_before(run->dead_first, span->first)) span->first = run->dead_first;
+        if (is_before(span->last, run->dead_last)) span->last = run->dead_last;
+        *place = forward ? span->last : span->first;
+        span->steps += DEAD_SPAN_MIN;
+    }
+    if (span->steps < DEAD_SPAN_MIN) return;
+    run->dead_first = span->first;
+    run->dead_last = span->last;
+    run->has_dead = true;
+}
+
 /* Moves on to the first operation of a run that counts, beyond `key` if `behind`. */
 static sdb_status first_in(struct spill *s, struct spill_run *run, uint32_t keyspace,
                            struct bytes key, bool behind, struct spill_entry *out_entry)
 {
     const struct spill_range *hides;
+    struct dead_span span = {.steps = 0};
     struct spill_place place;
 
     TRY(sdb__spill_place(s, run, keyspace, key, &place));
     for (;;) {
         TRY(sdb__spill_at(s, run, &place, out_entry));
         if (out_entry->op.keyspace != keyspace) return SDB_END;
-        place.op++;
-        if (behind && is_on(out_entry, keyspace, key)) continue;
+        if (behind && is_on(out_entry, keyspace, key)) {
+            place.op++;
+            continue;
+        }
         if (sdb__spill_counts(s, out_entry)) return SDB_OK;
         hides = hides_all(s, run, out_entry);
-        if (!hides) continue;
-        if (!hides->has_upper) return SDB_END;
-        TRY(sdb__spill_place(s, run, keyspace, hides->upper, &place));
+        if (hides && !hides->has_upper) return SDB_END;
+        if (hides) {
+            TRY(sdb__spill_place(s, run, keyspace, hides->upper, &place));
+        } else {
+            pass_dead(run, &span, &place, true);
+            place.op++;
+        }
     }
 }
 
@@ -130,6 +172,7 @@ static sdb_status last_in(struct spill *s, struct spill_run *run, uint32_t keysp
 {
     const struct bytes none = {NULL, 0};
     const struct spill_range *hides;
+    struct dead_span span = {.steps = 0};
     struct spill_place place;
 
     TRY(key ? sdb__spill_place(s, run, keyspace, *key, &place)
@@ -140,7 +183,10 @@ static sdb_status last_in(struct spill *s, struct spill_run *run, uint32_t keysp
         if (out_entry->op.keyspace != keyspace) return SDB_END;
         if (sdb__spill_counts(s, out_entry)) return SDB_OK;
         hides = hides_all(s, run, out_entry);
-        if (hides) TRY(sdb__spill_place(s, run, keyspace, hides->lower, &place));
+        if (hides)
+            TRY(sdb__spill_place(s, run, keyspace, hides->lower, &place));
+        else
+            pass_dead(run, &span, &place, false);
     }
 }
 

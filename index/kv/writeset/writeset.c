@@ -12,7 +12,7 @@
  *   indexed key, the newest and what lies below merges is not superseded, and the index leads to
  *   it. I3 an operation that a later
  *   range covers is superseded, and the index does not lead to it. I4 while operations are passed
- *   over, no merge and no range is in memory.
+ *   over, no merge and no range is in memory. I5 the transaction sees no key in a gap (gaps.h).
  * Costs: a copy of key and value; for an indexed set one look into a table. A range has the entries
  *   be put in order, moves the ranges behind it, and removes the entries in it.
  * Not here: reading (writeset_find.c); spilling (writeset_spill.c); merging superseded operations
@@ -81,6 +81,7 @@ void sdb__writes_empty(struct write_set *w)
         w->first->used = 0;
     }
     w->last = w->first;
+    w->epoch++;
     w->undo_count = w->range_ops = w->late_count = w->passed_count = 0;
     w->late_keyspaces = w->passed_keyspaces = 0;
     w->marks_known = w->mark_count;
@@ -91,6 +92,7 @@ void sdb__writes_empty(struct write_set *w)
 void sdb__writes_reset(struct write_set *w)
 {
     w->mark_count = 0;
+    if (w->gaps) sdb__gaps_clear(&w->gaps);
     sdb__writes_empty(w);
     sdb__spill_free(w->spill);
     w->spill = NULL;
@@ -107,6 +109,7 @@ void sdb__writes_done(struct write_set *w)
     }
     free_chunks(w, w->first);
     sdb__spill_free(w->spill);
+    sdb__gaps_clear(&w->gaps);
     sdb__arena_done(&w->nodes);
     sdb__mem_free(w->allocator, w->index.buckets);
     sdb__mem_free(w->allocator, w->undo);
@@ -229,6 +232,7 @@ static uint8_t *write_op(struct write_set *w, const struct kv_op *op)
     w->last->used += (size_t)(to - at);
     w->bytes += (size_t)(to - at);
     w->count++;
+    w->epoch++;
     return at;
 }
 
@@ -299,6 +303,7 @@ static void unindex(struct write_set *w)
     sdb__write_index_empty(&w->index, w->allocator);
     sdb__arena_reset(&w->nodes);
     w->index.keyspaces = w->late_keyspaces = keyspaces;
+    w->epoch++;
     w->asked_keyspaces = UINT64_MAX;
     w->passed_keyspaces = 0;
     w->undo_count = w->marks_known = w->passed_count = w->late_at = 0;
@@ -348,6 +353,8 @@ sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bo
         TRY(prepare_index(w, op, &place));
     }
     at = write_op(w, op);
+    if (w->gaps && op->code != OP_DEL && !MUTANT(put_leaves_gap))
+        sdb__gaps_remove_key(&w->gaps, op->keyspace, sdb__writes_op(at).key);
     w->large += is_large;
     w->merges += op->code == OP_MERGE;
     if (waits)
@@ -494,6 +501,7 @@ static void drop_ranges(struct write_set *w, size_t count)
 {
     size_t kept = 0;
 
+    if (count == w->range_ops) return;
     for (size_t i = 0; w->indexed && i < w->range_ops; i++)
         if (w->ranges[i].number < count) w->ranges[kept++] = w->ranges[i];
     w->range_ops = count;
@@ -554,6 +562,25 @@ static void take_back(struct write_set *w, const struct write_mark *mark)
     }
 }
 
+/* Removes from the gaps all keys that a rollback to a mark may make visible again. */
+static void restore_gaps(struct write_set *w, const struct write_mark *mark)
+{
+    const struct write_chunk *chunk = mark->chunk ? mark->chunk : w->first;
+    size_t from = mark->chunk ? mark->used : 0;
+
+    if (mark->count < w->spilled) sdb__gaps_clear(&w->gaps);
+    for (; chunk && w->gaps; chunk = chunk->next, from = 0)
+        for (const uint8_t *at = chunk->data + from, *end = chunk->data + chunk->used; at < end;) {
+            struct kv_op op;
+
+            at += sdb__op_read(at, end, &op);
+            if (op.code == OP_DELRANGE)
+                sdb__gaps_remove_range(&w->gaps, op.keyspace, op.key, op_upper(&op));
+            else
+                sdb__gaps_remove_key(&w->gaps, op.keyspace, op.key);
+        }
+}
+
 sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
 {
     size_t at = w->mark_count;
@@ -565,6 +592,8 @@ sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial)
                     (unsigned long long)serial);
     mark = w->marks[at - 1];
     if (mark.seq) TRY(sdb__spill_forget(w->spill, mark.seq));
+    if (w->gaps && !MUTANT(rollback_leaves_gaps)) restore_gaps(w, &mark);
+    w->epoch++;
     w->mark_count = at;
     if (mark.seq) {
         sdb__writes_empty(w);

@@ -20,6 +20,7 @@
 #define SDB_INDEX_KV_WRITESET_H
 
 #include "engine/base/mem.h"
+#include "index/kv/writeset/gaps.h"
 #include "index/kv/writeset/ops.h"
 #include "index/kv/writeset/spill.h"
 #include "index/kv/writeset/writeindex.h"
@@ -92,6 +93,8 @@ struct write_set {
     size_t mark_count, mark_capacity;
     size_t marks_known; /* the index has all that came before these: they know where to undo to */
     uint64_t serial;
+    uint64_t epoch;    /* changes with the operations and with the memory that holds them */
+    struct gaps *gaps; /* ranges that the transaction sees empty; cursors add them */
     /* spilling */
     struct pager *pager; /* NULL: all stays in memory */
     _Atomic uint64_t *spilled_bytes; /* the database's counter */
@@ -154,14 +157,46 @@ const struct write_link *sdb__writes_chain(const struct write_set *w, uint32_t k
                                            struct bytes key);
 /* The operation at a link's place. */
 struct kv_op sdb__writes_op(const uint8_t *at);
+
 /*
- * The first entry of the keyspace with a key >= key (`behind`: > key), or with `before` the last
- * one < key; SDB_END: none. key.data NULL: from the end.
+ * The entry that a cursor meets next. Finding it again is not necessary until the cursor passes it
+ * or the set changes. Zero-initialize, and free `copy`.
  */
-SDB_MUST_USE sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace,
-                                         struct bytes key, bool behind, struct kv_op *out_op);
-SDB_MUST_USE sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace,
-                                                const struct bytes *key, struct kv_op *out_op);
+struct write_lookahead {
+    uint64_t epoch; /* of the set, when it was found */
+    bool is_set, has_entry;
+    struct bytes key;
+    const struct skip_node *node; /* NULL if the set has spilled */
+    struct buffer copy;           /* of the key, if the set has spilled */
+};
+
+static inline bool lookahead_is_valid(const struct write_lookahead *next, const struct write_set *w)
+{
+    return next->is_set && next->epoch == w->epoch;
+}
+/*
+ * Finds the first entry with a key >= *key (`behind`: > *key), or backward the last one < *key
+ * (NULL: of all). If there is one, *out_op is its operation. The key must not lie in `next`.
+ */
+SDB_MUST_USE sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct write_set *w,
+                                            uint32_t keyspace, const struct bytes *key, bool behind,
+                                            bool backward, struct kv_op *out_op);
+/* The operation of a valid lookahead that has an entry. */
+SDB_MUST_USE sdb_status sdb__lookahead_op(const struct write_lookahead *next,
+                                          const struct write_set *w, uint32_t keyspace,
+                                          struct kv_op *out_op);
+/* Moves past the entry if that needs no search; otherwise the lookahead becomes invalid. */
+static inline void lookahead_pass(struct write_lookahead *next, bool backward)
+{
+    const struct skip_node *node = next->node;
+
+    next->is_set = node && !backward;
+    if (!next->is_set) return;
+    next->node = skip_next(node);
+    next->has_entry = next->node && next->node->group == node->group;
+    if (next->has_entry) next->key = (struct bytes){next->node->key, next->node->key_size};
+}
+
 /* May operations on a keyspace be missing in the index? */
 static inline bool writes_are_late(const struct write_set *w, uint32_t keyspace)
 {

@@ -80,61 +80,95 @@ static sdb_status ready_list(struct write_set *w, uint32_t keyspace)
     return sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes);
 }
 
-sdb_status sdb__writes_seek(struct write_set *w, uint32_t keyspace, struct bytes key, bool behind,
-                            struct kv_op *out_op)
+/* The first node of the keyspace with a key >= key (`behind`: > key), or NULL. */
+static const struct skip_node *node_after(const struct skiplist *list, uint32_t keyspace,
+                                          struct bytes key, bool behind)
 {
-    struct skip_node *entry = NULL;
-    sdb_status status = SDB_END;
+    const struct skip_node *node = sdb__skip_seek(list, keyspace, key.data, key.size);
 
-    if (write_index_may_have(&w->index, keyspace)) {
-        TRY(ready_list(w, keyspace));
-        entry = sdb__skip_seek(&w->index.list, keyspace, key.data, key.size);
-    }
-    if (entry && behind && entry->group == keyspace &&
-        compare_bytes(entry->key, entry->key_size, key.data, key.size) == 0)
-        entry = skip_next(entry);
-    if (entry && entry->group != keyspace) entry = NULL;
-    while (w->spill) {
+    if (node && behind && node->group == keyspace &&
+        compare_bytes(node->key, node->key_size, key.data, key.size) == 0)
+        node = skip_next(node);
+    return node && node->group == keyspace ? node : NULL;
+}
+
+/* The last node of the keyspace with a key < *key (NULL: of all), or NULL. */
+static const struct skip_node *node_before(const struct skiplist *list, uint32_t keyspace,
+                                           const struct bytes *key)
+{
+    const struct skip_node *node = key ? sdb__skip_seek_before(list, keyspace, key->data, key->size)
+                                       : sdb__skip_seek_before(list, keyspace + 1, NULL, 0);
+
+    return node && node->group == keyspace ? node : NULL;
+}
+
+/* The next spilled operation, or that of `node` if it is nearer. SDB_END: no more are spilled. */
+static sdb_status spilled_after(struct write_set *w, uint32_t keyspace, struct bytes key,
+                                bool behind, const struct skip_node *node, struct kv_op *out_op)
+{
+    for (;; behind = false) {
         const struct write_range *range;
 
-        status = sdb__spill_seek(w->spill, keyspace, key, behind, out_op);
-        if (status != SDB_OK || give_own(entry, out_op, 1, out_op)) break;
+        TRY(sdb__spill_seek(w->spill, keyspace, key, behind, out_op));
+        if (give_own(node, out_op, 1, out_op)) return SDB_OK;
         range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
-        if (!range) break;
-        status = SDB_END;
-        if (!range->has_upper) break;
+        if (!range) return SDB_OK;
+        if (!range->has_upper) return SDB_END;
         key = range->upper;
-        behind = false;
     }
-    if (status != SDB_END) return status;
-    if (!entry) return SDB_END;
-    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
+}
+
+static sdb_status spilled_before(struct write_set *w, uint32_t keyspace, const struct bytes *key,
+                                 const struct skip_node *node, struct kv_op *out_op)
+{
+    for (;;) {
+        const struct write_range *range;
+
+        TRY(sdb__spill_seek_before(w->spill, keyspace, key, out_op));
+        if (give_own(node, out_op, -1, out_op)) return SDB_OK;
+        range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
+        if (!range) return SDB_OK;
+        key = &range->lower;
+    }
+}
+
+sdb_status sdb__lookahead_seek(struct write_lookahead *next, struct write_set *w, uint32_t keyspace,
+                               const struct bytes *key, bool behind, bool backward,
+                               struct kv_op *out_op)
+{
+    const bool is_spilled = w->spill && spill_may_have(w->spill, keyspace);
+    const struct skip_node *node = NULL;
+    sdb_status status = SDB_END;
+
+    next->is_set = false;
+    if (write_index_may_have(&w->index, keyspace)) {
+        TRY(ready_list(w, keyspace));
+        node = backward ? node_before(&w->index.list, keyspace, key)
+                        : node_after(&w->index.list, keyspace, *key, behind);
+    }
+    if (is_spilled)
+        status = backward ? spilled_before(w, keyspace, key, node, out_op)
+                          : spilled_after(w, keyspace, *key, behind, node, out_op);
+    if (status < SDB_OK) return status;
+    next->node = is_spilled ? NULL : node;
+    next->has_entry = status == SDB_OK || node;
+    if (status == SDB_OK) {
+        next->copy.size = 0;
+        TRY(sdb__buffer_append(w->allocator, &next->copy, out_op->key.data, out_op->key.size));
+        next->key = (struct bytes){next->copy.data, next->copy.size};
+    } else if (node) {
+        *out_op = sdb__writes_op(write_entry_of(node)->link.at);
+        next->key = out_op->key;
+    }
+    next->epoch = w->epoch;
+    next->is_set = true;
     return SDB_OK;
 }
 
-sdb_status sdb__writes_seek_before(struct write_set *w, uint32_t keyspace, const struct bytes *key,
-                                   struct kv_op *out_op)
+sdb_status sdb__lookahead_op(const struct write_lookahead *next, const struct write_set *w,
+                             uint32_t keyspace, struct kv_op *out_op)
 {
-    struct skip_node *entry = NULL;
-    sdb_status status = SDB_END;
-
-    if (write_index_may_have(&w->index, keyspace)) {
-        TRY(ready_list(w, keyspace));
-        entry = key ? sdb__skip_seek_before(&w->index.list, keyspace, key->data, key->size)
-                    : sdb__skip_seek_before(&w->index.list, keyspace + 1, NULL, 0);
-    }
-    if (entry && entry->group != keyspace) entry = NULL;
-    while (w->spill) {
-        const struct write_range *range;
-
-        status = sdb__spill_seek_before(w->spill, keyspace, key, out_op);
-        if (status != SDB_OK || give_own(entry, out_op, -1, out_op)) break;
-        range = w->range_ops ? sdb__writes_covering(w, keyspace, out_op->key) : NULL;
-        if (!range) break;
-        key = &range->lower;
-    }
-    if (status != SDB_END) return status;
-    if (!entry) return SDB_END;
-    *out_op = sdb__writes_op(write_entry_of(entry)->link.at);
+    if (!next->node) return sdb__writes_find(w, keyspace, next->key, out_op);
+    *out_op = sdb__writes_op(write_entry_of(next->node)->link.at);
     return SDB_OK;
 }

@@ -4,8 +4,8 @@
  *
  * Idea: what is in the chunks is listed by key, written as a run, and forgotten; its place among
  *   the operations becomes its sequence number. Savepoints that stand in the chunks are numbers
- *   from then on. While there are any, replaced operations are spilled too: a rollback may bring
- *   them back.
+ *   from then on. A replaced operation is spilled too if a savepoint lies between it and its
+ *   replacement, because a rollback may bring it back.
  * Invariants: I1 a failure leaves the chunks as they were. I2 what is in the chunks is newer than
  *   all that was spilled.
  * Costs: a sort, and 40 bytes an operation while it lasts, which count towards the limit.
@@ -46,12 +46,29 @@ static size_t list(const struct write_set *w, struct placed *placed)
     return count;
 }
 
+/* Whether a savepoint lies after the operation of rank `first` and before that of rank `second`. */
+static bool has_mark_between(const struct write_set *w, size_t first, size_t second)
+{
+    size_t low = 0, high = w->mark_count;
+
+    while (low < high) {
+        size_t middle = (low + high) / 2;
+
+        if (w->marks[middle].count <= w->spilled + first)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low < w->mark_count && w->marks[low].count <= w->spilled + second;
+}
+
 /* True when the next one of the list replaces an operation for good. */
 static bool is_replaced(const struct write_set *w, const struct placed *p, size_t left)
 {
     struct kv_op next;
 
-    if (left < 2 || w->mark_count || !sdb__placed_same_key(p, p + 1)) return false;
+    if (left < 2 || !sdb__placed_same_key(p, p + 1) || has_mark_between(w, p->rank, p[1].rank))
+        return false;
     (void)sdb__op_read(p[1].at, p[1].at + p[1].size, &next);
     return op_replaces(next.code);
 }
