@@ -171,7 +171,7 @@ void sdb__http_reply_error(struct http_request *request, int status, const char 
 /* Starts a streamed reply of `length` bytes, or a chunked one with HTTP_UNKNOWN_LENGTH. */
 void sdb__http_begin(struct http_request *request, int status, const char *content_type,
                      uint64_t length);
-/* Queues all the bytes. Returns false if the caller should now wait for an event. */
+/* Queues all the bytes. If it returns false, wait for an event, unless sdb__http_is_closed. */
 bool sdb__http_write(struct http_request *request, const void *data, size_t size);
 /* Finishes a streamed reply. If it is not of the announced length, the connection is closed. */
 void sdb__http_end(struct http_request *request);

@@ -70,7 +70,7 @@ void sdb__loop_stop(struct net_loop *loop);
 
 /* Monotonic time at the start of this turn. It is virtual in a simulation. */
 uint64_t sdb__loop_now_ns(const struct net_loop *loop);
-/* The same instant, since 1970. */
+/* Wall-clock time since 1970, also virtual in a simulation. */
 uint64_t sdb__loop_unix_ns(const struct net_loop *loop);
 /* Unpredictable bytes; in a simulation, bytes that follow from the seed. */
 void sdb__loop_random(struct net_loop *loop, void *out_bytes, size_t size);
@@ -203,7 +203,9 @@ void sdb__stream_set_send_timeout(struct net_stream *stream, uint64_t timeout_ns
  * is called afterwards.
  */
 void sdb__stream_close(struct net_stream *stream);
-/* Discards the queued output and closes at once. Only `closed` is called afterwards. */
+/* The same, but does not wait for the peer: for a connection on which no input is expected. */
+void sdb__stream_close_idle(struct net_stream *stream);
+/* Discards the queued output and resets the connection. Only `closed` is called afterwards. */
 void sdb__stream_abort(struct net_stream *stream);
 /* Sends a FIN after the queued output, and continues to read. */
 void sdb__stream_shutdown(struct net_stream *stream);

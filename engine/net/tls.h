@@ -3,7 +3,7 @@
  * tls.h: TLS 1.2 and 1.3 contexts for listeners and outgoing connections.
  *
  * A context may be shared by loops and threads. It must outlive the listeners and clients that use
- * it. In a build without OpenSSL, creating one fails with SDB_INVALID.
+ * it.
  */
 #ifndef SDB_ENGINE_NET_TLS_H
 #define SDB_ENGINE_NET_TLS_H

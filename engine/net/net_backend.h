@@ -1,0 +1,203 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * net_backend.h: the interface between the loop and its back ends (io_uring, epoll, simulated).
+ *
+ * A back end only moves bytes. Buffering, back-pressure, timeouts, TLS and the order of callbacks
+ * are in net_loop.c and net_stream.c, so a simulation runs the same code as production.
+ */
+#ifndef SDB_ENGINE_NET_NET_BACKEND_H
+#define SDB_ENGINE_NET_NET_BACKEND_H
+
+#include <pthread.h>
+#include <stdatomic.h>
+
+#include "engine/base/mem.h"
+#include "engine/net/list.h"
+#include "engine/net/loop.h"
+#include "engine/net/output_queue.h"
+
+/* Only `wait` may report events that run callbacks: received, connected and accepted. */
+struct net_backend_ops {
+    const char *name;
+    uint64_t (*now_ns)(const struct net_loop *loop);
+    uint64_t (*unix_ns)(const struct net_loop *loop);
+    void (*random)(struct net_loop *loop, void *out_bytes, size_t size);
+    /* Waits, sets loop->now_ns, and reports the events. */
+    sdb_status (*wait)(struct net_loop *loop, uint64_t timeout_ns);
+    void (*wake)(struct net_loop *loop); /* any thread; async-signal-safe */
+    void (*destroy)(struct net_loop *loop);
+
+    sdb_status (*listen)(struct net_listener *listener);
+    void (*update_accepting)(struct net_listener *listener);
+    /* Frees the listener, now or when the kernel no longer refers to it. */
+    void (*unlisten)(struct net_listener *listener);
+
+    sdb_status (*connect)(struct net_stream *stream);
+    void (*update_reading)(struct net_stream *stream);
+    /* Starts to send stream->wire, unless it is waiting for an earlier send. */
+    void (*send)(struct net_stream *stream);
+    void (*shutdown)(struct net_stream *stream);
+    /* Calls sdb__stream_destroy, now or when the kernel no longer refers to the stream. */
+    void (*close)(struct net_stream *stream);
+};
+
+struct task_list {
+    struct net_task *head, *tail;
+};
+
+struct net_loop {
+    const struct net_backend_ops *ops;
+    void *backend;
+    const sdb_allocator *allocator;
+    uint64_t now_ns;
+    bool in_turn;
+    atomic_bool stop_requested;
+
+    struct task_list deferred;
+    struct net_timer *timers; /* the root of a pairing heap */
+    uint64_t timer_sequence;
+    struct net_link streams, listeners;
+    struct net_link dirty; /* streams with something to send at the end of the turn */
+    struct net_chunk *cached_chunks;
+    size_t cached_chunk_count;
+    struct ws_codec *ws_codec; /* zlib state shared by all WebSockets, created on first use */
+    void (*free_ws_codec)(struct net_loop *loop);
+
+    pthread_mutex_t post_lock; /* guards `posted`, and `queued` of the tasks in it */
+    struct task_list posted;
+    atomic_size_t posted_count;
+
+    char fallback_reason[128];
+};
+
+struct net_listener {
+    struct net_loop *loop;
+    struct net_link link;
+    struct net_listen_options options;
+    struct net_timer retry;
+    bool accepting, closed;
+    int fd;
+    unsigned pending; /* for the back end */
+};
+
+enum stream_state {
+    STREAM_OPEN,
+    STREAM_CLOSING,  /* sends its remaining output, then waits for the peer's FIN */
+    STREAM_FINISHED, /* the `closed` callback is scheduled */
+    STREAM_RELEASED  /* only the back end still refers to it */
+};
+
+struct net_stream {
+    struct net_loop *loop;
+    const struct net_stream_handler *handler;
+    void *context;
+    enum stream_state state;
+    bool is_connected, is_established; /* TCP; TCP and the TLS handshake */
+    bool is_outgoing;
+    bool wants_input; /* whether the back end should read */
+    bool paused, corked, is_full, handler_changed;
+    bool has_eof, eof_reported;
+    bool wants_shutdown, is_shut_down, skips_linger;
+    bool is_sending; /* output has been waiting since progress_ns */
+    bool input_due, drain_due;
+
+    struct buffer input; /* unconsumed input starts at input_start */
+    size_t input_start, input_limit;
+    struct net_queue wire;  /* what the back end sends */
+    struct net_queue plain; /* with TLS: output that is not encrypted yet */
+    struct tls_session *tls;
+
+    struct net_link link, dirty_link;
+    struct net_task task;   /* runs the callbacks that are due */
+    struct net_timer timer; /* connect, send or linger timeout */
+    uint64_t progress_ns, send_timeout_ns;
+    struct net_address peer;
+
+    sdb_status status; /* for `closed`, with its message in static strings */
+    int error;
+    const char *failure, *detail;
+
+    /* for the back end */
+    int fd;
+    unsigned pending;
+    void *endpoint;
+};
+
+static inline size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
+
+static inline uint64_t add_saturating(uint64_t a, uint64_t b)
+{
+    return a > UINT64_MAX - b ? UINT64_MAX : a + b;
+}
+
+/* net_loop.c */
+
+/* Returns a loop without a back end, or NULL. sdb__loop_free accepts it. */
+struct net_loop *sdb__loop_alloc(const sdb_allocator *allocator);
+/* Steps 2 to 4 of a turn, from the timers on. */
+void sdb__loop_dispatch(struct net_loop *loop);
+/* When the loop has work even without a network event: 0 for now, or NET_FOREVER. */
+uint64_t sdb__loop_next_work_ns(const struct net_loop *loop);
+/* Hands a connected stream to the listener's owner. */
+void sdb__listener_accepted(struct net_listener *listener, struct net_stream *stream);
+/* Stops accepting for a while. */
+void sdb__listener_failed(struct net_listener *listener, int error);
+
+/* net_timer.c */
+
+void sdb__timers_run(struct net_loop *loop);
+
+/*
+ * A deadline that is cheap to postpone, as on every request: the timer is moved only when it fires
+ * too early. Its callback first calls sdb__deadline_has_passed.
+ */
+struct net_deadline {
+    struct net_timer timer;
+    uint64_t at_ns;
+};
+
+/* A delay of NET_FOREVER clears the deadline. */
+void sdb__deadline_set(struct net_loop *loop, struct net_deadline *deadline, uint64_t delay_ns);
+bool sdb__deadline_has_passed(struct net_loop *loop, struct net_deadline *deadline);
+
+/* net_stream.c */
+
+struct net_stream *sdb__stream_alloc(struct net_loop *loop, const struct net_address *peer);
+void sdb__stream_destroy(struct net_stream *stream);
+/* Starts an accepted stream. Returns false if it failed, and will be freed. */
+bool sdb__stream_accept(struct net_stream *stream, struct net_tls *tls);
+void sdb__stream_flush(struct net_stream *stream);
+
+/* Events from a back end. They are ignored once the stream has finished. */
+void sdb__stream_connected(struct net_stream *stream);
+/* A size of 0 is the end of the input. The bytes may be modified. */
+void sdb__stream_received(struct net_stream *stream, uint8_t *data, size_t size);
+void sdb__stream_sent(struct net_stream *stream, size_t size);
+/* Has `send` called at the end of the turn. */
+void sdb__stream_mark_dirty(struct net_stream *stream);
+void sdb__stream_system_error(struct net_stream *stream, int error);
+
+/* Both strings are static, and `detail` may be NULL. */
+void sdb__stream_fail(struct net_stream *stream, sdb_status status, const char *failure,
+                      const char *detail);
+
+/* Events from the TLS session: its handshake is complete; decrypted input, as for `received`. */
+void sdb__stream_established(struct net_stream *stream);
+void sdb__stream_deliver(struct net_stream *stream, uint8_t *data, size_t size);
+
+/* net_tls.c. The session appends records to stream->wire, and fails the stream on an error. */
+
+/* `server_name` is NULL for an accepted stream. */
+sdb_status sdb__tls_attach(struct net_stream *stream, struct net_tls *tls, const char *server_name);
+void sdb__tls_detach(struct net_stream *stream);
+/* Advances the handshake and decrypts. A size of 0 starts a client's handshake. */
+void sdb__tls_receive(struct net_stream *stream, const uint8_t *data, size_t size);
+/* Encrypts stream->plain, followed by a close_notify alert if `is_last`. */
+void sdb__tls_encrypt(struct net_stream *stream, bool is_last);
+
+/* The real back ends. On failure the loop is left without one. */
+
+sdb_status sdb__epoll_attach(struct net_loop *loop);
+sdb_status sdb__uring_attach(struct net_loop *loop);
+
+#endif

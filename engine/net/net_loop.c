@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* net_loop.c: the turn of the event loop, its task lists, and listeners. */
+#include <stdio.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/net/net_backend.h"
+
+#define ACCEPT_RETRY_NS (100 * NET_MS)
+
+struct net_loop *sdb__loop_alloc(const sdb_allocator *allocator)
+{
+    struct net_loop *loop;
+
+    if (!allocator) allocator = &sdb__mem_default;
+    loop = sdb__mem_zalloc(allocator, 1, sizeof *loop);
+    if (!loop) return NULL;
+    loop->allocator = allocator;
+    link_init(&loop->streams);
+    link_init(&loop->listeners);
+    link_init(&loop->dirty);
+    (void)pthread_mutex_init(&loop->post_lock, NULL);
+    return loop;
+}
+
+sdb_status sdb__loop_new(const sdb_allocator *allocator, enum net_backend backend,
+                         struct net_loop **out_loop)
+{
+    struct net_loop *loop = sdb__loop_alloc(allocator);
+    sdb_status status;
+
+    if (!loop) return SDB_NOMEM;
+    status = backend == NET_BACKEND_EPOLL ? sdb__epoll_attach(loop) : sdb__uring_attach(loop);
+    if (status != SDB_OK && backend == NET_BACKEND_AUTO) {
+        (void)snprintf(loop->fallback_reason, sizeof loop->fallback_reason, "%s", sdb_errmsg());
+        status = sdb__epoll_attach(loop);
+    }
+    if (status != SDB_OK) {
+        sdb__loop_free(loop);
+        return status;
+    }
+    *out_loop = loop;
+    return SDB_OK;
+}
+
+const char *sdb__loop_backend(const struct net_loop *loop) { return loop->ops->name; }
+
+const char *sdb__loop_fallback_reason(const struct net_loop *loop)
+{
+    return loop->fallback_reason[0] ? loop->fallback_reason : NULL;
+}
+
+const sdb_allocator *sdb__loop_allocator(const struct net_loop *loop) { return loop->allocator; }
+
+uint64_t sdb__loop_now_ns(const struct net_loop *loop)
+{
+    return loop->in_turn ? loop->now_ns : loop->ops->now_ns(loop);
+}
+
+uint64_t sdb__loop_unix_ns(const struct net_loop *loop) { return loop->ops->unix_ns(loop); }
+
+void sdb__loop_random(struct net_loop *loop, void *out_bytes, size_t size)
+{
+    loop->ops->random(loop, out_bytes, size);
+}
+
+/* Tasks */
+
+static void push_task(struct task_list *list, struct net_task *task)
+{
+    task->queued = true;
+    task->next = NULL;
+    if (list->head)
+        list->tail->next = task;
+    else
+        list->head = task;
+    list->tail = task;
+}
+
+static struct net_task *pop_task(struct task_list *list)
+{
+    struct net_task *task = list->head;
+
+    if (task) {
+        list->head = task->next;
+        task->queued = false;
+    }
+    return task;
+}
+
+void sdb__loop_defer(struct net_loop *loop, struct net_task *task)
+{
+    if (!task->queued) push_task(&loop->deferred, task);
+}
+
+void sdb__loop_undefer(struct net_loop *loop, struct net_task *task)
+{
+    struct net_task **place = &loop->deferred.head, *previous = NULL;
+
+    if (!task->queued) return;
+    while (*place && *place != task) {
+        previous = *place;
+        place = &previous->next;
+    }
+    if (!*place) return;
+    *place = task->next;
+    if (loop->deferred.tail == task) loop->deferred.tail = previous;
+    task->queued = false;
+}
+
+/* The wake-up is inside the lock because the task may be the one that lets the loop be freed. */
+void sdb__loop_post(struct net_loop *loop, struct net_task *task)
+{
+    (void)pthread_mutex_lock(&loop->post_lock);
+    if (!task->queued) {
+        push_task(&loop->posted, task);
+        if (atomic_fetch_add(&loop->posted_count, 1) == 0) loop->ops->wake(loop);
+    }
+    (void)pthread_mutex_unlock(&loop->post_lock);
+}
+
+/* Tasks that are posted meanwhile wait for the next turn, so they cannot starve the network. */
+static void run_posted(struct net_loop *loop)
+{
+    for (size_t left = atomic_load(&loop->posted_count); left; left--) {
+        struct net_task *task;
+
+        (void)pthread_mutex_lock(&loop->post_lock);
+        task = pop_task(&loop->posted);
+        atomic_fetch_sub(&loop->posted_count, 1);
+        (void)pthread_mutex_unlock(&loop->post_lock);
+        if (task) task->run(task->context);
+    }
+}
+
+static void run_deferred(struct net_loop *loop)
+{
+    struct net_task *task;
+
+    while ((task = pop_task(&loop->deferred))) task->run(task->context);
+}
+
+/* Turns */
+
+/* Runs no callback, so nothing can be written between the last deferred task and the sends. */
+static void flush_streams(struct net_loop *loop)
+{
+    struct net_link *link;
+
+    while ((link = link_pop(&loop->dirty)))
+        sdb__stream_flush(NET_CONTAINER(link, struct net_stream, dirty_link));
+}
+
+void sdb__loop_dispatch(struct net_loop *loop)
+{
+    sdb__timers_run(loop);
+    run_posted(loop);
+    if (MUTANT(net_sends_before_deferred_tasks)) flush_streams(loop);
+    run_deferred(loop);
+    flush_streams(loop);
+}
+
+uint64_t sdb__loop_next_work_ns(const struct net_loop *loop)
+{
+    if (loop->deferred.head || !link_is_alone(&loop->dirty) || atomic_load(&loop->posted_count))
+        return 0;
+    return loop->timers ? loop->timers->deadline_ns : NET_FOREVER;
+}
+
+sdb_status sdb__loop_turn(struct net_loop *loop, uint64_t timeout_ns)
+{
+    uint64_t work_ns = sdb__loop_next_work_ns(loop);
+    sdb_status status;
+
+    if (work_ns != NET_FOREVER) {
+        uint64_t now_ns = loop->ops->now_ns(loop);
+
+        if (work_ns < add_saturating(now_ns, timeout_ns))
+            timeout_ns = work_ns > now_ns ? work_ns - now_ns : 0;
+    }
+    loop->in_turn = true;
+    status = loop->ops->wait(loop, timeout_ns);
+    if (status == SDB_OK) sdb__loop_dispatch(loop);
+    loop->in_turn = false;
+    return status;
+}
+
+sdb_status sdb__loop_run(struct net_loop *loop)
+{
+    while (!atomic_load(&loop->stop_requested)) TRY(sdb__loop_turn(loop, NET_FOREVER));
+    atomic_store(&loop->stop_requested, false);
+    return SDB_OK;
+}
+
+void sdb__loop_stop(struct net_loop *loop)
+{
+    atomic_store(&loop->stop_requested, true);
+    loop->ops->wake(loop);
+}
+
+void sdb__loop_free(struct net_loop *loop)
+{
+    struct net_link *link;
+
+    if (!loop) return;
+    do { /* callbacks may open more streams and queue more tasks */
+        for (link = loop->streams.next; link != &loop->streams; link = link->next)
+            sdb__stream_abort(NET_CONTAINER(link, struct net_stream, link));
+        run_posted(loop);
+        run_deferred(loop);
+    } while (!link_is_alone(&loop->streams) || atomic_load(&loop->posted_count));
+    while ((link = link_pop(&loop->listeners)))
+        sdb__listener_close(NET_CONTAINER(link, struct net_listener, link));
+    if (loop->ops) loop->ops->destroy(loop);
+    if (loop->ws_codec) loop->free_ws_codec(loop);
+    sdb__output_free_cache(loop);
+    (void)pthread_mutex_destroy(&loop->post_lock);
+    sdb__mem_free(loop->allocator, loop);
+}
+
+/* Listeners */
+
+static void retry_accepting(void *context)
+{
+    struct net_listener *listener = context;
+
+    listener->accepting = true;
+    listener->loop->ops->update_accepting(listener);
+}
+
+sdb_status sdb__listener_open(struct net_loop *loop, const struct net_listen_options *options,
+                              struct net_listener **out_listener)
+{
+    struct net_listener *listener = sdb__mem_alloc(loop->allocator, sizeof *listener);
+    sdb_status status;
+
+    if (!listener) return SDB_NOMEM;
+    *listener = (struct net_listener){.loop = loop, .options = *options, .accepting = true};
+    listener->retry = (struct net_timer){.run = retry_accepting, .context = listener};
+    status = loop->ops->listen(listener);
+    if (status != SDB_OK) {
+        sdb__mem_free(loop->allocator, listener);
+        return status;
+    }
+    link_append(&loop->listeners, &listener->link);
+    loop->ops->update_accepting(listener);
+    *out_listener = listener;
+    return SDB_OK;
+}
+
+const struct net_address *sdb__listener_address(const struct net_listener *listener)
+{
+    return &listener->options.address;
+}
+
+void sdb__listener_close(struct net_listener *listener)
+{
+    if (!listener) return;
+    listener->accepting = false;
+    listener->closed = true;
+    link_remove(&listener->link);
+    sdb__timer_stop(listener->loop, &listener->retry);
+    listener->loop->ops->unlisten(listener);
+}
+
+void sdb__listener_accepted(struct net_listener *listener, struct net_stream *stream)
+{
+    if (!sdb__stream_accept(stream, listener->options.tls)) return;
+    listener->options.accepted(listener->options.context, stream);
+    if (!stream->handler && sdb__stream_is_open(stream)) sdb__stream_abort(stream);
+}
+
+void sdb__listener_failed(struct net_listener *listener, int error)
+{
+    listener->accepting = false;
+    listener->loop->ops->update_accepting(listener);
+    sdb__timer_start(listener->loop, &listener->retry, ACCEPT_RETRY_NS);
+    if (listener->options.failed) listener->options.failed(listener->options.context, error);
+}

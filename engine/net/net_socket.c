@@ -1,0 +1,180 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+#include "engine/net/net_socket.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/tcp.h>
+#include <sys/eventfd.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+
+enum { BACKLOG = 4096, ACCEPT_BATCH = 64 };
+
+uint64_t sdb__socket_now_ns(const struct net_loop *loop)
+{
+    (void)loop;
+    return sdb__clock_now_ns();
+}
+
+uint64_t sdb__socket_unix_ns(const struct net_loop *loop)
+{
+    struct timespec now = {0};
+
+    (void)loop;
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * NET_SECOND + (uint64_t)now.tv_nsec;
+}
+
+void sdb__socket_random(struct net_loop *loop, void *out_bytes, size_t size)
+{
+    (void)loop;
+    sdb__random_fill(out_bytes, size);
+}
+
+sdb_status sdb__socket_fail(int error, const char *what)
+{
+    return sdb__status_system(error, FAIL(SDB_IO, "%s: %s", what, strerror(error)));
+}
+
+/* If the program has closed a standard stream, its output must not end up in a connection. */
+static int avoid_standard_streams(int fd)
+{
+    int moved, error;
+
+    if (fd < 0 || fd > STDERR_FILENO) return fd;
+    moved = fcntl(fd, F_DUPFD_CLOEXEC, STDERR_FILENO + 1);
+    error = errno;
+    (void)close(fd);
+    errno = error;
+    return moved;
+}
+
+sdb_status sdb__socket_open_wakeup(int *out_fd)
+{
+    *out_fd = avoid_standard_streams(eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK));
+    return *out_fd < 0 ? sdb__socket_fail(errno, "cannot create an eventfd") : SDB_OK;
+}
+
+void sdb__socket_wake(int fd)
+{
+    const uint64_t one = 1;
+    int saved = errno; /* this may be a signal handler */
+
+    (void)!write(fd, &one, sizeof one);
+    errno = saved;
+}
+
+static int enable(int fd, int level, int option)
+{
+    const int on = 1;
+
+    return setsockopt(fd, level, option, &on, sizeof on);
+}
+
+/* Writes are already coalesced per turn, so Nagle's algorithm would only add delay. */
+static sdb_status open_socket(const struct net_address *address, int *out_fd)
+{
+    int fd = socket(address->is_v6 ? AF_INET6 : AF_INET,
+                    SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+    *out_fd = fd = avoid_standard_streams(fd);
+    if (fd < 0) return sdb__socket_fail(errno, "cannot create a socket");
+    (void)enable(fd, IPPROTO_TCP, TCP_NODELAY); /* accepted sockets inherit both options */
+    (void)enable(fd, SOL_SOCKET, SO_KEEPALIVE);
+    return SDB_OK;
+}
+
+sdb_status sdb__socket_listen(struct net_listener *listener)
+{
+    struct net_address *address = &listener->options.address;
+    union socket_address bound;
+    socklen_t size = sdb__address_to_socket(address, &bound);
+    int fd;
+
+    TRY(open_socket(address, &fd));
+    if (enable(fd, SOL_SOCKET, SO_REUSEADDR) != 0 ||
+        (listener->options.reuse_port && enable(fd, SOL_SOCKET, SO_REUSEPORT) != 0) ||
+        bind(fd, &bound.any, size) != 0 || listen(fd, BACKLOG) != 0 ||
+        getsockname(fd, &bound.any, &size) != 0) {
+        char text[NET_ADDRESS_TEXT_MAX];
+        int error = errno;
+
+        (void)close(fd);
+        return sdb__status_system(error, FAIL(error == EADDRINUSE ? SDB_BUSY : SDB_IO,
+                                              "cannot listen on %s: %s",
+                                              sdb__address_format(address, text), strerror(error)));
+    }
+    *address = sdb__address_from_socket(&bound.any);
+    listener->fd = fd;
+    return SDB_OK;
+}
+
+void sdb__socket_accept(struct net_listener *listener)
+{
+    for (int i = 0; i < ACCEPT_BATCH && listener->accepting; i++) {
+        union socket_address from = {0};
+        socklen_t size = sizeof from;
+        int fd = accept4(listener->fd, &from.any, &size, SOCK_NONBLOCK | SOCK_CLOEXEC);
+        struct net_address peer;
+        struct net_stream *stream;
+
+        fd = avoid_standard_streams(fd);
+        if (fd < 0) {
+            if (errno == ECONNABORTED || errno == EINTR || errno == EPROTO) continue;
+            if (errno != EAGAIN) sdb__listener_failed(listener, errno);
+            return;
+        }
+        peer = sdb__address_from_socket(&from.any);
+        stream = sdb__stream_alloc(listener->loop, &peer);
+        if (!stream) {
+            (void)close(fd);
+            sdb__listener_failed(listener, ENOMEM);
+            return;
+        }
+        stream->fd = fd;
+        sdb__listener_accepted(listener, stream);
+    }
+}
+
+sdb_status sdb__socket_connect(struct net_stream *stream)
+{
+    union socket_address to;
+    socklen_t size = sdb__address_to_socket(&stream->peer, &to);
+
+    TRY(open_socket(&stream->peer, &stream->fd));
+    if (connect(stream->fd, &to.any, size) != 0 && errno != EINPROGRESS && errno != EINTR)
+        sdb__stream_system_error(stream, errno);
+    return SDB_OK;
+}
+
+void sdb__socket_connect_done(struct net_stream *stream)
+{
+    int error = 0;
+    socklen_t size = sizeof error;
+
+    if (getsockopt(stream->fd, SOL_SOCKET, SO_ERROR, &error, &size) != 0) error = errno;
+    if (error)
+        sdb__stream_system_error(stream, error);
+    else
+        sdb__stream_connected(stream);
+}
+
+void sdb__socket_shutdown(struct net_stream *stream)
+{
+    (void)shutdown(stream->fd, SHUT_WR); /* if the connection is gone, the next read says so */
+}
+
+void sdb__socket_close(struct net_stream *stream)
+{
+    if (stream->status != SDB_OK && stream->status != SDB_PEER) {
+        /* A reset tells the peer that the data is incomplete, and frees the kernel's buffers. */
+        const struct linger reset = {.l_onoff = 1, .l_linger = 0};
+
+        (void)setsockopt(stream->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);
+    }
+    (void)close(stream->fd);
+    sdb__stream_destroy(stream);
+}
