@@ -90,6 +90,11 @@ static sdb_status resize(struct policy *p, void *array_pointer, uint32_t count, 
     return sdb__mem_reserve(p->allocator, array_pointer, &capacity, count, size);
 }
 
+void sdb__policy_move_uses(struct policy *p, policy_uses *uses)
+{
+    p->uses = uses;
+}
+
 sdb_status sdb__policy_grow(struct policy *p, uint32_t capacity, policy_uses *uses)
 {
     p->uses = uses;

@@ -69,6 +69,9 @@ void sdb__policy_free(struct policy *policy); /* NULL is allowed */
 SDB_MUST_USE sdb_status sdb__policy_grow(struct policy *policy, uint32_t capacity,
                                          policy_uses *uses);
 
+/* The counters stand at `uses` from now on. */
+void sdb__policy_move_uses(struct policy *policy, policy_uses *uses);
+
 /* A slot is in use from now on, unused as yet, and holds `key`. */
 void sdb__policy_insert(struct policy *policy, uint32_t slot, uint64_t key);
 /* A slot was used, exactly now. */

@@ -12,13 +12,13 @@
  * Invariants: I1 frame_limit frames, what is kept about them, the page map, the state words in use
  *   and what is lent take no more than budget_bytes, as long as POOL_FRAMES_LEAST are left. I2
  *   no frame below the limit is retired, and none from there on is free.
+ *   I3 after the system has refused memory, the limit is at most frames_ready until a later
+ *   attempt succeeds.
  * Costs: a pass over the free frames when the limit falls, which it does in steps of a thousandth.
  * Not here: who has the frames below the limit (pool.c).
  */
-#include <sys/mman.h>
-#include <unistd.h>
-
 #include "engine/base/mutant.h"
+#include "engine/base/status.h"
 #include "engine/pager/pool.h"
 
 enum { STEPS = 1024 };
@@ -26,7 +26,7 @@ enum { AGAIN_AFTER = 1024 }; /* frames that were asked for: then those beyond ar
 
 void sdb__pool_measure_locked(struct pager *p)
 {
-    uint64_t bytes = sdb__map_bytes(&p->map) + p->next_id * sizeof *p->at.words +
+    uint64_t bytes = sdb__map_bytes(&p->map) + p->next_id * sizeof(uint64_t) +
                      p->free_id_capacity * sizeof *p->free_ids;
 
     atomic_store_explicit(&p->other_bytes, bytes, memory_order_relaxed);
@@ -41,19 +41,18 @@ static uint32_t find_limit(const struct pager *p)
     uint32_t limit = fitting < p->frame_count ? (uint32_t)fitting : p->frame_count;
 
     limit -= limit % (p->frame_count / STEPS + 1);
-    return limit < POOL_FRAMES_LEAST ? POOL_FRAMES_LEAST : limit;
+    if (limit < POOL_FRAMES_LEAST) limit = POOL_FRAMES_LEAST;
+    return p->is_starved && limit > p->frames_ready ? p->frames_ready : limit;
 }
 
 void sdb__pool_retire_locked(struct pager *p, uint32_t first, uint32_t count)
 {
-    for (uint32_t i = 0; i < count; i++) p->frames[first + i].is_retired = true;
+    for (uint32_t i = 0; i < count; i++) frame_at(p, first + i)->is_retired = true;
     atomic_fetch_sub_explicit(&p->live, count, memory_order_relaxed);
-    /* it stays mapped; the system takes pages of its own size, which may be larger than a frame */
-    if (p->at.page_size % (uint64_t)sysconf(_SC_PAGESIZE) == 0)
-        (void)madvise(frame_data(p, first), (size_t)count * p->at.page_size, MADV_DONTNEED);
+    sdb__pool_discard_frames(p, first, count);
 }
 
-/* Retires the free frames from the limit on; those that were never used stand side by side. */
+/* Retires the free frames from the limit on, neighbours together. */
 static void retire_free(struct pager *p)
 {
     uint32_t *frames = p->free_frames, kept = 0;
@@ -73,19 +72,54 @@ static void retire_free(struct pager *p)
     p->free_count = kept;
 }
 
-void sdb__pool_fit_locked(struct pager *p)
+/* Frames that were never used may have been faulted in ahead, or as part of a huge page. */
+static void discard_unused(struct pager *p, uint32_t first, uint32_t end)
 {
-    uint32_t before = p->frame_limit, limit = find_limit(p);
+    if (end > p->frames_ready) end = p->frames_ready;
+    if (first < end) sdb__pool_discard_frames(p, first, end - first);
+}
 
-    if (limit == before && (frames_live(p) == limit || ++p->overdue % AGAIN_AFTER)) return;
+static void set_limit(struct pager *p, uint32_t limit)
+{
+    const uint32_t before = p->frame_limit, used = p->frames_used;
+
     p->frame_limit = limit;
-    for (uint32_t frame = limit; frame-- > before;) {
-        if (!p->frames[frame].is_retired) continue;
-        p->frames[frame].is_retired = false;
+    atomic_fetch_add_explicit(&p->live, frames_unused(p, limit) - frames_unused(p, before),
+                              memory_order_relaxed);
+    for (uint32_t frame = limit < used ? limit : used; frame-- > before;) {
+        if (!frame_at(p, frame)->is_retired) continue;
+        frame_at(p, frame)->is_retired = false;
         atomic_fetch_add_explicit(&p->live, 1, memory_order_relaxed);
         p->free_frames[p->free_count++] = frame;
     }
-    if (limit < before) retire_free(p);
+    if (limit >= before) return;
+    retire_free(p);
+    discard_unused(p, limit < used ? used : limit, before);
+}
+
+void sdb__pool_starve_locked(struct pager *p)
+{
+    p->is_starved = true;
+    set_limit(p, p->frames_ready);
+}
+
+/* Asks the system again for the memory that it refused. */
+static void retry_starved(struct pager *p)
+{
+    const uint32_t ready = p->frames_ready;
+
+    if (ready < p->frame_count) ASIDE(sdb__pool_extend_locked(p));
+    p->is_starved = p->frames_ready == ready && ready < p->frame_count;
+}
+
+void sdb__pool_fit_locked(struct pager *p)
+{
+    uint32_t limit;
+
+    if (p->is_starved && ++p->starved_requests % AGAIN_AFTER == 0) retry_starved(p);
+    limit = find_limit(p);
+    if (limit == p->frame_limit && (frames_live(p) == limit || ++p->overdue % AGAIN_AFTER)) return;
+    set_limit(p, limit);
     if (!MUTANT(pages_stay_beyond_the_budget)) sdb__pool_vacate_locked(p, limit);
 }
 

@@ -60,12 +60,12 @@ static sdb_status list_dirty(struct pager *p, uint64_t **out_ids, size_t *out_co
 {
     size_t count = 0;
     uint64_t epoch = atomic_load(&p->epoch), *ids;
-    uint32_t frames = p->frame_count; /* what is added from now on has nothing so old */
+    uint32_t frames = p->frames_used; /* what is added from now on has nothing so old */
 
     ids = sdb__mem_alloc(p->allocator, frames * sizeof *ids);
     if (!ids) return SDB_NOMEM;
     for (uint32_t i = 0; i < frames; i++) {
-        struct frame *f = &p->frames[i];
+        struct frame *f = frame_at(p, i);
         uint64_t id = atomic_load_explicit(&f->id, memory_order_relaxed);
 
         if (id && atomic_load_explicit(&f->dirty, memory_order_relaxed) &&
@@ -93,7 +93,7 @@ static sdb_status copy_page(struct pager *p, uint64_t id, struct copies *copies)
         TRY(sdb__pool_write_copies(p, copies));
         if (!sdb__pool_try_shared(p, id, true, &frame)) return SDB_OK;
     }
-    f = &p->frames[frame];
+    f = frame_at(p, frame);
     if (atomic_load_explicit(&f->dirty, memory_order_relaxed) &&
         atomic_load_explicit(&f->epoch, memory_order_relaxed) <
             atomic_load_explicit(&p->epoch, memory_order_relaxed))
@@ -222,6 +222,15 @@ static sdb_status sync_pages(struct pager *p, struct io_queue *queue)
                             : sdb__io_sync(queue, p->options.file);
 }
 
+static void set_superblock(struct pager *p, const struct superblock *superblock, unsigned slot)
+{
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->superblock = *superblock;
+    p->slot = slot;
+    p->lame = false;
+    (void)pthread_mutex_unlock(&p->map_lock);
+}
+
 /*
  * Writes `next` where the newest superblock is not, durable; then (`both`) over the old one as
  * well. SDB_FULL: the first write was refused, as it can be on a copy-on-write file system, and the
@@ -244,11 +253,21 @@ static sdb_status flip(struct pager *p, struct io_queue *queue, const struct sup
     if (both && (sdb__superblock_write(queue, p->options.file, slot ^ 1, next) != SDB_OK ||
                  sdb__io_sync(queue, p->options.file) != SDB_OK))
         return SDB_IO;
-    (void)pthread_mutex_lock(&p->map_lock);
-    p->superblock = *next;
-    p->slot = slot;
-    p->lame = false;
-    (void)pthread_mutex_unlock(&p->map_lock);
+    set_superblock(p, next, slot);
+    return SDB_OK;
+}
+
+/* Writes both superblocks of a new file, and syncs them together with its pages. */
+static sdb_status write_first(struct pager *p, struct io_queue *queue,
+                              const struct superblock *first)
+{
+    sdb_status status = SDB_OK;
+
+    for (unsigned slot = 0; slot < SUPERBLOCK_SLOTS && status == SDB_OK; slot++)
+        status = sdb__superblock_write(queue, p->options.file, slot, first);
+    if (status != SDB_OK) return status == SDB_FULL ? status : SDB_IO;
+    if (sync_pages(p, queue) != SDB_OK) return SDB_IO;
+    set_superblock(p, first, p->slot ^ 1);
     return SDB_OK;
 }
 
@@ -291,8 +310,12 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     next.chunks = p->cut_chunks;
     next.page_limit = p->cut_page_limit;
     sdb__kept_enter(p, &next);
-    if (!MUTANT(superblock_before_its_pages)) status = sync_pages(p, queue);
-    status = status == SDB_OK ? flip(p, queue, &next, both_slots) : SDB_IO;
+    if (next.sequence == 1 && p->options.discards_partial_file) {
+        status = write_first(p, queue, &next);
+    } else {
+        if (!MUTANT(superblock_before_its_pages)) status = sync_pages(p, queue);
+        status = status == SDB_OK ? flip(p, queue, &next, both_slots) : SDB_IO;
+    }
     sdb__pool_queue_put(p, queue);
     if (status == SDB_FULL) sdb__pool_give_up(p);
     if (status != SDB_OK) /* SDB_IO: whether it is on disk is unknown, so writing must stop */

@@ -63,7 +63,7 @@ sdb_status sdb__pool_copy(struct pager *p, uint64_t id, uint32_t frame, struct c
     if (bytes == data) memcpy(copy, data, size);
     TRY(sdb__pool_take(p, size, bytes == data ? PLACE_PAGE : PLACE_PACKED, &place));
     sdb__pool_describe(p, copy, size, place, &entry, &copies->ops[index]);
-    TRY(enter(p, id, &p->frames[frame], entry, &entered));
+    TRY(enter(p, id, frame_at(p, frame), entry, &entered));
     if (!entered) return SDB_OK;
     copies->ids[index] = id;
     copies->frames[index] = frame;
@@ -78,7 +78,7 @@ static void make_dirty(struct pager *p, uint64_t id)
     uint32_t frame;
 
     if (!sdb__pool_try_shared(p, id, true, &frame)) return;
-    f = &p->frames[frame];
+    f = frame_at(p, frame);
     if (!atomic_exchange_explicit(&f->dirty, true, memory_order_relaxed)) {
         atomic_fetch_add_explicit(&p->dirty_count, 1, memory_order_relaxed);
         atomic_store_explicit(&f->epoch, atomic_load(&p->epoch), memory_order_relaxed);
@@ -116,7 +116,8 @@ sdb_status sdb__pool_write_copies(struct pager *p, struct copies *copies)
             make_dirty(p, copies->ids[i]);
             give_place(p, copies->ids[i], (uint64_t)copies->ops[i].offset);
         }
-        atomic_store_explicit(&p->frames[copies->frames[i]].leaving, false, memory_order_release);
+        atomic_store_explicit(&frame_at(p, copies->frames[i])->leaving, false,
+                              memory_order_release);
     }
     if (status == SDB_OK)
         atomic_fetch_add_explicit(&p->written, copies->count, memory_order_relaxed);

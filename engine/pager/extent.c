@@ -104,7 +104,7 @@ static sdb_status find_locked(struct pager *p, uint64_t id, uint64_t size,
                     "check, then restore a backup",
                     sdb__io_path(p->options.file), (unsigned long long)id,
                     (unsigned long long)size);
-    *out_extent = (struct extent){entry.place, entry.checksum, size};
+    *out_extent = (struct extent){entry.place, entry.checksum, size, false};
     return SDB_OK;
 }
 
@@ -127,8 +127,10 @@ sdb_status sdb__pager_extent_detach(struct pager *p, uint64_t id, uint64_t size,
 
     (void)pthread_mutex_lock(&p->map_lock); /* once: it may be moved between two lockings */
     status = find_locked(p, id, size, &extent);
-    if (status == SDB_OK)
+    if (status == SDB_OK) {
+        extent.is_transient = sdb__map_is_fresh(&p->map, id) || MUTANT(durable_extent_reused);
         status = sdb__map_set(&p->map, id, (struct map_entry){0, 0}, p->map.epoch, true);
+    }
     if (status == SDB_OK) sdb__pool_give_id_locked(p, id);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK) *out_extent = extent;
@@ -137,6 +139,10 @@ sdb_status sdb__pager_extent_detach(struct pager *p, uint64_t id, uint64_t size,
 
 void sdb__pager_extent_release(struct pager *p, const struct extent *extent)
 {
+    if (extent->is_transient) {
+        sdb__pager_extent_discard(p, extent);
+        return;
+    }
     (void)pthread_mutex_lock(&p->map_lock);
     sdb__map_drop(&p->map, extent->place);
     (void)pthread_mutex_unlock(&p->map_lock);

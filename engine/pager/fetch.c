@@ -90,19 +90,19 @@ static sdb_status read_page(struct pager *p, struct fetch *f, uint8_t *room)
 
 static void publish(struct pager *p, const struct fetch *f, uint64_t latch)
 {
-    struct frame *frame = &p->frames[f->frame];
+    struct frame *frame = frame_at(p, f->frame);
 
     atomic_store_explicit(&frame->dirty, false, memory_order_relaxed);
     atomic_store_explicit(&frame->id, f->id, memory_order_relaxed);
     sdb__pool_count_miss(p);
-    atomic_store_explicit(&p->at.words[f->id], f->word | ((uint64_t)f->frame + 1) | latch,
+    atomic_store_explicit(word_at(p, f->id), f->word | ((uint64_t)f->frame + 1) | latch,
                           memory_order_release);
 }
 
 /* Gives the word back as it was. */
 static void give_up(struct pager *p, const struct fetch *f)
 {
-    atomic_store_explicit(&p->at.words[f->id], f->word, memory_order_release);
+    atomic_store_explicit(word_at(p, f->id), f->word, memory_order_release);
 }
 
 sdb_status sdb__fetch_latched(struct pager *p, uint64_t id, uint64_t word, uint64_t latch)
@@ -139,16 +139,16 @@ bool sdb__optimistic_glance(struct pager *p, uint64_t id, uint8_t *room,
     struct fetch f;
     uint64_t word;
 
-    if (!atomic_load_explicit(&p->is_full, memory_order_relaxed) || id >= p->at.word_limit ||
-        sdb__io_is_direct(p->options.file))
+    if (!atomic_load_explicit(&p->is_full, memory_order_relaxed) ||
+        id >= resident_word_limit(&p->at) || sdb__io_is_direct(p->options.file))
         return false;
-    word = atomic_load_explicit(&p->at.words[id], memory_order_acquire);
+    word = atomic_load_explicit(word_at(p, id), memory_order_acquire);
     if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) || was_missed(p, id)) return false;
     f.id = id;
     if (sdb__fetch_find(p, id, &f.entry) != SDB_OK || read_page(p, &f, room) != SDB_OK)
         return false;
     sdb__pool_count_miss(p);
-    *out_seen = (struct optimistic){room, id, word};
+    *out_seen = (struct optimistic){room, id, word, word_at(p, id)};
     return true;
 }
 
@@ -160,14 +160,14 @@ sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,
     sdb_status status;
 
     TRY(sdb__pool_judge_id(p, id));
-    word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+    word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
     *out_answer = word & WORD_EXCLUSIVE ? FETCH_BUSY : FETCH_HERE;
     if (word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) return SDB_OK;
     *out_answer = FETCH_BUSY;
     f->id = id;
     TRY(sdb__fetch_find(p, id, &f->entry));
     /* It was absent all the time: so what the map says is written (copies.c). */
-    if (atomic_load_explicit(&p->at.words[id], memory_order_acquire) != word) return SDB_OK;
+    if (atomic_load_explicit(word_at(p, id), memory_order_acquire) != word) return SDB_OK;
     if (atomic_fetch_add(&p->fetching, 1) >= frames_live(p) / FETCHING_PART) {
         atomic_fetch_sub(&p->fetching, 1);
         return SDB_OK;
@@ -186,10 +186,10 @@ sdb_status sdb__fetch_begin(struct pager *p, uint64_t id, struct fetch *f,
 static bool latch_absent(struct pager *p, struct fetch *f)
 {
     struct map_entry entry;
-    uint64_t word = atomic_load_explicit(&p->at.words[f->id], memory_order_relaxed);
+    uint64_t word = atomic_load_explicit(word_at(p, f->id), memory_order_relaxed);
 
     if ((word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)) ||
-        !atomic_compare_exchange_strong_explicit(&p->at.words[f->id], &word, word | WORD_EXCLUSIVE,
+        !atomic_compare_exchange_strong_explicit(word_at(p, f->id), &word, word | WORD_EXCLUSIVE,
                                                  memory_order_acquire, memory_order_relaxed))
         return false;
     f->word = word;

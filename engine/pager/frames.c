@@ -1,18 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * frames.c: the memory of the cache's frames, to which more can be added.
+ * frames.c: the memory of the cache's frames and of the state words, mapped as it is needed.
  *
- * Idea: readers find a frame by its number, without a lock, so nothing that they touch may move.
- *   Addresses are therefore reserved for as many frames as there may ever be, and opened as far as
- *   there are some. The system gives memory to what is touched, which for a huge page takes so long
- *   (it is cleared) that a thread of the database's, if it has any, has it done ahead of writers.
+ * Readers find a frame or a state word without a lock, so neither may move. Both are therefore kept
+ * in chunks (resident.h). Each chunk is one mapping, as large as all earlier ones together, so the
+ * address space taken is at most twice the memory in use. A chunk of frames looks like this:
  *
- *     one map   │ apron │ pages ███████·········│ apron │ frames ██····│ uses █··│    · reserved
+ *     │ descriptors, use counters │ pages ███████········· │ apron │
+ *       at least APRON_BEFORE                                APRON_AFTER
  *
- * Invariants: I1 frame_count only grows, under pool_lock, and all that belongs to a frame is there
- *   before. I2 the apron behind the last frame's page can be read (optimistic.h).
- * Costs: what is only reserved counts for no limit but that of the address space.
- * Not here: how many of the frames are in use (budget.c), and by whom (pool.c).
+ * The use counters must be one array for the eviction policy. Each chunk has a new array for all
+ * frames so far. The old ones stay mapped, and a use that a reader counts there is lost.
+ *
+ * Large chunks use huge pages. Clearing one takes so long that a background thread faults them in
+ * ahead of writers.
+ *
+ * Invariants: I1 frames_used <= frames_ready <= frame_count. All three only grow, under pool_lock.
+ *   I2 a chunk is published before any state word names one of its frames.
+ *   I3 the aprons around every frame can be read (optimistic.h).
+ * budget.c decides how many frames may be used, and pool.c hands them out.
  */
 #include <sys/mman.h>
 #include <unistd.h>
@@ -22,7 +28,50 @@
 #include "engine/pager/optimistic.h"
 #include "engine/pager/pool.h"
 
-/* As many as fit into so many bytes, and have a number. */
+static const uint64_t words_max = UINT64_C(1) << 30;
+
+static size_t round_up(size_t bytes, size_t unit)
+{
+    return (bytes + unit - 1) / unit * unit;
+}
+
+static bool map_chunk(struct mapping *mapping, size_t bytes)
+{
+    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
+
+    if (memory == MAP_FAILED) return false;
+    *mapping = (struct mapping){memory, bytes};
+    return true;
+}
+
+/* ---- state words ---------------------------------------------------------------------------- */
+
+sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit)
+{
+    uint64_t first;
+
+    if (limit > words_max)
+        return FAIL(SDB_LIMIT,
+                    "%s: the database has reached the maximum of %llu pages of %u bytes: create "
+                    "one with larger pages",
+                    sdb__io_path(p->options.file), (unsigned long long)words_max, p->at.page_size);
+    while ((first = resident_word_limit(&p->at)) < limit) {
+        const unsigned chunk = chunk_of(first, FIRST_WORDS);
+        struct mapping *mapping = &p->word_maps[chunk];
+
+        if (!map_chunk(mapping, (size_t)(chunk_end(chunk) - first) * sizeof(uint64_t)))
+            return FAIL(SDB_NOMEM, "%s: %llu pages need more address space than this process has",
+                        sdb__io_path(p->options.file), (unsigned long long)limit);
+        p->at.words[chunk] = (uintptr_t)mapping->memory - (uintptr_t)first * sizeof(uint64_t);
+        atomic_store_explicit(&p->at.word_limit, chunk_end(chunk), memory_order_release);
+    }
+    return SDB_OK;
+}
+
+/* ---- frames --------------------------------------------------------------------------------- */
+
+/* The number of frames that fit into `bytes`, within the limits of a frame number. */
 static uint32_t frames_for(const struct pager *p, uint64_t bytes)
 {
     uint64_t count = bytes / frame_cost(p), most = SIZE_MAX / 2 / frame_cost(p);
@@ -31,116 +80,125 @@ static uint32_t frames_for(const struct pager *p, uint64_t bytes)
     return (uint32_t)(count < POOL_FRAMES_LEAST ? POOL_FRAMES_LEAST : count < most ? count : most);
 }
 
-static size_t whole_pages(size_t bytes)
+/* The policy's slots for `frames` frames. A failed allocation then cannot go below the minimum. */
+static uint32_t slots_for(uint32_t frames)
 {
-    size_t page = (size_t)sysconf(_SC_PAGESIZE);
-
-    return (bytes + page - 1) / page * page;
+    return frames < POOL_FRAMES_LEAST ? POOL_FRAMES_LEAST : frames;
 }
 
-/* Of so many frames, with both aprons. */
-static size_t arena_bytes(const struct pager *p, uint32_t count)
+static bool uses_huge_pages(const struct pager *p, uint32_t first)
 {
-    return whole_pages((size_t)count * p->at.page_size + 2 * (size_t)OPTIMISTIC_APRON);
+    return (size_t)first * p->at.page_size >= HUGE_PAGE &&
+           (size_t)p->frame_count * p->at.page_size >= HUGE_CACHE_MIN;
 }
 
-static size_t map_bytes(const struct pager *p, uint32_t count)
+/* Maps the chunk that begins with frame `first`. The first chunk also has the `missed` marks. */
+static bool map_frames(struct pager *p, uint32_t first)
 {
-    return arena_bytes(p, count) + whole_pages(count * sizeof *p->frames) +
-           count * sizeof *p->at.uses;
-}
+    const unsigned chunk = chunk_of(first, FIRST_FRAMES);
+    const uint32_t end = chunk_end(chunk) < p->frames_most ? (uint32_t)chunk_end(chunk)
+                                                           : p->frames_most;
+    const size_t page_bytes = (size_t)(end - first) * p->at.page_size;
+    const size_t descriptors = (end - first) * sizeof(struct frame);
+    const bool huge = uses_huge_pages(p, first);
+    const size_t alignment = huge ? HUGE_PAGE : (size_t)sysconf(_SC_PAGESIZE);
+    size_t head = descriptors + slots_for(end) + (first ? 0 : p->missed_count);
+    const policy_uses *old_uses = atomic_load_explicit(&p->at.uses, memory_order_relaxed);
+    policy_uses *uses;
+    uint8_t *memory;
 
-static bool reserve(struct pager *p, uint32_t count)
-{
-    uint8_t *map = mmap(NULL, map_bytes(p, count), PROT_NONE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1, 0);
-
-    if (map == MAP_FAILED) return false;
-    p->frames_most = count;
-    p->at.arena = map + OPTIMISTIC_APRON;
-    map += arena_bytes(p, count);
-    p->frames = (struct frame *)(void *)map;
-    p->at.uses = (policy_uses *)(void *)(map + whole_pages(count * sizeof *p->frames));
+    head = round_up(head < APRON_BEFORE ? APRON_BEFORE : head, (size_t)sysconf(_SC_PAGESIZE));
+    if (!map_chunk(&p->frame_maps[chunk], head + (huge ? HUGE_PAGE : 0) + page_bytes + APRON_AFTER))
+        return false;
+    memory = p->frame_maps[chunk].memory;
+    head = round_up((uintptr_t)memory + head, alignment) - (uintptr_t)memory;
+    if (huge) (void)madvise(memory + head, page_bytes, MADV_HUGEPAGE);
+    p->at.pages[chunk] = (uintptr_t)memory + head - (uintptr_t)first * p->at.page_size;
+    p->descriptors[chunk] = (uintptr_t)memory - first * sizeof(struct frame);
+    uses = (policy_uses *)(void *)(memory + descriptors);
+    for (uint32_t i = 0; i < first; i++)
+        atomic_init(&uses[i], atomic_load_explicit(&old_uses[i], memory_order_relaxed));
+    atomic_store_explicit(&p->at.uses, uses, memory_order_release);
+    if (first == 0) p->missed = uses + slots_for(end);
+    if (p->policy) sdb__policy_move_uses(p->policy, uses);
     return true;
 }
 
-/* Makes all that `count` frames need. After a failure those that there were work as before. */
-static sdb_status provide(struct pager *p, uint32_t count)
+/* Makes the free list and the policy large enough for `slots` frames. */
+static sdb_status grow_tables(struct pager *p, uint32_t slots)
 {
-    const int use = PROT_READ | PROT_WRITE;
-    size_t bytes = (size_t)count * p->at.page_size;
-    uint32_t *free_frames;
+    policy_uses *uses = atomic_load_explicit(&p->at.uses, memory_order_relaxed);
+    uint32_t *frames = sdb__mem_resize(p->allocator, p->free_frames, slots * sizeof *frames);
 
-    if (mprotect(p->at.arena - OPTIMISTIC_APRON, arena_bytes(p, count), use) != 0 ||
-        mprotect(p->frames, count * sizeof *p->frames, use) != 0 ||
-        mprotect((void *)p->at.uses, count * sizeof *p->at.uses, use) != 0)
-        return FAIL(SDB_NOMEM, "cannot allocate a cache of %zu bytes: use a smaller cache", bytes);
-    if (bytes >= ARENA_AHEAD)
-        (void)madvise(p->at.arena, bytes, MADV_HUGEPAGE);
-    else
-        atomic_store_explicit(&p->arena_had, bytes, memory_order_relaxed);
-    free_frames = sdb__mem_resize(p->allocator, p->free_frames, count * sizeof *free_frames);
-    if (!free_frames) return SDB_NOMEM;
-    p->free_frames = free_frames;
-    if (p->policy) return sdb__policy_grow(p->policy, count, p->at.uses);
-    return sdb__policy_new(p->allocator, p->options.cache_policy, count, p->at.uses, 1, &p->policy);
+    if (!frames) return SDB_NOMEM;
+    p->free_frames = frames;
+    if (p->policy) return sdb__policy_grow(p->policy, slots, uses);
+    return sdb__policy_new(p->allocator, p->options.cache_policy, slots, uses, 1, &p->policy);
+}
+
+sdb_status sdb__pool_extend_locked(struct pager *p)
+{
+    const uint32_t first = p->frames_ready;
+    const unsigned chunk = chunk_of(first, FIRST_FRAMES);
+    const uint32_t end = chunk_end(chunk) < p->frame_count ? (uint32_t)chunk_end(chunk)
+                                                           : p->frame_count;
+
+    if (!p->frame_maps[chunk].memory && !map_frames(p, first))
+        return FAIL(SDB_NOMEM, "not enough address space for %zu bytes of cache (see ulimit -v)",
+                    (size_t)end * p->at.page_size);
+    if (!p->policy || end > POOL_FRAMES_LEAST) TRY(grow_tables(p, slots_for(end)));
+    p->frames_ready = end;
+    return SDB_OK;
 }
 
 sdb_status sdb__pool_init(struct pager *p)
 {
-    uint32_t count = frames_for(p, p->options.cache_bytes);
-    uint32_t most = frames_for(p, p->options.cache_most_bytes);
+    const uint32_t count = frames_for(p, p->options.cache_bytes);
+    const uint32_t most = frames_for(p, p->options.cache_most_bytes);
 
-    /* where addresses are short, what is needed now goes before what may be wanted later */
-    if (!(most > count && reserve(p, most)) && !reserve(p, count))
-        return FAIL(SDB_NOMEM,
-                    "not enough address space for a cache of %zu bytes: use a smaller cache",
-                    arena_bytes(p, count));
-    TRY(provide(p, count));
-    p->missed = sdb__mem_zalloc(p->allocator, count, sizeof *p->missed);
-    if (!p->missed) return SDB_NOMEM;
-    for (uint32_t *at = p->free_frames, left = count; left;) *at++ = --left;
+    p->frames_most = most > count ? most : count;
     p->budget_bytes = p->options.cache_bytes;
-    p->frame_count = p->frame_limit = p->live = p->free_count = p->missed_count = count;
-    return SDB_OK;
+    p->frame_count = p->frame_limit = p->live = p->missed_count = count;
+    return sdb__pool_extend_locked(p);
 }
 
 void sdb__pool_done(struct pager *p)
 {
     sdb__policy_free(p->policy);
     sdb__mem_free(p->allocator, p->free_frames);
-    sdb__mem_free(p->allocator, (void *)p->missed);
-    if (p->at.arena) (void)munmap(p->at.arena - OPTIMISTIC_APRON, map_bytes(p, p->frames_most));
+    for (unsigned i = 0; i < CHUNKS; i++) {
+        if (p->frame_maps[i].memory) (void)munmap(p->frame_maps[i].memory, p->frame_maps[i].bytes);
+        if (p->word_maps[i].memory) (void)munmap(p->word_maps[i].memory, p->word_maps[i].bytes);
+    }
 }
 
-/* New frames begin as retired ones, for the budget to call. */
-static sdb_status grow_locked(struct pager *p, uint64_t bytes)
+void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count)
 {
-    uint32_t count = frames_for(p, bytes);
+    /* The system takes back pages of its own size, which may be larger than a frame. */
+    if (p->at.page_size % (uint64_t)sysconf(_SC_PAGESIZE) != 0) return;
+    while (count) {
+        const uint64_t left = chunk_end(chunk_of(first, FIRST_FRAMES)) - first;
+        const uint32_t part = count < left ? count : (uint32_t)left;
 
-    if (bytes <= p->budget_bytes) return SDB_OK;
-    if (count > p->frames_most)
-        return FAIL(SDB_NOMEM,
-                    "not enough address space was reserved for a cache of %llu bytes when %s was "
-                    "opened: use a smaller cache",
-                    (unsigned long long)bytes, sdb__io_path(p->options.file));
-    TRY(provide(p, count));
-    for (uint32_t i = p->frame_count; i < count; i++) p->frames[i].is_retired = true;
-    p->frame_count = count;
-    p->budget_bytes = bytes;
-    sdb__pool_fit_locked(p);
-    return SDB_OK;
+        (void)madvise(frame_data(p, first), (size_t)part * p->at.page_size, MADV_DONTNEED);
+        first += part;
+        count -= part;
+    }
 }
 
 sdb_status sdb__pager_grow(struct pager *p, uint64_t cache_bytes)
 {
-    uint64_t most = p->options.cache_most_bytes;
-    sdb_status status;
+    const uint64_t most = p->options.cache_most_bytes;
+    const uint64_t bytes = cache_bytes < most ? cache_bytes : most;
 
     (void)pthread_mutex_lock(&p->pool_lock);
-    status = grow_locked(p, cache_bytes < most ? cache_bytes : most);
+    if (bytes > p->budget_bytes) {
+        p->frame_count = frames_for(p, bytes);
+        p->budget_bytes = bytes;
+        sdb__pool_fit_locked(p);
+    }
     (void)pthread_mutex_unlock(&p->pool_lock);
-    return status;
+    return SDB_OK;
 }
 
 /* ---- memory ahead of its use ---------------------------------------------------------------- */
@@ -156,6 +214,26 @@ static bool populate(void *memory, size_t bytes)
 #endif
 }
 
+/* The first frame of the next huge page that has been neither used nor faulted in. */
+static uint32_t next_to_populate(const struct pager *p)
+{
+    const uint32_t untouched = (uint32_t)round_up(p->frames_used, HUGE_PAGE / p->at.page_size);
+
+    return untouched > p->frames_populated ? untouched : p->frames_populated;
+}
+
+void sdb__pool_look_ahead_locked(struct pager *p)
+{
+    const uint32_t huge_page = HUGE_PAGE / p->at.page_size, used = p->frames_used;
+    const uint32_t ahead = used / 2 < HUGE_PAGES_AHEAD * huge_page ? used / 2
+                                                                   : HUGE_PAGES_AHEAD * huge_page;
+    const uint32_t next = next_to_populate(p);
+
+    if (used >= 2 * huge_page && next < used + ahead && next + huge_page <= p->frame_limit &&
+        uses_huge_pages(p, next))
+        atomic_store_explicit(&p->wants_memory, true, memory_order_relaxed);
+}
+
 bool sdb__pager_wants_memory(const struct pager *p)
 {
     return atomic_load_explicit(&p->wants_memory, memory_order_relaxed);
@@ -164,13 +242,21 @@ bool sdb__pager_wants_memory(const struct pager *p)
 /* One huge page a call: the address space is locked meanwhile against maps being made. */
 void sdb__pager_prepare_memory(struct pager *p)
 {
-    size_t had = atomic_load_explicit(&p->arena_had, memory_order_relaxed);
-    size_t live = (size_t)frames_live(p) * p->at.page_size;
+    const uint32_t huge_page = HUGE_PAGE / p->at.page_size;
+    uint8_t *memory = NULL;
+    uint32_t next;
 
     if (!atomic_exchange_explicit(&p->wants_memory, false, memory_order_relaxed)) return;
-    if (had + HUGE_PAGE <= live && populate(p->at.arena + had, HUGE_PAGE))
-        had += HUGE_PAGE;
-    else /* there is no more to come, or the system cannot */
-        had = (size_t)p->frame_count * p->at.page_size;
-    atomic_store_explicit(&p->arena_had, had, memory_order_relaxed);
+    (void)pthread_mutex_lock(&p->pool_lock);
+    next = next_to_populate(p);
+    if (next + huge_page <= p->frame_limit) {
+        if (next + huge_page > p->frames_ready) ASIDE(sdb__pool_extend_locked(p));
+        if (next + huge_page <= p->frames_ready) memory = frame_data(p, next);
+        p->frames_populated = next + huge_page;
+    }
+    (void)pthread_mutex_unlock(&p->pool_lock);
+    if (!memory || populate(memory, HUGE_PAGE)) return;
+    (void)pthread_mutex_lock(&p->pool_lock);
+    p->frames_populated = WORD_FRAME_MASK; /* the system cannot do it: stop asking */
+    (void)pthread_mutex_unlock(&p->pool_lock);
 }

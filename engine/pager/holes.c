@@ -145,7 +145,8 @@ sdb_status sdb__pager_give_rest(struct pager *p)
 
     (void)pthread_mutex_lock(&p->map_lock);
     end = p->map.space.end * SPACE_BLOCK;
-    if (!p->holeless && written >= end / WRITTEN_PART)
+    if (!p->holeless && written >= end / WRITTEN_PART &&
+        end - p->map.space.used * SPACE_BLOCK >= UNIT_BYTES) /* less is not worth a request */
         least = sdb__space_fewer(&p->map.space, REST_LEAST, HOLES_MOST);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (!least) return SDB_OK;

@@ -81,15 +81,15 @@ void sdb__pool_count_miss(struct pager *p)
 
 sdb_status sdb__pool_judge_id(const struct pager *p, uint64_t id)
 {
-    if (id != PAGE_NONE && id < p->at.word_limit) return SDB_OK;
+    if (id != PAGE_NONE && id < resident_word_limit(&p->at)) return SDB_OK;
     return FAIL(SDB_CORRUPT, "%s: invalid page number %llu: run sdb check, then restore a backup",
                 sdb__io_path(p->options.file), (unsigned long long)id);
 }
 
 bool sdb__pager_is_here(const struct pager *p, uint64_t id)
 {
-    return id != PAGE_NONE && id < p->at.word_limit &&
-           (atomic_load_explicit(&p->at.words[id], memory_order_relaxed) &
+    return id != PAGE_NONE && id < resident_word_limit(&p->at) &&
+           (atomic_load_explicit(word_at(p, id), memory_order_relaxed) &
             (WORD_FRAME_MASK | WORD_EXCLUSIVE));
 }
 
@@ -113,13 +113,13 @@ static sdb_status latch_page(struct pager *p, uint64_t id, bool exclusive, struc
     unsigned round = 0;
 
     TRY(sdb__pool_judge_id(p, id));
-    at = &p->at.words[id];
-    word = atomic_load_explicit(at, memory_order_relaxed);
+    at = word_at(p, id);
+    word = atomic_load_explicit(at, memory_order_acquire);
     if (word & WORD_FRAME_MASK) {
         uint32_t frame = (uint32_t)(word & WORD_FRAME_MASK) - 1;
 
         resident_ask(&p->at, frame_data(p, frame));
-        if (exclusive) prefetch_to_write(&p->frames[frame]); /* sdb__pager_dirty */
+        if (exclusive) prefetch_to_write(frame_at(p, frame)); /* sdb__pager_dirty */
     }
     for (;;) {
         if (word & WORD_FRAME_MASK) {
@@ -136,7 +136,7 @@ static sdb_status latch_page(struct pager *p, uint64_t id, bool exclusive, struc
         word = atomic_load_explicit(at, memory_order_relaxed);
     }
     count(&my_counters(p)->hits, 1);
-    frame_touch(p, (uint32_t)(word & WORD_FRAME_MASK) - 1);
+    resident_touch(&p->at, (uint32_t)(word & WORD_FRAME_MASK) - 1);
 latched:
     /* an optimistic reader that sees one of our changes sees that the word has changed, too */
     if (exclusive) atomic_thread_fence(memory_order_release);
@@ -157,25 +157,25 @@ sdb_status sdb__pager_latch_exclusive(struct pager *p, uint64_t id, struct page 
 
 bool sdb__pool_try_shared(struct pager *p, uint64_t id, bool wait, uint32_t *out_frame)
 {
-    uint64_t word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+    uint64_t word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
     unsigned round = 0;
 
     for (;;) {
         if (!(word & WORD_FRAME_MASK) && !(word & WORD_EXCLUSIVE)) return false;
         if ((word & WORD_FRAME_MASK) &&
-            try_latch(&p->at.words[id], &word, WORD_EXCLUSIVE, WORD_SHARED_ONE)) {
+            try_latch(word_at(p, id), &word, WORD_EXCLUSIVE, WORD_SHARED_ONE)) {
             *out_frame = (uint32_t)(word & WORD_FRAME_MASK) - 1;
             return true;
         }
         if (!wait) return false;
         wait_round(&round);
-        word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+        word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
     }
 }
 
 void sdb__pool_release_shared(struct pager *p, uint64_t id)
 {
-    uint64_t word = atomic_fetch_sub_explicit(&p->at.words[id], WORD_SHARED_ONE,
+    uint64_t word = atomic_fetch_sub_explicit(word_at(p, id), WORD_SHARED_ONE,
                                               memory_order_release);
 
     assert(word & WORD_SHARED_MASK);
@@ -189,28 +189,30 @@ void sdb__pager_unlatch_shared(struct pager *p, const struct page *page)
 
 void sdb__pager_unlatch_exclusive(struct pager *p, const struct page *page)
 {
-    uint64_t word = atomic_load_explicit(&p->at.words[page->id], memory_order_relaxed);
+    _Atomic uint64_t *at = word_at(p, page->id);
+    uint64_t word = atomic_load_explicit(at, memory_order_relaxed);
 
     assert(word & WORD_EXCLUSIVE);
-    atomic_store_explicit(&p->at.words[page->id], (word & ~WORD_EXCLUSIVE) + WORD_VERSION_ONE,
-                          memory_order_release);
+    atomic_store_explicit(at, (word & ~WORD_EXCLUSIVE) + WORD_VERSION_ONE, memory_order_release);
 }
 
 uint32_t sdb__pager_version(struct pager *p, const struct page *page)
 {
-    return (uint32_t)(atomic_load_explicit(&p->at.words[page->id], memory_order_relaxed) >> 40);
+    return (uint32_t)(atomic_load_explicit(word_at(p, page->id), memory_order_relaxed) >> 40);
 }
 
 /* The frame of a page that we have latched. */
 static uint32_t frame_of(const struct pager *p, const struct page *page)
 {
-    return (uint32_t)((size_t)(page->data - p->at.arena) / p->at.page_size);
+    const uint64_t word = atomic_load_explicit(word_at(p, page->id), memory_order_relaxed);
+
+    return (uint32_t)(word & WORD_FRAME_MASK) - 1;
 }
 
 sdb_status sdb__pager_dirty(struct pager *p, const struct page *page)
 {
     uint32_t frame = frame_of(p, page);
-    struct frame *f = &p->frames[frame];
+    struct frame *f = frame_at(p, frame);
     uint64_t epoch = atomic_load_explicit(&p->epoch, memory_order_acquire);
 
     assert(!p->options.readonly);
@@ -239,14 +241,9 @@ sdb_status sdb__pool_take_id(struct pager *p, uint64_t *out_id)
     (void)pthread_mutex_lock(&p->map_lock);
     if (p->free_id_count) {
         id = p->free_ids[--p->free_id_count];
-    } else if (p->next_id >= p->at.word_limit) {
-        status = FAIL(SDB_LIMIT,
-                      "%s: the database has reached the maximum of %llu pages of %u bytes: create "
-                      "one with larger pages",
-                      sdb__io_path(p->options.file), (unsigned long long)p->at.word_limit,
-                      p->at.page_size);
     } else {
-        status = sdb__map_reach(&p->map, p->next_id);
+        status = sdb__pool_reach_words(p, p->next_id + 1);
+        if (status == SDB_OK) status = sdb__map_reach(&p->map, p->next_id);
         if (status == SDB_OK) id = p->next_id++;
         sdb__pool_measure_locked(p);
     }
@@ -268,20 +265,20 @@ void sdb__pool_give_id_locked(struct pager *p, uint64_t id)
  */
 static void publish_new(struct pager *p, uint64_t id, uint32_t frame)
 {
-    uint64_t word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+    uint64_t word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
     unsigned round = 0;
 
     if (MUTANT(new_page_ignores_a_latch)) {
-        atomic_store_explicit(&p->at.words[id], word | ((uint64_t)frame + 1) | WORD_EXCLUSIVE,
+        atomic_store_explicit(word_at(p, id), word | ((uint64_t)frame + 1) | WORD_EXCLUSIVE,
                               memory_order_release);
         return;
     }
     while ((word & WORD_EXCLUSIVE) ||
            !atomic_compare_exchange_weak_explicit(
-               &p->at.words[id], &word, word | ((uint64_t)frame + 1) | WORD_EXCLUSIVE,
+               word_at(p, id), &word, word | ((uint64_t)frame + 1) | WORD_EXCLUSIVE,
                memory_order_acq_rel, memory_order_relaxed)) {
         wait_round(&round);
-        word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+        word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
     }
     assert(!(word & WORD_FRAME_MASK));
 }
@@ -302,7 +299,7 @@ sdb_status sdb__pager_page_new(struct pager *p, struct page *out_page)
         return status;
     }
     memset(frame_data(p, frame), 0, p->at.page_size);
-    f = &p->frames[frame];
+    f = frame_at(p, frame);
     atomic_store_explicit(&f->dirty, true, memory_order_relaxed);
     atomic_fetch_add_explicit(&p->dirty_count, 1, memory_order_relaxed);
     atomic_store_explicit(&f->epoch, atomic_load(&p->epoch), memory_order_relaxed);
@@ -315,8 +312,8 @@ sdb_status sdb__pager_page_new(struct pager *p, struct page *out_page)
 sdb_status sdb__pager_page_free(struct pager *p, const struct page *page)
 {
     uint32_t frame = frame_of(p, page);
-    struct frame *f = &p->frames[frame];
-    uint64_t word = atomic_load_explicit(&p->at.words[page->id], memory_order_relaxed);
+    struct frame *f = frame_at(p, frame);
+    uint64_t word = atomic_load_explicit(word_at(p, page->id), memory_order_relaxed);
     sdb_status status;
 
     assert(atomic_load(&f->dirty) && atomic_load(&f->epoch) == atomic_load(&p->epoch));
@@ -331,7 +328,7 @@ sdb_status sdb__pager_page_free(struct pager *p, const struct page *page)
     atomic_fetch_sub_explicit(&p->dirty_count, 1, memory_order_relaxed);
     atomic_store_explicit(&f->id, 0, memory_order_relaxed);
     word = (word & ~(WORD_FRAME_MASK | WORD_EXCLUSIVE)) + WORD_VERSION_ONE;
-    atomic_store_explicit(&p->at.words[page->id], word, memory_order_release);
+    atomic_store_explicit(word_at(p, page->id), word, memory_order_release);
     sdb__pool_frame_return(p, frame);
     (void)pthread_mutex_lock(&p->map_lock);
     sdb__pool_give_id_locked(p, page->id);
@@ -348,7 +345,7 @@ sdb_status sdb__pager_page_drop(struct pager *p, uint64_t id)
     uint64_t word;
 
     TRY(sdb__pool_judge_id(p, id));
-    at = &p->at.words[id];
+    at = word_at(p, id);
     word = atomic_load_explicit(at, memory_order_relaxed);
     while (!try_latch(at, &word, WORD_EXCLUSIVE | WORD_SHARED_MASK, WORD_EXCLUSIVE)) {
         wait_round(&round);

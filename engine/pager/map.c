@@ -139,6 +139,11 @@ static bool is_fresh(const struct map *map, const struct map_chunk *chunk, uint6
     return chunk->fresh_epoch == map->epoch && (chunk->fresh[slot / 64] >> (slot % 64) & 1);
 }
 
+bool sdb__map_is_fresh(const struct map *map, uint64_t id)
+{
+    return is_fresh(map, &map->chunks[id / map->per_chunk], id % map->per_chunk);
+}
+
 static void set_fresh(struct map *map, struct map_chunk *chunk, uint64_t slot, bool fresh)
 {
     uint64_t bit = UINT64_C(1) << (slot % 64);

@@ -133,6 +133,9 @@ SDB_MUST_USE sdb_status sdb__map_reach(struct map *map, uint64_t id);
 /* The entry of an id, or one with place 0. */
 struct map_entry sdb__map_get(const struct map *map, uint64_t id);
 
+/* True if the entry of an id (within reach) was set since the last cut: no checkpoint has it. */
+bool sdb__map_is_fresh(const struct map *map, uint64_t id);
+
 /*
  * Sets the entry of an id (within reach) to what was written by a change of epoch `epoch`; the old
  * place is dropped under P1 unless keep_old. SDB_NOMEM leaves everything as it was.

@@ -60,6 +60,18 @@ size_t sdb__pager_list_moves(struct pager *p, uint64_t from, uint64_t to, uint64
     return count;
 }
 
+bool sdb__pager_is_held(struct pager *p, uint64_t id)
+{
+    uint64_t place;
+    bool is_held;
+
+    (void)pthread_mutex_lock(&p->map_lock);
+    place = sdb__map_get(&p->map, id).place;
+    is_held = place && sdb__space_is_held(&p->map.space, place_first(place), place_blocks(place));
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return is_held;
+}
+
 void sdb__pager_move_map(struct pager *p, uint64_t from, uint64_t to)
 {
     (void)pthread_mutex_lock(&p->map_lock);

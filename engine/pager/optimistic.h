@@ -12,7 +12,7 @@
  *
  * Rules
  *   R1 Nothing read is acted upon before it holds, but for reading on: a child's id may be looked
- *   up, a size be used to read within OPTIMISTIC_APRON of the frame.
+ *   up, a size be used to read within the aprons of the frame.
  *   R2 Sizes and offsets taken from the page are bounded (u16 fields) so that no read leaves the
  *   apron, whatever stands there: there is readable memory that far on both sides of all frames.
  *   R3 A page leaves its frame, and is changed, only under its exclusive latch, which changes the
@@ -48,13 +48,17 @@
 /* What must be the same at the end: everything but the shared latches. */
 #define WORD_SEEN (~WORD_SHARED_MASK)
 
-/* slots: 65535 × 8 bytes; then an offset, a suffix and a value of at most 64 KiB each */
-enum { OPTIMISTIC_APRON = 2 * 1024 * 1024 };
+/*
+ * Readable memory before and after every frame. Two fence sizes of up to 64 KiB are subtracted from
+ * the end of a page. The farthest read forwards is of a slot: 65535 × 8 bytes, after the header.
+ */
+enum { APRON_BEFORE = 128 * 1024, APRON_AFTER = 516 * 1024 };
 
 struct optimistic {
     const uint8_t *data; /* page_size bytes */
     uint64_t id;
     uint64_t word;       /* the state word as it was */
+    const _Atomic uint64_t *state;
 };
 
 /*
@@ -65,14 +69,17 @@ static inline bool sdb__optimistic_look(const struct pager *pager, uint64_t id,
                                         struct optimistic *out_seen)
 {
     const struct resident *at = resident_of(pager);
-    uint64_t word, frame;
+    const _Atomic uint64_t *state;
+    uint64_t word;
+    uint32_t frame;
 
-    if (!OPTIMISTIC || id == PAGE_NONE || id >= at->word_limit) return false;
-    word = atomic_load_explicit(&at->words[id], memory_order_acquire);
-    frame = word & WORD_FRAME_MASK;
+    if (!OPTIMISTIC || id == PAGE_NONE || id >= resident_word_limit(at)) return false;
+    state = resident_word(at, id);
+    word = atomic_load_explicit(state, memory_order_acquire);
+    frame = (uint32_t)(word & WORD_FRAME_MASK);
     if (!frame || (word & WORD_EXCLUSIVE)) return false;
-    policy_touch(&at->uses[frame - 1]);
-    *out_seen = (struct optimistic){resident_frame(at, (uint32_t)frame - 1), id, word & WORD_SEEN};
+    *out_seen = (struct optimistic){resident_frame(at, frame - 1), id, word & WORD_SEEN, state};
+    resident_touch(at, frame - 1);
     return true;
 }
 
@@ -88,12 +95,10 @@ static inline bool sdb__optimistic_begin(const struct pager *pager, uint64_t id,
 /* True: everything read from the page since begin was so. */
 static inline bool sdb__optimistic_holds(const struct pager *pager, const struct optimistic *seen)
 {
-    const struct resident *at = resident_of(pager);
-
+    (void)pager;
     atomic_thread_fence(memory_order_acquire);
     if (MUTANT(optimistic_read_not_validated)) return true;
-    return (atomic_load_explicit(&at->words[seen->id], memory_order_relaxed) & WORD_SEEN) ==
-           seen->word;
+    return (atomic_load_explicit(seen->state, memory_order_relaxed) & WORD_SEEN) == seen->word;
 }
 
 /* Counts `pages` optimistic reads that held as hits of the cache (latch.c, beside its own). */

@@ -54,8 +54,7 @@ sdb_status sdb__pack_room_new(const sdb_allocator *allocator, uint32_t page_size
     room->dense = dense;
     room->memory = sdb__mem_alloc(allocator, (size_t)(PACK_PAGES + 2) * page_size + ALIGNMENT);
     room->lz4 = sdb__mem_alloc(allocator, (size_t)LZ4_sizeofState());
-    room->unzstd = ZSTD_createDCtx();
-    if (!room->memory || !room->lz4 || !room->unzstd) {
+    if (!room->memory || !room->lz4) {
         sdb__pack_room_free(room);
         return SDB_NOMEM;
     }
@@ -157,6 +156,8 @@ static sdb_status release(struct pack_room *room, uint32_t algorithm, size_t pac
                           size_t *out_made, const char **out_wrong)
 {
     *out_made = 0;
+    if (algorithm != PACK_LZ4 && !room->unzstd && !(room->unzstd = ZSTD_createDCtx()))
+        return FAIL(SDB_NOMEM, "out of memory: cannot create a Zstandard context");
     if (algorithm == PACK_LZ4) {
         int answer = LZ4_decompress_safe((const char *)room->spare, (char *)to, (int)packed,
                                          (int)room->page_size);

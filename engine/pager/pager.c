@@ -2,8 +2,6 @@
 /*
  * pager.c: opening, closing, pins, figures.
  *
- * Idea: address space is reserved for all the state words there could be; the system gives memory
- * to what is touched.
  * Invariants: I1 a pager that was opened writes nothing until a page is evicted or a checkpoint is
  * made.
  * Costs: opening reads the page map. Not here: frames (frames.c), what the pages mean.
@@ -13,7 +11,6 @@
 
 #include <stdlib.h>
 #include <string.h>
-#include <sys/mman.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
@@ -21,29 +18,8 @@
 
 enum { SHRINK_PIECE = IO_BURST, SHRINK_PAUSE_NS = 100000 };
 
-static const uint64_t words_wanted = UINT64_C(1) << 30, words_least = UINT64_C(1) << 16;
-
-/* Reserves state words: `wanted`, or as many as the address space that we may have allows. */
-static sdb_status reserve_words(struct pager *p, uint64_t wanted)
-{
-    uint64_t least = wanted < words_least ? wanted : words_least;
-
-    for (p->at.word_limit = wanted; p->at.word_limit >= least; p->at.word_limit /= 2) {
-        void *memory = mmap(NULL, (size_t)p->at.word_limit * sizeof *p->at.words,
-                            PROT_READ | PROT_WRITE, MAP_PRIVATE | MAP_ANONYMOUS | MAP_NORESERVE, -1,
-                            0);
-
-        if (memory != MAP_FAILED) {
-            p->at.words = memory;
-            return SDB_OK;
-        }
-    }
-    return FAIL(SDB_NOMEM, "no address space for %llu page state words",
-                (unsigned long long)least);
-}
-
 static sdb_status pager_new(const struct pager_options *options, uint32_t page_size,
-                            uint64_t words, struct pager **out_pager)
+                            struct pager **out_pager)
 {
     struct pager *p = sdb__mem_zalloc(options->allocator, 1, sizeof *p);
     sdb_status status;
@@ -56,7 +32,7 @@ static sdb_status pager_new(const struct pager_options *options, uint32_t page_s
     (void)pthread_mutex_init(&p->map_lock, NULL);
     (void)pthread_mutex_init(&p->queue_lock, NULL);
     status = sdb__map_init(&p->map, p->allocator, page_size);
-    if (status == SDB_OK) status = reserve_words(p, words);
+    if (status == SDB_OK) status = sdb__pool_reach_words(p, PAGE_NONE + 1);
     if (status == SDB_OK) status = sdb__pool_init(p);
     if (status != SDB_OK) {
         sdb__pager_close(p);
@@ -74,7 +50,7 @@ sdb_status sdb__pager_create(const struct pager_options *options, const struct s
     struct pager *p;
     sdb_status status;
 
-    TRY(pager_new(options, first->page_size, words_wanted, &p));
+    TRY(pager_new(options, first->page_size, &p));
     p->superblock = *first;
     status = sdb__map_reach(&p->map, PAGE_NONE);
     if (status != SDB_OK) {
@@ -98,14 +74,6 @@ static sdb_status find_free_ids(struct pager *p)
     return SDB_OK;
 }
 
-/* Are there state words for all pages of a checkpoint? */
-static sdb_status judge_limit(const struct pager *p, const struct superblock *s)
-{
-    if (s->page_limit <= p->at.word_limit) return SDB_OK;
-    return FAIL(SDB_NOMEM, "%s: %llu pages need more address space than this process has",
-                sdb__io_path(p->options.file), (unsigned long long)s->page_limit);
-}
-
 sdb_status sdb__pager_open(const struct pager_options *options, struct pager **out_pager)
 {
     struct superblock_pair pair;
@@ -122,10 +90,10 @@ sdb_status sdb__pager_open(const struct pager_options *options, struct pager **o
      */
     if (status == SDB_OK && !options->readonly) status = sdb__io_sync(queue, options->file);
     newest = &pair.slot[status == SDB_OK ? pair.newest : 0];
-    if (status == SDB_OK) status = pager_new(options, newest->page_size, words_wanted, &p);
+    if (status == SDB_OK) status = pager_new(options, newest->page_size, &p);
     if (status == SDB_OK)
         status = sdb__map_load(&p->map, queue, options->file, newest, NULL, NULL);
-    if (status == SDB_OK) status = judge_limit(p, newest);
+    if (status == SDB_OK) status = sdb__pool_reach_words(p, newest->page_limit);
     if (status == SDB_OK) {
         p->superblock = *newest;
         p->slot = pair.newest;
@@ -171,7 +139,7 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
     options.packing = NULL;
     TRY(sdb__kept_use(parent, name, &kept));
     s = &kept->is.superblock;
-    status = pager_new(&options, s->page_size, s->page_limit, &p);
+    status = pager_new(&options, s->page_size, &p);
     if (status != SDB_OK) {
         sdb__kept_unuse(parent, kept);
         return status;
@@ -184,7 +152,7 @@ sdb_status sdb__pager_open_kept(struct pager *parent, const char *name, uint64_t
     status = sdb__pool_queue_get(p, &queue);
     if (status == SDB_OK) {
         status = sdb__map_load(&p->map, queue, options.file, s, NULL, NULL);
-        if (status == SDB_OK) status = judge_limit(p, s);
+        if (status == SDB_OK) status = sdb__pool_reach_words(p, s->page_limit);
         if (status == SDB_OK) status = find_free_ids(p);
         sdb__pool_queue_put(p, queue);
         sdb__pool_measure_locked(p);
@@ -211,8 +179,6 @@ void sdb__pager_close(struct pager *p)
     sdb__pack_rooms_done(&p->rooms);
     sdb__mem_free(p->allocator, p->free_ids);
     sdb__pool_done(p);
-    if (p->at.words)
-        (void)munmap((void *)p->at.words, (size_t)p->at.word_limit * sizeof *p->at.words);
     sdb__map_done(&p->map);
     (void)pthread_mutex_destroy(&p->queue_lock);
     (void)pthread_mutex_destroy(&p->map_lock);
@@ -335,7 +301,7 @@ void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
     s.pages = p->next_id - 1 - p->free_id_count - s.extents; /* new ones have no place yet */
     (void)pthread_mutex_unlock(&p->map_lock);
     (void)pthread_mutex_lock(&p->pool_lock);
-    s.cache_bytes = (uint64_t)(frames_live(p) - p->free_count) * p->at.page_size;
+    s.cache_bytes = (uint64_t)(frames_live(p) - frames_free(p)) * p->at.page_size;
     s.cache_limit_bytes = (uint64_t)frames_live(p) * p->at.page_size;
     s.cache_other_bytes = atomic_load(&p->other_bytes) +
                           frames_live(p) * (frame_cost(p) - p->at.page_size);

@@ -54,6 +54,7 @@ struct extent {
     uint64_t place;
     uint64_t checksum;
     uint64_t size; /* bytes */
+    bool is_transient; /* it was adopted and detached between two checkpoints, so none names it */
 };
 
 struct pager_options {
@@ -64,6 +65,8 @@ struct pager_options {
     uint64_t cache_most_bytes; /* what sdb__pager_grow may make of that */
     sdb_cache_policy cache_policy;
     bool readonly;
+    /* The caller discards the file if the first checkpoint is interrupted: one sync is enough. */
+    bool discards_partial_file;
     /*
      * Judges a page that was read, so that those who use it need not doubt its structure: NULL, or
      * what is wrong with it. May be NULL.
@@ -178,7 +181,7 @@ SDB_MUST_USE sdb_status sdb__pager_extent_adopt(struct pager *pager, const struc
 /* Takes the id away: the extent is left out of checkpoints but can be read until it is released. */
 SDB_MUST_USE sdb_status sdb__pager_extent_detach(struct pager *pager, uint64_t id, uint64_t size,
                                                  struct extent *out_extent);
-/* Gives an extent without id up; its blocks become free under P1. */
+/* Gives an extent without id up; its blocks become free under P1, a transient one's at once. */
 void sdb__pager_extent_release(struct pager *pager, const struct extent *extent);
 /* The same for one that never had an id: its blocks are free at once. */
 void sdb__pager_extent_discard(struct pager *pager, const struct extent *extent);
@@ -249,6 +252,8 @@ void sdb__pager_use_kept(struct pager *pager);
 void sdb__pager_unuse_kept(struct pager *pager);
 /* Finds out what blocks are held, if the pager was opened for reading only: for its figures. */
 SDB_MUST_USE sdb_status sdb__pager_find_held(struct pager *pager);
+/* True if a kept checkpoint holds the place where a page was last written. */
+bool sdb__pager_is_held(struct pager *pager, uint64_t id);
 /* One past the last block that something kept needs. */
 uint64_t sdb__pager_held_end(struct pager *pager);
 
@@ -354,8 +359,8 @@ void sdb__pager_unlend(struct pager *pager, uint64_t bytes);
 uint64_t sdb__pager_now_ms(void);
 
 /*
- * Gives the cache so many bytes from now on, or cache_most_bytes, if that is more than it has.
- * SDB_NOMEM: it stays as it is. Any thread may, at any time.
+ * Lets the cache grow to so many bytes, or cache_most_bytes, if that is more than it may have now.
+ * The memory is taken as pages need it. Any thread may call this, at any time.
  */
 SDB_MUST_USE sdb_status sdb__pager_grow(struct pager *pager, uint64_t cache_bytes);
 

@@ -4,8 +4,8 @@
  *
  * Idea: a policy (engine/base/policy.h) says who goes; victims are taken in batches, so that the
  * dirty ones among them are written in one go to blocks that lie in a row.
- * Invariants: I1 a frame is in free_frames, or retired, or names a page whose word names it, or is
- *   in the hands of one thread; the policy has it in the last two cases.
+ * Invariants: I1 a frame below frames_used is in free_frames, or retired, or names a page whose
+ *   word names it, or is in the hands of one thread; the policy has it in the last two cases.
  *   I2 a dirty page leaves memory only after its bytes have a place that the map names.
  * Costs: a miss writes at most POOL_BATCH pages; a search asks the policy at most three times for
  *   each frame.
@@ -156,7 +156,7 @@ static size_t enter_writes(struct pager *p, const uint32_t *frames, size_t count
 
     (void)pthread_mutex_lock(&p->map_lock);
     for (i = 0; i < count; i++) {
-        struct frame *frame = &p->frames[frames[i]];
+        struct frame *frame = frame_at(p, frames[i]);
 
         if (!atomic_load_explicit(&frame->dirty, memory_order_relaxed) &&
             !MUTANT(page_entered_twice)) {
@@ -207,7 +207,7 @@ sdb_status sdb__pool_write(struct pager *p, const uint32_t *frames, size_t count
 /* Under pool_lock. Readers have the flag's line of memory: it is written only if it changes. */
 static void note_fullness(struct pager *p)
 {
-    bool is_full = p->free_count <= POOL_BATCH;
+    bool is_full = frames_free(p) <= POOL_BATCH;
 
     if (atomic_load_explicit(&p->is_full, memory_order_relaxed) != is_full)
         atomic_store_explicit(&p->is_full, is_full, memory_order_relaxed);
@@ -234,24 +234,24 @@ void sdb__pool_frame_return(struct pager *p, uint32_t frame)
 /* Latches the page in `frame` exclusively if nobody has it. */
 static bool try_victim(struct pager *p, uint32_t frame)
 {
-    uint64_t id = atomic_load_explicit(&p->frames[frame].id, memory_order_relaxed), word;
+    uint64_t id = atomic_load_explicit(&frame_at(p, frame)->id, memory_order_relaxed), word;
 
     if (id == 0) return false; /* on its way in or out */
-    if (atomic_load_explicit(&p->frames[frame].leaving, memory_order_acquire) &&
+    if (atomic_load_explicit(&frame_at(p, frame)->leaving, memory_order_acquire) &&
         !MUTANT(page_gone_before_its_copy_is_written))
         return false;
-    word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+    word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
     if ((word & WORD_FRAME_MASK) != (uint64_t)frame + 1 ||
         (word & (WORD_EXCLUSIVE | WORD_SHARED_MASK)))
         return false;
-    if (!atomic_compare_exchange_strong_explicit(&p->at.words[id], &word, word | WORD_EXCLUSIVE,
+    if (!atomic_compare_exchange_strong_explicit(word_at(p, id), &word, word | WORD_EXCLUSIVE,
                                                  memory_order_acquire, memory_order_relaxed))
         return false;
     /* since the look above a checkpoint may have copied it, which leaves the word as it was */
-    if (!atomic_load_explicit(&p->frames[frame].leaving, memory_order_acquire) ||
+    if (!atomic_load_explicit(&frame_at(p, frame)->leaving, memory_order_acquire) ||
         MUTANT(page_gone_before_its_copy_is_written))
         return true;
-    atomic_store_explicit(&p->at.words[id], word, memory_order_release);
+    atomic_store_explicit(word_at(p, id), word, memory_order_release);
     return false;
 }
 
@@ -262,11 +262,11 @@ static size_t find_victims(struct pager *p, uint32_t *victims, size_t most)
 {
     size_t count = 0;
 
-    if (p->unfolded >= p->frame_count / FOLDS_A_ROUND) {
+    if (p->unfolded >= p->frames_used / FOLDS_A_ROUND) {
         sdb__policy_fold(p->policy);
         p->unfolded = 0;
     }
-    for (uint64_t steps = UINT64_C(3) * p->frame_count; steps && count < most; steps--) {
+    for (uint64_t steps = UINT64_C(3) * p->frames_used; steps && count < most; steps--) {
         uint32_t frame = sdb__policy_victim(p->policy);
 
         if (frame == POLICY_NONE) break;
@@ -282,9 +282,9 @@ static size_t find_victims(struct pager *p, uint32_t *victims, size_t most)
 /* Ends a victim's exclusive latch: it stays, or (`gone`) leaves its frame. Under pool_lock. */
 static void let_go(struct pager *p, uint32_t frame, bool gone)
 {
-    struct frame *f = &p->frames[frame];
+    struct frame *f = frame_at(p, frame);
     uint64_t id = atomic_load_explicit(&f->id, memory_order_relaxed);
-    uint64_t word = atomic_load_explicit(&p->at.words[id], memory_order_relaxed);
+    uint64_t word = atomic_load_explicit(word_at(p, id), memory_order_relaxed);
 
     word &= ~WORD_EXCLUSIVE;
     if (gone) {
@@ -295,18 +295,24 @@ static void let_go(struct pager *p, uint32_t frame, bool gone)
     } else {
         sdb__policy_stay(p->policy, frame);
     }
-    atomic_store_explicit(&p->at.words[id], word, memory_order_release);
+    atomic_store_explicit(word_at(p, id), word, memory_order_release);
     if (gone) put_free(p, frame);
 }
 
-/* Notes when frames come close to memory that is yet to be asked for. */
-static void look_ahead(struct pager *p, uint32_t frame)
+/* Puts the first frame that was never used on the free list, if it may. Under pool_lock. */
+static void add_unused(struct pager *p)
 {
-    size_t end = ((size_t)frame + 1) * p->at.page_size + ARENA_AHEAD / 2;
+    const uint32_t frame = p->frames_used;
 
-    if (end > atomic_load_explicit(&p->arena_had, memory_order_relaxed) &&
-        end < (size_t)p->frame_count * p->at.page_size)
-        atomic_store_explicit(&p->wants_memory, true, memory_order_relaxed);
+    if (frame >= p->frame_limit) return;
+    if (frame == p->frames_ready) ASIDE(sdb__pool_extend_locked(p));
+    if (frame == p->frames_ready) {
+        sdb__pool_starve_locked(p);
+        return;
+    }
+    p->free_frames[p->free_count++] = frame;
+    atomic_store_explicit(&p->frames_used, frame + 1, memory_order_release);
+    sdb__pool_look_ahead_locked(p);
 }
 
 /* Takes a free frame for page `id`, if there is one. Under pool_lock. */
@@ -315,7 +321,6 @@ static bool take_free(struct pager *p, uint64_t id, uint32_t *out_frame)
     if (!p->free_count) return false;
     *out_frame = p->free_frames[--p->free_count];
     sdb__policy_insert(p->policy, *out_frame, id);
-    look_ahead(p, *out_frame);
     note_fullness(p);
     return true;
 }
@@ -326,12 +331,12 @@ static void evict_clean(struct pager *p)
     uint32_t victims[POOL_BATCH];
     size_t count = 1;
 
-    for (uint64_t seen = 0; !p->free_count && count && seen < UINT64_C(3) * p->frame_count;
+    for (uint64_t seen = 0; !p->free_count && count && seen < UINT64_C(3) * p->frames_used;
          seen += count) {
         count = find_victims(p, victims, POOL_BATCH);
         for (size_t i = 0; i < count; i++)
             let_go(p, victims[i],
-                   !atomic_load_explicit(&p->frames[victims[i]].dirty, memory_order_relaxed));
+                   !atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed));
     }
 }
 
@@ -344,13 +349,13 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
 
     (void)pthread_mutex_unlock(&p->pool_lock);
     for (size_t i = 0; i < count; i++)
-        if (atomic_load_explicit(&p->frames[victims[i]].dirty, memory_order_relaxed))
+        if (atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed))
             dirty[dirty_count++] = victims[i];
     status = p->options.readonly ? SDB_OK : sdb__pool_write(p, dirty, dirty_count);
     (void)pthread_mutex_lock(&p->pool_lock);
     for (size_t i = 0; i < count; i++)
         let_go(p, victims[i],
-               !atomic_load_explicit(&p->frames[victims[i]].dirty, memory_order_relaxed));
+               !atomic_load_explicit(&frame_at(p, victims[i])->dirty, memory_order_relaxed));
     return status;
 }
 
@@ -361,7 +366,7 @@ static sdb_status empty_locked(struct pager *p, const uint32_t *victims, size_t 
 static sdb_status evict_locked(struct pager *p)
 {
     uint32_t victims[POOL_BATCH];
-    size_t count = find_victims(p, victims, p->frame_count < 8 * POOL_BATCH ? 2 : POOL_BATCH);
+    size_t count = find_victims(p, victims, p->frames_used < 8 * POOL_BATCH ? 2 : POOL_BATCH);
     sdb_status status = empty_locked(p, victims, count);
 
     if (status != SDB_OK) evict_clean(p);
@@ -374,7 +379,7 @@ void sdb__pool_vacate_locked(struct pager *p, uint32_t from)
     size_t count;
 
     do {
-        for (count = 0; from < p->frame_count && count < POOL_BATCH; from++) {
+        for (count = 0; from < p->frames_used && count < POOL_BATCH; from++) {
             if (!try_victim(p, from)) continue;
             sdb__policy_take(p->policy, from);
             victims[count++] = from;
@@ -389,6 +394,7 @@ sdb_status sdb__pool_try_frame(struct pager *p, uint64_t id, bool *out_taken, ui
 
     (void)pthread_mutex_lock(&p->pool_lock);
     sdb__pool_fit_locked(p);
+    if (!p->free_count) add_unused(p);
     if (!p->free_count) status = evict_locked(p);
     *out_taken = take_free(p, id, out_frame);
     (void)pthread_mutex_unlock(&p->pool_lock);
@@ -408,7 +414,7 @@ sdb_status sdb__pool_frame(struct pager *p, uint64_t id, uint32_t *out_frame)
             return FAIL(
                 SDB_LIMIT,
                 "all %u page frames of the cache are pinned: open the database with a larger cache",
-                p->frame_count);
+                p->frames_used);
         (void)sched_yield();
     }
 }
@@ -420,23 +426,23 @@ sdb_status sdb__pager_reserve(struct pager *p, uint64_t frames)
     uint64_t least = frames < p->frame_limit / 2 ? frames : p->frame_limit / 2;
 
     while (atomic_load_explicit(&p->dirty_count, memory_order_relaxed) + least > p->frame_limit &&
-           steps < p->frame_count) {
+           steps < p->frames_used) {
         size_t count = 0;
         sdb_status status;
 
-        while (count < POOL_BATCH && steps < p->frame_count) {
+        while (count < POOL_BATCH && steps < p->frames_used) {
             uint32_t frame;
             struct frame *f;
             uint64_t id;
 
             (void)pthread_mutex_lock(&p->pool_lock);
-            f = &p->frames[p->clean_hand];
-            p->clean_hand = p->clean_hand + 1 < p->frame_count ? p->clean_hand + 1 : 0;
+            f = frame_at(p, p->clean_hand);
+            p->clean_hand = p->clean_hand + 1 < p->frames_used ? p->clean_hand + 1 : 0;
             steps++;
             id = atomic_load_explicit(&f->id, memory_order_relaxed);
             (void)pthread_mutex_unlock(&p->pool_lock);
             if (!id || !sdb__pool_try_shared(p, id, false, &frame)) continue;
-            if (f == &p->frames[frame] && /* not moved meanwhile: it would come twice */
+            if (f == frame_at(p, frame) && /* not moved meanwhile: it would come twice */
                 atomic_load_explicit(&f->dirty, memory_order_relaxed))
                 batch[count++] = frame;
             else
@@ -444,7 +450,7 @@ sdb_status sdb__pager_reserve(struct pager *p, uint64_t frames)
         }
         status = sdb__pool_write(p, batch, count);
         for (size_t i = 0; i < count; i++)
-            sdb__pool_release_shared(p, atomic_load(&p->frames[batch[i]].id));
+            sdb__pool_release_shared(p, atomic_load(&frame_at(p, batch[i])->id));
         if (status != SDB_OK) return status;
     }
     return SDB_OK;

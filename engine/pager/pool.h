@@ -22,7 +22,7 @@
 #include "engine/pager/pager.h"
 
 enum { POOL_BATCH = 32, POOL_SHARDS = 16, POOL_FRAMES_LEAST = 64 };
-enum { HUGE_PAGE = 2 * 1024 * 1024, ARENA_AHEAD = 8 * HUGE_PAGE };
+enum { HUGE_PAGE = 2 * 1024 * 1024, HUGE_CACHE_MIN = 8 * HUGE_PAGE, HUGE_PAGES_AHEAD = 4 };
 
 struct frame {
     _Atomic uint64_t id; /* of the page in it; 0: none */
@@ -31,6 +31,11 @@ struct frame {
     /* clean, but what the map names is still being written: it stays in memory until it is there */
     _Atomic bool leaving;
     bool is_retired; /* budget.c; under pool_lock */
+};
+
+struct mapping {
+    uint8_t *memory;
+    size_t bytes;
 };
 
 struct counters {
@@ -44,18 +49,23 @@ struct pager {
     struct pager_options options;
     const sdb_allocator *allocator;
 
-    _Atomic size_t arena_had; /* so much of the arena has been asked of the system, in bytes */
-    _Atomic bool wants_memory; /* frames are taken that lie close to the end of these */
-    struct frame *frames;
-    _Atomic uint32_t frame_count;
-    uint32_t frames_most;    /* for which there are addresses */
+    _Atomic bool wants_memory; /* frames are being taken close to frames_populated */
+    uintptr_t descriptors[CHUNKS]; /* the chunk table of the frames' struct frame */
+    struct mapping frame_maps[CHUNKS], word_maps[CHUNKS];
+    _Atomic uint32_t frame_count; /* that the budget could pay for; most may not exist yet */
+    uint32_t frames_most;    /* that frame_count may grow to */
     uint32_t missed_count;
     _Atomic bool is_full;    /* no more frames are free than an eviction leaves */
     _Atomic uint8_t *missed; /* marks of pages that were glanced at (fetch.c) */
 
     pthread_mutex_t pool_lock;
-    uint32_t *free_frames; /* free_count of them */
+    uint32_t *free_frames; /* free_count of them, all below frames_used */
     uint32_t free_count;
+    _Atomic uint32_t frames_used; /* frames from here on have never held a page */
+    uint32_t frames_ready;        /* frames from here on have no memory yet */
+    uint32_t frames_populated;    /* frames up to here have been faulted in ahead of their use */
+    uint32_t starved_requests;    /* counts towards the next attempt to get more memory */
+    bool is_starved;              /* more memory was refused: frames_ready limits the cache */
     _Atomic uint32_t frame_limit; /* frames from here on are retired as soon as they are free */
     uint32_t overdue;         /* frames that were asked for while some of these were in use */
     _Atomic uint32_t live;    /* frames not given up for the page map's memory and what is lent */
@@ -106,10 +116,28 @@ static inline uint8_t *frame_data(const struct pager *p, uint32_t frame)
     return resident_frame(&p->at, frame);
 }
 
-/* Notes that the page in a frame was used: a load, and a store as long as that changes anything. */
-static inline void frame_touch(struct pager *p, uint32_t frame)
+static inline struct frame *frame_at(const struct pager *p, uint32_t frame)
 {
-    policy_touch(&p->at.uses[frame]);
+    return chunk_element(p->descriptors, FIRST_FRAMES, frame, sizeof(struct frame));
+}
+
+static inline _Atomic uint64_t *word_at(const struct pager *p, uint64_t id)
+{
+    return resident_word(&p->at, id);
+}
+
+/* Frames below `limit` that have never been used. Under pool_lock. */
+static inline uint32_t frames_unused(const struct pager *p, uint32_t limit)
+{
+    const uint32_t used = atomic_load_explicit(&p->frames_used, memory_order_relaxed);
+
+    return limit > used ? limit - used : 0;
+}
+
+/* Frames that can be had without evicting. Under pool_lock. */
+static inline uint32_t frames_free(const struct pager *p)
+{
+    return p->free_count + frames_unused(p, p->frame_limit);
 }
 
 /* Counts a page that was not found in memory. */
@@ -118,7 +146,7 @@ void sdb__pool_count_miss(struct pager *p);
 /* SDB_CORRUPT for a page number that there cannot be. */
 SDB_MUST_USE sdb_status sdb__pool_judge_id(const struct pager *p, uint64_t id);
 
-/* Frames that are there: free or holding a page. */
+/* Frames that the budget allows: never used, free, or holding a page. */
 static inline uint32_t frames_live(const struct pager *p)
 {
     return atomic_load_explicit(&p->live, memory_order_relaxed);
@@ -127,7 +155,7 @@ static inline uint32_t frames_live(const struct pager *p)
 /* Bytes of memory that a frame takes, its page and what is kept about it. */
 static inline uint64_t frame_cost(const struct pager *p)
 {
-    return p->at.page_size + sizeof *p->frames + sizeof *p->free_frames + sizeof *p->missed +
+    return p->at.page_size + sizeof(struct frame) + sizeof *p->free_frames + sizeof *p->missed +
            sdb__policy_cost(p->options.cache_policy);
 }
 
@@ -219,9 +247,17 @@ void sdb__pool_release_shared(struct pager *p, uint64_t id);
 
 /* ---- frames.c ------------------------------------------------------------------------------- */
 
-/* Makes the frames that the options ask for, all free; and ends them, also after a failure. */
+/* Maps the first frames; and unmaps all frames and state words, also after a failure. */
 SDB_MUST_USE sdb_status sdb__pool_init(struct pager *p);
 void sdb__pool_done(struct pager *p);
+/* Raises frames_ready, which is below frame_count. A failure changes nothing. Under pool_lock. */
+SDB_MUST_USE sdb_status sdb__pool_extend_locked(struct pager *p);
+/* Sets wants_memory if memory should be faulted in ahead of frames_used. Under pool_lock. */
+void sdb__pool_look_ahead_locked(struct pager *p);
+/* Returns the memory of unused frames to the system. They stay mapped. */
+void sdb__pool_discard_frames(struct pager *p, uint32_t first, uint32_t count);
+/* Provides state words for the ids below `limit`. Under map_lock, or while opening. */
+SDB_MUST_USE sdb_status sdb__pool_reach_words(struct pager *p, uint64_t limit);
 
 /* ---- budget.c ------------------------------------------------------------------------------- */
 
@@ -229,6 +265,8 @@ void sdb__pool_done(struct pager *p);
 void sdb__pool_measure_locked(struct pager *p);
 /* Has as many frames as there is room for. Under pool_lock, which it may let go of meanwhile. */
 void sdb__pool_fit_locked(struct pager *p);
+/* Limits the cache to frames_ready after sdb__pool_extend_locked has failed. Under pool_lock. */
+void sdb__pool_starve_locked(struct pager *p);
 /* Retires neighbouring frames that nobody has. Under pool_lock. */
 void sdb__pool_retire_locked(struct pager *p, uint32_t first, uint32_t count);
 

@@ -18,13 +18,37 @@
 #define WORD_SHARED_MASK (UINT64_C(0x7ff) << (WORD_FRAME_BITS + 1))
 #define WORD_VERSION_ONE (UINT64_C(1) << 40)
 
-/* Never changes while the pager is open; what it leads to does. */
+/*
+ * State words and frames are arrays in chunks that are mapped on demand (frames.c). The first chunk
+ * has FIRST_… elements, and each later one ends at the next power of two. A table holds, for each
+ * chunk, the address that element 0 would have if the whole array lay around that chunk.
+ */
+enum { CHUNKS = 32, FIRST_WORDS = 1024, FIRST_FRAMES = 32 };
+
+static inline unsigned chunk_of(uint64_t index, unsigned first_count)
+{
+    return 63 ^ (unsigned)__builtin_clzll(index | (first_count - 1));
+}
+
+/* One past the last index of a chunk. */
+static inline uint64_t chunk_end(unsigned chunk)
+{
+    return UINT64_C(2) << chunk;
+}
+
+static inline void *chunk_element(const uintptr_t table[CHUNKS], unsigned first_count,
+                                  uint64_t index, size_t size)
+{
+    /* NOLINTNEXTLINE(performance-no-int-to-ptr): the table's addresses lie outside the chunks */
+    return (void *)(table[chunk_of(index, first_count)] + (uintptr_t)index * size);
+}
+
+/* A table entry is set before word_limit or a state word leads to it, and never changes. */
 struct resident {
-    _Atomic uint64_t *words;
-    uint64_t word_limit; /* ids are below it */
-    uint8_t *arena;      /* frames, with OPTIMISTIC_APRON of memory on both sides */
-    policy_uses *uses;   /* of each frame, for the policy; apart, for readers touch nothing else */
+    _Atomic uint64_t word_limit; /* ids are below it; only grows */
+    policy_uses *_Atomic uses;   /* of each frame, for the policy; readers write nothing else */
     uint32_t page_size;
+    uintptr_t words[CHUNKS], pages[CHUNKS];
 };
 
 /*
@@ -41,13 +65,24 @@ static inline void resident_ask(const struct resident *at, const uint8_t *data)
 
 static inline uint8_t *resident_frame(const struct resident *at, uint32_t frame)
 {
-    return at->arena + (size_t)frame * at->page_size;
+    return chunk_element(at->pages, FIRST_FRAMES, frame, at->page_size);
+}
+
+/* Notes that the page in a frame was used: a load, and a store as long as that changes anything. */
+static inline void resident_touch(const struct resident *at, uint32_t frame)
+{
+    policy_touch(&atomic_load_explicit(&at->uses, memory_order_acquire)[frame]);
+}
+
+static inline uint64_t resident_word_limit(const struct resident *at)
+{
+    return atomic_load_explicit(&at->word_limit, memory_order_acquire);
 }
 
 /* The state word of a page id below word_limit. */
 static inline _Atomic uint64_t *resident_word(const struct resident *at, uint64_t id)
 {
-    return &at->words[id];
+    return chunk_element(at->words, FIRST_WORDS, id, sizeof(uint64_t));
 }
 
 struct pager;

@@ -232,12 +232,12 @@ START_TEST(a_new_page_waits_for_who_knew_its_number_before)
     make_pages(5);
     OK(rig_free(&rig, 3));
     /* Somebody latches what was page 3, and has not yet learnt that there is none. */
-    word = atomic_load(&rig.pager->at.words[3]);
+    word = atomic_load(word_at(rig.pager, 3));
     ck_assert(!(word & (WORD_FRAME_MASK | WORD_EXCLUSIVE)));
-    atomic_store(&rig.pager->at.words[3], word | WORD_EXCLUSIVE);
+    atomic_store(word_at(rig.pager, 3), word | WORD_EXCLUSIVE);
     ck_assert_int_eq(pthread_create(&maker, NULL, make_one, &page), 0);
     sdb__clock_sleep_ns(20000000);
-    atomic_store(&rig.pager->at.words[3], word);
+    atomic_store(word_at(rig.pager, 3), word);
     (void)pthread_join(maker, NULL);
     ck_assert_uint_eq(page.id, 3);
     memset(page.data, 7, rig.page_size);
