@@ -116,8 +116,8 @@ SDB_MUST_USE sdb_status sdb__wal_sync(struct wal *wal, uint64_t lsn);
 
 /*
  * Making segments, and maps of them, ahead of need, by one thread beside the appender's:
- * wants_more is true while the log is in the last one made; prepare then makes the next. An append
- * that comes too early waits, or makes its own.
+ * wants_more is true while the log is in the last one made, from the middle of the first on;
+ * prepare then makes the next. An append that comes too early waits, or makes its own.
  */
 bool sdb__wal_wants_more(struct wal *wal);
 SDB_MUST_USE sdb_status sdb__wal_prepare(struct wal *wal);
@@ -141,6 +141,12 @@ void sdb__wal_close(struct wal *wal);
  * folder of a log that is open. Other files in it are left, and then so is the folder.
  */
 SDB_MUST_USE sdb_status sdb__wal_remove(struct io *io, const char *folder);
+
+/*
+ * Closes a log that no superblock names any more, and removes it as above, but without a sync:
+ * after a power failure its files may be back, and the next open removes them.
+ */
+SDB_MUST_USE sdb_status sdb__wal_discard(struct wal *wal, const char *folder);
 
 struct wal_stats {
     uint64_t records;       /* appended */

@@ -90,6 +90,7 @@ static sdb_status add_segment_locked(struct wal *wal, uint64_t coming)
 
 bool sdb__wal_wants_more(struct wal *wal)
 {
+    if (atomic_load_explicit(&wal->end, memory_order_relaxed) < wal->prepare_from) return false;
     return atomic_load_explicit(&wal->wants_segment, memory_order_relaxed) ||
            atomic_load_explicit(&wal->wants_window, memory_order_relaxed);
 }

@@ -33,12 +33,7 @@ static sdb_status prepare_folder(struct wal *wal)
     sdb_status status = sdb__io_folder_make(wal->io, wal->folder);
     bool foreign;
 
-    if (status != SDB_EXISTS) {
-        TRY(status);
-        return sdb__io_parent_sync(wal->io, wal->folder);
-    }
-    TRY(sdb__io_parent_sync(wal->io, wal->folder)); /* made just before an earlier crash, perhaps */
-    return sdb__wal_segment_clear(wal->io, wal->folder, &foreign);
+    return status == SDB_EXISTS ? sdb__wal_segment_clear(wal->io, wal->folder, &foreign) : status;
 }
 
 static sdb_status fill_handle(struct wal *wal, const struct wal_options *options)
@@ -64,8 +59,10 @@ static sdb_status fill_handle(struct wal *wal, const struct wal_options *options
     wal->settled = wal->current = wal->tail = wal->head;
     wal->writes_through = !sdb__io_overwrites_in_place(wal->head->file);
     wal->wants_segment = true;
+    wal->prepare_from = options->first_lsn + WAL_SEGMENT_LEAST / 2;
     wal->stats.segments = 1;
-    return SDB_OK;
+    /* Also for an old folder, whose name may not be durable. It is cheapest after the others. */
+    return sdb__io_parent_sync(wal->io, wal->folder);
 }
 
 sdb_status sdb__wal_begin(const struct wal_options *options, struct wal **out_wal)
@@ -127,6 +124,19 @@ void sdb__wal_close(struct wal *wal)
     sdb__mem_free(allocator, wal->archive);
     sdb__mem_free(allocator, wal->folder);
     sdb__mem_free(allocator, wal);
+}
+
+sdb_status sdb__wal_discard(struct wal *wal, const char *folder)
+{
+    struct io *io = wal->io;
+    bool foreign;
+    sdb_status status;
+
+    sdb__wal_close(wal);
+    status = sdb__wal_segment_clear(io, folder, &foreign);
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    TRY(status);
+    return foreign ? SDB_OK : sdb__io_folder_remove(io, folder);
 }
 
 sdb_status sdb__wal_remove(struct io *io, const char *folder)

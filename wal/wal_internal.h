@@ -115,6 +115,7 @@ struct wal {
     _Atomic bool storing; /* they did with the last record: maps are of use */
     uint64_t position, durable;
     _Atomic uint64_t written, end; /* changed under the mutex; read without it, too */
+    uint64_t prepare_from;        /* nothing is made ahead before `end` has reached this LSN */
     _Atomic bool wants_segment;   /* fewer are ahead than there shall be */
     _Atomic bool wants_window;    /* `ahead` was taken, or came too late */
     bool helped; /* a thread beside the appender's has come to fetch windows */

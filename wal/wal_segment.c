@@ -9,6 +9,7 @@
  *   records. If these are stored through a map, zeros are written after the sync, into the page
  *   cache: records overwrite them before they reach the disk, and the first store to a page that
  *   was not written costs the kernel up to ten times as much.
+ *   The first segment is zeroed only at its start.
  * Invariants: I1 a segment in the list is durable: bytes, size, header and name. I2 number n + 1 is
  *   begun only when n is durable, so after a crash at most the last one is unfinished. I3 a reused
  *   file has its new name before its new header: whichever of the two survives a crash alone, name
@@ -29,6 +30,8 @@
 #include "engine/base/status.h"
 
 enum { ZERO_BYTES = 256 * 1024 };
+/* Of the first segment. Many logs end there, and the rest is allocated all the same. */
+enum { FIRST_ZEROED_BYTES = 16 * 1024 };
 enum { LOCK_TRIES = 50 }; /* a ms apart: who looks whether a folder is in use locks for a moment */
 
 sdb_status sdb__wal_segment_path(const char *folder, uint64_t number, char out_path[WAL_PATH_MAX])
@@ -70,16 +73,17 @@ static sdb_status open_locked(struct io *io, const char *path, unsigned flags,
                 path);
 }
 
-/* Zeros up to the file's end, from so many bytes behind the header's. */
-static sdb_status write_zeros(struct wal *wal, struct wal_segment *segment, uint64_t skipped)
+/* Zeros up to offset `end`, from so many bytes after the header. */
+static sdb_status write_zeros(struct wal *wal, struct wal_segment *segment, uint64_t skipped,
+                              uint64_t end)
 {
     uint64_t at = WAL_SEGMENT_HEADER + skipped / WAL_SEGMENT_HEADER * WAL_SEGMENT_HEADER;
-    uint8_t *zeros = sdb__mem_zalloc(wal->allocator, 1, ZERO_BYTES);
+    uint8_t *zeros = sdb__mem_zalloc(wal->allocator, 1, end < ZERO_BYTES ? end : ZERO_BYTES);
     sdb_status status = SDB_OK;
 
     if (!zeros) return SDB_NOMEM;
-    while (at < segment->file_bytes && status == SDB_OK) {
-        uint64_t left = segment->file_bytes - at;
+    while (at < end && status == SDB_OK) {
+        uint64_t left = end - at;
         size_t size = left < ZERO_BYTES ? (size_t)left : ZERO_BYTES;
 
         status = sdb__io_write(wal->make_queue, segment->file, zeros, size, at);
@@ -136,11 +140,14 @@ static sdb_status fill_new(struct wal *wal, struct wal_segment *segment, uint64_
     /* On a copy-on-write file system zeros would only use up what was just allocated. */
     if (allocated && !sdb__io_overwrites_in_place(segment->file)) return finish(wal, segment);
     if (!allocated || !atomic_load(&wal->mapping)) {
-        TRY(write_zeros(wal, segment, allocated ? coming : 0));
+        const bool is_first = allocated && segment->number == 1;
+
+        TRY(write_zeros(wal, segment, allocated ? coming : 0,
+                        is_first ? FIRST_ZEROED_BYTES : segment->file_bytes));
         return finish(wal, segment);
     }
     TRY(finish(wal, segment));
-    return atomic_load(&wal->storing) ? write_zeros(wal, segment, 0) : SDB_OK;
+    return atomic_load(&wal->storing) ? write_zeros(wal, segment, 0, segment->file_bytes) : SDB_OK;
 }
 
 /*

@@ -11,26 +11,44 @@
 
 #include "engine/base/status.h"
 
-static _Thread_local bool is_internal;
+static _Thread_local bool is_internal, is_low_priority;
 
-/* musl's default stack of 128 KiB is too small for a deeply nested query. Use glibc's default. */
-static bool create_thread(pthread_t *out_thread, void *(*body)(void *context), void *context)
+/* Returns 0 or an errno. */
+static int create_with_stack(pthread_t *out_thread, size_t stack_bytes,
+                             void *(*body)(void *context), void *context)
 {
+    pthread_attr_t attributes;
+    int error = pthread_attr_init(&attributes);
+
+    if (error) return error;
+    error = pthread_attr_setstacksize(&attributes, stack_bytes);
+    if (!error) error = pthread_create(out_thread, &attributes, body, context);
+    (void)pthread_attr_destroy(&attributes);
+    return error;
+}
+
+static bool create_thread(pthread_t *out_thread, size_t stack_bytes, void *(*body)(void *context),
+                          void *context)
+{
+    const int error = stack_bytes ? create_with_stack(out_thread, stack_bytes, body, context)
+                                  : EINVAL;
+
+    if (error != EINVAL) return error == 0; /* EINVAL: the program's thread-locals do not fit */
 #ifdef __GLIBC__
     return pthread_create(out_thread, NULL, body, context) == 0;
 #else
-    pthread_attr_t attributes;
-    bool started;
-
-    if (pthread_attr_init(&attributes) != 0) return false;
-    started = pthread_attr_setstacksize(&attributes, (size_t)8 << 20) == 0 &&
-              pthread_create(out_thread, &attributes, body, context) == 0;
-    (void)pthread_attr_destroy(&attributes);
-    return started;
+    /* musl's default of 128 KiB is too small for a deeply nested query. Use glibc's default. */
+    return create_with_stack(out_thread, (size_t)8 << 20, body, context) == 0;
 #endif
 }
 
 bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void *context)
+{
+    return sdb__thread_start_small(out_thread, 0, body, context);
+}
+
+bool sdb__thread_start_small(pthread_t *out_thread, size_t stack_bytes,
+                             void *(*body)(void *context), void *context)
 {
     static const int faults[] = {SIGSEGV, SIGBUS, SIGFPE, SIGILL, SIGTRAP, SIGABRT, SIGPROF,
                                  SIGSYS};
@@ -40,7 +58,7 @@ bool sdb__thread_start(pthread_t *out_thread, void *(*body)(void *context), void
     (void)sigfillset(&all);
     for (size_t i = 0; i < sizeof faults / sizeof faults[0]; i++) (void)sigdelset(&all, faults[i]);
     (void)pthread_sigmask(SIG_SETMASK, &all, &before);
-    started = create_thread(out_thread, body, context);
+    started = create_thread(out_thread, stack_bytes, body, context);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
     return started;
 }
@@ -57,6 +75,11 @@ bool sdb__thread_is_internal(void)
     return is_internal;
 }
 
+bool sdb__thread_gives_way(void)
+{
+    return is_low_priority;
+}
+
 void sdb__thread_introduce(const char *name, bool gives_way)
 {
 #ifdef __linux__
@@ -66,9 +89,9 @@ void sdb__thread_introduce(const char *name, bool gives_way)
     if (gives_way) (void)!nice(NICE_TENTH); /* on Linux that is the thread's alone */
 #else
     (void)name;
-    (void)gives_way;
 #endif
     is_internal = true;
+    is_low_priority = gives_way;
 }
 
 bool sdb__cond_init(pthread_cond_t *cond)

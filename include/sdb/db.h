@@ -152,7 +152,13 @@ typedef enum sdb_phase {
  */
 typedef int (*sdb_open_progress_fn)(void *context, sdb_phase phase, uint64_t done, uint64_t total);
 
-/* Zero in any field means its default. Begin with SDB_OPTIONS_INIT. */
+/*
+ * Zero in any field means its default. Begin with SDB_OPTIONS_INIT.
+ *
+ * Memory is taken as it is needed, up to these sizes. Under a memory limit (of a cgroup, v1 or v2,
+ * `ulimit -v` or `ulimit -d`) the defaults of cache_bytes and version_bytes are at most a quarter
+ * of the limit, and that of txn_memory_bytes a sixteenth. Each open database has its own.
+ */
 typedef struct sdb_options {
     size_t size;               /* sizeof(sdb_options): how later fields are told from none */
     unsigned flags;            /* SDB_OPEN_… */
@@ -237,7 +243,7 @@ typedef struct sdb_options {
     unsigned scan_threads;
     /*
      * So large SQL may make the cache, by PRAGMA cache_size, but no larger than half of the
-     * machine's memory; until then this costs addresses only. Default: it stays at cache_bytes.
+     * machine's memory or of the memory limit. Default: it stays at cache_bytes.
      */
     uint64_t cache_most_bytes;
 } sdb_options;
@@ -319,12 +325,12 @@ enum {
 };
 
 /*
- * Gives free space back to the file system while readers and writers go on: moves what stands at
- * the end of the file to free places nearer its beginning and cuts the file, in steps of some 10
- * MiB with a checkpoint each. Afterwards the file is little larger than what is in use. It reads
- * and writes what moves, up to twice the file when compressed pages of many sizes must be put in
- * order. What old versions and a running backup need stays where it is. So does what is damaged or
- * cannot be read: then the answer is SDB_CORRUPT in the end, and all else has been moved.
+ * Gives free space back to the file system while readers and writers go on. It first repacks sparse
+ * pages and compacts LSM keyspaces. Then it moves data from the end of the file to free space and
+ * truncates the file, in steps of some 10 MiB with a checkpoint each. Afterwards the file is little
+ * larger than its data. Data that named snapshots, old versions or a running backup need stays as
+ * it is. So does data that is damaged or unreadable: the call then returns SDB_CORRUPT, after
+ * moving everything else. SDB_FULL: there was no room to repack everything.
  *
  * SDB_VACUUM_HOLES moves nothing and leaves the file's size, but free runs of 64 KiB and more take
  * no space on the disk any more, which is quicker; SDB_INVALID where the file system cannot.

@@ -93,14 +93,16 @@ static void run_out_of_threads(void)
 
     safety_drop_privileges(); /* the limit does not hold for root */
     SYSTEM_OK(setrlimit(RLIMIT_NPROC, &none));
-    SAYS(sdb_open("a.sdb", NULL, &db), SDB_NOMEM, "cannot start a thread");
-    ck_assert_int_eq(sdb_errno(), EAGAIN);
-    db = safety_open("a.sdb", SDB_OPEN_NO_THREADS);
+    db = safety_open("a.sdb", 0);
+    safety_put(db, "a", "kept");
+    safety_crash(db);
+    safety_expect("a.sdb", "a", "kept"); /* recovery, too */
+    db = safety_open("a.sdb", 0);
     fill(db);
     OK(sdb_close(db));
 }
 
-START_TEST(running_out_of_threads_is_named)
+START_TEST(a_database_works_without_threads)
 {
     safety_in_child(run_out_of_threads);
 }
@@ -126,7 +128,7 @@ int main(void)
 
     tcase_add_test(tests, descriptors_0_to_2_stay_free);
     tcase_add_test(tests, running_out_of_descriptors_is_named);
-    tcase_add_test(tests, running_out_of_threads_is_named);
+    tcase_add_test(tests, a_database_works_without_threads);
     tcase_add_test(tests, closing_does_not_interrupt_epoll_wait);
     return kv_main(suite);
 }

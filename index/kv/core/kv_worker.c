@@ -2,9 +2,14 @@
 /*
  * kv_worker.c
  *
- * Idea: one condition variable with a deadline. `woken` is taken back when the round that was asked
- * for has ended, so that asking again during it costs nothing and asks for nothing.
- * Invariants: I1 the lock is not held while work is done. Not here: what the work is.
+ * The thread waits on one condition variable with a deadline. `woken` is cleared when the round
+ * that was asked for has ended, so asking again during it costs nothing; the next timed round
+ * covers that. `armed` is cleared before a round begins. So a caller that publishes work and
+ * then finds `armed` set knows that a later round will see the work.
+ *
+ * Invariants: I1 the lock is not held during a round. I2 while the worker is started, `woken` or
+ * `armed` implies `running`. I3 a thread that has cleared `running` only returns, so it can be
+ * joined under the lock.
  */
 #include "index/kv/core/kv_worker.h"
 
@@ -12,8 +17,13 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
+
+enum { IDLE_ROUNDS = 2, RETRY_MS = 1000 };
+
+static const uint64_t ms_ns = 1000000;
 
 void sdb__worker_init(struct worker *w)
 {
@@ -31,12 +41,17 @@ void sdb__worker_done(struct worker *w)
     (void)pthread_mutex_destroy(&w->lock);
 }
 
-/* Waits for an order or the end of the interval. */
-static void wait_locked(struct worker *w)
+/* Waits for the next round: `delay_ms`, or one interval from the moment that it is armed. */
+static void wait_locked(struct worker *w, uint64_t delay_ms)
 {
-    const uint64_t until = sdb__clock_now_ns() + w->job.interval_ms * UINT64_C(1000000);
+    uint64_t until = sdb__clock_now_ns() + delay_ms * ms_ns;
 
-    while (!w->stop && !w->woken && sdb__cond_wait_until(&w->cond, &w->lock, until)) continue;
+    while (w->started && !w->woken) {
+        const uint64_t soon = sdb__clock_now_ns() + w->job.interval_ms * ms_ns;
+
+        if (w->armed && soon < until) until = soon;
+        if (!sdb__cond_wait_until(&w->cond, &w->lock, until)) break;
+    }
 }
 
 /* Tells those who wait how the round ended. */
@@ -53,70 +68,124 @@ static void end_round_locked(struct worker *w, sdb_status status)
 static void *worker_main(void *context)
 {
     struct worker *w = context;
+    unsigned idle_rounds = 0;
 
     sdb__thread_introduce(w->job.name, w->job.gives_way);
     (void)pthread_mutex_lock(&w->lock);
-    for (;;) {
+    w->repeat_ms = 0;
+    while (idle_rounds < IDLE_ROUNDS || w->repeat_ms || w->woken ||
+           (w->armed && !MUTANT(armed_worker_exits))) {
         sdb_status status;
         bool woken;
 
-        wait_locked(w);
-        if (w->stop) break;
+        wait_locked(w, w->repeat_ms ? w->repeat_ms : w->job.interval_ms);
+        if (!w->started) break;
         woken = w->woken;
+        idle_rounds = woken ? 0 : w->armed ? 1 : idle_rounds + 1;
+        w->armed = false;
+        w->repeat_ms = 0;
         (void)pthread_mutex_unlock(&w->lock);
         status = w->job.work(w->context, woken);
         (void)pthread_mutex_lock(&w->lock);
         if (woken) end_round_locked(w, status);
+        else if (status != SDB_OK) w->repeat_ms = w->job.interval_ms;
     }
+    w->running = false;
     (void)pthread_mutex_unlock(&w->lock);
     return NULL;
 }
 
+/* Starts the thread unless it is running, or the worker has no job. False: it cannot be started. */
+static bool ensure_thread_locked(struct worker *w)
+{
+    if (w->running || !w->started) return true;
+    if (sdb__thread_gives_way() && !w->job.gives_way) return false;
+    if (w->retry_ns && sdb__clock_now_ns() < w->retry_ns) return false;
+    if (w->joinable) (void)pthread_join(w->thread, NULL);
+    w->joinable = sdb__thread_start_small(&w->thread, w->stack_bytes, worker_main, w);
+    w->running = w->joinable;
+    w->retry_ns = w->joinable ? 0 : sdb__clock_now_ns() + RETRY_MS * ms_ns;
+    return w->joinable;
+}
+
+/* Sets `woken` or `armed`, and tells the thread. */
+static bool request_locked(struct worker *w, _Atomic bool *flag)
+{
+    if (!ensure_thread_locked(w)) return false;
+    if (!atomic_exchange(flag, true)) (void)pthread_cond_signal(&w->cond);
+    return true;
+}
+
+static bool request(struct worker *w, _Atomic bool *flag)
+{
+    bool has_thread;
+
+    (void)pthread_mutex_lock(&w->lock);
+    has_thread = request_locked(w, flag);
+    (void)pthread_mutex_unlock(&w->lock);
+    return has_thread;
+}
+
+void sdb__worker_enable(struct worker *w, const struct job *job, void *context, size_t stack_bytes)
+{
+    (void)pthread_mutex_lock(&w->lock);
+    if (!w->started) {
+        w->job = *job;
+        w->context = context;
+        w->stack_bytes = stack_bytes;
+        w->woken = false;
+        w->armed = false;
+        w->started = true;
+    }
+    (void)pthread_mutex_unlock(&w->lock);
+}
+
 bool sdb__worker_start(struct worker *w, const struct job *job, void *context)
 {
-    w->job = *job;
-    w->context = context;
-    w->started = sdb__thread_start(&w->thread, worker_main, w);
-    return w->started;
+    sdb__worker_enable(w, job, context, 0);
+    return sdb__worker_arm(w);
 }
 
 void sdb__worker_stop(struct worker *w)
 {
-    if (!w->started) return;
+    bool joinable;
+
     (void)pthread_mutex_lock(&w->lock);
-    w->stop = true;
+    w->started = false;
+    joinable = w->joinable;
+    w->joinable = false;
     (void)pthread_cond_signal(&w->cond);
     (void)pthread_mutex_unlock(&w->lock);
-    (void)pthread_join(w->thread, NULL);
-    w->started = w->stop = false;
+    if (joinable) (void)pthread_join(w->thread, NULL);
 }
 
-static void wake_locked(struct worker *w)
+bool sdb__worker_wake(struct worker *w)
 {
-    if (w->woken) return;
-    w->woken = true;
-    (void)pthread_cond_signal(&w->cond);
+    return atomic_load_explicit(&w->woken, memory_order_relaxed) || request(w, &w->woken);
 }
 
-void sdb__worker_wake(struct worker *w)
+bool sdb__worker_arm_slowly(struct worker *w)
 {
-    if (atomic_load_explicit(&w->woken, memory_order_relaxed)) return;
-    (void)pthread_mutex_lock(&w->lock);
-    wake_locked(w);
-    (void)pthread_mutex_unlock(&w->lock);
+    return request(w, &w->armed);
+}
+
+void sdb__worker_repeat(struct worker *w, uint64_t delay_ms)
+{
+    w->repeat_ms = delay_ms ? delay_ms : 1;
 }
 
 sdb_status sdb__worker_wait(struct worker *w, char out_why[WORKER_WHY])
 {
-    sdb_status status;
+    sdb_status status = SDB_END;
     uint64_t seen;
 
     (void)pthread_mutex_lock(&w->lock);
     seen = w->rounds;
-    wake_locked(w);
-    while (w->rounds == seen) (void)pthread_cond_wait(&w->ended, &w->lock);
-    status = w->status;
-    memcpy(out_why, w->why, WORKER_WHY);
+    if (w->started && request_locked(w, &w->woken)) {
+        while (w->rounds == seen) (void)pthread_cond_wait(&w->ended, &w->lock);
+        status = w->status;
+        memcpy(out_why, w->why, WORKER_WHY);
+    }
     (void)pthread_mutex_unlock(&w->lock);
     return status;
 }

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * kv_worker.h: a thread of the database's own that does one kind of work: when woken, and else once
- * in each interval.
+ * kv_worker.h: one kind of background work, with a thread that exists only while there is some.
  *
- * Threads: start and stop by whoever opens and closes the database; wake by any.
+ * Work is done in rounds. sdb__worker_wake asks for a round at once, and sdb__worker_arm for one
+ * after the job's interval. Either starts the thread if necessary. Timed rounds follow until two
+ * intervals have passed without such a call, and then the thread exits. A timed round that fails,
+ * or calls sdb__worker_repeat, gets another one.
+ *
+ * Threads: enable, start and stop by the thread that opens or closes the database; the rest by any.
  */
 #ifndef SDB_INDEX_KV_KV_WORKER_H
 #define SDB_INDEX_KV_KV_WORKER_H
@@ -11,15 +15,13 @@
 #include <pthread.h>
 #include <stdatomic.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 #include <sdb/status.h>
 
-enum { WORKER_WHY = 320 }; /* bytes of a sentence */
+enum { WORKER_WHY = 320 }; /* bytes of an error message */
 
-/*
- * `woken`: somebody asked for it; otherwise the interval has gone. What it says is told to those
- * who wait for the round.
- */
+/* `woken`: sdb__worker_wake asked for the round. The status goes to sdb__worker_wait. */
 typedef sdb_status (*work_fn)(void *context, bool woken);
 
 struct job {
@@ -37,8 +39,15 @@ struct worker {
     sdb_status status;
     char why[WORKER_WHY];
     pthread_t thread;
-    bool started, stop;
-    _Atomic bool woken;    /* changed under the lock */
+    size_t stack_bytes;    /* 0: the default */
+    bool started;          /* it has a job, and has not been stopped */
+    bool joinable;         /* `thread` is running, or has exited and was not joined yet */
+    /* These three change under the lock. */
+    _Atomic bool running;  /* the thread will look at the next two before it exits */
+    _Atomic bool woken;
+    _Atomic bool armed;    /* since the last round began */
+    uint64_t repeat_ms;    /* sdb__worker_repeat; the thread's own */
+    uint64_t retry_ns;     /* after the system refused a thread: when to try again */
     struct job job;
     void *context;
 };
@@ -46,18 +55,31 @@ struct worker {
 void sdb__worker_init(struct worker *worker);
 /* Stops it first, if it was started. */
 void sdb__worker_done(struct worker *worker);
-/* False: the system refuses a thread. */
+/* Sets the job without starting a thread. stack_bytes 0: the default size. */
+void sdb__worker_enable(struct worker *worker, const struct job *job, void *context,
+                        size_t stack_bytes);
+/* Enables and arms it. False: there is no thread; see sdb__worker_wake. */
 bool sdb__worker_start(struct worker *worker, const struct job *job, void *context);
-/* Lets the round that is running end, and ends the thread. */
+/* Lets the current round end, and ends the thread. Later requests do nothing. */
 void sdb__worker_stop(struct worker *worker);
+
 /*
- * A round begins as soon as the one that is running, if any, has ended; if one was asked for that
- * has not ended, nothing. Costs a look in that case.
+ * Asks for a round as soon as the current one has ended, unless one was asked for and has not
+ * ended. Returns false if there is no thread: the system refused one, or the caller has a low
+ * priority that the thread would inherit. The caller then does the work itself, or leaves it.
  */
-void sdb__worker_wake(struct worker *worker);
+bool sdb__worker_wake(struct worker *worker);
+/* Makes sure that a round begins within one interval. Returns false as above. */
+bool sdb__worker_arm_slowly(struct worker *worker);
+static inline bool sdb__worker_arm(struct worker *worker)
+{
+    return atomic_load(&worker->armed) || sdb__worker_arm_slowly(worker);
+}
+/* Called during a round: the next timed one is due after `delay_ms`, or as sdb__worker_arm says. */
+void sdb__worker_repeat(struct worker *worker, uint64_t delay_ms);
 /*
- * Wakes it and waits until a round that was asked for, perhaps earlier, has ended: its answer, with
- * its sentence in out_why.
+ * Wakes it and waits until a round that was asked for, perhaps earlier, has ended. Returns its
+ * status, with its message in out_why; SDB_END if there is no thread.
  */
 SDB_MUST_USE sdb_status sdb__worker_wait(struct worker *worker, char out_why[WORKER_WHY]);
 

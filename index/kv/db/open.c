@@ -6,7 +6,7 @@
  * commit, and a clean close ends it. A new database is made under a marker (birth.h).
  * Invariants: I1 the file is locked before a byte of it is judged. I2 after a clean close the file
  *   alone is the database. I3 a dead handle changes nothing more on disk.
- * Costs: opening reads the page map and the catalog; making syncs four times.
+ * Costs: opening reads the page map and the catalog; creating syncs three times.
  * Not here: recovery (recover.c), checkpoints (checkpoint_run.c).
  */
 #include <errno.h>
@@ -173,6 +173,7 @@ static sdb_status make_database(sdb_db *db)
     uint64_t id[2] = {sdb__random_seed(), sdb__random_seed()};
 
     memcpy(first.database_id, id, sizeof first.database_id);
+    options.discards_partial_file = true; /* birth.h */
     first.made_ms = sdb__pager_now_ms();
     TRY(sdb__pager_create(&options, &first, &db->pager));
     db->catalog = (struct btree){.pager = db->pager, .id = CATALOG_TREE};
@@ -466,8 +467,7 @@ static sdb_status close_cleanly(sdb_db *db)
     TRY(sdb__db_checkpoint(db, true));
     TRY(archived);
     wal = atomic_exchange(&db->wal, NULL);
-    sdb__wal_close(wal);
-    if (wal) TRY(sdb__wal_remove(db->io, db->wal_folder));
+    if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
     TRY(sdb__pager_shrink_file(db->pager));
     return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
 }

@@ -4,6 +4,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
@@ -25,20 +26,32 @@ static uint64_t default_lsm_memory(uint64_t cache_bytes)
     return cache_bytes / 6 < 64 * megabyte ? cache_bytes / 6 : 64 * megabyte;
 }
 
-/* One of `part` processors, at least 1. */
-static unsigned default_threads(long part, unsigned most)
+static unsigned clamp_threads(long count, unsigned most)
 {
-    long count = sysconf(_SC_NPROCESSORS_ONLN) / part;
-
     return count < 1 ? 1 : count > (long)most ? most : (unsigned)count;
 }
 
 /* Programs ask for more than there is, to say "all"; the kernel's cache of the file needs some. */
 static uint64_t within_memory(uint64_t bytes)
 {
+    const uint64_t limit = sdb__memory_limit();
     uint64_t half = (uint64_t)sysconf(_SC_PHYS_PAGES) / 2 * (uint64_t)sysconf(_SC_PAGESIZE);
 
+    if (half > limit / 2) half = limit / 2;
     return bytes < half ? bytes : half;
+}
+
+/* Fills in the defaults that depend on the machine. */
+static void fit_machine(sdb_options *o)
+{
+    const long processors = sysconf(_SC_NPROCESSORS_ONLN);
+
+    if (!o->cache_bytes) o->cache_bytes = sdb__memory_default(256 * megabyte, 4);
+    if (o->cache_most_bytes) o->cache_most_bytes = within_memory(o->cache_most_bytes);
+    if (!o->version_bytes) o->version_bytes = sdb__memory_default(1024 * megabyte, 4);
+    if (!o->txn_memory_bytes) o->txn_memory_bytes = sdb__memory_default(64 * megabyte, 16);
+    if (!o->merge_threads) o->merge_threads = clamp_threads(processors / 2, LSM_PARTS_MOST);
+    if (!o->scan_threads) o->scan_threads = clamp_threads(processors, SCAN_THREADS_MOST);
 }
 
 sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
@@ -52,15 +65,10 @@ sdb_status sdb__options_fill(const sdb_options *given, sdb_options *out)
     }
     o.size = sizeof o;
     if (!o.page_size) o.page_size = 8192;
-    if (!o.cache_bytes) o.cache_bytes = 256 * megabyte;
-    if (o.cache_most_bytes) o.cache_most_bytes = within_memory(o.cache_most_bytes);
+    fit_machine(&o);
     if (!o.checkpoint_bytes) o.checkpoint_bytes = 256 * megabyte;
     if (!o.log_limit_bytes) o.log_limit_bytes = default_log_limit(o.checkpoint_bytes);
-    if (!o.version_bytes) o.version_bytes = 1024 * megabyte;
-    if (!o.txn_memory_bytes) o.txn_memory_bytes = 64 * megabyte;
     if (!o.lsm_memory_bytes) o.lsm_memory_bytes = default_lsm_memory(o.cache_bytes);
-    if (!o.merge_threads) o.merge_threads = default_threads(2, LSM_PARTS_MOST);
-    if (!o.scan_threads) o.scan_threads = default_threads(1, SCAN_THREADS_MOST);
     if (o.flags & SDB_OPEN_NO_THREADS) o.scan_threads = 1;
     if (!o.durability) o.durability = SDB_DURABILITY_FULL;
     if (!o.group_interval_ms) o.group_interval_ms = 100;

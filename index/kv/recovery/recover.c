@@ -228,8 +228,7 @@ static sdb_status apply_all(struct recovery *r, sdb_workers *workers)
     struct recover_batch *batch = &r->batches[1];
     sdb_status status = SDB_OK;
 
-    if (sdb_workers_give(workers, &reading) != SDB_OK)
-        return sdb__thread_fail("reading the log (SDB_OPEN_NO_THREADS needs none)");
+    if (sdb_workers_give(workers, &reading) != SDB_OK) return SDB_END; /* there is no thread */
     while (status == SDB_OK && sdb_queue_put(r->empty, &batch, 1, SDB_FOREVER) &&
            sdb_queue_take(r->full, &batch, 1, SDB_FOREVER))
         status = apply(r, batch);
@@ -252,16 +251,20 @@ static sdb_status run_threads(struct recovery *r)
     sdb_workers_free(workers);
     sdb_queue_free(r->full);
     sdb_queue_free(r->empty);
+    r->full = r->empty = NULL;
     return status;
 }
 
 static sdb_status run(struct recovery *r)
 {
+    sdb_status status = SDB_END;
+
     r->filling = &r->batches[0];
-    if (r->db->options.flags & SDB_OPEN_NO_THREADS)
+    if (!(r->db->options.flags & SDB_OPEN_NO_THREADS)) status = run_threads(r);
+    if (status == SDB_END)
         read_all(r);
     else
-        TRY(run_threads(r));
+        TRY(status);
     if (r->status == SDB_OK) return SDB_OK;
     return sdb__status_system(r->error, FAIL(r->status, "%s", r->sentence));
 }

@@ -6,7 +6,8 @@
  * half of its limit, or when seven eighths of the cache are dirty. Commits that find the log at its
  * limit wait for it. A thread makes it, and frees dropped keyspaces; another one looks after the
  * log meanwhile: it makes the next segment before a commit has to wait for it, and syncs for GROUP
- * commits. Without threads the commit that notices does it all.
+ * commits. Each thread runs only while it has work (kv_worker.h). Without threads, or if the system
+ * refuses one, the commit that notices does it all.
  * Invariants: I1 the log is durable up to the cut before a superblock says that it begins there. I2
  *   the log is trimmed only after that superblock is durable.
  * Costs: see engine/pager/checkpoint.c. Not here: recovery (recover.c).
@@ -17,12 +18,12 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/base/thread.h"
 #include "index/kv/core/above.h"
 #include "index/kv/lsm/lsm.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
 enum { MERGED_TIMES = 4 }; /* checkpoint_bytes: when merges have written so much one is due, too */
+enum { KEEPER_STACK_BYTES = 512 * 1024 };
 
 /* Whether a snapshot may be made, or dropped. */
 static sdb_status judge(sdb_db *db, enum checkpoint_kind kind, const char *name)
@@ -82,6 +83,7 @@ static sdb_status give_up_log(sdb_db *db, enum checkpoint_kind kind)
                                    : trim_log(db);
 
     db->archive_is_behind = db->archive && status != SDB_OK;
+    if (db->archive_is_behind) (void)sdb__worker_arm(&db->checkpointer); /* to try again */
     return is_guarded ? SDB_OK : status;
 }
 
@@ -203,23 +205,42 @@ static bool is_due(sdb_db *db)
     return sdb__pager_wants_checkpoint(db->pager);
 }
 
+static sdb_status sync_group(sdb_db *db)
+{
+    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
+
+    if (!atomic_exchange(&db->group_waiting, false)) return SDB_OK;
+    return sdb__wal_sync(wal, sdb__wal_end(wal)) == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
+}
+
+/* Hands what a commit has left to the background threads, or does it here if there is none. */
+static sdb_status schedule_background(sdb_db *db)
+{
+    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
+
+    if ((wal && sdb__wal_wants_more(wal)) || sdb__pager_wants_memory(db->pager))
+        (void)sdb__worker_wake(&db->keeper); /* otherwise they are made when they are needed */
+    if (atomic_load(&db->group_waiting) && !MUTANT(group_commit_starts_no_timer) &&
+        !sdb__worker_arm(&db->keeper))
+        TRY(sync_group(db));
+    /* The compaction thread watches for a pause in the commits, and cannot start the other one. */
+    (void)sdb__worker_arm(&db->tender);
+    if ((atomic_load(&db->unfreed) || atomic_load(&db->tender.running)) &&
+        !sdb__worker_arm(&db->checkpointer) && atomic_load(&db->unfreed))
+        return sdb__keyspaces_tidy(db) == SDB_OK ? SDB_OK : SDB_IO;
+    return SDB_OK;
+}
+
 sdb_status sdb__db_maybe_checkpoint(sdb_db *db)
 {
     sdb_status status;
-    struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
 
-    if (db->has_workers &&
-        ((wal && sdb__wal_wants_more(wal)) || sdb__pager_wants_memory(db->pager)))
-        sdb__worker_wake(&db->keeper);
-    if (!is_due(db)) return SDB_OK;
-    if (!db->has_workers) {
-        status = sdb__db_checkpoint(db, false);
-        /* The commit itself succeeded; a full disk only puts the checkpoint off. */
-        (void)status;
-        return sdb__db_alive(db) != SDB_OK ? SDB_IO : SDB_OK;
-    }
-    sdb__worker_wake(&db->checkpointer);
-    return SDB_OK;
+    if (db->has_workers) TRY(schedule_background(db));
+    if (!is_due(db) || (db->has_workers && sdb__worker_wake(&db->checkpointer))) return SDB_OK;
+    status = sdb__db_checkpoint(db, false);
+    /* The commit itself succeeded; a full disk only puts the checkpoint off. */
+    (void)status;
+    return sdb__db_alive(db) != SDB_OK ? SDB_IO : SDB_OK;
 }
 
 sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
@@ -229,8 +250,9 @@ sdb_status sdb__db_after_merge(sdb_keyspace *keyspace, bool of_top)
     bool is_cheap = of_top && next < due / 2 && log_bytes(db) >= due - next;
 
     TRY(sdb__keyspace_tidy(keyspace));
-    if (db->has_workers && (is_cheap || atomic_load(&db->merged_since) / MERGED_TIMES >= due))
-        sdb__worker_wake(&db->checkpointer);
+    if (db->has_workers && (is_cheap || atomic_load(&db->merged_since) / MERGED_TIMES >= due) &&
+        !sdb__worker_wake(&db->checkpointer))
+        ASIDE(sdb__db_checkpoint(db, false)); /* a failure puts it off, or shows in the handle */
     return SDB_OK;
 }
 
@@ -245,9 +267,9 @@ static sdb_status log_is_full(sdb_db *db, sdb_status status, const char *why)
 /* Has a checkpoint made, by the thread for it if there is one. `why`: what it said if it failed. */
 static sdb_status make_room(sdb_db *db, char why[WORKER_WHY])
 {
-    sdb_status status;
+    sdb_status status = db->has_workers ? sdb__worker_wait(&db->checkpointer, why) : SDB_END;
 
-    if (db->has_workers) return sdb__worker_wait(&db->checkpointer, why);
+    if (status != SDB_END) return status;
     status = sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
     (void)snprintf(why, WORKER_WHY, "%s", sdb_errmsg());
     return status;
@@ -275,32 +297,38 @@ sdb_status sdb__db_wait_for_log(sdb_db *db)
 static sdb_status make_checkpoint(void *context, bool woken)
 {
     sdb_db *db = context;
+    bool is_behind = true;
 
-    TRY(sdb__db_alive(db));
-    if (woken) return sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL);
+    if (woken) {
+        TRY(sdb__db_alive(db));
+        return sdb__db_checkpoint_kind(db, CHECKPOINT_BACKGROUND, NULL);
+    }
+    if (sdb__db_alive(db) != SDB_OK) return SDB_OK;
     if (pthread_mutex_trylock(&db->checkpoint_lock) == 0) {
         ASIDE(catch_up(db, CHECKPOINT_BACKGROUND));
+        is_behind = db->archive_is_behind;
         (void)pthread_mutex_unlock(&db->checkpoint_lock);
     }
-    return sdb__keyspaces_tidy(db);
+    ASIDE(sdb__keyspaces_tidy(db));
+    if (is_behind || (atomic_load(&db->unfreed) && db_is_writable(db)) ||
+        atomic_load(&db->tender.running))
+        sdb__worker_repeat(&db->checkpointer, db->options.group_interval_ms);
+    return SDB_OK;
 }
 
-/* What writers will need next, made ahead of them; syncs for GROUP. */
+/* What writers will need next, made ahead of them; syncs for GROUP. Failures kill the handle. */
 static sdb_status keep_ready(void *context, bool woken)
 {
     sdb_db *db = context;
     struct wal *wal = atomic_load_explicit(&db->wal, memory_order_acquire);
 
     (void)woken;
-    TRY(sdb__db_alive(db));
+    if (sdb__db_alive(db) != SDB_OK) return SDB_OK;
     /* a full disk is told to the commit that needs it */
-    if (wal && sdb__wal_prepare(wal) == SDB_IO) return sdb__db_kill(db, SDB_IO);
-    sdb__pager_prepare_memory(db->pager);
-    if (!wal) return SDB_OK;
-    if (atomic_exchange(&db->group_waiting, false) &&
-        sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK)
+    if (wal && sdb__wal_wants_more(wal) && sdb__wal_prepare(wal) == SDB_IO)
         return sdb__db_kill(db, SDB_IO);
-    return SDB_OK;
+    sdb__pager_prepare_memory(db->pager);
+    return sync_group(db);
 }
 
 sdb_status sdb__workers_start(sdb_db *db)
@@ -315,10 +343,10 @@ sdb_status sdb__workers_start(sdb_db *db)
         return SDB_OK;
     if (db->archive && !db->archive_breaker)
         TRY(sdb_breaker_new(db->allocator, &twice, &db->archive_breaker));
-    db->has_workers = sdb__worker_start(&db->checkpointer, &checkpoints, db) &&
-                      sdb__worker_start(&db->keeper, &keeping, db);
-    if (db->has_workers) return SDB_OK;
-    return sdb__thread_fail("background work (SDB_OPEN_NO_THREADS needs none)");
+    sdb__worker_enable(&db->checkpointer, &checkpoints, db, 0);
+    sdb__worker_enable(&db->keeper, &keeping, db, KEEPER_STACK_BYTES);
+    db->has_workers = true;
+    return SDB_OK;
 }
 
 void sdb__workers_stop(sdb_db *db)

@@ -26,6 +26,7 @@
  *   expired (lsm_due.c), and are woken from here.
  */
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
@@ -37,8 +38,10 @@ enum {
     INTERVAL_MS = 100,
     REST_LEAST_MS = 1000,
     REST_FACTOR = 4,
+    SLEEP_MAX_MS = 600000, /* the system's clock may be set meanwhile */
     STALE_EACH_MS = 5000 /* merges of what has expired are asked for so often */
 };
+/* REAPER_NONE: the thread is absent or in a long sleep, so the next commit has to arm it. */
 enum reaper_state { REAPER_NONE, REAPER_STARTED, REAPER_UNWANTED };
 
 static const uint64_t ms_ns = 1000000;
@@ -205,15 +208,58 @@ static sdb_status step_on(sdb_db *db, struct step *step)
     return status;
 }
 
+/* The earliest time at which there may be something to remove; UINT64_MAX: never. */
+static uint64_t next_due_ms(sdb_db *db)
+{
+    uint64_t next = UINT64_MAX;
+
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    for (size_t i = 0; i < db->keyspace_count; i++) {
+        const sdb_keyspace *k = db->keyspaces[i];
+        const uint64_t due = atomic_load(k->lsm ? &k->lsm->stale_ms : &k->next_expiry);
+
+        if ((k->lsm || atomic_load(&k->expiring)) && !atomic_load(&k->dropped) && due < next)
+            next = due;
+    }
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return next;
+}
+
+/* Sleeps until the next expiry, or lets the thread exit if there is none. */
+static void plan_next_round(sdb_db *db, bool is_busy)
+{
+    int started = REAPER_STARTED;
+    uint64_t next_ms, now_ms;
+
+    if (sdb__db_alive(db) != SDB_OK) return;
+    /* A test's clock may jump, and a running compaction changes when tables become stale. */
+    if (is_busy || atomic_load(&db->clock) || atomic_load(&db->tender.running)) {
+        sdb__worker_repeat(&db->reaper, INTERVAL_MS);
+        return;
+    }
+    /* Each commit either is seen by next_due_ms, or sees the state. */
+    (void)pthread_mutex_lock(&db->commit_lock);
+    if (!MUTANT(sleeping_reaper_not_woken))
+        (void)atomic_compare_exchange_strong(&db->reaper_state, &started, REAPER_NONE);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    next_ms = next_due_ms(db);
+    if (next_ms == UINT64_MAX) return;
+    now_ms = sdb__db_now_ms(db);
+    next_ms = next_ms > now_ms + INTERVAL_MS ? next_ms - now_ms : INTERVAL_MS;
+    sdb__worker_repeat(&db->reaper, next_ms < SLEEP_MAX_MS ? next_ms : SLEEP_MAX_MS);
+}
+
 /* What cannot be done now (a full disk) is put off: the next round comes. */
 static sdb_status reap(void *context, bool woken)
 {
     uint64_t begun = sdb__clock_now_ns();
     sdb_db *db = context;
     struct step step;
+    int none = REAPER_NONE;
     sdb_status status;
 
     (void)woken;
+    (void)atomic_compare_exchange_strong(&db->reaper_state, &none, REAPER_STARTED);
     do {
         (void)pthread_mutex_lock(&db->reap_lock);
         status = step_on(db, &step);
@@ -225,6 +271,7 @@ static sdb_status reap(void *context, bool woken)
         atomic_store(&db->lsm_due, true);
         sdb__lsm_tend(db);
     }
+    plan_next_round(db, status != SDB_END);
     return SDB_OK;
 }
 
