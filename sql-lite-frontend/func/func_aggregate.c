@@ -5,7 +5,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/code.h"
-#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/func/moving_aggregates.h"
 
 #define STEP const struct call *call, void *state, const struct value *const *args, unsigned count
 #define FINISH const struct call *call, void *state, struct value *out
@@ -86,6 +86,15 @@ static bool is_numeral(const struct value *v)
             sdb__numeral_read((const char *)v->data, v->size, &ignored) == NUMERAL_WHOLE);
 }
 
+struct value sdb__sum_operand(const struct value *v)
+{
+    struct value x;
+
+    if (value_is_number(v)) return *v;
+    x = sdb__value_number(v);
+    return x.type == VALUE_INT && is_numeral(v) ? x : value_real(sdb__value_double(&x));
+}
+
 static void add_to_sum(struct sum *s, const struct value *v)
 {
     struct value x;
@@ -93,8 +102,8 @@ static void add_to_sum(struct sum *s, const struct value *v)
 
     if (v->type == VALUE_NULL) return;
     s->rows++;
-    x = v->type == VALUE_INT || v->type == VALUE_REAL ? *v : sdb__value_number(v);
-    if (x.type == VALUE_INT && is_numeral(v)) {
+    x = sdb__sum_operand(v);
+    if (x.type == VALUE_INT) {
         if (!s->is_real && !s->overflow) {
             s->overflow = __builtin_add_overflow(s->whole, x.i, &sum);
             if (!s->overflow) {
@@ -108,7 +117,7 @@ static void add_to_sum(struct sum *s, const struct value *v)
     }
     if (!s->is_real && !s->overflow) add_whole(s, s->whole);
     s->is_real = true;
-    add_real(s, sdb__value_double(&x));
+    add_real(s, x.r);
 }
 
 static sdb_status step_sum(STEP)

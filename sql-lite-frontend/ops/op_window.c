@@ -4,11 +4,11 @@
  *
  * Idea: all rows are kept, with what partitions, orders and arguments need. For each window they
  *   are put in its order, and each function is asked for each row in turn. An aggregate goes on
- *   from row to row as long as its frame only grows; otherwise it begins anew.
+ *   from row to row as long as its frame only grows. Built-in ones follow a moving frame by
+ *   window_slide.c; a program's own by its inverse function, or else it starts again for each row.
  * When memory is short, and all windows have the same partitions, rows go through the database file
  *   (spool.h), and come back one partition at a time. What has no room even so stays in the file
  *   while it is worked on (grid.h).
- * Costs: a frame whose beginning moves costs its length for each row.
  * Rows are given in the order of the first window, as others do: it is the last to be run.
  */
 #include "sql-lite-frontend/ops/window.h"
@@ -19,16 +19,18 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/sql_text.h"
-#include "sql-lite-frontend/ops/grid.h"
+#include "sql-lite-frontend/ops/window_slide.h"
 
 struct window_op {
     struct op op;
     struct op *child;
     const struct windows *by;
     struct binding *kept;     /* what is kept of a row: the child's columns, then the codes' */
+    struct value null;        /* stands for the columns that are dropped */
     struct grid grid;
     struct arena state_texts;
     uint8_t **states;         /* of each call's aggregate */
+    struct slider **sliders;  /* of each call of the present window; NULL: it has none */
     struct value from_offset, to_offset; /* of the present window */
     size_t edges[2];          /* RANGE: where the last frame began, and ended */
     size_t at;
@@ -135,6 +137,29 @@ static bool is_excluded(struct window_op *w, const struct windowing *window, siz
            grid_group(&w->grid, at) == grid_group(&w->grid, position);
 }
 
+static size_t clamp(size_t position, struct frame within)
+{
+    return position < within.from ? within.from : position > within.to ? within.to : position;
+}
+
+static struct frame_pieces pieces_of(struct window_op *w, const struct windowing *window,
+                                     const struct section *part, size_t at)
+{
+    const struct frame frame = frame_of(w, window, part, at);
+    struct frame excluded = {at, at + 1}, kept = {0, 0};
+
+    if (!window->exclude) return (struct frame_pieces){{frame}};
+    if (window->exclude != EXCLUDE_CURRENT) {
+        const size_t group = grid_group(&w->grid, at);
+
+        excluded = (struct frame){grid_start(&w->grid, group), grid_start(&w->grid, group + 1)};
+    }
+    if (window->exclude == EXCLUDE_TIES)
+        kept = (struct frame){clamp(at, frame), clamp(at + 1, frame)};
+    return (struct frame_pieces){
+        {{frame.from, clamp(excluded.from, frame)}, kept, {clamp(excluded.to, frame), frame.to}}};
+}
+
 /* ---- aggregates --------------------------------------------------------------------------- */
 
 static struct call call_of(struct window_op *w, unsigned number)
@@ -160,9 +185,30 @@ static sdb_status tell(struct window_op *w, const struct call *call, step_fn fn,
     const struct windowed *c = &w->by->calls[number];
 
     TRY(w->grid.status);
+    if (position % ROWS == ROWS - 1) TRY(run_check(call->run));
     if (c->filter >= 0 && sdb__value_truth(&row[c->filter]) != 1) return SDB_OK;
     for (unsigned i = 0; i < c->arg_count; i++) args[i] = &row[c->first + i];
     return fn(call, w->states[number], args, c->arg_count);
+}
+
+/* Computes the results from *at on, and leaves *at at the first row that the slider declines. */
+static sdb_status run_slider(struct window_op *w, const struct windowing *window,
+                             const struct section *part, unsigned number, size_t *at)
+{
+    struct value result = value_null();
+    sdb_status status = SDB_OK;
+
+    sdb__slider_reset(w->sliders[number]);
+    for (; *at < part->all.to; ++*at) {
+        const struct frame_pieces frame = pieces_of(w, window, part, *at);
+
+        TRY(w->grid.status);
+        TRY(sdb__run_stop(w->op.eval.run));
+        status = sdb__slider_move(w->sliders[number], &frame, &result);
+        if (status != SDB_OK) break;
+        TRY(sdb__grid_put(&w->grid, *at, number, &result));
+    }
+    return status == SDB_END ? SDB_OK : status;
 }
 
 static sdb_status run_aggregate(struct window_op *w, const struct windowing *window,
@@ -172,8 +218,10 @@ static sdb_status run_aggregate(struct window_op *w, const struct windowing *win
     const struct function *f = call.function;
     struct frame done = {SIZE_MAX, 0}; /* what the state is of */
     struct value last = value_null();
+    size_t at = part->all.from;
 
-    for (size_t at = part->all.from; at < part->all.to; at++) {
+    if (w->sliders[number]) TRY(run_slider(w, window, part, number, &at));
+    for (; at < part->all.to; at++) {
         struct frame frame = frame_of(w, window, part, at);
         bool moved = frame.from != done.from;
         bool again = window->exclude || frame.to < done.to ||
@@ -234,17 +282,15 @@ static int64_t tile_of(size_t at, size_t count, int64_t tiles)
 static size_t nth(struct window_op *w, const struct windowing *window,
                   const struct section *part, size_t at, int64_t n)
 {
-    struct frame frame = frame_of(w, window, part, at);
+    const struct frame_pieces frame = pieces_of(w, window, part, at);
+    uint64_t skipped = (uint64_t)(n < 0 ? -n : n) - 1;
 
-    if (n < 0) {
-        while (frame.to-- > frame.from)
-            if (!is_excluded(w, window, at, frame.to) && !++n) return frame.to;
-        return SIZE_MAX;
-    }
-    for (; frame.from < frame.to; frame.from++) {
-        if (!window->exclude)
-            return (uint64_t)n <= frame.to - frame.from ? frame.from + (size_t)n - 1 : SIZE_MAX;
-        if (!is_excluded(w, window, at, frame.from) && !--n) return frame.from;
+    for (unsigned i = 0; i < FRAME_PIECES; i++) {
+        const struct frame piece = frame.piece[n < 0 ? FRAME_PIECES - 1 - i : i];
+
+        if (skipped < piece.to - piece.from)
+            return n < 0 ? piece.to - 1 - (size_t)skipped : piece.from + (size_t)skipped;
+        skipped -= piece.to - piece.from;
     }
     return SIZE_MAX;
 }
@@ -356,6 +402,9 @@ static sdb_status run_window(struct window_op *w, unsigned number)
     TRY(offset_of(w, window->from_offset, window, "starting", &w->from_offset));
     TRY(offset_of(w, window->to_offset, window, "ending", &w->to_offset));
     TRY(sdb__grid_order(&w->grid, number));
+    for (unsigned i = 0; i < w->by->call_count; i++)
+        if (w->by->calls[i].window == number && w->by->calls[i].function->step)
+            TRY(sdb__slider_new(&w->grid, &w->by->calls[i], &w->sliders[i]));
     for (size_t from = 0; from < w->grid.count; from = part.all.to) {
         TRY(sdb__grid_section(&w->grid, from, &part));
         for (unsigned i = 0; i < w->by->call_count; i++)
@@ -369,7 +418,9 @@ static void keep_batch(struct window_op *w)
 {
     unsigned own = w->child->width;
 
-    for (unsigned i = 0; i < own; i++) w->kept[i] = w->child->bindings[i];
+    for (unsigned i = 0; i < own; i++)
+        w->kept[i] = w->by->is_dropped[i] ? (struct binding){.values = &w->null}
+                                          : w->child->bindings[i];
     for (unsigned i = 0; i < w->by->code_count; i++)
         w->kept[own + i] = (struct binding){0, (int)i, w->by->codes[i]->out, w->by->codes[i]->mask,
                                            false};
@@ -471,7 +522,15 @@ static void window_close(struct op *op)
 static sdb_status run_windows(struct window_op *w)
 {
     w->at = 0;
-    for (unsigned i = w->by->window_count; i; i--) TRY(run_window(w, i - 1));
+    for (unsigned i = w->by->window_count; i; i--) {
+        const sdb_status status = run_window(w, i - 1);
+
+        for (unsigned k = 0; k < w->by->call_count; k++) {
+            sdb__slider_free(w->sliders[k]);
+            w->sliders[k] = NULL;
+        }
+        TRY(status);
+    }
     return SDB_OK;
 }
 
@@ -561,10 +620,12 @@ struct op *sdb__op_window(struct planner *planner, struct op *child, const struc
     }
     w->child = child;
     w->by = by;
+    w->null = value_null();
     w->kept = sdb__plan_alloc(planner, child->width + by->code_count, sizeof *w->kept);
     w->states = sdb__plan_alloc(planner, by->call_count, sizeof *w->states);
     for (unsigned i = 0; w->states && i < by->call_count; i++)
         w->states[i] = sdb__plan_alloc(planner, 1, by->calls[i].function->state + 1);
+    w->sliders = sdb__plan_alloc(planner, by->call_count, sizeof(struct slider *));
     w->has_parts = have_same_parts(by);
     sdb__sort_init(&w->part, planner->run, by->windows[0].orders, by->windows[0].partition_count);
     w->op.rows = child->rows;

@@ -27,6 +27,7 @@ struct windows {
     struct windowing *windows;
     struct windowed *calls;
     unsigned code_count, window_count, call_count;
+    bool *is_dropped;     /* for each column of the child: nothing reads it, so NULL is kept */
 };
 
 /* The windowed calls of a core, each once. */

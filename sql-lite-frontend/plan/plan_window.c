@@ -241,6 +241,29 @@ static unsigned count_codes(const struct gathering *g)
     return count;
 }
 
+static bool is_other_column(void *context, struct expr *x)
+{
+    const struct binding *column = context;
+
+    return x->kind != EXPR_COLUMN || x->source != column->source || x->column != column->column;
+}
+
+static bool items_read(const struct items *items, struct binding *column)
+{
+    for (const struct item *i = items->first; i; i = i->next)
+        if (!sdb__expr_walk_deep(i->expr, is_other_column, column)) return true;
+    return false;
+}
+
+/* A large argument of a table function, such as a JSON document, comes with each of its rows. */
+static bool is_only_an_argument(const struct select *core, struct binding *column)
+{
+    for (const struct source *s = core->from.first; s; s = s->next)
+        if (s->is_call && items_read(&s->args, column))
+            return !items_read(&core->result, column) && !items_read(&core->order, column);
+    return false;
+}
+
 struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct cells *cells)
 {
     struct planner *planner = g->planner;
@@ -255,7 +278,8 @@ struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct
     b.kept = sdb__plan_alloc(planner, count_codes(g), sizeof *b.kept);
     by->windows = sdb__plan_alloc(planner, g->count, sizeof *by->windows);
     by->calls = sdb__plan_alloc(planner, g->count, sizeof *by->calls);
-    if (!by->codes || !b.kept || !by->windows || !by->calls) return NULL;
+    by->is_dropped = sdb__plan_alloc(planner, child->width, sizeof *by->is_dropped);
+    if (planner->p->status != SDB_OK) return NULL;
     for (unsigned i = 0; i < g->count && planner->p->status == SDB_OK; i++) {
         unsigned same = 0;
 
@@ -267,6 +291,8 @@ struct op *sdb__plan_windows(const struct gathering *g, struct op *child, struct
     for (unsigned i = 0; i < g->count; i++)
         *g->found[i] = (struct expr){.kind = EXPR_COLUMN, .source = number, .column = (int)i,
                                      .was_computed = true, .at = g->found[i]->at};
+    for (unsigned i = 0; i < child->width; i++)
+        by->is_dropped[i] = is_only_an_argument(g->core, &child->bindings[i]);
     return order && !order->count ? sdb__op_running(planner, child, by, number)
                                   : sdb__op_window(planner, child, by, number);
 }

@@ -1,0 +1,34 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * moving_aggregates.h: forms of the built-in aggregates from which any row can be removed again.
+ *
+ * A window uses them when rows leave its frame (ops/window_slide.c). A result depends only on the
+ * rows that are in the state, not on those that have passed through it.
+ */
+#ifndef SDB_SQL_FUNC_MOVING_AGGREGATES_H
+#define SDB_SQL_FUNC_MOVING_AGGREGATES_H
+
+#include "sql-lite-frontend/expr/function.h"
+
+struct moving_aggregate {
+    const char *name; /* of the ordinary aggregate */
+    size_t state;     /* bytes, zeroed at first */
+    /*
+     * Adds a row (`sign` 1) or removes one that was added (-1). SDB_END: the row is invalid, or the
+     * state cannot hold it. The caller must then use the ordinary aggregate, which reports errors.
+     */
+    sdb_status (*change)(const struct call *call, void *state, const struct value *const *args,
+                         unsigned count, int sign);
+    finish_fn value;
+    void (*done)(const struct call *call, void *state); /* NULL: the state owns nothing */
+    bool is_always_faster; /* also for a frame that only grows */
+};
+
+/* Each ends with one without a name. */
+extern const struct moving_aggregate sdb__moving_sums[];
+extern const struct moving_aggregate sdb__moving_percentiles[];
+
+/* What sum() adds for a value that is not NULL: an integer or a real number (func_aggregate.c). */
+struct value sdb__sum_operand(const struct value *v);
+
+#endif
