@@ -279,6 +279,11 @@ static bool is_of_others(void *source, struct expr *x)
     return x->kind != EXPR_COLUMN || x->source != ((const struct source *)source)->number;
 }
 
+static bool is_column(const struct expr *x, const struct source *source, unsigned column)
+{
+    return x->kind == EXPR_COLUMN && x->source == source->number && x->column == (int)column;
+}
+
 /*
  * What a term of `x` says that a column is; NULL: none does. All that is left of that term is that
  * there is a row, which an outer join may lack.
@@ -287,6 +292,13 @@ static struct expr *take_term(struct expr *x, struct source *source, unsigned co
 {
     struct expr *given;
 
+    if (x && x->kind == EXPR_IN && !x->select && x->list.count == 1 &&
+        is_column(x->left, source, column) &&
+        sdb__expr_walk_deep(x->list.first->expr, is_of_others, source)) {
+        given = x->list.first->expr;
+        *x = (struct expr){.kind = EXPR_UNARY, .op = OP_NOT_NULL, .left = x->left, .at = x->at};
+        return given;
+    }
     if (!x || x->kind != EXPR_BINARY) return NULL;
     if (x->op == OP_AND) {
         given = take_term(x->left, source, column);
@@ -296,13 +308,63 @@ static struct expr *take_term(struct expr *x, struct source *source, unsigned co
         struct expr *own = side ? x->right : x->left;
 
         given = side ? x->left : x->right;
-        if (is_of_others(source, own) || own->column != (int)column ||
-            !sdb__expr_walk_deep(given, is_of_others, source))
+        if (!is_column(own, source, column) || !sdb__expr_walk_deep(given, is_of_others, source))
             continue;
         *x = (struct expr){.kind = EXPR_UNARY, .op = OP_NOT_NULL, .left = own, .at = x->at};
         return given;
     }
     return NULL;
+}
+
+/* Whether `x` limits a column to a set of values, by IN, IS, or = on both sides of an OR. */
+static bool lists_values(struct expr *x, struct source *source, unsigned column)
+{
+    if (x && x->kind == EXPR_IN) return is_column(x->left, source, column);
+    if (!x || x->kind != EXPR_BINARY) return false;
+    if (x->op == OP_AND)
+        return lists_values(x->left, source, column) || lists_values(x->right, source, column);
+    if (x->op == OP_OR)
+        return lists_values(x->left, source, column) && lists_values(x->right, source, column);
+    for (int side = 0; (x->op == OP_EQ || x->op == OP_IS) && side < 2; side++) {
+        struct expr *given = side ? x->left : x->right;
+
+        if (is_column(side ? x->right : x->left, source, column) &&
+            (given->kind != EXPR_VALUE || given->value.type != VALUE_NULL) &&
+            sdb__expr_walk_deep(given, is_of_others, source))
+            return true;
+    }
+    return false;
+}
+
+/* A number or parameter that a term of `x` says the first column does not exceed; or NULL. */
+static struct expr *upper_bound(struct expr *x, const struct source *source)
+{
+    struct expr *bound = NULL;
+
+    if (x && x->kind == EXPR_CASE && x->op == OP_AND && is_column(x->left, source, 0)) {
+        bound = x->list.first->next->expr; /* BETWEEN */
+    } else if (x && x->kind == EXPR_BINARY && x->op == OP_AND) {
+        bound = upper_bound(x->left, source);
+        return bound ? bound : upper_bound(x->right, source);
+    } else if (x && x->kind == EXPR_BINARY) {
+        if ((x->op == OP_EQ || x->op == OP_LT || x->op == OP_LE) && is_column(x->left, source, 0))
+            bound = x->right;
+        if ((x->op == OP_EQ || x->op == OP_GT || x->op == OP_GE) && is_column(x->right, source, 0))
+            bound = x->left;
+    }
+    return bound && (bound->kind == EXPR_PARAM ||
+                     (bound->kind == EXPR_VALUE && value_is_number(&bound->value))) ? bound : NULL;
+}
+
+/* Gives a series without a stop the bound on its value, so that it ends. The term still applies. */
+static void bound_series(struct parse *p, struct source *source, struct expr *on,
+                         struct expr *where)
+{
+    struct expr *bound = upper_bound(on, source);
+
+    if (!bound) bound = upper_bound(where, source);
+    if (bound && !source->columns[source->function->width + 1].used) /* `stop` */
+        source->args = sdb__parse_add(p, source->args, sdb__expr_copy(p, bound), (struct token){0});
 }
 
 void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr *where)
@@ -317,6 +379,12 @@ void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr
 
         if (!given) given = take_term(where, source, f->width + i);
         if (!given && i < f->least) break;
+        /* Filtering the default's rows would be wrong, and a series without a stop never ends. */
+        if (!given && (lists_values(on, source, f->width + i) ||
+                       lists_values(where, source, f->width + i)))
+            sdb__parse_fail(p, SDB_INVALID, source->at, "argument \"%s\" of %s() takes one value; "
+                            "give it with =, or join a table of values",
+                            arguments[i].name, f->name);
         while (given && source->args.count < i && p->status == SDB_OK) {
             struct expr *x = sdb__parse_alloc(p, sizeof *x);
 
@@ -325,6 +393,7 @@ void sdb__resolve_call_terms(struct parse *p, struct source *source, struct expr
         }
         if (given) source->args = sdb__parse_add(p, source->args, given, nameless);
     }
+    if (arguments && !f->list && source->args.count == 1) bound_series(p, source, on, where);
     /*
      * A list without its argument is empty. If the query reads that hidden column, it may expect a
      * term that is not recognized above to supply it: an empty result would then be wrong.
