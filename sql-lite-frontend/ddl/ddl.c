@@ -17,6 +17,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/ddl/rename.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -56,7 +57,8 @@ static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char 
         (void)snprintf(full, sizeof full, "sql/%.*s/%u%s%.0u", NAME_MOST, name, id,
                        serial ? "." : "", serial);
         status = make_named(stmt, database, full, &how, out);
-        serial++;
+        /* A name may be created and dropped thousands of times in one transaction. */
+        serial += serial == 2 ? sdb__keyspaces_mark(stmt->sql->databases[database].db) : 1;
     } while (status == SDB_EXISTS);
     return status;
 }
@@ -173,7 +175,7 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
         TRY(make_keyspace(stmt, database, name, entry.id, engine, &keyspace));
         entry.keyspace = sdb_keyspace_name(keyspace);
     }
-    return sdb__schema_put(stmt->sql->databases[database].db, stmt->run.txns[database], &entry);
+    return sdb__ddl_write_entry(stmt, database, &entry);
 }
 
 sdb_status sdb__ddl_put_entry(struct sdb_stmt *stmt, const struct definition *d, const char *table)
@@ -377,9 +379,8 @@ static sdb_status create_table(struct sdb_stmt *stmt, const struct definition *d
     if (table->autoincrement) TRY(sdb__ddl_sequences(stmt, d->database));
     if (table->spec) TRY(sdb__engine_create(stmt, d));
     if (!d->select && !has_rules(table)) return SDB_OK;
-    if (!d->select) return sdb__ddl_judge_rules(stmt, d->database, d->name);
-    TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
-    return fill_table(stmt, d);
+    TRY(sdb__ddl_reload(stmt));
+    return d->select ? fill_table(stmt, d) : sdb__ddl_judge_rules(stmt, d->database, d->name);
 }
 
 /* What is stored names no other database: the next connection may have none of that name. */
@@ -526,7 +527,7 @@ static sdb_status create_index(struct sdb_stmt *stmt, const struct definition *d
     name = table->name; /* the schema is read anew */
     TRY(keep_name(stmt, &name));
     TRY(put_entry(stmt, d->database, "index", d->name, name, text, table->engine));
-    TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
+    TRY(sdb__ddl_reload(stmt));
     return sdb__ddl_pass(stmt, STATEMENT_CREATE_INDEX, d->name, d->database, name);
 }
 
@@ -536,7 +537,7 @@ sdb_status sdb__ddl_drop_entry(struct sdb_stmt *stmt, int database, uint32_t id,
                                sdb_keyspace *keyspace)
 {
     if (keyspace) TRY(sdb__txn_claim(stmt->run.txns[database], keyspace));
-    TRY(sdb__schema_del(stmt->sql->databases[database].db, stmt->run.txns[database], id));
+    TRY(sdb__ddl_write_entry(stmt, database, &(const struct entry){.id = id}));
     if (keyspace && MUTANT(rows_dropped_before_the_commit) && !stmt->sql->marks)
         return sdb_keyspace_drop(keyspace);
     if (!keyspace) return SDB_OK;
@@ -621,9 +622,8 @@ static sdb_status drop_trigger(struct sdb_stmt *stmt, const struct definition *d
 
     if (!trigger)
         return d->lenient ? SDB_OK : FAIL(SDB_INVALID, "no such trigger: %s", d->name);
-    for (const struct table *t = stmt->sql->schema->tables; t; t = t->next)
-        for (const struct trigger *g = t->triggers; g; g = g->next)
-            if (g == trigger && g->database == t->database) TRY(sdb__ddl_claim(stmt, t));
+    if (trigger->table && trigger->database == trigger->table->database)
+        TRY(sdb__ddl_claim(stmt, trigger->table));
     return sdb__ddl_drop_entry(stmt, trigger->database, trigger->id, NULL);
 }
 
@@ -658,7 +658,7 @@ sdb_status sdb__ddl_judge_callers(const struct sdb_stmt *stmt)
     return SDB_OK;
 }
 
-sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
+static sdb_status run_definition(struct sdb_stmt *stmt)
 {
     struct definition *d = stmt->parse.statement->definition;
     const enum statement_kind kind = (enum statement_kind)stmt->parse.statement->kind;
@@ -689,4 +689,11 @@ sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
     case STATEMENT_DROP_VIEW: return drop_table(stmt, d, true);
     default: return drop_index(stmt, d);
     }
+}
+
+sdb_status sdb__ddl_run(struct sdb_stmt *stmt)
+{
+    sdb__schema_log_clear(stmt->sql->schema);
+    TRY(run_definition(stmt));
+    return stmt->sql->schema->log.changes.size ? sdb__ddl_reload(stmt) : SDB_OK;
 }

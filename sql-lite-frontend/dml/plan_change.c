@@ -552,6 +552,25 @@ static void find_named_part(struct changer *c, const char *name)
         c->index_number++;
 }
 
+/* CREATE INDEX plans for a copy of the table with the new index alone: there may be thousands. */
+static void hide_other_indexes(struct planner *planner, struct source *target, const char *name)
+{
+    const struct index *index = sdb__schema_index(planner->schema, target->table->database, name);
+    struct table *table;
+
+    if (!index || index->state != INDEX_READY || index->spec || target->table->spec) return;
+    table = sdb__plan_alloc(planner, 1, sizeof *table);
+    if (!table) return;
+    *table = *target->table;
+    table->indexes = sdb__plan_alloc(planner, 1, sizeof *index);
+    if (!table->indexes) return;
+    *table->indexes = *index;
+    table->indexes->next = NULL;
+    table->indexes->table = table;
+    target->table = table;
+    target->not_indexed = true;
+}
+
 struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
                                  const struct statement *statement, struct select *outer,
                                  struct cells *cells)
@@ -579,6 +598,8 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
         refuse_target(r, change->table);
         return NULL;
     }
+    if (c->kind == STATEMENT_CREATE_INDEX)
+        hide_other_indexes(planner, change->table, statement->name);
     c->writer = sdb__writer_new(planner, r, over, (enum conflict)change->conflict, change->upsert);
     if (!c->writer) return NULL;
     c->is_direct = c->kind > STATEMENT_DELETE;

@@ -33,7 +33,6 @@ struct doubt {
     int database;       /* and where it is */
     unsigned reference; /* its number there */
     unsigned count;     /* of its columns */
-    bool deferred;
     struct value key[]; /* then what they point to */
 };
 
@@ -113,14 +112,6 @@ unsigned sdb__references_count(const struct table *table)
 
     for (const struct reference *r = table->references; r; r = r->next) count++;
     return count;
-}
-
-/* May it refer to a table? */
-static bool is_about(const struct table *child, const struct reference *reference,
-                     const struct table *parent)
-{
-    return child->database == parent->database &&
-           sdb__name_compare(reference->parent, parent->name) == 0;
 }
 
 /* ---- texts -------------------------------------------------------------------------------- */
@@ -225,7 +216,7 @@ static sdb_status doubt(struct references *r, const struct value *key)
     struct sdb_sql *sql = r->run->sql;
     size_t size = 0;
     unsigned count = l->reference->count;
-    struct doubt *d;
+    struct doubt *d, **list;
     char *room;
 
     for (unsigned i = 0; i < count; i++) size += value_is_bytes(&key[i]) ? key[i].size : 0;
@@ -243,66 +234,134 @@ static sdb_status doubt(struct references *r, const struct value *key)
     }
     for (const struct reference *i = l->child->references; i != l->reference; i = i->next)
         d->reference++;
-    d->deferred = l->reference->actions.deferred || sql->defer_references;
-    d->next = sql->doubts;
-    sql->doubts = d;
+    list = l->reference->actions.deferred || sql->defer_references ? &sql->deferred : &sql->doubts;
+    d->next = *list;
+    *list = d;
     return SDB_OK;
 }
 
-static void forget(struct sdb_sql *sql, struct doubt **at)
+static void free_doubts(struct sdb_sql *sql, struct doubt **list)
 {
-    struct doubt *d = *at;
+    while (*list) {
+        struct doubt *d = *list;
 
-    *at = d->next;
-    sdb__mem_free(sql->allocator, d);
+        *list = d->next;
+        sdb__mem_free(sql->allocator, d);
+    }
 }
 
 void sdb__references_forget(struct sdb_sql *sql, bool all)
 {
-    for (struct doubt **at = &sql->doubts; *at;)
-        if (all || !(*at)->deferred)
-            forget(sql, at);
-        else
-            at = &(*at)->next;
+    free_doubts(sql, &sql->doubts);
+    if (all) free_doubts(sql, &sql->deferred);
+}
+
+/* The queries for the pending checks of one foreign key, prepared when first needed. */
+struct checker {
+    struct link link; /* reference NULL: the slot is free */
+    sdb_stmt *parent, *child;
+    unsigned searches; /* of the child table */
+    bool is_satisfied; /* no child at all lacks its parent */
+};
+
+enum {
+    CHECKERS = 64,   /* slots, chosen by a hash of the foreign key */
+    SEARCHES_MAX = 4 /* full scans for single keys, before one scan checks all rows */
+};
+
+static void checker_done(struct checker *c)
+{
+    sdb_stmt_free(c->parent);
+    sdb_stmt_free(c->child);
+    *c = (struct checker){0};
+}
+
+/* Whether a search for children can use the rowid, the primary key or an index. */
+static bool is_child_indexed(const struct link *l)
+{
+    const struct table *child = l->child;
+
+    for (unsigned k = 0; k < l->reference->count; k++) {
+        const int column = l->reference->columns[k];
+
+        if (column == (child->without_rowid ? child->key[0].column : child->rowid)) return true;
+        for (const struct index *i = child->indexes; i; i = i->next)
+            if (!i->where && !i->spec && i->parts[0].column == column) return true;
+    }
+    return false;
+}
+
+static void add_orphans(struct sql_text *t, const struct link *l, unsigned number,
+                        const char *equals);
+
+/* OK: a child has the key. END: none has. */
+static sdb_status find_child(struct sdb_sql *sql, struct checker *c, const struct value *key)
+{
+    struct sql_text t = {.allocator = sql->allocator};
+
+    if (c->searches++ == SEARCHES_MAX && !c->link.is_mismatch && !is_child_indexed(&c->link)) {
+        sdb_status status;
+
+        add_orphans(&t, &c->link, 0, " = +c."); /* without affinity, like a parameter */
+        status = sdb__nested_run(sql, &t);
+        c->is_satisfied = status == SDB_END;
+        if (status != SDB_OK) return status;
+    }
+    if (!c->child) {
+        sdb__text_add(&t, "SELECT 1 FROM ");
+        sdb__text_table(&t, c->link.child);
+        add_children(&t, &c->link);
+        TRY(sdb__nested_prepare(sql, &t, &c->child));
+    }
+    return run(sql, c->child, key, NULL, c->link.reference->count);
 }
 
 /* OK: it does not hold. END: it does, or the child's table is gone. */
-static sdb_status ask(struct sdb_sql *sql, const struct doubt *d)
+static sdb_status ask(struct sdb_sql *sql, struct checker checkers[CHECKERS], const struct doubt *d)
 {
-    const struct table *child = sql->schema->tables;
-    const struct reference *reference;
+    const struct table *child = sdb__schema_table_by_id(sql->schema, d->database, d->child);
+    const struct reference *reference = child ? child->references : NULL;
+    struct checker *c = &checkers[(d->child * 7 + d->reference) % CHECKERS];
     struct sql_text t = {.allocator = sql->allocator};
-    sdb_stmt *stmt = NULL;
-    struct link link;
     sdb_status status;
 
-    while (child && (child->database != d->database || child->id != d->child)) child = child->next;
-    reference = child ? child->references : NULL;
     for (unsigned i = 0; reference && i < d->reference; i++) reference = reference->next;
     if (!reference || reference->count != d->count) return SDB_END;
-    link = link_of(sql->schema, child, reference);
-    sdb__text_add(&t, "SELECT 1 FROM ");
-    sdb__text_table(&t, child);
-    add_children(&t, &link);
-    if (!link.is_mismatch) {
-        sdb__text_add(&t, " AND NOT EXISTS (");
-        add_parent(&t, &link);
-        sdb__text_add(&t, ")");
+    if (c->link.reference != reference) {
+        checker_done(c);
+        c->link = link_of(sql->schema, child, reference);
     }
-    status = sdb__nested_prepare(sql, &t, &stmt);
-    if (status == SDB_OK) status = run(sql, stmt, d->key, NULL, reference->count);
-    sdb_stmt_free(stmt);
-    return status;
+    if (c->is_satisfied) return SDB_END;
+    if (c->link.is_mismatch) return find_child(sql, c, d->key);
+    if (!c->parent) {
+        add_parent(&t, &c->link);
+        TRY(sdb__nested_prepare(sql, &t, &c->parent));
+    }
+    status = run(sql, c->parent, d->key, NULL, d->count);
+    if (status == SDB_END) return find_child(sql, c, d->key);
+    return status == SDB_OK ? SDB_END : status;
+}
+
+static sdb_status check_all(struct sdb_sql *sql, const struct doubt *d)
+{
+    struct checker *checkers;
+    sdb_status status = SDB_END;
+
+    if (!d) return SDB_OK;
+    if (session_is_open(sql)) TRY(sdb__session_schema(sql, sql->txns));
+    checkers = sdb__mem_zalloc(sql->allocator, CHECKERS, sizeof *checkers);
+    if (!checkers) return SDB_NOMEM;
+    for (; d && status == SDB_END; d = d->next) status = ask(sql, checkers, d);
+    for (unsigned i = 0; i < CHECKERS; i++)
+        if (checkers[i].link.reference) checker_done(&checkers[i]);
+    sdb__mem_free(sql->allocator, checkers);
+    return status == SDB_OK ? broken(NULL) : status == SDB_END ? SDB_OK : status;
 }
 
 sdb_status sdb__references_settle(struct sdb_sql *sql, bool all)
 {
-    if (sql->doubts && sql->txns[DATABASE_MAIN]) TRY(sdb__session_schema(sql, sql->txns));
-    for (const struct doubt *d = sql->doubts; d; d = d->next) {
-        sdb_status status = d->deferred && !all ? SDB_END : ask(sql, d);
-
-        if (status != SDB_END) return status == SDB_OK ? broken(NULL) : status;
-    }
+    TRY(check_all(sql, sql->doubts));
+    if (all) TRY(check_all(sql, sql->deferred));
     sdb__references_forget(sql, all); /* not before: a savepoint may undo what has settled some */
     return SDB_OK;
 }
@@ -311,13 +370,10 @@ sdb_status sdb__references_empty(struct sdb_sql *sql, const struct table *table)
 {
     struct sql_text t = {.allocator = sql->allocator};
     sdb_stmt *stmt = NULL;
-    bool referred = false;
+    struct child_key key = {0};
     sdb_status status;
 
-    for (const struct table *i = sql->schema->tables; i; i = i->next)
-        for (const struct reference *r = i->references; r; r = r->next)
-            referred = referred || is_about(i, r, table);
-    if (!sql->references || !referred) return SDB_OK;
+    if (!sql->references || !sdb__schema_next_child(sql->schema, table, &key)) return SDB_OK;
     sdb__text_add(&t, "DELETE FROM ");
     sdb__text_table(&t, table);
     sql->no_triggers++;
@@ -476,6 +532,7 @@ static sdb_status add_one(struct planner *planner, struct link link, bool of_chi
 sdb_status sdb__references_plan(struct planner *planner, const struct table *table,
                                 const int *targets, unsigned target_count, struct references **out)
 {
+    struct child_key key = {0};
     sdb_status status = SDB_OK;
 
     *out = NULL;
@@ -487,10 +544,13 @@ sdb_status sdb__references_plan(struct planner *planner, const struct table *tab
         if (!link.is_mismatch || !targets || is_set(&link, targets, target_count))
             status = add_one(planner, link, true, out);
     }
-    for (const struct table *t = planner->schema->tables; t; t = t->next)
-        for (const struct reference *r = t->references; r && status == SDB_OK; r = r->next)
-            if (is_about(t, r, table))
-                status = add_one(planner, link_of(planner->schema, t, r), false, out);
+    if (status == SDB_OK) status = sdb__schema_parse(planner->schema, NULL);
+    while (status == SDB_OK && sdb__schema_next_child(planner->schema, table, &key)) {
+        const struct references *before = *out;
+
+        status = add_one(planner, link_of(planner->schema, key.table, key.reference), false, out);
+        if (*out != before) out = &(*out)->next; /* the newest child acts first */
+    }
     if (status != SDB_OK && planner->p->status == SDB_OK) planner->p->status = status;
     return status;
 }
@@ -516,8 +576,9 @@ static const char *rowid_term(const struct table *child)
     return sdb__table_column(child, "oid") < 0 ? ", c.oid, " : ", NULL, ";
 }
 
-/* The rows of a child that refer to nothing. */
-static void add_orphans(struct sql_text *t, const struct link *l, unsigned number)
+/* The rows of a child that refer to nothing. `equals` precedes the name of a child column. */
+static void add_orphans(struct sql_text *t, const struct link *l, unsigned number,
+                        const char *equals)
 {
     char word[40];
 
@@ -540,7 +601,7 @@ static void add_orphans(struct sql_text *t, const struct link *l, unsigned numbe
     for (unsigned i = 0; i < l->reference->count; i++) {
         sdb__text_add(t, i ? " AND p." : " AS p WHERE p.");
         sdb__text_name(t, l->parent->columns[l->parent_columns[i]].name);
-        sdb__text_add(t, " = c.");
+        sdb__text_add(t, equals);
         sdb__text_name(t, l->child->columns[l->reference->columns[i]].name);
     }
     sdb__text_add(t, ")");
@@ -565,7 +626,7 @@ static void add_all_orphans(struct sql_text *t, const struct checked_key *keys, 
     for (size_t i = 0; i < count; i += group) {
         if (i) sdb__text_add(t, " UNION ALL ");
         if (group == 1) {
-            add_orphans(t, &keys[i].link, keys[i].number);
+            add_orphans(t, &keys[i].link, keys[i].number, " = c.");
             continue;
         }
         sdb__text_add(t, "SELECT * FROM (");

@@ -3,6 +3,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/method/instance.h"
 
 /* ---- CREATE ------------------------------------------------------------------------------- */
@@ -97,7 +98,7 @@ sdb_status sdb__method_open_new(struct sdb_stmt *stmt, const struct definition *
     struct schema *schema;
     sdb_status status;
 
-    TRY(sdb__session_schema(stmt->sql, stmt->run.txns));
+    TRY(sdb__ddl_reload(stmt));
     schema = stmt->sql->schema;
     TRY(sdb__schema_parse(schema, NULL));
     ref.index = d->on ? sdb__schema_index(schema, d->database, d->name) : NULL;

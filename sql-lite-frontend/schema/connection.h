@@ -77,7 +77,8 @@ struct sdb_sql {
     struct sdb_stmt *stmts;
     struct sdb_blob *blobs;
     struct plans plans;
-    struct doubt *doubts;      /* foreign keys that may not hold */
+    struct doubt *doubts;      /* foreign keys to check when the statement ends */
+    struct doubt *deferred;    /* and those to check at COMMIT */
     int64_t cache_size;        /* as PRAGMA was told; 0: it was not */
     bool cache_spill;          /* changes beyond that go to the file before the commit */
     bool has_quota;            /* one of its databases was given a `pages_most` */

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* schema.c: the entries of the schema, read and written. define.c makes tables of their texts. */
-#include "sql-lite-frontend/schema/schema.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 
 #include <assert.h>
 #include <stdatomic.h>
@@ -123,18 +123,6 @@ static sdb_status keep_text(struct arena *arena, const struct value *v, const ch
     return *out || v->type == VALUE_NULL ? SDB_OK : SDB_NOMEM;
 }
 
-/* What an entry was made into. */
-struct made {
-    struct entry entry;
-    sdb_keyspace *keyspace;
-    enum { UNPARSED, PARSING, PARSED } state;
-    const struct definition *definition; /* NULL: it has no text */
-    struct table *table;                 /* one of these */
-    struct index *index;
-    int semantics_needed;                /* sdb__semantics_needed() of the entry */
-    uint8_t data_state;                  /* enum index_state, also for a table */
-};
-
 /* Texts, of which the last two may be NULL; then integers or NULL. */
 static bool has_types(const struct value fields[FIELDS])
 {
@@ -240,25 +228,31 @@ static sdb_status blame(sdb_status status, const struct entry *entry)
                            entry->name);
 }
 
-static void add_table(struct schema *schema, struct table *table)
+/* The list has the temporary database first, then the others by number. */
+static struct table *table_before(const struct schema *schema, int database)
 {
-    struct table **at = schema->last ? &schema->last->next : &schema->tables;
-
-    if (table->database == DATABASE_TEMP) /* which is read last */
-        for (at = &schema->tables; *at && (*at)->database == DATABASE_TEMP;) at = &(*at)->next;
-    else
-        schema->last = table;
-    table->next = *at;
-    *at = table;
+    for (int i = database; database != DATABASE_TEMP && i >= 0; i--)
+        if (i != DATABASE_TEMP && schema->tails[i]) return schema->tails[i];
+    return schema->tails[DATABASE_TEMP];
 }
 
-/* The table of an index: most come right behind it. */
+static void add_table(struct schema *schema, struct table *table)
+{
+    struct table *previous = table_before(schema, table->database);
+    struct table **at = previous ? &previous->next : &schema->tables;
+
+    table->previous = previous;
+    table->next = *at;
+    if (table->next) table->next->previous = table;
+    *at = schema->tails[table->database] = table;
+}
+
+/* The table of an index or trigger. A schema that is being made whole has it in `lookup`. */
 static struct table *table_of(const struct schema *schema, int database, const char *name)
 {
-    struct table *last = schema->last;
+    const struct made *made = sdb__lookup_find(schema, database, NAME_TABLE, name);
 
-    if (last && last->database == database && strcmp(last->name, name) == 0) return last;
-    return sdb__schema_table(schema, database, name);
+    return made ? made->table : sdb__schema_table(schema, database, name);
 }
 
 /* An index of a constraint is there with its table; it lacks where its entries are. */
@@ -306,6 +300,8 @@ static struct table *trigger_target(const struct schema *schema, int database,
 {
     const char *qualified = made->entry.table, *name = made->definition->on;
 
+    if (database != DATABASE_TEMP && !made->definition->on_schema)
+        return table_of(schema, database, name);
     if (database != DATABASE_TEMP || strlen(qualified) <= strlen(name))
         return sdb__schema_fires(schema, database, made->definition);
     for (int i = 0; i < DATABASES_MOST; i++) {
@@ -318,7 +314,7 @@ static struct table *trigger_target(const struct schema *schema, int database,
     return NULL;
 }
 
-static sdb_status take_trigger(struct schema *schema, int database, const struct made *made)
+static sdb_status take_trigger(struct schema *schema, int database, struct made *made)
 {
     const struct definition *d = made->definition;
     struct table *table = trigger_target(schema, database, made);
@@ -332,8 +328,8 @@ static sdb_status take_trigger(struct schema *schema, int database, const struct
     if (!trigger) return SDB_NOMEM;
     while (*list && (*list)->database == DATABASE_TEMP) list = &(*list)->next; /* SQLite's order */
     *trigger = (struct trigger){*list, made->entry.name, made->entry.text, d->time, d->event,
-                                d->keys, made->entry.id, (uint8_t)database};
-    *list = trigger;
+                                d->keys, made->entry.id, (uint8_t)database, table};
+    *list = made->trigger = trigger;
     return SDB_OK;
 }
 
@@ -435,6 +431,7 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     TRY(read_fields(key, value, &made.entry.id, fields));
     while (*at < old->count && old->items[*at].entry.id < made.entry.id) ++*at;
     if (*at < old->count && old->items[*at].entry.id == made.entry.id &&
+        old->items[*at].state != DROPPED &&
         (is_same(&old->items[*at].entry, fields) || MUTANT(altered_table_stays_as_it_was)))
         before = &old->items[*at];
     if (before)
@@ -453,7 +450,24 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     if (before && before->keyspace != made.keyspace) before = NULL;
     if (status == SDB_OK && schema->is_whole) status = take_entry(schema, database, &made, before);
     list->items[list->count++] = made;
+    if (status == SDB_OK && schema->is_whole)
+        TRY(sdb__lookup_add(schema, database, list->count - 1));
     return blame(status, &made.entry);
+}
+
+sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct schema *schema, int database,
+                              uint32_t id)
+{
+    static const struct made_list none;
+    sdb_keyspace *keyspace;
+    sdb_slice value;
+    uint32_t room;
+    const sdb_slice key = key_of(id, &room);
+    size_t at = 0;
+
+    TRY(open_keyspace(db, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    TRY(sdb_get(txn, keyspace, key, &value));
+    return read_entry(txn, schema, database, key, value, &none, &at);
 }
 
 /* The indexes of constraints come with their table, their keyspaces with entries of their own. */
@@ -545,7 +559,9 @@ sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *tx
     if (!schema) return SDB_NOMEM;
     schema->attached = attached;
     schema->is_whole = before && before->is_whole;
-    if (!schema->is_whole || before->attached != attached || is_worn(before->parsed)) before = NULL;
+    if (!schema->is_whole || before->attached != attached || is_worn(before->parsed) ||
+        before->log.is_half_applied)
+        before = NULL;
     schema->arena.allocator = allocator;
     schema->uses = 1;
     schema->parsed = before ? before->parsed : new_parsed(allocator);
@@ -559,6 +575,7 @@ sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *tx
         sdb__schema_free(schema, allocator);
         return status;
     }
+    sdb__schema_log_clear(schema);
     *out = schema;
     return SDB_OK;
 }
@@ -566,6 +583,8 @@ sdb_status sdb__schema_read(const struct database *databases, sdb_txn *const *tx
 void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator)
 {
     if (!schema || --schema->uses) return;
+    sdb__mem_free(allocator, schema->lookup.buckets);
+    sdb__buffer_done(allocator, &schema->log.changes);
     for (int i = 0; i < DATABASES_MOST; i++) sdb__mem_free(allocator, schema->made[i].items);
     if (schema->parsed && --schema->parsed->uses == 0) {
         sdb__arena_done(&schema->parsed->arena);
@@ -610,9 +629,11 @@ static sdb_status take_all_of(struct schema *schema, const char *name)
         for (size_t i = 0; i < schema->made[database].count; i++) {
             struct made *made = &schema->made[database].items[i];
 
-            if (made->state != UNPARSED || (name && !is_of(&made->entry, name))) continue;
-            made->state = PARSING;
-            TRY(blame(take_entry(schema, database, made, NULL), &made->entry));
+            if (made->state == UNPARSED && (!name || is_of(&made->entry, name))) {
+                made->state = PARSING;
+                TRY(blame(take_entry(schema, database, made, NULL), &made->entry));
+            }
+            if (!name) TRY(sdb__lookup_add(schema, database, i));
         }
     return judge_constraints(schema);
 }
@@ -627,7 +648,9 @@ sdb_status sdb__schema_parse(const struct schema *read, const char *name)
     status = take_all_of(schema, name);
     schema->is_whole = !name && status == SDB_OK;
     schema->parsed->whole = schema->parsed->arena.used_bytes;
-    schema->tables = schema->last = NULL; /* they were added as they were named */
+    if (status != SDB_OK) sdb__lookup_clear(schema);
+    schema->tables = NULL; /* they were added as they were named */
+    memset(schema->tails, 0, sizeof schema->tails);
     for (int database = 0; database < DATABASES_MOST; database++)
         for (size_t i = 0; i < schema->made[database].count; i++) {
             struct made *made = &schema->made[database].items[i];

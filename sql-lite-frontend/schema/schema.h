@@ -10,10 +10,11 @@
  *   else each of a thousand CREATE TABLE would parse all others again.
  *   Most connections only query and change a few of their tables. So a text is parsed when its
  *   table is first named, until somebody needs them all: then the schema is *whole*, and so are
- *   those that the connection reads behind it.
- * Invariants: I1 what a schema says does not change: whoever defines something reads it anew. A
- *   table is parsed with its indexes and triggers, and with those of its name in other databases,
- *   or not at all.
+ *   those that the connection reads behind it. A whole schema finds names in a hash table
+ *   (schema_lookup.c), and takes its connection's CREATE and DROP in place (schema_update.c).
+ * Invariants: I1 a schema does not change while a running statement other than the one that
+ *   changes it holds it. A table is parsed with its indexes and triggers, and with those of its
+ *   name in other databases, or not at all.
  *   I2 the entry with key 0 has a number that each change of the schema raises.
  *   I3 a keyspace that no entry names is of nobody: of a definition that was rolled back, or
  *   dropped. It is removed by the next connection that is the only one.
@@ -101,6 +102,7 @@ struct trigger {
     struct items columns;     /* UPDATE OF */
     uint32_t id;
     uint8_t database;         /* a temporary one may be of a table elsewhere */
+    struct table *table;      /* NULL: it is among the schema's `strays` */
 };
 
 /* REFERENCES */
@@ -121,6 +123,7 @@ struct check {
 
 struct table {
     struct table *next;       /* in the order of their numbers */
+    struct table *previous;
     const char *name, *text;
     const char *schema;       /* what its database is called */
     uint32_t id;
@@ -186,6 +189,20 @@ struct parsed {
     unsigned uses;
 };
 
+/* A hash table of names (schema_lookup.c). */
+struct name_lookup {
+    struct name_node **buckets;
+    size_t size, count; /* buckets and nodes */
+};
+
+/* Entries that the running statement has created or dropped (schema_update.c). */
+struct schema_log {
+    struct buffer changes;
+    uint64_t versions[DATABASES_MOST]; /* after these changes */
+    size_t dropped;                    /* entries dropped in place since the schema was read */
+    bool is_half_applied;              /* an update failed: the next schema may reuse nothing */
+};
+
 struct schema {
     struct arena arena;
     struct parsed *parsed;
@@ -193,8 +210,11 @@ struct schema {
         struct made *items; /* of each entry, in their order */
         size_t count, capacity;
     } made[DATABASES_MOST];
-    struct table *tables, *last;          /* that are parsed; temporary ones first: they hide */
-    bool is_whole;                        /* all are */
+    struct table *tables;                 /* that are parsed; temporary ones first: they hide */
+    struct table *tails[DATABASES_MOST];  /* the last of each database; NULL: it has none */
+    bool is_whole;                        /* all are parsed, and are in `lookup` */
+    struct name_lookup lookup;
+    struct schema_log log;
     struct sdb_trie *used;                /* schema_find.c; NULL: no name has been yet */
     struct trigger *strays;               /* temporary ones, whose tables are detached */
     const char *names[DATABASES_MOST];    /* of the databases; NULL: there is none */
@@ -237,6 +257,8 @@ void sdb__schema_free(struct schema *schema, const sdb_allocator *allocator);
 SDB_MUST_USE sdb_status sdb__schema_parse(const struct schema *schema, const char *name);
 /* How many keyspaces its entries of a database name. */
 size_t sdb__schema_keyspaces(const struct schema *schema, int database);
+/* Whether an entry of a whole schema has the keyspace with this name. */
+bool sdb__schema_has_keyspace(const struct schema *schema, int database, sdb_slice name);
 /* Does an entry with that keyspace have that text? */
 bool sdb__schema_defines(const struct schema *schema, int database, const sdb_keyspace *keyspace,
                          const char *text);
@@ -256,6 +278,19 @@ SDB_MUST_USE sdb_status sdb__schema_use(const struct schema *schema, int databas
 /* The same of a schema that is whole, or of a name that has been used; and among `from` on. */
 struct table *sdb__schema_table(const struct schema *schema, int database, const char *name);
 struct table *sdb__table_named(struct table *from, int database, const char *name);
+/* The parsed table with an entry number, or NULL. */
+struct table *sdb__schema_table_by_id(const struct schema *schema, int database, uint32_t id);
+
+/* A foreign key and the table that declares it. Zero-initialize to start an iteration. */
+struct child_key {
+    const struct table *table;
+    const struct reference *reference;
+    const struct name_node *node;
+};
+/* Moves to the next foreign key of a whole schema that refers to `parent`, the newest first. */
+bool sdb__schema_next_child(const struct schema *schema, const struct table *parent,
+                            struct child_key *key);
+
 /* The table that a trigger in that database is of. */
 struct table *sdb__schema_fires(const struct schema *schema, int database,
                                 const struct definition *trigger);
@@ -293,6 +328,18 @@ SDB_MUST_USE sdb_status sdb__schema_put(sdb_db *db, sdb_txn *txn, const struct e
 SDB_MUST_USE sdb_status sdb__schema_mark(sdb_db *db, sdb_txn *txn, const struct schema *schema,
                                          int database, uint32_t id, bool has_duplicates);
 SDB_MUST_USE sdb_status sdb__schema_del(sdb_db *db, sdb_txn *txn, uint32_t id);
+
+/* Starts an empty log of changes. */
+void sdb__schema_log_clear(struct schema *schema);
+/* Stores a new entry, or deletes entry->id if entry->kind is NULL, and logs that. */
+SDB_MUST_USE sdb_status sdb__schema_write_logged(sdb_db *db, sdb_txn *txn, struct schema *schema,
+                                                 int database, const struct entry *entry);
+/*
+ * Applies the log in place if it is all that has changed. Otherwise, and after an error, the
+ * schema's versions differ from those of `txns`, and it must be read again.
+ */
+SDB_MUST_USE sdb_status sdb__schema_apply_log(const struct database *databases,
+                                              sdb_txn *const *txns, struct schema *schema);
 
 /*
  * Makes a table of its definition, but for its keyspaces, in the schema's arena. Its indexes are

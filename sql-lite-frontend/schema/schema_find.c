@@ -2,9 +2,9 @@
 /*
  * schema_find.c: what a name means in a schema.
  *
- * Idea: a name that a statement has used is kept in a trie, in small letters, with the first table
- *   that has it. So the second statement finds its table at once, however many there are, and a
- *   schema that is read anew after each of a thousand definitions pays for no names but those.
+ * A whole schema has every name in a hash table (schema_lookup.c). In one that is only partly
+ * parsed, a name that a statement has used is kept in a trie, in lower case, with the first table
+ * that has it.
  * Not here: which database is meant (resolve.c).
  */
 #include <assert.h>
@@ -12,9 +12,10 @@
 #include <sdb/trie.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/schema/schema.h"
+#include "sql-lite-frontend/schema/schema_entry.h"
 
-enum { KEY_MOST = 128 }; /* longer names are looked for each time */
+enum { KEY_MOST = 128 };       /* longer names are looked for each time */
+enum { LAZY_NAMES_MAX = 256 }; /* tables parsed one by one, before all are */
 
 int sdb__schema_database(const struct schema *schema, const char *name)
 {
@@ -63,8 +64,14 @@ struct table *sdb__table_named(struct table *table, int database, const char *na
 
 struct table *sdb__schema_table(const struct schema *schema, int database, const char *name)
 {
-    struct table *first = used_table(schema, name);
+    const struct made *made;
+    struct table *first;
 
+    if (schema->is_whole) {
+        made = sdb__lookup_find(schema, database, NAME_TABLE, name);
+        return made ? made->table : NULL;
+    }
+    first = used_table(schema, name);
     return sdb__table_named(first ? first : schema->tables, database, name);
 }
 
@@ -77,14 +84,22 @@ static sdb_status use(struct schema *schema, const char *name, struct table **ou
     *out_first = sdb__table_named(schema->tables, DATABASE_ANY, name);
     if (!*out_first || !key_of(name, room, &key)) return SDB_OK;
     if (!schema->used) TRY(sdb_trie_new(schema->arena.allocator, &schema->used));
-    return sdb_trie_put(schema->used, key, *out_first, NULL);
+    TRY(sdb_trie_put(schema->used, key, *out_first, NULL));
+    /* Each new name costs a pass over all entries. A damaged schema stays partly parsed. */
+    if (sdb_trie_count(schema->used) == LAZY_NAMES_MAX) ASIDE(sdb__schema_parse(schema, NULL));
+    return SDB_OK;
 }
 
 sdb_status sdb__schema_use(const struct schema *schema, int database, const char *name,
                            struct table **out)
 {
-    struct table *first = used_table(schema, name);
+    struct table *first;
 
+    if (schema->is_whole) {
+        *out = sdb__schema_table(schema, database, name);
+        return SDB_OK;
+    }
+    first = used_table(schema, name);
     if (!first) TRY(use((struct schema *)schema, name, &first));
     *out = sdb__table_named(first, database, name);
     return SDB_OK;
@@ -102,29 +117,18 @@ struct table *sdb__schema_fires(const struct schema *schema, int database,
 
 struct index *sdb__schema_index(const struct schema *schema, int database, const char *name)
 {
-    assert(schema->is_whole);
-    for (struct table *table = schema->tables; table; table = table->next)
-        for (struct index *index = table->indexes; index; index = index->next)
-            if (is_in(table->database, database) && sdb__name_compare(index->name, name) == 0)
-                return index;
-    return NULL;
-}
+    const struct made *made = sdb__lookup_find(schema, database, NAME_INDEX, name);
 
-static struct trigger *find_trigger(struct trigger *t, int database, const char *name)
-{
-    while (t && (!is_in(t->database, database) || sdb__name_compare(t->name, name) != 0))
-        t = t->next;
-    return t;
+    assert(schema->is_whole);
+    return made ? made->index : NULL;
 }
 
 struct trigger *sdb__schema_trigger(const struct schema *schema, int database, const char *name)
 {
-    struct trigger *found = find_trigger(schema->strays, database, name);
+    const struct made *made = sdb__lookup_find(schema, database, NAME_TRIGGER, name);
 
     assert(schema->is_whole);
-    for (struct table *table = schema->tables; table && !found; table = table->next)
-        found = find_trigger(table->triggers, database, name);
-    return found;
+    return made ? made->trigger : NULL;
 }
 
 const struct index **sdb__table_indexes(struct arena *arena, const struct table *table)

@@ -198,7 +198,7 @@ START_TEST(the_numbers_of_entries_do_not_wrap)
     DO("CREATE VIEW v AS SELECT 1");
     OK(sdb_get_copy(schema, TEXT("\0\0\0\x06"), entry, sizeof entry, &size));
     OK(sdb_put(NULL, schema, TEXT("\xff\xff\xff\xff"), (sdb_slice){entry, size}));
-    DO("DROP INDEX vs"); /* which has the schema read anew */
+    DO("BEGIN; DROP INDEX vs; ROLLBACK"); /* which has the schema read anew */
     for (int i = 0; i < 2; i++) BALKS("CREATE TABLE u(a)", "cannot create table \"u\": the schema "
                                       "has run out of object ids");
     GIVES("SELECT count(*) FROM t", "4");

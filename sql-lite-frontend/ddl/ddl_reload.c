@@ -1,0 +1,44 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * ddl_reload.c: decides whether a schema change can be applied in place (schema_update.c).
+ *
+ * A running statement relies on the schema that it was planned for. If there is one, the connection
+ * reads a new schema, which that statement does not hold, and later changes update that one. Idle
+ * statements are no obstacle: they are planned again before they next run.
+ */
+#include "sql-lite-frontend/ddl/ddl_reload.h"
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+
+sdb_status sdb__ddl_write_entry(struct sdb_stmt *stmt, int database, const struct entry *entry)
+{
+    return sdb__schema_write_logged(stmt->sql->databases[database].db, stmt->run.txns[database],
+                                    stmt->sql->schema, database, entry);
+}
+
+/* Whether only the connection, `stmt` and idle statements hold the schema. */
+static bool is_exclusive(const struct sdb_stmt *stmt)
+{
+    const struct schema *schema = stmt->sql->schema;
+    unsigned uses = 1;
+
+    for (const struct sdb_stmt *s = stmt->sql->stmts; s && uses < schema->uses; s = s->next)
+        uses += s->planner.schema == schema && (s == stmt || (s->state == STMT_READY && !s->steps));
+    return uses == schema->uses;
+}
+
+sdb_status sdb__ddl_reload(struct sdb_stmt *stmt)
+{
+    struct sdb_sql *sql = stmt->sql;
+
+    if (sql->schema->log.changes.size && sql->schema->attached == sql->attached) {
+        sdb__plans_done(sql);
+        if (is_exclusive(stmt)) {
+            if (!MUTANT(plan_outlives_schema_update)) sql->settings++;
+            sql->schema_stirred = 0;
+            TRY(sdb__schema_apply_log(sql->databases, stmt->run.txns, sql->schema));
+        }
+    }
+    return sdb__session_schema(sql, stmt->run.txns);
+}

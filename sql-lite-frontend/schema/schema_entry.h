@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* schema_entry.h: the loaded entries of a schema, for the files that read, index and update it. */
+#ifndef SDB_SQL_SCHEMA_SCHEMA_ENTRY_H
+#define SDB_SQL_SCHEMA_SCHEMA_ENTRY_H
+
+#include "sql-lite-frontend/schema/schema.h"
+
+/* An entry and the object that it defines. A DROPPED one keeps only its id and its position. */
+struct made {
+    struct entry entry;
+    sdb_keyspace *keyspace;
+    enum { UNPARSED, PARSING, PARSED, DROPPED } state;
+    const struct definition *definition; /* NULL: it has no text */
+    struct table *table;                 /* one of these three */
+    struct index *index;
+    struct trigger *trigger;
+    struct name_node *names;             /* its nodes in schema->lookup */
+    int semantics_needed;                /* sdb__semantics_needed() of the entry */
+    uint8_t data_state;                  /* enum index_state, also for a table */
+};
+
+/* ---- schema.c ----------------------------------------------------------------------------- */
+
+/* Reads and parses entry `id`, which is higher than all loaded ones, into a whole schema. */
+SDB_MUST_USE sdb_status sdb__schema_append(sdb_db *db, sdb_txn *txn, struct schema *schema,
+                                           int database, uint32_t id);
+
+/* ---- schema_lookup.c ---------------------------------------------------------------------- */
+
+enum name_kind { NAME_TABLE, NAME_INDEX, NAME_TRIGGER, NAME_KEYSPACE, NAME_PARENT };
+
+/* Adds the names of the parsed entry at `position`. Entries are added in their order. */
+SDB_MUST_USE sdb_status sdb__lookup_add(struct schema *schema, int database, size_t position);
+void sdb__lookup_remove(struct schema *schema, struct made *made);
+/* The entry with a name, or NULL. DATABASE_ANY searches temp, main, then attached databases. */
+struct made *sdb__lookup_find(const struct schema *schema, int database, enum name_kind kind,
+                              const char *name);
+/* Removes all names. */
+void sdb__lookup_clear(struct schema *schema);
+
+#endif
