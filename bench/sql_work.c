@@ -143,17 +143,74 @@ static void measure_parsing(void)
     say("prepare the same one again", begun, rows);
 }
 
+/* Exits unless a query returns the expected number. */
+static void expect(const char *text, long long expected)
+{
+    sqlite3_stmt *stmt = prepare(text);
+
+    must(sqlite3_step(stmt), text);
+    if (sqlite3_column_int64(stmt, 0) != expected) {
+        (void)fprintf(stderr, "sql_work: %s: expected %lld\n", text, expected);
+        exit(1);
+    }
+    (void)sqlite3_finalize(stmt);
+}
+
+/* Each insert writes an audit row and updates a counter. */
+static void measure_triggers(void)
+{
+    run("CREATE TABLE item(id INTEGER PRIMARY KEY, name TEXT, kind INT, value REAL);"
+        "CREATE TABLE audit(id INTEGER PRIMARY KEY, item INT, name TEXT);"
+        "CREATE TABLE kinds(kind INTEGER PRIMARY KEY, items INT);"
+        "INSERT INTO kinds SELECT DISTINCT kind, 0 FROM durable;"
+        "CREATE TRIGGER added AFTER INSERT ON item BEGIN"
+        " INSERT INTO audit(item, name) VALUES (new.id, new.name);"
+        " UPDATE kinds SET items = items + 1 WHERE kind = new.kind; END");
+    insert("INSERT with a trigger", "item", rows / 2, true);
+    expect("SELECT count(*) FROM audit", rows / 2);
+    expect("SELECT sum(items) FROM kinds", rows / 2);
+}
+
+/* Deletes parents with five children each, one statement for each. */
+static void measure_cascades(void)
+{
+    const int parents = rows / 2 / 5;
+    sqlite3_stmt *stmt;
+    double begun;
+
+    run("CREATE TABLE parent(id INTEGER PRIMARY KEY, name TEXT);"
+        "CREATE TABLE child(id INTEGER PRIMARY KEY, parent INT REFERENCES parent ON DELETE CASCADE,"
+        " name TEXT); CREATE INDEX child_parent ON child(parent);"
+        "INSERT INTO parent SELECT id / 5, name FROM item WHERE id % 5 = 0;"
+        "INSERT INTO child SELECT id, id / 5, name FROM item; PRAGMA foreign_keys = ON");
+    stmt = prepare("DELETE FROM parent WHERE id = ?");
+    begun = now();
+    run("BEGIN");
+    for (int i = 0; i < parents; i++) {
+        must(sqlite3_bind_int(stmt, 1, i), "cascade");
+        must(sqlite3_step(stmt), "cascade");
+        must(sqlite3_reset(stmt), "cascade");
+    }
+    run("COMMIT");
+    say("DELETE that cascades to 5 rows", begun, parents);
+    (void)sqlite3_finalize(stmt);
+    expect("SELECT count(*) FROM child", rows / 2 % 5);
+    run("PRAGMA foreign_keys = OFF");
+}
+
 static void measure_opening(void)
 {
     char text[64];
     double begun;
 
+    begun = now();
     run("BEGIN");
     for (int i = 0; i < TABLES; i++) {
         (void)snprintf(text, sizeof text, "CREATE TABLE many%d(a INTEGER PRIMARY KEY, b)", i);
         run(text);
     }
     run("COMMIT");
+    say("CREATE TABLE", begun, TABLES);
     (void)sqlite3_close(db);
     begun = now();
     for (int i = 0; i < 10; i++) {
@@ -198,6 +255,8 @@ int main(int argc, char **argv)
     whole("join", "SELECT count(*) FROM t a JOIN t b ON a.id = b.kind * 7 + 1", 3);
     whole("UPDATE all rows", "UPDATE t SET value = value * 2", 1);
     many("DELETE by key", "DELETE FROM t WHERE id = ?", rows / 2, 0, true);
+    measure_triggers();
+    measure_cascades();
     measure_opening();
     return 0;
 }
