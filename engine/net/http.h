@@ -209,7 +209,7 @@ struct http_client_options {
 /* With a NULL loop the client creates its own, for sdb__http_fetch. */
 sdb_status sdb__http_client_new(struct net_loop *loop, const struct http_client_options *options,
                                 struct http_client **out_client);
-/* Cancels the remaining calls, without callbacks. Not inside a callback. NULL is allowed. */
+/* Cancels the remaining calls, without callbacks; call it before sdb__loop_free. Accepts NULL. */
 void sdb__http_client_free(struct http_client *client);
 
 /* Everything is copied by the function that takes it. */
