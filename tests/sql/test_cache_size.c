@@ -111,15 +111,20 @@ START_TEST(without_memory_it_works_on_as_it_was)
     int refused = 0;
 
     begin(64 * MIB, &allocator);
-    for (;;) {
+    DO("PRAGMA cache_size = -20480");
+    for (;;) { /* the cache takes its memory while it fills */
+        sdb_status status;
+
         sparing.refusals = refused + 1;
-        if (sdb_sql_exec(sql, "PRAGMA cache_size = -20480", NULL, NULL) == SDB_OK) break;
+        status = sdb_sql_exec(sql, "SELECT sum(length(hex(a))) FROM t", NULL, NULL);
+        ck_assert(status == SDB_OK || status == SDB_NOMEM);
+        if (sparing.refusals > 0) break;
         sparing.refusals = -1;
         refused++;
-        READ_ALL();
     }
     sparing.refusals = -1;
     ck_assert_int_gt(refused, 4);
+    for (int i = 0; i < 4; i++) READ_ALL();
     ck_assert_uint_eq(misses(), 0);
     end();
     ck_assert_int_eq(sparing.out, 0);

@@ -146,8 +146,8 @@ START_TEST(memory_that_is_lent_is_the_end_of_the_cache)
         MUST(sdb_put(NULL, space, (sdb_slice){&n, sizeof n}, (sdb_slice){(char[900]){0}, 900}));
     sdb__pager_lend(p, MIB / 2);
     ck_assert_uint_lt(frames_live(p), p->frame_count / 2);
-    for (uint32_t i = 0; i < p->frame_count; i++)
-        ck_assert(p->frames[i].is_retired == (i >= frames_live(p)));
+    for (uint32_t i = 0; i < p->frames_used; i++)
+        ck_assert(frame_at(p, i)->is_retired == (i >= frames_live(p)));
     sdb__pager_unlend(p, MIB / 2);
     ck_assert_uint_ge(frames_live(p) + 1, before);
     for (unsigned n = 0; n < KEYS / 4; n++) MUST(get(n));
