@@ -117,8 +117,7 @@ static bool wake_thread(struct model *model)
         return false;
     }
     atomic_store(&entry_of_model(model)->due, true);
-    sdb__worker_wake(&m->worker);
-    return true;
+    return sdb__worker_wake(&m->worker);
 }
 
 /* ---- after a commit ----------------------------------------------------------------------- */

@@ -183,8 +183,7 @@ static bool wake_tender(sdb_db *db)
         !sdb__worker_start(&db->tender, &merging, db))
         atomic_store(&db->tender_state, TENDER_NONE);
     if (!db->has_workers || atomic_load(&db->tender_state) != TENDER_STARTED) return false;
-    sdb__worker_wake(&db->tender);
-    return true;
+    return sdb__worker_wake(&db->tender);
 }
 
 void sdb__lsm_tend(sdb_db *db)
