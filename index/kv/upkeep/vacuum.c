@@ -2,6 +2,7 @@
 /*
  * vacuum.c: the file made as small as what is in it.
  *
+ * First the keyspaces are repacked into fewer pages (repack.c).
  * Idea: what stands in the last blocks is moved into gaps from the beginning of the file on, and a
  * checkpoint makes that last; then the file is cut. Each step moves at most as many blocks as are
  * free, so there is room for all of it. Where gaps are too small for what should go there (packed
@@ -24,7 +25,7 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/space.h"
-#include "index/kv/core/database.h"
+#include "index/kv/upkeep/repack.h"
 
 enum {
     STEP_BYTES = 32 * 1024 * 1024,
@@ -40,6 +41,7 @@ struct vacuum {
     uint64_t begun_end; /* blocks of the file at the beginning */
     uint64_t begun_free;
     unsigned steps;     /* that may still be made */
+    bool is_short_of_room; /* repacking has stopped at a full disk */
     struct passed_over passed;
     sdb_progress_fn progress;
     void *context;
@@ -87,29 +89,43 @@ sdb_status sdb__db_move_pages(sdb_db *db, uint64_t *ids, size_t count, struct pa
     return status;
 }
 
-/* Moves what begins in blocks [from, to), and makes that last. */
-static sdb_status move_blocks(struct vacuum *v, uint64_t from, uint64_t to,
-                              enum pager_placing placing)
+/* Moves either the pages or the extents that begin in blocks [from, to). */
+static sdb_status move_kind(struct vacuum *v, uint64_t from, uint64_t to, bool of_pages)
 {
     sdb_db *db = v->db;
     struct pager_move moves[MOVES];
     uint64_t after = 0, pages[MOVES];
     size_t count;
-    sdb_status status = SDB_OK;
+
+    while ((count = sdb__pager_list_moves(db->pager, from, to, &after, moves, MOVES)) > 0) {
+        size_t page_count = 0;
+
+        for (size_t i = 0; i < count; i++) {
+            if (moves[i].is_page != of_pages) continue;
+            if (of_pages) pages[page_count++] = moves[i].id;
+            else TRY(pass_over(db, moves[i].id, sdb__pager_move_extent(db->pager, moves[i].id),
+                               &v->passed));
+        }
+        TRY(sdb__db_move_pages(db, pages, page_count, &v->passed));
+    }
+    return SDB_OK;
+}
+
+/*
+ * Moves what begins in blocks [from, to), and makes that last. Extents go first, to the large gaps.
+ * The search then starts again, so that pages fill the gaps that it has passed.
+ */
+static sdb_status move_blocks(struct vacuum *v, uint64_t from, uint64_t to,
+                              enum pager_placing placing)
+{
+    sdb_db *db = v->db;
+    sdb_status status;
 
     sdb__pager_place(db->pager, placing);
     sdb__pager_move_map(db->pager, from, to);
-    while (status == SDB_OK &&
-           (count = sdb__pager_list_moves(db->pager, from, to, &after, moves, MOVES)) > 0) {
-        size_t page_count = 0;
-
-        for (size_t i = 0; status == SDB_OK && i < count; i++) {
-            if (moves[i].is_page) pages[page_count++] = moves[i].id;
-            else status = pass_over(db, moves[i].id,
-                                    sdb__pager_move_extent(db->pager, moves[i].id), &v->passed);
-        }
-        if (status == SDB_OK) status = sdb__db_move_pages(db, pages, page_count, &v->passed);
-    }
+    status = move_kind(v, from, to, false);
+    sdb__pager_place(db->pager, placing);
+    if (status == SDB_OK) status = move_kind(v, from, to, true);
     if (status == SDB_OK) status = sdb__db_checkpoint(db, false);
     sdb__pager_place(db->pager, PAGER_PLACE_NEXT);
     return status;
@@ -168,6 +184,21 @@ static sdb_status run(struct vacuum *v)
     return SDB_OK;
 }
 
+/* Repacking needs some room on the disk. Without it, the free space there is can still go back. */
+static sdb_status repack(struct vacuum *v)
+{
+    sdb_status status;
+
+    sdb__pager_place(v->db->pager, PAGER_PLACE_FIRST); /* so that few pages have to move again */
+    status = sdb__db_repack(v->db, &v->passed, v->progress, v->context);
+    if (status == SDB_OK || status == SDB_FULL) {
+        v->is_short_of_room = status == SDB_FULL;
+        status = sdb__db_checkpoint(v->db, false);
+    }
+    sdb__pager_place(v->db->pager, PAGER_PLACE_NEXT);
+    return status;
+}
+
 sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void *context)
 {
     struct vacuum v = {.db = db, .progress = progress, .context = context};
@@ -179,10 +210,14 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     TRY(sdb__db_checkpoint(db, false));
     if (flags & SDB_VACUUM_HOLES) return sdb__pager_punch(db->pager, HOLE_BYTES, &holes);
+    TRY(repack(&v));
     sdb__pager_layout(db->pager, &v.begun_end, &used);
     v.begun_free = v.begun_end - used;
     v.steps = 64 + (unsigned)(v.begun_end / (db->options.cache_bytes / 4 / SPACE_BLOCK)) * 4;
     TRY(run(&v));
+    if (v.is_short_of_room)
+        return FAIL(SDB_FULL, "%s: free space was given back, but the disk had no room to repack "
+                    "all data: run the vacuum again", db->path);
     if (v.passed.count == 0) return SDB_OK;
     return FAIL(SDB_CORRUPT,
                 "%s: the vacuum skipped %" PRIu64
