@@ -94,26 +94,12 @@ static size_t owner_length(const char *name)
     return mark ? (size_t)(mark - name) : strlen(name);
 }
 
-static bool owns(const sdb_keyspace *keyspace, const char *name, size_t length)
-{
-    const char *own = keyspace ? sdb_keyspace_name(keyspace) : "";
-
-    return strncmp(own, name, length) == 0 && !own[length];
-}
-
 /* Is a keyspace in the schema? */
 static bool is_known(const struct schema *schema, int database, const char *name)
 {
     const size_t length = MUTANT(extra_keyspace_swept) ? strlen(name) : owner_length(name);
 
-    assert(schema->is_whole);
-    for (const struct table *t = schema->tables; t; t = t->next) {
-        if (t->database != database) continue;
-        if (owns(t->keyspace, name, length)) return true;
-        for (const struct index *i = t->indexes; i; i = i->next)
-            if (owns(i->keyspace, name, length)) return true;
-    }
-    return false;
+    return sdb__schema_has_keyspace(schema, database, (sdb_slice){name, length});
 }
 
 /* Is a keyspace of a table or an index? Only they have a number behind their name. */
@@ -176,11 +162,11 @@ void sdb__session_settle(struct sdb_sql *sql)
         struct loose *loose = sql->loose;
 
         sql->loose = loose->next;
-        /* one that cannot be dropped now is found when a connection is opened */
+        /* If the drop fails or a power failure undoes it, the next open sweeps the keyspace. */
         if (status == SDB_OK &&
             !is_known(sql->schema, loose->database, sdb_keyspace_name(loose->keyspace))) {
             sdb__instances_retire(sql, loose->database, loose->keyspace);
-            ASIDE(sdb_keyspace_drop(loose->keyspace));
+            ASIDE(sdb__keyspace_drop(loose->keyspace, SDB_DURABILITY_NONE));
         }
         sdb__mem_free(sql->allocator, loose);
     }

@@ -36,7 +36,8 @@ static sdb_status make_named(struct sdb_stmt *stmt, int database, const char *na
     sdb_keyspace *seen;
 
     if (sdb__keyspace_seen(txn, name, &seen) == SDB_OK) return SDB_EXISTS;
-    TRY(sdb_keyspace_make(stmt->sql->databases[database].db, name, how, out));
+    /* No sync: commits survive in order, so the commit of its entry makes it durable. */
+    TRY(sdb__keyspace_make(stmt->sql->databases[database].db, name, how, SDB_DURABILITY_NONE, out));
     TRY(sdb__session_loosen(stmt->sql, database, *out));
     TRY(sdb__keyspace_seen(txn, name, &seen));
     return seen == *out ? SDB_OK : SDB_EXISTS;

@@ -38,6 +38,11 @@ SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
 uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes);
 /* Frees now what was deleted or dropped, and would be freed soon. */
 SDB_MUST_USE sdb_status sdb__db_tidy(sdb_db *db);
+/* sdb_keyspace_make and sdb_keyspace_drop, with the durability of their commit. */
+SDB_MUST_USE sdb_status sdb__keyspace_make(sdb_db *db, const char *name,
+                                           const sdb_keyspace_options *options,
+                                           sdb_durability durability, sdb_keyspace **out_keyspace);
+SDB_MUST_USE sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability);
 
 /* Has the cache so large from now on, if that is more, as far as cache_most_bytes allows. */
 SDB_MUST_USE sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes);

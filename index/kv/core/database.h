@@ -455,6 +455,8 @@ SDB_MUST_USE sdb_status sdb__keyspace_reclaim_cut(sdb_db *db, uint64_t root, uin
  * is put off, and what damage keeps from being freed is left: fails only if the handle is dead.
  */
 SDB_MUST_USE sdb_status sdb__keyspaces_tidy(sdb_db *db);
+/* The same after a drop. It visits the other keyspaces only if more is left to free. */
+SDB_MUST_USE sdb_status sdb__keyspace_free_dropped(sdb_keyspace *keyspace);
 /* The same of what was cut off last, as far as it is of one keyspace. */
 SDB_MUST_USE sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace);
 

@@ -500,7 +500,7 @@ static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
 
 /* Commits a single catalog operation, and a time to live if it is not 0. */
 static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct bytes name,
-                            struct bytes value, uint64_t ttl_ms)
+                            struct bytes value, uint64_t ttl_ms, sdb_durability durability)
 {
     const struct kv_op ttl = {.code = OP_TTL, .keyspace = id, .time = ttl_ms};
     struct write_set writes;
@@ -509,14 +509,15 @@ static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct b
     sdb__writes_init(&writes, db->allocator, false);
     status = sdb__writes_add(&writes, code, id, name, value, false);
     if (status == SDB_OK && ttl_ms) status = sdb__writes_add_timed(&writes, &ttl, false);
-    if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
+    if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, durability);
     sdb__writes_done(&writes);
     return status;
 }
 
 /* Opens a keyspace, or makes one with a packing and a time to live. */
 static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uint32_t packing,
-                               uint64_t ttl_ms, sdb_keyspace **out_keyspace)
+                               uint64_t ttl_ms, sdb_durability durability,
+                               sdb_keyspace **out_keyspace)
 {
     uint8_t options[PACKING_SIZE];
     sdb_keyspace *keyspace;
@@ -548,7 +549,8 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
                         "%s has run out of keyspace ids: copy its data to a new database",
                         db->path);
         status = commit_op(db, OP_MAKE, id, text(name),
-                           (struct bytes){options, packing ? sizeof options : 0}, ttl_ms);
+                           (struct bytes){options, packing ? sizeof options : 0}, ttl_ms,
+                           durability);
         if (status != SDB_OK && status != SDB_EXISTS) return status;
         if (status == SDB_OK) flags &= ~(unsigned)SDB_KEYSPACE_MUST_MAKE;
     }
@@ -558,7 +560,7 @@ sdb_status sdb_keyspace_open(sdb_db *db, const char *name, unsigned flags,
                              sdb_keyspace **out_keyspace)
 {
     if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_open: an argument is NULL");
-    return open_or_make(db, name, flags, 0, 0, out_keyspace);
+    return open_or_make(db, name, flags, 0, 0, SDB_DURABILITY_DEFAULT, out_keyspace);
 }
 
 /* The time to live in options, whose size has been judged. */
@@ -569,17 +571,24 @@ static uint64_t ttl_of(const sdb_keyspace_options *options)
     return options && options->size >= end ? options->ttl_ms : 0;
 }
 
-sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
-                             sdb_keyspace **out_keyspace)
+sdb_status sdb__keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
+                              sdb_durability durability, sdb_keyspace **out_keyspace)
 {
     uint32_t packing;
 
     if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_make: an argument is NULL");
     TRY(sdb__packing_of_options(options, &packing));
-    return open_or_make(db, name, SDB_KEYSPACE_MUST_MAKE, packing, ttl_of(options), out_keyspace);
+    return open_or_make(db, name, SDB_KEYSPACE_MUST_MAKE, packing, ttl_of(options), durability,
+                        out_keyspace);
 }
 
-sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
+sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
+                             sdb_keyspace **out_keyspace)
+{
+    return sdb__keyspace_make(db, name, options, SDB_DURABILITY_DEFAULT, out_keyspace);
+}
+
+sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
 {
     struct attachment *attachment;
 
@@ -588,14 +597,19 @@ sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
     TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
-                  (struct bytes){NULL, 0}, 0));
+                  (struct bytes){NULL, 0}, 0, durability));
     attachment = atomic_load(&keyspace->attachment);
     if (attachment) {
         sdb__maintenance_lock(&keyspace->db->maintenance);
         attachment->dropped(attachment);
         sdb__maintenance_unlock(&keyspace->db->maintenance);
     }
-    return sdb__keyspaces_tidy(keyspace->db);
+    return sdb__keyspace_free_dropped(keyspace);
+}
+
+sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
+{
+    return sdb__keyspace_drop(keyspace, SDB_DURABILITY_DEFAULT);
 }
 
 sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)

@@ -250,6 +250,18 @@ static sdb_status free_cuts(sdb_db *db, const sdb_keyspace *of)
     return status == SDB_END ? SDB_OK : status;
 }
 
+static sdb_status free_keyspace(sdb_db *db, sdb_keyspace *keyspace)
+{
+    sdb_status status = SDB_OK;
+
+    for (bool done = false; status == SDB_OK && !done;) {
+        (void)pthread_mutex_lock(&db->commit_lock);
+        status = free_dropped(db, keyspace, &done);
+        end_step(db);
+    }
+    return status;
+}
+
 static sdb_status free_all(sdb_db *db)
 {
     uint64_t oldest;
@@ -264,7 +276,6 @@ static sdb_status free_all(sdb_db *db)
     for (size_t i = 0;; i++) {
         sdb_keyspace *keyspace;
         uint64_t dropped;
-        bool done = false;
 
         (void)pthread_mutex_lock(&db->keyspace_lock);
         keyspace = i < db->keyspace_count ? db->keyspaces[i] : NULL;
@@ -274,15 +285,7 @@ static sdb_status free_all(sdb_db *db)
             return SDB_OK;
         }
         (void)pthread_mutex_unlock(&db->keyspace_lock);
-        if (!dropped || dropped > oldest) continue;
-        while (!done) {
-            sdb_status status;
-
-            (void)pthread_mutex_lock(&db->commit_lock);
-            status = free_dropped(db, keyspace, &done);
-            end_step(db);
-            if (status != SDB_OK) return status;
-        }
+        if (dropped && dropped <= oldest) TRY(free_keyspace(db, keyspace));
     }
 }
 
@@ -311,6 +314,18 @@ sdb_status sdb__keyspaces_tidy(sdb_db *db)
     if (db_is_writable(db)) release_tables(db);
     status = free_all(db);
 
+    return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
+}
+
+sdb_status sdb__keyspace_free_dropped(sdb_keyspace *keyspace)
+{
+    sdb_db *db = keyspace->db;
+    sdb_status status;
+
+    if (keyspace->lsm || !db_is_writable(db)) return sdb__keyspaces_tidy(db);
+    if (atomic_load(&keyspace->dropped) > sdb__snapshot_oldest(db)) return SDB_OK;
+    status = free_keyspace(db, keyspace);
+    if (status == SDB_OK && atomic_load(&db->unfreed)) return sdb__keyspaces_tidy(db);
     return sdb__db_alive(db) == SDB_OK ? SDB_OK : status;
 }
 
