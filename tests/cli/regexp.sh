@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# regexp.sh: REGEXP refuses patterns that would exhaust the stack or memory, and takes usual ones.
+# regexp.sh: REGEXP has the meaning of POSIX, and bounds the cost of patterns and of matches.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 # repeat TEXT COUNT: an SQL expression for COUNT copies of TEXT
@@ -16,21 +16,30 @@ refused()
     like "$status:$err" "1:*too complex*$2*" "refused ($2)"
 }
 
+# heavy EXPRESSION REASON: PCRE2 matches a pattern that is too complex for the C library.
+has_pcre2=$(grep -c 'define HAVE_PCRE2' "$build/config.h")
+heavy()
+{
+    [ "$has_pcre2" = 1 ] || { refused "$@"; return; }
+    run "$sdb" :memory: "SELECT 'a' REGEXP ($1)"
+    is "$status:$out" 0:1 "matched despite its $2"
+}
+
 refused "$(repeat '(' 20000) || 'a' || $(repeat ')' 20000)" "250 deep"
 refused "$(repeat '([)]' 20000)" "250 deep"
 refused "'((a{999}){999}){999}'" "100000 elements"
 refused "'a{99999999999999999999}'" "100000 elements"
 refused "'a' || $(repeat '+' 60)" "10000 operators"
 refused "'a' || $(repeat '*' 50000)" "empty loops"
-refused "'^' || $(repeat '(a*)*' 30)" "empty loop"
-refused "$(repeat '(\b' 99) || 'a' || $(repeat ')' 99)" "anchors"
-refused "'(\\b' || $(repeat 'a?' 400) || '){8}'" "anchors"
+heavy "'^' || $(repeat '(a*)*' 30)" "empty loop"
+heavy "$(repeat '(\b' 99) || 'a' || $(repeat ')' 99)" "anchors"
+heavy "'(\\b' || $(repeat 'a?' 400) || '){8}'" "anchors"
 refused "$(repeat 'a|' 50000)" "10000 operators"
-refused "'a{0,32767}'" "10000 operators"
-refused "$(repeat '\b' 100)" "anchors"
-refused "'(^|\$){99}'" "anchors"
-refused "'(a|){0,9}{0,9}+'" "500 ways"
-refused "'(|)(\\1\\1)*'" "back-reference"
+heavy "'a{0,32767}'" "10000 operators"
+heavy "$(repeat '\b' 100)" "anchors"
+heavy "'(^|\$){99}'" "anchors"
+heavy "'(a|){0,9}{0,9}+'" "500 ways"
+heavy "'(|)(\\1\\1)*'" "back-reference"
 
 run "$sdb" :memory: "SELECT 'aa' REGEXP '^.{1,5000}\$',
     'a.b' REGEXP '^([a-z0-9-]{1,63}\\.){1,125}[a-z]{1,63}\$'"
@@ -41,6 +50,22 @@ run "$sdb" :memory: "SELECT 'a' REGEXP ($(repeat '(' 250) || 'a' || $(repeat ')'
     '(' REGEXP '^[](]{1,255}$', '1.2.3.4' REGEXP '\\b([0-9]{1,3}\\.){3}[0-9]{1,3}\\b',
     'x' REGEXP '^a*$'"
 is "$status:$out" "0:1|1|1|1|1|1|0" "ordinary patterns work, in UTF-8 whatever the locale"
+
+if [ "$has_pcre2" = 1 ]; then
+    run "$sdb" :memory: "SELECT 'd' REGEXP '^\\d\$', '\\' REGEXP '[\\n]', char(10) REGEXP '^.\$',
+        ('a' || char(10)) REGEXP 'a\$', 'aa' REGEXP '^a++a', 'é1' REGEXP '^\\<\\w[[:digit:]]\\>',
+        'é' REGEXP '[[:upper:]]', 'aé' REGEXP 'a\\b', 'a)' REGEXP '^a{,2})'"
+    is "$status:$out" "0:1|1|1|0|1|1|0|0|1" "POSIX syntax keeps its meaning where Perl's differs"
+    long="printf('%.*c', 100000, 'a')"
+    run "$sdb" :memory: "SELECT $long REGEXP '(a|aa)*b', ($long || 'cb') REGEXP '(a+)+b|cb'"
+    is "$status:$out" "0:0|1" "a pattern that backtracks exponentially gets an answer"
+    if [ "$(test_count 0 1)" = 1 ]; then
+        run "$sdb" :memory: "SELECT ($long || 'cb') REGEXP '(a|aa)*\\1b'"
+        like "$status:$err" "1:*limit of 50000000 backtracking steps*" "back-references are limited"
+    fi
+else
+    skip "built without PCRE2"
+fi
 
 # Random patterns: each gives a result or an error, never a signal.
 seed=${SEED:-1}

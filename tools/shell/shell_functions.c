@@ -8,7 +8,6 @@
  * Costs: a pattern is compiled once while it stays the same.
  */
 #include <errno.h>
-#include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -18,7 +17,7 @@
 
 #include "tools/common/source.h"
 #include "tools/import/import_options.h"
-#include "tools/shell/regexp_limits.h"
+#include "tools/shell/regexp_match.h"
 #include "tools/shell/shell.h"
 
 enum { SENTENCE = 400 };
@@ -95,47 +94,19 @@ static sdb_status write_file(sdb_call *call)
 /* ---- REGEXP ------------------------------------------------------------------------------- */
 
 struct pattern {
-    regex_t regex;
-    char *text; /* NULL: there is none yet */
+    struct regexp *regexp; /* NULL: not used yet */
     struct bytebuf asked, subject;
 };
-
-static void forget_pattern(struct pattern *p)
-{
-    if (p->text) regfree(&p->regex);
-    free(p->text);
-    p->text = NULL;
-}
 
 static void free_pattern(void *context)
 {
     struct pattern *p = context;
 
     if (!p) return;
-    forget_pattern(p);
+    regexp_free(p->regexp);
     bytebuf_done(&p->asked);
     bytebuf_done(&p->subject);
     free(p);
-}
-
-static sdb_status compile(sdb_call *call, struct pattern *p, const char *text)
-{
-    char why[SENTENCE / 2];
-    const char *limit;
-    int answer;
-
-    if (p->text && strcmp(p->text, text) == 0) return SDB_OK;
-    forget_pattern(p);
-    limit = regexp_exceeded_limit(text);
-    if (limit) return fail_with(call, "the REGEXP pattern", "is too complex", limit);
-    answer = regcomp(&p->regex, text, REG_EXTENDED | REG_NOSUB);
-    if (answer) {
-        (void)regerror(answer, &p->regex, why, sizeof why);
-        return fail_with(call, text, "is not a valid regular expression", why);
-    }
-    p->text = strdup(text);
-    if (!p->text) regfree(&p->regex);
-    return p->text ? SDB_OK : SDB_NOMEM;
 }
 
 /* x REGEXP y is regexp(y, x) */
@@ -143,12 +114,16 @@ static sdb_status match(sdb_call *call)
 {
     struct pattern *p = sdb_call_context(call);
     sdb_status status;
+    bool found;
 
     if (!take_string(call, 0, &p->asked) || !take_string(call, 1, &p->subject)) return SDB_OK;
-    status = compile(call, p, bytebuf_text(&p->asked));
-    if (status == SDB_OK)
-        sdb_give_int(call, regexec(&p->regex, bytebuf_text(&p->subject), 0, NULL, 0) == 0);
-    return status;
+    if (!p->regexp) p->regexp = regexp_new();
+    if (!p->regexp) return SDB_NOMEM;
+    status = regexp_search(p->regexp, bytebuf_text(&p->asked), bytebuf_text(&p->subject), &found);
+    if (status == SDB_NOMEM) return status;
+    if (status != SDB_OK) return sdb_call_fail(call, status, regexp_problem(p->regexp));
+    sdb_give_int(call, found);
+    return SDB_OK;
 }
 
 /* ---- csv('file') -------------------------------------------------------------------------- */

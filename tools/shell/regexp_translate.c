@@ -1,0 +1,299 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * regexp_translate.c: rewrites a POSIX extended regular expression (with GNU escapes) for PCRE2.
+ *
+ * The two dialects differ in many places: in POSIX \d is the letter d, a backslash in brackets is
+ * itself, a*? is (a*)?, a dot matches a newline and $ does not match before one. So every literal
+ * is written as \x{...}, and every operator is rewritten.
+ *
+ * The C library and PCRE2 also disagree about which characters are letters. So a class such as
+ * [[:alpha:]] or \w is written as ranges, by asking iswctype(3) about the blocks of code points
+ * that subjects have used so far.
+ */
+#include "tools/shell/regexp_translate.h"
+
+#include <string.h>
+#include <wchar.h>
+#include <wctype.h>
+
+enum { REPEAT_MAX = 32767, TRANSLATION_MAX = 1 << 20, BACKREFS = 10, STACKED_REPEATS_MAX = 8 };
+
+struct translator {
+    const char *at;
+    const struct block_set *blocks;
+    struct translation *out;
+    struct bytebuf *text;
+    unsigned groups;
+    bool is_closed[BACKREFS]; /* \N may refer to the group */
+};
+
+enum atom { ATOM_INVALID, ATOM_ANCHOR, ATOM_CHARACTER, ATOM_GROUP };
+
+uint32_t regexp_next_char(const char **at)
+{
+    mbstate_t state = {0};
+    wchar_t c = 0;
+    size_t size;
+
+    if ((unsigned char)**at < 0x80) return **at ? (unsigned char)*(*at)++ : 0;
+    size = mbrtowc(&c, *at, strnlen(*at, 4), &state);
+    if (size > 4 || c > 0x10ffff || (c >= 0xd800 && c <= 0xdfff)) return 0;
+    *at += size;
+    return (uint32_t)c;
+}
+
+static void add_range(struct translator *t, uint32_t first, uint32_t last)
+{
+    bytebuf_add_format(t->text, "\\x{%x}", first);
+    if (last > first) bytebuf_add_format(t->text, "-\\x{%x}", last);
+}
+
+/* Writes the members of a class, for use in brackets. A range may span blocks that do not occur. */
+static void add_class(struct translator *t, wctype_t class)
+{
+    unsigned blocks_left = t->blocks->count + 1;
+    uint32_t first = 0, last = 0;
+    bool is_open = false;
+
+    t->out->has_classes = true;
+    for (uint32_t block = 0; blocks_left; block++) {
+        if (block && !t->blocks->has[block]) continue;
+        blocks_left--;
+        for (uint32_t c = block * BLOCK_SIZE; c < (block + 1) * BLOCK_SIZE; c++) {
+            const bool is_member = iswctype(c, class);
+
+            if (is_member && !is_open) first = c;
+            if (is_member) last = c;
+            if (!is_member && is_open) add_range(t, first, last);
+            is_open = is_member;
+        }
+    }
+    if (is_open) add_range(t, first, last);
+}
+
+/* Writes `form`, with each W replaced by the set of word characters. */
+static void add_word_form(struct translator *t, const char *form)
+{
+    for (; *form; form++) {
+        if (*form != 'W') {
+            bytebuf_add_byte(t->text, *form);
+            continue;
+        }
+        bytebuf_add_byte(t->text, '_');
+        add_class(t, wctype("alnum"));
+    }
+}
+
+static enum atom translate_escape(struct translator *t)
+{
+    const uint32_t c = regexp_next_char(&t->at);
+    const char *anchor = NULL;
+
+    switch (c) {
+    case 0: return ATOM_INVALID;
+    case 'w':
+    case 'W': add_word_form(t, c == 'w' ? "[W]" : "[^W]"); return ATOM_CHARACTER;
+    case 's':
+    case 'S':
+        bytebuf_add_text(t->text, c == 's' ? "[" : "[^");
+        add_class(t, wctype("space"));
+        bytebuf_add_byte(t->text, ']');
+        return ATOM_CHARACTER;
+    case 'b': anchor = t->blocks->count ? "(?(?<=[W])(?![W])|(?=[W]))" : "\\b"; break;
+    case 'B': anchor = t->blocks->count ? "(?(?<=[W])(?=[W])|(?![W]))" : "\\B"; break;
+    case '<': anchor = "(?<![W])(?=[W])"; break;
+    case '>': anchor = "(?<=[W])(?![W])"; break;
+    case '`': anchor = "\\A"; break;
+    case '\'': anchor = "\\z"; break;
+    default: break;
+    }
+    if (anchor) {
+        t->out->has_classes |= c == 'b' || c == 'B';
+        add_word_form(t, anchor);
+        return ATOM_ANCHOR;
+    }
+    if (c < '1' || c > '9') {
+        add_range(t, c, c);
+        return ATOM_CHARACTER;
+    }
+    t->out->has_backrefs = true;
+    bytebuf_add_format(t->text, "\\g{%u}", c - '0');
+    return t->is_closed[c - '0'] ? ATOM_GROUP : ATOM_INVALID;
+}
+
+/* [:name:] */
+static bool translate_named_class(struct translator *t)
+{
+    const char *name = t->at + 2, *end = strstr(name, ":]");
+    char copy[sizeof "xdigit"] = "";
+
+    if (!end || (size_t)(end - name) >= sizeof copy) return false;
+    memcpy(copy, name, (size_t)(end - name));
+    if (!wctype(copy)) return false;
+    add_class(t, wctype(copy));
+    t->at = end + 2;
+    return true;
+}
+
+/* One character of a bracket expression; 0 for [.x.], [=x=] and [:x:]. */
+static uint32_t bracket_char(struct translator *t)
+{
+    if (t->at[0] == '[' && t->at[1] && strchr(".=:", t->at[1])) return 0;
+    return regexp_next_char(&t->at);
+}
+
+static bool starts_range(const struct translator *t)
+{
+    return t->at[0] == '-' && t->at[1] != ']';
+}
+
+static enum atom translate_brackets(struct translator *t)
+{
+    bytebuf_add_byte(t->text, '[');
+    if (*t->at == '^') bytebuf_add_byte(t->text, *t->at++);
+    for (bool is_first = true; is_first || *t->at != ']'; is_first = false) {
+        uint32_t first, last;
+
+        if (t->text->failed || (!is_first && starts_range(t))) return ATOM_INVALID;
+        if (t->at[0] == '[' && t->at[1] == ':') {
+            if (!translate_named_class(t)) return ATOM_INVALID;
+            continue;
+        }
+        first = last = bracket_char(t);
+        if (first && starts_range(t)) {
+            t->at++;
+            last = bracket_char(t);
+        }
+        if (!first || last < first) return ATOM_INVALID;
+        add_range(t, first, last);
+    }
+    bytebuf_add_byte(t->text, *t->at++);
+    return ATOM_CHARACTER;
+}
+
+/* Returns false if there is no digit. A count above REPEAT_MAX stays above it. */
+static bool read_count(struct translator *t, unsigned *out)
+{
+    const char *start = t->at;
+
+    for (*out = 0; *t->at >= '0' && *t->at <= '9'; t->at++)
+        if (*out <= REPEAT_MAX) *out = *out * 10 + (unsigned)(*t->at - '0');
+    return t->at > start;
+}
+
+/* {n}, {n,}, {,m} or {n,m}, after its brace. */
+static bool translate_interval(struct translator *t)
+{
+    unsigned min, max;
+    const bool has_min = read_count(t, &min);
+    bool has_max = has_min;
+
+    max = min;
+    if (*t->at == ',') {
+        t->at++;
+        has_max = read_count(t, &max);
+    } else if (!has_min) {
+        return false;
+    }
+    if (*t->at != '}' || min > REPEAT_MAX || max > REPEAT_MAX || (has_max && max < min))
+        return false;
+    t->at++;
+    if (has_max)
+        bytebuf_add_format(t->text, "{%u,%u}", min, max);
+    else
+        bytebuf_add_format(t->text, "{%u,}", min);
+    return true;
+}
+
+/* Puts the text from `start` on into a group. */
+static void enclose(struct bytebuf *text, size_t start)
+{
+    const size_t size = text->size - start;
+
+    bytebuf_add_text(text, "(?:)");
+    if (text->failed) return;
+    memmove(text->data + start + 3, text->data + start, size);
+    memcpy(text->data + start, "(?:", 3); /* NOLINT(bugprone-not-null-terminated-result) */
+}
+
+/* Translates the repeat operators after the atom that was written from `start` on. */
+static bool translate_repeats(struct translator *t, enum atom atom, size_t start)
+{
+    for (unsigned count = 0; *t->at && strchr("*+?{", *t->at); count++) {
+        const char symbol = *t->at++;
+        const size_t size = t->text->size - start;
+
+        if (atom == ATOM_ANCHOR || count == STACKED_REPEATS_MAX) return false;
+        if (count) enclose(t->text, start);
+        if (symbol == '{') {
+            if (!translate_interval(t)) return false;
+        } else if (symbol == '+' && atom == ATOM_CHARACTER && !count) {
+            /* PCRE2's DFA matcher has a state for each count of x+, but only one for xx*. */
+            if (!bytebuf_reserve(t->text, size)) return false;
+            bytebuf_add(t->text, t->text->data + start, size);
+            bytebuf_add_byte(t->text, '*');
+        } else {
+            bytebuf_add_byte(t->text, symbol);
+        }
+    }
+    return true;
+}
+
+static bool translate_sequence(struct translator *t, unsigned depth);
+
+static enum atom translate_group(struct translator *t, unsigned depth)
+{
+    const unsigned group = ++t->groups;
+
+    bytebuf_add_byte(t->text, '(');
+    if (depth == REGEXP_DEPTH_MAX || !translate_sequence(t, depth + 1) || *t->at != ')')
+        return ATOM_INVALID;
+    bytebuf_add_byte(t->text, *t->at++);
+    if (group < BACKREFS) t->is_closed[group] = true;
+    return ATOM_GROUP;
+}
+
+static enum atom translate_atom(struct translator *t, unsigned depth)
+{
+    const uint32_t c = regexp_next_char(&t->at);
+
+    switch (c) {
+    case 0: case '*': case '+': case '?': case '{': return ATOM_INVALID;
+    case '\\': return translate_escape(t);
+    case '[': return translate_brackets(t);
+    case '(': return translate_group(t, depth);
+    case '|': bytebuf_add_byte(t->text, '|'); return ATOM_ANCHOR; /* it takes no repeat either */
+    case '^': bytebuf_add_text(t->text, "\\A"); return ATOM_ANCHOR;
+    case '$': bytebuf_add_text(t->text, "\\z"); return ATOM_ANCHOR;
+    case '.': bytebuf_add_byte(t->text, '.'); return ATOM_CHARACTER;
+    default: add_range(t, c, c); return ATOM_CHARACTER;
+    }
+}
+
+/* Translates up to the end of the pattern, or of the group. */
+static bool translate_sequence(struct translator *t, unsigned depth)
+{
+    while (*t->at && (*t->at != ')' || !depth)) {
+        const size_t start = t->text->size;
+        const enum atom atom = translate_atom(t, depth);
+
+        if (atom == ATOM_INVALID || t->text->failed || !translate_repeats(t, atom, start))
+            return false;
+    }
+    return true;
+}
+
+bool regexp_translate(const char *pattern, const struct block_set *blocks, struct translation *out)
+{
+    struct translator t = {.at = pattern, .blocks = blocks, .out = out, .text = &out->text};
+    const bool is_anchored = *pattern == '^' && !strchr(pattern, '|');
+
+    bytebuf_clear(t.text);
+    t.text->limit = TRANSLATION_MAX;
+    out->has_backrefs = out->has_classes = false;
+    /* One attempt covers every start position, so its limit bounds the whole search. */
+    bytebuf_add_text(t.text, is_anchored ? "(?s)(?:" : "(?s).*?(?:");
+    if (!translate_sequence(&t, 0)) return false;
+    bytebuf_add_byte(t.text, ')');
+    return !t.text->failed;
+}

@@ -1,0 +1,39 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* regexp_translate.h: rewrites a POSIX extended regular expression for PCRE2. */
+#ifndef SDB_TOOLS_REGEXP_TRANSLATE_H
+#define SDB_TOOLS_REGEXP_TRANSLATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "tools/common/bytebuf.h"
+
+enum {
+    REGEXP_DEPTH_MAX = 250, /* of groups */
+    BLOCK_SIZE = 128,
+    BLOCK_COUNT = 0x110000 / BLOCK_SIZE
+};
+
+/* A set of blocks of code points. ASCII, block 0, is always in it and is not stored. */
+struct block_set {
+    uint8_t has[BLOCK_COUNT];
+    unsigned count;
+};
+
+struct translation {
+    struct bytebuf text;
+    bool has_backrefs;
+    bool has_classes; /* `text` is only valid for subjects within the given blocks */
+};
+
+/*
+ * Writes a PCRE2 pattern that, anchored at the start, matches the subjects in which `pattern` finds
+ * a match. Returns false if the pattern is invalid, too large, or uses a construct whose meaning
+ * POSIX leaves to the C library. The locale must be UTF-8.
+ */
+bool regexp_translate(const char *pattern, const struct block_set *blocks, struct translation *out);
+
+/* Decodes the character at *at and moves past it. Returns 0 at the end and for invalid UTF-8. */
+uint32_t regexp_next_char(const char **at);
+
+#endif
