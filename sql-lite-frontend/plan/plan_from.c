@@ -421,12 +421,27 @@ static bool is_lateral(const struct from *f, const struct source *source)
     return source->lateral;
 }
 
+/* Whether source `i` lists the same JSON for every row, and an equation can find its members. */
+static bool is_hashed_call(const struct from *f, unsigned i)
+{
+    const struct source *source = f->sources[i];
+    struct expr *mine;
+
+    if (f->planner->live || !source->is_call || source->function->list != sdb__json_each ||
+        is_lateral(f, source))
+        return false;
+    for (unsigned t = 0; t < f->term_count; t++)
+        if (sdb__from_finds(f, &f->terms[t], i, &mine)) return true;
+    return false;
+}
+
 /* Joins source `i`, whose rows are looked for anew for each row on the left. */
 static struct op *build_join(struct from *f, struct op *left, unsigned i, const struct choice *c,
                              bool where)
 {
     struct source *source = f->sources[i];
     uint64_t there = f->placed | UINT64_C(1) << i;
+    const bool is_kept = source->join & JOIN_RIGHT || is_hashed_call(f, i);
     struct op *join, *right;
     struct cells *cells;
     unsigned width = 0;
@@ -442,7 +457,7 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
                         source->lateral ? "LATERAL" : source->name);
         return NULL;
     }
-    right = source->join & JOIN_RIGHT ? build_kept(f, i, cells, where)
+    right = is_kept                   ? build_kept(f, i, cells, where)
             : source->is_call         ? build_call(f, i, cells, there, where)
             : source->lateral         ? build_filtered(f, i, cells, there, where)
             : c->by_key               ? build_scan(f, i, c, cells, there, where)
