@@ -14,9 +14,10 @@
  *   range covers is superseded, and the index does not lead to it. I4 while operations are passed
  *   over, no merge and no range is in memory. I5 the transaction sees no key in a gap (gaps.h).
  * Costs: a copy of key and value; for an indexed set one look into a table. A range has the entries
- *   be put in order, moves the ranges behind it, and removes the entries in it.
- * Not here: reading (writeset_find.c); spilling (writeset_spill.c); merging superseded operations
- *   away (unless they are spilled, they are logged too).
+ *   be put in order, and removes those in it.
+ * Not here: reading (writeset_find.c); spilling (writeset_spill.c); the set of deleted ranges
+ *   (writeset_ranges.c); merging superseded operations away (unless they are spilled, they are
+ *   logged too).
  */
 #include "index/kv/writeset/writeset.h"
 
@@ -81,6 +82,7 @@ void sdb__writes_empty(struct write_set *w)
         w->first->used = 0;
     }
     w->last = w->first;
+    w->ranges = NULL;
     w->epoch++;
     w->undo_count = w->range_ops = w->late_count = w->passed_count = 0;
     w->late_keyspaces = w->passed_keyspaces = 0;
@@ -113,9 +115,13 @@ void sdb__writes_done(struct write_set *w)
     sdb__arena_done(&w->nodes);
     sdb__mem_free(w->allocator, w->index.buckets);
     sdb__mem_free(w->allocator, w->undo);
-    sdb__mem_free(w->allocator, w->ranges);
     sdb__mem_free(w->allocator, w->marks);
     *w = (struct write_set){.allocator = w->allocator};
+}
+
+static inline bool has_room(const struct write_set *w, size_t size)
+{
+    return w->last && w->last->capacity - w->last->used >= size;
 }
 
 /* Makes sure that the last chunk has `size` bytes left; spills the others if they are too many. */
@@ -124,7 +130,7 @@ static sdb_status make_room(struct write_set *w, size_t size)
     size_t capacity = w->last ? w->last->capacity * 2 : CHUNK_FIRST;
     struct write_chunk *chunk;
 
-    if (w->last && w->last->capacity - w->last->used >= size) return SDB_OK;
+    if (has_room(w, size)) return SDB_OK;
     if (w->pager && w->count > w->spilled && sdb__writes_memory(w) + size > w->limit_bytes) {
         TRY(sdb__writes_spill(w));
         return make_room(w, size);
@@ -219,10 +225,18 @@ static void set_index(struct write_set *w, struct index_place *place, uint8_t *a
 static uint8_t *write_op(struct write_set *w, const struct kv_op *op)
 {
     uint8_t *at = w->last->data + w->last->used, *to = at, timed[OP_TIMED_HEAD];
-    size_t head = sdb__op_timed_head(timed, op->code, op->time);
+    size_t head = 0;
 
-    to += sdb__op_head(to, head ? OP_TIMED : op->code, op->keyspace, op->key.size,
-                       head + op->value.size);
+    if (op->code < OP_TTL && !op->time && (op->keyspace | op->key.size | op->value.size) < 0x80) {
+        *to++ = (uint8_t)op->code; /* as sdb__op_head would: each varint is one byte */
+        *to++ = (uint8_t)op->keyspace;
+        *to++ = (uint8_t)op->key.size;
+        *to++ = (uint8_t)op->value.size;
+    } else {
+        head = sdb__op_timed_head(timed, op->code, op->time);
+        to += sdb__op_head(to, head ? OP_TIMED : op->code, op->keyspace, op->key.size,
+                           head + op->value.size);
+    }
     if (op->key.size) memcpy(to, op->key.data, op->key.size);
     to += op->key.size;
     if (head) memcpy(to, timed, head);
@@ -303,6 +317,7 @@ static void unindex(struct write_set *w)
     sdb__write_index_empty(&w->index, w->allocator);
     sdb__arena_reset(&w->nodes);
     w->index.keyspaces = w->late_keyspaces = keyspaces;
+    w->ranges = NULL;
     w->epoch++;
     w->asked_keyspaces = UINT64_MAX;
     w->passed_keyspaces = 0;
@@ -343,11 +358,12 @@ static void wait_at(struct write_set *w, uint32_t keyspace, const uint8_t *at)
 
 sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bool is_large)
 {
+    const size_t size = OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size;
     bool waits = w->indexed && may_wait(w, op);
     struct index_place place = {0};
     uint8_t *at;
 
-    TRY(make_room(w, OP_HEAD_MOST + op->key.size + OP_TIMED_HEAD + op->value.size));
+    if (!has_room(w, size)) TRY(make_room(w, size));
     if (w->indexed && !waits) {
         TRY(index_all(w, UINT64_MAX));
         TRY(prepare_index(w, op, &place));
@@ -365,59 +381,6 @@ sdb_status sdb__writes_add_timed(struct write_set *w, const struct kv_op *op, bo
 }
 
 /* ---- ranges ------------------------------------------------------------------------------- */
-
-/* Orders by keyspace, then lower bound. */
-static int compare_range(const struct write_range *r, uint32_t keyspace, struct bytes lower)
-{
-    if (r->keyspace != keyspace) return r->keyspace < keyspace ? -1 : 1;
-    return compare_bytes(r->lower.data, r->lower.size, lower.data, lower.size);
-}
-
-/* How many ranges have a lower bound <= lower, those of lesser keyspaces included. */
-static size_t ranges_before(const struct write_set *w, uint32_t keyspace, struct bytes lower)
-{
-    size_t low = 0, high = w->range_ops;
-
-    while (low < high) {
-        size_t middle = (low + high) / 2;
-
-        if (compare_range(&w->ranges[middle], keyspace, lower) <= 0)
-            low = middle + 1;
-        else
-            high = middle;
-    }
-    return low;
-}
-
-/* Finds out anew, from range `at` on, which ones reach farthest. */
-static void set_reach(struct write_set *w, size_t at)
-{
-    for (; at < w->range_ops; at++) {
-        struct write_range *r = &w->ranges[at];
-        const struct write_range *best;
-
-        r->reach = at;
-        if (at == 0 || w->ranges[at - 1].keyspace != r->keyspace) continue;
-        best = &w->ranges[w->ranges[at - 1].reach];
-        if (!best->has_upper ||
-            (r->has_upper && compare_bytes(best->upper.data, best->upper.size, r->upper.data,
-                                           r->upper.size) >= 0))
-            r->reach = w->ranges[at - 1].reach;
-    }
-}
-
-const struct write_range *sdb__writes_covering(const struct write_set *w, uint32_t keyspace,
-                                               struct bytes key)
-{
-    size_t before = w->indexed ? ranges_before(w, keyspace, key) : 0;
-    const struct write_range *r;
-
-    if (before == 0 || w->ranges[before - 1].keyspace != keyspace) return NULL;
-    r = &w->ranges[w->ranges[before - 1].reach];
-    if (r->has_upper && compare_bytes(key.data, key.size, r->upper.data, r->upper.size) >= 0)
-        return NULL;
-    return r;
-}
 
 /*
  * The first entry of the index, which is in order, in a range, behind `after` if that is given;
@@ -451,20 +414,6 @@ static void hide_entries(struct write_set *w, uint32_t keyspace, struct bytes lo
     }
 }
 
-/* Remembers the range whose operation, the newest, stands at `at`. */
-static void add_range(struct write_set *w, const uint8_t *at)
-{
-    struct kv_op op = sdb__writes_op(at);
-    size_t to = ranges_before(w, op.keyspace, op.key);
-
-    memmove(w->ranges + to + 1, w->ranges + to, (w->range_ops - to) * sizeof *w->ranges);
-    w->ranges[to] = (struct write_range){.keyspace = op.keyspace, .lower = op.key,
-                                         .upper = op.value, .has_upper = op_upper(&op) != NULL,
-                                         .number = w->range_ops};
-    w->range_ops++;
-    set_reach(w, to);
-}
-
 sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct bytes lower,
                                  const struct bytes *upper)
 {
@@ -472,7 +421,7 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
                           .value = upper ? *upper : (struct bytes){NULL, 0}};
     const struct skip_node *entry = NULL;
     size_t hidden = 0;
-    uint8_t *at;
+    struct kv_op written;
 
     TRY(make_room(w, OP_HEAD_MOST + lower.size + op.value.size));
     w->range_keyspaces |= keyspace_bit(keyspace);
@@ -482,30 +431,18 @@ sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keyspace, struct 
         return SDB_OK;
     }
     TRY(index_all(w, UINT64_MAX));
-    TRY(sdb__mem_reserve(w->allocator, &w->ranges, &w->range_capacity, w->range_ops + 1,
-                         sizeof *w->ranges));
+    TRY(sdb__write_ranges_reserve(w));
     if (write_index_may_have(&w->index, keyspace))
         TRY(sdb__write_index_order(&w->index, keyspace, w->allocator, &w->nodes));
     while (w->mark_count && (entry = entry_in(w, keyspace, lower, upper, entry)) != NULL) hidden++;
     if (hidden)
         TRY(sdb__mem_reserve(w->allocator, &w->undo, &w->undo_capacity, w->undo_count + hidden,
                              sizeof *w->undo));
-    at = write_op(w, &op);
+    written = sdb__writes_op(write_op(w, &op));
     hide_entries(w, keyspace, lower, upper);
-    add_range(w, at);
+    sdb__write_ranges_add(w, &written);
+    w->range_ops++;
     return SDB_OK;
-}
-
-/* Forgets the ranges from number `count` on. */
-static void drop_ranges(struct write_set *w, size_t count)
-{
-    size_t kept = 0;
-
-    if (count == w->range_ops) return;
-    for (size_t i = 0; w->indexed && i < w->range_ops; i++)
-        if (w->ranges[i].number < count) w->ranges[kept++] = w->ranges[i];
-    w->range_ops = count;
-    if (w->indexed) set_reach(w, 0);
 }
 
 /* ---- savepoints --------------------------------------------------------------------------- */
@@ -537,7 +474,8 @@ static void take_back(struct write_set *w, const struct write_mark *mark)
 
     w->late_count = mark->count > indexed ? mark->count - indexed : 0;
     if (w->passed_count > mark->count - w->spilled) w->passed_count = mark->count - w->spilled;
-    drop_ranges(w, mark->range_ops);
+    for (; w->range_ops > mark->range_ops; w->range_ops--)
+        if (w->indexed) sdb__write_ranges_undo(w);
     while (w->undo_count > mark->undo_count) {
         struct write_undo undo = w->undo[--w->undo_count];
 

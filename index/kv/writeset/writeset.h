@@ -43,13 +43,11 @@ struct write_undo {
     bool removed;    /* a range took the entry out of the index */
 };
 
-/* A deleted range; its bounds are borrowed from its operation. */
+/* A deleted range; its bounds are borrowed from operations. */
 struct write_range {
     uint32_t keyspace;
     struct bytes lower, upper;
     bool has_upper;
-    size_t number; /* of the range operations before it */
-    size_t reach;  /* which one of those up to here, of this keyspace, reaches farthest */
 };
 
 struct write_mark {
@@ -76,8 +74,7 @@ struct write_set {
     size_t range_ops; /* operations that delete a range */
     uint64_t range_keyspaces; /* keyspace_bit of all, also spilled and rolled back */
     size_t merges;  /* operations that merge */
-    struct write_range *ranges; /* indexed: range_ops of them, by keyspace and lower bound */
-    size_t range_capacity;
+    struct write_ranges *ranges; /* the union of those, if indexed; may be NULL */
     struct write_index index;
     size_t late_count;        /* operations that are not in the index yet, the newest; */
     uint64_t late_keyspaces;  /* bit keyspace % 64: some of them may be on it */
@@ -135,7 +132,7 @@ SDB_MUST_USE sdb_status sdb__writes_add_range(struct write_set *w, uint32_t keys
  */
 SDB_MUST_USE sdb_status sdb__writes_ready(struct write_set *w, uint32_t keyspace);
 /*
- * Whether a deleted range covers a key, and which: of several, one that reaches far. Keys in it
+ * Whether a deleted range covers a key, and which; it may be a union of several. Keys in it
  * that the set has operations on since are not deleted. covering: of what is in memory.
  */
 bool sdb__writes_covers(const struct write_set *w, uint32_t keyspace, struct bytes key,
@@ -228,6 +225,15 @@ SDB_MUST_USE sdb_status sdb__writes_mark(struct write_set *w, uint64_t *out_seri
 /* Forgets a mark, and those behind it: what came since stays. */
 void sdb__writes_unmark(struct write_set *w, uint64_t serial);
 SDB_MUST_USE sdb_status sdb__writes_rollback(struct write_set *w, uint64_t serial);
+
+/* ---- writeset_ranges.c -------------------------------------------------------------------- */
+
+/* Allocates what the next sdb__write_ranges_add needs. SDB_NOMEM. */
+SDB_MUST_USE sdb_status sdb__write_ranges_reserve(struct write_set *w);
+/* Adds the range of an OP_DELRANGE that lies in the set's chunks. */
+void sdb__write_ranges_add(struct write_set *w, const struct kv_op *op);
+/* Takes back the last range that was added. */
+void sdb__write_ranges_undo(struct write_set *w);
 
 /* ---- writeset_spill.c --------------------------------------------------------------------- */
 

@@ -21,8 +21,7 @@
 uint64_t sdb__writes_memory(const struct write_set *w)
 {
     return w->chunk_bytes + w->nodes.used_bytes + w->index.capacity * BUCKET_BYTES +
-           w->undo_capacity * sizeof *w->undo + w->range_capacity * sizeof *w->ranges +
-           (w->count - w->spilled) * sizeof(struct placed) +
+           w->undo_capacity * sizeof *w->undo + (w->count - w->spilled) * sizeof(struct placed) +
            (w->late_count + w->passed_count) * (sizeof(struct write_entry) + 2 * BUCKET_BYTES);
 }
 
