@@ -56,6 +56,25 @@ static sdb_status grow_root(const struct btree *tree, const struct page *root, s
     return SDB_OK;
 }
 
+/* Whether a key is greater than all keys of the last node of a level, which has no prefix. */
+static bool is_appended(struct node n, struct bytes key)
+{
+    return node_is_last(n) && node_count(n) &&
+           compare_keys(key, node_suffix(n, node_count(n) - 1)) > 0;
+}
+
+/* sdb__node_search and sdb__node_route, with a shortcut for the splits of an ordered load. */
+static unsigned search(struct node n, struct bytes key, bool *out_found)
+{
+    *out_found = false;
+    return is_appended(n, key) ? node_count(n) : sdb__node_search(n, key, out_found);
+}
+
+static unsigned route(struct node n, struct bytes key)
+{
+    return is_appended(n, key) ? node_count(n) - 1 : sdb__node_route(n, key, false);
+}
+
 /*
  * Where to cut a node in two: slots from the answer on go right. `in_order`: a key at an end says
  * that keys come in order; then leave the other side full. Of a page with few cells, where that
@@ -68,10 +87,10 @@ static unsigned choose_cut(struct node n, struct bytes key, bool in_order)
     bool found;
 
     if (in_order && node_level(n) == 0) {
-        at = sdb__node_search(n, key, &found);
+        at = search(n, key, &found);
         if (at == count || (at == 0 && !found && count >= CELLS_DESCENDING)) return at;
     }
-    if (in_order && node_level(n) && count > 1 && sdb__node_route(n, key, false) == count - 1)
+    if (in_order && node_level(n) && count > 1 && route(n, key) == count - 1)
         return count - 1;
     while (i + 1 < count && left < half) {
         struct bytes s = node_suffix(n, i);
@@ -92,7 +111,7 @@ static unsigned cut_after_run(struct node n, struct bytes key)
 {
     const unsigned count = node_count(n);
     bool found;
-    const unsigned at = node_level(n) ? 0 : sdb__node_search(n, key, &found);
+    const unsigned at = node_level(n) ? 0 : search(n, key, &found);
 
     if (at < 2 || at == count) return 0;
     for (unsigned i = 0; i < count; i++) { /* the heap grows downwards */
@@ -206,7 +225,7 @@ static sdb_status relieve(const struct btree *tree, const struct page *parent, u
     bool found;
 
     if (node_level(n) > 0 || sdb__node_room(p) < 2 * separator_most(tree)) return SDB_OK;
-    at = sdb__node_search(n, key, &found);
+    at = search(n, key, &found);
     if (at == node_count(n) && slot > 0)
         beside = slot - 1;
     else if (at == 0 && !found && node_count(n) >= CELLS_DESCENDING && slot + 1 < node_count(p))
@@ -258,7 +277,7 @@ sdb_status sdb__btree_split(const struct btree *tree, struct bytes whole, unsign
 
         status = SDB_OK;
         if (has_parent && is_full(tree, n, need)) {
-            unsigned slot = sdb__node_route(node_of(tree, &parent), key, false);
+            unsigned slot = route(node_of(tree, &parent), key);
             struct bytes lower;
 
             status = relieve(tree, &parent, slot, &page, key);
@@ -277,7 +296,7 @@ sdb_status sdb__btree_split(const struct btree *tree, struct bytes whole, unsign
         if (has_parent) unlatch(tree, &parent, true);
         has_parent = false;
         if (node_level(n) == 0) break;
-        status = sdb__btree_latch_child(tree, &page, sdb__node_route(n, key, false), &child);
+        status = sdb__btree_latch_child(tree, &page, route(n, key), &child);
         if (status != SDB_OK) break;
         parent = page;
         has_parent = true;

@@ -19,6 +19,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/lsm/lsm.h"
+#include "index/kv/read/scan_step.h"
 
 enum { SPARE_VALUE_MOST = 65536 };
 enum { GAP_STEPS_MIN = 8 }; /* dead entries and jumps that make a run worth recording */
@@ -473,7 +474,8 @@ sdb_status sdb_cursor_seek_back(sdb_cursor *c, sdb_slice key, sdb_slice *out_key
     return backward_from(c, &target, out_key, out_value);
 }
 
-sdb_status sdb_cursor_next(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
+static __attribute__((noinline)) sdb_status move_next(sdb_cursor *c, sdb_slice *out_key,
+                                                      sdb_slice *out_value)
 {
     struct bytes position;
     bool was_on_scan;
@@ -492,7 +494,8 @@ sdb_status sdb_cursor_next(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_val
     return judge_move(c, note(c, &position, settle(c, &position, true, out_key, out_value)));
 }
 
-sdb_status sdb_cursor_prev(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
+static __attribute__((noinline)) sdb_status move_prev(sdb_cursor *c, sdb_slice *out_key,
+                                                      sdb_slice *out_value)
 {
     struct bytes position;
     bool was_on_scan;
@@ -509,4 +512,49 @@ sdb_status sdb_cursor_prev(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_val
     if (c->direction >= 0) return backward_from(c, &position, out_key, out_value);
     if (was_on_scan) step_scan(c);
     return judge_move(c, note(c, &position, settle(c, &position, true, out_key, out_value)));
+}
+
+/* Whether a step only moves the scan: in a read-only transaction on a live handle. */
+static inline bool is_read_only_step(const sdb_cursor *c, int direction)
+{
+    const sdb_txn *txn = c ? c->txn : NULL;
+
+    return txn && !txn->flags && c->direction == direction && c->on_scan && c->where == AT_ENTRY &&
+           atomic_load_explicit(&txn->db->dead, memory_order_acquire) == SDB_OK;
+}
+
+static inline sdb_status return_entry(const sdb_cursor *c, struct bytes value, sdb_slice *out_key,
+                                      sdb_slice *out_value)
+{
+    if (out_key) *out_key = slice_of(view(&c->scan.key));
+    if (out_value) *out_value = slice_of(value);
+    return SDB_OK;
+}
+
+/* The rest of a short step in a range with a bound; apart, so that the others call nothing. */
+static __attribute__((noinline)) sdb_status check_step(sdb_cursor *c, struct bytes value,
+                                                       sdb_slice *out_key, sdb_slice *out_value)
+{
+    if (cursor_is_outside(c, view(&c->scan.key))) return step_on(c, true, out_key, out_value);
+    return return_entry(c, value, out_key, out_value);
+}
+
+sdb_status sdb_cursor_next(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
+{
+    struct bytes value;
+
+    if (!is_read_only_step(c, 1) || !scan_step_short(&c->scan, false, &value))
+        return move_next(c, out_key, out_value);
+    if (c->bounds.has_upper) return check_step(c, value, out_key, out_value);
+    return return_entry(c, value, out_key, out_value);
+}
+
+sdb_status sdb_cursor_prev(sdb_cursor *c, sdb_slice *out_key, sdb_slice *out_value)
+{
+    struct bytes value;
+
+    if (!is_read_only_step(c, -1) || !scan_step_short(&c->scan, true, &value))
+        return move_prev(c, out_key, out_value);
+    if (c->bounds.has_lower) return check_step(c, value, out_key, out_value);
+    return return_entry(c, value, out_key, out_value);
 }

@@ -37,7 +37,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
 
-enum { CELLS_FIRST = 4, CELLS_MOST = 32 };
+enum { CELLS_FIRST = 4, CELLS_SHORT_RANGE = 16, CELLS_MOST = 32 };
 enum { VERSIONS_FIRST = 8, VERSIONS_MAX = 256 };
 
 void sdb__scan_init(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot)
@@ -45,12 +45,23 @@ void sdb__scan_init(struct scan *scan, sdb_keyspace *keyspace, const struct snap
     const sdb_allocator *allocator = keyspace->db->allocator;
 
     *scan = (struct scan){.keyspace = keyspace, .snapshot = snapshot, .tree = &keyspace->tree,
-                          .leaf = {.allocator = allocator},
+                          .leaf = {.allocator = allocator}, .cells_first = CELLS_FIRST,
                           .ahead = {.allocator = allocator}, .memory = {.allocator = allocator}};
+}
+
+/* A short range read tends to follow another: the next seek copies as many cells as this used. */
+static void note_range_length(struct scan *scan)
+{
+    const struct btree_leaf *leaf = &scan->leaf;
+    unsigned used = scan->walk.backward ? leaf->slot - scan->slot : scan->slot - leaf->slot;
+
+    if (leaf->from == leaf->to) return;
+    scan->cells_first = used > CELLS_FIRST && used <= CELLS_SHORT_RANGE ? used : CELLS_FIRST;
 }
 
 void sdb__scan_reset(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot)
 {
+    note_range_length(scan);
     scan->keyspace = keyspace;
     scan->snapshot = snapshot;
     scan->kind = SCAN_WHOLE;
@@ -217,6 +228,7 @@ static sdb_status load(struct scan *scan, struct btree_place place, bool before,
 {
     scan->walk.start = place.key;
     if (side == START_AFTER_PREFIX && place.key.size) scan->walk.start.size--;
+    scan->prefetch_left = 0;
     scan->walk.side = side;
     scan->walk.backward = before;
     if (!MUTANT(scan_led_by_an_old_place)) scan->at = UINT_MAX; /* it has passed nothing here */
@@ -237,15 +249,36 @@ static unsigned next_cells(struct scan *scan)
     return cells;
 }
 
-/* The same for the leaf that follows in the direction of the scan. */
+/* Aims the prefetching at the leaf after the copied one, if read-ahead has listed it. */
+static void aim_prefetch(struct scan *scan)
+{
+    const struct btree_ahead *ahead = &scan->ahead;
+    struct pager *pager = scan->tree->pager;
+    const unsigned next = ahead->count - (ahead->look_at - ahead->steps) + 1;
+    uint64_t frame;
+
+    if (next == 0 || next >= ahead->count || ahead->ids[next - 1] != scan->leaf.source.id ||
+        !sdb__pager_is_here(pager, ahead->ids[next]))
+        return;
+    frame = WORD_FRAME_MASK & atomic_load_explicit(
+                                  resident_word(resident_of(pager), ahead->ids[next]),
+                                  memory_order_acquire);
+    if (!frame) return;
+    scan->prefetch = resident_frame(resident_of(pager), (uint32_t)frame - 1);
+    scan->prefetch_left = scan->leaf.node.size;
+}
+
+/* Loads the leaf that follows in the direction of the scan. */
 static sdb_status load_next(struct scan *scan, struct btree_place place, bool before)
 {
     bool after_layer = !before && place.layers < scan->leaf.layers;
 
     if (scan->leaf.layers == 0)
         btree_ahead_step(scan->tree, place, before, &scan->ahead);
-    return load(scan, place, before, after_layer ? START_AFTER_PREFIX : START_BEFORE_KEY,
-                next_cells(scan));
+    TRY(load(scan, place, before, after_layer ? START_AFTER_PREFIX : START_BEFORE_KEY,
+             next_cells(scan)));
+    aim_prefetch(scan);
+    return SDB_OK;
 }
 
 /* Reads the leaf again with the next batch of versions. The last one has just been passed. */
@@ -297,7 +330,7 @@ static bool slot_is_gone(struct scan *scan, unsigned slot)
 static sdb_status stand_at_slot(struct scan *scan, unsigned slot)
 {
     TRY(set_slot_key(scan, slot, &scan->previous));
-    scan_take_key(scan);
+    scan_take_key(scan, scan->previous.size);
     scan->from_version = NULL;
     scan->at = slot;
     return SDB_OK;
@@ -314,7 +347,7 @@ static sdb_status stand_at_version(struct scan *scan, const struct scan_version 
     scan->previous.size = 0;
     TRY(sdb__buffer_append(allocator_of(scan), &scan->previous, version->key.data,
                            version->key.size));
-    scan_take_key(scan);
+    scan_take_key(scan, scan->previous.size);
     scan->from_version = version;
     return SDB_OK;
 }
@@ -501,13 +534,20 @@ static sdb_status move_backward(struct scan *scan)
     }
 }
 
+/* Sizes the first batches of a seek. */
+static void start_batches(struct scan *scan)
+{
+    note_range_length(scan);
+    scan->cells = scan->cells_first;
+    scan->version_limit = VERSIONS_FIRST;
+}
+
 static sdb_status seek_forward(struct scan *scan, struct bytes key, bool behind)
 {
     if (is_stacked(scan)) return sdb__lsm_scan_seek(scan, key, behind);
     sdb__btree_ahead_begin(scan->tree, scan->has_upper ? &scan->upper : NULL,
                            &scan->ahead);
-    scan->cells = CELLS_FIRST;
-    scan->version_limit = VERSIONS_FIRST;
+    start_batches(scan);
     TRY(load(scan, (struct btree_place){key, BTREE_NATURAL, false}, false,
              behind ? START_AFTER_KEY : START_BEFORE_KEY, next_cells(scan)));
     return move_forward(scan);
@@ -518,8 +558,7 @@ static sdb_status seek_backward(struct scan *scan, const struct bytes *key)
     if (is_stacked(scan)) return sdb__lsm_scan_seek_before(scan, key);
     sdb__btree_ahead_begin(scan->tree, scan->has_lower ? &scan->lower : NULL,
                            &scan->ahead);
-    scan->cells = CELLS_FIRST;
-    scan->version_limit = VERSIONS_FIRST;
+    start_batches(scan);
     if (key) {
         TRY(load(scan, (struct btree_place){*key, BTREE_NATURAL, false}, true, START_BEFORE_KEY,
                  next_cells(scan)));
@@ -575,7 +614,7 @@ sdb_status sdb__scan_stand_with(struct scan *scan, const struct scan *tree)
         TRY(sdb__buffer_reserve(allocator_of(scan), &scan->previous, room));
     if (tree->key.size) memcpy(scan->previous.data, tree->key.data, tree->key.size);
     scan->previous.size = tree->key.size;
-    scan_take_key(scan);
+    scan_take_key(scan, scan->previous.size);
     return SDB_OK;
 }
 

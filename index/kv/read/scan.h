@@ -38,6 +38,8 @@ struct scan {
     struct scan *leader;  /* of one of them: no other has a key in the rest of its leaf; or NULL */
     struct btree_leaf leaf;
     struct btree_ahead ahead;
+    const uint8_t *prefetch; /* the frame that holds the next leaf; only a hint, never read */
+    size_t prefetch_left;    /* bytes at its start that are still to be prefetched */
     struct arena memory; /* of versions */
     struct scan_version *versions; /* in key order */
     size_t version_count, version_capacity;
@@ -47,6 +49,7 @@ struct scan {
     unsigned slot;  /* forward: the next one; backward: one past the next one */
     size_t version; /* likewise */
     unsigned cells; /* how many it copies next, if there are as many; 0: whole leaves */
+    unsigned cells_first; /* how many a seek copies */
     struct buffer room, bound; /* keys being worked on */
     struct bytes lower, upper; /* of sdb__scan_limit */
     bool has_lower, has_upper;
@@ -65,13 +68,18 @@ struct scan {
     unsigned at;
 };
 
-/* The key that was written to `previous` becomes the entry's. */
-static inline void scan_take_key(struct scan *scan)
+/* The `size` bytes that were written to `previous` become the entry's key. */
+static inline void scan_take_key(struct scan *scan, size_t size)
 {
-    struct buffer key = scan->previous;
+    uint8_t *data = scan->previous.data;
+    size_t capacity = scan->previous.capacity;
 
-    scan->previous = scan->key;
-    scan->key = key;
+    scan->previous.data = scan->key.data;
+    scan->previous.size = scan->key.size;
+    scan->previous.capacity = scan->key.capacity;
+    /* Field by field: a wide load of a struct that was just stored in parts would stall. */
+    __asm__("" : "+r"(data), "+r"(size), "+r"(capacity));
+    scan->key = (struct buffer){data, size, capacity};
 }
 
 void sdb__scan_init(struct scan *scan, sdb_keyspace *keyspace, const struct snapshot *snapshot);

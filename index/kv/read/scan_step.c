@@ -12,17 +12,8 @@
 #include <string.h>
 
 #include "engine/base/mutant.h"
-#include "index/kv/read/scan.h"
 #include "index/kv/read/read.h"
-
-/* Copies what is mostly short, and stands in a copied leaf: LEAF_SLACK bytes at least. */
-static inline uint8_t *put_bytes(uint8_t *to, struct bytes from)
-{
-    memcpy(to, from.data, LEAF_SLACK);
-    if (from.size > LEAF_SLACK)
-        memcpy(to + LEAF_SLACK, from.data + LEAF_SLACK, from.size - LEAF_SLACK);
-    return to + from.size;
-}
+#include "index/kv/read/scan_step.h"
 
 /* Is slot `slot`, which comes next, all that there is to say of its key? *out_value: its value. */
 static inline bool is_plain(const struct scan *scan, bool before, unsigned slot,
@@ -31,10 +22,7 @@ static inline bool is_plain(const struct scan *scan, bool before, unsigned slot,
     const struct btree_leaf *leaf = &scan->leaf;
     enum node_kind kind;
 
-    if (before ? scan->slot <= leaf->from || scan->version > 0
-               : slot >= leaf->to || (scan->version < scan->version_count &&
-                                      !MUTANT(step_passes_versions)))
-        return false;
+    if (!scan_has_cell(scan, before, slot)) return false;
     *out_value = node_payload(leaf->node, slot, &kind);
     return kind == NODE_INLINE && leaf->outer_size + node_prefix_size(leaf->node) +
                                           node_suffix(leaf->node, slot).size + LEAF_SLACK <=
@@ -92,7 +80,7 @@ unsigned sdb__scan_list(const struct scan *scan, sdb_slice *keys, sdb_slice *val
         if (beginning.size + suffix.size + LEAF_SLACK > (size_t)(end - room)) break;
         keys[count] = (sdb_slice){room, beginning.size + suffix.size};
         values[count] = slice_of(value);
-        room = put_bytes(put_bytes(room, beginning), suffix);
+        room = scan_put_bytes(scan_put_bytes(room, beginning), suffix);
     }
     return count;
 }
@@ -148,9 +136,8 @@ static inline void take_plain_key(struct scan *scan, const struct btree_leaf *le
     uint8_t *end = scan->previous.data;
 
     if (leaf->outer_size) memcpy(end, leaf->outer, leaf->outer_size);
-    end = put_bytes(put_bytes(end + leaf->outer_size, beginning), suffix);
-    scan->previous.size = (size_t)(end - scan->previous.data);
-    scan_take_key(scan);
+    end = scan_put_bytes(scan_put_bytes(end + leaf->outer_size, beginning), suffix);
+    scan_take_key(scan, (size_t)(end - scan->previous.data));
 }
 
 /* A step of the one tree that has the next keys. */
@@ -177,6 +164,7 @@ bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
     scan->from_version = NULL;
     scan->at = slot;
     scan->slot = before ? slot : slot + 1;
+    scan_prefetch(scan);
     *out_value = payload;
     return true;
 }

@@ -13,6 +13,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/btree/btree_append.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/packing.h"
@@ -239,6 +240,25 @@ sdb_status sdb__apply(sdb_db *db, const uint8_t *ops, size_t size, uint64_t comm
     return status;
 }
 
+/*
+ * After a put that needed no version, applies the puts that follow it in key order as long as they
+ * fit into the tree's last leaf. Returns the first operation that was not applied.
+ */
+static const uint8_t *append_puts(sdb_db *db, uint32_t id, const uint8_t *at, const uint8_t *end,
+                                  const struct btree_run *run)
+{
+    const sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
+    struct btree_appender appender;
+    struct kv_op op;
+    size_t step;
+
+    if (keyspace->lsm || !btree_append_begin(&keyspace->tree, run, &appender)) return at;
+    while (at < end && *at == OP_PUT && (step = sdb__op_read(at, end, &op)) != 0 &&
+           op.keyspace == id && btree_append(&appender, op.key, op.value))
+        at += step;
+    return at;
+}
+
 sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t commit, bool keep,
                           struct prepared *prepared, struct btree_run *run)
 {
@@ -250,8 +270,12 @@ sdb_status sdb__apply_run(sdb_db *db, const uint8_t *ops, size_t size, uint64_t 
         size_t step = sdb__op_read(at, end, &op);
 
         if (!step) return bad_operation(db, commit);
-        if (!op.superseded) TRY(apply_one(db, &op, commit, keep, prepared, run));
         at += step;
+        if (op.superseded) continue;
+        TRY(apply_one(db, &op, commit, keep, prepared, run));
+        if (at < end && op.code == OP_PUT && !keep && run->tree &&
+            node_is_last((struct node){run->leaf.data, 0}))
+            at = append_puts(db, op.keyspace, at, end, run);
     }
     return SDB_OK;
 }

@@ -169,6 +169,18 @@ static void commit_batch(bool hot)
     publish(&state);
 }
 
+/* Nearly ascending puts with no snapshot open: most of them are appended to the last leaf. */
+static void ordered_load(void)
+{
+    struct state state = {0};
+    sdb_txn *txn = kv_begin(w.db, SDB_TXN_BATCH);
+
+    for (int key = 0; key < KEYS; key += key > 3 && below(30) == 0 ? -below(3) : 1)
+        put_key(txn, &state, key, w.variant & EXPIRES && below(10) == 0);
+    MUST(sdb_txn_commit(txn));
+    publish(&state);
+}
+
 static void bulk_load(void)
 {
     struct state state = {0};
@@ -364,6 +376,8 @@ START_TEST(reads_match_the_model)
     create_keys();
     /* From the first expiry on, every snapshot takes the time when it opens. */
     if (w.variant & EXPIRES) OK(sdb_put_expiring(NULL, w.keyspace, w.keys[0], w.keys[0], NOW));
+    ordered_load();
+    kv_check_sound(w.db);
     for (unsigned i = suite_counts(600, 2500, 40000); i > 0; i--) take_step();
     for (int i = 0; i < ACTORS; i++)
         if (w.actors[i].txn) end(&w.actors[i]);

@@ -1,0 +1,57 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * btree_append.h: adding ascending keys to the last leaf of a tree, without a search or a visitor.
+ *
+ * The leaf is latched by a run (btree.h) whose last change was a put, so it is already dirty. An
+ * append that is refused has changed nothing; the caller then puts the key in the ordinary way.
+ */
+#ifndef SDB_INDEX_BTREE_BTREE_APPEND_H
+#define SDB_INDEX_BTREE_BTREE_APPEND_H
+
+#include "index/btree/btree.h"
+
+struct btree_appender {
+    struct node leaf;
+    struct bytes last; /* its greatest key; the last leaf has no prefix */
+    size_t cell_max;   /* of key and value together: both are then short enough for a leaf */
+    size_t key_max;
+};
+
+/* Returns false unless the run holds the last leaf of this tree. Valid until the run goes on. */
+static inline bool btree_append_begin(const struct btree *tree, const struct btree_run *run,
+                                      struct btree_appender *out)
+{
+    struct node leaf = {run->leaf.data, 0};
+
+    if (run->tree != tree || !node_is_last(leaf) || !node_count(leaf)) return false;
+    leaf.size = sdb__pager_page_size(tree->pager);
+    *out = (struct btree_appender){leaf, node_suffix(leaf, node_count(leaf) - 1),
+                                   leaf.size / 4 - 1, btree_key_most(leaf.size)};
+    return true;
+}
+
+/* Adds an inline value without an expiry, if its key is the greatest and there is room. */
+static inline bool btree_append(struct btree_appender *a, struct bytes key, struct bytes value)
+{
+    const unsigned count = node_count(a->leaf);
+    const size_t size = key.size + NODE_VALUE_HEAD + value.size, heap = get_u32(a->leaf.data + 4);
+    const size_t slot = NODE_HEADER + (size_t)count * NODE_SLOT;
+    uint8_t *cell;
+
+    if (slot + NODE_SLOT + size > heap || key.size > a->key_max ||
+        key.size + value.size > a->cell_max || compare_keys(key, a->last) <= 0)
+        return false;
+    cell = a->leaf.data + heap - size;
+    memcpy(cell, key.data, key.size);
+    put_u16(cell + key.size, (uint16_t)value.size);
+    if (value.size) memcpy(cell + key.size + NODE_VALUE_HEAD, value.data, value.size);
+    put_u32(a->leaf.data + slot, node_head(key));
+    put_u16(a->leaf.data + slot + 4, (uint16_t)(heap - size));
+    put_u16(a->leaf.data + slot + 6, (uint16_t)key.size);
+    put_u16(a->leaf.data + 2, (uint16_t)(count + 1));
+    put_u32(a->leaf.data + 4, (uint32_t)(heap - size));
+    a->last = key;
+    return true;
+}
+
+#endif
