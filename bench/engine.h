@@ -114,6 +114,8 @@ typedef struct bench_engine {
     bench_answer (*write_commit)(bench_session *session);
     bench_answer (*put)(bench_session *session, bench_bytes key, bench_bytes value);
     bench_answer (*del)(bench_session *session, bench_bytes key);
+    /* put for a key greater than all others. NULL: the engine has no such option. */
+    bench_answer (*append)(bench_session *session, bench_bytes key, bench_bytes value);
 
     /* Between these, get sees one snapshot; outside, each gets the newest committed value. */
     bench_answer (*read_begin)(bench_session *session);

@@ -154,7 +154,8 @@ static bench_answer change_end(bench_session *session, bool alone, const char *c
     return alone ? write_commit(session) : BENCH_OK;
 }
 
-static bench_answer put(bench_session *session, bench_bytes key, bench_bytes value)
+static bench_answer put_with(bench_session *session, bench_bytes key, bench_bytes value,
+                             unsigned flags)
 {
     MDB_val k = {.mv_size = key.size, .mv_data = (void *)(uintptr_t)key.data};
     MDB_val v = {.mv_size = value.size, .mv_data = (void *)(uintptr_t)value.data};
@@ -162,7 +163,17 @@ static bench_answer put(bench_session *session, bench_bytes key, bench_bytes val
 
     if (alone && write_begin(session) != BENCH_OK) return BENCH_FAILED;
     return change_end(session, alone, "mdb_put",
-                      mdb_put(session->writer, session->db->dbi, &k, &v, 0));
+                      mdb_put(session->writer, session->db->dbi, &k, &v, flags));
+}
+
+static bench_answer put(bench_session *session, bench_bytes key, bench_bytes value)
+{
+    return put_with(session, key, value, 0);
+}
+
+static bench_answer append(bench_session *session, bench_bytes key, bench_bytes value)
+{
+    return put_with(session, key, value, MDB_APPEND);
 }
 
 static bench_answer del(bench_session *session, bench_bytes key)
@@ -251,7 +262,7 @@ const bench_engine bench_engine_lmdb = {
     .name = "lmdb",
     .settings = "WRITEMAP, NOSYNC, NOMETASYNC, NOTLS; fillsync: only the last; the map is the "
                 "operating system's, --cache_mb does not bound it; a session renews one reading "
-                "transaction; no APPEND; --direct: NORDAHEAD",
+                "transaction; APPEND for fillseq in one thread; --direct: NORDAHEAD",
     .version = version,
     .open = db_open,
     .close = db_close,
@@ -262,6 +273,7 @@ const bench_engine bench_engine_lmdb = {
     .write_commit = write_commit,
     .put = put,
     .del = del,
+    .append = append,
     .read_begin = read_begin,
     .read_end = read_end,
     .get = get,

@@ -172,7 +172,8 @@ static bench_answer change_once(const bench_stage *stage, bench_session *session
             answer = engine->del(session, k);
         } else {
             bench_generator_value(generator, number, change->generation, value);
-            answer = engine->put(session, k, v);
+            answer = change->appends && engine->append ? engine->append(session, k, v)
+                                                       : engine->put(session, k, v);
         }
     }
     if (answer == BENCH_OK && change->batch > 1) answer = engine->write_commit(session);

@@ -123,6 +123,7 @@ typedef struct bench_change {
     uint64_t generation;
     uint64_t batch;
     bool remove;
+    bool appends; /* each key is greater than all keys in the database */
 } bench_change;
 
 /* One put, again as long as the engine asks for it. */

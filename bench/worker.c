@@ -60,6 +60,8 @@ static bench_answer loop_write(bench_worker *worker)
         .generation = job->generation,
         .batch = job->stage->config->batch,
         .remove = job->workload->remove,
+        .appends = job->workload->fresh && job->workload->ascending &&
+                   job->stage->config->threads == 1,
     };
     bool checkpoints = job->workload->checkpoints;
     uint64_t since = bench_now_ns();
