@@ -121,4 +121,8 @@ run "$bench" --engine=sdb --num=100 --db=/proc/nowhere
 is "$status" 1 "a place that cannot be made is an error"
 like "$err" '*/proc/nowhere*' "that names it"
 
+run "$build/bench/ordered_bench" "$work" 3000
+is "$status" 0 "ordered_bench reads what it has loaded"
+is "$(lines '^| .* | 1\.[25] |$')" 3 "and prints its three rows"
+
 done_testing
