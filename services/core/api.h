@@ -10,6 +10,7 @@
 
 #include "engine/net/http.h"
 #include "services/core/auth.h"
+#include "services/core/durable.h"
 #include "services/core/text_writer.h"
 
 #define CONTENT_JSON "application/json"
@@ -71,6 +72,7 @@ struct api_request {
 
     struct api_request *previous, *next; /* private from here on */
     struct route_entry *entry;
+    struct durable_wait wait;
     bool is_revoked;
 };
 

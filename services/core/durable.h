@@ -22,9 +22,9 @@ struct durable_wait {
 };
 
 /*
- * Calls `done`, never before this function returns, when every commit that ends by the end of this
- * turn's deferred tasks is as durable as the `durability` setting asks. Waits complete in FIFO
- * order and cannot be cancelled. If server->syncs_commits is false, the caller may skip the wait.
+ * Calls `done`, never before this function returns, when every commit that has ended by now is as
+ * durable as the `durability` setting asks. Waits complete in FIFO order and cannot be cancelled.
+ * If server->syncs_commits is false, the caller may skip the wait.
  */
 void sdb__durable_wait(sdb_server *server, struct durable_wait *wait);
 

@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * api_job.c: moves a request between the event loop and the workers until its reply is complete.
+ *
+ * At any time a job is with a worker, waits for the client to read, or waits for a sync. While it
+ * is with a worker, the loop touches only `interruption`. Its statements, cursors and connection
+ * are always released by a last step on a worker, even if the client is gone.
+ */
+#include "services/core/api_job.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "services/core/jobs.h"
+#include "services/core/server_parts.h"
+#include "services/core/settings.h"
+
+/* A client that has only closed its sending side still gets the reply to a short request. */
+#define HANGUP_GRACE_NS (250 * NET_MS)
+
+/* In increasing order of precedence. */
+enum interruption { NOT_INTERRUPTED, HUNG_UP, REVOKED, TOO_MANY_STREAMS, DISCONNECTED };
+
+struct running_job {
+    struct api_job job; /* first, so that the public part leads here */
+    struct api_request *request;
+    const struct api_job_type *type;
+    struct job task;
+    struct durable_wait wait;
+    atomic_int interruption;
+    bool waits_for_client;
+    uint64_t step_start_ns, earlier_steps_ns;
+    sdb_status status; /* of the last step */
+    char message[512];
+    max_align_t data[];
+};
+
+void sdb__api_jobs_init(sdb_server *server)
+{
+    struct query_limits *queries = &server->parts->queries;
+
+    queries->timeout_ms = sdb__setting_number(server, "query_timeout");
+    queries->max_result = sdb__setting_number(server, "max_result");
+    queries->max_streams = sdb__setting_number(server, "max_streams");
+    sdb__metric_register(server, &queries->retries, METRIC_COUNTER, "sdb_request_retries_total",
+                         "Transactions that were run again after a conflict.");
+    sdb__metric_register(server, &queries->cancelled, METRIC_COUNTER,
+                         "sdb_requests_cancelled_total",
+                         "Requests that timed out, or whose client left.");
+}
+
+/* ---- on a worker -------------------------------------------------------------------------- */
+
+sdb_status sdb__api_job_check(struct api_job *job)
+{
+    const struct running_job *running = (const struct running_job *)job;
+    const int interruption = atomic_load_explicit(&running->interruption, memory_order_relaxed);
+    const uint64_t step_ns = sdb__clock_now_ns() - running->step_start_ns;
+
+    if (sdb__jobs_cancelled(job->server)) return FAIL(SDB_CANCELLED, "the server is shutting down");
+    if (interruption == DISCONNECTED || (interruption == HUNG_UP && step_ns > HANGUP_GRACE_NS))
+        return FAIL(SDB_CANCELLED, "the client has closed the connection");
+    if (interruption == REVOKED) return FAIL(SDB_DENIED, "the token was revoked");
+    if (interruption == TOO_MANY_STREAMS)
+        return FAIL(SDB_BUSY, "the server is busy: it already streams %zu replies (max_streams)",
+                    job->server->parts->queries.max_streams);
+    if (running->earlier_steps_ns + step_ns > job->timeout_ms * NET_MS)
+        return FAIL(SDB_TIMEOUT, "the request exceeded its time limit of %" PRIu64 " ms",
+                    job->timeout_ms);
+    return SDB_OK;
+}
+
+sdb_status sdb__api_job_check_size(const struct api_job *job, size_t size)
+{
+    const size_t max_result = job->server->parts->queries.max_result;
+
+    if (job->out.failed) return SDB_NOMEM;
+    if (size <= max_result) return SDB_OK;
+    return FAIL(SDB_LIMIT, "a row, a value, or the whole reply to a batch or a write is larger "
+                "than %zu bytes (max_result)", max_result);
+}
+
+static int is_interrupted(void *job)
+{
+    return sdb__api_job_check(job) != SDB_OK;
+}
+
+struct attempt {
+    struct api_job *job;
+    sdb_status (*fn)(struct api_job *job);
+    bool is_serializable;
+    unsigned count;
+};
+
+static sdb_status try_transaction(void *context)
+{
+    struct attempt *attempt = context;
+    struct api_job *job = attempt->job;
+    sdb_status status;
+
+    if (attempt->count++) metric_add(&job->server->parts->queries.retries, 1);
+    job->out.buffer.size = 0;
+    job->error_members[0] = '\0';
+    TRY(sdb__sql_begin(job->connection, attempt->is_serializable));
+    status = attempt->fn(job);
+    if (status == SDB_OK && job->out.failed) status = SDB_NOMEM;
+    if (status == SDB_OK) status = sdb__api_job_check(job);
+    return sdb__sql_end(job->connection, status);
+}
+
+static int is_conflict(void *context, sdb_status status)
+{
+    (void)context;
+    return status == SDB_CONFLICT;
+}
+
+sdb_status sdb__api_job_transaction(struct api_job *job, bool is_serializable,
+                                    sdb_status (*fn)(struct api_job *job))
+{
+    struct attempt attempt = {job, fn, is_serializable, 0};
+    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
+
+    options.first_ns = NET_MS / 10;
+    options.most_ns = 20 * NET_MS;
+    options.within_ns = job->timeout_ms * NET_MS;
+    options.is_passing = is_conflict;
+    options.is_cancelled = is_interrupted;
+    options.context = job;
+    return sdb_retry_call(&options, (sdb_call){try_transaction, &attempt});
+}
+
+/* Replaces the engine's message where the server knows the cause better. */
+static sdb_status explain_failure(struct api_job *job, sdb_status status)
+{
+    const struct sql_connection *connection = job->connection;
+
+    if (status == SDB_CANCELLED) TRY(sdb__api_job_check(job));
+    if (status == SDB_NOMEM) return FAIL(status, "out of memory");
+    if (connection && connection->denial && (status == SDB_DENIED || status == SDB_CONSTRAINT))
+        return FAIL(SDB_DENIED, "%s", connection->denial);
+    if (connection && connection->needs_transaction)
+        return FAIL(SDB_INVALID, "a query whose result is streamed cannot write");
+    if (status == SDB_READONLY && job->request->credential.role < SDB_ROLE_WRITE)
+        return FAIL(SDB_DENIED, "the token has the read role, which cannot write");
+    return status;
+}
+
+static sdb_status take_step(struct running_job *running)
+{
+    struct api_job *job = &running->job;
+    sdb_status status;
+
+    TRY(sdb__api_job_check(job));
+    if (running->type->uses_sql && !job->connection) {
+        TRY(sdb__sql_take(job->server, job->request->credential.role, &job->connection));
+        sdb_sql_on_progress(job->connection->sql, is_interrupted, job);
+    }
+    status = running->type->step(job);
+    return job->out.failed && (status == SDB_OK || status == SDB_END) ? SDB_NOMEM : status;
+}
+
+static void run_step(void *context)
+{
+    struct running_job *running = context;
+    struct api_job *job = &running->job;
+
+    if (job->is_streaming) running->step_start_ns = sdb__clock_now_ns();
+    running->status = take_step(running);
+    if (running->status == SDB_OK) {
+        running->earlier_steps_ns += sdb__clock_now_ns() - running->step_start_ns;
+        return;
+    }
+    if (running->status != SDB_END) {
+        running->status = explain_failure(job, running->status);
+        (void)snprintf(running->message, sizeof running->message, "%s", sdb_errmsg());
+    }
+    if (running->type->release) running->type->release(job);
+    if (!job->connection) return;
+    job->has_committed |= job->connection->has_committed;
+    sdb__sql_give(job->server, job->connection);
+    job->connection = NULL;
+}
+
+/* ---- on the loop -------------------------------------------------------------------------- */
+
+static void free_job(struct running_job *running)
+{
+    struct api_job *job = &running->job;
+
+    if (job->is_streaming) job->server->parts->queries.streams--;
+    writer_done(&job->out);
+    sdb__arena_done(&job->arena);
+    sdb__mem_free(job->server->allocator, running);
+}
+
+static int success_status(const struct running_job *running)
+{
+    const int usual = running->request->route->status ? running->request->route->status : 200;
+
+    return running->job.http_status ? running->job.http_status : usual;
+}
+
+static void reply_with_success(struct running_job *running)
+{
+    struct api_job *job = &running->job;
+    struct http_request *http = running->request->http;
+
+    if (!job->is_streaming) {
+        sdb__http_reply(http, success_status(running), job->request->route->reply.type,
+                        job->out.buffer.data, job->out.buffer.size);
+        return;
+    }
+    (void)sdb__http_write(http, job->out.buffer.data, job->out.buffer.size);
+    sdb__http_end(http);
+}
+
+static void reply_with_error(struct running_job *running)
+{
+    struct api_job *job = &running->job;
+    struct http_request *http = running->request->http;
+    const int status = job->http_status >= 400 ? job->http_status
+                                               : sdb__api_http_status(running->status);
+
+    if (running->status == SDB_CANCELLED || running->status == SDB_TIMEOUT)
+        metric_add(&job->server->parts->queries.cancelled, 1);
+    if (status == 500 || status == 507)
+        SERVER_LOG(job->server, LEVEL_ERROR, "a request failed", LOG_TEXT("path", http->path),
+                   LOG_TEXT("error", running->message));
+    writer_done(&job->out); /* it may end inside an item */
+    write_text(&job->out, job->is_streaming ? "\n]," : "{");
+    sdb__api_write_error(&job->out, running->status, running->message);
+    write_text(&job->out, job->error_members);
+    write_text(&job->out, job->is_streaming ? "}\n" : "}");
+    if (!job->is_streaming) {
+        sdb__api_reply(running->request, status, &job->out);
+    } else if (job->out.failed || job->length != HTTP_UNKNOWN_LENGTH) {
+        sdb__http_abort(http);
+    } else {
+        (void)sdb__http_write(http, job->out.buffer.data, job->out.buffer.size);
+        sdb__http_end(http);
+    }
+}
+
+static void finish_job(void *context, sdb_status sync_status)
+{
+    struct running_job *running = context;
+
+    if (sync_status != SDB_OK) {
+        running->status = sync_status;
+        (void)snprintf(running->message, sizeof running->message, "%s", sdb_errmsg());
+    }
+    running->request->revoked = NULL;
+    if (running->status == SDB_END)
+        reply_with_success(running);
+    else
+        reply_with_error(running);
+    free_job(running);
+}
+
+static void resume(struct running_job *running)
+{
+    if (!running->waits_for_client) return;
+    running->waits_for_client = false;
+    sdb__job_continue(running->job.server, &running->task);
+}
+
+static void interrupt(struct running_job *running, enum interruption reason)
+{
+    if ((int)reason > atomic_load(&running->interruption))
+        atomic_store(&running->interruption, (int)reason);
+    if (reason != HUNG_UP) resume(running);
+}
+
+static void on_http_event(struct http_request *http, enum http_event event)
+{
+    struct running_job *running = ((struct api_request *)http->user)->user;
+
+    if (event == HTTP_WRITABLE)
+        resume(running);
+    else
+        interrupt(running, event == HTTP_HANGUP ? HUNG_UP : DISCONNECTED);
+}
+
+static void on_revoked(struct api_request *request)
+{
+    interrupt(request->user, REVOKED);
+}
+
+static void send_part(struct running_job *running)
+{
+    struct api_job *job = &running->job;
+    struct query_limits *queries = &job->server->parts->queries;
+    struct http_request *http = running->request->http;
+    bool has_room;
+
+    running->waits_for_client = true;
+    if (!job->is_streaming) {
+        if (queries->streams >= queries->max_streams) {
+            interrupt(running, TOO_MANY_STREAMS);
+            return;
+        }
+        queries->streams++;
+        job->is_streaming = true;
+        sdb__http_begin(http, success_status(running), job->request->route->reply.type,
+                        job->length);
+    }
+    has_room = sdb__http_write(http, job->out.buffer.data, job->out.buffer.size);
+    job->out.buffer.size = 0;
+    if (sdb__http_is_closed(http))
+        interrupt(running, DISCONNECTED);
+    else if (has_room || atomic_load(&running->interruption) > HUNG_UP)
+        resume(running);
+}
+
+static void after_step(void *context)
+{
+    struct running_job *running = context;
+    sdb_server *server = running->job.server;
+
+    if (running->status == SDB_OK) {
+        send_part(running);
+    } else if (running->job.has_committed && server->syncs_commits) {
+        running->wait = (struct durable_wait){.done = finish_job, .context = running};
+        sdb__durable_wait(server, &running->wait);
+    } else {
+        finish_job(running, SDB_OK);
+    }
+}
+
+void sdb__api_job_handle(struct api_request *request)
+{
+    const struct api_job_type *type = request->route->argument;
+    sdb_server *server = request->server;
+    struct running_job *running =
+        sdb__mem_zalloc(server->allocator, 1, sizeof *running + type->data_size);
+    sdb_status status;
+
+    if (!running) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    running->job = (struct api_job){.request = request,
+                                    .server = server,
+                                    .data = running->data,
+                                    .arena.allocator = server->allocator,
+                                    .out.allocator = server->allocator,
+                                    .timeout_ms = server->parts->queries.timeout_ms,
+                                    .length = HTTP_UNKNOWN_LENGTH};
+    running->request = request;
+    running->type = type;
+    running->task = (struct job){.run = run_step, .done = after_step, .context = running};
+    running->step_start_ns = sdb__clock_now_ns();
+    status = sdb__job_submit(server, &running->task);
+    if (status != SDB_OK) {
+        sdb__mem_free(server->allocator, running);
+        sdb__api_fail(request, status);
+        return;
+    }
+    request->user = running;
+    request->revoked = on_revoked;
+    sdb__http_watch(request->http, on_http_event);
+}

@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * api_job.h: a route whose work runs on the worker pool, in steps.
+ *
+ * A step writes the reply into `out`. If it returns SDB_OK, that part is sent and the next step
+ * runs when the client has taken it, perhaps on another thread. A slow client therefore holds one
+ * part of memory and no thread. The job handles the deadline, cancellation, durability and errors.
+ *
+ * A streamed JSON reply is an object that ends in an array, and a step stops only between two
+ * items. If a later step fails, the job closes the array and adds "error" and "code" to the object.
+ */
+#ifndef SDB_SERVICES_CORE_API_JOB_H
+#define SDB_SERVICES_CORE_API_JOB_H
+
+#include "services/core/api.h"
+#include "services/core/sql_pool.h"
+
+enum { API_JOB_PART_BYTES = 128 * 1024 };
+
+struct api_job {
+    const struct api_request *request;
+    sdb_server *server;
+    struct sql_connection *connection; /* if the type uses SQL, with the request's role */
+    void *data;                        /* zeroed at first */
+    struct arena arena;                /* freed with the job */
+    struct text_writer out;
+    bool is_streaming; /* a part has been sent, and with it the status */
+
+    /* A step may set these. */
+    uint64_t timeout_ms;   /* at first query_timeout; counts waiting for a worker and running */
+    int http_status;       /* of the reply, or of a failure; 0 selects the usual one */
+    uint64_t length;       /* of a streamed reply; at first HTTP_UNKNOWN_LENGTH */
+    bool has_committed;    /* outside `connection`: the reply waits until that is durable */
+    char error_members[64]; /* added to an error object; starts with a comma */
+};
+
+struct api_job_type {
+    /* Worker thread. Returns SDB_END when the reply is complete, or SDB_OK to send a part. */
+    sdb_status (*step)(struct api_job *job);
+    /* Optional, on a worker thread, after the last step. It is also called if none ran. */
+    void (*release)(struct api_job *job);
+    size_t data_size;
+    bool uses_sql;
+};
+
+/* A route handler. The route's `argument` is the api_job_type, and `reply` has the content type. */
+void sdb__api_job_handle(struct api_request *request);
+
+/* The rest is for steps. */
+
+static inline bool api_job_is_full(const struct api_job *job)
+{
+    return job->out.buffer.size >= API_JOB_PART_BYTES || job->out.failed;
+}
+
+/* Fails if the time is up, the client has left, its token was revoked, or the server stops. */
+sdb_status sdb__api_job_check(struct api_job *job);
+/* Fails with SDB_LIMIT if an item, or a reply that is not streamed, would exceed max_result. */
+sdb_status sdb__api_job_check_size(const struct api_job *job, size_t size);
+
+/*
+ * Runs `fn`, which returns SDB_OK or an error, in a transaction of the job's connection and commits
+ * it. After a conflict it empties `out` and runs it again, until the time is up.
+ */
+sdb_status sdb__api_job_transaction(struct api_job *job, bool is_serializable,
+                                    sdb_status (*fn)(struct api_job *job));
+
+#endif

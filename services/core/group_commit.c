@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * group_commit.c: one thread syncs the log on behalf of all waiting replies.
+ *
+ * Waits gather in a list. When no sync is running, the end of the turn hands the whole list to the
+ * thread. A wait is never added to a running sync, which may have started before its commit. The
+ * thread is separate from the workers, so that long queries cannot delay a commit.
+ *
+ * With durability = everysec, the thread syncs once a second and waits complete at once.
+ */
+#include <stdio.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/base/thread.h"
+#include "services/core/server_parts.h"
+
+/* ---- the thread --------------------------------------------------------------------------- */
+
+/* Called with the lock held. Returns false when the thread should end. */
+static bool wait_for_work(const sdb_server *server, struct syncer *syncer)
+{
+    const uint64_t deadline_ns = sdb__clock_now_ns() + NET_SECOND;
+
+    while (!syncer->is_requested && !syncer->is_stopping) {
+        if (server->syncs_commits)
+            (void)pthread_cond_wait(&syncer->wake, &syncer->lock);
+        else if (!sdb__cond_wait_until(&syncer->wake, &syncer->lock, deadline_ns))
+            return true;
+    }
+    return syncer->is_requested;
+}
+
+static void *run_syncer(void *context)
+{
+    sdb_server *server = context;
+    struct syncer *syncer = &server->parts->syncer;
+
+    sdb__thread_introduce("sdb-sync", false);
+    (void)pthread_mutex_lock(&syncer->lock);
+    while (wait_for_work(server, syncer)) {
+        const bool was_requested = syncer->is_requested;
+        sdb_status status;
+
+        syncer->is_requested = false;
+        (void)pthread_mutex_unlock(&syncer->lock);
+        status = MUTANT(server_replies_before_sync) ? SDB_OK : sdb_sync(server->db);
+        (void)pthread_mutex_lock(&syncer->lock);
+        if (status != SDB_OK && syncer->status == SDB_OK) {
+            (void)snprintf(syncer->message, sizeof syncer->message, "%s", sdb_errmsg());
+            SERVER_LOG(server, LEVEL_ERROR, "cannot sync the database; restart the server",
+                       LOG_TEXT("error", syncer->message));
+            syncer->status = status; /* it stays: the handle refuses all work from now on */
+        }
+        if (was_requested) sdb__loop_post(server->loop, &syncer->finish_task);
+    }
+    (void)pthread_mutex_unlock(&syncer->lock);
+    return NULL;
+}
+
+/* ---- the loop ----------------------------------------------------------------------------- */
+
+static void complete_waits(struct durable_wait *wait, sdb_status status, const char *message)
+{
+    while (wait) {
+        struct durable_wait *next = wait->next;
+
+        wait->done(wait->context, status == SDB_OK ? SDB_OK : FAIL(status, "%s", message));
+        wait = next;
+    }
+}
+
+static void start_sync(void *context)
+{
+    sdb_server *server = context;
+    struct syncer *syncer = &server->parts->syncer;
+    struct durable_wait *waits = syncer->gathered;
+
+    if (!waits || syncer->syncing) return;
+    syncer->gathered = NULL;
+    syncer->gathered_end = &syncer->gathered;
+    if (!syncer->has_thread) {
+        complete_waits(waits, sdb_sync(server->db), "cannot sync the database");
+    } else if (!server->syncs_commits) {
+        complete_waits(waits, SDB_OK, NULL);
+    } else {
+        syncer->syncing = waits;
+        metric_add(&syncer->syncs, 1);
+        (void)pthread_mutex_lock(&syncer->lock);
+        syncer->is_requested = true;
+        (void)pthread_mutex_unlock(&syncer->lock);
+        (void)pthread_cond_signal(&syncer->wake);
+    }
+}
+
+/* The thread is idle until the next request, so its results can be read without the lock. */
+static void finish_sync(void *context)
+{
+    sdb_server *server = context;
+    struct syncer *syncer = &server->parts->syncer;
+    struct durable_wait *waits = syncer->syncing;
+
+    syncer->syncing = NULL;
+    sdb__loop_defer(server->loop, &syncer->start_task);
+    complete_waits(waits, syncer->status, syncer->message);
+}
+
+void sdb__durable_wait(sdb_server *server, struct durable_wait *wait)
+{
+    struct syncer *syncer = &server->parts->syncer;
+
+    wait->next = NULL;
+    *syncer->gathered_end = wait;
+    syncer->gathered_end = &wait->next;
+    metric_add(&syncer->waits, 1);
+    if (!syncer->syncing) sdb__loop_defer(server->loop, &syncer->start_task);
+}
+
+sdb_status sdb__syncer_init(sdb_server *server)
+{
+    struct syncer *syncer = &server->parts->syncer;
+
+    syncer->gathered_end = &syncer->gathered;
+    syncer->start_task = (struct net_task){.run = start_sync, .context = server};
+    syncer->finish_task = (struct net_task){.run = finish_sync, .context = server};
+    sdb__metric_register(server, &syncer->waits, METRIC_COUNTER, "sdb_group_commit_waits_total",
+                         "Replies that waited for their commit to be durable.");
+    sdb__metric_register(server, &syncer->syncs, METRIC_COUNTER, "sdb_group_commit_syncs_total",
+                         "Syncs that served those replies.");
+    if (!sdb__cond_init(&syncer->wake)) return sdb__thread_fail("syncing the log");
+    (void)pthread_mutex_init(&syncer->lock, NULL);
+    syncer->has_thread = sdb__thread_start(&syncer->thread, run_syncer, server);
+    if (syncer->has_thread) return SDB_OK;
+    (void)pthread_cond_destroy(&syncer->wake);
+    (void)pthread_mutex_destroy(&syncer->lock);
+    return sdb__thread_fail("syncing the log");
+}
+
+void sdb__syncer_done(sdb_server *server)
+{
+    struct syncer *syncer = &server->parts->syncer;
+
+    if (!syncer->has_thread) return;
+    (void)pthread_mutex_lock(&syncer->lock);
+    syncer->is_stopping = true;
+    (void)pthread_mutex_unlock(&syncer->lock);
+    (void)pthread_cond_signal(&syncer->wake);
+    (void)pthread_join(syncer->thread, NULL);
+    (void)pthread_cond_destroy(&syncer->wake);
+    (void)pthread_mutex_destroy(&syncer->lock);
+    syncer->has_thread = false;
+}

@@ -1,0 +1,290 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * server_auth.c: checks tokens, notices when they are revoked, and creates the first one.
+ *
+ * Each check reads the token's record from the database, so no cache can be stale, whichever thread
+ * or process revoked it. Connections that stay open are covered by a sweep over the tokens that
+ * clients have presented.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <openssl/crypto.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "services/core/server_parts.h"
+#include "services/core/settings.h"
+#include "services/core/token_store.h"
+
+#define SWEEP_INTERVAL_NS (500 * NET_MS)
+
+struct presented_token {
+    uint64_t id;
+    char id_text[SDB_TOKEN_ID_TEXT];
+    sdb_limiter *limiter; /* NULL if the rate is not limited */
+};
+
+/* ---- checking ----------------------------------------------------------------------------- */
+
+static sdb_status load_record(sdb_server *server, const char *id, struct token_record *out_record)
+{
+    struct authenticator *auth = &server->parts->auth;
+    sdb_status status = SDB_OK;
+
+    if (!auth->tokens)
+        status =
+            sdb_keyspace_open(server->db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &auth->tokens);
+    if (status == SDB_OK) status = sdb__token_load(auth->tokens, id, out_record);
+    if (status == SDB_NOTFOUND) auth->tokens = NULL; /* it may have been dropped and recreated */
+    return status;
+}
+
+static void free_presented(sdb_server *server, struct presented_token *token)
+{
+    sdb_limiter_free(token->limiter);
+    sdb__mem_free(server->allocator, token);
+}
+
+static sdb_status remember(sdb_server *server, uint64_t id, const char *id_text)
+{
+    struct authenticator *auth = &server->parts->auth;
+    const sdb_rate rate = {SDB_RATE_BUCKET, auth->max_rate, NET_SECOND, 0};
+    const sdb_slice key = {&id, sizeof id};
+    struct presented_token *token;
+    sdb_status status = SDB_OK;
+
+    if (sdb_table_get(auth->presented, key)) return SDB_OK;
+    token = sdb__mem_zalloc(server->allocator, 1, sizeof *token);
+    if (!token) return SDB_NOMEM;
+    token->id = id;
+    memcpy(token->id_text, id_text, TOKEN_ID_DIGITS);
+    if (auth->max_rate) status = sdb_limiter_new(server->allocator, &rate, 1, &token->limiter);
+    if (status == SDB_OK) status = sdb_table_put(auth->presented, key, token, NULL);
+    if (status != SDB_OK) free_presented(server, token);
+    return status;
+}
+
+/* Returns SDB_NOTFOUND for anything but a valid token. */
+static sdb_status verify(sdb_server *server, const char *text, size_t size,
+                         struct credential *out_credential)
+{
+    struct token_record record;
+    uint8_t hash[TOKEN_HASH_BYTES];
+    uint64_t id;
+
+    if (size != SDB_TOKEN_TEXT - 1 || !sdb__token_has_prefix(text, size, &id)) return SDB_NOTFOUND;
+    TRY(sdb__token_hash(server->parts->auth.hasher, text, hash));
+    TRY(load_record(server, text + TOKEN_ID_AT, &record));
+    if (CRYPTO_memcmp(hash, record.hash, sizeof hash) != 0 && !MUTANT(server_ignores_secret))
+        return SDB_NOTFOUND;
+    TRY(remember(server, id, record.info.id));
+    *out_credential = (struct credential){record.info.role, id};
+    return SDB_OK;
+}
+
+sdb_status sdb__auth_check(sdb_server *server, const char *text, size_t size,
+                           const struct net_address *peer, struct credential *out_credential)
+{
+    char address[NET_ADDRESS_TEXT_MAX];
+    sdb_status status;
+
+    if (!server->requires_auth) {
+        *out_credential = auth_anonymous(server);
+        return SDB_OK;
+    }
+    status = verify(server, text, size, out_credential);
+    if (status != SDB_NOTFOUND) return status;
+    metric_add(&server->parts->auth.failures, 1);
+    SERVER_LOG(server, LEVEL_WARN, "refused a token",
+               LOG_TEXT("peer", sdb__address_format(peer, address)));
+    return FAIL(SDB_DENIED, "the token is not valid; it may have expired or been revoked");
+}
+
+uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential)
+{
+    struct authenticator *auth = &server->parts->auth;
+    const struct presented_token *token;
+    sdb_rate_answer answer;
+
+    if (!auth->max_rate) return 0;
+    token = sdb_table_get(auth->presented, (sdb_slice){&credential.token_id, sizeof(uint64_t)});
+    if (!token || sdb_limiter_take(token->limiter, 1, sdb__loop_now_ns(server->loop), &answer))
+        return 0;
+    return answer.wait_ns / NET_MS + 1;
+}
+
+/* ---- revocation --------------------------------------------------------------------------- */
+
+static void announce_revocation(sdb_server *server, const struct presented_token *token)
+{
+    const struct server_parts *parts = server->parts;
+
+    SERVER_LOG(server, LEVEL_INFO, "a token is no longer valid", LOG_TEXT("id", token->id_text));
+    sdb__router_revoke(server, token->id);
+    for (size_t i = 0; i < parts->service_count; i++)
+        if (parts->services[i].service->revoked)
+            parts->services[i].service->revoked(parts->services[i].state, token->id);
+}
+
+void sdb__auth_sweep(sdb_server *server)
+{
+    struct authenticator *auth = &server->parts->auth;
+    sdb_table_walk walk = {0};
+    void *value;
+
+    if (!server->requires_auth || server->parts->has_stopped) return;
+    while (sdb_table_next(auth->presented, &walk, NULL, &value)) {
+        struct presented_token *token = value;
+        struct token_record record;
+        const sdb_status status = load_record(server, token->id_text, &record);
+
+        if (status != SDB_NOTFOUND && status != SDB_CORRUPT) continue;
+        (void)sdb_table_del(auth->presented, (sdb_slice){&token->id, sizeof token->id});
+        announce_revocation(server, token);
+        free_presented(server, token);
+    }
+}
+
+static void sweep_periodically(void *context)
+{
+    sdb_server *server = context;
+
+    sdb__auth_sweep(server);
+    sdb__timer_start(server->loop, &server->parts->auth.sweep_timer, SWEEP_INTERVAL_NS);
+}
+
+sdb_status sdb__auth_init(sdb_server *server)
+{
+    struct authenticator *auth = &server->parts->auth;
+
+    auth->max_rate = sdb__setting_number(server, "max_request_rate");
+    TRY(sdb_table_new(server->allocator, &auth->presented));
+    sdb__metric_register(server, &auth->failures, METRIC_COUNTER, "sdb_auth_failures_total",
+                         "Tokens that were presented and refused.");
+    /* Without authentication, all clients share the rate of id 0. */
+    if (!server->requires_auth) return remember(server, 0, "0000000000000000");
+    TRY(sdb__token_hasher_new(&auth->hasher));
+    auth->sweep_timer = (struct net_timer){.run = sweep_periodically, .context = server};
+    sdb__timer_start(server->loop, &auth->sweep_timer, SWEEP_INTERVAL_NS);
+    return SDB_OK;
+}
+
+void sdb__auth_done(sdb_server *server)
+{
+    struct authenticator *auth = &server->parts->auth;
+    sdb_table_walk walk = {0};
+    void *token;
+
+    while (auth->presented && sdb_table_next(auth->presented, &walk, NULL, &token))
+        free_presented(server, token);
+    sdb_table_free(auth->presented);
+    sdb__token_hasher_free(auth->hasher);
+}
+
+/* ---- the first token ---------------------------------------------------------------------- */
+
+/* A mistyped `token_file` must not destroy another file. */
+static sdb_status check_replaceable(const char *path)
+{
+    char text[SDB_TOKEN_TEXT + 1];
+    struct stat facts;
+    ssize_t size = -1;
+    int fd;
+
+    if (lstat(path, &facts) != 0) return SDB_OK;
+    fd = S_ISREG(facts.st_mode) ? open(path, O_RDONLY | O_CLOEXEC | O_NOFOLLOW) : -1;
+    if (fd >= 0) {
+        size = read(fd, text, sizeof text);
+        (void)close(fd);
+    }
+    if (size == 0 || (size == SDB_TOKEN_TEXT && sdb__token_has_prefix(text, (size_t)size, NULL)))
+        return SDB_OK;
+    return FAIL(SDB_INVALID, "%s exists and is not a token file; remove it, or set token_file",
+                path);
+}
+
+static bool sync_folder_of(const char *path)
+{
+    char copy[PATH_MAX];
+    int fd;
+    bool is_synced;
+
+    (void)snprintf(copy, sizeof copy, "%s", path);
+    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0) return false;
+    is_synced = fsync(fd) == 0 || errno == EINVAL;
+    (void)close(fd);
+    return is_synced;
+}
+
+/* The file is always a new one, so no other user can have it open. mkostemp gives it mode 0600. */
+static sdb_status write_token_file(const char *path, const char *token)
+{
+    char temporary[PATH_MAX];
+    int fd, error = 0;
+
+    TRY(check_replaceable(path));
+    if (snprintf(temporary, sizeof temporary, "%s.XXXXXX", path) >= (int)sizeof temporary)
+        return FAIL(SDB_LIMIT, "the path of the token file is too long");
+    fd = mkostemp(temporary, O_CLOEXEC);
+    if (fd < 0) return FAIL(SDB_IO, "cannot create %s: %s", path, strerror(errno));
+    errno = ENOSPC; /* for a short write */
+    if (write(fd, token, SDB_TOKEN_TEXT - 1) != SDB_TOKEN_TEXT - 1 || write(fd, "\n", 1) != 1 ||
+        fsync(fd) != 0 || rename(temporary, path) != 0 || !sync_folder_of(path))
+        error = errno;
+    (void)close(fd);
+    if (!error) return SDB_OK;
+    (void)unlink(temporary);
+    return FAIL(SDB_IO, "cannot write %s: %s", path, strerror(error));
+}
+
+static int stop_at_first(void *context, const sdb_token_info *info)
+{
+    (void)context;
+    (void)info;
+    return 1;
+}
+
+static sdb_status choose_token_file(sdb_server *server)
+{
+    const char *setting = sdb__setting_text(server, "token_file"), *database = sdb_path(server->db);
+    const size_t size = strlen(setting) + strlen(database) + sizeof ".token";
+
+    if (sdb_is_readonly(server->db))
+        return FAIL(SDB_READONLY, "the database is read-only and has no tokens; create one with "
+                                  "'sdb token create', or turn authentication off");
+    if (!*setting && strcmp(database, ":memory:") == 0)
+        return FAIL(SDB_INVALID, "a database in memory needs the setting token_file for its first "
+                                 "token, or authentication turned off");
+    server->parts->token_file = sdb__mem_alloc(server->allocator, size);
+    if (!server->parts->token_file) return SDB_NOMEM;
+    (void)snprintf(server->parts->token_file, size, *setting ? "%s" : "%s.token",
+                   *setting ? setting : database);
+    return SDB_OK;
+}
+
+sdb_status sdb__auth_create_first_token(sdb_server *server)
+{
+    char token[SDB_TOKEN_TEXT];
+    sdb_status status;
+
+    if (!server->requires_auth) return SDB_OK;
+    status = sdb_token_list(server->db, stop_at_first, NULL);
+    if (status != SDB_OK) return status == SDB_CANCELLED ? SDB_OK : status;
+    TRY(choose_token_file(server));
+    TRY(sdb__token_generate(token));
+    /* The file comes first: after a crash in between, the next start simply begins again. */
+    status = write_token_file(server->parts->token_file, token);
+    if (status == SDB_OK) status = sdb__token_store(server->db, token, "admin", SDB_ROLE_ADMIN, 0);
+    OPENSSL_cleanse(token, sizeof token);
+    TRY(status);
+    SERVER_LOG(server, LEVEL_INFO, "created an admin token",
+               LOG_TEXT("file", server->parts->token_file));
+    return SDB_OK;
+}

@@ -1,0 +1,282 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* server_lifecycle.c: starts the parts of the core and the services, and shuts them down. */
+#include <assert.h>
+
+#include "engine/base/status.h"
+#include "engine/net/tls.h"
+#include "services/core/server_parts.h"
+#include "services/core/settings.h"
+
+/* ---- for services ------------------------------------------------------------------------- */
+
+void sdb__server_hold(sdb_server *server)
+{
+    server->parts->holds++;
+}
+
+void sdb__server_release(sdb_server *server)
+{
+    server->parts->holds--;
+}
+
+sdb_status sdb__server_listen_address(sdb_server *server, const char *setting,
+                                      struct net_address *out_address)
+{
+    const char *text = sdb__setting_text(server, setting);
+    const sdb_status status = sdb__address_parse(text, out_address);
+
+    if (status != SDB_OK) return sdb__status_add(status, "%s", setting);
+    if (!server->requires_auth && !sdb__address_is_loopback(out_address))
+        return FAIL(SDB_INVALID, "authentication can be turned off only on a loopback address, "
+                                 "and %s is not one", text);
+    return SDB_OK;
+}
+
+void sdb__server_listening(sdb_server *server, const char *protocol,
+                           const struct net_address *address)
+{
+    struct server_parts *parts = server->parts;
+    char text[NET_ADDRESS_TEXT_MAX];
+    size_t slot = 0;
+
+    (void)sdb__address_format(address, text);
+    while (slot < MAX_LISTENERS && parts->listeners[slot].protocol) slot++;
+    assert(slot < MAX_LISTENERS);
+    parts->listeners[slot].protocol = protocol;
+    memcpy(parts->listeners[slot].address, text, sizeof text);
+    SERVER_LOG(server, LEVEL_INFO, "listening", LOG_TEXT("protocol", protocol),
+               LOG_TEXT("address", text), LOG_TEXT("tls", server->tls ? "on" : "off"),
+               LOG_TEXT("auth", server->requires_auth ? "on" : "off"));
+    if (!server->tls && !sdb__address_is_loopback(address))
+        SERVER_LOG(server, LEVEL_WARN, "tokens and data cross the network unencrypted; set "
+                   "tls.certificate and tls.key", LOG_TEXT("address", text));
+}
+
+bool sdb__keyspace_is_public(const char *name)
+{
+    return strncmp(name, "sql/", 4) != 0 && strncmp(name, "sdb/", 4) != 0;
+}
+
+/* ---- starting ----------------------------------------------------------------------------- */
+
+static sdb_status start_tls(sdb_server *server)
+{
+    const char *client_ca = sdb__setting_text(server, "tls.client_ca");
+    const struct net_tls_options options = {
+        .certificate_file = sdb__setting_text(server, "tls.certificate"),
+        .key_file = sdb__setting_text(server, "tls.key"),
+        .ca_file = *client_ca ? client_ca : NULL};
+
+    if (!*options.certificate_file && !*options.key_file && !*client_ca) return SDB_OK;
+    if (!*options.certificate_file || !*options.key_file)
+        return FAIL(SDB_INVALID, "TLS needs both a certificate and a key");
+    return sdb__tls_new_server(server->allocator, &options, &server->tls);
+}
+
+static sdb_status start_loop(sdb_server *server)
+{
+    static const enum net_backend backends[] = {NET_BACKEND_AUTO, NET_BACKEND_URING,
+                                                NET_BACKEND_EPOLL};
+    const char *reason;
+
+    TRY(sdb__loop_new(server->allocator, backends[sdb__setting_number(server, "event_loop")],
+                      &server->loop));
+    reason = sdb__loop_fallback_reason(server->loop);
+    if (reason)
+        SERVER_LOG(server, LEVEL_INFO, "using epoll instead of io_uring",
+                   LOG_TEXT("reason", reason));
+    return SDB_OK;
+}
+
+static sdb_status start_services(sdb_server *server, const struct service *const *services)
+{
+    struct server_parts *parts = server->parts;
+    size_t count = 0;
+
+    while (services[count]) count++;
+    parts->services = sdb__mem_zalloc(server->allocator, count + 1, sizeof *parts->services);
+    if (!parts->services) return SDB_NOMEM;
+    for (size_t i = 0; i < count; i++) {
+        struct running_service *running = &parts->services[parts->service_count];
+
+        if (services[i]->is_enabled && !services[i]->is_enabled(server)) continue;
+        running->service = services[i];
+        if (services[i]->start) TRY(services[i]->start(server, &running->state));
+        parts->service_count++;
+    }
+    return SDB_OK;
+}
+
+static sdb_status start(sdb_server *server, const struct service *const *services)
+{
+    struct server_parts *parts = server->parts;
+    struct net_address address;
+
+    TRY(sdb__config_new(server->allocator, services, &parts->config));
+    if (parts->options.config) TRY(sdb__config_copy(parts->config, parts->options.config));
+    parts->options.config = NULL;
+    parts->start_ns = sdb_clock_ns();
+    server->requires_auth = sdb__setting_number(server, "auth") != 0;
+    server->syncs_commits = sdb__setting_number(server, "durability") == 0;
+    server->max_connections = sdb__setting_number(server, "max_connections");
+    TRY(sdb__logger_init(server));
+    TRY(sdb__server_listen_address(server, "listen", &address));
+    TRY(start_tls(server));
+    TRY(start_loop(server));
+    TRY(sdb__auth_init(server));
+    TRY(sdb__jobs_init(server));
+    TRY(sdb__syncer_init(server));
+    TRY(sdb__sql_pool_init(server));
+    sdb__api_jobs_init(server);
+    TRY(start_services(server, services));
+    TRY(sdb__router_init(server, &address));
+    return sdb__auth_create_first_token(server);
+}
+
+sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
+                            const struct service *const *services, sdb_server **out_server)
+{
+    struct whole {
+        sdb_server server;
+        struct server_parts parts;
+    } *whole;
+    sdb_server_options own = {0};
+    sdb_status status;
+
+    if (!db || !out_server) return FAIL(SDB_INVALID, "sdb_server_open: an argument is NULL");
+    if (options && options->size < sizeof options->size)
+        return FAIL(SDB_INVALID, "sdb_server_open: the size of the options is not set");
+    if (options) memcpy(&own, options, options->size < sizeof own ? options->size : sizeof own);
+    if (!own.allocator) own.allocator = &sdb__mem_default;
+    whole = sdb__mem_zalloc(own.allocator, 1, sizeof *whole);
+    if (!whole) return SDB_NOMEM;
+    whole->server = (sdb_server){.db = db, .allocator = own.allocator, .parts = &whole->parts};
+    whole->parts.options = own;
+    status = start(&whole->server, services);
+    if (status == SDB_OK) {
+        *out_server = &whole->server;
+    } else {
+        const bool was_aside = sdb__status_aside(true);
+
+        sdb_server_close(&whole->server);
+        (void)sdb__status_aside(was_aside);
+    }
+    return status;
+}
+
+const char *sdb_server_address(const sdb_server *server, const char *protocol)
+{
+    for (size_t i = 0; i < MAX_LISTENERS && server->parts->listeners[i].protocol; i++)
+        if (strcmp(server->parts->listeners[i].protocol, protocol) == 0)
+            return server->parts->listeners[i].address;
+    return NULL;
+}
+
+const char *sdb_server_token_file(const sdb_server *server)
+{
+    return server->parts->token_file;
+}
+
+/* ---- stopping ----------------------------------------------------------------------------- */
+
+static bool has_work(const struct server_parts *parts)
+{
+    return parts->jobs.count || parts->syncer.gathered || parts->syncer.syncing;
+}
+
+static void release_hold(void *server)
+{
+    sdb__server_release(server);
+}
+
+/* Lets running requests finish, for at most `shutdown_timeout`. */
+static sdb_status drain(sdb_server *server)
+{
+    struct server_parts *parts = server->parts;
+    const uint64_t deadline_ns =
+        sdb_clock_ns() + sdb__setting_number(server, "shutdown_timeout") * NET_MS;
+
+    sdb__log(server, LEVEL_INFO, "shutting down", NULL);
+    server->is_draining = true;
+    sdb__server_hold(server);
+    sdb__http_server_drain(parts->router.http, release_hold, server);
+    for (size_t i = parts->service_count; i--;)
+        if (parts->services[i].service->drain)
+            parts->services[i].service->drain(parts->services[i].state);
+    while (parts->holds || has_work(parts)) {
+        const uint64_t now_ns = sdb_clock_ns();
+
+        if (now_ns >= deadline_ns) {
+            SERVER_LOG(server, LEVEL_WARN, "shutdown_timeout has passed; cancelling the rest",
+                       LOG_NUMBER("jobs", parts->jobs.count));
+            break;
+        }
+        TRY(sdb__loop_turn(server->loop, deadline_ns - now_ns));
+    }
+    return SDB_OK;
+}
+
+/* Cancels what is left, and ends the threads. Afterwards no transaction of the core is open. */
+static void stop(sdb_server *server)
+{
+    struct server_parts *parts = server->parts;
+
+    if (parts->has_stopped || !server->loop) return;
+    parts->has_stopped = server->is_draining = true;
+    atomic_store(&parts->jobs.cancelled, true);
+    sdb__http_server_close(parts->router.http);
+    parts->router.http = NULL;
+    for (size_t i = parts->service_count; i--;)
+        if (parts->services[i].service->stop)
+            parts->services[i].service->stop(parts->services[i].state);
+    sdb__jobs_done(server);
+    sdb__syncer_done(server);
+    while (sdb__loop_turn(server->loop, 0) == SDB_OK && has_work(parts)) continue;
+}
+
+sdb_status sdb_server_run(sdb_server *server)
+{
+    sdb_status status;
+
+    if (!server) return FAIL(SDB_INVALID, "sdb_server_run: server is NULL");
+    if (server->is_draining) return FAIL(SDB_INVALID, "sdb_server_run: the server has already run");
+    status = sdb__loop_run(server->loop);
+    if (status == SDB_OK) status = drain(server);
+    if (status != SDB_OK) {
+        SERVER_LOG(server, LEVEL_ERROR, "the event loop failed", LOG_TEXT("error", sdb_errmsg()));
+        stop(server);
+        return FAIL(status, "the server's event loop failed");
+    }
+    stop(server);
+    TRY(sdb_sync(server->db));
+    sdb__log(server, LEVEL_INFO, "stopped", NULL);
+    return SDB_OK;
+}
+
+void sdb_server_stop(sdb_server *server)
+{
+    if (server) sdb__loop_stop(server->loop);
+}
+
+void sdb_server_close(sdb_server *server)
+{
+    struct server_parts *parts;
+
+    if (!server) return;
+    parts = server->parts;
+    stop(server);
+    sdb__loop_free(server->loop);
+    server->loop = NULL;
+    sdb__router_done(server);
+    for (size_t i = parts->service_count; i--;)
+        if (parts->services[i].service->free)
+            parts->services[i].service->free(parts->services[i].state);
+    sdb__sql_pool_done(server);
+    sdb__auth_done(server);
+    sdb__tls_free(server->tls);
+    sdb__logger_done(server);
+    sdb_server_config_free(parts->config);
+    sdb__mem_free(server->allocator, parts->services);
+    sdb__mem_free(server->allocator, parts->token_file);
+    sdb__mem_free(server->allocator, server);
+}

@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* server_log.c: formats log lines and passes them to the program's callback. */
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "services/core/server_parts.h"
+#include "services/core/settings.h"
+#include "services/core/token_store.h"
+
+enum { MAX_VALUE_BYTES = 512, PROBLEMS_PER_SECOND = 20 };
+
+sdb_status sdb__logger_init(sdb_server *server)
+{
+    struct logger *logger = &server->parts->logger;
+    const sdb_rate rate = {SDB_RATE_BUCKET, PROBLEMS_PER_SECOND, NET_SECOND, 0};
+
+    logger->level = (enum log_level)sdb__setting_number(server, "log.level");
+    logger->is_json = sdb__setting_number(server, "log.format") == 1;
+    TRY(sdb_limiter_new(server->allocator, &rate, 1, &logger->limiter));
+    (void)pthread_mutex_init(&logger->lock, NULL);
+    return SDB_OK;
+}
+
+void sdb__logger_done(sdb_server *server)
+{
+    struct logger *logger = &server->parts->logger;
+
+    if (!logger->limiter) return;
+    (void)pthread_mutex_destroy(&logger->lock);
+    sdb_limiter_free(logger->limiter);
+    logger->limiter = NULL;
+}
+
+/*
+ * Copies at most MAX_VALUE_BYTES, without the secrets of tokens. DEL and the C1 controls, which
+ * JSON leaves unescaped but terminals obey, become '?'.
+ */
+static size_t clean_value(const char *text, char out[MAX_VALUE_BYTES])
+{
+    const size_t size = strlen(text);
+    size_t length = 0;
+
+    for (size_t at = 0; at < size && length < MAX_VALUE_BYTES; length++) {
+        const uint8_t byte = (uint8_t)text[at], next = (uint8_t)text[at + 1];
+
+        if (at >= TOKEN_SECRET_AT &&
+            sdb__token_has_prefix(text + at - TOKEN_SECRET_AT, TOKEN_SECRET_AT, NULL)) {
+            at += 1 + strspn(text + at + 1, "0123456789abcdef");
+            out[length] = '*';
+        } else if (byte == 0x7f || (byte == 0xc2 && next >= 0x80 && next < 0xa0)) {
+            at += byte == 0x7f ? 1 : 2;
+            out[length] = '?';
+        } else {
+            out[length] = text[at++];
+        }
+    }
+    return length;
+}
+
+static bool needs_quotes(const char *text, size_t size)
+{
+    for (size_t i = 0; i < size; i++)
+        if (!ascii_is_print(text[i]) || strchr(" \"=\\", text[i])) return true;
+    return size == 0;
+}
+
+static void write_field(struct text_writer *line, bool is_json, struct log_field field)
+{
+    const bool is_first = line->buffer.size == 0;
+    char value[MAX_VALUE_BYTES];
+    size_t size;
+
+    if (is_json)
+        sdb__write_format(line, "%s\"%s\":", is_first ? "{" : ",", field.name);
+    else
+        sdb__write_format(line, "%s%s=", is_first ? "" : " ", field.name);
+    if (!field.text) {
+        sdb__write_format(line, "%" PRIu64, field.number);
+        return;
+    }
+    size = clean_value(field.text, value);
+    if (is_json || needs_quotes(value, size))
+        sdb__write_string(line, value, size);
+    else
+        sdb__write_bytes(line, value, size);
+}
+
+static void write_time(struct text_writer *line, bool is_json)
+{
+    struct timespec now;
+    struct tm utc;
+    char text[96];
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    (void)gmtime_r(&now.tv_sec, &utc);
+    (void)snprintf(text, sizeof text, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", utc.tm_year + 1900,
+                   utc.tm_mon + 1, utc.tm_mday, utc.tm_hour, utc.tm_min, utc.tm_sec,
+                   (int)(now.tv_nsec / 1000000));
+    write_field(line, is_json, (struct log_field)LOG_TEXT("time", text));
+}
+
+static void emit(sdb_server *server, enum log_level level, const char *message,
+                 const struct log_field *fields)
+{
+    static const char *const level_names[] = {"error", "warn", "info", "debug"};
+    struct logger *logger = &server->parts->logger;
+    struct text_writer line = {.allocator = server->allocator};
+
+    write_time(&line, logger->is_json);
+    write_field(&line, logger->is_json, (struct log_field)LOG_TEXT("level", level_names[level]));
+    write_field(&line, logger->is_json, (struct log_field)LOG_TEXT("message", message));
+    for (; fields && fields->name; fields++) write_field(&line, logger->is_json, *fields);
+    if (logger->dropped_lines)
+        write_field(&line, logger->is_json,
+                    (struct log_field)LOG_NUMBER("dropped_lines", logger->dropped_lines));
+    if (logger->is_json) write_text(&line, "}");
+    sdb__write_bytes(&line, "", 1);
+    logger->dropped_lines = line.failed ? logger->dropped_lines + 1 : 0;
+    if (!line.failed)
+        server->parts->options.log(server->parts->options.context, (char *)line.buffer.data);
+    writer_done(&line);
+}
+
+void sdb__log(sdb_server *server, enum log_level level, const char *message,
+              const struct log_field *fields)
+{
+    struct logger *logger = &server->parts->logger;
+    bool was_aside;
+
+    if (!server->parts->options.log || !logger->limiter || level > logger->level) return;
+    was_aside = sdb__status_aside(true);
+    (void)pthread_mutex_lock(&logger->lock);
+    if (level > LEVEL_WARN || sdb_limiter_take(logger->limiter, 1, sdb_clock_ns(), NULL))
+        emit(server, level, message, fields);
+    else
+        logger->dropped_lines++;
+    (void)pthread_mutex_unlock(&logger->lock);
+    (void)sdb__status_aside(was_aside);
+}

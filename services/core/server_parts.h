@@ -1,0 +1,159 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * server_parts.h: the private state of the core, and how its parts start and end.
+ *
+ * Each `done` function accepts a part that is zeroed, or whose `init` has failed.
+ */
+#ifndef SDB_SERVICES_CORE_SERVER_PARTS_H
+#define SDB_SERVICES_CORE_SERVER_PARTS_H
+
+#include <pthread.h>
+#include <sdb/guard.h>
+#include <sdb/sync.h>
+#include <sdb/table.h>
+
+#include "services/core/api.h"
+#include "services/core/durable.h"
+#include "services/core/log.h"
+#include "services/core/metrics.h"
+
+enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 8, MAX_LISTENERS = 8 };
+
+struct running_service {
+    const struct service *service;
+    void *state;
+};
+
+struct logger {
+    pthread_mutex_t lock;
+    enum log_level level;
+    bool is_json;
+    sdb_limiter *limiter;   /* of warnings and errors; NULL until the logger is ready */
+    uint64_t dropped_lines; /* since the last line that was written */
+};
+
+struct authenticator {
+    sdb_keyspace *tokens; /* NULL until a token exists */
+    struct token_hasher *hasher;
+    sdb_table *presented; /* struct presented_token, by id */
+    uint64_t max_rate;
+    struct net_timer sweep_timer;
+    struct metric failures;
+};
+
+struct job_pool {
+    sdb_workers *workers;
+    unsigned threads;
+    size_t count, max_count; /* jobs that wait or run */
+    atomic_bool cancelled;
+};
+
+struct syncer {
+    struct durable_wait *gathered, **gathered_end; /* for the next sync */
+    struct durable_wait *syncing;                  /* covered by the running sync */
+    struct net_task start_task, finish_task;
+    struct metric waits, syncs;
+    bool has_thread;
+    pthread_t thread;
+    pthread_mutex_t lock; /* guards the rest */
+    pthread_cond_t wake;
+    bool is_requested, is_stopping;
+    sdb_status status;
+    char message[512];
+};
+
+struct route_entry {
+    const struct route *route;
+    const struct running_service *owner;
+    size_t prefix_size;               /* of the path, before its first capture */
+    uint64_t replies[STATUS_CLASSES]; /* by the first digit of the status; 0 for no reply */
+};
+
+struct router {
+    struct http_server *http;
+    struct route_entry *entries;
+    size_t count;
+    struct route_entry unmatched;
+    struct api_request *requests; /* not finished yet */
+    const char *allowed_hosts, *allowed_origins;
+    size_t max_body;
+    bool logs_requests;
+    uint64_t latencies[LATENCY_BUCKETS + 1], latency_sum_ns;
+};
+
+/* What api_job.c needs. */
+struct query_limits {
+    uint64_t timeout_ms;
+    size_t max_result, max_streams, streams;
+    struct metric retries, cancelled;
+};
+
+struct sql_pool {
+    sdb_pool *pool;
+    bool foreign_keys;
+    struct net_timer trim_timer;
+};
+
+struct server_parts {
+    sdb_server_options options;
+    sdb_server_config *config;
+    struct running_service *services;
+    size_t service_count;
+    struct {
+        const char *protocol;
+        char address[NET_ADDRESS_TEXT_MAX];
+    } listeners[MAX_LISTENERS];
+    char *token_file; /* if a first token was written */
+    size_t holds;
+    bool has_stopped;
+    uint64_t start_ns;
+
+    struct logger logger;
+    struct metric *metrics;
+    struct authenticator auth;
+    struct job_pool jobs;
+    struct syncer syncer;
+    struct router router;
+    struct query_limits queries;
+    struct sql_pool sql;
+};
+
+/* sdb_server_open with the given services, a list that ends with NULL. */
+sdb_status sdb__server_open(sdb_db *db, const sdb_server_options *options,
+                            const struct service *const *services, sdb_server **out_server);
+
+sdb_status sdb__logger_init(sdb_server *server);
+void sdb__logger_done(sdb_server *server);
+
+sdb_status sdb__auth_init(sdb_server *server);
+/* Creates an admin token and its file, unless authentication is off or there are tokens. */
+sdb_status sdb__auth_create_first_token(sdb_server *server);
+void sdb__auth_done(sdb_server *server);
+
+sdb_status sdb__jobs_init(sdb_server *server);
+/* Waits for the workers. The `done` callbacks of their jobs are still in the loop's queue. */
+void sdb__jobs_done(sdb_server *server);
+
+sdb_status sdb__syncer_init(sdb_server *server);
+/* Ends the thread. Later waits sync on the loop's thread. */
+void sdb__syncer_done(sdb_server *server);
+
+void sdb__api_jobs_init(sdb_server *server);
+
+sdb_status sdb__sql_pool_init(sdb_server *server);
+void sdb__sql_pool_done(sdb_server *server);
+
+/* Collects the routes of the running services, and starts to listen. */
+sdb_status sdb__router_init(sdb_server *server, const struct net_address *address);
+/* Calls api_request.revoked for the unfinished requests of a token. */
+void sdb__router_revoke(sdb_server *server, uint64_t token_id);
+void sdb__router_done(sdb_server *server);
+
+/* Counts a finished request in the latency histogram. */
+void sdb__metrics_observe_latency(struct router *router, uint64_t duration_ns);
+
+/* Whether a browser that sends this Host or Origin may use the server (request_origin.c). */
+bool sdb__host_is_allowed(const char *host, const char *allowed_hosts);
+bool sdb__origin_is_own(const struct http_request *request, const char *origin);
+
+#endif

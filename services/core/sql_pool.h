@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sql_pool.h: SQL connections for statements that arrive over the network.
+ *
+ * A connection from the pool cannot reach files, cannot write with the read role, and keeps nothing
+ * from one request to the next. Its commits do not sync; see durable.h. These functions are for
+ * worker threads.
+ */
+#ifndef SDB_SERVICES_CORE_SQL_POOL_H
+#define SDB_SERVICES_CORE_SQL_POOL_H
+
+#include "services/core/service.h"
+
+struct sql_connection {
+    sdb_sql *sql;
+    const char *denial;  /* why the last statement was refused with SDB_DENIED, or NULL */
+    bool is_maintenance; /* VACUUM or a checkpoint was prepared; they run outside a transaction */
+    /* Outside sdb__sql_begin, a statement tried to commit a change and was rolled back. */
+    bool needs_transaction;
+    bool has_committed; /* a change */
+
+    sdb_role role; /* private from here on */
+    bool is_internal, in_transaction, must_close;
+    bool query_only, foreign_keys;
+    int64_t earlier_changes;
+};
+
+/* Fails with SDB_BUSY if all connections are in use, or like sdb_sql_open. */
+sdb_status sdb__sql_take(sdb_server *server, sdb_role role, struct sql_connection **out_connection);
+/* The caller has freed its statements. An open transaction is rolled back. */
+void sdb__sql_give(sdb_server *server, struct sql_connection *connection);
+
+/* Outside a transaction: overrides the setting sql.foreign_keys until the connection is given. */
+sdb_status sdb__sql_set_foreign_keys(struct sql_connection *connection, bool enforce);
+
+/* Clients cannot begin or end transactions; the server does it with these. */
+sdb_status sdb__sql_begin(struct sql_connection *connection, bool is_serializable);
+/* Commits if `status` is SDB_OK, and otherwise rolls back. Returns the outcome. */
+sdb_status sdb__sql_end(struct sql_connection *connection, sdb_status status);
+
+#endif

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* text_writer.c: appends text, numbers and JSON strings to a growing buffer. */
+#include "services/core/text_writer.h"
+
+#include <math.h>
+#include <openssl/evp.h>
+#include <stdarg.h>
+
+#include "engine/base/c_locale.h"
+#include "engine/value/json.h"
+
+/* Returns room for `size` more bytes, or NULL. */
+static uint8_t *reserve(struct text_writer *out, size_t size)
+{
+    if (!out->failed)
+        out->failed =
+            sdb__buffer_reserve(out->allocator, &out->buffer, out->buffer.size + size) != SDB_OK;
+    return out->failed ? NULL : out->buffer.data + out->buffer.size;
+}
+
+void sdb__write_bytes(struct text_writer *out, const void *data, size_t size)
+{
+    if (!out->failed)
+        out->failed = sdb__buffer_append(out->allocator, &out->buffer, data, size) != SDB_OK;
+}
+
+void sdb__write_format(struct text_writer *out, const char *format, ...)
+{
+    va_list arguments;
+    uint8_t *room;
+    int size;
+
+    va_start(arguments, format);
+    size = vsnprintf(NULL, 0, format, arguments);
+    va_end(arguments);
+    room = size > 0 ? reserve(out, (size_t)size + 1) : NULL;
+    if (!room) return;
+    va_start(arguments, format);
+    (void)vsnprintf((char *)room, (size_t)size + 1, format, arguments);
+    va_end(arguments);
+    out->buffer.size += (size_t)size;
+}
+
+void sdb__write_int(struct text_writer *out, int64_t value)
+{
+    char digits[20];
+    size_t at = sizeof digits;
+    uint64_t rest = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
+
+    do {
+        digits[--at] = (char)('0' + rest % 10);
+        rest /= 10;
+    } while (rest);
+    if (value < 0) digits[--at] = '-';
+    sdb__write_bytes(out, digits + at, sizeof digits - at);
+}
+
+void sdb__write_real(struct text_writer *out, double value)
+{
+    char text[32];
+
+    if (!isfinite(value)) {
+        write_text(out, isnan(value) ? "null" : value < 0 ? "-9e999" : "9e999");
+        return;
+    }
+    for (int digits = 15; digits <= 17; digits++) {
+        (void)c_snprintf(text, sizeof text, "%.*g", digits, value);
+        if (digits == 17 || c_strtod(text, NULL) == value) break;
+    }
+    write_text(out, text);
+    if (!strpbrk(text, ".e")) write_text(out, ".0");
+}
+
+size_t sdb__text_character(const uint8_t *text, size_t size)
+{
+    const uint8_t first = text[0];
+    const size_t length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
+    /* The range of the second byte excludes overlong forms, surrogates and too large values. */
+    const uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
+    const uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
+
+    if (first < 0x80) return 1;
+    if (first < 0xc2 || first > 0xf4 || size < length || text[1] < low || text[1] > high) return 0;
+    for (size_t i = 2; i < length; i++)
+        if ((text[i] & 0xc0) != 0x80) return 0;
+    return length;
+}
+
+bool sdb__text_is_utf8(const void *text, size_t size)
+{
+    const uint8_t *bytes = text;
+
+    for (size_t at = 0, length; at < size; at += length) {
+        length = bytes[at] < 0x80 ? 1 : sdb__text_character(bytes + at, size - at);
+        if (!length) return false;
+    }
+    return true;
+}
+
+void sdb__write_string(struct text_writer *out, const void *text, size_t size)
+{
+    const uint8_t *bytes = text;
+    size_t copied = 0, at = 0;
+
+    write_text(out, "\"");
+    while (at < size) {
+        const uint8_t byte = bytes[at];
+        const size_t length = byte < 0x80 ? 1 : sdb__text_character(bytes + at, size - at);
+        char escape[6];
+
+        if (length && byte >= 0x20 && byte != '"' && byte != '\\') {
+            at += length;
+            continue;
+        }
+        sdb__write_bytes(out, bytes + copied, at - copied);
+        if (length)
+            sdb__write_bytes(out, escape, sdb__json_escape(byte, escape));
+        else
+            write_text(out, "\\ufffd");
+        copied = ++at;
+    }
+    if (copied < size) sdb__write_bytes(out, bytes + copied, size - copied);
+    write_text(out, "\"");
+}
+
+void sdb__write_base64(struct text_writer *out, const void *data, size_t size)
+{
+    enum { PIECE = 3 << 14 }; /* a multiple of 3, so that only the last piece is padded */
+    const uint8_t *bytes = data;
+
+    write_text(out, "\"");
+    for (size_t at = 0; at < size; at += PIECE) {
+        const size_t length = size - at < PIECE ? size - at : PIECE;
+        uint8_t *room = reserve(out, (length + 2) / 3 * 4 + 1);
+
+        if (!room) return;
+        out->buffer.size += (size_t)EVP_EncodeBlock(room, bytes + at, (int)length);
+    }
+    write_text(out, "\"");
+}
+
+void sdb__write_bytes_member(struct text_writer *out, const char *name, sdb_slice bytes)
+{
+    const bool is_text = sdb__text_is_utf8(bytes.data, bytes.size);
+
+    write_text(out, "\"");
+    write_text(out, name);
+    write_text(out, is_text ? "\":" : "_base64\":");
+    if (is_text)
+        sdb__write_string(out, bytes.data, bytes.size);
+    else
+        sdb__write_base64(out, bytes.data, bytes.size);
+}

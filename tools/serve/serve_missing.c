@@ -1,0 +1,41 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* serve_missing.c: the server's commands in a build without libsdb-server. */
+#include "tools/serve/serve_tool.h"
+
+static int fail_without_server(struct tool *tool, const struct args *args)
+{
+    (void)args;
+    return tool_fail(tool, "this sdb was built without the server, which needs OpenSSL and zlib; "
+                           "install libssl-dev and zlib1g-dev, and build it again");
+}
+
+int cmd_serve(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_token_create(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_token_list(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_token_revoke(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int remote_shell_open(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int remote_shell_close(struct tool *tool, int status)
+{
+    (void)tool;
+    return status;
+}
