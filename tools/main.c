@@ -21,6 +21,7 @@
 #include "tools/common/lifetime.h"
 #include "tools/cypher/cypher_tool.h"
 #include "tools/doc/cmd_doc.h"
+#include "tools/serve/serve_tool.h"
 #include "tools/shell/shell.h"
 #include "tools/shell/startup.h"
 
@@ -92,7 +93,8 @@ static const char shell_details[] =
     "FILE may be a URI such as file:app.sdb?mode=ro. Without it, the database is in memory.\n"
     "A script on standard input stops at the first error, with status 1. With COMMAND, the\n"
     "shell runs it and exits; quote each command to pass several. Enter .help in the shell\n"
-    "to list its commands.";
+    "to list its commands. With http://HOST:PORT or https://HOST:PORT as FILE, the shell is a\n"
+    "client of 'sdb serve'; the token comes from --token-file, $SDB_TOKEN or $SDB_TOKEN_FILE.";
 
 /* The shell, as a command of its own: FILE, then words that are left alone. */
 static const struct command shell_command = {"",
@@ -100,7 +102,7 @@ static const struct command shell_command = {"",
                                              "Open a database in the SQL shell",
                                              shell_details,
                                              ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(FORCE) |
-                                                 ACCEPT(VERSION),
+                                                 ACCEPT_CLIENT | ACCEPT(VERSION),
                                              1,
                                              -1,
                                              NULL};
@@ -175,6 +177,18 @@ const struct command commands[] = {
     {"cypher", "FILE QUERY",
      "Run openCypher statements on a graph",
      cypher_details, ACCEPT_CYPHER, 2, 2, cmd_cypher},
+    {"serve", "FILE",
+     "Serve a database over HTTP, WebSocket and the Redis protocol",
+     SERVE_DETAILS, ACCEPT_SERVE, 0, 1, cmd_serve},
+    {"token create", "DATABASE NAME",
+     "Create a token for the server, and print its only copy",
+     TOKEN_DETAILS, ACCEPT(ROLE) | ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
+    {"token list", "DATABASE",
+     "List tokens: id, role, creation time, expiry and name",
+     TOKEN_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_token_list},
+    {"token revoke", "DATABASE ID",
+     "Revoke a token, and end its connections",
+     TOKEN_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_token_revoke},
     {"backup", "FILE TARGET",
      "Write a consistent copy of a database to a new file",
      NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_backup},
@@ -275,7 +289,7 @@ static bool is_group(const char *name)
  */
 static bool names_database(const char *name)
 {
-    static const char *const later[] = {"demo", "doc", "cypher"};
+    static const char *const later[] = {"demo", "doc", "cypher", "serve", "token"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -295,6 +309,7 @@ static const char *suggest(const char *name)
     names[count++] = "kv";
     names[count++] = "doc";
     names[count++] = "snapshot";
+    names[count++] = "token";
     names[count] = NULL;
     return tool_nearest(name, names);
 }
@@ -346,6 +361,7 @@ static void print_overview(FILE *out)
                 "usage: sdb [FILE]                 open the SQL shell on FILE, or in memory\n"
                 "       sdb FILE SQL...            run SQL or shell commands, then exit\n"
                 "       sdb FILE <SCRIPT           run a script\n"
+                "       sdb http://HOST:PORT       open the shell on a server\n"
                 "       sdb COMMAND ...            run one of the commands below\n\n"
                 "Examples:\n"
                 "  sdb app.sdb \"CREATE TABLE t(a, b); INSERT INTO t VALUES (1, 'one')\"\n"
@@ -446,12 +462,14 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
         tool->force_sql = args_has(&args, OPTION_FORCE);
         path = args.operand[0].text;
+        if (!done && serve_is_url(path)) done = remote_shell_open(tool, &args);
         if (!done && !may_be_file(path))
             done = no_such_name(tool, path);
         else if (!done && args.count > 1)
             done = shell_once(tool, path, bytebuf_text(&startup), args.rest, args.count - 1);
         else if (!done)
             done = shell_main(tool, path, bytebuf_text(&startup), interactive);
+        done = remote_shell_close(tool, done);
     }
     bytebuf_done(&startup);
     return done;

@@ -120,13 +120,24 @@ static const struct {
     [OPTION_UPSERT] = {"upsert", NULL, "insert a document if none matches"},
     [OPTION_IF_VERSION] = {"if-version", "N", "fail unless the document has this version"},
     [OPTION_DROP] = {"drop", "INDEX", "drop this index"},
+    [OPTION_LISTEN] = {"listen", "HOST:PORT", "address for HTTP (default 127.0.0.1:7070)"},
+    [OPTION_RESP] = {"resp", "HOST:PORT", "also serve the Redis protocol at this address"},
+    [OPTION_CONFIG] = {"config", "FILE", "read the server's settings from this file"},
+    [OPTION_SET] = {"set", "NAME=VALUE", "change a setting of the server; repeatable"},
+    [OPTION_SHOW_CONFIG] = {"show-config", NULL, "print all settings as a config file, and exit"},
+    [OPTION_NO_AUTH] = {"no-auth", NULL, "serve without tokens; on loopback only"},
+    [OPTION_ROLE] = {"role", "read|write|admin", "what the token may do"},
+    [OPTION_TOKEN_FILE] = {"token-file", "FILE", "file with the token for a server"},
+    [OPTION_TLS_CERT] = {"tls-cert", "FILE", "own TLS certificate chain, in PEM"},
+    [OPTION_TLS_KEY] = {"tls-key", "FILE", "private key of that certificate, in PEM"},
+    [OPTION_TLS_CA] = {"tls-ca", "FILE", "certificates to trust for an https server, in PEM"},
     [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
                            "time limit per statement, such as 500ms or 30s"},
     [OPTION_VERSION] = {"version", NULL, "print the version"},
     [OPTION_HELP] = {"help", NULL, "print this help"},
 };
 
-#define REPEATABLE (ACCEPT(NODES) | ACCEPT(EDGES) | ACCEPT(PARAM))
+#define REPEATABLE (ACCEPT(NODES) | ACCEPT(EDGES) | ACCEPT(PARAM) | ACCEPT(SET))
 
 const char *args_option_name(enum option_id id)
 {

@@ -29,6 +29,7 @@ struct tool {
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
     int busy_ms;          /* how long tool_open waits for another process */
     bool tolerates_busy;  /* tool_open then succeeds with a NULL database, instead of failing */
+    struct shell_backend *backend; /* runs the shell's SQL on a server; NULL: on the file */
     sdb_db *beneath;      /* what that was opened from */
 };
 

@@ -92,6 +92,7 @@ static int unknown_command(const struct shell *shell, const char *name)
 static int run_words(struct shell *shell, const struct word *words, size_t count)
 {
     const struct shell_command *command;
+    const struct shell_backend *backend = shell->tool->backend;
     struct args args;
     double begun = tool_seconds();
     int done;
@@ -104,7 +105,7 @@ static int run_words(struct shell *shell, const struct word *words, size_t count
     done = args_parse(shell->tool, &command->command, words + 1, count - 1, &args);
     if (!done && args_has(&args, OPTION_HELP))
         args_help(&command->command, "", stdout);
-    else if (!done)
+    else if (!done && !(backend && backend->take_command(shell, &args, &done)))
         done = command->run(shell, &args);
     shell->tool->command = NULL;
     if (shell->timer) tool_note("time: %s", tool_duration(tool_seconds() - begun));
@@ -140,7 +141,7 @@ static int open_named(struct tool *tool, const char *name, char **out_path, sdb_
     *out_path = problem || path.failed ? NULL : strdup(bytebuf_text(&path));
     bytebuf_done(&path);
     if (*out_path)
-        done = tool_open(tool, *out_path, TOOL_SHELL, out_db);
+        done = tool_open(tool, tool->backend ? ":memory:" : *out_path, TOOL_SHELL, out_db);
     else
         done = tool_fail(tool, "%s: %s", name, problem ? problem : "out of memory");
     tool->options.flags = flags;
@@ -212,10 +213,11 @@ static int end(struct shell *shell, int status)
 
 static int run_sql(struct shell *shell, const char *text)
 {
+    const struct shell_backend *backend = shell->tool->backend;
     double begun = tool_seconds();
     int done = open_deferred(shell, "");
 
-    if (!done) done = shell_sql(shell, text);
+    if (!done) done = backend ? backend->run_sql(shell, text) : shell_sql(shell, text);
     if (shell->timer) tool_note("time: %s", tool_duration(tool_seconds() - begun));
     return shell_output_after(shell, done);
 }
@@ -265,7 +267,9 @@ static int talk(struct shell *shell)
         (void)puts("This database is in memory: .save FILE keeps it, and .open FILE opens "
                    "another.\nRun 'sdb help' for import, backup and the other subcommands.");
     while (!shell->leave && !tool_told_to_end()) {
-        const char *prompt = reader->text.size ? "...> " : shell->txn ? "sdb*> " : "sdb> ";
+        const bool in_txn =
+            shell->txn || (shell->tool->backend && shell->tool->backend->in_transaction);
+        const char *prompt = reader->text.size ? "...> " : in_txn ? "sdb*> " : "sdb> ";
         enum lineedit_answer answer;
 
         shell->in_sql = reader->kind == KIND_SQL;

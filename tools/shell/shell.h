@@ -60,6 +60,15 @@ struct shell {
     const char *deferred; /* the database, while another process has it and .timeout may follow */
 };
 
+/* Runs the shell's SQL elsewhere (tool->backend). shell->db is then empty, and in memory. */
+struct shell_backend {
+    int (*run_sql)(struct shell *shell, const char *text); /* replaces shell_sql */
+    int (*query)(struct shell *shell, const char *text, sdb_row_fn fn, void *context);
+    /* Returns true, with a status, if it has run or refused this shell command itself. */
+    bool (*take_command)(struct shell *shell, const struct args *args, int *out_status);
+    bool in_transaction;
+};
+
 struct shell_command {
     struct command command;
     int (*run)(struct shell *shell, const struct args *args);
@@ -113,6 +122,9 @@ int shell_changes_run(struct shell *shell, const struct args *args);
 int shell_run_command(struct shell *shell, const struct reader *reader, enum reader_result result);
 /* Runs statements, and prints what they give. */
 int shell_sql(struct shell *shell, const char *text);
+/* Reports sdb_errmsg() for the statement `text` within `all`, which is wrong at offset `at`. */
+int shell_fail_at(struct shell *shell, sdb_status status, const char *all, const char *text,
+                  size_t at);
 /* Says which indexes would help the statement that a text begins with. */
 int shell_expert(struct shell *shell, const char *text, size_t size);
 /* EXPLAIN QUERY PLAN for the statement that a text is. */

@@ -57,6 +57,8 @@ static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, v
 
     if (text->failed) return tool_fail(shell->tool, "out of memory");
     if (shell_sql_open(shell)) return STATUS_FAILED;
+    if (shell->tool->backend)
+        return shell->tool->backend->query(shell, bytebuf_text(text), fn, context);
     status = sdb_sql_exec(shell->sql, bytebuf_text(text), fn, context);
     /* `fn` stopped it: after reporting an error, or at a failed write, which is reported later. */
     if (status == SDB_CANCELLED && !tool_interrupted()) return STATUS_FAILED;

@@ -145,10 +145,10 @@ static const char *move_to(struct tool *tool, const char *from, const char *to)
     return to;
 }
 
-/* Reports a statement that could not be prepared. In a script, the line is the script's. */
-static int fail_prepare(struct shell *shell, sdb_status status, const char *all, const char *text)
+/* In a script, the line is the script's. */
+int shell_fail_at(struct shell *shell, sdb_status status, const char *all, const char *text,
+                  size_t at)
 {
-    size_t at = sdb_sql_wrong_at(shell->sql);
     const char *message = sdb_errmsg(), *reason = strstr(message, ": ");
     int done;
 
@@ -161,6 +161,12 @@ static int fail_prepare(struct shell *shell, sdb_status status, const char *all,
     }
     point_at(all, (size_t)(text - all) + at);
     return done;
+}
+
+/* Reports a statement that could not be prepared. */
+static int fail_prepare(struct shell *shell, sdb_status status, const char *all, const char *text)
+{
+    return shell_fail_at(shell, status, all, text, sdb_sql_wrong_at(shell->sql));
 }
 
 /* Runs the Cypher statement at *text, and moves *text past it. */
