@@ -146,9 +146,14 @@ static __attribute__((noinline)) bool follow(struct scan *scan, bool before,
 {
     struct scan *leader = scan->leader;
 
-    if (scan->previous.capacity < leader->previous.capacity ||
-        !sdb__scan_step(leader, before, out_value))
-        return false;
+    if (scan->previous.capacity < leader->previous.capacity) return false;
+    if (scan_step_short(leader, before, out_value)) {
+        (void)scan_put_bytes(scan->previous.data,
+                             (struct bytes){leader->key.data, leader->key.size});
+        scan_take_key(scan, leader->key.size);
+        return true;
+    }
+    if (!sdb__scan_step(leader, before, out_value)) return false;
     take_plain_key(scan, &leader->leaf, leader->at);
     return true;
 }
@@ -158,8 +163,8 @@ bool sdb__scan_step(struct scan *scan, bool before, struct bytes *out_value)
     unsigned slot = scan->slot - before;
     struct bytes payload;
 
-    if (!is_plain(scan, before, slot, &payload))
-        return scan->leader && follow(scan, before, out_value);
+    if (scan->leader) return follow(scan, before, out_value);
+    if (!is_plain(scan, before, slot, &payload)) return false;
     take_plain_key(scan, &scan->leaf, slot);
     scan->from_version = NULL;
     scan->at = slot;

@@ -8,7 +8,7 @@
 
 enum { SCAN_PREFETCH_STEP = 128 }; /* bytes of the next leaf for each entry of this one */
 
-/* Copies what is mostly short, and stands in a copied leaf: LEAF_SLACK bytes at least. */
+/* Copies a mostly short string, LEAF_SLACK bytes at least: both sides have that much room. */
 static inline uint8_t *scan_put_bytes(uint8_t *to, struct bytes from)
 {
     memcpy(to, from.data, LEAF_SLACK);
