@@ -165,3 +165,9 @@ sdb_status sdb__pager_extent_read(struct pager *p, const struct extent *extent, 
                     (unsigned long long)place_offset(extent->place));
     return SDB_OK;
 }
+
+sdb_status sdb__pager_extent_peek(struct pager *p, const struct extent *extent, uint64_t offset,
+                                  size_t size, void *memory)
+{
+    return move(p, IO_READ, place_offset(extent->place) + offset, memory, size);
+}

@@ -191,6 +191,12 @@ SDB_MUST_USE sdb_status sdb__pager_extent_find(struct pager *pager, uint64_t id,
 /* Reads it whole into memory[0…extent->size). */
 SDB_MUST_USE sdb_status sdb__pager_extent_read(struct pager *pager, const struct extent *extent,
                                                void *memory);
+/*
+ * Reads `size` bytes of it from `offset`, a multiple of SPACE_BLOCK. The checksum covers only the
+ * whole extent, so these bytes are not verified.
+ */
+SDB_MUST_USE sdb_status sdb__pager_extent_peek(struct pager *pager, const struct extent *extent,
+                                               uint64_t offset, size_t size, void *memory);
 
 /* ---- checkpoints -------------------------------------------------------------------------- */
 

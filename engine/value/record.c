@@ -210,6 +210,40 @@ bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, un
     return get(record, size, wanted, count, missing, out, 0);
 }
 
+sdb_status sdb__record_outline(const struct record_reader *reader, const uint16_t *wanted,
+                               unsigned count, const struct value *missing,
+                               struct value *const *out)
+{
+    static const uint8_t zeros[8];
+    uint8_t kinds[RECORD_PIECE_MIN];
+    uint64_t columns, at;
+    unsigned next = 0;
+    sdb_slice piece;
+    size_t head;
+
+    TRY(reader->read(reader->context, 0, &piece));
+    head = sdb__varint_get(piece.data, (const uint8_t *)piece.data + piece.size, &columns);
+    if (!head || columns > piece.size - head || columns > sizeof kinds) return SDB_END;
+    memcpy(kinds, (const uint8_t *)piece.data + head, (size_t)columns);
+    at = head + columns;
+    for (size_t i = 0; i < columns; i++) {
+        size_t size = sizes[kinds[i]];
+
+        if (size == LONG) {
+            if (at >= reader->size) return SDB_END;
+            TRY(reader->read(reader->context, at, &piece));
+            size = data_size(kinds[i], piece.data, (const uint8_t *)piece.data + piece.size, &head);
+            if (size == SIZE_MAX) return SDB_END;
+            at += head;
+        }
+        at += size;
+        if (next == count || wanted[next] != i) continue;
+        *out[next++] = get_value(kinds[i], kinds[i] <= KIND_REAL ? zeros : NULL, size);
+    }
+    for (; next < count; next++) *out[next] = missing[wanted[next]];
+    return at == reader->size ? SDB_OK : SDB_END;
+}
+
 bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,
                       unsigned count, const struct value *missing, struct value *const *out)
 {

@@ -28,7 +28,25 @@ SDB_MUST_USE sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *t
  */
 bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
                      const struct value *missing, struct value *const *out);
-/* The same of several: those of the k-th go to out[0][k], out[1][k] … */
+/*
+ * Reads a record of `size` bytes piece by piece: `read` sets *out to at least RECORD_PIECE_MIN bytes
+ * from `offset`, or to all that are left. They stay valid until its next call.
+ */
+enum { RECORD_PIECE_MIN = 4096 };
+struct record_reader {
+    sdb_status (*read)(void *context, uint64_t offset, sdb_slice *out);
+    void *context;
+    uint64_t size;
+};
+
+/*
+ * Like sdb__record_get, but finds only the type of each value, and the size of text and bytes. Their
+ * data is NULL, and numbers are 0. SDB_END: the sizes do not add up to that of the record.
+ */
+SDB_MUST_USE sdb_status sdb__record_outline(const struct record_reader *reader,
+                                            const uint16_t *wanted, unsigned count,
+                                            const struct value *missing, struct value *const *out);
+/* sdb__record_get of several: those of the k-th go to out[0][k], out[1][k] … */
 bool sdb__records_get(const sdb_slice *records, unsigned rows, const uint16_t *wanted,
                       unsigned count, const struct value *missing, struct value *const *out);
 

@@ -80,6 +80,16 @@ bool sdb__keyspace_is_before(const sdb_keyspace *keyspace, uint32_t mark);
 /* Of how many keyspaces `counts` says so. It is called under a lock, also with empty names. */
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name));
 
+/*
+ * Like sdb_get, but if the value is stored outside its page, *out_part is only some of its bytes
+ * from `offset` on, which no checksum has verified, and *out_size is its size. Otherwise *out_part
+ * is the whole value and *out_size is 0.
+ */
+SDB_MUST_USE sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                      uint64_t offset, sdb_slice *out_part, uint64_t *out_size);
+/* Makes a cursor return an empty value for one that is stored outside its page. */
+void sdb__cursor_omit_large(sdb_cursor *cursor);
+
 /* Removes a key that is known to be there: it is not looked for. */
 SDB_MUST_USE sdb_status sdb__del_known(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key);
 

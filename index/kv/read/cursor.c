@@ -17,6 +17,7 @@
 #include "index/kv/read/cursor.h"
 
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/scan_step.h"
@@ -42,7 +43,7 @@ static sdb_cursor *take_cursor(sdb_txn *txn, sdb_keyspace *keyspace)
     if (c) {
         txn->spare = NULL;
         sdb__scan_reset(&c->scan, keyspace, &txn->snapshot);
-        c->bounds.has_lower = c->bounds.has_upper = c->on_scan = false;
+        c->bounds.has_lower = c->bounds.has_upper = c->on_scan = c->omits_large = false;
         c->where = AT_START;
         c->direction = 0;
         c->before = NULL;
@@ -93,6 +94,11 @@ sdb_status sdb_cursor_open(sdb_txn *txn, sdb_keyspace *keyspace, const sdb_range
     }
     *out_cursor = c;
     return SDB_OK;
+}
+
+void sdb__cursor_omit_large(sdb_cursor *c)
+{
+    c->omits_large = true;
 }
 
 void sdb__cursor_free(sdb_cursor *c)
@@ -169,7 +175,7 @@ static sdb_status arrive(sdb_cursor *c, const struct kv_op *op, sdb_slice *out_k
         c->previous = position;
         key = view(&c->key);
     } else if (out_value) {
-        TRY(sdb__scan_value(&c->scan, &c->value, &value));
+        TRY(sdb__scan_value(&c->scan, c->omits_large ? NULL : &c->value, &value));
     }
     c->on_scan = !op;
     c->where = AT_ENTRY;

@@ -264,6 +264,54 @@ sdb_status sdb_get(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slic
     return sdb__txn_get(txn, keyspace, key, out_value, NULL);
 }
 
+/* Looks for a committed value: a small one goes to txn->value, and a large one is only located. */
+static sdb_status locate(sdb_txn *txn, sdb_keyspace *keyspace, struct bytes key, struct reading *r)
+{
+    struct lsm *lsm = keyspace->lsm;
+
+    *r = (struct reading){.db = txn->db, .keyspace = keyspace->tree.id, .key = key,
+                          .snapshot = &txn->snapshot, .now_ms = txn->snapshot.now_ms,
+                          .value = &txn->value};
+    TRY(lsm ? search(lsm, r) : sdb__btree_get(&keyspace->tree, key, take_value, r));
+    return lsm && !r->found && atomic_load(&lsm->has_large) ? locate(txn, lsm->large, key, r)
+                                                            : SDB_OK;
+}
+
+sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, uint64_t offset,
+                         sdb_slice *out_part, uint64_t *out_size)
+{
+    enum { PART_BLOCK = 4096, PART_MAX = 2 * PART_BLOCK };
+    const uint64_t start = offset - offset % PART_BLOCK;
+    uint64_t place = 0;
+    struct reading r;
+    struct kv_op op;
+    size_t size = 0;
+
+    *out_size = 0;
+    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__key_judge(key));
+    TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
+    if (sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
+        return sdb__txn_get(txn, keyspace, key, out_part, NULL);
+    reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
+    for (;;) { /* until the extent has stayed in place during a read: a vacuum may move it */
+        TRY(locate(txn, keyspace, bytes_of(key), &r));
+        if (!r.is_extent) {
+            *out_part = slice_of(view(&txn->value));
+            return r.found ? SDB_OK : SDB_NOTFOUND;
+        }
+        if (r.extent.place == place) break;
+        if (offset >= r.extent.size) return FAIL(SDB_INVALID, "the offset is beyond the value");
+        place = r.extent.place;
+        size = r.extent.size - start < PART_MAX ? (size_t)(r.extent.size - start) : PART_MAX;
+        TRY(sdb__buffer_reserve(txn->db->allocator, &txn->before, size));
+        TRY(sdb__pager_extent_peek(txn->db->pager, &r.extent, start, size, txn->before.data));
+    }
+    *out_part = (sdb_slice){txn->before.data + (offset - start), size - (size_t)(offset - start)};
+    *out_size = r.extent.size;
+    return SDB_OK;
+}
+
 void sdb__copy_begin(struct copying *c, sdb_keyspace *keyspace, struct bytes key, void *to,
                      size_t capacity)
 {

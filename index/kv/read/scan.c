@@ -649,6 +649,7 @@ sdb_status sdb__scan_value(struct scan *scan, struct buffer *large, struct bytes
     enum node_kind kind;
 
     if (is_stacked(scan)) return sdb__scan_value(sdb__lsm_scan_at(scan), large, out_value);
+    *out_value = (struct bytes){NULL, 0};
     if (v && v->kind == VERSION_INLINE) {
         *out_value = v->value;
         return SDB_OK;
@@ -661,11 +662,13 @@ sdb_status sdb__scan_value(struct scan *scan, struct buffer *large, struct bytes
             *out_value = payload;
             return SDB_OK;
         }
+        if (!large) return SDB_OK;
         /*
          * The extent may have another owner by now; the snapshot's own value is found by its key.
          */
         TRY(sdb__read_committed(scan->keyspace, key, scan->snapshot, large));
     } else {
+        if (!large) return SDB_OK;
         TRY(sdb__buffer_reserve(allocator_of(scan), large, (size_t)v->extent.size));
         TRY(sdb__pager_extent_read(scan->keyspace->db->pager, &v->extent, large->data));
         large->size = (size_t)v->extent.size;

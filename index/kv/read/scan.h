@@ -143,7 +143,7 @@ SDB_MUST_USE sdb_status sdb__scan_stand_with(struct scan *scan, const struct sca
 /* Bytes that the entry's value takes in its leaf. */
 size_t sdb__scan_weight(const struct scan *scan);
 
-/* The entry's value; a large one is read into `large`. Borrowed like the key. */
+/* The entry's value; a large one is read into `large`, or is empty if that is NULL. Borrowed. */
 SDB_MUST_USE sdb_status sdb__scan_value(struct scan *scan, struct buffer *large,
                                         struct bytes *out_value);
 
