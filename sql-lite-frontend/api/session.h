@@ -25,6 +25,9 @@ struct sdb_stmt {
     struct rowlist returned;
     const struct fact *columns;
     unsigned column_count;
+    /* After it was planned again for speed: its first `arena`, which has `columns`. */
+    struct arena first_arena;
+    bool has_first_arena;
     bool counts;               /* it gives a row with the number of those that were changed */
     bool is_planned;           /* false also after that has failed */
     bool may_be_cached;        /* a query or a change of the program's own */

@@ -286,6 +286,7 @@ void sdb__stmt_destroy(struct sdb_stmt *stmt)
 
     unplan(stmt);
     sdb__arena_done(&stmt->arena);
+    sdb__arena_done(&stmt->first_arena);
     sdb__arena_done(&stmt->texts);
     sdb__params_done(stmt);
     sdb__mem_free(sql->allocator, stmt->text);
@@ -343,14 +344,36 @@ static sdb_status plan_anew(struct sdb_stmt *s)
     return status;
 }
 
+/* Plans again for the same schema. Column names that the caller has obtained stay valid. */
+static sdb_status reoptimize(struct sdb_stmt *s)
+{
+    const struct fact *columns = s->columns;
+
+    if (!s->has_first_arena) {
+        s->first_arena = s->arena;
+        s->arena = (struct arena){.allocator = s->sql->allocator};
+        s->has_first_arena = true;
+    }
+    TRY(plan_anew(s));
+    s->columns = columns;
+    return SDB_OK;
+}
+
 /* Has the plan be one for the schema that its transaction sees. */
 static sdb_status refresh(struct sdb_stmt *s)
 {
     if (s->language) return sdb__language_refresh(s, plan_anew);
     TRY(sdb__session_schema(s->sql, s->run.txns));
-    return stmt_is_current(s) && s->parse.status == SDB_OK && !sdb__planner_misled(&s->planner) &&
+    if (!stmt_is_current(s) || s->parse.status != SDB_OK) {
+        const sdb_status status = plan_anew(s);
+
+        sdb__arena_done(&s->first_arena);
+        s->has_first_arena = false;
+        return status;
+    }
+    return !sdb__planner_misled(&s->planner) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
-               ? SDB_OK : plan_anew(s);
+               ? SDB_OK : reoptimize(s);
 }
 
 /* Does what a statement did stay, though it may have failed? */
