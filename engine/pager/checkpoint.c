@@ -268,6 +268,9 @@ static sdb_status write_first(struct pager *p, struct io_queue *queue,
     if (status != SDB_OK) return status == SDB_FULL ? status : SDB_IO;
     if (sync_pages(p, queue) != SDB_OK) return SDB_IO;
     set_superblock(p, first, p->slot ^ 1);
+    (void)pthread_mutex_lock(&p->queue_lock);
+    sdb__pack_rooms_done(&p->rooms); /* a small database needs them next when it is closed */
+    (void)pthread_mutex_unlock(&p->queue_lock);
     return SDB_OK;
 }
 

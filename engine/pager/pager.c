@@ -16,7 +16,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 
-enum { SHRINK_PIECE = IO_BURST, SHRINK_PAUSE_NS = 100000 };
+enum { SHRINK_PIECE = IO_BURST, SHRINK_PAUSE_NS = 100000, SPARE_PAGES = 4 };
 
 static sdb_status pager_new(const struct pager_options *options, uint32_t page_size,
                             struct pager **out_pager)
@@ -83,12 +83,12 @@ sdb_status sdb__pager_open(const struct pager_options *options, struct pager **o
     sdb_status status;
 
     TRY(sdb__io_queue_new(options->io, 1, &queue));
-    status = sdb__superblock_read(queue, options->file, &pair);
     /*
-     * A process that died may have written it and not synced: then what it supersedes is still
-     * needed.
+     * A process that died may have written the newest superblock and not synced it: then what it
+     * supersedes is still needed. After the read, the sync would also write the new access time.
      */
-    if (status == SDB_OK && !options->readonly) status = sdb__io_sync(queue, options->file);
+    status = options->readonly ? SDB_OK : sdb__io_sync(queue, options->file);
+    if (status == SDB_OK) status = sdb__superblock_read(queue, options->file, &pair);
     newest = &pair.slot[status == SDB_OK ? pair.newest : 0];
     if (status == SDB_OK) status = pager_new(options, newest->page_size, &p);
     if (status == SDB_OK)
@@ -230,7 +230,7 @@ void sdb__pager_unpin(struct pager *p)
 }
 
 /* Cuts a piece of what is free off the file's end. *out_done: there is no more. */
-static sdb_status shrink_some(struct pager *p, bool *out_done)
+static sdb_status shrink_some(struct pager *p, uint64_t spare_bytes, bool *out_done)
 {
     uint64_t bytes, wanted;
     sdb_status status;
@@ -240,22 +240,33 @@ static sdb_status shrink_some(struct pager *p, bool *out_done)
     wanted = p->map.space.end * SPACE_BLOCK;
     status = sdb__io_size(p->options.file, &bytes);
     *out_done = status != SDB_OK || bytes <= wanted + SHRINK_PIECE;
-    if (status == SDB_OK && bytes != wanted && bytes + SPACE_BLOCK > wanted)
+    if (status == SDB_OK && bytes + SPACE_BLOCK > wanted &&
+        (bytes > wanted + spare_bytes || bytes % SPACE_BLOCK != 0))
         status = sdb__io_truncate(p->options.file, *out_done ? wanted : bytes - SHRINK_PIECE);
     (void)pthread_mutex_unlock(&p->map_lock);
     return status;
 }
 
-sdb_status sdb__pager_shrink_file(struct pager *p)
+static sdb_status shrink(struct pager *p, uint64_t spare_bytes)
 {
     bool done;
 
-    TRY(shrink_some(p, &done));
+    TRY(shrink_some(p, spare_bytes, &done));
     while (!done) { /* a gigabyte takes the system a second, for which nobody would find space */
         sdb__clock_sleep_ns(SHRINK_PAUSE_NS);
-        TRY(shrink_some(p, &done));
+        TRY(shrink_some(p, spare_bytes, &done));
     }
     return SDB_OK;
+}
+
+sdb_status sdb__pager_shrink_file(struct pager *p)
+{
+    return shrink(p, 0);
+}
+
+sdb_status sdb__pager_trim_file(struct pager *p)
+{
+    return shrink(p, (uint64_t)SPARE_PAGES * p->at.page_size);
 }
 
 bool sdb__pager_wants_checkpoint(struct pager *p)

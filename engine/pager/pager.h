@@ -282,6 +282,8 @@ void sdb__pager_unpin(struct pager *pager);
  * programs for SQLite tell a database by a size that is a multiple of 512.
  */
 SDB_MUST_USE sdb_status sdb__pager_shrink_file(struct pager *pager);
+/* The same, but leaves a few free pages, which the next checkpoint would have to add again. */
+SDB_MUST_USE sdb_status sdb__pager_trim_file(struct pager *pager);
 
 /* ---- moving ------------------------------------------------------------------------------- */
 

@@ -468,7 +468,7 @@ static sdb_status close_cleanly(sdb_db *db)
     TRY(archived);
     wal = atomic_exchange(&db->wal, NULL);
     if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
-    TRY(sdb__pager_shrink_file(db->pager));
+    TRY(sdb__pager_trim_file(db->pager));
     return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
 }
 

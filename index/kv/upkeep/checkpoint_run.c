@@ -161,7 +161,8 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
     if (status != SDB_OK) return status;
     atomic_fetch_add(&db->checkpoints, 1);
     atomic_store(&db->last_checkpoint_ms, (sdb__clock_now_ns() - begun) / 1000000);
-    status = sdb__pager_shrink_file(db->pager);
+    status = kind == CHECKPOINT_LAST ? sdb__pager_trim_file(db->pager)
+                                     : sdb__pager_shrink_file(db->pager);
     return name || kind == CHECKPOINT_PLAIN ? SDB_OK : status;
 }
 
