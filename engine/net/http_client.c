@@ -184,7 +184,7 @@ bool sdb__http_call_write(struct http_call *call, const void *data, size_t size)
 
     if (!stream || call->state != REQUEST_STREAMING) return false;
     if (size > call->body_size - call->body_written) {
-        sdb__stream_fail(stream, SDB_INVALID, "the body exceeds its length in the request to", NULL);
+        sdb__stream_fail(stream, SDB_INVALID, "the body is too long in the request to", NULL);
         return false;
     }
     call->body_written += size;

@@ -24,6 +24,8 @@ struct net_backend_ops {
     void (*random)(struct net_loop *loop, void *out_bytes, size_t size);
     /* Waits, sets loop->now_ns, and reports the events. */
     sdb_status (*wait)(struct net_loop *loop, uint64_t timeout_ns);
+    /* Optional: starts the sends that the next `wait` would start, if none follows at once. */
+    void (*submit)(struct net_loop *loop);
     void (*wake)(struct net_loop *loop); /* any thread; async-signal-safe */
     void (*destroy)(struct net_loop *loop);
 
@@ -122,6 +124,12 @@ struct net_stream {
     unsigned pending;
     void *endpoint;
 };
+
+/* A reset tells the peer that the data is incomplete. A TLS alert, however, has to arrive. */
+static inline bool stream_ends_with_reset(const struct net_stream *stream)
+{
+    return stream->status != SDB_OK && (stream->status != SDB_PEER || stream->is_established);
+}
 
 static inline size_t min_size(size_t a, size_t b) { return a < b ? a : b; }
 

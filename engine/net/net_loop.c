@@ -167,7 +167,7 @@ uint64_t sdb__loop_next_work_ns(const struct net_loop *loop)
     return loop->timers ? loop->timers->deadline_ns : NET_FOREVER;
 }
 
-sdb_status sdb__loop_turn(struct net_loop *loop, uint64_t timeout_ns)
+static sdb_status run_turn(struct net_loop *loop, uint64_t timeout_ns)
 {
     uint64_t work_ns = sdb__loop_next_work_ns(loop);
     sdb_status status;
@@ -185,9 +185,17 @@ sdb_status sdb__loop_turn(struct net_loop *loop, uint64_t timeout_ns)
     return status;
 }
 
+sdb_status sdb__loop_turn(struct net_loop *loop, uint64_t timeout_ns)
+{
+    TRY(run_turn(loop, timeout_ns));
+    if (loop->ops->submit) loop->ops->submit(loop);
+    return SDB_OK;
+}
+
 sdb_status sdb__loop_run(struct net_loop *loop)
 {
-    while (!atomic_load(&loop->stop_requested)) TRY(sdb__loop_turn(loop, NET_FOREVER));
+    while (!atomic_load(&loop->stop_requested)) TRY(run_turn(loop, NET_FOREVER));
+    if (loop->ops->submit) loop->ops->submit(loop);
     atomic_store(&loop->stop_requested, false);
     return SDB_OK;
 }

@@ -169,8 +169,7 @@ void sdb__socket_shutdown(struct net_stream *stream)
 
 void sdb__socket_close(struct net_stream *stream)
 {
-    if (stream->status != SDB_OK && stream->status != SDB_PEER) {
-        /* A reset tells the peer that the data is incomplete, and frees the kernel's buffers. */
+    if (stream_ends_with_reset(stream)) {
         const struct linger reset = {.l_onoff = 1, .l_linger = 0};
 
         (void)setsockopt(stream->fd, SOL_SOCKET, SO_LINGER, &reset, sizeof reset);

@@ -329,6 +329,8 @@ static sdb_status uring_wait(struct net_loop *loop, uint64_t timeout_ns)
     return SDB_OK;
 }
 
+static void uring_submit(struct net_loop *loop) { submit_all(loop->backend); }
+
 static void uring_wake(struct net_loop *loop)
 {
     sdb__socket_wake(((const struct uring_backend *)loop->backend)->wake_fd);
@@ -354,6 +356,7 @@ static const struct net_backend_ops uring_ops = {
     .unix_ns = sdb__socket_unix_ns,
     .random = sdb__socket_random,
     .wait = uring_wait,
+    .submit = uring_submit,
     .wake = uring_wake,
     .destroy = uring_destroy,
     .listen = sdb__socket_listen,

@@ -335,7 +335,7 @@ static const char *check_frame(const struct websocket *ws, const struct ws_heade
 
     if (header->error) return header->error;
     if (header->is_masked == ws->is_client)
-        return ws->is_client ? "a server must not mask its frames" : "a client must mask its frames";
+        return ws->is_client ? "a server must not mask frames" : "a client must mask frames";
     if ((header->first & WS_COMPRESSED) && !ws->uses_deflate)
         return "compression was not negotiated";
     if (opcode == WS_OP_CONTINUATION && !ws->message_first) return "no message to continue";

@@ -343,7 +343,7 @@ sdb_status sdb__ws_connect(struct net_loop *loop, const struct ws_connect_option
                            struct websocket **out_ws)
 {
     const struct http_client_options client = {
-        .url = options->url, .tls = options->tls, .address = options->address, .max_connections = 1};
+        .url = options->url, .tls = options->tls, .address = options->address};
     const char *protocol = options->ws.protocol ? options->ws.protocol : "";
     struct ws_handshake *handshake;
     struct websocket *ws;
