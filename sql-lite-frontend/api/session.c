@@ -13,6 +13,7 @@
 #include <sdb/id.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -190,7 +191,8 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (options)
         memcpy(&sql->options, options,
                options->size < sizeof sql->options ? options->size : sizeof sql->options);
-    if (!sql->options.memory_bytes) sql->options.memory_bytes = STATEMENT_MEMORY;
+    if (!sql->options.memory_bytes)
+        sql->options.memory_bytes = sdb__memory_default(STATEMENT_MEMORY, 4);
     if (!sql->options.file_bytes) sql->options.file_bytes = UINT64_C(64) << 30;
     if (!sql->options.morsel_rows) sql->options.morsel_rows = WORK_MORSEL;
     if (!sql->options.plan_bytes) sql->options.plan_bytes = PLAN_BYTES;

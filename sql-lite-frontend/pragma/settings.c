@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/pragma/catalog.h"
@@ -234,7 +235,7 @@ static uint64_t limit_of(const struct sdb_sql *sql, const struct expr *x)
     int64_t limit = number_of(x, -1);
 
     if (limit < 0) return sql->options.memory_bytes;
-    return limit ? (uint64_t)limit : STATEMENT_MEMORY;
+    return limit ? (uint64_t)limit : sdb__memory_default(STATEMENT_MEMORY, 4);
 }
 
 static struct value tell_limit(const struct asking *a)
