@@ -58,4 +58,13 @@ static inline double c_strtod(const char *text, char **out_end)
     return r;
 }
 
+static inline long double c_strtold(const char *text, char **out_end)
+{
+    locale_t previous = c_locale_enter();
+    long double r = strtold(text, out_end);
+
+    c_locale_leave(previous);
+    return r;
+}
+
 #endif

@@ -1,0 +1,236 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks `sdb serve --resp` with python3-redis and redis-cli, and against a real Redis.
+
+usage: resp_clients.py SDB CHECK [ARGUMENT]; it runs in an empty folder, and exits 1 on a failure.
+"""
+import contextlib
+import glob
+import json
+import os
+import random
+import re
+import socket
+import subprocess
+import sys
+import threading
+import time
+
+import redis
+
+
+@contextlib.contextmanager
+def serve(*options):
+    """Yields the server process and its Redis port."""
+    command = [sys.argv[1], "serve", "test.sdb", "--listen", "127.0.0.1:0", "--resp", "127.0.0.1:0"]
+    with open("server.log", "a") as log:
+        server = subprocess.Popen(command + list(options), stdout=subprocess.PIPE, stderr=log,
+                                  text=True)
+    try:
+        for line in server.stdout:
+            found = re.search(r"redis://127.0.0.1:(\d+)", line)
+            if found:
+                yield server, int(found.group(1))
+                return
+        sys.exit("the server did not start")
+    finally:
+        server.terminate()
+        assert server.wait() in (0, -9), open("server.log").read()
+
+
+def check_clients():
+    with serve() as (_, port):
+        token = open(glob.glob("test.sdb*token")[0]).read().strip()
+        client = redis.Redis("127.0.0.1", port, password=token, client_name="test")
+        blob = bytes(range(256)) * 8192
+        assert client.set("blob", blob, ex=1000) and client.get("blob") == blob
+        assert client.hset("user", mapping={"name": "Zoë", "visits": 1}) == 2
+        assert client.pipeline().hincrby("user", "visits").incr("n").execute() == [2, 1]
+        assert client.mset({f"key{i}": i for i in range(500)})
+        assert len(list(client.scan_iter("key*"))) == 500
+        assert dict(client.hscan_iter("user", count=1))[b"name"] == "Zoë".encode()
+        assert client.info()["role"] == "master"
+
+        def add_one(pipe):
+            value = int(pipe.get("n"))
+            pipe.multi()
+            pipe.set("n", value + 1)
+
+        def add_many():
+            for _ in range(20):
+                client.transaction(add_one, "n")
+
+        threads = [threading.Thread(target=add_many) for _ in range(3)]
+        for thread in threads:
+            thread.start()
+        for thread in threads:
+            thread.join()
+        assert client.get("n") == b"61"
+
+        listener = client.pubsub()
+        listener.subscribe("news")
+        messages = listener.listen()
+        assert next(messages)["type"] == "subscribe" and client.publish("news", "hi") == 1
+        assert next(messages)["data"] == b"hi"
+        listener.close()
+
+        def cli(*arguments, **options):
+            return subprocess.check_output(["redis-cli", "-p", str(port), *arguments], text=True,
+                                           env=dict(os.environ, REDISCLI_AUTH=token), **options)
+
+        assert cli("-3", "hget", "user", "visits") == "2\n"
+        assert cli("--scan", "--pattern", "key49?").split() == [f"key49{i}" for i in range(10)]
+        assert "errors: 0, replies: 1000" in cli("--pipe", input="INCR piped\r\n" * 1000)
+        client.connection_pool.disconnect()
+
+
+def check_kills(rounds):
+    """Each client adds 1 to two counters at once. A kill loses no acknowledged addition."""
+    acknowledged = [0] * 4
+
+    def add(port, number, enough):
+        client = redis.Redis("127.0.0.1", port)
+        with contextlib.suppress(redis.ConnectionError):
+            while True:
+                pipe = client.pipeline().incr(f"n{number}").hincrby("totals", number)
+                acknowledged[number] = pipe.execute()[0]
+                enough.release()
+
+    for _ in range(int(rounds) + 1):
+        with serve("--no-auth") as (server, port):
+            client = redis.Redis("127.0.0.1", port)
+            for number, count in enumerate(acknowledged):
+                stored = int(client.get(f"n{number}") or 0)
+                assert count <= stored <= count + 1, (count, stored)
+                assert stored == int(client.hget("totals", number) or 0)
+                acknowledged[number] = stored
+            enough = threading.Semaphore(0)
+            threads = [threading.Thread(target=add, args=(port, i, enough)) for i in range(4)]
+            for thread in threads:
+                thread.start()
+            for _ in range(random.randint(10, 80)):
+                assert enough.acquire(timeout=60)
+            server.kill()
+            for thread in threads:
+                thread.join()
+
+
+class RawClient:
+    """Keeps the type bytes of replies, which python3-redis hides."""
+
+    def __init__(self, connection):
+        self.connection = connection
+        self.file = connection.makefile("rb")
+
+    def send(self, commands):
+        self.connection.sendall(b"".join(
+            b"*%d\r\n" % len(words) + b"".join(b"$%d\r\n%s\r\n" % (len(w), w) for w in words)
+            for words in commands))
+
+    def read(self):
+        line = self.file.readline()[:-2]
+        kind, rest = line[:1], line[1:]
+        if kind in b"$=" and rest != b"-1":
+            return kind, self.file.read(int(rest) + 2)[:-2]
+        if kind in b"*~>%" and rest != b"-1":
+            return kind, [self.read() for _ in range(int(rest) * (2 if kind == b"%" else 1))]
+        return kind, rest
+
+
+WORDS = {
+    "k": ["a", "b", "c", "ab", ""],
+    "f": ["x", "y", ""],
+    "v": ["1", "-7", "text", "", "1.5", "9223372036854775807", "007", " 1", "1e3"],
+    "n": ["0", "1", "-1", "3", "-3", "20", "x"],
+    "i": ["1", "-5", "9223372036854775807", "-9223372036854775808", "1.0"],
+    "d": ["0.1", "-2.5", "1e2", "x", "inf"],
+    "t": ["4000000000", "5000000000", "0", "x", "9223372036854775807"],
+    "c": ["", "", "nx", "xx", "gt", "lt"],
+    "o": ["", "", "nx", "xx", "get", "keepttl"],
+    "p": ["*", "a*", "?", "[a-b]", "[^a]*", "*b", "\\a", "[c-a]b"],
+}
+TEMPLATES = """get $k|set $k $v $o $o|set $k $v $o exat $t|setnx $k $v|getset $k $v|getdel $k
+|getex $k persist|getex $k exat $t|mget $k $k|mset $k $v $k $v|msetnx $k $v $k $v|append $k $v
+|strlen $k|getrange $k $n $n|setrange $k $n $v|incr $k|decr $k|incrby $k $i|decrby $k $i
+|incrbyfloat $k $d|del $k $k|exists $k $k|type $k|rename $k $k|renamenx $k $k|expireat $k $t $c
+|expire $k -1|expiretime $k|pexpiretime $k|persist $k|keys $p|dbsize|hset $k $f $v $f $v
+|hmset $k $f $v|hsetnx $k $f $v|hget $k $f|hmget $k $f $f|hdel $k $f $f|hlen $k|hexists $k $f
+|hstrlen $k $f|hgetall $k|hkeys $k|hvals $k|hincrby $k $f $i|hincrbyfloat $k $f $d|echo $v|ping
+|select $n|get|hset $k $f|nosuch $k|publish $k $v""".replace("\n", "").split("|")
+
+
+def random_command(generator):
+    words = []
+    for word in generator.choice(TEMPLATES).split():
+        chosen = generator.choice(WORDS[word[1]]) if word[0] == "$" else word
+        if chosen or word not in ("$c", "$o"):
+            words.append(chosen.encode())
+    return words
+
+
+def normalized(command, reply):
+    """Sorts the replies whose order Redis leaves open."""
+    kind, items = reply
+    if kind == b"-" or not isinstance(items, list):
+        return reply
+    if command[0] == b"hgetall":
+        return kind, sorted(zip(items[::2], items[1::2]))
+    return (kind, sorted(items)) if command[0] in (b"keys", b"hkeys", b"hvals") else reply
+
+
+def run_block(client, commands, is_multi):
+    client.send([[b"multi"]] + commands + [[b"exec"]] if is_multi else commands)
+    replies = [client.read() for _ in range(len(commands) + 2 * is_multi)]
+    if is_multi and replies[-1][0] == b"-":
+        return replies
+    results = replies[-1][1] if is_multi else replies
+    return [normalized(*pair) for pair in zip(commands, results)]
+
+
+def check_against_redis(blocks):
+    seed = int(os.environ.get("SEED", 1))
+    print(f"SEED={seed}")
+    generator = random.Random(seed)
+    peer = subprocess.Popen(["redis-server", "--port", "0", "--unixsocket", "redis.sock",
+                             "--save", ""], stdout=subprocess.DEVNULL)
+    try:
+        with serve("--no-auth") as (_, port), socket.socket(socket.AF_UNIX) as to_peer, \
+                socket.create_connection(("127.0.0.1", port)) as to_sdb:
+            while to_peer.connect_ex("redis.sock"):
+                assert peer.poll() is None
+                time.sleep(0.01)
+            clients = [RawClient(to_sdb), RawClient(to_peer)]
+            for block in range(int(blocks)):
+                if block % 100 == 50:
+                    for client in clients:
+                        run_block(client, [[b"hello", b"%d" % (3 - block // 100 % 2)]], False)
+                commands = [random_command(generator) for _ in range(generator.randint(1, 8))]
+                is_multi = generator.random() < 0.2
+                ours, theirs = (run_block(client, commands, is_multi) for client in clients)
+                assert ours == theirs, (commands, [p for p in zip(ours, theirs) if p[0] != p[1]])
+            to_sdb.shutdown(socket.SHUT_RDWR)
+    finally:
+        peer.terminate()
+        peer.wait()
+
+
+def check_schemas(folder):
+    """Prints TAP: each command has the arity and the write flag of its published schema."""
+    with serve("--no-auth") as (_, port), socket.create_connection(("127.0.0.1", port)) as to_sdb:
+        (_, commands), = run_block(RawClient(to_sdb), [[b"command"]], False)
+        to_sdb.shutdown(socket.SHUT_RDWR)
+    failed = 0
+    for number, (_, facts) in enumerate(commands, 1):
+        name, arity, flags = facts[0][1].decode(), int(facts[1][1]), facts[2][1]
+        if not os.path.exists(f"{folder}/{name}.json"):
+            print(f"ok {number} # SKIP {name} has no schema")
+            continue
+        schema, = json.load(open(f"{folder}/{name}.json")).values()
+        holds = (arity, (b"+", b"write") in flags) == (
+            schema["arity"], "WRITE" in schema.get("command_flags", []))
+        failed += not holds
+        print(f"{'ok' if holds else 'not ok'} {number} - {name}")
+    print(f"1..{len(commands)}")
+    assert commands and not failed
+
+
+globals()["check_" + sys.argv[2]](*sys.argv[3:])
