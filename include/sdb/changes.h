@@ -117,6 +117,9 @@ SDB_API SDB_MUST_USE sdb_status sdb_changes_next(sdb_changes *changes, unsigned 
 SDB_API SDB_MUST_USE sdb_status sdb_changes_next_part(sdb_changes *changes, unsigned timeout_ms,
                                                       sdb_committed *out_part);
 
+/* The LSN after the last whole commit that was returned, or at which the stream was opened. */
+SDB_API uint64_t sdb_changes_position(const sdb_changes *changes);
+
 /* Ends a stream; what it kept of the log may go. NULL is allowed. */
 SDB_API void sdb_changes_close(sdb_changes *changes);
 

@@ -128,6 +128,11 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     return SDB_OK;
 }
 
+uint64_t sdb_changes_position(const sdb_changes *c)
+{
+    return c->resume;
+}
+
 void sdb_changes_close(sdb_changes *c)
 {
     sdb_changes **link;

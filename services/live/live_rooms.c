@@ -1,0 +1,99 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* live_rooms.c: rooms. A message goes to the clients that are members now, and is not stored. */
+#include "services/live/live.h"
+
+enum { ROOM_NAME_MAX = 256, ROOMS_MAX = 1000 };
+
+static sdb_status read_room(struct live_request *request, sdb_slice *out_name)
+{
+    const char *name = "";
+
+    TRY(sdb__field_require(&request->fields[LIVE_ROOM]));
+    TRY(sdb__field_text(&request->fields[LIVE_ROOM], &request->arena, &name));
+    *out_name = (sdb_slice){name, strlen(name)};
+    if (out_name->size && out_name->size <= ROOM_NAME_MAX) return SDB_OK;
+    return FAIL(SDB_INVALID, "\"room\" must have 1 to %d bytes", ROOM_NAME_MAX);
+}
+
+static void write_head(struct text_writer *out, const char *type, sdb_slice room)
+{
+    sdb__write_format(out, "{\"type\":\"%s\",\"room\":", type);
+    sdb__write_string(out, room.data, room.size);
+}
+
+sdb_status sdb__live_join(struct live_request *request)
+{
+    struct live_client *client = request->client;
+    struct topics *rooms = &client->service->rooms;
+    sdb_slice name;
+
+    TRY(read_room(request, &name));
+    if (client->rooms.count == ROOMS_MAX && !sdb__topics_subscription(rooms, name, &client->rooms))
+        return FAIL(SDB_LIMIT, "a client can join %d rooms", ROOMS_MAX);
+    TRY(sdb__topics_subscribe(rooms, name, &client->rooms));
+    write_head(&request->reply, "joined", name);
+    sdb__write_format(&request->reply, ",\"client\":%llu,\"members\":%zu",
+                      (unsigned long long)client->id, sdb__topics_find(rooms, name)->count);
+    return SDB_OK;
+}
+
+sdb_status sdb__live_leave(struct live_request *request)
+{
+    struct topics *rooms = &request->client->service->rooms;
+    struct subscription *membership;
+    sdb_slice name;
+
+    TRY(read_room(request, &name));
+    membership = sdb__topics_subscription(rooms, name, &request->client->rooms);
+    if (membership) sdb__topics_unsubscribe(rooms, membership);
+    write_head(&request->reply, "left", name);
+    return SDB_OK;
+}
+
+/* Sends the text to each member but `skipped`, and counts those for which it was queued. */
+static sdb_status send_to_members(const struct topic *room, const struct live_client *skipped,
+                                  struct net_loop *loop, const struct text_writer *text,
+                                  size_t *out_count)
+{
+    struct ws_broadcast *broadcast =
+        text->failed ? NULL
+                     : sdb__ws_broadcast_new(loop, WS_TEXT, text->buffer.data, text->buffer.size);
+
+    if (!broadcast) return FAIL(SDB_NOMEM, "out of memory for a message");
+    for (const struct subscription *s = room->first; s; s = s->next_in_topic) {
+        const struct live_client *member = s->subscriber->context;
+
+        if (member != skipped) *out_count += sdb__ws_broadcast_send(broadcast, member->ws);
+    }
+    sdb__ws_broadcast_free(broadcast);
+    return SDB_OK;
+}
+
+sdb_status sdb__live_broadcast(struct live_request *request)
+{
+    struct live_client *client = request->client;
+    const struct json data = request->fields[LIVE_DATA].value;
+    struct text_writer *out = &request->reply;
+    const struct topic *room;
+    bool echoes = false;
+    size_t count = 0;
+    sdb_slice name;
+
+    TRY(read_room(request, &name));
+    TRY(sdb__field_require(&request->fields[LIVE_DATA]));
+    TRY(sdb__field_flag(&request->fields[LIVE_ECHO], &echoes));
+    room = sdb__topics_find(&client->service->rooms, name);
+    if (room) {
+        write_head(out, "message", name);
+        sdb__write_format(out, ",\"from\":%llu,\"data\":", (unsigned long long)client->id);
+        sdb__write_bytes(out, data.from, json_size(data));
+        write_text(out, "}");
+        TRY(send_to_members(room, echoes ? NULL : client, client->service->server->loop, out,
+                            &count));
+        out->buffer.size = 0;
+    }
+    if (!request->fields[LIVE_ID].value.from) return SDB_OK;
+    write_head(out, "sent", name);
+    sdb__write_format(out, ",\"receivers\":%zu", count);
+    return SDB_OK;
+}
