@@ -125,6 +125,17 @@ have_server=no
 AS_IF([test "$have_OPENSSL$have_ZLIB" = yesyes], [have_server=yes
   AC_DEFINE([WITH_SERVER], [1], [Define to 1 if libsdb-server is built.])])
 AM_CONDITIONAL([WITH_SERVER], [test "$have_server" = yes])
+AC_ARG_WITH([javascript], [AS_HELP_STRING([--with-javascript=DIR], [where codemirror (version 5)
+  and chart.js (version 3) are, for the web console; the default is /usr/share/javascript])],
+  [], [with_javascript=auto])
+JAVASCRIPT_DIR=$with_javascript
+AS_CASE([$with_javascript], [auto | yes], [JAVASCRIPT_DIR=/usr/share/javascript])
+AS_IF([! test -f "$JAVASCRIPT_DIR/codemirror/addon/hint/sql-hint.js" ||
+       ! test -f "$JAVASCRIPT_DIR/chart.js/chart.min.js"],
+  [AS_CASE([$with_javascript], [auto | no], [JAVASCRIPT_DIR=],
+    [AC_MSG_ERROR([$JAVASCRIPT_DIR lacks codemirror or chart.js (Debian: apt-get install
+      libjs-codemirror libjs-chart.js)])])])
+AC_SUBST([JAVASCRIPT_DIR])
 DL_LIBS=
 AC_CHECK_FUNC([dlopen], [], [DL_LIBS=-ldl])
 AC_SUBST([DL_LIBS])
@@ -264,6 +275,7 @@ sdb $VERSION
   PCRE2             $have_PCRE2
   Snappy, Brotli    $have_SNAPPY, $have_BROTLI
   server            $have_server (needs OpenSSL and zlib)
+  web console       ${JAVASCRIPT_DIR:+yes, with the libraries in }${JAVASCRIPT_DIR:-no}
   tests             $have_tests
   warnings fatal    $enable_werror
   sanitizers        $enable_sanitizers

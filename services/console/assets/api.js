@@ -1,0 +1,73 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* api.js: requests to the server, with the token of this browser tab. */
+
+const TOKEN_KEY = "sdb-token";
+const MAX_CHARACTERS = 16 << 20;
+
+/** Stores the token, or forgets it if it is empty. @param {string} token */
+export function setToken(token) {
+  if (token) sessionStorage.setItem(TOKEN_KEY, token);
+  else sessionStorage.removeItem(TOKEN_KEY);
+}
+
+/**
+ * Returns a successful response. Otherwise it throws an Error that has the server's message, and
+ * its `status` and `offset`. A refused token also raises the window event "signedout".
+ * @param {string} method
+ * @param {string} path relative, so that the console works under a proxy's prefix
+ * @param {object} [body]
+ * @param {AbortSignal} [signal]
+ * @returns {Promise<Response>}
+ */
+export async function request(method, path, body, signal) {
+  const token = sessionStorage.getItem(TOKEN_KEY);
+  const headers = token ? {Authorization: `Bearer ${token}`} : {};
+  if (body) headers["Content-Type"] = "application/json";
+  const response = await fetch(path, {method, headers, signal, body: JSON.stringify(body)})
+    .catch((error) => {
+      throw error.name === "AbortError" ? error : new Error("The server cannot be reached.");
+    });
+  if (response.ok) return response;
+  const details = await response.json().catch(() => ({}));
+  const error = new Error(details.error || `HTTP status ${response.status}`);
+  Object.assign(error, {status: response.status, offset: details.offset});
+  if (response.status === 401)
+    window.dispatchEvent(new CustomEvent("signedout", {detail: token ? error.message : ""}));
+  throw error;
+}
+
+/** @param {string} path @returns {Promise<object>} */
+export async function getJson(path) {
+  return (await request("GET", path)).json();
+}
+
+/**
+ * Runs SQL, and stops reading after `maxRows` rows; `truncated` then is true. The server starts
+ * each row on a new line, and commits a change before it sends any row.
+ * @param {string} sql
+ * @param {{params?: Array, maxRows?: number, signal?: AbortSignal}} [options]
+ * @returns {Promise<{columns: string[], rows: Array[], changes?: number, truncated?: boolean}>}
+ */
+export async function query(sql, {params, maxRows = 100000, signal} = {}) {
+  const response = await request("POST", "v1/sql", {sql, params, tag_integers: true}, signal);
+  const reader = response.body.pipeThrough(new TextDecoderStream()).getReader();
+  let text = "";
+  let rows = 0;
+  let searched = 0;
+  for (let part = await reader.read(); !part.done; part = await reader.read()) {
+    text += part.value;
+    for (let at; (at = text.indexOf(",\n[", searched)) >= 0; searched = at + 3) {
+      if (++rows < maxRows && at < MAX_CHARACTERS) continue;
+      await reader.cancel();
+      return Object.assign(JSON.parse(`${text.slice(0, at)}]}`), {truncated: true});
+    }
+  }
+  const result = JSON.parse(text);
+  if (result.error) throw new Error(result.error);
+  return result;
+}
+
+/** @param {string} name @returns {string} the name as an SQL identifier */
+export function quoted(name) {
+  return `"${name.replace(/"/g, '""')}"`;
+}

@@ -1,0 +1,80 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * main.js: signs in and switches between panels.
+ *
+ * A panel is {id, title, role, create}. create(section) fills the section once, and returns a
+ * function that is called whenever the panel is shown. A new service adds its panel to PANELS.
+ */
+import {getJson, setToken} from "./api.js";
+import {element} from "./dom.js";
+import metrics from "./panel_metrics.js";
+import series from "./panel_series.js";
+import sql from "./panel_sql.js";
+import tokens from "./panel_tokens.js";
+
+const PANELS = [sql, series, metrics, tokens];
+const ROLES = ["read", "write", "admin"];
+
+const byId = (id) => document.getElementById(id);
+let tabs = [];
+
+function showPanel() {
+  const chosen = tabs.find((tab) => location.hash === `#${tab.panel.id}`) || tabs[0];
+  if (!chosen) return;
+  for (const tab of tabs) {
+    tab.section.hidden = tab !== chosen;
+    tab.link.setAttribute("aria-current", tab === chosen ? "page" : "false");
+  }
+  chosen.refresh = chosen.refresh || chosen.panel.create(chosen.section);
+  chosen.refresh();
+}
+
+function setTabs(panels) {
+  tabs = panels.map((panel) => ({
+    panel,
+    link: element("a", {href: `#${panel.id}`}, panel.title),
+    section: element("section", {id: `panel-${panel.id}`}),
+  }));
+  byId("tabs").replaceChildren(...tabs.map((tab) => tab.link));
+  byId("panels").replaceChildren(...tabs.map((tab) => tab.section));
+  showPanel();
+}
+
+function showSignIn(message) {
+  setTabs([]);
+  byId("identity").textContent = "";
+  byId("sign-out").hidden = true;
+  byId("sign-in").hidden = false;
+  byId("sign-in-error").textContent = message;
+  byId("token").focus();
+}
+
+function signOut(message) {
+  setToken("");
+  showSignIn(message);
+}
+
+async function start() {
+  try {
+    const me = await getJson("v1/whoami");
+    byId("sign-in").hidden = true;
+    byId("sign-out").hidden = !me.id;
+    byId("identity").textContent = `${me.id ? me.role : "no authentication"} · sdb ${me.version}`;
+    setTabs(PANELS.filter((panel) => ROLES.indexOf(panel.role) <= ROLES.indexOf(me.role)));
+  } catch (error) {
+    if (error.status !== 401) showSignIn(error.message);
+  }
+}
+
+byId("sign-in").onsubmit = (event) => {
+  const token = byId("token").value.trim();
+  event.preventDefault();
+  byId("token").value = "";
+  if (/[^!-~]/.test(token)) return showSignIn("That is not a token. A token starts with sdb_.");
+  setToken(token);
+  return start();
+};
+byId("sign-out").onclick = () => signOut("");
+window.addEventListener("signedout", (event) => signOut(event.detail));
+window.addEventListener("hashchange", showPanel);
+start();

@@ -1,0 +1,86 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* schema.js: the schema browser: tables and views with their columns, indexes and triggers. */
+import {query, quoted} from "./api.js";
+import {element, errorLine} from "./dom.js";
+
+const SHOWN_MAX = 500;
+
+/** @param {string} name @returns {Promise<{name: string, type: string, key: boolean}[]>} */
+export async function columnsOf(name) {
+  const result = await query("SELECT name, type, pk FROM pragma_table_info(?)", {params: [name]});
+  return result.rows.map(([column, type, pk]) => ({name: column, type, key: pk > 0}));
+}
+
+/** @returns {Promise<{type: string, name: string, table: string, sql: string}[]>} */
+export async function schemaObjects() {
+  const result = await query("SELECT type, name, tbl_name, sql FROM sqlite_schema " +
+    "WHERE sql IS NOT NULL AND name NOT GLOB 'sqlite_*' ORDER BY name COLLATE NOCASE");
+  return result.rows.map(([type, name, table, sql]) => ({type, name, table, sql}));
+}
+
+function note(text) {
+  return element("span", {className: "muted"}, ` ${text}`);
+}
+
+/**
+ * @param {{run: function(string), show: function(string), completions: object}} editor
+ * @returns {{node: HTMLElement, refresh: function(): Promise}}
+ */
+export function schemaBrowser(editor) {
+  const error = errorLine();
+  const list = element("div");
+  const filter = element("input", {type: "search", placeholder: "Filter", ariaLabel: "Filter"});
+  const opened = new Set();
+  let objects = [];
+
+  const link = (text, onclick) => element("button", {className: "link", onclick}, text);
+
+  async function fill(object, items) {
+    const columns = await columnsOf(object.name);
+    const attached = objects.filter((other) => other.table === object.name && other !== object);
+    editor.completions[object.name] = columns.map((column) => column.name);
+    items.replaceChildren(
+      ...columns.map((c) => element("li", {}, c.name, note(c.type + (c.key ? " key" : "")))),
+      ...attached.map((other) =>
+        element("li", {}, link(other.name, () => editor.show(other.sql)), note(other.type))),
+      element("li", {},
+        link("Rows", () => editor.run(`SELECT * FROM ${quoted(object.name)} LIMIT 100;`)), " · ",
+        link("Definition", () => editor.show(object.sql))));
+  }
+
+  function entry(object) {
+    const items = element("ul");
+    const details = element("details", {open: opened.has(object.name)},
+      element("summary", {}, object.name), items);
+    details.ontoggle = error.guard(async () => {
+      if (!details.open) return opened.delete(object.name);
+      opened.add(object.name);
+      return fill(object, items);
+    });
+    return details;
+  }
+
+  function render() {
+    const wanted = objects.filter((o) => o.name.toLowerCase().includes(filter.value.toLowerCase()));
+    list.replaceChildren();
+    for (const [type, heading] of [["table", "Tables"], ["view", "Views"]]) {
+      const found = wanted.filter((object) => object.type === type);
+      if (!found.length) continue;
+      list.append(element("h2", {}, heading), ...found.slice(0, SHOWN_MAX).map(entry));
+      if (found.length > SHOWN_MAX) list.append(note(`and ${found.length - SHOWN_MAX} more`));
+    }
+    if (!objects.length) list.append(element("p", {className: "muted"}, "No tables yet."));
+  }
+
+  filter.oninput = render;
+  return {
+    node: element("aside", {ariaLabel: "Schema"}, filter, error, list),
+    refresh: error.guard(async () => {
+      objects = await schemaObjects();
+      for (const {type, name} of objects)
+        if (type === "table" || type === "view")
+          editor.completions[name] = editor.completions[name] || [];
+      render();
+    }),
+  };
+}
