@@ -128,6 +128,17 @@ slow_under_sanitizers()
     done_testing
 }
 
+# python_check NAME SCRIPT CHECK [ARGUMENT...]: claims that `SCRIPT $sdb CHECK...` succeeds in a new
+# folder. It runs on the system's Python, which has Debian's modules, and can import from tests/lib.
+python_check()
+{
+    python_name=$1 python_script=$2
+    shift 2
+    mkdir "$work/$1" || exit 1
+    ok "$python_name" env -C "$work/$1" PYTHONPATH="$top/tests/lib" /usr/bin/python3 -B \
+        "$top/$python_script" "$sdb" "$@"
+}
+
 done_testing()
 {
     echo "1..$claims"

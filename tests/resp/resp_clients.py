@@ -4,11 +4,9 @@
 usage: resp_clients.py SDB CHECK [ARGUMENT]; it runs in an empty folder, and exits 1 on a failure.
 """
 import contextlib
-import glob
 import json
 import os
 import random
-import re
 import socket
 import subprocess
 import sys
@@ -17,29 +15,18 @@ import time
 
 import redis
 
+import sdb_server
+
 
 @contextlib.contextmanager
 def serve(*options):
-    """Yields the server process and its Redis port."""
-    command = [sys.argv[1], "serve", "test.sdb", "--listen", "127.0.0.1:0", "--resp", "127.0.0.1:0"]
-    with open("server.log", "a") as log:
-        server = subprocess.Popen(command + list(options), stdout=subprocess.PIPE, stderr=log,
-                                  text=True)
-    try:
-        for line in server.stdout:
-            found = re.search(r"redis://127.0.0.1:(\d+)", line)
-            if found:
-                yield server, int(found.group(1))
-                return
-        sys.exit("the server did not start")
-    finally:
-        server.terminate()
-        assert server.wait() in (0, -9), open("server.log").read()
+    with sdb_server.serve(sys.argv[1], *options) as server:
+        yield server, server.resp_port
 
 
 def check_clients():
-    with serve() as (_, port):
-        token = open(glob.glob("test.sdb*token")[0]).read().strip()
+    with serve() as (server, port):
+        token = server.token
         client = redis.Redis("127.0.0.1", port, password=token, client_name="test")
         blob = bytes(range(256)) * 8192
         assert client.set("blob", blob, ex=1000) and client.get("blob") == blob
@@ -109,7 +96,7 @@ def check_kills(rounds):
                 thread.start()
             for _ in range(random.randint(10, 80)):
                 assert enough.acquire(timeout=60)
-            server.kill()
+            server.process.kill()
             for thread in threads:
                 thread.join()
 

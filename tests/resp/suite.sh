@@ -9,4 +9,5 @@ if ! /usr/bin/python3 -c 'import redis' 2>/dev/null; then
 fi
 work=$(mktemp -d "${TMPDIR:-/tmp}/sdb-test.XXXXXX") || exit 1
 trap 'rm -rf "$work"' EXIT
-env -C "$work" /usr/bin/python3 "$here/resp_clients.py" "$1/sdb" schemas "$schemas"
+env -C "$work" PYTHONPATH="$here/../lib" /usr/bin/python3 -B \
+    "$here/resp_clients.py" "$1/sdb" schemas "$schemas"

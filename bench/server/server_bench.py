@@ -1,0 +1,205 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Compares `sdb serve` with Redis, nginx and ws on loopback. usage: server_bench.py SDB [SCALE]
+
+The cost of a request is the user and system time of the server's process, with all its threads and
+finished children, divided by the number of requests. sdb runs with authentication on.
+"""
+import contextlib
+import os
+import re
+import resource
+import shutil
+import socket
+import subprocess
+import sys
+import tempfile
+import time
+from typing import Callable, Iterator, NamedTuple, Optional
+
+from sdb_server import Server, serve
+
+SDB = sys.argv[1]
+SCALE = float(sys.argv[2]) if len(sys.argv) > 2 else 1.0
+WS_ECHO = os.path.abspath(os.path.join(os.path.dirname(__file__), "ws_echo.js"))
+KEYS = 100000
+VALUE = b"v" * 100
+IDLE_CONNECTIONS = 10000
+NGINX_CONFIG = """daemon off; master_process off; pid nginx.pid; error_log stderr;
+events {{ worker_connections 1024; }}
+http {{ access_log off; keepalive_requests 1000000000;
+  client_body_temp_path t; proxy_temp_path t; fastcgi_temp_path t; uwsgi_temp_path t;
+  scgi_temp_path t;
+  server {{ listen 127.0.0.1:{port}; location / {{ return 200 "{value}"; }} }} }}
+"""
+
+
+class Cost(NamedTuple):
+    cpu_us: float
+    per_second: float
+
+
+def output(*command: object) -> str:
+    return subprocess.check_output([str(word) for word in command], text=True,
+                                   stderr=subprocess.STDOUT)
+
+
+def cpu_seconds(pid: int) -> float:
+    with open(f"/proc/{pid}/stat") as file:
+        fields = file.read().rsplit(")", 1)[1].split()
+    return sum(map(int, fields[11:15])) / os.sysconf("SC_CLK_TCK")
+
+
+def measure(pid: int, load: Callable[[], int]) -> Cost:
+    """`load` returns the number of requests that it made."""
+    cpu, start = cpu_seconds(pid), time.monotonic()
+    count = load()
+    return Cost((cpu_seconds(pid) - cpu) * 1e6 / count, count / (time.monotonic() - start))
+
+
+def report(name: str, peer: str, ours: Cost, theirs: Cost) -> None:
+    print(f"| {name} | {peer} | {ours.cpu_us:.2f} | {theirs.cpu_us:.2f} | "
+          f"{theirs.cpu_us / max(ours.cpu_us, 1e-9):.2f} | {ours.per_second:,.0f} | "
+          f"{theirs.per_second:,.0f} | {ours.per_second / theirs.per_second:.2f} |", flush=True)
+
+
+def free_port() -> int:
+    with socket.socket() as probe:
+        probe.bind(("127.0.0.1", 0))
+        return probe.getsockname()[1]
+
+
+@contextlib.contextmanager
+def peer_server(port: int, *command: object) -> Iterator[int]:
+    """Yields the pid when the port accepts connections."""
+    process = subprocess.Popen([str(word) for word in command], stdout=subprocess.DEVNULL)
+    try:
+        while True:
+            assert process.poll() is None, f"{command[0]} did not start"
+            with socket.socket() as probe:
+                if not probe.connect_ex(("127.0.0.1", port)):
+                    break
+            time.sleep(0.02)
+        yield process.pid
+    finally:
+        process.terminate()
+        process.wait()
+
+
+def redis_load(port: int, token: str, test: str, count: int, clients: int, pipeline: int) -> int:
+    count = int(count * SCALE)
+    text = output("redis-benchmark", "-p", port, "-a", token, "-t", test, "-n", count, "-c", clients,
+                  "-P", pipeline, "-r", KEYS, "-d", len(VALUE), "-q")
+    assert "requests per second" in text and "Error from server" not in text, text
+    return count
+
+
+def bench_resp(durability: str, cases: list[tuple[str, str, int, int, int]]) -> None:
+    port = free_port()
+    os.mkdir(durability)
+    with serve(SDB, "--set", f"durability={durability}", database=f"{durability}.sdb") as server, \
+            peer_server(port, "redis-server", "--bind", "127.0.0.1", "--port", port, "--save", "",
+                        "--dir", durability, "--appendonly", "yes", "--appendfsync", durability,
+                        "--requirepass", server.token) as redis_pid:
+        sides = [(server.process.pid, server.resp_port), (redis_pid, port)]
+        for name, *load in cases:
+            report(name, f"Redis, {durability}", *(
+                measure(pid, lambda: redis_load(at, server.token, *load)) for pid, at in sides))
+        ours, theirs = (int(output("redis-cli", "-p", at, "--no-auth-warning", "-a", server.token,
+                                   "dbsize")) for _, at in sides)
+        assert theirs > 0 and abs(ours - theirs) < 0.05 * theirs, (ours, theirs)
+
+
+def http_load(url: str, token: Optional[str]) -> int:
+    text = output("wrk", "-t1", "-c50", f"-d{max(1, round(4 * SCALE))}s", "-H",
+                  f"Authorization: Bearer {token}", url)
+    assert "Non-2xx" not in text and "Socket errors" not in text, text
+    return int(re.findall(r"(\d+) requests in", text)[0])
+
+
+def bench_http(server: Server) -> None:
+    port, path = free_port(), "/v1/kv/bench/key"
+    server.request("PUT", path, VALUE)
+    with open("nginx.conf", "w") as file:
+        file.write(NGINX_CONFIG.format(port=port, value=VALUE.decode()))
+    with peer_server(port, "nginx", "-e", "stderr", "-p", os.getcwd(), "-c", "nginx.conf") as pid:
+        report("HTTP key read", "nginx, fixed reply",
+               measure(server.process.pid,
+                       lambda: http_load(f"http://{server.address}{path}", server.token)),
+               measure(pid, lambda: http_load(f"http://127.0.0.1:{port}{path}", server.token)))
+
+
+def bench_websocket(server: Server) -> None:
+    port, count = free_port(), 50 * int(4000 * SCALE)
+
+    def load(url: str) -> int:
+        output("node", WS_ECHO, "load", url, server.token, 50, count)
+        return count
+
+    with peer_server(port, "node", WS_ECHO, "serve", port) as pid:
+        report("WebSocket echo", "ws",
+               measure(server.process.pid, lambda: load(f"ws://{server.address}/v1/ws?echo=true")),
+               measure(pid, lambda: load(f"ws://127.0.0.1:{port}")))
+
+
+def idle_megabytes(port: int, pid: int, request: str, reply: bytes) -> float:
+    """The server's whole resident memory, when each connection has made one request."""
+    with contextlib.ExitStack() as connections:
+        for _ in range(IDLE_CONNECTIONS):
+            connection = connections.enter_context(socket.create_connection(("127.0.0.1", port)))
+            connection.sendall(request.encode())
+            assert connection.recv(4096).startswith(reply)
+        with open(f"/proc/{pid}/status") as file:
+            return int(re.findall(r"VmRSS:\s*(\d+)", file.read())[0]) * 1024 / 1e6
+
+
+def bench_idle() -> None:
+    head = "HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer {token}\r\n"
+    upgrade = ("Connection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
+               "Sec-WebSocket-Key: AAAAAAAAAAAAAAAAAAAAAA==\r\n"
+               "Sec-WebSocket-Extensions: permessage-deflate\r\n")
+    print(f"\n| {IDLE_CONNECTIONS:,} idle connections | resident MB |\n|---|--:|")
+    for name, request, reply in [("HTTP", f"GET /v1/whoami {head}\r\n", b"HTTP/1.1 200"),
+                                 ("WebSocket", f"GET /v1/ws {head}{upgrade}\r\n", b"HTTP/1.1 101"),
+                                 ("Redis", "AUTH {token}\r\n", b"+OK")]:
+        with serve(SDB) as server:
+            port = server.resp_port if name == "Redis" else int(server.address.split(":")[1])
+            size = idle_megabytes(port, server.process.pid, request.format(token=server.token),
+                                  reply)
+            print(f"| {name} | {size:.1f} |")
+
+
+def has(*programs: str) -> bool:
+    missing = [name for name in programs if not shutil.which(name)]
+    if "node" in programs and not missing and subprocess.call(
+            ["node", "-e", "require('ws')"], stderr=subprocess.DEVNULL):
+        missing = ["the ws module"]
+    if missing:
+        print(f"| skipped: {' and '.join(missing)} not found |")
+    return not missing
+
+
+def main() -> None:
+    _, most = resource.getrlimit(resource.RLIMIT_NOFILE)
+    resource.setrlimit(resource.RLIMIT_NOFILE, (most, most))
+    os.environ["PATH"] += ":/usr/sbin"
+    print("| request | peer | sdb CPU µs | peer CPU µs | ratio | sdb per s | peer per s | ratio |")
+    print("|---|---|--:|--:|--:|--:|--:|--:|")
+    if has("redis-server", "redis-benchmark", "redis-cli"):
+        bench_resp("everysec", [("SET", "set", 300000, 50, 1), ("GET", "get", 300000, 50, 1),
+                                ("SET, 16 pipelined", "set", 1600000, 50, 16),
+                                ("GET, 16 pipelined", "get", 1600000, 50, 16)])
+        bench_resp("always", [("durable SET, 256 clients", "set", 300000, 256, 1)])
+    with serve(SDB) as server:
+        if has("nginx", "wrk"):
+            bench_http(server)
+        if has("node"):
+            bench_websocket(server)
+    if most > IDLE_CONNECTIONS + 100:
+        bench_idle()
+    else:
+        print(f"\nskipped: idle connections, because only {most} files may be open")
+
+
+with tempfile.TemporaryDirectory(prefix="sdb-bench-server.", dir=os.getcwd()) as folder:
+    os.chdir(folder)
+    main()

@@ -1,0 +1,181 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks the web console. usage: console.py SDB CHECK [SCREENSHOT_FOLDER], in an empty folder."""
+import http.client
+import math
+import os
+import re
+import shutil
+import sys
+
+from sdb_server import serve
+
+MARKUP = "<img src=x onerror=alert(1)>"
+REPORT = """SELECT c.country, count(*) AS orders, round(sum(o.total), 2) AS revenue
+FROM orders o JOIN customers c ON c.id = o.customer
+WHERE o.placed >= '2024-03-01'
+GROUP BY c.country
+ORDER BY revenue DESC;"""
+
+
+def check_files():
+    with serve(sys.argv[1]) as server:
+        connection = http.client.HTTPConnection(server.address)
+
+        def get(path, **headers):
+            connection.request("GET", path, headers=headers)
+            reply = connection.getresponse()
+            return reply, reply.read().decode()
+
+        reply, page = get("/")
+        assert "default-src 'none'" in reply.headers["Content-Security-Policy"]
+        assert get("/", **{"If-None-Match": reply.headers["ETag"]})[0].status == 304
+        names = re.findall(r'(?:src|href)="console/([^"]+)"', page)
+        for name in names:
+            reply, text = get(f"/console/{name}")
+            assert reply.status == 200 and text, name
+            names += set(re.findall(r'^import .* "\./(.+)";$', text, re.M)) - set(names)
+        assert {"codemirror.js", "chart.min.js", "panel_tokens.js"} <= set(names)
+        assert get("/console/..%2f..%2fetc%2fpasswd")[0].status == 404
+        connection.close()
+
+
+def fill(server):
+    server.sql("""
+        CREATE TABLE customers(id INTEGER PRIMARY KEY, name TEXT, country TEXT);
+        CREATE TABLE orders(id INTEGER PRIMARY KEY, customer INTEGER, placed DATE, total REAL);
+        CREATE INDEX orders_by_date ON orders(placed);
+        CREATE VIEW large_orders AS SELECT * FROM orders WHERE total > 150;
+        INSERT INTO customers SELECT value, 'Customer ' || value, json_extract(
+          '["Brazil","Canada","Germany","India","Japan","Kenya","Spain"]',
+          '$[' || (value * value % 23 % 7) || ']') FROM generate_series(1, 200);
+        INSERT INTO orders SELECT value, 1 + value * 7 % 200,
+          date('2024-01-01', '+' || (value % 300) || ' days'), value * 7919 % 20000 / 100.0
+          FROM generate_series(1, 5000)""")
+    lines = (f"cpu,host=web{host} usage={40 + 10 * host * math.sin(minute / 50 + host):.1f} "
+             f"{1714550400 + 60 * minute}" for minute in range(600) for host in (1, 2))
+    server.request("POST", "/v1/series?precision=s", "\n".join(lines).encode())
+
+
+class Page:
+    def __init__(self, driver):
+        self.driver = driver
+
+    def until(self, condition):
+        from selenium.webdriver.support.ui import WebDriverWait
+        return WebDriverWait(self.driver, 60, 0.05).until(lambda _: condition())
+
+    def script(self, text, *arguments):
+        return self.driver.execute_script(text, *arguments)
+
+    def find(self, selector, text=""):
+        """Waits for a visible element that contains the text."""
+        return self.until(lambda: self.script(
+            "return [...document.querySelectorAll(arguments[0])].find("
+            "e => e.offsetParent && e.textContent.includes(arguments[1]))", selector, text))
+
+    def texts(self, selector):
+        return self.script("return [...document.querySelectorAll(arguments[0])]"
+                           ".map(e => e.textContent)", selector)
+
+    def sign_in(self, token):
+        self.find("#token").send_keys(token + "\n")
+
+    def submit(self, sql, button="Run"):
+        self.script("arguments[0].CodeMirror.setValue(arguments[1])", self.find(".CodeMirror"), sql)
+        self.find("button:enabled", button).click()
+
+    def chart_points(self, panel):
+        return self.script("const chart = Chart.getChart(document.querySelector(arguments[0]));"
+                           "return chart ? chart.data.datasets.map(set => set.data.length) : []",
+                           f"#panel-{panel} canvas")
+
+    def screenshot(self, name):
+        if len(sys.argv) > 3:
+            self.driver.save_screenshot(f"{sys.argv[3]}/{name}.png")
+
+
+def use_sql_panel(page, server):
+    page.find("summary", "orders").click()
+    page.find("aside li", "orders_by_date")
+    page.submit(REPORT)
+    page.find("[role=status]", "7 rows")
+    assert page.texts(".output th") == ["country", "orders", "revenue"]
+    page.screenshot("console")
+    page.submit("SELECT * FROM orders WHERE placed = ';'; DELETE FROM orders", "Explain")
+    page.find(".plan li", "orders_by_date")
+    assert server.sql("SELECT count(*) FROM orders") == [[5000]]
+    page.submit(f"SELECT '{MARKUP}' AS \"{MARKUP}\", 9223372036854775807, NULL, x'00ff', 0")
+    page.find("td", MARKUP)
+    assert page.texts(".output td") == [MARKUP, "9223372036854775807", "NULL", "x'00ff'", "0"]
+    page.submit("SELECT * FROM generate_series(1, 1000000000)")
+    page.find("[role=status]", "First 1,000 rows")
+    page.submit("SELECT count(*) FROM generate_series(1, 100000000000)")
+    page.find("button:enabled", "Cancel").click()
+    page.find("[role=status]", "Cancelled")
+    page.submit(f'SELECT * FROM "{MARKUP}"')
+    page.find(".error", MARKUP)
+    page.submit(f'CREATE TABLE "{MARKUP}"("{MARKUP}")')
+    page.find("summary", MARKUP).click()
+    page.find("aside li", MARKUP)
+
+
+def use_other_panels(page):
+    page.find("nav a", "Series").click()
+    page.until(lambda: page.chart_points("series") == [120, 120])
+    page.screenshot("series")
+    page.find("nav a", "Metrics").click()
+    page.until(lambda: sum(page.chart_points("metrics")) >= 6)
+    page.screenshot("metrics")
+    page.find("nav a", "Tokens").click()
+    page.find("input[name=name]").send_keys(MARKUP + "\n")
+    token = page.find("#panel-tokens code").text
+    page.find("#panel-tokens td", MARKUP)
+    page.screenshot("tokens")
+    assert not page.texts("main img")
+    return token
+
+
+def use_console(page, server):
+    page.driver.get(f"http://{server.address}/")
+    page.sign_in("sdb_wrong")
+    page.find("#sign-in-error", "token")
+    page.sign_in(server.token)
+    use_sql_panel(page, server)
+    read_token = use_other_panels(page)
+
+    page.find("#sign-out").click()
+    page.sign_in(read_token)
+    page.submit("DELETE FROM orders")
+    page.find(".error", "role")
+    assert page.texts("nav a") == ["SQL", "Series", "Metrics"]
+    page.find("#sign-out").click()
+    page.sign_in(server.token)
+    page.find("nav a", "Tokens").click()
+    page.find("#panel-tokens tr:first-child button", "Revoke").click()
+    page.driver.switch_to.alert.accept()
+    page.find("#sign-in-error", "token")
+
+    # Only the refused requests above may be logged: no script error, and no policy violation.
+    logged = [entry for entry in page.driver.get_log("browser") if entry["source"] != "network"]
+    assert not logged, logged
+
+
+def check_browser(*_):
+    from selenium import webdriver
+    from selenium.webdriver.chrome.service import Service
+
+    options = webdriver.ChromeOptions()
+    options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
+    for flag in ["headless", "disable-gpu", "disable-quic", "no-first-run", "disable-sync",
+                 "disable-background-networking", "disable-component-update", "no-proxy-server",
+                 "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1100,720",
+                 f"user-data-dir={os.getcwd()}/profile"] + ["no-sandbox"] * (os.geteuid() == 0):
+        options.add_argument(f"--{flag}")
+    with serve(sys.argv[1]) as server:
+        fill(server)
+        service = Service(shutil.which("chromedriver"))
+        with webdriver.Chrome(service=service, options=options) as driver:
+            use_console(Page(driver), server)
+
+
+globals()["check_" + sys.argv[2]](*sys.argv[3:])

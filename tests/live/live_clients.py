@@ -1,0 +1,167 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Checks /v1/ws. usage: live_clients.py SDB CHECK; it runs in an empty folder."""
+import asyncio
+import json
+import os
+import subprocess
+import sys
+
+import websockets
+
+from sdb_server import serve
+
+SDB = sys.argv[1]
+
+
+async def connect(server, token=None, query="", **options):
+    headers = {"Authorization": f"Bearer {token or server.token}"}
+    return await websockets.connect(f"ws://{server.address}/v1/ws{query}", extra_headers=headers,
+                                    **options)
+
+
+async def receive(client):
+    """Returns the next message, other than a position update."""
+    while True:
+        message = json.loads(await asyncio.wait_for(client.recv(), 120))
+        if message["type"] != "position":
+            return message
+
+
+async def ask(client, **request):
+    await client.send(json.dumps(request))
+    return await receive(client)
+
+
+async def refusal(server, **options):
+    try:
+        await connect(server, **options)
+    except websockets.InvalidStatusCode as error:
+        return error.status_code
+
+
+async def close_code(client):
+    try:
+        while True:
+            await asyncio.wait_for(client.recv(), 120)
+    except websockets.ConnectionClosed:
+        return client.close_code
+
+
+async def check_rooms():
+    with serve(SDB, "--set", "ws.max_message=4K") as server:
+        assert await refusal(server, token="sdb_wrong") == 401
+        assert await refusal(server, origin="http://other.example") == 403
+        token = server.create_token("read")
+        writer, reader = await connect(server), await connect(server, token["token"])
+        room = 'a "room"\n☃'
+        sender = (await ask(writer, op="join", room=room))["client"]
+        assert (await ask(reader, op="join", room=room))["members"] == 2
+        assert await ask(writer, op="send", room=room, data={"n": [1]}, id=7) == {
+            "type": "sent", "room": room, "receivers": 1, "id": 7}
+        assert await receive(reader) == {
+            "type": "message", "room": room, "from": sender, "data": {"n": [1]}}
+        assert (await ask(reader, op="send", room=room, data=1))["code"] == "denied"
+        assert (await ask(reader, op="leave", room=room))["type"] == "left"
+        assert (await ask(writer, op="send", room=room, data=1, id=8))["receivers"] == 0
+        for text in ["{", "[]", '{"op":"fly"}', '{"op":"join"}', '{"op":"join","room":""}',
+                     '{"op":"ping","colour":1}', '{"op":"subscribe","keyspaces":"a"}',
+                     '{"op":"subscribe","from":-1}']:
+            await writer.send(text)
+            assert (await receive(writer))["code"] == "invalid", text
+        assert await ask(writer, op="ping", id="p") == {"type": "pong", "id": "p"}
+        server.request("DELETE", f"/v1/tokens/{token['id']}")
+        assert await close_code(reader) == 1008
+        await writer.send(b"binary")
+        assert await close_code(writer) == 1003
+
+        echo = await connect(server, query="?echo=true")
+        await echo.send([b"frag", b"ments"])
+        assert await echo.recv() == b"fragments"
+        await echo.send("x" * 5000)
+        assert await close_code(echo) == 1009
+
+
+async def check_slow_member():
+    with serve(SDB, "--set", "ws.max_backlog=512K") as server:
+        slow, fast = [await connect(server, compression=None) for _ in range(2)]
+        for client in slow, fast:
+            await ask(client, op="join", room="r")
+        slow.transport.pause_reading()
+        for number in range(1000):
+            data = [number, "x" * 200000]
+            assert (await ask(fast, op="send", room="r", data=data, echo=True, id=1))["data"] == data
+            if (await receive(fast))["receivers"] == 1:
+                break
+        assert 2 < number < 999
+        slow.transport.abort()
+        await fast.close()
+
+
+async def subscribe(server, **request):
+    client = await connect(server)
+    reply = await ask(client, op="subscribe", **request)
+    assert reply["type"] == "subscribed", reply
+    return client, reply["position"]
+
+
+async def check_feed():
+    with serve(SDB) as server:
+        server.sql("CREATE TABLE t(id INTEGER PRIMARY KEY, v); CREATE INDEX i ON t(v);"
+                   "CREATE TABLE other(v)")
+        server.request("PUT", "/v1/kv/a/old", b"")
+        keys, start = await subscribe(server)
+        rows, _ = await subscribe(server, tables=["T"])
+        server.create_token("read")
+        server.sql("INSERT INTO t VALUES (-5, 'x'); INSERT INTO other VALUES (1)")
+        server.request("PUT", "/v1/kv/a/k", b"\xff")
+        first = await receive(keys)
+        assert first["last"] and first["changes"] == [
+            {"kind": "put", "keyspace": "a", "key": "k", "value_base64": "/w=="}], first
+        assert (await receive(rows))["changes"] == [{"kind": "put", "table": "T", "rowid": -5}]
+
+        server.sql("INSERT INTO t SELECT value, 0 FROM generate_series(1, 10000)")
+        parts = [await receive(rows)]
+        while not parts[-1]["last"]:
+            parts.append(await receive(rows))
+        assert len(parts) > 1 and parts[0]["position"] == first["position"] < parts[-1]["position"]
+        assert sorted(c["rowid"] for p in parts for c in p["changes"]) == list(range(1, 10001))
+
+        assert (await ask(rows, op="subscribe"))["code"] == "invalid"
+        assert (await ask(rows, op="unsubscribe"))["type"] == "unsubscribed"
+        assert (await ask(rows, op="subscribe", keyspaces=["sdb/tokens"]))["code"] == "denied"
+        for request in {"tables": ["missing"]}, {"from": start + 1}, {"from": 1 << 60}:
+            reply = await ask(rows, op="subscribe", **request)
+            assert (reply["type"], reply["code"]) == ("unsubscribed", "invalid"), reply
+        await rows.close()
+        await keys.close()
+
+        server.request("DELETE", "/v1/kv/a/k")
+        server.request("PUT", "/v1/kv/b/k", b"")
+        server.request("PUT", "/v1/kv/a/big", bytes(100000))
+        keys, _ = await subscribe(server, keyspaces=["a"], **{"from": first["position"]})
+        assert (await receive(keys))["changes"] == [{"kind": "delete", "keyspace": "a", "key": "k"}]
+        assert (await receive(keys))["changes"][0]["value_size"] == 100000
+
+        server.sql("DELETE FROM other")
+        server.process.terminate()
+        position = [json.loads(message) async for message in keys][-1]["position"]
+        assert keys.close_code == 1001 and server.process.wait() == 0
+
+    with serve(SDB) as server:
+        keys, _ = await subscribe(server, **{"from": position})
+        server.request("PUT", "/v1/kv/a/new", b"1")
+        assert (await receive(keys))["changes"][0]["key"] == "new"
+        await ask(keys, op="unsubscribe")
+        assert (await ask(keys, op="subscribe", **{"from": start}))["code"] == "notfound"
+        await keys.close()
+
+
+async def check_node():
+    with serve(SDB) as server:
+        script = os.path.join(os.path.dirname(__file__), "room_client.js")
+        printed = subprocess.check_output(
+            ["node", script, f"ws://{server.address}/v1/ws", server.token], text=True)
+        assert printed == "sdb permessage-deflate 5000\n", printed
+
+
+asyncio.run(globals()["check_" + sys.argv[2]]())
