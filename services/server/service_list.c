@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* service_list.c: the services of `sdb serve`, and the public functions that need the list. */
 #include "engine/base/status.h"
+#include "services/console/console.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
+#include "services/live/live.h"
+#include "services/resp/resp.h"
 #include "services/rest/rest.h"
 
 /* Services start in this order and stop in reverse. Routes are matched in this order too. */
@@ -12,6 +15,9 @@ static const struct service *const services[] = {
     &sdb__service_docs,
     &sdb__service_series,
     &sdb__service_system,
+    &sdb__service_live,
+    &sdb__service_resp,
+    &sdb__service_console,
     NULL,
 };
 
