@@ -175,6 +175,7 @@ include bench/doc/local.am
 include bench/graph/local.am
 include bench/footprint/local.am
 include bench/processes/local.am
+include bench/server/local.am
 include examples/local.am
 include docs/guide/local.am
 include debian/local.am
@@ -218,7 +219,6 @@ include tests/server/local.am
 include tests/resp/local.am
 include tests/live/local.am
 include tests/console/local.am
-include bench/server/local.am
 endif
 include tests/module/local.am
 include tests/method/local.am

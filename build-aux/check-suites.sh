@@ -83,6 +83,9 @@ fi
 if applies blocks/cache; then
     suite blocks/cache sh "$src/build-aux/check-cache.sh" "$suites/blocks/cache" "$build"
 fi
+if applies blocks/redis && grep -q 'define WITH_SERVER' "$build/config.h"; then
+    suite redis sh "$src/tests/resp/suite.sh" "$build" "$suites"
+fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi

@@ -22,13 +22,15 @@ static bool parse_float(sdb_slice given, long double *out_value)
 }
 
 /* Like Redis, this computes in extended precision and prints 17 decimals, so 0.1 + 0.2 is 0.3. */
-static const char *add_floats(const sdb_slice *value, sdb_slice increment, struct resp_sum *sum)
+static const char *add_floats(const sdb_slice *value, sdb_slice increment, unsigned form,
+                              struct resp_sum *sum)
 {
     static const char not_float[] = "ERR value is not a valid float";
     long double a = 0, b;
     size_t size;
 
     if (!parse_float(increment, &b)) return not_float;
+    if (form & RESP_OF_FIELD && isinf(b)) return "ERR value is NaN or Infinity";
     sum->is_value_wrong = value && !parse_float(*value, &a);
     if (sum->is_value_wrong) return not_float;
     if (!isfinite(a + b)) return "ERR increment would produce NaN or Infinity";
@@ -46,7 +48,7 @@ const char *sdb__resp_add(const sdb_slice *value, sdb_slice increment, unsigned 
     int64_t a = 0, b;
 
     out_sum->is_value_wrong = false;
-    if (form & RESP_FLOAT) return add_floats(value, increment, out_sum);
+    if (form & RESP_FLOAT) return add_floats(value, increment, form, out_sum);
     if (!sdb__resp_parse_integer(increment, &b)) return RESP_NOT_INTEGER;
     if (form & RESP_SUBTRACT && b == INT64_MIN) return "ERR decrement would overflow";
     out_sum->is_value_wrong = value && !sdb__resp_parse_integer(*value, &a);

@@ -147,7 +147,7 @@ const struct resp_command sdb__resp_hash_commands[] = {
     {"hget", run_hget, 3, RESP_READ, 1, 1, 1, GET_VALUE},
     {"hgetall", run_hgetall, 2, RESP_READ, 1, 1, 1, WITH_FIELDS | WITH_VALUES},
     {"hincrby", run_hincrby, 4, RESP_WRITE, 1, 1, 1, 0},
-    {"hincrbyfloat", run_hincrby, 4, RESP_WRITE, 1, 1, 1, RESP_FLOAT},
+    {"hincrbyfloat", run_hincrby, 4, RESP_WRITE, 1, 1, 1, RESP_FLOAT | RESP_OF_FIELD},
     {"hkeys", run_hgetall, 2, RESP_READ, 1, 1, 1, WITH_FIELDS},
     {"hlen", run_hlen, 2, RESP_READ, 1, 1, 1, 0},
     {"hmget", run_hget, -3, RESP_READ, 1, 1, 1, GET_VALUES},

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* resp_store.c: Redis keys in keyspaces. resp_store.h describes the format. */
+/* resp_store.c: Redis keys in keyspaces. */
 #include "services/resp/resp_store.h"
 
 #include <time.h>

@@ -2,14 +2,8 @@
 /*
  * resp_store.h: Redis keys in keyspaces.
  *
- * A string is a plain entry of the selected keyspace NAME, so other interfaces can use it too.
- * Everything else is in the private keyspace "sdb/resp1/NAME", whose name has the format version:
- *
- *     'h' key                           field count (u64), change count (u64)
- *     'f' key size (u32) key field      the field's value
- *     't' key                           the state of a rate limiter
- *
- * Numbers are little-endian. A hash has at least one field, and all its entries have one expiry.
+ * A string is a plain entry of the selected keyspace, so other interfaces can use it too. Hashes
+ * and rate limiters are in a private keyspace beside it; docs/format/redis.md has the format.
  * If another interface stores a string under the key of a hash, the string hides the hash.
  */
 #ifndef SDB_SERVICES_RESP_RESP_STORE_H
@@ -99,7 +93,7 @@ bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms);
 /* resp_counters.c */
 
 enum { RESP_NUMBER_MAX = 5120 };
-enum { RESP_SUBTRACT = 1 << 0, RESP_FLOAT = 1 << 1 };
+enum { RESP_SUBTRACT = 1 << 0, RESP_FLOAT = 1 << 1, RESP_OF_FIELD = 1 << 2 };
 
 struct resp_sum {
     int64_t integer;

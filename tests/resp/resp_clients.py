@@ -128,6 +128,7 @@ WORDS = {
     "f": ["x", "y", ""],
     "v": ["1", "-7", "text", "", "1.5", "9223372036854775807", "007", " 1", "1e3"],
     "n": ["0", "1", "-1", "3", "-3", "20", "x"],
+    "s": ["0", "0", "1", "-1", "16"],
     "i": ["1", "-5", "9223372036854775807", "-9223372036854775808", "1.0"],
     "d": ["0.1", "-2.5", "1e2", "x", "inf"],
     "t": ["4000000000", "5000000000", "0", "x", "9223372036854775807"],
@@ -142,7 +143,7 @@ TEMPLATES = """get $k|set $k $v $o $o|set $k $v $o exat $t|setnx $k $v|getset $k
 |expire $k -1|expiretime $k|pexpiretime $k|persist $k|keys $p|dbsize|hset $k $f $v $f $v
 |hmset $k $f $v|hsetnx $k $f $v|hget $k $f|hmget $k $f $f|hdel $k $f $f|hlen $k|hexists $k $f
 |hstrlen $k $f|hgetall $k|hkeys $k|hvals $k|hincrby $k $f $i|hincrbyfloat $k $f $d|echo $v|ping
-|select $n|get|hset $k $f|nosuch $k|publish $k $v""".replace("\n", "").split("|")
+|select $s|get|hset $k $f|nosuch $k|publish $k $v""".replace("\n", "").split("|")
 
 
 def random_command(generator):

@@ -32,7 +32,8 @@ export function timeChart(label) {
       maintainAspectRatio: false,
       interaction: {mode: "nearest", axis: "x", intersect: false},
       scales: {
-        x: {type: "linear", ticks: {includeBounds: false, callback: (x) => formatTime(x, span)}},
+        x: {type: "linear", bounds: "data",
+          ticks: {includeBounds: false, callback: (x) => formatTime(x, span)}},
         y: {beginAtZero: fromZero},
       },
       plugins: {
