@@ -61,9 +61,10 @@ bool sdb__resp_glob_matches(sdb_slice pattern, sdb_slice text)
 
 sdb_slice sdb__resp_glob_prefix(sdb_slice pattern)
 {
+    static const char special[] = {'*', '?', '[', '\\'};
     const uint8_t *bytes = pattern.data;
     size_t size = 0;
 
-    while (size < pattern.size && !memchr("*?[\\", bytes[size], 4)) size++;
+    while (size < pattern.size && !memchr(special, bytes[size], sizeof special)) size++;
     return (sdb_slice){pattern.data, size};
 }

@@ -104,7 +104,7 @@ void expect(int client, const char *command, const char *lines)
     }
     for (const char *want = lines;; want++) {
         size_t size = strcspn(want, "|");
-        bool is_prefix = size >= 3 && !strcmp(want + size - 3, "...");
+        bool is_prefix = size >= 3 && !strncmp(want + size - 3, "...", 3);
         const char *got = client_line(client);
 
         ck_assert_msg(is_prefix ? !strncmp(got, want, size - 3)

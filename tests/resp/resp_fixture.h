@@ -28,7 +28,7 @@ size_t client_drain(int client);
 
 /*
  * Sends an inline command, or nothing if `command` is NULL, and checks the reply. In `lines`, '|'
- * separates lines. A last line that ends with "..." is a prefix.
+ * separates lines. A line that ends with "..." is a prefix.
  */
 void expect(int client, const char *command, const char *lines);
 

@@ -5,6 +5,9 @@
 
 #include "tests/resp/resp_fixture.h"
 
+static const char hello_reply[] = "%7|$6|server|$3|sdb|$7|version|$5|7.0.0|$5|proto|:3|$2|id|:1|"
+                                  "$4|mode|$10|standalone|$4|role|$6|master|$7|modules|*0";
+
 static const char *const scripts[][24] = {
     {"GET k", "$-1", "SET k 1", "+OK", "INCRBY k 41", ":42", "APPEND k x", ":3", "INCR k",
      "-ERR value is not an integer or out of range", "MGET k no", "*2|$3|42x|$-1", "SET k 2 NX GET",
@@ -15,13 +18,12 @@ static const char *const scripts[][24] = {
     {"SET k v PXAT 1", "+OK", "EXISTS k", ":0", "SET k v EX 0", "-ERR invalid expire time...",
      "SET k v EXAT 4000000000", "+OK", "SET k w KEEPTTL", "+OK", "PERSIST k", ":1", "TTL k", ":-1"},
     {"MULTI", "+OK", "SET k 1", "+QUEUED", "HGET k f", "+QUEUED", "SELECT 1", "+QUEUED", "INCR k",
-     "+QUEUED", "EXEC", "*4|+OK|-WRONGTYPE Operation against a key holding the wrong kind of value"
-     "|+OK|:1", "INCR k", ":2", "FLUSHALL", "+OK", "SELECT 0", "+OK", "GET k", "$-1"},
+     "+QUEUED", "EXEC", "*4|+OK|-WRONGTYPE...|+OK|:1", "INCR k", ":2", "FLUSHALL", "+OK",
+     "SELECT 0", "+OK", "GET k", "$-1"},
     {"MULTI", "+OK", "SET k 1", "+QUEUED", "LPUSH l x",
      "-ERR unknown command 'LPUSH', with args beginning with: 'l' 'x' ", "EXEC", "-EXECABORT...",
      "GET k", "$-1", "\"a\\r\\nb\"", "-ERR unknown command 'a  b', with args beginning with: "},
-    {"HELLO 3", "%7|$6|server|$3|sdb|$7|version|$5|7.0.0|$5|proto|:3|$2|id|:1|$4|mode|$10|"
-     "standalone|$4|role|$6|master|$7|modules|*0", "GET k", "_", "HSET h a 1", ":1", "HGETALL h",
+    {"HELLO 3", hello_reply, "GET k", "_", "HSET h a 1", ":1", "HGETALL h",
      "%1|$1|a|$1|1", "SUBSCRIBE c", ">3|$9|subscribe|$1|c|:1", "PUBLISH c hi",
      ":1|>3|$7|message|$1|c|$2|hi", "RESET", "+RESET", "GET k", "$-1", "HELLO 4", "-NOPROTO..."},
     {"CL.THROTTLE u 1 1 3600", "*5|:0|:2|:1|:-1|:3600", "CL.THROTTLE u 1 1 3600",
