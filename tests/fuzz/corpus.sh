@@ -7,10 +7,14 @@ for folder in "$top"/tests/fuzz/corpus/*/; do
     target=$(basename "$folder")
     program=$(find "$build/tests" -name "run_$target" ! -path '*/.libs/*')
     files=0
+    # One process reads them all. If it fails, each file is run alone to find the cause.
+    run timeout 300 "$program" "$folder"*
+    together=$status
+    is "$together" 0 "$target: all files in one process"
     for file in "$folder"*; do
-        run timeout 60 "$program" "$file"
+        [ "$together" -eq 0 ] || run timeout 60 "$program" "$file"
         [ "$status" -eq 0 ] || tap_show "$target" "$err"
-        is "$status" 0 "$target: ${file##*/}"
+        tap_claim "$status" "$target: ${file##*/}"
         files=$((files + 1))
     done
     ok "$target has a corpus" test "$files" -gt 1

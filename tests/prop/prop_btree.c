@@ -683,9 +683,10 @@ int main(void)
                         (int)suite_count(SHAPES + 1, 3 * SHAPES));
     tcase_add_loop_test(tcase, a_tree_that_is_ended_leaves_nothing, 0, 3 * SHAPES);
     tcase_add_loop_test(tcase, a_range_that_is_cut_off_is_gone_and_all_else_stays, 0,
-                        (int)suite_count(3 * SHAPES, 6 * SHAPES));
+                        (int)suite_counts(SHAPES + 1, 3 * SHAPES, 6 * SHAPES));
     tcase_add_test(tcase, a_cut_takes_time_by_its_edges);
-    tcase_add_loop_test(tcase, estimates_are_near_and_small_ones_exact, 0, 2);
+    if (suite_runs_large_cases())
+        tcase_add_loop_test(tcase, estimates_are_near_and_small_ones_exact, 0, 2);
     tcase_add_test(tcase, a_layer_counts_as_what_it_holds);
     tcase_add_loop_test(tcase, estimates_go_through_layers, 0, 4);
     tcase_add_test(tcase, keys_behind_all_others_need_no_descent);

@@ -195,6 +195,8 @@ START_TEST(definitions_get_through_a_busy_table_and_no_writer_fails)
     char said[WRITERS][200], wanted[20];
     pthread_t threads[WRITERS];
 
+    is_over = false;
+    added = 0;
     for (int i = 0; i < WRITERS; i++)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, write_on, said[i]), 0);
     for (int i = 0; i < ROUNDS; i++) {

@@ -408,7 +408,7 @@ START_TEST(a_failure_ends_the_statement_and_nothing_else)
     uint64_t before = kv_stats(db).spilled_bytes;
 
     GIVES_ALSO("DELETE FROM t WHERE id > 8000; PRAGMA soft_heap_limit = 500000", "500000");
-    for (uint64_t n = 1; n < 100000; n += n * suite_counts(8, 2, 1) / 2 + 1) {
+    for (uint64_t n = 1; n < 100000; n += n * suite_counts(18, 4, 1) / 2 + 1) {
         struct sim_faults faults = {.fail_at = how_it_fails == 0 ? n : 0,
                                     .fail_full_at = how_it_fails == 1 ? n : 0};
 
@@ -487,7 +487,8 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, sorts);
-    tcase_add_test(cases, names_of_with_that_are_read_several_times);
+    if (suite_runs_large_cases())
+        tcase_add_test(cases, names_of_with_that_are_read_several_times);
     tcase_add_test(cases, finds_what_is_distinct);
     tcase_add_test(cases, groups);
     tcase_add_test(cases, changes_what_there_was);
@@ -497,7 +498,8 @@ int main(void)
     if (suite_runs_large_cases())
         tcase_add_test(cases, a_step_of_a_recursion_is_larger_than_the_memory);
     tcase_add_test(cases, the_queue_of_a_recursion_keeps_its_order);
-    tcase_add_test(cases, a_recursion_has_several_readers_and_need_not_end);
+    if (suite_runs_large_cases())
+        tcase_add_test(cases, a_recursion_has_several_readers_and_need_not_end);
     tcase_add_test(cases, joins);
     tcase_add_test(cases, joins_to_the_right);
     tcase_add_test(cases, counts_what_is_distinct);
@@ -515,7 +517,8 @@ int main(void)
     tcase_add_loop_test(cases, a_failure_ends_the_statement_and_nothing_else, 0,
                         (int)(suite_count(1, 3) * sizeof kinds / sizeof *kinds));
     tcase_add_test(cases, merges_with_many_rows_of_one_key);
-    tcase_add_test(cases, changes_rows_by_those_of_others);
+    if (suite_runs_large_cases())
+        tcase_add_test(cases, changes_rows_by_those_of_others);
     tcase_add_test(cases, calls_in_order);
     if (suite_runs_large_cases())
         tcase_add_test(cases, looks_through_one_large_partition);

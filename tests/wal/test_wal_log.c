@@ -34,7 +34,8 @@ START_TEST(bodies_of_all_sizes_come_back)
     fixture_sync(&f);
     fixture_close(&f);
     fixture_replay_all(&f, 0);
-    for (size_t from = 0; from <= f.count; from++) fixture_replay_all(&f, from);
+    for (size_t from = 0; from <= f.count; from += suite_counts(11, 3, 1))
+        fixture_replay_all(&f, from);
 }
 END_TEST
 
@@ -61,7 +62,8 @@ START_TEST(bodies_meet_every_room_at_a_segments_end)
     }
     fixture_close(&f);
     fixture_replay_all(&f, 0);
-    for (size_t from = 0; from <= f.count; from++) fixture_replay_all(&f, from);
+    for (size_t from = 0; from <= f.count; from += suite_counts(11, 3, 1))
+        fixture_replay_all(&f, from);
 }
 END_TEST
 

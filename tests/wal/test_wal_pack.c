@@ -47,7 +47,8 @@ START_TEST(bodies_of_all_sizes_come_back)
     ck_assert_uint_eq(stats_now().body_bytes, all);
     ck_assert_uint_lt(stats_now().written_bytes, all * 3 / 4);
     fixture_close(&f);
-    for (size_t from = 0; from <= f.count; from += suite_count(7, 1)) fixture_replay_all(&f, from);
+    for (size_t from = 0; from <= f.count; from += suite_counts(19, 7, 1))
+        fixture_replay_all(&f, from);
 }
 END_TEST
 
@@ -79,7 +80,7 @@ START_TEST(bodies_of_any_size_meet_any_end_of_a_segment)
     fixture_sync(&f);
     ck_assert_uint_gt(f.wal->tail->number, 10);
     fixture_close(&f);
-    for (size_t from = 0; from <= f.count; from += suite_count(97, 11))
+    for (size_t from = 0; from <= f.count; from += suite_counts(293, 97, 11))
         fixture_replay_all(&f, from);
 }
 END_TEST

@@ -479,7 +479,7 @@ int main(void)
     tcase_add_test(cases, a_join_fails_as_with_one_thread);
     if (!suite_is_quick_tsan())
         tcase_add_test(cases, nothing_is_joined_for_a_reader_who_may_stop);
-    if (!suite_is_quick_tsan())
+    if (suite_runs_large_cases())
         tcase_add_test(cases, large_rows_do_not_pile_up);
     tcase_add_loop_test(cases, without_memory_there_is_no_wrong_answer, suite_is_quick_tsan(), 2);
     if (suite_runs_large_cases())
