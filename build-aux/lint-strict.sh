@@ -6,6 +6,7 @@
 #   C files and headers   clang-tidy with .clang-tidy
 #   ... of the product    also the compiler with -Wconversion -Werror
 #   shell scripts         shellcheck
+#   JavaScript, Python    eslint with .eslintrc.json, pyflakes
 #
 # Paths are relative to the top of the source tree. Environment: BUILD, the configured build
 # directory (default: build); CC; CPPFLAGS, for libraries outside the default search path.
@@ -14,7 +15,7 @@ BUILD=$(cd "${BUILD:-$(dirname "$0")/../build}" && pwd) || exit 1
 export BUILD
 cd "$(dirname "$0")/.." || exit 1
 
-# check_c FILE
+# check_c FILE...
 check_c()
 {
     flags="-include $BUILD/config.h -I. -I$BUILD -Iinclude -DSDB_BUILDING ${CPPFLAGS:-}"
@@ -23,15 +24,11 @@ check_c()
     states=4000
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
     # shellcheck disable=SC2086 # $flags is a list
-    clang-tidy --quiet "$1" -- -x c $flags -Xclang -analyzer-config -Xclang max-nodes=$states ||
-        status=1
-    case $1 in
-    tests/* | bench/* | examples/*) ;;
-    *)
-        # shellcheck disable=SC2086 # so are $CC and $flags
-        ${CC:-cc} -x c -fsyntax-only -Wconversion -Werror $flags "$1" || status=1
-        ;;
-    esac
+    clang-tidy --quiet "$@" -- -x c $flags -Wreserved-identifier \
+        -Xclang -analyzer-config -Xclang max-nodes=$states || status=1
+    product=$(printf '%s\n' "$@" | grep -v '^tests/\|^bench/\|^examples/') || return $status
+    # shellcheck disable=SC2086 # so are $CC and $product
+    ${CC:-cc} -x c -fsyntax-only -Wconversion -Werror $flags $product || status=1
     return $status
 }
 
@@ -44,15 +41,28 @@ check_script()
     shellcheck --format=gcc --external-sources --exclude=SC1091 --shell=$dialect "$1"
 }
 
-# check_file FILE: prints the findings in one piece, because files are checked in parallel.
-check_file()
+# check_group FILE...: prints the findings in one piece, because groups are checked in parallel.
+check_group()
 {
     case $1 in
-    *.[ch]) findings=$(check_c "$1" 2>&1) && return ;;
+    *.[ch]) findings=$(check_c "$@" 2>&1) && return ;;
+    *.js) findings=$(NODE_PATH=/usr/share/nodejs eslint --format unix "$@" 2>&1) && return ;;
+    *.py) findings=$(pyflakes3 "$@" 2>&1) && return ;;
     *) findings=$(check_script "$1" 2>&1) && return ;;
     esac
     printf '%s\n' "$findings" | grep -v '^[0-9]* warnings\{0,1\} generated\.$'
     return 1
+}
+
+# groups FILE...: prints one group on each line. Starting clang-tidy costs as much as checking a
+# file, but its va_list checker reports false findings in every file of a run except the first.
+groups()
+{
+    sources=$(printf '%s\n' "$@" | grep '\.[ch]$')
+    # shellcheck disable=SC2086 # $sources is a list
+    [ -z "$sources" ] || { grep -L va_list $sources | xargs -r -n 12 && grep -l va_list $sources; }
+    for suffix in js py; do printf '%s\n' "$@" | grep "\\.$suffix\$" | xargs -r; done
+    printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }
 
 # Build directories are recognized by their config.status, so this needs no version control.
@@ -60,12 +70,14 @@ files_not_exempt()
 {
     find . -name .git -prune -o -path ./build -prune -o -path ./build-aux/ltmain.sh -prune -o \
         -type d ! -name . -exec test -e '{}/config.status' ';' -prune -o \
-        -type f '(' -name '*.[ch]' -o -name '*.sh' -o -path './.ci/*' ')' -print |
+        -type f '(' -name '*.[ch]' -o -name '*.sh' -o -name '*.js' -o -name '*.py' -o \
+        -path './.ci/*' ')' -print |
         sed 's|^\./||' | grep -vxFf build-aux/lint-exempt | sort
 }
 
-if [ "${1:-}" = --one ]; then
-    check_file "$2"
+if [ "${1:-}" = --group ]; then
+    shift
+    check_group "$@"
     exit
 fi
 for tool in clang-tidy shellcheck; do
@@ -80,5 +92,9 @@ else
         [ -e "$file" ] || { echo "build-aux/lint-exempt: $file does not exist"; exit 1; }
     done || exit 1
 fi
-printf '%s\n' "$files" | xargs -r -n 1 -P "$(nproc)" sh build-aux/lint-strict.sh --one || exit 1
-echo "lint: $(printf '%s\n' "$files" | grep -c .) files pass clang-tidy or shellcheck"
+for file in $files; do
+    [ -f "$file" ] || { echo "lint: $file does not exist" >&2; exit 1; }
+done
+# shellcheck disable=SC2086 # $files is a list
+groups $files | xargs -r -L 1 -P "$(nproc)" sh build-aux/lint-strict.sh --group || exit 1
+echo "lint: $(printf '%s\n' "$files" | grep -c .) files pass static analysis"

@@ -56,6 +56,12 @@ write_c tests/test_new.c "$null_dereference"
 rejected tests/test_new.c clang-analyzer-core.NullDereference
 write_c wal/new.h '#define TWICE(n) 2 * n'
 rejected wal/new.h bugprone-macro-parentheses
+write_c wal/new.c 'int _Reserved;'
+rejected wal/new.c reserved-identifier
+write_c wal/a_clean.c 'int twice(int n) { return 2 * n; }'
+write_c wal/second.c "$null_dereference"
+rejected wal/second.c clang-analyzer-core.NullDereference
+rm wal/a_clean.c
 write_c wal/new.c 'unsigned char low(unsigned n) { return n; }'
 rejected wal/new.c conversion
 printf '#!/bin/sh\ncd somewhere\n' >wal/new.sh
