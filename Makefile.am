@@ -24,10 +24,18 @@ CORE_FOLDERS = engine/base engine/sync engine/value engine/io engine/pager wal i
   index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
 CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
+# ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
+QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
+# Forking a sanitized process for each case can cost more than the case. The cases in these folders
+# keep no state from one to the next, so that they can share a process.
+UNFORKED_FOLDERS = base btree column cypher document geo graph import kv module pager parquet prop \
+  series sql text vector wal
+UNFORKED = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN),\
+  $(filter $(UNFORKED_FOLDERS:%=tests/%/%),$@),CK_FORK=no; export CK_FORK;)
 # Check gives a case 4 s; a machine may be slow or busy, and sanitizers are.
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)' builddir='$(builddir)'; export srcdir builddir; \
-  CK_TIMEOUT_MULTIPLIER=@TEST_PATIENCE@; export CK_TIMEOUT_MULTIPLIER; \
-  ASAN_OPTIONS=handle_sigill=1:$$ASAN_OPTIONS; export ASAN_OPTIONS; \
+  CK_TIMEOUT_MULTIPLIER=@TEST_PATIENCE@; export CK_TIMEOUT_MULTIPLIER; $(UNFORKED) \
+  ASAN_OPTIONS=handle_sigill=1:$(QUICK_ASAN)$$ASAN_OPTIONS; export ASAN_OPTIONS; \
   UBSAN_OPTIONS=print_stacktrace=1; export UBSAN_OPTIONS; \
   TSAN_OPTIONS=suppressions=$(abs_top_srcdir)/build-aux/tsan.supp; export TSAN_OPTIONS;
 
@@ -38,6 +46,8 @@ check_PROGRAMS = $(UNIT_TESTS)
 TESTS = $(UNIT_TESTS) $(SHELL_TESTS)
 TEST_EXTENSIONS = .sh
 SH_LOG_COMPILER = $(SHELL)
+# Check cannot time a case that it has not forked.
+LOG_COMPILER = $(if $(UNFORKED),timeout 600)
 FLOORS =
 SERVER_FLOORS =
 UNIT_TESTS =
@@ -60,7 +70,7 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
   LICENSE README.md docs build-aux/aarch64-sysroot.sh \
   build-aux/check-cache.sh build-aux/check-suites.sh build-aux/count-tests.sh \
   build-aux/coverage.sh build-aux/lint.sh build-aux/lint-source.pl build-aux/lint-allow \
-  build-aux/tsan.supp .clang-tidy build-aux/lint-exempt build-aux/lint-strict.sh \
+  build-aux/tsan.supp .clang-tidy .eslintrc.json build-aux/lint-exempt build-aux/lint-strict.sh \
   build-aux/area.sh build-aux/list-exports.sh build-aux/quick-libtool.sh build-aux/run-steps.sh \
   tests/areas
 
@@ -261,7 +271,8 @@ check-all: valid-area
 
 # A variant is a build directory TARGET.dir inside this one; VARIANT_NAME holds its configure
 # options. Only clang's has --enable-werror, because sanitizers cause false warnings.
-VARIANT_asan = --disable-shared --enable-tests --enable-sanitizers=address,undefined CORE_CFLAGS=-O1
+VARIANT_asan = --disable-shared --enable-tests --enable-sanitizers=address,undefined \
+  CORE_CFLAGS='-O1 $(call inline_checks,7000)' TEST_CFLAGS=-fno-sanitize=undefined
 VARIANT_tsan = --disable-shared --enable-tests --enable-sanitizers=thread CORE_CFLAGS=-O1
 VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
@@ -272,7 +283,9 @@ VARIANT_CC_fuzz = clang
 VARIANT_CC_clang = clang
 VARIANT_CFLAGS_fuzz = -O1 -g1
 # UBSan's messages need 15 MB of data, which each process relocates and LeakSanitizer scans.
-VARIANT_CFLAGS_asan = -Og -g1 -fsanitize-undefined-trap-on-error
+VARIANT_CFLAGS_asan = -Og -g1 -fsanitize-undefined-trap-on-error $(call inline_checks,0)
+# How many memory checks of a function are inlined. Calls compile faster, but run slower.
+inline_checks = --param=asan-instrumentation-with-call-threshold=$(1)
 VARIANT_CFLAGS_tsan = -O0 -g1
 VARIANT_CFLAGS_mutants = -O1
 VARIANT_CFLAGS_coverage = -g

@@ -3,6 +3,8 @@
 # run-steps.sh BUILDDIR LOGDIR STEP...: runs the steps of .ci/run and of `make check-all`.
 #
 # Each step uses all processors and writes LOGDIR/STEP.log. A failed step does not stop the others.
+# "idle:STEP" runs beside the steps after it, at the lowest priority, and so uses the time in which
+# they wait. It must not build or change anything that they use.
 # The last line is "N passed, N failed": every test case and TAP line counts, and a step without
 # either counts as one. AREA in the environment restricts the steps that run tests (area.sh).
 set -u
@@ -20,11 +22,13 @@ step_timeout=1800
 passed=0
 failed=0
 failed_steps=
+idle_steps=
+niceness=0
 
 # run COMMAND...: runs it with its output in $log, and shows the failures and the end if it fails.
 run()
 {
-    timeout -k 10 $step_timeout "$@" >"$log" 2>&1 </dev/null && return
+    nice -n $niceness timeout -k 10 $step_timeout "$@" >"$log" 2>&1 </dev/null && return
     status=$?
     { head -n -60 "$log" | grep -a '^not ok ' | head -n 20; tail -n 60 "$log"; } | sed 's/^/   | /'
     echo "   exit status $status"
@@ -110,15 +114,44 @@ run_step()
     esac
 }
 
-for step; do
-    echo "== $step"
-    log=$logs/$step.log
+# report_step STEP: runs it, and leaves its two counts in LOGDIR/STEP.counts.
+report_step()
+{
+    echo "== $1"
+    log=$logs/$1.log
     start=$(date +%s)
-    run_step "$step"
-    echo "   $step: $good ok, $bad not ok, $(($(date +%s) - start)) s"
+    rm -f "$logs/$1.counts"
+    run_step "$1"
+    echo "   $1: $good ok, $bad not ok, $(($(date +%s) - start)) s"
+    echo "$good $bad" >"$logs/$1.counts"
+}
+
+add_counts()
+{
+    read -r good bad <"$logs/$1.counts" || { good=0 bad=1; }
     passed=$((passed + good))
     failed=$((failed + bad))
-    [ "$bad" -eq 0 ] || failed_steps="$failed_steps $step"
+    [ "$bad" -eq 0 ] || failed_steps="$failed_steps $1"
+}
+
+for step; do
+    case $step in
+    idle:*)
+        niceness=19
+        report_step "${step#idle:}" >"$logs/${step#idle:}.out" &
+        niceness=0
+        idle_steps="$idle_steps ${step#idle:}"
+        ;;
+    *)
+        report_step "$step"
+        add_counts "$step"
+        ;;
+    esac
+done
+wait
+for step in $idle_steps; do
+    cat "$logs/$step.out"
+    add_counts "$step"
 done
 [ $failed -eq 0 ] || echo "failed steps:$failed_steps (logs in $logs)"
 echo "$passed passed, $failed failed"

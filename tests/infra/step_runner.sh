@@ -40,6 +40,7 @@ steps()
 
 is "$(steps lint)" "0:1 passed, 0 failed" "a step that succeeds counts once"
 is "$(steps clang lint)" "1:1 passed, 1 failed" "the run continues after a failed step"
+is "$(steps idle:clang lint)" "1:1 passed, 1 failed" "a step in the background is counted"
 is "$(steps mutants)" "1:1 passed, 1 failed" "TAP lines are counted, except skipped ones"
 is "$(steps fuzz)" "1:1 passed, 1 failed" "a bad exit status counts without a failing TAP line"
 is "$(steps tests)" "1:0 passed, 1 failed" "the log of an earlier run is not a pass"
