@@ -72,12 +72,13 @@ sdb_status sdb__api_job_check(struct api_job *job)
     return SDB_OK;
 }
 
-sdb_status sdb__api_job_check_size(const struct api_job *job, size_t size)
+sdb_status sdb__api_job_check_size(struct api_job *job, size_t size)
 {
     const size_t max_result = job->server->parts->queries.max_result;
 
     if (job->out.failed) return SDB_NOMEM;
     if (size <= max_result) return SDB_OK;
+    job->http_status = 413;
     return FAIL(SDB_LIMIT, "a row, a value, or the whole reply to a batch or a write is larger "
                 "than %zu bytes (max_result)", max_result);
 }

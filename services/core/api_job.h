@@ -56,7 +56,7 @@ static inline bool api_job_is_full(const struct api_job *job)
 /* Fails if the time is up, the client has left, its token was revoked, or the server stops. */
 sdb_status sdb__api_job_check(struct api_job *job);
 /* Fails with SDB_LIMIT if an item, or a reply that is not streamed, would exceed max_result. */
-sdb_status sdb__api_job_check_size(const struct api_job *job, size_t size);
+sdb_status sdb__api_job_check_size(struct api_job *job, size_t size);
 
 /*
  * Runs `fn`, which returns SDB_OK or an error, in a transaction of the job's connection and commits

@@ -76,7 +76,8 @@ static void reply_without_route(struct router *router, struct api_request *reque
                            method, strcmp(method, "GET") == 0 ? ", HEAD" : "");
     }
     if (!*methods) {
-        sdb__api_error(request, 404, SDB_NOTFOUND, "no such route; GET /v1/openapi.json lists them");
+        sdb__api_error(request, 404, SDB_NOTFOUND,
+                       "no such route; GET /v1/openapi.json lists them");
         return;
     }
     (void)sdb__http_add_header(http, "Allow", methods);

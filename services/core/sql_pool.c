@@ -219,7 +219,8 @@ static sdb_status reset(const sdb_server *server, struct sql_connection *connect
     connection->earlier_changes = sdb_sql_total_changes(connection->sql);
     if (!MUTANT(server_leaks_last_rowid)) sdb_sql_set_last_rowid(connection->sql, 0);
     if (connection->query_only != query_only)
-        TRY(run_internal(connection, query_only ? "PRAGMA query_only = 1" : "PRAGMA query_only = 0"));
+        TRY(run_internal(connection,
+                         query_only ? "PRAGMA query_only = 1" : "PRAGMA query_only = 0"));
     connection->query_only = query_only;
     return sdb__sql_set_foreign_keys(connection, server->parts->sql.foreign_keys);
 }

@@ -29,7 +29,8 @@ static sdb_status decode_base64(sdb_slice text, struct arena *arena, struct valu
     uint32_t bits = 0;
 
     if (!bytes) return SDB_NOMEM;
-    while (text.size % 4 == 0 && count && count + 2 > text.size && digits[count - 1] == '=') count--;
+    while (text.size % 4 == 0 && count && count + 2 > text.size && digits[count - 1] == '=')
+        count--;
     for (size_t i = 0; i < count; i++) {
         const int digit = base64_digit(digits[i]);
 

@@ -298,7 +298,8 @@ static sdb_status step_drop_index(struct api_job *job)
 #define OBJECT(members) {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{" members "}}"}
 #define FILTER_AND_HINT MEMBER("filter", "object") "," MEMBER("hint", "string")
 #define OUTPUT_OPTIONS MEMBER("canonical", "boolean") "," MEMBER("explain", "boolean")
-#define CHANGE_OPTIONS FILTER_AND_HINT "," MEMBER("many", "boolean") "," MEMBER("version", "integer")
+#define CHANGE_OPTIONS                                                                             \
+    FILTER_AND_HINT "," MEMBER("many", "boolean") "," MEMBER("version", "integer")
 #define INSERTED MEMBER("inserted", "integer") ",\"id\":{}"
 
 static const struct route routes[] = {

@@ -119,7 +119,8 @@ static sdb_status read_bounds(struct api_job *job, sdb_slice *lower, sdb_slice *
     if (!reader->is_reversed) {
         after.size++; /* with its NUL, it is the next possible key */
         if (compare_bytes(after.data, after.size, lower->data, lower->size) > 0) *lower = after;
-    } else if (!upper->data || compare_bytes(after.data, after.size, upper->data, upper->size) < 0) {
+    } else if (!upper->data ||
+               compare_bytes(after.data, after.size, upper->data, upper->size) < 0) {
         *upper = after;
     }
     return SDB_OK;
@@ -152,7 +153,8 @@ static sdb_status step_scan(struct api_job *job)
     if (!job->is_streaming) TRY(begin_scan(job));
     while (!api_job_is_full(job)) {
         const bool is_past_limit = reader->count == reader->limit;
-        sdb_slice key, value = {NULL, 0}, *wanted = reader->keys_only || is_past_limit ? NULL : &value;
+        sdb_slice key, value = {NULL, 0};
+        sdb_slice *wanted = reader->keys_only || is_past_limit ? NULL : &value;
         const sdb_status status = reader->is_reversed
                                       ? sdb_cursor_prev(reader->cursor, &key, wanted)
                                       : sdb_cursor_next(reader->cursor, &key, wanted);
@@ -243,14 +245,15 @@ static sdb_status apply_change(sdb_txn *txn, void *context)
         if (status == SDB_OK) return FAIL(SDB_EXISTS, "the key already exists");
         if (status != SDB_NOTFOUND) return status;
     }
-    return change->expiry_ms ? sdb_put_expiring(txn, change->keyspace, key, value, change->expiry_ms)
-                             : sdb_put(txn, change->keyspace, key, value);
+    if (!change->expiry_ms) return sdb_put(txn, change->keyspace, key, value);
+    return sdb_put_expiring(txn, change->keyspace, key, value, change->expiry_ms);
 }
 
 static sdb_status commit_change(struct change *change)
 {
-    return sdb_txn_run(change->request->server->db,
-                       change->must_be_new ? SDB_TXN_WRITE : SDB_TXN_BATCH, apply_change, change, 0);
+    const unsigned flags = change->must_be_new ? SDB_TXN_WRITE : SDB_TXN_BATCH;
+
+    return sdb_txn_run(change->request->server->db, flags, apply_change, change, 0);
 }
 
 static sdb_status step_put(struct api_job *job)

@@ -71,6 +71,19 @@ static sdb_status bind_positional(struct query *query, struct json params)
                 expected == 1 ? "" : "s", count);
 }
 
+/* Returns 0 if there is none. "?2" is the second parameter, unless that has a name. */
+static unsigned find_parameter(const sdb_stmt *stmt, const char *name)
+{
+    int64_t number;
+
+    if (*name != '?') return sdb_stmt_param(stmt, name);
+    if (!sdb__fields_decode_integer(name + 1, strlen(name + 1), &number) || number < 1 ||
+        number > sdb_stmt_params(stmt))
+        return 0;
+    name = sdb_stmt_param_name(stmt, (unsigned)number);
+    return !name || *name == '?' ? (unsigned)number : 0;
+}
+
 /* The member "id" sets :id, @id and $id; the member ":id" sets only that one. */
 static sdb_status bind_member(struct query *query, const struct json_steps *member, bool *is_bound)
 {
@@ -83,7 +96,7 @@ static sdb_status bind_member(struct query *query, const struct json_steps *memb
         sdb_status status;
 
         name[0] = *prefix;
-        number = sdb_stmt_param(query->stmt, name + (*prefix == ' '));
+        number = find_parameter(query->stmt, name + (*prefix == ' '));
         if (!number) continue;
         status = bind_value(query, number, member->value);
         if (status != SDB_OK) return sdb__status_add(status, "parameter %.80s", name + 1);
@@ -106,12 +119,11 @@ static sdb_status bind_named(struct api_job *job, struct json params)
         TRY(bind_member(query, &member, is_bound));
     }
     for (unsigned number = 1; number <= count; number++) {
-        const char *name = sdb_stmt_param_name(query->stmt, number);
+        const char *name;
 
         if (is_bound[number]) continue;
-        if (!name)
-            return FAIL(SDB_INVALID, "parameter %u has no name; give \"params\" as an array",
-                        number);
+        name = sdb_stmt_param_name(query->stmt, number);
+        if (!name) return FAIL(SDB_INVALID, "\"params\" has no value for ?%u", number);
         return FAIL(SDB_INVALID, "\"params\" has no value for %.80s", name);
     }
     return SDB_OK;
@@ -393,7 +405,8 @@ static sdb_status read_request(struct api_job *job)
 
     if (!query->is_cypher && is_plain_sql(job)) {
         query->text = http->body_size ? http->body : "";
-        if (strlen(query->text) == http->body_size && sdb__text_is_utf8(http->body, http->body_size))
+        if (strlen(query->text) == http->body_size &&
+            sdb__text_is_utf8(http->body, http->body_size))
             return SDB_OK;
         return FAIL(SDB_INVALID, "the SQL must be UTF-8 without NUL characters");
     }
@@ -462,6 +475,8 @@ static sdb_status step_query(struct api_job *job)
         status = run_request(job);
     }
     if (status == SDB_END) write_text(&job->out, "\n");
+    /* A limit of the engine, such as integer overflow, is an error in the query. */
+    if (status == SDB_LIMIT && !job->http_status) job->http_status = 400;
     return status;
 }
 

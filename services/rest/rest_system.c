@@ -145,7 +145,8 @@ static const struct api_job_type create_job = {step_create_token, NULL, 0, false
 static const struct route routes[] = {
     {"GET", "/health", SDB_ROLE_NONE, ROUTE_PUBLIC | ROUTE_ANY_QUERY, get_health, NULL,
      .summary = "Check that the server runs and its database is usable",
-     .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"status\":{\"const\":\"ok\"}}}"}},
+     .reply = {CONTENT_JSON,
+               "{\"type\":\"object\",\"properties\":{\"status\":{\"const\":\"ok\"}}}"}},
     {"GET", "/metrics", SDB_ROLE_READ, ROUTE_ANY_QUERY, get_metrics, NULL,
      .summary = "Metrics for Prometheus", .reply = {"text/plain", "{\"type\":\"string\"}"}},
     {"GET", "/v1/openapi.json", SDB_ROLE_READ, 0, get_openapi, NULL,

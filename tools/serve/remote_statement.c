@@ -8,6 +8,7 @@
 
 #include <ctype.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -82,7 +83,8 @@ static int add_parameter(struct shell *shell, const char *name, size_t size, str
 
     bytebuf_add_text(&select, "SELECT ");
     bytebuf_add(&select, name, size);
-    if (!select.failed) status = sdb_stmt_prepare(shell->sql, select.data, select.size, &stmt, NULL);
+    if (!select.failed)
+        status = sdb_stmt_prepare(shell->sql, select.data, select.size, &stmt, NULL);
     bytebuf_done(&select);
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     done = shell_parameters_bind(shell, stmt);
@@ -126,20 +128,45 @@ static const char *skip_cypher_prefix(const char *text, struct bytebuf *out_grap
     return text + word_size(text);
 }
 
+/* A plain ? takes the next free number, so none is above the highest ?N plus their count. */
+static int add_numbered_parameters(struct shell *shell, unsigned long max_number,
+                                   struct bytebuf *params)
+{
+    const uint64_t limit = sdb_sql_limit(shell->sql, SDB_LIMIT_PARAM_NUMBER);
+    int done = STATUS_DONE;
+
+    for (unsigned long number = 1; !done && number <= max_number && number <= limit; number++) {
+        char name[24];
+
+        done = add_parameter(shell, name, (size_t)snprintf(name, sizeof name, "?%lu", number),
+                             params);
+    }
+    return done;
+}
+
 int remote_statement_read(struct shell *shell, const char **text, const char *end,
                           struct remote_statement *out_statement)
 {
     const bool is_cypher = cypher_starts(*text, (size_t)(end - *text));
     struct remote_statement *statement = out_statement;
     const char *start = *text, *at;
-    bool is_whole = false;
+    unsigned long parameters = 0, highest_number = 0;
+    bool is_whole = false, has_numbers = false;
 
     *statement = (struct remote_statement){.line = shell->tool->line};
     if (is_cypher) start = skip_cypher_prefix(start, &statement->graph);
     for (at = start; *at && !is_whole;) {
         size_t size = token_size(at, is_cypher);
 
-        if (strchr(is_cypher ? "$" : ":@$?", *at) && word_size(at + 1)) {
+        if (*at == '?' && !is_cypher) {
+            const unsigned long number =
+                isdigit((unsigned char)at[1]) ? strtoul(at + 1, NULL, 10) : 0;
+
+            if (number > highest_number && number <= UINT32_MAX) highest_number = number;
+            has_numbers = true;
+            parameters++;
+        } else if (strchr(is_cypher ? "$" : ":@$", *at) && word_size(at + 1)) {
+            parameters++;
             size += word_size(at + 1);
             if (add_parameter(shell, at, size, &statement->params)) return STATUS_FAILED;
         }
@@ -148,6 +175,9 @@ int remote_statement_read(struct shell *shell, const char **text, const char *en
         at += size;
     }
     *text = at;
+    if (has_numbers &&
+        add_numbered_parameters(shell, highest_number + parameters, &statement->params))
+        return STATUS_FAILED;
     bytebuf_add(&statement->text, start, (size_t)(at - start));
     if (statement->params.size) bytebuf_add_byte(&statement->params, '}');
     statement->kind = is_cypher ? REMOTE_CYPHER : classify_sql(bytebuf_text(&statement->text));
