@@ -18,7 +18,11 @@
 
 enum value_type { VALUE_NULL, VALUE_INT, VALUE_REAL, VALUE_TEXT, VALUE_BLOB };
 
-enum { SUBTYPE_JSON = 1 };
+enum {
+    SUBTYPE_JSON = 1,
+    SUBTYPE_POINTER, /* of a NULL whose `data` is an sdb_pointer */
+    SUBTYPE_USER     /* `spare` is the number that a user-defined function chose */
+};
 
 struct value {
     union {
@@ -28,7 +32,7 @@ struct value {
     };
     uint32_t size; /* of text and bytes */
     uint8_t type;
-    uint8_t subtype; /* of text: SUBTYPE_JSON, or 0 */
+    uint8_t subtype; /* SUBTYPE_..., or 0 */
     uint16_t spare;
 };
 static_assert(sizeof(struct value) == 16, "columns are arrays of these");
@@ -75,6 +79,13 @@ static inline bool value_is_number(const struct value *v)
 }
 
 static inline bool value_is_bytes(const struct value *v) { return v->type >= VALUE_TEXT; }
+
+/* The subtype as SQL and user-defined functions see it. */
+static inline unsigned value_subtype(const struct value *v)
+{
+    if (v->subtype == SUBTYPE_JSON) return v->type == VALUE_TEXT ? 'J' : 0;
+    return v->subtype == SUBTYPE_POINTER ? 'p' : v->subtype == SUBTYPE_USER ? v->spare : 0;
+}
 
 /* How much of a text is a number. */
 enum numeral { NUMERAL_NONE, NUMERAL_PART, NUMERAL_WHOLE };

@@ -15,7 +15,7 @@
  * Caveats first.
  *   - A function belongs to its connection, and runs in the thread that steps a statement.
  *   - A call, and what its arguments point to, are good until the function returns.
- *   - It may run statements on its connection, but not define functions; nor, for a statement that
+ *   - It may run statements on its connection, but not replace functions; nor, for a statement that
  *     writes, CREATE INDEX or ALTER TABLE: SDB_BUSY.
  *   - A CHECK, a view or a trigger may use one: then every connection needs it that uses those.
  *
@@ -51,7 +51,8 @@ enum {
      * and indexes. A statement that needs such a call fails with SDB_INVALID. TEMP objects are
      * exempt. Set it on functions with side effects, so that an untrusted file cannot run them.
      */
-    SDB_FUNCTION_DIRECT_ONLY = 1 << 1
+    SDB_FUNCTION_DIRECT_ONLY = 1 << 1,
+    SDB_FUNCTION_INNOCUOUS = 1 << 2 /* see SDB_FEATURE_TRUSTED_SCHEMA in sdb/connection.h */
 };
 
 /*

@@ -21,7 +21,7 @@
  *     for a connection: OFF is SDB_DURABILITY_NONE, NORMAL is GROUP, FULL and EXTRA are FULL.
  *   - Temporary tables are in memory. ATTACH adds databases to a connection; a transaction that
  *     changes several is committed in all of them or in none, but for a crash in between.
- *     A write-protected file is attached read-only.
+ *     A write-protected file is attached read-only, and so is a copy of a SQLite file.
  *   - After fork(), the child cannot use a connection whose main or attached database is a file.
  *     Preparing, binding, stepping, blobs and Arrow streams return SDB_INVALID. Resetting, freeing
  *     and closing succeed, change no file and free no memory. See sdb_is_inherited.
@@ -161,7 +161,7 @@ typedef enum sdb_limit {
     SDB_LIMIT_FUNCTION_ARGS = 5,  /* of a call: 1000 */
     SDB_LIMIT_ATTACHED = 6,       /* databases, beside main and temp: 10 */
     SDB_LIMIT_PATTERN_BYTES = 7,  /* of LIKE and GLOB: 50,000 */
-    SDB_LIMIT_PARAM_NUMBER = 8,   /* the highest: 32,766 */
+    SDB_LIMIT_PARAM_NUMBER = 8,   /* the highest: 250,000 */
     SDB_LIMIT_TRIGGER_DEPTH = 9,  /* triggers and foreign keys' actions within each other: 1000 */
     SDB_LIMIT_QUERY_DEPTH = 10    /* views, names of WITH and subqueries within each other: 100 */
 } sdb_limit;

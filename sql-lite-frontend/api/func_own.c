@@ -6,8 +6,8 @@
  *   the call on with its arguments in a struct of the public interface.
  * Invariants: I1 a group that a function was told of is finished once, whatever becomes of the
  *   statement: `drop` does it for those that were not asked for.
- *   I2 nothing runs while a function is changed, and what was planned before is planned anew: so it
- *   is changed in its place, and what still points to it finds one.
+ *   I2 nothing runs while a function is replaced, and what was planned before is planned anew: so
+ *   it is changed in its place, and what still points to it finds one.
  */
 #include "sql-lite-frontend/exec/own.h"
 
@@ -154,7 +154,7 @@ static sdb_status judge(const struct sdb_sql *sql, const sdb_function *f)
                     "'finish'; 'value' requires 'step', and 'inverse' requires 'value'", f->name);
     there = find_own(sql, f); /* a statement may be using it */
     for (const struct sdb_stmt *s = sql->stmts; s; s = s->next)
-        if (sql->running || (s->state == STMT_ROWS && there && !there->removed))
+        if (there && (sql->running || (s->state == STMT_ROWS && !there->removed)))
             return FAIL(SDB_BUSY, "unable to delete/modify user-function due to active statements; "
                         "finish or reset them before defining %s()", f->name);
     return SDB_OK;

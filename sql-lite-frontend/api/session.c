@@ -184,7 +184,8 @@ sdb_status sdb_sql_open(sdb_db *db, const sdb_sql_options *options, sdb_sql **ou
     if (sdb_is_inherited(db)) return fail_inherited();
     sql = sdb__mem_zalloc(sdb__db_allocator(db), 1, sizeof *sql);
     if (!sql) return SDB_NOMEM;
-    sql->allocator = sql->collations.arena.allocator = sdb__db_allocator(db);
+    sql->own_allocator = *sdb__db_allocator(db);
+    sql->allocator = sql->collations.arena.allocator = &sql->own_allocator;
     sql->cache_spill = true;
     sql->random = sdb__random_seed();
     sdb__limits_init(sql->limits);

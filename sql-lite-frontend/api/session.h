@@ -3,6 +3,8 @@
 #ifndef SDB_SQL_SESSION_H
 #define SDB_SQL_SESSION_H
 
+#include <stdatomic.h>
+
 #include "sql-lite-frontend/dml/change.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -58,6 +60,13 @@ struct sdb_stmt {
 static inline bool stmt_is_current(const struct sdb_stmt *s)
 {
     return s->is_planned && s->planner.schema == s->sql->schema && s->settings == s->sql->settings;
+}
+
+/* A statement that a function runs leaves a pending interrupt for the statement that called it. */
+static inline void session_begin_statement(struct sdb_sql *sql)
+{
+    if (sql->running <= 1) atomic_store(&sql->watch.interrupted, false);
+    sql->violation = SDB_VIOLATION_OTHER;
 }
 
 /* ---- statements that are kept (plan_cache.c) ---------------------------------------------- */

@@ -9,7 +9,6 @@
  *   it is run again. I2 within BEGIN a statement that fails leaves no trace (but for OR FAIL), and
  *   the transaction goes on (but for OR ROLLBACK).
  */
-#include <stdatomic.h>
 #include <string.h>
 #include <sdb/guard.h>
 
@@ -625,7 +624,7 @@ static sdb_status begin(struct sdb_stmt *s)
     s->run.measures = statement->analyze;
     for (struct op *op = s->planner.ops; op && statement->analyze; op = op->made)
         op->measures = (struct measures){0};
-    if (!s->sql->depth) atomic_store(&s->sql->watch.interrupted, false);
+    if (!s->sql->depth) session_begin_statement(s->sql);
     s->run.now_ms = 0;
     s->run.deadline_ns =
         s->sql->options.time_ms ? sdb__clock_now_ns() + s->sql->options.time_ms * SDB_MS_NS : 0;

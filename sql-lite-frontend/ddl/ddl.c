@@ -23,7 +23,7 @@
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 
-enum { NAME_MOST = 200 };
+enum { NAME_MOST = 200 }; /* bytes of an object's name that its keyspace's name repeats */
 
 /*
  * SDB_EXISTS: the name means another one, now or for the snapshot: one that was rolled back or
@@ -48,15 +48,17 @@ static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char 
                                 int engine, sdb_keyspace **out)
 {
     sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
-    char full[SDB_KEYSPACE_NAME_MAX + 1];
+    char full[SDB_KEYSPACE_NAME_MAX + 1], stem[NAME_MOST + 1];
+    const bool is_cut = snprintf(stem, sizeof stem, "%s", name) > NAME_MOST;
     unsigned serial = 0;
     sdb_status status;
 
+    for (char *at = stem; *at; at++) /* a keyspace name is whole UTF-8, without control bytes */
+        if (*at & 0x80 ? is_cut : *at < ' ' || *at == 0x7f) *at = '_';
     how.engine = (sdb_engine)engine;
     how.compression = sdb__method_compression(stmt->sql, stmt->parse.statement->definition);
     do {
-        (void)snprintf(full, sizeof full, "sql/%.*s/%u%s%.0u", NAME_MOST, name, id,
-                       serial ? "." : "", serial);
+        (void)snprintf(full, sizeof full, "sql/%s/%u%s%.0u", stem, id, serial ? "." : "", serial);
         status = make_named(stmt, database, full, &how, out);
         /* A name may be created and dropped thousands of times in one transaction. */
         serial += serial == 2 ? sdb__keyspaces_mark(stmt->sql->databases[database].db) : 1;
@@ -81,8 +83,6 @@ sdb_status sdb__ddl_judge_name(const struct sdb_sql *sql, const struct definitio
 {
     const struct table *table = sdb__schema_table(sql->schema, d->database, d->name);
 
-    if (strlen(d->name) > NAME_MOST)
-        return FAIL(SDB_LIMIT, "name exceeds the limit of %d bytes", NAME_MOST);
     if (strncmp(d->name, "sqlite_", 7) == 0)
         return FAIL(SDB_INVALID, "object name reserved for internal use: %s", d->name);
     if (table) return name_taken(d, table->is_view ? "view" : "table", false);

@@ -28,7 +28,7 @@ bool sdb__redefine_is_asked(const struct sdb_stmt *stmt)
 {
     const struct statement *s = stmt->parse.statement;
 
-    return stmt->sql->bears_mistakes &&
+    return stmt->sql->bears_mistakes && session_has(stmt->sql, SDB_FEATURE_SCHEMA_WRITES) &&
            (s->kind == STATEMENT_UPDATE || s->kind == STATEMENT_DELETE) &&
            sdb__catalog_of(sdb__schema_database(stmt->sql->schema, s->change->table->schema),
                            s->change->table->name) != DATABASE_ANY;

@@ -358,10 +358,15 @@ static sdb_status check_all(struct sdb_sql *sql, const struct doubt *d)
     return status == SDB_OK ? broken(NULL) : status == SDB_END ? SDB_OK : status;
 }
 
-sdb_status sdb__references_settle(struct sdb_sql *sql, bool all)
+sdb_status sdb__references_test(struct sdb_sql *sql, bool all)
 {
     TRY(check_all(sql, sql->doubts));
-    if (all) TRY(check_all(sql, sql->deferred));
+    return all ? check_all(sql, sql->deferred) : SDB_OK;
+}
+
+sdb_status sdb__references_settle(struct sdb_sql *sql, bool all)
+{
+    TRY(sdb__references_test(sql, all));
     sdb__references_forget(sql, all); /* not before: a savepoint may undo what has settled some */
     return SDB_OK;
 }

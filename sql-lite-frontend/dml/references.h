@@ -45,6 +45,8 @@ SDB_MUST_USE sdb_status sdb__references_empty(struct sdb_sql *sql, const struct 
 
 /* Asks what was noted; `all`: what is deferred, too. SDB_CONSTRAINT. */
 SDB_MUST_USE sdb_status sdb__references_settle(struct sdb_sql *sql, bool all);
+/* The same test, but the pending checks are kept. */
+SDB_MUST_USE sdb_status sdb__references_test(struct sdb_sql *sql, bool all);
 /* Forgets what was noted; `all`: what is deferred, too. */
 void sdb__references_forget(struct sdb_sql *sql, bool all);
 

@@ -189,6 +189,7 @@ sdb_status sdb__triggers_plan(struct planner *planner, struct writer *writer,
                             : !is_fired(t, writer->table, kind, targets, target_count))
             continue;
         if (is_among(planner->firing, t) && !sql->recursive_triggers) continue;
+        if (!session_has(sql, SDB_FEATURE_TRIGGERS) && t->database != DATABASE_TEMP) continue;
         *out = sdb__plan_alloc(planner, 1, sizeof **out);
         if (!*out) return SDB_NOMEM;
         **out = (struct triggers){.run = planner->run, .time = (enum trigger_time)t->time,

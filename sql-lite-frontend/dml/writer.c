@@ -326,6 +326,9 @@ static sdb_status clear_way(struct writer *w, const struct index *index, uint8_t
         TRY(sdb__references_note(w->references, w->other, NULL));
         return sdb__triggers_run(w->removal, TRIGGER_AFTER, &skip);
     }
+    if (!index || index->origin == ORIGIN_PRIMARY)
+        w->eval.run->sql->violation = index || w->table->without_rowid || w->table->rowid >= 0
+                                          ? SDB_VIOLATION_PRIMARY_KEY : SDB_VIOLATION_ROWID;
     if (!index && !w->table->without_rowid)
         return fails(w, how, "UNIQUE",
                      w->table->rowid >= 0 ? w->table->columns[w->table->rowid].name : "rowid");

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/token.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 #define ARGS                                                                                       \
     const struct call *call, const struct value *const *args, unsigned count, struct value *out
@@ -222,6 +223,7 @@ static sdb_status f_raise(ARGS)
         return SDB_END; /* ends what the trigger is doing */
     }
     if (count > 1) TRY(sdb__value_to_text(call->arena, args[1], &text));
+    if (call->run->sql) call->run->sql->violation = SDB_VIOLATION_RAISE;
     return FAIL(SDB_CONSTRAINT, "%.*s", (int)text.size, (const char *)text.data);
 }
 

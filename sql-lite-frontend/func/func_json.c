@@ -142,7 +142,7 @@ static sdb_status f_subtype(ARGS)
 {
     (void)call;
     (void)count;
-    *out = value_int(args[0]->type == VALUE_TEXT && args[0]->subtype == SUBTYPE_JSON ? 'J' : 0);
+    *out = value_int(value_subtype(args[0]));
     return SDB_OK;
 }
 

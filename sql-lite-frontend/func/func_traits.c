@@ -26,11 +26,11 @@ static const char *const traits[] = {
     "MAX_MMAP_SIZE=0",
     "MAX_SQL_LENGTH=1000000000",
     "MAX_TRIGGER_DEPTH=1000",
-    "MAX_VARIABLE_NUMBER=32766",
-    "OMIT_LOAD_EXTENSION",
+    "MAX_VARIABLE_NUMBER=250000",
     "SOUNDEX",
     "TEMP_STORE=3",
     "THREADSAFE=1",
+    "USE_URI",
 };
 enum { TRAITS = sizeof traits / sizeof *traits };
 

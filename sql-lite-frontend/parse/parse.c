@@ -275,7 +275,9 @@ struct expr *sdb__parse_param(struct parse *p, struct token token)
         (void)sdb__numeral_read(token.text + 1, token.size - 1, &number);
         x->column = number.type == VALUE_INT && number.i <= PARAM_MOST ? (int)number.i : 0;
     }
-    if (x->column < 1 || x->column > PARAM_MOST)
+    if (x->column > PARAM_MOST) /* programs match this text to split a batch */
+        sdb__limit_fail_at(p, SDB_LIMIT_PARAM_NUMBER, PARAM_MOST, x->at);
+    if (x->column < 1)
         sdb__parse_fail(p, SDB_LIMIT, x->at, "variable number must be between ?1 and ?%d",
                         PARAM_MOST);
     if (x->column > p->params) p->params = x->column;

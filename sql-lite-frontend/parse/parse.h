@@ -66,7 +66,7 @@ static inline void parse_init(struct parse *p, struct arena *arena, const char *
     p->wrong_at = NOWHERE;
 }
 
-enum { PARAM_MOST = 32766, DEPTH_MOST = 1000 };
+enum { PARAM_MOST = 250000, DEPTH_MOST = 1000 };
 
 /*
  * Reads the first statement of a text; *out_size is where it ends, behind its semicolon. Of a text

@@ -68,12 +68,13 @@ static sdb_status f_integrity(const struct call *call, const struct value *const
                               unsigned count, struct value *out)
 {
     struct sql_text problems = {.allocator = call->run->allocator};
-    char name[256] = "";
+    const char *name = "";
     sdb_status status = SDB_OK;
 
     (void)count;
-    if (args[0]->type == VALUE_TEXT && args[0]->size < sizeof name)
-        memcpy(name, args[0]->data, args[0]->size);
+    if (args[0]->type == VALUE_TEXT && args[0]->size)
+        name = sdb__string_keep(call->arena, args[0]->data, args[0]->size);
+    if (!name) return SDB_NOMEM;
     if (!*name && sdb__value_truth(args[1]) == 1)
         status = verify_files(call->run->sql, &problems);
     if (status == SDB_OK) status = verify_tables(call->run, name, &problems);

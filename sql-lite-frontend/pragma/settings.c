@@ -405,7 +405,7 @@ static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragm
     X(pragma_list, LISTS, .tell = NULL)                                                            \
     X(query_only, 0, SWITCH(query_only))                                                           \
     X(quick_check, LISTS, .tell = NULL)                                                            \
-    X(read_uncommitted, 0, FIXED(0))                                                               \
+    X(read_uncommitted, 0, SWITCH(reads_uncommitted))                                              \
     X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \

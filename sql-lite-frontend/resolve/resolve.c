@@ -173,7 +173,8 @@ static void resolve_name(struct resolver *r, struct expr *x, struct select *core
         sdb__with_reaches(core, s);
         return;
     }
-    if (x->quoted) { /* as others take it */
+    if (x->quoted && (r->is_definition || /* as others take it */
+                      session_has(r->schema->sql, SDB_FEATURE_QUOTED_STRINGS))) {
         x->kind = EXPR_VALUE;
         x->value = value_text(x->name, strlen(x->name));
     } else if (!x->table && (truth || sdb__name_compare(x->name, "false") == 0)) {

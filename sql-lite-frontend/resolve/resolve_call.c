@@ -72,7 +72,12 @@ static bool runs_stored_sql(const struct resolver *r, const struct sdb_sql *sql,
 void sdb__resolve_direct_only(struct resolver *r, const struct own_function *function,
                               const struct select *core, uint32_t at)
 {
-    if (function->own.flags & SDB_FUNCTION_DIRECT_ONLY && runs_stored_sql(r, function->sql, core))
+    const unsigned flags = function->own.flags;
+    const bool is_trusted = flags & SDB_FUNCTION_INNOCUOUS ||
+                            session_has(function->sql, SDB_FEATURE_TRUSTED_SCHEMA);
+
+    if ((flags & SDB_FUNCTION_DIRECT_ONLY || !is_trusted) &&
+        runs_stored_sql(r, function->sql, core))
         sdb__parse_fail(r->p, SDB_INVALID, at,
                         "unsafe use of %s(); stored SQL cannot call a direct-only function",
                         function->own.name);

@@ -30,6 +30,11 @@ static bool may_open(struct resolver *r, const struct source *source, const stru
                             view->name);
             return false;
         }
+    if (!session_has(r->schema->sql, SDB_FEATURE_VIEWS) && view->database != DATABASE_TEMP) {
+        sdb__parse_fail(r->p, SDB_INVALID, source->at, "access to view \"%s\" prohibited",
+                        view->name);
+        return false;
+    }
     if (r->view_count < COPIES_MOST) return true;
     sdb__parse_fail(r->p, SDB_LIMIT, source->at, "too many references to views: more than %d, "
                     "including nested views; store intermediate results in a table", COPIES_MOST);

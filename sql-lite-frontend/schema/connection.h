@@ -4,6 +4,7 @@
 #define SDB_SQL_SCHEMA_CONNECTION_H
 
 #include <sdb/access.h>
+#include <sdb/connection.h>
 #include <sdb/hook.h>
 
 #include "index/kv/core/above.h"
@@ -66,6 +67,7 @@ struct sdb_sql {
     struct database databases[DATABASES_MOST];
     sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
     const sdb_allocator *allocator;
+    sdb_allocator own_allocator; /* a copy, because the main database can be replaced */
     struct schema *schema;     /* as it was read last; NULL: not yet */
     uint64_t schema_stirred;   /* sdb__schema_stirred when `txns` had this schema; 0: look */
     unsigned temporaries;      /* definitions since the temporary database was made */
@@ -95,6 +97,9 @@ struct sdb_sql {
     bool renames_alone;        /* legacy_alter_table: others go on saying a table's old name */
     bool ignores_checks;       /* ignore_check_constraints */
     bool bears_mistakes;       /* writable_schema, by which ALTER passes over what is not good */
+    bool reads_uncommitted;    /* only remembered: no connection sees uncommitted rows */
+    unsigned disabled;         /* a bit for each sdb_feature that is off */
+    sdb_violation violation;   /* of the running or last statement */
     unsigned trigger_depth;    /* triggers and foreign keys' actions that run */
     uint32_t limits[LIMITS];   /* by sdb_limit */
     struct guard guard;        /* fn NULL: there is none */
@@ -117,6 +122,11 @@ struct sdb_sql {
 static inline bool session_is_open(const struct sdb_sql *sql)
 {
     return sql->txns[DATABASE_MAIN] != NULL;
+}
+
+static inline bool session_has(const struct sdb_sql *sql, sdb_feature feature)
+{
+    return !sql || !(sql->disabled & 1u << feature);
 }
 
 /* PRAGMA cache_size is told SQLite's pages, or KiB as a number below zero. */

@@ -228,11 +228,11 @@ static void merge_unique(struct parse *p, struct index *index, const struct cons
 
 const char *sdb__constraint_name(struct parse *p, const struct table *table, unsigned number)
 {
-    char name[300], *kept;
+    const size_t size = strlen(table->name) + sizeof "sqlite_autoindex__4294967295";
+    char *name = sdb__parse_array(p, size, 1);
 
-    (void)snprintf(name, sizeof name, "sqlite_autoindex_%.200s_%u", table->name, number);
-    kept = sdb__parse_array(p, strlen(name) + 1, 1);
-    return kept ? memcpy(kept, name, strlen(name) + 1) : NULL;
+    if (name) (void)snprintf(name, size, "sqlite_autoindex_%s_%u", table->name, number);
+    return name;
 }
 
 static void add_unique(struct parse *p, struct table *table, struct part *parts, unsigned count,

@@ -66,7 +66,7 @@ START_TEST(what_cannot_be_obeyed_is_not_echoed)
     DO("PRAGMA temp_store = FILE; PRAGMA automatic_index = OFF; PRAGMA trusted_schema = OFF;"
        "PRAGMA read_uncommitted = ON; PRAGMA full_column_names = ON; PRAGMA no_such");
     GIVES("PRAGMA temp_store; PRAGMA automatic_index; PRAGMA trusted_schema;"
-          "PRAGMA read_uncommitted; PRAGMA full_column_names", "2;1;1;0;0");
+          "PRAGMA read_uncommitted; PRAGMA full_column_names", "2;1;1;1;0");
     GIVES("SELECT timeout, temp_store FROM pragma_busy_timeout, pragma_temp_store", "0|2");
 }
 END_TEST

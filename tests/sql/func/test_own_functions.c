@@ -265,13 +265,14 @@ static sdb_status ends_transaction(sdb_call *call)
     return sdb_sql_exec(sdb_call_sql(call), "COMMIT", NULL, NULL);
 }
 
-START_TEST(a_function_may_run_statements_and_not_define_functions)
+START_TEST(a_function_may_run_statements_and_not_replace_functions)
 {
     ck_assert_int_eq(define("v_of", 1, looks_up), SDB_OK);
     GIVES("SELECT v_of(id + 1) FROM t", "3;5;7;1;NULL");
     DO("UPDATE t SET v = v_of(id) + 1");
     GIVES("SELECT v FROM t", "3;4;6;8;2");
     ck_assert_int_eq(define("d", 1, defines), SDB_OK);
+    GIVES("SELECT d(1)", "NULL");
     GIVES("INSERT INTO t(v) SELECT d(1)", "SDB_BUSY: unable to delete/modify user-function due to "
           "active statements; finish or reset them before defining g()");
     ck_assert_int_eq(define("ends", 0, ends_transaction), SDB_OK);
@@ -475,7 +476,7 @@ int main(void)
     tcase_add_test(cases, each_group_that_was_begun_is_finished_once);
     tcase_add_test(cases, frames_that_move_give_the_same_with_an_inverse_and_without);
     tcase_add_test(cases, a_context_is_done_with_when_nothing_needs_it);
-    tcase_add_test(cases, a_function_may_run_statements_and_not_define_functions);
+    tcase_add_test(cases, a_function_may_run_statements_and_not_replace_functions);
     tcase_add_test(cases, a_collation_is_a_function_that_gives_what_is_compared);
     tcase_add_test(cases, functions_give_rows_in_from);
     tcase_add_test(cases, columns_may_depend_on_the_arguments);

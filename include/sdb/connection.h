@@ -1,0 +1,106 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sdb/connection.h: less common calls on an SQL connection (sdb/sql.h), mainly for language
+ * bindings. Like all calls on a connection, they are for one thread at a time.
+ */
+#ifndef SDB_CONNECTION_H
+#define SDB_CONNECTION_H
+
+#include <sdb/function.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* ---- features ----------------------------------------------------------------------------- */
+
+typedef enum sdb_feature {
+    SDB_FEATURE_TRIGGERS,       /* off: only TEMP triggers fire */
+    SDB_FEATURE_VIEWS,          /* off: only TEMP views can be read */
+    SDB_FEATURE_SCHEMA_WRITES,  /* off: sqlite_schema is read-only despite PRAGMA writable_schema */
+    SDB_FEATURE_TRUSTED_SCHEMA, /* off: functions are direct-only unless SDB_FUNCTION_INNOCUOUS */
+    SDB_FEATURE_QUOTED_STRINGS  /* off: "word" that names no column is an error, not a string */
+} sdb_feature;
+
+/*
+ * Turns a feature on (`on` > 0) or off (0), or leaves it (< 0). Returns whether it is on now. All
+ * are on by default. Prepared statements follow the change from their next run.
+ */
+SDB_API int sdb_sql_feature(sdb_sql *sql, sdb_feature feature, int on);
+
+/* ---- constraints -------------------------------------------------------------------------- */
+
+typedef enum sdb_violation {
+    SDB_VIOLATION_OTHER,       /* the message names the kind of constraint */
+    SDB_VIOLATION_PRIMARY_KEY, /* a duplicate in a declared PRIMARY KEY */
+    SDB_VIOLATION_ROWID,       /* a duplicate in a rowid that no column declares */
+    SDB_VIOLATION_RAISE        /* RAISE in a trigger; the message is the trigger's own */
+} sdb_violation;
+
+/* The cause of the SDB_CONSTRAINT that sdb_stmt_step has just returned. Reading clears it. */
+SDB_API sdb_violation sdb_sql_violation(sdb_sql *sql);
+
+/* SDB_CONSTRAINT if the open transaction violates a deferred foreign key. Changes nothing. */
+SDB_API SDB_MUST_USE sdb_status sdb_sql_check_foreign_keys(sdb_sql *sql);
+
+/* ---- schema and databases ----------------------------------------------------------------- */
+
+typedef struct sdb_column_facts {
+    size_t size;           /* set to sizeof(sdb_column_facts) */
+    const char *type;      /* as declared; NULL if there is none */
+    const char *collation;
+    int not_null, primary_key, autoincrement;
+} sdb_column_facts;
+
+/*
+ * Describes a column, or the rowid, of a table. `database` NULL searches all of them. `column` NULL
+ * only tests that the table exists. The strings are valid until the schema changes.
+ * SDB_NOTFOUND: there is no such table or column, or it is a view.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_sql_describe(sdb_sql *sql, const char *database,
+                                                 const char *table, const char *column,
+                                                 sdb_column_facts *facts);
+
+/*
+ * Makes "main" or an attached database refer to another handle. The connection keeps its settings,
+ * functions, statements and other databases. The old handle is closed as by DETACH, and the new one
+ * will be; handles of "main" stay the caller's. If the call fails, nothing has changed.
+ * SDB_BUSY: a transaction, a running statement or a blob is open. SDB_INVALID: no such database.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db);
+
+/* ---- pointers and subtypes ---------------------------------------------------------------- */
+
+/*
+ * A pointer value carries an object from a binding or a function to another function. SQL sees it
+ * as NULL and cannot forge one. It becomes a plain NULL when it is stored, sorted or grouped.
+ * The sdb_pointer is borrowed: a bound one until it is rebound or the statement is freed, and a
+ * returned one until the statement ends.
+ */
+typedef struct sdb_pointer {
+    void *object;
+    const char *type; /* names the type of the object; a receiver must check it */
+} sdb_pointer;
+
+SDB_API SDB_MUST_USE sdb_status sdb_stmt_bind_pointer(sdb_stmt *stmt, unsigned number,
+                                                      const sdb_pointer *pointer);
+SDB_API void sdb_give_pointer(sdb_call *call, const sdb_pointer *pointer);
+/* These return NULL for any other value. */
+SDB_API const sdb_pointer *sdb_arg_pointer(const sdb_call *call, unsigned arg);
+SDB_API const sdb_pointer *sdb_stmt_pointer(const sdb_stmt *stmt, unsigned column);
+
+/*
+ * A subtype is a tag from 1 to 255 that a function puts on its result after sdb_give_*, for the
+ * function that receives it. It is not stored. JSON text has the subtype 'J'; 0 means none.
+ */
+SDB_API void sdb_give_subtype(sdb_call *call, unsigned subtype);
+SDB_API unsigned sdb_arg_subtype(const sdb_call *call, unsigned arg);
+SDB_API unsigned sdb_stmt_subtype(const sdb_stmt *stmt, unsigned column);
+
+/* Nonzero if the argument is a parameter of the statement. */
+SDB_API int sdb_arg_is_parameter(const sdb_call *call, unsigned arg);
+
+#ifdef __cplusplus
+}
+#endif
+#endif
