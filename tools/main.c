@@ -19,6 +19,7 @@
 
 #include "tools/commands/commands.h"
 #include "tools/common/lifetime.h"
+#include "tools/convert/cmd_convert.h"
 #include "tools/cypher/cypher_tool.h"
 #include "tools/doc/cmd_doc.h"
 #include "tools/serve/serve_tool.h"
@@ -174,6 +175,9 @@ const struct command commands[] = {
      "Export a table, a query, a keyspace or the whole database",
      export_details, ACCEPT_EXPORT | ACCEPT(COLLECTION) | ACCEPT(CANONICAL) | ACCEPT(GRAPH) |
      ACCEPT(PRECISION) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 3, cmd_export_any},
+    {"convert", "FILE",
+     "Convert an SQLite database in place, keeping the original",
+     convert_details, ACCEPT(FORCE) | ACCEPT(JSON), 1, 1, cmd_convert},
     {"cypher", "FILE QUERY",
      "Run openCypher statements on a graph",
      cypher_details, ACCEPT_CYPHER, 2, 2, cmd_cypher},
@@ -289,7 +293,7 @@ static bool is_group(const char *name)
  */
 static bool names_database(const char *name)
 {
-    static const char *const later[] = {"demo", "doc", "cypher", "serve", "token"};
+    static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)

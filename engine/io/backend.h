@@ -63,6 +63,7 @@ struct io {
     _Atomic uint64_t counters[IO_COUNTERS];
     struct io_anchor *anchors;          /* posix_paths.c */
     const struct io_file *access_model; /* posix_access.c */
+    bool skips_locks;
 };
 
 struct io_file {

@@ -173,7 +173,12 @@ sdb_status sdb__io_lock(struct io_file *file, enum io_lock lock, int64_t *out_ho
     if (lock == IO_LOCK_EXCLUSIVE && !(file->flags & IO_OPEN_WRITE))
         return FAIL(SDB_READONLY, "cannot lock %s for writing: it is open read-only",
                     file->path);
-    return file->io->backend->lock(file, lock, out_holder);
+    return file->io->skips_locks ? SDB_OK : file->io->backend->lock(file, lock, out_holder);
+}
+
+void sdb__io_skip_locks(struct io *io)
+{
+    io->skips_locks = true;
 }
 
 bool sdb__io_is_direct(const struct io_file *file)

@@ -128,6 +128,8 @@ bool sdb__io_is_write_protected(const struct io *io, const char *path);
  * that time; their owner may always read and write. `model` stays open. NULL: the umask decides.
  */
 void sdb__io_inherit_access(struct io *io, const struct io_file *model);
+/* From now on sdb__io_lock succeeds without locking. */
+void sdb__io_skip_locks(struct io *io);
 
 /*
  * SDB_NOTFOUND, SDB_EXISTS, SDB_IO, SDB_FULL, SDB_READONLY (permission) with a sentence. Owned:

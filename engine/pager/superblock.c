@@ -70,13 +70,19 @@ static bool has_plausible_kept(const struct superblock *s)
     return s->kept_place != 0 && s->kept_count > 0 && s->kept_count <= SUPERBLOCK_KEPT_MOST;
 }
 
+static const char *describe_foreign(const uint8_t start[sizeof magic])
+{
+    return memcmp(start, "SQLite f", sizeof magic) == 0 ? "it is SQLite's; see 'sdb convert'"
+                                                        : "bad magic number";
+}
+
 sdb_status sdb__superblock_decode(const uint8_t from[SUPERBLOCK_SIZE], struct superblock *out)
 {
     struct superblock s;
     uint32_t format = get_u32(from + 8), features = get_u32(from + 12);
 
     if (memcmp(from, magic, sizeof magic) != 0)
-        return FAIL(SDB_INVALID, "this is not an sdb database (bad magic number)");
+        return FAIL(SDB_INVALID, "this is not an sdb database (%s)", describe_foreign(from));
     if (get_u64(from + AT_DIGEST) != sdb__digest(from, AT_DIGEST, 0))
         return FAIL(format > SUPERBLOCK_FORMAT && format < 1000 ? SDB_INVALID : SDB_CORRUPT,
                     format > SUPERBLOCK_FORMAT && format < 1000
@@ -132,13 +138,13 @@ bool sdb__superblock_is_foreign(const uint8_t from[SUPERBLOCK_SIZE], uint64_t *o
 /* Says what a file is that is too short to hold both slots. */
 static sdb_status judge_stub(struct io_queue *queue, struct io_file *file, uint64_t size)
 {
-    uint8_t bytes[sizeof magic];
+    uint8_t bytes[sizeof magic] = {0};
     size_t common = size < sizeof magic ? (size_t)size : sizeof magic;
 
     if (common) TRY(sdb__io_read(queue, file, bytes, common, 0));
     if (common == 0 || memcmp(bytes, magic, common) != 0)
-        return FAIL(SDB_INVALID, "%s: this is not an sdb database (bad magic number)",
-                    sdb__io_path(file));
+        return FAIL(SDB_INVALID, "%s: this is not an sdb database (%s)", sdb__io_path(file),
+                    describe_foreign(bytes));
     return FAIL(SDB_CORRUPT, "%s: the file is truncated to %llu bytes; restore a backup",
                 sdb__io_path(file), (unsigned long long)size);
 }

@@ -110,7 +110,9 @@ enum {
     /* Open read-only if the file or its folder is write-protected; see sdb_is_readonly. */
     SDB_OPEN_READONLY_FALLBACK = 1 << 9,
     /* With READONLY or MUST_EXIST, a file of 0 bytes is an empty database, not SDB_INVALID. */
-    SDB_OPEN_EMPTY_OK = 1 << 10
+    SDB_OPEN_EMPTY_OK = 1 << 10,
+    /* For file systems without locks. The caller ensures that no writer shares the file. */
+    SDB_OPEN_NO_LOCKS = 1 << 14
 };
 
 /*
@@ -284,6 +286,13 @@ SDB_API sdb_status sdb_close(sdb_db *db);
 
 /* The absolute path of the file, without symbolic links, or ":memory:". Valid until sdb_close. */
 SDB_API const char *sdb_path(const sdb_db *db);
+
+/*
+ * For a handle whose file was deleted, renamed or replaced: writes a checkpoint, removes the log
+ * and makes the handle read-only, so that another database can be opened at the path.
+ * SDB_BUSY: the handle has a log archive, or another process serves it; close it instead.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_release_path(sdb_db *db);
 
 /* Nonzero if the handle is read-only, by request or by SDB_OPEN_READONLY_FALLBACK. */
 SDB_API int sdb_is_readonly(const sdb_db *db);

@@ -11,6 +11,7 @@
  * Not here: which database a name means (resolve.c, ddl.c).
  */
 #include <string.h>
+#include <sdb/convert.h>
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
@@ -18,6 +19,7 @@
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/plan/sample.h"
 
 enum { TEMPORARY_CACHE = 16 * 1024 * 1024 }; /* bytes of pages at hand; the rest is packed away */
 enum { TEMPORARIES_MOST = 1000 };            /* definitions for which one is good */
@@ -33,11 +35,14 @@ static sdb_status open_memory(uint64_t cache_bytes, sdb_db **out)
 
 static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb_db **out)
 {
+    const sdb_convert_options lenient = {.size = sizeof lenient,
+                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
     const sdb_sql_options *o = &sql->options;
     sdb_options options = SDB_OPTIONS_INIT;
 
     if (o->attach) return o->attach(o->context, path, out);
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(0, out);
+    if (sdb_convert_is_sqlite(path)) return sdb_convert_open(path, &lenient, out);
     options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK;
     return sdb_open(path, &options, out);
 }
@@ -264,6 +269,44 @@ sdb_status sdb__detach(struct sdb_sql *sql, const char *name)
         return FAIL(SDB_BUSY, "database %s is locked; finish the statements that read it and the "
                     "transaction that changed it", name);
     return leave(sql, place);
+}
+
+sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
+{
+    struct database old, *d;
+    sdb_status status;
+    int place;
+
+    if (!sql || !database || !db) return FAIL(SDB_INVALID, "sdb_sql_replace: an argument is NULL");
+    TRY(session_check_process(sql));
+    place = sdb__schema_database(sql->schema, database);
+    if (place == DATABASES_MOST || place == DATABASE_TEMP)
+        return FAIL(SDB_INVALID, "no such database: %s", database);
+    if (session_is_open(sql) || sql->running || sql->blobs || is_read(sql))
+        return FAIL(SDB_BUSY, "database %s is locked; finish the statements and the transaction "
+                    "that use it", database);
+    d = &sql->databases[place];
+    old = *d;
+    sdb__instances_retire(sql, place, NULL);
+    forget_loose(sql, place);
+    /* Plans and samples are cached by keyspace, and the new handle may reuse those addresses. */
+    sdb__samples_free(sql->samples, sql->allocator);
+    sql->samples = NULL;
+    sql->last_changer = NULL;
+    sql->settings++;
+    *d = (struct database){.name = old.name, .db = db, .durability = old.durability,
+                           .is_extra = old.is_extra};
+    status = enter(sql, place);
+    if (status != SDB_OK) {
+        if (d->is_counted) (void)sdb__db_count_sql(db, -1);
+        *d = old;
+        sql->attached++;
+        ASIDE(sdb__session_look(sql));
+        return status;
+    }
+    if (old.is_counted) (void)sdb__db_count_sql(old.db, -1);
+    if (place != DATABASE_MAIN) ASIDE(close_database(sql, old.db));
+    return SDB_OK;
 }
 
 /* ---- VACUUM INTO -------------------------------------------------------------------------- */

@@ -21,6 +21,7 @@
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
+#include <sdb/convert.h>
 
 #include "tools/common/escape.h"
 #include "tools/common/progress.h"
@@ -127,6 +128,29 @@ static sdb_status open_when_free(const struct tool *tool, const char *path,
     return status;
 }
 
+void tool_note_skipped(void *context, const char *message)
+{
+    (void)context;
+    tool_note("sdb: skipped %s", message);
+}
+
+/* Reads a SQLite file through a private copy. Commands that write refuse it. */
+static int open_sqlite_file(const struct tool *tool, enum tool_access access, sdb_db **out_db)
+{
+    struct progress progress;
+    const sdb_convert_options options = {sizeof options, SDB_CONVERT_SKIP_UNSUPPORTED,
+                                         progress_report, tool_note_skipped, &progress};
+    sdb_status status;
+
+    if ((access != TOOL_READ && access != TOOL_SHELL) || tool->snapshot)
+        return tool_fail(tool, "this is an SQLite database; run 'sdb convert %s' first",
+                         tool->path);
+    progress_begin(&progress, "reading the SQLite file", PROGRESS_PAGES);
+    status = sdb_convert_open(tool->path, &options, out_db);
+    (void)progress_end(&progress);
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
+}
+
 int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_db **out_db)
 {
     sdb_options options = tool->options;
@@ -136,6 +160,7 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
     sdb_status status;
 
     tool->path = path;
+    if (sdb_convert_is_sqlite(path)) return open_sqlite_file(tool, access, out_db);
     progress_begin(&progress, "recovering", PROGRESS_BYTES);
     progress.next = progress.begun + 0.5;
     options.progress = show_opening;

@@ -452,11 +452,20 @@ static int copy_file(struct copy *c, sdb_db *db, bool json)
     return done;
 }
 
+/* Through LD_LIBRARY_PATH, libsqlite3 may be sdb's own, which would write sdb's format. */
+static int require_real_sqlite(const struct tool *tool)
+{
+    if (strcmp(sqlite3_sourceid(), SDB_SQL_SOURCE) != 0) return STATUS_DONE;
+    return tool_fail(tool, "libsqlite3.so.0 is sdb's drop-in library here; remove it from "
+                     "LD_LIBRARY_PATH, or use 'sdb convert' or '.dump --sqlite'");
+}
+
 int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)
 {
     struct copy c = {.tool = tool, .path = source, .import = true};
-    int done = STATUS_DONE;
+    int done = require_real_sqlite(tool);
 
+    if (done) return done;
     if (sqlite3_open_v2(source, &c.lite, SQLITE_OPEN_READONLY, NULL) != SQLITE_OK ||
         sqlite3_exec(c.lite, "BEGIN; SELECT 1 FROM sqlite_schema", NULL, NULL, NULL) != SQLITE_OK)
         done = sqlitefile_fail(&c);
@@ -493,7 +502,7 @@ int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool fo
     if (strcmp(target, "-") == 0)
         return tool_misuse(tool,
                            "cannot write an SQLite file to standard output; give a file name");
-    if (fail_beside(tool, target)) return STATUS_FAILED;
+    if (require_real_sqlite(tool) || fail_beside(tool, target)) return STATUS_FAILED;
     fd = tool_begin_file(tool, target, force, &part);
     if (fd < 0) return STATUS_FAILED;
     if (sqlite3_open_v2(part, &c.lite, SQLITE_OPEN_READWRITE, NULL) != SQLITE_OK)
@@ -517,7 +526,7 @@ static int fail_without(const struct tool *tool, const char *instead)
 int sqlitefile_import(struct tool *tool, sdb_db **db, const char *source, bool json)
 {
     (void)db, (void)source, (void)json;
-    return fail_without(tool, "sqlite3 FILE.sqlite .dump | sdb FILE.sdb");
+    return fail_without(tool, "sdb convert FILE.sqlite");
 }
 
 int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool force, bool json)

@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
+#include <sdb/convert.h>
 
 #include "tools/commands/data.h"
 #include "tools/shell/file_uri.h"
@@ -168,7 +169,9 @@ int shell_open(struct shell *shell, const char *name)
     shell->use[0] = '\0';
     if (shell->interactive && sdb_is_readonly(db) &&
         !(shell->tool->options.flags & SDB_OPEN_READONLY))
-        tool_note("sdb: %s is not writable; opened read-only", path);
+        tool_note(sdb_convert_is_sqlite(path)
+                      ? "sdb: %s is an SQLite database; opened a read-only copy (see 'sdb convert')"
+                      : "sdb: %s is not writable; opened read-only", path);
     if (shell->interactive && sdb_stat(db, &stats) == SDB_OK && stats.recovered_commits)
         tool_note("sdb: %s was not closed cleanly; recovered %s commits from its log", path,
                   tool_number(stats.recovered_commits));

@@ -327,6 +327,7 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
 
     if (!db->readonly && !(flags & SDB_OPEN_MUST_EXIST)) how |= IO_OPEN_CREATE;
     if (db->options.direct_io) how |= IO_OPEN_DIRECT;
+    if (db->owns_io && flags & SDB_OPEN_NO_LOCKS) sdb__io_skip_locks(db->io);
     TRY(resolve_paths(db));
     TRY(sdb__io_open(db->io, db->real_path, how, &db->file));
     if (db->owns_io) sdb__io_inherit_access(db->io, db->file);

@@ -208,6 +208,13 @@ static sdb_status validate(sdb_db *db, const struct write_set *w, const struct r
     return SDB_OK;
 }
 
+/* sdb_release_path makes a handle read-only while its transactions are open. */
+static sdb_status may_commit(sdb_db *db)
+{
+    if (db->readonly) return FAIL(SDB_READONLY, "%s was deleted or replaced", db->path);
+    return sdb__db_alive(db);
+}
+
 /* Makes the log. Under checkpoint_lock and commit_lock, for it writes a superblock. */
 static sdb_status begin_log_locked(sdb_db *db)
 {
@@ -221,7 +228,7 @@ static sdb_status begin_log_locked(sdb_db *db)
     sdb_status status;
 
     if (atomic_load_explicit(&db->wal, memory_order_relaxed)) return SDB_OK;
-    TRY(sdb__db_alive(db));
+    TRY(may_commit(db));
     if (options.segment_bytes > SEGMENT_BYTES) options.segment_bytes = SEGMENT_BYTES;
     memcpy(options.identity.database_id, superblock->database_id,
            sizeof options.identity.database_id);
@@ -348,7 +355,7 @@ static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read
 {
     uint64_t limit = db->options.version_bytes;
 
-    TRY(sdb__db_alive(db));
+    TRY(may_commit(db));
     TRY(validate(db, w, reads, snapshot, out_keys));
     if (!w->spill && /* of that it is seen what it would leave */
         atomic_load_explicit(&db->versions.bytes, memory_order_relaxed) + w->bytes > limit &&

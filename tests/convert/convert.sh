@@ -1,0 +1,84 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# convert.sh: SQLite files in sdb convert, the shell, ATTACH and the drop-in library.
+# shellcheck source=tests/lib/tap.sh
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+if ! command -v sqlite3 >/dev/null; then
+    skip "there is no sqlite3"
+    done_testing
+    exit
+fi
+unset SDB_SQLITE_CONVERT
+sqlite3 before "PRAGMA synchronous = OFF; CREATE TABLE t(a); INSERT INTO t VALUES('one'), ('two')"
+sqlite3 words.db "PRAGMA synchronous = OFF; CREATE VIRTUAL TABLE w USING fts4(a);
+    INSERT INTO w VALUES('text')"
+mkdir files tmp
+TMPDIR=$work/tmp
+export TMPDIR
+cp before files/a.db
+
+run "$sdb" files/a.db "SELECT max(a) FROM t"
+is "$status:$out" 0:two "the shell reads a SQLite file"
+run "$sdb" files/a.db "DELETE FROM t"
+like "$status:$err" "1:*sdb convert*read-only*" "and says how to make it writable"
+run "$sdb" :memory: "ATTACH 'files/a.db' AS s; CREATE TABLE c AS SELECT * FROM s.t;
+    SELECT count(*), (SELECT file LIKE '%/files/a.db' FROM pragma_database_list WHERE name = 's')
+    FROM c"
+like "$status:$out" "0:2?1" "ATTACH reads it"
+run "$sdb" kv put files/a.db k a b
+like "$status:$err" "1:*sdb convert files/a.db*" "a command that writes names sdb convert"
+ok "none of them changes it" cmp before files/a.db
+is "$(find files tmp -mindepth 1)" files/a.db "or leaves a file"
+
+run "$sdb" convert --json files/a.db
+like "$status:$out" '0:{"converted":true,"tables":1,"rows":2,"original":"*/a.db.sqlite",*' \
+    "sdb convert reports what it did"
+ok "and keeps the original" cmp before files/a.db.sqlite
+is "$("$sdb" files/a.db "INSERT INTO t VALUES(3); SELECT count(*) FROM t")" 3 "the file is sdb's"
+run "$sdb" convert files/a.db
+like "$status:$out" "0:*already" "a second conversion does nothing"
+run "$sdb" convert words.db
+like "$status:$err" '1:*table "w": sdb has no module fts4; --force*' "FTS4 is refused"
+run "$sdb" convert --force words.db
+like "$status:$err:$("$sdb" words.db "SELECT c0a FROM w_content")" '0:*skipped table "w"*:text' \
+    "--force keeps its text"
+
+# shellcheck source=tests/sql/sqlite3/shim.sh
+. "$top/tests/sql/sqlite3/shim.sh"
+run "$sdb" export files/a.db out.sqlite
+like "$status:$err" "1:*drop-in*" "an export does not mistake the drop-in library for SQLite"
+if ! python3 -c 'import _sqlite3' 2>/dev/null; then
+    skip "there is no Python with sqlite3"
+    done_testing
+    exit
+fi
+cp before b.db
+cat >program.py <<'END'
+import os, sqlite3
+def attempt(call):
+    try: print(call())
+    except sqlite3.OperationalError as error: print(error)
+def rows(connection, table="t"):
+    return connection.execute("SELECT count(*) FROM " + table).fetchone()[0]
+def is_unchanged(): return open("b.db", "rb").read() == open("before", "rb").read()
+attempt(lambda: sqlite3.connect("b.db"))
+os.environ["SDB_SQLITE_CONVERT"] = "1"
+other = sqlite3.connect(":memory:")
+other.execute("ATTACH 'b.db' AS s")
+attempt(lambda: other.execute("DELETE FROM s.t"))
+reader = sqlite3.connect("file:b.db?mode=ro", uri=True)
+print("read", rows(other, "s.t"), rows(reader), is_unchanged())
+with sqlite3.connect("b.db") as writer: writer.execute("INSERT INTO t VALUES(3)")
+print("written", rows(writer), rows(reader), is_unchanged())
+END
+run python3 program.py
+like "$status:$out" "0:unable to open database file: *'sdb convert */b.db'*SDB_SQLITE_CONVERT=1
+*" "the drop-in library names the command"
+like "$out" "*
+attempt to write a readonly database: *'sdb convert */b.db'
+read 2 2 True
+*" "ATTACH and a read-only connection leave the file as it is"
+like "$out" "*
+written 3 3 False" "SDB_SQLITE_CONVERT=1 converts it, and the reader follows"
+done_testing
