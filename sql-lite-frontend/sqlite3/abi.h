@@ -42,7 +42,12 @@ enum {
     SQLITE_CONSTRAINT_PRIMARYKEY = SQLITE_CONSTRAINT | 6 << 8,
     SQLITE_CONSTRAINT_TRIGGER = SQLITE_CONSTRAINT | 7 << 8,
     SQLITE_CONSTRAINT_UNIQUE = SQLITE_CONSTRAINT | 8 << 8,
+    SQLITE_CONSTRAINT_ROWID = SQLITE_CONSTRAINT | 10 << 8,
     SQLITE_CONSTRAINT_DATATYPE = SQLITE_CONSTRAINT | 12 << 8,
+    SQLITE_ERROR_MISSING_COLLSEQ = SQLITE_ERROR | 1 << 8,
+    SQLITE_ABORT_ROLLBACK = SQLITE_ABORT | 2 << 8,
+    SQLITE_CANTOPEN_SYMLINK = SQLITE_CANTOPEN | 6 << 8,
+    SQLITE_READONLY_DBMOVED = SQLITE_READONLY | 4 << 8,
     SQLITE_BUSY_SNAPSHOT = SQLITE_BUSY | 2 << 8,
     SQLITE_IOERR_DELETE = SQLITE_IOERR | 10 << 8,
     SQLITE_IOERR_DELETE_NOENT = SQLITE_IOERR | 23 << 8
@@ -52,7 +57,9 @@ enum { SQLITE_INTEGER = 1, SQLITE_FLOAT, SQLITE_TEXT, SQLITE_BLOB, SQLITE_NULL }
 
 enum {
     SQLITE_OPEN_READONLY = 1, SQLITE_OPEN_READWRITE = 2, SQLITE_OPEN_CREATE = 4,
-    SQLITE_OPEN_URI = 0x40, SQLITE_OPEN_MEMORY = 0x80
+    SQLITE_OPEN_URI = 0x40, SQLITE_OPEN_MEMORY = 0x80, SQLITE_OPEN_SHAREDCACHE = 0x20000,
+    SQLITE_OPEN_PRIVATECACHE = 0x40000, SQLITE_OPEN_NOFOLLOW = 0x1000000,
+    SQLITE_OPEN_EXRESCODE = 0x2000000
 };
 
 enum { SQLITE_TRACE_STMT = 1, SQLITE_TRACE_PROFILE = 2, SQLITE_TRACE_ROW = 4,
@@ -60,10 +67,11 @@ enum { SQLITE_TRACE_STMT = 1, SQLITE_TRACE_PROFILE = 2, SQLITE_TRACE_ROW = 4,
 
 enum { SQLITE_UTF8 = 1, SQLITE_UTF16LE, SQLITE_UTF16BE, SQLITE_UTF16, SQLITE_UTF16_ALIGNED = 8 };
 enum { SQLITE_CONFIG_LOG = 16 };
-enum { SQLITE_DETERMINISTIC = 0x800, SQLITE_DIRECTONLY = 0x80000 };
+enum { SQLITE_DETERMINISTIC = 0x800, SQLITE_DIRECTONLY = 0x80000, SQLITE_INNOCUOUS = 0x200000 };
 enum { SQLITE_CHECKPOINT_PASSIVE = 0, SQLITE_CHECKPOINT_TRUNCATE = 3 };
 enum { SQLITE_MUTEX_FAST, SQLITE_MUTEX_RECURSIVE, SQLITE_MUTEX_STATIC_MAIN };
-enum { SQLITE_SERIALIZE_NOCOPY = 1, SQLITE_DESERIALIZE_FREEONCLOSE = 1 };
+enum { SQLITE_SERIALIZE_NOCOPY = 1, SQLITE_DESERIALIZE_FREEONCLOSE = 1,
+       SQLITE_DESERIALIZE_READONLY = 4 };
 
 /* ---- connections (shim_open.c, shim_state.c, shim_uri.c) ---------------------------------- */
 
@@ -129,6 +137,14 @@ ABI void *sqlite3_trace(sqlite3 *db, void (*fn)(void *, const char *), void *con
 ABI int sqlite3_wal_checkpoint(sqlite3 *db, const char *schema);
 ABI int sqlite3_wal_checkpoint_v2(sqlite3 *db, const char *schema, int mode, int *out_frames,
                                   int *out_written);
+ABI void *sqlite3_wal_hook(sqlite3 *db, int (*fn)(void *, sqlite3 *, const char *, int),
+                           void *context);
+ABI int sqlite3_wal_autocheckpoint(sqlite3 *db, int frames);
+ABI int sqlite3_db_cacheflush(sqlite3 *db);
+ABI int sqlite3_autovacuum_pages(sqlite3 *db,
+                                 unsigned (*fn)(void *, const char *, unsigned, unsigned, unsigned),
+                                 void *context, sqlite3_free_fn done);
+ABI int sqlite3_unlock_notify(sqlite3 *db, void (*fn)(void **, int), void *context);
 
 /* ---- statements (shim_stmt.c, shim_bind.c) ------------------------------------------------ */
 
@@ -169,6 +185,8 @@ ABI int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sq
 ABI int sqlite3_bind_zeroblob(sqlite3_stmt *stmt, int number, int size);
 ABI int sqlite3_bind_zeroblob64(sqlite3_stmt *stmt, int number, sqlite3_uint64 size);
 ABI int sqlite3_bind_value(sqlite3_stmt *stmt, int number, const sqlite3_value *value);
+ABI int sqlite3_bind_pointer(sqlite3_stmt *stmt, int number, void *object, const char *type,
+                             sqlite3_free_fn done);
 ABI int sqlite3_bind_parameter_count(sqlite3_stmt *stmt);
 ABI int sqlite3_bind_parameter_index(sqlite3_stmt *stmt, const char *name);
 ABI const char *sqlite3_bind_parameter_name(sqlite3_stmt *stmt, int number);
@@ -264,6 +282,9 @@ ABI const void *sqlite3_value_blob(sqlite3_value *value);
 ABI int sqlite3_value_bytes(sqlite3_value *value);
 ABI int sqlite3_value_numeric_type(sqlite3_value *value);
 ABI int sqlite3_value_encoding(sqlite3_value *value);
+ABI void *sqlite3_value_pointer(sqlite3_value *value, const char *type);
+ABI unsigned sqlite3_value_subtype(sqlite3_value *value);
+ABI int sqlite3_value_frombind(sqlite3_value *value);
 ABI sqlite3_value *sqlite3_value_dup(const sqlite3_value *value);
 ABI void sqlite3_value_free(sqlite3_value *value);
 
@@ -282,6 +303,9 @@ ABI void sqlite3_result_blob64(sqlite3_context *context, const void *data, sqlit
 ABI void sqlite3_result_zeroblob(sqlite3_context *context, int size);
 ABI int sqlite3_result_zeroblob64(sqlite3_context *context, sqlite3_uint64 size);
 ABI void sqlite3_result_value(sqlite3_context *context, sqlite3_value *value);
+ABI void sqlite3_result_pointer(sqlite3_context *context, void *object, const char *type,
+                                sqlite3_free_fn done);
+ABI void sqlite3_result_subtype(sqlite3_context *context, unsigned subtype);
 ABI void sqlite3_result_error(sqlite3_context *context, const char *text, int size);
 ABI void sqlite3_result_error_code(sqlite3_context *context, int code);
 ABI void sqlite3_result_error_nomem(sqlite3_context *context);
@@ -350,16 +374,21 @@ ABI void sqlite3_mutex_leave(sqlite3_mutex *mutex);
 ABI sqlite3_mutex *sqlite3_db_mutex(sqlite3 *db);
 
 extern ABI const char sqlite3_version[];
+extern ABI char *sqlite3_temp_directory, *sqlite3_data_directory;
 ABI const char *sqlite3_libversion(void);
 ABI int sqlite3_libversion_number(void);
 ABI const char *sqlite3_sourceid(void);
 ABI int sqlite3_threadsafe(void);
 ABI int sqlite3_initialize(void);
 ABI int sqlite3_shutdown(void);
+ABI int sqlite3_os_init(void);
+ABI int sqlite3_os_end(void);
 ABI int sqlite3_sleep(int ms);
 ABI sqlite3_int64 sqlite3_memory_used(void);
 ABI sqlite3_int64 sqlite3_memory_highwater(int reset);
 ABI sqlite3_int64 sqlite3_soft_heap_limit64(sqlite3_int64 size);
+ABI void sqlite3_soft_heap_limit(int size);
+ABI sqlite3_int64 sqlite3_hard_heap_limit64(sqlite3_int64 size);
 ABI const char *sqlite3_compileoption_get(int number);
 ABI int sqlite3_compileoption_used(const char *name);
 ABI int sqlite3_status(int what, int *now, int *most, int reset);

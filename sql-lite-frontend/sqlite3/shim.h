@@ -9,7 +9,7 @@
  *   I2 of the connections of a database one writes at a time (shim_txn.c), so that no COMMIT meets
  *   another's change: programs do not expect that.
  * Costs: beside sdb_stmt_step some 30 ns for a step; text is copied once, for its NUL.
- * Absent: own collations in indexes, extensions in files. docs/compatibility.md.
+ * Absent: own collations in indexes, other file systems (VFS). docs/compatibility.md.
  */
 #ifndef SDB_SQLITE3_SHIM_H
 #define SDB_SQLITE3_SHIM_H
@@ -21,7 +21,7 @@
 #include <stdint.h>
 #include <string.h>
 #include <sys/types.h>
-#include <sdb/function.h>
+#include <sdb/connection.h>
 #include <sdb/hook.h>
 #include <sdb/module.h>
 
@@ -34,6 +34,8 @@ struct database {
     char *temporary;      /* a file that goes with the handle; NULL: none */
     bool readonly;
     bool for_readers;     /* read-only although the file may be writable: writers do not join it */
+    uint64_t copy_stamp;  /* of the SQLite file of which it is a copy (shim_convert.c); else 0 */
+    atomic_bool has_moved; /* it has given up its path, and is read-only since */
     pid_t process;        /* that has opened it: a forked one has no part in it */
     dev_t device;         /* and which file that was: another may have its name by now */
     ino_t file;
@@ -69,6 +71,9 @@ struct sqlite3_value {
     double real;
     size_t size;
     struct shim_text text, wide; /* a copy always has the first; else once they were asked for */
+    const sdb_pointer *pointer; /* of a copy, as the next two */
+    unsigned char subtype;
+    bool is_parameter;
     bool is_unchanged; /* an argument of xUpdate for a column that SET does not name */
 };
 
@@ -85,6 +90,7 @@ struct sqlite3_context {
     sqlite3 *db;
     void *user_data;
     sdb_status status;
+    sqlite3_call_fn function; /* NULL: an aggregate's result, or a column */
 };
 
 struct sqlite3 {
@@ -93,16 +99,22 @@ struct sqlite3 {
     pthread_mutex_t mutex; /* recursive: functions may use their connection */
     atomic_uint forks;     /* shim_forks when `inherited` was last determined */
     bool inherited;        /* unusable: it came through fork() (shim_fork.c) */
-    int attach_code;       /* of an ATTACH that ran out of a resource; else SQLITE_OK */
+    int attach_code;       /* of an ATTACH that could not open its file; else SQLITE_OK */
     int flags;             /* of sqlite3_open_v2: ATTACH opens as the connection was */
     char *filename;        /* with its options (shim_uri.c); NULL: it has been replaced */
     struct attached *attached;
     int code;              /* of the last call, with what is more exact in its upper bytes */
     char message[1000];
+    char *long_message;    /* a function's last error, if sdb_errmsg() has only its start */
     struct shim_text wide_message; /* as sqlite3_errmsg16 gave it */
     int wrong_at;
     int system_error;      /* errno, of the last failure that was about a file */
     bool extended, readonly;
+    atomic_bool interrupted; /* until a statement starts while no other is active */
+    bool loads_extensions, loads_from_sql;
+    struct shim_extension *extensions;
+    unsigned toggled;      /* options without effect that differ from their default */
+    void *wal_context;
     bool closing;          /* it goes with its last statement, blob or backup */
     unsigned blobs, writing_blobs; /* that are open; while one may write, it stays the writer */
     bool may_have_committed; /* meanwhile */
@@ -137,7 +149,8 @@ struct sqlite3 {
     unsigned authorizers;  /* incremented by sqlite3_set_authorizer */
     bool ignored;          /* the authorizer's last answer was SQLITE_IGNORE */
     unsigned steps;        /* that are being done: functions may run statements, too */
-    int instructions;      /* SQLITE_LIMIT_VDBE_OP, which is only remembered */
+    sqlite3_stmt *stepping; /* the innermost of them */
+    int instructions, threads; /* SQLITE_LIMIT_VDBE_OP and _WORKER_THREADS: only remembered */
     void (*told)(void *, const char *); /* sqlite3_trace, with told_context */
     void *told_context;
     unsigned trace_mask;
@@ -166,7 +179,12 @@ struct sqlite3_stmt {
     bool must_clear;         /* sqlite3_clear_bindings takes effect when this execution ends */
     bool ignored;            /* of transaction control: the authorizer answered SQLITE_IGNORE */
     unsigned authorizers;    /* db->authorizers when it was prepared */
+    bool is_legacy;          /* from sqlite3_prepare: a step that fails returns SQLITE_ERROR */
+    bool has_run;            /* since it was reset */
+    int runs;
     int code;                /* of the last step */
+    char *message;           /* the same; sqlite3_reset makes it the connection's again */
+    struct shim_owned **bound, *results, *auxdata; /* shim_owned.c */
     uint64_t begun_ns;       /* the run that is to be timed; 0: none */
     struct shim_text *texts; /* of columns */
     struct shim_text *wides; /* the same in UTF-16, with their names and others (shim_text16.c) */
@@ -188,16 +206,22 @@ static inline void shim_note_ok(sqlite3 *db)
     db->wrong_at = -1;
 }
 int shim_fail(sqlite3 *db, int code, const char *message);
+/* Formats the message as sqlite3_mprintf does. */
+int shim_failf(sqlite3 *db, int code, const char *format, ...);
 /* A user-defined function failed: shim_note will keep its message unchanged. */
 void shim_note_function_error(void);
 /* Fails a callback of a virtual table: shim_note will report exactly this code and message. */
 sdb_status shim_fail_callback(int code, const char *message);
+/* A statement has ended: its callbacks' errors must not be taken for a later one's. */
+void shim_forget_callback_errors(void);
 /* Copies sdb's message to `to` without its position and hint (shim_message.c). */
 void shim_message(const char *message, char *to, size_t size);
 /* Skips any number of `view "v": `, `trigger "g": ` and `line 1, column 8: `. */
 const char *shim_skip_location(const char *text);
 /* Returns the extended result code for the message of an SDB_CONSTRAINT. */
-int shim_constraint_code(const char *message);
+int shim_constraint_code(sdb_violation violation, const char *message);
+/* The same for an SDB_INVALID. */
+int shim_invalid_code(const char *message);
 /* Which resource ran out, if the errno value says so; else NULL. */
 const char *shim_exhausted(int error);
 /* Gives another connection of sdb's the limits that this one has. */
@@ -272,8 +296,17 @@ void shim_args_done(struct shim_args *args);
 /* Calls a scalar function of the program with the arguments of `call`. */
 sdb_status shim_call(sdb_call *call, sqlite3 *db, void *user_data, sqlite3_call_fn fn);
 
-/* Registers the program's modules on another connection of sdb's (shim_module.c). */
-int shim_register_modules(sqlite3 *db, sdb_sql *sql);
+/* The program's objects that a statement holds (shim_owned.c). */
+void shim_hold_parameter(sqlite3_stmt *stmt, int number, const void *data, sqlite3_free_fn done);
+void shim_release_parameter(sqlite3_stmt *stmt, int number); /* needs stmt->bound */
+void shim_release_parameters(sqlite3_stmt *stmt);
+void shim_release_results(sqlite3_stmt *stmt);
+
+/* Extensions (shim_extension.c, shim_routines.c). */
+typedef void (*shim_routine)(void);
+extern const shim_routine shim_routines[];
+void shim_unload_extensions(sqlite3 *db);
+
 /* Has the program registered a module of this name? */
 bool shim_has_module(sqlite3 *db, const char *name);
 /* Disconnects virtual tables before a close, so that they finalize their statements. */
@@ -292,10 +325,19 @@ void shim_collations_forget(sqlite3 *db);
 /* Unlocks a connection, and frees it if it is closing and nothing needs it (shim_open.c). */
 void shim_let_go(sqlite3 *db);
 /*
- * Has a connection, and its statements, be of another database: a file that goes with it then.
- * What fails leaves it as it was.
+ * Replaces a database of the connection with the content of a temporary file in sdb's or SQLite's
+ * format. On success it owns the path and the file. A failure changes nothing.
  */
-int shim_replace(sqlite3 *db, char *temporary);
+int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly);
+/* Before a statement, if main is a copy of a SQLite file: opens the file again if it changed. */
+int shim_refresh_copy(sqlite3 *db);
+/* Main or an attached database; NULL for temp and unknown names. */
+struct database *shim_database_named(const sqlite3 *db, const char *schema);
+bool shim_has_moved(const struct database *d);
+bool shim_is_vfs(const char *name);
+const char *shim_temporary_folder(void);
+/* Would further text be dropped? */
+bool shim_str_is_full(const sqlite3_str *str);
 
 /* Calls what sqlite3_auto_extension was given, up to the first that fails (shim_process.c). */
 int shim_start_extensions(sqlite3 *db);
@@ -339,6 +381,7 @@ void shim_result_16(sqlite3_context *context, const void *text, size_t bytes, in
 const void *shim_keep_16(struct shim_text *to, sdb_slice text, int encoding, size_t *out_bytes);
 /* Of a value, as text or blob, without a NUL; and its end (shim_value.c). */
 sdb_slice shim_value_bytes(sqlite3_value *value);
+const sdb_pointer *shim_value_pointer(const sqlite3_value *value);
 void shim_value_done(sqlite3_value *value);
 /* Copies a text into one that grows; NULL: no memory. */
 const char *shim_keep(struct shim_text *to, const void *data, size_t size);
@@ -349,7 +392,7 @@ static inline int shim_type(sdb_type type)
 /* Tells who gave memory that it is not needed any more. */
 static inline void shim_done(sqlite3_free_fn done, const void *memory)
 {
-    if (done != SQLITE_STATIC && done != SQLITE_TRANSIENT) done((void *)memory);
+    if (memory && done != SQLITE_STATIC && done != SQLITE_TRANSIENT) done((void *)memory);
 }
 
 #endif

@@ -15,6 +15,7 @@
  */
 #include <stdlib.h>
 #include <string.h>
+#include <sdb/convert.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
@@ -220,7 +221,7 @@ static int drop_virtual(const sqlite3_backup *b, const char *name, const char *t
     int code = shim_note(writer, vtab_copy_init(&copy, text) ? SDB_OK : SDB_NOMEM);
 
     if (code == SQLITE_OK && (!vtab_is_builtin(&copy) || shim_has_module(b->to, copy.module)))
-        code = shim_note(writer, vtab_register_placeholder(writer->sql, copy.module));
+        code = shim_note(writer, sdb_convert_placeholder(writer->sql, copy.module));
     if (code == SQLITE_OK) code = shim_run_internal(writer, NULL, "DROP TABLE main.\"%w\"", name);
     sdb_module_unregister(writer->sql, copy.module);
     vtab_copy_done(&copy);

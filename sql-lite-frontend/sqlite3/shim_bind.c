@@ -15,7 +15,9 @@ static int note_failure(sqlite3_stmt *stmt, int number, sdb_status status)
 
     shim_lock(db);
     (void)shim_note(db, status);
-    if (number < 1 || (unsigned)number > sdb_stmt_params(stmt->stmt))
+    if (stmt->has_row)
+        (void)shim_fail(db, SQLITE_MISUSE, sqlite3_errstr(SQLITE_MISUSE));
+    else if (number < 1 || (unsigned)number > sdb_stmt_params(stmt->stmt))
         (void)shim_fail(db, SQLITE_RANGE, "column index out of range");
     else if (status == SDB_INVALID)
         db->code = SQLITE_MISUSE;
@@ -26,8 +28,22 @@ static int note_failure(sqlite3_stmt *stmt, int number, sdb_status status)
 /* What binding answers. */
 static inline int note(sqlite3_stmt *stmt, int number, sdb_status status)
 {
-    if (status == SDB_OK) return SQLITE_OK;
-    return shim_refuses_stmt(stmt) ? SQLITE_MISUSE : note_failure(stmt, number, status);
+    if (status != SDB_OK)
+        return shim_refuses_stmt(stmt) ? SQLITE_MISUSE : note_failure(stmt, number, status);
+    if (stmt->bound) shim_release_parameter(stmt, number);
+    return SQLITE_OK;
+}
+
+/* The bytes have been copied, but a program may use them until SQLite would have released them. */
+static int note_bytes(sqlite3_stmt *stmt, int number, sdb_status status, const void *data,
+                      sqlite3_free_fn done)
+{
+    const int code = note(stmt, number, status);
+
+    if (code != SQLITE_OK) shim_done(done, data);
+    else if (data && done != SQLITE_STATIC && done != SQLITE_TRANSIENT)
+        shim_hold_parameter(stmt, number, data, done);
+    return code;
 }
 
 int sqlite3_bind_null(sqlite3_stmt *stmt, int number)
@@ -66,8 +82,7 @@ int sqlite3_bind_text64(sqlite3_stmt *stmt, int number, const char *text, sqlite
         status = shim_bind_16(stmt->stmt, (unsigned)number, text, size, encoding);
     else
         status = sdb_stmt_bind_text(stmt->stmt, (unsigned)number, text, size);
-    shim_done(done, text);
-    return note(stmt, number, status);
+    return note_bytes(stmt, number, status, text, done);
 }
 
 int sqlite3_bind_text(sqlite3_stmt *stmt, int number, const char *text, int size,
@@ -84,8 +99,7 @@ int sqlite3_bind_blob64(sqlite3_stmt *stmt, int number, const void *data, sqlite
                         : data ? sdb_stmt_bind_blob(stmt->stmt, (unsigned)number, data, size)
                                : sdb_stmt_bind_null(stmt->stmt, (unsigned)number);
 
-    shim_done(done, data);
-    return note(stmt, number, status);
+    return note_bytes(stmt, number, status, data, done);
 }
 
 int sqlite3_bind_blob(sqlite3_stmt *stmt, int number, const void *data, int size,
@@ -97,6 +111,7 @@ int sqlite3_bind_blob(sqlite3_stmt *stmt, int number, const void *data, int size
 int sqlite3_bind_zeroblob64(sqlite3_stmt *stmt, int number, sqlite3_uint64 size)
 {
     void *zeros;
+    int code;
 
     if (shim_refuses_stmt(stmt)) return SQLITE_MISUSE;
     if (size > sdb_sql_limit(stmt->db->sql, SDB_LIMIT_VALUE_BYTES)) {
@@ -107,7 +122,9 @@ int sqlite3_bind_zeroblob64(sqlite3_stmt *stmt, int number, sqlite3_uint64 size)
     }
     zeros = shim_new(size + 1);
     if (!zeros) return note(stmt, number, SDB_NOMEM);
-    return sqlite3_bind_blob64(stmt, number, zeros, size, free);
+    code = sqlite3_bind_blob64(stmt, number, zeros, size, SQLITE_TRANSIENT);
+    free(zeros);
+    return code;
 }
 
 int sqlite3_bind_zeroblob(sqlite3_stmt *stmt, int number, int size)

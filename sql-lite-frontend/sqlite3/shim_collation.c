@@ -228,7 +228,8 @@ int sqlite3_create_collation_v2(sqlite3 *db, const char *name, int encoding, voi
                                 int (*compare)(void *, int, const void *, int, const void *),
                                 sqlite3_free_fn done)
 {
-    sdb_function function = {.size = sizeof function, .args = 1, .flags = SDB_FUNCTION_PURE};
+    sdb_function function = {.size = sizeof function, .args = 1,
+                             .flags = SDB_FUNCTION_PURE | SDB_FUNCTION_INNOCUOUS};
     struct shim_collation *c = NULL;
     char own[256];
     int code;

@@ -2,7 +2,8 @@
 /*
  * shim_copy.c: databases as bytes (sqlite3_serialize, sqlite3_deserialize).
  *
- * As bytes a database is a file of sdb's, made by sdb_backup.
+ * As bytes a database is a file of sdb's, made by sdb_backup. sqlite3_deserialize also takes the
+ * bytes of a SQLite file.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -13,10 +14,19 @@
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 
+const char *shim_temporary_folder(void)
+{
+    const char *const folders[] = {sqlite3_temp_directory, getenv("SQLITE_TMPDIR"),
+                                   getenv("TMPDIR")};
+
+    for (size_t i = 0; i < sizeof folders / sizeof *folders; i++)
+        if (folders[i] && *folders[i]) return folders[i];
+    return "/tmp";
+}
+
 static char *temporary_name(const char *what)
 {
-    const char *folder = getenv("TMPDIR");
-    char *name = sqlite3_mprintf("%s/sdb-%s-XXXXXX", folder && *folder ? folder : "/tmp", what);
+    char *name = sqlite3_mprintf("%s/sdb-%s-XXXXXX", shim_temporary_folder(), what);
     char *path = name ? shim_resolve_path(name) : NULL; /* it may be removed after a chdir() */
 
     sqlite3_free(name);
@@ -65,15 +75,18 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     char *folder, *path = NULL;
     unsigned char *data = NULL;
     sqlite3_int64 ignored;
+    sdb_db *handle = NULL;
+    const char *name;
 
-    if (shim_refuses(db) || (schema && strcmp(schema, "main") != 0) ||
-        flags & SQLITE_SERIALIZE_NOCOPY)
-        return NULL;
+    if (out_size) *out_size = -1;
+    if (shim_refuses(db) || !db->sql) return NULL;
     shim_lock(db);
-    folder = temporary_name("copy");
+    for (unsigned i = 0; (name = sdb_sql_database(db->sql, i, &handle)); i++)
+        if (!schema || sqlite3_stricmp(name, schema) == 0) break;
+    folder = name && handle ? temporary_name("copy") : NULL;
     if (folder && mkdtemp(folder)) {
         path = sqlite3_mprintf("%s/copy", folder);
-        if (path && shim_note(db, sdb_backup(db->database->db, path, NULL, NULL)) == SQLITE_OK)
+        if (path && shim_note(db, sdb_backup(handle, path, NULL, NULL)) == SQLITE_OK)
             data = read_whole(path, out_size ? out_size : &ignored);
         if (path) (void)unlink(path);
         (void)rmdir(folder);
@@ -81,7 +94,9 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     sqlite3_free(path);
     sqlite3_free(folder);
     shim_unlock(db);
-    return data;
+    if (!(flags & SQLITE_SERIALIZE_NOCOPY)) return data;
+    sqlite3_free(data); /* the image is never contiguous in memory: only its size is returned */
+    return NULL;
 }
 
 /* Returns 0, or an errno value. Closes `file`. */
@@ -111,7 +126,8 @@ static int fail_temporary(sqlite3 *db, int error)
                          : is_full             ? SQLITE_FULL : SQLITE_IOERR, message);
 }
 
-static int load_image(sqlite3 *db, const unsigned char *data, sqlite3_int64 size)
+static int load_image(sqlite3 *db, const char *schema, const unsigned char *data,
+                      sqlite3_int64 size, bool readonly)
 {
     char *path = temporary_name("image");
     int file, error, code;
@@ -119,7 +135,7 @@ static int load_image(sqlite3 *db, const unsigned char *data, sqlite3_int64 size
     if (!path) return shim_note(db, SDB_NOMEM);
     file = mkostemp(path, O_CLOEXEC);
     error = write_whole(above_standard(file), data, size);
-    code = error ? fail_temporary(db, error) : shim_replace(db, path);
+    code = error ? fail_temporary(db, error) : shim_replace(db, schema, path, readonly);
     if (code == SQLITE_OK) return code;
     if (file >= 0) (void)unlink(path);
     sqlite3_free(path);
@@ -133,15 +149,16 @@ int sqlite3_deserialize(sqlite3 *db, const char *schema, unsigned char *data, sq
 
     (void)capacity;
     if (!db) return SQLITE_MISUSE;
+    if (!schema) schema = "main";
     shim_lock(db);
-    if (shim_refuses(db)) {
+    if (shim_refuses(db) || !db->sql || size < 0) {
         code = SQLITE_MISUSE;
-    } else if (schema && strcmp(schema, "main") != 0) {
-        code = shim_fail(db, SQLITE_ERROR, "unknown database: only \"main\" is supported");
+    } else if (!shim_database_named(db, schema)) {
+        code = shim_failf(db, SQLITE_ERROR, "unknown database %s", schema);
     } else if (!sqlite3_get_autocommit(db) || shim_is_reading(db) || db->blobs) {
         code = shim_fail(db, SQLITE_BUSY, "database is locked: a statement or transaction is open");
     } else {
-        code = load_image(db, data, size);
+        code = load_image(db, schema, data, size, flags & SQLITE_DESERIALIZE_READONLY);
     }
     if (flags & SQLITE_DESERIALIZE_FREEONCLOSE) sqlite3_free(data); /* it is in the file now */
     shim_unlock(db);

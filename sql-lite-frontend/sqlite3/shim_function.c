@@ -55,7 +55,7 @@ void shim_args_done(struct shim_args *args)
 sdb_status shim_call(sdb_call *call, sqlite3 *db, void *user_data, sqlite3_call_fn fn)
 {
     struct shim_args args;
-    struct sqlite3_context context = {call, db, user_data, shim_args_init(&args, call)};
+    struct sqlite3_context context = {call, db, user_data, shim_args_init(&args, call), fn};
 
     if (context.status == SDB_OK) fn(&context, (int)args.count, args.pointers);
     shim_args_done(&args);
@@ -86,7 +86,7 @@ static sdb_status call_inverse(sdb_call *call)
 static sdb_status ask(sdb_call *call, sqlite3_outcome_fn fn)
 {
     const struct program *p = sdb_call_context(call);
-    struct sqlite3_context context = {call, p->db, p->context, SDB_OK};
+    struct sqlite3_context context = {call, p->db, p->context, SDB_OK, NULL};
 
     fn(&context);
     return context.status;
@@ -137,7 +137,8 @@ static int define(sqlite3 *db, const char *name, int args, int flags, const stru
     code = shim_note(db, sdb_sql_define(db->sql, &(sdb_function){
         .size = sizeof(sdb_function), .name = name, .args = args < 0 ? SDB_ARGS_ANY : args,
         .flags = (flags & SQLITE_DETERMINISTIC ? SDB_FUNCTION_PURE : 0u) |
-                 (flags & SQLITE_DIRECTONLY ? SDB_FUNCTION_DIRECT_ONLY : 0u),
+                 (flags & SQLITE_DIRECTONLY ? SDB_FUNCTION_DIRECT_ONLY : 0u) |
+                 (flags & SQLITE_INNOCUOUS ? SDB_FUNCTION_INNOCUOUS : 0u),
         .each = p->each ? call_each : NULL, .step = p->step ? call_step : NULL,
         .finish = p->finish ? call_finish : NULL, .value = p->value ? call_value : NULL,
         .inverse = p->inverse ? call_inverse : NULL, .context = p, .done = free_program}));
@@ -222,21 +223,6 @@ sqlite3 *sqlite3_context_db_handle(sqlite3_context *context)
 void *sqlite3_aggregate_context(sqlite3_context *context, int size)
 {
     return sdb_call_state(context->call, size > 0 ? (size_t)size : 0);
-}
-
-/* What is kept with an argument may be forgotten at any time: here, at once. */
-void *sqlite3_get_auxdata(sqlite3_context *context, int arg)
-{
-    (void)context;
-    (void)arg;
-    return NULL;
-}
-
-void sqlite3_set_auxdata(sqlite3_context *context, int arg, void *data, sqlite3_free_fn done)
-{
-    (void)context;
-    (void)arg;
-    if (done) done(data);
 }
 
 /* ---- what it gives ------------------------------------------------------------------------ */
@@ -331,6 +317,14 @@ void sqlite3_result_value(sqlite3_context *context, sqlite3_value *value)
     case SQLITE_BLOB: sdb_give_blob(context->call, text.data, text.size); break;
     default: sdb_give_null(context->call);
     }
+    if (shim_value_pointer(value)) sdb_give_pointer(context->call, shim_value_pointer(value));
+    else if (sqlite3_value_subtype(value))
+        sqlite3_result_subtype(context, sqlite3_value_subtype(value));
+}
+
+void sqlite3_result_subtype(sqlite3_context *context, unsigned subtype)
+{
+    sdb_give_subtype(context->call, subtype);
 }
 
 void sqlite3_result_error(sqlite3_context *context, const char *text, int size)
@@ -339,7 +333,8 @@ void sqlite3_result_error(sqlite3_context *context, const char *text, int size)
 
     context->status = sdb_call_fail(context->call, SDB_INVALID, sentence ? sentence : "");
     shim_note_function_error();
-    free(sentence);
+    free(context->db->long_message);
+    context->db->long_message = sentence;
 }
 
 void sqlite3_result_error_nomem(sqlite3_context *context)
@@ -352,7 +347,9 @@ void sqlite3_result_error_toobig(sqlite3_context *context)
     context->status = sdb_call_fail(context->call, SDB_LIMIT, "string or blob too big");
 }
 
+/* Keeps the message of an earlier sqlite3_result_error. */
 void sqlite3_result_error_code(sqlite3_context *context, int code)
 {
-    sqlite3_result_error(context, sqlite3_errstr(code), -1);
+    context->status = code == SQLITE_OK ? SDB_OK
+                      : shim_fail_callback(code, context->status == SDB_OK ? NULL : sdb_errmsg());
 }

@@ -1,8 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * shim_hook.c: what a program is told of, where columns come from, and what others bring with them:
- * extensions, which sdb does not take.
- */
+/* shim_hook.c: hooks, the origins and metadata of columns, and the state of the transaction. */
 #include <string.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
@@ -19,6 +16,7 @@ static void tell_row(void *context, sdb_action action, const char *database, con
 
 void shim_hook(sqlite3 *db, sdb_sql *sql)
 {
+    if (!sql) return; /* the open has failed */
     sdb_sql_on_row(sql, db->updated ? tell_row : NULL, db);
     sdb_sql_on_commit(sql, db->commits, db->commits_context);
     sdb_sql_on_rollback(sql, db->rolled_back, db->rolled_back_context);
@@ -122,83 +120,44 @@ const char *sqlite3_column_origin_name(sqlite3_stmt *stmt, int column)
     return origin_of(stmt, column).column;
 }
 
-static int read_autoincrement(sqlite3 *db, const sdb_origin *of, int *out)
-{
-    sqlite3_stmt *stmt;
-    int code = shim_prepare_internal(db, &stmt, "SELECT sql FROM \"%w\".sqlite_schema WHERE "
-                                     "type = 'table' AND name = %Q", of->database, of->table);
-    const char *text = NULL;
-
-    if (code != SQLITE_OK) return code;
-    if (sqlite3_step(stmt) == SQLITE_ROW) text = (const char *)sqlite3_column_text(stmt, 0);
-    *out = text && sqlite3_strlike("%AUTOINCREMENT%", text, 0) == 0;
-    return sqlite3_finalize(stmt);
-}
-
-/* What PRAGMA table_xinfo says of a column: whether it is NOT NULL, and of the primary key. */
-static int read_rules(sqlite3 *db, const sdb_origin *of, int *not_null, int *key, int *counts)
-{
-    enum { NAME = 1, NOT_NULL = 3, KEY = 5 };
-    sqlite3_stmt *stmt;
-    bool is_key = false;
-    int code = shim_prepare_internal(db, &stmt, "PRAGMA \"%w\".table_xinfo(%Q)", of->database,
-                                     of->table);
-
-    if (code != SQLITE_OK) return code;
-    while (sqlite3_step(stmt) == SQLITE_ROW) {
-        if (sqlite3_stricmp((const char *)sqlite3_column_text(stmt, NAME), of->column) != 0)
-            continue;
-        is_key = sqlite3_column_int(stmt, KEY) > 0;
-        if (not_null) *not_null = sqlite3_column_int(stmt, NOT_NULL);
-        if (key) *key = is_key;
-    }
-    code = sqlite3_finalize(stmt);
-    return code == SQLITE_OK && is_key && counts ? read_autoincrement(db, of, counts) : code;
-}
-
 int sqlite3_table_column_metadata(sqlite3 *db, const char *schema, const char *table,
                                   const char *column, const char **type, const char **collation,
                                   int *not_null, int *key, int *counts)
 {
-    sqlite3_stmt *stmt;
-    const char *declared;
-    sdb_origin origin;
-    int code = shim_prepare_internal(db, &stmt, schema ? "SELECT \"%w\" FROM \"%w\".\"%w\""
-                                                       : "SELECT \"%w\" FROM %.0s\"%w\"",
-                                     column ? column : "rowid", schema ? schema : "", table);
+    sdb_column_facts facts = {.size = sizeof facts};
+    sdb_status status;
+    int code;
 
-    origin = origin_of(stmt, 0);
-    /* a word in double quotes that is no column is text; a view's columns are of its tables */
-    if (code == SQLITE_OK && (!origin.table || sqlite3_stricmp(origin.table, table) != 0))
-        code = shim_fail(db, SQLITE_ERROR, "no such table column");
-    if (code == SQLITE_OK) {
-        /* of the table's schema, not of the statement: they stay as long as that does */
-        declared = sdb_stmt_declared(stmt->stmt, 0);
-        if (type) *type = declared && *declared ? declared : NULL;
-        if (collation) *collation = origin.collation;
-        if (not_null) *not_null = 0;
-        if (key) *key = !column;
-        if (counts) *counts = 0;
-        code = read_rules(db, &origin, not_null, key, counts);
-    }
-    (void)sqlite3_finalize(stmt);
+    if (shim_refuses(db) || !db->sql || !table) return SQLITE_MISUSE;
+    shim_lock(db);
+    status = sdb_sql_describe(db->sql, schema, table, column, &facts);
+    code = status == SDB_NOTFOUND
+               ? shim_failf(db, SQLITE_ERROR, "no such table column: %s.%s", table, column)
+               : shim_note(db, status);
+    shim_unlock(db);
+    if (type) *type = facts.type;
+    if (collation) *collation = facts.collation;
+    if (not_null) *not_null = facts.not_null;
+    if (key) *key = facts.primary_key;
+    if (counts) *counts = facts.autoincrement;
     return code;
 }
 
+/* ---- the transaction ---------------------------------------------------------------------- */
+
 int sqlite3_txn_state(sqlite3 *db, const char *schema)
 {
-    if (schema && strcmp(schema, "main") != 0 && strcmp(schema, "temp") != 0) return -1;
-    return db->own.writes ? 2 : sdb_sql_txn(db->sql) ? 1 : 0;
-}
+    enum { NONE, READING, WRITING };
+    const struct database *d;
+    int state = -1;
 
-/* ---- what sdb does not take --------------------------------------------------------------- */
-
-int sqlite3_load_extension(sqlite3 *db, const char *file, const char *entry, char **error)
-{
-    static const char sentence[] = "sdb does not support loadable SQLite extensions";
-
-    (void)file;
-    (void)entry;
-    if (error) *error = sqlite3_mprintf("%s", sentence);
-    return shim_fail(db, SQLITE_ERROR, sentence);
+    if (!db || !db->sql) return state;
+    shim_lock(db);
+    d = shim_database_named(db, schema);
+    if (d || sqlite3_db_readonly(db, schema) >= 0)
+        state = d && (sdb_sql_txn(db->sql) || db->blobs || shim_is_reading(db)) ? READING : NONE;
+    for (const struct hold *hold = db->holds; hold; hold = hold->next)
+        if (hold->writes && (!schema || hold->database == d)) state = WRITING;
+    shim_unlock(db);
+    return state;
 }

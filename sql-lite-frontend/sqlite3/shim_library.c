@@ -18,6 +18,8 @@ int sqlite3_libversion_number(void)
 
 const char sqlite3_version[] = SDB_SQL_DIALECT;
 
+char *sqlite3_temp_directory, *sqlite3_data_directory;
+
 const char *sqlite3_libversion(void)
 {
     return sqlite3_version;
@@ -39,6 +41,16 @@ int sqlite3_initialize(void)
 }
 
 int sqlite3_shutdown(void)
+{
+    return SQLITE_OK;
+}
+
+int sqlite3_os_init(void)
+{
+    return SQLITE_OK;
+}
+
+int sqlite3_os_end(void)
 {
     return SQLITE_OK;
 }
@@ -79,14 +91,30 @@ int sqlite3_sleep(int ms)
     return ms;
 }
 
+/* For a sandbox that forbids getrandom(). Returns how many bytes it has written. */
+static ssize_t fill_from_clock(char *to, int size)
+{
+    static _Atomic uint64_t counter;
+    struct timespec now;
+    uint64_t bits;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    bits = ((uint64_t)now.tv_nsec ^ (uint64_t)getpid() << 32) + atomic_fetch_add(&counter, 1);
+    for (int round = 0; round < 3; round++) bits = (bits ^ bits >> 31) * 0x9e3779b97f4a7c15u;
+    if (size > (int)sizeof bits) size = sizeof bits;
+    memcpy(to, &bits, (size_t)size);
+    return size;
+}
+
 void sqlite3_randomness(int size, void *to)
 {
     char *at = to;
 
-    while (size > 0) {
+    while (at && size > 0) {
         ssize_t got = getrandom(at, (size_t)size, 0);
 
-        if (got <= 0) continue;
+        if (got < 0 && errno == EINTR) continue;
+        if (got <= 0) got = fill_from_clock(at, size);
         at += got;
         size -= (int)got;
     }
@@ -106,13 +134,30 @@ sqlite3_int64 sqlite3_memory_used(void)
 sqlite3_int64 sqlite3_memory_highwater(int reset)
 {
     (void)reset;
-    return 0;
+    return sqlite3_memory_used();
 }
+
+/* The heap limits are only remembered. The soft one never exceeds a hard one. */
+static _Atomic sqlite3_int64 soft_limit, hard_limit;
 
 sqlite3_int64 sqlite3_soft_heap_limit64(sqlite3_int64 size)
 {
-    (void)size;
-    return 0;
+    const sqlite3_int64 hard = hard_limit;
+
+    if (size < 0) return soft_limit;
+    return atomic_exchange(&soft_limit, hard && (!size || size > hard) ? hard : size);
+}
+
+void sqlite3_soft_heap_limit(int size)
+{
+    (void)sqlite3_soft_heap_limit64(size < 0 ? 0 : size);
+}
+
+sqlite3_int64 sqlite3_hard_heap_limit64(sqlite3_int64 size)
+{
+    if (size < 0) return hard_limit;
+    if (size < soft_limit || !soft_limit) soft_limit = size;
+    return atomic_exchange(&hard_limit, size);
 }
 
 /* How much was freed: nothing, as in an SQLite without ENABLE_MEMORY_MANAGEMENT. */
@@ -222,5 +267,5 @@ sqlite3_vfs *sqlite3_vfs_find(const char *name)
                               .sleep = sleep_us, .day = day,
                               .day_ms = day_ms};
 
-    return !name || strcmp(name, vfs.name) == 0 ? &vfs : NULL;
+    return !name || shim_is_vfs(name) ? &vfs : NULL;
 }

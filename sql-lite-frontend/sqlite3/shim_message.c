@@ -54,6 +54,14 @@ static const struct {
     {"", "; a plan must number its arguments"},
 };
 
+/* Whole messages, with SQLite's for the same mistake. */
+static const char *const reworded_messages[][2] = {
+    {"no such function: load_extension", "not authorized"}, /* it is defined once it is enabled */
+    {"no such function: match", "unable to use function MATCH in the requested context"},
+    {"PRAGMA synchronous cannot change within a transaction: COMMIT first",
+     "Safety level may not be changed inside a transaction"},
+};
+
 static bool starts_with(const char *text, const char *start)
 {
     return strncmp(text, start, strlen(start)) == 0;
@@ -124,12 +132,21 @@ void shim_message(const char *message, char *to, size_t size)
     const size_t context = kept_context(message);
     const char *text = shim_skip_location(message + context);
 
+    for (size_t i = 0; i < COUNT(reworded_messages); i++)
+        if (strcmp(text, reworded_messages[i][0]) == 0) text = reworded_messages[i][1];
     (void)sqlite3_snprintf((int)size, to, "%.*s%.*s", (int)context, message,
                            (int)length_without_hint(text), text);
 }
 
-/* Limit: a RAISE message that starts exactly like one of these gets that constraint's code. */
-int shim_constraint_code(const char *message)
+int shim_invalid_code(const char *message)
+{
+    const char *text = shim_skip_location(message);
+
+    if (starts_with(text, "no such collation sequence: ")) return SQLITE_ERROR_MISSING_COLLSEQ;
+    return starts_with(text, "datatype mismatch") ? SQLITE_MISMATCH : SQLITE_ERROR;
+}
+
+int shim_constraint_code(sdb_violation violation, const char *message)
 {
     static const struct {
         const char *start;
@@ -144,10 +161,13 @@ int shim_constraint_code(const char *message)
         {"datatype mismatch; the rowid ", SQLITE_MISMATCH},
     };
 
+    if (violation == SDB_VIOLATION_RAISE) return SQLITE_CONSTRAINT_TRIGGER;
+    if (violation == SDB_VIOLATION_PRIMARY_KEY) return SQLITE_CONSTRAINT_PRIMARYKEY;
+    if (violation == SDB_VIOLATION_ROWID) return SQLITE_CONSTRAINT_ROWID;
     for (size_t i = 0; i < COUNT(rules); i++)
         if (starts_with(message, rules[i].start)) return rules[i].code;
     if (starts_with(message, "cannot store ") && strstr(message, " in ") &&
         strstr(message, " column "))
         return SQLITE_CONSTRAINT_DATATYPE;
-    return SQLITE_CONSTRAINT_TRIGGER;
+    return SQLITE_CONSTRAINT;
 }

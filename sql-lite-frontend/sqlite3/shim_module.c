@@ -31,15 +31,6 @@ static sdb_status register_on(sdb_sql *sql, struct shim_module *module)
     return sdb_module_register(sql, &adapter);
 }
 
-int shim_register_modules(sqlite3 *db, sdb_sql *sql)
-{
-    sdb_status status = SDB_OK;
-
-    for (struct shim_module *m = db->modules; m && status == SDB_OK; m = m->next)
-        status = register_on(sql, m);
-    return shim_note(db, status);
-}
-
 /* Returns the link that points to the module, or the one that ends the list. */
 static struct shim_module **find(sqlite3 *db, const char *name)
 {

@@ -11,77 +11,15 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/convert.h>
 
-#include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_place.h"
 
 /* PRAGMA cache_size may ask for so much: there are addresses for a thousand such databases. */
 #define CACHE_MOST_BYTES (UINT64_C(64) << 30)
 
 static pthread_mutex_t databases_mutex = PTHREAD_MUTEX_INITIALIZER;
 static struct database *databases;
-
-/* Where a database is, as sqlite3_open_v2 was told. */
-struct place {
-    char *name; /* with its options (shim_uri.c) */
-    bool memory, joined, readonly, must_exist;
-};
-
-/* ---- names -------------------------------------------------------------------------------- */
-
-/* "mode=ro": false: nobody knows this mode. */
-static bool take_option(struct place *place, const char *name, const char *value)
-{
-    if (strcmp(name, "cache") == 0) place->joined = strcmp(value, "shared") == 0;
-    if (strcmp(name, "immutable") == 0) place->readonly |= *value == '1';
-    if (strcmp(name, "mode") != 0) return true;
-    if (strcmp(value, "ro") == 0) place->readonly = place->must_exist = true;
-    else if (strcmp(value, "rw") == 0) place->must_exist = true;
-    else if (strcmp(value, "memory") == 0) place->memory = true;
-    else return strcmp(value, "rwc") == 0;
-    return true;
-}
-
-/* file:[//host]/path?option=value&…#… (sqlite.org/uri) */
-static int read_uri(sqlite3 *db, const char *at, struct place *place)
-{
-    at += strlen("file:");
-    if (strncmp(at, "//", 2) == 0) {
-        at += 2;
-        if (strncmp(at, "localhost/", 10) == 0) at += 9;
-        if (*at != '/') return shim_fail(db, SQLITE_ERROR, "invalid uri authority");
-    }
-    place->name = shim_uri_read(at);
-    if (!place->name) return shim_note(db, SDB_NOMEM);
-    for (at = shim_behind(place->name); *at; at = shim_behind(shim_behind(at)))
-        if (!take_option(place, at, shim_behind(at))) {
-            char message[200];
-
-            (void)sqlite3_snprintf(sizeof message, message, "no such %s mode: %s",
-                                   strcmp(at, "mode") == 0 ? "access" : at, shim_behind(at));
-            return shim_fail(db, SQLITE_ERROR, message);
-        }
-    return SQLITE_OK;
-}
-
-static int read_place(sqlite3 *db, const char *name, int flags, struct place *place)
-{
-    int code = SQLITE_OK;
-
-    *place = (struct place){.readonly = flags & SQLITE_OPEN_READONLY,
-                            .must_exist = !(flags & SQLITE_OPEN_CREATE),
-                            .memory = flags & SQLITE_OPEN_MEMORY};
-    if (!name) name = "";
-    if (flags & SQLITE_OPEN_URI && strncmp(name, "file:", 5) == 0) {
-        code = read_uri(db, name, place);
-    } else {
-        place->name = shim_uri_name(name, NULL);
-        if (!place->name) code = shim_note(db, SDB_NOMEM);
-    }
-    if (code == SQLITE_OK && (!*place->name || strcmp(place->name, ":memory:") == 0))
-        place->memory = true;
-    if (place->memory) place->readonly = false;
-    return code;
-}
 
 /* ---- handles ------------------------------------------------------------------------------ */
 
@@ -122,19 +60,32 @@ static struct database *new_database(void)
     return d;
 }
 
-/* What a failure to open is called: SQLite's words, then sdb's, which say why. */
-static int note_open(sqlite3 *db, sdb_status status)
+/* The message is SQLite's if the errno explains the failure. Otherwise sdb's follows it. */
+int shim_note_open(sqlite3 *db, sdb_status status)
 {
     int code = shim_note(db, status);
-    const bool is_full = status == SDB_FULL && sdb_errno() != EFBIG; /* EFBIG: RLIMIT_FSIZE */
-    char why[sizeof db->message];
+    const int error = sdb_errno();
+    const bool is_full = status == SDB_FULL && error != EFBIG; /* EFBIG: RLIMIT_FSIZE */
 
     if (status == SDB_OK || status == SDB_NOMEM) return code;
     if (status == SDB_INVALID && strstr(db->message, "not an sdb database")) code = SQLITE_NOTADB;
     else if (status != SDB_BUSY && status != SDB_CORRUPT && !is_full) code = SQLITE_CANTOPEN;
-    db->system_error = sdb_errno();
-    (void)sqlite3_snprintf(sizeof why, why, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
-    return shim_fail(db, code, why);
+    db->system_error = error;
+    if (code == SQLITE_NOTADB || (code == SQLITE_CANTOPEN && (error == ENOENT || error == EISDIR)))
+        return shim_fail(db, code, sqlite3_errstr(code));
+    return shim_failf(db, code, "%s: %s", sqlite3_errstr(code), sdb_errmsg());
+}
+
+static sdb_status open_handle(const struct place *place, const char *path, sdb_options *options,
+                              sdb_db **out)
+{
+    const sdb_status status = sdb_open(place->memory ? ":memory:" : path, options, out);
+    const int error = status == SDB_OK ? 0 : sdb_errno();
+
+    if (!place->may_skip_locks || (error != ENOLCK && error != ENOSYS && error != EOPNOTSUPP))
+        return status;
+    options->flags |= SDB_OPEN_NO_LOCKS | (place->readonly ? SDB_OPEN_READONLY : 0);
+    return sdb_open(path, options, out);
 }
 
 static int open_database(sqlite3 *db, const struct place *place, const char *path,
@@ -155,9 +106,13 @@ static int open_database(sqlite3 *db, const struct place *place, const char *pat
      * A read-only connection normally opens a writable handle, which writers can then share. But
      * that would initialize an empty file.
      */
-    d->for_readers = place->readonly && stat(path, &about) == 0 && about.st_size == 0;
+    d->for_readers = !place->memory && place->readonly && stat(path, &about) == 0 &&
+                     about.st_size == 0;
     if (d->for_readers) options.flags = SDB_OPEN_READONLY | SDB_OPEN_EMPTY_OK;
-    code = note_open(db, sdb_open(place->memory ? ":memory:" : path, &options, &d->db));
+    code = shim_open_sqlite_file(db, place, path, d);
+    if (code == SQLITE_OK && !d->db)
+        code = shim_note_open(db, open_handle(place, path, &options, &d->db));
+    d->for_readers |= place->readonly && options.flags & SDB_OPEN_NO_LOCKS;
     d->readonly = code == SQLITE_OK && sdb_is_readonly(d->db);
     if (code == SQLITE_OK && !place->memory && stat(path, &about) == 0) {
         d->device = about.st_dev;
@@ -181,15 +136,26 @@ static char *real_name(const struct place *place)
 /* May a connection share it that opens the name? */
 static bool is_shared(const struct database *d, const struct place *place, const char *name)
 {
-    return strcmp(d->name, name) == 0 && (!d->for_readers || place->readonly);
+    if (strcmp(d->name, name) != 0 || d->has_moved) return false;
+    if (d->copy_stamp)
+        return shim_reads_copy(place, name) && d->copy_stamp == shim_file_stamp(name);
+    return !d->for_readers || place->readonly;
 }
 
-/* Is there another file by now where its own was, or none? Its log is there still. */
-static bool was_replaced(const struct database *d)
+bool shim_has_moved(const struct database *d)
 {
     struct stat about;
 
     return stat(d->name, &about) != 0 || about.st_dev != d->device || about.st_ino != d->file;
+}
+
+/* As in SQLite, the connections of a deleted or replaced file can still read it. */
+static int release_path(sqlite3 *db, struct database *d)
+{
+    const int code = shim_note_open(db, sdb_release_path(d->db));
+
+    d->has_moved = code == SQLITE_OK;
+    return code;
 }
 
 static int join_database(sqlite3 *db, const struct place *place, struct database **out)
@@ -199,11 +165,14 @@ static int join_database(sqlite3 *db, const struct place *place, struct database
     int code = SQLITE_OK;
 
     if (!name) return shim_note(db, SDB_NOMEM);
-    while (d && !is_shared(d, place, name)) d = d->next;
-    if (d && !place->memory && was_replaced(d)) {
+    for (; d && code == SQLITE_OK; d = d->next) {
+        if (!is_shared(d, place, name)) continue;
+        if (place->memory || !shim_has_moved(d)) break;
+        code = release_path(db, d);
+    }
+    if (code != SQLITE_OK) {
         free(name);
-        return shim_fail(db, SQLITE_BUSY, "database is locked: the file was deleted or replaced "
-                         "while another connection had it open; close that connection first");
+        return code;
     }
     if (d) {
         d->uses++;
@@ -271,17 +240,19 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
     sqlite3 *db = context;
     struct attached *a = shim_new(sizeof *a);
     struct place place = {.name = NULL};
-    int code = a ? read_place(db, path, db->flags, &place) : shim_note(db, SDB_NOMEM);
+    int code = a ? shim_read_place(db, path, db->flags, NULL, &place) : shim_note(db, SDB_NOMEM);
 
+    place.is_attached = true;
+    place.readonly = place.readonly && !place.memory;
     if (code == SQLITE_OK) code = find_database(db, &place, &a->database);
     if (code == SQLITE_OK) code = name_database(db, &place, a->database, &a->filename);
     free(place.name);
     if (code != SQLITE_OK) {
         if (a && a->database) leave_database(a->database);
         free(a);
-        if (code == SQLITE_FULL || code == SQLITE_NOMEM ||
-            (code == SQLITE_CANTOPEN && shim_exhausted(db->system_error)))
-            db->attach_code = code;
+        if (code == SQLITE_CANTOPEN && strcmp(db->message, sqlite3_errstr(code)) == 0)
+            (void)shim_failf(db, code, "unable to open database: %s", path);
+        if (code != SQLITE_PERM) db->attach_code = code;
         return sdb_call_fail(NULL, code == SQLITE_BUSY ? SDB_BUSY : SDB_INVALID, db->message);
     }
     a->readonly = place.readonly || a->database->readonly;
@@ -293,9 +264,9 @@ static sdb_status attach(void *context, const char *path, sdb_db **out_db)
 }
 
 /* NULL: it is the main database, or the temporary one. */
-static const struct attached *attached_as(const sqlite3 *db, const sdb_db *handle)
+static struct attached *attached_as(const sqlite3 *db, const sdb_db *handle)
 {
-    const struct attached *a = db->attached;
+    struct attached *a = db->attached;
 
     while (a && a->database->db != handle) a = a->next;
     return a;
@@ -331,7 +302,7 @@ const char *sqlite3_db_name(sqlite3 *db, int number)
 }
 
 /* The number of a database (NULL: of the main one), or -1; *out as attached_as has it. */
-static int find_schema(const sqlite3 *db, const char *schema, const struct attached **out)
+static int find_schema(const sqlite3 *db, const char *schema, struct attached **out)
 {
     const char *name;
     sdb_db *handle;
@@ -344,10 +315,18 @@ static int find_schema(const sqlite3 *db, const char *schema, const struct attac
     return -1;
 }
 
+struct database *shim_database_named(const sqlite3 *db, const char *schema)
+{
+    struct attached *a;
+    const int number = find_schema(db, schema, &a);
+
+    return number < 0 ? NULL : a ? a->database : number ? NULL : db->database;
+}
+
 static const char *filename_of(const sqlite3 *db, const char *schema)
 {
     static const char nameless[2]; /* and without options */
-    const struct attached *a;
+    struct attached *a;
     int number = find_schema(db, schema, &a);
 
     if (number < 0) return NULL;
@@ -356,7 +335,7 @@ static const char *filename_of(const sqlite3 *db, const char *schema)
 
 int sqlite3_db_readonly(sqlite3 *db, const char *schema)
 {
-    const struct attached *a;
+    struct attached *a;
     int number, answer = -1;
 
     if (!db || !db->sql) return -1;
@@ -403,15 +382,15 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
     return shim_note(db, status);
 }
 
-static int open_connection(sqlite3 *db, const char *name, int flags)
+static int open_connection(sqlite3 *db, const char *name, int flags, const char *vfs)
 {
     struct place place;
-    int code = read_place(db, name, flags, &place);
+    int code = shim_read_place(db, name ? name : "", flags, vfs, &place);
 
     if (code == SQLITE_OK) code = find_database(db, &place, &db->database);
     if (code == SQLITE_OK) code = name_database(db, &place, db->database, &db->filename);
     db->flags = flags;
-    db->readonly = place.readonly || flags & SQLITE_OPEN_READONLY;
+    db->readonly = place.readonly;
     free(place.name);
     if (code == SQLITE_OK) shim_txn_join(db, &db->own, db->database);
     if (code == SQLITE_OK) code = open_sql(db, db->database, &db->sql);
@@ -468,19 +447,17 @@ int shim_open_private(sqlite3 *db, sqlite3 **out)
 
 int sqlite3_open_v2(const char *name, sqlite3 **out, int flags, const char *vfs)
 {
+    const int access = flags & (SQLITE_OPEN_READONLY | SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE);
     sqlite3 *db;
 
     if (!out) return SQLITE_MISUSE;
     *out = db = new_connection();
     if (!db) return SQLITE_NOMEM;
-    if (vfs && strncmp(vfs, "unix", 4) != 0) {
-        char message[200];
-
-        (void)sqlite3_snprintf(sizeof message, message, "no such vfs: %s", vfs);
-        (void)shim_fail(db, SQLITE_ERROR, message);
-        return SQLITE_ERROR;
-    }
-    if (open_connection(db, name, flags) != SQLITE_OK) sqlite3_log(db->code, "%s", db->message);
+    db->extended = flags & SQLITE_OPEN_EXRESCODE;
+    if (access != SQLITE_OPEN_READONLY && (access & ~SQLITE_OPEN_CREATE) != SQLITE_OPEN_READWRITE)
+        return shim_fail(db, SQLITE_MISUSE, sqlite3_errstr(SQLITE_MISUSE));
+    if (open_connection(db, name, flags, vfs) != SQLITE_OK)
+        sqlite3_log(db->code, "%s", db->message);
     return shim_code(db);
 }
 
@@ -511,6 +488,8 @@ static void release(sqlite3 *db)
     db->closing = false; /* a virtual table may still finalize a statement */
     leave(db);
     shim_free_modules(db);
+    shim_unload_extensions(db);
+    free(db->long_message);
     (void)pthread_mutex_destroy(&db->mutex);
     free(db->wide_message.data);
     free(db);
@@ -526,66 +505,95 @@ void shim_let_go(sqlite3 *db)
     if (last) release(db);
 }
 
-/* Prepares the connection's statements for another; what fails has changed nothing. */
-static int move_statements(sqlite3 *db, sdb_sql *to)
-{
-    sqlite3_stmt *const first = db->stmts; /* virtual tables may add theirs before it */
-    sdb_stmt **moved;
-    unsigned count = 0;
-    sdb_status status = SDB_OK;
+/* ---- replacing a database ----------------------------------------------------------------- */
 
-    for (const sqlite3_stmt *s = first; s; s = s->next) count++;
-    moved = shim_new((count + 1) * sizeof *moved);
-    if (!moved) return shim_note(db, SDB_NOMEM);
-    count = 0;
-    for (const sqlite3_stmt *s = first; s && status == SDB_OK; s = s->next)
-        status = sdb_stmt_prepare(to, s->text, SDB_SQL_WHOLE, &moved[count++], NULL);
-    count = 0;
-    for (sqlite3_stmt *s = first; s; s = s->next, count++) {
-        sdb_stmt_free(status == SDB_OK ? s->stmt : moved[count]);
-        if (status == SDB_OK) s->stmt = moved[count];
-    }
-    free(moved);
-    return shim_note(db, status);
+/* These two take over the caller's use of `d` if they succeed. */
+static int replace_main(sqlite3 *db, struct database *d)
+{
+    const int code = shim_note(db, sdb_sql_replace(db->sql, "main", d->db));
+
+    if (code != SQLITE_OK) return code;
+    shim_txn_leave(db, &db->own);
+    leave_database(db->database);
+    db->database = d;
+    shim_txn_join(db, &db->own, d);
+    return SQLITE_OK;
 }
 
-/* Gives `sql` the connection's limits, modules and statements. Closes it if that fails. */
-static int take_over(sqlite3 *db, sdb_sql *sql)
+static int replace_attached(sqlite3 *db, const char *schema, struct database *d)
 {
-    sdb_sql *const old = db->sql;
-    int code = shim_pass_limits(db, sql);
+    struct attached *a = shim_new(sizeof *a);
+    int code;
 
-    sdb_module_close_tables(old);
-    db->sql = sql; /* for the statements of xConnect */
-    if (code == SQLITE_OK) code = shim_register_modules(db, sql);
-    if (code == SQLITE_OK) code = move_statements(db, sql);
-    if (code != SQLITE_OK) sdb_sql_close(sql);
-    db->sql = old;
+    if (!a) return shim_note(db, SDB_NOMEM);
+    *a = (struct attached){.next = db->attached, .database = d, .readonly = d->readonly,
+                           .filename = shim_uri_name("", NULL)};
+    db->attached = a;
+    code = shim_note(db, a->filename ? sdb_sql_replace(db->sql, schema, d->db) : SDB_NOMEM);
+    if (code == SQLITE_OK) {
+        if (!a->readonly) shim_txn_join(db, &a->hold, d);
+        return code;
+    }
+    db->attached = a->next;
+    free(a->filename);
+    free(a);
     return code;
 }
 
-int shim_replace(sqlite3 *db, char *temporary)
+static sdb_status open_image(const char *path, bool readonly, sdb_db **out)
 {
-    const struct place place = {.must_exist = true};
-    struct database *d;
-    sdb_sql *sql;
-    int code = open_database(db, &place, temporary, &d);
+    sdb_options options = SDB_OPTIONS_INIT;
+    sdb_status status;
 
-    if (code != SQLITE_OK) return code;
-    code = open_sql(db, d, &sql);
-    if (code == SQLITE_OK) code = take_over(db, sql);
+    if (!sdb_convert_is_sqlite(path)) {
+        options.flags = SDB_OPEN_EMPTY_OK | (readonly ? SDB_OPEN_READONLY : SDB_OPEN_MUST_EXIST);
+        options.cache_most_bytes = CACHE_MOST_BYTES;
+        return sdb_open(path, &options, out);
+    }
+    if (readonly) return sdb_convert_open(path, NULL, out);
+    options.flags = SDB_OPEN_NO_THREADS;
+    status = sdb_open(":memory:", &options, out);
+    return status == SDB_OK ? sdb_convert_into(path, *out, NULL) : status;
+}
+
+int shim_replace(sqlite3 *db, const char *schema, char *temporary, bool readonly)
+{
+    const bool is_main = shim_database_named(db, schema) == db->database;
+    struct database *d = new_database();
+    int code;
+
+    if (!d) return shim_note(db, SDB_NOMEM);
+    d->readonly = readonly;
+    code = shim_note_open(db, open_image(temporary, readonly, &d->db));
+    if (code == SQLITE_OK) code = is_main ? replace_main(db, d) : replace_attached(db, schema, d);
     if (code != SQLITE_OK) {
         free_database(d);
         return code;
     }
-    leave(db);
     d->temporary = temporary;
-    db->database = d;
-    shim_txn_join(db, &db->own, d);
-    db->sql = sql;
+    if (!is_main) return SQLITE_OK;
+    free(db->filename);
+    db->filename = NULL;
     db->readonly = false;
     return SQLITE_OK;
 }
+
+int shim_refresh_copy(sqlite3 *db)
+{
+    const struct place place = {.name = db->database->name, .readonly = true, .must_exist = true,
+                                .is_attached = true};
+    struct database *d;
+    int code;
+
+    if (sdb_sql_txn(db->sql) || db->steps || db->blobs || db->backups || shim_is_reading(db) ||
+        db->database->copy_stamp == shim_file_stamp(place.name) || access(place.name, F_OK) != 0)
+        return SQLITE_OK;
+    code = find_database(db, &place, &d);
+    if (code == SQLITE_OK && (code = replace_main(db, d)) != SQLITE_OK) leave_database(d);
+    return code;
+}
+
+/* ---- closing ------------------------------------------------------------------------------ */
 
 int sqlite3_close(sqlite3 *db)
 {

@@ -29,11 +29,19 @@ void shim_process_after_fork(void)
 
 /* ---- the log ------------------------------------------------------------------------------ */
 
+enum {
+    CONFIG_GETMALLOC = 5, CONFIG_GETMUTEX = 11, CONFIG_GETPCACHE2 = 19, CONFIG_PCACHE_HDRSZ = 24,
+    CONFIG_LAST = 29
+};
+
 /* The log is all that can be set: allocators, threads and page caches are sdb's own. */
 int sqlite3_config(int what, ...)
 {
     va_list list;
 
+    if (what < 1 || what > CONFIG_LAST || what == CONFIG_GETMALLOC || what == CONFIG_GETMUTEX ||
+        what == CONFIG_GETPCACHE2 || what == CONFIG_PCACHE_HDRSZ)
+        return SQLITE_ERROR; /* success would leave the caller's output unset */
     if (what != SQLITE_CONFIG_LOG) return SQLITE_OK;
     va_start(list, what);
     (void)pthread_mutex_lock(&mutex);
@@ -103,7 +111,6 @@ void sqlite3_reset_auto_extension(void)
     (void)pthread_mutex_unlock(&mutex);
 }
 
-/* There is no table of routines to hand over, as in an SQLite with OMIT_LOAD_EXTENSION. */
 int shim_start_extensions(sqlite3 *db)
 {
     void (*all[STARTERS_MOST])(void);
@@ -116,7 +123,7 @@ int shim_start_extensions(sqlite3 *db)
     (void)pthread_mutex_unlock(&mutex);
     for (unsigned i = 0; i < count; i++) {
         char *error = NULL;
-        int code = ((start_fn)all[i])(db, &error, NULL);
+        int code = ((start_fn)all[i])(db, &error, shim_routines);
 
         (void)sqlite3_snprintf(sizeof message, message, "automatic extension loading failed: %z",
                                error);

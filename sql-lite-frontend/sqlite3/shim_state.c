@@ -20,7 +20,7 @@ void *shim_new(size_t size)
 
 /* ---- errors ------------------------------------------------------------------------------- */
 
-static int code_of(sdb_status status, const char *message)
+static int code_of(sqlite3 *db, sdb_status status, const char *message)
 {
     switch (status) {
     case SDB_OK: return SQLITE_OK;
@@ -30,10 +30,14 @@ static int code_of(sdb_status status, const char *message)
     case SDB_FULL: return SQLITE_FULL;
     case SDB_BUSY: return SQLITE_BUSY;
     case SDB_CONFLICT: return SQLITE_BUSY_SNAPSHOT;
-    case SDB_READONLY: return SQLITE_READONLY;
+    case SDB_READONLY:
+        return db->database && db->database->has_moved ? SQLITE_READONLY_DBMOVED : SQLITE_READONLY;
     case SDB_CANCELLED: return SQLITE_INTERRUPT;
     case SDB_TIMEOUT: return SQLITE_INTERRUPT;
-    case SDB_CONSTRAINT: return shim_constraint_code(message);
+    case SDB_CONSTRAINT:
+        return shim_constraint_code(db->sql ? sdb_sql_violation(db->sql) : SDB_VIOLATION_OTHER,
+                                    message);
+    case SDB_INVALID: return shim_invalid_code(message);
     case SDB_DENIED: return SQLITE_AUTH;
     case SDB_LIMIT:
         return strstr(message, "too long") || strstr(message, "too big") ? SQLITE_TOOBIG
@@ -52,17 +56,24 @@ const char *shim_exhausted(int error)
 /* The message of the last user-defined function that failed on this thread. */
 static _Thread_local char function_error[512];
 
-void shim_note_function_error(void)
-{
-    (void)sqlite3_snprintf(sizeof function_error, function_error, "%s", sdb_errmsg());
-}
-
 /* The code and message of the last callback of a virtual table that failed on this thread. */
 static _Thread_local struct {
     int code;
     sdb_status status;
     char message[512];
 } callback_error;
+
+void shim_forget_callback_errors(void)
+{
+    function_error[0] = '\0';
+    callback_error.status = SDB_OK;
+}
+
+void shim_note_function_error(void)
+{
+    shim_forget_callback_errors();
+    (void)sqlite3_snprintf(sizeof function_error, function_error, "%s", sdb_errmsg());
+}
 
 sdb_status shim_fail_callback(int code, const char *message)
 {
@@ -100,7 +111,7 @@ int shim_note(sqlite3 *db, sdb_status status)
                                message);
         return db->code = SQLITE_CANTOPEN;
     }
-    db->code = code_of(status, message);
+    db->code = is_verbatim ? SQLITE_ERROR : code_of(db, status, message);
     db->wrong_at = -1;
     if (status == SDB_OK) return SQLITE_OK;
     if (status == SDB_IO || status == SDB_FULL) db->system_error = sdb_errno();
@@ -121,6 +132,17 @@ int shim_fail(sqlite3 *db, int code, const char *message)
     return code;
 }
 
+int shim_failf(sqlite3 *db, int code, const char *format, ...)
+{
+    char message[sizeof db->message];
+    va_list list;
+
+    va_start(list, format);
+    (void)sqlite3_vsnprintf(sizeof message, message, format, list);
+    va_end(list);
+    return shim_fail(db, code, message);
+}
+
 int shim_code(const sqlite3 *db)
 {
     return db->extended ? db->code : db->code & 0xff;
@@ -139,26 +161,32 @@ int sqlite3_extended_errcode(sqlite3 *db)
 const char *sqlite3_errmsg(sqlite3 *db)
 {
     if (!db) return sqlite3_errstr(SQLITE_NOMEM);
-    return db->code == SQLITE_OK ? sqlite3_errstr(SQLITE_OK) : db->message;
+    if (db->code == SQLITE_OK || db->code == SQLITE_ROW || db->code == SQLITE_DONE)
+        return sqlite3_errstr(db->code);
+    if (db->long_message && strlen(db->message) >= sizeof function_error - 1 &&
+        strncmp(db->long_message, db->message, strlen(db->message)) == 0)
+        return db->long_message;
+    return db->message;
 }
 
 const char *sqlite3_errstr(int code)
 {
     static const char *const texts[] = {
-        "not an error", "SQL logic error", "internal error", "access permission denied",
+        "not an error", "SQL logic error", "unknown error", "access permission denied",
         "query aborted", "database is locked", "database table is locked", "out of memory",
         "attempt to write a readonly database", "interrupted", "disk I/O error",
         "database disk image is malformed", "unknown operation", "database or disk is full",
-        "unable to open database file", "locking protocol", "table contains no data",
+        "unable to open database file", "locking protocol", "unknown error",
         "database schema has changed", "string or blob too big", "constraint failed",
-        "datatype mismatch", "bad parameter or other API misuse", "large file support is disabled",
-        "authorization denied", "format error", "column index out of range",
+        "datatype mismatch", "bad parameter or other API misuse", "unknown error",
+        "authorization denied", "unknown error", "column index out of range",
         "file is not a database", "notification message", "warning message",
     };
 
-    code &= 0xff;
+    if (code == SQLITE_ABORT_ROLLBACK) return "abort due to ROLLBACK";
     if (code == SQLITE_ROW) return "another row available";
     if (code == SQLITE_DONE) return "no more rows available";
+    code &= 0xff;
     return code < (int)(sizeof texts / sizeof *texts) ? texts[code] : "unknown error";
 }
 
@@ -182,7 +210,7 @@ int sqlite3_extended_result_codes(sqlite3 *db, int on)
 
 sqlite3_int64 sqlite3_changes64(sqlite3 *db)
 {
-    return sdb_sql_changes(db->sql);
+    return db->sql ? sdb_sql_changes(db->sql) : 0;
 }
 
 int sqlite3_changes(sqlite3 *db)
@@ -192,7 +220,7 @@ int sqlite3_changes(sqlite3 *db)
 
 sqlite3_int64 sqlite3_total_changes64(sqlite3 *db)
 {
-    return sdb_sql_total_changes(db->sql);
+    return db->sql ? sdb_sql_total_changes(db->sql) : 0;
 }
 
 int sqlite3_total_changes(sqlite3 *db)
@@ -202,7 +230,7 @@ int sqlite3_total_changes(sqlite3 *db)
 
 sqlite3_int64 sqlite3_last_insert_rowid(sqlite3 *db)
 {
-    return sdb_sql_last_rowid(db->sql);
+    return db->sql ? sdb_sql_last_rowid(db->sql) : 0;
 }
 
 void sqlite3_set_last_insert_rowid(sqlite3 *db, sqlite3_int64 number)
@@ -214,7 +242,7 @@ void sqlite3_set_last_insert_rowid(sqlite3 *db, sqlite3_int64 number)
 
 int sqlite3_get_autocommit(sqlite3 *db)
 {
-    return !db->pending && !sdb_sql_txn(db->sql);
+    return !db->sql || (!db->pending && !sdb_sql_txn(db->sql));
 }
 
 /* ---- settings ----------------------------------------------------------------------------- */
@@ -236,7 +264,8 @@ int sqlite3_busy_handler(sqlite3 *db, int (*fn)(void *, int), void *context)
 
 void sqlite3_interrupt(sqlite3 *db)
 {
-    sdb_sql_interrupt(db->sql);
+    atomic_store(&db->interrupted, true);
+    if (db->sql) sdb_sql_interrupt(db->sql);
 }
 
 static sdb_verdict authorize(void *context, const sdb_access *access)
@@ -267,6 +296,7 @@ int shim_progress(void *context)
 
 void shim_watch(sqlite3 *db, sdb_sql *sql)
 {
+    if (!sql) return; /* the open has failed */
     sdb_sql_on_progress(sql, db->progress ? shim_progress : NULL, db);
     sdb_sql_on_access(sql, db->authorize ? authorize : NULL, db);
     shim_hook(db, sql);
@@ -283,7 +313,7 @@ void sqlite3_progress_handler(sqlite3 *db, int steps, int (*fn)(void *), void *c
 }
 
 /* By SQLite's numbers; two of its limits are none of sdb's. */
-enum { INSTRUCTIONS = -1, THREADS = -2, LIMITS = 12 };
+enum { INSTRUCTIONS = -1, THREADS = -2, THREADS_MAX = 8, LIMITS = 12 };
 static const int limits[LIMITS] = {
     SDB_LIMIT_VALUE_BYTES,   SDB_LIMIT_SQL_BYTES,      SDB_LIMIT_COLUMNS,
     SDB_LIMIT_EXPR_DEPTH,    SDB_LIMIT_COMPOUND_TERMS, INSTRUCTIONS,
@@ -319,7 +349,10 @@ int sqlite3_limit(sqlite3 *db, int which, int value)
     if (limits[which] == INSTRUCTIONS) {
         before = db->instructions;
         if (value >= 0) db->instructions = value < INSTRUCTIONS_MOST ? value : INSTRUCTIONS_MOST;
-    } else if (limits[which] != THREADS) {
+    } else if (limits[which] == THREADS) {
+        before = db->threads;
+        if (value >= 0) db->threads = value < THREADS_MAX ? value : THREADS_MAX;
+    } else {
         before = swap_limit(db->sql, (sdb_limit)limits[which], value);
     }
     shim_unlock(db);
@@ -345,22 +378,11 @@ int sqlite3_trace_v2(sqlite3 *db, unsigned mask, int (*fn)(unsigned, void *, voi
                      void *context)
 {
     shim_lock(db);
-    db->trace_mask = mask;
+    db->told = NULL; /* each kind of trace replaces the other */
+    db->trace_mask = fn ? mask : 0;
     db->trace = mask ? fn : NULL;
     db->trace_context = context;
     shim_unlock(db);
-    return SQLITE_OK;
-}
-
-int sqlite3_enable_load_extension(sqlite3 *db, int on)
-{
-    return on ? shim_fail(db, SQLITE_ERROR, "sdb does not support loadable SQLite extensions")
-        : SQLITE_OK;
-}
-
-int sqlite3_enable_shared_cache(int on)
-{
-    (void)on; /* connections of a file always share one */
     return SQLITE_OK;
 }
 
@@ -368,30 +390,6 @@ int sqlite3_db_release_memory(sqlite3 *db)
 {
     (void)db;
     return SQLITE_OK;
-}
-
-enum { CONFIG_LOOKASIDE = 1001, CONFIG_REFERENCES = 1002 };
-
-/* Of its settings sdb has that of foreign keys; small pieces of memory need no care. */
-int sqlite3_db_config(sqlite3 *db, int what, ...)
-{
-    int on, *out, code = SQLITE_OK;
-    sqlite3_int64 enabled;
-    va_list list;
-
-    if (what == CONFIG_LOOKASIDE) return SQLITE_OK;
-    if (what != CONFIG_REFERENCES) return shim_fail(db, SQLITE_ERROR,
-                                                    "unsupported sqlite3_db_config option");
-    va_start(list, what);
-    on = va_arg(list, int);
-    out = va_arg(list, int *);
-    va_end(list);
-    if (on >= 0) code = shim_run_internal(db, NULL, "PRAGMA foreign_keys = %d", on != 0);
-    if (code == SQLITE_OK && out) {
-        code = shim_run_internal(db, &enabled, "PRAGMA foreign_keys");
-        *out = enabled != 0;
-    }
-    return code;
 }
 
 /* All modes do the same, and no frames are counted: as PRAGMA wal_checkpoint. */
@@ -416,35 +414,13 @@ int sqlite3_wal_checkpoint(sqlite3 *db, const char *schema)
     return sqlite3_wal_checkpoint_v2(db, schema, SQLITE_CHECKPOINT_PASSIVE, NULL, NULL);
 }
 
-enum { STATUS_CACHE = 1 };
-
-/* Of what SQLite counts the memory for pages, which all connections share; sdb_stat has more. */
-int sqlite3_db_status(sqlite3 *db, int what, int *now, int *most, int reset)
-{
-    sdb_stats stats = {.size = sizeof stats};
-
-    (void)reset;
-    *now = *most = 0;
-    if (shim_refuses(db)) return SQLITE_MISUSE;
-    if (what == STATUS_CACHE && sdb_stat(db->database->db, &stats) == SDB_OK)
-        *now = stats.cache_bytes < INT_MAX ? (int)stats.cache_bytes : INT_MAX;
-    return SQLITE_OK;
-}
-
-int sqlite3_file_control(sqlite3 *db, const char *schema, int what, void *argument)
-{
-    (void)db;
-    (void)schema;
-    (void)what;
-    (void)argument;
-    return SQLITE_NOTFOUND;
-}
-
 void *sqlite3_trace(sqlite3 *db, void (*fn)(void *, const char *), void *context)
 {
     void *before = db->told_context;
 
     shim_lock(db);
+    db->trace = NULL;
+    db->trace_mask = 0;
     db->told = fn;
     db->told_context = context;
     shim_unlock(db);

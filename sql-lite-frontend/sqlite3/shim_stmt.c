@@ -10,7 +10,11 @@
 
 static void free_stmt(sqlite3_stmt *s)
 {
+    sdb_stmt_reset(s->stmt);
+    shim_release_results(s);
+    shim_release_parameters(s);
     sdb_stmt_free(s->stmt);
+    free(s->message);
     for (unsigned i = 0; i < s->text_count; i++) free(s->texts[i].data);
     free(s->texts);
     for (unsigned i = 0; i < s->wide_count; i++) free(s->wides[i].data);
@@ -86,6 +90,7 @@ static int prepare(sqlite3 *db, const char *text, size_t size, sqlite3_stmt **ou
     sdb_stmt *stmt;
     int code;
 
+    if (db->database->copy_stamp && shim_refresh_copy(db) != SQLITE_OK) return shim_code(db);
     db->ignored = false;
     code = shim_note(db, sdb_stmt_prepare(db->sql, text, size, &stmt, &used));
     for (int asked = 0; code != SQLITE_OK && asked < ASKED_MOST && ask_for_collation(db); asked++)
@@ -111,8 +116,8 @@ static int prepare_as(sqlite3 *db, bool internal, const char *text, int size, sq
     bool was_internal;
     int code;
 
+    if (out) *out = NULL;
     if (!db || !text || !out || !db->sql) return SQLITE_MISUSE;
-    *out = NULL;
     if (tail) *tail = text;
     if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
@@ -139,7 +144,10 @@ int sqlite3_prepare_v2(sqlite3 *db, const char *text, int size, sqlite3_stmt **o
 
 int sqlite3_prepare(sqlite3 *db, const char *text, int size, sqlite3_stmt **out, const char **tail)
 {
-    return sqlite3_prepare_v3(db, text, size, 0, out, tail);
+    const int code = sqlite3_prepare_v3(db, text, size, 0, out, tail);
+
+    if (code == SQLITE_OK && *out) (*out)->is_legacy = true;
+    return code;
 }
 
 /* ---- running ------------------------------------------------------------------------------ */
@@ -224,7 +232,22 @@ static int start(sqlite3_stmt *s, bool *out_done)
         *out_done = s->ignored;
         if (code != SQLITE_OK || s->ignored) return code;
     }
+    if (s->db->database->copy_stamp && shim_refresh_copy(s->db) != SQLITE_OK) return s->db->code;
     return shim_txn_before(s, out_done);
+}
+
+/* An interrupt stops all active statements, and those that start before the last has ended. */
+static bool is_interrupted(const sqlite3_stmt *s)
+{
+    return atomic_load_explicit(&s->db->interrupted, memory_order_relaxed) && !s->internal;
+}
+
+static int fail_interrupted(sqlite3_stmt *s)
+{
+    sdb_stmt_reset(s->stmt);
+    s->has_row = false;
+    shim_txn_after(s->db, false);
+    return s->code = shim_fail(s->db, SQLITE_INTERRUPT, "interrupted");
 }
 
 static int step(sqlite3_stmt *s)
@@ -233,7 +256,13 @@ static int step(sqlite3_stmt *s)
     bool done = false;
     sdb_status status;
 
+    if (is_interrupted(s)) {
+        if (db->steps || shim_is_reading(db)) return fail_interrupted(s);
+        atomic_store(&db->interrupted, false);
+    }
     if (!s->has_row) {
+        s->has_run = true;
+        s->runs += s->runs < INT32_MAX;
         if (db->collations && !db->steps && !shim_is_reading(db)) shim_collations_forget(db);
         if (!s->internal) trace(s);
         if (!s->internal && (db->profile || db->trace_mask & SQLITE_TRACE_PROFILE))
@@ -248,6 +277,7 @@ static int step(sqlite3_stmt *s)
         }
         if (done) tell_time(s);
         if (done) return SQLITE_DONE;
+        if (is_interrupted(s)) return fail_interrupted(s); /* while it waited to write */
     }
     db->steps++;
     status = step_asking(s);
@@ -269,25 +299,79 @@ static int step(sqlite3_stmt *s)
     return s->has_row ? SQLITE_ROW : SQLITE_DONE;
 }
 
+/* A write to the copy of a SQLite file gets a message that says how to make it writable. */
+static void explain_readonly(const sqlite3_stmt *s)
+{
+    const char *schema = sdb_stmt_database(s->stmt);
+    const struct database *d = schema ? shim_database_named(s->db, schema) : NULL;
+
+    if (d && d->copy_stamp && !s->db->readonly)
+        (void)shim_failf(s->db, s->code, "%s: it is in SQLite's format; run 'sdb convert %s'",
+                         sqlite3_errstr(SQLITE_READONLY), d->name);
+}
+
+/* Returns what sqlite3_step returns for a statement that has failed with `code`. */
+static int end_with_error(sqlite3_stmt *s, int code)
+{
+    sqlite3 *db = s->db;
+
+    if (!db->steps) shim_forget_callback_errors();
+    if (s->internal) return code;
+    if (code == SQLITE_INTERRUPT && !db->steps && s->kind == KIND_OTHER &&
+        !sdb_stmt_reads_only(s->stmt) && !sqlite3_get_autocommit(db)) {
+        (void)shim_run_internal(db, NULL, "ROLLBACK");
+        (void)shim_fail(db, code, "interrupted");
+    }
+    if (s->code == SQLITE_READONLY) explain_readonly(s);
+    free(s->message);
+    s->message = strdup(sqlite3_errmsg(db));
+    sqlite3_log(db->code, "%s in \"%.500s\"", db->message, s->text);
+    if (!s->is_legacy || (code & 0xff) == SQLITE_BUSY) return code;
+    return shim_fail(db, SQLITE_ERROR, sqlite3_errstr(SQLITE_ERROR));
+}
+
 int sqlite3_step(sqlite3_stmt *stmt)
 {
     sqlite3 *db = stmt ? stmt->db : NULL;
+    sqlite3_stmt *outer;
     bool was_internal;
     int code;
 
     if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
     was_internal = db->internal;
+    outer = db->stepping;
     db->internal = stmt->internal;
+    db->stepping = stmt;
     stmt->stepping = true;
     code = step(stmt);
     stmt->stepping = false;
+    db->stepping = outer;
     db->internal = was_internal;
+    if (code != SQLITE_ROW && (stmt->results || stmt->auxdata)) shim_release_results(stmt);
     if (stmt->must_clear) (void)sqlite3_clear_bindings(stmt);
-    if (code != SQLITE_ROW && code != SQLITE_DONE && !stmt->internal)
-        sqlite3_log(db->code, "%s in \"%.500s\"", db->message, stmt->text);
+    if (code != SQLITE_ROW && code != SQLITE_DONE) {
+        code = end_with_error(stmt, code);
+    } else if (!stmt->internal) {
+        if (db->trace_mask & SQLITE_TRACE_ROW && code == SQLITE_ROW)
+            (void)db->trace(SQLITE_TRACE_ROW, db->trace_context, stmt, NULL);
+        db->code = code;
+    }
     shim_unlock(db);
     return code;
+}
+
+/* Makes the outcome of the last run the connection's, and returns it. */
+static int report_outcome(sqlite3_stmt *s)
+{
+    sqlite3 *db = s->db;
+
+    if (s->has_run && !s->internal) {
+        if (s->code == SQLITE_OK) shim_note_ok(db);
+        else (void)shim_fail(db, s->code, s->message ? s->message : sqlite3_errstr(s->code));
+    }
+    s->has_run = false;
+    return db->extended ? s->code : s->code & 0xff;
 }
 
 int sqlite3_reset(sqlite3_stmt *stmt)
@@ -298,12 +382,13 @@ int sqlite3_reset(sqlite3_stmt *stmt)
     if (!stmt) return SQLITE_OK;
     if (shim_refuses(db)) return SQLITE_MISUSE;
     shim_lock(db);
-    code = db->extended ? stmt->code : stmt->code & 0xff;
     sdb_stmt_reset(stmt->stmt);
     tell_time(stmt);
     stmt->has_row = false;
-    stmt->code = SQLITE_OK;
+    if (stmt->results || stmt->auxdata) shim_release_results(stmt);
     if (stmt->must_clear) (void)sqlite3_clear_bindings(stmt);
+    code = report_outcome(stmt);
+    stmt->code = SQLITE_OK;
     shim_unlock(db);
     return code;
 }
@@ -315,8 +400,8 @@ int sqlite3_finalize(sqlite3_stmt *stmt)
 
     if (!stmt || shim_is_inherited(db)) return SQLITE_OK;
     shim_lock(db);
-    code = db->extended ? stmt->code : stmt->code & 0xff;
     tell_time(stmt);
+    code = report_outcome(stmt);
     if (stmt->next) stmt->next->before = stmt->before;
     if (stmt->before)
         stmt->before->next = stmt->next;
@@ -414,19 +499,21 @@ int sqlite3_exec(sqlite3 *db, const char *text, sqlite3_row_fn fn, void *context
     if (error) *error = NULL;
     if (!db || !db->sql) return SQLITE_MISUSE;
     shim_lock(db);
+    if (!shim_is_inherited(db)) shim_note_ok(db);
     code = run_all(db, text ? text : "", fn, context);
     if (code != SQLITE_OK && error) *error = sqlite3_mprintf("%s", sqlite3_errmsg(db));
     shim_unlock(db);
     return code;
 }
 
-/* EXPLAIN ANALYZE has what sdb counts. */
+/* Only runs are counted. EXPLAIN ANALYZE has sdb's other counters. */
 int sqlite3_stmt_status(sqlite3_stmt *stmt, int what, int reset)
 {
-    (void)stmt;
-    (void)what;
-    (void)reset;
-    return 0;
+    enum { STATUS_RUN = 6 };
+    const int count = stmt && what == STATUS_RUN ? stmt->runs : 0;
+
+    if (count && reset) stmt->runs = 0;
+    return count;
 }
 
 /* ---- what a statement says of itself ------------------------------------------------------ */
@@ -457,6 +544,7 @@ char *sqlite3_expanded_sql(sqlite3_stmt *stmt)
 
 int sqlite3_stmt_readonly(sqlite3_stmt *stmt)
 {
+    if (stmt && stmt->kind == KIND_BEGIN_NOW) return 0;
     return !stmt || (stmt->kind != KIND_OTHER && stmt->kind != KIND_COPY) ||
            sdb_stmt_reads_only(stmt->stmt);
 }

@@ -2,8 +2,7 @@
 /*
  * shim_text.c: memory and text that programs get from the library (sqlite.org/printf).
  *
- * %q, %Q, %w and %z are SQLite's own; what else there is printf formats. Absent: the flags "," and
- * "!", which change nothing. Memory is that of malloc: sqlite3_free and free are the same.
+ * shim_number.c formats numbers. Memory is that of malloc: sqlite3_free and free are the same.
  */
 #include <malloc.h>
 #include <stdio.h>
@@ -11,8 +10,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/c_locale.h"
-#include "sql-lite-frontend/sqlite3/shim.h"
+#include "sql-lite-frontend/sqlite3/shim_number.h"
 
 /* ---- memory ------------------------------------------------------------------------------- */
 
@@ -96,62 +94,27 @@ static void fill(sqlite3_str *o, int count)
     sqlite3_str_appendchar(o, count, ' ');
 }
 
-struct directive {
-    char flags[8];
-    int width, precision; /* precision -1: none */
-    int longs;            /* how many l there are */
-    bool left;
-};
-
-/* Writes the digits of a real as snprintf does in the "C" locale, and returns their length. */
-static int write_real(char *to, size_t capacity, const struct directive *d, char conversion,
-                      double real)
+bool shim_str_is_full(const sqlite3_str *str)
 {
-    char spec[16];
-
-    (void)snprintf(spec, sizeof spec, "%%%s*.*%c", d->flags, conversion);
-    return c_snprintf(to, capacity, spec, strchr(d->flags, '0') ? d->width : 0, d->precision, real);
+    return str->fixed ? str->size + 1 >= str->capacity : str->code != SQLITE_OK;
 }
 
-static int write_integer(char *to, size_t capacity, const struct directive *d, char conversion,
-                         long long integer)
+static bool continues_character(char byte)
 {
-    char spec[16];
-
-    (void)snprintf(spec, sizeof spec, "%%%s*.*ll%c", d->flags, conversion);
-    return snprintf(to, capacity, spec, strchr(d->flags, '0') ? d->width : 0, d->precision,
-                    integer);
+    return (byte & 0xc0) == 0x80;
 }
 
-/* A number, by the C library. */
-static void add_number(sqlite3_str *o, const struct directive *d, char conversion, va_list *list)
+/* The bytes of a text that the precision allows. With "!" it counts characters. */
+static size_t clip(const struct directive *d, const char *text)
 {
-    enum { DIGITS_MAX = 400 }; /* of a double before its point, with sign and exponent */
-    const bool is_real = strchr("eEfgG", conversion) != NULL;
-    const size_t capacity = (size_t)d->width + (size_t)(d->precision > 0 ? d->precision : 0) +
-                            DIGITS_MAX;
-    char small[512], *room = capacity > sizeof small ? shim_new(capacity) : small;
-    long long whole = 0;
-    double real = 0;
-    int size = -1;
+    size_t size = 0;
 
-    if (is_real) real = va_arg(*list, double);
-    else if (d->longs > 1) whole = va_arg(*list, long long);
-    else if (d->longs) whole = va_arg(*list, long);
-    else if (strchr("di", conversion)) whole = va_arg(*list, int);
-    else whole = va_arg(*list, unsigned);
-    if (room)
-        size = is_real ? write_real(room, capacity, d, conversion, real)
-                       : write_integer(room, capacity, d, conversion, whole);
-    if (size >= 0) {
-        if (!d->left) fill(o, d->width - size);
-        add(o, room, (size_t)size);
-        if (d->left) fill(o, d->width - size);
-    } else if (!o->fixed && o->code == SQLITE_OK) {
-        o->code = SQLITE_NOMEM;
-        sqlite3_str_reset(o);
-    }
-    if (room != small) free(room);
+    if (d->precision < 0) return strlen(text);
+    if (!d->exact) return strnlen(text, (size_t)d->precision);
+    for (int count = 0; count < d->precision && text[size]; count++)
+        if ((unsigned char)text[size++] >= 0xc0)
+            while (continues_character(text[size])) size++;
+    return size;
 }
 
 /* Text as it is, or with some of its quotes doubled. */
@@ -163,10 +126,11 @@ static void add_text(sqlite3_str *o, const struct directive *d, const char *text
     int width;
 
     if (nothing) text = conversion == 'Q' ? "NULL" : quote ? "(NULL)" : "";
-    size = d->precision >= 0 ? strnlen(text, (size_t)d->precision) : strlen(text);
+    size = clip(d, text);
     written = size + 2 * enclosed;
     for (size_t i = 0; quote && i < size; i++) written += text[i] == quote;
-    width = d->width > (int)written ? d->width - (int)written : 0;
+    for (size_t i = 0; d->exact && i < size; i++) written -= continues_character(text[i]);
+    width = (size_t)d->width > written ? d->width - (int)written : 0;
     if (!d->left) fill(o, width);
     if (enclosed) add(o, &quote, 1);
     if (!quote) add(o, text, size);
@@ -195,13 +159,14 @@ static int read_count(const char **at, va_list *list)
 
 static const char *read_directive(const char *at, struct directive *d, va_list *list)
 {
-    size_t flags = 0;
-
     *d = (struct directive){.precision = -1};
     for (; *at && strchr("-+ #0,!", *at); at++) {
-        if (*at == '-') d->left = true;
-        else if (*at != ',' && *at != '!' && flags < 4 && !strchr(d->flags, *at))
-            d->flags[flags++] = *at;
+        if (*at == '+' || *at == ' ') d->sign = *at;
+        d->left |= *at == '-';
+        d->zeros |= *at == '0';
+        d->alternate |= *at == '#';
+        d->exact |= *at == '!';
+        d->thousands |= *at == ',';
     }
     d->width = read_count(&at, list);
     if (d->width < 0) {
@@ -210,10 +175,23 @@ static const char *read_directive(const char *at, struct directive *d, va_list *
     }
     if (*at == '.') {
         at++;
-        d->precision = read_count(&at, list);
+        d->precision = abs(read_count(&at, list));
     }
     for (; *at == 'l'; at++) d->longs++;
     return at;
+}
+
+/* The precision is a repeat count. */
+static void add_character(sqlite3_str *o, const struct directive *d, unsigned code, int count)
+{
+    const size_t size = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
+    char bytes[4];
+
+    for (size_t i = size - 1; i > 0; i--, code >>= 6) bytes[i] = (char)(0x80 | (code & 0x3f));
+    bytes[0] = (char)(size == 1 ? code : 0xf00u >> size | (code & 0x7fu >> size));
+    if (!d->left) fill(o, d->width - count);
+    for (int i = 0; i < count && !shim_str_is_full(o); i++) add(o, bytes, size);
+    if (d->left) fill(o, d->width - count);
 }
 
 static void format_all(sqlite3_str *o, const char *at, va_list *list)
@@ -226,25 +204,23 @@ static void format_all(sqlite3_str *o, const char *at, va_list *list)
         add(o, at, plain);
         at += plain;
         if (!*at) break;
-        at = read_directive(at + 1, &d, list);
-        c = *at ? *at++ : '%';
-        if (strchr("diuoxXeEfgG", c)) {
-            add_number(o, &d, c, list);
-        } else if (strchr("sqQwz", c)) {
+        if (!*++at) add(o, "%", 1);
+        at = read_directive(at, &d, list);
+        c = *at++;
+        if (c && strchr("diuoxXpreEfgG", c)) {
+            shim_format_number(o, &d, c, list);
+        } else if (c && strchr("sqQwz", c)) {
             text = va_arg(*list, char *);
             add_text(o, &d, text, c);
             if (c == 'z') free(text);
         } else if (c == 'c') {
-            char one = (char)va_arg(*list, int);
-
-            for (int i = d.precision > 1 ? d.precision : 1; i; i--) add(o, &one, 1);
-        } else if (c == 'p') {
-            char room[24];
-
-            add(o, room, (size_t)snprintf(room, sizeof room, "%llx",
-                                          (unsigned long long)(uintptr_t)va_arg(*list, void *)));
+            add_character(o, &d, va_arg(*list, unsigned), d.precision > 1 ? d.precision : 1);
+        } else if (c == '%') {
+            add_character(o, &d, '%', 1);
+        } else if (c == 'n') {
+            *va_arg(*list, int *) = (int)o->size;
         } else {
-            add(o, &c, 1);
+            return; /* as in SQLite, an unknown conversion ends the text */
         }
     }
 }
@@ -390,27 +366,6 @@ int sqlite3_strnicmp(const char *a, const char *b, int size)
     return size > 0 ? ascii_ncasecmp(a, b, (size_t)size) : 0;
 }
 
-/* 0: it fits, as LIKE has it. `escape`: a character before those that stand for themselves; 0. */
-int sqlite3_strlike(const char *pattern, const char *text, unsigned escape)
-{
-    for (; *pattern; pattern++, text++) {
-        if (*pattern == '%' && escape != '%') {
-            while (*pattern == '%') pattern++;
-            while (sqlite3_strlike(pattern, text, escape) != 0)
-                if (!*text++) return 1;
-            return 0;
-        }
-        if (!*text) return 1;
-        if (*pattern == '_' && escape != '_') {
-            while ((text[1] & 0xc0) == 0x80) text++; /* the whole character */
-            continue;
-        }
-        if (escape && (unsigned char)*pattern == escape && pattern[1]) pattern++;
-        if (ascii_to_lower(*pattern) != ascii_to_lower(*text)) return 1;
-    }
-    return *text != '\0';
-}
-
 /* Decodes one UTF-8 character and moves past it. Returns 0, without moving, at the end. */
 static uint32_t next_character(const char **at)
 {
@@ -421,6 +376,36 @@ static uint32_t next_character(const char **at)
     code &= code < 0xe0 ? 0x1f : code < 0xf0 ? 0x0f : 0x07;
     for (; (**at & 0xc0) == 0x80; ++*at) code = code << 6 | (**at & 0x3f);
     return code < 0x80 ? 0xfffd : code;
+}
+
+static uint32_t fold(uint32_t code)
+{
+    return code < 0x80 ? (uint32_t)ascii_to_lower((char)code) : code;
+}
+
+/* Returns 0 on a match. The character after `escape` stands for itself; 0 is no escape. */
+int sqlite3_strlike(const char *pattern, const char *text, unsigned escape)
+{
+    const char *after_any = NULL, *retry = NULL; /* the last "%", and the text it has not taken */
+
+    for (;;) {
+        uint32_t wanted = next_character(&pattern), code;
+        const bool is_escaped = wanted && wanted == escape && wanted != '%';
+
+        if (wanted == '%') {
+            after_any = pattern;
+            retry = text;
+            continue;
+        }
+        if (is_escaped && !(wanted = next_character(&pattern))) return 1;
+        code = next_character(&text);
+        if (!code) return wanted != 0;
+        if ((wanted == '_' && !is_escaped) || fold(wanted) == fold(code)) continue;
+        if (!after_any) return 1;
+        (void)next_character(&retry);
+        pattern = after_any;
+        text = retry;
+    }
 }
 
 /* Does the set that follows a "[" contain `code`? Moves past its "]"; false if there is none. */

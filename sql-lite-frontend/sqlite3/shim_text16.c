@@ -165,7 +165,10 @@ int sqlite3_prepare16_v2(sqlite3 *db, const void *text, int bytes, sqlite3_stmt 
 int sqlite3_prepare16(sqlite3 *db, const void *text, int bytes, sqlite3_stmt **out,
                       const void **tail)
 {
-    return sqlite3_prepare16_v2(db, text, bytes, out, tail);
+    const int code = sqlite3_prepare16_v2(db, text, bytes, out, tail);
+
+    if (code == SQLITE_OK && *out) (*out)->is_legacy = true;
+    return code;
 }
 
 /* Its flags are hints, of which sqlite3_prepare_v3 needs none either. */

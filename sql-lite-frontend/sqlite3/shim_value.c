@@ -74,6 +74,28 @@ int sqlite3_value_encoding(sqlite3_value *value)
     return SQLITE_UTF8;
 }
 
+const sdb_pointer *shim_value_pointer(const sqlite3_value *value)
+{
+    return value->call ? sdb_arg_pointer(value->call, value->arg) : value->pointer;
+}
+
+void *sqlite3_value_pointer(sqlite3_value *value, const char *type)
+{
+    const sdb_pointer *pointer = shim_value_pointer(value);
+
+    return pointer && type && strcmp(pointer->type, type) == 0 ? pointer->object : NULL;
+}
+
+unsigned sqlite3_value_subtype(sqlite3_value *value)
+{
+    return value->call ? sdb_arg_subtype(value->call, value->arg) : value->subtype;
+}
+
+int sqlite3_value_frombind(sqlite3_value *value)
+{
+    return value->call ? sdb_arg_is_parameter(value->call, value->arg) : value->is_parameter;
+}
+
 /* ---- copies ------------------------------------------------------------------------------- */
 
 /* False: there is no memory, and `to` is as it was. */
@@ -88,8 +110,11 @@ static bool fill(sqlite3_value *to, sdb_type type, int64_t integer, double real,
     return true;
 }
 
+/* The copy of a pointer is a plain NULL. */
 static bool copy(sqlite3_value *to, sqlite3_value *from)
 {
+    to->subtype = shim_value_pointer(from) ? 0 : (unsigned char)sqlite3_value_subtype(from);
+    to->is_parameter = sqlite3_value_frombind(from);
     return fill(to, type_of(from), sqlite3_value_int64(from), sqlite3_value_double(from),
                 shim_value_bytes(from));
 }
@@ -169,6 +194,8 @@ static sqlite3_value *keep_column(sqlite3_stmt *stmt, unsigned column)
         stmt->value_count = count + 1;
     }
     value = &stmt->values[column < count ? column : count];
+    value->pointer = sdb_stmt_pointer(from, column);
+    value->subtype = (unsigned char)sdb_stmt_subtype(from, column);
     return fill(value, sdb_stmt_type(from, column), sdb_stmt_int(from, column),
                 sdb_stmt_real(from, column), sdb_stmt_text(stmt->stmt, column)) ? value : NULL;
 }

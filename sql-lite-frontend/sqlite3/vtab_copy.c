@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sdb/convert.h>
 
 #include "engine/base/ascii.h"
 
@@ -474,52 +475,10 @@ enum vtab_shadow vtab_shadow_of(const struct vtab_copy *copy, const char *table)
 
 /* ---- the placeholder module --------------------------------------------------------------- */
 
-/* The context is the error of a scan: a table stays open after its module is unregistered. */
-static sdb_status open_placeholder(void *context, sdb_vtab_info *info, void **out_table)
-{
-    *out_table = context;
-    return sdb_vtab_declare(info, "CREATE TABLE placeholder(value)");
-}
-
-static sdb_status start_placeholder(void *table, sdb_call *call, int number, const char *text,
-                                    void **cursor)
-{
-    (void)number, (void)text, (void)cursor;
-    return sdb_call_fail(call, SDB_INVALID, table);
-}
-
-static sdb_status next_placeholder(void *cursor)
-{
-    (void)cursor;
-    return SDB_END;
-}
-
-static sdb_status read_placeholder(void *cursor, sdb_call *call, unsigned column)
-{
-    (void)cursor, (void)call, (void)column;
-    return SDB_OK;
-}
-
-sdb_status vtab_register_placeholder(sdb_sql *sql, const char *module)
-{
-    char *error = NULL;
-    struct builder b = {.text = &error};
-
-    add(&b, "no such module: %s", module);
-    if (b.failed) {
-        free(error);
-        return sdb_call_fail(NULL, SDB_NOMEM, "out of memory");
-    }
-    return sdb_module_register(sql, &(sdb_module){
-        .size = sizeof(sdb_module), .name = module, .context = error, .done = free,
-        .open = open_placeholder, .start = start_placeholder, .next = next_placeholder,
-        .column = read_placeholder});
-}
-
 sdb_status vtab_create_without_module(sdb_sql *sql, const struct vtab_copy *copy,
                                       const char *definition)
 {
-    sdb_status status = vtab_register_placeholder(sql, copy->module);
+    sdb_status status = sdb_convert_placeholder(sql, copy->module);
 
     if (status == SDB_OK) status = sdb_sql_exec(sql, definition, NULL, NULL);
     sdb_module_unregister(sql, copy->module);

@@ -67,12 +67,7 @@ static inline bool vtab_is_builtin(const struct vtab_copy *copy)
 enum vtab_shadow { SHADOW_NONE, SHADOW_INDEX, SHADOW_DATA /* the only copy of its rows */ };
 enum vtab_shadow vtab_shadow_of(const struct vtab_copy *copy, const char *table);
 
-/*
- * Registers a module whose tables cannot be read. With it, CREATE VIRTUAL TABLE and DROP TABLE
- * change only the schema, which is what copying a table of VTAB_OF_PROGRAM needs.
- */
-sdb_status vtab_register_placeholder(sdb_sql *sql, const char *module);
-/* Runs a definition with that module, on a connection that does not have the real one. */
+/* Runs a definition with a placeholder (sdb/convert.h) for a module that the connection lacks. */
 sdb_status vtab_create_without_module(sdb_sql *sql, const struct vtab_copy *copy,
                                       const char *definition);
 

@@ -173,7 +173,7 @@ START_TEST(a_copy_is_made_beside_a_writer)
                    sqlite3_snprintf(sizeof copy, copy, "%s/copy.db", folder));
     RUN(db, "CREATE TABLE t(a); INSERT INTO t VALUES(1); BEGIN; INSERT INTO t VALUES(2)");
     ck_assert_int_eq(sqlite3_open_v2(path, &other, SQLITE_OPEN_READONLY, NULL), SQLITE_OK);
-    ck_assert_int_eq(sqlite3_exec(other, text, NULL, NULL, NULL), SQLITE_ERROR);
+    ck_assert_int_eq(sqlite3_exec(other, text, NULL, NULL, NULL), SQLITE_CANTOPEN);
     ck_assert_int_ne(access(copy, F_OK), 0);
     ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
     ck_assert_int_eq(sqlite3_open(copy, &other), SQLITE_OK); /* SQLite would leave it empty */
@@ -237,7 +237,7 @@ static int name_the_holder(void *context)
     return code;
 }
 
-START_TEST(another_process_and_another_file_are_refused)
+START_TEST(another_process_is_refused_but_not_another_file)
 {
     char moved[80];
     sqlite3 *other;
@@ -252,12 +252,11 @@ START_TEST(another_process_and_another_file_are_refused)
     RUN(db, "INSERT INTO t VALUES(2)");
     (void)snprintf(moved, sizeof moved, "%s/moved", folder);
     ck_assert_int_eq(rename(path, moved), 0);
-    ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_BUSY); /* the log is still in use */
+    ck_assert_int_eq(sqlite3_open(path, &other) | sqlite3_close(db), SQLITE_OK);
     ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
     ck_assert_int_eq(rename(moved, path), 0);
-    ck_assert_int_eq(sqlite3_open(path, &other), SQLITE_OK);
-    ck_assert_str_eq(first(other, "SELECT count(*) FROM t"), "2");
-    ck_assert_int_eq(sqlite3_close(other), SQLITE_OK);
+    ck_assert_int_eq(sqlite3_open(path, &db), SQLITE_OK);
+    ck_assert_str_eq(first(db, "SELECT count(*) FROM t"), "2");
 }
 END_TEST
 
@@ -567,10 +566,11 @@ END_TEST
 START_TEST(limits_are_lowered_by_the_numbers_that_sqlite_has)
 {
     static const int at_first[] = {1 << 30, 1000000000, 2000,  1000, 500, 250000000, 1000,
-                                   10,      50000,      32766, 1000, 0,   -1};
+                                   10,      50000,      250000, 1000, 0,   -1};
 
     for (int i = 0; i < 13; i++) ck_assert_int_eq(sqlite3_limit(db, i, INT32_MAX), at_first[i]);
-    for (int i = 0; i < 13; i++) ck_assert_int_eq(sqlite3_limit(db, i, 20), at_first[i]);
+    for (int i = 0; i < 13; i++)
+        ck_assert_int_eq(sqlite3_limit(db, i, 20), i == 11 ? 8 : at_first[i]);
     ck_assert_int_eq(sqlite3_limit(db, 0, -1), 20);
     FAILS(db, "SELECT zeroblob(21)", SQLITE_TOOBIG, "string or blob too big");
     FAILS(db, "SELECT ?20, ?", SQLITE_ERROR, "too many SQL variables");
@@ -678,7 +678,7 @@ int main(void)
     tcase_add_test(cases, a_copy_is_made_beside_a_writer);
     tcase_add_test(cases, who_has_read_before_another_wrote_cannot_write);
     tcase_add_test(cases, a_connection_for_reading_does_not_write);
-    tcase_add_test(cases, another_process_and_another_file_are_refused);
+    tcase_add_test(cases, another_process_is_refused_but_not_another_file);
     tcase_add_test(cases, who_is_interrupted_lets_others_write);
     tcase_add_test(cases, functions_of_a_program_are_called);
     tcase_add_test(cases, values_are_read_and_written_in_parts);

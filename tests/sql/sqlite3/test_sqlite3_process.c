@@ -101,13 +101,15 @@ START_TEST(one_relative_name_in_two_folders_is_two_databases)
 }
 END_TEST
 
-START_TEST(a_deleted_open_file_is_not_recreated_through_a_link)
+START_TEST(a_deleted_open_file_is_recreated_through_a_link)
 {
     OK(symlink("a.db", "link"));
     OK(sqlite3_open("a.db", &db));
     OK(unlink("a.db"));
-    ck_assert_int_eq(sqlite3_open("link", &other), SQLITE_BUSY);
-    ck_assert_int_eq(access("a.db", F_OK), -1);
+    OK(sqlite3_open("link", &other));
+    RUN(other, "CREATE TABLE t(a)");
+    RETURNS(db, "CREATE TABLE u(a)", "attempt to write a readonly database");
+    OK(access("a.db", F_OK));
 }
 END_TEST
 
@@ -326,7 +328,7 @@ int main(void)
     tcase_add_checked_fixture(cases, setup, teardown);
     tcase_add_loop_test(cases, every_path_to_a_file_reaches_one_database, 0, 4);
     tcase_add_test(cases, one_relative_name_in_two_folders_is_two_databases);
-    tcase_add_test(cases, a_deleted_open_file_is_not_recreated_through_a_link);
+    tcase_add_test(cases, a_deleted_open_file_is_recreated_through_a_link);
     tcase_add_loop_test(cases, a_file_of_zero_bytes_is_an_empty_database, 0, 2);
     tcase_add_loop_test(cases, a_write_protected_database_opens_read_only, 0, 2);
     tcase_add_test(cases, running_out_of_descriptors_is_named);

@@ -277,7 +277,7 @@ END_TEST
 
 static int make_table(sqlite3 *of, char **error, const void *routines)
 {
-    ck_assert_ptr_null(routines);
+    ck_assert_ptr_nonnull(routines);
     return sqlite3_exec(of, "CREATE TEMP TABLE started(a)", NULL, NULL, error);
 }
 

@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shim_place.h: which database a connection asks for, and how a SQLite file there is treated. */
+#ifndef SDB_SQLITE3_SHIM_PLACE_H
+#define SDB_SQLITE3_SHIM_PLACE_H
+
+#include "sql-lite-frontend/sqlite3/shim.h"
+
+struct place {
+    char *name;          /* with its options (shim_uri.c); free it, also after a failure */
+    bool memory, readonly, must_exist;
+    bool joined;         /* in memory, and shared by name */
+    bool may_skip_locks; /* if the file system has none */
+    bool is_attached;
+};
+
+/* `vfs` may be NULL. Errors are reported on `db` (shim_place.c). */
+int shim_read_place(sqlite3 *db, const char *name, int flags, const char *vfs, struct place *place);
+
+/* Reports a failure of sdb_open or of a conversion (shim_open.c). */
+int shim_note_open(sqlite3 *db, sdb_status status);
+
+/*
+ * Handles a SQLite file at `path`, before sdb_open (shim_convert.c): refuses it, converts it, or
+ * sets d->db to a read-only copy. Does nothing for any other file.
+ */
+int shim_open_sqlite_file(sqlite3 *db, const struct place *place, const char *path,
+                          struct database *d);
+/* Would a connection that opens this place get a copy, if the file is SQLite's? */
+bool shim_reads_copy(const struct place *place, const char *path);
+/* A number that changes when the SQLite file or its log does. Never 0. */
+uint64_t shim_file_stamp(const char *path);
+
+#endif
