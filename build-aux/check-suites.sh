@@ -89,6 +89,9 @@ fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi
+if applies blocks/http && test -x "$build/tests/net/parse_http"; then
+    suite http sh "$src/tests/net/suite.sh" "$build" "$suites"
+fi
 
 wait
 for number in $(seq $ran); do cat "$temp/$number.out"; done
