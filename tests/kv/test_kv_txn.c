@@ -201,8 +201,7 @@ START_TEST(old_versions_stay_within_their_limit)
     keyspace = kv_keyspace(db, "a");
     reader = begin(SDB_TXN_READ);
     for (; status == SDB_OK && done < 1000; done++)
-        status = sdb_put(NULL, keyspace, (sdb_slice){&done, sizeof done},
-                         (sdb_slice){value, sizeof value});
+        status = sdb_put(NULL, keyspace, (sdb_slice){&done, sizeof done}, (sdb_slice){value, 900});
     SAYS(status, SDB_LIMIT, "version_bytes");
     ck_assert_uint_gt(done, 30);
     OK(sdb_stat(db, &stats));
