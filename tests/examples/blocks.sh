@@ -3,8 +3,8 @@
 # blocks.sh: runs the shell blocks of a Markdown page. Source it after tests/lib/tap.sh.
 #
 # A block that opens with "```sh run" is run with sh -e in the current folder. "```sh run cc",
-# "sqlite" or "python" names a prerequisite, and is skipped without it. An "```output" block that
-# follows is the expected output, in which … matches anything.
+# "sqlite", "python" or "server" names a prerequisite, and is skipped without it. An "```output"
+# block that follows is the expected output, in which … matches anything.
 
 # Point this build's sdb.pc at the build tree, laid out as if installed. examples.sh tests a real
 # installation.
@@ -25,6 +25,7 @@ has()
     case $1 in
     cc) [ -e "$build/.libs/libsdb.so" ] && ! grep -q '^MODE_CFLAGS = *[^ ]' "$build/Makefile" ;;
     python) has cc && python3 -c 'import _sqlite3' 2>/dev/null ;;
+    server) grep -q 'define WITH_SERVER 1' "$build/config.h" && command -v curl >/dev/null ;;
     sqlite) grep -q 'define HAVE_SQLITE_FILES 1' "$build/config.h" ;;
     esac
 }

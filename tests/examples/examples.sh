@@ -111,9 +111,18 @@ under_valgrind()
 
 warnings='-Wall -Wextra -Wshadow -Wconversion -Werror'
 for source in "$top"/examples/*.c; do
+    case $source in */server_*.c) continue ;; esac # they need the second library; see below
     # shellcheck disable=SC2046,SC2086
     try "${source##*/}" $(variable CC) -std=c11 $warnings
 done
+if [ -z "$mode" ] && [ -e "$lib/libsdb-server.so" ]; then
+    # shellcheck disable=SC2046,SC2086
+    compiles server_embed.c $(variable CC) -std=c11 $warnings "$examples/server_embed.c" \
+        -o program $(pkg-config --cflags --libs sdb-server) -pthread
+    keeps_promise server_embed.c "$examples/server_embed.c" "$work/program"
+else
+    skip "server_embed.c: there is no uninstrumented, shared server library"
+fi
 for source in "$top"/examples/*.cpp; do
     if [ -z "$(variable CXX)" ]; then
         skip "${source##*/}: there is no C++ compiler"
