@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/db.h: a database: one file, opened by one process for writing.
+ * sdb/db.h: a database: one file.
  *
  * Caveats first.
  *   - `app.sdb` is the database. The folder `app.sdb-wal` stands beside it while it is open for
  *     writing, and after a crash; it belongs to the database: move or copy both, or neither. A
  *     clean close removes it.
- *   - One process may hold a database open for writing, or any number for reading. The second
- *     writer gets SDB_BUSY and a message with the holder's process id.
+ *   - With SDB_OPEN_SHARED any number of processes read and write. Without it one handle may be
+ *     open for writing, or any number for reading; others get SDB_BUSY with the holder's pid.
  *   - The path is resolved once, in sdb_open: the log is beside the file itself, not beside a
  *     symbolic link, and chdir() has no effect on it. The log, archived segments and backups get
  *     the file's mode and owner.
@@ -111,6 +111,8 @@ enum {
     SDB_OPEN_READONLY_FALLBACK = 1 << 9,
     /* With READONLY or MUST_EXIST, a file of 0 bytes is an empty database, not SDB_INVALID. */
     SDB_OPEN_EMPTY_OK = 1 << 10,
+    /* Share the file with all other handles that have this flag, in any process (sdb/share.h). */
+    SDB_OPEN_SHARED = 1 << 11,
     /* For file systems without locks. The caller ensures that no writer shares the file. */
     SDB_OPEN_NO_LOCKS = 1 << 14
 };
@@ -268,8 +270,8 @@ typedef struct sdb_options {
  * That takes memory for every page and large value that the log changes, in addition to the cache.
  * On a full disk changes return SDB_FULL, and succeed again once there is room.
  *
- * SDB_BUSY: another process (the message has its id) or another handle has it open; or its log
- * folder is that of an open database whose file was renamed or deleted.
+ * SDB_BUSY: another process (the message has its id) or handle has it open and does not share it
+ * with this one; or its log folder is that of an open database whose file was renamed or deleted.
  * SDB_INVALID: not an sdb database, or one of a newer format. SDB_CORRUPT: damaged; see
  * sdb_check_file.
  */
@@ -301,7 +303,7 @@ SDB_API int sdb_is_readonly(const sdb_db *db);
  * Nonzero in a child process for a handle that was opened before fork(). Calls on such a handle and
  * on its transactions, cursors and other objects return SDB_INVALID; calls that close or abort them
  * succeed and do nothing. The child holds none of the parent's locks and may call sdb_open, which
- * returns SDB_BUSY while the parent has the file open for writing.
+ * returns SDB_BUSY while the parent has the file open for writing, unless both share it.
  *
  * A :memory: database is copied by fork() and stays usable, provided that no other thread was using
  * it and that it has no thread for expiry or compaction.

@@ -8,6 +8,7 @@
 #include <sdb/kv.h>
 #include <sdb/changes.h>
 #include <sdb/load.h>
+#include <sdb/share.h>
 #include <sdb/snapshot.h>
 #include <sdb/async.h>
 

@@ -8,6 +8,8 @@
  *
  * A step must not create a group across rowids for which a transaction is writing a group of its
  * own. Such a transaction sets a barrier, which lasts until steps are sure to see its commit.
+ * Steps of other processes do not see the barrier, and are held off by a fence instead. The writer
+ * sets both and then reads the rowid that merges have covered; a step does the opposite.
  */
 #include "engine/base/mutant.h"
 #include "index/column/column_store.h"
@@ -62,8 +64,10 @@ sdb_status sdb__column_set_barrier(struct model *model, sdb_txn *txn, int64_t fi
     struct barrier *barrier = (struct barrier *)sdb__txn_hook_find(txn, model->state);
     struct column_state *state;
     const bool is_new = !barrier;
+    int64_t before;
 
     if (is_new) {
+        TRY(sdb__model_fence(txn));
         barrier = sdb__mem_alloc(model->allocator, sizeof *barrier);
         if (!barrier) return SDB_NOMEM;
         *barrier = (struct barrier){.hook = {model->state, on_barrier_event, NULL}, .model = model,
@@ -75,9 +79,13 @@ sdb_status sdb__column_set_barrier(struct model *model, sdb_txn *txn, int64_t fi
         barrier->next = state->barriers;
         state->barriers = barrier;
     }
-    *out_is_set = first > state->covered;
-    if (*out_is_set && first < barrier->first && !MUTANT(column_merge_crosses_barrier))
-        barrier->first = first;
+    before = barrier->first;
+    if (first < before && !MUTANT(column_merge_crosses_barrier)) barrier->first = first;
+    unlock_state(model);
+    *out_is_set = (uint64_t)first > sdb__model_counter_add(model, COUNTER_COVERED, 0);
+    if (*out_is_set) return SDB_OK;
+    (void)lock_state(model);
+    barrier->first = before;
     unlock_state(model);
     return SDB_OK;
 }
@@ -91,15 +99,17 @@ static int64_t lowest_barrier(const struct column_state *state)
     return lowest;
 }
 
-/* False: a barrier is in the way by now. */
-static bool cover(struct model *model, int64_t last)
+/* *out_is_free is false if a barrier is in the way by now. SDB_CONFLICT if a fence is. */
+static sdb_status cover(struct model *model, sdb_txn *txn, int64_t last, bool *out_is_free)
 {
-    struct column_state *state = lock_state(model);
-    const bool is_free = last < lowest_barrier(state);
+    bool is_fenced;
 
-    if (is_free && last > state->covered) state->covered = last;
+    (void)sdb__model_counter_raise(model, COUNTER_COVERED, (uint64_t)last);
+    TRY(sdb__model_is_fenced(txn, &is_fenced));
+    *out_is_free = last < lowest_barrier(lock_state(model));
     unlock_state(model);
-    return is_free;
+    if (is_fenced) return FAIL(SDB_CONFLICT, "another process is loading a column table");
+    return SDB_OK;
 }
 
 /* ---- choosing ----------------------------------------------------------------------------- */
@@ -304,10 +314,13 @@ static bool begin_step(struct merge *m)
 
 static sdb_status run_merge(struct merge *m)
 {
+    bool is_free = false;
+
     TRY(sdb__column_view_open(&m->view, m->model, m->txn, 1, INT64_MAX));
     TRY(sdb__column_cursor(m->model, m->txn, KEY_DELTA, &m->cursor));
     TRY(choose(m));
-    return m->morsel_count && cover(m->model, m->last_rowid) ? rewrite_choice(m) : SDB_OK;
+    if (m->morsel_count) TRY(cover(m->model, m->txn, m->last_rowid, &is_free));
+    return is_free ? rewrite_choice(m) : SDB_OK;
 }
 
 sdb_status sdb__column_step(struct model *model, sdb_txn *txn, enum model_backlog *out_backlog)
@@ -333,8 +346,7 @@ sdb_status sdb__column_merge_all(struct model *model, column_poll_fn poll, void 
     uint64_t steps_left;
 
     TRY(sdb__column_prepare(model));
-    steps_left = 8 + 3 * (uint64_t)lock_state(model)->next_rowid / GROUP_ROWS_MIN;
-    unlock_state(model);
+    steps_left = 8 + 3 * sdb__model_counter_add(model, COUNTER_LAST_ROWID, 0) / GROUP_ROWS_MIN;
     lock_state(model)->full_merges++;
     unlock_state(model);
     while (status == SDB_END && steps_left--) {

@@ -79,7 +79,7 @@ static sdb_status pin_segment(struct column_reader *r, int column, const struct 
     sdb_cached **pinned = &r->columns[column].pinned;
 
     if (!*pinned) {
-        const uint64_t key[] = {(uintptr_t)r->view->model, r->group->id,
+        const uint64_t key[] = {sdb__model_cache_id(r->view->model), r->group->id,
                                 column_id(&r->view->layout, column), r->group->rows};
 
         TRY(sdb_cache_load(r->cache, (sdb_slice){key, sizeof key}, load_segment,

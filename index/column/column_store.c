@@ -239,7 +239,8 @@ static sdb_status read_counters(struct model *model, sdb_txn *txn, enum key_pref
 sdb_status sdb__column_prepare(struct model *model)
 {
     struct counters counters = {0};
-    const bool is_ready = lock_state(model)->is_ready;
+    const uint64_t epoch = sdb__model_epoch(model);
+    const bool is_ready = lock_state(model)->epoch == epoch;
     struct column_state *state;
     sdb_status status;
     sdb_txn *txn;
@@ -253,10 +254,10 @@ sdb_status sdb__column_prepare(struct model *model)
     if (status == SDB_NOTFOUND) status = SDB_OK; /* it was dropped, and the commit will fail */
     TRY(status);
     sdb__model_reserve_id(model, counters.last_id);
+    (void)sdb__model_counter_raise(model, COUNTER_LAST_ROWID, counters.last_rowid);
     state = lock_state(model);
-    if (!state->is_ready) {
-        state->is_ready = true;
-        state->next_rowid = (int64_t)counters.last_rowid + 1;
+    if (state->epoch < epoch) {
+        state->epoch = epoch;
         state->backlog = counters.deltas;
     }
     unlock_state(model);

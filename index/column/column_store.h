@@ -79,10 +79,11 @@ struct barrier {
     uint64_t ended_in_step;
 };
 
+#define COUNTER_LAST_ROWID MODEL_COUNTER_A /* that is stored or reserved */
+#define COUNTER_COVERED MODEL_COUNTER_B    /* no merge has touched a higher rowid */
+
 struct column_state {
-    bool is_ready;     /* the counters have been read from storage */
-    int64_t next_rowid;
-    int64_t covered;   /* no merge has touched a higher rowid */
+    uint64_t epoch;    /* in which the counters were read from storage; 0: not yet */
     uint64_t backlog;  /* deltas written since the last step, and the equivalent of small groups */
     uint64_t steps;
     unsigned full_merges; /* calls of sdb__column_merge_all that are running */

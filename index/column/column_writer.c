@@ -29,6 +29,7 @@ struct column_writer {
     uint64_t inserted;
     uint64_t backlog;  /* that it has not reported yet */
     int64_t next_rowid, rowid_limit;
+    uint64_t epoch;    /* in which those were reserved */
     struct group_builder buffer;
     bool has_barrier;  /* the buffer may be written as a group */
 
@@ -169,15 +170,15 @@ static sdb_status reserve_rowids(struct column_writer *w)
 {
     const int64_t count = w->inserted > GROUP_ROWS_MAX ? GROUP_ROWS_MAX
                           : w->inserted                ? (int64_t)w->inserted : 1;
-    struct column_state *state = lock_state(w->model);
-    const bool has_room = state->next_rowid <= COLUMN_ROWID_MAX - count;
+    uint64_t last;
 
-    if (has_room) {
-        w->next_rowid = state->next_rowid;
-        w->rowid_limit = state->next_rowid += count;
-    }
-    unlock_state(w->model);
-    return has_room ? SDB_OK : FAIL(SDB_FULL, "a column table has run out of rowids");
+    w->epoch = sdb__model_epoch(w->model);
+    last = sdb__model_counter_add(w->model, COUNTER_LAST_ROWID, (uint64_t)count);
+    if (last >= (uint64_t)(COLUMN_ROWID_MAX - count))
+        return FAIL(SDB_FULL, "a column table has run out of rowids");
+    w->next_rowid = (int64_t)last + 1;
+    w->rowid_limit = w->next_rowid + count;
+    return SDB_OK;
 }
 
 static int64_t rowid_after_buffer(const struct column_writer *w)
@@ -279,12 +280,9 @@ void sdb__column_release(struct column_writer *writer)
 
 void sdb__column_discard(struct column_writer *writer)
 {
-    struct column_state *state;
-
     drop_rows(writer, 0);
-    state = lock_state(writer->model);
-    if (state->next_rowid == writer->rowid_limit) state->next_rowid = writer->next_rowid;
-    unlock_state(writer->model);
+    sdb__model_counter_return(writer->model, COUNTER_LAST_ROWID, writer->epoch,
+                              (uint64_t)writer->rowid_limit - 1, (uint64_t)writer->next_rowid - 1);
     /* A small buffer is kept, for a series of short transactions. */
     if (writer->inserted > 8 || writer->record.buffer.capacity > 4096)
         sdb__group_builder_done(writer->model->allocator, &writer->buffer);

@@ -74,7 +74,7 @@ SDB_MUST_USE sdb_status sdb__graph_check(struct graph *graph, const struct graph
  * other transactions, for all graphs with the same identity, so a plan may keep it. The absence of
  * a name may not be kept.
  */
-const void *sdb__graph_identity(const struct graph *graph);
+uint64_t sdb__graph_identity(const struct graph *graph);
 /* Returns 0 if the name is unknown, so that nothing has it. */
 uint32_t sdb__graph_find_name(struct graph *graph, const char *text, size_t size);
 /* Finds or adds a name. SDB_LIMIT: it is too long, or there are too many. */

@@ -32,11 +32,12 @@ struct model;
 struct model_type {
     const char *name;  /* for messages: "full-text index" */
     size_t state_size; /* of model->state, which starts zeroed */
-    /* Reports the highest id that is stored, or 0. Called once, before the state is shared. */
+    /* Reports the highest id that is stored, or 0. May be called again in each epoch. */
     sdb_status (*last_id)(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_id);
     /*
      * Frees what the state holds and leaves it valid. Called at sdb_close, and after the keyspace
-     * is dropped, when older transactions may still be using the model. No step is running.
+     * is dropped or the epoch has changed, when older transactions may still be using the model.
+     * No step is running.
      */
     void (*clear)(struct model *model);
     /*
@@ -65,7 +66,7 @@ SDB_MUST_USE sdb_status sdb__model_open(sdb_keyspace *keyspace, const struct mod
 
 /*
  * Returns the cache that all models of the database share, for decoded data. It has an eighth of
- * cache_bytes, at least 1 MiB, and lasts until sdb_close. Begin each key with the model's address.
+ * cache_bytes, at least 1 MiB, and lasts until sdb_close. Begin each key with sdb__model_cache_id.
  * A value is one allocation from model->allocator, which the cache frees.
  */
 SDB_MUST_USE sdb_status sdb__model_cache(struct model *model, sdb_cache **out_cache);
@@ -74,6 +75,9 @@ SDB_MUST_USE sdb_status sdb__model_cache(struct model *model, sdb_cache **out_ca
  * It has up to three quarters of cache_bytes, and takes memory only as it fills.
  */
 SDB_MUST_USE sdb_status sdb__model_segment_cache(struct model *model, sdb_cache **out_cache);
+
+/* Tells the model's cached data from that of other models, and from that of other epochs. */
+uint64_t sdb__model_cache_id(const struct model *model);
 
 /* The number of the last commit that the transaction sees, to tell newer snapshots from older. */
 uint64_t sdb__model_snapshot(const sdb_txn *txn);
@@ -94,6 +98,35 @@ uint64_t sdb__model_current_id(const struct model *model);
 /* Helps last_id: raises *id to the highest big-endian uint64 that follows `prefix` in a key. */
 SDB_MUST_USE sdb_status sdb__model_scan_ids(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t prefix,
                                             uint64_t *id);
+
+/* ---- state that is shared with other processes -------------------------------------------- */
+
+/*
+ * Every process has its own model->state. What they must agree on is kept in counters, which the
+ * owner of the database holds in memory. They start at 0 in each epoch, so a model first reads
+ * sdb__model_epoch, then the stored data, and then raises them.
+ */
+enum model_counter { MODEL_COUNTER_A = 1, MODEL_COUNTER_B };
+
+/* A number, never 0, that changes when another process has become the owner. */
+uint64_t sdb__model_epoch(const struct model *model);
+/* Both return the value before. Adding 0 reads it. */
+uint64_t sdb__model_counter_add(struct model *model, enum model_counter which, uint64_t count);
+uint64_t sdb__model_counter_raise(struct model *model, enum model_counter which, uint64_t floor);
+/* Lowers a counter to `to`, if it is still at the value `from` that it had in this epoch. */
+void sdb__model_counter_return(struct model *model, enum model_counter which, uint64_t epoch,
+                               uint64_t from, uint64_t to);
+
+/* True if other processes may write to the database, and if one may have done so already. */
+bool sdb__model_is_shared(const struct model *model);
+bool sdb__model_has_others(const struct model *model);
+
+/*
+ * A fence tells the steps of other processes that a transaction is writing something which they
+ * cannot see. A step is fenced if such a transaction is open, or has ended after its snapshot.
+ */
+SDB_MUST_USE sdb_status sdb__model_fence(sdb_txn *txn);
+SDB_MUST_USE sdb_status sdb__model_is_fenced(sdb_txn *txn, bool *out_fenced);
 
 /* ---- maintenance -------------------------------------------------------------------------- */
 

@@ -9,7 +9,7 @@
 struct model_entry {
     struct attachment attachment;
     struct model model;
-    _Atomic uint64_t last_id;
+    _Atomic uint64_t id_epoch; /* in which the id counter was raised above the stored ids */
     _Atomic bool due; /* the background thread should run a step */
     _Atomic bool expects_runs;
 };

@@ -3,14 +3,17 @@
  * model_state.c: a model's shared state and its ids.
  *
  * The id counter is never stored, so writers share no key for it. It starts above the highest
- * committed id. An id that was lost in a crash may be returned again, but nothing refers to it.
+ * committed id, in each epoch. An id that was lost in a crash may be returned again, but nothing
+ * stored refers to it, and what a process has cached is dropped with the epoch.
  */
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
 #include "index/model/model_private.h"
 
 enum { CACHE_SHARE = 8, CACHE_BYTES_MIN = 1024 * 1024 };
+enum { ID_COUNTER = 0 };
 
 static void clear_entry(struct attachment *attachment)
 {
@@ -49,15 +52,26 @@ static sdb_status read_last_id(sdb_keyspace *keyspace, const struct model_type *
     return status;
 }
 
+static sdb_status seed_ids(sdb_keyspace *keyspace, const struct model_type *type,
+                           uint64_t *out_epoch)
+{
+    uint64_t last_id;
+
+    *out_epoch = sdb__share_epoch(keyspace->db);
+    TRY(read_last_id(keyspace, type, &last_id));
+    if (last_id) (void)sdb__share_counter(keyspace, ID_COUNTER, COUNTER_RAISE, last_id);
+    return SDB_OK;
+}
+
 static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
 {
     sdb_db *db = keyspace->db;
     struct attachment *none = NULL;
     struct model_entry *entry;
-    uint64_t last_id;
+    uint64_t epoch;
     void *state;
 
-    TRY(read_last_id(keyspace, type, &last_id));
+    TRY(seed_ids(keyspace, type, &epoch));
     entry = sdb__mem_zalloc(db->allocator, 1, sizeof *entry);
     state = sdb__mem_zalloc(db->allocator, 1, type->state_size ? type->state_size : 1);
     if (!entry || !state) {
@@ -69,7 +83,7 @@ static sdb_status attach(sdb_keyspace *keyspace, const struct model_type *type)
     entry->model = (struct model){.type = type, .db = db, .keyspace = keyspace,
                                   .allocator = db->allocator, .state = state};
     (void)pthread_mutex_init(&entry->model.lock, NULL);
-    atomic_init(&entry->last_id, last_id);
+    atomic_init(&entry->id_epoch, epoch);
     if (!atomic_compare_exchange_strong(&keyspace->attachment, &none, &entry->attachment)) {
         free_entry(&entry->attachment); /* another thread was first */
         return SDB_OK;
@@ -154,22 +168,42 @@ bool sdb__model_is_dropped(const struct model *model)
     return atomic_load(&model->keyspace->dropped) != 0;
 }
 
+/* Returns the counter's value before, from an epoch in which it is above all stored ids. */
+static uint64_t count_ids(const struct model *model, enum counter_op op, uint64_t argument)
+{
+    _Atomic uint64_t *id_epoch = &entry_of_model(model)->id_epoch;
+    uint64_t epoch = atomic_load(id_epoch);
+
+    for (;;) {
+        const uint64_t before = sdb__share_counter(model->keyspace, ID_COUNTER, op, argument);
+        sdb_status status;
+
+        if (epoch == sdb__share_epoch(model->db)) return before;
+        ASIDE(status = seed_ids(model->keyspace, model->type, &epoch));
+        if (status == SDB_OK) {
+            atomic_store(id_epoch, epoch);
+        } else if (epoch == sdb__share_epoch(model->db)) {
+            sdb__guest_fail_all(model->db);
+            return before;
+        } else {
+            epoch = 0;
+        }
+    }
+}
+
 uint64_t sdb__model_next_id(struct model *model)
 {
-    return atomic_fetch_add(&entry_of_model(model)->last_id, 1) + 1;
+    return count_ids(model, COUNTER_ADD, 1) + 1;
 }
 
 void sdb__model_reserve_id(struct model *model, uint64_t id)
 {
-    _Atomic uint64_t *last_id = &entry_of_model(model)->last_id;
-    uint64_t last = atomic_load(last_id);
-
-    while (last < id && !atomic_compare_exchange_weak(last_id, &last, id)) continue;
+    (void)count_ids(model, COUNTER_RAISE, id);
 }
 
 uint64_t sdb__model_current_id(const struct model *model)
 {
-    return atomic_load(&entry_of_model(model)->last_id);
+    return count_ids(model, COUNTER_ADD, 0);
 }
 
 sdb_status sdb__model_scan_ids(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t prefix, uint64_t *id)
@@ -190,4 +224,52 @@ sdb_status sdb__model_scan_ids(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t pre
     }
     sdb_cursor_close(cursor);
     return status == SDB_END ? SDB_OK : status;
+}
+
+/* ---- other processes ---------------------------------------------------------------------- */
+
+uint64_t sdb__model_epoch(const struct model *model)
+{
+    return sdb__share_epoch(model->db);
+}
+
+uint64_t sdb__model_cache_id(const struct model *model)
+{
+    return sdb__model_epoch(model) << 32 | model->keyspace->tree.id;
+}
+
+uint64_t sdb__model_counter_add(struct model *model, enum model_counter which, uint64_t count)
+{
+    return sdb__share_counter(model->keyspace, which, COUNTER_ADD, count);
+}
+
+uint64_t sdb__model_counter_raise(struct model *model, enum model_counter which, uint64_t floor)
+{
+    return sdb__share_counter(model->keyspace, which, COUNTER_RAISE, floor);
+}
+
+void sdb__model_counter_return(struct model *model, enum model_counter which, uint64_t epoch,
+                               uint64_t from, uint64_t to)
+{
+    if (from != to) sdb__share_swap(model->keyspace, which, epoch, from, to);
+}
+
+bool sdb__model_is_shared(const struct model *model)
+{
+    return model->db->host || model->db->guest;
+}
+
+bool sdb__model_has_others(const struct model *model)
+{
+    return sdb__share_has_others(model->db);
+}
+
+sdb_status sdb__model_fence(sdb_txn *txn)
+{
+    return sdb__share_fence(txn);
+}
+
+sdb_status sdb__model_is_fenced(sdb_txn *txn, bool *out_fenced)
+{
+    return sdb__share_is_fenced(txn, out_fenced);
 }

@@ -9,6 +9,9 @@
  *
  * A step that fails is not retried until the next commit schedules it. Steps commit without a sync,
  * because losing one loses no data.
+ *
+ * A guest of a shared database runs steps in the committing thread. The owner refuses one if
+ * another process has committed a step in the same keyspace meanwhile.
  */
 #include <inttypes.h>
 
@@ -23,7 +26,9 @@ enum {
     /* A commit that helps may write this many times its own bytes. */
     WRITE_AMPLIFICATION = 8,
     /* Steps stop while old versions use more than this fraction of version_bytes. */
-    VERSION_SHARE = 4
+    VERSION_SHARE = 4,
+    /* How often in a row a requested step of a guest may lose to other processes. */
+    LOST_STEPS_MAX = 100
 };
 
 static sdb_status step_locked(struct model *model, enum model_backlog *out_backlog)
@@ -31,6 +36,7 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
     sdb_db *db = model->db;
     sdb_status status;
     unsigned tracking;
+    bool has_written;
     sdb_txn *txn;
 
     *out_backlog = MODEL_IDLE;
@@ -42,11 +48,17 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
                     model->type->name, model->keyspace->name, db->options.version_bytes);
     TRY(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    if (db->guest) txn->remote.step = model->keyspace->tree.id;
     tracking = sdb__model_untracked_begin(txn);
     status = model->type->step(model, txn, out_backlog);
     sdb__model_untracked_end(txn, tracking);
-    if (status == SDB_OK) return sdb_txn_commit(txn);
-    sdb_txn_abort(txn);
+    if (status != SDB_OK) {
+        sdb_txn_abort(txn);
+        return status;
+    }
+    has_written = txn->writes.count || txn->hooks;
+    status = sdb_txn_commit(txn);
+    if (has_written) model->keyspace->step_commit = sdb__snapshot_visible(db);
     return status;
 }
 
@@ -63,6 +75,15 @@ static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
     return status;
 }
 
+static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)
+{
+    sdb_status status = run_step(model, out_backlog);
+
+    for (unsigned i = 0; status == SDB_CONFLICT && model->db->guest && i < LOST_STEPS_MAX; i++)
+        status = run_step(model, out_backlog);
+    return status;
+}
+
 sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps)
 {
     struct attachment *attachment = atomic_load(&keyspace->attachment);
@@ -71,7 +92,7 @@ sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps)
     TRY(sdb__db_alive(keyspace->db));
     if (!attachment) return SDB_OK;
     do {
-        TRY(run_step(&entry_of_attachment(attachment)->model, &backlog));
+        TRY(run_requested_step(&entry_of_attachment(attachment)->model, &backlog));
     } while (backlog != MODEL_IDLE && (max_steps == 0 || --max_steps > 0));
     return backlog == MODEL_IDLE ? SDB_OK : SDB_END;
 }

@@ -43,7 +43,8 @@ static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb
     if (o->attach) return o->attach(o->context, path, out);
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(0, out);
     if (sdb_convert_is_sqlite(path)) return sdb_convert_open(path, &lenient, out);
-    options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK;
+    options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK |
+                    (sdb__db_options(sql->databases[DATABASE_MAIN].db)->flags & SDB_OPEN_SHARED);
     return sdb_open(path, &options, out);
 }
 

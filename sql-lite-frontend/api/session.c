@@ -65,15 +65,21 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
     return SDB_OK;
 }
 
+/* Reading the schema gives SDB_CONFLICT only if the owner of a shared database has gone. */
 sdb_status sdb__session_look(struct sdb_sql *sql)
 {
     sdb_txn *txns[DATABASES_MOST];
     sdb_status status;
 
-    if (session_is_open(sql)) return sdb__session_schema(sql, sql->txns);
-    TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
-    status = sdb__session_schema(sql, txns);
-    sdb__txns_abort(txns);
+    if (session_is_open(sql)) {
+        status = sdb__session_schema(sql, sql->txns);
+        return status == SDB_CONFLICT && sql->schema ? SDB_OK : status; /* ROLLBACK must work */
+    }
+    do {
+        TRY(sdb__txns_begin(sql, SDB_TXN_READ, txns));
+        status = sdb__session_schema(sql, txns);
+        sdb__txns_abort(txns);
+    } while (status == SDB_CONFLICT);
     return status;
 }
 

@@ -564,7 +564,8 @@ static sdb_status begin_reading(struct sdb_stmt *s)
     s->run.told = s->sql->changes;
     s->run.total_changes = s->sql->total_changes;
     s->run.last_rowid = s->sql->last_rowid;
-    s->want = 1;
+    /* A guest's small result is read at once, so that it survives the owner (docs/processes.md). */
+    s->want = s->own_txns && s->sql->databases[DATABASE_MAIN].epoch ? ROWS : 1;
     if (!s->rows) return SDB_OK;
     s->rows->count = 0;
     return op_open(s->rows);
@@ -677,16 +678,31 @@ sdb_status sdb__stmt_keep(struct sdb_stmt *stmt)
     return next_row(stmt); /* the present row is the first */
 }
 
+static sdb_status first_row(struct sdb_stmt *s)
+{
+    if (s->parse.statement == &unparsed) TRY(plan_anew(s));
+    TRY(begin(s));
+    if (s->parse.statement->analyze) TRY(sdb__stmt_measure(s));
+    s->state = STMT_ROWS;
+    return next_row(s);
+}
+
+/* An autocommit query restarts if the owner of a shared database goes before its first row. */
+static sdb_status start(struct sdb_stmt *s)
+{
+    for (;;) {
+        const uint64_t losses = sdb__guest_losses();
+        const sdb_status status = first_row(s);
+
+        if (status != SDB_CONFLICT || !s->own_txns || losses == sdb__guest_losses()) return status;
+        sdb__stmt_stop(s, false);
+    }
+}
+
 /* The first row, or the next one. */
 static sdb_status step(struct sdb_stmt *s)
 {
-    if (s->state == STMT_READY) {
-        if (s->parse.statement == &unparsed) TRY(plan_anew(s));
-        TRY(begin(s));
-        if (s->parse.statement->analyze) TRY(sdb__stmt_measure(s));
-        s->state = STMT_ROWS;
-    }
-    TRY(next_row(s));
+    TRY(s->state == STMT_READY ? start(s) : next_row(s));
     return s->run.parallels ? sdb__parallel_rest(&s->run) : SDB_OK;
 }
 

@@ -26,6 +26,10 @@ sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, s
 
     database_see(d);
     TRY(sdb_txn_begin(d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
+    d->seen_commits += sdb__txn_foreign_commits(*out);
+    /* A new owner may use a schema version again that this connection has rolled back. */
+    if (d->epoch && d->epoch != sdb__txn_epoch(*out)) sql->attached++;
+    d->epoch = sdb__txn_epoch(*out);
     sdb__txn_hold(*out, txn_bytes(sql));
     if (d->durability) sdb_txn_set_durability(*out, d->durability);
     return SDB_OK;

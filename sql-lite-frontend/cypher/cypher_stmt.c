@@ -263,7 +263,7 @@ static sdb_status begin_statement(struct sdb_stmt *s)
 {
     struct cy_statement *c = statement_of(s);
     uint64_t version = 0, nodes = c->node_count;
-    const void *identity;
+    uint64_t identity;
     struct graph *graph;
 
     memset(c->context.counts, 0, sizeof c->context.counts);
@@ -271,7 +271,7 @@ static sdb_status begin_statement(struct sdb_stmt *s)
     TRY(check_parameters(s, c));
     TRY(find_graph(s, c));
     graph = c->context.graph;
-    identity = graph ? sdb__graph_identity(graph) : NULL;
+    identity = graph ? sdb__graph_identity(graph) : 0;
     if (graph) TRY(sdb__graph_index_version(graph, &version));
     if (graph && (!c->root || s->run.runs % SIZE_CHECK_RUNS == 0))
         nodes = sdb__graph_estimate_nodes(graph, 0);

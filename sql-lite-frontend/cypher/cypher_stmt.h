@@ -24,7 +24,7 @@ struct cy_statement {
     struct cy_context context;
     struct op *root;            /* NULL: not planned yet */
     /* What the plan was made for. */
-    const void *identity;
+    uint64_t identity;
     uint64_t index_version, node_count;
 };
 

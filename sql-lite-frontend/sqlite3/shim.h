@@ -51,7 +51,7 @@ struct database {
 struct hold {
     struct hold *next;    /* by the addresses of their databases */
     struct database *database;
-    uint64_t seen;        /* database->commits when its transaction began */
+    uint64_t seen;        /* shim_txn_commits when its transaction began */
     bool writes;          /* it is database->writer, which only it changes then */
     bool took;            /* the statement that runs has made it that */
 };
@@ -371,6 +371,8 @@ void shim_txn_leave(sqlite3 *db, struct hold *hold);
  * wanted to write has not `changed` anything.
  */
 void shim_txn_after(sqlite3 *db, bool changed);
+/* A number that changes with each commit to the database, by any connection or process. */
+uint64_t shim_txn_commits(struct database *d);
 
 /* Binds a text in one of the encodings of UTF-16 (shim_text16.c). */
 sdb_status shim_bind_16(sdb_stmt *stmt, unsigned number, const void *text, size_t bytes,

@@ -348,13 +348,7 @@ static int borrow_functions(const sqlite3_backup *b)
 
 static uint64_t source_commits(const sqlite3_backup *b)
 {
-    struct database *d = b->from->database;
-    uint64_t commits;
-
-    (void)pthread_mutex_lock(&d->mutex);
-    commits = d->commits;
-    (void)pthread_mutex_unlock(&d->mutex);
-    return commits;
+    return shim_txn_commits(b->from->database);
 }
 
 /* Copies one snapshot of the source. The caller holds both connections' mutexes. */

@@ -119,6 +119,9 @@ int shim_note(sqlite3 *db, sdb_status status)
         (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", message);
     else if (status == SDB_NOMEM || (status == SDB_READONLY && !sdb_errno()))
         (void)sqlite3_snprintf(sizeof db->message, db->message, "%s", sqlite3_errstr(db->code));
+    else if (status == SDB_CONFLICT || (status == SDB_BUSY && sdb_errno() == ETIMEDOUT))
+        (void)sqlite3_snprintf(sizeof db->message, db->message, "%s: %s",
+                               sqlite3_errstr(SQLITE_BUSY), shim_skip_location(message));
     else
         shim_message(message, db->message, sizeof db->message);
     return db->code;

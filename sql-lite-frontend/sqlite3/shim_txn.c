@@ -8,16 +8,20 @@
  *   is put off until a statement needs it, so that a writer's snapshot is younger than what it
  *   waited for. Who has read before it writes, while another committed, gets SQLITE_BUSY_SNAPSHOT,
  *   as with SQLite's write-ahead log. Whoever writes at all is the writer of its own database, and
- *   of the attached ones that it changes; by BEGIN IMMEDIATE of all.
+ *   of the attached ones that it changes; by BEGIN IMMEDIATE of all. The writer within the
+ *   process then takes the lock that processes take turns with (sdb/share.h).
  * Invariants: I1 nobody waits for a database while it is the writer of one with a higher address:
  *   so no two wait for each other.
  */
 #include <errno.h>
+#include <sdb/share.h>
 #include <string.h>
 #include <time.h>
 
 #include "engine/base/ascii.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
+
+enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
 
 /* ---- what a statement is ------------------------------------------------------------------ */
 
@@ -96,38 +100,110 @@ static struct timespec in_ms(int ms)
     return at;
 }
 
+/* A wait for the right to write, as the program has asked for it. */
+struct wait {
+    struct timespec until; /* all 0 before it has had to wait */
+    int tries;
+};
+
+static const struct timespec *deadline_of(const sqlite3 *db, struct wait *wait)
+{
+    if (!wait->until.tv_sec && !wait->until.tv_nsec) wait->until = in_ms(db->busy_ms);
+    return &wait->until;
+}
+
+static bool may_wait(const struct hold *hold)
+{
+    while ((hold = hold->next))
+        if (hold->writes) return false; /* I1 */
+    return true;
+}
+
 /* Waits as the program said; false: it does not want to wait longer. */
-static bool wait_for_writer(sqlite3 *db, const struct hold *hold, const struct timespec *until,
-                            int tries)
+static bool wait_for_writer(sqlite3 *db, const struct hold *hold, struct wait *wait)
 {
     struct database *d = hold->database;
     bool again;
 
-    while ((hold = hold->next))
-        if (hold->writes) return false; /* I1 */
+    if (!may_wait(hold)) return false;
     if (!db->busy)
-        return db->busy_ms > 0 && pthread_cond_timedwait(&d->freed, &d->mutex, until) != ETIMEDOUT;
+        return db->busy_ms > 0 &&
+               pthread_cond_timedwait(&d->freed, &d->mutex, deadline_of(db, wait)) != ETIMEDOUT;
     (void)pthread_mutex_unlock(&d->mutex); /* the program sleeps */
-    again = db->busy(db->busy_context, tries) != 0;
+    again = db->busy(db->busy_context, wait->tries++) != 0;
     (void)pthread_mutex_lock(&d->mutex);
     return again;
+}
+
+static unsigned ms_left(const sqlite3 *db, const struct wait *wait)
+{
+    struct timespec now;
+    int64_t ms;
+
+    if (db->busy || db->busy_ms <= 0) return 0;
+    if (!wait->until.tv_sec && !wait->until.tv_nsec) return (unsigned)db->busy_ms;
+    now = in_ms(0);
+    ms = (wait->until.tv_sec - now.tv_sec) * 1000 + (wait->until.tv_nsec - now.tv_nsec) / 1000000;
+    return ms > 0 ? (unsigned)ms : 0;
+}
+
+/* Waits for the writers of other processes. */
+static int lock_file(sqlite3 *db, const struct hold *hold, struct wait *wait)
+{
+    const bool waits = may_wait(hold);
+
+    for (;;) {
+        const sdb_status status = sdb_share_lock(hold->database->db, waits ? ms_left(db, wait) : 0);
+
+        if (status == SDB_OK || status == SDB_READONLY) return SQLITE_OK; /* a write says that */
+        if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
+        if (!waits || !db->busy || !db->busy(db->busy_context, wait->tries++))
+            return shim_fail(db, SQLITE_BUSY, "database is locked");
+    }
+}
+
+uint64_t shim_txn_commits(struct database *d)
+{
+    uint64_t commits;
+
+    if (sdb_share_version(d->db, &commits) != SDB_OK) commits = 0; /* the next call fails too */
+    (void)pthread_mutex_lock(&d->mutex);
+    commits += d->commits;
+    (void)pthread_mutex_unlock(&d->mutex);
+    return commits;
+}
+
+static void free_writer(struct hold *hold, bool committed)
+{
+    struct database *d = hold->database;
+
+    sdb_share_unlock(d->db);
+    (void)pthread_mutex_lock(&d->mutex);
+    hold->writes = false;
+    d->writer = NULL;
+    d->commits += committed;
+    (void)pthread_cond_broadcast(&d->freed);
+    (void)pthread_mutex_unlock(&d->mutex);
 }
 
 static int take_writer(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
-    const struct timespec until = in_ms(db->busy_ms);
+    struct wait wait = {{0, 0}, 0};
     int code = SQLITE_OK;
 
     (void)pthread_mutex_lock(&d->mutex);
-    for (int tries = 0; d->writer && code == SQLITE_OK; tries++)
-        if (!wait_for_writer(db, hold, &until, tries)) code = SQLITE_BUSY;
-    if (code == SQLITE_OK && sdb_sql_txn(db->sql) && hold->seen != d->commits)
-        code = SQLITE_BUSY_SNAPSHOT;
-    hold->writes = hold->took = code == SQLITE_OK;
+    while (d->writer && code == SQLITE_OK)
+        if (!wait_for_writer(db, hold, &wait)) code = SQLITE_BUSY;
     if (code == SQLITE_OK) d->writer = db;
     (void)pthread_mutex_unlock(&d->mutex);
-    return code == SQLITE_OK ? code : shim_fail(db, code, "database is locked");
+    if (code != SQLITE_OK) return shim_fail(db, code, "database is locked");
+    code = lock_file(db, hold, &wait);
+    if (code == SQLITE_OK && sdb_sql_txn(db->sql) && hold->seen != shim_txn_commits(d))
+        code = shim_fail(db, SQLITE_BUSY_SNAPSHOT, "database is locked");
+    hold->writes = hold->took = code == SQLITE_OK;
+    if (code != SQLITE_OK) free_writer(hold, false);
+    return code;
 }
 
 static bool is_called(const sqlite3 *db, const struct hold *hold, const char *schema)
@@ -153,18 +229,6 @@ static int take_writers(sqlite3 *db, const char *schema)
     return code;
 }
 
-static void free_writer(struct hold *hold, bool committed)
-{
-    struct database *d = hold->database;
-
-    (void)pthread_mutex_lock(&d->mutex);
-    hold->writes = false;
-    d->writer = NULL;
-    d->commits += committed;
-    (void)pthread_cond_broadcast(&d->freed);
-    (void)pthread_mutex_unlock(&d->mutex);
-}
-
 void shim_txn_after(sqlite3 *db, bool changed)
 {
     bool open = db->sql && sdb_sql_txn(db->sql);
@@ -181,9 +245,7 @@ void shim_txn_after(sqlite3 *db, bool changed)
 /* Before the snapshot: at worst that is thought to be older. */
 static void see_commits(struct hold *hold)
 {
-    (void)pthread_mutex_lock(&hold->database->mutex);
-    hold->seen = hold->database->commits;
-    (void)pthread_mutex_unlock(&hold->database->mutex);
+    hold->seen = shim_txn_commits(hold->database);
 }
 
 void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database)
@@ -247,12 +309,22 @@ static int begin_pending(sqlite3 *db)
     return code;
 }
 
+/* The busy timeout also bounds the wait for an owner that is stopped. */
+static void set_owner_timeout(const sqlite3 *db)
+{
+    const int ms = db->busy_ms > OWNER_TIMEOUT_MIN_MS ? db->busy_ms : OWNER_TIMEOUT_MIN_MS;
+
+    for (const struct hold *hold = db->holds; hold; hold = hold->next)
+        sdb_share_set_timeout(hold->database->db, db->busy_ms > 0 ? (unsigned)ms : 0);
+}
+
 int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
 {
     int code;
 
     if (writes && db->readonly)
         return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database");
+    set_owner_timeout(db);
     code = writes ? take_writers(db, schema) : SQLITE_OK;
     return code == SQLITE_OK ? begin_pending(db) : code;
 }

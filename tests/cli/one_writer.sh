@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# one_writer.sh: while a shell holds a database, a second writer is told who has it; a killed one
+# one_writer.sh: while a shell holds a database, others share it and restore does not; a killed one
 # leaves what it acknowledged.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
@@ -19,21 +19,20 @@ until [ -s shell.out ] || [ "$tries" -gt 100 ]; do
     tries=$((tries + 1))
 done
 is "$(cat shell.out)" 2 "a shell has the database open"
-for command in "kv put t.sdb users eve 3" "t.sdb .keyspaces" "checkpoint t.sdb"; do
+for command in "kv put t.sdb users carol 3" "t.sdb .keyspaces" "checkpoint t.sdb"; do
     # shellcheck disable=SC2086
     run timeout 60 "$sdb" $command
-    is "$status:$out" "1:" "a second writer is refused: $command"
-    like "$err" "sdb: t.sdb: *$shell*" "and told the first one's process id"
+    is "$status" 0 "a second writer is served: $command"
 done
 run "$sdb" restore t.sdb t.sdb --force
-is "$status" 1 "restore does not touch it either"
+is "$status" 1 "restore does not touch it"
 kill -9 "$shell"
 wait "$shell" 2>/dev/null
 exec 4>&-
 run "$sdb" kv get t.sdb users bob
 is "$status:$out" "0:2" "killed with -9, it left what it had committed"
-run "$sdb" kv get t.sdb users eve
-is "$status" 1 "and nothing else"
+run "$sdb" kv get t.sdb users carol
+is "$status:$out" "0:3" "and what the other had"
 
 # An import that is killed: what it acknowledged is there.
 seq 200000 | sed 's/^/row /' >rows.txt

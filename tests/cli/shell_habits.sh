@@ -79,13 +79,15 @@ cp t.sdb r.sdb
 is "$("$sdb" r.sdb ".restore s.sdb" .tables) $("$sdb" r.sdb "SELECT x FROM s")" "s 2" \
     ".restore into a file"
 
-# The holder keeps the database until the second shell has read its .timeout line.
-"$sdb" t.sdb ".shell touch held; until test -e go; do sleep 0.02; done" &
+# The holder keeps the write lock until the second shell has read its .timeout line.
+"$sdb" t.sdb "BEGIN; UPDATE a SET x = 2" \
+    ".shell touch held; until test -e go; do sleep 0.02; done" COMMIT &
 holder=$!
 until test -e held; do sleep 0.02; done
-run "$sdb" t.sdb ".timeout 20" "SELECT 1"
-like "$status $err" "1 *$holder*" "a timeout expires, and names the holder"
-is "$({ printf '.echo on\n.timeout 60000\nSELECT x FROM a;\n'; } | "$sdb" t.sdb | {
+run "$sdb" t.sdb ".timeout 20" "UPDATE a SET x = 5"
+like "$status $err" "1 *write lock*" "a timeout expires"
+is "$({ printf '.echo on\n.timeout 60000\nUPDATE a SET x = x - 1 RETURNING x;\n'; } |
+    "$sdb" t.sdb | {
     read -r _
     : >go
     tail -n 1

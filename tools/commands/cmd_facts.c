@@ -88,7 +88,7 @@ static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct che
     sdb_status status, closed;
 
     if (db) return check_methods(db, print_problem, check);
-    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST;
+    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST | SDB_OPEN_SHARED;
     status = sdb_open(tool->path, &options, &db);
     if (status == SDB_INVALID) { /* its log needs a merge operator of the program's own */
         tool_note("full-text and spatial contents, if any, were not checked: %s", sdb_errmsg());
@@ -98,6 +98,23 @@ static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct che
     status = check_methods(db, print_problem, check);
     closed = sdb_close(db);
     return status == SDB_OK ? closed : status;
+}
+
+/* Checks the file directly, or as a guest if an application has it open. */
+static sdb_status check_path(const struct tool *tool, struct check *check, sdb_check_result *result)
+{
+    sdb_options options = tool->options;
+    sdb_status status = sdb_check_file(tool->path, &options, print_problem, progress_report, check,
+                                       result);
+    sdb_db *db;
+
+    if (status != SDB_BUSY) return status;
+    options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST | SDB_OPEN_SHARED;
+    status = sdb_open(tool->path, &options, &db);
+    if (status != SDB_OK) return status;
+    status = sdb_check(db, print_problem, progress_report, check, result);
+    (void)sdb_close(db); /* it has changed nothing */
+    return status;
 }
 
 int check_show(struct tool *tool, sdb_db *db, bool json)
@@ -110,8 +127,7 @@ int check_show(struct tool *tool, sdb_db *db, bool json)
     if (json) (void)fputs("{\"problems\":[", stdout);
     progress_begin(&check.progress, "checking", PROGRESS_PAGES);
     status = db ? sdb_check(db, print_problem, progress_report, &check, &result)
-                : sdb_check_file(tool->path, &tool->options, print_problem, progress_report, &check,
-                                 &result);
+                : check_path(tool, &check, &result);
     if (status == SDB_OK && result.keyspaces) status = check_contents(tool, db, &check);
     seconds = progress_end(&check.progress);
     if (json)

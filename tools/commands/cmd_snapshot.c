@@ -4,8 +4,6 @@
  *
  * Idea: `sdb snapshot` keeps the database as it is under a name, lists what is kept, and lets it
  *   go; `--snapshot NAME` of the commands that read reads it.
- * Not here: snapshots while another process has the file open (that process calls
- *   sdb_snapshot_make).
  */
 #include <string.h>
 #include <time.h>

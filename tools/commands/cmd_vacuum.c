@@ -5,8 +5,7 @@
  * Idea: `sdb vacuum` makes the file as small as what is in it, or (--holes) makes holes in it, and
  *   says what that gave.
  * Invariants: I1 an interrupted vacuum leaves a sound database and says so.
- * Costs: those of sdb_vacuum. Not here: shrinking while another process has the file open (that
- *   process calls sdb_vacuum).
+ * Costs: those of sdb_vacuum.
  */
 #include <sys/stat.h>
 

@@ -343,8 +343,8 @@ const struct shell_command shell_dot_commands[] = {
       "its target. Only a transaction's last change to a key is listed. For delrange, key and\n"
       "value are the bounds; for merge, value is the operand. A large commit comes in parts; all\n"
       "but the last show the commit's own position, where --lsn can resume. A checkpoint keeps\n"
-      "at most 16 MiB of log, and a gap is reported. Only this process's changes appear, since\n"
-      "one process writes at a time. For the C API, see sdb/changes.h.",
+      "at most 16 MiB of log, and a gap is reported. All processes' changes appear, if this\n"
+      "shell was the first to open the database. For the C API, see sdb/changes.h.",
       ACCEPT(LSN), 0, 1, NULL}, shell_changes_run, true},
     {{".expire", "",
       "Remove expired values from the file",

@@ -5,6 +5,7 @@
  * Idea: the transaction that `begin` starts is SQL's, and the key-value commands work in it too.
  * Not here: which commands are SQL, and where they end (reader.h).
  */
+#include <sdb/share.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -76,19 +77,33 @@ sdb_status shell_sql_run(struct shell *shell, const char *statement)
     sdb_status status = sdb_sql_exec(shell->sql, statement, NULL, NULL);
 
     shell->txn = sdb_sql_txn(shell->sql);
+    if (!shell->txn) sdb_share_unlock(shell->db);
     shell_vtab_forget(shell);
     return status;
 }
 
 /* ---- rows --------------------------------------------------------------------------------- */
 
+/* Takes turns with programs on the drop-in library, which do not expect a COMMIT to conflict. */
+static sdb_status lock_for(const struct shell *shell, const sdb_stmt *stmt)
+{
+    const int busy_ms = shell->tool->busy_ms;
+    const char *database = sdb_stmt_database(stmt);
+
+    if (sdb_stmt_reads_only(stmt) || (database && strcmp(database, "main") != 0) ||
+        sdb_is_readonly(shell->db))
+        return SDB_OK;
+    return sdb_share_lock(shell->db, busy_ms > 0 ? (unsigned)busy_ms : SDB_SHARE_TIMEOUT_MS);
+}
+
 /* Runs one statement, and prints what it gives. */
 static int run_one(struct shell *shell, sdb_stmt *stmt)
 {
-    sdb_status status = SDB_END;
+    sdb_status status = lock_for(shell, stmt);
     struct sheet sheet;
     bool good = true;
 
+    if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     if (sdb_stmt_columns(stmt)) sheet_begin(&sheet, &shell->style, stmt, stdout);
     progress_begin(&shell->progress, "working", PROGRESS_ROWS);
     shell->worked = 0;
@@ -98,6 +113,7 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
         good = sheet_row(&sheet);
     }
     end_waiting(shell);
+    if (!sdb_sql_txn(shell->sql)) sdb_share_unlock(shell->db);
     if (sdb_stmt_columns(stmt)) good = sheet_end(&sheet) && good;
     if (status < SDB_OK) return tool_fail_status(shell->tool, status);
     return good && !tool_interrupted() ? STATUS_DONE : STATUS_FAILED;

@@ -172,7 +172,7 @@ struct cache_key {
 
 static struct cache_key cache_key_of(const struct rtree *tree, uint64_t id)
 {
-    return (struct cache_key){(uintptr_t)tree->model, id};
+    return (struct cache_key){sdb__model_cache_id(tree->model), id};
 }
 
 static sdb_status decode(const struct rtree *tree, sdb_slice stored, struct rtree_node **out)

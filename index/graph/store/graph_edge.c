@@ -168,7 +168,7 @@ sdb_status sdb__graph_create_edge(struct graph *graph, struct graph_edge *edge,
     struct graph_edge created = *edge;
 
     TRY(sdb__graph_begin_write(graph));
-    if (edge->id <= graph->shared->last_edge) {
+    if (sdb__graph_may_have_id(graph, COUNTER_EDGES, edge->id)) {
         struct graph_edge other;
         const sdb_status status = sdb__graph_read_edge(graph, edge->id, &other);
 
@@ -176,7 +176,7 @@ sdb_status sdb__graph_create_edge(struct graph *graph, struct graph_edge *edge,
     }
     TRY(hold_node(graph, edge->source, "source"));
     TRY(hold_node(graph, edge->target, "target"));
-    TRY(sdb__graph_take_ids(&graph->shared->last_edge, 1, &created.id));
+    TRY(sdb__graph_take_ids(graph, COUNTER_EDGES, 1, &created.id));
     TRY(sdb__graph_write_edge_record(graph, &created, NULL, properties, count, true));
     TRY(sdb__adjacency_change(graph, &created, true));
     edge->id = created.id;

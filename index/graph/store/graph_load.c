@@ -285,7 +285,7 @@ static sdb_status write_in_bulk(struct graph_load *load)
     graph->has_loaded = true;
     graph->changes += load->count;
     TRY(sdb__model_lock_key(graph->txn, graph->keyspace, (sdb_slice){load_lock, 1}));
-    TRY(sdb__graph_take_ids(&graph->shared->last_edge, load->count, &first_id));
+    TRY(sdb__graph_take_ids(graph, COUNTER_EDGES, load->count, &first_id));
     TRY(budget_reserve(&load->budget, &load->spare, &load->spare_capacity, load->count,
                        sizeof *load->spare));
     TRY(sort_by(load, offsetof(struct adjacency_entry, neighbor)));

@@ -5,6 +5,9 @@
  * Numbers are assigned in memory, once for all transactions, and are never taken back. A commit
  * stores the names up to the highest that it used, unless they are known to be stored. Each entry
  * has a suffix unique to its commit, so two transactions that introduce a name do not conflict.
+ *
+ * Processes that share the database would give the same number to different names. There, commits
+ * that store names do conflict, and a process that finds names of another reloads the dictionary.
  */
 #include <sdb/table.h>
 
@@ -86,6 +89,37 @@ sdb_status sdb__graph_names_load(sdb_txn *txn, const struct model *model, struct
     return SDB_OK;
 }
 
+static sdb_status read_last_number(sdb_txn *txn, sdb_keyspace *keyspace, uint64_t *out_number)
+{
+    const uint8_t prefix = PREFIX_NAME;
+    sdb_cursor *cursor;
+    sdb_status status;
+    sdb_slice key;
+
+    *out_number = 0;
+    TRY(sdb_cursor_open(txn, keyspace, &(sdb_range){.prefix = {&prefix, 1}}, &cursor));
+    status = sdb_cursor_last(cursor, &key, NULL);
+    if (status == SDB_OK) {
+        const uint8_t *at = (const uint8_t *)key.data + 1;
+
+        if (!key_read_number(&at, at + key.size - 1, out_number)) *out_number = 0;
+    }
+    sdb_cursor_close(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__graph_names_are_old(sdb_txn *txn, const struct model *model,
+                                    const struct graph_names *names, bool *out_old)
+{
+    const unsigned tracking = sdb__model_untracked_begin(txn);
+    uint64_t stored;
+    const sdb_status status = read_last_number(txn, model->keyspace, &stored);
+
+    sdb__model_untracked_end(txn, tracking);
+    *out_old = stored > names->committed;
+    return status;
+}
+
 void sdb__graph_names_free(struct graph_names *names)
 {
     if (!names) return;
@@ -158,9 +192,15 @@ sdb_status sdb__graph_use_name(struct graph *graph, uint32_t name)
 
 sdb_status sdb__graph_names_store(struct graph *graph)
 {
-    for (uint32_t name = graph->shared->names->committed + 1; name <= graph->highest_name; name++) {
-        struct short_key key;
+    const uint32_t committed = graph->shared->names->committed;
+    struct short_key key, last;
 
+    if (committed < graph->highest_name && sdb__model_is_shared(graph->model)) {
+        key_init(&key, PREFIX_NAME);
+        key_init(&last, PREFIX_NAME + 1);
+        TRY(sdb__model_guard(graph->txn, graph->keyspace, key_slice(&key), key_slice(&last)));
+    }
+    for (uint32_t name = committed + 1; name <= graph->highest_name; name++) {
         key_init(&key, PREFIX_NAME);
         key_add_number(&key, name);
         key_add_number(&key, sdb__model_next_id(graph->model));

@@ -118,13 +118,13 @@ sdb_status sdb__graph_create_node(struct graph *graph, struct graph_node *node)
     struct graph_node sorted;
 
     TRY(sdb__graph_begin_write(graph));
-    if (node->id <= graph->shared->last_node) {
+    if (sdb__graph_may_have_id(graph, COUNTER_NODES, node->id)) {
         const sdb_status status = sdb__graph_node_exists(graph, node->id);
 
         if (status != SDB_NOTFOUND) return status == SDB_OK ? SDB_EXISTS : status;
     }
     TRY(normalize(graph, node, &sorted));
-    TRY(sdb__graph_take_ids(&graph->shared->last_node, 1, &sorted.id));
+    TRY(sdb__graph_take_ids(graph, COUNTER_NODES, 1, &sorted.id));
     TRY(write_node(graph, sorted.id, NULL, &sorted));
     node->id = sorted.id;
     return SDB_OK;

@@ -8,6 +8,8 @@
 #include "index/graph/store/adjacency.h"
 #include "index/kv/core/above.h"
 
+enum { LOADS_MAX = 100 };
+
 static const uint8_t header_key[] = {PREFIX_HEADER};
 static const uint8_t header_magic[] = {'g', 'r', 'a', 'p', 'h'};
 
@@ -66,7 +68,7 @@ uint64_t sdb__graph_estimate_keys(sdb_keyspace *keyspace, enum graph_prefix pref
 
 /* Raises *last to the highest id under a prefix. */
 static sdb_status read_last_id(sdb_txn *txn, sdb_keyspace *keyspace, enum graph_prefix prefix,
-                               _Atomic uint64_t *last)
+                               uint64_t *last)
 {
     struct prefix_range range;
     sdb_cursor *cursor;
@@ -152,11 +154,14 @@ static sdb_status read_shared(sdb_txn *txn, struct model *model, struct graph_sh
 {
     sdb_keyspace *keyspace = model->keyspace;
     const sdb_status status = sdb__graph_read_header(txn, keyspace);
+    uint64_t last_node = 0, last_edge = 0;
 
     if (status < SDB_OK) return status; /* the header of a new graph is not committed yet */
-    TRY(read_last_id(txn, keyspace, PREFIX_NODE, &shared->last_node));
-    TRY(read_last_id(txn, keyspace, PREFIX_EDGE, &shared->last_edge));
-    TRY(read_last_id(txn, keyspace, PREFIX_EDGE_SOURCES, &shared->last_edge));
+    TRY(read_last_id(txn, keyspace, PREFIX_NODE, &last_node));
+    TRY(read_last_id(txn, keyspace, PREFIX_EDGE, &last_edge));
+    TRY(read_last_id(txn, keyspace, PREFIX_EDGE_SOURCES, &last_edge));
+    (void)sdb__model_counter_raise(model, COUNTER_NODES, last_node);
+    (void)sdb__model_counter_raise(model, COUNTER_EDGES, last_edge);
     shared->deltas = sdb__graph_estimate_keys(keyspace, PREFIX_DELTA) +
                      sdb__graph_estimate_keys(keyspace, PREFIX_DELTA + 1);
     shared->fold_threshold = sdb__adjacency_fold_threshold(keyspace);
@@ -166,12 +171,15 @@ static sdb_status read_shared(sdb_txn *txn, struct model *model, struct graph_sh
 /* Reads the newest commit. A dropped graph is visible only to the caller's older snapshot. */
 static sdb_status load_shared(sdb_txn *own, struct model *model, struct graph_shared **out)
 {
+    static _Atomic uint64_t copies;
     struct graph_shared *shared = sdb__mem_zalloc(model->allocator, 1, sizeof *shared);
     sdb_status status = SDB_OK;
     sdb_txn *newest = NULL;
 
     if (!shared) return SDB_NOMEM;
     shared->references = 1;
+    shared->identity = ++copies;
+    shared->epoch = sdb__model_epoch(model);
     if (!sdb__model_is_dropped(model)) status = sdb_txn_begin(model->db, SDB_TXN_READ, &newest);
     if (status == SDB_OK) status = read_shared(newest ? newest : own, model, shared);
     sdb_txn_abort(newest);
@@ -209,21 +217,48 @@ static sdb_status acquire_shared(sdb_txn *txn, struct model *model, struct graph
     return SDB_OK;
 }
 
-sdb_status sdb__graph_take_ids(_Atomic uint64_t *last, uint64_t count, uint64_t *id)
+/* The state is loaded again if another process has added names, or has become the owner. */
+static sdb_status acquire_current(sdb_txn *txn, struct model *model, struct graph_shared **out)
 {
-    uint64_t seen = atomic_load(last);
+    for (unsigned loads = 0; loads < LOADS_MAX; loads++) {
+        sdb_status status = SDB_OK;
+        bool is_old;
+
+        TRY(acquire_shared(txn, model, out));
+        if (!sdb__model_has_others(model)) return SDB_OK;
+        is_old = (*out)->epoch != sdb__model_epoch(model);
+        if (!is_old) status = sdb__graph_names_are_old(txn, model, (*out)->names, &is_old);
+        if (status == SDB_OK && !is_old) return SDB_OK;
+        release_shared(model, *out);
+        TRY(status);
+        clear_model(model);
+    }
+    return FAIL(SDB_CONFLICT, "the dictionary of graph \"%s\" keeps changing: retry",
+                sdb_keyspace_name(model->keyspace));
+}
+
+bool sdb__graph_may_have_id(struct graph *graph, enum model_counter counter, uint64_t id)
+{
+    return id != GRAPH_NEW_ID && id <= sdb__model_counter_add(graph->model, counter, 0);
+}
+
+sdb_status sdb__graph_take_ids(struct graph *graph, enum model_counter counter, uint64_t count,
+                               uint64_t *id)
+{
+    uint64_t last;
 
     if (*id != GRAPH_NEW_ID) {
         if (*id > GRAPH_ID_MAX)
             return FAIL(SDB_LIMIT, "the id of a node or edge must be between 0 and 2^60 - 1");
-        while (seen < *id && !atomic_compare_exchange_weak(last, &seen, *id)) continue;
+        (void)sdb__model_counter_raise(graph->model, counter, *id);
         return SDB_OK;
     }
-    do {
-        if (count > GRAPH_ID_MAX - seen)
-            return FAIL(SDB_LIMIT, "cannot generate an id: the graph has reached 2^60 - 1");
-    } while (!atomic_compare_exchange_weak(last, &seen, seen + count));
-    *id = seen + 1;
+    last = sdb__model_counter_add(graph->model, counter, count);
+    if (last > GRAPH_ID_MAX || count > GRAPH_ID_MAX - last) {
+        sdb__model_counter_return(graph->model, counter, graph->shared->epoch, last + count, last);
+        return FAIL(SDB_LIMIT, "cannot generate an id: the graph has reached 2^60 - 1");
+    }
+    *id = last + 1;
     return SDB_OK;
 }
 
@@ -296,7 +331,7 @@ sdb_status sdb__graph_attach(sdb_txn *txn, sdb_keyspace *keyspace, struct graph 
     TRY(sdb__model_open(keyspace, &graph_type, &model));
     *out = (struct graph *)sdb__txn_hook_find(txn, model);
     if (*out) return SDB_OK;
-    TRY(acquire_shared(txn, model, &shared));
+    TRY(acquire_current(txn, model, &shared));
     graph = sdb__mem_alloc(model->allocator, sizeof *graph);
     if (!graph) {
         release_shared(model, shared);
@@ -335,9 +370,9 @@ sdb_txn *sdb__graph_txn(const struct graph *graph)
     return graph->txn;
 }
 
-const void *sdb__graph_identity(const struct graph *graph)
+uint64_t sdb__graph_identity(const struct graph *graph)
 {
-    return graph->model;
+    return graph->shared->identity;
 }
 
 /* ---- estimates ---------------------------------------------------------------------------- */
@@ -393,7 +428,8 @@ uint64_t sdb__graph_estimate_nodes(struct graph *graph, uint32_t label)
 
 uint64_t sdb__graph_estimate_edges(struct graph *graph)
 {
-    const uint64_t count = cached_estimate(graph, SUBJECT_EDGES), last = graph->shared->last_edge;
+    const uint64_t count = cached_estimate(graph, SUBJECT_EDGES);
+    const uint64_t last = sdb__model_counter_add(graph->model, COUNTER_EDGES, 0);
 
     return count < last ? count : last;
 }

@@ -113,11 +113,15 @@ struct graph_names;
 
 enum { CACHED_ESTIMATES = 61 };
 
+/* The highest ids that are stored or were handed out. */
+#define COUNTER_NODES MODEL_COUNTER_A
+#define COUNTER_EDGES MODEL_COUNTER_B
+
 /* What all transactions on a graph share. It is counted, since they may outlive a dropped graph. */
 struct graph_shared {
     atomic_uint references;
     struct graph_names *names;
-    _Atomic uint64_t last_node, last_edge; /* the highest ids that are stored or were handed out */
+    uint64_t identity, epoch;              /* of this copy; in which it was loaded */
     _Atomic uint64_t deltas;               /* written since the last pass of folding began */
     _Atomic uint64_t fold_threshold;       /* folding starts at so many */
     _Atomic uint64_t folded_at;            /* 1 + a commit number that has no deltas; or 0 */
@@ -178,7 +182,10 @@ void sdb__graph_forget(struct graph *graph);
 /* Reads a key into `value`, and adds it to a serializable read set. */
 SDB_MUST_USE sdb_status sdb__graph_get(struct graph *graph, sdb_slice key, struct buffer *value);
 /* If *id is GRAPH_NEW_ID, takes `count` new ids and sets it to the first. Else reserves *id. */
-SDB_MUST_USE sdb_status sdb__graph_take_ids(_Atomic uint64_t *last, uint64_t count, uint64_t *id);
+SDB_MUST_USE sdb_status sdb__graph_take_ids(struct graph *graph, enum model_counter counter,
+                                            uint64_t count, uint64_t *id);
+/* False if nothing can have this id yet. */
+bool sdb__graph_may_have_id(struct graph *graph, enum model_counter counter, uint64_t id);
 /* Calls `fn` with each key that has the prefix. The reads are tracked. */
 typedef sdb_status (*graph_entry_fn)(void *context, sdb_slice key, sdb_slice value);
 SDB_MUST_USE sdb_status sdb__graph_each(sdb_txn *txn, sdb_keyspace *keyspace,
@@ -202,6 +209,9 @@ static inline sdb_status guard_tick(const struct graph_guard *guard, uint64_t it
 
 SDB_MUST_USE sdb_status sdb__graph_names_load(sdb_txn *txn, const struct model *model,
                                               struct graph_names **out);
+/* Whether the transaction sees names in storage that this copy does not know to be stored. */
+SDB_MUST_USE sdb_status sdb__graph_names_are_old(sdb_txn *txn, const struct model *model,
+                                                 const struct graph_names *names, bool *out_old);
 void sdb__graph_names_free(struct graph_names *names);
 uint32_t sdb__graph_name_count(const struct graph *graph);
 /* Has the commit store a name that a record refers to. SDB_INVALID: there is no such name. */

@@ -16,7 +16,10 @@ const char *sdb__db_path(const sdb_db *db); /* sdb_path */
 bool sdb__db_is_unused(const sdb_db *db);
 /* Removes the file of such a database. SDB_EXISTS: it is used by now. SDB_BUSY: it is open. */
 SDB_MUST_USE sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *path);
-/* Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. */
+/*
+ * Counts the SQL connections that there are: adds 1 or -1, and returns how many there were. Other
+ * handles that may write count as one more.
+ */
 unsigned sdb__db_count_sql(sdb_db *db, int change);
 /* Counts a commit of theirs that has changed something; how many there were. */
 void sdb__db_count_sql_commit(sdb_db *db);
@@ -35,7 +38,7 @@ void sdb__db_count_morsel(sdb_db *db);
 SDB_MUST_USE sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature);
 
 /* The size of all that is committed, written to the file or not, and of `more_bytes`, in pages. */
-uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes);
+uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes);
 /* Frees now what was deleted or dropped, and would be freed soon. */
 SDB_MUST_USE sdb_status sdb__db_tidy(sdb_db *db);
 /* sdb_keyspace_make and sdb_keyspace_drop, with the durability of their commit. */
@@ -133,6 +136,12 @@ bool sdb__txn_has_changed(const sdb_txn *txn);
 uint64_t sdb__txn_written_bytes(const sdb_txn *txn); /* of all its operations */
 /* A number that readers of a database have in common who see the same commits; 0: it may write. */
 uint64_t sdb__txn_sight(const sdb_txn *txn);
+/* In a guest, what it adds to sdb__db_sql_commits for the other processes; otherwise 0. */
+uint64_t sdb__txn_foreign_commits(const sdb_txn *txn);
+/* In a guest, a number that changes with the owner of the database; otherwise 0. */
+uint64_t sdb__txn_epoch(const sdb_txn *txn);
+/* Counts the calls in this process that returned SDB_CONFLICT because an owner had gone. */
+uint64_t sdb__guest_losses(void);
 /*
  * Commits transactions of as many databases: all of them, or none, but for a crash in between, or
  * a disk that is full then. They end in any case; `txns` is in another order afterwards.
@@ -141,7 +150,8 @@ uint64_t sdb__txn_sight(const sdb_txn *txn);
  */
 SDB_MUST_USE sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one);
 /*
- * Has fn run anew as long as it answers SDB_CONFLICT and *out_again, as sdb_txn_run does.
+ * Runs fn again while it returns SDB_CONFLICT and either sets *out_again or has lost the owner of
+ * a shared database, as sdb_txn_run does.
  */
 SDB_MUST_USE sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again),
                                      void *context, unsigned timeout_ms);

@@ -60,6 +60,13 @@ enum {
 };
 
 struct lsm;
+struct host;    /* these three: sharing.h */
+struct guest;
+struct session;
+
+enum { KEYSPACE_COUNTERS = 3 };
+/* The keyspace in which the owner of a shared database records its guests' commits. */
+#define RECEIPTS_NAME "sdb/receipts"
 
 /* Who has a keyspace to himself (claim.c). Under commit_lock. */
 struct claim {
@@ -86,6 +93,10 @@ struct sdb_keyspace {
     struct claim claim;
     struct attachment *_Atomic attachment; /* of the data model that lives in it, or NULL */
     uint64_t last_user_commit; /* the last change that was no maintenance step; under commit_lock */
+    uint64_t step_commit;     /* the last step; under the step lock */
+    _Atomic bool has_steps;   /* a guest has committed one */
+    _Atomic uint64_t counters[KEYSPACE_COUNTERS]; /* of its data model; not stored */
+    uint64_t version;         /* catalog_version when it last changed; under keyspace_lock */
     bool freed;               /* its pages are gone, or leaked; under commit_lock */
     char name[];              /* empty: it has none */
 };
@@ -155,6 +166,11 @@ struct sdb_db {
     struct io_file *file;
     struct pager *pager;
     struct btree catalog;
+    struct host *host;           /* it shares the file, and has opened it itself */
+    struct guest *_Atomic guest; /* it uses the engine of another handle */
+    uint64_t device, inode;      /* of a shared file; otherwise 0 */
+    _Atomic unsigned owner_timeout_ms;
+    sdb_keyspace *_Atomic receipts; /* RECEIPTS_NAME, or NULL */
 
     _Atomic int dead; /* the status that killed the handle, or SDB_OK */
     char dead_text[320];
@@ -222,6 +238,7 @@ struct sdb_db {
     size_t keyspace_count, keyspace_capacity;
     sdb_trie *names; /* of those that have not been dropped */
     uint64_t last_drop; /* the commit that did that last */
+    _Atomic uint64_t catalog_version; /* counts the changes that guests must learn of */
     uint32_t next_keyspace;
     /* dropped keyspaces, and subtrees cut off, whose pages are still there */
     _Atomic uint32_t unfreed;
@@ -301,6 +318,9 @@ SDB_MUST_USE sdb_status sdb__db_new(const char *path, const sdb_options *options
                                     sdb_db **out_db);
 /* Reads the catalog of the checkpoint that the pager begins with. */
 SDB_MUST_USE sdb_status sdb__db_load(sdb_db *db);
+struct pager_options sdb__db_pager_options(sdb_db *db);
+/* SDB_BUSY unless the handle can be closed. `guest_txns` of its open transactions do not count. */
+SDB_MUST_USE sdb_status sdb__db_check_unused(sdb_db *db, uint64_t guest_txns);
 /* Frees a handle in any state of completion; writes nothing. */
 void sdb__db_free(sdb_db *db);
 /* The given options with defaults; SDB_INVALID for senseless ones. */
@@ -427,6 +447,22 @@ static inline bool keyspace_is_hidden(const sdb_keyspace *keyspace)
 {
     return keyspace->tree.id >> 31;
 }
+/* True for the keyspace that lists, figures and change streams leave out. */
+static inline bool keyspace_is_internal(const sdb_keyspace *keyspace)
+{
+    return keyspace == atomic_load_explicit(&keyspace->db->receipts, memory_order_relaxed);
+}
+/* Under keyspace_lock. */
+static inline void keyspace_note_change(sdb_keyspace *keyspace)
+{
+    keyspace->version = atomic_fetch_add(&keyspace->db->catalog_version, 1) + 1;
+}
+/* Returns RECEIPTS_NAME, after creating it if necessary. */
+SDB_MUST_USE sdb_status sdb__keyspace_receipts(sdb_db *db, sdb_keyspace **out_keyspace);
+/* sdb_keyspace_make with a packing that is known to be valid. */
+SDB_MUST_USE sdb_status sdb__keyspace_create(sdb_db *db, const char *name, uint32_t packing,
+                                             uint64_t ttl_ms, sdb_durability durability,
+                                             sdb_keyspace **out_keyspace);
 /* Enters in the catalog that values in the keyspace may expire. Under commit_lock. */
 SDB_MUST_USE sdb_status sdb__keyspace_keep_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms);
 
@@ -480,6 +516,8 @@ struct commit_with {
     sdb_status (*fn)(void *context); /* NULL: nobody */
     void *context;
     bool is_done; /* it is committed, whatever sdb__commit_with answers */
+    bool tells_host;         /* sdb__host_committed is called once it is visible, */
+    struct session *session; /* with this */
 };
 /*
  * Commits a write set. `snapshot`, if given, is checked for conflicts against, with what was

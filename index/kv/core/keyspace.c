@@ -13,14 +13,11 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
-#include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
-#include "index/kv/core/txn_state.h"
 
 static struct bytes text(const char *s)
 {
@@ -134,13 +131,16 @@ static sdb_status add_handle(sdb_db *db, size_t at, uint32_t id, uint64_t root, 
         (void)pthread_mutex_lock(&db->keyspace_lock);
         status = sdb__mem_reserve(db->allocator, &db->keyspaces, &db->keyspace_capacity,
                                   db->keyspace_count + 1, sizeof(sdb_keyspace *));
-        if (status == SDB_OK && name.size)
+        if (status == SDB_OK && strcmp(keyspace->name, RECEIPTS_NAME) == 0)
+            atomic_store(&db->receipts, keyspace); /* it is not found by its name */
+        else if (status == SDB_OK && name.size)
             status = sdb_trie_put(db->names, (sdb_slice){name.data, name.size}, keyspace, NULL);
         if (status == SDB_OK) {
             memmove(db->keyspaces + at + 1, db->keyspaces + at,
                     (db->keyspace_count - at) * sizeof(sdb_keyspace *));
             db->keyspaces[at] = keyspace;
             db->keyspace_count++;
+            keyspace_note_change(keyspace);
             if (db->next_keyspace <= id && !keyspace_is_hidden(keyspace))
                 db->next_keyspace = id + 1;
         }
@@ -424,6 +424,7 @@ sdb_status sdb__keyspace_apply_drop(sdb_db *db, uint32_t id, uint64_t commit)
     (void)pthread_mutex_lock(&db->keyspace_lock);
     atomic_store(&keyspace->dropped, commit);
     db->last_drop = commit;
+    keyspace_note_change(keyspace);
     if (!keyspace_is_hidden(keyspace))
         (void)sdb_trie_del(db->names, (sdb_slice){keyspace->name, strlen(keyspace->name)});
     (void)pthread_mutex_unlock(&db->keyspace_lock);
@@ -439,248 +440,4 @@ sdb_status sdb__keyspace_keep_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
     make_id_key(&key, 't', keyspace->tree.id);
     put_u64(value, ttl_ms);
     return catalog_put(keyspace->db, &key, value, sizeof value);
-}
-
-/* ---- public ------------------------------------------------------------------------------- */
-
-/* The size of a well-formed UTF-8 sequence at `at`, or 0. */
-static size_t utf8_size(const uint8_t *at, const uint8_t *end)
-{
-    static const uint32_t least[5] = {0, 0, 0x80, 0x800, 0x10000};
-    size_t size = at[0] < 0x80 ? 1 : at[0] < 0xc2 ? 0 : at[0] < 0xe0 ? 2
-                  : at[0] < 0xf0 ? 3 : at[0] < 0xf5 ? 4 : 0;
-    uint32_t code;
-
-    if (size < 2) return size;
-    if (size > (size_t)(end - at)) return 0;
-    code = at[0] & (0x7fu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((at[i] & 0xc0) != 0x80) return 0;
-        code = code << 6 | (at[i] & 0x3f);
-    }
-    return code < least[size] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000) ? 0 : size;
-}
-
-const char *sdb__keyspace_judge_name(struct bytes name)
-{
-    const uint8_t *at = name.data, *end = at + name.size;
-
-    if (name.size == 0) return "a keyspace needs a name";
-    while (at < end) {
-        size_t step = utf8_size(at, end);
-
-        if (!step) return "a keyspace name must be UTF-8";
-        if (*at < 0x20 || *at == 0x7f)
-            return "a keyspace name must not contain control characters";
-        at += step;
-    }
-    return NULL;
-}
-
-static sdb_status check_name(const char *name)
-{
-    const char *wrong = sdb__keyspace_judge_name(text(name ? name : ""));
-
-    if (wrong) return FAIL(SDB_INVALID, "%s", wrong);
-    if (strlen(name) > SDB_KEYSPACE_NAME_MAX)
-        return FAIL(SDB_LIMIT, "a keyspace name can have at most %u bytes, got %zu",
-                    SDB_KEYSPACE_NAME_MAX, strlen(name));
-    return SDB_OK;
-}
-
-static sdb_keyspace *find_by_name(sdb_db *db, const char *name)
-{
-    sdb_keyspace *found;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return found;
-}
-
-/* Commits a single catalog operation, and a time to live if it is not 0. */
-static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct bytes name,
-                            struct bytes value, uint64_t ttl_ms, sdb_durability durability)
-{
-    const struct kv_op ttl = {.code = OP_TTL, .keyspace = id, .time = ttl_ms};
-    struct write_set writes;
-    sdb_status status;
-
-    sdb__writes_init(&writes, db->allocator, false);
-    status = sdb__writes_add(&writes, code, id, name, value, false);
-    if (status == SDB_OK && ttl_ms) status = sdb__writes_add_timed(&writes, &ttl, false);
-    if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, durability);
-    sdb__writes_done(&writes);
-    return status;
-}
-
-/* Opens a keyspace, or makes one with a packing and a time to live. */
-static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uint32_t packing,
-                               uint64_t ttl_ms, sdb_durability durability,
-                               sdb_keyspace **out_keyspace)
-{
-    uint8_t options[PACKING_SIZE];
-    sdb_keyspace *keyspace;
-    uint32_t id;
-    sdb_status status;
-
-    put_u32(options, packing);
-    TRY(sdb__db_alive(db));
-    for (;;) {
-        keyspace = name ? find_by_name(db, name) : NULL;
-        if (keyspace && (flags & SDB_KEYSPACE_MUST_MAKE))
-            return FAIL(SDB_EXISTS, "keyspace \"%s\" already exists", name);
-        if (keyspace) {
-            *out_keyspace = keyspace;
-            return SDB_OK;
-        }
-        TRY(check_name(name)); /* one that is found was judged when it came */
-        if (flags & SDB_KEYSPACE_MUST_EXIST)
-            return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
-        if (db->readonly)
-            return FAIL(SDB_READONLY, "there is no keyspace \"%s\", and %s is open read-only", name,
-                        db->path);
-        (void)pthread_mutex_lock(&db->keyspace_lock);
-        id = db->next_keyspace; /* whoever loses a race for the name wastes a number */
-        if (id < UINT32_MAX) db->next_keyspace++;
-        (void)pthread_mutex_unlock(&db->keyspace_lock);
-        if (id >= LSM_LARGE - 1)
-            return FAIL(SDB_LIMIT,
-                        "%s has run out of keyspace ids: copy its data to a new database",
-                        db->path);
-        status = commit_op(db, OP_MAKE, id, text(name),
-                           (struct bytes){options, packing ? sizeof options : 0}, ttl_ms,
-                           durability);
-        if (status != SDB_OK && status != SDB_EXISTS) return status;
-        if (status == SDB_OK) flags &= ~(unsigned)SDB_KEYSPACE_MUST_MAKE;
-    }
-}
-
-sdb_status sdb_keyspace_open(sdb_db *db, const char *name, unsigned flags,
-                             sdb_keyspace **out_keyspace)
-{
-    if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_open: an argument is NULL");
-    return open_or_make(db, name, flags, 0, 0, SDB_DURABILITY_DEFAULT, out_keyspace);
-}
-
-/* The time to live in options, whose size has been judged. */
-static uint64_t ttl_of(const sdb_keyspace_options *options)
-{
-    const size_t end = offsetof(sdb_keyspace_options, ttl_ms) + sizeof options->ttl_ms;
-
-    return options && options->size >= end ? options->ttl_ms : 0;
-}
-
-sdb_status sdb__keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
-                              sdb_durability durability, sdb_keyspace **out_keyspace)
-{
-    uint32_t packing;
-
-    if (!db || !out_keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_make: an argument is NULL");
-    TRY(sdb__packing_of_options(options, &packing));
-    return open_or_make(db, name, SDB_KEYSPACE_MUST_MAKE, packing, ttl_of(options), durability,
-                        out_keyspace);
-}
-
-sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_options *options,
-                             sdb_keyspace **out_keyspace)
-{
-    return sdb__keyspace_make(db, name, options, SDB_DURABILITY_DEFAULT, out_keyspace);
-}
-
-sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
-{
-    struct attachment *attachment;
-
-    if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_drop: keyspace is NULL");
-    TRY(sdb__db_alive(keyspace->db));
-    if (keyspace->db->readonly)
-        return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
-    TRY(commit_op(keyspace->db, OP_DROP, keyspace->tree.id, (struct bytes){NULL, 0},
-                  (struct bytes){NULL, 0}, 0, durability));
-    attachment = atomic_load(&keyspace->attachment);
-    if (attachment) {
-        sdb__maintenance_lock(&keyspace->db->maintenance);
-        attachment->dropped(attachment);
-        sdb__maintenance_unlock(&keyspace->db->maintenance);
-    }
-    return sdb__keyspace_free_dropped(keyspace);
-}
-
-sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
-{
-    return sdb__keyspace_drop(keyspace, SDB_DURABILITY_DEFAULT);
-}
-
-sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)
-{
-    const uint64_t seen = MUTANT(keyspace_by_its_present_name) ? UINT64_MAX : txn->snapshot.commit;
-    uint64_t first = UINT64_MAX; /* of the drops since: numbers are drawn before the commit */
-    sdb_keyspace *found = NULL;
-    sdb_db *db = txn->db;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t i = 0; db->last_drop > seen && *name && i < db->keyspace_count; i++) {
-        const uint64_t dropped = atomic_load(&db->keyspaces[i]->dropped);
-
-        if (dropped <= seen || dropped > first || strcmp(db->keyspaces[i]->name, name) != 0)
-            continue;
-        found = db->keyspaces[i];
-        first = dropped;
-    }
-    if (!found) found = sdb_trie_get(db->names, (sdb_slice){name, strlen(name)});
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    if (!found) return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
-    *out = found;
-    return SDB_OK;
-}
-
-uint32_t sdb__keyspaces_mark(sdb_db *db)
-{
-    uint32_t mark;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    mark = db->next_keyspace;
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return mark;
-}
-
-bool sdb__keyspace_is_before(const sdb_keyspace *keyspace, uint32_t mark)
-{
-    return keyspace->tree.id < mark;
-}
-
-size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name))
-{
-    size_t count = 0;
-
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    for (size_t i = 0; i < db->keyspace_count; i++)
-        count += !atomic_load(&db->keyspaces[i]->dropped) && counts(db->keyspaces[i]->name);
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return count;
-}
-
-const char *sdb_keyspace_name(const sdb_keyspace *keyspace)
-{
-    return keyspace->name;
-}
-
-sdb_status sdb_keyspace_next(sdb_db *db, const char *after,
-                             char out_name[SDB_KEYSPACE_NAME_MAX + 1])
-{
-    const sdb_slice from = {after, after ? strlen(after) : 0};
-    sdb_slice name;
-    int found;
-
-    if (!db || !out_name) return FAIL(SDB_INVALID, "sdb_keyspace_next: an argument is NULL");
-    TRY(sdb__db_alive(db));
-    (void)pthread_mutex_lock(&db->keyspace_lock);
-    found = sdb_trie_seek(db->names, from, after != NULL, &name, NULL);
-    if (found) {
-        memcpy(out_name, name.data, name.size);
-        out_name[name.size] = 0;
-    }
-    (void)pthread_mutex_unlock(&db->keyspace_lock);
-    return found ? SDB_OK : SDB_END;
 }

@@ -15,6 +15,7 @@
 #include "engine/pager/superblock.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/txn_state.h"
 
@@ -87,6 +88,8 @@ sdb_status sdb_keyspace_set_engine(sdb_keyspace *keyspace, sdb_engine engine)
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: keyspace is NULL");
     if (engine < SDB_ENGINE_BTREE || engine > SDB_ENGINE_LSM_TIERED)
         return FAIL(SDB_INVALID, "sdb_keyspace_set_engine: unknown engine %d", (int)engine);
+    if (keyspace->db->guest)
+        return GUEST_ADMIN(keyspace->db, ADMIN_SET_ENGINE, .keyspace = keyspace, .a = engine);
     if (!keyspace->lsm != (engine == SDB_ENGINE_BTREE))
         return FAIL(SDB_INVALID,
                     "keyspace \"%s\" is %s and cannot be converted: copy it to a keyspace created "
@@ -144,6 +147,9 @@ sdb_status sdb_keyspace_stat(sdb_keyspace *keyspace, sdb_keyspace_stats *out_sta
         return FAIL(SDB_INVALID, "sdb_keyspace_stat: set out_stats->size to "
                     "sizeof(sdb_keyspace_stats) first");
     TRY(sdb__db_alive(keyspace->db));
+    if (keyspace->db->guest)
+        return GUEST_ADMIN(keyspace->db, ADMIN_KEYSPACE_STAT, .keyspace = keyspace,
+                           .result = out_stats);
     s.compression = (sdb_compression)(keyspace->packing & 0xff);
     s.level = keyspace->packing >> 8;
     (void)sdb__keyspace_packing(keyspace->db, keyspace->tree.id, &dictionary);

@@ -6,6 +6,16 @@
 #include "index/kv/core/database.h"
 #include "index/kv/core/txn_hook.h"
 
+/* What a guest's transaction is in the owner (sharing.h). All 0 in other handles. */
+struct remote_txn {
+    uint32_t id;       /* 0: it has ended there */
+    uint32_t step;     /* the keyspace whose maintenance step it is, or 0 */
+    uint64_t epoch;    /* of the session that `id` belongs to */
+    uint64_t foreign;  /* sdb_share_version when it began */
+    uint64_t failures; /* calls of sdb__guest_fail_all by then */
+    bool has_claims;
+};
+
 struct sdb_txn {
     sdb_db *db;
     unsigned flags;
@@ -24,6 +34,9 @@ struct sdb_txn {
     struct buffer before;     /* `value` of the sdb_get before: the next one's key may lie there */
     struct txn_hook *hooks;
     struct gaps *snapshot_gaps; /* ranges in which the snapshot has no entry (writeset/gaps.h) */
+    struct remote_txn remote;
+    struct session *session; /* of the guest that it is served for, or NULL */
+    bool has_fence;
 };
 
 /* The one time of a transaction: what expires by then is not there for it. */

@@ -52,7 +52,7 @@ sdb_status sdb_release_path(sdb_db *db)
     if (!db) return FAIL(SDB_INVALID, "sdb_release_path: db is NULL");
     TRY(sdb__db_alive(db));
     if (db->readonly || db->is_memory) return SDB_OK;
-    if (!db->pager || db->archive)
+    if (db->guest || db->archive)
         return FAIL(SDB_BUSY, "%s was deleted or replaced while it was open; close it first",
                     db->path);
     sdb__workers_stop(db);

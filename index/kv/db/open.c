@@ -27,6 +27,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/log_folder.h"
+#include "index/kv/core/sharing.h"
 #include "wal/wal_archive.h"
 
 #ifndef PACKAGE_VERSION
@@ -129,6 +130,7 @@ void sdb__db_free(sdb_db *db)
     sdb__wal_close(atomic_load(&db->wal));
     sdb__pager_close(db->pager);
     sdb__dicts_done(db);
+    sdb__share_done(db);
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);
     sdb__mem_free(db->allocator, db->archive);
@@ -153,7 +155,7 @@ static sdb_status resolve_paths(sdb_db *db)
     return db->wal_folder ? SDB_OK : SDB_NOMEM;
 }
 
-static struct pager_options pager_options(sdb_db *db)
+struct pager_options sdb__db_pager_options(sdb_db *db)
 {
     return (struct pager_options){.io = db->io, .file = db->file, .allocator = db->allocator,
                                   .cache_bytes = db->options.cache_bytes,
@@ -168,7 +170,7 @@ static struct pager_options pager_options(sdb_db *db)
 /* Writes an empty database into the empty file. */
 static sdb_status make_database(sdb_db *db)
 {
-    struct pager_options options = pager_options(db);
+    struct pager_options options = sdb__db_pager_options(db);
     struct superblock first = {.page_size = db->options.page_size};
     uint64_t id[2] = {sdb__random_seed(), sdb__random_seed()};
 
@@ -249,7 +251,7 @@ static sdb_status confirm_superblock(sdb_db *db, uint64_t log_id)
 /* Opens what is there, recovering it if need be. SDB_END: that has to be done in memory. */
 static sdb_status open_database(sdb_db *db)
 {
-    struct pager_options options = pager_options(db);
+    struct pager_options options = sdb__db_pager_options(db);
     const struct superblock *superblock;
     uint64_t log_id;
 
@@ -334,6 +336,8 @@ static sdb_status open_file(sdb_db *db, bool in_memory)
     if ((flags & SDB_OPEN_READONLY_FALLBACK) && !db->readonly &&
         sdb__io_is_write_protected(db->io, db->wal_folder))
         return FAIL(SDB_READONLY, "%s: its directory is write-protected", db->path);
+    if ((flags & SDB_OPEN_SHARED) && !(flags & SDB_OPEN_NO_LOCKS)) TRY(sdb__share_join(db));
+    if (db->guest) return SDB_OK;
     TRY(lock_file(db));
     TRY(sdb__io_size(db->file, &bytes));
     TRY(sdb__birth_judge(db->io, db->allocator, db->real_path, db->file, &birth));
@@ -353,6 +357,10 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
 {
     sdb_status status = open_file(db, in_memory);
 
+    if (status == SDB_OK && db->guest) {
+        *out_db = db;
+        return SDB_OK;
+    }
     db->versions.pager = db->pager;
     atomic_store(&db->last_sync_ns, sdb__clock_now_ns());
     if (status == SDB_OK) status = sdb__workers_start(db);
@@ -363,6 +371,7 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
         sdb__db_free(db);
         return status;
     }
+    sdb__share_ready(db);
     *out_db = db;
     return SDB_OK;
 }
@@ -458,6 +467,7 @@ static sdb_status close_cleanly(sdb_db *db)
     sdb_status archived, kept;
 
     TRY(sdb__db_alive(db));
+    if (db->guest) return sdb__guest_close(db->guest);
     if (!db_is_writable(db) || db->is_memory) return SDB_OK;
     archived = archive_log(db);
     if (archived != SDB_CORRUPT) TRY(archived); /* else the log could not be replayed either */
@@ -473,16 +483,14 @@ static sdb_status close_cleanly(sdb_db *db)
     return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
 }
 
-sdb_status sdb_close(sdb_db *db)
+sdb_status sdb__db_check_unused(sdb_db *db, uint64_t guest_txns)
 {
     uint64_t open, opened;
     bool streaming;
-    sdb_status status;
 
-    if (!db || db->inherited) return SDB_OK;
     sdb__maintenance_lock(&db->maintenance); /* a step's transaction does not count */
     (void)pthread_mutex_lock(&db->snapshot_lock);
-    open = db->transaction_count;
+    open = db->transaction_count - guest_txns;
     opened = db->opened;
     (void)pthread_mutex_unlock(&db->snapshot_lock);
     sdb__maintenance_unlock(&db->maintenance);
@@ -498,6 +506,15 @@ sdb_status sdb_close(sdb_db *db)
     (void)pthread_mutex_unlock(&db->stream_lock);
     if (streaming)
         return FAIL(SDB_BUSY, "%s: a change stream is still open: close it first", db->path);
+    return SDB_OK;
+}
+
+sdb_status sdb_close(sdb_db *db)
+{
+    sdb_status status;
+
+    if (!db || db->inherited) return SDB_OK;
+    TRY(sdb__share_close(db));
     sdb__workers_stop(db);
     status = close_cleanly(db);
     sdb__db_free(db);
@@ -510,6 +527,7 @@ sdb_status sdb_checkpoint(sdb_db *db)
     TRY(sdb__db_alive(db));
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_CHECKPOINT);
     return sdb__db_checkpoint_kind(db, CHECKPOINT_FULL, NULL);
 }
 
@@ -527,7 +545,7 @@ int sdb_is_readonly(const sdb_db *db)
 
 sdb_status sdb__db_grow_cache(sdb_db *db, uint64_t bytes)
 {
-    return sdb__pager_grow(db->pager, bytes);
+    return db->guest ? SDB_OK : sdb__pager_grow(db->pager, bytes);
 }
 
 uint64_t sdb__db_pages(const sdb_db *db)
@@ -602,7 +620,9 @@ sdb_status sdb__db_remove_unused(const sdb_allocator *allocator, const char *pat
 
 unsigned sdb__db_count_sql(sdb_db *db, int change)
 {
-    return atomic_fetch_add(&db->sql_connections, (unsigned)change);
+    const unsigned before = atomic_fetch_add(&db->sql_connections, (unsigned)change);
+
+    return before + (db->guest || (db->host && sdb__host_has_writers(db->host)));
 }
 
 void sdb__db_count_sql_commit(sdb_db *db)

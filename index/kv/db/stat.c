@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 /* What the log knows. */
 static void add_log(sdb_db *db, sdb_stats *s)
@@ -85,10 +86,14 @@ static void add_archive(sdb_db *db, sdb_stats *s)
     s->archive_outages = b.opened;
 }
 
-uint64_t sdb__db_content_pages(const sdb_db *db, uint64_t more_bytes)
+uint64_t sdb__db_content_pages(sdb_db *db, uint64_t more_bytes)
 {
-    uint64_t page_size = sdb__pager_page_size(db->pager);
+    uint64_t page_size = sdb__pager_page_size(db->pager), pages = 0;
 
+    if (db->guest) { /* if the owner does not answer, nothing can be committed either */
+        ASIDE(GUEST_ADMIN(db, ADMIN_CONTENT_PAGES, .a = more_bytes, .result = &pages));
+        return pages;
+    }
     return (sdb__pager_content_bytes(db->pager) + more_bytes + page_size - 1) / page_size;
 }
 
@@ -112,6 +117,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     if (out_stats->size < sizeof(size_t))
         return FAIL(SDB_INVALID, "sdb_stat: set out_stats->size to sizeof(sdb_stats) first");
     if (db->inherited) return sdb__db_alive(db);
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_STAT, .result = out_stats);
     (void)snprintf(s.backend, sizeof s.backend, "%s", sdb__io_name(db->io));
     (void)snprintf(s.backend_note, sizeof s.backend_note, "%s", sdb__io_note(db->io));
     TRY(sdb__pager_find_held(db->pager));
@@ -146,7 +152,7 @@ sdb_status sdb_stat(sdb_db *db, sdb_stats *out_stats)
     (void)pthread_mutex_lock(&db->keyspace_lock);
     for (size_t i = 0; i < db->keyspace_count; i++)
         if (!atomic_load(&db->keyspaces[i]->dropped) && !keyspace_is_hidden(db->keyspaces[i])) {
-            s.keyspaces++;
+            s.keyspaces += !keyspace_is_internal(db->keyspaces[i]);
             s.expiring_keyspaces += atomic_load(&db->keyspaces[i]->expiring);
         }
     (void)pthread_mutex_unlock(&db->keyspace_lock);

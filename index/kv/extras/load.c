@@ -16,7 +16,7 @@
  * entry "l" u16, and that (lsm_catalog.c).
  *
  * Where the log is archived it has to have what was loaded, or nothing could be restored behind it:
- *   there a load is a transaction.
+ *   there a load is a transaction. So it is in a guest, which has no trees of its own.
  *
  * A large value that a key had would be back when what was loaded expires. So such keys are put
  *   anew by the same commit; should others change large values meanwhile, it is made again.
@@ -58,11 +58,13 @@ static void end(sdb_load *load, bool committed)
     for (size_t i = 0; committed && i < load->build.table_count; i++)
         sdb__lsm_table_free(db, load->build.tables[i]);
     if (committed) load->build.table_count = 0;
-    (void)pthread_mutex_lock(&db->commit_lock);
-    sdb__lsm_build_discard(&load->build);
-    load->keyspace->lsm->loads--;
-    (void)pthread_mutex_unlock(&db->commit_lock);
-    sdb__lsm_build_done(&load->build);
+    if (!db->guest) {
+        (void)pthread_mutex_lock(&db->commit_lock);
+        sdb__lsm_build_discard(&load->build);
+        load->keyspace->lsm->loads--;
+        (void)pthread_mutex_unlock(&db->commit_lock);
+        sdb__lsm_build_done(&load->build);
+    }
     sdb__writes_done(&load->writes);
     sdb__buffer_done(db->allocator, &load->first);
     sdb__buffer_done(db->allocator, &load->last);
@@ -80,7 +82,7 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
     if (!keyspace || !out_load) return FAIL(SDB_INVALID, "sdb_load_begin: an argument is NULL");
     db = keyspace->db;
     TRY(sdb__txn_may_change(NULL, keyspace, (sdb_slice){NULL, 0}, (sdb_slice){NULL, 0}));
-    if (!keyspace->lsm)
+    if (!keyspace->lsm && !db->guest)
         return FAIL(
             SDB_INVALID,
             "keyspace \"%s\" is a B+tree; bulk loads need an LSM keyspace: use transactions",
@@ -89,7 +91,7 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
     if (!load) return SDB_NOMEM;
     (void)pthread_mutex_lock(&db->commit_lock);
     status = sdb__keyspace_alive(keyspace);
-    if (status == SDB_OK) keyspace->lsm->loads++;
+    if (status == SDB_OK && !db->guest) keyspace->lsm->loads++;
     (void)pthread_mutex_unlock(&db->commit_lock);
     if (status != SDB_OK) {
         sdb__mem_free(db->allocator, load);
@@ -98,9 +100,9 @@ sdb_status sdb_load_begin(sdb_keyspace *keyspace, sdb_load **out_load)
     db_enter(db);
     load->keyspace = keyspace;
     sdb__writes_init(&load->writes, db->allocator, false);
-    sdb__lsm_build_begin(&load->build, keyspace, FILTER_BITS_LEAST);
+    if (!db->guest) sdb__lsm_build_begin(&load->build, keyspace, FILTER_BITS_LEAST);
     load->build.load = sdb__random_seed() | 1;
-    if (db->archive) status = sdb_txn_begin(db, SDB_TXN_BATCH, &load->logged);
+    if (db->archive || db->guest) status = sdb_txn_begin(db, SDB_TXN_BATCH, &load->logged);
     if (status == SDB_OK)
         *out_load = load;
     else

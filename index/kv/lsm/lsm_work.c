@@ -10,6 +10,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
 enum { TEND_INTERVAL_MS = 1000, IDLE_PART = 16 };
@@ -133,6 +134,7 @@ sdb_status sdb_compact(sdb_keyspace *keyspace, unsigned flags, sdb_progress_fn p
     db = keyspace->db;
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_COMPACT, .keyspace = keyspace, .a = flags);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
     if (!MUTANT(dropped_keyspace_is_frozen)) TRY(sdb__keyspace_alive(keyspace));
     if (!keyspace->lsm) return SDB_OK;

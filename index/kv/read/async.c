@@ -162,7 +162,7 @@ static void go_on(struct sdb_get_queue *q, struct get *get)
     struct bytes key = {get->key.data, get->key.size};
     sdb_status status = SDB_OK;
 
-    for (; get->here < HERE_MOST; get->here++) {
+    for (; get->here < HERE_MOST && !q->db->guest; get->here++) {
         enum btree_step step;
 
         if (get->missing != PAGE_NONE) {

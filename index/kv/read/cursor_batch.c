@@ -20,7 +20,7 @@ enum { TAKEN_MOST = 128 };
 /* Does the cursor give what the scan has in its copy, and nothing else? */
 static bool is_plain(const sdb_cursor *c)
 {
-    return c->on_scan && c->direction && !cursor_has_own(c) && !c->scan.lsm;
+    return c->on_scan && c->direction && !cursor_has_own(c) && !c->scan.lsm && !c->scan.remote;
 }
 
 static bool goes_on_plainly(const sdb_cursor *c)
@@ -108,7 +108,9 @@ static unsigned skip_committed(sdb_cursor *c, unsigned most)
     const bool own = cursor_has_own(c);
     unsigned count;
 
-    if (c->scan.lsm || (own && writes_may_cover(&c->txn->writes, c->keyspace->tree.id))) return 0;
+    if (c->scan.lsm || c->scan.remote ||
+        (own && writes_may_cover(&c->txn->writes, c->keyspace->tree.id)))
+        return 0;
     count = sdb__scan_count(&c->scan, most, own ? &c->own.key : NULL);
     if (!count) return 0;
     sdb__scan_pass(&c->scan, count);

@@ -16,6 +16,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/range.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/read/read.h"
 
 struct reading {
@@ -156,9 +157,10 @@ sdb_status sdb__read_entry(sdb_keyspace *keyspace, struct bytes key,
                         .snapshot = snapshot, .now_ms = now_ms, .value = value};
     struct lsm *lsm = keyspace->lsm;
     struct snapshot own;
-    sdb_status status = lsm ? search(lsm, &r)
-                            : sdb__btree_get(&keyspace->tree, key, take_value, &r);
+    sdb_status status;
 
+    if (r.db->guest) return sdb__guest_read(keyspace, key, snapshot, value, out_expiry);
+    status = lsm ? search(lsm, &r) : sdb__btree_get(&keyspace->tree, key, take_value, &r);
     if (status == SDB_OK && lsm && !r.found && atomic_load(&lsm->has_large))
         return sdb__read_entry(lsm->large, key, snapshot, now_ms, value, out_expiry);
 
@@ -291,7 +293,8 @@ sdb_status sdb__get_part(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, ui
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__key_judge(key));
     TRY(sdb__writes_ready(&txn->writes, keyspace->tree.id));
-    if (sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
+    if (txn->db->guest ||
+        sdb__writes_find(&txn->writes, keyspace->tree.id, bytes_of(key), &op) != SDB_END)
         return sdb__txn_get(txn, keyspace, key, out_part, NULL);
     reads_add_key(&txn->reads, keyspace->tree.id, bytes_of(key));
     for (;;) { /* until the extent has stayed in place during a read: a vacuum may move it */
@@ -431,6 +434,8 @@ sdb_status sdb_get_copy(sdb_keyspace *keyspace, sdb_slice key, void *buffer, siz
         return FAIL(SDB_INVALID, "sdb_get_copy: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
     TRY(sdb__key_judge(key));
+    if (keyspace->db->guest)
+        return sdb__guest_get_copy(keyspace, bytes_of(key), buffer, capacity, out_size);
     if (key.size && from < to + capacity && to < from + key.size)
         return copy_over_key(keyspace, key, buffer, capacity, out_size);
     sdb__copy_begin(&c, keyspace, bytes_of(key), buffer, capacity);
@@ -488,7 +493,7 @@ static sdb_status get_together(sdb_txn *txn, sdb_keyspace *keyspace, uint8_t (*k
     sdb_slice value;
 
     for (unsigned i = 0; i < count; i++) all[i] = (struct bytes){keys[i], sizeof *keys};
-    if (count > 1 && !keyspace->lsm)
+    if (count > 1 && !keyspace->lsm && !txn->db->guest)
         expected = find_unchanged(&txn->writes, keyspace->tree.id, all, count);
     for (unsigned i = 0; i < count; i++)
         if (expected >> i & 1) some[n++] = all[i];

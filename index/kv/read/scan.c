@@ -34,6 +34,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/range.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/read/read.h"
 
@@ -107,6 +108,7 @@ void sdb__scan_done(struct scan *scan)
     const sdb_allocator *allocator = scan->keyspace->db->allocator;
 
     if (scan->lsm) sdb__lsm_scan_done(scan);
+    if (scan->remote) sdb__guest_scan_done(scan);
     sdb__btree_ahead_done(&scan->ahead);
     sdb__btree_leaf_done(&scan->leaf);
     sdb__arena_done(&scan->memory);
@@ -587,21 +589,26 @@ static inline sdb_status complete(struct scan *scan, bool backward, sdb_status s
 
 sdb_status sdb__scan_next(struct scan *scan)
 {
+    if (scan->remote) return sdb__guest_step(scan);
     return complete(scan, false, sdb__scan_resume(scan, false));
 }
 
 sdb_status sdb__scan_prev(struct scan *scan)
 {
+    if (scan->remote) return sdb__guest_step(scan);
     return complete(scan, true, sdb__scan_resume(scan, true));
 }
 
 sdb_status sdb__scan_seek(struct scan *scan, struct bytes key, bool behind)
 {
+    if (scan->keyspace->db->guest)
+        return sdb__guest_seek(scan, behind ? SEEK_AFTER : SEEK_AT_OR_AFTER, &key);
     return complete(scan, false, seek_forward(scan, key, behind));
 }
 
 sdb_status sdb__scan_seek_before(struct scan *scan, const struct bytes *key)
 {
+    if (scan->keyspace->db->guest) return sdb__guest_seek(scan, SEEK_BEFORE, key);
     return complete(scan, true, seek_backward(scan, key));
 }
 
@@ -648,6 +655,7 @@ sdb_status sdb__scan_value(struct scan *scan, struct buffer *large, struct bytes
     struct bytes key = {scan->key.data, scan->key.size};
     enum node_kind kind;
 
+    if (scan->remote) return sdb__guest_value(scan, large, out_value);
     if (is_stacked(scan)) return sdb__scan_value(sdb__lsm_scan_at(scan), large, out_value);
     *out_value = (struct bytes){NULL, 0};
     if (v && v->kind == VERSION_INLINE) {

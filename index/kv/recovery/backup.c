@@ -34,6 +34,7 @@
 #include "index/btree/node_dense.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 enum { BATCH = 32, PIECE = 1024 * 1024 };
 
@@ -334,7 +335,13 @@ static sdb_status copy_to(struct copy *c, const char *path)
 
 sdb_status sdb_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
 {
-    return sdb__backup(db, path, false, progress, context);
+    sdb_status status;
+
+    if (!db || db->inherited) return sdb__backup(db, path, false, progress, context);
+    if (!sdb__share_stay_local(db)) return sdb__guest_backup(db, path, progress, context);
+    status = sdb__backup(db, path, false, progress, context);
+    db_leave(db);
+    return status;
 }
 
 sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn progress,

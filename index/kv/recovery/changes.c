@@ -23,6 +23,7 @@
 #include "engine/base/status.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 #include "wal/wal_stream.h"
 
 enum { NO_LOG_WAIT_MS = 10, PART_BYTES = 1024 * 1024 };
@@ -104,6 +105,7 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     if (db->is_memory) return FAIL(SDB_INVALID, ":memory: has no log to read changes from");
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only, so it has no changes to stream", db->path);
+    if (db->guest) return sdb__guest_refuse(db, "stream its changes");
     c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;
     c->db = db;
@@ -204,6 +206,7 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
                        size_t room, size_t *out_count)
 {
     uint64_t now_ms = sdb__db_now_ms(c->db);
+    const sdb_keyspace *receipts = atomic_load(&c->db->receipts);
     const uint8_t *here = *at;
     size_t count = 0;
 
@@ -217,7 +220,8 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
                         " of the log of %s contains an invalid operation",
                         c->part.part.lsn, c->db->path);
         here += step;
-        if (op.superseded || op.code == OP_REAP || op.code == OP_STRATEGY)
+        if (op.superseded || op.code == OP_REAP || op.code == OP_STRATEGY ||
+            (receipts && op.keyspace == receipts->tree.id))
             continue; /* that changes nothing for anybody */
         if (count >= room / sizeof *c->changes) return SDB_LIMIT;
         TRY(sdb__mem_reserve(c->db->allocator, &c->changes, &c->capacity, count + 1,

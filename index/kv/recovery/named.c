@@ -18,6 +18,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 enum { CACHE_SHARE = 2 * SDB_SNAPSHOTS_OPEN_MAX };
 
@@ -49,6 +50,9 @@ static sdb_status change(sdb_db *db, const char *name, enum checkpoint_kind kind
                     db->path);
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (kind == CHECKPOINT_KEEP) TRY(judge_name(name));
+    if (db->guest)
+        return GUEST_ADMIN(db, kind == CHECKPOINT_KEEP ? ADMIN_SNAPSHOT_MAKE : ADMIN_SNAPSHOT_DROP,
+                           .name = name);
     return sdb__db_checkpoint_kind(db, kind, name);
 }
 
@@ -72,6 +76,7 @@ sdb_status sdb_snapshot_next(sdb_db *db, const char *after, sdb_snapshot_info *o
         return FAIL(SDB_INVALID, "sdb_snapshot_next: set out_info->size to "
                     "sizeof(sdb_snapshot_info) first");
     TRY(sdb__db_alive(db));
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_SNAPSHOT_NEXT, .name = after, .result = out_info);
     if (!sdb__pager_kept_next(db->pager, after, &kept)) return SDB_END;
     info.size = out_info->size;
     memcpy(info.name, kept.name, sizeof info.name);
@@ -132,7 +137,8 @@ sdb_status sdb_snapshot_open(sdb_db *db, const char *name, sdb_db **out_db)
     options.cache_bytes /= CACHE_SHARE;
     options.archive_folder = NULL;
     TRY(count_in(db));
-    status = sdb__db_new(db->path, &options, &view);
+    status = db->guest ? sdb__guest_refuse(db, "open a named snapshot")
+                       : sdb__db_new(db->path, &options, &view);
     if (view) {
         view->parent = db;
         view->is_memory = db->is_memory;

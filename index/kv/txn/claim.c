@@ -21,6 +21,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/txn/txn.h"
 
 sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace, const struct snapshot *snapshot)
@@ -36,10 +37,11 @@ sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace, const struct sn
                 claim->by ? "is changing" : "has changed", keyspace->name);
 }
 
-sdb_status sdb__claim_judge(const sdb_txn *txn, const sdb_keyspace *keyspace)
+sdb_status sdb__claim_judge(sdb_txn *txn, const sdb_keyspace *keyspace)
 {
     sdb_status status;
 
+    if (txn->db->guest) return sdb__guest_claim(txn, keyspace, CLAIM_TEST, 0);
     (void)pthread_mutex_lock(&txn->db->commit_lock);
     status = sdb__claim_judge_locked(keyspace, &txn->snapshot);
     (void)pthread_mutex_unlock(&txn->db->commit_lock);
@@ -70,6 +72,7 @@ sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace)
 
     TRY(sdb__txn_may_read(txn, keyspace));
     TRY(sdb__txn_may_change(txn, keyspace, (sdb_slice){NULL, 0}, (sdb_slice){NULL, 0}));
+    if (txn->db->guest) return sdb__guest_claim(txn, keyspace, CLAIM_TAKE, txn->writes.serial);
     (void)pthread_mutex_lock(&txn->db->commit_lock);
     status = claim_locked(txn, keyspace);
     (void)pthread_mutex_unlock(&txn->db->commit_lock);

@@ -28,6 +28,7 @@
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/txn/txn.h"
 
 enum { SEGMENT_BYTES = 64 * 1024 * 1024, KEYS_TOLD = 16 };
@@ -95,10 +96,15 @@ static void unprepare(sdb_db *db, struct prepared *prepared)
     sdb__mem_free(db->allocator, prepared->extents);
 }
 
+static bool has_model(const sdb_keyspace *keyspace)
+{
+    return atomic_load(&keyspace->attachment) || atomic_load(&keyspace->has_steps);
+}
+
 bool sdb__keyspace_touched(const sdb_keyspace *keyspace, struct bytes lower,
                            const struct bytes *upper, uint64_t since)
 {
-    if (atomic_load(&keyspace->attachment) && keyspace->last_user_commit <= since &&
+    if (has_model(keyspace) && keyspace->last_user_commit <= since &&
         !MUTANT(maintenance_counts_as_change))
         return atomic_load(&keyspace->dropped) != 0;
     return atomic_load(&keyspace->dropped) || lsm_is_loaded_since(keyspace->lsm, since) ||
@@ -136,6 +142,8 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
         const sdb_keyspace *taken = sdb_trie_get(db->names,
                                                  (sdb_slice){op->key.data, op->key.size});
 
+        if (compare_bytes(op->key.data, op->key.size, RECEIPTS_NAME, strlen(RECEIPTS_NAME)) == 0)
+            taken = atomic_load(&db->receipts);
         return taken ? FAIL(SDB_EXISTS, "keyspace \"%s\" already exists", taken->name) : SDB_OK;
     }
     if (op->code == OP_TTL && !keyspace) return SDB_OK; /* the operation before makes it */
@@ -153,14 +161,15 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
         !MUTANT(load_conflicts_with_nobody))
         return sdb__keyspace_conflict(keyspace);
     if (op->code == OP_DELRANGE && snapshot && keyspace->claim.by == snapshot &&
-        atomic_load(&keyspace->attachment))
+        has_model(keyspace))
         return SDB_OK; /* only maintenance steps can have changed the range */
     if (op->code == OP_DELRANGE)
         return snapshot && sdb__versions_touched(&db->versions, op->keyspace, op->key,
                                                  op_upper(op), snapshot->commit)
                    ? sdb__keyspace_conflict(keyspace) : SDB_OK;
     if (snapshot && !op->superseded && !MUTANT(conflict_not_noticed) &&
-        sdb__versions_newest(&db->versions, op->keyspace, op->key) > snapshot->commit)
+        sdb__versions_newest(&db->versions, op->keyspace, op->key) > snapshot->commit &&
+        !keyspace_is_internal(keyspace)) /* a receipt replaces one of an earlier commit */
         return sdb__keyspace_conflict(keyspace);
     return SDB_OK;
 }
@@ -493,9 +502,9 @@ sdb_status sdb__commit_reads(sdb_db *db, const struct read_set *reads,
     return status;
 }
 
-sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
-                            struct snapshot *snapshot, sdb_durability durability,
-                            struct commit_with *with)
+static sdb_status commit_here(sdb_db *db, struct write_set *w, const struct read_set *reads,
+                              struct snapshot *snapshot, sdb_durability durability,
+                              struct commit_with *with)
 {
     struct prepared prepared = {0};
     struct outcome room, *merged = NULL;
@@ -532,6 +541,7 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
             sdb__snapshot_publish(db, db->last_commit);
     }
     (void)pthread_mutex_unlock(&db->commit_lock);
+    if (status == SDB_OK && with && with->tells_host) sdb__host_committed(db->host, with->session);
     if (paused) sdb__maintenance_unlock(&db->maintenance);
     if (is_sample) sdb__commit_has_read(db, sdb__pager_own_misses(db->pager) - misses);
     unprepare(db, &prepared);
@@ -547,4 +557,16 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
     sdb__reaper_need(db);
     sdb__lsm_tend(db);
     return sdb__db_maybe_checkpoint(db);
+}
+
+sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_set *reads,
+                            struct snapshot *snapshot, sdb_durability durability,
+                            struct commit_with *with)
+{
+    sdb_status status;
+
+    if (!db->guest) return commit_here(db, w, reads, snapshot, durability, with);
+    status = sdb__guest_commit(db, w, snapshot, durability, with);
+    if (snapshot) sdb__snapshot_close(db, snapshot);
+    return status;
 }

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/sharing.h"
 
 /* That the log is durable up to here. */
 struct wish {
@@ -21,6 +22,7 @@ struct wish {
 static sdb_status fulfil(const struct wish *wish)
 {
     TRY(sdb__db_alive(wish->db));
+    if (wish->db->guest) return GUEST_ADMIN(wish->db, ADMIN_SYNC);
     if (wish->wal && sdb__wal_sync(wish->wal, wish->lsn) != SDB_OK)
         return sdb__db_kill(wish->db, SDB_IO);
     return SDB_OK;

@@ -21,6 +21,7 @@
  * Not here: removal (reaper.c).
  */
 #include "engine/base/status.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/txn/txn.h"
 
 uint64_t sdb__db_now_ms(const sdb_db *db)
@@ -57,6 +58,9 @@ void sdb__keyspace_take_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
     atomic_store(&keyspace->ttl_ms, ttl_ms);
     atomic_store(&keyspace->expiring, true);
     atomic_store(&keyspace->db->expiring, true);
+    (void)pthread_mutex_lock(&keyspace->db->keyspace_lock);
+    keyspace_note_change(keyspace);
+    (void)pthread_mutex_unlock(&keyspace->db->keyspace_lock);
 }
 
 /* Marks a keyspace, on disk too. */
@@ -158,6 +162,8 @@ sdb_status sdb__keyspace_change(sdb_keyspace *keyspace, enum op_code code, uint6
 sdb_status sdb_keyspace_set_ttl(sdb_keyspace *keyspace, uint64_t ttl_ms)
 {
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_set_ttl: keyspace is NULL");
+    if (keyspace->db->guest)
+        return GUEST_ADMIN(keyspace->db, ADMIN_SET_TTL, .keyspace = keyspace, .a = ttl_ms);
     return sdb__keyspace_change(keyspace, OP_TTL, ttl_ms);
 }
 
@@ -166,6 +172,7 @@ sdb_status sdb_keyspace_ttl(sdb_keyspace *keyspace, uint64_t *out_ttl_ms)
     if (!keyspace || !out_ttl_ms)
         return FAIL(SDB_INVALID, "sdb_keyspace_ttl: an argument is NULL");
     TRY(sdb__db_alive(keyspace->db));
+    TRY(sdb__guest_refresh(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
     *out_ttl_ms = atomic_load(&keyspace->ttl_ms);
     return SDB_OK;

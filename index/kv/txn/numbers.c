@@ -12,7 +12,9 @@
  * Not here: numbers that are never given again (sdb/sequence.h).
  */
 #include "engine/base/mutant.h"
+#include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/txn/txn.h"
 
 void sdb__numbers_end_locked(sdb_txn *txn)
@@ -35,6 +37,7 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 {
     int64_t last, next = highest + 1;
 
+    if (txn->db->guest) return sdb__guest_number(txn, keyspace, highest);
     if (!txn->numbers) atomic_fetch_add(&txn->db->numbering, 1);
     txn->numbers = true;
     if (is_alone(txn) || MUTANT(numbers_taken_twice)) {
@@ -51,7 +54,13 @@ int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
 uint64_t sdb__db_next_schema(sdb_db *db, uint64_t after)
 {
     uint64_t last = atomic_load(&db->sql_schema), next;
+    sdb_status status;
 
+    if (db->guest) {
+        ASIDE(status = GUEST_ADMIN(db, ADMIN_NEXT_SCHEMA, .a = after, .result = &next));
+        if (status == SDB_OK) return next;
+        sdb__guest_fail_all(db);
+    }
     do
         next = (last > after ? last : after) + 1;
     while (!atomic_compare_exchange_weak(&db->sql_schema, &last, next));

@@ -36,6 +36,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/txn/txn.h"
 #include "index/kv/writeset/gaps.h"
 
@@ -108,6 +109,9 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     bool kept = false;
     uint64_t limit = 0;
 
+    if (txn->remote.id) sdb__guest_end(txn, false);
+    if (txn->has_fence) sdb__host_unfence(txn);
+    txn->session = NULL;
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active) sdb__reads_reset(&txn->reads, false, false);
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
@@ -137,13 +141,12 @@ static void begin_reads(sdb_txn *txn)
     if (writes || txn->reads.sees) sdb__reads_reset(&txn->reads, validates, writes && !validates);
 }
 
-sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
+/* In a guest, it reads what `like` reads, unless that is NULL. */
+static inline sdb_status begin(sdb_db *db, unsigned flags, sdb_txn *like, sdb_txn **out_txn)
 {
+    sdb_status status;
     sdb_txn *txn;
 
-    if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
-    if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
-        return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
     TRY(sdb__db_alive(db));
     if ((flags & (SDB_TXN_WRITE | SDB_TXN_BATCH)) && db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", db->path);
@@ -160,15 +163,27 @@ sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
     txn->hooks = NULL;
     txn->writes.indexed = !(flags & SDB_TXN_BATCH);
     begin_reads(txn);
-    *out_txn = txn;
-    return SDB_OK;
+    status = db->guest ? sdb__guest_begin(txn, like) : SDB_OK;
+    if (status == SDB_OK)
+        *out_txn = txn;
+    else
+        sdb_txn_abort(txn);
+    return status;
+}
+
+sdb_status sdb_txn_begin(sdb_db *db, unsigned flags, sdb_txn **out_txn)
+{
+    if (!db || !out_txn) return FAIL(SDB_INVALID, "sdb_txn_begin: an argument is NULL");
+    if (flags & ~(unsigned)(SDB_TXN_WRITE | SDB_TXN_BATCH | SDB_TXN_SERIALIZABLE))
+        return FAIL(SDB_INVALID, "sdb_txn_begin: unknown flags %#x", flags);
+    return begin(db, flags, NULL, out_txn);
 }
 
 sdb_status sdb__txn_twin(sdb_txn *txn, sdb_txn **out)
 {
     if (txn->flags != SDB_TXN_READ) return SDB_END;
-    TRY(sdb_txn_begin(txn->db, SDB_TXN_READ, out));
-    if (!MUTANT(twin_sees_later))
+    TRY(begin(txn->db, SDB_TXN_READ, txn, out));
+    if (!txn->db->guest && !MUTANT(twin_sees_later))
         sdb__snapshot_copy(txn->db, &txn->snapshot, &(*out)->snapshot);
     return SDB_OK;
 }
@@ -194,12 +209,43 @@ void sdb_txn_abort(sdb_txn *txn)
  */
 static sdb_status tidy(sdb_db *db)
 {
-    if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0)
+    if (db->has_workers || atomic_load_explicit(&db->unfreed, memory_order_relaxed) == 0 ||
+        db->guest)
         return SDB_OK;
     return sdb__keyspaces_tidy(db) == SDB_OK || sdb__db_alive(db) == SDB_OK ? SDB_OK : SDB_IO;
 }
 
-static sdb_status commit(sdb_txn *txn, struct commit_with *with)
+static sdb_status commit_writes(sdb_txn *txn, struct commit_with *with)
+{
+    struct commit_with alone = {0};
+    sdb_db *db = txn->db;
+    sdb_status status;
+
+    if (!with) with = &alone;
+    with->tells_host = db->host && txn->has_snapshot && !maintenance_in_step(&db->maintenance);
+    with->session = txn->session;
+    status = sdb__commit_with(db, &txn->writes, &txn->reads,
+                              txn->has_snapshot ? &txn->snapshot : NULL, txn->durability, with);
+    txn->has_snapshot = false; /* it has been closed */
+    return status;
+}
+
+static sdb_status commit_reads(sdb_txn *txn, struct commit_with *with)
+{
+    sdb_db *db = txn->db;
+    sdb_status status;
+
+    if (!with) {
+        if (txn->remote.id) sdb__guest_end(txn, true);
+        return sdb__db_alive(db);
+    }
+    if (db->guest) return sdb__guest_commit(db, NULL, &txn->snapshot, txn->durability, with);
+    status = sdb__commit_reads(db, &txn->reads, &txn->snapshot, with);
+    with->is_done = status == SDB_OK;
+    return status;
+}
+
+sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_with *with)
 {
     struct txn_hook *hooks = txn->hooks;
     sdb_db *db = txn->db;
@@ -211,15 +257,7 @@ static sdb_status commit(sdb_txn *txn, struct commit_with *with)
         return FAIL(SDB_INVALID, "the transaction ended with cursors open, and was aborted: close "
                     "them first");
     }
-    if (txn->writes.count) {
-        status = sdb__commit_with(db, &txn->writes, &txn->reads,
-                                  txn->has_snapshot ? &txn->snapshot : NULL, txn->durability, with);
-        txn->has_snapshot = false; /* it has been closed */
-    } else {
-        status = with ? sdb__commit_reads(db, &txn->reads, &txn->snapshot, with)
-                      : sdb__db_alive(db);
-        if (with) with->is_done = status == SDB_OK;
-    }
+    status = txn->writes.count ? commit_writes(txn, with) : commit_reads(txn, with);
     /* after another failure than a conflict it may be committed all the same */
     if (txn->claims) sdb__claims_end(txn, 0, status != SDB_CONFLICT);
     txn_put(db, txn);
@@ -241,14 +279,14 @@ sdb_status sdb_txn_commit(sdb_txn *txn)
 
     if (!txn) return FAIL(SDB_INVALID, "sdb_txn_commit: txn is NULL");
     status = before_commit(txn);
-    if (status == SDB_OK) return commit(txn, NULL);
+    if (status == SDB_OK) return sdb__txn_commit_with(txn, NULL);
     sdb_txn_abort(txn);
     return status;
 }
 
 /* ---- several databases -------------------------------------------------------------------- */
 
-/* The transactions that are still to be committed, by the addresses of their databases. */
+/* The transactions that are still to be committed, in the order of compare_databases. */
 struct pending {
     sdb_txn **txns;
     size_t count;
@@ -259,22 +297,40 @@ struct pending {
 static sdb_status commit_next(void *context)
 {
     struct pending *p = context;
-    struct commit_with rest = {commit_next, p, false};
+    struct commit_with rest = {.fn = commit_next, .context = p};
     sdb_status status;
 
     if (!p->count) return SDB_OK;
     if (--p->count == 0) rest.fn = NULL;
-    status = commit(*p->txns++, &rest);
+    status = sdb__txn_commit_with(*p->txns++, &rest);
     if (status == SDB_OK || !rest.is_done) return status;
     if (p->after == SDB_OK) p->after = status;
     return SDB_OK;
 }
 
+static int compare_numbers(uint64_t a, uint64_t b)
+{
+    return (a > b) - (a < b);
+}
+
+/* All processes take the commit locks of shared files in the same order. */
 static int compare_databases(const void *a, const void *b)
 {
-    uintptr_t x = (uintptr_t)(*(sdb_txn *const *)a)->db, y = (uintptr_t)(*(sdb_txn *const *)b)->db;
+    const sdb_db *x = (*(sdb_txn *const *)a)->db, *y = (*(sdb_txn *const *)b)->db;
 
-    return (x > y) - (x < y);
+    if (x->device != y->device) return compare_numbers(x->device, y->device);
+    return x->inode || y->inode ? compare_numbers(x->inode, y->inode)
+                                : compare_numbers((uintptr_t)x, (uintptr_t)y);
+}
+
+static sdb_status sort_by_database(sdb_txn **txns, size_t count)
+{
+    qsort(txns, count, sizeof *txns, compare_databases);
+    for (size_t i = 1; i < count; i++)
+        if (txns[i]->db->inode && compare_databases(&txns[i - 1], &txns[i]) == 0)
+            return FAIL(SDB_BUSY, "a transaction cannot change %s under two names",
+                        txns[i]->db->path);
+    return SDB_OK;
 }
 
 uint64_t sdb__txn_sight(const sdb_txn *txn)
@@ -312,11 +368,11 @@ sdb_status sdb__txns_commit(sdb_txn **txns, size_t count, bool as_one)
         if ((txn->writes.count || (changes && is_relied_on(txn, as_one))) && !txn->cursors)
             txns[left.count++] = txn;
         else if (status == SDB_OK)
-            status = commit(txn, NULL);
+            status = sdb__txn_commit_with(txn, NULL);
         else
             sdb_txn_abort(txn);
     }
-    if (left.count > 1) qsort(txns, left.count, sizeof *txns, compare_databases);
+    if (status == SDB_OK && left.count > 1) status = sort_by_database(txns, left.count);
     if (status == SDB_OK) status = commit_next(&left);
     while (left.count) sdb_txn_abort(left.txns[--left.count]);
     return status == SDB_OK ? left.after : status;
@@ -339,10 +395,11 @@ sdb_status sdb__txn_try(sdb_status (*fn)(void *context, bool *out_again), void *
     options.within_ns = (timeout_ms ? timeout_ms : RUN_TIMEOUT_MS) * SDB_MS_NS;
     sdb_retry_begin(&retry, &options, begun, begun ^ (uintptr_t)&retry); /* unlike another's */
     for (;;) {
+        const uint64_t losses = sdb__guest_losses();
         bool again = false;
         sdb_status status = fn(context, &again);
 
-        if (status != SDB_CONFLICT || !again ||
+        if (status != SDB_CONFLICT || (!again && losses == sdb__guest_losses()) ||
             !sdb_retry_again(&retry, sdb__clock_now_ns(), &pause))
             return status;
         sdb__clock_sleep_ns(pause);
@@ -402,6 +459,8 @@ sdb_status sdb_savepoint_rollback(sdb_txn *txn, uint64_t savepoint)
     if (txn->db->inherited) return sdb__db_alive(txn->db);
     TRY(sdb__writes_rollback(&txn->writes, savepoint));
     if (txn->claims) sdb__claims_end(txn, savepoint, false);
+    if (txn->remote.has_claims) /* if this fails, they only last longer */
+        ASIDE(sdb__guest_claim(txn, NULL, CLAIM_RELEASE, savepoint));
     sdb__cursors_unsettle(txn);
     if (txn->hooks) sdb__txn_hooks_after(txn->hooks, TXN_AFTER_ROLLBACK);
     return SDB_OK;
@@ -472,6 +531,7 @@ sdb_status sdb__txn_change(sdb_txn *txn, sdb_keyspace *keyspace, enum op_code co
 sdb_status sdb_put(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key, sdb_slice value)
 {
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_put: keyspace is NULL");
+    if (!txn && keyspace->db->guest) TRY(sdb__guest_refresh(keyspace->db)); /* its time to live */
     return sdb__txn_change(txn, keyspace, OP_PUT, key, value, sdb__keyspace_expiry(keyspace));
 }
 

@@ -5,6 +5,9 @@
 
 #include "index/kv/read/read.h"
 
+/* sdb_txn_commit after the hooks have written. `with` may be NULL. */
+SDB_MUST_USE sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_with *with);
+
 /* It ends: under snapshot_lock (numbers.c). */
 void sdb__numbers_end_locked(sdb_txn *txn);
 
@@ -12,7 +15,7 @@ void sdb__numbers_end_locked(sdb_txn *txn);
 SDB_MUST_USE sdb_status sdb__claim_judge_locked(const sdb_keyspace *keyspace,
                                                 const struct snapshot *snapshot);
 /* The same without the lock, of a keyspace that was dropped: perhaps by its claimant. */
-SDB_MUST_USE sdb_status sdb__claim_judge(const sdb_txn *txn, const sdb_keyspace *keyspace);
+SDB_MUST_USE sdb_status sdb__claim_judge(sdb_txn *txn, const sdb_keyspace *keyspace);
 /* Ends the claims that a transaction has made behind a savepoint; 0: all. */
 void sdb__claims_end(sdb_txn *txn, uint64_t savepoint, bool committed);
 /*

@@ -19,6 +19,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
 enum { GIVE_BACK_MOST = 256 * 1024 * 1024 }; /* bytes of holes that a checkpoint makes */
@@ -170,6 +171,7 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
 {
     bool has;
 
+    if (db->guest) return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = feature);
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     has = sdb__pager_superblock(db->pager)->features & feature;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);

@@ -32,6 +32,7 @@
 #include "index/kv/core/above.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/dict.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/lsm/lsm.h"
 
 /* "d" + id of a keyspace (u32), or "c" + page id (u64), big-endian. */
@@ -331,7 +332,7 @@ sdb_status sdb__keyspace_free_dropped(sdb_keyspace *keyspace)
 
 sdb_status sdb__db_tidy(sdb_db *db)
 {
-    return sdb__keyspaces_tidy(db);
+    return db->guest ? GUEST_ADMIN(db, ADMIN_TIDY) : sdb__keyspaces_tidy(db);
 }
 
 sdb_status sdb__keyspace_tidy(sdb_keyspace *keyspace)

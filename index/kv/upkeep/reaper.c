@@ -30,6 +30,7 @@
 #include "engine/base/status.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/read/scan.h"
 
 enum {
@@ -329,6 +330,8 @@ sdb_status sdb_expire(sdb_db *db, uint64_t limit, uint64_t *out_removed)
     TRY(sdb__db_alive(db));
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
+    if (out_removed) *out_removed = 0;
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_EXPIRE, .a = limit, .result = out_removed);
     if (limit == 0) limit = UINT64_MAX;
     (void)pthread_mutex_lock(&db->reap_lock);
     while (status == SDB_OK && removed < limit &&

@@ -19,6 +19,7 @@
 #include "index/kv/core/dict.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
+#include "index/kv/core/sharing.h"
 
 enum {
     SAMPLE_BYTES = 8 * 1024 * 1024,
@@ -237,6 +238,7 @@ static sdb_status judge(sdb_keyspace *keyspace, size_t dictionary_bytes,
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
+    if (keyspace->db->guest) return SDB_OK; /* the owner checks the rest */
     if (db_is_deferred(keyspace->db)) TRY(sdb__recover_store(keyspace->db));
     TRY(sdb__keyspace_alive(keyspace));
     if ((keyspace->packing & 0xff) != PACK_ZSTD)
@@ -259,6 +261,9 @@ sdb_status sdb_keyspace_train(sdb_keyspace *keyspace, size_t dictionary_bytes, u
     size_t size;
 
     TRY(judge(keyspace, dictionary_bytes, out_result));
+    if (keyspace->db->guest)
+        return GUEST_ADMIN(keyspace->db, ADMIN_TRAIN, .keyspace = keyspace, .a = dictionary_bytes,
+                           .b = flags, .result = out_result);
     if (atomic_exchange(&keyspace->db->training, true))
         return FAIL(SDB_BUSY, "another dictionary is being trained");
     t.allocator = keyspace->db->allocator;

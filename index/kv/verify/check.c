@@ -18,6 +18,7 @@
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/log_folder.h"
+#include "index/kv/core/sharing.h"
 #include "index/kv/verify/verify.h"
 
 static sdb_status judge_result(const sdb_check_result *result)
@@ -39,8 +40,8 @@ static sdb_status verify(const struct verify *what, sdb_check_result *out_result
     return status;
 }
 
-sdb_status sdb_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress, void *context,
-                     sdb_check_result *out_result)
+static sdb_status check_here(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress,
+                             void *context, sdb_check_result *out_result)
 {
     struct verify_slots slots;
     struct superblock pinned;
@@ -49,9 +50,6 @@ sdb_status sdb_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress
                           .progress = progress, .context = context};
     sdb_status status;
 
-    if (!db) return FAIL(SDB_INVALID, "sdb_check: db is NULL");
-    TRY(judge_result(out_result));
-    TRY(sdb__db_alive(db));
     if (!db->readonly) TRY(sdb__db_checkpoint(db, false));
     what.allocator = db->allocator;
     what.io = db->io;
@@ -69,6 +67,21 @@ sdb_status sdb_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress
     if (status == SDB_OK) status = verify(&what, out_result);
     sdb__pager_unuse_kept(db->pager);
     sdb__pager_unpin(db->pager);
+    return status;
+}
+
+sdb_status sdb_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress, void *context,
+                     sdb_check_result *out_result)
+{
+    sdb_status status;
+
+    if (!db) return FAIL(SDB_INVALID, "sdb_check: db is NULL");
+    TRY(judge_result(out_result));
+    TRY(sdb__db_alive(db));
+    if (!sdb__share_stay_local(db))
+        return sdb__guest_check(db, report, progress, context, out_result);
+    status = check_here(db, report, progress, context, out_result);
+    db_leave(db);
     return status;
 }
 

@@ -230,7 +230,9 @@ static void use_inherited_handles(void)
     OK(sqlite3_finalize(running) | sqlite3_finalize(idle));
     ck_assert_ptr_null(sqlite3_next_stmt(db, NULL));
     OK(sqlite3_close(db));
-    ck_assert_int_eq(sqlite3_open("a.db", &fresh), SQLITE_BUSY);
+    OK(sqlite3_open("a.db", &fresh));
+    RETURNS(fresh, "INSERT INTO t VALUES('child')", "database is locked");
+    OK(sqlite3_close(fresh));
     RETURNS(other, "CREATE TABLE own AS SELECT 5; SELECT * FROM own", "5");
 }
 

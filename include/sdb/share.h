@@ -1,0 +1,58 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sdb/share.h: a database that several processes have open (SDB_OPEN_SHARED).
+ *
+ * The first handle is the owner: it runs the storage engine and serves the others, its guests.
+ * When the owner closes or dies, a guest takes over. docs/processes.md describes what a guest
+ * sees of that, and the few calls that it cannot make.
+ *
+ * Transactions need nothing from this header. Every function also accepts a handle that is not
+ * shared, and may be called from any thread.
+ */
+#ifndef SDB_SHARE_H
+#define SDB_SHARE_H
+
+#include <sdb/db.h>
+
+#ifdef __cplusplus
+extern "C" {
+#endif
+
+/* The default of sdb_share_set_timeout, which also applies during sdb_open. */
+#define SDB_SHARE_TIMEOUT_MS 5000u
+
+/* Nonzero if the handle is a guest. It stays one after its process has taken over. */
+SDB_API int sdb_share_is_guest(const sdb_db *db);
+
+/*
+ * Sets how long a guest waits for an owner that does not respond at all, for example because it is
+ * stopped; 0 selects the default. The call that waits then returns SDB_BUSY with sdb_errno()
+ * ETIMEDOUT and a message that names the owner's pid. An owner that is merely slow is waited for.
+ */
+SDB_API void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms);
+
+/*
+ * Takes the database's advisory write lock for this handle, so that handles take turns instead of
+ * conflicting. Waiters are served in FIFO order. The lock does not stop handles that never take it,
+ * nor other threads that use the same handle. Taking it again does nothing.
+ *
+ * The handle's next commit of a SDB_TXN_WRITE transaction with changes releases the lock before it
+ * waits for the disk, so that the next holder can share the sync.
+ *
+ * SDB_BUSY: another handle still held it after `timeout_ms` (0: do not wait). SDB_READONLY.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms);
+
+/* Releases the write lock, if this handle holds it. */
+SDB_API void sdb_share_unlock(sdb_db *db);
+
+/*
+ * Returns a number that changes when another handle commits a SDB_TXN_WRITE transaction, and when
+ * the owner changes. A transaction that begins after this call sees the commits that it counted.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version);
+
+#ifdef __cplusplus
+}
+#endif
+#endif

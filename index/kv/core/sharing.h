@@ -1,0 +1,149 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sharing.h: the points at which a handle that several processes share leaves the ordinary path.
+ *
+ * An owner has db->host. A guest has db->guest, and no trees or log of its own: whatever needs
+ * committed data calls one of the sdb__guest_ functions instead. See index/kv/share/README.md.
+ */
+#ifndef SDB_INDEX_KV_CORE_SHARING_H
+#define SDB_INDEX_KV_CORE_SHARING_H
+
+#include "index/kv/core/database.h"
+
+/* ---- opening and closing ------------------------------------------------------------------ */
+
+/* Called with db->file open and not yet locked. Sets db->guest, or lets the open continue. */
+SDB_MUST_USE sdb_status sdb__share_join(sdb_db *db);
+/* The owner's engine is open: guests may come in. */
+void sdb__share_ready(sdb_db *db);
+/* sdb__db_check_unused for any handle. An owner also lets its guests finish, and dismisses them. */
+SDB_MUST_USE sdb_status sdb__share_close(sdb_db *db);
+/* Ends a guest's session, and closes the engine if it had taken over. */
+SDB_MUST_USE sdb_status sdb__guest_close(struct guest *guest);
+/* Frees what sharing needed, for any handle. Called just before db->file is closed. */
+void sdb__share_done(sdb_db *db);
+
+/* ---- the owner ---------------------------------------------------------------------------- */
+
+/* A handle's transaction has become visible. `session` is NULL for the owner's own handle. */
+void sdb__host_committed(struct host *host, struct session *session);
+/* True while a guest that may write is connected. */
+bool sdb__host_has_writers(struct host *host);
+/* Ends a transaction's fence, after its commit. */
+void sdb__host_unfence(sdb_txn *txn);
+/*
+ * Keeps a read-only handle from becoming a guest until db_leave. False if it is a guest already,
+ * and then there is nothing to leave.
+ */
+bool sdb__share_stay_local(sdb_db *db);
+
+/* ---- state that data models share between handles ----------------------------------------- */
+
+enum counter_op {
+    COUNTER_ADD,   /* adds `a` */
+    COUNTER_RAISE, /* to at least `a` */
+    COUNTER_SWAP   /* to `b`, if it is `a`; only through sdb__share_swap */
+};
+/* Returns the value before. A failure in a guest fails all of its open transactions instead. */
+uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op, uint64_t a);
+/* Does nothing unless `epoch` is the current one. */
+void sdb__share_swap(sdb_keyspace *keyspace, unsigned which, uint64_t epoch, uint64_t a,
+                     uint64_t b);
+/* True once another handle may have changed the database. */
+bool sdb__share_has_others(sdb_db *db);
+/* Changes whenever the counters may have started from 0 again. Never 0. */
+uint64_t sdb__share_epoch(const sdb_db *db);
+/* Makes every open transaction of a guest fail as retryable. */
+void sdb__guest_fail_all(sdb_db *db);
+/* Sets a fence, which lasts until the transaction ends. */
+SDB_MUST_USE sdb_status sdb__share_fence(sdb_txn *txn);
+/* Whether another handle has a fence, or had one in a transaction that this one does not see. */
+SDB_MUST_USE sdb_status sdb__share_is_fenced(sdb_txn *txn, bool *out_fenced);
+
+/* ---- a guest's transactions --------------------------------------------------------------- */
+
+/* Opens the transaction in the owner, with the snapshot of `like` unless that is NULL. */
+SDB_MUST_USE sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like);
+/* Ends it without changes. `commits` matters only for its claims. */
+void sdb__guest_end(sdb_txn *txn, bool commits);
+/* sdb__commit_with, or sdb__commit_reads if `writes` is NULL. Leaves the local snapshot open. */
+SDB_MUST_USE sdb_status sdb__guest_commit(sdb_db *db, struct write_set *writes,
+                                          const struct snapshot *snapshot,
+                                          sdb_durability durability, struct commit_with *with);
+enum claim_op { CLAIM_TAKE, CLAIM_TEST, CLAIM_RELEASE /* those since `savepoint` */ };
+SDB_MUST_USE sdb_status sdb__guest_claim(sdb_txn *txn, const sdb_keyspace *keyspace,
+                                         enum claim_op op, uint64_t savepoint);
+int64_t sdb__guest_number(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest);
+
+/* ---- a guest's reads ---------------------------------------------------------------------- */
+
+/* sdb__read_entry. `snapshot` belongs to a transaction, or is NULL. */
+SDB_MUST_USE sdb_status sdb__guest_read(sdb_keyspace *keyspace, struct bytes key,
+                                        const struct snapshot *snapshot, struct buffer *value,
+                                        uint64_t *out_expiry);
+SDB_MUST_USE sdb_status sdb__guest_get_copy(sdb_keyspace *keyspace, struct bytes key, void *buffer,
+                                            size_t capacity, size_t *out_size);
+SDB_MUST_USE sdb_status sdb__guest_count(sdb_keyspace *keyspace, const sdb_range *range,
+                                         uint64_t *out_count);
+
+struct scan;
+enum seek { SEEK_AT_OR_AFTER, SEEK_AFTER, SEEK_BEFORE /* key NULL: the last entry */ };
+SDB_MUST_USE sdb_status sdb__guest_seek(struct scan *scan, enum seek how, const struct bytes *key);
+/* Moves on in the direction of the last seek. */
+SDB_MUST_USE sdb_status sdb__guest_step(struct scan *scan);
+SDB_MUST_USE sdb_status sdb__guest_value(struct scan *scan, struct buffer *large,
+                                         struct bytes *out_value);
+void sdb__guest_scan_done(struct scan *scan);
+
+/* ---- a guest's catalog and administration ------------------------------------------------- */
+
+/* Brings the keyspace handles up to date. Does nothing unless the handle is a guest. */
+SDB_MUST_USE sdb_status sdb__guest_refresh(sdb_db *db);
+
+/* Calls that the owner runs as a whole. The comments name the arguments and the result. */
+enum admin_op {
+    ADMIN_SYNC,
+    ADMIN_CHECKPOINT,
+    ADMIN_STAT,          /* sdb_stats */
+    ADMIN_CONTENT_PAGES, /* a: more bytes; uint64_t */
+    ADMIN_TIDY,
+    ADMIN_NEED_FEATURE,  /* a: feature */
+    ADMIN_NEXT_SCHEMA,   /* a: after; uint64_t */
+    ADMIN_VACUUM,        /* a: flags */
+    ADMIN_EXPIRE,        /* a: limit; uint64_t */
+    ADMIN_SNAPSHOT_MAKE, /* name */
+    ADMIN_SNAPSHOT_DROP, /* name */
+    ADMIN_SNAPSHOT_NEXT, /* name: after; sdb_snapshot_info */
+    ADMIN_MAKE,          /* name; a: packing; b: time to live */
+    ADMIN_DROP,          /* this and the rest need a keyspace */
+    ADMIN_SET_TTL,       /* a: time to live */
+    ADMIN_SET_ENGINE,    /* a: engine */
+    ADMIN_KEYSPACE_STAT, /* sdb_keyspace_stats */
+    ADMIN_LEVEL,         /* a: level; sdb_level */
+    ADMIN_COMPACT,       /* a: flags */
+    ADMIN_TRAIN,         /* a: dictionary bytes; b: flags; sdb_train_result */
+    ADMIN_OPS
+};
+
+struct admin {
+    enum admin_op op;
+    const sdb_keyspace *keyspace;
+    const char *name;
+    uint64_t a, b;
+    sdb_durability durability; /* of ADMIN_MAKE and ADMIN_DROP */
+    void *result; /* a uint64_t, or a public struct whose `size` is set; may be NULL */
+};
+SDB_MUST_USE sdb_status sdb__guest_admin(sdb_db *db, const struct admin *call);
+#define GUEST_ADMIN(db, ...) sdb__guest_admin((db), &(const struct admin){.op = __VA_ARGS__})
+
+/* These two read the file themselves, at a checkpoint that the owner keeps for them. */
+SDB_MUST_USE sdb_status sdb__guest_backup(sdb_db *db, const char *path, sdb_progress_fn progress,
+                                          void *context);
+SDB_MUST_USE sdb_status sdb__guest_check(sdb_db *db, sdb_problem_fn report,
+                                         sdb_progress_fn progress, void *context,
+                                         sdb_check_result *out_result);
+
+/* Returns SDB_BUSY, with a message that only the owner can do `what`. */
+SDB_MUST_USE sdb_status sdb__guest_refuse(sdb_db *db, const char *what);
+
+#endif

@@ -1,0 +1,291 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * guest_admin.c: a guest's copy of the catalog, calls that it forwards whole, backup and check.
+ *
+ * Every reply carries the version of the owner's catalog, so a guest asks for the changes only when
+ * there are some. Its keyspace handles have an id, a name and a time to live, and no tree.
+ */
+#include "engine/base/status.h"
+#include "index/kv/share/share_guest.h"
+
+enum { VIEW_TRIES_MAX = 20 };
+
+/* ---- the catalog -------------------------------------------------------------------------- */
+
+static void mark_dropped(sdb_keyspace *keyspace, uint64_t commit)
+{
+    const sdb_slice name = {keyspace->name, strlen(keyspace->name)};
+    sdb_db *db = keyspace->db;
+
+    if (atomic_load(&keyspace->dropped)) return;
+    atomic_store(&keyspace->dropped, commit);
+    if (commit > db->last_drop) db->last_drop = commit;
+    if (sdb_trie_get(db->names, name) == keyspace) (void)sdb_trie_del(db->names, name);
+}
+
+static sdb_status add_keyspace(sdb_db *db, uint32_t id, struct bytes name, bool is_named,
+                               sdb_keyspace **out_keyspace)
+{
+    size_t at = db->keyspace_count;
+    sdb_keyspace *keyspace;
+
+    TRY(sdb__mem_reserve(db->allocator, &db->keyspaces, &db->keyspace_capacity, at + 1,
+                         sizeof(sdb_keyspace *)));
+    keyspace = sdb__mem_zalloc(db->allocator, 1, sizeof *keyspace + name.size + 1);
+    if (!keyspace) return SDB_NOMEM;
+    keyspace->db = db;
+    keyspace->tree.id = id;
+    memcpy(keyspace->name, name.data, name.size);
+    if (is_named && sdb_trie_put(db->names, slice_of(name), keyspace, NULL) != SDB_OK) {
+        sdb__mem_free(db->allocator, keyspace);
+        return SDB_NOMEM;
+    }
+    for (; at > 0 && db->keyspaces[at - 1]->tree.id > id; at--)
+        db->keyspaces[at] = db->keyspaces[at - 1];
+    db->keyspaces[at] = keyspace;
+    db->keyspace_count++;
+    *out_keyspace = keyspace;
+    return SDB_OK;
+}
+
+/* Under keyspace_lock. A handle's `version` tells which reply listed it last. */
+static sdb_status take_catalog(sdb_db *db, struct wire_in *in)
+{
+    const uint64_t version = sdb__wire_get(in, UINT64_MAX);
+    const bool is_full = sdb__wire_get(in, 1);
+    const uint64_t listing = atomic_fetch_add(&db->catalog_version, 1) + 1;
+
+    while (wire_has_more(in)) {
+        const uint32_t id = (uint32_t)sdb__wire_get(in, INT32_MAX);
+        const uint64_t dropped = sdb__wire_get(in, UINT64_MAX);
+        const uint64_t ttl_ms = sdb__wire_get(in, UINT64_MAX);
+        const struct bytes name = sdb__wire_get_bytes(in, SDB_KEYSPACE_NAME_MAX);
+        sdb_keyspace *keyspace = sdb__keyspace_by_id(db, id);
+
+        if (in->is_bad || id == CATALOG_TREE || sdb__keyspace_judge_name(name))
+            return sdb__wire_fail();
+        if (!keyspace) TRY(add_keyspace(db, id, name, !dropped, &keyspace));
+        keyspace->version = listing;
+        atomic_store(&keyspace->ttl_ms, ttl_ms);
+        if (dropped) mark_dropped(keyspace, dropped);
+    }
+    TRY(sdb__wire_finish(in));
+    /* One that is missing was dropped before any snapshot that is still open. */
+    for (size_t i = 0; is_full && i < db->keyspace_count; i++)
+        if (db->keyspaces[i]->version != listing) mark_dropped(db->keyspaces[i], 1);
+    atomic_store(&db->guest->catalog_version, version);
+    return SDB_OK;
+}
+
+static sdb_status read_catalog(sdb_db *db)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(db, NULL, REQUEST_CATALOG, &call));
+    sdb__wire_put(call.out, atomic_load(&db->guest->catalog_version));
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) {
+        (void)pthread_mutex_lock(&db->keyspace_lock);
+        status = take_catalog(db, &call.in);
+        (void)pthread_mutex_unlock(&db->keyspace_lock);
+    }
+    return sdb__call_end(&call, status);
+}
+
+sdb_status sdb__guest_catch_up(sdb_db *db, uint64_t catalog_version)
+{
+    struct guest *guest = db->guest;
+    sdb_status status = SDB_OK;
+
+    if (atomic_load(&guest->catalog_version) == catalog_version) return SDB_OK;
+    (void)pthread_mutex_lock(&guest->catalog_mutex);
+    if (atomic_load(&guest->catalog_version) != catalog_version) status = read_catalog(db);
+    (void)pthread_mutex_unlock(&guest->catalog_mutex);
+    return status;
+}
+
+sdb_status sdb__guest_refresh(sdb_db *db)
+{
+    struct call call;
+
+    if (!db->guest) return SDB_OK;
+    TRY(sdb__call_begin(db, NULL, REQUEST_PING, &call));
+    TRY(sdb__call_end(&call, sdb__call_run(&call)));
+    return sdb__guest_catch_up(db, call.catalog_version);
+}
+
+/* ---- forwarded calls ---------------------------------------------------------------------- */
+
+/* The structs only grow, so the two sides may know different sizes. */
+static sdb_status take_result(const struct admin *admin, struct wire_in *in)
+{
+    const size_t wanted = sdb__admin_result_size(admin->op), sent = (size_t)(in->end - in->at);
+    union admin_result result;
+
+    memset(&result, 0, sizeof result);
+    memcpy(&result, in->at, sent < wanted ? sent : wanted);
+    in->at = in->end;
+    if (!admin->result || !wanted) return SDB_OK;
+    if (admin->op == ADMIN_STAT)
+        result.stats.backend[sizeof result.stats.backend - 1] =
+            result.stats.backend_note[sizeof result.stats.backend_note - 1] = 0;
+    if (admin->op == ADMIN_SNAPSHOT_NEXT) result.snapshot.name[sizeof result.snapshot.name - 1] = 0;
+    if (wanted == sizeof result.number)
+        memcpy(admin->result, &result.number, wanted);
+    else
+        sdb__mem_give(admin->result, &result, wanted);
+    return SDB_OK;
+}
+
+sdb_status sdb__guest_admin(sdb_db *db, const struct admin *admin)
+{
+    const char *name = admin->name ? admin->name : "";
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(db, NULL, REQUEST_ADMIN, &call));
+    sdb__wire_put(call.out, admin->op);
+    sdb__wire_put(call.out, admin->keyspace ? admin->keyspace->tree.id : 0);
+    sdb__wire_put(call.out, admin->name != NULL);
+    sdb__wire_put_bytes(call.out,
+                        (struct bytes){(const uint8_t *)name, strnlen(name, ADMIN_NAME_MAX)});
+    sdb__wire_put(call.out, admin->a);
+    sdb__wire_put(call.out, admin->b);
+    sdb__wire_put(call.out, admin->durability ? admin->durability : db->options.durability);
+    status = sdb__call_run(&call);
+    /* The owner that has gone may have dropped it before it could say so. */
+    if (status == SDB_NOTFOUND && admin->op == ADMIN_DROP && call.was_repeated) status = SDB_OK;
+    if (status == SDB_OK && wire_has_more(&call.in)) status = take_result(admin, &call.in);
+    status = sdb__call_end(&call, status);
+    if (status >= SDB_OK && call.has_reply) TRY(sdb__guest_catch_up(db, call.catalog_version));
+    return status;
+}
+
+/* ---- reading a checkpoint from the file --------------------------------------------------- */
+
+/* Work on a read-only handle of the checkpoint that the owner keeps pinned. */
+struct view_job {
+    sdb_db *db;
+    sdb_status (*run)(struct view_job *job, sdb_db *view);
+    uint64_t epoch; /* of the pin */
+    sdb_db *engine; /* that holds the pin, if it is in this process */
+    const char *path;
+    sdb_problem_fn report;
+    sdb_progress_fn progress;
+    void *context;
+    sdb_check_result *result;
+    bool has_reported;
+};
+
+static sdb_status pin(struct view_job *job, enum pin_op op)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(job->db, NULL, REQUEST_PIN, &call));
+    sdb__wire_put(call.out, op);
+    call.epoch = op == PIN_TAKE ? 0 : job->epoch;
+    status = sdb__call_run(&call);
+    job->epoch = call.epoch;
+    if (op == PIN_TAKE) job->engine = call.engine;
+    return sdb__call_end(&call, status);
+}
+
+/* Opens the newest checkpoint without a lock, and ignores the log. */
+static sdb_status open_view(sdb_db *db, sdb_db *view)
+{
+    struct pager_options options;
+
+    TRY(sdb__io_new(db->options.backend, view->allocator, &view->io));
+    view->owns_io = true;
+    TRY(sdb__io_resolve(view->io, view->allocator, db->real_path, 0, &view->real_path));
+    TRY(sdb__io_open(view->io, view->real_path, 0, &view->file));
+    if (!sdb__io_is_same_file(db->file, view->real_path))
+        return FAIL(SDB_IO, "%s was replaced while it was open", db->path);
+    options = sdb__db_pager_options(view);
+    TRY(sdb__pager_open(&options, &view->pager));
+    view->versions.pager = view->pager;
+    return sdb__db_load(view);
+}
+
+static sdb_status run_on_view(struct view_job *job)
+{
+    sdb_options options = job->db->options;
+    sdb_db *view = NULL;
+    sdb_status status;
+
+    /* An engine that only reads cannot make a checkpoint of a log that it has replayed. */
+    if (job->engine) return job->run(job, job->engine);
+    options.flags = SDB_OPEN_READONLY | (options.flags & SDB_OPEN_NO_THREADS);
+    options.archive_folder = NULL;
+    status = sdb__db_new(job->db->path, &options, &view);
+    if (status == SDB_OK) status = open_view(job->db, view);
+    if (status == SDB_OK) status = job->run(job, view);
+    if (view) sdb__db_free(view);
+    return status;
+}
+
+/*
+ * If the owner goes meanwhile, the next one may overwrite the checkpoint. Everything that is read
+ * has a checksum, so a success counts, and after a failure the work starts again.
+ */
+static sdb_status run_pinned(struct view_job *job)
+{
+    for (unsigned tries = 1;; tries++) {
+        sdb_status status, released;
+
+        TRY(pin(job, PIN_TAKE));
+        status = run_on_view(job);
+        ASIDE(released = pin(job, PIN_RELEASE));
+        if (released == SDB_OK || status != SDB_CORRUPT || job->has_reported) return status;
+        if (tries == VIEW_TRIES_MAX)
+            return FAIL(SDB_BUSY, "the owner of %s changed %d times before the file could be read",
+                        job->db->path, VIEW_TRIES_MAX);
+    }
+}
+
+static sdb_status run_backup(struct view_job *job, sdb_db *view)
+{
+    return sdb_backup(view, job->path, job->progress, job->context);
+}
+
+sdb_status sdb__guest_backup(sdb_db *db, const char *path, sdb_progress_fn progress, void *context)
+{
+    struct view_job job = {.db = db, .run = run_backup, .path = path, .progress = progress,
+                           .context = context};
+
+    return run_pinned(&job);
+}
+
+static void report_if_pinned(void *context, const char *problem)
+{
+    struct view_job *job = context;
+    sdb_status status;
+
+    ASIDE(status = pin(job, PIN_TEST));
+    if (status != SDB_OK) return;
+    job->has_reported = true;
+    if (job->report) job->report(job->context, problem);
+}
+
+static int tell_progress(void *context, uint64_t done, uint64_t total)
+{
+    const struct view_job *job = context;
+
+    return job->progress && job->progress(job->context, done, total);
+}
+
+static sdb_status run_check(struct view_job *job, sdb_db *view)
+{
+    return sdb_check(view, report_if_pinned, tell_progress, job, job->result);
+}
+
+sdb_status sdb__guest_check(sdb_db *db, sdb_problem_fn report, sdb_progress_fn progress,
+                            void *context, sdb_check_result *out_result)
+{
+    struct view_job job = {.db = db, .run = run_check, .report = report, .progress = progress,
+                           .context = context, .result = out_result};
+
+    return run_pinned(&job);
+}

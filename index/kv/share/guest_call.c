@@ -1,0 +1,272 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * guest_call.c: one request to the owner, and what becomes of it when the owner has gone.
+ *
+ * A call outside a transaction is repeated with the next owner. One in a transaction fails as
+ * retryable, unless the transaction only reads and its snapshot can be opened again.
+ */
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/share/share_guest.h"
+
+enum { ATTEMPTS_MAX = 1000 }; /* owners that may come and go during one call */
+
+static _Atomic uint64_t losses;
+
+uint64_t sdb__guest_losses(void)
+{
+    return atomic_load_explicit(&losses, memory_order_relaxed);
+}
+
+sdb_status sdb__guest_fail_lost(const struct guest *guest)
+{
+    losses++;
+    return FAIL(SDB_CONFLICT, "the process that owned %s has gone, and this transaction with it: "
+                "retry it", guest->db->path);
+}
+
+void sdb__guest_fail_all(sdb_db *db)
+{
+    struct guest *guest = db->guest;
+
+    atomic_fetch_add(&guest->failures, 1);
+    sdb__guest_disconnect(guest, atomic_load(&guest->epoch));
+}
+
+sdb_status sdb__guest_refuse(sdb_db *db, const char *what)
+{
+    return FAIL(SDB_BUSY, "%s: another process opened it first, and only that one can %s", db->path,
+                what);
+}
+
+/* ---- lanes -------------------------------------------------------------------------------- */
+
+sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane)
+{
+    const sdb_allocator *allocator = guest->db->allocator;
+    struct lane *lane;
+
+    (void)pthread_mutex_lock(&guest->mutex);
+    lane = guest->lanes;
+    if (lane) guest->lanes = lane->next;
+    (void)pthread_mutex_unlock(&guest->mutex);
+    if (!lane) {
+        lane = sdb__mem_zalloc(allocator, 1, sizeof *lane);
+        if (!lane) return SDB_NOMEM;
+        lane->channel.socket.fd = -1;
+        lane->guest = guest;
+        lane->request.allocator = lane->reply.allocator = allocator;
+    }
+    *out_lane = lane;
+    return SDB_OK;
+}
+
+static bool is_current(const struct guest *guest, uint64_t epoch)
+{
+    return atomic_load(&guest->is_connected) && atomic_load(&guest->epoch) == epoch;
+}
+
+void sdb__lane_put(struct lane *lane)
+{
+    struct guest *guest = lane->guest;
+
+    sdb__wire_trim(guest->db->allocator, &lane->request.buffer);
+    sdb__wire_trim(guest->db->allocator, &lane->reply.buffer);
+    (void)pthread_mutex_lock(&guest->mutex);
+    if (!is_current(guest, lane->epoch)) {
+        sdb__channel_close(&lane->channel);
+        lane->epoch = 0;
+    }
+    lane->next = guest->lanes;
+    guest->lanes = lane;
+    (void)pthread_mutex_unlock(&guest->mutex);
+}
+
+void sdb__lane_free(struct lane *lane)
+{
+    const sdb_allocator *allocator = lane->guest->db->allocator;
+
+    sdb__channel_close(&lane->channel);
+    sdb__buffer_done(allocator, &lane->request.buffer);
+    sdb__buffer_done(allocator, &lane->reply.buffer);
+    sdb__mem_free(allocator, lane);
+}
+
+/* ---- the exchange ------------------------------------------------------------------------- */
+
+static bool never_goes(struct caller *caller)
+{
+    (void)caller;
+    return false;
+}
+
+static sdb_status prepare(struct caller *caller, bool prepares)
+{
+    struct call *call = (struct call *)caller;
+
+    if (!prepares) return SDB_OK;
+    call->has_prepared = true;
+    call->prepared = call->with->fn(call->with->context);
+    return call->prepared;
+}
+
+static enum channel_result serve_here(struct call *call, struct session *session)
+{
+    const struct buffer *request = &call->out->buffer;
+    struct wire_out *reply = &call->lane->reply;
+    struct guest *guest = call->guest;
+    const bool is_served = sdb__host_serve(session, &call->caller,
+                                           (struct bytes){request->data, request->size}, reply);
+
+    (void)pthread_mutex_lock(&guest->mutex);
+    if (--guest->local_calls == 0 && !atomic_load(&guest->is_connected))
+        (void)pthread_cond_broadcast(&guest->changed);
+    (void)pthread_mutex_unlock(&guest->mutex);
+    return !is_served ? CHANNEL_CLOSED : reply->status == SDB_OK ? CHANNEL_OK : CHANNEL_NOMEM;
+}
+
+static enum channel_result receive_reply(struct lane *lane)
+{
+    return sdb__channel_receive(&lane->channel, lane->reply.allocator, &lane->reply.buffer,
+                                MESSAGE_MAX);
+}
+
+static enum channel_result exchange(struct call *call)
+{
+    struct lane *lane = call->lane;
+    const struct buffer *reply = &lane->reply.buffer;
+    enum channel_result result = lane->owes_reply ? receive_reply(lane) : CHANNEL_OK;
+
+    if (result != CHANNEL_OK) return result;
+    if (call->is_commit) sdb__channel_offer(&lane->channel);
+    result = sdb__channel_send(&lane->channel, call->out->buffer.data, call->out->buffer.size);
+    lane->owes_reply = call->is_posted;
+    lane->channel.is_slow = call->is_slow && !call->with;
+    if (result == CHANNEL_OK && !call->is_posted) result = receive_reply(lane);
+    if (result == CHANNEL_OK && call->with && reply->size == REPLY_HEAD &&
+        reply->data[REPLY_FLAGS] == REPLY_PREPARED) {
+        const uint8_t decision = prepare(&call->caller, true) == SDB_OK;
+
+        result = sdb__channel_send(&lane->channel, &decision, sizeof decision);
+        if (result == CHANNEL_OK) result = receive_reply(lane);
+    }
+    if (result != CHANNEL_OK && call->is_commit)
+        call->is_in_doubt = !sdb__channel_withdraw(&lane->channel);
+    return result;
+}
+
+/* Spreads the epochs, so that the low 32 bits of a version differ between them too. */
+static uint64_t version_of(uint64_t epoch, uint64_t foreign_commits)
+{
+    return epoch * 1000003 + foreign_commits;
+}
+
+static sdb_status read_reply(struct call *call)
+{
+    const struct buffer *reply = &call->lane->reply.buffer;
+    const uint8_t *head = reply->data;
+    sdb_db *db = call->guest->db;
+    sdb_status status;
+    uint64_t visible;
+
+    if (reply->size < REPLY_HEAD) return sdb__wire_fail();
+    status = (sdb_status)(head[REPLY_STATUS] - STATUS_BIAS);
+    if (status < SDB_DENIED || status > SDB_EXISTS) return sdb__wire_fail();
+    call->has_reply = true;
+    call->flags = head[REPLY_FLAGS];
+    call->catalog_version = get_u64(head + REPLY_CATALOG);
+    call->foreign = version_of(call->epoch, get_u64(head + REPLY_FOREIGN));
+    visible = get_u64(head + REPLY_VISIBLE);
+    if (visible > sdb__snapshot_visible(db)) {
+        atomic_store_explicit(&db->visible, visible, memory_order_release);
+        atomic_store_explicit(&db->commits, visible, memory_order_relaxed);
+    }
+    if (call->has_prepared && call->prepared != SDB_OK) return call->prepared;
+    if (status == SDB_OK)
+        call->in = (struct wire_in){head + REPLY_HEAD, head + reply->size, false};
+    if (status == SDB_OK || reply->size == REPLY_HEAD) return status;
+    (void)FAIL(status, "%.*s", (int)((reply->size - REPLY_HEAD) % 1024), head + REPLY_HEAD);
+    return sdb__status_system(get_u16(head + REPLY_ERRNO), status);
+}
+
+/* Tries the call in call->epoch. Sets call->is_lost if that session has ended. */
+static sdb_status attempt(struct call *call)
+{
+    struct guest *guest = call->guest;
+    struct lane *lane = call->lane;
+    enum channel_result result = CHANNEL_CLOSED;
+    struct session *local = NULL;
+    bool is_live = lane->epoch == call->epoch && is_current(guest, call->epoch);
+
+    if (!is_live) {
+        (void)pthread_mutex_lock(&guest->mutex);
+        is_live = is_current(guest, call->epoch);
+        local = is_live ? guest->link.local : NULL;
+        guest->local_calls += local != NULL;
+        if (is_live && !local) lane->link = guest->link;
+        (void)pthread_mutex_unlock(&guest->mutex);
+    }
+    if (is_live && !local && lane->epoch != call->epoch) {
+        const sdb_status status = sdb__lane_connect(lane);
+
+        if (status != SDB_OK && status != SDB_END) return status;
+        is_live = status == SDB_OK;
+        if (is_live) lane->epoch = call->epoch;
+    }
+    call->engine = local ? local->host->db : NULL;
+    if (is_live) result = local ? serve_here(call, local) : exchange(call);
+    if (result == CHANNEL_OK) return call->is_posted ? SDB_OK : read_reply(call);
+    /* After a reply that was not read, the guest cannot know what the session holds. */
+    sdb__guest_disconnect(guest, call->epoch);
+    if (result == CHANNEL_TIMEOUT) return sdb__guest_fail_timeout(guest, lane->link.pid);
+    call->is_lost = result == CHANNEL_CLOSED;
+    return call->is_lost ? SDB_CONFLICT : SDB_NOMEM;
+}
+
+/* ---- calls -------------------------------------------------------------------------------- */
+
+sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op, struct call *call)
+{
+    *call = (struct call){.caller = {never_goes, prepare}, .guest = db->guest, .txn = txn,
+                          .epoch = txn ? txn->remote.epoch : 0};
+    TRY(sdb__db_alive(db));
+    TRY(sdb__lane_take(call->guest, &call->lane));
+    call->out = &call->lane->request;
+    sdb__wire_start(call->out, REQUEST_HEAD);
+    if (call->out->status == SDB_OK) call->out->buffer.data[0] = (uint8_t)op;
+    return SDB_OK;
+}
+
+sdb_status sdb__call_run(struct call *call)
+{
+    const bool is_bound = call->epoch != 0;
+    struct guest *guest = call->guest;
+    sdb_txn *txn = call->txn;
+
+    TRY(call->out->status);
+    for (unsigned i = 0; i < ATTEMPTS_MAX; i++) {
+        sdb_status status;
+
+        if (!is_bound) TRY(sdb__guest_connect(guest));
+        if (!is_bound) call->epoch = atomic_load(&guest->epoch);
+        put_u32(call->out->buffer.data + REQUEST_TXN, txn ? txn->remote.id : 0);
+        call->is_lost = false;
+        call->was_repeated = i > 0;
+        status = attempt(call);
+        if (!call->is_lost) return status;
+        if (!is_bound) continue;
+        if (call->is_posted) return SDB_OK;
+        if (!txn || txn->flags != SDB_TXN_READ) return sdb__guest_fail_lost(guest);
+        TRY(sdb__guest_resume(txn));
+        call->epoch = txn->remote.epoch;
+    }
+    return FAIL(SDB_BUSY, "%s: the connection to its owner was lost %d times in a row",
+                guest->db->path, ATTEMPTS_MAX);
+}
+
+sdb_status sdb__call_end(struct call *call, sdb_status status)
+{
+    if (status == SDB_OK) status = sdb__wire_finish(&call->in);
+    sdb__lane_put(call->lane);
+    return status;
+}

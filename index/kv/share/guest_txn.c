@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * guest_txn.c: beginning, ending and committing a guest's transactions.
+ *
+ * The write set, the read set, savepoints and hooks stay in the guest. The owner holds the snapshot
+ * and the claims, and sees the changes only at the commit.
+ *
+ * A commit has one of three outcomes. If the owner replies, the reply tells. If it has gone before
+ * it accepted the commit (share_channel.h), nothing was logged. Otherwise the next owner's copy of
+ * the receipt tells (host_write.c). Only if no owner can be reached is the outcome unknown.
+ */
+#include "engine/base/status.h"
+#include "index/kv/share/share_guest.h"
+
+enum { BATCH_TRIES_MAX = 1000 };
+
+/* ---- beginning and ending ----------------------------------------------------------------- */
+
+/* Opens a transaction in the owner. *snapshot is the one that is wanted if `resumes`. */
+static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, bool resumes,
+                              struct remote_txn *remote, struct snapshot *snapshot)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(db, like, REQUEST_BEGIN, &call));
+    sdb__wire_put(call.out, flags & SDB_TXN_BATCH ? SDB_TXN_BATCH : flags & SDB_TXN_WRITE);
+    sdb__wire_put(call.out, resumes ? snapshot->commit + 1 : 0);
+    sdb__wire_put(call.out, resumes ? snapshot->now_ms : 0);
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) {
+        remote->id = (uint32_t)sdb__wire_get(&call.in, TXNS_MAX);
+        remote->epoch = call.epoch;
+        remote->foreign = call.foreign;
+        snapshot->commit = sdb__wire_get(&call.in, UINT64_MAX);
+        snapshot->now_ms = sdb__wire_get(&call.in, UINT64_MAX);
+    }
+    TRY(sdb__call_end(&call, status));
+    return sdb__guest_catch_up(db, call.catalog_version);
+}
+
+/* What data models have cached by id may mean something else now: ids are counted anew. */
+static void reset_models(sdb_db *db, uint64_t epoch)
+{
+    struct maintenance *m = &db->maintenance;
+    const bool locks = !maintenance_in_step(m);
+
+    if (atomic_load(&db->guest->models_epoch) >= epoch) return;
+    if (locks) sdb__maintenance_lock(m);
+    if (atomic_load(&db->guest->models_epoch) < epoch) {
+        for (struct attachment *a = atomic_load(&m->attachments); a; a = a->next) a->dropped(a);
+        atomic_store(&db->guest->models_epoch, epoch);
+    }
+    if (locks) sdb__maintenance_unlock(m);
+}
+
+/* True if the guest wants the write lock, and had it from an earlier owner. */
+static bool has_lost_lock(const sdb_txn *txn)
+{
+    const uint64_t lock_epoch = atomic_load(&txn->db->guest->lock_epoch);
+
+    return lock_epoch && lock_epoch < txn->remote.epoch && (txn->flags & SDB_TXN_WRITE) &&
+           !maintenance_in_step(&txn->db->maintenance);
+}
+
+sdb_status sdb__guest_begin(sdb_txn *txn, sdb_txn *like)
+{
+    sdb_db *db = txn->db;
+    struct snapshot snapshot = {0};
+
+    txn->remote = (struct remote_txn){.failures = atomic_load(&db->guest->failures)};
+    if (!txn->has_snapshot) return sdb__guest_refresh(db); /* for the times to live */
+    for (;;) {
+        TRY(open_remote(db, txn->flags, like, false, &txn->remote, &snapshot));
+        if (!has_lost_lock(txn)) break;
+        sdb__guest_end(txn, false);
+        TRY(sdb__guest_lock(db, atomic_load(&db->guest->lock_timeout_ms)));
+    }
+    (void)pthread_mutex_lock(&db->snapshot_lock);
+    txn->snapshot.commit = snapshot.commit;
+    txn->snapshot.now_ms = snapshot.now_ms;
+    (void)pthread_mutex_unlock(&db->snapshot_lock);
+    reset_models(db, txn->remote.epoch);
+    return SDB_OK;
+}
+
+sdb_status sdb__guest_resume(sdb_txn *txn)
+{
+    const struct guest *guest = txn->db->guest;
+    struct snapshot snapshot = {.commit = txn->snapshot.commit, .now_ms = txn->snapshot.now_ms};
+    sdb_status status = SDB_CONFLICT;
+
+    if (txn->remote.failures == atomic_load(&guest->failures))
+        status = open_remote(txn->db, SDB_TXN_READ, NULL, true, &txn->remote, &snapshot);
+    return status == SDB_CONFLICT ? sdb__guest_fail_lost(guest) : status;
+}
+
+static void end_remote(sdb_txn *txn, bool commits)
+{
+    struct call call;
+    sdb_status status = sdb__call_begin(txn->db, txn, REQUEST_END, &call);
+
+    if (status == SDB_OK) {
+        sdb__wire_put(call.out, commits);
+        call.is_posted = !txn->remote.has_claims; /* others must not meet them after we return */
+        status = sdb__call_end(&call, sdb__call_run(&call));
+    }
+    /* If the owner could not be told, only the end of the session frees the snapshot. */
+    if (status != SDB_OK) sdb__guest_disconnect(txn->db->guest, txn->remote.epoch);
+}
+
+void sdb__guest_end(sdb_txn *txn, bool commits)
+{
+    const bool was_aside = sdb__status_aside(true);
+
+    end_remote(txn, commits);
+    txn->remote.id = 0;
+    (void)sdb__status_aside(was_aside);
+}
+
+sdb_status sdb__guest_lock(sdb_db *db, unsigned timeout_ms)
+{
+    struct guest *guest = db->guest;
+    struct call call;
+
+    if (atomic_load(&guest->is_connected) &&
+        atomic_load(&guest->lock_epoch) == atomic_load(&guest->epoch))
+        return SDB_OK;
+    TRY(sdb__call_begin(db, NULL, REQUEST_LOCK, &call));
+    sdb__wire_put(call.out, timeout_ms);
+    TRY(sdb__call_end(&call, sdb__call_run(&call)));
+    atomic_store(&guest->lock_timeout_ms, timeout_ms);
+    atomic_store(&guest->lock_epoch, call.epoch);
+    return SDB_OK;
+}
+
+/* ---- committing --------------------------------------------------------------------------- */
+
+struct commit {
+    sdb_txn *txn;
+    struct write_set *writes; /* NULL: only its reads are validated */
+    sdb_durability durability;
+    struct commit_with *with;
+    unsigned receipt;
+    uint64_t nonce;
+    unsigned tries;
+    struct write_walk walk;
+    uint8_t *piece; /* of the write set, that has not been sent */
+    size_t piece_size;
+};
+
+/* A receipt number stays taken until the outcome is known, even across epochs. */
+static void take_receipt(struct guest *guest, struct commit *c)
+{
+    (void)pthread_mutex_lock(&guest->mutex);
+    while (guest->receipts == UINT64_MAX) (void)pthread_cond_wait(&guest->changed, &guest->mutex);
+    c->receipt = (unsigned)__builtin_ctzll(~guest->receipts);
+    guest->receipts |= UINT64_C(1) << c->receipt;
+    c->nonce = ++guest->nonce;
+    (void)pthread_mutex_unlock(&guest->mutex);
+}
+
+static void free_receipt(struct guest *guest, const struct commit *c)
+{
+    (void)pthread_mutex_lock(&guest->mutex);
+    if (guest->receipts == UINT64_MAX) (void)pthread_cond_broadcast(&guest->changed);
+    guest->receipts &= ~(UINT64_C(1) << c->receipt);
+    (void)pthread_mutex_unlock(&guest->mutex);
+}
+
+/* Appends about PIECE_BYTES of the write set. SDB_END: that was the rest of it. */
+static sdb_status put_piece(struct commit *c, struct wire_out *out)
+{
+    const size_t start = out->buffer.size;
+
+    while (c->writes && out->status == SDB_OK) {
+        if (!c->piece_size) TRY(sdb__writes_next(&c->walk, &c->piece, &c->piece_size));
+        if (out->buffer.size > start && out->buffer.size - start + c->piece_size > PIECE_BYTES)
+            return SDB_OK;
+        sdb__wire_raw(out, c->piece, c->piece_size);
+        c->piece_size = 0;
+    }
+    return out->status == SDB_OK ? SDB_END : out->status;
+}
+
+static sdb_status send_pieces(struct commit *c)
+{
+    sdb_status more = SDB_OK;
+
+    while (more == SDB_OK) {
+        struct call call;
+
+        TRY(sdb__call_begin(c->txn->db, c->txn, REQUEST_WRITE, &call));
+        more = put_piece(c, call.out);
+        TRY(sdb__call_end(&call, more < SDB_OK ? more : sdb__call_run(&call)));
+    }
+    return SDB_OK;
+}
+
+static void put_ranges(struct wire_out *out, const struct read_set *reads)
+{
+    const struct read_range *range = NULL;
+    struct read_view v;
+
+    while (reads->active && (range = sdb__reads_next(reads, range, &v)) != NULL) {
+        sdb__wire_put(out, v.keyspace);
+        wire_put_bound(out, v.lower);
+        sdb__wire_put(out, v.has_upper);
+        wire_put_bound(out, v.has_upper ? v.upper : (struct bytes){NULL, 0});
+    }
+    sdb__wire_put(out, 0);
+}
+
+static void put_commit(struct wire_out *out, const struct commit *c)
+{
+    const struct read_set *reads = &c->txn->reads, *guards = reads->guards;
+    const bool needs_seen = reads->sees && c->writes && c->writes->merges;
+
+    sdb__wire_put(out, (c->with && c->with->fn ? COMMIT_PREPARES : 0u) |
+                           (reads->active ? COMMIT_TRACKS_RANGES : 0u) |
+                           (reads->sees ? COMMIT_TRACKS_KEYS : 0u) |
+                           (reads->everything ? COMMIT_READ_ALL : 0u) |
+                           (guards ? COMMIT_HAS_GUARDS : 0u) |
+                           (guards && guards->everything ? COMMIT_GUARDS_ALL : 0u));
+    sdb__wire_put(out, (uint64_t)c->durability);
+    sdb__wire_put(out, c->receipt);
+    sdb__wire_put(out, c->nonce);
+    sdb__wire_put(out, c->txn->remote.step);
+    sdb__wire_put_bytes(out, (struct bytes){(const uint8_t *)reads->seen,
+                                            needs_seen ? sizeof reads->seen : 0});
+    put_ranges(out, reads);
+    if (guards) put_ranges(out, guards);
+}
+
+/* Turns the current error into one that says so. */
+static sdb_status fail_unknown(void)
+{
+    return sdb__status_add(SDB_IO, "the commit may or may not have been made");
+}
+
+/* Asks whoever owns the database now. SDB_NOTFOUND: the commit was not made, and never will be. */
+static sdb_status find_receipt(const struct commit *c)
+{
+    uint64_t nonce = 0;
+    struct call call;
+    sdb_status status = sdb__call_begin(c->txn->db, NULL, REQUEST_RECEIPT, &call);
+
+    if (status != SDB_OK) return fail_unknown();
+    sdb__wire_put(call.out, call.guest->slot);
+    sdb__wire_put(call.out, c->receipt);
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) nonce = sdb__wire_get(&call.in, UINT64_MAX);
+    if (sdb__call_end(&call, status) != SDB_OK) return fail_unknown();
+    return nonce == c->nonce ? SDB_OK : SDB_NOTFOUND;
+}
+
+/* Works out what became of a commit, from its call. */
+static sdb_status conclude(const struct commit *c, const struct call *call, sdb_status status)
+{
+    struct guest *guest = call->guest;
+    bool is_done = call->flags & REPLY_COMMITTED;
+
+    if (call->is_in_doubt && !c->writes) {
+        status = SDB_OK; /* it had been validated, and that was all */
+    } else if (call->is_in_doubt) {
+        status = call->is_lost || status == SDB_NOMEM ? find_receipt(c) : fail_unknown();
+        if (status == SDB_NOTFOUND) status = sdb__guest_fail_lost(guest);
+    }
+    is_done = is_done || status == SDB_OK;
+    if (c->with) c->with->is_done = is_done;
+    if (is_done && c->writes && c->txn->has_snapshot && !c->txn->remote.step &&
+        !(call->flags & REPLY_LOCKED))
+        atomic_store(&guest->lock_epoch, 0);
+    if (!is_done && call->has_prepared && call->prepared == SDB_OK)
+        return sdb__status_add(SDB_IO, "the transaction may have been committed only in its other "
+                               "databases");
+    return status;
+}
+
+static sdb_status send_commit(struct commit *c)
+{
+    const bool is_large = c->writes && c->writes->bytes > PIECE_BYTES;
+    sdb_status status = SDB_END;
+    struct call call;
+
+    if (is_large) TRY(send_pieces(c));
+    TRY(sdb__call_begin(c->txn->db, c->txn, REQUEST_COMMIT, &call));
+    put_commit(call.out, c);
+    if (!is_large) status = put_piece(c, call.out);
+    call.is_commit = true;
+    call.is_slow = c->durability == SDB_DURABILITY_FULL;
+    call.with = c->with && c->with->fn ? c->with : NULL;
+    if (status == SDB_END) status = sdb__call_run(&call);
+    if (call.has_reply) c->txn->remote.id = 0; /* the owner has ended it */
+    return conclude(c, &call, sdb__call_end(&call, status));
+}
+
+static sdb_status commit_txn(struct commit *c)
+{
+    struct guest *guest = c->txn->db->guest;
+    sdb_status status;
+
+    c->walk = (struct write_walk){.w = c->writes};
+    c->piece_size = 0;
+    take_receipt(guest, c);
+    status = send_commit(c);
+    free_receipt(guest, c);
+    if (c->writes) sdb__writes_walk_done(&c->walk);
+    if (c->txn->remote.id) sdb__guest_end(c->txn, false);
+    return status;
+}
+
+/* A batch has read nothing, so it can be sent to the next owner as it is. */
+static sdb_status commit_batch(sdb_db *db, struct commit *c)
+{
+    sdb_txn batch = {.db = db, .flags = SDB_TXN_BATCH};
+    sdb_status status;
+
+    c->txn = &batch;
+    do {
+        status = open_remote(db, SDB_TXN_BATCH, NULL, false, &batch.remote, &batch.snapshot);
+        if (status == SDB_OK)
+            status = commit_txn(c);
+        else if (batch.remote.id)
+            sdb__guest_end(&batch, false);
+    } while (status == SDB_CONFLICT && !(c->with && c->with->fn) && ++c->tries < BATCH_TRIES_MAX);
+    c->txn = NULL;
+    return status;
+}
+
+sdb_status sdb__guest_commit(sdb_db *db, struct write_set *writes, const struct snapshot *snapshot,
+                             sdb_durability durability, struct commit_with *with)
+{
+    struct commit c = {.txn = txn_of_snapshot(snapshot), .writes = writes, .with = with,
+                       .durability = durability ? durability : db->options.durability};
+
+    if (c.durability < SDB_DURABILITY_FULL || c.durability > SDB_DURABILITY_NONE)
+        c.durability = SDB_DURABILITY_FULL;
+    if (writes) TRY(sdb__writes_settle(writes));
+    return c.txn ? commit_txn(&c) : commit_batch(db, &c);
+}
+
+/* ---- claims and rowids -------------------------------------------------------------------- */
+
+sdb_status sdb__guest_claim(sdb_txn *txn, const sdb_keyspace *keyspace, enum claim_op op,
+                            uint64_t savepoint)
+{
+    struct call call;
+
+    TRY(sdb__call_begin(txn->db, txn, REQUEST_CLAIM, &call));
+    sdb__wire_put(call.out, op);
+    sdb__wire_put(call.out, keyspace ? keyspace->tree.id : 0);
+    sdb__wire_put(call.out, savepoint);
+    if (op == CLAIM_TAKE) txn->remote.has_claims = true;
+    return sdb__call_end(&call, sdb__call_run(&call));
+}
+
+static sdb_status ask_number(sdb_txn *txn, const sdb_keyspace *keyspace, int64_t highest,
+                             int64_t *out_next)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(txn->db, txn, REQUEST_NUMBER, &call));
+    sdb__wire_put(call.out, keyspace->tree.id);
+    sdb__wire_put(call.out, (uint64_t)highest);
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) *out_next = (int64_t)sdb__wire_get(&call.in, UINT64_MAX);
+    return sdb__call_end(&call, status);
+}
+
+/* Any number above `highest` is correct: the same one twice is a write conflict. */
+int64_t sdb__guest_number(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest)
+{
+    int64_t next = highest;
+
+    if (txn->remote.id && atomic_load(&txn->db->guest->lock_epoch) != txn->remote.epoch)
+        ASIDE(ask_number(txn, keyspace, highest, &next));
+    return next > highest ? next : highest + 1;
+}

@@ -1,0 +1,153 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * host_admin.c: the calls that the owner runs as a whole for a guest, and checkpoints kept for one.
+ *
+ * No request names a file, so a guest cannot make the owner use its rights on another one.
+ */
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/packing.h"
+#include "index/kv/share/share_host.h"
+
+enum { PINS_MAX = 64 };
+
+static const struct {
+    bool only_reads;
+    size_t result_size;
+} admin_ops[ADMIN_OPS] = {
+    [ADMIN_SYNC] = {true, 0},
+    [ADMIN_STAT] = {true, sizeof(sdb_stats)},
+    [ADMIN_CONTENT_PAGES] = {true, sizeof(uint64_t)},
+    [ADMIN_NEXT_SCHEMA] = {false, sizeof(uint64_t)},
+    [ADMIN_EXPIRE] = {false, sizeof(uint64_t)},
+    [ADMIN_SNAPSHOT_NEXT] = {true, sizeof(sdb_snapshot_info)},
+    [ADMIN_KEYSPACE_STAT] = {true, sizeof(sdb_keyspace_stats)},
+    [ADMIN_LEVEL] = {true, sizeof(sdb_level)},
+    [ADMIN_TRAIN] = {false, sizeof(sdb_train_result)},
+};
+
+size_t sdb__admin_result_size(enum admin_op op)
+{
+    return admin_ops[op].result_size;
+}
+
+static int stops(void *context, uint64_t done, uint64_t total)
+{
+    (void)done;
+    (void)total;
+    return sdb__request_is_abandoned(context);
+}
+
+static sdb_status make_keyspace(sdb_db *db, const struct admin *call)
+{
+    sdb_keyspace *keyspace;
+
+    if (call->a > UINT32_MAX || !sdb__packing_is_known((uint32_t)call->a)) return sdb__wire_fail();
+    return sdb__keyspace_create(db, call->name, (uint32_t)call->a, call->b, call->durability,
+                                &keyspace);
+}
+
+static sdb_status run_on_database(struct request *r, const struct admin *call,
+                                  union admin_result *result)
+{
+    sdb_db *db = r->db;
+
+    switch (call->op) {
+    case ADMIN_SYNC: return sdb_sync(db);
+    case ADMIN_CHECKPOINT: return sdb_checkpoint(db);
+    case ADMIN_STAT: return sdb_stat(db, &result->stats);
+    case ADMIN_CONTENT_PAGES: result->number = sdb__db_content_pages(db, call->a); return SDB_OK;
+    case ADMIN_TIDY: return sdb__db_tidy(db);
+    case ADMIN_NEED_FEATURE:
+        return call->a & ~(uint64_t)SUPERBLOCK_FEATURES
+                   ? FAIL(SDB_INVALID, "the process that owns %s runs an older version of sdb, "
+                          "which lacks a feature that this statement needs", db->path)
+                   : sdb__db_need_feature(db, (uint32_t)call->a);
+    case ADMIN_NEXT_SCHEMA:
+        if (call->a >= INT64_MAX) return sdb__wire_fail();
+        result->number = sdb__db_next_schema(db, call->a);
+        return SDB_OK;
+    case ADMIN_VACUUM: return sdb_vacuum(db, (unsigned)call->a, stops, r);
+    case ADMIN_EXPIRE: return sdb_expire(db, call->a, &result->number);
+    case ADMIN_SNAPSHOT_MAKE: return sdb_snapshot_make(db, call->name);
+    case ADMIN_SNAPSHOT_DROP: return sdb_snapshot_drop(db, call->name);
+    case ADMIN_SNAPSHOT_NEXT: return sdb_snapshot_next(db, call->name, &result->snapshot);
+    default: return make_keyspace(db, call);
+    }
+}
+
+static sdb_status run_on_keyspace(struct request *r, const struct admin *call, uint64_t id,
+                                  union admin_result *result)
+{
+    sdb_keyspace *keyspace;
+
+    TRY(sdb__request_find(r, id, &keyspace));
+    switch (call->op) {
+    case ADMIN_DROP: return sdb__keyspace_drop(keyspace, call->durability);
+    case ADMIN_SET_TTL: return sdb_keyspace_set_ttl(keyspace, call->a);
+    case ADMIN_SET_ENGINE: return sdb_keyspace_set_engine(keyspace, (sdb_engine)(call->a & 0xff));
+    case ADMIN_KEYSPACE_STAT: return sdb_keyspace_stat(keyspace, &result->keyspace);
+    case ADMIN_LEVEL: return sdb_keyspace_level(keyspace, (unsigned)call->a, &result->level);
+    case ADMIN_COMPACT: return sdb_compact(keyspace, (unsigned)call->a, stops, r);
+    default:
+        return sdb_keyspace_train(keyspace, (size_t)call->a, (unsigned)call->b, stops, r,
+                                  &result->train);
+    }
+}
+
+sdb_status sdb__serve_admin(struct request *r)
+{
+    struct admin call = {.op = (enum admin_op)sdb__wire_get(&r->in, ADMIN_OPS - 1)};
+    const uint64_t id = sdb__wire_get(&r->in, UINT32_MAX);
+    const bool has_name = sdb__wire_get(&r->in, 1);
+    const struct bytes name = sdb__wire_get_bytes(&r->in, ADMIN_NAME_MAX);
+    const size_t size = admin_ops[call.op].result_size;
+    char text[ADMIN_NAME_MAX + 1] = {0};
+    union admin_result result;
+    sdb_status status;
+
+    call.a = sdb__wire_get(&r->in, UINT64_MAX);
+    call.b = sdb__wire_get(&r->in, UINT64_MAX);
+    call.durability = (sdb_durability)sdb__wire_get(&r->in, SDB_DURABILITY_NONE);
+    TRY(sdb__wire_finish(&r->in));
+    if (!admin_ops[call.op].only_reads && !r->session->may_write)
+        return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
+    memcpy(text, name.data, name.size);
+    call.name = has_name ? text : NULL;
+    memset(&result, 0, sizeof result);
+    if (size > sizeof result.number) result.size = size;
+    status = call.op >= ADMIN_DROP ? run_on_keyspace(r, &call, id, &result)
+                                   : run_on_database(r, &call, &result);
+    r->is_deferred = status == SDB_CANCELLED; /* the next owner continues the work */
+    sdb__wire_raw(r->out, &result, size);
+    return status;
+}
+
+/* While a pin is held, no block of this checkpoint or a later one is reused. */
+sdb_status sdb__serve_pin(struct request *r)
+{
+    const enum pin_op op = (enum pin_op)sdb__wire_get(&r->in, PIN_RELEASE);
+    struct session *session = r->session;
+    struct superblock pinned;
+    sdb_db *db = r->db;
+    bool is_valid;
+
+    TRY(sdb__wire_finish(&r->in));
+    if (op == PIN_TAKE && !db->readonly) TRY(sdb__db_checkpoint(db, false));
+    (void)pthread_mutex_lock(&session->host->mutex);
+    is_valid = op == PIN_TAKE ? session->pins < PINS_MAX : session->pins > 0;
+    if (is_valid && op == PIN_TAKE) {
+        session->pins++;
+        sdb__pager_pin(db->pager, &pinned);
+        sdb__pager_use_kept(db->pager);
+    } else if (is_valid && op == PIN_RELEASE) {
+        session->pins--;
+        sdb__pager_unuse_kept(db->pager);
+        sdb__pager_unpin(db->pager);
+    }
+    (void)pthread_mutex_unlock(&session->host->mutex);
+    if (is_valid) return SDB_OK;
+    return op == PIN_TAKE ? FAIL(SDB_LIMIT, "a guest can run at most %d backups and checks at once",
+                                 PINS_MAX)
+                          : sdb__wire_fail();
+}

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * host_peer.c: the thread that serves one channel of a guest.
+ *
+ * A channel is closed only after its last request has finished. So a guest that sees the end of
+ * the connection knows that nothing it has sent can still take effect.
+ */
+#include <stddef.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "index/kv/share/share_host.h"
+
+enum { PEERS_MAX = 4096 };
+enum { PREPARED_MS = 30000 }; /* that a guest may hold commit_lock while it commits elsewhere */
+
+void sdb__peer_refuse(struct peer *peer, enum welcome_code code)
+{
+    const uint32_t answer = code;
+
+    (void)sdb__rendezvous_send(peer->channel.socket.fd, &answer, sizeof answer, -1);
+}
+
+/* ---- the caller --------------------------------------------------------------------------- */
+
+static bool has_gone(struct caller *caller)
+{
+    return sdb__channel_is_closed(&((struct peer *)caller)->channel);
+}
+
+static bool awaits_decision(struct channel *channel)
+{
+    const struct peer *peer = (struct peer *)((char *)channel - offsetof(struct peer, channel));
+
+    return sdb__clock_now_ns() - peer->prepared_ns < PREPARED_MS * SDB_MS_NS;
+}
+
+static bool ask_decision(struct peer *peer)
+{
+    const uint8_t prepared[REPLY_HEAD] = {[REPLY_STATUS] = STATUS_BIAS,
+                                          [REPLY_FLAGS] = REPLY_PREPARED};
+    uint8_t decision = 0;
+    struct buffer answer = {&decision, 0, sizeof decision};
+    enum channel_result result;
+
+    peer->prepared_ns = sdb__clock_now_ns();
+    sdb__channel_watch(&peer->channel, awaits_decision);
+    result = sdb__channel_send(&peer->channel, prepared, sizeof prepared);
+    if (result == CHANNEL_OK)
+        result = sdb__channel_receive(&peer->channel, NULL, &answer, sizeof decision);
+    sdb__channel_watch(&peer->channel, NULL);
+    peer->is_broken = result != CHANNEL_OK;
+    return !peer->is_broken && decision == 1;
+}
+
+static sdb_status confirm(struct caller *caller, bool prepares)
+{
+    struct peer *peer = (struct peer *)caller;
+
+    if ((!prepares || ask_decision(peer)) && sdb__channel_accept(&peer->channel)) return SDB_OK;
+    return FAIL(SDB_CANCELLED, "the commit was withdrawn");
+}
+
+/* ---- the session -------------------------------------------------------------------------- */
+
+/* Under host->mutex. */
+static enum welcome_code find_session(struct peer *peer, struct session **out_session)
+{
+    const struct hello *hello = &peer->hello;
+    struct host *host = peer->host;
+    struct session *s;
+    int state;
+
+    while ((state = atomic_load(&host->state)) != HOST_READY && state != HOST_CLOSED &&
+           !(state == HOST_DRAINING && hello->kind == HELLO_JOIN))
+        (void)pthread_cond_wait(&host->changed, &host->mutex);
+    if (state == HOST_CLOSED) return WELCOME_AGAIN;
+    for (s = host->sessions; s; s = s->next) {
+        if (s->peers && s->slot == hello->slot && s->secret[0] == hello->secret[0] &&
+            s->secret[1] == hello->secret[1])
+            break;
+        /* A commit of the slot's last user could still overwrite a receipt of the next. */
+        if (hello->kind == HELLO_OPEN && s->slot && s->slot == hello->slot)
+            return WELCOME_SLOT_IN_USE;
+    }
+    if (!s != (hello->kind == HELLO_OPEN)) return WELCOME_AGAIN;
+    if (!s) {
+        s = sdb__session_new(host, hello->slot != 0);
+        if (!s) return WELCOME_EXHAUSTED;
+        s->slot = (uint32_t)hello->slot;
+        memcpy(s->secret, hello->secret, sizeof s->secret);
+    }
+    s->peers++;
+    *out_session = s;
+    return WELCOME_OK;
+}
+
+static bool send_welcome(struct peer *peer)
+{
+    sdb_db *db = peer->host->db;
+    struct welcome welcome = {.code = WELCOME_OK, .page_size = sdb__pager_page_size(db->pager),
+                              .archives = db->archive != NULL};
+    struct descriptor memory;
+    int error = sdb__channel_create(&peer->channel, &memory);
+
+    (void)snprintf(welcome.path, sizeof welcome.path, "%s", db->real_path);
+    if (error)
+        sdb__peer_refuse(peer, WELCOME_EXHAUSTED);
+    else
+        error = sdb__rendezvous_send(peer->channel.socket.fd, &welcome,
+                                     offsetof(struct welcome, path) + strlen(welcome.path),
+                                     memory.fd);
+    sdb__rendezvous_close(&memory);
+    return !error;
+}
+
+static void serve_requests(struct peer *peer, struct session *session)
+{
+    const sdb_allocator *allocator = peer->host->db->allocator;
+    const size_t max_size = session->may_write ? MESSAGE_MAX : READER_REQUEST_MAX;
+    struct wire_out reply = {.allocator = allocator};
+    struct buffer request = {0};
+
+    /* Closing the channel is the one answer to a lack of memory that cannot be misunderstood. */
+    while (sdb__channel_receive(&peer->channel, allocator, &request, max_size) == CHANNEL_OK &&
+           sdb__host_serve(session, &peer->caller, (struct bytes){request.data, request.size},
+                           &reply) &&
+           !peer->is_broken && reply.status == SDB_OK &&
+           sdb__channel_send(&peer->channel, reply.buffer.data, reply.buffer.size) == CHANNEL_OK) {
+        sdb__wire_trim(allocator, &request);
+        sdb__wire_trim(allocator, &reply.buffer);
+    }
+    sdb__buffer_done(allocator, &request);
+    sdb__buffer_done(allocator, &reply.buffer);
+}
+
+static void *run_peer(void *context)
+{
+    struct peer *peer = context;
+    struct host *host = peer->host;
+    struct session *session = NULL;
+    enum welcome_code code;
+    bool is_last;
+
+    sdb__thread_introduce("sdb-guest", false);
+    (void)pthread_mutex_lock(&host->mutex);
+    code = find_session(peer, &session);
+    (void)pthread_mutex_unlock(&host->mutex);
+    if (code != WELCOME_OK)
+        sdb__peer_refuse(peer, code);
+    else if (send_welcome(peer))
+        serve_requests(peer, session);
+    (void)pthread_mutex_lock(&host->mutex);
+    is_last = session && --session->peers == 0;
+    peer->has_ended = true;
+    host->peer_count--;
+    (void)pthread_mutex_unlock(&host->mutex);
+    if (is_last) sdb__session_end(session);
+    sdb__channel_close(&peer->channel);
+    atomic_store(&peer->is_joinable, true);
+    return NULL;
+}
+
+/* ---- coming and going --------------------------------------------------------------------- */
+
+static void join_peer(struct peer *peer)
+{
+    (void)pthread_join(peer->thread, NULL);
+    sdb__mem_free(&sdb__mem_default, peer);
+}
+
+enum welcome_code sdb__host_admit(struct host *host, struct peer *peer)
+{
+    enum welcome_code code = WELCOME_OK;
+
+    peer->host = host;
+    peer->caller = (struct caller){has_gone, confirm};
+    (void)pthread_mutex_lock(&host->mutex);
+    for (struct peer **link = &host->peers, *old; (old = *link) != NULL;) {
+        if (atomic_load(&old->is_joinable)) {
+            *link = old->next;
+            join_peer(old);
+        } else {
+            link = &old->next;
+        }
+    }
+    if (atomic_load(&host->state) == HOST_CLOSED) {
+        code = WELCOME_AGAIN;
+    } else if (host->peer_count >= PEERS_MAX || !sdb__thread_start(&peer->thread, run_peer, peer)) {
+        code = WELCOME_EXHAUSTED;
+    } else {
+        peer->next = host->peers;
+        host->peers = peer;
+        host->peer_count++;
+    }
+    (void)pthread_mutex_unlock(&host->mutex);
+    return code;
+}
+
+void sdb__host_dismiss(struct host *host)
+{
+    struct peer *peers;
+
+    (void)pthread_mutex_lock(&host->mutex);
+    peers = host->peers;
+    host->peers = NULL;
+    /* Only for reading, so that a reply which is under way still reaches its guest. */
+    for (const struct peer *peer = peers; peer; peer = peer->next)
+        if (!peer->has_ended) (void)shutdown(peer->channel.socket.fd, SHUT_RD);
+    (void)pthread_mutex_unlock(&host->mutex);
+    while (peers) {
+        struct peer *next = peers->next;
+
+        join_peer(peers);
+        peers = next;
+    }
+}

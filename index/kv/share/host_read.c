@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * host_read.c: a guest's snapshots, and what it reads through them.
+ *
+ * A commit is visible a moment before the operating system has its log record. A guest outlives
+ * its owner, so it is shown only commits that have been flushed. No commit number or keyspace id
+ * that a guest knows can then mean something else under the next owner.
+ */
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/range.h"
+#include "index/kv/read/read.h"
+#include "index/kv/share/share_host.h"
+
+enum { SCAN_REPLY_BYTES = 96 * 1024 };
+
+/* Makes all that has been applied survive the death of this process. */
+static sdb_status flush_log(sdb_db *db)
+{
+    struct wal *wal = atomic_load(&db->wal);
+
+    TRY(sdb__db_alive(db));
+    if (wal && sdb__wal_flush(wal, sdb__wal_end(wal)) != SDB_OK) return sdb__db_kill(db, SDB_IO);
+    return SDB_OK;
+}
+
+static sdb_status flush_commit(struct host *host, uint64_t commit)
+{
+    if (commit <= atomic_load(&host->flushed)) return SDB_OK;
+    TRY(flush_log(host->db));
+    atomic_store(&host->flushed, commit);
+    return SDB_OK;
+}
+
+sdb_status sdb__serve_catalog(struct request *r)
+{
+    const uint64_t base = r->session->host->catalog_base;
+    const uint64_t known = sdb__wire_get(&r->in, UINT64_MAX) - base;
+    const uint64_t oldest = sdb__snapshot_oldest(r->db);
+    sdb_db *db = r->db;
+    bool is_full;
+
+    TRY(sdb__wire_finish(&r->in));
+    (void)pthread_mutex_lock(&db->keyspace_lock);
+    is_full = known > atomic_load(&db->catalog_version);
+    sdb__wire_put(r->out, base + atomic_load(&db->catalog_version));
+    sdb__wire_put(r->out, is_full);
+    for (size_t i = 0; i < db->keyspace_count; i++) {
+        const sdb_keyspace *keyspace = db->keyspaces[i];
+        const uint64_t dropped = atomic_load(&keyspace->dropped);
+
+        if (!keyspace->name[0] || keyspace_is_internal(keyspace) ||
+            (is_full ? dropped && dropped <= oldest : keyspace->version <= known))
+            continue;
+        sdb__wire_put(r->out, keyspace->tree.id);
+        sdb__wire_put(r->out, dropped);
+        sdb__wire_put(r->out, atomic_load(&keyspace->ttl_ms));
+        sdb__wire_put_bytes(r->out, (struct bytes){(const uint8_t *)keyspace->name,
+                                                   strlen(keyspace->name)});
+    }
+    (void)pthread_mutex_unlock(&db->keyspace_lock);
+    return flush_log(db);
+}
+
+/* ---- transactions ------------------------------------------------------------------------- */
+
+/* A reader whose owner has gone can go on here, if this is the very state that it was reading. */
+static sdb_status resume(sdb_txn *txn, uint64_t commit, uint64_t now_ms)
+{
+    if (txn->snapshot.commit != commit || txn->snapshot.now_ms || now_ms)
+        return FAIL(SDB_CONFLICT, "the snapshot is no longer available");
+    return SDB_OK;
+}
+
+sdb_status sdb__serve_begin(struct request *r)
+{
+    const unsigned flags = (unsigned)sdb__wire_get(&r->in, SDB_TXN_BATCH);
+    const uint64_t wanted = sdb__wire_get(&r->in, UINT64_MAX);
+    const uint64_t now_ms = sdb__wire_get(&r->in, UINT64_MAX);
+    sdb_status status;
+    sdb_txn *txn;
+
+    TRY(sdb__wire_finish(&r->in));
+    if (flags != SDB_TXN_READ && !r->session->may_write)
+        return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
+    TRY(r->served ? sdb__txn_twin(r->served->txn, &txn) : sdb_txn_begin(r->db, flags, &txn));
+    status = txn->has_snapshot ? flush_commit(r->session->host, txn->snapshot.commit) : SDB_OK;
+    if (status == SDB_OK && wanted) status = resume(txn, wanted - 1, now_ms);
+    if (status == SDB_OK) /* so that the reply cannot fail once the transaction has an id */
+        status = sdb__buffer_reserve(r->out->allocator, &r->out->buffer,
+                                     REPLY_HEAD + 4 * VARINT_MAX);
+    if (status == SDB_OK) status = sdb__request_adopt(r, txn);
+    if (status != SDB_OK) {
+        sdb_txn_abort(txn);
+        return status;
+    }
+    sdb__wire_put(r->out, r->served->id);
+    sdb__wire_put(r->out, txn->snapshot.commit);
+    sdb__wire_put(r->out, txn->snapshot.now_ms);
+    return SDB_OK;
+}
+
+sdb_status sdb__serve_end(struct request *r)
+{
+    const bool commits = sdb__wire_get(&r->in, 1);
+    sdb_txn *txn = r->served->txn;
+
+    TRY(sdb__wire_finish(&r->in));
+    r->served->txn = NULL;
+    if (commits && !txn->writes.count) return sdb_txn_commit(txn);
+    sdb_txn_abort(txn);
+    return SDB_OK;
+}
+
+/* ---- reads -------------------------------------------------------------------------------- */
+
+static sdb_status get_in(sdb_txn *txn, struct request *r, sdb_keyspace *keyspace, struct bytes key,
+                         struct buffer *value)
+{
+    uint64_t expiry = 0;
+
+    TRY(sdb__txn_may_read(txn, keyspace));
+    TRY(sdb__read_entry(keyspace, key, &txn->snapshot, txn->snapshot.now_ms, value, &expiry));
+    sdb__wire_put(r->out, expiry);
+    sdb__wire_put_bytes(r->out, value ? view(value) : (struct bytes){NULL, 0});
+    return SDB_OK;
+}
+
+sdb_status sdb__serve_get(struct request *r)
+{
+    sdb_keyspace *keyspace;
+    struct bytes key;
+    bool wants_value;
+    sdb_status status;
+    sdb_txn *txn;
+
+    TRY(sdb__request_keyspace(r, &keyspace));
+    key = sdb__wire_get_bytes(&r->in, SDB_KEY_MAX);
+    wants_value = sdb__wire_get(&r->in, 1);
+    TRY(sdb__wire_finish(&r->in));
+    if (r->served)
+        return get_in(r->served->txn, r, keyspace, key, wants_value ? &r->served->value : NULL);
+    TRY(sdb_txn_begin(r->db, SDB_TXN_READ, &txn));
+    status = flush_commit(r->session->host, txn->snapshot.commit);
+    if (status == SDB_OK) status = get_in(txn, r, keyspace, key, wants_value ? &txn->value : NULL);
+    sdb_txn_abort(txn);
+    return status;
+}
+
+/*
+ * A scan request is: keyspace, enum seek, SCAN_ flags, the most entries, key, limit. The reply is
+ * the entries, each a key and, if asked for, a value; and a last byte that is 1 if no more follow.
+ */
+struct scan_request {
+    enum seek how;
+    unsigned flags, max_entries;
+    struct bytes key, limit;
+};
+
+static bool is_past_limit(const struct scan_request *s, struct bytes key)
+{
+    const int order = compare_keys(key, s->limit);
+
+    return (s->flags & SCAN_HAS_LIMIT) && (s->how == SEEK_BEFORE ? order < 0 : order >= 0);
+}
+
+static sdb_status list_entries(struct request *r, const struct scan_request *s, struct scan *scan)
+{
+    const bool is_backward = s->how == SEEK_BEFORE;
+    sdb_status status = is_backward
+                            ? sdb__scan_seek_before(scan, s->flags & SCAN_HAS_KEY ? &s->key : NULL)
+                            : sdb__scan_seek(scan, s->key, s->how == SEEK_AFTER);
+    struct bytes value = {NULL, 0};
+    bool has_value = false;
+    unsigned count = 0;
+
+    while (status == SDB_OK) {
+        const struct bytes key = {scan->key.data, scan->key.size};
+
+        if (is_past_limit(s, key)) return SDB_END;
+        if ((s->flags & SCAN_WITH_VALUES) && !has_value)
+            status = sdb__scan_value(scan, &r->served->value, &value);
+        if (status != SDB_OK) break;
+        sdb__wire_put_bytes(r->out, key);
+        if (s->flags & SCAN_WITH_VALUES) sdb__wire_put_bytes(r->out, value);
+        if (++count >= s->max_entries || r->out->buffer.size >= SCAN_REPLY_BYTES) break;
+        has_value = sdb__scan_step(scan, is_backward, &value);
+        if (!has_value) status = is_backward ? sdb__scan_prev(scan) : sdb__scan_next(scan);
+    }
+    /* An error is reported when the guest comes to its place. */
+    return count && status != SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__serve_scan(struct request *r)
+{
+    struct served_txn *served = r->served;
+    const struct bytes *limit;
+    sdb_keyspace *keyspace;
+    struct scan_request s;
+    sdb_status status;
+
+    TRY(sdb__request_keyspace(r, &keyspace));
+    s.how = (enum seek)sdb__wire_get(&r->in, SEEK_BEFORE);
+    s.flags = (unsigned)sdb__wire_get(&r->in, SCAN_HAS_KEY | SCAN_HAS_LIMIT | SCAN_WITH_VALUES);
+    s.max_entries = (unsigned)sdb__wire_get(&r->in, SCAN_ENTRIES_MAX);
+    s.key = sdb__wire_get_bytes(&r->in, BOUND_MAX);
+    s.limit = sdb__wire_get_bytes(&r->in, BOUND_MAX);
+    TRY(sdb__wire_finish(&r->in));
+    TRY(sdb__txn_may_read(served->txn, keyspace));
+    if (served->has_scan)
+        sdb__scan_reset(&served->scan, keyspace, &served->txn->snapshot);
+    else
+        sdb__scan_init(&served->scan, keyspace, &served->txn->snapshot);
+    served->has_scan = true;
+    served->scan.gaps = &served->txn->snapshot_gaps;
+    limit = s.flags & SCAN_HAS_LIMIT ? &s.limit : NULL;
+    sdb__scan_limit(&served->scan, s.how == SEEK_BEFORE ? limit : NULL,
+                    s.how == SEEK_BEFORE ? NULL : limit);
+    status = list_entries(r, &s, &served->scan);
+    sdb__scan_rest(&served->scan);
+    if (status != SDB_OK && status != SDB_END) return status;
+    sdb__wire_put(r->out, status == SDB_END);
+    return SDB_OK;
+}
+
+sdb_status sdb__serve_count(struct request *r)
+{
+    sdb_keyspace *keyspace;
+    sdb_slice lower, upper;
+    bool has_upper;
+    uint64_t count;
+
+    TRY(sdb__request_keyspace(r, &keyspace));
+    lower = slice_of(sdb__wire_get_bytes(&r->in, BOUND_MAX));
+    has_upper = sdb__wire_get(&r->in, 1);
+    upper = slice_of(sdb__wire_get_bytes(&r->in, BOUND_MAX));
+    TRY(sdb__wire_finish(&r->in));
+    TRY(sdb_count_approx(keyspace,
+                         &(sdb_range){.lower = &lower, .upper = has_upper ? &upper : NULL},
+                         &count));
+    sdb__wire_put(r->out, count);
+    return SDB_OK;
+}

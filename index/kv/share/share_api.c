@@ -1,0 +1,173 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* share_api.c: calls that work alike in an owner, a guest and a handle that is not shared. */
+#include <sdb/share.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/share/share_guest.h"
+
+int sdb_share_is_guest(const sdb_db *db)
+{
+    return db && db->guest;
+}
+
+void sdb_share_set_timeout(sdb_db *db, unsigned timeout_ms)
+{
+    if (db && atomic_load(&db->owner_timeout_ms) != timeout_ms)
+        atomic_store_explicit(&db->owner_timeout_ms, timeout_ms, memory_order_relaxed);
+}
+
+sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms)
+{
+    if (!db) return FAIL(SDB_INVALID, "sdb_share_lock: db is NULL");
+    TRY(sdb__db_alive(db));
+    if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
+    if (db->guest) return sdb__guest_lock(db, timeout_ms);
+    return db->host ? sdb__host_lock(&db->host->local, NULL, timeout_ms) : SDB_OK;
+}
+
+static sdb_status unlock_remote(sdb_db *db, uint64_t epoch)
+{
+    struct call call;
+
+    TRY(sdb__call_begin(db, NULL, REQUEST_UNLOCK, &call));
+    call.epoch = epoch;
+    return sdb__call_end(&call, sdb__call_run(&call));
+}
+
+void sdb_share_unlock(sdb_db *db)
+{
+    sdb_status status = SDB_OK;
+    uint64_t epoch;
+
+    if (!db || db->inherited) return;
+    if (!db->guest) {
+        if (db->host) sdb__host_unlock(&db->host->local);
+        return;
+    }
+    epoch = atomic_exchange(&db->guest->lock_epoch, 0);
+    if (epoch) ASIDE(status = unlock_remote(db, epoch));
+    if (status != SDB_OK) sdb__guest_disconnect(db->guest, epoch); /* which releases it too */
+}
+
+sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
+{
+    struct guest *guest;
+    struct call call;
+
+    if (!db || !out_version) return FAIL(SDB_INVALID, "sdb_share_version: an argument is NULL");
+    guest = db->guest;
+    if (!guest) {
+        *out_version = db->host ? atomic_load(&db->host->guest_commits) : 0;
+        return SDB_OK;
+    }
+    TRY(sdb__call_begin(db, NULL, REQUEST_PING, &call));
+    TRY(sdb__call_end(&call, sdb__call_run(&call)));
+    *out_version = call.foreign;
+    return SDB_OK;
+}
+
+/* ---- for SQL ------------------------------------------------------------------------------ */
+
+uint64_t sdb__txn_foreign_commits(const sdb_txn *txn)
+{
+    return txn->remote.foreign;
+}
+
+uint64_t sdb__txn_epoch(const sdb_txn *txn)
+{
+    return txn->remote.epoch;
+}
+
+/* ---- for data models ---------------------------------------------------------------------- */
+
+uint64_t sdb__share_epoch(const sdb_db *db)
+{
+    return db->guest ? 1 + atomic_load(&db->guest->epoch) : 1;
+}
+
+bool sdb__share_has_others(sdb_db *db)
+{
+    return db->guest || (db->host && atomic_load(&db->host->has_had_guests));
+}
+
+struct counting {
+    unsigned which;
+    enum counter_op op;
+    uint64_t a, b;
+    uint64_t epoch; /* of the guest; 0: any */
+};
+
+static sdb_status ask_counter(const sdb_keyspace *keyspace, struct counting c, uint64_t *out_before)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(keyspace->db, NULL, REQUEST_COUNTER, &call));
+    call.epoch = c.epoch;
+    sdb__wire_put(call.out, keyspace->tree.id);
+    sdb__wire_put(call.out, c.which);
+    sdb__wire_put(call.out, c.op);
+    sdb__wire_put(call.out, c.a);
+    sdb__wire_put(call.out, c.b);
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) *out_before = sdb__wire_get(&call.in, UINT64_MAX);
+    return sdb__call_end(&call, status);
+}
+
+/* A guest's own counters serve one that only reads, and transactions that cannot commit. */
+uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op, uint64_t a)
+{
+    sdb_db *db = keyspace->db;
+    sdb_status status;
+    uint64_t before;
+
+    if (db->guest) {
+        ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));
+        if (status == SDB_OK && !db->readonly) return before;
+        if (status == SDB_OK) /* it cannot raise the owner's to what is stored */
+            (void)sdb__keyspace_counter(keyspace, which, COUNTER_RAISE, before, 0);
+        else if (status != SDB_NOTFOUND) /* nothing can be committed to a dropped keyspace */
+            sdb__guest_fail_all(db);
+    }
+    return sdb__keyspace_counter(keyspace, which, op, a, 0);
+}
+
+void sdb__share_swap(sdb_keyspace *keyspace, unsigned which, uint64_t epoch, uint64_t a, uint64_t b)
+{
+    uint64_t before;
+
+    if (!keyspace->db->guest)
+        (void)sdb__keyspace_counter(keyspace, which, COUNTER_SWAP, a, b);
+    else if (epoch > 1)
+        ASIDE(ask_counter(keyspace, (struct counting){which, COUNTER_SWAP, a, b, epoch - 1},
+                          &before));
+}
+
+static sdb_status ask_fence(sdb_txn *txn, bool sets, bool *out_fenced)
+{
+    struct call call;
+    sdb_status status;
+
+    TRY(sdb__call_begin(txn->db, txn, REQUEST_FENCE, &call));
+    sdb__wire_put(call.out, sets);
+    status = sdb__call_run(&call);
+    if (status == SDB_OK) *out_fenced = sdb__wire_get(&call.in, 1);
+    return sdb__call_end(&call, status);
+}
+
+sdb_status sdb__share_fence(sdb_txn *txn)
+{
+    bool is_fenced;
+
+    if (txn->db->guest) return ask_fence(txn, true, &is_fenced);
+    if (txn->db->host) sdb__host_fence(txn);
+    return SDB_OK;
+}
+
+sdb_status sdb__share_is_fenced(sdb_txn *txn, bool *out_fenced)
+{
+    if (txn->db->guest) return ask_fence(txn, false, out_fenced);
+    *out_fenced = txn->db->host && sdb__host_is_fenced(txn);
+    return SDB_OK;
+}

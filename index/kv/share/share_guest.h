@@ -1,0 +1,142 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * share_guest.h: the guest's side of a shared database.
+ *
+ * A guest has one session with the owner at a time. Each new session starts an epoch, and what was
+ * held in an earlier one is gone. A lane is what one call needs: its buffers and a channel. Threads
+ * take lanes from a pool, so a guest has as many channels as it has had concurrent calls.
+ *
+ * Lock order: catalog_mutex, connect_mutex, mutex.
+ */
+#ifndef SDB_INDEX_KV_SHARE_SHARE_GUEST_H
+#define SDB_INDEX_KV_SHARE_SHARE_GUEST_H
+
+#include "index/kv/core/txn_state.h"
+#include "index/kv/share/share_host.h"
+
+/* Where a session is. */
+struct link {
+    struct address address;
+    pid_t pid;
+    uint64_t secret[2];
+    struct session *local; /* not NULL: in this process */
+};
+
+struct lane {
+    struct channel channel; /* stays first */
+    struct lane *next;
+    struct guest *guest;
+    uint64_t epoch; /* of the channel; 0: it has none */
+    struct link link;
+    bool owes_reply; /* a request was posted, and its reply has not been taken */
+    struct wire_out request, reply;
+};
+
+struct guest {
+    sdb_db *db;
+    int fd;        /* of the database file */
+    uint32_t slot; /* + 1; 0: none */
+    struct io *scratch_io; /* the backend and file of db->pager, which only holds spilled data */
+    struct io_file *scratch_file;
+
+    pthread_mutex_t connect_mutex;
+    sdb_db *hosted;   /* the engine that this guest has opened by taking over, or NULL */
+    char *owner_path; /* by which the last owner knew the file; its log is beside that name */
+
+    pthread_mutex_t mutex;
+    pthread_cond_t changed;
+    _Atomic uint64_t epoch;
+    _Atomic bool is_connected;
+    struct link link;
+    struct lane *lanes; /* idle ones */
+    unsigned local_calls;
+    uint64_t receipts; /* a bit for each receipt number that is in use */
+    uint64_t nonce;
+
+    _Atomic uint64_t failures;   /* calls of sdb__guest_fail_all */
+    _Atomic uint64_t lock_epoch; /* in which it took the write lock; 0: it does not want it */
+    _Atomic unsigned lock_timeout_ms;
+    _Atomic uint64_t models_epoch; /* that the state of data models belongs to */
+
+    pthread_mutex_t catalog_mutex;
+    _Atomic uint64_t catalog_version;
+};
+
+/* One request and its reply. */
+struct call {
+    struct caller caller; /* stays first */
+    struct guest *guest;
+    struct lane *lane;
+    struct wire_out *out;
+    sdb_txn *txn;
+    /*
+     * The epoch that the call belongs to: it fails in any other. If this is 0, it is repeated with
+     * the next owner as needed, and this is set to the epoch in which it ran.
+     */
+    uint64_t epoch;
+    bool is_slow;             /* it will wait for the disk or a lock */
+    bool is_posted;           /* the reply does not matter */
+    bool is_commit;
+    struct commit_with *with; /* of a commit that prepares */
+
+    struct wire_in in; /* the results */
+    unsigned flags;    /* of the reply */
+    uint64_t catalog_version, foreign;
+    sdb_db *engine; /* that has served it, if that is in this process */
+    bool has_reply, was_repeated;
+    bool is_lost;      /* the session ended before there was a reply */
+    bool is_in_doubt;  /* and the commit may have been made */
+    bool has_prepared; /* with->fn was called, */
+    sdb_status prepared; /* and returned this */
+};
+
+/* ---- guest_connect.c ---- */
+SDB_MUST_USE sdb_status sdb__guest_new(sdb_db *db, struct guest **out_guest);
+void sdb__guest_free(struct guest *guest);
+/* Starts a session with the owner. SDB_END if the file has none. Fills in `welcome`. */
+SDB_MUST_USE sdb_status sdb__guest_find_owner(struct guest *guest, struct welcome *welcome);
+/* Makes sure that there is a session, by taking over if necessary. */
+SDB_MUST_USE sdb_status sdb__guest_connect(struct guest *guest);
+/* Ends the session of this epoch, if it is the current one. */
+void sdb__guest_disconnect(struct guest *guest, uint64_t epoch);
+/* Gives a lane a channel to the session at lane->link. SDB_END if that has ended. */
+SDB_MUST_USE sdb_status sdb__lane_connect(struct lane *lane);
+/* Returns SDB_BUSY with the message for an owner that does not respond. */
+SDB_MUST_USE sdb_status sdb__guest_fail_timeout(const struct guest *guest, pid_t pid);
+/*
+ * Sends a hello without a session to the process with this token, and waits for the answer or for
+ * input on `watched`, which may be -1. False after `timeout_ms`.
+ */
+bool sdb__share_knock(uint64_t token, const struct hello *hello, int watched, unsigned timeout_ms,
+                      pid_t *out_pid);
+
+/* ---- guest_call.c ---- */
+SDB_MUST_USE sdb_status sdb__lane_take(struct guest *guest, struct lane **out_lane);
+void sdb__lane_put(struct lane *lane);
+void sdb__lane_free(struct lane *lane);
+/* Starts a request, in `txn` unless that is NULL. After SDB_OK, sdb__call_end must follow. */
+SDB_MUST_USE sdb_status sdb__call_begin(sdb_db *db, sdb_txn *txn, enum request_op op,
+                                        struct call *call);
+/* Sends the request, and returns the status of the reply or the reason why there is none. */
+SDB_MUST_USE sdb_status sdb__call_run(struct call *call);
+/* Returns `status`, or SDB_PEER if that is SDB_OK and the results were malformed. */
+sdb_status sdb__call_end(struct call *call, sdb_status status);
+/* Returns SDB_CONFLICT for a transaction whose session has ended. */
+SDB_MUST_USE sdb_status sdb__guest_fail_lost(const struct guest *guest);
+
+/* ---- guest_txn.c ---- */
+/* Opens a reader's snapshot again in the current session, if it is still the newest state. */
+SDB_MUST_USE sdb_status sdb__guest_resume(sdb_txn *txn);
+SDB_MUST_USE sdb_status sdb__guest_lock(sdb_db *db, unsigned timeout_ms);
+
+/* ---- guest_admin.c ---- */
+/* Reads the catalog's changes unless the guest has this version. */
+SDB_MUST_USE sdb_status sdb__guest_catch_up(sdb_db *db, uint64_t catalog_version);
+
+/* The transaction that a guest's snapshot belongs to. */
+static inline sdb_txn *txn_of_snapshot(const struct snapshot *snapshot)
+{
+    return snapshot ? (sdb_txn *)((uintptr_t)snapshot - offsetof(sdb_txn, snapshot)) : NULL;
+}
+
+#endif

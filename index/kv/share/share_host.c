@@ -1,0 +1,395 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * share_host.c: sessions, the dispatch of requests, and the orderly end of an owner.
+ *
+ * A guest's transaction is an ordinary transaction of the owner's handle, so isolation, conflicts
+ * and group commit are those of threads. Every request passes a gate, at which it waits while the
+ * owner is starting or closing. A request that the gate turns away has had no effect, and the guest
+ * repeats it with the next owner.
+ */
+#include "index/kv/share/share_host.h"
+
+#include <inttypes.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/kv/core/txn_state.h"
+
+/* A closing owner waits this long for guests, or for readers that have stopped asking. */
+enum { DRAIN_MS = 5000, DRAIN_IDLE_MS = 1000, DRAIN_POLL_MS = 50 };
+
+sdb_status sdb__host_new(sdb_db *db, struct host **out_host)
+{
+    struct host *host = sdb__mem_zalloc(db->allocator, 1, sizeof *host);
+
+    if (!host) return SDB_NOMEM;
+    if (!sdb__cond_init(&host->changed)) {
+        sdb__mem_free(db->allocator, host);
+        return SDB_NOMEM;
+    }
+    (void)pthread_mutex_init(&host->mutex, NULL);
+    host->db = db;
+    host->fd = -1;
+    host->local.host = host;
+    *out_host = host;
+    return SDB_OK;
+}
+
+void sdb__host_free(struct host *host)
+{
+    (void)pthread_cond_destroy(&host->changed);
+    (void)pthread_mutex_destroy(&host->mutex);
+    sdb__mem_free(host->db->allocator, host);
+}
+
+static void set_state_locked(struct host *host, enum host_state state)
+{
+    atomic_store(&host->state, state);
+    (void)pthread_cond_broadcast(&host->changed);
+    sdb__host_wake_waiters(host);
+}
+
+void sdb__host_set_state(struct host *host, enum host_state state)
+{
+    (void)pthread_mutex_lock(&host->mutex);
+    set_state_locked(host, state);
+    (void)pthread_mutex_unlock(&host->mutex);
+}
+
+/* ---- sessions ----------------------------------------------------------------------------- */
+
+struct session *sdb__session_new(struct host *host, bool may_write)
+{
+    struct session *session = sdb__mem_zalloc(host->db->allocator, 1, sizeof *session);
+
+    if (!session) return NULL;
+    if (!host->has_had_guests) host->catalog_base = sdb__random_seed() >> 2;
+    host->has_had_guests = true;
+    session->host = host;
+    session->may_write = may_write;
+    session->next = host->sessions;
+    host->sessions = session;
+    return session;
+}
+
+void sdb__session_end(struct session *session)
+{
+    struct host *host = session->host;
+    sdb_db *db = host->db;
+    struct session **link = &host->sessions;
+
+    (void)pthread_mutex_lock(&host->mutex);
+    while (atomic_load(&host->state) == HOST_PAUSED) /* is_in_use is counting transactions */
+        (void)pthread_cond_wait(&host->changed, &host->mutex);
+    host->running++;
+    (void)pthread_mutex_unlock(&host->mutex);
+    for (size_t i = 0; i < session->txn_count; i++) {
+        struct served_txn *served = session->txns[i];
+
+        if (served->has_scan) sdb__scan_done(&served->scan);
+        sdb_txn_abort(served->txn);
+        sdb__buffer_done(db->allocator, &served->value);
+        sdb__mem_free(db->allocator, served);
+    }
+    for (unsigned i = 0; i < session->pins; i++) {
+        sdb__pager_unuse_kept(db->pager);
+        sdb__pager_unpin(db->pager);
+    }
+    sdb__host_unlock(session);
+    (void)pthread_mutex_lock(&host->mutex);
+    while (*link != session) link = &(*link)->next;
+    *link = session->next;
+    host->running--;
+    (void)pthread_cond_broadcast(&host->changed);
+    (void)pthread_mutex_unlock(&host->mutex);
+    sdb__mem_free(db->allocator, session->txns);
+    sdb__mem_free(db->allocator, session);
+}
+
+uint64_t sdb__session_foreign(const struct session *session)
+{
+    return atomic_load(&session->host->commits) - session->commits;
+}
+
+bool sdb__host_has_writers(struct host *host)
+{
+    const struct session *session;
+
+    (void)pthread_mutex_lock(&host->mutex);
+    for (session = host->sessions; session && !session->may_write;) session = session->next;
+    (void)pthread_mutex_unlock(&host->mutex);
+    return session != NULL;
+}
+
+static bool holds_something(const struct session *session)
+{
+    return session->open_txns || session->pins || atomic_load(&session->host->writer) == session;
+}
+
+static sdb_status add_entry(struct session *session)
+{
+    const sdb_allocator *allocator = session->host->db->allocator;
+    struct served_txn *served;
+
+    if (session->txn_count >= TXNS_MAX)
+        return FAIL(SDB_LIMIT, "a guest of a shared database can have at most %d open transactions",
+                    TXNS_MAX);
+    TRY(sdb__mem_reserve(allocator, &session->txns, &session->txn_capacity, session->txn_count + 1,
+                         sizeof(struct served_txn *)));
+    served = sdb__mem_zalloc(allocator, 1, sizeof *served);
+    if (!served) return SDB_NOMEM;
+    session->txns[session->txn_count++] = served;
+    served->id = (uint32_t)session->txn_count;
+    session->free_txns = served;
+    return SDB_OK;
+}
+
+sdb_status sdb__request_adopt(struct request *r, sdb_txn *txn)
+{
+    struct session *session = r->session;
+    sdb_status status;
+
+    (void)pthread_mutex_lock(&session->host->mutex);
+    status = session->free_txns ? SDB_OK : add_entry(session);
+    if (status == SDB_OK) {
+        if (r->served) r->served->is_busy = false;
+        r->served = session->free_txns;
+        session->free_txns = r->served->next_free;
+        r->served->txn = txn;
+        r->served->is_busy = true;
+        r->served->writes = txn->flags != SDB_TXN_READ;
+        session->open_txns++;
+        session->writing_txns += r->served->writes;
+        txn->session = session;
+    }
+    (void)pthread_mutex_unlock(&session->host->mutex);
+    return status;
+}
+
+/* ---- requests ----------------------------------------------------------------------------- */
+
+sdb_status sdb__request_find(const struct request *r, uint64_t id, sdb_keyspace **out_keyspace)
+{
+    sdb_keyspace *keyspace;
+
+    (void)pthread_mutex_lock(&r->db->keyspace_lock);
+    keyspace = sdb__keyspace_by_id(r->db, (uint32_t)id);
+    (void)pthread_mutex_unlock(&r->db->keyspace_lock);
+    if (!keyspace || !keyspace->name[0] || keyspace_is_internal(keyspace))
+        return FAIL(SDB_NOTFOUND, "keyspace %" PRIu64 " has been dropped", id);
+    *out_keyspace = keyspace;
+    return SDB_OK;
+}
+
+sdb_status sdb__request_keyspace(struct request *r, sdb_keyspace **out_keyspace)
+{
+    const uint64_t id = sdb__wire_get(&r->in, UINT32_MAX);
+
+    return r->in.is_bad ? sdb__wire_fail() : sdb__request_find(r, id, out_keyspace);
+}
+
+bool sdb__request_is_abandoned(const struct request *r)
+{
+    return atomic_load(&r->session->host->state) >= HOST_PAUSED || r->caller->has_gone(r->caller);
+}
+
+static sdb_status serve_ping(struct request *r)
+{
+    return sdb__wire_finish(&r->in);
+}
+
+enum { NEEDS_TXN = 1, NEEDS_WRITER = 2 };
+
+static const struct {
+    sdb_status (*serve)(struct request *r);
+    unsigned needs;
+} handlers[REQUEST_OPS] = {
+    [REQUEST_PING] = {serve_ping, 0},
+    [REQUEST_CATALOG] = {sdb__serve_catalog, 0},
+    [REQUEST_BEGIN] = {sdb__serve_begin, 0},
+    [REQUEST_END] = {sdb__serve_end, NEEDS_TXN},
+    [REQUEST_GET] = {sdb__serve_get, 0},
+    [REQUEST_SCAN] = {sdb__serve_scan, NEEDS_TXN},
+    [REQUEST_COUNT] = {sdb__serve_count, 0},
+    [REQUEST_WRITE] = {sdb__serve_write, NEEDS_TXN | NEEDS_WRITER},
+    [REQUEST_COMMIT] = {sdb__serve_commit, NEEDS_TXN | NEEDS_WRITER},
+    [REQUEST_RECEIPT] = {sdb__serve_receipt, NEEDS_WRITER},
+    [REQUEST_CLAIM] = {sdb__serve_claim, NEEDS_TXN | NEEDS_WRITER},
+    [REQUEST_NUMBER] = {sdb__serve_number, NEEDS_TXN | NEEDS_WRITER},
+    [REQUEST_COUNTER] = {sdb__serve_counter, 0},
+    [REQUEST_FENCE] = {sdb__serve_fence, NEEDS_TXN | NEEDS_WRITER},
+    [REQUEST_LOCK] = {sdb__serve_lock, NEEDS_WRITER},
+    [REQUEST_UNLOCK] = {sdb__serve_unlock, 0},
+    [REQUEST_PIN] = {sdb__serve_pin, 0},
+    [REQUEST_ADMIN] = {sdb__serve_admin, 0},
+};
+
+/* Waits until the request may run, and takes the transaction that it names, if that is free. */
+static bool enter(struct request *r, uint32_t txn_id)
+{
+    struct session *session = r->session;
+    struct host *host = session->host;
+    int state;
+
+    (void)pthread_mutex_lock(&host->mutex);
+    while ((state = atomic_load(&host->state)) != HOST_READY && state != HOST_CLOSED &&
+           !(state == HOST_DRAINING && holds_something(session)))
+        (void)pthread_cond_wait(&host->changed, &host->mutex);
+    if (state != HOST_CLOSED) {
+        struct served_txn *served =
+            txn_id && txn_id <= session->txn_count ? session->txns[txn_id - 1] : NULL;
+
+        r->served = served && served->txn && !served->is_busy ? served : NULL;
+        if (r->served) r->served->is_busy = true;
+        r->foreign = sdb__session_foreign(session);
+        host->running++;
+        host->served++;
+    }
+    (void)pthread_mutex_unlock(&host->mutex);
+    return state != HOST_CLOSED;
+}
+
+static void leave(struct request *r)
+{
+    struct session *session = r->session;
+    struct host *host = session->host;
+    struct served_txn *served = r->served;
+
+    if (served) sdb__wire_trim(r->db->allocator, &served->value);
+    (void)pthread_mutex_lock(&host->mutex);
+    if (served) served->is_busy = false;
+    if (served && !served->txn) {
+        session->open_txns--;
+        session->writing_txns -= served->writes;
+        served->next_free = session->free_txns;
+        session->free_txns = served;
+    }
+    host->running--;
+    if (atomic_load(&host->state) != HOST_READY) (void)pthread_cond_broadcast(&host->changed);
+    (void)pthread_mutex_unlock(&host->mutex);
+}
+
+static sdb_status dispatch(struct request *r, unsigned op, uint32_t txn_id)
+{
+    if (op >= REQUEST_OPS || (!r->served && (txn_id || (handlers[op].needs & NEEDS_TXN))))
+        return sdb__wire_fail();
+    if ((handlers[op].needs & NEEDS_WRITER) && !r->session->may_write &&
+        !MUTANT(reading_guest_may_write))
+        return FAIL(SDB_READONLY, "%s is open read-only", r->db->path);
+    TRY(r->out->status);
+    TRY(handlers[op].serve(r));
+    return r->out->status;
+}
+
+static void finish_reply(const struct request *r, unsigned op, sdb_status status)
+{
+    struct host *host = r->session->host;
+    struct wire_out *out = r->out;
+    uint8_t *head = out->buffer.data;
+
+    if (out->buffer.size < REPLY_HEAD) return; /* out->status says so */
+    head[REPLY_STATUS] = (uint8_t)(status + STATUS_BIAS);
+    head[REPLY_FLAGS] =
+        (uint8_t)(r->flags | (atomic_load(&host->writer) == r->session ? REPLY_LOCKED : 0));
+    put_u64(head + REPLY_CATALOG, host->catalog_base + atomic_load(&r->db->catalog_version));
+    put_u64(head + REPLY_FOREIGN, r->foreign);
+    put_u64(head + REPLY_VISIBLE, sdb__snapshot_visible(r->db));
+    if (status == SDB_OK) return;
+    out->buffer.size = REPLY_HEAD;
+    out->status = SDB_OK;
+    if (status == SDB_END || (status == SDB_NOTFOUND && op == REQUEST_GET)) return;
+    put_u16(head + REPLY_ERRNO, (uint16_t)sdb_errno());
+    sdb__wire_raw(out, sdb_errmsg(), strlen(sdb_errmsg()));
+    out->status = SDB_OK; /* the status matters more than its message */
+}
+
+bool sdb__host_serve(struct session *session, struct caller *caller, struct bytes message,
+                     struct wire_out *reply)
+{
+    const bool is_whole = message.size >= REQUEST_HEAD;
+    const unsigned op = is_whole ? message.data[0] : REQUEST_OPS;
+    const uint32_t txn_id = is_whole ? get_u32(message.data + REQUEST_TXN) : 0;
+
+    for (;;) {
+        struct request r = {.session = session, .db = session->host->db, .caller = caller,
+                            .out = reply};
+
+        if (is_whole)
+            r.in = (struct wire_in){message.data + REQUEST_HEAD, message.data + message.size,
+                                    false};
+        if (!enter(&r, txn_id)) return false;
+        sdb__wire_start(reply, REPLY_HEAD);
+        finish_reply(&r, op, dispatch(&r, op, txn_id));
+        leave(&r);
+        if (!r.is_deferred) return true;
+        if (caller->has_gone(caller)) return false;
+    }
+}
+
+/* ---- closing ------------------------------------------------------------------------------ */
+
+struct holdings {
+    uint64_t txns;
+    bool has_any, has_more_than_reads;
+};
+
+static struct holdings count_holdings(const struct host *host)
+{
+    struct holdings h = {.has_any = host->running, .has_more_than_reads = host->running};
+
+    for (const struct session *s = host->sessions; s; s = s->next) {
+        h.txns += s->open_txns;
+        h.has_any |= holds_something(s);
+        h.has_more_than_reads |= s->writing_txns || s->pins || atomic_load(&host->writer) == s;
+    }
+    return h;
+}
+
+/* Lets guests finish what they have begun. Under host->mutex. */
+static void drain(struct host *host)
+{
+    const uint64_t begun_ns = sdb__clock_now_ns();
+    uint64_t now_ns = begun_ns, active_ns = begun_ns, served = host->served;
+
+    set_state_locked(host, HOST_DRAINING);
+    while (now_ns - begun_ns < DRAIN_MS * SDB_MS_NS && !MUTANT(owner_does_not_drain)) {
+        const struct holdings h = count_holdings(host);
+
+        if (h.has_more_than_reads || served != host->served) active_ns = now_ns;
+        if (!h.has_any || now_ns - active_ns >= DRAIN_IDLE_MS * SDB_MS_NS) break;
+        served = host->served;
+        (void)sdb__cond_wait_until(&host->changed, &host->mutex,
+                                   now_ns + DRAIN_POLL_MS * SDB_MS_NS);
+        now_ns = sdb__clock_now_ns();
+    }
+}
+
+/* Stops serving, and returns when no request is running. Under host->mutex. */
+static void pause_requests(struct host *host)
+{
+    set_state_locked(host, HOST_PAUSED);
+    while (host->running) (void)pthread_cond_wait(&host->changed, &host->mutex);
+}
+
+sdb_status sdb__share_close(sdb_db *db)
+{
+    struct host *host = db->host;
+    uint64_t guest_txns;
+    sdb_status status;
+
+    if (!host || atomic_load(&host->state) == HOST_CLOSED) return sdb__db_check_unused(db, 0);
+    sdb__host_unlock(&host->local);
+    (void)pthread_mutex_lock(&host->mutex);
+    if (atomic_load(&host->state) != HOST_CLOSED) { /* a reader may have yielded just now */
+        if (host->sessions) drain(host);
+        pause_requests(host);
+    }
+    guest_txns = count_holdings(host).txns;
+    (void)pthread_mutex_unlock(&host->mutex);
+    status = sdb__db_check_unused(db, guest_txns);
+    if (atomic_load(&host->state) == HOST_CLOSED) return status;
+    sdb__host_set_state(host, status == SDB_OK ? HOST_CLOSED : HOST_READY);
+    if (status == SDB_OK) sdb__host_dismiss(host);
+    return status;
+}

@@ -1,0 +1,128 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * share_wire.h: the requests that a guest sends to the owner, and their encoding.
+ *
+ * A request is an operation (u8), a transaction id (u32, 0 for none) and arguments. A reply is a
+ * fixed header, then the results if the status is SDB_OK, or else an error message. Numbers are
+ * varints, and byte strings have their size in front. Both sides treat the input as untrusted.
+ */
+#ifndef SDB_INDEX_KV_SHARE_SHARE_WIRE_H
+#define SDB_INDEX_KV_SHARE_SHARE_WIRE_H
+
+#include <sdb/kv.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/mem.h"
+#include "index/btree/node.h"
+
+/* Processes share a database only if this is the same. Raise it with any change of a message. */
+enum { PROTOCOL_VERSION = 1 };
+
+/* The comments give the arguments, and after the arrow the results. */
+enum request_op {
+    REQUEST_PING,
+    REQUEST_CATALOG, /* known version -> version, is_full, {id, dropped, ttl, name}... */
+    REQUEST_BEGIN,   /* flags, wanted commit + 1 or 0, time -> id, commit, time */
+    REQUEST_END,     /* commits */
+    REQUEST_GET,     /* keyspace, key, wants value -> expiry, value */
+    REQUEST_SCAN,    /* see host_read.c */
+    REQUEST_COUNT,   /* keyspace, lower, has upper, upper -> count */
+    REQUEST_WRITE,   /* log operations, up to the end */
+    REQUEST_COMMIT,  /* see host_write.c */
+    REQUEST_RECEIPT, /* slot, receipt number -> the nonce that is stored there, or 0 */
+    REQUEST_CLAIM,   /* enum claim_op, keyspace, savepoint */
+    REQUEST_NUMBER,  /* keyspace, highest -> rowid */
+    REQUEST_COUNTER, /* keyspace, which, enum counter_op, a, b -> value before */
+    REQUEST_FENCE,   /* sets -> is fenced */
+    REQUEST_LOCK,    /* timeout */
+    REQUEST_UNLOCK,
+    REQUEST_PIN,     /* enum pin_op */
+    REQUEST_ADMIN,   /* enum admin_op, keyspace, has name, name, a, b, durability -> result */
+    REQUEST_OPS
+};
+
+enum pin_op { PIN_TAKE, PIN_TEST, PIN_RELEASE };
+enum {
+    COMMIT_PREPARES = 1, /* send REPLY_PREPARED before the commit is logged */
+    COMMIT_TRACKS_RANGES = 2,
+    COMMIT_TRACKS_KEYS = 4,
+    COMMIT_READ_ALL = 8,
+    COMMIT_HAS_GUARDS = 16,
+    COMMIT_GUARDS_ALL = 32,
+    COMMIT_FLAGS = 63
+};
+enum { SCAN_HAS_KEY = 1, SCAN_HAS_LIMIT = 2, SCAN_WITH_VALUES = 4 };
+
+enum {
+    REQUEST_TXN = 1, /* offset of the transaction id */
+    REQUEST_HEAD = 5,
+    /* Offsets in a reply. */
+    REPLY_STATUS = 0,   /* u8: the status + STATUS_BIAS */
+    REPLY_FLAGS = 1,    /* u8 */
+    REPLY_ERRNO = 2,    /* u16 */
+    REPLY_CATALOG = 4,  /* u64: version of the catalog */
+    REPLY_FOREIGN = 12, /* u64: transactions that other handles have committed */
+    REPLY_VISIBLE = 20, /* u64: the newest commit */
+    REPLY_HEAD = 28,
+    STATUS_BIAS = 64
+};
+enum {
+    REPLY_COMMITTED = 1, /* whatever the status says */
+    REPLY_LOCKED = 2,    /* the guest holds the write lock */
+    REPLY_PREPARED = 4   /* an interim reply: the guest answers with one byte, 1 to commit */
+};
+
+enum {
+    RECEIPTS_MAX = 64,         /* commits that one guest can have in flight */
+    TXNS_MAX = 65536,          /* open transactions of one guest */
+    SCAN_ENTRIES_MAX = 4096,   /* in one reply */
+    PIECE_BYTES = 1024 * 1024, /* of a write set in one request, unless an operation is larger */
+    BOUND_MAX = SDB_KEY_MAX + 1, /* a longer bound selects the same keys when it is cut to this */
+    ADMIN_NAME_MAX = 1024,
+    READER_REQUEST_MAX = 4 * SDB_KEY_MAX
+};
+/* The largest value, with room for a key, a piece of a write set and the read sets. */
+#define MESSAGE_MAX ((size_t)SDB_VALUE_MAX + 16 * (size_t)PIECE_BYTES)
+
+/* A message that is being written. After a failure, writes do nothing. */
+struct wire_out {
+    const sdb_allocator *allocator;
+    struct buffer buffer;
+    sdb_status status;
+};
+
+/* A message that is being read. After a failure, reads return 0 or an empty string. */
+struct wire_in {
+    const uint8_t *at, *end;
+    bool is_bad;
+};
+
+/* Starts a new message with a zeroed header. */
+void sdb__wire_start(struct wire_out *out, size_t head_size);
+void sdb__wire_raw(struct wire_out *out, const void *data, size_t size);
+void sdb__wire_put(struct wire_out *out, uint64_t number);
+void sdb__wire_put_bytes(struct wire_out *out, struct bytes bytes);
+
+/* Fails if the number is above `max`. */
+uint64_t sdb__wire_get(struct wire_in *in, uint64_t max);
+/* The result points into the message. */
+struct bytes sdb__wire_get_bytes(struct wire_in *in, size_t max_size);
+/* SDB_PEER unless everything was read, and was valid. */
+SDB_MUST_USE sdb_status sdb__wire_finish(const struct wire_in *in);
+SDB_MUST_USE sdb_status sdb__wire_fail(void);
+
+/* Frees a buffer that one large message has blown up. */
+void sdb__wire_trim(const sdb_allocator *allocator, struct buffer *buffer);
+
+static inline void wire_put_bound(struct wire_out *out, struct bytes bound)
+{
+    if (bound.size > BOUND_MAX) bound.size = BOUND_MAX;
+    sdb__wire_put_bytes(out, bound);
+}
+
+static inline bool wire_has_more(const struct wire_in *in)
+{
+    return !in->is_bad && in->at < in->end;
+}
+
+#endif
