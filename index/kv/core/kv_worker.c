@@ -8,13 +8,15 @@
  * then finds `armed` set knows that a later round will see the work.
  *
  * Invariants: I1 the lock is not held during a round. I2 while the worker is started, `woken` or
- * `armed` implies `running`. I3 a thread that has cleared `running` only returns, so it can be
- * joined under the lock.
+ * `armed` implies `running`. I3 a thread that exits because it is idle detaches itself, which
+ * frees its stack, and does not touch the worker after it has released the lock.
  */
 #include "index/kv/core/kv_worker.h"
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
@@ -24,6 +26,30 @@
 enum { IDLE_ROUNDS = 2, RETRY_MS = 1000 };
 
 static const uint64_t ms_ns = 1000000;
+
+/*
+ * A thread takes up to 72 MiB of address space: its stack, and a malloc arena that glibc never
+ * unmaps. Under `ulimit -v` the threads of all databases together may take about a third of it.
+ */
+static const rlim_t address_space_per_thread = (rlim_t)192 << 20;
+static _Atomic unsigned threads_in_process;
+
+/* Counts a new thread, or returns false. Jobs that give way have no cheap way to do without one. */
+static bool admit_thread(const struct job *job)
+{
+    static _Atomic pid_t process;
+    const pid_t self = getpid(), before = atomic_exchange(&process, self);
+    struct rlimit limit;
+    unsigned others;
+
+    if (before != 0 && before != self) atomic_store(&threads_in_process, 0); /* after fork() */
+    others = atomic_fetch_add(&threads_in_process, 1);
+    if (job->gives_way || getrlimit(RLIMIT_AS, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY ||
+        others < limit.rlim_cur / address_space_per_thread)
+        return true;
+    atomic_fetch_sub(&threads_in_process, 1);
+    return false;
+}
 
 void sdb__worker_init(struct worker *w)
 {
@@ -90,7 +116,10 @@ static void *worker_main(void *context)
         if (woken) end_round_locked(w, status);
         else if (status != SDB_OK) w->repeat_ms = w->job.interval_ms;
     }
+    if (w->joinable) (void)pthread_detach(pthread_self());
+    w->joinable = false;
     w->running = false;
+    atomic_fetch_sub(&threads_in_process, 1);
     (void)pthread_mutex_unlock(&w->lock);
     return NULL;
 }
@@ -101,11 +130,13 @@ static bool ensure_thread_locked(struct worker *w)
     if (w->running || !w->started) return true;
     if (sdb__thread_gives_way() && !w->job.gives_way) return false;
     if (w->retry_ns && sdb__clock_now_ns() < w->retry_ns) return false;
-    if (w->joinable) (void)pthread_join(w->thread, NULL);
-    w->joinable = sdb__thread_start_small(&w->thread, w->stack_bytes, worker_main, w);
-    w->running = w->joinable;
-    w->retry_ns = w->joinable ? 0 : sdb__clock_now_ns() + RETRY_MS * ms_ns;
-    return w->joinable;
+    if (admit_thread(&w->job)) {
+        w->running = sdb__thread_start_small(&w->thread, w->stack_bytes, worker_main, w);
+        if (!w->running) atomic_fetch_sub(&threads_in_process, 1);
+    }
+    w->joinable = w->running;
+    w->retry_ns = w->running ? 0 : sdb__clock_now_ns() + RETRY_MS * ms_ns;
+    return w->running;
 }
 
 /* Sets `woken` or `armed`, and tells the thread. */

@@ -91,7 +91,7 @@ START_TEST(a_small_database_has_no_thread_and_one_log_segment)
 
     safety_put(db, "a", "1");
     ck_assert_int_eq(count_entries("/proc/self/task"), threads);
-    ck_assert(!db->keeper.joinable && !db->checkpointer.joinable);
+    ck_assert(!has_thread(db));
     ck_assert_int_eq(count_entries("a.sdb-wal"), 1);
     OK(sdb_close(db));
 }
@@ -217,9 +217,12 @@ static void open_many(void)
 
         (void)snprintf(path, sizeof path, "%d.sdb", i);
         options.cache_most_bytes = UINT64_MAX;
+        options.durability = SDB_DURABILITY_GROUP; /* each would like a thread */
+        options.group_interval_ms = 60000;
         OK(sdb_open(path, &options, &dbs[i]));
         safety_put(dbs[i], "a", "1");
     }
+    ck_assert((uint64_t)count_entries("/proc/self/task") <= 1 + sdb__memory_limit() / (192 << 20));
     ck_assert_uint_le(dbs[0]->options.cache_bytes, sdb__memory_limit() / 4);
     ck_assert_uint_le(dbs[0]->options.cache_most_bytes, sdb__memory_limit() / 2);
     for (int i = 0; i < COUNT; i++) OK(sdb_close(dbs[i]));
