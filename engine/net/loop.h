@@ -6,7 +6,7 @@
  *   1. waits for the network, a timer or a posted task;
  *   2. calls the handlers of streams and listeners, then due timers, then posted tasks;
  *   3. runs deferred tasks, and delivers the input of resumed streams, until neither is left;
- *   4. sends what was written, with one system call per stream at most.
+ *   4. sends what was written, coalesced for each stream.
  *
  * No byte is sent while a deferred task is waiting. A protocol may therefore write its replies at
  * once and commit the batch in a deferred task; if the commit fails, it aborts those streams.

@@ -216,6 +216,7 @@ START_TEST(responses_are_framed_strictly)
         server.size = strlen(cases[i].bytes);
         ck_assert_int_eq(fetch("GET", "/"), cases[i].body ? SDB_OK : SDB_PEER);
         if (cases[i].body) ck_assert_str_eq(response.body, cases[i].body);
+        sdb__sim_run(world.sim, NET_SECOND); /* stray bytes must not race with the next request */
     }
     finish();
 }
