@@ -6,6 +6,8 @@
 
 peer=$build/tests/net/net_peer
 unset http_proxy https_proxy HTTPS_PROXY all_proxy ALL_PROXY
+NODE_PATH=${NODE_PATH:+$NODE_PATH:}/usr/share/nodejs
+export NODE_PATH
 
 # start ARGUMENT...: starts a server, and sets $pid, $port and $backend
 start()
