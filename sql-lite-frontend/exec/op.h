@@ -169,10 +169,14 @@ struct path {
     bool not_null;             /* that part is something, though it may have no bounds */
     bool one;                  /* it leads to one row at most */
     bool covers;               /* the index has all that is wanted */
+    unsigned distinct;         /* not 0: return one row for each prefix of this many key parts */
 };
 
 /* Do its keys lie apart? */
-static inline bool path_jumps(const struct path *path) { return path->skipped || path->pattern; }
+static inline bool path_jumps(const struct path *path)
+{
+    return path->skipped || path->pattern || path->distinct;
+}
 
 /* A trigger that is being planned, and the one whose step fires it. */
 struct firing {
@@ -190,6 +194,9 @@ struct planner {
     } sized[SIZED_MOST];  /* tables that are read, and how large they were when that was planned */
     unsigned sized_count;
     struct planned_pattern *patterns; /* that an index was looked at for */
+    struct key_probe *probes;         /* key ranges whose sizes the plan assumes (key_probe.c) */
+    const struct select *limited;     /* the caller of sdb__plan_from applies this one's LIMIT */
+    const struct outlined *outlined;  /* tables whose large values are not read (row_outline.h) */
     struct method_choice *method_choices; /* answers of access methods (plan_method.c) */
     const struct schema *schema;
     struct run *run;
@@ -240,10 +247,15 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
 /* The bindings of a scan, before it is made: for its filters. */
 struct binding *sdb__scan_bindings(struct planner *planner, const struct source *source,
                                    unsigned *out_count);
+/*
+ * Estimates the committed rows in the key range of a path whose bounds need no row. Returns -1 if
+ * they cannot be computed or counted.
+ */
+double sdb__scan_estimate(struct run *run, const struct table *table, const struct path *path);
 /* The rows of one, then those of another that has the same bindings. */
 struct op *sdb__op_both(struct planner *planner, struct op *first, struct op *second);
-/* The different values of source->among. */
-struct op *sdb__op_among(struct planner *planner, const struct source *source);
+/* The distinct values of source->among. `outer` has the rows that they depend on; may be NULL. */
+struct op *sdb__op_among(struct planner *planner, const struct source *source, struct cells *outer);
 /* One row without columns. */
 struct op *sdb__op_one(struct planner *planner);
 struct op *sdb__op_values(struct planner *planner, struct select *core, const struct scope *scope);
@@ -337,15 +349,29 @@ bool sdb__plan_ends(struct planner *planner, const struct select *core, struct s
 /* LIMIT and OFFSET, if it has them. */
 struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct select *select,
                            struct cells *cells);
-/* Has a table that is joined ten times the rows by now? Then the plan is not good any more. */
+/* The same, but it also returns the rows before the offset. */
+struct op *sdb__plan_first_rows(struct planner *planner, struct op *op, const struct select *select,
+                                struct cells *cells);
+/* Whether the plan is stale: a table has grown tenfold, or a key range has changed in size. */
 bool sdb__planner_outgrown(const struct planner *planner);
-/* Nor is it if a pattern has got a beginning by its parameter, or has lost it. */
+/* Whether the bound parameters call for another plan: by a pattern's prefix or a range's size. */
 bool sdb__planner_misled(const struct planner *planner);
 /* About how many rows a table has (table->rows), and how many share the first columns of a key. */
 uint64_t sdb__estimate_rows(struct table *table);
 double sdb__estimate_partial(const struct index *index); /* rows in it */
 double sdb__estimate_alike(struct planner *planner, const struct table *table,
                            const struct index *index, unsigned count);
+/*
+ * The key part at position `at` of an index entry, or of the table's key if `index` is NULL. The
+ * row's key follows an index's own parts. Returns NULL for the rowid.
+ */
+static inline const struct part *key_part_at(const struct table *table, const struct index *index,
+                                             unsigned at)
+{
+    if (index && at < index->count) return &index->parts[at];
+    return table->without_rowid ? &table->key[at - (index ? index->count : 0)] : NULL;
+}
+
 /* Does an index have all columns that are used of a table (covering.c)? */
 bool sdb__index_covers(const struct source *source, const struct index *index);
 /* The part of an index out of which a column can be read; -1: there is none. */
@@ -408,6 +434,10 @@ SDB_MUST_USE sdb_status sdb__compile_beside(struct planner *planner, const struc
                                             const struct code *before, struct code **out);
 /* Takes what it can of the selects in a core's FROM into it (plan_views.c). False: p has failed. */
 bool sdb__plan_views(struct planner *planner, struct select *core);
+/* Pushes the LIMIT of `core` into its only source, if that is a subquery (plan_pushdown.c). */
+void sdb__plan_push_limit(struct planner *planner, const struct select *core);
+/* Whether a LIMIT or OFFSET, which may be NULL, is cheap and the same each time it is evaluated. */
+bool sdb__limit_is_fixed(const struct expr *x);
 /* Has the select of an EXISTS read no columns for its result. p->status. */
 void sdb__plan_exists(struct parse *p, struct select *core);
 void sdb__subqueries_close(struct subquery *list, struct run *run);

@@ -5,9 +5,10 @@
  * Idea: they come as what they are compared with would have them, each once, in the order of keys.
  *   Joined with a table they lead to its rows (plan_among.c), and those come in the order of the
  *   index that is searched. Those that find no room in memory come behind them, out of the file.
- * Invariants: I1 what is nothing is not given: nothing equals it. I2 they are found once while the
- *   statement runs, for no row matters to them.
+ * Invariants: I1 what is nothing is not given: nothing equals it. I2 they are computed again only
+ *   when the outer values that they depend on change.
  */
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -17,6 +18,7 @@ struct among_op {
     struct op op;
     struct op *query;        /* NULL: a list, of: */
     struct code **codes;
+    struct cells *cells;     /* the outer values that either needs */
     unsigned count;
     uint8_t affinity, collation;
     struct spillset set;
@@ -79,11 +81,15 @@ static sdb_status find_values(struct among_op *a)
 static sdb_status among_open(struct op *op)
 {
     struct among_op *a = (struct among_op *)op;
-    bool outer;
+    bool outer, same;
 
     a->at = 0;
-    if (since_holds(&a->since, op->eval.run)) return sdb__spool_seek(&a->set.more, NULL);
+    cells_set(a->cells, 0);
+    TRY(sdb__cells_same(a->cells, op->eval.run, &same));
+    if ((same || MUTANT(key_list_not_recomputed)) && since_holds(&a->since, op->eval.run))
+        return sdb__spool_seek(&a->set.more, NULL);
     forget_values(a);
+    sdb__arena_reset(&op->eval.texts);
     outer = since_begin(&a->since, op->eval.run);
     TRY(find_values(a));
     TRY(sdb__keyset_order(&a->set.keys, op->eval.run->allocator, &a->order));
@@ -105,39 +111,43 @@ static void among_close(struct op *op)
     struct among_op *a = (struct among_op *)op;
 
     forget_values(a);
+    sdb__cells_forget(a->cells);
     a->at = 0;
 }
 
 /* What is given was made for the type that the column of the query has beside `x`. */
-static bool plan_query(struct planner *planner, struct among_op *a, const struct expr *x)
+static bool plan_query(struct planner *planner, struct among_op *a, const struct expr *x,
+                       struct cells *cells)
 {
     struct select *select = sdb__select_copy(planner->p, x->select); /* others may plan it, too */
     struct group *group = sdb__group_begin(planner, "LIST SUBQUERY", "");
 
     if (!group || planner->p->status != SDB_OK) return false;
-    a->query = sdb__plan_select(planner, select, NULL, planner->next_source++);
+    a->query = sdb__plan_select(planner, select, cells, planner->next_source++);
     sdb__group_end(planner, group);
     return a->query != NULL;
 }
 
-struct op *sdb__op_among(struct planner *planner, const struct source *source)
+struct op *sdb__op_among(struct planner *planner, const struct source *source, struct cells *outer)
 {
     static const struct op_kind kind = {.name = "among", among_open, among_next, among_close};
     const struct expr *x = source->among;
     const struct expr other = {.kind = EXPR_COLUMN, .affinity = source->columns[0].affinity,
                                .collation = source->columns[0].collation};
-    const struct scope none = {0};
-    struct among_op *a = sdb__op_new(planner, &kind, sizeof *a, 1, true);
+    struct cells *cells = sdb__cells_within(planner, outer);
+    const struct scope scope = {NULL, 0, cells};
+    struct among_op *a = cells ? sdb__op_new(planner, &kind, sizeof *a, 1, true) : NULL;
 
     if (!a) return NULL;
+    a->cells = cells;
     a->affinity = (uint8_t)sdb__compare_affinity(x->left, &other);
     a->collation = (uint8_t)sdb__compare_collation(x->left, &other);
     a->op.bindings[0].source = source->number;
     a->op.rows = source->among_rows;
     sdb__spillset_init(&a->set, planner->run);
     sdb__rowset_init(&a->values, planner->run, 1);
-    if (x->select) return plan_query(planner, a, x) ? &a->op : NULL;
+    if (x->select) return plan_query(planner, a, x, outer ? cells : NULL) ? &a->op : NULL;
     a->count = x->list.count;
-    a->codes = sdb__plan_codes(planner, &x->list, 0, &none);
+    a->codes = sdb__plan_codes(planner, &x->list, 0, &scope);
     return a->codes ? &a->op : NULL;
 }

@@ -22,8 +22,8 @@
 
 static const char *column_name(const struct table *table, const struct path *path, unsigned part)
 {
-    int column = path->index          ? path->index->parts[part].column
-                 : table->without_rowid ? table->key[part].column : ROWID;
+    const struct part *key = key_part_at(table, path->index, part);
+    int column = key ? key->column : ROWID;
 
     if (column == EXPRESSION) return "<expr>";
     return column >= 0 && column != table->rowid ? table->columns[column].name : "rowid";
@@ -46,6 +46,7 @@ void sdb__explain_scan(struct sql_text *t, const char *name, const struct table 
         sdb__text_add(t, table->without_rowid ? " USING PRIMARY KEY"
                                               : " USING INTEGER PRIMARY KEY");
     }
+    if (path->distinct) sdb__text_add(t, " FOR DISTINCT");
     if (!found) return;
     for (unsigned i = 0; i < at; i++) {
         sdb__text_add(t, i ? " AND " : " (");

@@ -461,8 +461,8 @@ static sdb_status gather(struct group_op *g)
     if (g->by.has_total && !g->keys.count && !g->later.sorter) TRY(add_total(g));
     if (g->seen.more.sorter) TRY(catch_up(g));
     TRY(sdb__ordered_sort(&g->ordered));
-    return g->by.key_count ? sdb__keyset_order(&g->keys, g->op.eval.run->allocator, &g->order)
-                           : SDB_OK;
+    if (!g->by.key_count || g->by.streams) return SDB_OK; /* a stream may be descending */
+    return sdb__keyset_order(&g->keys, g->op.eval.run->allocator, &g->order);
 }
 
 static sdb_status group_open(struct op *op)

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/scan.h"
 
 /* ---- opening and closing ------------------------------------------------------------------ */
@@ -87,6 +88,7 @@ static bool take_entry(struct scan_op *s, sdb_slice entry, sdb_slice key)
 
 static inline sdb_status step(struct scan_op *s, sdb_slice *key, sdb_slice *value)
 {
+    if (s->path.distinct) return sdb__scan_next_distinct(s, key, value);
     TRY(s->path.backwards ? sdb_cursor_prev(s->cursor, key, value)
                           : sdb_cursor_next(s->cursor, key, value));
     return path_jumps(&s->path) ? sdb__scan_jump(s, key, value) : SDB_OK;
@@ -185,14 +187,11 @@ static sdb_status skip_rows(struct scan_op *s)
     return SDB_OK;
 }
 
-/* Puts a row into the batch. */
-static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
+/* Completes a row of the batch whose stored columns have been read. */
+static inline sdb_status end_row(struct scan_op *s, sdb_slice key)
 {
-    struct scan_op *s = scan;
     struct op *op = &s->op;
 
-    TRY(read_row(s, record));
-    TRY(keep_texts(s, record.data));
     if (!s->table->without_rowid) {
         if (key.size != ROW_NUMBER_SIZE) return damaged(s);
         s->last = get_row_number(key.data);
@@ -202,6 +201,26 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
     return SDB_OK;
 }
 
+/* Puts a row into the batch. */
+static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
+{
+    struct scan_op *s = scan;
+
+    TRY(read_row(s, record));
+    TRY(keep_texts(s, record.data));
+    return end_row(s, key);
+}
+
+/* The same by its key alone, and without reading it whole if it is large. SDB_NOTFOUND. */
+static sdb_status take_outline(struct scan_op *s, sdb_slice key)
+{
+    sdb_slice record;
+
+    TRY(sdb__outline_row(s, key, &record));
+    s->full = s->lent; /* the cursor's next step may leave the leaf */
+    return record.size ? take_row(s, key, record) : end_row(s, key);
+}
+
 sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
                              unsigned *out_count)
 {
@@ -209,7 +228,8 @@ sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[R
     unsigned count = 0, some;
     struct entries e;
 
-    while (count < most && (status = next_entries(s, most - count, &e, &some)) == SDB_OK)
+    while (count < most && !s->done &&
+           (status = next_entries(s, most - count, &e, &some)) == SDB_OK)
         for (unsigned i = 0; i < some; i++) {
             const sdb_slice key = entry_row_key(e.keys[i], e.values[i]);
 
@@ -217,7 +237,7 @@ sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[R
             memcpy(keys[count++], key.data, ROW_NUMBER_SIZE);
         }
     if (status < SDB_OK) return status;
-    s->done = status != SDB_OK;
+    s->done = s->done || status != SDB_OK;
     *out_count = count;
     return SDB_OK;
 }
@@ -250,9 +270,11 @@ static sdb_status read_entries(struct scan_op *s)
 
         if (!key.size) return damaged(s);
         if (s->parts && take_entry(s, e.keys[i], key)) continue;
-        status = sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key, &record);
+        status = s->outlines ? take_outline(s, key)
+                             : sdb_get(table_txn(s->op.eval.run, s->table), s->table->keyspace, key,
+                                       &record);
         TRY(status == SDB_NOTFOUND ? damaged(s) : status);
-        TRY(take_row(s, key, record));
+        if (!s->outlines) TRY(take_row(s, key, record));
     }
     return SDB_OK;
 }
@@ -262,7 +284,16 @@ static sdb_status read_records(struct scan_op *s)
 {
     sdb_slice key, record;
 
+    if (s->outlines && s->path.one) {
+        s->done = true;
+        return take_outline(s, (sdb_slice){s->lower.data, s->lower.size});
+    }
     TRY(next_key(s, &key, &record));
+    if (s->outlines && !record.size) { /* the cursor has omitted it */
+        const sdb_status status = take_outline(s, key);
+
+        return status == SDB_NOTFOUND ? damaged(s) : status;
+    }
     TRY(take_row(s, key, record));
     if (!scan_is_plain(s) || s->op.count == s->size || s->full) return SDB_OK;
     return s->op.width ? take_rows(s) : skip_rows(s);
@@ -294,6 +325,8 @@ static sdb_status fill(struct scan_op *s)
     if (!s->effort.size) op->eval.run->work += WORK_SEARCH;
     TRY(scan_fetches(s) ? fetch_rows(s) : read_rows(s));
     s->effort.size += op->count;
+    op->eval.run->rows_read += op->count;
+    if (s->sized && op->count) TRY(sdb__outline_batch(s));
     return op->count ? SDB_OK : SDB_END;
 }
 
@@ -406,6 +439,7 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
                                          scan_describe, sdb__scan_twin};
     const struct table *table = source->table;
     struct scan_op *s = sdb__op_new(planner, &kind, sizeof *s, 0, false);
+    const struct outlined *outlined;
 
     if (!s) return NULL;
     s->table = table;
@@ -439,6 +473,9 @@ struct op *sdb__op_scan(struct planner *planner, struct source *source, const st
     for (unsigned i = 0; i < table->column_count; i++) s->missing[i] = table->columns[i].missing;
     s->path.covers = path->index && sdb__index_covers(source, path->index);
     if (s->path.covers) find_parts(planner, s);
+    outlined = planner->outlined ? sdb__outline_of(planner, source->number) : NULL;
+    s->outlines = outlined || (!s->wanted_count && !path->index);
+    s->sized = outlined ? outlined->sized : 0;
     return &s->op;
 }
 

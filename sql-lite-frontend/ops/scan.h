@@ -38,6 +38,8 @@ struct scan_op {
     struct spellings spellings;
     struct buffer target;      /* of a jump */
     bool has_index_columns;    /* which are NULL here (method/method.h) */
+    bool outlines;             /* of large rows, only outlines are read (row_outline.h) */
+    uint64_t sized;            /* then as in struct outlined */
     bool done;                 /* nothing (more) is there */
     sdb_cursor *cursor;        /* NULL: the row whose key is `lower` */
     unsigned size;             /* of the next batch */
@@ -53,7 +55,7 @@ struct scan_op {
 /* Does it go from the entries of an index to rows by their numbers? */
 static inline bool scan_fetches(const struct scan_op *s)
 {
-    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid;
+    return s->path.index && !s->path.one && !s->parts && !s->table->without_rowid && !s->outlines;
 }
 
 /* Does it read rows in the order of their numbers? */
@@ -66,6 +68,9 @@ static inline bool scan_is_plain(const struct scan_op *s)
 SDB_MUST_USE sdb_status sdb__scan_begin(struct scan_op *s);
 /* Goes on from the entry where the cursor is to the first that fits a path that jumps. END. */
 SDB_MUST_USE sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value);
+/* Moves a loose index scan to the first entry of the next distinct prefix. END. */
+SDB_MUST_USE sdb_status sdb__scan_next_distinct(struct scan_op *s, sdb_slice *key,
+                                                sdb_slice *value);
 /* Opens it for rows with the numbers from `low` to `high`. */
 SDB_MUST_USE sdb_status sdb__scan_between(struct scan_op *s, int64_t low, int64_t high);
 /* Of one that fetches: the keys of its next rows, up to `most`, unless s->done. */

@@ -20,6 +20,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/scan.h"
 
@@ -77,6 +78,26 @@ static sdb_status set_number(struct scan_op *s, struct buffer *to, int64_t numbe
     return sdb__buffer_append(s->op.eval.run->allocator, to, key, sizeof key);
 }
 
+/* The lowest and highest rowid within the bounds of the path. */
+static sdb_status find_numbers(struct scan_op *s, int64_t *out_low, int64_t *out_high)
+{
+    const struct path *path = &s->path;
+    struct value v;
+
+    *out_low = INT64_MIN;
+    *out_high = INT64_MAX;
+    if (path->lower && !s->done) {
+        TRY(bound_value(s, path->lower, AFFINITY_INTEGER, &v));
+        s->done = !lowest_number(&v, path->lower_included, out_low);
+    }
+    if (path->upper && !s->done) {
+        TRY(bound_value(s, path->upper, AFFINITY_INTEGER, &v));
+        s->done = !highest_number(&v, path->upper_included, out_high);
+    }
+    s->done = s->done || *out_low > *out_high;
+    return SDB_OK;
+}
+
 /* By the numbers of rows. */
 static sdb_status open_numbers(struct scan_op *s)
 {
@@ -89,15 +110,7 @@ static sdb_status open_numbers(struct scan_op *s)
         s->done = !lowest_number(&v, true, &low) || !highest_number(&v, true, &high) || low != high;
         return set_number(s, &s->lower, low);
     }
-    if (path->lower) {
-        TRY(bound_value(s, path->lower, AFFINITY_INTEGER, &v));
-        s->done = !lowest_number(&v, path->lower_included, &low);
-    }
-    if (path->upper && !s->done) {
-        TRY(bound_value(s, path->upper, AFFINITY_INTEGER, &v));
-        s->done = !highest_number(&v, path->upper_included, &high);
-    }
-    s->done = s->done || low > high;
+    TRY(find_numbers(s, &low, &high));
     s->has_lower = path->lower != NULL;
     s->has_upper = path->upper != NULL && high < INT64_MAX;
     TRY(set_number(s, &s->lower, low));
@@ -151,6 +164,22 @@ static sdb_status open_range(struct scan_op *s, const struct part *part)
     return SDB_OK;
 }
 
+/* Adds the bounds of the rowid, which follows the parts of an index. Both ends have those parts. */
+static sdb_status open_rowid_range(struct scan_op *s)
+{
+    const sdb_allocator *a = s->op.eval.run->allocator;
+    uint8_t key[ROW_NUMBER_SIZE];
+    int64_t low, high;
+
+    TRY(find_numbers(s, &low, &high));
+    put_row_number(key, low);
+    TRY(sdb__buffer_append(a, &s->lower, key, sizeof key));
+    put_row_number(key, high);
+    TRY(sdb__buffer_append(a, &s->upper, key, sizeof key));
+    go_behind(&s->upper);
+    return SDB_OK;
+}
+
 /* By an index, or by the primary key of a table without row numbers. */
 static sdb_status open_keys(struct scan_op *s, const struct part *parts)
 {
@@ -168,10 +197,14 @@ static sdb_status open_keys(struct scan_op *s, const struct part *parts)
     if (path->one) return SDB_OK;
     s->equal_size = prefix->size;
     TRY(sdb__buffer_append(a, &s->upper, prefix->data, prefix->size));
-    if (path->lower || path->upper || path->not_null)
-        TRY(open_range(s, &parts[path->equal_count]));
-    else
+    if (path->lower || path->upper || path->not_null) {
+        const struct part *part =
+            key_part_at(s->table, path->index, path->skipped + path->equal_count);
+
+        TRY(part ? open_range(s, part) : open_rowid_range(s));
+    } else {
         go_behind(&s->upper);
+    }
     s->has_lower = s->lower.size != 0;
     s->has_upper = s->upper.size != 0;
     return SDB_OK;
@@ -272,6 +305,20 @@ sdb_status sdb__scan_jump(struct scan_op *s, sdb_slice *key, sdb_slice *value)
     }
 }
 
+sdb_status sdb__scan_next_distinct(struct scan_op *s, sdb_slice *key, sdb_slice *value)
+{
+    if (s->target.size)
+        TRY(sdb_cursor_seek(s->cursor, (sdb_slice){s->target.data, s->target.size}, key, value));
+    else
+        TRY(sdb_cursor_next(s->cursor, key, value));
+    s->target.size = 0;
+    TRY(sdb__buffer_append(s->op.eval.run->allocator, &s->target, key->data,
+                           key_parts_size(*key, parts_of(s), s->path.distinct)));
+    go_behind(&s->target);
+    s->done = !s->target.size;
+    return SDB_OK;
+}
+
 /* ---- cursors ------------------------------------------------------------------------------ */
 
 static sdb_status open_cursor(struct scan_op *s)
@@ -280,20 +327,54 @@ static sdb_status open_cursor(struct scan_op *s)
     const sdb_range range = {.lower = s->has_lower ? &lower : NULL,
                              .upper = s->has_upper ? &upper : NULL};
 
-    return sdb_cursor_open(table_txn(s->op.eval.run, s->table),
-                           s->path.index ? s->path.index->keyspace : s->table->keyspace,
-                           s->path.skipped ? NULL : &range, &s->cursor);
+    TRY(sdb_cursor_open(table_txn(s->op.eval.run, s->table),
+                        s->path.index ? s->path.index->keyspace : s->table->keyspace,
+                        s->path.skipped ? NULL : &range, &s->cursor));
+    if (s->outlines && !s->path.index) sdb__cursor_omit_large(s->cursor);
+    return SDB_OK;
+}
+
+static inline sdb_status find_range(struct scan_op *s)
+{
+    s->done = s->has_lower = s->has_upper = false;
+    return !s->path.index && !s->table->without_rowid
+               ? open_numbers(s) : open_keys(s, parts_of(s) + s->path.skipped);
+}
+
+static sdb_status count_range(struct scan_op *s, uint64_t *out_rows)
+{
+    sdb_slice lower, upper;
+
+    TRY(find_range(s));
+    if (s->done) return SDB_OK;
+    lower = (sdb_slice){s->lower.data, s->lower.size};
+    upper = (sdb_slice){s->upper.data, s->upper.size};
+    return sdb_count_approx(s->path.index ? s->path.index->keyspace : s->table->keyspace,
+                            &(sdb_range){.lower = s->has_lower ? &lower : NULL,
+                                         .upper = s->has_upper ? &upper : NULL},
+                            out_rows);
+}
+
+double sdb__scan_estimate(struct run *run, const struct table *table, const struct path *path)
+{
+    struct scan_op s = {.op.eval = {run, {.allocator = run->allocator}}, .table = table,
+                        .path = *path};
+    uint64_t rows = 0;
+    sdb_status status;
+
+    ASIDE(status = count_range(&s, &rows));
+    sdb__buffer_done(run->allocator, &s.lower);
+    sdb__buffer_done(run->allocator, &s.upper);
+    sdb__arena_done(&s.op.eval.texts);
+    return status == SDB_OK ? (double)rows : -1;
 }
 
 sdb_status sdb__scan_begin(struct scan_op *s)
 {
     const struct path *path = &s->path;
 
-    s->done = s->has_lower = s->has_upper = false;
-    if (!path->index && !s->table->without_rowid)
-        TRY(open_numbers(s));
-    else
-        TRY(open_keys(s, parts_of(s) + path->skipped));
+    s->target.size = 0;
+    TRY(find_range(s));
     if (path->pattern) spell(s, parts_of(s) + path->skipped + path->equal_count);
     return s->done || path->one ? SDB_OK : open_cursor(s);
 }

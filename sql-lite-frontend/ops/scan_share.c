@@ -68,7 +68,8 @@ static struct op *twin_with(const struct op *op, struct twin *t, struct op *feed
                           .filter_count = of->filter_count, .sieve_count = of->sieve_count,
                           .wanted = of->wanted, .places = of->places, .number = of->number,
                           .wanted_count = of->wanted_count, .missing = of->missing,
-                          .parts = of->parts, .part_count = of->part_count};
+                          .parts = of->parts, .part_count = of->part_count,
+                          .outlines = of->outlines, .sized = of->sized};
     memcpy(s->sieves, of->sieves, sizeof s->sieves);
     s->op.single = op->single;
     for (unsigned i = 0; of->number >= 0 && i < op->width; i++) /* it may stand there twice */

@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
 const struct binding *sdb__scope_find(struct planner *planner, const struct scope *scope,
@@ -177,6 +178,7 @@ static sdb_status compile_call(struct planner *planner, const struct expr *x,
     TRY(compile_list(planner, &x->list, scope, code->args));
     if (x->function->loop) return sdb__code_finish(planner, code, x->function->loop, WHEN_PLANNED);
     code->data = sdb__function_is_method(x->function) ? sdb__method_call_site(planner, x->function)
+                 : planner->outlined                  ? sdb__outline_function(planner, x)
                                                       : x->function;
     if (!code->data) return planner->p->status;
     while (first && !sdb__expr_has_collation(first->expr)) first = first->next;

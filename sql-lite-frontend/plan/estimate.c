@@ -7,7 +7,7 @@
  *   the index. Both are remembered with the schema, and looked at anew when the table has changed
  *   much.
  * Costs: some 10 µs for each index and number of columns, once.
- * Not here: how values are spread: the first ones speak for all.
+ * Not here: how values are spread: the first ones speak for all. key_probe.c counts known values.
  */
 #include <string.h>
 
@@ -18,6 +18,7 @@
 #include "sql-lite-frontend/schema/connection.h"
 
 enum { COUNTED_EACH = 32, SMALL = 10000, HOPS = 12, KEY_PART_MOST = 2000 };
+enum { MAY_BE_SKEWED = 400 }; /* rows of the first HOPS prefixes */
 
 /*
  * Counted anew from time to time only, for that takes as long as the rest of a plan; but always of
@@ -49,46 +50,96 @@ double sdb__estimate_partial(const struct index *index)
     return (double)rows;
 }
 
-/* Goes over keys whose first parts differ; returns how many there are, and where it stopped. */
-static unsigned hop(sdb_cursor *cursor, const struct part *parts, unsigned count,
-                    uint8_t at[KEY_PART_MOST + 8], size_t *out_size)
-{
-    sdb_slice key, value;
-    unsigned hops = 0;
+/* The first distinct key prefixes of an index, and the rows that they have. */
+struct prefixes {
+    uint8_t end[KEY_PART_MOST + 8]; /* a key after the last of them */
+    size_t end_size;
+    unsigned count;
+    /* Of those without NULL, if they were counted one by one: */
+    unsigned values;
+    uint64_t rows, largest;
+};
 
-    *out_size = 0;
-    while (hops < HOPS &&
-           sdb_cursor_seek(cursor, (sdb_slice){at, *out_size}, &key, &value) == SDB_OK) {
-        size_t size = key_parts_size(key, parts, count);
+static bool has_null(sdb_slice key, const struct part *parts, unsigned count)
+{
+    for (unsigned i = 0; i < count; i++) {
+        const size_t at = key_parts_size(key, parts, i);
+        struct ordered_value value;
+        uint8_t room[1];
+
+        if (key_parts_size(key, parts, i + 1) == at + 1 &&
+            sdb__ordered_read((const uint8_t *)key.data + at, 1, parts[i].descending, room,
+                              &value) == ORDERED_NOTHING)
+            return true;
+    }
+    return false;
+}
+
+/* Seeks from prefix to prefix. With a `counted` keyspace, it also counts the rows of each. */
+static void hop(sdb_cursor *cursor, const struct part *parts, unsigned count,
+                sdb_keyspace *counted, struct prefixes *p)
+{
+    sdb_slice key;
+
+    p->end_size = p->count = 0;
+    while (p->count < HOPS &&
+           sdb_cursor_seek(cursor, (sdb_slice){p->end, p->end_size}, &key, NULL) == SDB_OK) {
+        const size_t size = key_parts_size(key, parts, count);
+        const sdb_slice lower = {p->end, size}, upper = {p->end, size + 8};
+        uint64_t rows;
 
         if (size > KEY_PART_MOST) break;
-        memcpy(at, key.data, size);
-        memset(at + size, 0xff, 8); /* behind all that begin so */
-        *out_size = size + 8;
-        hops++;
+        memcpy(p->end, key.data, size);
+        memset(p->end + size, 0xff, 8); /* behind all that begin so */
+        p->end_size = size + 8;
+        p->count++;
+        if (!counted || has_null(lower, parts, count) ||
+            sdb_count_approx(counted, &(sdb_range){.lower = &lower, .upper = &upper}, &rows) !=
+                SDB_OK)
+            continue;
+        p->values++;
+        p->rows += rows;
+        if (rows > p->largest) p->largest = rows;
     }
-    return hops;
+}
+
+/*
+ * The mean rows per prefix. NULL matches no equality, so it is left out. So is a value that
+ * dominates the first ones of many: it is typically a placeholder, such as 0 or ''.
+ */
+static double mean_rows(sdb_cursor *cursor, sdb_keyspace *keyspace, const struct part *parts,
+                        unsigned count)
+{
+    struct prefixes p = {.count = 0};
+    sdb_slice end = {p.end, 0};
+    uint64_t total = 0;
+    double mean;
+
+    hop(cursor, parts, count, NULL, &p);
+    end.size = p.end_size;
+    if (!p.count || sdb_count_approx(keyspace, &(sdb_range){.upper = &end}, &total) != SDB_OK)
+        return 0;
+    mean = (double)total / p.count;
+    if (total < MAY_BE_SKEWED) return mean;
+    hop(cursor, parts, count, keyspace, &p);
+    if (p.count == HOPS && p.values > 1 && 2 * p.largest > p.rows)
+        return (double)(p.rows - p.largest) / (p.values - 1);
+    return p.values && p.values < p.count ? (double)p.rows / p.values : mean;
 }
 
 static double look(sdb_db *db, sdb_keyspace *keyspace, const struct part *parts, unsigned count)
 {
-    uint8_t at[KEY_PART_MOST + 8];
-    uint64_t rows = 0;
-    unsigned hops = 0;
     sdb_cursor *cursor;
-    sdb_slice end = {at, 0};
-    const sdb_range range = {.upper = &end};
     sdb_txn *txn;
+    double rows = 0;
 
     if (sdb_txn_begin(db, SDB_TXN_READ, &txn) != SDB_OK) return 0;
     if (sdb_cursor_open(txn, keyspace, NULL, &cursor) == SDB_OK) {
-        hops = hop(cursor, parts, count, at, &end.size);
+        rows = mean_rows(cursor, keyspace, parts, count);
         sdb_cursor_close(cursor);
     }
     sdb_txn_abort(txn);
-    if (!hops || sdb_count_approx(keyspace, &range, &rows) != SDB_OK)
-        return 0;
-    return (double)rows / hops;
+    return rows;
 }
 
 double sdb__estimate_alike(struct planner *planner, const struct table *table,

@@ -9,7 +9,8 @@
  *   the rows as before; on very few of them, by searching the table whose keys the list is.
  * Invariants: I1 each value comes once (op_among.c), so each row does.
  * Costs: for each such term the joins are ordered once more.
- * Not here: lists that rows matter to; more than one column of (x, y) IN ….
+ * Not here: lists within a table's access path, which may also depend on other rows (plan_lists.c);
+ *   more than one column of (x, y) IN ….
  */
 #include <math.h>
 #include <string.h>
@@ -18,19 +19,21 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/plan/plan_from.h"
 
-enum { QUERY_ROWS = 25, AMONG_MOST = 4, LIST_COST = 20 /* of a value that is searched for */ };
+enum { QUERY_ROWS = 25, AMONG_MOST = 4 };
 enum { SEARCH_COST = 100 }; /* keys that are gathered for one search, of a row that may be left */
-#define WORTH 40.0 /* what a plan costs, in rows, that another one is looked for */
+#define WORTH 500.0 /* what a plan costs, in rows, that another one is looked for */
 
-/* Is x the beginning of a key, as far as one can tell without looking at the rest? */
-static bool may_lead(const struct table *table, int column)
+bool sdb__source_has_key_on(const struct source *source, const struct expr *x)
 {
-    bool found = column == ROWID || table->spec;
+    const struct table *table = source->table;
+    const int column = sdb__from_column(without_collate(x), source);
+    bool found = column == ROWID || (column > ROWID && table->spec);
 
     for (unsigned i = 0; i < table->key_count; i++) found = found || table->key[i].column == column;
     for (const struct index *index = table->indexes; index; index = index->next)
-        for (unsigned i = 0; i < index->count; i++)
-            found = found || index->parts[i].column == column;
+        for (unsigned i = 0; i < index->count; i++) /* any expression part may be the same */
+            found = found || (column < ROWID ? index->parts[i].expr && !index->spec
+                                             : index->parts[i].column == column);
     return found;
 }
 
@@ -43,7 +46,7 @@ static const struct source *whole_table(const struct select *s)
                    select_keeps_rows(s) ? source : NULL;
 }
 
-static double list_rows(const struct expr *in)
+double sdb__list_rows(const struct expr *in)
 {
     const struct source *all = whole_table(in->select);
 
@@ -63,16 +66,18 @@ static struct source *table_of(const struct from *f, const struct term *term)
     return source->table && !(source->join & JOIN_LEFT) ? source : NULL;
 }
 
-/* Is it x IN … of a table's column, whose values are the same for all rows? */
+/* Is it x IN … of a table's key, whose values are the same for all rows? */
 static bool is_list(const struct from *f, const struct term *term)
 {
     const struct expr *x = term->expr;
     const struct source *source = x->kind == EXPR_IN ? table_of(f, term) : NULL;
-    int column = source ? sdb__from_column(x->left, source) : ROWID - 1;
 
-    for (const struct item *i = x->list.first; i && column >= ROWID; i = i->next)
+    if (!source || x->left->kind == EXPR_ROW || !sdb__from_needs(f, x->left) ||
+        !sdb__source_has_key_on(source, x->left))
+        return false;
+    for (const struct item *i = x->list.first; i; i = i->next)
         if (sdb__from_needs(f, i->expr) || i->expr->select) return false;
-    return column >= ROWID && may_lead(source->table, column);
+    return x->left->kind == EXPR_COLUMN || sdb__expr_is_repeatable(x->left);
 }
 
 /* Does a key with all rows begin with a column, and compare it as `collation` does? */
@@ -140,24 +145,6 @@ static struct expr *as_column(struct from *f, const struct term *term)
 
 /* ---- OR ----------------------------------------------------------------------------------- */
 
-/* The rows that one side of an OR leads to. */
-struct moving {
-    struct source *to; /* columns of `from` are this one's now */
-    int from;
-    bool within; /* there is a query in it */
-};
-
-static bool move(void *context, struct expr *x)
-{
-    struct moving *m = context;
-
-    m->within = m->within || x->select;
-    if (x->kind != EXPR_COLUMN || x->source != m->from) return true;
-    x->source = m->to->number;
-    m->to->columns[x->column].used = true;
-    return true;
-}
-
 struct expr *sdb__from_number(struct parse *p, const struct source *source)
 {
     struct expr *x = sdb__parse_alloc(p, sizeof *x);
@@ -167,111 +154,53 @@ struct expr *sdb__from_number(struct parse *p, const struct source *source)
     return x;
 }
 
-/* SELECT rowid FROM the same table WHERE x; NULL: no key leads there. Adds to *cost and *rows. */
-static struct select *plan_side(struct from *f, const struct source *source, struct expr *x,
-                                double *cost, double *rows)
+/* The table that an OR can search by a join with the rowids of its branches, or NULL. */
+static struct source *table_of_or(const struct from *f, const struct term *term)
 {
-    struct parse *p = f->planner->p;
-    struct source *own = sdb__parse_alloc(p, sizeof *own);
-    struct select only = {.where = x, .from = {own, own, 1}}, *s;
-    struct from g = {.planner = f->planner, .count = 1, .named = 1, .rows = 1, .last_right = -1,
-                     .wanted = INFINITY, .resolved = f->resolved};
-    struct resolver r = {.p = p, .schema = f->planner->schema};
-    struct moving moving = {.from = source->number};
-    struct choice c;
-
-    *own = (struct source){.table = source->table, .name = source->name, .alias = source->alias,
-                           .number = source->number, .column_count = source->column_count,
-                           .at = source->at};
-    only.result = sdb__parse_add(p, only.result, sdb__from_number(p, source), (struct token){0});
-    s = sdb__select_copy(p, &only);
-    own = moving.to = s->from.first;
-    own->columns = sdb__plan_alloc(f->planner, source->column_count, sizeof *own->columns);
-    if (!own->columns || p->status != SDB_OK) return NULL;
-    memcpy(own->columns, source->columns, source->column_count * sizeof *own->columns);
-    for (unsigned i = 0; i < own->column_count; i++) own->columns[i].used = false;
-    own->number = f->planner->next_source++;
-    (void)sdb__expr_walk(s->where, move, &moving);
-    (void)sdb__expr_walk(s->result.first->expr, move, &moving);
-    sdb__resolve_facts(&r, s);
-    if (moving.within || p->status != SDB_OK) return NULL;
-    g.sources[0] = own;
-    sdb__from_say(&g, s->where, -1);
-    for (unsigned i = 0; i < f->count; i++) /* how wide a range is, only a sample tells */
-        if (f->sources[i] == source && f->samples[i]) sdb__from_sample(&g);
-    sdb__from_alone(&g, 0, &c);
-    if (!c.by_key && g.term_count == 1 && is_list(&g, g.terms)) /* which the plan will find */
-        c = (struct choice){.by_key = true, .rows = list_rows(g.terms->expr),
-                            .cost = list_rows(g.terms->expr) * LIST_COST};
-    *cost += c.cost;
-    *rows += c.rows;
-    return c.by_key ? s : NULL;
-}
-
-/* Adds the sides of an OR to the compound *to. False: one leads nowhere. */
-static bool plan_sides(struct from *f, const struct source *source, struct expr *x,
-                       struct select **to, double *cost, double *rows)
-{
-    struct select *s;
-
-    if (is_op(x, OP_OR))
-        return plan_sides(f, source, x->left, to, cost, rows) &&
-               plan_sides(f, source, x->right, to, cost, rows);
-    s = plan_side(f, source, x, cost, rows);
-    if (!s) return false;
-    s->before = *to;
-    s->compound = *to ? COMPOUND_UNION_ALL : COMPOUND_NONE;
-    *to = s;
-    return true;
-}
-
-/*
- * x = 1 OR y = 2 where each side leads to rows: rowid IN (those of either). NULL: it does not, or
- * that costs more than `most`.
- */
-static struct expr *as_rows(struct from *f, const struct term *term, double most, double *out_rows)
-{
-    struct parse *p = f->planner->p;
     struct source *source = is_op(term->expr, OP_OR) ? table_of(f, term) : NULL;
-    struct select *all = NULL;
-    double cost = 0;
-    struct expr *in;
 
-    *out_rows = 0;
-    if (!source || source->table->without_rowid || source->indexed_by || source->not_indexed ||
-        !plan_sides(f, source, term->expr, &all, &cost, out_rows) || cost > most)
-        return NULL;
-    in = sdb__parse_alloc(p, sizeof *in);
-    *in = (struct expr){.kind = EXPR_IN, .select = all, .left = sdb__from_number(p, source),
-                        .at = term->expr->at};
-    source->columns[source->table->column_count].used = true;
-    return in;
+    return source && !source->table->without_rowid ? source : NULL;
 }
 
 /* ---- sources ------------------------------------------------------------------------------ */
 
-/* Its values as a source, and what joins them. False: there is no memory. */
-static bool add_source(struct from *f, struct expr *x, double rows)
+struct source *sdb__list_source(struct planner *planner, struct expr *in, double rows,
+                                struct expr **out_equation)
 {
-    struct parse *p = f->planner->p;
+    struct parse *p = planner->p;
     struct source *source = sdb__parse_alloc(p, sizeof *source);
     struct fact *fact = sdb__parse_alloc(p, sizeof *fact);
     struct expr *value = sdb__parse_alloc(p, sizeof *value);
 
     *fact = (struct fact){.name = "value", .used = true};
-    if (x->select) {
-        fact->affinity = x->select->columns[0].own_affinity;
-        fact->collation = x->select->columns[0].own_collation;
+    if (in->select) {
+        fact->affinity = in->select->columns[0].own_affinity;
+        fact->collation = in->select->columns[0].own_collation;
     }
-    *source = (struct source){.among = x, .among_rows = rows, .at = x->at,
-                              .number = f->planner->next_source++, .columns = fact,
-                              .column_count = 1};
-    *value = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .at = x->at,
+    *source = (struct source){.among = in, .among_rows = rows, .at = in->at,
+                              .number = planner->next_source++, .columns = fact, .column_count = 1};
+    *value = (struct expr){.kind = EXPR_COLUMN, .source = source->number, .at = in->at,
                            .affinity = fact->affinity, .collation = fact->collation};
-    if (p->status != SDB_OK) return false;
+    if (p->status != SDB_OK) return NULL;
+    *out_equation = sdb__parse_binary(p, OP_EQ, in->left, value);
+    return p->status == SDB_OK ? source : NULL;
+}
+
+/* Its values as a source, and what joins them. False: there is no memory. */
+static bool add_source(struct from *f, struct expr *x, double rows)
+{
+    struct expr *equation;
+    struct source *source = sdb__list_source(f->planner, x, rows, &equation);
+
+    if (!source) return false;
     f->sources[f->count++] = source;
-    sdb__from_say(f, sdb__parse_binary(p, OP_EQ, x->left, value), -1);
-    return p->status == SDB_OK;
+    sdb__from_say(f, equation, -1);
+    return f->planner->p->status == SDB_OK;
+}
+
+bool sdb__from_joins_or(const struct from *f, const struct term *term)
+{
+    return f->last_right < 0 && table_of_or(f, term);
 }
 
 /* What a term says as x IN …; NULL: it does not. *out_rows: of how many values, about. */
@@ -279,8 +208,15 @@ static struct expr *as_list(struct from *f, const struct term *term, double cost
 {
     struct expr *x = is_list(f, term) ? term->expr : as_column(f, term);
 
-    if (!x) return as_rows(f, term, cost, out_rows);
-    *out_rows = list_rows(term->expr);
+    if (!x && !table_of_or(f, term)) return NULL;
+    if (!x) {
+        const unsigned i = (unsigned)__builtin_ctzll(term->needs);
+
+        x = sdb__from_or_keys(f, term, i, cost, &cost, out_rows);
+        if (x) f->sources[i]->columns[x->left->column].used = true;
+        return x;
+    }
+    *out_rows = sdb__list_rows(term->expr);
     return x;
 }
 
@@ -300,7 +236,7 @@ void sdb__from_add_argument_lists(struct from *f)
     for (unsigned t = 0; t < terms && f->last_right < 0 && f->count < SOURCES_MOST; t++) {
         if (!lists_arguments(f, &f->terms[t]) || !is_list(f, &f->terms[t])) continue;
         f->terms[t].done = true;
-        if (!add_source(f, f->terms[t].expr, list_rows(f->terms[t].expr))) return;
+        if (!add_source(f, f->terms[t].expr, sdb__list_rows(f->terms[t].expr))) return;
         f->arguments |= UINT64_C(1) << (f->count - 1);
     }
 }
@@ -348,7 +284,7 @@ static bool may_search(const struct expr *x, double rows)
         return false;
     key = x->select->result.first->expr;
     return begins_key(source->table, sdb__from_column(key, source),
-                      sdb__compare_collation(x->left, key)) && list_rows(x) > rows;
+                      sdb__compare_collation(x->left, key)) && sdb__list_rows(x) > rows;
 }
 
 /* EXISTS (SELECT key FROM table WHERE column = key); OP_IS_NULL: key IS NULL; OP_NONE: any. */

@@ -5,6 +5,8 @@
  * Idea: by its key, by an index whose first columns are known, by a hash of its rows where a term
  *   says that a column equals something known, or one after the other: whatever costs least. What
  *   counts is time in rows that are read one after the other.
+ *   Where the size of a key range is only a guess, the index is preferred to a scan: that is a few
+ *   times slower at worst, and the scan may be slower without bound.
  * Costs: the terms times the indexes.
  */
 #include <math.h>
@@ -13,6 +15,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 
 /* Rows that are read while one is searched for, kept, or found by a hash; and for each found. */
 #define SEEK_COST 10.0
@@ -25,6 +28,7 @@ enum { ROWS_LEAST = 500 }; /* as if a table had them: it may soon, and the plan 
 enum { SKIPPED_LEAST = 64 }; /* rows for each value of a part of a key that is skipped */
 enum { FEW = 1000 }; /* searches, of which none is remembered */
 enum { RUNS_SUPPOSED = 100 }; /* of a query that needs rows outside */
+enum { PROBED_TABLE = 1000, PROBED_RANGE = 16 }; /* rows, from which a range is worth counting */
 enum { ROW_BYTES = 64, VALUE_BYTES = 24 }; /* of a row that is kept */
 
 static struct expr *resolve_over(const struct from *f, const struct source *source,
@@ -87,7 +91,8 @@ static bool keeps_column(const struct expr *column, const struct expr *other)
 static bool is_part(const struct expr *x, const struct source *source, int column,
                     const struct expr *part)
 {
-    return part ? sdb__expr_same(x, part) : sdb__from_column(x, source) == column;
+    x = without_collate(x); /* the caller compares collations */
+    return part ? sdb__expr_same(x, without_collate(part)) : sdb__from_column(x, source) == column;
 }
 
 /* Does a term say how a column compares with something known? Then that, and *op. */
@@ -99,9 +104,9 @@ static const struct expr *known_side(const struct from *f, const struct term *te
     struct expr *x = term->expr;
 
     if (term->only >= 0 && term->only != (int)i) return NULL;
-    if (x->kind == EXPR_UNARY && x->op == OP_IS_NULL && !part) {
+    if (x->kind == EXPR_UNARY && x->op == OP_IS_NULL) {
         *op = OP_IS;
-        return sdb__from_column(x->left, f->sources[i]) == column ? &nothing : NULL;
+        return is_part(x->left, f->sources[i], column, part) ? &nothing : NULL;
     }
     if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS || x->op == OP_NE) return NULL;
     for (int side = 0; side < 2; side++) {
@@ -119,9 +124,29 @@ static const struct expr *known_side(const struct from *f, const struct term *te
 
 /* ---- choosing ----------------------------------------------------------------------------- */
 
+/* Makes the next key part take the values of a list, if there is one for it. */
+static bool take_list(const struct from *f, unsigned i, const struct part *part,
+                      const struct expr *own, struct choice *c)
+{
+    const struct key_list *best = NULL;
+    enum expr_op op;
+
+    for (const struct key_list *list = f->lists; list; list = list->next)
+        if (list->equation.sides[0] == UINT64_C(1) << i && !f->terms[list->origin].done &&
+            (!best || list->values->among_rows < best->values->among_rows) &&
+            known_side(f, &list->equation, i, part ? part->column : ROWID, own,
+                       part ? part->collation : -1, &op))
+            best = list;
+    if (!best) return false;
+    c->equal[c->equal_count] = best->equation.expr->right;
+    c->equal_by[c->equal_count] = &best->equation;
+    c->lists |= (uint16_t)(1u << c->equal_count);
+    return true;
+}
+
 /* What the terms say of column `column`: equality, or bounds and a pattern. */
 static void look_at_part(const struct from *f, unsigned i, const struct part *part,
-                         struct choice *c, bool *out_equal)
+                         bool with_lists, struct choice *c, bool *out_equal)
 {
     const struct expr *own =
         part && part->expr ? sdb__from_over(f, f->sources[i], part->expr) : NULL;
@@ -130,9 +155,12 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
 
     *out_equal = false;
     for (unsigned t = 0; t < f->term_count && !*out_equal; t++) {
-        const struct expr *known, *matched = sdb__from_matched(f->terms[t].expr);
+        const struct expr *x = f->terms[t].expr, *known, *matched = sdb__from_matched(x);
 
         if (!term_may_lead(f, &f->terms[t], i)) continue;
+        if (part && (x->op == OP_NOT_NULL || x->op == OP_IS_NOT) && sdb__expr_not_null(x) &&
+            is_part(x->left, f->sources[i], column, own))
+            c->not_null = true;
         if (matched && !c->pattern && (collation == ORDERED_BYTES || collation == ORDERED_NOCASE) &&
             is_part(matched, f->sources[i], column, own)) {
             c->pattern = sdb__from_pattern(f->planner, f->terms[t].expr);
@@ -155,8 +183,10 @@ static void look_at_part(const struct from *f, unsigned i, const struct part *pa
             c->upper_included = op == OP_LE;
         }
     }
+    if (!*out_equal && with_lists) *out_equal = take_list(f, i, part, own, c);
     if (!*out_equal) return;
     c->lower = c->upper = NULL;
+    c->not_null = false;
     c->pattern = NULL;
 }
 
@@ -173,15 +203,35 @@ bool sdb__from_has_rows(const struct from *f, unsigned i, const struct index *in
     return !source->not_indexed && (!index->where || (where && sdb__from_says(f, i, where)));
 }
 
+/* Takes bounds on the row's key, which follows the parts of a non-unique index. */
+static void look_at_row_key(const struct from *f, unsigned i, struct choice *c)
+{
+    struct choice row = {0};
+    bool equal;
+
+    look_at_part(f, i, key_part_at(f->sources[i]->table, NULL, 0), false, &row, &equal);
+    c->lower = row.lower;
+    c->upper = row.upper;
+    if (row.lower) c->lower_by = row.lower_by;
+    if (row.upper) c->upper_by = row.upper_by;
+    c->lower_included = row.lower_included;
+    c->upper_included = row.upper_included;
+}
+
 /* What the terms say of the parts of a key behind those that are skipped. False: nothing. */
-static bool look_at_parts(const struct from *f, unsigned i, unsigned count, struct choice *c)
+static bool look_at_parts(const struct from *f, unsigned i, unsigned count, bool with_lists,
+                          struct choice *c)
 {
     bool equal = true;
 
+    c->not_null = false;
     while (equal && c->skipped + c->equal_count < count && c->equal_count < PARTS_MOST) {
-        look_at_part(f, i, c->parts ? &c->parts[c->skipped + c->equal_count] : NULL, c, &equal);
+        look_at_part(f, i, c->parts ? &c->parts[c->skipped + c->equal_count] : NULL, with_lists, c,
+                     &equal);
         c->equal_count += equal;
     }
+    if (c->equal_count == count && c->index && !c->index->unique && f->term_count > count)
+        look_at_row_key(f, i, c);
     return c->equal_count || c->lower || c->upper || c->pattern;
 }
 
@@ -194,15 +244,116 @@ static double skip_parts(const struct from *f, unsigned i, unsigned count, doubl
 
     do {
         if (++skipping.skipped >= count) return 0;
-    } while (!look_at_parts(f, i, count, &skipping));
+    } while (!look_at_parts(f, i, count, false, &skipping));
     alike = sdb__estimate_alike(f->planner, f->sources[i]->table, c->index, skipping.skipped);
     if (alike < SKIPPED_LEAST) return 0;
     *c = skipping;
     return fmax(rows / alike, 1);
 }
 
-/* By the row's number, or the parts of a key; `all`: though no term leads there. */
-static void consider_key(const struct from *f, unsigned i, struct index *index, bool all,
+/* What consider_key does beside the usual. */
+enum {
+    KEY_ALWAYS = 1, /* it takes the key though no term leads there */
+    KEY_PROBED = 2, /* it counts the range, however small the mean is */
+    KEY_LISTS = 4   /* key parts may take the values of f->lists */
+};
+
+/* Whether the size of a range could decide between its path and another one. */
+static bool is_worth_probing(const struct from *f, const struct choice *c, double rows,
+                             double found, bool looks)
+{
+    if (looks && found * SEEK_COST * 4 > rows) return true;
+    return found > PROBED_RANGE &&
+           (f->count > 1 || !f->core || from_is_top_n(f) ||
+            f->term_count > c->equal_count + (c->lower != NULL) + (c->upper != NULL));
+}
+
+/* How many keys the lists of a path make; adds what computing them costs. */
+static double count_keys(const struct choice *c, double *cost)
+{
+    double keys = 1;
+
+    for (unsigned k = 0; c->lists >> k; k++) {
+        if (!(c->lists >> k & 1)) continue;
+        keys *= fmax(key_list_of(c->equal_by[k])->values->among_rows, 1);
+        *cost += key_list_of(c->equal_by[k])->cost;
+    }
+    return keys;
+}
+
+/* Whether the rows so far come only from lists and subqueries, whose sizes are guesses too. */
+static bool follows_no_table(const struct from *f)
+{
+    for (unsigned i = 0; i < f->count; i++)
+        if (f->placed >> i & 1 && f->sources[i]->table) return false;
+    return true;
+}
+
+/*
+ * What reading rows through an index may cost at most for each row so far, if their number is a
+ * guess: less than a scan. The values of a list share that, since each finds other rows.
+ */
+static double max_guessed_cost(const struct from *f, const struct choice *c, double rows)
+{
+    const double cost = fmax(rows, ROWS_LEAST) * (0.5 + 0.4 * fmin(c->visited / fmax(rows, 1), 1));
+
+    if (!c->equal_count || !f->placed) return cost;
+    if (follows_no_table(f)) return cost / fmax(f->rows, 1);
+    return f->rows <= 2 ? cost : INFINITY;
+}
+
+static bool is_sampled(const struct choice *c)
+{
+    for (unsigned k = 0; k < c->equal_count; k++)
+        if (!c->equal_by[k]->passes) return false;
+    return (!c->lower || c->lower_by->passes) && (!c->upper || c->upper_by->passes);
+}
+
+/* Whether an index range is taken rather than a scan, however large its estimate is. */
+static bool beats_scan(const struct from *f, const struct choice *c, bool looks)
+{
+    if (!looks) return c->equal_count && (c->is_guess || !f->placed);
+    /* Under a LIMIT, a scan has to find the rows first, and they may all come last. */
+    return c->is_guess || (f->count == 1 && f->wanted < c->rows);
+}
+
+/* Sets the rows and cost of a path over an index or table of `rows` rows. */
+static void estimate_path(const struct from *f, unsigned i, double rows, double skips, unsigned how,
+                          struct choice *c)
+{
+    const bool looks = c->index && !sdb__index_covers(f->sources[i], c->index); /* for each row */
+    const bool is_range = !c->one && (c->equal_count || c->lower || c->upper);
+    const double keys = c->lists ? count_keys(c, &c->cost) : 1;
+    double found = rows, probed = -1, fetching;
+
+    if (c->equal_count && !c->one)
+        found = fmax(sdb__estimate_alike(f->planner, f->sources[i]->table, c->index,
+                                         c->skipped + c->equal_count) * fmax(skips, 1),
+                     rows * sdb__from_common(f, i, c));
+    if (!c->one) found *= sdb__from_between(f, i, c);
+    if (is_range && !c->skipped && !c->pattern && rows > PROBED_TABLE &&
+        (how & KEY_PROBED || is_worth_probing(f, c, rows, found * keys, looks)))
+        probed = sdb__probe_rows(f, i, c, found);
+    if (probed >= 0) found = probed;
+    if (c->one || found < 1) found = 1;
+    c->visited = found * keys;
+    c->rows = c->visited * sdb__from_left(f, i, c);
+    fetching = c->visited * (looks ? SEEK_COST : 1);
+    c->is_guess = is_range && probed < 0 && !is_sampled(c);
+    if (is_range && c->index && beats_scan(f, c, looks))
+        fetching = fmin(fetching, max_guessed_cost(f, c, (double)f->sources[i]->table->rows));
+    c->cost += SEEK_COST * (keys + 2 * skips) + fetching;
+    if (c->one && f->placed && f->rows > FEW) c->cost = c->cost * sdb__from_new(f, i) + 1;
+}
+
+/* Of two paths that cost the same, as on a table without committed rows: which knows more? */
+static unsigned count_known(const struct choice *c)
+{
+    return c->one ? 4 * PARTS_MOST : 3 * c->equal_count + (c->lower != NULL) + (c->upper != NULL);
+}
+
+/* By the row's number, or the parts of a key. Returns whether a term leads there. */
+static bool consider_key(const struct from *f, unsigned i, struct index *index, unsigned how,
                          struct choice *best)
 {
     const struct table *table = f->sources[i]->table;
@@ -211,33 +362,29 @@ static void consider_key(const struct from *f, unsigned i, struct index *index, 
     bool partial = index && index->where, unique = !index || index->unique;
     double rows = partial ? sdb__estimate_partial(index) : (double)f->sources[i]->table->rows;
     struct choice c = {.index = index, .parts = parts, .by_key = true};
-    bool looks; /* for each row in the table */
-    double found = rows, skips = 0;
+    const bool leads = look_at_parts(f, i, count, how & KEY_LISTS, &c);
+    double skips = 0;
 
-    if (!look_at_parts(f, i, count, &c) && !all) {
+    if (!leads && !(how & KEY_ALWAYS)) {
         if (rows > ROWS_LEAST && best->cost > SKIPPED_LEAST)
             skips = skip_parts(f, i, count, rows, &c);
-        if (!c.skipped && !partial) return;
+        if (!c.skipped && !partial) return false;
     }
     /* nothing may be there twice, but no row is without a number */
     c.one = unique && c.equal_count == count && (!c.is || !parts);
-    if (c.equal_count && !c.one)
-        found = fmax(sdb__estimate_alike(f->planner, table, index, c.skipped + c.equal_count) *
-                         fmax(skips, 1),
-                     rows * sdb__from_common(f, i, &c));
-    found *= sdb__from_between(f, i, &c);
-    if (c.one || found < 1) found = 1;
-    looks = index && !sdb__index_covers(f->sources[i], index);
-    c.rows = found * sdb__from_left(f, i, &c);
-    c.cost = SEEK_COST * (1 + 2 * skips) + found * (looks ? SEEK_COST : 1);
-    if (c.one && f->placed && f->rows > FEW) c.cost = c.cost * sdb__from_new(f, i) + 1;
-    if (c.cost < best->cost) *best = c;
+    estimate_path(f, i, rows, skips, how, &c);
+    if (c.cost < best->cost ||
+        (c.cost <= best->cost && best->by_key && count_known(&c) > count_known(best)))
+        *best = c;
+    if (c.lists) (void)consider_key(f, i, index, how & ~(unsigned)KEY_LISTS, best);
+    return leads;
 }
 
-void sdb__from_path(const struct from *f, unsigned i, struct index *index, struct choice *out)
+void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool with_lists,
+                    struct choice *out)
 {
     *out = (struct choice){.cost = INFINITY};
-    consider_key(f, i, index, true, out);
+    (void)consider_key(f, i, index, KEY_ALWAYS | (with_lists && f->lists ? KEY_LISTS : 0), out);
 }
 
 bool sdb__from_equation(const struct from *f, const struct term *term, unsigned i,
@@ -266,26 +413,58 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
            (term->outside || sdb__from_needs(f, other)); /* if not, it says which rows are kept */
 }
 
+/* Returns the number of B-trees to which a term leads. */
+static unsigned consider_trees(const struct from *f, unsigned i, unsigned how, struct choice *best)
+{
+    unsigned count = consider_key(f, i, NULL, how, best);
+
+    for (struct index *index = f->sources[i]->table->indexes; index; index = index->next) {
+        if (!from_has_keys(f, i, index)) continue;
+        if (f->sources[i]->indexed_by) /* whatever it costs */
+            sdb__from_path(f, i, index, true, best);
+        count += consider_key(f, i, index, how, best);
+    }
+    return count;
+}
+
 /* By its key, or an index: whatever leads to its rows. */
 void sdb__rows_consider(const struct from *f, unsigned i, struct choice *best)
 {
-    struct table *table = f->sources[i]->table;
-    bool has_methods = false;
+    const struct table *table = f->sources[i]->table;
+    const unsigned how = f->lists ? KEY_LISTS : 0;
+    const double scan_cost = best->cost, scan_rows = best->rows;
+    const struct index *index = table->indexes;
 
     if (f->alone && f->sources[i]->join & JOIN_RIGHT) return;
-    consider_key(f, i, NULL, false, best);
-    for (struct index *index = table->indexes; index; index = index->next) {
-        has_methods = has_methods || index->spec;
-        if (!from_has_keys(f, i, index)) continue;
-        if (f->sources[i]->indexed_by) sdb__from_path(f, i, index, best); /* whatever it costs */
-        consider_key(f, i, index, false, best);
+    if (consider_trees(f, i, how, best) > 1 && best->by_key && !best->one &&
+        table->rows > PROBED_TABLE) { /* the winner's value may be far more common than the mean */
+        *best = (struct choice){.cost = scan_cost, .rows = scan_rows};
+        (void)consider_trees(f, i, how | KEY_PROBED, best);
     }
-    if (has_methods) sdb__method_consider_indexes(f, i, best);
+    while (index && !index->spec) index = index->next;
+    if (index) sdb__method_consider_indexes(f, i, best);
+}
+
+/* The cost of reading all rows of a source. */
+static double cost_of_scan(const struct from *f, unsigned i)
+{
+    for (const struct view_lookup *lookup = f->lookups; lookup; lookup = lookup->next)
+        if (lookup->source == i) return lookup->scan_cost;
+    return fmax(from_rows(f->sources[i]), ROWS_LEAST);
+}
+
+static void consider_lookups(const struct from *f, unsigned i, struct choice *best)
+{
+    for (const struct view_lookup *lookup = f->lookups; lookup; lookup = lookup->next)
+        if (lookup->source == i && lookup->cost < best->cost &&
+            (f->terms[lookup->term].needs & ~f->placed) == UINT64_C(1) << i)
+            *best = (struct choice){.by_key = true, .cost = lookup->cost, .rows = lookup->rows};
 }
 
 static void consider_keys(const struct from *f, unsigned i, struct choice *best)
 {
     if (f->sources[i]->table) f->sources[i]->table->method->consider(f, i, best);
+    if (f->lookups) consider_lookups(f, i, best);
 }
 
 void sdb__from_alone(struct from *f, unsigned i, struct choice *out)
@@ -295,11 +474,33 @@ void sdb__from_alone(struct from *f, unsigned i, struct choice *out)
 
     f->placed = 0;
     f->alone = true;
-    *out = (struct choice){.cost = fmax(rows, ROWS_LEAST),
-                           .rows = rows * sdb__from_left(f, i, NULL)};
+    *out = (struct choice){.cost = cost_of_scan(f, i), .rows = rows * sdb__from_left(f, i, NULL)};
     consider_keys(f, i, out);
     f->alone = false;
     f->placed = placed;
+}
+
+/* Whether an index finds the rows of source `i` by a value of an earlier source or an outer row. */
+static bool is_searched(const struct from *f, unsigned i)
+{
+    struct choice c = {.cost = INFINITY};
+
+    consider_keys(f, i, &c);
+    for (unsigned k = 0; k < c.equal_count; k++)
+        if (c.equal_by[k]->outside || c.equal_by[k]->needs & f->placed) return true;
+    return c.by_key && !f->sources[i]->table;
+}
+
+/*
+ * How many runs of a subquery share the cost of materializing source `i`. An index wins if their
+ * number is unknown, and in a subquery that stops after its first rows.
+ */
+static double count_runs(const struct from *f, unsigned i)
+{
+    const double runs = f->planner->runs;
+
+    if ((runs <= 0 || (f->core && f->core->limit)) && is_searched(f, i)) return 1;
+    return runs > 0 ? fmax(runs, 1) : RUNS_SUPPOSED;
 }
 
 /*
@@ -316,7 +517,7 @@ static double count_uses(const struct from *f, unsigned i)
         if (f->terms[t].outside && f->terms[t].needs == UINT64_C(1) << i &&
             !sdb__from_finds(f, &f->terms[t], i, &mine))
             return uses;
-    return uses * (f->planner->runs > 0 ? fmax(f->planner->runs, 1) : RUNS_SUPPOSED);
+    return uses * count_runs(f, i);
 }
 
 /* What it costs to keep a source's rows, as it is said of it alone which; and to ask for some. */
@@ -363,7 +564,7 @@ void sdb__from_consider(const struct from *f, unsigned i, struct choice *best)
         return;
     }
     rows = sdb__from_fan(f, i) * sdb__from_left(f, i, NULL);
-    *best = (struct choice){.rows = rows, .cost = fmax(from_rows(f->sources[i]), ROWS_LEAST)};
+    *best = (struct choice){.rows = rows, .cost = cost_of_scan(f, i)};
     if (f->placed) {
         best->cost = cost_of_keeping(f, i, &asking) / count_uses(f, i);
         best->cost += f->own[i].rows + asking;

@@ -18,7 +18,7 @@
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/keep.h"
 #include "sql-lite-frontend/ops/merge_join.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 enum { RUNS_FEW = 10 }; /* of a query within, for which nothing is kept at once */
@@ -67,7 +67,7 @@ static struct code **take_terms(struct from *f, unsigned i, uint64_t there, bool
             waits(f, term, i, there))
             continue;
         term->done = true;
-        if (term->runs) f->planner->runs = f->rows;
+        if (term->runs) f->planner->runs = fmin(f->rows, f->wanted);
         codes[(*out_count)++] = compile(f, term->expr, scope);
         f->planner->runs = runs;
     }
@@ -96,6 +96,7 @@ static bool keys_say_all(const struct choice *c, unsigned at, const struct expr 
 
     if (c->skipped || c->pattern || x->kind != EXPR_BINARY) return false;
     if (!c->parts) return true;
+    if (c->index && at == c->index->count) return false; /* a bound on the row's key */
     if (c->parts[at].expr || c->parts[at].collation != ORDERED_BYTES) return false;
     mine = sdb__expr_affinity(x->left == known ? x->right : x->left);
     return mine >= AFFINITY_NUMERIC || mine == sdb__compare_affinity(x->left, x->right) ||
@@ -141,31 +142,102 @@ struct code **sdb__from_filters(struct from *f, unsigned i, const struct choice 
     return take_terms(f, c->whole ? SOURCES_MOST : i, place.there, place.where, &scope, out_count);
 }
 
-struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
-                          struct scan_place place)
+/* The filters of a scan. A key list's equation takes the place of the IN term that it replaces. */
+static struct code **scan_filters(struct from *f, unsigned i, const struct choice *c,
+                                  struct scan_place place, unsigned *out_count)
+{
+    const struct scope scope = {f->sources[i]->bindings, f->sources[i]->binding_count, place.outer};
+    struct code **filters;
+
+    for (unsigned k = 0; k < c->equal_count; k++) {
+        if (!(c->lists >> k & 1))
+            spend(f, c, k, c->equal[k], c->equal_by[k]);
+        else if (key_list_of(c->equal_by[k])->is_exact)
+            f->terms[key_list_of(c->equal_by[k])->origin].done = true;
+    }
+    spend(f, c, c->equal_count, c->lower, c->lower_by);
+    spend(f, c, c->equal_count, c->upper, c->upper_by);
+    filters = sdb__from_filters(f, i, c, place, out_count);
+    for (unsigned k = 0; filters && c->lists >> k; k++)
+        if (c->lists >> k & 1 && key_list_of(c->equal_by[k])->is_exact &&
+            !keys_say_all(c, k, c->equal[k], c->equal_by[k]->expr) && *out_count < f->term_count)
+            filters[(*out_count)++] = compile(f, c->equal_by[k]->expr, &scope);
+    return f->planner->p->status == SDB_OK ? filters : NULL;
+}
+
+/* A scan for one key. */
+static struct op *build_path(struct from *f, unsigned i, const struct choice *c,
+                             struct scan_place place)
 {
     struct source *source = f->sources[i];
     const struct scope known = {NULL, 0, place.outer};
     struct path path = {.index = c->index, .one = c->one, .equal_count = c->equal_count,
                         .skipped = c->skipped, .pattern = c->pattern, .is = c->is,
                         .lower_included = c->lower_included,
-                        .upper_included = c->upper_included, .backwards = c->backwards};
+                        .upper_included = c->upper_included, .backwards = c->backwards,
+                        .not_null = c->not_null && !c->nulls && !c->pattern && !c->skipped};
     struct code **filters;
     struct op *op;
     unsigned count;
 
-    if (c->method) return sdb__method_scan(f, i, c, place);
-    source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
     path.equal = compile_known(f, c, &known);
     if (c->lower) path.lower = compile(f, c->lower, &known);
     if (c->upper) path.upper = compile(f, c->upper, &known);
-    for (unsigned k = 0; k < c->equal_count; k++) spend(f, c, k, c->equal[k], c->equal_by[k]);
-    spend(f, c, c->equal_count, c->lower, c->lower_by);
-    spend(f, c, c->equal_count, c->upper, c->upper_by);
-    filters = sdb__from_filters(f, i, c, place, &count);
+    filters = scan_filters(f, i, c, place, &count);
     if (!filters) return NULL;
+    if (!count) path.distinct = c->distinct; /* a filter might reject the row that is read */
     op = c->nulls ? build_apart(f, source, &path, (enum nulls)c->nulls, filters, count)
                   : sdb__op_scan(f->planner, source, &path, filters, count);
+    return c->limits_each ? sdb__plan_first_rows(f->planner, op, f->core, place.outer) : op;
+}
+
+/* The columns of an operator, except the first. */
+static struct op *drop_first_column(struct from *f, struct op *child)
+{
+    struct code *codes = sdb__plan_alloc(f->planner, child->width, sizeof *codes);
+    struct code **list = sdb__plan_alloc(f->planner, child->width, sizeof *list);
+    struct op *op;
+
+    if (!codes || !list) return NULL;
+    for (unsigned k = 1; k < child->width; k++) {
+        codes[k] = (struct code){.out = child->bindings[k].values, .mask = child->bindings[k].mask};
+        list[k - 1] = &codes[k];
+    }
+    op = sdb__op_project(f->planner, child, list, child->width - 1);
+    for (unsigned k = 1; op && k < child->width; k++) op->bindings[k - 1] = child->bindings[k];
+    return op;
+}
+
+/* Loops over the values of the key lists in `lists`, around the scan. */
+static struct op *build_lists(struct from *f, unsigned i, const struct choice *c, unsigned lists,
+                              struct scan_place place)
+{
+    const struct key_list *list = key_list_of(c->equal_by[__builtin_ctz(lists)]);
+    const double runs = f->planner->runs;
+    struct op *values, *join, *right;
+
+    f->planner->runs = 0; /* the branches of an OR must use the indexes that they were chosen for */
+    values = sdb__op_among(f->planner, list->values, place.outer);
+    f->planner->runs = runs;
+    join = sdb__op_join(f->planner, values, place.outer, JOIN_INNER, f->sources[i]->binding_count,
+                        &place.outer);
+    if (!join) return NULL;
+    lists &= lists - 1;
+    right = lists ? build_lists(f, i, c, lists, place) : build_path(f, i, c, place);
+    if (!right) return NULL;
+    sdb__join_right(join, right);
+    return drop_first_column(f, join);
+}
+
+struct op *sdb__rows_scan(struct from *f, unsigned i, const struct choice *c,
+                          struct scan_place place)
+{
+    struct source *source = f->sources[i];
+    struct op *op;
+
+    if (c->method) return sdb__method_scan(f, i, c, place);
+    source->bindings = sdb__scan_bindings(f->planner, source, &source->binding_count);
+    op = c->lists ? build_lists(f, i, c, c->lists, place) : build_path(f, i, c, place);
     if (op) op->rows = c->rows;
     return op;
 }
@@ -203,7 +275,7 @@ static struct op *build_select(struct from *f, struct source *source, struct cel
     struct group *group;
 
     if (source->among) {
-        op = sdb__op_among(f->planner, source);
+        op = sdb__op_among(f->planner, source, NULL);
         if (!op) return NULL;
         source->bindings = op->bindings;
         source->binding_count = op->width;
@@ -407,7 +479,8 @@ static struct op *build_first(struct from *f, unsigned i, const struct choice *c
     uint64_t there = UINT64_C(1) << i;
 
     if (c->hash) return build_kept(f, i, f->cells, !is_late(f, i));
-    if (c->nulls || c->method) return build_scan(f, i, c, f->cells, there, !is_late(f, i));
+    if (c->nulls || c->method || c->lists)
+        return build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->table) return f->scan = build_scan(f, i, c, f->cells, there, !is_late(f, i));
     if (source->is_call) return build_call(f, i, f->cells, there, !is_late(f, i));
     return build_filtered(f, i, f->cells, there, !is_late(f, i));
@@ -435,6 +508,21 @@ static bool is_hashed_call(const struct from *f, unsigned i)
     return false;
 }
 
+/* The rows of a table or subquery that a search finds for the row in `outer`. */
+static struct op *build_search(struct from *f, unsigned i, const struct choice *c,
+                               struct scan_place place)
+{
+    const double runs = f->planner->runs;
+    struct op *op;
+
+    if (f->sources[i]->table) return build_scan(f, i, c, place.outer, place.there, place.where);
+    sdb__from_push_lookups(f, i);
+    f->planner->runs = 0;
+    op = build_filtered(f, i, place.outer, place.there, place.where);
+    f->planner->runs = runs;
+    return op;
+}
+
 /* Joins source `i`, whose rows are looked for anew for each row on the left. */
 static struct op *build_join(struct from *f, struct op *left, unsigned i, const struct choice *c,
                              bool where)
@@ -460,8 +548,8 @@ static struct op *build_join(struct from *f, struct op *left, unsigned i, const 
     right = is_kept                   ? build_kept(f, i, cells, where)
             : source->is_call         ? build_call(f, i, cells, there, where)
             : source->lateral         ? build_filtered(f, i, cells, there, where)
-            : c->by_key               ? build_scan(f, i, c, cells, there, where)
-                                      : build_kept(f, i, cells, where);
+            : c->by_key ? build_search(f, i, c, (struct scan_place){cells, there, where})
+                        : build_kept(f, i, cells, where);
     if (!right) return NULL;
     sdb__join_right(join, right);
     return join;
@@ -507,7 +595,40 @@ bool sdb__planner_outgrown(const struct planner *planner)
     for (unsigned i = 0; i < planner->sized_count; i++)
         if (sdb__estimate_rows(planner->sized[i].table) > 10 * planner->sized[i].rows + 1000)
             return true;
-    return false;
+    return planner->probes && sdb__probes_are_stale(planner, false);
+}
+
+/* Chooses the path of the first source, now that the join order is fixed. */
+static void order_first(struct from *f, struct select *core, bool *out_ordered)
+{
+    const unsigned i = f->order[0];
+
+    core->presorted = 0;
+    core->streams = sdb__from_groups(f, core, i, f->steps, out_ordered);
+    if (!core->aggregates && !core->group.count)
+        *out_ordered = sdb__from_order(f, core, i, f->steps);
+    if (core->distinct && sdb__from_distinct(f, core, f->steps)) *out_ordered = false;
+    if (*out_ordered && core->limit && f->count == 1 && select_keeps_rows(core) &&
+        sdb__from_limit(core) > 0)
+        f->wanted = sdb__from_limit(core);
+    if (f->planner->probes) sdb__probes_settle(f, f->wanted < INFINITY);
+}
+
+static struct op *build_all(struct from *f, struct select *core, bool *out_ordered)
+{
+    struct op *op = NULL;
+
+    for (unsigned n = 0; n < f->count && f->planner->p->status == SDB_OK; n++) {
+        unsigned i = f->order[n];
+        double rows = f->rows;
+
+        f->rows *= f->steps[n].rows;
+        if (!n) order_first(f, core, out_ordered);
+        op = n ? build_next(f, op, rows, i, &f->steps[n]) : build_first(f, i, &f->steps[n]);
+        f->placed |= UINT64_C(1) << i;
+        if (!op) return NULL;
+    }
+    return op;
 }
 
 struct op *sdb__plan_from(struct planner *planner, struct select *core, struct cells *cells,
@@ -515,10 +636,10 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
 {
     struct resolved *resolved = NULL;
     struct from f = {.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
-                     .wanted = INFINITY, .resolved = &resolved};
+                     .wanted = INFINITY, .resolved = &resolved, .core = core};
     const struct scope none = {NULL, 0, cells};
     struct code **once;
-    struct op *op = NULL;
+    struct op *op;
     double cost;
     unsigned count;
 
@@ -540,6 +661,7 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
             sdb__parse_fail(planner->p, SDB_INVALID, t->expr->at,
                             "ON clause references tables to its right");
     if (f.count > 2) sdb__from_conclude(&f);
+    if (f.count > 1) sdb__from_imply_bounds(&f);
     sdb__from_judge_indexed(&f, core);
     once = take_terms(&f, SOURCES_MOST, 0, true, &none, &count);
     if (!once) return NULL;
@@ -548,6 +670,8 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
         !core->windowed && core->limit)
         f.wanted = fmax(sdb__from_limit(core), 1);
     f.named = f.count;
+    sdb__from_add_key_lists(&f);
+    if (f.count > 1) sdb__from_add_view_lookups(&f);
     sdb__from_add_argument_lists(&f);
     cost = sdb__from_order_joins(&f);
     if (cost >= 0) cost = sdb__from_try_lists(&f, cost);
@@ -560,16 +684,6 @@ struct op *sdb__plan_from(struct planner *planner, struct select *core, struct c
     sdb__from_try_order(&f, core, cost);
     if (!sdb__from_take_steps(&f)) return NULL;
     sdb__from_try_searches(&f);
-    for (unsigned n = 0; n < f.count && planner->p->status == SDB_OK; n++) {
-        unsigned i = f.order[n];
-        double rows = f.rows;
-
-        f.rows *= f.steps[n].rows;
-        if (!n) core->streams = sdb__from_groups(&f, core, i, &f.steps[n]);
-        if (!n) *out_ordered = sdb__from_order(&f, core, i, &f.steps[n]);
-        op = n ? build_next(&f, op, rows, i, &f.steps[n]) : build_first(&f, i, &f.steps[n]);
-        f.placed |= UINT64_C(1) << i;
-        if (!op) return NULL;
-    }
-    return build_gate(&f, op, once, count);
+    op = build_all(&f, core, out_ordered);
+    return op ? build_gate(&f, op, once, count) : NULL;
 }

@@ -7,6 +7,8 @@
 #ifndef SDB_SQL_PLAN_FROM_H
 #define SDB_SQL_PLAN_FROM_H
 
+#include <stddef.h>
+
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
@@ -21,7 +23,26 @@ struct term {
     int only;       /* ON of a LEFT JOIN: the source that it decides about; -1: of WHERE */
     bool outside;   /* it may need rows outside */
     bool runs;      /* a query within, anew for each row */
+    bool is_implied; /* by others, so it leaves no fewer rows */
     bool done;
+};
+
+/* An IN or OR term as a list of keys for one table (plan_lists.c). */
+struct key_list {
+    struct key_list *next;
+    struct term equation;  /* table expression = value; it is not one of the query's terms */
+    struct source *values; /* stands for the list, and is not one of the query's sources */
+    unsigned origin;       /* the term that it was made of */
+    bool is_exact;         /* it replaces that term */
+    double cost;           /* of computing the values once */
+};
+
+/* A join term with which a subquery in FROM can search its own indexes (plan_lookups.c). */
+struct view_lookup {
+    struct view_lookup *next;
+    unsigned source, term;
+    double cost, rows; /* of one search */
+    double scan_cost;  /* of the subquery without the term */
 };
 
 /*
@@ -48,8 +69,14 @@ struct choice {
     bool lower_included, upper_included, one, by_key, hash;
     bool whole; /* no row is left out: whoever reads them judges */
     bool backwards;
-    uint8_t nulls; /* enum nulls */
+    bool not_null;     /* the part after the known ones is not NULL */
+    bool is_guess;     /* `visited` is a mean: the bounds are not known while planning */
+    bool limits_each;  /* each value of `lists` is read only up to the query's LIMIT */
+    uint8_t nulls;     /* enum nulls */
+    uint16_t lists;    /* a bit for each of `equal` that takes the values of a key list in turn */
+    unsigned distinct; /* as in struct path */
     double cost, rows;
+    double visited;    /* rows that a B-tree path reads, before filters */
 };
 
 /* How a table is merged with the rows so far. */
@@ -75,6 +102,9 @@ struct resolved {
 struct from {
     struct planner *planner;
     struct resolved **resolved;
+    const struct select *core; /* NULL: this is only an estimate */
+    struct key_list *lists;
+    struct view_lookup *lookups;
     struct cells *cells; /* rows outside */
     struct source *sources[SOURCES_MOST];
     unsigned count, named; /* named: those of the text, which come before the others */
@@ -102,12 +132,44 @@ static inline bool is_op(const struct expr *x, enum expr_op op)
     return x->kind == EXPR_BINARY && x->op == op;
 }
 
+static inline const struct expr *without_collate(const struct expr *x)
+{
+    while (x->kind == EXPR_COLLATE) x = x->left;
+    return x;
+}
+
+/* The key list whose equation a term is. */
+static inline const struct key_list *key_list_of(const struct term *equation)
+{
+    return (const void *)((const char *)equation - offsetof(struct key_list, equation));
+}
+
+/* Whether the query asks for the first rows in some order. */
+static inline bool from_is_top_n(const struct from *f)
+{
+    return f->core && f->core->limit && f->core->order.count && !f->core->before;
+}
+
 static inline struct expr *expr_unary(struct parse *p, enum expr_op op, struct expr *of)
 {
     struct expr *x = sdb__parse_alloc(p, sizeof *x);
 
     *x = (struct expr){.kind = EXPR_UNARY, .op = (uint8_t)op, .left = of, .at = of->at};
     return x;
+}
+
+/* x AND y; either may be NULL. */
+static inline struct expr *conjunction(struct parse *p, struct expr *x, struct expr *y)
+{
+    return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
+}
+
+static inline struct expr *result_at(const struct select *core, int column)
+{
+    const struct item *i = core->result.first;
+
+    while (column--) i = i->next;
+    return i->expr;
 }
 
 static inline bool items_have(const struct items *list, const struct expr *x)
@@ -141,6 +203,9 @@ const struct expr *sdb__from_matched(const struct expr *x);
 const struct pattern *sdb__from_pattern(struct planner *planner, const struct expr *x);
 /* a = b AND b = c say a = c, by which c may be joined before b. */
 void sdb__from_conclude(struct from *f);
+
+/* a = b AND b > 5 imply a > 5, which an index on a may use. */
+void sdb__from_imply_bounds(struct from *f);
 
 /*
  * Does a term say that something of source `i` alone equals something known? *out_mine: that;
@@ -214,15 +279,24 @@ static inline bool from_has_keys(const struct from *f, unsigned i, const struct 
 struct expr *sdb__from_over(const struct from *f, const struct source *source,
                             const struct expr *of);
 /* A table's rows by an index, or its own key (NULL), whether a term leads there or not. */
-void sdb__from_path(const struct from *f, unsigned i, struct index *index, struct choice *out);
+void sdb__from_path(const struct from *f, unsigned i, struct index *index, bool with_lists,
+                    struct choice *out);
 /* Does the first source, which is a table, give its rows in this order? */
 bool sdb__from_comes_by(const struct from *f, const struct items *order);
 /* Is it cheaper to merge source `i` with the `rows` so far than what was chosen (plan_merge.c)? */
 bool sdb__from_merges(struct from *f, unsigned i, const struct choice *chosen, double rows,
                       struct merge *out);
-/* Does the first source give its rows in the order of GROUP BY? `c` may become one that does. */
+/*
+ * Whether the first source returns the rows of each group together; `c` may become a path that
+ * does. *out_ordered: the groups also come as ORDER BY wants them.
+ */
 bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i,
-                      struct choice *c);
+                      struct choice *c, bool *out_ordered);
+/*
+ * Makes `c` a loose index scan, if the query is a DISTINCT over few values of a key prefix. Returns
+ * whether that changed its index, and so its order.
+ */
+bool sdb__from_distinct(const struct from *f, const struct select *core, struct choice *c);
 /*
  * Has the first source give its rows as ORDER BY wants them, if it can for little: then `c` may be
  * another path. If not, it may be by some of its terms: core->presorted.
@@ -265,13 +339,51 @@ void sdb__from_try_searches(struct from *f);
 void sdb__from_add_argument_lists(struct from *f);
 /* Has lists of values lead to rows where that is less than `cost`; returns what it costs then. */
 double sdb__from_try_lists(struct from *f, double cost);
+/* Whether sdb__from_try_lists considers an OR term. */
+bool sdb__from_joins_or(const struct from *f, const struct term *term);
+/* The estimated number of values after IN. */
+double sdb__list_rows(const struct expr *in);
+/* A source for the values after IN, and in *out_equation what joins it. NULL: p has failed. */
+struct source *sdb__list_source(struct planner *planner, struct expr *in, double rows,
+                                struct expr **out_equation);
+/*
+ * Rewrites an OR term for source `i` as `key IN (the keys that an index finds for each branch)`.
+ * Returns NULL if a branch would scan the table, or if the branches cost more than `max_cost`.
+ */
+struct expr *sdb__from_or_keys(struct from *f, const struct term *term, unsigned i, double max_cost,
+                               double *out_cost, double *out_rows);
+/* Fills f->lists. */
+void sdb__from_add_key_lists(struct from *f);
+/* Whether an expression may be planned and evaluated more than once. */
+bool sdb__expr_is_repeatable(const struct expr *x);
+/* Whether some key of a table has this expression of `source` as a part. */
+bool sdb__source_has_key_on(const struct source *source, const struct expr *x);
+
+/* ---- subqueries in FROM (plan_views.c, plan_pushdown.c, plan_lookups.c) --------------------- */
+
+void sdb__plan_flatten(struct planner *planner, struct select *core);
+/* Copies the predicates of `core` that need only its source `s` into that subquery. */
+void sdb__push_predicates(struct parse *p, const struct select *core, const struct source *s);
+/* Copies the HAVING predicates on group keys to WHERE. */
+void sdb__push_having(struct parse *p, struct select *core);
+/*
+ * A predicate on subquery `s`, rewritten for one arm of it. Columns of other sources become outer
+ * references. NULL: the arm cannot apply it.
+ */
+struct expr *sdb__predicate_for_arm(struct parse *p, const struct source *s,
+                                    const struct select *arm, const struct expr *x);
+/* Fills f->lookups, and estimates the rows of the subqueries in it. */
+void sdb__from_add_view_lookups(struct from *f);
+/* Pushes the usable lookups of source `i` into its subquery, which becomes correlated. */
+void sdb__from_push_lookups(struct from *f, unsigned i);
+
 /* The way to each source's rows in that order: f->steps. */
 bool sdb__from_take_steps(struct from *f);
 /* Rows of a source, without what is said of them. */
 static inline double from_rows(const struct source *source)
 {
     if (source->table) return (double)source->table->rows;
-    return source->among ? source->among_rows : ROWS_SUPPOSED;
+    return source->among || source->among_rows > 0 ? source->among_rows : ROWS_SUPPOSED;
 }
 
 #endif

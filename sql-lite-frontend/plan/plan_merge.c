@@ -93,7 +93,7 @@ static bool find_merge(struct from *f, unsigned i, struct index *index, struct m
 
     if (!from_has_keys(f, i, index)) return false;
     f->placed = 0; /* by what is said of it alone */
-    sdb__from_path(f, i, index, &m->path);
+    sdb__from_path(f, i, index, false, &m->path);
     f->placed = placed;
     m->count = 0;
     for (at = m->path.equal_count; at < count; at++)

@@ -9,9 +9,11 @@
  *   ORDER BY, too: its rows are sorted, but none is read behind those that tie with the last one.
  *   Where NULL is wanted at the other end, its rows are read apart from the others.
  *   Of a join, the table that has the order may be made the first one for that.
+ *   A path over a key list has no order, but each of its values needs to be read only up to the
+ *   LIMIT if its rows come in order.
  * Invariants: I1 a column that the path has equal to something known is the same in all rows.
  * Costs: what choosing a path costs, once more with a LIMIT.
- * Not here: orders of expressions in an index; NULL at the other end of a later part.
+ * Not here: NULL at the other end of a later part.
  */
 #include <math.h>
 #include <string.h>
@@ -20,6 +22,9 @@
 #include "sql-lite-frontend/method/table_method.h"
 
 enum { LIMIT_SUPPOSED = 100 }; /* of one that is not known yet */
+#define MAX_REGRET 16.0 /* a path in order may read at most so many times the rows of another */
+#define FETCH_COST 10.0 /* of a row that is found through an index, as in plan_choose.c */
+enum { DISTINCT_ROWS = 32 }; /* for each value, from which a loose index scan pays */
 #define DOUBT 2.0 /* rows that are wanted may all lie far behind: it has to be so much better */
 
 /* The parts of a path's key; *out_unique: no two rows have all of them the same. */
@@ -30,22 +35,31 @@ static unsigned count_parts(const struct table *table, const struct choice *c, b
 }
 
 /* Is a part, or the row's number behind all of them (NULL), what an item of ORDER BY names? */
-static bool is_item(const struct table *table, const struct part *part, int column,
+static bool is_item(const struct from *f, unsigned i, const struct part *part,
                     const struct item *item)
 {
+    const struct source *source = f->sources[i];
+    const struct expr *x = without_collate(item->expr), *own;
+    const int column = sdb__from_column(x, source);
     bool written;
 
     if (!part) return column == ROWID;
-    if (part->expr || (part->column == table->rowid ? ROWID : part->column) != column) return false;
+    if (part->expr) {
+        own = column < ROWID ? sdb__from_over(f, source, part->expr) : NULL;
+        if (!own || !sdb__expr_same(x, without_collate(own))) return false;
+    } else if ((part->column == source->table->rowid ? ROWID : part->column) != column) {
+        return false;
+    }
     return column == ROWID ||
            (int)part->collation == (int)sdb__expr_collation(item->expr, &written);
 }
 
 /* Does an item want NULL at the other end from where a key has it? */
-static bool moves_nulls(const struct table *table, int column, const struct item *item)
+static bool moves_nulls(const struct table *table, const struct part *part, const struct item *item)
 {
-    return (item->descending ? item->nulls_first : item->nulls_last) && column != ROWID &&
-           !table->columns[column].not_null;
+    if (!part || !(item->descending ? item->nulls_first : item->nulls_last)) return false;
+    return part->expr || (part->column != ROWID && part->column != table->rowid &&
+                          !table->columns[part->column].not_null);
 }
 
 /* Is all that is left of ORDER BY the same for a row of source `i`, whatever it is joined with? */
@@ -80,39 +94,66 @@ static bool place_nulls(const struct choice *c, const struct item *item, struct 
     return true;
 }
 
-static struct match match_order(const struct from *f, unsigned i, const struct choice *c,
-                                const struct items *order)
+/* Whether an index already has a part of the primary key that follows its own parts. */
+static bool is_repeated(const struct index *index, const struct part *key)
+{
+    for (unsigned k = 0; k < index->count; k++)
+        if (index->parts[k].column == key->column && index->parts[k].collation == key->collation)
+            return true;
+    return false;
+}
+
+/* Whether no two rows have the same values in an index, not even by NULL. */
+static bool is_row_key(const struct index *index)
+{
+    for (unsigned k = 0; k < index->count; k++)
+        if (index->parts[k].column < 0 || !index->table->columns[index->parts[k].column].not_null)
+            return false;
+    return index->unique && index->state == INDEX_READY;
+}
+
+/* How far the rows for one key of a path have an order. */
+static struct match match_each(const struct from *f, unsigned i, const struct choice *c,
+                               const struct items *order)
 {
     const struct table *table = f->sources[i]->table;
-    const struct part *parts = c->index ? c->index->parts : table->key;
-    bool unique;
-    unsigned count = count_parts(table, c, &unique);
+    const unsigned own = c->index ? c->index->count : 0;
+    const unsigned count = own + (table->without_rowid ? table->key_count : 0);
     struct match m = {.parts = c->equal_count};
+    unsigned at = c->equal_count;
 
     if (c->skipped || c->method) return m;
     if (c->one) return whole_if(m, is_own(f, i, order->first));
     for (const struct item *o = order->first; o; o = o->next, m.terms++) {
-        const struct expr *x = o->expr->kind == EXPR_COLLATE ? o->expr->left : o->expr;
-        int column = sdb__from_column(x, f->sources[i]);
-        const struct part *part = m.parts < count ? &parts[m.parts] : NULL;
+        const struct part *part;
         bool turned, same = false;
 
-        if (column < ROWID) return m;
         for (unsigned k = 0; k < c->equal_count && !same; k++)
-            same = is_item(table, &parts[k], column, o);
+            same = is_item(f, i, key_part_at(table, c->index, k), o);
         if (same) continue; /* I1 */
-        if (!part && unique) return whole_if(m, is_own(f, i, o));
-        if ((!part && table->without_rowid) || !is_item(table, part, column, o)) return m;
+        while (own && at >= own && at < count && is_repeated(c->index, &table->key[at - own])) at++;
+        if ((at == count && table->without_rowid) || (own && at >= own && is_row_key(c->index)))
+            return whole_if(m, is_own(f, i, o));
+        part = key_part_at(table, c->index, at);
+        if (!is_item(f, i, part, o)) return m;
         turned = o->descending != (part && part->descending);
         if ((m.parts > c->equal_count && turned != m.backwards) || (turned && c->pattern)) return m;
-        if (moves_nulls(table, column, o) && !place_nulls(c, o, &m)) return m;
+        if (moves_nulls(table, part, o) && ((own && at >= own) || !place_nulls(c, o, &m))) return m;
         m.backwards = turned;
         m.parts++;
+        at++;
         if (part) continue;
         m.terms++;
         return whole_if(m, is_own(f, i, o->next)); /* there is but one row with each number */
     }
     return whole_if(m, true);
+}
+
+static struct match match_order(const struct from *f, unsigned i, const struct choice *c,
+                                const struct items *order)
+{
+    return c->lists && !MUTANT(key_list_taken_for_ordered) ? (struct match){.whole = false}
+                                                           : match_each(f, i, c, order);
 }
 
 double sdb__from_limit(const struct select *core)
@@ -173,53 +214,89 @@ static bool is_presorted(const struct select *core, const struct choice *c, cons
            sdb__from_limit(core) > 0;
 }
 
-/* Is a path better that is left after `limit` results, beside that which was chosen without one? */
-static void consider(const struct from *f, const struct select *core, unsigned i,
-                     struct index *index, const struct choice *chosen, struct choice *best)
+/* Whether the rows for each value of a key list may be cut off at the LIMIT. */
+static bool may_limit_each(const struct from *f, const struct select *core)
+{
+    return f->count == 1 && f->planner->limited == core && select_keeps_rows(core) &&
+           sdb__limit_is_fixed(core->limit) && sdb__limit_is_fixed(core->offset);
+}
+
+/* A search for a path that is left after the LIMIT. */
+struct limited_search {
+    const struct select *core;
+    const struct choice *chosen; /* the best path without a LIMIT */
+    double max_visited;          /* the wanted rows may all come last, so the worst case counts */
+    struct choice best;
+    bool is_found;               /* `best` is one that is left early */
+};
+
+/* A path without an equality must pass the rows that one with it skips, such as a queue's past. */
+static double risked_cost(const struct choice *c)
+{
+    return c->equal_count ? c->cost : c->cost * MAX_REGRET;
+}
+
+static void consider(const struct from *f, unsigned i, struct index *index, bool with_lists,
+                     struct limited_search *s)
 {
     const struct table *table = f->sources[i]->table;
+    const struct select *core = s->core;
     struct choice c;
     struct match m;
     double left, part;
 
-    if (chosen->is_required || !from_has_keys(f, i, index)) return;
-    sdb__from_path(f, i, index, &c);
-    m = match_order(f, i, &c, &core->order);
+    if (s->chosen->is_required || !from_has_keys(f, i, index)) return;
+    sdb__from_path(f, i, index, with_lists, &c);
+    if (c.lists) consider(f, i, index, false, s);
+    m = match_each(f, i, &c, &core->order);
     c.backwards = m.backwards;
-    if ((!m.whole && !is_presorted(core, &c, &m)) ||
-        (core->group.count &&
-         (c.backwards || m.nulls || !has_order_forwards(f, i, &c, &core->group))))
-        return;
-    left = fmin(chosen->rows, c.rows); /* by the rest of WHERE */
-    if (f->count > 1) left *= f->yield;
+    c.limits_each = c.lists != 0;
+    if (c.lists ? !m.whole || m.nulls : !m.whole && !is_presorted(core, &c, &m)) return;
+    if (c.visited > s->max_visited) return;
+    left = fmin(s->chosen->rows, c.rows); /* by the rest of WHERE */
+    if (f->count > 1) left *= select_keeps_rows(core) ? f->yield : fmin(f->yield, 1);
     part = sdb__from_limit(core) * rows_each(f, core, i, &c) / fmax(left, 1);
+    for (unsigned k = 0; c.lists >> k; k++)
+        if (c.lists >> k & 1) part *= fmax(key_list_of(c.equal_by[k])->values->among_rows, 1);
     if (!m.whole && (index || table->without_rowid)) /* and those that tie with the last one */
         part += sdb__estimate_alike(f->planner, table, index,
                                     index && m.parts > index->count ? index->count : m.parts) /
                 fmax(c.rows, 1);
     c.cost *= fmin(part, 1);
-    c.rows = chosen->rows;
-    if (c.cost < best->cost) *best = c;
+    c.rows = s->chosen->rows;
+    if (s->is_found ? risked_cost(&c) >= risked_cost(&s->best) : c.cost >= s->best.cost) return;
+    s->best = c;
+    s->is_found = true;
 }
 
-static void consider_all(const struct from *f, const struct select *core, unsigned i,
-                         const struct choice *chosen, struct choice *best)
+static void consider_all(const struct from *f, unsigned i, struct limited_search *s)
 {
-    consider(f, core, i, NULL, chosen, best);
+    const bool with_lists = f->lists && may_limit_each(f, s->core);
+
+    consider(f, i, NULL, with_lists, s);
     for (struct index *index = f->sources[i]->table->indexes; index; index = index->next)
-        consider(f, core, i, index, chosen, best);
+        consider(f, i, index, with_lists, s);
+}
+
+/* The most rows that a path in order may have, beside a plan of this cost that reads `rows`. */
+static double max_visited(double cost, double rows)
+{
+    return MAX_REGRET * fmax(cost / FETCH_COST, rows);
 }
 
 /* Makes `c` a path in the order of ORDER BY, if a LIMIT makes that better. */
 static bool take_limited(const struct from *f, const struct select *core, unsigned i,
                          struct choice *c)
 {
-    struct choice best = *c;
+    struct limited_search s = {core, c, INFINITY, *c, false};
 
     if (sdb__from_limit(core) <= 0 || (f->count > 1 && f->yield <= 0)) return false;
-    consider_all(f, core, i, c, &best);
-    if (best.cost >= c->cost) return false;
-    *c = best;
+    if (f->count == 1 && c->by_key && !c->method) /* an unknown value may be a rare one */
+        s.max_visited = c->is_guess && c->equal_count ? c->visited
+                                                      : max_visited(c->cost, c->visited);
+    consider_all(f, i, &s);
+    if (s.best.cost >= c->cost) return false;
+    *c = s.best;
     return true;
 }
 
@@ -231,33 +308,197 @@ static bool may_order(const struct from *f, const struct select *core, unsigned 
            f->sources[i]->table && !c->hash;
 }
 
-/* What a join costs that begins with source `i`, in the order of ORDER BY, and is left early. */
-static double cost_in_order(struct from *f, const struct select *core, unsigned i, uint8_t *order)
+/* ---- groups and DISTINCT ------------------------------------------------------------------ */
+
+static bool may_stream(const struct from *f, const struct select *core)
 {
-    struct choice first, best = {.cost = INFINITY};
+    if (!core->group.count || core->rolled || f->last_right >= 0) return false;
+    for (const struct item *key = core->group.first; key; key = key->next)
+        if (!sdb__expr_is_steady(key->expr, true)) return false;
+    return true;
+}
+
+static bool append_item(struct parse *p, struct items *list, const struct item *item)
+{
+    *list = sdb__parse_add(p, *list, item->expr, (struct token){0});
+    if (p->status != SDB_OK) return false;
+    *list->last = *item;
+    list->last->next = NULL;
+    return true;
+}
+
+/*
+ * For a grouped query with a LIMIT, sets *out to a copy whose ORDER BY has exactly the group keys,
+ * in an order that satisfies the query's own. False: there is none.
+ */
+static bool order_by_groups(const struct from *f, const struct select *core, struct select *out)
+{
+    const struct item *o = core->order.first;
+    struct parse *p = f->planner->p;
+    struct items order = {0};
+
+    if (sdb__from_limit(core) <= 0 || core->before || core->windowed || core->distinct ||
+        !may_stream(f, core))
+        return false;
+    for (; o && items_have(&core->group, o->expr); o = o->next)
+        if (!append_item(p, &order, o)) return false;
+    if (o && !has_all(&order, &core->group)) return false;
+    for (const struct item *key = core->group.first; key; key = key->next)
+        if (!items_have(&order, key->expr) && !append_item(p, &order, key)) return false;
+    *out = *core;
+    out->order = order;
+    return true;
+}
+
+bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i, struct choice *c,
+                      bool *out_ordered)
+{
+    struct select by_keys;
+
+    if (!core->group.count || !f->sources[i]->table || c->hash || !may_stream(f, core))
+        return false;
+    if (order_by_groups(f, core, &by_keys)) {
+        struct match m = match_order(f, i, c, &by_keys.order);
+
+        if (!m.whole && take_limited(f, &by_keys, i, c)) m = match_order(f, i, c, &by_keys.order);
+        if (m.whole) {
+            c->backwards = m.backwards;
+            c->nulls = m.nulls;
+            return *out_ordered = true;
+        }
+    }
+    if (!has_order_forwards(f, i, c, &core->group) && !MUTANT(any_rows_stream)) return false;
+    *out_ordered = may_order(f, core, i, c) && !core->distinct &&
+                   has_order_forwards(f, i, c, &core->order);
+    return true;
+}
+
+/* Whether a list has all parts of a key; NULL stands for the rowid. */
+static bool has_parts(const struct from *f, unsigned i, const struct items *list,
+                      const struct part *parts, unsigned count)
+{
+    for (unsigned k = 0; k < count; k++) {
+        const struct item *x = list->first;
+
+        while (x && !is_item(f, i, parts ? &parts[k] : NULL, x)) x = x->next;
+        if (!x) return false;
+    }
+    return true;
+}
+
+/* Whether equal rows of a DISTINCT are adjacent when source `i` comes in the order of ORDER BY. */
+static bool has_duplicates_adjacent(const struct from *f, const struct select *core, unsigned i)
+{
+    const struct table *table = f->sources[i]->table;
+
+    if (has_all(&core->result, &core->order) &&
+        (has_all(&core->order, &core->result) || MUTANT(equal_rows_apart)))
+        return true;
+    if (!is_own(f, i, core->result.first) || !is_own(f, i, core->order.first)) return false;
+    for (const struct item *x = core->result.first; x; x = x->next)
+        if (!sdb__expr_is_steady(x->expr, true)) return false;
+    if (table->without_rowid ? has_parts(f, i, &core->result, table->key, table->key_count)
+                             : has_parts(f, i, &core->result, NULL, 1))
+        return true;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (!index->where && !index->spec && is_row_key(index) &&
+            has_parts(f, i, &core->result, index->parts, index->count))
+            return true;
+    return false;
+}
+
+/* The number of leading key parts that are exactly the result's expressions, or 0. */
+static unsigned count_distinct_parts(const struct from *f, const struct select *core,
+                                     const struct choice *c)
+{
+    bool unique;
+    const unsigned count = count_parts(f->sources[0]->table, c, &unique);
+    uint32_t named = ((uint32_t)1 << c->equal_count) - 1;
+
+    for (const struct item *x = core->result.first; x; x = x->next) {
+        unsigned k = 0;
+
+        while (k < count && k < PARTS_MOST && !is_item(f, 0, &c->parts[k], x)) k++;
+        if (k == count || k == PARTS_MOST) return 0;
+        named |= (uint32_t)1 << k;
+    }
+    return named & (named + 1) ? 0 : (unsigned)__builtin_popcount(named);
+}
+
+static bool try_distinct(const struct from *f, const struct select *core, struct choice *c)
+{
+    const unsigned used = c->equal_count + (c->lower != NULL) + (c->upper != NULL);
+    unsigned parts;
+
+    if (!c->parts || c->one || c->backwards || c->nulls || c->lists || c->skipped || c->pattern ||
+        c->method || f->term_count > used)
+        return false;
+    parts = count_distinct_parts(f, core, c);
+    if (!parts ||
+        sdb__estimate_alike(f->planner, f->sources[0]->table, c->index, parts) < DISTINCT_ROWS)
+        return false;
+    c->distinct = parts;
+    return true;
+}
+
+bool sdb__from_distinct(const struct from *f, const struct select *core, struct choice *c)
+{
+    const struct table *table = f->sources[0]->table;
+    struct index *index = NULL;
+
+    if (f->count > 1 || !table || core->aggregates || core->group.count || core->windowed ||
+        c->hash || c->method || !has_all(&core->result, &core->order) ||
+        c->one || try_distinct(f, core, c))
+        return false;
+    do {
+        struct choice other = {.by_key = false};
+
+        if (from_has_keys(f, 0, index)) sdb__from_path(f, 0, index, false, &other);
+        if (other.by_key && try_distinct(f, core, &other)) {
+            *c = other;
+            return true;
+        }
+        index = index ? index->next : table->indexes;
+    } while (index);
+    return false;
+}
+
+/* ---- the first source --------------------------------------------------------------------- */
+
+/* What a join costs that begins with source `i`, in the order of ORDER BY, and is left early. */
+static double cost_in_order(struct from *f, const struct select *core, unsigned i, double other,
+                            uint8_t *order)
+{
+    struct choice first;
+    struct limited_search s = {core, &first, max_visited(other, 0), {.cost = INFINITY}, false};
     double rows, part, cost = sdb__from_order_behind(f, i, order, &first, &rows);
 
     if (cost < 0 || !may_order(f, core, i, &first)) return INFINITY;
+    if (core->distinct && !has_duplicates_adjacent(f, core, i)) return INFINITY;
     f->yield = rows / fmax(first.rows, 0.01);
-    consider_all(f, core, i, &first, &best);
-    if (best.cost >= INFINITY) return INFINITY;
+    consider_all(f, i, &s);
+    if (s.best.cost >= INFINITY) return INFINITY;
+    if (!select_keeps_rows(core)) rows = fmin(rows, first.rows) / rows_each(f, core, i, &s.best);
     part = fmin(sdb__from_limit(core) / rows, 1);
     f->wanted = fmax(first.rows * part, 1); /* for so few it does not pay to keep other tables */
     cost = sdb__from_order_behind(f, i, order, &first, &rows);
-    return cost < 0 ? INFINITY : best.cost + (cost - first.cost) * part;
+    return cost < 0 ? INFINITY : s.best.cost + (cost - first.cost) * part;
 }
 
 void sdb__from_try_order(struct from *f, const struct select *core, double cost)
 {
     uint8_t order[SOURCES_MOST];
+    struct select by_keys;
     uint64_t needs;
 
-    if (f->count < 2 || !core->order.count || sdb__from_limit(core) <= 0 || core->aggregates ||
-        core->group.count || core->distinct)
+    if (f->count < 2 || sdb__from_limit(core) <= 0) return;
+    if (order_by_groups(f, core, &by_keys))
+        core = &by_keys;
+    else if (!core->order.count || core->aggregates || core->group.count)
         return;
     needs = sdb__from_needs(f, core->order.first->expr);
     if (!needs || needs & (needs - 1)) return;
-    if (cost_in_order(f, core, (unsigned)__builtin_ctzll(needs), order) * DOUBT < cost) {
+    if (cost_in_order(f, core, (unsigned)__builtin_ctzll(needs), cost, order) * DOUBT < cost) {
         memcpy(f->order, order, f->count);
     } else {
         f->wanted = INFINITY;
@@ -265,31 +506,17 @@ void sdb__from_try_order(struct from *f, const struct select *core, double cost)
     }
 }
 
-bool sdb__from_groups(const struct from *f, const struct select *core, unsigned i, struct choice *c)
-{
-    if (!core->group.count || core->rolled || f->last_right >= 0 || !f->sources[i]->table ||
-        c->hash)
-        return false;
-    for (const struct item *key = core->group.first; key; key = key->next)
-        if (!sdb__expr_is_steady(key->expr, true)) return false;
-    if (has_order_forwards(f, i, c, &core->group) || MUTANT(any_rows_stream)) return true;
-    return may_order(f, core, i, c) && !core->having && !core->distinct &&
-           take_limited(f, core, i, c);
-}
-
 bool sdb__from_order(const struct from *f, struct select *core, unsigned i, struct choice *c)
 {
     struct match m;
 
-    core->presorted = 0;
-    if (!may_order(f, core, i, c)) return false;
-    if (core->aggregates || core->group.count)
-        return core->streams && !core->distinct && has_order_forwards(f, i, c, &core->order);
-    if (core->distinct && !(has_all(&core->result, &core->order) &&
-                            (has_all(&core->order, &core->result) || MUTANT(equal_rows_apart))))
+    if (!may_order(f, core, i, c) || (core->distinct && !has_duplicates_adjacent(f, core, i)))
         return false;
     m = match_order(f, i, c, &core->order);
-    if (!m.whole && take_limited(f, core, i, c)) m = match_order(f, i, c, &core->order);
+    if ((!m.whole || (!c->equal_count && f->term_count && f->sources[i]->table->indexes)) &&
+        take_limited(f, core, i, c))
+        m = match_order(f, i, c, &core->order);
+    if (c->limits_each) return false;
     if (!m.whole && !core->distinct) {
         const unsigned sorted = sdb__method_order(f, core, i, c);
 

@@ -9,7 +9,7 @@
  *   what SQLite runs.
  * Not here: arithmetic. x > 2 does not say x > 1.
  */
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 
 /* What x IS NULL is about; NULL: it is something else. */
 static const struct expr *null_of(const struct expr *x)
@@ -28,6 +28,15 @@ static bool is_turned(const struct expr *x, const struct expr *y)
            sdb__compare_collation(x->left, x->right) == sdb__compare_collation(y->left, y->right);
 }
 
+/* Is `said` the comparison `x`, but with a parameter that is bound to its literal? */
+static bool is_bound_to(const struct from *f, const struct expr *said, const struct expr *x)
+{
+    return x->kind == EXPR_BINARY && x->op >= OP_EQ && x->op <= OP_IS_NOT && is_op(said, x->op) &&
+           said->right->kind == EXPR_PARAM && x->right->kind == EXPR_VALUE &&
+           x->right->value.type != VALUE_NULL && sdb__expr_same(said->left, x->left) &&
+           sdb__probe_parameter(f->planner, said->right, &x->right->value);
+}
+
 static bool has_term(const struct from *f, unsigned i, const struct expr *x)
 {
     const struct absent value = {sdb__expr_not_null(x), 0};
@@ -39,7 +48,7 @@ static bool has_term(const struct from *f, unsigned i, const struct expr *x)
         if (!term_may_lead(f, term, i)) continue;
         if (sdb__expr_same(said, sdb__expr_bare(x)) || is_turned(said, x) ||
             (null_of(x) && sdb__expr_same(null_of(said), null_of(x))) ||
-            (value.expr && sdb__expr_rejects(said, value)))
+            (value.expr && sdb__expr_rejects(said, value)) || is_bound_to(f, said, x))
             return true;
     }
     return false;

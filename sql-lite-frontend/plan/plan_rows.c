@@ -53,13 +53,15 @@ static double part_of(const struct from *f, unsigned i, const struct together *a
 }
 
 /* Does a path lead by this term? */
-static bool leads(const struct choice *c, const struct term *term)
+static bool leads(const struct from *f, const struct choice *c, const struct term *term)
 {
     bool found = c && (c->lower_by == term || c->upper_by == term ||
                        (c->pattern && c->pattern_by == term));
 
     if (c && c->method) return sdb__method_uses_term(c->method, term);
-    for (unsigned i = 0; c && i < c->equal_count && !found; i++) found = c->equal_by[i] == term;
+    for (unsigned i = 0; c && i < c->equal_count && !found; i++)
+        found = term == (c->lists >> i & 1 ? &f->terms[key_list_of(c->equal_by[i])->origin]
+                                           : c->equal_by[i]);
     return found;
 }
 
@@ -70,7 +72,8 @@ double sdb__from_left(const struct from *f, unsigned i, const struct choice *c)
     for (unsigned t = 0; t < f->term_count; t++) {
         const struct term *term = &f->terms[t];
 
-        if (term->needs == UINT64_C(1) << i && !term->done && !term->runs && !leads(c, term))
+        if (term->needs == UINT64_C(1) << i && !term->done && !term->runs && !term->is_implied &&
+            !leads(f, c, term))
             add_term(&all, term, is_op(term->expr, OP_EQ) ? 0.1 : 0.3);
     }
     return part_of(f, i, &all);
@@ -136,7 +139,7 @@ static struct side side_of(const struct from *f, const struct expr *x, uint64_t 
     struct columns columns = {0};
 
     if (!source || !source->table) return side;
-    side.column = sdb__from_column(x, source);
+    side.column = sdb__from_column(without_collate(x), source);
     (void)sdb__expr_walk_deep((struct expr *)(uintptr_t)x, note_column, &columns);
     if (columns.one && !columns.others) side.of = sdb__from_column(columns.one, source);
     return side;

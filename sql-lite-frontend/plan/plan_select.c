@@ -11,7 +11,9 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
+#include "sql-lite-frontend/plan/window_limit.h"
 #include "sql-lite-frontend/series/series_plan.h"
 #include "sql-lite-frontend/vector/vector_plan.h"
 
@@ -313,6 +315,8 @@ static struct op *plan_groups(struct planner *planner, struct select *core, stru
 
 /* ---- results ------------------------------------------------------------------------------ */
 
+enum { MANY_RUNS = 1000 };
+
 /* The result's columns, and behind them what ORDER BY needs beside them. */
 struct results {
     struct code **codes;
@@ -377,19 +381,44 @@ struct op *sdb__plan_limit(struct planner *planner, struct op *op, const struct 
     return plan_limit(planner, op, select, cells, true);
 }
 
-/* What results are made of; of a table whose largest row is asked for, only that. */
-static struct op *plan_rows(struct planner *planner, struct select *core, struct cells *cells,
-                            bool *out_ordered)
+struct op *sdb__plan_first_rows(struct planner *planner, struct op *op, const struct select *select,
+                                struct cells *cells)
 {
+    return plan_limit(planner, op, select, cells, false);
+}
+
+/*
+ * What results are made of; of a table whose largest row is asked for, only that. `is_limited`: the
+ * core's LIMIT will be applied, and is not just a hint.
+ */
+static struct op *plan_rows(struct planner *planner, struct select *core, struct cells *cells,
+                            bool is_limited, bool *out_ordered)
+{
+    const struct select *outer = planner->limited;
     struct select end;
+    const bool is_end = sdb__plan_ends(planner, core, &end);
     struct op *op;
 
-    if (!sdb__plan_ends(planner, core, &end))
-        return sdb__plan_from(planner, core, cells, out_ordered);
-    op = sdb__plan_from(planner, &end, cells, out_ordered);
+    planner->limited = is_end ? &end : is_limited ? core : NULL;
+    op = sdb__plan_from(planner, is_end ? &end : core, cells, out_ordered);
+    planner->limited = outer;
+    if (!is_end) return op;
     if (*out_ordered) op = sdb__plan_limit(planner, op, &end, cells);
     *out_ordered = false;
     return op;
+}
+
+/* plan_results, with the number of times that its subqueries will run if that is known and large. */
+static bool plan_results_of(struct planner *planner, const struct select *core, double rows,
+                            const struct scope *scope, struct results *r)
+{
+    const double runs = planner->runs;
+    bool planned;
+
+    if (rows > MANY_RUNS && !core->limit) planner->runs = rows;
+    planned = plan_results(planner, core, scope, r);
+    planner->runs = runs;
+    return planned;
 }
 
 /* The operators of plan_core. With `typed`, that query reads the sources, and may group them. */
@@ -407,11 +436,12 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
     if (!sdb__series_rewrite(planner, core, &gapfill)) return NULL;
     if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
     op = typed            ? sdb__vector_from(typed)
-         : core->windowed ? sdb__plan_windows_from(&calls, cells, &ordered)
-                          : plan_rows(planner, core, cells, &ordered);
+         : core->windowed ? sdb__plan_window_input(&calls, cells, &ordered)
+                          : plan_rows(planner, core, cells, !out_ordered, &ordered);
     if (!op) return NULL;
     if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells, typed);
     if (op && gapfill) op = sdb__series_gapfill(planner, gapfill, op, cells);
+    if (gapfill) ordered = false; /* it sorts the groups its own way */
     if (!op) return NULL;
     scope = (struct scope){op->bindings, op->width, cells};
     if (core->having) {
@@ -426,7 +456,7 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
         if (!op) return NULL;
         scope = (struct scope){op->bindings, op->width, cells};
     }
-    if (!plan_results(planner, core, &scope, &r)) return NULL;
+    if (!op || !plan_results_of(planner, core, op->rows, &scope, &r)) return NULL;
     op = sdb__op_project(planner, op, r.codes, ordered ? r.width : r.all);
     if (out_ordered) *out_ordered = ordered;
     if (out_ordered && !ordered) return op;
@@ -451,9 +481,17 @@ static struct op *plan_core(struct planner *planner, struct select *core, struct
 
     if (core->values) return sdb__op_values(planner, core, &(struct scope){NULL, 0, cells});
     if (!sdb__plan_views(planner, core)) return NULL;
+    if (!out_ordered && core->limit) sdb__plan_push_limit(planner, core);
     if (!out_ordered) typed = sdb__vector_analyze(planner, core, cells, &copy);
     if (planner->p->status != SDB_OK) return NULL;
-    if (!typed) return plan_clauses(planner, core, cells, out_ordered, NULL);
+    if (!typed) {
+        const struct outlined *outer = planner->outlined;
+
+        sdb__outline_sources(planner, core);
+        op = plan_clauses(planner, core, cells, out_ordered, NULL);
+        planner->outlined = outer;
+        return op;
+    }
     op = plan_clauses(planner, copy, cells, NULL, typed);
     group = op ? sdb__vector_begin_standby(planner) : NULL;
     standby = group ? plan_clauses(planner, core, cells, NULL, NULL) : NULL;
@@ -474,12 +512,6 @@ struct firsts {
     struct expr *limit, *offset;
     bool distinct; /* equal rows count once */
 };
-
-/* Is it the same whenever it is computed, and costs nothing? */
-static bool is_given(const struct expr *x)
-{
-    return !x || x->kind == EXPR_VALUE || x->kind == EXPR_PARAM;
-}
 
 /* The order in a side's own terms; empty: it has none that compare the same way. */
 static struct items own_order(struct parse *p, const struct select *side, const struct firsts *of)
@@ -624,6 +656,18 @@ const struct order *sdb__plan_orders(struct planner *planner, const struct selec
     return orders;
 }
 
+/* Tells the leading arms of an unordered UNION ALL that no more than its LIMIT is read of them. */
+static void limit_arms(const struct select *last)
+{
+    if (!sdb__limit_is_fixed(last->limit) || !sdb__limit_is_fixed(last->offset)) return;
+    for (const struct select *s = last; s->before; s = s->before)
+        if (s->compound != COMPOUND_UNION_ALL) return;
+    for (struct select *s = last->before; s; s = s->before) {
+        s->limit = last->limit;
+        s->offset = last->offset;
+    }
+}
+
 struct op *sdb__plan_select(struct planner *planner, struct select *select, struct cells *cells,
                             int number)
 {
@@ -637,8 +681,10 @@ struct op *sdb__plan_select(struct planner *planner, struct select *select, stru
     }
     if (select->before && select->order.count && !(orders = sdb__plan_orders(planner, select)))
         return NULL;
-    if (orders && select->limit && is_given(select->limit) && is_given(select->offset))
+    if (orders && select->limit && sdb__limit_is_fixed(select->limit) &&
+        sdb__limit_is_fixed(select->offset))
         firsts = (struct firsts){orders, select->order.count, select->limit, select->offset, false};
+    if (select->before && select->limit && !orders) limit_arms(select);
     op = plan_chain(planner, select, cells, firsts);
     if (op && orders) op = sdb__op_sort(planner, op, orders, select->order.count, 0, op->width);
     op = sdb__plan_limit(planner, op, select, cells);

@@ -12,7 +12,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/plan/key_probe.h"
 
 enum { EQUAL_MOST = 40 }; /* terms, of which others are concluded */
 
@@ -152,6 +152,7 @@ void sdb__from_say(struct from *f, struct expr *x, int only)
     struct needing deep = {.from = f}, flat = {.from = f};
 
     if (!x) return;
+    if (x->kind == EXPR_CALL) x = (struct expr *)(uintptr_t)sdb__expr_bare(x);
     if (is_op(x, OP_AND)) {
         sdb__from_say(f, x->left, only);
         sdb__from_say(f, x->right, only);
@@ -228,6 +229,45 @@ void sdb__from_conclude(struct from *f)
             }
 }
 
+/* Adds `bound` for the column that term `t` equates with the bound's own. */
+static void imply_bound(struct from *f, const struct expr *bound, unsigned t)
+{
+    for (int side = 0; side < 2; side++) {
+        struct expr *other;
+        const struct expr *column = equal_column(&f->terms[t], side, &other);
+        const uint64_t needs = f->terms[t].sides[!side];
+        const unsigned count = f->term_count;
+        const struct source *source;
+
+        if (!column || !sdb__expr_same(column, bound->left) || other->kind != EXPR_COLUMN ||
+            !needs || !are_alike(column, other))
+            continue;
+        source = f->sources[__builtin_ctzll(needs)];
+        if (!source->table || source->table->spec || !sdb__source_has_key_on(source, other))
+            continue;
+        other = sdb__parse_binary(f->planner->p, (enum expr_op)bound->op, other, bound->right);
+        if (f->planner->p->status != SDB_OK) return;
+        sdb__from_say(f, other, -1);
+        if (f->term_count > count) f->terms[count].is_implied = true;
+        return;
+    }
+}
+
+void sdb__from_imply_bounds(struct from *f)
+{
+    const unsigned count = f->term_count;
+
+    for (unsigned b = 0; b < count && f->last_right < 0; b++) {
+        const struct expr *x = f->terms[b].expr;
+
+        if (x->kind != EXPR_BINARY || x->op < OP_LT || x->op > OP_GE || f->terms[b].only >= 0 ||
+            x->left->kind != EXPR_COLUMN || !sdb__expr_is_constant(x->right))
+            continue;
+        for (unsigned t = 0; t < count && t < f->term_count && f->term_count < EQUAL_MOST; t++)
+            imply_bound(f, x, t);
+    }
+}
+
 /* ---- patterns ----------------------------------------------------------------------------- */
 
 struct planned_pattern {
@@ -281,5 +321,5 @@ bool sdb__planner_misled(const struct planner *planner)
 {
     for (const struct planned_pattern *p = planner->patterns; p; p = p->next)
         if (leads(&p->pattern, planner->run) != p->leads) return true;
-    return false;
+    return planner->probes && sdb__probes_are_stale(planner, true);
 }

@@ -3,18 +3,17 @@
  * plan_views.c: a SELECT in FROM, a view or a name of WITH, is no wall to the planner.
  *
  * Idea: one that only picks and computes is *flattened*: its tables become the outer query's, and
- *   its columns what they are made of. Into others comparisons with constants are *pushed down*,
- *   and what nobody reads of them is not computed. So is HAVING, below its groups.
+ *   its columns what they are made of. Into others predicates are pushed down
+ *   (plan_pushdown.c), and what nobody reads of them is not computed.
  *
  *     SELECT x FROM (SELECT a + 1 AS x, k FROM t) WHERE k = 7     SELECT a + 1 FROM t WHERE k = 7
  *
- * Invariants: I1 what takes a column's place is compared as the column was. I2 a term that is
- *   pushed down cannot tell apart values that grouping takes for equal; it stays outside, too.
- *   I3 facts of columns belong to all copies of a select: who changes them has his own. I4 no two
+ * Invariants: I1 what takes a column's place is compared as the column was.
+ *   I2 facts of columns belong to all copies of a select: who changes them has his own. I3 no two
  *   uses of a name of WITH have a source with the same number.
  * Costs: two walks through the query for each select in its FROM.
  * Source: Pirahesh et al., Extensible/Rule Based Query Rewrite Optimization in Starburst, 1992.
- * Not here: queries with a RIGHT JOIN; pushing down what a join, or a row outside, says.
+ * Not here: queries with a RIGHT JOIN.
  */
 #include <string.h>
 
@@ -34,19 +33,6 @@ static void walk_core(const struct select *core, expr_fn fn, void *context)
     (void)sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, fn, context);
 }
 
-static struct expr *both(struct parse *p, struct expr *x, struct expr *y)
-{
-    return x && y ? sdb__parse_binary(p, OP_AND, x, y) : x ? x : y;
-}
-
-static struct expr *result_at(const struct select *core, int column)
-{
-    const struct item *i = core->result.first;
-
-    while (column--) i = i->next;
-    return i->expr;
-}
-
 static bool has_join(const struct select *core, unsigned kinds)
 {
     for (const struct source *s = core->from.first; s; s = s->next)
@@ -56,7 +42,7 @@ static bool has_join(const struct select *core, unsigned kinds)
 
 /* ---- names of WITH ------------------------------------------------------------------------ */
 
-/* A copy of a select whose sources get new numbers (I4). */
+/* A copy of a select whose sources get new numbers (I3). */
 struct numbering {
     struct planner *planner;
     struct select *copy;
@@ -225,7 +211,7 @@ static bool note_use(void *sources, struct expr *x)
     return true;
 }
 
-/* Has a source's columns be its own (I3), and none of them used. */
+/* Has a source's columns be its own (I2), and none of them used. */
 static bool forget_uses(struct parse *p, struct source *s)
 {
     struct fact *facts = sdb__parse_array(p, s->column_count, sizeof *facts);
@@ -245,9 +231,9 @@ static struct source **splice(struct parse *p, struct select *core, struct sourc
     if (!core->order.count) core->order = s->select->order;
     first->join = s->join;
     if (s->join & JOIN_LEFT)
-        first->on = both(p, s->select->where, s->on);
+        first->on = conjunction(p, s->select->where, s->on);
     else /* what the view says comes first: it may guard what it computes */
-        core->where = both(p, both(p, s->select->where, s->on), core->where);
+        core->where = conjunction(p, conjunction(p, s->select->where, s->on), core->where);
     for (struct source *i = first; i; last = i, i = i->next)
         if (!forget_uses(p, i)) return at;
     last->next = s->next;
@@ -258,7 +244,7 @@ static struct source **splice(struct parse *p, struct select *core, struct sourc
     return &last->next;
 }
 
-static void flatten(struct planner *planner, struct select *core)
+void sdb__plan_flatten(struct planner *planner, struct select *core)
 {
     struct parse *p = planner->p;
 
@@ -269,93 +255,12 @@ static void flatten(struct planner *planner, struct select *core)
         if (s->with) unfold(planner, s);
         may = p->status == SDB_OK && s->select && !s->with && !s->lateral && !core->rolled &&
               is_flat(s->select) && !has_join(core, JOIN_RIGHT);
-        if (may) flatten(planner, s->select);
+        if (may) sdb__plan_flatten(planner, s->select);
         at = may && p->status == SDB_OK && may_flatten(core, s) ? splice(p, core, at) : &s->next;
     }
 }
 
-/* ---- pushing down ------------------------------------------------------------------------- */
-
-/* What a term compares with constants (I2); NULL: it does something else. */
-static struct expr *compared_by(const struct expr *x)
-{
-    if (x->select || !sdb__items_are_constant(&x->list)) return NULL;
-    if (x->kind == EXPR_IN) return x->left;
-    if (x->kind != EXPR_BINARY || x->op < OP_EQ || x->op > OP_IS) return NULL;
-    if (sdb__expr_is_constant(x->right)) return x->left;
-    return sdb__expr_is_constant(x->left) ? x->right : NULL;
-}
-
-/* The column that a term compares with constants as it is itself compared; NULL: there is none. */
-static const struct expr *column_of(const struct expr *x)
-{
-    const struct expr *column = compared_by(x);
-
-    if (!column || column->kind != EXPR_COLUMN) return NULL;
-    return x->kind == EXPR_IN || sdb__compare_collation(x->left, x->right) == column->collation
-               ? column : NULL;
-}
-
-static bool is_parted_by(void *column, struct expr *x)
-{
-    return !x->window || items_have(&x->window->partition, column) || MUTANT(any_column_parts);
-}
-
-/* Do all windows of a select have the rows of a partition alike in a column? */
-static bool parts_windows(const struct select *core, struct expr *column)
-{
-    for (const struct item *i = core->result.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, is_parted_by, column)) return false;
-    for (const struct item *i = core->order.first; i; i = i->next)
-        if (!sdb__expr_walk(i->expr, is_parted_by, column)) return false;
-    return true;
-}
-
-/* Is a column of a select's result one of its rows, which all that go together have alike? */
-static bool passes_through(const struct select *core, const struct expr *column)
-{
-    struct expr *own;
-
-    if (core->values || core->rolled || core->limit) return false;
-    own = result_at(core, column->column);
-    if (own->kind != EXPR_COLUMN || own->affinity != column->affinity ||
-        own->collation != column->collation || (core->windowed && !parts_windows(core, own)))
-        return false;
-    return items_have(&core->group, own) || (!core->aggregates && !core->group.count);
-}
-
-static void push_down(struct parse *p, const struct source *s, const struct expr *x)
-{
-    const struct expr *column = x && p->status == SDB_OK ? column_of(x) : NULL;
-
-    if (x && p->status == SDB_OK && is_op(x, OP_AND)) {
-        push_down(p, s, x->left);
-        push_down(p, s, x->right);
-    }
-    if (!column || column->source != s->number) return;
-    for (const struct select *core = s->select; core; core = core->before)
-        if (!passes_through(core, column)) return;
-    for (struct select *core = s->select; core; core = core->before) {
-        struct expr *term = sdb__expr_copy(p, x);
-
-        if (p->status != SDB_OK) return;
-        *compared_by(term) = *result_at(core, column->column);
-        core->where = both(p, core->where, term);
-    }
-}
-
-/* Has WHERE say what HAVING does of the keys of groups. */
-static void push_having(struct parse *p, struct select *core, const struct expr *x)
-{
-    const struct expr *column = p->status == SDB_OK ? column_of(x) : NULL;
-
-    if (is_op(x, OP_AND)) {
-        push_having(p, core, x->left);
-        push_having(p, core, x->right);
-    } else if (column && items_have(&core->group, column)) {
-        core->where = both(p, core->where, sdb__expr_copy(p, x));
-    }
-}
+/* ---- unused columns ----------------------------------------------------------------------- */
 
 /* Has what nobody reads be nothing. */
 static void prune(struct parse *p, const struct source *s)
@@ -381,13 +286,12 @@ bool sdb__plan_views(struct planner *planner, struct select *core)
 {
     struct parse *p = planner->p;
 
-    if (core->having && !core->rolled) push_having(p, core, core->having);
-    if (p->status == SDB_OK) flatten(planner, core);
+    if (core->having && !core->rolled) sdb__push_having(p, core);
+    if (p->status == SDB_OK) sdb__plan_flatten(planner, core);
     if (p->status == SDB_OK) sdb__plan_outer(core); /* those that have come with views, too */
     for (const struct source *s = core->from.first; s && p->status == SDB_OK; s = s->next) {
         if (!s->select || s->with || has_join(core, JOIN_RIGHT)) continue;
-        push_down(p, s, s->on);
-        if (!(s->join & JOIN_LEFT)) push_down(p, s, core->where);
+        sdb__push_predicates(p, core, s);
         prune(p, s);
     }
     return p->status == SDB_OK;

@@ -231,19 +231,24 @@ struct knowing {
     int source;
 };
 
+bool sdb__planner_may_evaluate(const struct planner *planner, const struct expr *x)
+{
+    bool exists;
+
+    if (x->select || x->window) return false;
+    if (x->kind != EXPR_CALL) return !collation_is_own(x->collation);
+    return x->function && x->function->scalar && x->function->purity == PURE &&
+           sdb__function_own(planner->schema->functions, x->name, x->list.count, false, &exists) !=
+               x->function;
+}
+
 /* Has it the same value whenever it is asked, and nobody notices? */
 static bool is_known(void *context, struct expr *x)
 {
     const struct knowing *k = context;
-    bool exists;
 
-    if (x->select || x->kind == EXPR_PARAM || x->window) return false;
     if (x->kind == EXPR_COLUMN) return x->source == k->source;
-    if (x->kind != EXPR_CALL) return !collation_is_own(x->collation);
-    return x->function && x->function->scalar && x->function->purity == PURE &&
-           sdb__function_own(k->planner->schema->functions, x->name, x->list.count, false,
-                             &exists) !=
-               x->function;
+    return x->kind != EXPR_PARAM && sdb__planner_may_evaluate(k->planner, x);
 }
 
 /* Puts rows from `from` on into a batch; returns how many. */

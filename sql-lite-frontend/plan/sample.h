@@ -44,6 +44,8 @@ double sdb__sample_distinct(struct sample *sample, unsigned column);
 bool sdb__sample_try(struct planner *planner, const struct source *source,
                      const struct sample *sample, const struct expr *condition,
                      uint64_t passes[SAMPLE_WORDS]);
+/* Whether one node, given its operands, is deterministic and runs none of the program's code. */
+bool sdb__planner_may_evaluate(const struct planner *planner, const struct expr *x);
 /* The part of `count` rows that pass: never 0, for there may be others. */
 double sdb__sample_part(unsigned count, const uint64_t passes[SAMPLE_WORDS]);
 void sdb__samples_free(struct sample *samples, const sdb_allocator *allocator);

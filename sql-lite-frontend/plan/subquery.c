@@ -278,6 +278,15 @@ static bool is_inside(void *cells, struct expr *x)
     return true;
 }
 
+/* Tells the planner that only the first row is read. */
+static void limit_to_one_row(struct parse *p, struct select *select)
+{
+    if (select->limit || !select->from.first || (select->aggregates && !select->group.count))
+        return;
+    select->limit = sdb__parse_alloc(p, sizeof *select->limit);
+    *select->limit = (struct expr){.kind = EXPR_VALUE, .value = value_int(1)};
+}
+
 sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
                                  const struct scope *scope, struct code *code)
 {
@@ -301,6 +310,7 @@ sdb_status sdb__compile_subquery(struct planner *planner, const struct expr *x,
     select = sdb__select_copy(planner->p, x->select); /* it may be planned for others, too */
     TRY(planner->p->status);
     if (x->kind == EXPR_EXISTS) sdb__plan_exists(planner->p, select);
+    if (x->kind != EXPR_IN) limit_to_one_row(planner->p, select);
     TRY(planner->p->status);
     group = sdb__group_begin(planner, "", "");
     if (!group) return planner->p->status;

@@ -141,12 +141,6 @@ static struct node *compile_constant(struct typed_query *q, const struct expr *x
 
 static struct node *compile(struct typed_query *q, const struct expr *x, bool may_memoize);
 
-static const struct expr *without_collate(const struct expr *x)
-{
-    while (x->kind == EXPR_COLLATE) x = x->left;
-    return x;
-}
-
 /* Whether `x` is a column whose values a comparison leaves unconverted, and orders by bytes. */
 static bool compares_as_stored(const struct expr *x, const struct code *how)
 {

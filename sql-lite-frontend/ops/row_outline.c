@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* row_outline.c: length(), typeof() and IS NULL of large values, without reading them. */
+#include "sql-lite-frontend/ops/row_outline.h"
+
+#include <string.h>
+
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/value/record.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/expr/exprs.h"
+#include "sql-lite-frontend/ops/scan.h"
+
+enum { SIZED_COLUMNS_MAX = 64 };
+
+/* ---- planning ----------------------------------------------------------------------------- */
+
+static bool is_builtin(const struct expr *x, const char *name)
+{
+    bool exists;
+
+    return x->kind == EXPR_CALL && x->list.count == 1 && strcmp(x->function->name, name) == 0 &&
+           x->function == sdb__function_find(NULL, name, 1, &exists);
+}
+
+static bool asks_size(const struct expr *x)
+{
+    return is_builtin(x, "length") || is_builtin(x, "octet_length");
+}
+
+static bool is_null_literal(const struct expr *x)
+{
+    return x->kind == EXPR_VALUE && x->value.type == VALUE_NULL;
+}
+
+/* The operand of which `x` needs only the type, or NULL. */
+static const struct expr *typed_operand(const struct expr *x)
+{
+    if (x->kind == EXPR_CALL) return is_builtin(x, "typeof") ? x->list.first->expr : NULL;
+    if (x->op == OP_IS_NULL || x->op == OP_NOT_NULL) return x->left;
+    return (x->op == OP_IS || x->op == OP_IS_NOT) && is_null_literal(x->right) ? x->left : NULL;
+}
+
+struct uses {
+    const struct select *core;
+    const struct source *source;
+    const struct expr *allowed; /* the operand of the node that was just visited */
+    uint64_t sized;
+    unsigned size_calls;
+    bool may_be_large;
+};
+
+static bool is_stored_column(const struct uses *u, const struct expr *x)
+{
+    const struct table *table = u->source->table;
+
+    return x && x->kind == EXPR_COLUMN && x->source == u->source->number &&
+           x->column != table->rowid && x->column != (int)table->column_count;
+}
+
+/* Stops at a use of a stored value. */
+static bool note_use(void *context, struct expr *x)
+{
+    struct uses *u = context;
+    const struct expr *operand;
+    bool is_size;
+
+    if (x->kind == EXPR_COLUMN) {
+        operand = u->allowed;
+        u->allowed = NULL;
+        return x == operand || !is_stored_column(u, x);
+    }
+    is_size = asks_size(x);
+    operand = is_size ? x->list.first->expr : typed_operand(x);
+    if (!is_stored_column(u, operand)) return true;
+    if (is_size && operand->column >= SIZED_COLUMNS_MAX) return false;
+    if (is_size) u->sized |= UINT64_C(1) << operand->column;
+    u->size_calls += is_size;
+    u->may_be_large |= operand->affinity == AFFINITY_BLOB || (x->kind == EXPR_CALL && !is_size);
+    u->allowed = operand;
+    return true;
+}
+
+static bool note_aggregate(void *context, struct expr *x)
+{
+    struct uses *u = context;
+
+    return x->kind != EXPR_CALL || x->owner != u->core || x->window ||
+           sdb__expr_walk_deep(x, note_use, u);
+}
+
+/*
+ * Whether all length calls are computed before grouping. After it, a column belongs to the groups,
+ * where nothing says that it holds stand-ins (I1).
+ */
+static bool sizes_before_grouping(const struct uses *all)
+{
+    const struct select *core = all->core;
+    struct uses early = {.core = core, .source = all->source};
+
+    (void)sdb__expr_walk_deep(core->where, note_use, &early);
+    for (const struct item *i = core->result.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, note_aggregate, &early);
+    (void)sdb__expr_walk(core->having, note_aggregate, &early);
+    for (const struct item *i = core->before ? NULL : core->order.first; i; i = i->next)
+        (void)sdb__expr_walk(i->expr, note_aggregate, &early);
+    return early.size_calls == all->size_calls || MUTANT(stand_in_leaks_from_group);
+}
+
+static bool needs_only_outline(struct uses *u)
+{
+    const struct table *table = u->source->table;
+    struct select alone;
+
+    if (!table || table->method != &sdb__row_tables ||
+        (u->core->result.first && is_stored_column(u, u->core->result.first->expr)))
+        return false;
+    alone = *u->core;
+    alone.before = NULL;
+    if (!sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, note_use, u) ||
+        !u->may_be_large)
+        return false;
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (index->spec) return false; /* its scan is not a scan_op */
+    return (!u->core->aggregates && !u->core->group.count) || sizes_before_grouping(u);
+}
+
+void sdb__outline_sources(struct planner *planner, const struct select *core)
+{
+    for (const struct source *s = core->from.first; s; s = s->next) {
+        struct uses u = {.core = core, .source = s};
+        struct outlined *entry =
+            needs_only_outline(&u) ? sdb__plan_alloc(planner, 1, sizeof *entry) : NULL;
+
+        if (!entry) continue;
+        *entry = (struct outlined){planner->outlined, s->number, u.sized};
+        planner->outlined = entry;
+    }
+}
+
+const struct outlined *sdb__outline_of(const struct planner *planner, int source)
+{
+    const struct outlined *entry = planner->outlined;
+
+    while (entry && entry->source != source) entry = entry->next;
+    return entry;
+}
+
+/* A function that returns the size in a stand-in, and leaves other values to the built-in one. */
+struct size_function {
+    struct function function;
+    scalar_fn builtin;
+};
+
+static sdb_status decode_size(const struct call *call, const struct value *const *args,
+                              unsigned count, struct value *out)
+{
+    uint32_t size;
+
+    /* The rows of a planner's sample have real blobs; only an estimate depends on those. */
+    if (args[0]->type != VALUE_BLOB || args[0]->size != sizeof size)
+        return ((const struct size_function *)call->function)->builtin(call, args, count, out);
+    memcpy(&size, args[0]->data, sizeof size);
+    *out = value_int(size);
+    return SDB_OK;
+}
+
+const struct function *sdb__outline_function(struct planner *planner, const struct expr *call)
+{
+    const struct expr *arg = asks_size(call) ? call->list.first->expr : NULL;
+    struct size_function *f;
+
+    if (!arg || arg->kind != EXPR_COLUMN || !sdb__outline_of(planner, arg->source))
+        return call->function;
+    f = sdb__plan_alloc(planner, 1, sizeof *f);
+    if (!f) return NULL;
+    *f = (struct size_function){*call->function, call->function->scalar};
+    f->function.scalar = decode_size;
+    return &f->function;
+}
+
+/* ---- scanning ----------------------------------------------------------------------------- */
+
+struct large_row {
+    const struct scan_op *scan;
+    sdb_slice key, part;
+    uint64_t part_at;
+};
+
+static sdb_status read_part(void *context, uint64_t offset, sdb_slice *out)
+{
+    struct large_row *row = context;
+    const struct table *table = row->scan->table;
+    uint64_t size;
+
+    if (offset && offset + VARINT_MAX > row->part_at + row->part.size) {
+        TRY(sdb__get_part(table_txn(row->scan->op.eval.run, table), table->keyspace, row->key,
+                          offset, &row->part, &size));
+        row->part_at = size ? offset : 0;
+    }
+    offset -= row->part_at;
+    if (offset > row->part.size) return SDB_END;
+    *out = (sdb_slice){(const uint8_t *)row->part.data + offset, row->part.size - (size_t)offset};
+    return SDB_OK;
+}
+
+static bool is_sized(const struct scan_op *s, unsigned wanted)
+{
+    return s->wanted[wanted] < SIZED_COLUMNS_MAX && s->sized >> s->wanted[wanted] & 1;
+}
+
+/* SDB_END: the row has to be read whole. */
+static sdb_status take_outline(struct scan_op *s, struct large_row *row, uint64_t size)
+{
+    for (unsigned i = 0; i < s->wanted_count; i++)
+        s->at[i] = &s->op.bindings[s->places[i]].values[s->op.count];
+    TRY(sdb__record_outline(&(struct record_reader){read_part, row, size}, s->wanted,
+                            s->wanted_count, s->missing, s->at));
+    for (unsigned i = 0; i < s->wanted_count; i++) {
+        struct value *v = s->at[i];
+
+        if (!is_sized(s, i) && value_is_bytes(v))
+            *v = (struct value){.data = (const uint8_t *)"", .type = v->type};
+        else if (is_sized(s, i) && v->type != VALUE_BLOB && v->type != VALUE_NULL)
+            return SDB_END;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_record)
+{
+    sdb_txn *txn = table_txn(s->op.eval.run, s->table);
+    struct large_row row = {.scan = s, .key = key};
+    sdb_status status;
+    uint64_t size;
+
+    TRY(sdb__get_part(txn, s->table->keyspace, key, 0, &row.part, &size));
+    *out_record = size ? (sdb_slice){NULL, 0} : row.part;
+    if (!size) return row.part.size ? SDB_OK : SDB_NOTFOUND;
+    status = take_outline(s, &row, size);
+    return status == SDB_END ? sdb_get(txn, s->table->keyspace, key, out_record) : status;
+}
+
+sdb_status sdb__outline_batch(struct scan_op *s)
+{
+    for (unsigned i = 0; i < s->wanted_count; i++) {
+        struct value *values = s->op.bindings[s->places[i]].values;
+        uint32_t *sizes;
+
+        if (!is_sized(s, i)) continue;
+        sizes = sdb__arena_alloc(&s->op.eval.texts, s->op.count * sizeof *sizes);
+        if (!sizes) return SDB_NOMEM;
+        for (unsigned row = 0; row < s->op.count; row++) {
+            if (values[row].type != VALUE_BLOB) continue;
+            sizes[row] = values[row].size;
+            values[row] = value_blob(&sizes[row], sizeof *sizes);
+        }
+    }
+    return SDB_OK;
+}

@@ -1,0 +1,104 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * plan_lists.c: IN and OR terms as part of a table's access path.
+ *
+ * Idea: a key part takes the values of a list in turn, and the table is searched for each. The
+ *   values are computed when the table's scan is opened, so they may depend on earlier tables and
+ *   on outer rows, and the table may be the right side of a LEFT JOIN. An OR is a list of row keys
+ *   (plan_or.c). If the plan is still expensive, plan_among.c tries a constant list as one more
+ *   source of the join.
+ * Invariants: I1 the values are distinct under the key's collation, so no row is returned twice.
+ * Costs: one pass over the terms.
+ */
+#include <math.h>
+
+#include "sql-lite-frontend/method/table_method.h"
+
+static bool is_not_kept_cte(void *context, struct source *source)
+{
+    (void)context;
+    return !source->with || (!with_is_kept(source->with) && !source->with->reaches);
+}
+
+static bool reads_no_kept_cte(void *context, struct expr *x)
+{
+    return !x->select || sdb__select_walk(x->select, is_not_kept_cte, NULL, context);
+}
+
+bool sdb__expr_is_repeatable(const struct expr *x)
+{
+    return sdb__expr_is_steady(x, true) &&
+           sdb__expr_walk((struct expr *)(uintptr_t)x, reads_no_kept_cte, NULL);
+}
+
+/* Adds `in`, which follows from term `t`, as a list for source `i`. NULL: p has failed. */
+static struct key_list *add_list(struct from *f, unsigned t, unsigned i, struct expr *in,
+                                 double rows)
+{
+    struct key_list *list = sdb__plan_alloc(f->planner, 1, sizeof *list);
+    const struct term *term = &f->terms[t];
+
+    if (!list) return NULL;
+    list->equation = (struct term){.needs = term->needs, .only = term->only,
+                                   .outside = term->outside,
+                                   .sides = {UINT64_C(1) << i, term->needs & ~(UINT64_C(1) << i)}};
+    list->values = sdb__list_source(f->planner, in, rows, &list->equation.expr);
+    if (!list->values) return NULL;
+    list->origin = t;
+    list->next = f->lists;
+    return f->lists = list;
+}
+
+static void add_in(struct from *f, unsigned t, unsigned i)
+{
+    struct expr *x = f->terms[t].expr, values = *x;
+    struct key_list *list;
+
+    values.left = NULL;
+    if (x->left->kind == EXPR_ROW || sdb__from_needs(f, x->left) != UINT64_C(1) << i ||
+        !sdb__source_has_key_on(f->sources[i], x->left) || sdb__expr_has_select(x->left) ||
+        sdb__from_needs(f, &values) >> i & 1 || !sdb__expr_is_steady(x, true))
+        return;
+    list = add_list(f, t, i, x, sdb__list_rows(x));
+    if (list) list->is_exact = true;
+}
+
+static void add_or(struct from *f, unsigned t, unsigned i)
+{
+    double cost, rows;
+    struct expr *in = sdb__expr_is_repeatable(f->terms[t].expr)
+                          ? sdb__from_or_keys(f, &f->terms[t], i, INFINITY, &cost, &rows) : NULL;
+    struct key_list *list = in ? add_list(f, t, i, in, rows) : NULL;
+
+    if (list) list->cost = cost;
+}
+
+/* Whether an OR is left to sdb__from_try_lists, which plans its branches only if that may pay. */
+static bool is_joined_instead(const struct from *f, const struct term *term)
+{
+    return f->core && !f->cells && sdb__from_joins_or(f, term);
+}
+
+void sdb__from_add_key_lists(struct from *f)
+{
+    for (unsigned t = 0; t < f->term_count && f->planner->p->status == SDB_OK; t++) {
+        const struct term *term = &f->terms[t];
+        const bool is_or = is_op(term->expr, OP_OR);
+
+        /* While a statement writes, subquery.c decides when a subquery is evaluated again. */
+        if ((is_or ? is_joined_instead(f, term) : term->expr->kind != EXPR_IN) ||
+            (f->planner->live && sdb__expr_has_select(term->expr)))
+            continue;
+        for (unsigned i = 0; i < f->count; i++) {
+            const struct table *table = f->sources[i]->table;
+
+            if (!(term->needs >> i & 1) || !table || table->method != &sdb__row_tables ||
+                !term_may_lead(f, term, i))
+                continue;
+            if (is_or)
+                add_or(f, t, i);
+            else
+                add_in(f, t, i);
+        }
+    }
+}

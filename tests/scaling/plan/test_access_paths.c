@@ -1,0 +1,317 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_access_paths.c: selective queries read few rows, and return what they do without indexes.
+ */
+#include "sql-lite-frontend/api/session.h"
+#include "tests/sql/sql_fixture.h"
+
+#define COUNT(list) (sizeof(list) / sizeof *(list))
+
+enum { FEW = 400 }; /* rows that a query may read, of 3,000 in each table */
+
+static sdb_db *db, *plain_db;
+static sdb_sql *sql, *plain;
+
+/* `key` declares the ids; `plain` has none, so that its plans share nothing with the others. */
+static void open_filled(const char *key, sdb_db **out_db, sdb_sql **out_sql)
+{
+    char text[200];
+
+    OK(sdb_open(":memory:", NULL, out_db));
+    OK(sdb_sql_open(*out_db, NULL, out_sql));
+    (void)snprintf(text, sizeof text, "CREATE TABLE a(id %s, k TEXT, g INT, at INT, state TEXT, v);"
+                   "CREATE TABLE b(id %s, k TEXT, g INT, at INT, state TEXT, v)", key, key);
+    OK(sdb_sql_exec(*out_sql, text, NULL, NULL));
+    OK(sdb_sql_exec(*out_sql,
+        "INSERT INTO a SELECT value, iif(value % 2, 'k', 'K') || value, nullif(value % 30, 0), "
+        "value * 7 % 3000, iif(value > 2990, 'new', 'done'), value FROM generate_series(1, 3000);"
+        "INSERT INTO b SELECT id + 1500, k, iif(id % 50, NULL, id), at, state, v FROM a;"
+        "CREATE TABLE p(id INT, k TEXT);"
+        "INSERT INTO p VALUES(7, 'k7'), (2000, 'k9'), (2000, NULL), (NULL, 'K8'), (9999, 'none');"
+        "CREATE VIEW w AS SELECT * FROM a UNION ALL SELECT * FROM b;"
+        "CREATE VIEW totals AS SELECT at, count(*) AS n FROM a GROUP BY at", NULL, NULL));
+}
+
+static void open_both(void)
+{
+    open_filled("INT", &plain_db, &plain);
+    open_filled("INTEGER PRIMARY KEY", &db, &sql);
+    DO("CREATE INDEX a_k ON a(k); CREATE INDEX a_n ON a(k COLLATE NOCASE);"
+       "CREATE INDEX a_l ON a(lower(k)); CREATE INDEX a_g ON a(g, at); CREATE INDEX a_t ON a(at);"
+       "CREATE INDEX a_s ON a(state); CREATE INDEX b_k ON b(k); CREATE INDEX b_g ON b(g);"
+       "CREATE INDEX b_new ON b(at) WHERE state = 'new'");
+}
+
+static void close_both(void)
+{
+    sdb_sql_close(sql);
+    sdb_sql_close(plain);
+    OK(sdb_close(db));
+    OK(sdb_close(plain_db));
+}
+
+static sdb_stmt *prepare(const char *text)
+{
+    sdb_stmt *stmt;
+
+    OK(sdb_stmt_prepare(sql, text, SDB_SQL_WHOLE, &stmt, NULL));
+    return stmt;
+}
+
+/* Runs a statement; returns the rows that its scans read. *out_first: its first value, or -1. */
+static uint64_t run_counted(sdb_stmt *stmt, int64_t *out_first)
+{
+    sdb_status status;
+
+    stmt->run.rows_read = 0;
+    *out_first = -1;
+    while ((status = sdb_stmt_step(stmt)) == SDB_OK)
+        if (*out_first < 0) *out_first = sdb_stmt_int(stmt, 0);
+    IS(status, SDB_END);
+    sdb_stmt_reset(stmt);
+    return stmt->run.rows_read;
+}
+
+static void expect_same(const char *query)
+{
+    char *wanted = strdup(sql_rows(plain, query));
+    const char *got = sql_rows(sql, query);
+
+    ck_assert_msg(!strstr(wanted, "SDB_") && strcmp(got, wanted) == 0, "%s: %.200s, not %.200s",
+                  query, got, wanted);
+    free(wanted);
+}
+
+static const char *const selective[] = {
+    /* a rare value, and ranges */
+    "SELECT v FROM a WHERE state = 'new' ORDER BY v",
+    "SELECT v FROM a WHERE state = 'new' ORDER BY id LIMIT 1",
+    "SELECT v FROM a WHERE state = 'new' ORDER BY at LIMIT 1",
+    "SELECT v FROM a WHERE state = 'failed' LIMIT 1",
+    "SELECT v FROM a WHERE state IN ('new', 'again') ORDER BY v",
+    "SELECT v FROM a WHERE state = (SELECT 'new') ORDER BY at LIMIT 2",
+    "SELECT max(id) FROM a WHERE state = 'failed'",
+    "SELECT v FROM a WHERE state = 'done' AND id > 2900 ORDER BY id LIMIT 3",
+    "SELECT v FROM a WHERE state = 'done' AND id <= 99.5 ORDER BY id DESC LIMIT 3",
+    "SELECT sum(v) FROM a WHERE at > 2990", "SELECT sum(v) FROM a WHERE unlikely(at < 5)",
+    "SELECT sum(b.v) FROM a JOIN b ON b.g = a.id WHERE a.id > 2900",
+    "SELECT min(g) FROM b", "SELECT min(g), v FROM b", "SELECT DISTINCT state FROM a ORDER BY 1",
+    /* the latest row per key */
+    "SELECT (SELECT v FROM a WHERE g = p.id ORDER BY at DESC LIMIT 1) FROM p",
+    "SELECT (SELECT v FROM a WHERE g = p.id ORDER BY at DESC) FROM p",
+    "SELECT (SELECT max(at) FROM a WHERE g = p.id) FROM p",
+    "SELECT id FROM a x WHERE id < 9 AND NOT EXISTS (SELECT 1 FROM a WHERE g = x.g AND at > x.at)",
+    "SELECT id FROM a WHERE g IN (1, 2, 3, 4, 5, 6, 6) ORDER BY at DESC LIMIT 3 OFFSET 2",
+    /* OR and IN in joins */
+    "SELECT a.v FROM p JOIN a ON a.id = p.id OR a.k = p.k ORDER BY 1",
+    "SELECT p.id, a.v FROM p LEFT JOIN a ON a.id = p.id OR a.k = p.k ORDER BY 1, 2",
+    "SELECT p.id, a.v FROM p LEFT JOIN a ON a.id IN (p.id, p.id + 1, '' || p.id) ORDER BY 1, 2",
+    "SELECT (SELECT count(*) FROM a WHERE a.id = p.id OR a.k = p.k) FROM p",
+    "SELECT (SELECT sum(v) FROM a WHERE id IN (SELECT v FROM b WHERE b.k = p.k)) FROM p",
+    "SELECT v FROM a WHERE k = 'k5' OR id IN (SELECT id FROM p) ORDER BY 1",
+    /* collations and expressions */
+    "SELECT id FROM a WHERE k COLLATE NOCASE = 'K77'",
+    "SELECT id FROM a WHERE k COLLATE NOCASE IN ('K77', 'k77', 'k8') ORDER BY 1",
+    "SELECT id FROM a ORDER BY lower(k) DESC LIMIT 3", "SELECT max(lower(k)) FROM a",
+    "SELECT id FROM a WHERE lower(k) IN ('k1', 'k2') ORDER BY 1",
+    /* views */
+    "SELECT p.id, w.v FROM p LEFT JOIN w ON w.id = p.id ORDER BY 1, 2",
+    "SELECT v FROM w WHERE id IN (SELECT id FROM p) ORDER BY 1",
+    "SELECT v FROM w WHERE k = 'k5' OR k = 'k7' ORDER BY 1",
+    "SELECT (SELECT sum(v) FROM w WHERE w.id = p.id) FROM p",
+    "SELECT id FROM w WHERE v % 2 ORDER BY id DESC LIMIT 3 OFFSET 2",
+    "SELECT p.id, n FROM p JOIN totals ON at = p.id ORDER BY 1",
+    /* the first groups and windows */
+    "SELECT a.id, count(b.id) FROM a LEFT JOIN b ON b.g = a.id GROUP BY 1 ORDER BY 1 DESC LIMIT 9",
+    "SELECT k, count(*) FROM a GROUP BY k HAVING sum(v) > 5 ORDER BY k DESC LIMIT 9",
+    "SELECT DISTINCT a.* FROM a JOIN b ON b.k = a.k ORDER BY a.id DESC LIMIT 3",
+    "SELECT lag(v) OVER x, lead(v, 3) OVER x FROM a WINDOW x AS (ORDER BY id) ORDER BY id LIMIT 5",
+    "SELECT g, sum(v) OVER (ORDER BY g DESC) FROM a ORDER BY g DESC LIMIT 2 OFFSET 1",
+    "SELECT g, count(*) OVER (PARTITION BY g) FROM a ORDER BY g LIMIT 2",
+    "SELECT min(k) FROM a UNION ALL SELECT max(k) FROM a"};
+
+START_TEST(selective_queries_read_few_rows)
+{
+    for (size_t i = 0; i < 2 * COUNT(selective); i++) {
+        const char *query = selective[i % COUNT(selective)];
+        sdb_stmt *stmt;
+        int64_t first;
+        uint64_t rows;
+
+        if (i == COUNT(selective)) DO("ANALYZE");
+        if (i < COUNT(selective)) expect_same(query);
+        stmt = prepare(query);
+        rows = run_counted(stmt, &first);
+        ck_assert_msg(rows < FEW, "%s reads %llu rows", query, (unsigned long long)rows);
+        sdb_stmt_free(stmt);
+    }
+}
+END_TEST
+
+START_TEST(rewrites_that_do_not_apply_change_nothing)
+{
+    static const char *const queries[] = {
+        "SELECT at FROM a WHERE g IN (1, 2) ORDER BY at LIMIT 4",
+        "SELECT id FROM a WHERE k COLLATE RTRIM IN ('k7 ', 'K7')",
+        "SELECT count(*), max(v) FROM (SELECT v FROM w WHERE random() <> v AND v > 9 LIMIT 20)",
+        "SELECT sum(v) FROM (SELECT DISTINCT g AS v FROM a WHERE g < 9 AND v < 5)",
+        "SELECT ntile(4) OVER (ORDER BY id DESC), v FROM a ORDER BY id LIMIT 2 OFFSET 2",
+        "SELECT lag(v, -2) OVER (ORDER BY id) FROM a ORDER BY id LIMIT 3",
+        "SELECT sum(v) OVER (ORDER BY at RANGE BETWEEN CURRENT ROW AND 9 FOLLOWING) FROM a "
+        "ORDER BY at LIMIT 2"};
+
+    for (size_t i = 0; i < COUNT(queries); i++) expect_same(queries[i]);
+    GIVES("SELECT id FROM w WHERE id > 2000 + random() * 0 ORDER BY id LIMIT 2", "2001;2001");
+    GIVES("SELECT count(*) FROM (SELECT CAST(5 AS TEXT) AS x UNION ALL SELECT 5) WHERE x <> 5",
+          "1");
+}
+END_TEST
+
+static uint64_t run_with(sdb_stmt *stmt, const char *text, int64_t wanted)
+{
+    int64_t first;
+    uint64_t rows;
+
+    OK(sdb_stmt_bind_text(stmt, 1, text, strlen(text)));
+    rows = run_counted(stmt, &first);
+    ck_assert_int_eq(first, wanted);
+    return rows;
+}
+
+START_TEST(a_plan_follows_its_parameters_and_keeps_its_column_names)
+{
+    sdb_stmt *oldest = prepare("SELECT v AS job FROM a WHERE state = ? ORDER BY at LIMIT 1");
+    sdb_stmt *partial = prepare("SELECT count(*) FROM b WHERE state = ?");
+    const char *name = sdb_stmt_name(oldest, 0);
+
+    for (int round = 0; round < 2; round++) {
+        ck_assert_uint_lt(run_with(oldest, "new", 3000), FEW);
+        ck_assert_uint_lt(run_with(oldest, "done", 2143), FEW);
+        ck_assert_uint_lt(run_with(oldest, "failed", -1), FEW);
+        ck_assert_uint_lt(run_with(partial, "new", 10), FEW);
+        (void)run_with(partial, "done", 2990);
+    }
+    ck_assert_ptr_eq(name, sdb_stmt_name(oldest, 0));
+    ck_assert_str_eq(name, "job");
+    sdb_stmt_free(oldest);
+    sdb_stmt_free(partial);
+}
+END_TEST
+
+START_TEST(a_plan_follows_a_value_that_becomes_rare)
+{
+    sdb_stmt *stmt = prepare("SELECT v FROM a WHERE state = 'done' ORDER BY at LIMIT 1");
+    int64_t first;
+
+    ck_assert_uint_lt(run_counted(stmt, &first), FEW);
+    DO("UPDATE a SET state = 'archived' WHERE at < 2995");
+    for (int run = 0; run < 64; run++) (void)run_counted(stmt, &first);
+    ck_assert_uint_lt(run_counted(stmt, &first), FEW);
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(a_queue_is_drained_through_its_index)
+{
+    static const char *const heads[] = {"id FROM a WHERE state = 'done' LIMIT 1",
+                                        "v FROM a WHERE state = 'done' ORDER BY id LIMIT 1",
+                                        "min(id) FROM a WHERE state = 'done'"};
+    char text[200];
+    sdb_stmt *stmt;
+    int64_t first;
+
+    (void)snprintf(text, sizeof text, "UPDATE a SET state = 'taken' WHERE id = (SELECT %s)",
+                   heads[_i]);
+    stmt = prepare(text);
+    DO("BEGIN; UPDATE a SET state = 'taken' WHERE id < 2000");
+    for (int run = 0; run < 3; run++) ck_assert_uint_lt(run_counted(stmt, &first), 10);
+    GIVES("SELECT max(id) FROM a WHERE state = 'taken'; COMMIT", "2002");
+    sdb_stmt_free(stmt);
+}
+END_TEST
+
+START_TEST(a_trigger_searches_for_each_row)
+{
+    static const char script[] =
+        "CREATE TABLE log(n); CREATE TRIGGER t AFTER INSERT ON p BEGIN "
+        "DELETE FROM b WHERE id IN (SELECT v FROM a WHERE k = new.k) OR k = new.k;"
+        "INSERT INTO log SELECT count(*) FROM b WHERE id IN (SELECT id FROM p); END";
+    static const char insert[] = "INSERT INTO p VALUES(1601, 'k1'), (1602, 'k1601'), (3, 'k2')";
+    sdb_stmt *stmt;
+    int64_t first;
+
+    DO(script);
+    OK(sdb_sql_exec(plain, script, NULL, NULL));
+    OK(sdb_sql_exec(plain, insert, NULL, NULL));
+    stmt = prepare(insert);
+    ck_assert_uint_lt(run_counted(stmt, &first), FEW);
+    sdb_stmt_free(stmt);
+    expect_same("SELECT n FROM log UNION ALL SELECT sum(id) FROM b");
+}
+END_TEST
+
+/* ---- large values ------------------------------------------------------------------------- */
+
+static const char *const outlines[][2] = {
+    {"SELECT length(b), typeof(b), length(c), typeof(t) FROM f",
+     "300000|blob|200000|text;4|blob|NULL|text;NULL|null|300001|null;5|text|1|integer"},
+    {"SELECT id FROM f WHERE b IS NOT NULL ORDER BY octet_length(b) DESC", "1;4;2"},
+    {"SELECT sum(length(c)), count(*) FROM f WHERE id <> 2", "500002|3"},
+    {"SELECT length(b) FROM f WHERE id = 1", "300000"},
+    {"SELECT length(x.b), length(y.c) FROM f x JOIN f y ON y.id = x.id + 2", "300000|300001;4|1"},
+    {"SELECT sum(id) FROM f", "10"}};
+
+START_TEST(length_and_typeof_do_not_read_large_blobs)
+{
+    static const char *const kinds[] = {"", "WITHOUT ROWID", "ENGINE = LSM"};
+    const sdb_options options = kv_options(4096);
+    struct io *io = kv_disk(1);
+    char text[100];
+
+    db = kv_open(io, &options);
+    OK(sdb_sql_open(db, NULL, &sql));
+    (void)snprintf(text, sizeof text, "CREATE TABLE f(id INTEGER PRIMARY KEY, b, t, c BLOB) %s",
+                   kinds[_i]);
+    DO(text);
+    DO("BEGIN; INSERT INTO f VALUES(1, zeroblob(300000), hex(zeroblob(9000)), zeroblob(200000)), "
+       "(2, x'01020304', 'x', NULL), (3, NULL, NULL, zeroblob(300001)), (4, 'hello', 7, 8)");
+    GIVES(outlines[0][0], outlines[0][1]);
+    DO("COMMIT");
+    OK(sdb_checkpoint(db));
+    for (size_t i = 0; i < COUNT(outlines); i++) {
+        const uint64_t before = kv_stats(db).bytes_read;
+
+        GIVES(outlines[i][0], outlines[i][1]);
+        if (_i != 1 || i == 0) /* without a rowid, `id` is a stored value */
+            ck_assert_uint_lt(kv_stats(db).bytes_read - before, 100000);
+    }
+    GIVES("SELECT length(t), typeof(b) FROM f WHERE id = 1", "18000|blob");
+    GIVES("SELECT length(b) FROM f GROUP BY id", "300000;4;NULL;5");
+    GIVES("SELECT length(b), hex(substr(b, 2, 2)) FROM f WHERE id < 3", "300000|0000;4|0203");
+    DO("ALTER TABLE f ADD COLUMN d DEFAULT x'0102'");
+    GIVES("SELECT length(d), typeof(b) FROM f WHERE id < 3", "2|blob;2|blob");
+    sdb_sql_close(sql);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("access_paths");
+    TCase *indexes = tcase_create("indexes"), *blobs = tcase_create("blobs");
+
+    tcase_set_timeout(indexes, 120);
+    tcase_add_checked_fixture(indexes, open_both, close_both);
+    tcase_add_test(indexes, selective_queries_read_few_rows);
+    tcase_add_test(indexes, rewrites_that_do_not_apply_change_nothing);
+    tcase_add_test(indexes, a_plan_follows_its_parameters_and_keeps_its_column_names);
+    tcase_add_test(indexes, a_plan_follows_a_value_that_becomes_rare);
+    tcase_add_loop_test(indexes, a_queue_is_drained_through_its_index, 0, 3);
+    tcase_add_test(indexes, a_trigger_searches_for_each_row);
+    suite_add_tcase(suite, indexes);
+    tcase_set_timeout(blobs, 120);
+    tcase_add_loop_test(blobs, length_and_typeof_do_not_read_large_blobs, 0, 3);
+    suite_add_tcase(suite, blobs);
+    return suite_run(suite);
+}
