@@ -334,6 +334,21 @@ static sdb_status latch_pair(const struct btree *tree, const struct page *parent
     return status;
 }
 
+/* Builds one node from two neighbors. Returns false unless an eighth of it stays free. */
+static bool build_merged(struct node left, struct node right, struct node merged)
+{
+    struct bytes upper = node_upper(right);
+
+    /* Its prefix is no longer than theirs, so no cell shrinks. */
+    if (NODE_HEADER + sdb__node_used(left) + sdb__node_used(right) > merged.size - merged.size / 8)
+        return false;
+    sdb__node_init(merged, node_level(left), node_tree(left), node_id(left), node_lower(left),
+                   node_is_last(right) ? NULL : &upper);
+    return sdb__node_copy(merged, left, 0, node_count(left)) &&
+           sdb__node_copy(merged, right, 0, node_count(right)) &&
+           sdb__node_room(merged) >= merged.size / 8;
+}
+
 /*
  * Puts what `right` holds into `left`, if that leaves an eighth of a page free; frees `right`,
  * which is unlatched in any case. `slot` of the parent leads to left.
@@ -344,13 +359,9 @@ static sdb_status merge_pair(const struct btree *tree, const struct page *parent
     uint8_t memory[PAGE_SIZE_MOST];
     struct node l = node_of(tree, left), r = node_of(tree, right);
     struct node scratch = {memory, l.size};
-    struct bytes upper = node_upper(r);
     sdb_status status = SDB_OK;
 
-    sdb__node_init(scratch, node_level(l), tree->id, left->id, node_lower(l),
-                   node_is_last(r) ? NULL : &upper);
-    if (!sdb__node_copy(scratch, l, 0, node_count(l)) ||
-        !sdb__node_copy(scratch, r, 0, node_count(r)) || sdb__node_room(scratch) < l.size / 8) {
+    if (!build_merged(l, r, scratch)) {
         unlatch(tree, right, true);
         return SDB_OK;
     }
