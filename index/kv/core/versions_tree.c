@@ -47,7 +47,7 @@ struct version_key *sdb__version_tree_touch(struct version_key *root, uint32_t k
     for (node = root; node; node = node->child[slot.right]) {
         int order = compare(keyspace, head, key, node);
 
-        node->max_commit = commit;
+        if (order == 0 || !MUTANT(subtree_misses_commit)) node->max_commit = commit;
         if (order == 0) break;
         slot = (struct version_slot){node, order > 0};
     }
@@ -70,7 +70,7 @@ static void rotate_up(struct version_key **root, struct version_key *node)
 
     *link_to(root, parent) = node;
     node->parent = parent->parent;
-    if (!MUTANT(rotation_forgets_max_commit)) node->max_commit = parent->max_commit;
+    node->max_commit = parent->max_commit;
     node->child[!right] = parent;
     parent->parent = node;
     parent->child[right] = inner;

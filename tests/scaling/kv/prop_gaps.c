@@ -258,6 +258,19 @@ static void use_cursor(struct actor *a)
     for (int i = below(8) ? below(3) : KEYS; i > 0 && a->at >= 0; i--) check_move(a, 4 + kind % 2);
 }
 
+/* Walks over all keys in one direction, which uses every gap and records new ones. */
+static void check_all(struct actor *a)
+{
+    const int backward = below(2);
+
+    close_cursor(a);
+    MUST(sdb_cursor_open(a->txn, w.keyspace, NULL, &a->cursor));
+    a->lower = 0;
+    a->upper = KEYS;
+    check_move(a, backward);
+    while (a->at >= 0) check_move(a, 4 + backward);
+}
+
 static void check_count(const struct actor *a)
 {
     int lower, upper;
@@ -337,6 +350,7 @@ static void act(int number)
         check_get(a, below(2) ? 300 * below(2) : below(KEYS));
     else
         use_cursor(a);
+    if (a->txn && a->writes && choice < 8 && below(2)) check_all(a);
 }
 
 static void take_step(void)
@@ -378,7 +392,7 @@ START_TEST(reads_match_the_model)
     if (w.variant & EXPIRES) OK(sdb_put_expiring(NULL, w.keyspace, w.keys[0], w.keys[0], NOW));
     ordered_load();
     kv_check_sound(w.db);
-    for (unsigned i = suite_counts(600, 2500, 40000); i > 0; i--) take_step();
+    for (unsigned i = suite_counts(400, 1500, 20000); i > 0; i--) take_step();
     for (int i = 0; i < ACTORS; i++)
         if (w.actors[i].txn) end(&w.actors[i]);
     ck_assert_uint_eq(kv_stats(w.db).version_bytes, 0);
