@@ -129,6 +129,10 @@ while read -r source symbol; do
         ;;
     esac
 done <"$temp/defined"
+# The linker accepts one name in both libraries, and then binds every call to one of the two.
+for symbol in $(cut -d' ' -f2 "$temp/defined" | grep '^sdb_' | sort | uniq -d); do
+    finding "$(grep -m 1 " $symbol\$" "$temp/defined" | cut -d' ' -f1):1: symbols: $symbol twice"
+done
 
 shared=$build/.libs/libsdb.so
 if test -e "$shared"; then

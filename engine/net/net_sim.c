@@ -74,9 +74,9 @@ struct net_sim {
     size_t partition_count, partition_capacity;
 };
 
-uint64_t sdb__sim_now_ns(const struct net_sim *sim) { return sim->network->now_ns; }
+uint64_t sdb__netsim_now_ns(const struct net_sim *sim) { return sim->network->now_ns; }
 
-uint64_t sdb__sim_hash(const struct net_sim *sim) { return sim->hash; }
+uint64_t sdb__netsim_hash(const struct net_sim *sim) { return sim->hash; }
 
 static void record(struct net_sim *sim, uint64_t value)
 {
@@ -139,7 +139,7 @@ static void reschedule(struct endpoint *endpoint)
 {
     struct net_sim *sim = endpoint->sim;
     const struct host *host = endpoint->is_closed ? NULL : host_of(endpoint);
-    uint64_t at_ns = NET_FOREVER, now_ns = sdb__sim_now_ns(sim);
+    uint64_t at_ns = NET_FOREVER, now_ns = sdb__netsim_now_ns(sim);
 
     if (host && !host->is_paused &&
         !is_partitioned(sim, &endpoint->peer->address, &endpoint->address)) {
@@ -164,7 +164,7 @@ static void reschedule_all(struct net_sim *sim)
 static uint64_t draw_arrival(struct endpoint *to)
 {
     const struct net_sim_faults *faults = &to->sim->faults;
-    uint64_t at_ns = sdb__sim_now_ns(to->sim) + faults->min_delay_ns;
+    uint64_t at_ns = sdb__netsim_now_ns(to->sim) + faults->min_delay_ns;
 
     if (faults->max_delay_ns > faults->min_delay_ns)
         at_ns += random_below(&to->sim->random, faults->max_delay_ns - faults->min_delay_ns + 1);
@@ -419,7 +419,7 @@ static void finish_turn(struct host *host)
     host->loop->in_turn = false;
 }
 
-bool sdb__sim_step(struct net_sim *sim, uint64_t until_ns)
+bool sdb__netsim_step(struct net_sim *sim, uint64_t until_ns)
 {
     struct host *host = start_turn(sim, until_ns);
 
@@ -427,11 +427,11 @@ bool sdb__sim_step(struct net_sim *sim, uint64_t until_ns)
     return host != NULL;
 }
 
-void sdb__sim_run(struct net_sim *sim, uint64_t duration_ns)
+void sdb__netsim_run(struct net_sim *sim, uint64_t duration_ns)
 {
-    uint64_t until_ns = add_saturating(sdb__sim_now_ns(sim), duration_ns);
+    uint64_t until_ns = add_saturating(sdb__netsim_now_ns(sim), duration_ns);
 
-    while (sdb__sim_step(sim, until_ns)) continue;
+    while (sdb__netsim_step(sim, until_ns)) continue;
     if (until_ns != NET_FOREVER) sim->network->now_ns = until_ns;
 }
 
@@ -439,7 +439,7 @@ static sdb_status sim_wait(struct net_loop *loop, uint64_t timeout_ns)
 {
     struct host *self = loop->backend, *host;
     struct net_sim *sim = self->sim;
-    uint64_t until_ns = add_saturating(sdb__sim_now_ns(sim), timeout_ns);
+    uint64_t until_ns = add_saturating(sdb__netsim_now_ns(sim), timeout_ns);
 
     if (until_ns < self->next_turn_ns) until_ns = self->next_turn_ns;
     loop->in_turn = false; /* while other hosts run, its clock must follow theirs */
@@ -450,7 +450,7 @@ static sdb_status sim_wait(struct net_loop *loop, uint64_t timeout_ns)
     if (!host && until_ns == NET_FOREVER)
         return FAIL(SDB_TIMEOUT, "the simulation has no more events");
     if (!host) sim->network->now_ns = until_ns;
-    loop->now_ns = sdb__sim_now_ns(sim);
+    loop->now_ns = sdb__netsim_now_ns(sim);
     loop->in_turn = true;
     return SDB_OK;
 }
@@ -459,14 +459,14 @@ static sdb_status sim_wait(struct net_loop *loop, uint64_t timeout_ns)
 
 static uint64_t sim_now_ns(const struct net_loop *loop)
 {
-    return sdb__sim_now_ns(((const struct host *)loop->backend)->sim);
+    return sdb__netsim_now_ns(((const struct host *)loop->backend)->sim);
 }
 
 static uint64_t sim_unix_ns(const struct net_loop *loop)
 {
     const struct host *host = loop->backend;
 
-    return sdb__sim_now_ns(host->sim) + WALL_CLOCK_OFFSET_NS + (uint64_t)host->skew_ns;
+    return sdb__netsim_now_ns(host->sim) + WALL_CLOCK_OFFSET_NS + (uint64_t)host->skew_ns;
 }
 
 static void sim_random(struct net_loop *loop, void *out_bytes, size_t size)
@@ -527,8 +527,8 @@ static const struct net_backend_ops sim_ops = {
     .close = sim_close,
 };
 
-sdb_status sdb__sim_add_host(struct net_sim *sim, const sdb_allocator *allocator,
-                             const struct net_address *address, struct net_loop **out_loop)
+sdb_status sdb__netsim_add_host(struct net_sim *sim, const sdb_allocator *allocator,
+                                const struct net_address *address, struct net_loop **out_loop)
 {
     struct net_loop *loop;
     struct host *host;
@@ -549,7 +549,7 @@ sdb_status sdb__sim_add_host(struct net_sim *sim, const sdb_allocator *allocator
     return SDB_OK;
 }
 
-void sdb__sim_pause(struct net_loop *loop, bool paused)
+void sdb__netsim_pause(struct net_loop *loop, bool paused)
 {
     struct host *host = loop->backend;
 
@@ -557,20 +557,20 @@ void sdb__sim_pause(struct net_loop *loop, bool paused)
     reschedule_all(host->sim);
 }
 
-void sdb__sim_skew_clock(struct net_loop *loop, int64_t offset_ns)
+void sdb__netsim_skew_clock(struct net_loop *loop, int64_t offset_ns)
 {
     ((struct host *)loop->backend)->skew_ns = offset_ns;
 }
 
 /* The network */
 
-void sdb__sim_set_faults(struct net_sim *sim, const struct net_sim_faults *faults)
+void sdb__netsim_set_faults(struct net_sim *sim, const struct net_sim_faults *faults)
 {
     sim->faults = *faults;
 }
 
-sdb_status sdb__sim_partition(struct net_sim *sim, const struct net_address *from,
-                              const struct net_address *to)
+sdb_status sdb__netsim_partition(struct net_sim *sim, const struct net_address *from,
+                                 const struct net_address *to)
 {
     TRY(sdb__mem_reserve(sim->allocator, &sim->partitions, &sim->partition_capacity,
                          sim->partition_count + 1, sizeof *sim->partitions));
@@ -579,13 +579,14 @@ sdb_status sdb__sim_partition(struct net_sim *sim, const struct net_address *fro
     return SDB_OK;
 }
 
-void sdb__sim_heal(struct net_sim *sim)
+void sdb__netsim_heal(struct net_sim *sim)
 {
     sim->partition_count = 0;
     reschedule_all(sim);
 }
 
-void sdb__sim_reset(struct net_sim *sim, const struct net_address *a, const struct net_address *b)
+void sdb__netsim_reset(struct net_sim *sim, const struct net_address *a,
+                       const struct net_address *b)
 {
     for (struct net_link *at = sim->connections.next; at != &sim->connections; at = at->next) {
         struct connection *connection = NET_CONTAINER(at, struct connection, link);
@@ -598,7 +599,7 @@ void sdb__sim_reset(struct net_sim *sim, const struct net_address *a, const stru
     }
 }
 
-sdb_status sdb__sim_new(const sdb_allocator *allocator, uint64_t seed, struct net_sim **out_sim)
+sdb_status sdb__netsim_new(const sdb_allocator *allocator, uint64_t seed, struct net_sim **out_sim)
 {
     struct net_loop *network = sdb__loop_alloc(allocator);
     struct net_sim *sim = network ? sdb__mem_alloc(network->allocator, sizeof *sim) : NULL;
@@ -616,7 +617,7 @@ sdb_status sdb__sim_new(const sdb_allocator *allocator, uint64_t seed, struct ne
     return SDB_OK;
 }
 
-void sdb__sim_free(struct net_sim *sim)
+void sdb__netsim_free(struct net_sim *sim)
 {
     struct net_link *link;
 

@@ -25,43 +25,44 @@ struct net_sim_faults {
 };
 
 /* A NULL allocator means malloc. Fails with SDB_NOMEM. */
-sdb_status sdb__sim_new(const sdb_allocator *allocator, uint64_t seed, struct net_sim **out_sim);
+sdb_status sdb__netsim_new(const sdb_allocator *allocator, uint64_t seed, struct net_sim **out_sim);
 /* Also frees the remaining loops. NULL is allowed. */
-void sdb__sim_free(struct net_sim *sim);
+void sdb__netsim_free(struct net_sim *sim);
 
 /* Applies to the segments that are sent from now on. */
-void sdb__sim_set_faults(struct net_sim *sim, const struct net_sim_faults *faults);
+void sdb__netsim_set_faults(struct net_sim *sim, const struct net_sim_faults *faults);
 
 /*
  * Starts a host at the IP address of `address`, with its own allocator or NULL. sdb__loop_free
  * kills it, which resets its connections, and the address can then be started again. Connecting to
  * an address without a host times out. Fails with SDB_BUSY or SDB_NOMEM.
  */
-sdb_status sdb__sim_add_host(struct net_sim *sim, const sdb_allocator *allocator,
-                             const struct net_address *address, struct net_loop **out_loop);
+sdb_status sdb__netsim_add_host(struct net_sim *sim, const sdb_allocator *allocator,
+                                const struct net_address *address, struct net_loop **out_loop);
 
 /* Runs the next turn of any host, unless it is after `until_ns`. Returns false if none ran. */
-bool sdb__sim_step(struct net_sim *sim, uint64_t until_ns);
+bool sdb__netsim_step(struct net_sim *sim, uint64_t until_ns);
 /* Runs all turns in this span of time, and advances the clock to its end. */
-void sdb__sim_run(struct net_sim *sim, uint64_t duration_ns);
+void sdb__netsim_run(struct net_sim *sim, uint64_t duration_ns);
 
-uint64_t sdb__sim_now_ns(const struct net_sim *sim);
+uint64_t sdb__netsim_now_ns(const struct net_sim *sim);
 /* A hash of all events so far, with their times and bytes. Equal seeds give equal hashes. */
-uint64_t sdb__sim_hash(const struct net_sim *sim);
+uint64_t sdb__netsim_hash(const struct net_sim *sim);
 
 /*
- * Holds back everything from one IP address to another, until sdb__sim_heal. Call it for both
+ * Holds back everything from one IP address to another, until sdb__netsim_heal. Call it for both
  * directions to make a symmetric partition. Fails with SDB_NOMEM.
  */
-sdb_status sdb__sim_partition(struct net_sim *sim, const struct net_address *from,
-                              const struct net_address *to);
-void sdb__sim_heal(struct net_sim *sim);
+sdb_status sdb__netsim_partition(struct net_sim *sim, const struct net_address *from,
+                                 const struct net_address *to);
+void sdb__netsim_heal(struct net_sim *sim);
 /* Resets all connections between two IP addresses. Bytes in flight are lost. */
-void sdb__sim_reset(struct net_sim *sim, const struct net_address *a, const struct net_address *b);
+void sdb__netsim_reset(struct net_sim *sim, const struct net_address *a,
+                       const struct net_address *b);
 
 /* A paused host runs no turn, like a stopped process. */
-void sdb__sim_pause(struct net_loop *loop, bool paused);
+void sdb__netsim_pause(struct net_loop *loop, bool paused);
 /* Sets the offset of a host's wall clock. */
-void sdb__sim_skew_clock(struct net_loop *loop, int64_t offset_ns);
+void sdb__netsim_skew_clock(struct net_loop *loop, int64_t offset_ns);
 
 #endif

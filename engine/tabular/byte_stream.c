@@ -134,7 +134,7 @@ void sdb__stream_park(struct byte_stream *s)
     if (!s->is_pipe) close_descriptor(&s->fd);
 }
 
-void sdb__stream_close(struct byte_stream *s)
+void sdb__stream_done(struct byte_stream *s)
 {
     if (!s->options) return;
     sdb__stream_park(s);

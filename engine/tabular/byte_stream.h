@@ -20,7 +20,7 @@ struct byte_stream {
     size_t stored_at, stored_end;
 };
 
-/* `options` must outlive the stream. sdb__stream_close follows, also after a failure. */
+/* `options` must outlive the stream. sdb__stream_done follows, also after a failure. */
 SDB_MUST_USE sdb_status sdb__stream_open(struct byte_stream *s, const char *path,
                                          const sdb_import_options *options);
 /* Opens a second stream on the copy of a pipe that `other` has read to its end. */
@@ -30,7 +30,7 @@ SDB_MUST_USE sdb_status sdb__stream_share(struct byte_stream *s, const struct by
 void sdb__stream_drop_copy(struct byte_stream *s);
 /* Frees the buffers, and closes a regular file. Only sharing and closing may follow. */
 void sdb__stream_park(struct byte_stream *s);
-void sdb__stream_close(struct byte_stream *s);
+void sdb__stream_done(struct byte_stream *s);
 
 /* Reads 1 to `capacity` bytes, or 0 at the end. */
 SDB_MUST_USE sdb_status sdb__stream_read(struct byte_stream *s, uint8_t *to, size_t capacity,

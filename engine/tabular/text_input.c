@@ -46,7 +46,7 @@ void sdb__input_park(struct sdb_input *in)
 void sdb__input_done(struct sdb_input *in)
 {
     sdb__input_park(in);
-    sdb__stream_close(&in->stream);
+    sdb__stream_done(&in->stream);
     if (in->path) sdb__mem_free(in->options.allocator, in->path);
 }
 

@@ -116,7 +116,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
         sdb__stream_write(peer.stream, data, size);
         sdb__stream_shutdown(peer.stream);
         while (peer.stream && peer.input.size < 20000 &&
-               sdb__sim_step(world.sim, sdb__sim_now_ns(world.sim) + NET_SECOND))
+               sdb__netsim_step(world.sim, sdb__netsim_now_ns(world.sim) + NET_SECOND))
             continue;
         raw_done(&peer);
     }

@@ -19,7 +19,7 @@ static void echo(struct raw_peer *peer, const uint8_t *data, size_t size, size_t
     raw_connect(peer);
     raw_send(peer, WS_HANDSHAKE WS_DEFLATE_OFFER "\r\n");
     RUN_UNTIL(peer->input.size);
-    sdb__sim_set_faults(world.sim, &faults);
+    sdb__netsim_set_faults(world.sim, &faults);
     sdb__stream_write(peer->stream, data, size);
     sdb__stream_shutdown(peer->stream);
     RUN_UNTIL(!peer->stream && world.routes.closed);

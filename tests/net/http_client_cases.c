@@ -128,12 +128,12 @@ START_TEST(resets_fail_calls_but_never_truncate_them)
     unsigned failures = 0;
 
     start(WORLD_SIMULATED, 0);
-    sdb__sim_set_faults(world.sim, &faults);
+    sdb__netsim_set_faults(world.sim, &faults);
     for (unsigned i = 0; i < suite_count(10, 1000); i++) failures += run_transfers(net_seed + i);
     ck_assert_uint_gt(failures, 0);
     faults.resets_per_million = 0;
-    sdb__sim_set_faults(world.sim, &faults);
-    sdb__sim_run(world.sim, NET_SECOND);
+    sdb__netsim_set_faults(world.sim, &faults);
+    sdb__netsim_run(world.sim, NET_SECOND);
     ck_assert_uint_eq(run_transfers(net_seed), 0);
     finish();
 }
@@ -145,7 +145,7 @@ START_TEST(a_paused_call_stops_the_server)
     start(WORLD_SIMULATED, 0);
     start_transfer(&transfer, 2000000, 8);
     sdb__http_call_pause(transfer.call, true);
-    sdb__sim_run(world.sim, 50 * NET_SECOND);
+    sdb__netsim_run(world.sim, 50 * NET_SECOND);
     ck_assert(!transfer.received && world.routes.streamed < 1000000);
     sdb__http_call_pause(transfer.call, false);
     RUN_UNTIL(transfer.is_done);
@@ -158,12 +158,12 @@ START_TEST(only_idempotent_calls_are_retried)
     start(WORLD_SIMULATED, 0);
     MUST(fetch("HEAD", "/stream?5"));
     ck_assert(response.status == 200 && response.body_size == 0);
-    sdb__sim_reset(world.sim, &world.address, &world.client_address);
+    sdb__netsim_reset(world.sim, &world.address, &world.client_address);
     MUST(fetch("GET", "?q"));
     ck_assert_str_eq(response.body, "GET h / q");
     ck_assert_str_eq(sdb__http_find_header(response.headers, response.header_count, "date"),
                      "Tue, 14 Nov 2023 22:30:00 GMT");
-    sdb__sim_reset(world.sim, &world.address, &world.client_address);
+    sdb__netsim_reset(world.sim, &world.address, &world.client_address);
     ck_assert_int_eq(fetch("POST", "/"), SDB_IO);
     assert_contains(sdb_errmsg(), "lost the connection with 127.0.0.1:80");
     finish();
@@ -216,7 +216,7 @@ START_TEST(responses_are_framed_strictly)
         server.size = strlen(cases[i].bytes);
         ck_assert_int_eq(fetch("GET", "/"), cases[i].body ? SDB_OK : SDB_PEER);
         if (cases[i].body) ck_assert_str_eq(response.body, cases[i].body);
-        sdb__sim_run(world.sim, NET_SECOND); /* stray bytes must not race with the next request */
+        sdb__netsim_run(world.sim, NET_SECOND); /* stray bytes must precede the next request */
     }
     finish();
 }

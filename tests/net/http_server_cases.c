@@ -25,7 +25,7 @@ static void finish(void)
 /* The client does not close, so the server has to decide without seeing the end of the input. */
 static void assert_refused(const char *request, int status)
 {
-    uint64_t start_ns = sdb__sim_now_ns(world.sim);
+    uint64_t start_ns = sdb__netsim_now_ns(world.sim);
     char line[16];
 
     raw_connect(&peer);
@@ -35,7 +35,7 @@ static void assert_refused(const char *request, int status)
     ck_assert_msg(strncmp(raw_text(&peer), line, 13) == 0, "%.99s: %s", request, raw_text(&peer));
     assert_contains(raw_text(&peer), "Connection: close\r\n");
     ck_assert(!strstr(raw_text(&peer), "\nHTTP/1.1") && peer.status == SDB_OK);
-    ck_assert(sdb__sim_now_ns(world.sim) - start_ns < NET_SECOND);
+    ck_assert(sdb__netsim_now_ns(world.sim) - start_ns < NET_SECOND);
     raw_done(&peer);
 }
 
@@ -165,7 +165,7 @@ static void assert_times_out(const char *first, const char *drip, unsigned secon
     raw_connect(&peer);
     raw_send(&peer, first);
     for (; peer.stream && waited < 1000; waited++) {
-        sdb__sim_run(world.sim, NET_SECOND);
+        sdb__netsim_run(world.sim, NET_SECOND);
         raw_send(&peer, drip);
     }
     ck_assert_uint_eq(waited, seconds + 1);
@@ -196,10 +196,10 @@ START_TEST(a_client_that_does_not_read_costs_bounded_memory)
     if (_i == 0) raw_send(&peer, GET("/stream?1000000000") "\r\n");
     if (_i == 1) raw_send(&peer, POST("/relay") "Content-Length: 1000000000\r\n\r\n");
     for (int i = 0; i < 5; i++) raw_send(&peer, repeat("", GET("/") "\r\n", 30000));
-    sdb__sim_run(world.sim, 50 * NET_SECOND);
+    sdb__netsim_run(world.sim, 50 * NET_SECOND);
     ck_assert_uint_eq(sdb__http_server_stats(world.http).connections, 1);
     ck_assert_uint_lt(world.peak_bytes, 700000);
-    sdb__sim_run(world.sim, 20 * NET_SECOND);
+    sdb__netsim_run(world.sim, 20 * NET_SECOND);
     ck_assert_uint_eq(sdb__http_server_stats(world.http).connections, 0);
     ck_assert_uint_eq(sdb__http_server_stats(world.http).active_requests, 0);
     finish();
@@ -213,11 +213,11 @@ START_TEST(bodies_and_connections_share_limits)
     start(WORLD_SIMULATED, 0, &options);
     raw_connect(&first);
     raw_send(&first, repeat(POST("/echo") "Content-Length: 900\r\n\r\n", "a", 899));
-    sdb__sim_run(world.sim, NET_SECOND);
+    sdb__netsim_run(world.sim, NET_SECOND);
     assert_refused(repeat(POST("/echo") "Content-Length: 200\r\n\r\n", "a", 200), 503);
-    sdb__sim_run(world.sim, NET_SECOND);
+    sdb__netsim_run(world.sim, NET_SECOND);
     raw_connect(&second);
-    sdb__sim_run(world.sim, NET_SECOND);
+    sdb__netsim_run(world.sim, NET_SECOND);
     assert_refused(GET("/") "\r\n", 503);
     raw_send(&first, "a");
     RUN_UNTIL(first.input.size > 900);
@@ -236,7 +236,7 @@ START_TEST(idle_connections_hold_no_buffers)
         if (i == 100) before = world.live_bytes;
         raw_connect(&peers[i]);
         raw_send(&peers[i], i % 2 ? WS_HANDSHAKE WS_DEFLATE_OFFER "\r\n" : GET("/") "\r\n");
-        sdb__sim_run(world.sim, 10 * NET_MS);
+        sdb__netsim_run(world.sim, 10 * NET_MS);
         ck_assert(peers[i].stream && peers[i].input.size);
     }
     ck_assert_uint_lt((world.live_bytes - before) / 100, 1000);
@@ -297,7 +297,7 @@ START_TEST(a_reply_of_the_wrong_length_closes_the_connection)
         sdb__http_abort(request);
     else
         sdb__http_end(request);
-    sdb__sim_run(world.sim, NET_SECOND);
+    sdb__netsim_run(world.sim, NET_SECOND);
     ck_assert(!peer.stream && !strstr(raw_text(&peer), "cd") && !strstr(raw_text(&peer), "\n0\r"));
     finish();
 }

@@ -44,12 +44,12 @@ void world_open(enum world_kind kind, uint64_t seed, size_t max_segment)
         world.client = world.server;
         return;
     }
-    MUST(sdb__sim_new(NULL, seed, &world.sim));
-    sdb__sim_set_faults(world.sim, &faults);
+    MUST(sdb__netsim_new(NULL, seed, &world.sim));
+    sdb__netsim_set_faults(world.sim, &faults);
     MUST(sdb__address_parse("127.0.0.1:80", &world.address));
     MUST(sdb__address_parse("127.0.0.2:0", &world.client_address));
-    MUST(sdb__sim_add_host(world.sim, &world.allocator, &world.address, &world.server));
-    MUST(sdb__sim_add_host(world.sim, NULL, &world.client_address, &world.client));
+    MUST(sdb__netsim_add_host(world.sim, &world.allocator, &world.address, &world.server));
+    MUST(sdb__netsim_add_host(world.sim, NULL, &world.client_address, &world.client));
 }
 
 void world_serve(const struct http_server_options *options)
@@ -68,7 +68,7 @@ void world_close(void)
     if (world.routes.held) sdb__http_abort(world.routes.held);
     sdb__http_server_close(world.http);
     if (world.sim)
-        sdb__sim_free(world.sim);
+        sdb__netsim_free(world.sim);
     else
         sdb__loop_free(world.server);
     world_require(world.live_bytes == 0, "the server host frees all its memory");
@@ -79,7 +79,8 @@ void world_turn(void)
     uint64_t start_ns = sdb__loop_now_ns(world.client);
 
     if (world.sim) {
-        world_require(sdb__sim_step(world.sim, start_ns + 3600 * NET_SECOND), "an event happens");
+        world_require(sdb__netsim_step(world.sim, start_ns + 3600 * NET_SECOND),
+                      "an event happens");
         return;
     }
     MUST(sdb__loop_turn(world.client, 20 * NET_SECOND));

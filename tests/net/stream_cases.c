@@ -52,7 +52,7 @@ static void close_pair(void)
 static void run_some_turns(void)
 {
     for (int i = 0; i < 5; i++) MUST(sdb__loop_turn(world.client, NET_MS));
-    if (world.sim) sdb__sim_run(world.sim, 10 * NET_MS);
+    if (world.sim) sdb__netsim_run(world.sim, 10 * NET_MS);
 }
 
 /* An echo server that consumes random amounts, pauses at random, and respects back-pressure. */
@@ -120,7 +120,7 @@ static uint64_t echo_through(enum world_kind kind, uint64_t seed, size_t total)
     ck_assert_uint_eq(client.input.size, total);
     for (size_t i = 0; i < total; i++)
         if (client.input.data[i] != routes_pattern(i)) ck_abort_msg("byte %zu differs", i);
-    hash = world.sim ? sdb__sim_hash(world.sim) : 0;
+    hash = world.sim ? sdb__netsim_hash(world.sim) : 0;
     close_pair();
     return hash;
 }
@@ -293,23 +293,23 @@ START_TEST(partitions_and_pauses_delay_but_lose_nothing)
 {
     connect_pair(WORLD_SIMULATED);
     run_some_turns();
-    MUST(sdb__sim_partition(world.sim, &world.client_address, &world.address));
+    MUST(sdb__netsim_partition(world.sim, &world.client_address, &world.address));
     raw_send(&client, "up");
     raw_send(&server, "down");
-    sdb__sim_run(world.sim, 5 * NET_SECOND);
+    sdb__netsim_run(world.sim, 5 * NET_SECOND);
     ck_assert(server.input.size == 0 && client.input.size == 4);
-    sdb__sim_pause(world.server, true);
-    sdb__sim_heal(world.sim);
-    sdb__sim_run(world.sim, 5 * NET_SECOND);
+    sdb__netsim_pause(world.server, true);
+    sdb__netsim_heal(world.sim);
+    sdb__netsim_run(world.sim, 5 * NET_SECOND);
     ck_assert_uint_eq(server.input.size, 0);
-    sdb__sim_pause(world.server, false);
+    sdb__netsim_pause(world.server, false);
     RUN_UNTIL(server.input.size == 2);
-    sdb__sim_skew_clock(world.server, -5);
+    sdb__netsim_skew_clock(world.server, -5);
     ck_assert(sdb__loop_unix_ns(world.server) == sdb__loop_unix_ns(world.client) - 5);
-    sdb__sim_reset(world.sim, &world.address, &world.client_address);
+    sdb__netsim_reset(world.sim, &world.address, &world.client_address);
     RUN_UNTIL(!client.stream && !server.stream);
     ck_assert(client.status == SDB_IO && server.status == SDB_IO);
-    sdb__sim_run(world.sim, NET_SECOND);
+    sdb__netsim_run(world.sim, NET_SECOND);
     ck_assert_int_eq(sdb__loop_run(world.client), SDB_TIMEOUT);
     close_pair();
 }
@@ -325,7 +325,7 @@ START_TEST(a_killed_host_resets_and_then_times_out)
     RUN_UNTIL(!client.stream);
     ck_assert_int_eq(client.status, SDB_TIMEOUT);
     raw_connect(&client);
-    MUST(sdb__sim_add_host(world.sim, NULL, &world.address, &world.server));
+    MUST(sdb__netsim_add_host(world.sim, NULL, &world.address, &world.server));
     RUN_UNTIL(!client.stream);
     ck_assert_int_eq(sdb_errno(), ECONNREFUSED);
     close_pair();
@@ -339,7 +339,7 @@ START_TEST(a_peer_that_never_reads_times_out)
     sdb__stream_pause(client.stream);
     sdb__stream_write(server.stream, piece, sizeof piece);
     sdb__stream_close(server.stream);
-    sdb__sim_run(world.sim, 59 * NET_SECOND);
+    sdb__netsim_run(world.sim, 59 * NET_SECOND);
     ck_assert(server.stream);
     RUN_UNTIL(!server.stream);
     ck_assert_int_eq(server.status, SDB_TIMEOUT);

@@ -33,7 +33,7 @@ static void open_raw(const char *handshake)
 {
     raw_connect(&peer);
     raw_send(&peer, handshake);
-    sdb__sim_run(world.sim, 100 * NET_MS);
+    sdb__netsim_run(world.sim, 100 * NET_MS);
 }
 
 static void send_frames(const char *frames)
@@ -43,7 +43,7 @@ static void send_frames(const char *frames)
     open_raw(WS_HANDSHAKE WS_DEFLATE_OFFER "\r\n");
     peer.input.size = 0;
     sdb__stream_write(peer.stream, bytes, decode(frames, bytes));
-    sdb__sim_run(world.sim, 100 * NET_MS);
+    sdb__netsim_run(world.sim, 100 * NET_MS);
 }
 
 START_TEST(valid_frames_are_echoed)
@@ -151,14 +151,14 @@ START_TEST(a_silent_peer_is_pinged_and_dropped)
 {
     start(WORLD_SIMULATED, 0);
     send_frames("");
-    sdb__sim_run(world.sim, 59 * NET_SECOND);
+    sdb__netsim_run(world.sim, 59 * NET_SECOND);
     ck_assert(peer.stream && peer.input.size == 2 && peer.input.data[0] == 0x89);
-    sdb__sim_run(world.sim, 2 * NET_SECOND);
+    sdb__netsim_run(world.sim, 2 * NET_SECOND);
     ck_assert(!peer.stream && world.routes.close_code == WS_ABNORMAL);
     raw_done(&peer);
     send_frames("");
     sdb__ws_close(world.routes.sockets[1], WS_GOING_AWAY, NULL); /* and never answers this */
-    sdb__sim_run(world.sim, 11 * NET_SECOND);
+    sdb__netsim_run(world.sim, 11 * NET_SECOND);
     ck_assert(!peer.stream && world.routes.close_code == WS_GOING_AWAY);
     raw_done(&peer);
     world_close();
@@ -227,7 +227,7 @@ START_TEST(random_messages_round_trip)
         RUN_UNTIL(talker.messages > i);
         ck_assert_uint_eq(talker.last_size, size);
     }
-    if (world.sim) sdb__sim_run(world.sim, 600 * NET_SECOND); /* heartbeats keep it open */
+    if (world.sim) sdb__netsim_run(world.sim, 600 * NET_SECOND); /* heartbeats keep it open */
     sdb__ws_close(world.routes.sockets[0], 4000, "bye");
     ck_assert(!sdb__ws_send(world.routes.sockets[0], WS_BINARY, "", 0));
     RUN_UNTIL(talker.code && world.routes.closed);
