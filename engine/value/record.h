@@ -29,8 +29,9 @@ SDB_MUST_USE sdb_status sdb__record_put(const sdb_allocator *a, struct buffer *t
 bool sdb__record_get(const void *record, size_t size, const uint16_t *wanted, unsigned count,
                      const struct value *missing, struct value *const *out);
 /*
- * Reads a record of `size` bytes piece by piece: `read` sets *out to at least RECORD_PIECE_MIN bytes
- * from `offset`, or to all that are left. They stay valid until its next call.
+ * Reads a record of `size` bytes piece by piece. `read` sets *out to bytes from `offset`: at least
+ * RECORD_PIECE_MIN at offset 0 and VARINT_MAX elsewhere, if there are so many. They stay valid
+ * until its next call.
  */
 enum { RECORD_PIECE_MIN = 4096 };
 struct record_reader {
@@ -40,8 +41,8 @@ struct record_reader {
 };
 
 /*
- * Like sdb__record_get, but finds only the type of each value, and the size of text and bytes. Their
- * data is NULL, and numbers are 0. SDB_END: the sizes do not add up to that of the record.
+ * Like sdb__record_get, but finds only the type of each value, and the size of text and bytes.
+ * Their data is NULL, and numbers mean nothing. SDB_END: the sizes do not add up to the record's.
  */
 SDB_MUST_USE sdb_status sdb__record_outline(const struct record_reader *reader,
                                             const uint16_t *wanted, unsigned count,
