@@ -101,7 +101,8 @@ START_TEST(timers_fire_in_order_like_a_model)
         if (action == 0) {
             sdb__netsim_run(world.sim, 2 * NET_MS + 5000);
             for (size_t i = 0; i < COUNT_OF(timers); i++)
-                ck_assert(!timers[i].order || timers[i].due_ns + 2000 > sdb__netsim_now_ns(world.sim));
+                ck_assert(!timers[i].order ||
+                          timers[i].due_ns + 2000 > sdb__netsim_now_ns(world.sim));
         } else if (action == 1) {
             sdb__timer_stop(world.server, &chosen->timer);
             chosen->order = 0;
