@@ -25,7 +25,8 @@ enum {
     WINDOW = 256 * 1024,
     AHEAD_MOST = 2048 * 1024, /* bytes of a window fetched ahead, */
     AHEAD_PART = 16,          /* and its part of the segment */
-    OVERLAP = WAL_STORE_MOST + MAP_ALIGN
+    OVERLAP = WAL_STORE_MOST + MAP_ALIGN,
+    FIRST_WINDOW_END = 16 * 1024 /* many logs end before it, and a window dirties all its pages */
 };
 
 static void unmap(struct wal_map *map)
@@ -78,11 +79,13 @@ uint8_t *sdb__wal_map_locked(struct wal *wal, size_t offset, size_t size)
     if (!covers(&wal->map, segment->number, offset, size)) move_on_locked(wal);
     if (!covers(&wal->map, segment->number, offset, size)) {
         size_t from = offset / MAP_ALIGN * MAP_ALIGN;
+        const bool is_first = segment->number == 1 && offset + size <= FIRST_WINDOW_END;
 
         if (wal->helped) return NULL;
 
         unmap(&wal->map);
-        segment->unmappable = !make_map(segment, from, from + WINDOW, &wal->map);
+        segment->unmappable =
+            !make_map(segment, from, is_first ? FIRST_WINDOW_END : from + WINDOW, &wal->map);
         if (segment->unmappable) return NULL;
     }
     return wal->map.memory + (offset - wal->map.from);
@@ -104,7 +107,8 @@ static struct wal_segment *next_window_locked(struct wal *wal, size_t *out_from)
     size_t offset = (size_t)(WAL_SEGMENT_HEADER + (wal->position - segment->first_lsn));
 
     if (wal->preparing || wal->ahead.memory || !wal->storing) return NULL;
-    if (!covers(&wal->map, segment->number, offset, 0)) { /* the appender is further */
+    if (!covers(&wal->map, segment->number, offset, 0) || /* the appender is further */
+        (segment->number == 1 && wal->map.from + wal->map.size <= FIRST_WINDOW_END)) {
         *out_from = offset / MAP_ALIGN * MAP_ALIGN;
         return offset < segment->file_bytes && !segment->unmappable ? segment : NULL;
     }
