@@ -7,8 +7,52 @@
  * is in Host. An IP address in Host is safe, because no DNS lookup was involved.
  */
 #include "engine/base/ascii.h"
+#include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "services/core/server_parts.h"
+
+/* Returns the size of the host name that `text` starts with. */
+static size_t name_size(const char *text)
+{
+    size_t size = 0;
+
+    while (ascii_is_alnum(text[size]) || (text[size] && strchr(".-_", text[size]))) size++;
+    return size;
+}
+
+/* Returns the size of the origin that `text` starts with, or 0. */
+static size_t origin_size(const char *text)
+{
+    size_t size = name_size(text);
+
+    if (!size || strncmp(text + size, "://", 3) != 0) return 0;
+    size += 3;
+    while (text[size] && strchr("[]:", text[size])) size += 1 + name_size(text + size + 1);
+    size += name_size(text + size);
+    return text[size] == ':' ? size + 1 + strspn(text + size + 1, "0123456789") : size;
+}
+
+static bool is_list_of(const char *list, size_t (*item_size)(const char *text))
+{
+    for (list += strspn(list, ", \t"); *list; list += strspn(list, ", \t")) {
+        const size_t size = item_size(list);
+
+        list += size + strspn(list + size, " \t");
+        if (!size || (*list && *list != ',')) return false;
+    }
+    return true;
+}
+
+sdb_status sdb__allowed_lists_check(const char *allowed_hosts, const char *allowed_origins)
+{
+    if (!is_list_of(allowed_hosts, name_size))
+        return FAIL(SDB_INVALID, "allowed_hosts must be ASCII host names, separated by commas, "
+                                 "without ports or wildcards");
+    if (!is_list_of(allowed_origins, origin_size))
+        return FAIL(SDB_INVALID, "allowed_origins must be origins such as https://app.example, "
+                                 "separated by commas, without paths or wildcards");
+    return SDB_OK;
+}
 
 static bool is_port(const char *text)
 {

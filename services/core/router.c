@@ -105,7 +105,7 @@ static bool check_origin(const struct router *router, struct api_request *reques
         return false;
     }
     if (!origin || sdb__origin_is_own(http, origin) || MUTANT(server_ignores_origin)) return true;
-    if (!strstr(origin, "://") || !sdb__http_has_token(router->allowed_origins, origin)) {
+    if (!*origin || !sdb__http_has_token(router->allowed_origins, origin)) {
         sdb__api_error(request, 403, SDB_DENIED,
                        "the request's Origin is not in the setting allowed_origins");
         return false;
@@ -386,6 +386,7 @@ sdb_status sdb__router_init(sdb_server *server, const struct net_address *addres
             TRY(add_route(server, &parts->services[i], r, &capacity));
     router->allowed_hosts = sdb__setting_text(server, "allowed_hosts");
     router->allowed_origins = sdb__setting_text(server, "allowed_origins");
+    TRY(sdb__allowed_lists_check(router->allowed_hosts, router->allowed_origins));
     router->max_body = sdb__setting_number(server, "max_body");
     router->logs_requests = sdb__setting_number(server, "log.requests") != 0;
     if (router->max_body > (size_t)128 << 20) options.max_body_memory = 2 * router->max_body;

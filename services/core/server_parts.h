@@ -152,6 +152,8 @@ void sdb__router_done(sdb_server *server);
 /* Counts a finished request in the latency histogram. */
 void sdb__metrics_observe_latency(struct router *router, uint64_t duration_ns);
 
+/* Refuses list items that no request could ever match. */
+sdb_status sdb__allowed_lists_check(const char *allowed_hosts, const char *allowed_origins);
 /* Whether a browser that sends this Host or Origin may use the server (request_origin.c). */
 bool sdb__host_is_allowed(const char *host, const char *allowed_hosts);
 bool sdb__origin_is_own(const struct http_request *request, const char *origin);

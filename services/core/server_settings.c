@@ -54,7 +54,7 @@ static const struct setting core_settings[] = {
     {"shutdown_timeout", SETTING_DURATION, "10s",
      "Time that running requests get to finish at shutdown", 0, DAY_MS, NULL},
     {"sql.memory", SETTING_BYTES, "256MiB",
-     "Memory for one statement to sort, group and join in", MIB, 1024 * 1024 * MIB, NULL},
+     "Memory for one statement to sort, group and join in", MIB, MIB * MIB, NULL},
     {"sql.foreign_keys", SETTING_FLAG, "off",
      "Enforce foreign keys, unless a request says otherwise", 0, 0, NULL},
     {"tls.certificate", SETTING_TEXT, "",
@@ -322,6 +322,8 @@ static sdb_status apply_line(sdb_server_config *config, char *line, char section
     size_t size;
 
     remove_comment(line);
+    if (strstr(line, "\xc2\xa0"))
+        return FAIL(SDB_INVALID, "the line has a no-break space; replace it with a plain one");
     line = trim(line);
     size = strlen(line);
     if (!size) return SDB_OK;

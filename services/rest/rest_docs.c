@@ -75,7 +75,7 @@ static sdb_status read_member(struct api_job *job, const struct json_field *fiel
         if (members[i].json) return sdb__field_json(field, &job->arena, members[i].json);
         /* Version 0 would mean no check at all. */
         if (members[i].number)
-            return sdb__field_number(field, members[i].number == &options->version, INT64_MAX,
+            return sdb__field_number(field, strcmp(field->name, "version") == 0, INT64_MAX,
                                      members[i].number);
         TRY(sdb__field_flag(field, &is_set));
         if (is_set) options->flags |= members[i].flag;

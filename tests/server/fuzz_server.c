@@ -3,7 +3,7 @@
  * fuzz_server.c: the server's readers of outside text. The first byte selects one:
  *
  *     c  a config file                      r, b  a server's reply to one statement or to a batch
- *     h  a Host header                      other "METHOD TARGET\nBODY", sent to a running server
+ *     h  a host or origins                  other "METHOD TARGET\nBODY", sent to a running server
  */
 #include <pthread.h>
 #include <stdio.h>
@@ -27,6 +27,13 @@ static void read_config(const char *text, size_t size)
     require(sdb_server_config_new(&config) == SDB_OK);
     (void)sdb__config_parse(config, text, size);
     sdb_server_config_free(config);
+}
+
+static void read_names(const char *text)
+{
+    (void)sdb__host_is_allowed(text, "a.example, b.example");
+    (void)sdb__allowed_lists_check(text, "");
+    (void)sdb__allowed_lists_check("", text);
 }
 
 /* A client without a call reads `input` as a whole reply. */
@@ -105,7 +112,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     else if (*text == 'r' || *text == 'b')
         read_reply(text + 1, size - 1, *text == 'b');
     else if (*text == 'h')
-        (void)sdb__host_is_allowed(text + 1, "a.example, b.example");
+        read_names(text + 1);
     else if (*text >= 'A' && *text <= 'Z')
         serve_request(text, size);
     free(text);

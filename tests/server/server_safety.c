@@ -267,7 +267,7 @@ START_TEST(a_foreign_web_page_cannot_drive_the_server)
     struct reply reply;
 
     server_start(NULL, "auth = off\nallowed_hosts = db.example\n"
-                       "allowed_origins = https://a.example, https://app.example");
+                       "allowed_origins = http://[::1]:3000, http://a:1, https://app.example");
     for (size_t i = 0; i < sizeof refused / sizeof *refused; i++)
         EXPECT(put_with(refused[i]), 403, "allowed_");
     EXPECT(client_call("", "GET /v1/kv/a/b", ""), 404, "");

@@ -221,6 +221,7 @@ START_TEST(the_config_file_names_the_line_of_a_mistake)
         {"auth = of", "must be on or off"},
         {"query_timeout = 30", "a duration such as"},
         {"max_body = 99999999999999999999999G", "must be between 1 and 1073741824 bytes"},
+        {"listen =\xc2\xa0localhost:1", "no-break space"},
         {"workers = -1", "a whole number"},
         {"token_file = \"a", "no closing quote"}};
     sdb_server_config *config = NULL;
@@ -233,6 +234,9 @@ START_TEST(the_config_file_names_the_line_of_a_mistake)
     SAYS(sdb__config_parse(config, "a\0u\0", 4), SDB_INVALID, "UTF-16");
     sdb_server_config_free(config);
     OK(sdb_open(":memory:", NULL, &db));
+    SAYS(server_open(db, "allowed_hosts = db.example:7070"), SDB_INVALID, "without ports");
+    SAYS(server_open(db, "allowed_origins = https://a.example/"), SDB_INVALID, "without paths");
+    SAYS(server_open(db, "allowed_origins = *"), SDB_INVALID, "wildcards");
     OK(server_open(db, "\xef\xbb\xbf# comment\r\nauth=No\rtoken_file = \"a # b\" # c\n"
                        "max_body = 2 mib\n[ log ]\n\tformat = JSON"));
     ck_assert_str_eq(sdb__setting_text(served.server, "token_file"), "a # b");
