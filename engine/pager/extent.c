@@ -16,6 +16,7 @@
 #include <string.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 
@@ -127,10 +128,14 @@ sdb_status sdb__pager_extent_detach(struct pager *p, uint64_t id, uint64_t size,
 
     (void)pthread_mutex_lock(&p->map_lock); /* once: it may be moved between two lockings */
     status = find_locked(p, id, size, &extent);
-    if (status == SDB_OK) {
+    if (status == SDB_OK)
         extent.is_transient = sdb__map_is_fresh(&p->map, id) || MUTANT(durable_extent_reused);
+    if (status == SDB_OK && !extent.is_transient) /* so that releasing it next needs no memory */
+        status = sdb__mem_reserve(p->map.allocator, &p->map.dropped.places,
+                                  &p->map.dropped.capacity, p->map.dropped.count + 1,
+                                  sizeof *p->map.dropped.places);
+    if (status == SDB_OK)
         status = sdb__map_set(&p->map, id, (struct map_entry){0, 0}, p->map.epoch, true);
-    }
     if (status == SDB_OK) sdb__pool_give_id_locked(p, id);
     (void)pthread_mutex_unlock(&p->map_lock);
     if (status == SDB_OK) *out_extent = extent;
