@@ -215,10 +215,17 @@ static sdb_status take_row(void *scan, sdb_slice key, sdb_slice record)
 static sdb_status take_outline(struct scan_op *s, sdb_slice key)
 {
     sdb_slice record;
+    bool is_taken;
 
-    TRY(sdb__outline_row(s, key, &record));
+    if (s->path.index) { /* the key may lie in the transaction's buffer, which the next read uses */
+        struct value copy = value_blob(key.data, key.size);
+
+        TRY(sdb__value_keep(&s->op.eval.texts, &copy));
+        key.data = copy.data;
+    }
+    TRY(sdb__outline_row(s, key, &record, &is_taken));
     s->full = s->lent; /* the cursor's next step may leave the leaf */
-    return record.size ? take_row(s, key, record) : end_row(s, key);
+    return is_taken ? end_row(s, key) : take_row(s, key, record);
 }
 
 sdb_status sdb__scan_numbers(struct scan_op *s, unsigned most, uint8_t (*keys)[ROW_NUMBER_SIZE],
@@ -290,7 +297,7 @@ static sdb_status read_records(struct scan_op *s)
     }
     TRY(next_key(s, &key, &record));
     if (s->outlines && !record.size) { /* the cursor has omitted it */
-        const sdb_status status = take_outline(s, key);
+        const sdb_status status = s->wanted_count ? take_outline(s, key) : end_row(s, key);
 
         return status == SDB_NOTFOUND ? damaged(s) : status;
     }

@@ -227,7 +227,8 @@ static sdb_status take_outline(struct scan_op *s, struct large_row *row, uint64_
     return SDB_OK;
 }
 
-sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_record)
+sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_record,
+                            bool *out_taken)
 {
     sdb_txn *txn = table_txn(s->op.eval.run, s->table);
     struct large_row row = {.scan = s, .key = key};
@@ -235,9 +236,11 @@ sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_rec
     uint64_t size;
 
     TRY(sdb__get_part(txn, s->table->keyspace, key, 0, &row.part, &size));
-    *out_record = size ? (sdb_slice){NULL, 0} : row.part;
-    if (!size) return row.part.size ? SDB_OK : SDB_NOTFOUND;
+    *out_record = row.part;
+    *out_taken = false;
+    if (!size) return SDB_OK;
     status = take_outline(s, &row, size);
+    *out_taken = status == SDB_OK;
     return status == SDB_END ? sdb_get(txn, s->table->keyspace, key, out_record) : status;
 }
 

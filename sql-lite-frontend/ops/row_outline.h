@@ -35,9 +35,10 @@ const struct function *sdb__outline_function(struct planner *planner, const stru
 
 /*
  * Reads the row with this key into the scan's next batch row. If the row is small, or must be read
- * whole, it sets *out_record instead, which is otherwise empty. SDB_NOTFOUND.
+ * whole, it sets *out_record instead, and *out_taken is false. SDB_NOTFOUND.
  */
-SDB_MUST_USE sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_record);
+SDB_MUST_USE sdb_status sdb__outline_row(struct scan_op *s, sdb_slice key, sdb_slice *out_record,
+                                         bool *out_taken);
 /* Replaces the blobs of the batch's `sized` columns with their sizes. */
 SDB_MUST_USE sdb_status sdb__outline_batch(struct scan_op *s);
 

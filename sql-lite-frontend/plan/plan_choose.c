@@ -23,6 +23,7 @@
 #define HASH_COST 0.3
 #define GIVE_COST 0.3
 #define SPILL_COST 200.0 /* a search among rows in the file */
+#define OPTIMISM 16.0 /* an unknown range may be narrow: then what joins it should be searched */
 #define ENDLESS 1e12
 enum { ROWS_LEAST = 500 }; /* as if a table had them: it may soon, and the plan stays */
 enum { SKIPPED_LEAST = 64 }; /* rows for each value of a part of a key that is skipped */
@@ -235,6 +236,16 @@ static bool look_at_parts(const struct from *f, unsigned i, unsigned count, bool
     return c->equal_count || c->lower || c->upper || c->pattern;
 }
 
+/* Whether another index begins with this part, and so needs no skip scan. */
+static bool begins_index(const struct from *f, unsigned i, const struct part *part)
+{
+    for (const struct index *x = f->sources[i]->table->indexes; x && !part->expr; x = x->next)
+        if (x->parts->column == part->column && x->parts->collation == part->collation &&
+            from_has_keys(f, i, x))
+            return true;
+    return false;
+}
+
 /* Skips the parts of which nothing is known, if they have few values. Returns how many; or 0. */
 static double skip_parts(const struct from *f, unsigned i, unsigned count, double rows,
                          struct choice *c)
@@ -245,6 +256,9 @@ static double skip_parts(const struct from *f, unsigned i, unsigned count, doubl
     do {
         if (++skipping.skipped >= count) return 0;
     } while (!look_at_parts(f, i, count, false, &skipping));
+    if (skipping.skipped + 1 == count && c->index && !sdb__index_covers(f->sources[i], c->index) &&
+        begins_index(f, i, &c->parts[skipping.skipped]))
+        return 0;
     alike = sdb__estimate_alike(f->planner, f->sources[i]->table, c->index, skipping.skipped);
     if (alike < SKIPPED_LEAST) return 0;
     *c = skipping;
@@ -312,6 +326,7 @@ static bool is_sampled(const struct choice *c)
 /* Whether an index range is taken rather than a scan, however large its estimate is. */
 static bool beats_scan(const struct from *f, const struct choice *c, bool looks)
 {
+    if (c->skipped && c->equal_count) return false;
     if (!looks) return c->equal_count && (c->is_guess || !f->placed);
     /* Under a LIMIT, a scan has to find the rows first, and they may all come last. */
     return c->is_guess || (f->count == 1 && f->wanted < c->rows);
@@ -340,6 +355,8 @@ static void estimate_path(const struct from *f, unsigned i, double rows, double 
     c->rows = c->visited * sdb__from_left(f, i, c);
     fetching = c->visited * (looks ? SEEK_COST : 1);
     c->is_guess = is_range && probed < 0 && !is_sampled(c);
+    if (c->is_guess && (c->lower || c->upper) && f->count > 1 && !f->placed)
+        c->rows /= OPTIMISM;
     if (is_range && c->index && beats_scan(f, c, looks))
         fetching = fmin(fetching, max_guessed_cost(f, c, (double)f->sources[i]->table->rows));
     c->cost += SEEK_COST * (keys + 2 * skips) + fetching;

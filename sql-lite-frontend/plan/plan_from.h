@@ -204,6 +204,8 @@ const struct pattern *sdb__from_pattern(struct planner *planner, const struct ex
 /* a = b AND b = c say a = c, by which c may be joined before b. */
 void sdb__from_conclude(struct from *f);
 
+/* t.k = 5 AND t.x = (SELECT … WHERE k = t.k): the subquery gets the 5, and so runs only once. */
+void sdb__from_propagate_constants(struct from *f);
 /* a = b AND b > 5 imply a > 5, which an index on a may use. */
 void sdb__from_imply_bounds(struct from *f);
 
@@ -372,6 +374,8 @@ void sdb__push_having(struct parse *p, struct select *core);
  */
 struct expr *sdb__predicate_for_arm(struct parse *p, const struct source *s,
                                     const struct select *arm, const struct expr *x);
+/* The rows of a SELECT over one table; INFINITY for any other. */
+double sdb__from_estimate_select(const struct from *f, const struct select *select);
 /* Fills f->lookups, and estimates the rows of the subqueries in it. */
 void sdb__from_add_view_lookups(struct from *f);
 /* Pushes the usable lookups of source `i` into its subquery, which becomes correlated. */

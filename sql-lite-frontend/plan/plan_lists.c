@@ -14,21 +14,26 @@
 
 #include "sql-lite-frontend/method/table_method.h"
 
+enum { SUBQUERIES_MAX = 4 }; /* in an expression that is copied: each level multiplies the copies */
+
 static bool is_not_kept_cte(void *context, struct source *source)
 {
     (void)context;
     return !source->with || (!with_is_kept(source->with) && !source->with->reaches);
 }
 
-static bool reads_no_kept_cte(void *context, struct expr *x)
+static bool is_repeatable(void *subqueries, struct expr *x)
 {
-    return !x->select || sdb__select_walk(x->select, is_not_kept_cte, NULL, context);
+    return !x->select || (++*(unsigned *)subqueries <= SUBQUERIES_MAX &&
+                          sdb__select_walk(x->select, is_not_kept_cte, NULL, NULL));
 }
 
 bool sdb__expr_is_repeatable(const struct expr *x)
 {
-    return sdb__expr_is_steady(x, true) &&
-           sdb__expr_walk((struct expr *)(uintptr_t)x, reads_no_kept_cte, NULL);
+    unsigned subqueries = 0;
+
+    return sdb__expr_walk_deep((struct expr *)(uintptr_t)x, is_repeatable, &subqueries) &&
+           sdb__expr_is_steady(x, true);
 }
 
 /* Adds `in`, which follows from term `t`, as a list for source `i`. NULL: p has failed. */
@@ -53,13 +58,17 @@ static void add_in(struct from *f, unsigned t, unsigned i)
 {
     struct expr *x = f->terms[t].expr, values = *x;
     struct key_list *list;
+    double rows;
 
     values.left = NULL;
     if (x->left->kind == EXPR_ROW || sdb__from_needs(f, x->left) != UINT64_C(1) << i ||
         !sdb__source_has_key_on(f->sources[i], x->left) || sdb__expr_has_select(x->left) ||
         sdb__from_needs(f, &values) >> i & 1 || !sdb__expr_is_steady(x, true))
         return;
-    list = add_list(f, t, i, x, sdb__list_rows(x));
+    rows = sdb__list_rows(x);
+    if (x->select && x->select->where && sdb__expr_is_repeatable(&values))
+        rows = fmin(rows, sdb__from_estimate_select(f, x->select));
+    list = add_list(f, t, i, x, rows);
     if (list) list->is_exact = true;
 }
 

@@ -54,6 +54,14 @@ static bool add_arm(const struct from *f, const struct select *arm, struct expr 
     return true;
 }
 
+double sdb__from_estimate_select(const struct from *f, const struct select *select)
+{
+    struct estimate sum = {0, 0};
+
+    return !select->before && select->from.count == 1 && add_arm(f, select, NULL, &sum) ? sum.rows
+                                                                                        : INFINITY;
+}
+
 /* Estimates subquery `s` with a `term` pushed into it, or whole if that is NULL. */
 static bool estimate_subquery(const struct from *f, const struct source *s, const struct expr *term,
                               struct estimate *out)

@@ -7,8 +7,8 @@
  *   predicates reach all arms, the outer ORDER BY and LIMIT are copied too.
  * Invariants: I1 an expression that replaces a column has the column's affinity and collation.
  *   I2 below GROUP BY, DISTINCT, a window or a compound other than UNION ALL, a predicate must not
- *   distinguish values that those treat as equal. So it may only compare the keys, each with its own
- *   collation.
+ *   distinguish values that those treat as equal. So it may only compare the keys, each with its
+ *   own collation.
  * Costs: one copy of a predicate for each arm.
  * Not here: join predicates, which are pushed only if that is cheaper (plan_lookups.c).
  */

@@ -408,7 +408,7 @@ static struct op *plan_rows(struct planner *planner, struct select *core, struct
     return op;
 }
 
-/* plan_results, with the number of times that its subqueries will run if that is known and large. */
+/* plan_results, which tells its subqueries how often they will run if that is known and large. */
 static bool plan_results_of(struct planner *planner, const struct select *core, double rows,
                             const struct scope *scope, struct results *r)
 {

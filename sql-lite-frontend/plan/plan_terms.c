@@ -268,6 +268,59 @@ void sdb__from_imply_bounds(struct from *f)
     }
 }
 
+/* The constant that WHERE says a column equals, or NULL. */
+static struct expr *constant_of(const struct from *f, const struct expr *column)
+{
+    for (const struct term *t = f->terms; t < f->terms + f->term_count; t++)
+        if (t->only < 0 && t->needs && is_op(t->expr, OP_EQ) &&
+            sdb__expr_same(t->expr->left, column) && sdb__expr_is_constant(t->expr->right))
+            return t->expr->right;
+    return NULL;
+}
+
+/* Rewrites the conjuncts of a subquery's WHERE. Returns whether any has changed. */
+static bool propagate(const struct from *f, struct expr *x)
+{
+    if (!x || x->kind != EXPR_BINARY) return false;
+    if (x->op == OP_AND) {
+        const bool has_changed = propagate(f, x->left);
+
+        return propagate(f, x->right) || has_changed;
+    }
+    if (x->op != OP_EQ || x->left->kind != EXPR_COLUMN || x->right->kind != EXPR_COLUMN ||
+        !are_alike(x->left, x->right))
+        return false;
+    for (int side = 0; side < 2; side++) {
+        struct expr **outer = side ? &x->left : &x->right;
+        struct expr *constant = constant_of(f, *outer);
+
+        if (!constant) continue;
+        *outer = constant;
+        return true;
+    }
+    return false;
+}
+
+void sdb__from_propagate_constants(struct from *f)
+{
+    const unsigned count = f->term_count;
+
+    for (unsigned t = 0; t < count && t < f->term_count && count < EQUAL_MOST; t++) {
+        struct expr *x = f->terms[t].expr;
+
+        if (!f->terms[t].runs || f->terms[t].only >= 0 || f->last_right >= 0 || !is_op(x, OP_EQ) ||
+            x->right->kind != EXPR_SELECT || !sdb__expr_is_steady(x, true))
+            continue;
+        /* The subquery may be shared with a term that does not have the constant beside it. */
+        x = sdb__expr_copy(f->planner->p, x);
+        if (f->planner->p->status != SDB_OK) return;
+        x->right->select = sdb__select_copy(f->planner->p, x->right->select);
+        if (f->planner->p->status != SDB_OK || !propagate(f, x->right->select->where)) continue;
+        f->terms[t].done = true;
+        sdb__from_say(f, x, -1);
+    }
+}
+
 /* ---- patterns ----------------------------------------------------------------------------- */
 
 struct planned_pattern {

@@ -101,6 +101,8 @@ static const char *const selective[] = {
     "SELECT (SELECT v FROM a WHERE g = p.id ORDER BY at DESC) FROM p",
     "SELECT (SELECT max(at) FROM a WHERE g = p.id) FROM p",
     "SELECT id FROM a x WHERE id < 9 AND NOT EXISTS (SELECT 1 FROM a WHERE g = x.g AND at > x.at)",
+    ("SELECT count(*) FROM a x WHERE state = 'done' AND "
+     "id = (SELECT max(id) FROM a WHERE state = x.state)"),
     "SELECT id FROM a WHERE g IN (1, 2, 3, 4, 5, 6, 6) ORDER BY at DESC LIMIT 3 OFFSET 2",
     /* OR and IN in joins */
     "SELECT a.v FROM p JOIN a ON a.id = p.id OR a.k = p.k ORDER BY 1",
@@ -157,8 +159,8 @@ START_TEST(rewrites_that_do_not_apply_change_nothing)
         "SELECT sum(v) FROM (SELECT DISTINCT g AS v FROM a WHERE g < 9 AND v < 5)",
         "SELECT ntile(4) OVER (ORDER BY id DESC), v FROM a ORDER BY id LIMIT 2 OFFSET 2",
         "SELECT lag(v, -2) OVER (ORDER BY id) FROM a ORDER BY id LIMIT 3",
-        "SELECT sum(v) OVER (ORDER BY at RANGE BETWEEN CURRENT ROW AND 9 FOLLOWING) FROM a "
-        "ORDER BY at LIMIT 2"};
+        ("SELECT sum(v) OVER (ORDER BY at RANGE BETWEEN CURRENT ROW AND 9 FOLLOWING) FROM a "
+         "ORDER BY at LIMIT 2")};
 
     for (size_t i = 0; i < COUNT(queries); i++) expect_same(queries[i]);
     GIVES("SELECT id FROM w WHERE id > 2000 + random() * 0 ORDER BY id LIMIT 2", "2001;2001");
@@ -288,7 +290,9 @@ START_TEST(length_and_typeof_do_not_read_large_blobs)
     GIVES("SELECT length(t), typeof(b) FROM f WHERE id = 1", "18000|blob");
     GIVES("SELECT length(b) FROM f GROUP BY id", "300000;4;NULL;5");
     GIVES("SELECT length(b), hex(substr(b, 2, 2)) FROM f WHERE id < 3", "300000|0000;4|0203");
-    DO("ALTER TABLE f ADD COLUMN d DEFAULT x'0102'");
+    DO("ALTER TABLE f ADD COLUMN d DEFAULT x'0102'; CREATE UNIQUE INDEX by_id ON f(id + 10)");
+    GIVES("SELECT id, length(b), typeof(c) FROM f WHERE id + 10 IN (11, 12, 14)",
+          "1|300000|blob;2|4|null;4|5|integer");
     GIVES("SELECT length(d), typeof(b) FROM f WHERE id < 3", "2|blob;2|blob");
     sdb_sql_close(sql);
     OK(sdb_close(db));

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * test_index_use.c: random queries (workload.c) return what SQLite returns, and visit at most 20
+ * test_index_use.c: random queries (app_queries.c) return what SQLite returns, and visit at most 20
  * times the rows that it does.
  *
- * sdb counts the rows that its scans read. SQLite does not, so its rows are taken to be a quarter of
- * its VM steps: its tightest filtering loop has three instructions. Up to MIN_FLAGGED rows are
+ * sdb counts the rows that its scans read. SQLite does not, so its rows are taken to be a quarter
+ * of its VM steps: its tightest filtering loop has three instructions. Up to MIN_FLAGGED rows are
  * always allowed, since sdb reads in batches and does not try to save a few hundred rows.
  *
  * Every flagged execution is printed. The test fails on any wrong result, but tolerates
@@ -19,7 +19,7 @@
 #include "engine/base/bytes.h"
 #include "sql-lite-frontend/api/session.h"
 #include "tests/lib/suite.h"
-#include "tests/scaling/plan/workload.h"
+#include "tests/scaling/plan/app_queries.h"
 
 enum { MAX_RATIO = 20, STEPS_PER_ROW = 4, MIN_FLAGGED = 1000, RUNS_WITH_PARAMS = 3, SKIPPED = 77 };
 enum { SQLITE_ROW = 100, SQLITE_DONE = 101, SQLITE_INTERRUPT = 9, SQLITE_VM_STEP = 4 };

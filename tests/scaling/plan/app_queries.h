@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* workload.h: random application-like schemas, data and queries, for test_index_use.c. */
-#ifndef SDB_TESTS_SCALING_PLAN_WORKLOAD_H
-#define SDB_TESTS_SCALING_PLAN_WORKLOAD_H
+/* app_queries.h: random application-like schemas, data and queries, for test_index_use.c. */
+#ifndef SDB_TESTS_SCALING_PLAN_APP_QUERIES_H
+#define SDB_TESTS_SCALING_PLAN_APP_QUERIES_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * workload.c: random application-like schemas, data and queries (workload.h).
+ * app_queries.c: random application-like schemas, data and queries (app_queries.h).
  *
  * Tables `a`, `b` and `c` are large and `s` is small. All have the same columns, but each has its
  * own primary key, value distributions and indexes. Queries are templates in the style of ORMs and
@@ -12,7 +12,7 @@
  *     $i $r $s $k $t $n $l $f       a literal or a parameter to compare with id, ref, state, kind,
  *                                   at, name, lower(name) or score
  */
-#include "tests/scaling/plan/workload.h"
+#include "tests/scaling/plan/app_queries.h"
 
 #include <string.h>
 
