@@ -137,9 +137,10 @@ static sdb_status emit_record(struct walk *w, uint32_t page, int64_t rowid, cons
 
 static sdb_status read_page(struct walk *w, uint32_t number, unsigned level)
 {
-    if (!w->pages_left--) return sdb__sqlite_damaged(number, "a page is referenced twice");
     if (!w->pages[level]) w->pages[level] = sdb__mem_alloc(w->file->allocator, w->file->page_size);
-    return w->pages[level] ? sdb__sqlite_page(w->file, number, w->pages[level]) : SDB_NOMEM;
+    if (!w->pages[level]) return SDB_NOMEM;
+    if (!w->pages_left--) return sdb__sqlite_damaged(number, "a page is referenced twice");
+    return sdb__sqlite_page(w->file, number, w->pages[level]);
 }
 
 static sdb_status read_node(struct walk *w, uint32_t number, unsigned level, struct node *out)

@@ -22,22 +22,6 @@ static void pad(sqlite3_str *out, long long count, char c)
 
 /* ---- integers ----------------------------------------------------------------------------- */
 
-/* Returns the magnitude, and sets *sign if the conversion is signed. */
-static unsigned long long take_integer(const struct directive *d, char conversion, va_list *list,
-                                       char *sign)
-{
-    long long value;
-
-    if (conversion == 'p') return (uintptr_t)va_arg(*list, void *);
-    if (!strchr("dir", conversion))
-        return d->longs > 1 ? va_arg(*list, unsigned long long)
-               : d->longs   ? va_arg(*list, unsigned long) : va_arg(*list, unsigned);
-    value = d->longs > 1 ? va_arg(*list, long long)
-            : d->longs   ? va_arg(*list, long) : va_arg(*list, int);
-    *sign = (char)(value < 0 ? '-' : d->sign);
-    return value < 0 ? 0 - (unsigned long long)value : (unsigned long long)value;
-}
-
 static const char *ordinal_suffix(unsigned long long value)
 {
     static const char *const suffixes[] = {"th", "st", "nd", "rd"};
@@ -45,19 +29,21 @@ static const char *ordinal_suffix(unsigned long long value)
     return suffixes[value % 10 > 3 || value / 10 % 10 == 1 ? 0 : value % 10];
 }
 
-static void format_integer(sqlite3_str *out, const struct directive *d, char conversion,
-                           va_list *list)
+void shim_format_integer(sqlite3_str *out, const struct directive *d, char conversion,
+                         unsigned long long value)
 {
     const char *alphabet = conversion == 'x' ? "0123456789abcdef" : "0123456789ABCDEF";
     const unsigned base = conversion == 'o' ? 8 : strchr("xXp", conversion) ? 16 : 10;
     const bool groups = d->thousands && base == 10 && conversion != 'r';
-    char sign[2] = "", digits[24]; /* the lowest first */
-    unsigned long long value = take_integer(d, conversion, list, sign);
-    const char *suffix = conversion == 'r' ? ordinal_suffix(value) : "";
+    const bool is_signed = strchr("dir", conversion), is_negative = is_signed && value >> 63;
+    const char sign[2] = {(char)(is_negative ? '-' : is_signed ? d->sign : 0)};
+    const char *suffix = conversion == 'r' ? ordinal_suffix(is_negative ? 0 - value : value) : "";
     const char *prefix = !d->alternate || !value || base == 10 ? sign
                          : base == 8 ? "0" : conversion == 'X' ? "0X" : "0x";
     long long count = 0, places = d->precision, size;
+    char digits[24]; /* the lowest first */
 
+    if (is_negative) value = 0 - value;
     do digits[count++] = alphabet[value % base]; while (value /= base);
     if (d->zeros && places < d->width - (*sign != 0)) places = d->width - (*sign != 0);
     places -= (long long)strlen(suffix);
@@ -161,17 +147,11 @@ static void format_finite(sqlite3_str *out, const struct directive *d, char conv
     if (d->left) pad(out, d->width - size, ' ');
 }
 
-void shim_format_number(sqlite3_str *out, const struct directive *d, char conversion, va_list *list)
+void shim_format_real(sqlite3_str *out, const struct directive *d, char conversion, double real)
 {
     char sign[2] = "";
-    double real;
     int size;
 
-    if (!strchr("eEfgG", conversion)) {
-        format_integer(out, d, conversion, list);
-        return;
-    }
-    real = va_arg(*list, double);
     if (!isnan(real)) *sign = (char)(real < 0 ? '-' : d->sign);
     if (isfinite(real)) {
         format_finite(out, d, conversion, sign, signbit(real) ? -real : real);

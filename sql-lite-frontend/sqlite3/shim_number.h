@@ -12,8 +12,10 @@ struct directive {
     bool left, zeros, alternate /* # */, exact /* ! */, thousands /* , */;
 };
 
-/* `conversion` is one of "diuoxXpr" or "eEfgG". Takes its argument from the list. */
-void shim_format_number(sqlite3_str *out, const struct directive *d, char conversion,
-                        va_list *list);
+/* `conversion` is one of "dir", for which `value` is signed, or of "uoxXp". */
+void shim_format_integer(sqlite3_str *out, const struct directive *d, char conversion,
+                         unsigned long long value);
+/* `conversion` is one of "eEfgG". */
+void shim_format_real(sqlite3_str *out, const struct directive *d, char conversion, double real);
 
 #endif

@@ -29,8 +29,7 @@ struct shim_owned {
 static void release(struct shim_owned *owned)
 {
     if (!owned) return;
-    if (owned->done != SQLITE_STATIC && owned->done != SQLITE_TRANSIENT)
-        owned->done(owned->pointer.object);
+    shim_done(owned->done, owned->pointer.object);
     sqlite3_value_free(owned->value);
     free(owned);
 }

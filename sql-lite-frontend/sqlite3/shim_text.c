@@ -194,6 +194,15 @@ static void add_character(sqlite3_str *o, const struct directive *d, unsigned co
     if (d->left) fill(o, d->width - count);
 }
 
+static unsigned long long take_integer(const struct directive *d, char conversion, va_list *list)
+{
+    if (conversion == 'p') return (uintptr_t)va_arg(*list, void *);
+    if (d->longs > 1) return va_arg(*list, unsigned long long);
+    if (!strchr("dir", conversion))
+        return d->longs ? va_arg(*list, unsigned long) : va_arg(*list, unsigned);
+    return (unsigned long long)(d->longs ? va_arg(*list, long) : va_arg(*list, int));
+}
+
 static void format_all(sqlite3_str *o, const char *at, va_list *list)
 {
     while (*at) {
@@ -207,8 +216,10 @@ static void format_all(sqlite3_str *o, const char *at, va_list *list)
         if (!*++at) add(o, "%", 1);
         at = read_directive(at, &d, list);
         c = *at++;
-        if (c && strchr("diuoxXpreEfgG", c)) {
-            shim_format_number(o, &d, c, list);
+        if (c && strchr("diuoxXpr", c)) {
+            shim_format_integer(o, &d, c, take_integer(&d, c, list));
+        } else if (c && strchr("eEfgG", c)) {
+            shim_format_real(o, &d, c, va_arg(*list, double));
         } else if (c && strchr("sqQwz", c)) {
             text = va_arg(*list, char *);
             add_text(o, &d, text, c);

@@ -7,7 +7,6 @@
 if ! command -v sqlite3 >/dev/null; then
     skip "there is no sqlite3"
     done_testing
-    exit
 fi
 unset SDB_SQLITE_CONVERT
 sqlite3 before "PRAGMA synchronous = OFF; CREATE TABLE t(a); INSERT INTO t VALUES('one'), ('two')"
@@ -51,7 +50,6 @@ like "$status:$err" "1:*drop-in*" "an export does not mistake the drop-in librar
 if ! python3 -c 'import _sqlite3' 2>/dev/null; then
     skip "there is no Python with sqlite3"
     done_testing
-    exit
 fi
 cp before b.db
 cat >program.py <<'END'

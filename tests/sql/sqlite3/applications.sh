@@ -2,13 +2,13 @@
 # SPDX-License-Identifier: Apache-2.0
 # applications.sh: Subversion, NSS and beets on the drop-in library, with new files and with files
 # that they wrote under SQLite. It runs only with SDB_TEST_FULL=1, and uses no network.
+# shellcheck disable=SC2317 # `run` calls some of the functions
 # shellcheck source=tests/lib/tap.sh
 . "${srcdir:-.}/tests/lib/tap.sh"
 
 if [ "$(test_count no yes)" = no ]; then
     skip "real applications run with SDB_TEST_FULL=1"
     done_testing
-    exit
 fi
 system_path=${LD_LIBRARY_PATH:-}
 # shellcheck source=tests/sql/sqlite3/shim.sh

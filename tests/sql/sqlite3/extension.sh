@@ -7,14 +7,12 @@
 if ! cc -shared -fPIC -o libTwice2.so "$top/tests/sql/sqlite3/extension_fixture.c" 2>/dev/null; then
     skip "there is no compiler or no sqlite3ext.h"
     done_testing
-    exit
 fi
 # shellcheck source=tests/sql/sqlite3/shim.sh
 . "$top/tests/sql/sqlite3/shim.sh"
 if ! python3 -c 'import sqlite3; sqlite3.Connection.load_extension' 2>/dev/null; then
     skip "there is no Python that can load extensions"
     done_testing
-    exit
 fi
 cat >program.py <<'END'
 import sqlite3
