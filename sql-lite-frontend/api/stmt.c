@@ -21,174 +21,12 @@
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/language.h"
+#include "sql-lite-frontend/api/stmt_plan.h"
 #include "sql-lite-frontend/method/instance.h"
 
 enum { SIZED_EACH = 64 }; /* runs, behind which a plan is held against the sizes of its tables */
 
-/* ---- planning ----------------------------------------------------------------------------- */
-
-static bool is_definition(const struct sdb_stmt *s)
-{
-    return s->parse.statement->kind >= STATEMENT_CREATE_TABLE &&
-           s->parse.statement->kind <= STATEMENT_ANALYZE;
-}
-
-static bool is_change(const struct sdb_stmt *s)
-{
-    return s->parse.statement->kind >= STATEMENT_INSERT &&
-           s->parse.statement->kind <= STATEMENT_DELETE;
-}
-
-/* VACUUM INTO */
-static bool is_copy(const struct sdb_stmt *s)
-{
-    return s->parse.statement->kind == STATEMENT_VACUUM && s->parse.statement->select;
-}
-
-static bool is_attachment(const struct sdb_stmt *s)
-{
-    return s->parse.statement->kind == STATEMENT_ATTACH || is_copy(s) ||
-           s->parse.statement->kind == STATEMENT_DETACH;
-}
-
-/* Forgets all that was made of the text. */
-static void unplan(struct sdb_stmt *s)
-{
-    sdb__change_close(s->changer);
-    sdb__change_done(s->changer);
-    sdb__ops_done(s->planner.ops);
-    sdb__subqueries_close(s->planner.subqueries, &s->run);
-    run_free_caches(&s->run);
-    sdb__rowlist_done(&s->returned, &s->run);
-    sdb__arena_done(&s->arena);
-    s->arena = (struct arena){.allocator = s->sql->allocator};
-    sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
-    s->planner = (struct planner){0};
-    s->changer = NULL;
-    s->rows = s->databases = s->entries = NULL;
-    s->columns = NULL;
-    s->column_count = 0;
-    s->is_planned = s->counts = false;
-}
-
-/* A select's plan, and what its columns are called. */
-static void plan_select(struct sdb_stmt *s, struct resolver *r, struct select *select)
-{
-    sdb__resolve_select(r, select, NULL, NULL);
-    if (s->parse.status != SDB_OK) return;
-    s->planner.next_source = r->next_source;
-    s->rows = sdb__plan_select(&s->planner, select, NULL, s->planner.next_source++);
-    s->columns = select->columns;
-    s->column_count = select->column_count;
-}
-
-/* Has the statement give its plan instead of running it. */
-static void explain(struct sdb_stmt *s, struct resolver *r)
-{
-    const struct plan_line *lines = NULL;
-    const char *json = NULL;
-    struct select *select;
-    unsigned count = 0;
-
-    if (s->parse.statement->in_json)
-        json = sdb__explain_json(&s->planner, false);
-    else
-        lines = sdb__explain(&s->planner, false, &count);
-    if (lines && !count && s->parse.statement->kind == STATEMENT_SELECT) {
-        static const struct plan_line constant = {0, "SCAN CONSTANT ROW", NULL};
-
-        lines = &constant;
-        count = 1;
-    }
-    select = lines ? sdb__catalog_plan(&s->parse, lines, count)
-             : json ? sdb__catalog_text(&s->parse, "plan", json) : NULL;
-    r->guard = NULL;
-    sdb__change_done(s->changer);
-    s->changer = NULL;
-    s->parse.statement->kind = STATEMENT_SELECT;
-    if (r->next_source < s->planner.next_source) r->next_source = s->planner.next_source;
-    if (select) plan_select(s, r, select);
-}
-
-/* EXPLAIN ANALYZE: the statement is run, but what it gives is its plan. */
-static void name_plan(struct sdb_stmt *s)
-{
-    struct fact *facts = sdb__parse_array(&s->parse, PLAN_WIDTH, sizeof *facts);
-
-    for (unsigned i = 0; facts && i < PLAN_WIDTH; i++) facts[i].name = sdb__plan_names[i];
-    if (facts && s->parse.statement->in_json) facts[0].name = "plan";
-    s->columns = facts;
-    s->column_count = s->parse.statement->in_json ? 1 : PLAN_WIDTH;
-}
-
-/* PRAGMA count_changes: a row that says how many were changed. */
-static void plan_count(struct sdb_stmt *s)
-{
-    static const char *const names[] = {"rows inserted", "rows updated", "rows deleted"};
-    struct fact *fact = sdb__parse_alloc(&s->parse, sizeof *fact);
-
-    fact->name = names[s->parse.statement->kind - STATEMENT_INSERT];
-    s->columns = fact;
-    s->column_count = 1;
-    s->counts = true;
-}
-
-/* Plans what was parsed, for sql->schema. */
-static sdb_status plan(struct sdb_stmt *s)
-{
-    const struct statement *statement = s->parse.statement;
-    struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
-                         .guard = session_guard(s->sql), .is_definition = s->reads_index_keys};
-    const unsigned heads = s->sql->plans.heads;
-    struct select *pragma;
-
-    s->settings = s->sql->settings;
-    s->run.exact_like = s->sql->exact_like;
-    s->run.schema = s->sql->schema;
-    s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
-    s->sql->schema->uses++; /* it has the tables that the plan reads */
-    if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
-    if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
-        (void)schema_complete(&s->parse, s->sql->schema);
-    s->is_ignored = s->parse.status != SDB_OK ||
-                    (!s->language && !sdb__ask_statement(&r, statement));
-    if (s->is_ignored) {
-        /* it will do nothing, if it may at all */
-    } else if (s->language) {
-        s->language->check(s);
-    } else if (statement->kind == STATEMENT_SELECT) {
-        plan_select(s, &r, statement->select);
-    } else if (statement->kind == STATEMENT_PRAGMA) {
-        r.guard = NULL;
-        r.builtins_only = true;
-        s->parse.limits = NULL; /* the query that answers it is not the program's */
-        pragma = sdb__session_pragma(s->sql, &s->parse, statement);
-        if (pragma) plan_select(s, &r, pragma);
-    } else if (is_attachment(s)) {
-        statement->select->is_part = true;
-        plan_select(s, &r, statement->select);
-        s->databases = s->rows;
-        s->rows = NULL;
-        s->column_count = 0;
-    } else if (sdb__redefine_is_asked(s)) {
-        s->entries = sdb__redefine_plan(s, &r);
-        if (s->entries && s->sql->count_changes) plan_count(s);
-    } else if (is_change(s)) {
-        s->changer = sdb__change_plan(&s->planner, &r, statement, NULL, NULL);
-        if (s->changer && sdb__change_returning(s->changer)) {
-            s->columns = sdb__change_returning(s->changer)->columns;
-            s->column_count = sdb__change_returning(s->changer)->column_count;
-        } else if (s->changer && s->sql->count_changes && !s->sql->depth) {
-            plan_count(s);
-        }
-    }
-    if (statement->explain && s->parse.status == SDB_OK && !s->is_ignored) explain(s, &r);
-    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
-    if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
-    if (s->sql->plans.heads != heads) s->may_be_cached = false;
-    s->is_planned = s->parse.status == SDB_OK;
-    return s->parse.status;
-}
+/* ---- preparing ---------------------------------------------------------------------------- */
 
 /* Keeps the part of a text that is this statement: the rest may be a long script. */
 static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
@@ -202,8 +40,6 @@ static sdb_status keep_text(struct sdb_stmt *s, const char *text, size_t size)
     s->parse.at = s->parse.end = s->text + size;
     return SDB_OK;
 }
-
-/* ---- preparing ---------------------------------------------------------------------------- */
 
 static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, size_t *out_size)
 {
@@ -222,7 +58,7 @@ static sdb_status prepare(struct sdb_stmt *s, const char *text, size_t size, siz
                        !s->parse.statement->analyze && !s->language &&
                        (s->parse.statement->kind == STATEMENT_SELECT || is_change(s));
     if (s->may_be_cached) sdb__db_count_plan(sql->databases[DATABASE_MAIN].db, false);
-    if (status == SDB_OK) status = plan(s);
+    if (status == SDB_OK) status = sdb__stmt_plan(s);
     sql->wrong_at = s->parse.wrong_at == NOWHERE ? SDB_SQL_WHOLE : s->parse.wrong_at;
     return status;
 }
@@ -283,7 +119,7 @@ void sdb__stmt_destroy(struct sdb_stmt *stmt)
 {
     struct sdb_sql *sql = stmt->sql;
 
-    unplan(stmt);
+    sdb__stmt_unplan(stmt);
     sdb__arena_done(&stmt->arena);
     sdb__arena_done(&stmt->first_arena);
     sdb__arena_done(&stmt->texts);
@@ -336,9 +172,9 @@ static sdb_status plan_anew(struct sdb_stmt *s)
     size_t ignored;
     sdb_status status;
 
-    unplan(s);
+    sdb__stmt_unplan(s);
     status = stmt_parse(s, s->text, s->size, UINT32_MAX, &ignored);
-    if (status == SDB_OK) return plan(s);
+    if (status == SDB_OK) return sdb__stmt_plan(s);
     s->parse.statement = (struct statement *)&unparsed;
     return status;
 }

@@ -1,0 +1,144 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stmt_plan.c: chooses the planner for a parsed statement, and sets its result columns. */
+#include "sql-lite-frontend/api/stmt_plan.h"
+
+#include "sql-lite-frontend/api/language.h"
+#include "sql-lite-frontend/dml/changer.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+
+void sdb__stmt_unplan(struct sdb_stmt *s)
+{
+    sdb__change_close(s->changer);
+    sdb__change_done(s->changer);
+    sdb__ops_done(s->planner.ops);
+    sdb__subqueries_close(s->planner.subqueries, &s->run);
+    run_free_caches(&s->run);
+    sdb__rowlist_done(&s->returned, &s->run);
+    sdb__arena_done(&s->arena);
+    s->arena = (struct arena){.allocator = s->sql->allocator};
+    sdb__schema_free((struct schema *)s->planner.schema, s->sql->allocator);
+    s->planner = (struct planner){0};
+    s->changer = NULL;
+    s->rows = s->databases = s->entries = NULL;
+    s->columns = NULL;
+    s->column_count = 0;
+    s->is_planned = s->counts = false;
+}
+
+/* A select's plan, and what its columns are called. */
+static void plan_select(struct sdb_stmt *s, struct resolver *r, struct select *select)
+{
+    sdb__resolve_select(r, select, NULL, NULL);
+    if (s->parse.status != SDB_OK) return;
+    s->planner.next_source = r->next_source;
+    s->rows = sdb__plan_select(&s->planner, select, NULL, s->planner.next_source++);
+    s->columns = select->columns;
+    s->column_count = select->column_count;
+}
+
+/* Has the statement give its plan instead of running it. */
+static void explain(struct sdb_stmt *s, struct resolver *r)
+{
+    const struct plan_line *lines = NULL;
+    const char *json = NULL;
+    struct select *select;
+    unsigned count = 0;
+
+    if (s->parse.statement->in_json)
+        json = sdb__explain_json(&s->planner, false);
+    else
+        lines = sdb__explain(&s->planner, false, &count);
+    if (lines && !count && s->parse.statement->kind == STATEMENT_SELECT) {
+        static const struct plan_line constant = {0, "SCAN CONSTANT ROW", NULL};
+
+        lines = &constant;
+        count = 1;
+    }
+    select = lines ? sdb__catalog_plan(&s->parse, lines, count)
+             : json ? sdb__catalog_text(&s->parse, "plan", json) : NULL;
+    r->guard = NULL;
+    sdb__change_done(s->changer);
+    s->changer = NULL;
+    s->parse.statement->kind = STATEMENT_SELECT;
+    if (r->next_source < s->planner.next_source) r->next_source = s->planner.next_source;
+    if (select) plan_select(s, r, select);
+}
+
+/* EXPLAIN ANALYZE: the statement is run, but what it gives is its plan. */
+static void name_plan(struct sdb_stmt *s)
+{
+    struct fact *facts = sdb__parse_array(&s->parse, PLAN_WIDTH, sizeof *facts);
+
+    for (unsigned i = 0; facts && i < PLAN_WIDTH; i++) facts[i].name = sdb__plan_names[i];
+    if (facts && s->parse.statement->in_json) facts[0].name = "plan";
+    s->columns = facts;
+    s->column_count = s->parse.statement->in_json ? 1 : PLAN_WIDTH;
+}
+
+/* PRAGMA count_changes: a row that says how many were changed. */
+static void plan_count(struct sdb_stmt *s)
+{
+    static const char *const names[] = {"rows inserted", "rows updated", "rows deleted"};
+    struct fact *fact = sdb__parse_alloc(&s->parse, sizeof *fact);
+
+    fact->name = names[s->parse.statement->kind - STATEMENT_INSERT];
+    s->columns = fact;
+    s->column_count = 1;
+    s->counts = true;
+}
+
+sdb_status sdb__stmt_plan(struct sdb_stmt *s)
+{
+    const struct statement *statement = s->parse.statement;
+    struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
+                         .guard = session_guard(s->sql), .is_definition = s->reads_index_keys};
+    const unsigned heads = s->sql->plans.heads;
+    struct select *pragma;
+
+    s->settings = s->sql->settings;
+    s->run.exact_like = s->sql->exact_like;
+    s->run.schema = s->sql->schema;
+    s->planner = (struct planner){.p = &s->parse, .schema = s->sql->schema, .run = &s->run};
+    s->sql->schema->uses++; /* it has the tables that the plan reads */
+    if (!s->sql->depth) sdb__limits_hold(&s->parse, s->sql->limits);
+    if (is_definition(s) || is_copy(s) || (is_change(s) && s->sql->references))
+        (void)schema_complete(&s->parse, s->sql->schema);
+    s->is_ignored = s->parse.status != SDB_OK ||
+                    (!s->language && !sdb__ask_statement(&r, statement));
+    if (s->is_ignored) {
+        /* it will do nothing, if it may at all */
+    } else if (s->language) {
+        s->language->check(s);
+    } else if (statement->kind == STATEMENT_SELECT) {
+        plan_select(s, &r, statement->select);
+    } else if (statement->kind == STATEMENT_PRAGMA) {
+        r.guard = NULL;
+        r.builtins_only = true;
+        s->parse.limits = NULL; /* the query that answers it is not the program's */
+        pragma = sdb__session_pragma(s->sql, &s->parse, statement);
+        if (pragma) plan_select(s, &r, pragma);
+    } else if (is_attachment(s)) {
+        statement->select->is_part = true;
+        plan_select(s, &r, statement->select);
+        s->databases = s->rows;
+        s->rows = NULL;
+        s->column_count = 0;
+    } else if (sdb__redefine_is_asked(s)) {
+        s->entries = sdb__redefine_plan(s, &r);
+        if (s->entries && s->sql->count_changes) plan_count(s);
+    } else if (is_change(s)) {
+        s->changer = sdb__change_plan(&s->planner, &r, statement, NULL, NULL);
+        if (s->changer && sdb__change_returning(s->changer)) {
+            s->columns = sdb__change_returning(s->changer)->columns;
+            s->column_count = sdb__change_returning(s->changer)->column_count;
+        } else if (s->changer && s->sql->count_changes && !s->sql->depth) {
+            plan_count(s);
+        }
+    }
+    if (statement->explain && s->parse.status == SDB_OK && !s->is_ignored) explain(s, &r);
+    sdb__rowset_init(&s->returned.rows, &s->run, s->column_count);
+    if (statement->analyze && s->parse.status == SDB_OK) name_plan(s);
+    if (s->sql->plans.heads != heads) s->may_be_cached = false;
+    s->is_planned = s->parse.status == SDB_OK;
+    return s->parse.status;
+}

@@ -1,0 +1,37 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* stmt_plan.h: the kinds of statements, and their plans. */
+#ifndef SDB_SQL_STMT_PLAN_H
+#define SDB_SQL_STMT_PLAN_H
+
+#include "sql-lite-frontend/api/session.h"
+
+static inline bool is_definition(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind >= STATEMENT_CREATE_TABLE &&
+           s->parse.statement->kind <= STATEMENT_ANALYZE;
+}
+
+static inline bool is_change(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind >= STATEMENT_INSERT &&
+           s->parse.statement->kind <= STATEMENT_DELETE;
+}
+
+/* VACUUM INTO */
+static inline bool is_copy(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind == STATEMENT_VACUUM && s->parse.statement->select;
+}
+
+static inline bool is_attachment(const struct sdb_stmt *s)
+{
+    return s->parse.statement->kind == STATEMENT_ATTACH || is_copy(s) ||
+           s->parse.statement->kind == STATEMENT_DETACH;
+}
+
+/* Plans the parsed statement for sql->schema. */
+SDB_MUST_USE sdb_status sdb__stmt_plan(struct sdb_stmt *s);
+/* Frees the plan and the syntax tree. */
+void sdb__stmt_unplan(struct sdb_stmt *s);
+
+#endif
