@@ -566,7 +566,14 @@ expr(A) ::= expr(X) in(W) LP exprs_opt(L) RP. [IN] {
 expr(A) ::= expr(X) in(W) LP select(S) RP. [IN] {
     A = sdb__parse_not(p, W.negated, sdb__parse_select(p, EXPR_IN, W.token, X, S));
 }
-expr(A) ::= expr(X) in(W) full_name(F). [IN] {
+%type in_source {struct source *}
+in_source(A) ::= full_name(A).
+in_source(A) ::= full_name(N) LP exprs_opt(X) RP. {
+    A = N;
+    A->is_call = true;
+    A->args = X;
+}
+expr(A) ::= expr(X) in(W) in_source(F). [IN] {
     struct sources one = sdb__parse_join(p, (struct sources){0}, F, JOIN_INNER);
 
     A = sdb__parse_select(p, EXPR_IN, W.token, X, sdb__parse_all_of(p, W.token, one));
