@@ -182,6 +182,7 @@ struct sqlite3_stmt {
     bool is_legacy;          /* from sqlite3_prepare: a step that fails returns SQLITE_ERROR */
     bool has_run;            /* since it was reset */
     int runs;
+    char (*numbered)[8];     /* by parameter: its name if it is written "?5"; NULL until asked */
     int code;                /* of the last step */
     char *message;           /* the same; sqlite3_reset makes it the connection's again */
     struct shim_owned **bound, *results, *auxdata; /* shim_owned.c */

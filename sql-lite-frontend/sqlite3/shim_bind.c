@@ -4,6 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- parameters --------------------------------------------------------------------------- */
@@ -137,14 +138,60 @@ int sqlite3_bind_parameter_count(sqlite3_stmt *stmt)
     return stmt ? (int)sdb_stmt_params(stmt->stmt) : 0;
 }
 
+/* Returns the text after the string, quoted name or comment at `at`, or after its first byte. */
+static const char *skip_quoted(const char *at)
+{
+    static const char *const pairs[][2] = {{"'", "'"}, {"\"", "\""}, {"`", "`"}, {"[", "]"},
+                                           {"--", "\n"}, {"/*", "*/"}};
+
+    for (size_t i = 0; i < sizeof pairs / sizeof *pairs; i++) {
+        const char *end;
+
+        if (strncmp(at, pairs[i][0], strlen(pairs[i][0])) != 0) continue;
+        end = strstr(at + strlen(pairs[i][0]), pairs[i][1]);
+        return end ? end + strlen(pairs[i][1]) : at + strlen(at);
+    }
+    return at + 1;
+}
+
+/* In SQLite, "?5" is the name of parameter 5. sdb knows only its number, so the text is read. */
+static const char *numbered_name(sqlite3_stmt *stmt, unsigned long number)
+{
+    const unsigned count = sdb_stmt_params(stmt->stmt);
+
+    if (number < 1 || number > count) return NULL;
+    shim_lock(stmt->db);
+    if (!stmt->numbered && (stmt->numbered = shim_new(count * sizeof *stmt->numbered))) {
+        for (const char *at = stmt->text; *at; at = skip_quoted(at)) {
+            const unsigned long found =
+                *at == '?' && ascii_is_digit(at[1]) ? strtoul(at + 1, NULL, 10) : 0;
+
+            if (found >= 1 && found <= count)
+                (void)sqlite3_snprintf(sizeof *stmt->numbered, stmt->numbered[found - 1], "?%lu",
+                                       found);
+        }
+    }
+    shim_unlock(stmt->db);
+    return stmt->numbered && *stmt->numbered[number - 1] ? stmt->numbered[number - 1] : NULL;
+}
+
 int sqlite3_bind_parameter_index(sqlite3_stmt *stmt, const char *name)
 {
-    return stmt && name ? (int)sdb_stmt_param(stmt->stmt, name) : 0;
+    unsigned long number;
+
+    if (!stmt || !name) return 0;
+    if (*name != '?') return (int)sdb_stmt_param(stmt->stmt, name);
+    number = strtoul(name + 1, NULL, 10);
+    return sqlite3_stricmp(numbered_name(stmt, number), name) == 0 ? (int)number : 0;
 }
 
 const char *sqlite3_bind_parameter_name(sqlite3_stmt *stmt, int number)
 {
-    return stmt && number > 0 ? sdb_stmt_param_name(stmt->stmt, (unsigned)number) : NULL;
+    const char *name;
+
+    if (!stmt || number < 1) return NULL;
+    name = sdb_stmt_param_name(stmt->stmt, (unsigned)number);
+    return name ? name : numbered_name(stmt, (unsigned)number);
 }
 
 /* A running statement still reads its values, so they are cleared when it ends or is reset. */

@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <sdb/convert.h>
+#include <sdb/share.h>
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
 
@@ -153,7 +154,9 @@ bool shim_has_moved(const struct database *d)
 /* As in SQLite, the connections of a deleted or replaced file can still read it. */
 static int release_path(sqlite3 *db, struct database *d)
 {
-    const int code = shim_note_open(db, sdb_release_path(d->db));
+    /* A guest has no log of its own. The open fails if the owner's is in the way. */
+    const int code = sdb_share_is_guest(d->db) ? SQLITE_OK
+                                               : shim_note_open(db, sdb_release_path(d->db));
 
     d->has_moved = code == SQLITE_OK;
     return code;

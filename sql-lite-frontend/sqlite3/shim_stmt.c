@@ -15,6 +15,7 @@ static void free_stmt(sqlite3_stmt *s)
     shim_release_parameters(s);
     sdb_stmt_free(s->stmt);
     free(s->message);
+    free((void *)s->numbered);
     for (unsigned i = 0; i < s->text_count; i++) free(s->texts[i].data);
     free(s->texts);
     for (unsigned i = 0; i < s->wide_count; i++) free(s->wides[i].data);

@@ -237,7 +237,7 @@ static int name_the_holder(void *context)
     return code;
 }
 
-START_TEST(another_process_is_refused_but_not_another_file)
+START_TEST(another_process_and_another_file_can_be_opened)
 {
     char moved[80];
     sqlite3 *other;
@@ -248,7 +248,7 @@ START_TEST(another_process_is_refused_but_not_another_file)
     child = fork();
     if (!child) _exit(name_the_holder(db));
     ck_assert_int_eq(waitpid(child, &status, 0), child);
-    ck_assert_int_eq(WEXITSTATUS(status), SQLITE_BUSY);
+    ck_assert_int_eq(WEXITSTATUS(status), SQLITE_OK);
     RUN(db, "INSERT INTO t VALUES(2)");
     (void)snprintf(moved, sizeof moved, "%s/moved", folder);
     ck_assert_int_eq(rename(path, moved), 0);
@@ -678,7 +678,7 @@ int main(void)
     tcase_add_test(cases, a_copy_is_made_beside_a_writer);
     tcase_add_test(cases, who_has_read_before_another_wrote_cannot_write);
     tcase_add_test(cases, a_connection_for_reading_does_not_write);
-    tcase_add_test(cases, another_process_is_refused_but_not_another_file);
+    tcase_add_test(cases, another_process_and_another_file_can_be_opened);
     tcase_add_test(cases, who_is_interrupted_lets_others_write);
     tcase_add_test(cases, functions_of_a_program_are_called);
     tcase_add_test(cases, values_are_read_and_written_in_parts);

@@ -269,6 +269,7 @@ START_TEST(pointers_and_subtypes_reach_functions)
             "returned/112/0|null|/44/0|/74/0");
     EQ(destroyed, 2);
     RETURNS(db, "SELECT json_array(wrap('[1]', 74), wrap('[1]', 1))", "[[1],\"[1]\"]");
+    RETURNS(db, "SELECT 1 IN pragma_user_version(), 0 IN pragma_user_version()", "0|1");
     RETURNS(db, "CREATE TABLE t AS SELECT wrap() AS a; SELECT inspect(a) FROM t", "/0/0");
     stmt = prepare(db, "SELECT inspect(?1), ?1");
     destroyed = 0;
@@ -294,6 +295,18 @@ START_TEST(a_bound_value_is_destroyed_when_it_is_replaced)
     EQ(destroyed, 2);
     OK(sqlite3_clear_bindings(stmt));
     EQ(destroyed, 3);
+    OK(sqlite3_finalize(stmt));
+}
+END_TEST
+
+START_TEST(a_numbered_parameter_has_a_name)
+{
+    sqlite3_stmt *stmt = prepare(db, "SELECT ?3, '?1', :a, ? /* ?2 */");
+
+    ck_assert_str_eq(sqlite3_bind_parameter_name(stmt, 3), "?3");
+    ck_assert(!sqlite3_bind_parameter_name(stmt, 1) && !sqlite3_bind_parameter_name(stmt, 5));
+    EQ(sqlite3_bind_parameter_index(stmt, "?3"), 3);
+    EQ(sqlite3_bind_parameter_index(stmt, "?2"), 0);
     OK(sqlite3_finalize(stmt));
 }
 END_TEST
@@ -447,6 +460,7 @@ int main(void)
     tcase_add_test(cases, deserializing_keeps_the_rest_of_the_connection);
     tcase_add_test(cases, pointers_and_subtypes_reach_functions);
     tcase_add_test(cases, a_bound_value_is_destroyed_when_it_is_replaced);
+    tcase_add_test(cases, a_numbered_parameter_has_a_name);
     tcase_add_test(cases, auxiliary_data_is_kept_for_a_constant);
     tcase_add_test(cases, column_metadata_comes_from_the_schema);
     tcase_add_test(cases, db_config_switches_features);
