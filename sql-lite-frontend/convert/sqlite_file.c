@@ -32,7 +32,9 @@ int sdb_convert_is_sqlite(const char *path)
     int fd;
 
     if (!path || stat(path, &about) != 0 || !S_ISREG(about.st_mode)) return 0;
-    fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY, 0);
+    /* A new access time would cost the sync in sdb_open a write. Only the owner may avoid it. */
+    fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY | O_NOATIME, 0);
+    if (fd < 0 && errno == EPERM) fd = sdb__fd_open(AT_FDCWD, path, O_RDONLY, 0);
     if (fd < 0) return 0;
     matches = pread(fd, start, sizeof start, 0) == sizeof start &&
               memcmp(start, magic, sizeof magic) == 0;
