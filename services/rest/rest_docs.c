@@ -72,14 +72,15 @@ static sdb_status read_member(struct api_job *job, const struct json_field *fiel
         bool is_set = false;
 
         if (strcmp(members[i].name, field->name) != 0) continue;
+        if (members[i].flag) {
+            TRY(sdb__field_flag(field, &is_set));
+            if (is_set) options->flags |= members[i].flag;
+            return SDB_OK;
+        }
         if (members[i].json) return sdb__field_json(field, &job->arena, members[i].json);
         /* Version 0 would mean no check at all. */
-        if (members[i].number)
-            return sdb__field_number(field, strcmp(field->name, "version") == 0, INT64_MAX,
-                                     members[i].number);
-        TRY(sdb__field_flag(field, &is_set));
-        if (is_set) options->flags |= members[i].flag;
-        return SDB_OK;
+        return sdb__field_number(field, strcmp(field->name, "version") == 0, INT64_MAX,
+                                 members[i].number);
     }
     return sdb__field_text(field, &job->arena, &options->hint);
 }
