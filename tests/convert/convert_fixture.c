@@ -119,8 +119,11 @@ void leave_crashed(bool with_wal)
     lite_run(lite, with_wal ? "PRAGMA journal_mode = WAL" : "PRAGMA synchronous = NORMAL");
     lite_run(lite, "CREATE TABLE t(id INTEGER PRIMARY KEY, word);"
                    "WITH n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 200) "
-                   "INSERT INTO t SELECT i, 'old' FROM n; UPDATE t SET word = 'kept';"
-                   "BEGIN; UPDATE t SET word = printf('%.60c', 'x')");
+                   "INSERT INTO t SELECT i, 'old' FROM n; UPDATE t SET word = 'kept'");
+    /* A page that is logged twice in a transaction has no valid checksum until the commit. */
+    lite_run(lite, with_wal ? "BEGIN; UPDATE t SET word = 'lost' WHERE id = 1"
+                            : "BEGIN; UPDATE t SET word = printf('%.60c', 'x')");
+    ck_assert_int_eq(sqlite3_db_cacheflush(lite), SQLITE_OK);
     copy_file("live", "a.db");
     copy_file(with_wal ? "live-wal" : "live-journal", with_wal ? "a.db-wal" : "a.db-journal");
     ck_assert(sqlite3_close(lite) == SQLITE_OK && unlink("live") == 0);

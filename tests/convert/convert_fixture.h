@@ -25,7 +25,7 @@ const char *listing(void);
 
 /*
  * Creates "a.db" as a killed SQLite program leaves it: with a -wal, or with a hot -journal. Table t
- * has the committed rows (1, 'kept') to (200, 'kept'), and a large uncommitted change.
+ * has the committed rows (1, 'kept') to (200, 'kept'), and an uncommitted change.
  */
 void leave_crashed(bool with_wal);
 /* Asserts that the file has exactly those rows. It is opened with SQLite if it is SQLite's. */
