@@ -100,13 +100,26 @@ static void run(const char *text)
             text);
 }
 
+/* A drop-in library gets the libsdb that lies beside it, not one that is installed. */
+static void *load(const char *library)
+{
+    const char *slash = strrchr(library, '/');
+    char beside[4096];
+
+    if (slash) {
+        (void)snprintf(beside, sizeof beside, "%.*s/libsdb.so.0", (int)(slash - library), library);
+        require(dlopen(beside, RTLD_NOW) != NULL, beside);
+    }
+    return dlopen(library, RTLD_NOW);
+}
+
 static void connect_to(const struct engine *engine)
 {
     sdb_options options = SDB_OPTIONS_INIT;
     sdb_sql *sql;
     sdb_db *db;
 
-    c.library = dlopen(engine->library, RTLD_NOW);
+    c.library = load(engine->library);
     require(c.library != NULL, engine->library);
     c.interface = engine->interface;
     if (c.interface == SQLITE_API) {

@@ -38,8 +38,8 @@ static sdb_db *open_filled(void)
     REQUIRE(sdb_open(":memory:", &options, &db) == SDB_OK);
     REQUIRE(sdb_keyspace_make(db, "tree", NULL, &keyspaces[0]) == SDB_OK);
     REQUIRE(sdb_keyspace_make(db, "lsm", &lsm, &keyspaces[1]) == SDB_OK);
-    for (uint8_t key = 'a'; key < 'g'; key++)
-        REQUIRE(sdb_put(NULL, keyspaces[key % 2], (sdb_slice){&key, 1}, (sdb_slice){"v", 1}) ==
+    for (const char *key = "abcdef"; *key; key++)
+        REQUIRE(sdb_put(NULL, keyspaces[*key % 2], (sdb_slice){key, 1}, (sdb_slice){"v", 1}) ==
                 SDB_OK);
     return db;
 }

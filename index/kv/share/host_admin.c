@@ -59,6 +59,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_CONTENT_PAGES: result->number = sdb__db_content_pages(db, call->a); return SDB_OK;
     case ADMIN_TIDY: return sdb__db_tidy(db);
     case ADMIN_NEED_FEATURE:
+        if (call->a % FEATURE_SQL_KEYS) return sdb__wire_fail(); /* those are the engine's */
         return call->a & ~(uint64_t)SUPERBLOCK_FEATURES
                    ? FAIL(SDB_INVALID, "the process that owns %s runs an older version of sdb, "
                           "which lacks a feature that this statement needs", db->path)

@@ -183,7 +183,7 @@ union control {
 int sdb__rendezvous_send(int socket, const void *data, size_t size, int fd)
 {
     union control control = {0};
-    struct iovec part = {(void *)(uintptr_t)data, size};
+    struct iovec part = {(void *)data, size};
     struct msghdr message = {.msg_iov = &part, .msg_iovlen = 1};
 
     if (fd >= 0) {

@@ -119,8 +119,8 @@ static sdb_status ask_counter(const sdb_keyspace *keyspace, struct counting c, u
 uint64_t sdb__share_counter(sdb_keyspace *keyspace, unsigned which, enum counter_op op, uint64_t a)
 {
     sdb_db *db = keyspace->db;
+    uint64_t before = 0;
     sdb_status status;
-    uint64_t before;
 
     if (db->guest) {
         ASIDE(status = ask_counter(keyspace, (struct counting){which, op, a, 0, 0}, &before));

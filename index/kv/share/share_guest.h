@@ -136,7 +136,7 @@ SDB_MUST_USE sdb_status sdb__guest_catch_up(sdb_db *db, uint64_t catalog_version
 /* The transaction that a guest's snapshot belongs to. */
 static inline sdb_txn *txn_of_snapshot(const struct snapshot *snapshot)
 {
-    return snapshot ? (sdb_txn *)((uintptr_t)snapshot - offsetof(sdb_txn, snapshot)) : NULL;
+    return snapshot ? (sdb_txn *)((const char *)snapshot - offsetof(sdb_txn, snapshot)) : NULL;
 }
 
 #endif
