@@ -89,8 +89,8 @@ static void round_to(struct decimal *n, int count)
 
         while (goes_up && count > 0 && n->digits[count - 1] == '9') count--;
         n->count = count > 0 ? count : goes_up;
-        if (goes_up && count) n->digits[count - 1]++;
-        if (goes_up && !count) {
+        if (goes_up && count > 0) n->digits[count - 1]++;
+        if (goes_up && count == 0) {
             n->digits[0] = '1';
             n->exponent++;
         }
