@@ -107,14 +107,24 @@ static bool sizes_before_grouping(const struct uses *all)
     return early.size_calls == all->size_calls || MUTANT(stand_in_leaks_from_group);
 }
 
+/* A quick test that spares most queries the walk: a stored column is used, but none is returned. */
+static bool may_need_outline(const struct uses *u)
+{
+    const struct table *table = u->source->table;
+
+    for (const struct item *i = u->core->result.first; i; i = i->next)
+        if (is_stored_column(u, i->expr)) return false;
+    for (unsigned i = 0; i < table->column_count; i++)
+        if (u->source->columns[i].used && (int)i != table->rowid) return true;
+    return false;
+}
+
 static bool needs_only_outline(struct uses *u)
 {
     const struct table *table = u->source->table;
     struct select alone;
 
-    if (!table || table->method != &sdb__row_tables ||
-        (u->core->result.first && is_stored_column(u, u->core->result.first->expr)))
-        return false;
+    if (!table || table->method != &sdb__row_tables || !may_need_outline(u)) return false;
     alone = *u->core;
     alone.before = NULL;
     if (!sdb__expr_walk_deep(&(struct expr){.kind = EXPR_EXISTS, .select = &alone}, note_use, u) ||

@@ -66,7 +66,7 @@ static bool visit_bound(void *context, struct expr *x)
 
 static bool is_known(struct bound_walk *w, const struct expr *x)
 {
-    return sdb__expr_walk((struct expr *)(uintptr_t)x, visit_bound, w);
+    return sdb__expr_walk((struct expr *)x, visit_bound, w);
 }
 
 /* The IN expression whose values key part `k` takes, or NULL. */

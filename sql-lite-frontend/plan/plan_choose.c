@@ -12,6 +12,7 @@
 #include <math.h>
 #include <string.h>
 
+#include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/method/table_method.h"
 #include "sql-lite-frontend/ops/rowsource.h"
@@ -97,9 +98,9 @@ static bool is_part(const struct expr *x, const struct source *source, int colum
 }
 
 /* Does a term say how a column compares with something known? Then that, and *op. */
-static const struct expr *known_side(const struct from *f, const struct term *term, unsigned i,
-                                     int column, const struct expr *part, int collation,
-                                     enum expr_op *op)
+static INLINE const struct expr *known_side(const struct from *f, const struct term *term,
+                                            unsigned i, int column, const struct expr *part,
+                                            int collation, enum expr_op *op)
 {
     static const struct expr nothing = {.kind = EXPR_VALUE};
     struct expr *x = term->expr;
@@ -430,13 +431,43 @@ bool sdb__from_finds(const struct from *f, const struct term *term, unsigned i,
            (term->outside || sdb__from_needs(f, other)); /* if not, it says which rows are kept */
 }
 
+static uint64_t column_bit(const struct expr *x)
+{
+    if (x) x = without_collate(x);
+    return x && x->kind == EXPR_COLUMN ? UINT64_C(1) << (x->column & 63) : 0;
+}
+
+/* A bit for each column number, modulo 64, that a term may bound in any source. */
+static uint64_t compared_columns(const struct from *f)
+{
+    uint64_t columns = 0;
+
+    for (unsigned t = 0; t < f->term_count; t++) {
+        const struct expr *x = f->terms[t].expr;
+
+        columns |= x->kind == EXPR_CALL ? UINT64_MAX : column_bit(x->left) | column_bit(x->right);
+    }
+    return columns;
+}
+
+/* A quick test that spares most indexes of a table the search through the terms. */
+static bool may_be_bounded(const struct index *index, uint64_t columns)
+{
+    for (unsigned k = 0; k < index->count; k++)
+        if (index->parts[k].column < 0 || columns >> (index->parts[k].column & 63) & 1) return true;
+    return index->where != NULL;
+}
+
 /* Returns the number of B-trees to which a term leads. */
 static unsigned consider_trees(const struct from *f, unsigned i, unsigned how, struct choice *best)
 {
     unsigned count = consider_key(f, i, NULL, how, best);
+    uint64_t columns;
 
+    if (best->one && !best->lists && f->rows <= FEW && !f->sources[i]->indexed_by) return count;
+    columns = f->sources[i]->indexed_by ? UINT64_MAX : compared_columns(f);
     for (struct index *index = f->sources[i]->table->indexes; index; index = index->next) {
-        if (!from_has_keys(f, i, index)) continue;
+        if (!may_be_bounded(index, columns) || !from_has_keys(f, i, index)) continue;
         if (f->sources[i]->indexed_by) /* whatever it costs */
             sdb__from_path(f, i, index, true, best);
         count += consider_key(f, i, index, how, best);

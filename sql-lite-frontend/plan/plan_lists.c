@@ -32,7 +32,7 @@ bool sdb__expr_is_repeatable(const struct expr *x)
 {
     unsigned subqueries = 0;
 
-    return sdb__expr_walk_deep((struct expr *)(uintptr_t)x, is_repeatable, &subqueries) &&
+    return sdb__expr_walk_deep((struct expr *)x, is_repeatable, &subqueries) &&
            sdb__expr_is_steady(x, true);
 }
 

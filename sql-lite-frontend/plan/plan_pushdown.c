@@ -48,8 +48,7 @@ static struct references references_of(const struct select *core, const struct s
 {
     struct references r = {.core = core, .source = s};
 
-    (void)(deep ? sdb__expr_walk_deep : sdb__expr_walk)((struct expr *)(uintptr_t)x, note_reference,
-                                                        &r);
+    (void)(deep ? sdb__expr_walk_deep : sdb__expr_walk)((struct expr *)x, note_reference, &r);
     return r;
 }
 
@@ -161,7 +160,7 @@ static bool arm_accepts(struct substitution *s, const struct expr *x)
     if (whole->limit || s->arm->values || s->arm->rolled) return false;
     s->keeps_rows = select_keeps_rows(s->arm) && is_union_all(whole);
     return (s->keeps_rows || only_compares_keys(s->source, x)) &&
-           sdb__expr_walk((struct expr *)(uintptr_t)x, check_column, s);
+           sdb__expr_walk((struct expr *)x, check_column, s);
 }
 
 /* Whether `x` may be pushed at all. Only the arms of a UNION ALL are independent of each other. */
@@ -179,7 +178,7 @@ static bool may_push(const struct source *source, const struct expr *x)
 
 static struct expr *substitute(struct substitution *s, const struct expr *x)
 {
-    struct item item = {.expr = (struct expr *)(uintptr_t)x};
+    struct item item = {.expr = (struct expr *)x};
     const struct items copy = sdb__items_copy(s->p, &(struct items){&item, &item, 1});
 
     if (s->p->status != SDB_OK || !sdb__expr_walk(copy.first->expr, replace_column, s)) return NULL;

@@ -246,7 +246,7 @@ START_TEST(queries_match_sqlite_and_read_no_more_than_20_times_its_rows)
            t.too_long, t.wrong, t.flagged);
     (void)fflush(stdout);
     ck_assert_uint_eq(t.wrong, 0);
-    ck_assert_uint_le(t.flagged * 1000, t.compared * FLAGGED_PER_1000);
+    ck_assert_uint_le(t.flagged, t.compared * FLAGGED_PER_1000 / 1000);
     ck_assert_uint_gt(t.with_rows, t.compared / 2);
     ck_assert_uint_lt(t.too_long, t.compared / 4);
 }
