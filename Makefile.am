@@ -78,8 +78,9 @@ EXTRA_DIST = $(SHELL_TESTS) LAYERS bootstrap .clang-format .ci/run CHANGELOG.md 
 lib_LTLIBRARIES = libsdb.la
 libsdb_la_SOURCES =
 libsdb_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
+# nodelete: an idle background thread detaches itself, and may still be exiting after sdb_close.
 libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
-  -export-symbols libsdb.exports -Wl,-Bsymbolic-functions
+  -export-symbols libsdb.exports -Wl,-Bsymbolic-functions -Wl,-z,nodelete
 EXTRA_libsdb_la_DEPENDENCIES = libsdb.exports
 libsdb_internal_la_SOURCES =
 libsdb_internal_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
