@@ -65,6 +65,13 @@ run "$sdb" restore junk t.sdb --force
 is "$status" 1 "even with --force"
 run "$sdb" kv get t.sdb numbers 1
 is "$out" 1 "the old database stays"
+"$sdb" kv put own.sdb a k v && "$sdb" backup own.sdb own.sdb-new >/dev/null
+"$sdb" kv put own.sdb a k w
+is "$("$sdb" kv get own.sdb-new a k)" v "a user's file named FILE-new is not taken for a marker"
+echo text >foreign && echo text >foreign-new
+run "$sdb" kv put foreign a k v
+is "$status:$(cat foreign foreign-new | wc -l)" 1:2 "nor does it let FILE be overwritten"
+
 touch r.sdb-new # as a program that was killed while it made r.sdb leaves it
 run "$sdb" restore b.sdb r.sdb --force
 is "$status" 0 "restore takes the place of a database that was never finished"

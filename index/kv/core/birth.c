@@ -29,6 +29,18 @@ static char *marker_of(const sdb_allocator *allocator, const char *path)
     return marker;
 }
 
+/* SDB_NOTFOUND also if the file is not empty: it is then the user's, and no marker. */
+static sdb_status find_marker(struct io *io, const char *marker)
+{
+    struct io_file *file = NULL;
+    uint64_t size = 0;
+    sdb_status status = sdb__io_open(io, marker, 0, &file);
+
+    if (status == SDB_OK) status = sdb__io_size(file, &size);
+    sdb__io_close(file);
+    return status == SDB_OK && size ? SDB_NOTFOUND : status;
+}
+
 /* Has anything been committed to the file? */
 static sdb_status was_used(struct io *io, struct io_file *file, bool *out_used)
 {
@@ -46,12 +58,10 @@ sdb_status sdb__birth_judge(struct io *io, const sdb_allocator *allocator, const
                             struct io_file *file, enum birth *out)
 {
     char *marker = marker_of(allocator, path);
-    struct io_file *mark = NULL;
     bool used;
-    sdb_status status = marker ? sdb__io_open(io, marker, 0, &mark) : SDB_NOMEM;
+    sdb_status status = marker ? find_marker(io, marker) : SDB_NOMEM;
 
     sdb__mem_free(allocator, marker);
-    sdb__io_close(mark);
     *out = BIRTH_DONE;
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
@@ -76,8 +86,9 @@ sdb_status sdb__birth_begin(struct io *io, const sdb_allocator *allocator, const
 sdb_status sdb__birth_end(struct io *io, const sdb_allocator *allocator, const char *path)
 {
     char *marker = marker_of(allocator, path);
-    sdb_status status = marker ? sdb__io_remove(io, marker) : SDB_NOMEM;
+    sdb_status status = marker ? find_marker(io, marker) : SDB_NOMEM;
 
+    if (status == SDB_OK) status = sdb__io_remove(io, marker);
     if (status == SDB_OK) status = sdb__io_parent_sync(io, marker);
     sdb__mem_free(allocator, marker);
     return status == SDB_NOTFOUND ? SDB_OK : status;
