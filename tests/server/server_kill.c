@@ -48,7 +48,9 @@ static pid_t start_server(const char *program, const char *file, bool syncs_alwa
     int ends[2];
     pid_t pid;
 
-    require(pipe(ends) == 0 && (pid = fork()) >= 0, "cannot start the server");
+    require(pipe(ends) == 0, "cannot create a pipe");
+    pid = fork();
+    require(pid >= 0, "cannot start the server");
     if (pid == 0) {
         (void)prctl(PR_SET_PDEATHSIG, SIGKILL);
         (void)dup2(ends[1], STDOUT_FILENO);
