@@ -154,6 +154,7 @@ static bool regroup(void *context, struct expr *x)
     struct groups *g = context;
     unsigned i;
 
+    if (g->planner->p->status != SDB_OK) return false; /* a list may have been lost */
     if (x->kind == EXPR_COLUMN && x->source == g->number) return true;
     if (x->kind == EXPR_CALL && g->core->rolled && strcmp(x->function->name, "grouping") == 0)
         return take_grouping(g, x);
