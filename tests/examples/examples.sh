@@ -20,7 +20,8 @@ promised()
 }
 
 unset MAKEFLAGS MFLAGS MAKELEVEL
-run make -s -C "$build" install DESTDIR="$work/stage"
+run mv "$build/tests/examples/stage.dir" "$work/stage" # see local.am
+[ "$status" -eq 0 ] || run make -s -C "$build" install DESTDIR="$work/stage"
 is "$status" 0 "make install DESTDIR=..."
 [ "$status" -eq 0 ] || tap_show make "$err"
 pc=$(find "$work/stage" -name sdb.pc)

@@ -6,7 +6,7 @@
 . "${srcdir:-.}/tests/lib/tap.sh"
 . "$top/tests/examples/blocks.sh"
 
-PATH=$build:$PATH
+PATH=${sdb%/*}:$PATH
 export PATH
 
 for chapter in "$top"/docs/guide/*.md; do

@@ -355,8 +355,7 @@ START_TEST(a_crash_at_any_step_of_training_leaves_a_sound_database)
     begun = sdb__sim_steps(io);
     OK(train(SDB_TRAIN_REWRITE, &result));
     ended = sdb__sim_steps(io);
-    for (uint64_t step = begun; step < ended;
-         step += 1 + (ended - begun) / suite_counts(4, 10, 40)) {
+    for (uint64_t step = begun; step < ended; step += 1 + (ended - begun) / suite_count(6, 40)) {
         struct io *disk;
         sdb_db *other;
 

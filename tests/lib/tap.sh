@@ -17,7 +17,8 @@
 
 top=$(cd "${srcdir:-.}" && pwd)
 build=$(cd "${builddir:-.}" && pwd)
-sdb=$build/sdb
+sdb=$build/tests/lib/sdb
+[ -x "$sdb" ] || sdb=$build/sdb
 work=$(mktemp -d "${TMPDIR:-/tmp}/sdb-test.XXXXXX") || exit 1
 claims=0
 broken=0
