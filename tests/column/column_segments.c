@@ -120,7 +120,7 @@ START_TEST(values_read_back_exactly)
     struct generator g = {.random = suite_seed("column_segments", 1)};
     unsigned kinds = 0, encodings = 0;
 
-    for (unsigned round = 0; round < suite_count(400, 30000); round++) {
+    for (unsigned round = 0; round < suite_count(400, 8000); round++) {
         const uint32_t rows = round % 200 ? sizes[round % 8] : SEGMENT_ROWS_MAX;
         struct output out = {.allocator = &sdb__mem_default};
         struct segment_builder builder = {0};

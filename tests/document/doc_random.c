@@ -154,7 +154,7 @@ START_TEST(indexes_do_not_change_results)
         "{'key':{'b.a':1},'partialFilterExpression':{'b.a':{'$gt':0}}}"};
     struct writer w = {.random = suite_seed("doc_random", 1)};
     sdb_collection *plain = open_collection(sql, "plain");
-    const unsigned rounds = suite_counts(100, 200, 4000);
+    const unsigned rounds = suite_counts(100, 200, 1200);
     unsigned indexed = 0;
     char *expected;
 

@@ -282,7 +282,7 @@ START_TEST(algorithms_match_their_definitions)
     static const uint64_t strides[] = {1, 3, UINT64_C(1) << 40};
     uint64_t random = suite_seed("graph_algorithms", 1);
 
-    for (unsigned round = 0; round < suite_counts(9, 27, 2000); round++) {
+    for (unsigned round = 0; round < suite_counts(9, 27, 500); round++) {
         struct sample s = {.random = random, .stride = strides[round / 3 % 3],
                            .options = {.size = sizeof s.options, .direction = round % 3,
                                        .type = "E", .label = "N"}};

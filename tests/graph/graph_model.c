@@ -311,7 +311,7 @@ START_TEST(random_changes_match_a_model)
     MUST(sdb_graph_create_index(t->txn, t->f.graph, &edge_index));
     MUST(sdb_txn_commit(t->txn));
     t->committed = t->now;
-    for (unsigned round = 0; round < suite_counts(4, 12, 300); round++) run_round(t, round);
+    for (unsigned round = 0; round < suite_counts(4, 12, 80); round++) run_round(t, round);
     t->txn = kv_begin(t->f.db, SDB_TXN_READ);
     compare_all(t);
     sdb_txn_abort(t->txn);

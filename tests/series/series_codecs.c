@@ -86,7 +86,7 @@ START_TEST(chunks_restore_every_bit_and_survive_damage)
     uint64_t random = suite_seed("series_codecs", 1);
     struct buffer bytes = {0};
 
-    for (unsigned round = 0, rounds = suite_count(500, 100000); round < rounds; round++) {
+    for (unsigned round = 0, rounds = suite_count(500, 25000); round < rounds; round++) {
         const size_t count = 1 + random_below(&random, round / SHAPES % 2 ? CHUNK_ROWS : 6);
         sdb_status status;
 

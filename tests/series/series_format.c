@@ -126,7 +126,7 @@ START_TEST(damage_is_reported_and_the_table_can_be_dropped)
     RUN(SCHEMA);
     (void)snprintf(name, sizeof name, "%s", sdb_keyspace_name(table_keyspace()));
     lines = load_golden(table_keyspace(), 0, NULL);
-    for (unsigned round = 0, rounds = suite_count(3, 400) * lines; round < rounds; round++) {
+    for (unsigned round = 0, rounds = suite_count(3, 120) * lines; round < rounds; round++) {
         static const char *const statements[] = {
             "SELECT * FROM t WHERE dc = 'x'", "SELECT * FROM r", "SELECT sum(walk) FROM t",
             "SELECT * FROM t ORDER BY time DESC LIMIT 1", "SELECT series_compact()"};

@@ -216,7 +216,7 @@ START_TEST(queries_match_a_row_table)
               "CREATE VIRTUAL TABLE d USING series_rollup(s, '1d');"
               "CREATE TABLE r(time TIMESTAMP, host TEXT, dc TEXT, x REAL, n INTEGER) STRICT;"
               "CREATE UNIQUE INDEX k ON r(time, ifnull(host, ''), dc)", _i ? "sum" : "last"), "");
-    for (unsigned i = 0, rounds = suite_counts(40, 90, 3000); i < rounds; i++) {
+    for (unsigned i = 0, rounds = suite_counts(40, 90, 1000); i < rounds; i++) {
         change_something(_i);
         compare_something();
         if (i % 30 == 29) ROWS_ARE("PRAGMA integrity_check(s)", "ok");

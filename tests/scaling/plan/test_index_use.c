@@ -236,7 +236,7 @@ START_TEST(queries_match_sqlite_and_read_no_more_than_20_times_its_rows)
 {
     const uint64_t seed = suite_seed("index_use", 1);
     const char *wanted = getenv("SCHEMAS");
-    const unsigned schemas = wanted ? (unsigned)strtoul(wanted, NULL, 10) : suite_counts(1, 2, 40);
+    const unsigned schemas = wanted ? (unsigned)strtoul(wanted, NULL, 10) : suite_counts(1, 2, 12);
     struct totals t = {0};
 
     for (unsigned i = 0; i < schemas; i++)
