@@ -12,6 +12,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/tabular/text_decoder.h"
 
 enum { TEXT_MAX = 3 * PARQUET_DECIMAL_BYTES_MAX, DAY_SECONDS = 86400, JULIAN_1970 = 2440588 };
 enum { CYCLE_DAYS = 146097, CYCLE_YEARS = 400 }; /* after which the calendar repeats */
@@ -317,28 +318,19 @@ void sdb__parquet_type_name(const struct parquet_type *type, char out[PARQUET_TY
         (void)snprintf(out, PARQUET_TYPE_NAME_SIZE, "%s", names[type ? type->kind : KIND_JSON]);
 }
 
-/* The ranges of the second byte exclude overlong forms, surrogates and values above U+10FFFF. */
-static size_t character_size(const uint8_t *at, size_t left)
-{
-    const unsigned lead = at[0], size = lead >= 0xf0 ? 4 : lead >= 0xe0 ? 3 : 2;
-    const unsigned low = lead == 0xe0 ? 0xa0 : lead == 0xf0 ? 0x90 : 0x80;
-    const unsigned high = lead == 0xed ? 0x9f : lead == 0xf4 ? 0x8f : 0xbf;
-
-    if (lead < 0x80) return 1;
-    if (lead < 0xc2 || lead > 0xf4 || left < size || at[1] < low || at[1] > high) return 0;
-    for (unsigned i = 2; i < size; i++)
-        if ((at[i] & 0xc0) != 0x80) return 0;
-    return size;
-}
-
 bool sdb__parquet_is_utf8(const void *data, size_t size)
 {
     const uint8_t *text = data;
     const uint64_t high_bits = UINT64_C(0x8080808080808080);
-    size_t at = 0, step = 1;
+    size_t at = 0;
 
     while (size - at >= 8 && !(get_u64(text + at) & high_bits)) at += 8;
     if (size >= 8 && size - at < 8 && !(get_u64(text + size - 8) & high_bits)) return true;
-    for (; at < size && step; at += step) step = character_size(text + at, size - at);
-    return at == size;
+    while (at < size) {
+        const int length = utf8_sequence(text + at, text + size);
+
+        if (length <= 0) return false;
+        at += (size_t)length;
+    }
+    return true;
 }

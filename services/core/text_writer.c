@@ -7,6 +7,7 @@
 #include <stdarg.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/tabular/text_decoder.h"
 #include "engine/value/json.h"
 
 /* Returns room for `size` more bytes, or NULL. */
@@ -71,28 +72,15 @@ void sdb__write_real(struct text_writer *out, double value)
     if (!strpbrk(text, ".e")) write_text(out, ".0");
 }
 
-size_t sdb__text_character(const uint8_t *text, size_t size)
-{
-    const uint8_t first = text[0];
-    const size_t length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4;
-    /* The range of the second byte excludes overlong forms, surrogates and too large values. */
-    const uint8_t low = first == 0xe0 ? 0xa0 : first == 0xf0 ? 0x90 : 0x80;
-    const uint8_t high = first == 0xed ? 0x9f : first == 0xf4 ? 0x8f : 0xbf;
-
-    if (first < 0x80) return 1;
-    if (first < 0xc2 || first > 0xf4 || size < length || text[1] < low || text[1] > high) return 0;
-    for (size_t i = 2; i < length; i++)
-        if ((text[i] & 0xc0) != 0x80) return 0;
-    return length;
-}
-
 bool sdb__text_is_utf8(const void *text, size_t size)
 {
     const uint8_t *bytes = text;
 
-    for (size_t at = 0, length; at < size; at += length) {
-        length = bytes[at] < 0x80 ? 1 : sdb__text_character(bytes + at, size - at);
-        if (!length) return false;
+    for (size_t at = 0; at < size;) {
+        const int length = bytes[at] < 0x80 ? 1 : utf8_sequence(bytes + at, bytes + size);
+
+        if (length <= 0) return false;
+        at += (size_t)length;
     }
     return true;
 }
@@ -105,15 +93,15 @@ void sdb__write_string(struct text_writer *out, const void *text, size_t size)
     write_text(out, "\"");
     while (at < size) {
         const uint8_t byte = bytes[at];
-        const size_t length = byte < 0x80 ? 1 : sdb__text_character(bytes + at, size - at);
+        const int length = byte < 0x80 ? 1 : utf8_sequence(bytes + at, bytes + size);
         char escape[6];
 
-        if (length && byte >= 0x20 && byte != '"' && byte != '\\') {
-            at += length;
+        if (length > 0 && byte >= 0x20 && byte != '"' && byte != '\\') {
+            at += (size_t)length;
             continue;
         }
         sdb__write_bytes(out, bytes + copied, at - copied);
-        if (length)
+        if (length > 0)
             sdb__write_bytes(out, escape, sdb__json_escape(byte, escape));
         else
             write_text(out, "\\ufffd");

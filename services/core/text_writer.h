@@ -52,8 +52,6 @@ void sdb__write_base64(struct text_writer *out, const void *data, size_t size);
 /* "NAME":"text" if the bytes are UTF-8, and otherwise "NAME_base64":"...". */
 void sdb__write_bytes_member(struct text_writer *out, const char *name, sdb_slice bytes);
 
-/* Returns the length of the valid UTF-8 character at `text`, or 0. `size` is not 0. */
-size_t sdb__text_character(const uint8_t *text, size_t size);
 bool sdb__text_is_utf8(const void *text, size_t size);
 
 #endif

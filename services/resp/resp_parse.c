@@ -11,6 +11,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "services/core/json_fields.h"
 
 enum { LENGTH_DIGITS_MAX = 18 };
 
@@ -22,20 +23,9 @@ struct input {
 bool sdb__resp_parse_integer(sdb_slice text, int64_t *out_value)
 {
     const uint8_t *digits = text.data;
-    bool is_negative = text.size > 0 && digits[0] == '-';
-    int64_t value = 0;
 
-    if (text.size == (size_t)is_negative) return false;
-    if (digits[is_negative] == '0' && text.size > 1) return false;
-    for (size_t i = is_negative; i < text.size; i++) {
-        int digit = digits[i] - '0';
-
-        if (!ascii_is_digit(digits[i]) || __builtin_mul_overflow(value, 10, &value) ||
-            __builtin_add_overflow(value, is_negative ? -digit : digit, &value))
-            return false;
-    }
-    *out_value = value;
-    return true;
+    if (text.size > 1 && digits[digits[0] == '-'] == '0') return false;
+    return sdb__fields_decode_integer(text.data, text.size, out_value);
 }
 
 bool sdb__resp_is_word(sdb_slice text, const char *word)
