@@ -21,6 +21,14 @@ uint64_t sdb__clock_now_ns(void)
     return (uint64_t)now.tv_sec * 1000000000u + (uint64_t)now.tv_nsec;
 }
 
+uint64_t sdb__clock_unix_ms(void)
+{
+    struct timespec now;
+
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+}
+
 void sdb__clock_sleep_ns(uint64_t ns)
 {
     struct timespec left = {(time_t)(ns / 1000000000u), (long)(ns % 1000000000u)};

@@ -10,6 +10,9 @@
 /* Nanoseconds on a clock that only goes forward; its zero means nothing. */
 uint64_t sdb__clock_now_ns(void);
 
+/* Milliseconds since 1970 on the system clock, which may be set back. */
+uint64_t sdb__clock_unix_ms(void);
+
 /* Sleeps about that long. */
 void sdb__clock_sleep_ns(uint64_t ns);
 

@@ -20,9 +20,9 @@
 #include <assert.h>
 #include <stdlib.h>
 #include <string.h>
-#include <time.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/mem.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -206,10 +206,7 @@ sdb_status sdb__pager_checkpoint_write(struct pager *p)
 
 uint64_t sdb__pager_now_ms(void)
 {
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    return sdb__clock_unix_ms();
 }
 
 /* Makes all that has been written durable. */

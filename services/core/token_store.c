@@ -15,10 +15,10 @@
 #include <openssl/crypto.h>
 #include <openssl/evp.h>
 #include <openssl/rand.h>
-#include <time.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "services/core/text_writer.h"
 
@@ -184,7 +184,6 @@ sdb_status sdb__token_store(sdb_db *db, const char *token, const char *name, sdb
     struct token_change change = {.key = {token + TOKEN_ID_AT, TOKEN_ID_DIGITS},
                                   .value = {record, NAME_AT + strlen(name)}};
     struct token_hasher *hasher = NULL;
-    struct timespec now;
     uint64_t now_ms;
     sdb_status status;
 
@@ -192,8 +191,7 @@ sdb_status sdb__token_store(sdb_db *db, const char *token, const char *name, sdb
     if (role < SDB_ROLE_READ || role > SDB_ROLE_ADMIN)
         return FAIL(SDB_INVALID, "a token's role must be read, write or admin");
     if (ttl_ms > MAX_TTL_MS) return FAIL(SDB_LIMIT, "a token may live at most 100 years");
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    now_ms = (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    now_ms = sdb__clock_unix_ms();
     change.expires_ms = ttl_ms ? now_ms + ttl_ms : 0;
     put_u64(record + CREATED_AT, now_ms);
     put_u64(record + EXPIRES_AT, change.expires_ms);

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* resp_keys.c: the commands for keys of any type: deletion, renaming and expiry. */
+#include "engine/base/clock.h"
 #include "services/resp/resp_store.h"
 
 enum { IF_NONE = 1 << 0, IF_ANY = 1 << 1, IF_GREATER = 1 << 2, IF_LESS = 1 << 3 };
@@ -59,7 +60,7 @@ static sdb_status run_rename(struct resp_call *call)
 
 bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms)
 {
-    int64_t base_ms = form & RESP_ABSOLUTE ? 0 : (int64_t)sdb__resp_now_ms();
+    int64_t base_ms = form & RESP_ABSOLUTE ? 0 : (int64_t)sdb__clock_unix_ms();
 
     return !__builtin_mul_overflow(time, form & RESP_IN_MS ? 1 : 1000, &time) &&
            !__builtin_add_overflow(time, base_ms, out_ms);
@@ -115,7 +116,7 @@ static sdb_status run_expire(struct resp_call *call)
     TRY(sdb__resp_get_expiry(call, key, entry.type, &old_ms));
     if (entry.type == RESP_NONE || !conditions_hold(conditions, old_ms, new_ms))
         return sdb__reply_integer(call->reply, 0);
-    TRY(new_ms <= (int64_t)sdb__resp_now_ms()
+    TRY(new_ms <= (int64_t)sdb__clock_unix_ms()
             ? sdb__resp_delete(call, key, &existed)
             : sdb__resp_set_expiry(call, key, entry.type, (uint64_t)new_ms));
     return sdb__reply_integer(call->reply, 1);
@@ -124,7 +125,7 @@ static sdb_status run_expire(struct resp_call *call)
 static sdb_status run_ttl(struct resp_call *call)
 {
     unsigned form = call->command->variant;
-    uint64_t time, base_ms = form & RESP_ABSOLUTE ? 0 : sdb__resp_now_ms();
+    uint64_t time, base_ms = form & RESP_ABSOLUTE ? 0 : sdb__clock_unix_ms();
     struct resp_entry entry;
 
     TRY(sdb__resp_lookup(call, call->args[1], &entry));

@@ -2,21 +2,11 @@
 /* resp_store.c: Redis keys in keyspaces. */
 #include "services/resp/resp_store.h"
 
-#include <time.h>
-
 #include "engine/base/bytes.h"
 
 enum { HEADER_SIZE = 16, FIELD_PREFIX_SIZE = 5, RANGE_DELETE_FIELDS = 256 };
 
 static const sdb_slice empty = {"", 0};
-
-uint64_t sdb__resp_now_ms(void)
-{
-    struct timespec now;
-
-    (void)clock_gettime(CLOCK_REALTIME, &now);
-    return (uint64_t)now.tv_sec * 1000 + (uint64_t)now.tv_nsec / 1000000;
-}
 
 static sdb_status open_keyspace(struct resp_call *call, enum resp_part part, unsigned flags)
 {

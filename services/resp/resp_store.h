@@ -24,8 +24,6 @@ struct resp_entry {
     uint64_t fields, changes; /* of a hash */
 };
 
-uint64_t sdb__resp_now_ms(void);
-
 /* Sets *out_keyspace to NULL if the keyspace does not exist. Begins call->txn if it does. */
 sdb_status sdb__resp_open(struct resp_call *call, enum resp_part part, sdb_keyspace **out_keyspace);
 /* For a change. It creates a missing keyspace and returns SDB_CONFLICT, to start over. */

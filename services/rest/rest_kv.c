@@ -5,9 +5,8 @@
  * Reads and blind writes of small values run on the loop's thread, because they take less time than
  * a hand-over to a worker. Everything else is a job.
  */
-#include <time.h>
-
 #include "engine/base/bytes.h"
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "services/core/api_job.h"
 #include "services/rest/rest.h"
@@ -214,7 +213,6 @@ static sdb_status read_change(const struct api_request *request, bool creates,
 {
     const char *condition = http_request_header(request->http, "if-none-match");
     uint64_t ttl_seconds = 0;
-    struct timespec now;
 
     *out_change = (struct change){.request = request,
                                   .is_delete = !request->route->body.type,
@@ -224,9 +222,7 @@ static sdb_status read_change(const struct api_request *request, bool creates,
         (condition && (out_change->is_delete || strcmp(condition, "*") != 0)))
         return FAIL(SDB_INVALID, "the only supported condition is If-None-Match: * on a PUT");
     TRY(sdb__api_query_number(request, "ttl", 1, MAX_TTL_SECONDS, &ttl_seconds));
-    if (ttl_seconds && clock_gettime(CLOCK_REALTIME, &now) == 0)
-        out_change->expiry_ms =
-            ((uint64_t)now.tv_sec + ttl_seconds) * 1000 + (uint64_t)now.tv_nsec / 1000000;
+    if (ttl_seconds) out_change->expiry_ms = sdb__clock_unix_ms() + ttl_seconds * 1000;
     return open_keyspace(request, creates, &out_change->keyspace);
 }
 
