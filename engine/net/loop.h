@@ -59,7 +59,6 @@ void sdb__loop_free(struct net_loop *loop);
 const char *sdb__loop_backend(const struct net_loop *loop);
 /* Why NET_BACKEND_AUTO did not choose io_uring, or NULL. */
 const char *sdb__loop_fallback_reason(const struct net_loop *loop);
-const sdb_allocator *sdb__loop_allocator(const struct net_loop *loop);
 
 /* Runs turns until sdb__loop_stop is called. Fails with SDB_IO if the kernel refuses to wait. */
 sdb_status sdb__loop_run(struct net_loop *loop);
@@ -212,7 +211,6 @@ void sdb__stream_shutdown(struct net_stream *stream);
 /* False once the stream was closed or aborted, or has failed. */
 bool sdb__stream_is_open(const struct net_stream *stream);
 
-struct net_loop *sdb__stream_loop(const struct net_stream *stream);
 const struct net_address *sdb__stream_peer(const struct net_stream *stream);
 bool sdb__stream_is_tls(const struct net_stream *stream);
 

@@ -50,8 +50,6 @@ const char *sdb__loop_fallback_reason(const struct net_loop *loop)
     return loop->fallback_reason[0] ? loop->fallback_reason : NULL;
 }
 
-const sdb_allocator *sdb__loop_allocator(const struct net_loop *loop) { return loop->allocator; }
-
 uint64_t sdb__loop_now_ns(const struct net_loop *loop)
 {
     return loop->in_turn ? loop->now_ns : loop->ops->now_ns(loop);

@@ -506,8 +506,6 @@ sdb_status sdb__stream_connect(struct net_loop *loop, const struct net_connect_o
 
 bool sdb__stream_is_open(const struct net_stream *stream) { return stream->state == STREAM_OPEN; }
 
-struct net_loop *sdb__stream_loop(const struct net_stream *stream) { return stream->loop; }
-
 const struct net_address *sdb__stream_peer(const struct net_stream *stream)
 {
     return &stream->peer;

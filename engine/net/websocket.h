@@ -111,7 +111,4 @@ void sdb__ws_close(struct websocket *ws, int code, const char *reason);
 /* Drops the connection at once. `closed` follows with WS_ABNORMAL. */
 void sdb__ws_abort(struct websocket *ws);
 
-/* True if the handshake selected ws_options.protocol. */
-bool sdb__ws_has_protocol(const struct websocket *ws);
-
 #endif

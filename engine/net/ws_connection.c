@@ -472,5 +472,3 @@ void sdb__ws_start(struct websocket *ws, struct net_stream *stream)
     if (ws->is_paused) sdb__stream_pause(stream);
     restart_heartbeat(ws);
 }
-
-bool sdb__ws_has_protocol(const struct websocket *ws) { return ws->has_protocol; }

@@ -20,7 +20,7 @@ struct websocket {
     const struct ws_handler *handler;
     void *context;
     enum ws_state state;
-    bool is_client, has_protocol, is_paused, awaits_pong;
+    bool is_client, is_paused, awaits_pong;
     size_t max_message, max_queue;
     uint64_t heartbeat_ns;
     struct net_deadline deadline; /* heartbeat or closing handshake */

@@ -197,9 +197,8 @@ sdb_status sdb__ws_accept(struct http_request *request, const struct ws_options 
     if (!ws) return refuse(request, 503, "out of memory for the WebSocket");
     compute_accept(key, accept);
     (void)sdb__http_add_header(request, "Sec-WebSocket-Accept", accept);
-    ws->has_protocol = options->protocol &&
-                       lists_token(headers, count, "sec-websocket-protocol", options->protocol);
-    if (ws->has_protocol)
+    if (options->protocol &&
+        lists_token(headers, count, "sec-websocket-protocol", options->protocol))
         (void)sdb__http_add_header(request, "Sec-WebSocket-Protocol", options->protocol);
     if (!options->no_deflate) negotiate_deflate(ws, request);
     stream = sdb__http_upgrade(request, "websocket");
@@ -260,9 +259,9 @@ static const char *check_response(struct websocket *ws, const struct http_respon
     compute_accept(ws->handshake->key, expected);
     if (!announces_upgrade(headers, count)) return "the server switched to another protocol";
     if (!accept || strcmp(accept, expected) != 0) return "wrong Sec-WebSocket-Accept";
-    ws->has_protocol = sdb__http_find_header(headers, count, "sec-websocket-protocol") != NULL;
     value = only_header(headers, count, "sec-websocket-protocol");
-    if (ws->has_protocol && (!value || !*value || strcmp(value, ws->handshake->protocol) != 0))
+    if (sdb__http_find_header(headers, count, "sec-websocket-protocol") &&
+        (!value || !*value || strcmp(value, ws->handshake->protocol) != 0))
         return "the server selected a subprotocol that was not offered";
     ws->uses_deflate = sdb__http_find_header(headers, count, "sec-websocket-extensions") != NULL;
     value = only_header(headers, count, "sec-websocket-extensions");

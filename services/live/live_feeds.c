@@ -127,7 +127,7 @@ static void finish_batch(void *context)
             continue;
         }
         sdb__feed_flush(client);
-        if (feeds->is_last && client->feed && !feed->sent && !feed->reader.is_behind &&
+        if (feeds->is_last && client->feed && !feed->reader.is_behind &&
             !feed->reader.out.buffer.size)
             sdb__feed_detach(client);
     }
