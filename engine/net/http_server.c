@@ -3,8 +3,8 @@
  * http_server.c: connections of the HTTP server, and the input side of a request.
  *
  * A connection reads a head, hands an exchange to the handler, feeds it the body on demand, and
- * starts on the next request once the exchange is finished. Input that nobody is ready for pauses
- * the stream. A request costs one allocation, which holds its copy of the head.
+ * starts on the next request once the exchange is finished. The stream pauses while no handler is
+ * ready for its input. A request costs one allocation, which holds its copy of the head.
  *
  * A handler may finish its exchange in any callback, so nothing here uses one after a callback.
  */

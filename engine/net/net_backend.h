@@ -144,7 +144,7 @@ static inline uint64_t add_saturating(uint64_t a, uint64_t b)
 struct net_loop *sdb__loop_alloc(const sdb_allocator *allocator);
 /* Steps 2 to 4 of a turn, from the timers on. */
 void sdb__loop_dispatch(struct net_loop *loop);
-/* When the loop has work even without a network event: 0 for now, or NET_FOREVER. */
+/* When the loop has work even without a network event: 0 means at once, NET_FOREVER never. */
 uint64_t sdb__loop_next_work_ns(const struct net_loop *loop);
 /* Hands a connected stream to the listener's owner. */
 void sdb__listener_accepted(struct net_listener *listener, struct net_stream *stream);

@@ -18,7 +18,7 @@
 enum { ROUTE_MAX_CAPTURES = 4 };
 
 enum {
-    /* Anybody may call the route. Without this flag, a route with SDB_ROLE_NONE is refused. */
+    /* The route needs no token. Without this flag, a route with SDB_ROLE_NONE is refused. */
     ROUTE_PUBLIC = 1 << 0,
     ROUTE_ANY_QUERY = 1 << 1, /* undeclared query parameters are ignored instead of refused */
     /* The token may be an item of Sec-WebSocket-Protocol, the one header that a browser can set. */

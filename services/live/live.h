@@ -18,7 +18,7 @@
 
 extern const struct service sdb__service_live;
 
-struct feed; /* feed_reader.h */
+struct feed; /* live_feeds.c */
 
 /* The change feeds of all clients. One job at a time reads the log for them. */
 struct feeds {

@@ -12,9 +12,9 @@
  *
  * Who seeks may want one entry, or all: so a scan copies a few cells first, twice as many each time
  * that it comes to their end, and in the end whole leaves. All parts of a copy are of the same
- * instant: the leaf has not changed since the first, or it is read anew. Any number of deleted keys
- * may lie between a leaf's fences, so versions are copied in growing batches too, starting at the
- * scan's position. At the end of a batch the leaf is read again.
+ * instant: the leaf has not changed since the first, or it is read again. Any number of deleted
+ * keys may lie between a leaf's fences, so versions are copied in growing batches too, starting at
+ * the scan's position. At the end of a batch the leaf is read again.
  *
  * A cell that leads to a layer of longer keys is entered when the scan comes to it, by seeking anew
  * from the root: the layer may be gone by then, and its keys be among the versions of the leaf

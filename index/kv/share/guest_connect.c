@@ -182,7 +182,7 @@ static sdb_status await_welcome(struct lane *lane, struct welcome *welcome)
 /*
  * The descriptor of the file is given only to a process that is known to be the owner: the lock
  * still names its socket after the connection was made, and its user is the one in the lock.
- * SDB_END: look for the owner again. SDB_NOTFOUND: nobody listens at the address.
+ * SDB_END: look for the owner again. SDB_NOTFOUND: no process listens at the address.
  */
 static sdb_status greet(struct lane *lane, enum hello_kind kind, struct welcome *welcome)
 {

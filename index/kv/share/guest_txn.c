@@ -39,7 +39,7 @@ static sdb_status open_remote(sdb_db *db, unsigned flags, sdb_txn *like, bool re
     return sdb__guest_catch_up(db, call.catalog_version);
 }
 
-/* What data models have cached by id may mean something else now: ids are counted anew. */
+/* A new owner may assign the same ids again, so the caches of data models are dropped. */
 static void reset_models(sdb_db *db, uint64_t epoch)
 {
     struct maintenance *m = &db->maintenance;
@@ -238,7 +238,7 @@ static sdb_status fail_unknown(void)
     return sdb__status_add(SDB_IO, "the commit may or may not have been made");
 }
 
-/* Asks whoever owns the database now. SDB_NOTFOUND: the commit was not made, and never will be. */
+/* Asks the current owner. SDB_NOTFOUND: the commit was not made, and never will be. */
 static sdb_status find_receipt(const struct commit *c)
 {
     uint64_t nonce = 0;

@@ -31,7 +31,7 @@ struct address {
 /* The first packet on a connection. */
 enum hello_kind {
     HELLO_OPEN,  /* a new session; comes with the guest's descriptor of the file */
-    HELLO_JOIN,  /* another channel of a session; likewise */
+    HELLO_JOIN,  /* another channel of a session; also comes with that descriptor */
     HELLO_PROBE, /* asks only for a sign of life */
     HELLO_YIELD  /* asks a reader to unlock the file */
 };

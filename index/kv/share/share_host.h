@@ -97,7 +97,7 @@ struct host {
     struct peer *peers;
     unsigned peer_count;
     unsigned running;     /* requests */
-    uint64_t served;      /* likewise, in all */
+    uint64_t served;      /* requests in total */
     unsigned fences;
     uint64_t fence_ended;     /* the newest commit when a fence last ended */
     _Atomic bool has_had_guests;
@@ -119,7 +119,7 @@ struct request {
     struct wire_in in;
     struct wire_out *out;
     unsigned flags;   /* of the reply */
-    uint64_t foreign; /* likewise */
+    uint64_t foreign; /* of the reply */
     bool is_deferred; /* nothing was done: try it again when the host's state allows */
 };
 
@@ -133,7 +133,7 @@ struct session *sdb__session_new(struct host *host, bool may_write);
 void sdb__session_end(struct session *session);
 /*
  * Runs one request and writes its reply. False if the host has closed, or the caller has gone: then
- * nothing was done, and there is no reply. If reply->status is SDB_NOMEM, likewise.
+ * nothing was done, and there is no reply. The same holds if reply->status is SDB_NOMEM.
  */
 bool sdb__host_serve(struct session *session, struct caller *caller, struct bytes message,
                      struct wire_out *reply);

@@ -2,7 +2,7 @@
 /*
  * share_listener.c: the one thread that accepts guests for all shared databases of a process.
  *
- * It runs while the process has a host, and blocks without a timeout. Anybody on the machine can
+ * It runs while the process has a host, and blocks without a timeout. Any local process can
  * connect, so a connection costs only a slot in a small table until it has proved its rights with
  * a descriptor of the database file. When the table is full, the oldest connection is dropped.
  */

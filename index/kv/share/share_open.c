@@ -3,7 +3,7 @@
  * share_open.c: whether a handle becomes the owner, a guest or a reader.
  *
  * A reader is a read-only handle that found no owner. It opens the file under the engine's shared
- * lock, and serves nobody. When a writer asks, it yields as soon as it has no open transaction: it
+ * lock, and has no guests. When a writer asks, it yields as soon as it has no open transaction: it
  * unlocks the file and becomes a guest. A reader publishes itself and then looks for an owner, and
  * an owner does the opposite, so at least one of them sees the other.
  */
