@@ -23,7 +23,15 @@ enum {
     ROUTE_ANY_QUERY = 1 << 1, /* undeclared query parameters are ignored instead of refused */
     /* The token may be an item of Sec-WebSocket-Protocol, the one header that a browser can set. */
     ROUTE_WEBSOCKET = 1 << 2,
-    ROUTE_GZIP = 1 << 3 /* the handler decodes Content-Encoding: gzip; otherwise that is a 415 */
+    ROUTE_GZIP = 1 << 3, /* the handler decodes Content-Encoding: gzip; otherwise that is a 415 */
+
+    /*
+     * Where a route runs in a cluster or on a replica (leadership.h). Without one of these flags, a
+     * GET is ROUTE_READS and any other method is ROUTE_LEADER. A public route is always local.
+     */
+    ROUTE_LEADER = 1 << 4, /* on the leader; other nodes forward it. A GET also gets a barrier. */
+    ROUTE_READS = 1 << 5,  /* on this node, after a read barrier unless a stale read is asked for */
+    ROUTE_LOCAL = 1 << 6   /* on this node at once, even without a quorum */
 };
 
 struct api_request;
@@ -87,6 +95,19 @@ void sdb__api_error(struct api_request *request, int http_status, sdb_status sta
 void sdb__api_fail(struct api_request *request, sdb_status status);
 /* Replies 204 when the commits so far are durable. */
 void sdb__api_reply_committed(struct api_request *request);
+
+/*
+ * Runs `fn` as a write of write_batch.h, and replies when it has committed: with the route's status
+ * and content type and what `fn` wrote to `out`, which is empty at each attempt, or with the error.
+ * It honours Idempotency-Key, and forwards the request if this node has just lost its leadership.
+ * `committed` is optional, and is called before a reply of success that is not a replayed one.
+ */
+void sdb__api_write(struct api_request *request,
+                    sdb_status (*fn)(struct api_request *request, sdb_txn *txn,
+                                     struct text_writer *out),
+                    void (*committed)(struct api_request *request));
+/* Routes a request again, for example to a new leader. It must not have changed anything. */
+void sdb__api_dispatch(struct api_request *request);
 
 /* Any thread may call the rest. */
 

@@ -14,6 +14,7 @@
 #include "engine/base/mem.h"
 #include "engine/net/loop.h"
 
+struct peer_transport; /* services/peer/peer.h */
 struct route;         /* api.h */
 struct setting;       /* settings.h */
 struct text_writer;   /* text_writer.h */
@@ -29,6 +30,8 @@ struct sdb_server {
     bool syncs_commits;     /* a reply to a write must wait for sdb__durable_wait */
     bool is_draining;       /* shutdown has begun */
     size_t max_connections; /* for each listener */
+    /* Set in `start` by the service that opens it, and valid until `stop`; NULL when alone. */
+    struct peer_transport *peers;
     struct server_parts *parts;
 };
 
@@ -49,6 +52,11 @@ struct service {
     void (*metrics)(void *state, struct text_writer *out);
     /* A token was revoked or has expired: connections that presented it must lose their access. */
     void (*revoked)(void *state, uint64_t token_id);
+    /*
+     * This server has become the leader, or has ceased to be (leadership.h). The calls alternate,
+     * starting with true. A server that runs alone gets that one in the first turn of the loop.
+     */
+    void (*leadership)(void *state, bool is_leader);
 
     /* Shutdown, step 1: stop listening and close idle connections. See sdb__server_hold. */
     void (*drain)(void *state);
