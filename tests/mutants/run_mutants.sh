@@ -85,7 +85,7 @@ in_parallel()
 
 sed "/^#/d;s/ *| */|/g" "$src"/tests/mutants/*list >"$temp/all"
 sed 's/|.*//' "$temp/all" | sort >"$temp/listed"
-mutants_in engine wal index sql-lite-frontend >"$temp/present"
+mutants_in engine wal index sql-lite-frontend services >"$temp/present"
 if ! diff "$temp/listed" "$temp/present" >"$temp/diff"; then
     echo "not ok - tests/mutants/list and the library name different mutants:"
     sed -n 's/^</# only in the list:/p;s/^>/# only in the library:/p' "$temp/diff"
