@@ -24,6 +24,7 @@ enum {
     OBJECT_KEY_MAX = 1024, /* bytes, with the prefix */
     OBJECT_ETAG_MAX = 127,
     OBJECT_UPLOAD_ID_MAX = 1023,
+    OBJECT_WRITE_ID_SIZE = 33,
     OBJECT_PARTS_MAX = 10000,
     OBJECT_PART_MIN = 5 << 20 /* bytes of each part but the last */
 };
@@ -81,6 +82,7 @@ struct object_list {
 struct object_upload {
     const char *key;
     char id[OBJECT_UPLOAD_ID_MAX + 1];
+    char write_id[OBJECT_WRITE_ID_SIZE]; /* lets a retried commit recognize its object */
 };
 
 enum object_put_mode {
@@ -142,6 +144,18 @@ struct object_store {
  */
 SDB_MUST_USE sdb_status sdb__s3_open(const char *url, const sdb_s3_options *options,
                                      struct object_store **out_store);
+/* The same on the URL's whole bucket. *out_key points to the rest of `url`. */
+SDB_MUST_USE sdb_status sdb__s3_open_bucket(const char *url, const sdb_s3_options *options,
+                                            struct object_store **out_store, const char **out_key);
+
+/*
+ * Reads a range that lies within an object of known size and ETag. Returns SDB_IO if the object
+ * has been replaced or deleted since.
+ */
+SDB_MUST_USE sdb_status sdb__object_read_exactly(struct object_store *store, const char *key,
+                                                 const struct object_info *expected,
+                                                 struct object_read *read,
+                                                 const struct object_cancel *cancel);
 
 /*
  * Checks that the store honours OBJECT_CREATE, with two PUTs and a DELETE of a random key that
