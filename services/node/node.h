@@ -10,10 +10,9 @@
  * From sdb__node_open on, every commit of the database goes through the group. On the leader it is
  * visible and returns once a quorum has it on disk. On any other member it fails with SDB_READONLY.
  *
- * A write ends within `request_timeout_ms`, plus a second for each 10 MB. SDB_TIMEOUT means that
- * its outcome is unknown: it may still commit. After every other failure it is not committed and
- * never will be. SDB_BUSY is back-pressure, and SDB_READONLY means that this member is not, or is
- * no longer, the leader. requests.h makes a retry safe.
+ * A write ends within about `request_timeout_ms`. SDB_IN_DOUBT means that its outcome is unknown:
+ * it may still commit. After every other failure it is not committed and never will be;
+ * sdb/replication.h lists them. requests.h makes a retry safe.
  *
  * Functions and callbacks are for the loop's thread, unless they say otherwise. Callbacks never run
  * inside the call that asked for them. A blocking commit (sdb_txn_commit, creating a keyspace)
@@ -23,6 +22,7 @@
 #define SDB_SERVICES_NODE_NODE_H
 
 #include <sdb/kv.h>
+#include <sdb/raft.h>
 
 #include "engine/net/list.h"
 #include "services/peer/peer.h"
@@ -149,7 +149,7 @@ struct node_status {
     uint64_t cluster_id;        /* 0 until the join is accepted */
     struct net_address address; /* the last known peer address of this member; port 0: none */
     uint64_t leader;            /* 0 if none is known */
-    bool is_writable;           /* it leads, and has applied the entries of all earlier terms */
+    bool is_writable; /* it leads, has applied all earlier terms, and is not handing over */
     uint64_t term, first_index, last_index, commit_index, applied_index, log_bytes;
     /* Counters since sdb__node_open. */
     uint64_t leader_changes, proposals, log_syncs, read_rounds, snapshots_sent, snapshots_received;
@@ -175,6 +175,10 @@ bool sdb__node_is_applying_large(const struct node *node);
 /* The table for idempotent retries. Any thread. */
 struct request_table *sdb__node_requests(struct node *node);
 
+/* For checking invariants: the protocol core, and a durable entry, borrowed until the next call. */
+sdb_raft *sdb__node_raft(struct node *node);
+sdb_status sdb__node_read_entry(struct node *node, uint64_t index, sdb_raft_entry *out_entry);
+
 /* Operations that wait */
 
 /* The caller owns the memory, sets the first two fields, and keeps it until `done` is called. */
@@ -184,13 +188,13 @@ struct node_wait {
     void *context;
     struct net_link link; /* private from here on */
     uint64_t deadline_ns, index, id;
-    sdb_status status;
     unsigned kind;
 };
 
 /*
  * Commits a transaction without blocking, and ends it. If it returns SDB_OK, `done` follows with
- * the outcome. Otherwise it returns the error of sdb_txn_commit, and there is no callback.
+ * the outcome. Otherwise there is no callback: it returns SDB_END if the transaction had no
+ * changes, or an error of sdb_txn_commit.
  */
 sdb_status sdb__node_commit(struct node *node, sdb_txn *txn, struct node_wait *wait);
 
@@ -204,7 +208,7 @@ void sdb__node_read_barrier(struct node *node, struct node_wait *wait);
 /*
  * Removes a member, which may be the leader itself. Only for the leader; others fail with
  * SDB_READONLY. Fails with SDB_NOTFOUND, with SDB_INVALID for the last voter or if the remaining
- * voters that are reachable would be no quorum, or with SDB_TIMEOUT if the outcome is unknown.
+ * voters that are reachable would be no quorum, or with SDB_IN_DOUBT or SDB_TIMEOUT.
  */
 void sdb__node_remove(struct node *node, uint64_t id, struct node_wait *wait);
 

@@ -6,8 +6,8 @@
  * flush makes them durable with one write and one sync. The *base* is the position just before the
  * first entry. The manifest stores it with a metadata blob that belongs to the caller.
  *
- * One thread at a time uses a log. After a failed write or sync, the only valid call is
- * sdb__raft_log_close; opening the log again recovers everything that was reported as durable.
+ * One thread at a time writes, and one other may call sdb__raft_log_read. After a failed write or
+ * sync, every later write fails. Opening the log again recovers all that was reported as durable.
  */
 #ifndef SDB_SERVICES_NODE_RAFT_LOG_H
 #define SDB_SERVICES_NODE_RAFT_LOG_H
@@ -45,29 +45,24 @@ struct raft_log_options {
     const sdb_allocator *allocator;
     const char *folder;
     uint32_t segment_bytes; /* a new segment begins after this size; 0 means 16 MiB */
-    /*
-     * Optional. sdb__raft_log_open calls it for each entry after the base, in the order in which
-     * they were written. An entry replaces all earlier ones from its index on; so does an index
-     * that is not followed by its data, which is reported with term 0.
-     */
-    sdb_status (*replay)(void *context, const struct raft_log_entry *entry);
-    void *context;
 };
 
 /*
- * Creates an empty log after `base`, and discards one that was in the folder. `salt` is a random
- * number. After a crash, there is either the old log or the new one.
+ * Creates an empty log after `base`, in a folder that is missing or has no manifest. `salt` is a
+ * random number.
  */
 sdb_status sdb__raft_log_create(const struct raft_log_options *options, uint64_t salt,
-                                const struct raft_log_base *base,
-                                const struct raft_log_hard_state *hard_state,
-                                struct raft_log **out_log);
+                                const struct raft_log_base *base, struct raft_log **out_log);
+/* Whether the folder has a manifest. */
+bool sdb__raft_log_exists(const struct raft_log_options *options);
 /*
  * Opens a log and cuts off a torn tail. Returns SDB_NOTFOUND if the folder has no manifest. Fails
  * with SDB_CORRUPT if synced data is damaged or missing, or with SDB_INVALID for a newer format.
  */
 sdb_status sdb__raft_log_open(const struct raft_log_options *options, struct raft_log **out_log);
-/* Records the durable length, unless the log has failed, and frees it. NULL is allowed. */
+/* Flushes and records the length, so that damage at the end is not taken for a torn write. */
+sdb_status sdb__raft_log_seal(struct raft_log *log);
+/* Writes nothing. NULL is allowed. */
 void sdb__raft_log_close(struct raft_log *log);
 
 /* The metadata is borrowed until the base changes. */
@@ -88,9 +83,11 @@ sdb_status sdb__raft_log_set_hard_state(struct raft_log *log,
 /* Makes all earlier calls durable. Fails with SDB_IO or SDB_FULL. */
 sdb_status sdb__raft_log_flush(struct raft_log *log);
 
+/* The highest index, at most `max_index`, of an entry of this kind; or 0. */
+uint64_t sdb__raft_log_find_kind(const struct raft_log *log, uint8_t kind, uint64_t max_index);
 /*
- * Reads an entry and verifies its checksums. Its data is borrowed until the next call. Returns
- * SDB_NOTFOUND if the log has no such index.
+ * Reads a flushed entry and verifies its checksums. Its data is borrowed until the next read. Fails
+ * with SDB_INVALID if the log has no such index, or with SDB_CORRUPT, SDB_IO or SDB_NOMEM.
  */
 sdb_status sdb__raft_log_read(struct raft_log *log, uint64_t index,
                               struct raft_log_entry *out_entry);
