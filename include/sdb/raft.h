@@ -297,8 +297,8 @@ SDB_API uint64_t sdb_raft_read(sdb_raft *raft);
  * than one voter changes, the group passes through a joint configuration, and the leader appends a
  * second CONFIG entry, without context, to leave it. `context` is for the host, such as an address.
  * A leader that is no longer a voter hands over and steps down.
- * Errors: those of sdb_raft_propose; SDB_BUSY (a change is in progress, or the leader has not yet
- * applied the entries of earlier terms); SDB_INVALID (no voter would remain); SDB_LIMIT.
+ * Errors: those of sdb_raft_propose; SDB_BUSY (a change is in progress); SDB_INVALID (no voter
+ * would remain); SDB_LIMIT (too many members).
  */
 SDB_API SDB_MUST_USE sdb_status sdb_raft_change(sdb_raft *raft, const sdb_raft_member *changes,
                                                 size_t count, sdb_slice context,
