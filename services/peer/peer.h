@@ -8,8 +8,8 @@
  * uses the connection that the request came on.
  *
  * Delivery. On one channel, the messages to one node arrive in order and at most once. If their
- * connection fails, an unknown number of the last ones is lost, and `lost` is called. The transport
- * never sends a message again.
+ * connection fails, `lost` is called: an unknown number of the last ones is lost, or may still
+ * arrive after later ones. The transport never sends a message again.
  *
  * Authentication. Both ends prove that they hold the cluster secret, without sending it, and every
  * message carries a tag under a key of its connection. Only TLS also encrypts the messages.
@@ -24,6 +24,7 @@
 #include "engine/net/loop.h"
 
 struct peer_transport;
+struct peer_connection;
 
 /* The numbers are part of the protocol. */
 enum peer_channel {
@@ -35,6 +36,8 @@ enum peer_channel {
     PEER_CHANNEL_GOSSIP = 5,
     PEER_CHANNEL_PUBSUB = 6,
     PEER_CHANNEL_STATUS = 7,
+    PEER_CHANNEL_HTTP = 8, /* raw streams with forwarded requests */
+    PEER_CHANNEL_RESP = 9,
     PEER_CHANNEL_COUNT = 32 /* the other numbers below this one are free */
 };
 
@@ -49,6 +52,7 @@ enum {
 struct peer_node {
     uint64_t id; /* as a destination, 0 means whichever node listens at `address` */
     struct net_address address;
+    bool is_joining; /* of a sender: it had no cluster id when the connection was established */
 };
 
 struct peer_options {
@@ -63,7 +67,10 @@ struct peer_options {
     /* Both or neither; borrowed. A peer's certificate must have `tls_name`, or if NULL its IP. */
     struct net_tls *tls_server, *tls_client;
     const char *tls_name;
-    /* For a handshake, and for silence on a connection, which carries pings. 0 means 5 seconds. */
+    /*
+     * The limit for a handshake, and for silence on a connection, which carries pings. A connection
+     * uses the lower value of its two ends, and at least 40 ms. 0 means 5 seconds.
+     */
     uint64_t timeout_ns;
     /* The delay between attempts to connect doubles from 10 ms up to this. 0 means 500 ms. */
     uint64_t max_backoff_ns;
@@ -106,7 +113,7 @@ enum peer_loss {
     PEER_BROKEN /* silent for `timeout_ns`, or a protocol violation, or a local failure */
 };
 
-/* Every callback but `message` may be NULL. */
+/* A channel has either `message` or `accepted`. The other callbacks may be NULL. */
 struct peer_channel_options {
     /* `from` and `data` are valid during the call. `from` is a valid destination for a reply. */
     void (*message)(void *context, const struct peer_node *from, const uint8_t *data, size_t size);
@@ -115,6 +122,8 @@ struct peer_channel_options {
                  const char *reason);
     /* The queue to `node` was full and is nearly empty again. */
     void (*drained)(void *context, const struct peer_node *node);
+    /* A node has opened a raw stream. The callee must set the stream's handler, or abort it. */
+    void (*accepted)(void *context, const struct peer_node *from, struct net_stream *stream);
     void *context;
     size_t max_message; /* in both directions; 0 means 1 MiB; at most PEER_MESSAGE_MAX */
     size_t max_queued;  /* bytes for each node; 0 means 8 MiB; at least NET_HIGH_WATER is used */
@@ -135,7 +144,7 @@ void sdb__peer_close_channel(struct peer_transport *transport, enum peer_channel
  *   SDB_IO       the last attempt to connect failed and the next is not yet due; the error message
  *                is the reason for that failure
  *   SDB_LIMIT    the message is larger than `max_message`, or there are too many connections
- *   SDB_INVALID  the channel is not open, or `to` is this node
+ *   SDB_INVALID  the channel is not open for messages, or `to` is this node
  *   SDB_NOMEM
  */
 sdb_status sdb__peer_send(struct peer_transport *transport, enum peer_channel channel,
@@ -164,6 +173,25 @@ void sdb__peer_pause(struct peer_transport *transport, enum peer_channel channel
  */
 void sdb__peer_disconnect(struct peer_transport *transport, enum peer_channel channel,
                           const struct peer_node *node);
+
+/*
+ * Raw streams. After the handshake the connection belongs to its new owner, and has no frames,
+ * pings or tags: only TLS protects it against a party that is on the network path.
+ */
+
+/* Gets the stream, whose handler it must set or which it must abort; or NULL, and the reason. */
+typedef void peer_dialed(void *context, struct net_stream *stream, enum peer_loss loss,
+                         const char *reason);
+
+/*
+ * Opens a new stream on a channel that has `accepted` at both ends. There is no backoff. `done` is
+ * called once, unless the dial is cancelled or the channel is closed; `*out_dial` is valid until
+ * then. Fails with SDB_INVALID, SDB_LIMIT, SDB_IO or SDB_NOMEM, and then makes no callback.
+ */
+sdb_status sdb__peer_dial(struct peer_transport *transport, enum peer_channel channel,
+                          const struct peer_node *to, peer_dialed *done, void *context,
+                          struct peer_connection **out_dial);
+void sdb__peer_cancel_dial(struct peer_connection *dial);
 
 struct peer_stats {
     uint64_t connections; /* established now; the others count from the start */
