@@ -45,6 +45,7 @@
 #include "index/kv/writeset/readset.h"
 #include "index/kv/core/versions.h"
 #include "index/kv/core/kv_worker.h"
+#include "index/kv/core/log_shipper.h"
 #include "index/kv/core/maintenance.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
@@ -160,6 +161,7 @@ struct sdb_db {
     char *archive; /* folder that keeps segments of the log; NULL: none */
     sdb_breaker *archive_breaker; /* for checkpoints in the background, if there is an archive */
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
+    struct log_shipper *shipper;  /* or NULL; constant */
     struct io *io;
     bool owns_io, is_memory, readonly;
     struct sdb_db *parent; /* of a named snapshot: what it was opened from, with io and file */

@@ -381,7 +381,8 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
  * in the handle.
  */
 static sdb_status open_once(struct io *io, const char *path, const sdb_options *filled,
-                            uint64_t *log_until, bool in_memory, sdb_db **out_db)
+                            struct log_shipper *shipper, uint64_t *log_until, bool in_memory,
+                            sdb_db **out_db)
 {
     sdb_db *db = NULL;
     sdb_status status = sdb__db_new(path, filled, &db);
@@ -401,13 +402,14 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
         return status;
     }
     db->io = io;
+    db->shipper = shipper;
     db->log_until = log_until;
     return finish_open(db, in_memory, out_db);
 }
 
 /* Where a commit of the log cannot be applied, all that came before it is, from the start again. */
 static sdb_status open_filled(struct io *io, const char *path, const sdb_options *filled,
-                              sdb_db **out_db)
+                              struct log_shipper *shipper, sdb_db **out_db)
 {
     uint64_t until = UINT64_MAX, before;
     bool discards = filled->flags & SDB_OPEN_DISCARD_LOG, in_memory = false;
@@ -415,7 +417,7 @@ static sdb_status open_filled(struct io *io, const char *path, const sdb_options
 
     do {
         before = until;
-        status = open_once(io, path, filled, discards ? &until : NULL, in_memory, out_db);
+        status = open_once(io, path, filled, shipper, discards ? &until : NULL, in_memory, out_db);
         in_memory = in_memory || status == SDB_END;
     } while (status == SDB_END || (status == SDB_CORRUPT && until < before));
     if (status == SDB_OK) (*out_db)->log_until = NULL;
@@ -428,7 +430,16 @@ sdb_status sdb__db_open(struct io *io, const char *path, const sdb_options *opti
     sdb_options filled;
 
     TRY(sdb__options_fill(options, &filled));
-    return open_filled(io, path, &filled, out_db);
+    return open_filled(io, path, &filled, NULL, out_db);
+}
+
+sdb_status sdb__db_open_shipped(const char *path, const sdb_options *options,
+                                struct log_shipper *shipper, sdb_db **out_db)
+{
+    sdb_options filled;
+
+    TRY(sdb__options_fill(options, &filled));
+    return open_filled(NULL, path, &filled, shipper, out_db);
 }
 
 sdb_status sdb_open(const char *path, const sdb_options *options, sdb_db **out_db)
@@ -439,11 +450,11 @@ sdb_status sdb_open(const char *path, const sdb_options *options, sdb_db **out_d
     if (!path || !out_db) return FAIL(SDB_INVALID, "sdb_open: an argument is NULL");
     if (!*path) return FAIL(SDB_INVALID, "sdb_open: the path is empty");
     TRY(sdb__options_fill(options, &filled));
-    status = open_filled(NULL, path, &filled, out_db);
+    status = open_filled(NULL, path, &filled, NULL, out_db);
     if (status != SDB_READONLY || !(filled.flags & SDB_OPEN_READONLY_FALLBACK)) return status;
     filled.flags |= SDB_OPEN_READONLY;
     if (access(path, F_OK) != 0) return status; /* it could not be created: that is the error */
-    return open_filled(NULL, path, &filled, out_db);
+    return open_filled(NULL, path, &filled, NULL, out_db);
 }
 
 /* Archives what is still in the log. It must be there before the file says that there is none. */
@@ -452,7 +463,7 @@ static sdb_status archive_log(sdb_db *db)
     struct wal *wal = atomic_load(&db->wal);
     struct wal_identity identity = {.log_id = db->log_id};
 
-    if (!db->archive || !wal) return SDB_OK;
+    if (!db->archive || !wal || log_is_shipped(db->shipper, sdb__wal_end(wal))) return SDB_OK;
     memcpy(identity.database_id, sdb__pager_superblock(db->pager)->database_id,
            sizeof identity.database_id);
     if (sdb__wal_sync(wal, sdb__wal_end(wal)) != SDB_OK) return sdb__db_kill(db, SDB_IO);
@@ -509,16 +520,22 @@ sdb_status sdb__db_check_unused(sdb_db *db, uint64_t guest_txns)
     return SDB_OK;
 }
 
-sdb_status sdb_close(sdb_db *db)
+sdb_status sdb__db_finish(sdb_db *db)
 {
     sdb_status status;
 
-    if (!db || db->inherited) return SDB_OK;
-    TRY(sdb__share_close(db));
     sdb__workers_stop(db);
     status = close_cleanly(db);
     sdb__db_free(db);
     return status;
+}
+
+sdb_status sdb_close(sdb_db *db)
+{
+    if (!db || db->inherited) return SDB_OK;
+    if (db->shipper) return db->shipper->close(db->shipper);
+    TRY(sdb__share_close(db));
+    return sdb__db_finish(db);
 }
 
 sdb_status sdb_checkpoint(sdb_db *db)

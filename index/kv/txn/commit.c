@@ -231,7 +231,8 @@ static sdb_status begin_log_locked(sdb_db *db)
     struct wal_options options = {.io = db->io, .allocator = db->allocator,
                                   .folder = db->wal_folder, .first_lsn = db->lsn,
                                   .segment_bytes = db->options.log_limit_bytes / 4,
-                                  .archive = db->archive, .previous = db->history,
+                                  .archive = db->shipper ? NULL : db->archive,
+                                  .previous = db->history,
                                   .packed = db->options.log_compression == SDB_COMPRESSION_LZ4};
     struct wal *wal;
     sdb_status status;
@@ -565,8 +566,10 @@ sdb_status sdb__commit_with(sdb_db *db, struct write_set *w, const struct read_s
 {
     sdb_status status;
 
-    if (!db->guest) return commit_here(db, w, reads, snapshot, durability, with);
-    status = sdb__guest_commit(db, w, snapshot, durability, with);
+    status = db->shipper ? db->shipper->admit(db->shipper, db) : SDB_OK;
+    if (status == SDB_OK && !db->guest)
+        return commit_here(db, w, reads, snapshot, durability, with);
+    if (status == SDB_OK) status = sdb__guest_commit(db, w, snapshot, durability, with);
     if (snapshot) sdb__snapshot_close(db, snapshot);
     return status;
 }

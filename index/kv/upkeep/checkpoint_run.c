@@ -48,9 +48,11 @@ static sdb_status write_cut(sdb_db *db, enum checkpoint_kind kind, const char *n
 static sdb_status trim_log(void *context)
 {
     sdb_db *db = context;
+    uint64_t lsn = sdb__changes_keep(db, atomic_load(&db->checkpoint_lsn));
+    const uint64_t needed = db->shipper ? atomic_load(&db->shipper->needed_lsn) : lsn;
 
-    return sdb__wal_trim(atomic_load(&db->wal),
-                         sdb__changes_keep(db, atomic_load(&db->checkpoint_lsn)));
+    if (needed < lsn && !MUTANT(unshipped_log_trimmed)) lsn = needed;
+    return sdb__wal_trim(atomic_load(&db->wal), lsn);
 }
 
 static int is_passing(void *db, sdb_status status)
