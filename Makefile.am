@@ -110,7 +110,7 @@ $(TEST_LIBRARY_USERS): | libsdb-test.so
 # ---- the server library: the network layer and the services ------------------------------------
 SERVER_LIBS = $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(PTHREAD_LIBS) -lm
 SERVER_LDADD = -L. -lsdb-server-test $(LDADD) $(SERVER_LIBS)
-SERVER_STATIC_LDADD = $(SERVER_FLOORS) libsdb-internal.la $(SERVER_LIBS)
+SERVER_STATIC_LDADD = services/libservices.la engine/net/libnet.la libsdb-internal.la $(SERVER_LIBS)
 libsdb_server_la_SOURCES =
 libsdb_server_la_LIBADD = $(SERVER_FLOORS) libsdb.la $(SERVER_LIBS)
 libsdb_server_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
