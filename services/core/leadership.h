@@ -27,11 +27,33 @@ bool sdb__server_is_leader(const sdb_server *server);
 /*
  * Calls `done`, never before this function returns, when the local database has every commit that
  * was acknowledged anywhere before the call. A read that starts then is linearizable. Without a
- * quorum it fails in bounded time. A read replica does not wait: its reads may be stale.
+ * quorum it fails with SDB_BUSY in bounded time. A read replica does not wait, so its reads may be
+ * stale.
  */
 void sdb__read_barrier(sdb_server *server, struct durable_wait *wait);
 /* False if a barrier would do nothing, so that the caller may skip it. */
 bool sdb__server_needs_barrier(const sdb_server *server);
+
+/* Any thread. Fails with SDB_READONLY and a message that says why this server does not write. */
+sdb_status sdb__server_refuse_write(const sdb_server *server);
+
+/* A request to a ROUTE_PEER route of the leader. The caller owns the memory until `done`. */
+struct leader_call {
+    const char *path;
+    sdb_slice body;
+    /*
+     * SDB_OK: `reply` is the body of a 200, valid during the call. SDB_READONLY: this server has
+     * become the leader, and the call was not made. See also sdb__outcome_is_unknown.
+     */
+    void (*done)(void *context, sdb_status status, sdb_slice reply);
+    void *context;
+    uint64_t deadline_ns; /* for finding a leader; 0 at first, and kept when the call is repeated */
+};
+
+/* Whether writes that reach a follower are passed on to the leader, as they are in a cluster. */
+bool sdb__server_forwards(const sdb_server *server);
+/* Only if the server forwards. After SDB_OK, `done` is called once, in a later task. */
+sdb_status sdb__leader_call(sdb_server *server, struct leader_call *call);
 
 /* ---- for the service that replicates the database ----------------------------------------- */
 
@@ -41,10 +63,12 @@ struct replicator {
     void (*barrier)(void *context, struct durable_wait *wait);
     /*
      * Commits without blocking, and ends the transaction. After SDB_OK, `done` reports the outcome;
-     * after an error nothing was committed and there is no callback. If this is set, the replicator
-     * makes all commits durable, and the server syncs nothing. If it is NULL, commits are local.
+     * otherwise there is no callback. SDB_END, either way, means that there were no changes. If
+     * this is set, the replicator makes all commits durable. If it is NULL, commits are local.
      */
     sdb_status (*commit)(void *context, sdb_txn *txn, struct durable_wait *wait);
+    /* True while a commit would block the loop, because a large one is being applied. */
+    bool (*is_stalled)(void *context);
     /* With local commits: runs after their sync, and may delay the reply until replicas have it. */
     void (*acknowledge)(void *context, struct durable_wait *wait);
     /*
@@ -52,7 +76,9 @@ struct replicator {
      * or returns it with sdb__api_dispatch. If it is NULL, the request is refused with `refusal`.
      */
     void (*forward)(void *context, struct api_request *request);
-    /* Tells a client why this server does not write, and where to go. Static or borrowed. */
+    /* See sdb__leader_call. It is set together with `forward`. */
+    sdb_status (*call)(void *context, struct leader_call *call);
+    /* Any thread. Tells a client why this server does not write, and where to go. Borrowed. */
     const char *(*refusal)(void *context);
 };
 
@@ -61,5 +87,7 @@ void sdb__server_set_replicator(sdb_server *server, const struct replicator *rep
                                 void *context);
 /* A server is the leader until this says otherwise. A change is passed to service.leadership. */
 void sdb__server_set_leader(sdb_server *server, bool is_leader);
+/* Serves the HTTP requests that an authenticated peer forwards on this stream. */
+void sdb__server_adopt_forwarded(sdb_server *server, struct net_stream *stream);
 
 #endif

@@ -44,6 +44,10 @@ static void write_parameters(struct text_writer *out, const struct route *route)
         write_text(out, "}");
         separator = ",";
     }
+    if (sdb__route_placement(route) == ROUTE_READS)
+        sdb__write_format(out, "%s{\"name\":\"" CONSISTENCY_PARAMETER "\",\"in\":\"query\","
+                          "\"schema\":{\"enum\":[\"linearizable\",\"stale\"]},\"description\":"
+                          "\"In a cluster, stale reads this node's data at once\"}", separator);
     write_text(out, "]");
 }
 
@@ -98,6 +102,7 @@ void sdb__openapi_write(const sdb_server *server, struct text_writer *out)
     for (size_t first = 0; first < router->count; first++) {
         const char *path = router->entries[first].route->path;
 
+        if (router->entries[first].route->flags & ROUTE_PEER) continue;
         if (next_with_path(router, 0, path) != first) continue;
         write_text(out, first ? ",\n" : "\n");
         write_path(out, path);
@@ -112,5 +117,6 @@ void sdb__openapi_write(const sdb_server *server, struct text_writer *out)
                     "\"responses\":{\"Error\":{\"description\":\"The request failed.\","
                     "\"content\":{\"" CONTENT_JSON "\":{\"schema\":{\"type\":\"object\","
                     "\"required\":[\"error\"],\"properties\":{\"error\":{\"type\":\"string\"},"
-                    "\"code\":{\"type\":\"string\"}}}}}}}}}");
+                    "\"code\":{\"type\":\"string\"},"
+                    "\"outcome\":{\"enum\":[\"not_committed\",\"unknown\"]}}}}}}}}}");
 }

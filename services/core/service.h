@@ -14,11 +14,13 @@
 #include "engine/base/mem.h"
 #include "engine/net/loop.h"
 
+struct node;           /* services/node/node.h */
 struct peer_transport; /* services/peer/peer.h */
-struct route;         /* api.h */
-struct setting;       /* settings.h */
-struct text_writer;   /* text_writer.h */
-struct server_parts;  /* private to services/core */
+struct request_table;  /* services/node/requests.h */
+struct route;          /* api.h */
+struct setting;        /* settings.h */
+struct text_writer;    /* text_writer.h */
+struct server_parts;   /* private to services/core */
 
 /* Services read these fields and never change them. */
 struct sdb_server {
@@ -32,6 +34,8 @@ struct sdb_server {
     size_t max_connections; /* for each listener */
     /* Set in `start` by the service that opens it, and valid until `stop`; NULL when alone. */
     struct peer_transport *peers;
+    struct node *node;              /* the same, for the member of a cluster */
+    struct request_table *requests; /* the stored replies of Idempotency-Key */
     struct server_parts *parts;
 };
 
@@ -48,6 +52,8 @@ struct service {
     bool (*is_enabled)(const sdb_server *server);
     /* Called before the loop runs. After a failure, the service must leave nothing behind. */
     sdb_status (*start)(sdb_server *server, void **out_state);
+    /* The last step of sdb_server_open, which fails with it. It may run turns of the loop. */
+    sdb_status (*listening)(void *state);
     /* Writes gauges and other computed values, with sdb__metric_write. */
     void (*metrics)(void *state, struct text_writer *out);
     /* A token was revoked or has expired: connections that presented it must lose their access. */
@@ -72,6 +78,8 @@ struct service {
 /* Graceful shutdown waits, up to its timeout, until each hold is released and each job is done. */
 void sdb__server_hold(sdb_server *server);
 void sdb__server_release(sdb_server *server);
+/* Shuts the server down. sdb_server_run then fails with this status and a copy of the message. */
+void sdb__server_fail(sdb_server *server, sdb_status status, const char *message);
 
 /*
  * Parses the address in a setting. Fails with SDB_INVALID if it is malformed, or if it is not a

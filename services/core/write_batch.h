@@ -4,8 +4,8 @@
  *
  * Writes run one after the other, in FIFO order, and each sees the changes of those before it. All
  * writes that gather while one commit is in flight share the next transaction, and thus one log
- * record and one sync or one Raft entry. They never conflict with each other. After a conflict
- * with another thread they run again.
+ * record and one sync or one Raft entry. They never conflict with each other. A write that
+ * conflicts with another thread, or waits for a keyspace, runs again and may be overtaken.
  */
 #ifndef SDB_SERVICES_CORE_WRITE_BATCH_H
 #define SDB_SERVICES_CORE_WRITE_BATCH_H
@@ -17,12 +17,14 @@ struct server_write {
     /*
      * Reads and changes the database through `txn`, which is serializable. It must close its
      * cursors. It may run several times, so any other effect belongs in `done`. A result other than
-     * SDB_OK undoes its changes only, and is passed to `done` with its message.
+     * SDB_OK undoes its changes only. After SDB_CONFLICT it runs again; any other result is passed
+     * to `done` with its message.
      */
     sdb_status (*run)(void *context, sdb_txn *txn);
     /*
      * SDB_OK: the changes are committed and durable. What `run` has read is linearizable, also if
-     * it changed nothing or failed. sdb__outcome_is_unknown tells the two kinds of failure apart.
+     * it changed nothing or failed. SDB_READONLY: this server is not the leader. After a failure
+     * nothing was committed, unless sdb__outcome_is_unknown.
      */
     void (*done)(void *context, sdb_status status);
     void *context;
@@ -31,6 +33,7 @@ struct server_write {
     sdb_status status;
     char *message;
     unsigned attempts;
+    bool is_confirmed;
 };
 
 /* Queues the write. `done` is called once, never before this returns. It cannot be cancelled. */

@@ -156,10 +156,8 @@ static void send_to_topic(struct resp_service *service, const struct topic *topi
         if (blobs[i]) sdb__blob_release(service->server->loop, blobs[i]);
 }
 
-void sdb__resp_deliver(struct resp_service *service)
+void sdb__resp_deliver(struct resp_service *service, const struct buffer *messages)
 {
-    const struct buffer *messages = &service->messages;
-
     for (size_t at = 0; at < messages->size;) {
         const struct topic *topic;
         struct message message;
