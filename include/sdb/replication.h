@@ -40,6 +40,17 @@ typedef struct sdb_position {
     uint64_t term, index;
 } sdb_position;
 
+typedef enum sdb_replication_role {
+    SDB_ROLE_FOLLOWER = 0, /* local writes return SDB_READONLY */
+    SDB_ROLE_LEADER = 1,   /* commits go to options.replicate, and wait to be applied */
+    /*
+     * Commits are applied at once, with their own durability, and observers ship the entries
+     * afterwards. Each commit gets the next index. The file may be written while replication is
+     * closed, which starts a new history.
+     */
+    SDB_ROLE_PRIMARY = 2
+} sdb_replication_role;
+
 typedef struct sdb_replication_options {
     size_t size; /* sizeof(sdb_replication_options) */
     /*
@@ -58,10 +69,13 @@ typedef struct sdb_replication_options {
      */
     int (*drive)(void *context);
     void *context;
-    unsigned timeout_ms;        /* how long a commit waits for its outcome; default 5,000 */
+    /* How long a commit waits for its outcome, plus 1 s per 10 MB pending; default 5,000 */
+    unsigned timeout_ms;
     uint32_t entry_max_bytes;   /* of the entries that are created; default 256 KiB, min 1 KiB */
     uint64_t commit_max_bytes;  /* a larger commit gets SDB_LIMIT; default 1 GiB */
     uint64_t pending_max_bytes; /* beyond this, commits wait or get SDB_BUSY; default 64 MiB */
+    /* Not 0: start as SDB_ROLE_PRIMARY, without disturbing writers, unless the file is protected */
+    int is_primary;
 } sdb_replication_options;
 
 /* ---- opening, and roles ------------------------------------------------------------------- */
@@ -89,27 +103,19 @@ SDB_API void sdb_replication_close(sdb_replication *replication);
 /* The open replication state of `db`, or NULL. */
 SDB_API sdb_replication *sdb_replication_of(sdb_db *db);
 
-/* Makes a member's file an ordinary database again. SDB_BUSY while replication is open. */
+/*
+ * Makes a member's file an ordinary database again, which forgets its position, its label and its
+ * history. SDB_BUSY while replication is open.
+ */
 SDB_API SDB_MUST_USE sdb_status sdb_replication_detach(sdb_db *db);
-
-typedef enum sdb_role {
-    SDB_ROLE_FOLLOWER = 0, /* local writes return SDB_READONLY */
-    SDB_ROLE_LEADER = 1,   /* commits go to options.replicate, and wait to be applied */
-    /*
-     * Commits are applied at once, with their own durability, and observers ship the entries
-     * afterwards. Each commit gets the next index. The file may be written while replication is
-     * closed, which starts a new history.
-     */
-    SDB_ROLE_PRIMARY = 2
-} sdb_role;
 
 /*
  * Accepts writes from now on, as SDB_ROLE_LEADER or SDB_ROLE_PRIMARY of `term`. A Raft leader calls
  * this after it has applied the first entry of its term. Commits that are still pending from an
  * earlier term fail as not committed. SDB_INVALID: `term` is below the applied one.
  */
-SDB_API SDB_MUST_USE sdb_status sdb_replication_lead(sdb_replication *replication, sdb_role role,
-                                                     uint64_t term);
+SDB_API SDB_MUST_USE sdb_status sdb_replication_lead(sdb_replication *replication,
+                                                     sdb_replication_role role, uint64_t term);
 
 /*
  * Refuses writes from now on. `hint` (copied, at most 255 bytes, may be NULL) is added to the error
@@ -122,7 +128,7 @@ SDB_API void sdb_replication_follow(sdb_replication *replication, const char *hi
 
 typedef struct sdb_replication_info {
     size_t size; /* sizeof(sdb_replication_info), set by the caller */
-    sdb_role role;
+    sdb_replication_role role;
     sdb_position applied; /* stored with the data: after a restart, apply from index + 1 */
     uint64_t sequence;    /* replicated commits so far */
     uint64_t checksum;    /* of the history: equal sequence and checksum mean equal content */
@@ -134,6 +140,12 @@ typedef struct sdb_replication_info {
 
 /* Fills *out_info, as far as its `size` reaches. It does not wait for an apply or an install. */
 SDB_API void sdb_replication_stat(sdb_replication *replication, sdb_replication_info *out_info);
+
+/*
+ * The same from what `db` has stored, without opening replication or writing. The role is
+ * SDB_ROLE_FOLLOWER if the file is protected. SDB_NOTFOUND: the database is not replicated.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_replication_peek(sdb_db *db, sdb_replication_info *out_info);
 
 /*
  * Stores 16 bytes of the caller's durably in this file, such as the id of its cluster. They are not
@@ -148,7 +160,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_replication_set_label(sdb_replication *repli
  * Applies the entry at `position`, and stores the position in the same commit. An empty entry only
  * stores the position. So does one that was created in a term other than position.term, because
  * its leader had lost the right to append it. Readers keep their snapshots. The call does not wait
- * for a sync. Callbacks of the commits that it finishes run before it returns.
+ * for a sync. Callbacks of the commits that it finishes run before it returns. A position of a
+ * later term makes a leader a follower.
  *
  * Between the entries of one large commit the stored position does not move. A restart therefore
  * repeats them, and the log must be kept from `applied.index` + 1 on.

@@ -27,6 +27,7 @@
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/log_folder.h"
+#include "index/kv/core/replicating.h"
 #include "index/kv/core/sharing.h"
 #include "wal/wal_archive.h"
 
@@ -118,6 +119,7 @@ void sdb__db_free(sdb_db *db)
 
     sdb__fork_watch_remove(&db->fork_watch);
     sdb__workers_stop(db);
+    sdb__replication_free(db);
     sdb__maintenance_done(&db->maintenance);
     sdb_workers_free(db->mergers);
     sdb_workers_free(db->scanners);
@@ -363,6 +365,7 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
     }
     db->versions.pager = db->pager;
     atomic_store(&db->last_sync_ns, sdb__clock_now_ns());
+    if (status == SDB_OK) status = sdb__replication_protect(db);
     if (status == SDB_OK) status = sdb__workers_start(db);
     if (status == SDB_OK) status = sdb__keyspaces_tidy(db);
     if (status == SDB_OK) sdb__reaper_need(db);
@@ -575,6 +578,11 @@ const sdb_allocator *sdb__db_allocator(const sdb_db *db)
     return db->allocator;
 }
 
+struct io *sdb__db_io(const sdb_db *db)
+{
+    return db->guest ? NULL : db->io;
+}
+
 const sdb_options *sdb__db_options(const sdb_db *db)
 {
     return &db->options;
@@ -639,7 +647,8 @@ unsigned sdb__db_count_sql(sdb_db *db, int change)
 {
     const unsigned before = atomic_fetch_add(&db->sql_connections, (unsigned)change);
 
-    return before + (db->guest || (db->host && sdb__host_has_writers(db->host)));
+    return before + (db->guest || db_is_replicated(db) ||
+                     (db->host && sdb__host_has_writers(db->host)));
 }
 
 void sdb__db_count_sql_commit(sdb_db *db)

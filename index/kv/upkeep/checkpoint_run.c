@@ -174,6 +174,7 @@ sdb_status sdb__db_need_feature(sdb_db *db, uint32_t feature)
     bool has;
 
     if (db->guest) return db->readonly ? SDB_OK : GUEST_ADMIN(db, ADMIN_NEED_FEATURE, .a = feature);
+    atomic_fetch_or(&db->sql_features, feature);
     (void)pthread_mutex_lock(&db->checkpoint_lock);
     has = sdb__pager_superblock(db->pager)->features & feature;
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
