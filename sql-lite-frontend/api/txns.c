@@ -65,6 +65,13 @@ sdb_status sdb__txns_end(struct sdb_sql *sql, sdb_txn **txns)
         txns[count++] = txns[i];
     }
     status = sdb__txns_commit(txns, count, sql->serializable); /* foreign keys stay in one */
+    /* The commit may yet take effect, so none of its new keyspaces may be dropped. */
+    while (status == SDB_IN_DOUBT && sql->loose) {
+        struct loose *loose = sql->loose;
+
+        sql->loose = loose->next;
+        sdb__mem_free(sql->allocator, loose);
+    }
     /* after another failure some may be committed, and one too many only has others read anew */
     while (changes && status != SDB_CONFLICT) database_count(changed[--changes]);
     memset(txns, 0, DATABASES_MOST * sizeof *txns);
