@@ -91,6 +91,8 @@ struct batcher {
     struct write_list parked;   /* until `missing_keyspace` has been created */
     struct net_task start_task;
     struct net_timer pause_timer;
+    size_t expected;   /* writes after which the pause ends early; 0 if it does not */
+    uint64_t start_ns; /* of the last batch */
     struct durable_wait wait;
     struct metric writes, batches;
 

@@ -6,6 +6,9 @@
  * is certain to have changed nothing, the writes run again: together after the first conflicts, and
  * otherwise each in a transaction of its own, so that no write fails because of another.
  *
+ * The clients of a large batch tend to write again as soon as they have their replies. The next
+ * batch waits briefly for them, because a sync costs as much CPU time as a dozen requests.
+ *
  * In a cluster, a commit proves that the transaction read current data. A batch that changes
  * nothing has no such proof, so it waits for a read barrier and runs once more.
  */
@@ -20,12 +23,15 @@
 
 enum {
     BATCH_WRITES = 1024,
+    LARGE_BATCH = 24,
     SHARED_ATTEMPTS = 3, /* later ones run alone */
     MAX_ATTEMPTS = 100
 };
 
 /* For another thread's commit to be applied, after a conflict with it or while it is large. */
 #define PAUSE_NS NET_MS
+/* The wait for returning clients is at most this, and at most twice as long as their commit. */
+#define MAX_GATHER_NS (2 * NET_MS)
 
 static void add_write(struct write_list *list, struct server_write *write)
 {
@@ -62,11 +68,15 @@ static void schedule(sdb_server *server)
 
 void sdb__write_submit(sdb_server *server, struct server_write *write)
 {
+    struct batcher *batcher = &server->parts->batcher;
+
+    if (batcher->expected && !--batcher->expected)
+        sdb__timer_stop(server->loop, &batcher->pause_timer);
     write->attempts = 0;
     write->message = NULL;
     write->is_confirmed = false;
-    add_write(&server->parts->batcher.queue, write);
-    metric_add(&server->parts->batcher.writes, 1);
+    add_write(&batcher->queue, write);
+    metric_add(&batcher->writes, 1);
     schedule(server);
 }
 
@@ -145,6 +155,20 @@ static void start_creation(sdb_server *server)
 
 /* ---- the end of a batch ------------------------------------------------------------------- */
 
+static void await_returning_clients(sdb_server *server)
+{
+    struct batcher *batcher = &server->parts->batcher;
+    const uint64_t wait_ns = 2 * (sdb__loop_now_ns(server->loop) - batcher->start_ns);
+    size_t count = 0;
+
+    for (const struct server_write *write = batcher->running.first; write; write = write->next)
+        count++;
+    if (count < LARGE_BATCH || count >= BATCH_WRITES / 2 || !wait_ns) return;
+    batcher->expected = count;
+    sdb__timer_start(server->loop, &batcher->pause_timer,
+                     wait_ns < MAX_GATHER_NS ? wait_ns : MAX_GATHER_NS);
+}
+
 static void finish_batch(void *context, sdb_status status)
 {
     sdb_server *server = context;
@@ -153,6 +177,7 @@ static void finish_batch(void *context, sdb_status status)
     char message[512] = "";
 
     if (status != SDB_OK) (void)snprintf(message, sizeof message, "%s", sdb_errmsg());
+    else await_returning_clients(server);
     batcher->running.first = NULL;
     for (struct server_write *write; (write = take_write(&list)) != NULL;)
         finish_write(server, write, status, message);
@@ -293,7 +318,9 @@ static void start_batch(void *context)
     sdb_txn *txn = NULL;
     sdb_status status;
 
+    batcher->expected = 0;
     if (!batcher->queue.first || batcher->running.first) return;
+    batcher->start_ns = sdb__loop_now_ns(server->loop);
     if (leadership->replicator->is_stalled && sdb__server_is_leader(server) &&
         leadership->replicator->is_stalled(leadership->context)) {
         sdb__timer_start(server->loop, &batcher->pause_timer, PAUSE_NS);
