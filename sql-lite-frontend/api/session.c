@@ -34,16 +34,17 @@ static sdb_status is_current(struct sdb_sql *sql, sdb_txn *const *txns, bool *ou
     uint64_t stirred = sdb__schema_stirred(false) + 1, version;
 
     *out = sql->schema && sql->schema->attached == sql->attached;
-    if (*out && open && sql->schema_stirred == stirred) return SDB_OK; /* no other since */
-    for (int i = 0; i < DATABASES_MOST && *out; i++) {
+    if (!*out || (open && sql->schema_stirred == stirred)) return SDB_OK; /* no other since */
+    EACH_DATABASE(i) {
         uint64_t sight = txns[i] ? sdb__txn_sight(txns[i]) : 0;
 
         if (!txns[i] || (sight && sight == sql->schema->sights[i])) continue;
         TRY(sdb__schema_version(sql->databases[i].db, txns[i], &version));
         *out = version == sql->schema->versions[i];
-        if (*out) sql->schema->sights[i] = sight;
+        if (!*out) return SDB_OK;
+        sql->schema->sights[i] = sight;
     }
-    if (*out && open) sql->schema_stirred = stirred;
+    if (open) sql->schema_stirred = stirred;
     return SDB_OK;
 }
 
