@@ -22,7 +22,7 @@
  * Pre-vote and check-quorum are always on. Safety does not depend on clocks. Times are milliseconds
  * on any monotonic clock; a time earlier than the previous one counts as the previous one.
  *
- * Threads: one thread at a time may use a core. examples/raft.c is a complete host.
+ * Threads: one thread at a time may use a core. examples/raft_counter.c is a small host.
  */
 #ifndef SDB_RAFT_H
 #define SDB_RAFT_H
