@@ -15,8 +15,8 @@ start prints the environment that reaches the server:
   ceph  one monitor and one OSD: CEPH_CONF, and SDB_TEST_RADOS_POOL, a pool that exists
 
 Data, logs and process IDs stay in FOLDER/s3 and FOLDER/ceph. A server that is started again keeps
-its port and its data. minio is looked for on PATH, then in the servers/bin of the build folder
-($builddir, or build in the source tree). The exit status is 77 if the server is not installed.
+its port and its data. minio is looked for on PATH, then in $builddir/servers/bin and in the
+source tree's build/servers/bin. The exit status is 77 if the server is not installed.
 HELP
     exit 2
 }
@@ -99,7 +99,7 @@ export_line()
 start_s3()
 {
     group=ci
-    PATH=$PATH:${builddir:-$(dirname "$0")/../build}/servers/bin
+    PATH=$PATH:${builddir:+$builddir/servers/bin:}$(dirname "$0")/../build/servers/bin
     need minio curl perl
     port=$(port_in "$dir/port")
     mkdir -p "$dir/data/sdb-test" || exit 1 # MinIO takes a folder as a bucket

@@ -48,7 +48,8 @@ static sdb_status check_cancelled(void *context)
         store->is_cancelled(store->context))
         call->cancel_status = SDB_CANCELLED;
     if (call->cancel_status == SDB_OK) return SDB_OK;
-    return FAIL(call->cancel_status, "%s", sdb_status_text(call->cancel_status));
+    return FAIL(call->cancel_status, "interrupted%s",
+                call->cancel_status == SDB_TIMEOUT ? "; the time limit was exceeded" : "");
 }
 
 /* ---- the request -------------------------------------------------------------------------- */

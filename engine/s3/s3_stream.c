@@ -3,7 +3,8 @@
 #include "engine/base/status.h"
 #include "engine/s3/object_store.h"
 
-enum { READ_SIZE = 8 << 20 };
+/* Ranges grow with the offset, since many readers want only a sample. */
+enum { READ_MIN = 256 << 10, READ_MAX = 8 << 20 };
 
 /* One object in a store that is opened on its whole bucket. */
 struct s3_object {
@@ -74,7 +75,7 @@ sdb_status sdb_s3_reader_open(const char *url, const sdb_s3_options *options,
     status = object->store->ops->head(object->store, object->key, &reader->info, NULL);
     if (status != SDB_OK) {
         free_stream(object);
-        return status > 0 ? SDB_IO : status;
+        return status;
     }
     if (out_size) *out_size = reader->info.size;
     *out_reader = reader;
@@ -84,8 +85,9 @@ sdb_status sdb_s3_reader_open(const char *url, const sdb_s3_options *options,
 static sdb_status read_next_range(sdb_s3_reader *reader)
 {
     const uint64_t left = reader->info.size - reader->offset;
+    const uint64_t size = reader->offset < READ_MAX ? reader->offset + READ_MIN : READ_MAX;
     struct object_read read = {.offset = reader->offset, .buffer = &reader->range,
-                               .size = left < READ_SIZE ? (size_t)left : READ_SIZE};
+                               .size = (size_t)(left < size ? left : size)};
     const sdb_status status = sdb__object_read_exactly(reader->object.store, reader->object.key,
                                                        &reader->info, &read, NULL);
 
@@ -106,6 +108,11 @@ sdb_status sdb_s3_reader_read(sdb_s3_reader *reader, void *data, size_t size, si
     reader->used += size;
     *out_size = size;
     return SDB_OK;
+}
+
+void sdb_s3_reader_rewind(sdb_s3_reader *reader)
+{
+    if (reader) reader->offset = reader->used = reader->range.size = 0;
 }
 
 void sdb_s3_reader_close(sdb_s3_reader *reader)

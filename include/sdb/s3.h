@@ -75,7 +75,7 @@ typedef struct sdb_s3_reader sdb_s3_reader;
 
 /*
  * Opens an object for sequential reading. `options` and `out_size` may be NULL. Free *out_reader
- * with sdb_s3_reader_close. A missing object is SDB_IO.
+ * with sdb_s3_reader_close. Returns SDB_NOTFOUND, with a message, if there is no such object.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_s3_reader_open(const char *url, const sdb_s3_options *options,
                                                    sdb_s3_reader **out_reader, uint64_t *out_size);
@@ -85,6 +85,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_s3_reader_open(const char *url, const sdb_s3
  */
 SDB_API SDB_MUST_USE sdb_status sdb_s3_reader_read(sdb_s3_reader *reader, void *data, size_t size,
                                                    size_t *out_size);
+/* Goes back to the first byte of the same version of the object. */
+SDB_API void sdb_s3_reader_rewind(sdb_s3_reader *reader);
 SDB_API void sdb_s3_reader_close(sdb_s3_reader *reader); /* NULL is allowed */
 
 typedef struct sdb_s3_writer sdb_s3_writer;
