@@ -156,9 +156,9 @@ include engine/guard/local.am
 include engine/sync/local.am
 include engine/value/local.am
 include engine/vector/local.am
+include engine/s3/local.am
 include engine/tabular/local.am
 include engine/cluster/local.am
-include engine/s3/local.am
 include engine/parquet/local.am
 include engine/io/local.am
 include engine/rados/local.am

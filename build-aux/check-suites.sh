@@ -89,6 +89,9 @@ fi
 if applies blocks/redis && grep -q 'define WITH_SERVER' "$build/config.h"; then
     suite redis sh "$src/tests/resp/suite.sh" "$build" "$suites"
 fi
+if applies blocks/sigv4; then
+    suite blocks/sigv4 sh "$src/tests/s3/suite.sh" "$build" "$suites"
+fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi

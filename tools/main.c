@@ -40,6 +40,7 @@ static const char import_details[] =
     "InfluxDB line protocol (.lp, or --format influx) fills a series table for each measurement.\n"
     "Otherwise a keyspace is filled. Its format comes from --format or the extension of SOURCE\n"
     "(.csv .tsv .json .jsonl .ndjson .txt .dump .sqlite .db). SOURCE - is standard input.\n"
+    "SOURCE may be s3://BUCKET/KEY; the AWS_* environment variables select the store.\n"
     "  csv, tsv  The first row names the columns. The key is the --key column (default: the\n"
     "            first). The value is the --value column, or a JSON object of the others.\n"
     "  jsonl     The key is the --key field; the value is the --value field or the whole\n"
@@ -57,6 +58,7 @@ static const char import_details[] =
     "except when a dump is restored into a database that has no tables.";
 static const char export_details[] =
     "The format comes from --format or the extension of TARGET. TARGET - is standard output.\n"
+    "TARGET may be s3://BUCKET/KEY; the AWS_* environment variables select the store.\n"
     "An export reads a consistent snapshot.\n\n"
     "--collection writes Extended JSON, as json or jsonl.\n"
     "A graph is written as graphml or dot; --graph names it, unless it is the default one.\n"
