@@ -35,7 +35,7 @@ enum {
     NODE_MAX_TXN_BYTES = 1024 * 1024 * 1024 /* of one transaction's log record */
 };
 
-struct node;
+struct raft_node;
 struct request_table; /* requests.h */
 
 enum node_log_level { NODE_LOG_ERROR, NODE_LOG_WARN, NODE_LOG_INFO };
@@ -100,22 +100,22 @@ bool sdb__node_exists(sdb_db *db);
  * the options do not fit the database, as when it is no member and neither bootstraps nor joins,
  * or was removed; or with SDB_CORRUPT, SDB_IO, SDB_FULL or SDB_NOMEM.
  */
-sdb_status sdb__node_open(const struct node_options *options, struct node **out_node);
+sdb_status sdb__node_open(const struct node_options *options, struct raft_node **out_node);
 
 /*
  * Opens the JOIN, RAFT, RAFT_LOG and SNAPSHOT channels. The transport's advertised address and
  * `client_address`, which is copied and opaque to the node, are replicated if they have changed.
  */
-sdb_status sdb__node_start(struct node *node, struct peer_transport *transport,
+sdb_status sdb__node_start(struct raft_node *node, struct peer_transport *transport,
                            const char *client_address);
 
 /*
  * Closes the channels, stops the threads, and fails all waits and blocked commits; their callbacks
  * run inside this call. Commits fail from then on. Call it before the transport is closed.
  */
-void sdb__node_stop(struct node *node);
+void sdb__node_stop(struct raft_node *node);
 /* After sdb__node_stop, once the loop has turned again or is freed. NULL is allowed. */
-void sdb__node_free(struct node *node);
+void sdb__node_free(struct raft_node *node);
 
 /* Status */
 
@@ -158,11 +158,11 @@ struct node_status {
 };
 
 /* It is cheap, and valid until the loop's next callback. It also works before the start. */
-const struct node_status *sdb__node_status(struct node *node);
+const struct node_status *sdb__node_status(struct raft_node *node);
 /* Returns the members in the order in which they joined, borrowed like the status. */
-const struct node_member *sdb__node_members(struct node *node, size_t *out_count);
+const struct node_member *sdb__node_members(struct raft_node *node, size_t *out_count);
 /* The member with this id, or NULL. Only the fields up to `is_permanent_learner` are current. */
-const struct node_member *sdb__node_member(struct node *node, uint64_t id);
+const struct node_member *sdb__node_member(struct raft_node *node, uint64_t id);
 /* "follower", "candidate", "leader" or "learner". */
 const char *sdb__node_role_name(enum node_role role);
 
@@ -170,14 +170,14 @@ const char *sdb__node_role_name(enum node_role role);
  * True while a large commit or a snapshot is being applied. A call into the database may then block
  * for long, so the loop's thread should leave even short work to other threads.
  */
-bool sdb__node_is_applying_large(const struct node *node);
+bool sdb__node_is_applying_large(const struct raft_node *node);
 
 /* The table for idempotent retries. Any thread. */
-struct request_table *sdb__node_requests(struct node *node);
+struct request_table *sdb__node_requests(struct raft_node *node);
 
 /* For checking invariants: the protocol core, and a durable entry, borrowed until the next call. */
-sdb_raft *sdb__node_raft(struct node *node);
-sdb_status sdb__node_read_entry(struct node *node, uint64_t index, sdb_raft_entry *out_entry);
+sdb_raft *sdb__node_raft(struct raft_node *node);
+sdb_status sdb__node_read_entry(struct raft_node *node, uint64_t index, sdb_raft_entry *out_entry);
 
 /* Operations that wait */
 
@@ -189,6 +189,9 @@ struct node_wait {
     struct net_link link; /* private from here on */
     uint64_t deadline_ns, index, id;
     unsigned kind;
+    sdb_status status;
+    char *error;
+    struct raft_node *node;
 };
 
 /*
@@ -196,21 +199,21 @@ struct node_wait {
  * the outcome. Otherwise there is no callback: it returns SDB_END if the transaction had no
  * changes, or an error of sdb_txn_commit.
  */
-sdb_status sdb__node_commit(struct node *node, sdb_txn *txn, struct node_wait *wait);
+sdb_status sdb__node_commit(struct raft_node *node, sdb_txn *txn, struct node_wait *wait);
 
 /*
  * A linearizable read barrier, on any member. After SDB_OK the database holds every write that was
  * acknowledged before this call. All barriers that gather during one round of messages share the
  * next one. It waits through an election, and fails with SDB_TIMEOUT if there is no quorum.
  */
-void sdb__node_read_barrier(struct node *node, struct node_wait *wait);
+void sdb__node_read_barrier(struct raft_node *node, struct node_wait *wait);
 
 /*
  * Removes a member, which may be the leader itself. Only for the leader; others fail with
  * SDB_READONLY. Fails with SDB_NOTFOUND, with SDB_INVALID for the last voter or if the remaining
  * voters that are reachable would be no quorum, or with SDB_IN_DOUBT or SDB_TIMEOUT.
  */
-void sdb__node_remove(struct node *node, uint64_t id, struct node_wait *wait);
+void sdb__node_remove_member(struct raft_node *node, uint64_t id, struct node_wait *wait);
 
 /*
  * Hands the leadership to a voter, or with id 0 to the most current one, and waits until it leads.
@@ -218,6 +221,6 @@ void sdb__node_remove(struct node *node, uint64_t id, struct node_wait *wait);
  * learner, or no other reachable voter) or SDB_TIMEOUT. Call it with id 0 before a graceful
  * shutdown, and ignore its result.
  */
-void sdb__node_transfer(struct node *node, uint64_t id, struct node_wait *wait);
+void sdb__node_transfer(struct raft_node *node, uint64_t id, struct node_wait *wait);
 
 #endif
