@@ -17,6 +17,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/archive/archive_tool.h"
 #include "tools/commands/commands.h"
 #include "tools/common/lifetime.h"
 #include "tools/convert/cmd_convert.h"
@@ -87,7 +88,9 @@ static const char bench_details[] =
 static const char restore_details[] =
     "For point-in-time restore, --archive replays the archived log and --log the log left by a\n"
     "crash, up to --until or the end of the log. FILE must then not exist. If part of the log\n"
-    "is missing, the restore reports it and creates nothing.";
+    "is missing, the restore reports it and creates nothing.\n\n"
+    "With s3://BUCKET/PREFIX as BACKUP, it restores the archive of 'sdb serve --archive' to a\n"
+    "new FILE, up to --until or the newest commit. The AWS_* variables select the store.";
 static const char snapshot_details[] =
     "Old data stays in the file until the snapshot is dropped. To read a snapshot, pass\n"
     "--snapshot NAME to kv get, kv ttl, kv scan, kv count, export or backup.";
@@ -185,7 +188,7 @@ const struct command commands[] = {
      cypher_details, ACCEPT_CYPHER, 2, 2, cmd_cypher},
     {"serve", "FILE",
      "Serve a database over HTTP, WebSocket and the Redis protocol",
-     SERVE_DETAILS, ACCEPT_SERVE, 0, 1, cmd_serve},
+     SERVE_DETAILS, ACCEPT_SERVE | ACCEPT_ARCHIVE_ROLES, 0, 1, cmd_serve},
     {"token create", "DATABASE NAME",
      "Create a token for the server, and print its only copy",
      TOKEN_DETAILS, ACCEPT(ROLE) | ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
@@ -202,6 +205,9 @@ const struct command commands[] = {
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON),
      2, 2, cmd_restore},
+    {"archive list", "URL",
+     "List what an archive in an object store can restore",
+     ARCHIVE_LIST_DETAILS, ACCEPT(JSON), 1, 1, cmd_archive_list},
     {"bench", "[DIR]",
      "Benchmark a temporary database (about 20 seconds)",
      bench_details, ACCEPT(NUM) | ACCEPT(VALUE_SIZE) | ACCEPT(CACHE) | ACCEPT(JSON), 0, 1,
@@ -295,7 +301,8 @@ static bool is_group(const char *name)
  */
 static bool names_database(const char *name)
 {
-    static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert"};
+    static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
+                                        "archive"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -316,6 +323,7 @@ static const char *suggest(const char *name)
     names[count++] = "doc";
     names[count++] = "snapshot";
     names[count++] = "token";
+    names[count++] = "archive";
     names[count] = NULL;
     return tool_nearest(name, names);
 }

@@ -52,6 +52,12 @@ SDB_API SDB_MUST_USE sdb_status sdb_server_config_read(sdb_server_config *config
 SDB_API const char *sdb_server_config_at(const sdb_server_config *config, unsigned index,
                                          const char **out_value, const char **out_description);
 
+/*
+ * The value of a setting that is not text: a count, bytes, milliseconds, 0 or 1 for a flag, or the
+ * position of a choice. Returns 0 for an unknown name.
+ */
+SDB_API uint64_t sdb_server_config_number(const sdb_server_config *config, const char *name);
+
 /* ---- the server --------------------------------------------------------------------------- */
 
 typedef struct sdb_server sdb_server;

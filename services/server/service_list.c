@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* service_list.c: the services of `sdb serve`, and the public functions that need the list. */
 #include "engine/base/status.h"
+#include "services/archive/archive_service.h"
 #include "services/console/console.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -10,6 +11,7 @@
 
 /* Services start in this order and stop in reverse. Routes are matched in this order too. */
 static const struct service *const services[] = {
+    &sdb__service_archive,
     &sdb__service_kv,
     &sdb__service_query,
     &sdb__service_docs,

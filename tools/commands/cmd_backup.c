@@ -15,6 +15,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <sdb/s3.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -348,7 +349,7 @@ int cmd_restore(struct tool *tool, const struct args *args)
     int done;
 
     if (args_has(args, OPTION_ARCHIVE) || args_has(args, OPTION_LOG) ||
-        args_has(args, OPTION_UNTIL))
+        args_has(args, OPTION_UNTIL) || sdb_s3_is_url(backup))
         return restore_forward(tool, args);
     done = restore_file(tool, backup, file, args_has(args, OPTION_FORCE));
     if (!done && args_has(args, OPTION_JSON))

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <sys/resource.h>
 
+#include "tools/archive/archive_tool.h"
 #include "tools/common/encode.h"
 #include "tools/serve/serve_tool.h"
 
@@ -56,7 +57,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
         done = set_pair(tool, config, pair);
     for (size_t i = 0; !done && i < sizeof settings / sizeof *settings; i++)
         done = set(tool, config, settings[i][0], settings[i][1]);
-    return done;
+    return done ? done : archive_configure(tool, args, config);
 }
 
 /* The output is a valid config file. */
@@ -164,6 +165,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
     tool->options.durability = SDB_DURABILITY_NONE;
+    if (!done) done = archive_prepare_open(tool, config);
     if (!done) done = tool_open(tool, args->operand[0].text, TOOL_MAKE, &db);
     if (done) return done;
     raise_file_limit();

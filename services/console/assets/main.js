@@ -7,12 +7,13 @@
  */
 import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
+import archive from "./panel_archive.js";
 import metrics from "./panel_metrics.js";
 import series from "./panel_series.js";
 import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 
-const PANELS = [sql, series, metrics, tokens];
+const PANELS = [sql, series, metrics, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
