@@ -23,6 +23,7 @@
 #include "tools/convert/cmd_convert.h"
 #include "tools/cypher/cypher_tool.h"
 #include "tools/doc/cmd_doc.h"
+#include "tools/lock/lock_tool.h"
 #include "tools/serve/serve_tool.h"
 #include "tools/shell/shell.h"
 #include "tools/shell/startup.h"
@@ -108,7 +109,7 @@ static const struct command shell_command = {"",
                                              "Open a database in the SQL shell",
                                              shell_details,
                                              ACCEPT_OPENING | ACCEPT(TIME_LIMIT) | ACCEPT(FORCE) |
-                                                 ACCEPT_CLIENT | ACCEPT(VERSION),
+                                                 ACCEPT_CLIENT | ACCEPT(FENCE) | ACCEPT(VERSION),
                                              1,
                                              -1,
                                              NULL};
@@ -198,6 +199,9 @@ const struct command commands[] = {
     {"token revoke", "DATABASE ID",
      "Revoke a token, and end its connections",
      TOKEN_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_token_revoke},
+    {"lock", "URL NAME -- COMMAND...",
+     "Run a command while holding a lock on a server",
+     LOCK_DETAILS, ACCEPT_LOCK, 2, -1, cmd_lock},
     {"backup", "FILE TARGET",
      "Write a consistent copy of a database to a new file",
      NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_backup},
@@ -302,7 +306,7 @@ static bool is_group(const char *name)
 static bool names_database(const char *name)
 {
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
-                                        "archive"};
+                                        "archive", "lock"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -477,6 +481,8 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         tool->force_sql = args_has(&args, OPTION_FORCE);
         path = args.operand[0].text;
         if (!done && serve_is_url(path)) done = remote_shell_open(tool, &args);
+        if (!done && !serve_is_url(path) && args_has(&args, OPTION_FENCE))
+            done = tool_misuse(tool, "--fence needs the URL of a server");
         if (!done && !may_be_file(path))
             done = no_such_name(tool, path);
         else if (!done && args.count > 1)

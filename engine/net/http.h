@@ -153,6 +153,8 @@ void sdb__http_watch(struct http_request *request,
                      void (*event)(struct http_request *request, enum http_event event));
 /* True if output would be ignored. */
 bool sdb__http_is_closed(const struct http_request *request);
+/* True if HTTP_HANGUP or HTTP_CLOSED has happened, perhaps before sdb__http_watch was called. */
+bool sdb__http_has_hung_up(const struct http_request *request);
 struct net_loop *sdb__http_loop(const struct http_request *request);
 
 /*

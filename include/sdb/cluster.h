@@ -9,6 +9,7 @@
 #ifndef SDB_CLUSTER_H
 #define SDB_CLUSTER_H
 
+#include <sdb/lock_table.h>
 #include <sdb/raft.h>
 #include <sdb/status.h>
 

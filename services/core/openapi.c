@@ -26,11 +26,18 @@ static void write_operation_id(struct text_writer *out, const char *method, cons
     write_text(out, "\"");
 }
 
-static void write_parameters(struct text_writer *out, const struct route *route)
+#define FENCE_PARAMETER                                                                            \
+    ",\"in\":\"header\",\"schema\":{\"type\":\"string\"},"                                         \
+    "\"description\":\"NAME=TOKEN of a lock; 412 if the token is stale\"}"
+
+static void write_parameters(struct text_writer *out, const struct route_entry *entry)
 {
+    const struct route *route = entry->route;
     const char *separator = "";
+    size_t start;
 
     write_text(out, ",\"parameters\":[");
+    start = out->buffer.size;
     for (const char *at = strchr(route->path, '{'); at; at = strchr(at + 1, '{')) {
         sdb__write_format(out, "%s{\"name\":\"%.*s\",\"in\":\"path\",\"required\":true,"
                           "\"schema\":{\"type\":\"string\"}}", separator,
@@ -48,6 +55,10 @@ static void write_parameters(struct text_writer *out, const struct route *route)
         sdb__write_format(out, "%s{\"name\":\"" CONSISTENCY_PARAMETER "\",\"in\":\"query\","
                           "\"schema\":{\"enum\":[\"linearizable\",\"stale\"]},\"description\":"
                           "\"In a cluster, stale reads this node's data at once\"}", separator);
+    if (entry->owner->service->accepts_fences && route->method[0] != 'G')
+        sdb__write_format(out, "%s{\"name\":\"Sdb-Fence\"" FENCE_PARAMETER
+                          ",{\"name\":\"Sdb-External-Fence\"" FENCE_PARAMETER,
+                          out->buffer.size == start ? "" : ",");
     write_text(out, "]");
 }
 
@@ -73,7 +84,7 @@ static void write_operation(struct text_writer *out, const struct route_entry *e
     sdb__write_format(out, ",\"tags\":[\"%s\"],\"x-role\":\"%s\",\"security\":[%s]",
                       entry->owner->service->name, sdb_role_name(route->role),
                       route->flags & ROUTE_PUBLIC ? "" : "{\"token\":[]}");
-    write_parameters(out, route);
+    write_parameters(out, entry);
     if (route->body.type) {
         write_text(out, ",\"requestBody\":{\"required\":true");
         write_content(out, &route->body);

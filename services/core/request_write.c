@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "services/core/fence.h"
 #include "services/core/server_parts.h"
 
 #define REQUEST_KEYSPACE "sdb/requests"
@@ -123,9 +124,14 @@ static sdb_status store_reply(const struct write_attempt *attempt, sdb_txn *txn)
 
 sdb_status sdb__api_attempt(struct write_attempt *attempt, sdb_txn *txn)
 {
+    sdb_status status;
+
     attempt->out->buffer.size = 0;
     TRY(sdb__idempotency_replay(attempt, txn));
     if (attempt->is_replayed) return SDB_OK;
+    status = sdb__fence_check_request(attempt->request->http, txn);
+    if (status == SDB_DENIED) *attempt->http_status = 412;
+    TRY(status);
     TRY(attempt->run(attempt->context));
     if (attempt->out->failed) return SDB_NOMEM;
     return attempt->request->idempotency_key ? store_reply(attempt, txn) : SDB_OK;
@@ -162,6 +168,8 @@ static sdb_status run_in_batch(void *context, sdb_txn *txn)
 
     if (batched->request->idempotency_key)
         TRY(sdb__write_keyspace(batched->request->server, REQUEST_KEYSPACE, &table));
+    if (http_request_header(batched->request->http, EXTERNAL_FENCE_HEADER))
+        TRY(sdb__write_keyspace(batched->request->server, FENCES_KEYSPACE, &table));
     batched->txn = txn;
     batched->request->http_status = 0;
     return sdb__api_attempt(&batched->attempt, txn);

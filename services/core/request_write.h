@@ -31,7 +31,7 @@ sdb_status sdb__idempotency_prepare(const struct api_request *request);
  */
 sdb_status sdb__idempotency_replay(struct write_attempt *attempt, sdb_txn *txn);
 
-/* Empties the reply, and calls `run` unless the request has already committed. */
+/* Empties the reply. Unless the request has committed, checks its fences and calls `run`. */
 sdb_status sdb__api_attempt(struct write_attempt *attempt, sdb_txn *txn);
 
 /* Loop thread: marks the reply as a stored one. */

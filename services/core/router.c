@@ -12,6 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "services/core/fence.h"
 #include "services/core/request_write.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
@@ -96,7 +97,7 @@ static void reply_without_route(struct router *router, struct api_request *reque
     (void)sdb__http_add_header(http, "Access-Control-Allow-Methods", methods);
     (void)sdb__http_add_header(http, "Access-Control-Allow-Headers",
                                "Authorization, Content-Type, Content-Encoding, If-None-Match, "
-                               "Idempotency-Key");
+                               "Idempotency-Key, Sdb-Fence, Sdb-External-Fence");
     (void)sdb__http_add_header(http, "Access-Control-Max-Age", "600");
     sdb__http_reply(http, 204, NULL, NULL, 0);
 }
@@ -274,6 +275,16 @@ static bool check_idempotency_key(struct api_request *request)
     return false;
 }
 
+/* A fence that was silently ignored would let a stale holder write. */
+static bool check_fence_support(struct api_request *request)
+{
+    if (request->route->method[0] == 'G' || request->entry->owner->service->accepts_fences ||
+        !sdb__fence_is_requested(request->http))
+        return true;
+    sdb__api_error(request, 400, SDB_INVALID, "this route cannot check a fencing token");
+    return false;
+}
+
 /* ---- requests ----------------------------------------------------------------------------- */
 
 static void on_body(struct http_request *http, sdb_status status)
@@ -293,7 +304,7 @@ static void admit_request(struct api_request *request)
         route->flags & ROUTE_PEER ? PEER_BODY_MAX : request->server->parts->router.max_body;
 
     if (!check_access(request) || !check_query(request) || !decode_captures(request) ||
-        !check_idempotency_key(request))
+        !check_idempotency_key(request) || !check_fence_support(request))
         return;
     if (!route->body.type)
         sdb__api_dispatch(request);

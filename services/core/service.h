@@ -47,6 +47,8 @@ struct service {
     const char *name;
     const struct setting *settings; /* ends with a NULL name */
     const struct route *routes;     /* ends with a NULL method */
+    /* Its routes write only through sdb__api_attempt, which checks the headers of fence.h. */
+    bool accepts_fences;
 
     /* If it returns false, the service is not started and has no routes. */
     bool (*is_enabled)(const sdb_server *server);

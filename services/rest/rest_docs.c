@@ -338,4 +338,5 @@ static const struct route routes[] = {
     {.method = NULL},
 };
 
-const struct service sdb__service_docs = {.name = "documents", .routes = routes};
+const struct service sdb__service_docs = {
+    .name = "documents", .routes = routes, .accepts_fences = true};

@@ -356,4 +356,5 @@ static const struct route routes[] = {
     {.method = NULL},
 };
 
-const struct service sdb__service_kv = {.name = "kv", .routes = routes};
+const struct service sdb__service_kv = {
+    .name = "kv", .routes = routes, .accepts_fences = true};

@@ -529,4 +529,5 @@ static const struct route routes[] = {
     {.method = NULL},
 };
 
-const struct service sdb__service_query = {.name = "query", .routes = routes};
+const struct service sdb__service_query = {
+    .name = "query", .routes = routes, .accepts_fences = true};

@@ -3,9 +3,12 @@
 #include "engine/base/status.h"
 #include "services/archive/archive_service.h"
 #include "services/console/console.h"
+#include "services/core/outbound.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
+#include "services/discovery/discovery.h"
 #include "services/live/live.h"
+#include "services/locks/locks.h"
 #include "services/resp/resp.h"
 #include "services/rest/rest.h"
 
@@ -19,6 +22,10 @@ static const struct service *const services[] = {
     &sdb__service_system,
     &sdb__service_live,
     &sdb__service_resp,
+    &sdb__service_locks,
+    &sdb__service_outbound,
+    &sdb__service_discovery,
+    &sdb__service_dns,
     &sdb__service_console,
     NULL,
 };

@@ -10,6 +10,7 @@ import urllib.request
 class Server:
     def __init__(self, process, facts):
         self.process = process
+        self.facts = facts
         self.address = facts["http"]
         self.resp_port = int(facts["resp"].rsplit(":", 1)[1])
         self.token = None

@@ -43,6 +43,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
     const char *const settings[][2] = {
         {"listen", args_text(args, OPTION_LISTEN)},
         {"resp.listen", args_text(args, OPTION_RESP)},
+        {"dns.listen", args_text(args, OPTION_DNS)},
         {"auth", args_has(args, OPTION_NO_AUTH) ? "off" : NULL},
         {"token_file", args_text(args, OPTION_TOKEN_FILE)},
         {"tls.certificate", args_text(args, OPTION_TLS_CERT)},
@@ -131,6 +132,7 @@ static void announce(const sdb_server *server, bool is_tls, bool as_json)
     char console[128];
     const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
                                     {"resp", sdb_server_address(server, "resp")},
+                                    {"dns", sdb_server_address(server, "dns")},
                                     {"console", console},
                                     {"token_file", sdb_server_token_file(server)}};
     struct bytebuf text = {0};

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* serve_missing.c: the server's commands in a build without libsdb-server. */
+#include "tools/lock/lock_tool.h"
 #include "tools/serve/serve_tool.h"
 
 static int fail_without_server(struct tool *tool, const struct args *args)
@@ -10,6 +11,11 @@ static int fail_without_server(struct tool *tool, const struct args *args)
 }
 
 int cmd_serve(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_lock(struct tool *tool, const struct args *args)
 {
     return fail_without_server(tool, args);
 }

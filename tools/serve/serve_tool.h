@@ -16,7 +16,8 @@
 #define ACCEPT_CLIENT (ACCEPT(TOKEN_FILE) | ACCEPT(TLS_CA) | ACCEPT_TLS)
 #define ACCEPT_SERVE                                                                               \
     (ACCEPT(LISTEN) | ACCEPT(RESP) | ACCEPT(CONFIG) | ACCEPT(SET) | ACCEPT(SHOW_CONFIG) |          \
-     ACCEPT(NO_AUTH) | ACCEPT(TOKEN_FILE) | ACCEPT_TLS | ACCEPT(JSON) | ACCEPT_OPENING)
+     ACCEPT(NO_AUTH) | ACCEPT(TOKEN_FILE) | ACCEPT_TLS | ACCEPT(JSON) | ACCEPT(DNS) |              \
+     ACCEPT_OPENING)
 
 #define SERVE_DETAILS                                                                              \
     "Serves FILE over HTTP, creating it if needed, until SIGINT or SIGTERM. The first start\n"     \

@@ -8,12 +8,14 @@
 import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
 import archive from "./panel_archive.js";
+import locks from "./panel_locks.js";
 import metrics from "./panel_metrics.js";
 import series from "./panel_series.js";
+import services from "./panel_services.js";
 import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 
-const PANELS = [sql, series, metrics, archive, tokens];
+const PANELS = [sql, series, locks, services, metrics, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
