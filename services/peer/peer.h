@@ -38,6 +38,7 @@ enum peer_channel {
     PEER_CHANNEL_STATUS = 7,
     PEER_CHANNEL_HTTP = 8, /* raw streams with forwarded requests */
     PEER_CHANNEL_RESP = 9,
+    PEER_CHANNEL_KEEPALIVE = 10, /* from a member whose loop is stalled */
     PEER_CHANNEL_COUNT = 32 /* the other numbers below this one are free */
 };
 
@@ -89,6 +90,12 @@ struct peer_options {
  */
 sdb_status sdb__peer_open(struct net_loop *loop, const struct peer_options *options,
                           struct peer_transport **out_transport);
+/*
+ * Creates a transport that does not listen, for another loop and thread, with the ids, address and
+ * credentials that `model` has now. The two must not send on the same channel. It has no `warn`.
+ */
+sdb_status sdb__peer_open_sender(struct net_loop *loop, const struct peer_transport *model,
+                                 struct peer_transport **out_transport);
 /*
  * Closes all connections, without callbacks. Queued messages are still sent if the loop goes on
  * turning. Call it before sdb__loop_free. NULL is allowed.

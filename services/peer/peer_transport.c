@@ -343,6 +343,13 @@ static sdb_status check_options(const struct peer_options *options)
     return SDB_OK;
 }
 
+static void init_lists(struct peer_transport *transport)
+{
+    link_init(&transport->handshakes);
+    for (size_t i = 0; i < PEER_CHANNEL_COUNT; i++) link_init(&transport->channels[i].connections);
+    for (size_t i = 0; i < PEER_ROUTE_BUCKETS; i++) link_init(&transport->routes[i]);
+}
+
 sdb_status sdb__peer_open(struct net_loop *loop, const struct peer_options *options,
                           struct peer_transport **out_transport)
 {
@@ -366,9 +373,7 @@ sdb_status sdb__peer_open(struct net_loop *loop, const struct peer_options *opti
     if (options->secret_size)
         memcpy(transport->secret.bytes, options->secret, options->secret_size);
     transport->secret.size = options->secret_size;
-    link_init(&transport->handshakes);
-    for (size_t i = 0; i < PEER_CHANNEL_COUNT; i++) link_init(&transport->channels[i].connections);
-    for (size_t i = 0; i < PEER_ROUTE_BUCKETS; i++) link_init(&transport->routes[i]);
+    init_lists(transport);
     status = sdb__listener_open(loop, &listen, &transport->listener);
     if (status != SDB_OK) {
         sdb__peer_close(transport);
@@ -377,6 +382,23 @@ sdb_status sdb__peer_open(struct net_loop *loop, const struct peer_options *opti
     transport->self.id = options->node_id;
     transport->self.address =
         options->advertise.port ? options->advertise : *sdb__listener_address(transport->listener);
+    *out_transport = transport;
+    return SDB_OK;
+}
+
+sdb_status sdb__peer_open_sender(struct net_loop *loop, const struct peer_transport *model,
+                                 struct peer_transport **out_transport)
+{
+    struct peer_transport *transport =
+        sdb__mem_zalloc(model->options.allocator, 1, sizeof *transport);
+
+    if (!transport) return SDB_NOMEM;
+    transport->loop = loop;
+    transport->options = model->options;
+    transport->options.warn = NULL;
+    transport->self = model->self;
+    transport->secret = model->secret;
+    init_lists(transport);
     *out_transport = transport;
     return SDB_OK;
 }
