@@ -103,8 +103,8 @@ bool sdb__node_exists(sdb_db *db);
 sdb_status sdb__node_open(const struct node_options *options, struct raft_node **out_node);
 
 /*
- * Opens the JOIN, RAFT, RAFT_LOG and SNAPSHOT channels. The transport's advertised address and
- * `client_address`, which is copied and opaque to the node, are replicated if they have changed.
+ * Opens the JOIN, RAFT, RAFT_LOG, SNAPSHOT and KEEPALIVE channels. The transport's advertised
+ * address and `client_address`, which is copied and opaque, are replicated if they have changed.
  */
 sdb_status sdb__node_start(struct raft_node *node, struct peer_transport *transport,
                            const char *client_address);

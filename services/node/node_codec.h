@@ -55,6 +55,7 @@ enum node_message_type {
     MESSAGE_SNAPSHOT_OFFER, /* id; offset: the size; table; data: the core's SNAPSHOT message */
     MESSAGE_SNAPSHOT_CHUNK, /* id; offset; data */
     MESSAGE_SNAPSHOT_REPLY, /* code: a snapshot_result; id; offset: where to continue */
+    MESSAGE_KEEPALIVE,      /* code: 1 from a leader; id: the term */
     MESSAGE_TYPE_END
 };
 

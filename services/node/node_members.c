@@ -169,6 +169,27 @@ sdb_status sdb__node_check_removal(const struct raft_node *node, uint64_t id)
                 "other %zu voters are reachable", id, reachable, voters);
 }
 
+sdb_status sdb__node_choose_successor(const struct raft_node *node, uint64_t *out_id)
+{
+    const sdb_raft_config *config = node_core(node).config;
+    uint64_t best_match = 0;
+
+    for (size_t i = 0; i < config->count; i++) {
+        const sdb_raft_member *member = &config->members[i];
+        sdb_raft_progress progress = {.size = sizeof progress};
+
+        if (member->id != node->status.id && (member->roles & SDB_RAFT_VOTER) &&
+            sdb__node_is_reachable(node, member->id) &&
+            sdb_raft_get_progress(node->raft, member->id, &progress) &&
+            progress.match > best_match) {
+            best_match = progress.match;
+            *out_id = member->id;
+        }
+    }
+    if (best_match) return SDB_OK;
+    return FAIL(SDB_INVALID, "there is no other reachable voter to transfer the leadership to");
+}
+
 /* A learner has caught up if it has all that was committed one tick ago. */
 static void promote_learner(struct raft_node *node, const sdb_raft_config *config)
 {
@@ -243,6 +264,20 @@ void sdb__node_on_progress(struct raft_node *node, const struct node_message *me
     node->reported_ns = node_now_ns(node);
 }
 
+/* A leader whose disk hangs still sends heartbeats, but can finish no write. */
+static void leave_hung_disk(struct raft_node *node, const sdb_raft_info *core)
+{
+    const uint64_t busy_ms = (node_now_ns(node) - node->storage.started_ns) / NET_MS;
+    uint64_t successor = 0;
+
+    if (!node->storage.job.is_active || busy_ms < node->options.request_timeout_ms ||
+        core->transfer_to || sdb__node_choose_successor(node, &successor) != SDB_OK ||
+        sdb_raft_transfer(node->raft, node_now_ms(node), successor) != SDB_OK)
+        return;
+    sdb__node_log(node, NODE_LOG_WARN, "handing over the leadership: a write to the Raft log has "
+                  "taken %" PRIu64 " ms so far", busy_ms);
+}
+
 void sdb__node_members_tick(struct raft_node *node)
 {
     const sdb_raft_info core = node_core(node);
@@ -250,6 +285,7 @@ void sdb__node_members_tick(struct raft_node *node)
     if (core.role != SDB_RAFT_LEADER) return;
     if (sdb__node_may_change(node) && link_is_alone(&node->changes))
         promote_learner(node, core.config);
+    leave_hung_disk(node, &core);
     node->promotion_index = core.commit;
     send_progress(node, &core);
 }

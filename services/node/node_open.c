@@ -467,6 +467,7 @@ void sdb__node_halt(struct raft_node *node)
     sdb__timer_stop(node->loop, &node->core_timer);
     sdb__timer_stop(node->loop, &node->tick_timer);
     if (node->status.state == NODE_FAILED) sdb__node_close_channels(node); /* a quick failover */
+    sdb__keepalive_stop(node->keepalive);
     sdb__node_worker_stop(&node->log_worker);
     sdb__node_worker_stop(&node->apply_worker);
     sdb__node_worker_stop(&node->copy_worker);

@@ -12,6 +12,7 @@
 #include <sdb/replication.h>
 
 #include "services/node/node_codec.h"
+#include "services/node/node_keepalive.h"
 #include "services/node/node_worker.h"
 #include "services/node/raft_log.h"
 #include "services/node/requests.h"
@@ -38,6 +39,7 @@ struct node_storage {
     struct raft_log *log; /* NULL until a join is accepted */
     struct node_job job;  /* owns `writing`, and the writer's side of the log */
     struct write_batch gathering, writing;
+    uint64_t started_ns;      /* of the job */
     uint64_t stored_commit;   /* the commit index on disk */
     uint64_t required_commit; /* the last committed CONFIG entry, which waits for stored_commit */
     struct node_job sync_job; /* owns `sync_result` */
@@ -153,6 +155,7 @@ struct raft_node {
     uint64_t read_ticket;
 
     struct node_worker log_worker, apply_worker, copy_worker;
+    struct node_keepalive *keepalive; /* NULL without threads, and until a join is accepted */
     struct node_storage storage;
     struct node_apply apply;
     struct node_shared shared;
@@ -274,6 +277,8 @@ sdb_status sdb__node_change(struct raft_node *node, const struct member_record *
                             unsigned roles, uint64_t *out_index);
 /* Fails with SDB_INVALID if the group could not continue without the member. */
 sdb_status sdb__node_check_removal(const struct raft_node *node, uint64_t id);
+/* Of the other reachable voters, the one with the longest log. Fails with SDB_INVALID. */
+sdb_status sdb__node_choose_successor(const struct raft_node *node, uint64_t *out_id);
 void sdb__node_members_tick(struct raft_node *node);
 void sdb__node_on_progress(struct raft_node *node, const struct node_message *message);
 

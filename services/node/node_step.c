@@ -14,8 +14,13 @@
 
 enum { MAX_MESSAGE_BYTES = 2 * NODE_MAX_CHUNK_BYTES, MAX_QUEUED_BYTES = 16 * 1024 * 1024 };
 
+/* How long a stalled loop counts as alive: in election timeouts, plus this for a large apply. */
+enum { MAX_STALL = 10 };
+#define MAX_LARGE_APPLY_NS (60 * NET_SECOND)
+
 static const enum peer_channel channels[] = {PEER_CHANNEL_JOIN, PEER_CHANNEL_RAFT,
-                                             PEER_CHANNEL_RAFT_LOG, PEER_CHANNEL_SNAPSHOT};
+                                             PEER_CHANNEL_RAFT_LOG, PEER_CHANNEL_SNAPSHOT,
+                                             PEER_CHANNEL_KEEPALIVE};
 
 void sdb__node_log(struct raft_node *node, enum node_log_level level, const char *format, ...)
 {
@@ -117,6 +122,18 @@ static void on_raft(struct raft_node *node, const struct peer_node *from, sdb_sl
     if (status != SDB_OK) sdb__node_warn(node, "dropped a Raft message");
 }
 
+static void on_keepalive(struct raft_node *node, const struct peer_node *from,
+                         const struct node_message *message)
+{
+    const sdb_raft_info core = node_core(node);
+    const sdb_raft_message empty = {
+        .type = message->code ? SDB_RAFT_HEARTBEAT : SDB_RAFT_HEARTBEAT_REPLY,
+        .from = from->id, .to = node->status.id, .term = core.term};
+
+    if (message->id == core.term && core.leader == (message->code ? from->id : node->status.id))
+        (void)sdb_raft_step(node->raft, node_now_ms(node), &empty);
+}
+
 static void dispatch(struct raft_node *node, const struct peer_node *from,
                      const struct node_message *message)
 {
@@ -143,6 +160,9 @@ static void dispatch(struct raft_node *node, const struct peer_node *from,
         break;
     case MESSAGE_SNAPSHOT_REPLY:
         sdb__node_on_snapshot_reply(node, from, message);
+        break;
+    case MESSAGE_KEEPALIVE:
+        on_keepalive(node, from, message);
         break;
     default:
         break;
@@ -218,6 +238,7 @@ void sdb__node_open_channels(struct raft_node *node)
 
     sdb__peer_open_channel(node->transport, PEER_CHANNEL_JOIN, &joining);
     sdb__peer_open_channel(node->transport, PEER_CHANNEL_SNAPSHOT, &members);
+    sdb__peer_open_channel(node->transport, PEER_CHANNEL_KEEPALIVE, &members);
     members.lost = on_raft_lost;
     sdb__peer_open_channel(node->transport, PEER_CHANNEL_RAFT_LOG, &members);
     members.max_queued = NET_HIGH_WATER;
@@ -337,6 +358,30 @@ static void wake(void *context)
     if (!node->is_halted) node_schedule(node);
 }
 
+static void report_alive(struct raft_node *node)
+{
+    const sdb_raft_info core = node_core(node);
+    struct keepalive_report report = {
+        .message = {.type = MESSAGE_KEEPALIVE, .group = node->options.group,
+                    .code = core.role == SDB_RAFT_LEADER, .id = core.term},
+        .max_stall_ns = MAX_STALL * node_election_ns(node)};
+
+    if (!node->keepalive &&
+        sdb__keepalive_start(node->allocator, node->transport, node->options.heartbeat_ms * NET_MS,
+                             &node->keepalive) != SDB_OK) {
+        sdb__node_warn(node, "cannot start the keepalive thread");
+        return;
+    }
+    if (sdb__node_is_applying_large(node)) report.max_stall_ns += MAX_LARGE_APPLY_NS;
+    for (size_t i = 0; i < node->table.count; i++) {
+        const struct peer_node *peer = &node->members[i].peer;
+
+        if (peer->id != node->status.id && (report.message.code || peer->id == core.leader))
+            report.members[report.count++] = *peer;
+    }
+    sdb__keepalive_report(node->keepalive, &report);
+}
+
 static void tick(void *context)
 {
     struct raft_node *node = context;
@@ -350,6 +395,7 @@ static void tick(void *context)
     if (!node->raft) return;
     sdb__node_members_tick(node);
     sdb__node_source_tick(node);
+    if (!node->options.has_no_threads) report_alive(node);
 }
 
 void sdb__node_step_init(struct raft_node *node)

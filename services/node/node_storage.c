@@ -225,6 +225,7 @@ void sdb__node_storage_run(struct raft_node *node)
     spare = storage->writing.items;
     storage->writing = storage->gathering;
     storage->gathering.items = spare;
+    storage->started_ns = node_now_ns(node);
     sdb__node_worker_submit(&node->log_worker, &storage->job);
 }
 

@@ -151,28 +151,6 @@ static sdb_status await_removal(const struct raft_node *node, const sdb_raft_inf
     return FAIL(SDB_BUSY, "the leader changed, and the member was not removed");
 }
 
-/* Of the reachable voters, the one with the longest log. */
-static sdb_status choose_successor(struct raft_node *node, const sdb_raft_config *config,
-                                   uint64_t *out_id)
-{
-    uint64_t best_match = 0;
-
-    for (size_t i = 0; i < config->count; i++) {
-        const sdb_raft_member *member = &config->members[i];
-        sdb_raft_progress progress = {.size = sizeof progress};
-
-        if (member->id != node->status.id && (member->roles & SDB_RAFT_VOTER) &&
-            sdb__node_is_reachable(node, member->id) &&
-            sdb_raft_get_progress(node->raft, member->id, &progress) &&
-            progress.match > best_match) {
-            best_match = progress.match;
-            *out_id = member->id;
-        }
-    }
-    if (best_match) return SDB_OK;
-    return FAIL(SDB_INVALID, "there is no other reachable voter to transfer the leadership to");
-}
-
 static sdb_status start_transfer(struct raft_node *node, const sdb_raft_info *core,
                                  struct node_wait *wait)
 {
@@ -182,7 +160,7 @@ static sdb_status start_transfer(struct raft_node *node, const sdb_raft_info *co
     if (to == node->status.id) return SDB_OK;
     if (!to && core->config->count == 1)
         return FAIL(SDB_INVALID, "there is no other member to transfer the leadership to");
-    if (!to) TRY(unless_too_early(node, choose_successor(node, core->config, &to)));
+    if (!to) TRY(unless_too_early(node, sdb__node_choose_successor(node, &to)));
     if (!(sdb_raft_config_roles(core->config, to) & SDB_RAFT_VOTER))
         return unless_too_early(
             node, FAIL(SDB_INVALID, "member " NODE_ID " is a learner, and cannot lead", to));

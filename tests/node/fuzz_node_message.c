@@ -4,8 +4,8 @@
  *
  * The input is a series of messages, each after a size byte. Each must encode to the same bytes if
  * it decodes. If one does, all go to a running node, from a peer that is authenticated but no
- * member. The node may fail, but must not crash or leak. In a message, 8 bytes of 0xEE stand for
- * the node's id.
+ * member. The node leads a cluster of one, or is joining cluster 7 if the first message is a reply
+ * to a join. It may fail, but must not crash or leak. 8 bytes of 0xEE stand for its id.
  */
 #include "engine/base/bytes.h"
 #include "services/node/node_codec.h"
@@ -48,26 +48,30 @@ static void deliver(struct peer_transport *transport, sdb_slice message)
 {
     const struct peer_node *to = sdb__peer_self(hosts[0].transport);
     uint8_t bytes[256] = {0};
+    bool is_join;
 
     memcpy(bytes, message.data, message.size);
     for (size_t i = 0; i + 8 <= message.size; i++)
         if (get_u64(bytes + i) == UINT64_C(0xEEEEEEEEEEEEEEEE)) put_u64(bytes + i, to->id);
-    (void)sdb__peer_send(transport,
-                         bytes[1] == MESSAGE_JOIN ? PEER_CHANNEL_JOIN : PEER_CHANNEL_RAFT, to,
-                         bytes, message.size);
+    is_join = bytes[1] == MESSAGE_JOIN || bytes[1] == MESSAGE_JOIN_REPLY;
+    (void)sdb__peer_send(transport, is_join ? PEER_CHANNEL_JOIN : PEER_CHANNEL_RAFT, to, bytes,
+                         message.size);
     sdb__netsim_run(network, 5 * NET_MS);
 }
 
 static void send_to_node(sdb_slice input)
 {
-    const struct peer_channel_options channel = {.message = ignore};
+    const struct peer_channel_options channel = {.message = ignore, .allows_joining = true};
     struct peer_options options = {.node_id = 2};
     struct host *peer = &hosts[1];
 
     cluster_open(1);
-    cluster_form(1);
+    if (input.size > 2 && ((const uint8_t *)input.data)[2] == MESSAGE_JOIN_REPLY)
+        host_join(&hosts[0], peer);
+    else
+        cluster_form(1);
     options.listen = peer->address;
-    options.cluster_id = status_of(&hosts[0])->cluster_id;
+    options.cluster_id = status_of(&hosts[0])->cluster_id ? status_of(&hosts[0])->cluster_id : 7;
     SUCCEEDS(sdb__netsim_add_host(network, NULL, &peer->address, &peer->loop));
     SUCCEEDS(sdb__peer_open(peer->loop, &options, &peer->transport));
     for (int number = PEER_CHANNEL_JOIN; number <= PEER_CHANNEL_SNAPSHOT; number++)

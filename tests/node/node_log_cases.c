@@ -2,6 +2,7 @@
 /* node_log_cases.c: the durable Raft log, against a model and on a disk that fails. */
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
+#include "services/node/node_codec.h"
 #include "services/node/raft_log.h"
 #include "tests/node/node_cases.h"
 
@@ -227,10 +228,67 @@ START_TEST(a_batch_takes_one_write_and_one_sync)
 }
 END_TEST
 
+/* Requires that a file of the log has the golden file's bytes, and then only zeros. */
+static void expect_golden(struct io *disk, const char *name)
+{
+    static uint8_t golden[4096], written[sizeof golden];
+    const char *source = getenv("srcdir");
+    struct io_queue *queue = NULL;
+    struct io_file *file = NULL;
+    char path[4096];
+    uint64_t size = 0;
+    FILE *stream;
+
+    (void)snprintf(path, sizeof path, "%s/tests/node/format1/%s", source ? source : ".", name);
+    stream = fopen(path, "rb");
+    ck_assert_msg(stream, "cannot open %s", path);
+    memset(golden, 0, sizeof golden);
+    memset(written, 0, sizeof written);
+    ck_assert_uint_gt(fread(golden, 1, sizeof golden, stream), 0);
+    (void)fclose(stream);
+    (void)snprintf(path, sizeof path, "raft/%s", name);
+    OK(sdb__io_open(disk, path, 0, &file));
+    OK(sdb__io_queue_new(disk, 1, &queue));
+    OK(sdb__io_size(file, &size));
+    ck_assert_uint_le(size, sizeof written);
+    OK(sdb__io_read(queue, file, written, (size_t)size, 0));
+    ck_assert_msg(memcmp(golden, written, sizeof golden) == 0, "%s differs from format 1", name);
+    sdb__io_queue_free(queue);
+    sdb__io_close(file);
+}
+
+START_TEST(the_files_match_format_1)
+{
+    static const struct node_metadata metadata = {
+        .id = 5, .cluster_id = 6,
+        .table = {1, 1, {{{.id = 5, .address = {{127, 0, 0, 1}, 7001}}, false, "client"}}},
+        .config = {.count = 1, .members = {{5, SDB_RAFT_VOTER}}}};
+    struct io *disk = kv_disk(1);
+    const struct raft_log_options options = options_for(disk);
+    struct raft_log *log = NULL;
+    struct buffer bytes = {0};
+
+    OK(sdb__node_metadata_encode(options.allocator, &metadata, &bytes));
+    OK(sdb__raft_log_create(&options, 99, &(struct raft_log_base){1, 1, {bytes.data, bytes.size}},
+                            &log));
+    OK(sdb__raft_log_set_hard_state(log, &(struct raft_log_hard_state){2, 5, 1}));
+    OK(sdb__raft_log_append(log, &(struct raft_log_entry){2, 2, SDB_RAFT_ENTRY_NOOP, {0}}));
+    OK(sdb__raft_log_flush(log));
+    OK(sdb__raft_log_append(log, &(struct raft_log_entry){3, 2, SDB_RAFT_ENTRY_DATA, TEXT("abc")}));
+    OK(sdb__raft_log_seal(log));
+    expect_golden(disk, "manifest");
+    expect_golden(disk, "00000001.log");
+    sdb__buffer_done(options.allocator, &bytes);
+    sdb__raft_log_close(log);
+    sdb__io_free(disk);
+}
+END_TEST
+
 void add_log_cases(TCase *cases)
 {
     tcase_add_test(cases, log_keeps_what_it_flushed_through_failures);
     tcase_add_loop_test(cases, damage_is_not_taken_for_a_torn_write, 0, 2);
     tcase_add_test(cases, missing_and_damaged_files_are_refused);
     tcase_add_test(cases, a_batch_takes_one_write_and_one_sync);
+    tcase_add_test(cases, the_files_match_format_1);
 }

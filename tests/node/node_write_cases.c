@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_write_cases.c: writes and reads under failures, compaction and snapshots. */
 #include "engine/base/clock.h"
+#include "services/node/node_state.h"
 #include "tests/node/node_cases.h"
 
 static uint64_t now_ms(void) { return sdb__netsim_now_ns(network) / NET_MS; }
@@ -128,6 +129,20 @@ START_TEST(a_slow_disk_causes_no_election)
 }
 END_TEST
 
+START_TEST(a_leader_whose_disk_hangs_hands_over)
+{
+    struct host *old;
+
+    cluster_form(3);
+    old = cluster_leader();
+    old->node->log_worker.max_delay_ns = 1000000 * NET_SECOND;
+    IS(host_put(old, 1, 10), SDB_IN_DOUBT);
+    RUN_UNTIL(status_of(old)->role != NODE_LEADER);
+    put_range(2, 3, 10);
+    expect_range(cluster_leader(), 1, 3);
+}
+END_TEST
+
 START_TEST(a_large_transaction_is_atomic_across_a_restart)
 {
     struct host *leader, *follower;
@@ -243,6 +258,7 @@ void add_write_cases(TCase *cases)
     tcase_add_test(cases, without_a_quorum_requests_fail_in_bounded_time);
     tcase_add_loop_test(cases, a_deposed_leader_learns_the_outcome, 0, 2);
     tcase_add_test(cases, a_slow_disk_causes_no_election);
+    tcase_add_test(cases, a_leader_whose_disk_hangs_hands_over);
     tcase_add_test(cases, a_large_transaction_is_atomic_across_a_restart);
     tcase_add_test(cases, too_many_pending_bytes_are_refused);
     tcase_add_test(cases, a_member_behind_the_compacted_log_resumes_its_snapshot);

@@ -1,10 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * test_raft_node_threads.c: three nodes with their worker threads, on loopback and a real disk.
- * They share one loop, while other threads commit and block.
+ * The main thread turns their loops, while other threads commit and block.
  */
 #include <pthread.h>
 
+#include "engine/base/clock.h"
 #include "services/node/node.h"
 #include "tests/kv/kv_fixture.h"
 
@@ -12,29 +13,39 @@ enum { NODES = 3, WRITERS = 4 };
 
 static struct member {
     sdb_db *db;
+    struct net_loop *loop;
     struct raft_node *node;
     struct peer_transport *transport;
 } members[NODES];
 
-static struct net_loop *loop;
 static struct kv_folder folder;
 static atomic_uint committed, running_writers;
 static atomic_bool is_ending;
 
 #define TURN_UNTIL(condition)                                                                      \
-    while (!(condition)) MUST(sdb__loop_turn(loop, NET_MS))
+    while (!(condition)) turn_loops(NODES)
 
-static void start_member(size_t i)
+static void turn_loops(size_t stalled)
+{
+    for (size_t i = 0; i < NODES; i++)
+        if (i != stalled) MUST(sdb__loop_turn(members[i].loop, 0));
+    sdb__clock_sleep_ns(NET_MS / 4);
+}
+
+static void start_member(size_t i, uint32_t election_ms)
 {
     const char name[] = {(char)('a' + i), 0};
     const sdb_options db_options = {.size = sizeof db_options, .cache_bytes = MIB};
     struct member *member = &members[i];
-    struct node_options options = {.loop = loop, .bootstrap = i == 0, .heartbeat_ms = 10,
-                                   .election_timeout_ms = 20000, .retained_log_bytes = 64 * KIB};
+    struct node_options options = {.bootstrap = i == 0, .heartbeat_ms = 10,
+                                   .election_timeout_ms = election_ms,
+                                   .request_timeout_ms = 60000, .retained_log_bytes = 64 * KIB};
     struct peer_options peer = {.listen = {.ip = {127, 0, 0, 1}}};
 
     OK(sdb_open(kv_in(&folder, name), &db_options, &member->db));
+    OK(sdb__loop_new(NULL, NET_BACKEND_AUTO, &member->loop));
     options.db = member->db;
+    options.loop = member->loop;
     if (i) {
         options.join = &sdb__peer_self(members[0].transport)->address;
         options.join_count = 1;
@@ -44,8 +55,32 @@ static void start_member(size_t i)
     OK(sdb__node_open(&options, &member->node));
     peer.node_id = sdb__node_status(member->node)->id;
     peer.cluster_id = sdb__node_status(member->node)->cluster_id;
-    OK(sdb__peer_open(loop, &peer, &member->transport));
+    OK(sdb__peer_open(member->loop, &peer, &member->transport));
     OK(sdb__node_start(member->node, member->transport, name));
+}
+
+static void start_members(uint32_t election_ms)
+{
+    kv_folder_make(&folder);
+    for (size_t i = 0; i < NODES; i++) start_member(i, election_ms);
+}
+
+static void await_voters(void)
+{
+    for (size_t i = 1; i < NODES; i++)
+        TURN_UNTIL(sdb__node_status(members[i].node)->role == NODE_FOLLOWER);
+}
+
+static void stop_members(void)
+{
+    for (size_t i = 0; i < NODES; i++) {
+        sdb__node_stop(members[i].node);
+        sdb__peer_close(members[i].transport);
+        sdb__loop_free(members[i].loop);
+        sdb__node_free(members[i].node);
+        OK(sdb_close(members[i].db));
+    }
+    kv_folder_remove(&folder);
 }
 
 /* Adds 1 to a counter, on whichever member takes it. */
@@ -99,14 +134,11 @@ START_TEST(blocking_commits_count_exactly_through_joins_and_a_transfer)
     struct node_wait wait = {.done = on_done, .context = &is_done};
     pthread_t writers[WRITERS];
 
-    kv_folder_make(&folder);
-    OK(sdb__loop_new(NULL, NET_BACKEND_AUTO, &loop));
-    for (size_t i = 0; i < NODES; i++) start_member(i);
+    start_members(20000);
     atomic_store(&running_writers, WRITERS);
     for (size_t i = 0; i < WRITERS; i++)
         ck_assert_int_eq(pthread_create(&writers[i], NULL, write_until_the_end, &names[i]), 0);
-    for (size_t i = 1; i < NODES; i++)
-        TURN_UNTIL(sdb__node_status(members[i].node)->role == NODE_FOLLOWER);
+    await_voters();
     commit_more();
     sdb__node_transfer(members[0].node, 0, &wait);
     TURN_UNTIL(is_done);
@@ -124,16 +156,29 @@ START_TEST(blocking_commits_count_exactly_through_joins_and_a_transfer)
         OK(sdb_get_copy(kv_keyspace(members[i].db, "k"), TEXT("n"), &count, 8, &size));
         ck_assert_int_eq(count, atomic_load(&committed));
     }
-    for (size_t i = 0; i < NODES; i++) {
-        sdb__node_stop(members[i].node);
-        sdb__peer_close(members[i].transport);
+    stop_members();
+}
+END_TEST
+
+START_TEST(a_leader_with_a_stalled_loop_is_not_replaced)
+{
+    const uint32_t election_ms = 600;
+    uint64_t term, until_ns;
+
+    start_members(election_ms);
+    await_voters();
+    term = sdb__node_status(members[0].node)->term;
+    until_ns = sdb__clock_now_ns() + election_ms * NET_MS * 5 / 2;
+    while (sdb__clock_now_ns() < until_ns) {
+        turn_loops(0);
+        sdb__clock_sleep_ns(5 * NET_MS);
     }
-    sdb__loop_free(loop);
-    for (size_t i = 0; i < NODES; i++) {
-        sdb__node_free(members[i].node);
-        OK(sdb_close(members[i].db));
+    for (size_t i = 1; i < NODES; i++) {
+        ck_assert_uint_eq(sdb__node_status(members[i].node)->term, term);
+        ck_assert_uint_eq(sdb__node_status(members[i].node)->leader,
+                          sdb__node_status(members[0].node)->id);
     }
-    kv_folder_remove(&folder);
+    stop_members();
 }
 END_TEST
 
@@ -144,6 +189,7 @@ int main(void)
 
     tcase_set_timeout(cases, 120);
     tcase_add_test(cases, blocking_commits_count_exactly_through_joins_and_a_transfer);
+    tcase_add_test(cases, a_leader_with_a_stalled_loop_is_not_replaced);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }
