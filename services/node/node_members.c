@@ -174,7 +174,7 @@ sdb_status sdb__node_choose_successor(const struct raft_node *node, uint64_t *ou
     const sdb_raft_config *config = node_core(node).config;
     uint64_t best_match = 0;
 
-    for (size_t i = 0; i < config->count; i++) {
+    for (size_t i = 0; config && i < config->count; i++) {
         const sdb_raft_member *member = &config->members[i];
         sdb_raft_progress progress = {.size = sizeof progress};
 

@@ -14,6 +14,8 @@
 
 /* In election timeouts: how long a receiver may be silent, and an unused copy is kept. */
 enum { MAX_SILENCE = 10, MAX_IDLE = 60 };
+/* A receiver holds back compaction, so it may be busy for MAX_IDLE, and 1 second for each MB. */
+enum { BUSY_NS_PER_BYTE = 1000 };
 
 static struct snapshot_sender *find_sender(struct raft_node *node, uint64_t to)
 {
@@ -134,7 +136,7 @@ static void run_sender(struct raft_node *node, struct snapshot_sender *sender,
         sdb__node_log(node, NODE_LOG_INFO, "sending a snapshot of %" PRIu64 " bytes to member "
                       NODE_ID, node->source.info.bytes, sender->to);
         sender->uses_copy = true;
-        sender->heard_ns = now_ns;
+        sender->heard_ns = sender->advanced_ns = now_ns;
         send_offer(node, sender, core->term);
     } else if (!copy_is_in_use(node)) {
         create_copy(node, core);
@@ -210,10 +212,13 @@ void sdb__node_on_snapshot_reply(struct raft_node *node, const struct peer_node 
     struct snapshot_source *source = &node->source;
 
     if (!sender || !sender->uses_copy || message->id != source->info.id) return;
-    sender->heard_ns = node_now_ns(node);
+    if (message->code != SNAPSHOT_BUSY) sender->advanced_ns = node_now_ns(node);
+    if (node_now_ns(node) - sender->advanced_ns <
+        MAX_IDLE * node_election_ns(node) + source->info.bytes * BUSY_NS_PER_BYTE)
+        sender->heard_ns = node_now_ns(node);
     if (message->code == SNAPSHOT_INSTALLED) {
         node->status.snapshots_sent++;
-        source->is_stale = true; /* it takes disk space, and a later member is better off without */
+        source->is_stale = true; /* it takes disk space, and a later member wants a newer one */
         end_sender(node, sender, true);
     } else if (message->code == SNAPSHOT_FAILED) {
         source->is_stale = true;

@@ -84,7 +84,7 @@ struct snapshot_sender {
     struct raft_node *node;
     uint64_t to;         /* 0: unused */
     bool uses_copy;      /* otherwise it waits for one */
-    uint64_t sent_ns, heard_ns;
+    uint64_t sent_ns, heard_ns, advanced_ns;
     struct node_job job; /* reads and owns the next fields */
     uint64_t offset;
     struct buffer chunk;

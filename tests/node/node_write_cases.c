@@ -153,7 +153,7 @@ START_TEST(a_large_transaction_is_atomic_across_a_restart)
     leader = cluster_leader();
     follower = cluster_other(leader);
     applied = status_of(leader)->applied_index;
-    host_begin_put(leader, 1, 600 * KIB, &write);
+    host_begin_put(leader, 1, (size_t)600 * KIB, &write);
     RUN_UNTIL(status_of(follower)->applied_index > applied + 10);
     host_kill(follower, node_seed);
     host_join(&hosts[3], leader);
@@ -170,7 +170,7 @@ START_TEST(too_many_pending_bytes_are_refused)
     static struct outcome writes[40];
     unsigned refused = 0;
 
-    hosts[0].options.max_pending_bytes = 20 * KIB;
+    hosts[0].options.max_pending_bytes = (uint64_t)20 * KIB;
     cluster_form(1);
     for (unsigned key = 0; key < 40; key++) host_begin_put(&hosts[0], key, KIB, &writes[key]);
     for (unsigned key = 0; key < 40; key++) {
@@ -197,7 +197,7 @@ START_TEST(a_member_behind_the_compacted_log_resumes_its_snapshot)
     sdb__netsim_run(network, 2 * NET_MS * ELECTION_MS);
     put_range(0, 60, 5000);
     ck_assert_uint_lt(status_of(leader)->log_bytes, 3 * leader->options.retained_log_bytes);
-    whole = 60 * 5000;
+    whole = (uint64_t)60 * 5000;
     OK(host_start(follower));
     RUN_UNTIL(sdb__peer_stats(follower->transport)->bytes_received > whole * 3 / 4);
     first_part = sdb__peer_stats(follower->transport)->bytes_received;

@@ -39,7 +39,7 @@ static void start_member(size_t i, uint32_t election_ms)
     struct member *member = &members[i];
     struct node_options options = {.bootstrap = i == 0, .heartbeat_ms = 10,
                                    .election_timeout_ms = election_ms,
-                                   .request_timeout_ms = 60000, .retained_log_bytes = 64 * KIB};
+                                   .request_timeout_ms = 60000, .retained_log_bytes = 65536};
     struct peer_options peer = {.listen = {.ip = {127, 0, 0, 1}}};
 
     OK(sdb_open(kv_in(&folder, name), &db_options, &member->db));
