@@ -85,9 +85,10 @@ static void advance_one_ms(void)
     now_ms++;
     for (uint64_t id = 1; id <= NODES; id++) {
         sdb_raft_output output = {.size = sizeof output};
-        sdb_status status = SDB_END;
+        sdb_status status;
 
-        while (nodes[id].raft && (status = sdb_raft_poll(nodes[id].raft, now_ms, &output)) == SDB_OK)
+        if (!nodes[id].raft) continue;
+        while ((status = sdb_raft_poll(nodes[id].raft, now_ms, &output)) == SDB_OK)
             handle(id, &output);
         check(status);
     }

@@ -47,7 +47,8 @@ static void run_host(sdb_raft *raft, struct memory_log *log, unsigned action)
         if (action & APPLY) sdb_raft_applied(raft, state->applying);
         status = sdb_raft_poll(raft, raft->now_ms + (action & WAIT && !polls ? 700 : 0), &output);
         require(status >= 0 && polls < MAX_POLLS);
-        for (size_t i = 0; i < output.message_count; i++) check_round_trip(raft, &output.messages[i]);
+        for (size_t i = 0; i < output.message_count; i++)
+            check_round_trip(raft, &output.messages[i]);
         memory_log_store(log, &output);
         require(state->applied <= state->applying && state->applying <= state->commit &&
                 state->commit <= state->last && state->last == memory_log_last(log));

@@ -20,7 +20,8 @@ void group_start(struct group *group, size_t voters, const sdb_raft_options *lim
     sdb_raft_config config = {.count = voters};
 
     *group = (struct group){0};
-    for (size_t i = 0; i < voters; i++) config.members[i] = (sdb_raft_member){i + 1, SDB_RAFT_VOTER};
+    for (size_t i = 0; i < voters; i++)
+        config.members[i] = (sdb_raft_member){i + 1, SDB_RAFT_VOTER};
     for (uint64_t id = 1; id <= GROUP_MAX; id++) {
         struct group_node *node = &group->nodes[id];
         sdb_raft_options options;

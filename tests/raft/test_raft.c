@@ -114,9 +114,10 @@ END_TEST
 /* The followers learn of the failure at different times, and either may have the longer log. */
 START_TEST(a_reported_failure_is_repaired_in_one_election_within_two_heartbeats)
 {
-    uint64_t first = 2 + _i % 2, behind = 2 + _i / 2 % 3, lag_ms = 7 * (uint64_t)(_i / 6);
+    uint64_t round = (uint64_t)_i;
+    uint64_t first = 2 + round % 2, behind = 2 + round / 2 % 3, lag_ms = 7 * (round / 6);
 
-    group_open(&group, 3, &(sdb_raft_options){.seed = (uint64_t)_i});
+    group_open(&group, 3, &(sdb_raft_options){.seed = round});
     group.nodes[behind].is_cut = true;
     ck_assert_int_eq(propose(1, 1), SDB_OK);
     group_settle(&group);
@@ -294,6 +295,8 @@ END_TEST
 
 START_TEST(bad_requests_change_nothing)
 {
+    const sdb_raft_message misdirected = {
+        .type = SDB_RAFT_HEARTBEAT, .from = 2, .to = 3, .term = 9};
     sdb_raft_member many[SDB_RAFT_MAX_MEMBERS];
 
     group_open(&group, 1, NULL);
@@ -308,10 +311,7 @@ START_TEST(bad_requests_change_nothing)
     ck_assert_int_eq(propose(2, 1), SDB_READONLY);
     ck_assert_int_eq(sdb_raft_transfer(core(1), 0, 0), SDB_INVALID);
     ck_assert_int_eq(sdb_raft_compact(core(1), 3), SDB_INVALID);
-    ck_assert_int_eq(
-        sdb_raft_step(core(1), 0,
-                      &(sdb_raft_message){.type = SDB_RAFT_HEARTBEAT, .from = 2, .to = 3, .term = 9}),
-        SDB_INVALID);
+    ck_assert_int_eq(sdb_raft_step(core(1), 0, &misdirected), SDB_INVALID);
     ck_assert(!group_poll(&group, 1));
 }
 END_TEST
