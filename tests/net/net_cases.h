@@ -20,6 +20,7 @@ void add_http_server_cases(TCase *cases);
 void add_http_client_cases(TCase *cases);
 void add_websocket_cases(TCase *cases);
 void add_peer_cases(TCase *cases);
+void add_fanout_cases(TCase *cases);
 void add_datagram_cases(TCase *cases);
 
 #endif

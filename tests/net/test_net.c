@@ -145,5 +145,6 @@ int main(void)
     add_part(suite, "websocket", add_websocket_cases);
     add_part(suite, "datagrams", add_datagram_cases);
     add_part(suite, "peer", add_peer_cases);
+    add_part(suite, "fanout", add_fanout_cases);
     return suite_run(suite);
 }
