@@ -55,8 +55,8 @@ typedef struct sdb_archive_options {
     unsigned poll_ms;          /* between a replica's requests while it has caught up; 100 */
     unsigned close_timeout_ms; /* how long sdb_close waits for an upload to succeed; 10,000 */
     /*
-     * The most log that may wait for its upload; 1 GiB. Beyond it, commits wait while uploads
-     * succeed, and fail while they do not. Each committing thread may exceed it by one commit.
+     * The most log that may wait for its upload; 1 GiB. Beyond it, commits wait for uploads, and
+     * fail if one has failed or takes over 3 s. Each thread may exceed it by one commit.
      */
     uint64_t backlog_bytes;
     uint64_t checkpoint_interval_ms; /* between checkpoints, if there were commits; 6 hours */

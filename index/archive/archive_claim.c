@@ -7,6 +7,7 @@
  *   3. Ship the log that earlier handles of this file have left.
  *   4. If the archive still differs from the file, start a new history.
  *   5. If the history has no checkpoint, upload one.
+ *   6. Give the old writer time to notice the fence, and check that no rival has come since.
  *
  * Commits are admitted only after that, so a history without a checkpoint has no commits. A crash
  * at any step is repaired by running all steps again.
@@ -61,6 +62,8 @@ sdb_status sdb__archive_fence(struct archive *archive, struct bucket *bucket,
             return sdb__archive_lost_race(archive);
     } while (status == SDB_EXISTS && !position);
     TRY(status);
+    if (old_writer != archive->state.writers[1])
+        archive->handover_ns = sdb__clock_now_ns() + 2 * ARCHIVE_MS_NS * archive_round_ms(archive);
     /* After a long pause, the key may have been free only because its object had expired. */
     TRY(sdb__bucket_tail(bucket, head->at.sequence + 1, &tail));
     return tail.last ? sdb__archive_lost_race(archive) : SDB_OK;
@@ -217,6 +220,7 @@ static sdb_status run_steps(struct archive *archive, struct bucket *bucket)
 {
     struct log_position file;
     struct archive_head head;
+    uint64_t now_ns;
 
     if (db_is_deferred(archive->db)) TRY(sdb__recover_store(archive->db));
     TRY(sdb__log_writer_init(archive));
@@ -235,8 +239,10 @@ static sdb_status run_steps(struct archive *archive, struct bucket *bucket)
         TRY(sdb__local_state_write(archive->io, archive->folder.text, &archive->state));
     }
     TRY(sdb__local_folder_clean(archive->io, archive->folder.text));
-    if (head.checkpoint.sequence > archive->last.history) return SDB_OK;
-    TRY(sdb__archive_upload_checkpoint(archive, bucket));
+    if (head.checkpoint.sequence <= archive->last.history)
+        TRY(sdb__archive_upload_checkpoint(archive, bucket));
+    now_ns = sdb__clock_now_ns();
+    if (now_ns < archive->handover_ns) sdb__clock_sleep_ns(archive->handover_ns - now_ns);
     return sdb__archive_check_fence(archive, bucket);
 }
 

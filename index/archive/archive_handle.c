@@ -11,6 +11,9 @@
 
 enum { BACKOFF_MAX_MS = 2000, BACKOFF_DOUBLINGS_MAX = 8, CANCEL_POLL_MS = 50 };
 
+/* With a full backlog, commits stop waiting for a request that has taken this long. */
+enum { STALL_MS = 3000 };
+
 /* ---- threads ------------------------------------------------------------------------------ */
 
 void sdb__archive_set_role(struct archive *archive, sdb_archive_role role)
@@ -162,11 +165,22 @@ static sdb_status refuse_fenced(struct archive *archive)
     return status;
 }
 
+static sdb_status check_stalled(void *context)
+{
+    const struct archive *archive = context;
+    const uint64_t request_ns = archive->request_ns;
+
+    if (!request_ns || sdb__clock_now_ns() - request_ns < STALL_MS * ARCHIVE_MS_NS) return SDB_OK;
+    return FAIL(SDB_TIMEOUT, "a request to %s has been waiting for over %d s", archive->store->url,
+                STALL_MS / 1000);
+}
+
 static sdb_status wait_for_backlog(struct archive *archive, sdb_db *db)
 {
     const uint64_t limit = archive->options.backlog_bytes;
+    struct bucket bucket = {.cancel = {check_stalled, archive}};
     const sdb_status status =
-        sdb__archive_wait_shipped(archive, sdb__archive_log_end(db) - limit + 1, 0, NULL);
+        sdb__archive_wait_shipped(archive, sdb__archive_log_end(db) - limit + 1, 0, &bucket);
 
     if (status == SDB_OK || status == SDB_READONLY) return status;
     return sdb__status_add(SDB_FULL, "the archive's backlog has reached its limit of %" PRIu64

@@ -63,7 +63,9 @@ struct archive {
     struct log_writer writer;
     struct archive_thread ship_thread, upkeep_thread;
     _Atomic uint64_t close_deadline_ns; /* 0 until sdb_close */
+    _Atomic uint64_t request_ns;        /* when the log's pending request was first sent, or 0 */
     bool has_swept_uploads;             /* under `control` */
+    uint64_t handover_ns;               /* the writer before has noticed its fence by then */
 
     /* A replica's. */
     sdb_replication *replication;
@@ -83,6 +85,12 @@ struct archive {
     sdb_status failures[WORK_KINDS];
     char errors[WORK_KINDS][ARCHIVE_ERROR_BYTES];
 };
+
+/* How often a writer asks the store, and so how soon it notices a take-over. */
+static inline unsigned archive_round_ms(const struct archive *archive)
+{
+    return archive->options.interval_ms < 1000 ? archive->options.interval_ms : 1000;
+}
 
 static inline void archive_lock(struct archive *archive)
 {

@@ -16,10 +16,7 @@
 #include "index/archive/archive_handle.h"
 #include "wal/wal_archive.h"
 
-enum {
-    BLOCK_BYTES = 256 * 1024, /* a block ends with the frame that reaches this size */
-    FENCE_CHECK_MS = 1000     /* how soon an idle writer notices a take-over */
-};
+enum { BLOCK_BYTES = 256 * 1024 }; /* a block ends with the frame that reaches this size */
 
 _Static_assert(BLOCK_BYTES + ARCHIVE_FRAME_HEADER_MAX + ARCHIVE_PART_BYTES + WAL_RECORD_MAX <=
                    ARCHIVE_BLOCK_MAX,
@@ -51,6 +48,7 @@ void sdb__log_writer_continue(struct archive *archive, const struct archive_head
 
     archive_lock(archive);
     archive->last = *last;
+    archive->request_ns = 0;
     archive->log_cost += log_object_cost(ARCHIVE_HEADER_BYTES + last->size);
     archive->counters.commit = last->end.commit;
     archive->counters.commit_ms = last->end.commit_ms;
@@ -134,6 +132,7 @@ static sdb_status send_object(struct archive *archive, struct bucket *bucket)
         writer->header.created_ms = sdb__clock_unix_ms();
         sdb__archive_header_encode(&writer->header, writer->object);
         writer->is_sealed = true;
+        archive->request_ns = sdb__clock_now_ns();
     }
     status = sdb__bucket_append(bucket, &writer->header, writer->object, &rival);
     if (status == SDB_EXISTS) return become_fenced(archive, &rival);
@@ -149,9 +148,11 @@ static sdb_status send_object(struct archive *archive, struct bucket *bucket)
 sdb_status sdb__archive_check_fence(struct archive *archive, struct bucket *bucket)
 {
     struct archive_header rival;
-    const sdb_status status =
-        sdb__bucket_log_header(bucket, archive->writer.header.at.sequence, &rival);
+    sdb_status status;
 
+    archive->request_ns = sdb__clock_now_ns();
+    status = sdb__bucket_log_header(bucket, archive->writer.header.at.sequence, &rival);
+    archive->request_ns = 0;
     if (status == SDB_OK) return become_fenced(archive, &rival);
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
@@ -260,56 +261,40 @@ static sdb_status check_close_deadline(void *context)
                 archive->options.close_timeout_ms);
 }
 
-static bool has_backlog(struct archive *archive)
+static sdb_status ship_backlog(struct archive *archive, struct bucket *bucket)
 {
-    return archive->shipper.needed_lsn < sdb__archive_log_end(archive->db);
-}
+    const uint64_t begun_ms = sdb__clock_unix_ms(), end_lsn = sdb__archive_log_end(archive->db);
+    const bool is_idle = archive->shipper.needed_lsn >= end_lsn;
 
-/* *checked_ns is when the store last showed that this is still the writer. */
-static sdb_status run_round(struct archive *archive, struct bucket *bucket, uint64_t *checked_ns)
-{
-    const uint64_t begun_ms = sdb__clock_unix_ms(), begun_ns = sdb__clock_now_ns();
-    const uint64_t end_lsn = sdb__archive_log_end(archive->db);
-
-    if (archive->shipper.needed_lsn < end_lsn) {
-        TRY(ship_log(archive, bucket, end_lsn));
-        *checked_ns = begun_ns;
-    }
+    if (!is_idle) TRY(ship_log(archive, bucket, end_lsn));
     archive_lock(archive);
     archive->current_ms = begun_ms;
     archive_unlock(archive);
-    if (begun_ns - *checked_ns < FENCE_CHECK_MS * ARCHIVE_MS_NS || archive->close_deadline_ns)
-        return SDB_OK;
-    TRY(sdb__archive_check_fence(archive, bucket));
-    *checked_ns = begun_ns;
-    return SDB_OK;
+    return is_idle ? sdb__archive_check_fence(archive, bucket) : SDB_OK;
 }
 
+/* Every round sends a request that would show a fence, even if no upload is due. */
 void *sdb__archive_ship_thread(void *context)
 {
     struct archive *archive = context;
     struct bucket bucket = {.store = archive->store, .cancel = {check_close_deadline, archive}};
-    const unsigned interval_ms = archive->options.interval_ms;
-    uint64_t begun_ns = sdb__clock_now_ns(), checked_ns = begun_ns, due_ns = begun_ns;
+    const uint64_t interval_ns = archive->options.interval_ms * ARCHIVE_MS_NS;
+    uint64_t begun_ns = sdb__clock_now_ns(), due_ns = begun_ns + interval_ns;
     unsigned failures = 0;
 
     sdb__thread_introduce("sdb-ship", false);
-    due_ns += interval_ms * ARCHIVE_MS_NS;
     while (archive->role == SDB_ARCHIVE_WRITER) {
-        /* With a long interval, the rounds in between only look for a fence. */
-        const bool is_due =
-            sdb__archive_pause(archive, &archive->ship_thread, begun_ns,
-                               interval_ms < FENCE_CHECK_MS ? interval_ms : FENCE_CHECK_MS,
-                               failures) ||
-            sdb__clock_now_ns() >= due_ns || archive->writer.is_sealed;
+        const bool is_urgent = sdb__archive_pause(archive, &archive->ship_thread, begun_ns,
+                                                  archive_round_ms(archive), failures);
         sdb_status status;
 
         if (archive->ship_thread.is_stopping) break;
         begun_ns = sdb__clock_now_ns();
-        status = is_due ? run_round(archive, &bucket, &checked_ns)
-                        : sdb__archive_check_fence(archive, &bucket);
-        if (is_due && status == SDB_OK) due_ns = begun_ns + interval_ms * ARCHIVE_MS_NS;
-        if (status == SDB_CANCELLED && !has_backlog(archive)) status = SDB_OK;
+        if (is_urgent) due_ns = begun_ns;
+        if (begun_ns < due_ns)
+            status = sdb__archive_check_fence(archive, &bucket);
+        else if ((status = ship_backlog(archive, &bucket)) == SDB_OK)
+            due_ns = begun_ns + interval_ns;
         if (status == SDB_CANCELLED && !archive->writer.is_sealed) continue;
         failures = status == SDB_OK ? 0 : failures + 1;
         if (archive->role == SDB_ARCHIVE_WRITER) sdb__archive_report(archive, WORK_LOG, status);

@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import random
+import signal
 import socket
 import subprocess
 import sys
@@ -96,6 +97,27 @@ def errors():
     assert not os.listdir(".")
 
 
+def frozen_store():
+    """The store keeps its connections, and answers none."""
+    with open("../minio/s3/minio.pid") as file:
+        minio = int(file.read())
+    with archived("a.sdb", "--set", "archive.backlog=1M") as writer:
+        writer.sql("CREATE TABLE t(v)")
+        flush(writer)
+        os.kill(minio, signal.SIGSTOP)
+        try:
+            results = [refusal(writer, "INSERT INTO t VALUES (randomblob(400000))")
+                       for _ in range(5)]
+            assert results[:3] == [None] * 3, results
+            assert all("backlog" in text and "over 3 s" in text for text in results[3:]), results
+            assert writer.sql("SELECT count(*) FROM t") == [[3]]
+        finally:
+            os.kill(minio, signal.SIGCONT)
+        flush(writer)
+        writer.sql("INSERT INTO t VALUES (1)")
+    assert restored("SELECT count(*) FROM t") == "4"
+
+
 def insert_until_killed(server, progress):
     """Commit n inserts the rows n and -n. `progress` gets the last one sent and acknowledged."""
     with contextlib.suppress(OSError, ValueError):
@@ -182,8 +204,8 @@ def models():
     statements = [
         "CREATE TABLE keyed(k TEXT PRIMARY KEY, v) WITHOUT ROWID",
         "CREATE INDEX keyed_v ON keyed(v, k)",
-        "CREATE TABLE facts(a INT, b TEXT) ENGINE column",
-        "CREATE TABLE logs(a INTEGER PRIMARY KEY, b) ENGINE lsm",
+        "CREATE TABLE facts(a INT, b TEXT) ENGINE = column",
+        "CREATE TABLE logs(a INTEGER PRIMARY KEY, b) ENGINE = lsm",
         "CREATE VIRTUAL TABLE notes USING fts5(body)",
         "CREATE VIRTUAL TABLE boxes USING rtree(id, x0, x1)",
         "CREATE TABLE gone(a)", "DROP TABLE gone",

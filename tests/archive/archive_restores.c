@@ -115,6 +115,48 @@ START_TEST(unfinished_commit_is_left_out)
 }
 END_TEST
 
+/* Fails one allocation: the one that takes the count to 0. */
+static void *resize_or_fail(void *countdown, void *memory, size_t size)
+{
+    if (size == 0) {
+        free(memory);
+        return NULL;
+    }
+    return atomic_fetch_sub((_Atomic long *)countdown, 1) == 1 ? NULL : realloc(memory, size);
+}
+
+/* Each call either works or fails cleanly, and then works when it is repeated. */
+START_TEST(out_of_memory_is_an_ordinary_error)
+{
+    static _Atomic long countdown;
+    static const sdb_allocator allocator = {resize_or_fail, (void *)&countdown};
+    const bool restores = _i == SDB_ARCHIVE_REPLACE;
+    struct machine writer, other;
+    bool has_failed = true;
+    char name[32];
+
+    machine_start(&writer, "a", SDB_ARCHIVE_WRITE);
+    ship_steps(&writer, 2);
+    MUST(machine_close(&writer));
+    for (long at = 1; has_failed; at += suite_count(150, 1)) {
+        sdb_status status;
+
+        (void)snprintf(name, sizeof name, "%ld", at);
+        machine_init(&other, _i == SDB_ARCHIVE_WRITE ? "a" : name);
+        other.options.allocator = other.client.store.allocator = &allocator;
+        countdown = at;
+        status = restores ? machine_restore(&other, NULL) : machine_open(&other, _i);
+        has_failed = atomic_exchange(&countdown, -1) <= 0;
+        ck_assert_msg(status == SDB_OK || status == SDB_NOMEM, "%ld: %s", at, sdb_errmsg());
+        if (status != SDB_OK)
+            MUST(restores ? machine_restore(&other, NULL) : machine_open(&other, _i));
+        if (restores) MUST(sdb_open(other.path, NULL, &other.db));
+        ck_assert_uint_eq(steps_in(other.db), 2);
+        MUST(machine_close(&other));
+    }
+}
+END_TEST
+
 static int describe(void *context, const sdb_archive_generation *g)
 {
     char *text = context;
@@ -179,4 +221,7 @@ void add_restore_tests(Suite *suite)
     if (suite_runs_large_cases()) tcase_add_test(tests, unfinished_commit_is_left_out);
     tcase_add_test(tests, listing_shows_generations_and_holes);
     tcase_add_test(tests, reads_format_1);
+    /* The three modes that open, and in place of the fourth a restore. */
+    tcase_add_loop_test(archive_case(suite, "memory"), out_of_memory_is_an_ordinary_error,
+                        SDB_ARCHIVE_WRITE, SDB_ARCHIVE_REPLACE + 1);
 }

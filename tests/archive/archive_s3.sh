@@ -39,6 +39,7 @@ check "a writer ships, a replica follows and takes over, and the archive restore
 check "errors name the store and no secret" errors
 if [ "${SDB_TEST_FULL:-}" = 1 ]; then
     check "after each of 50 kills during uploads, a restore has a whole prefix" kills
+    check "with a frozen store, commits go on up to the backlog" frozen_store
     check "of two writers that race, exactly one wins" races
     check "every data model reaches a replica and a restore" models
     if /usr/bin/python3 -c 'import selenium' 2>/dev/null && command -v chromedriver >/dev/null; then
