@@ -53,6 +53,9 @@ if applies distributed/linearizability && applies distributed/txn-histories; the
     suite histories sh "$src/tests/histories/suite.sh" \
         "$build/tests/histories/check_history" "$suites/distributed"
 fi
+if applies distributed/membership && test -x "$build/tests/gossip/check_lifeguard"; then
+    suite membership sh "$src/tests/gossip/suite.sh" "$build" "$suites"
+fi
 if applies distributed/raft; then
     suite raft sh "$src/tests/raft/suite.sh" "$build" "$suites"
 fi

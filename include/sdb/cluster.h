@@ -9,6 +9,8 @@
 #ifndef SDB_CLUSTER_H
 #define SDB_CLUSTER_H
 
+#include <sdb/election.h>
+#include <sdb/gossip.h>
 #include <sdb/lock_table.h>
 #include <sdb/raft.h>
 #include <sdb/status.h>
