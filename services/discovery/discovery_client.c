@@ -74,7 +74,9 @@ static sdb_status allocate_items(struct json items, uint8_t bracket, struct aren
 
 static sdb_status read_text(struct json value, struct arena *arena, const char **out_text)
 {
-    return value.from ? sdb__field_text(&(struct json_field){"", value}, arena, out_text) : SDB_PEER;
+    const struct json_field field = {"", value};
+
+    return value.from ? sdb__field_text(&field, arena, out_text) : SDB_PEER;
 }
 
 static sdb_status read_texts(struct json items, uint8_t bracket, bool takes_keys,

@@ -51,7 +51,8 @@ static void on_datagram(void *context, const struct net_address *from, const uin
     struct dns_server *dns = context;
 
     size = sdb__dns_answer(&dns->zone, data, size, false, dns->response);
-    if (size) ASIDE(sdb__datagram_send(dns->socket, from, dns->response, size)); /* it may be lost */
+    /* If it cannot be sent, the client asks again. */
+    if (size) ASIDE(sdb__datagram_send(dns->socket, from, dns->response, size));
 }
 
 /* ---- TCP ---------------------------------------------------------------------------------- */

@@ -195,7 +195,8 @@ static bool add_addresses(struct dns_lookup *lookup, uint16_t type)
 static bool add_services(struct dns_lookup *lookup)
 {
     uint8_t data[SRV_FIELDS_BYTES + DNS_NAME_MAX];
-    struct dns_record record = {DNS_HEADER_BYTES, NULL, DNS_SRV, lookup->zone->ttl_seconds, data, 0};
+    struct dns_record record = {DNS_HEADER_BYTES, NULL, DNS_SRV, lookup->zone->ttl_seconds,
+                                data, 0};
     struct dns_name name;
 
     for (size_t i = 0; i < lookup->count; i++) {

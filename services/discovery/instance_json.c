@@ -165,8 +165,9 @@ static void write_check(struct text_writer *out, const struct catalog_instance *
 
     write_text(out, check->type == CHECK_HTTP ? ",\"check\":{\"http\":" : ",\"check\":{\"tcp\":");
     write_cstring(out, check->target);
-    sdb__write_format(out, ",\"interval_ms\":%u,\"timeout_ms\":%u,\"successes\":%u,\"failures\":%u}",
-                      check->interval_ms, check->timeout_ms, check->successes, check->failures);
+    sdb__write_format(out, ",\"interval_ms\":%u,\"timeout_ms\":%u,\"successes\":%u,"
+                      "\"failures\":%u}", check->interval_ms, check->timeout_ms, check->successes,
+                      check->failures);
     if (!*instance->output) return;
     write_text(out, ",\"reason\":");
     write_cstring(out, instance->output);

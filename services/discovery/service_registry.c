@@ -122,8 +122,9 @@ static sdb_status add_entry(struct discovery *discovery, const char *service, co
     entry->health = instance.health;
     entry->ttl_ms = instance.ttl_ms;
     entry->service = find_or_add_service(discovery, service);
-    status = entry->service ? sdb__buffer_append(allocator, &entry->record, record.data, record.size)
-                            : SDB_NOMEM;
+    status = entry->service
+                 ? sdb__buffer_append(allocator, &entry->record, record.data, record.size)
+                 : SDB_NOMEM;
     if (status == SDB_OK && instance.check.type != CHECK_NONE)
         status = sdb__health_check_new(&discovery->checker, &instance.check,
                                        probe_delay_ms % instance.check.interval_ms, on_probe, entry,

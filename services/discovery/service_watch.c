@@ -37,7 +37,9 @@ struct watch {
 
 static void begin_item(struct text_writer *out)
 {
-    write_text(out, out->buffer.size && out->buffer.data[out->buffer.size - 1] == '[' ? "\n" : ",\n");
+    const bool is_first = out->buffer.size && out->buffer.data[out->buffer.size - 1] == '[';
+
+    write_text(out, is_first ? "\n" : ",\n");
 }
 
 static sdb_status write_instance(void *out, const char *id, const struct catalog_instance *instance)
