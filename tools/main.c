@@ -18,6 +18,7 @@
 #include <unistd.h>
 
 #include "tools/archive/archive_tool.h"
+#include "tools/cluster/cluster_tool.h"
 #include "tools/commands/commands.h"
 #include "tools/common/lifetime.h"
 #include "tools/convert/cmd_convert.h"
@@ -202,6 +203,18 @@ const struct command commands[] = {
     {"lock", "URL NAME -- COMMAND...",
      "Run a command while holding a lock on a server",
      LOCK_DETAILS, ACCEPT_LOCK, 2, -1, cmd_lock},
+    {"cluster status", "URL",
+     "Show the members of a cluster, with their roles and lag",
+     CLUSTER_STATUS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_cluster_status},
+    {"cluster remove", "URL [MEMBER]",
+     "Remove a member from its cluster",
+     CLUSTER_REMOVE_DETAILS, ACCEPT_CLIENT, 1, 2, cmd_cluster_remove},
+    {"cluster transfer", "URL [MEMBER]",
+     "Hand the leadership to another member",
+     CLUSTER_TRANSFER_DETAILS, ACCEPT_CLIENT, 1, 2, cmd_cluster_transfer},
+    {"cluster demo", "",
+     "Run a cluster of three nodes on this machine",
+     CLUSTER_DEMO_DETAILS, 0, 0, 0, cmd_cluster_demo},
     {"backup", "FILE TARGET",
      "Write a consistent copy of a database to a new file",
      NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_backup},
@@ -306,7 +319,7 @@ static bool is_group(const char *name)
 static bool names_database(const char *name)
 {
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
-                                        "archive", "lock"};
+                                        "archive", "lock", "cluster"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -328,6 +341,7 @@ static const char *suggest(const char *name)
     names[count++] = "snapshot";
     names[count++] = "token";
     names[count++] = "archive";
+    names[count++] = "cluster";
     names[count] = NULL;
     return tool_nearest(name, names);
 }

@@ -14,7 +14,7 @@
 #include "engine/base/mem.h"
 #include "engine/net/loop.h"
 
-struct node;           /* services/node/node.h */
+struct raft_node;      /* services/node/node.h */
 struct peer_transport; /* services/peer/peer.h */
 struct request_table;  /* services/node/requests.h */
 struct route;          /* api.h */
@@ -34,7 +34,7 @@ struct sdb_server {
     size_t max_connections; /* for each listener */
     /* Set in `start` by the service that opens it, and valid until `stop`; NULL when alone. */
     struct peer_transport *peers;
-    struct node *node;              /* the same, for the member of a cluster */
+    struct raft_node *node;         /* the same, for the member of a cluster */
     struct request_table *requests; /* the stored replies of Idempotency-Key */
     struct server_parts *parts;
 };

@@ -226,6 +226,7 @@ static sdb_status take_result(struct resp_write *write, sdb_slice result)
         return FAIL((sdb_status)(int32_t)get_u32(bytes), "%.*s", (int)(result.size - text_at),
                     (const char *)bytes + text_at);
     used = get_u32(bytes + 4);
+    if (!used) return FAIL(SDB_IN_DOUBT, "the leader's reply answers no command");
     write->size -= used;
     write->commands.size -= used;
     memmove(commands, commands + used, write->commands.size);

@@ -2,6 +2,7 @@
 /* service_list.c: the services of `sdb serve`, and the public functions that need the list. */
 #include "engine/base/status.h"
 #include "services/archive/archive_service.h"
+#include "services/cluster/cluster.h"
 #include "services/console/console.h"
 #include "services/core/outbound.h"
 #include "services/core/server_parts.h"
@@ -14,6 +15,7 @@
 
 /* Services start in this order and stop in reverse. Routes are matched in this order too. */
 static const struct service *const services[] = {
+    &sdb__service_cluster,
     &sdb__service_archive,
     &sdb__service_kv,
     &sdb__service_query,

@@ -49,6 +49,11 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
         {"tls.certificate", args_text(args, OPTION_TLS_CERT)},
         {"tls.key", args_text(args, OPTION_TLS_KEY)},
         {"durability", durability_of(args)},
+        {"cluster.listen", args_text(args, OPTION_CLUSTER)},
+        {"cluster.bootstrap", args_has(args, OPTION_BOOTSTRAP) ? "on" : NULL},
+        {"cluster.join", args_text(args, OPTION_JOIN)},
+        {"cluster.secret_file", args_text(args, OPTION_SECRET_FILE)},
+        {"cluster.tls_ca", args_text(args, OPTION_TLS_CA)},
     };
     const char *path = args_text(args, OPTION_CONFIG), *pair;
     const sdb_status status = path ? sdb_server_config_read(config, path) : SDB_OK;
@@ -133,6 +138,7 @@ static void announce(const sdb_server *server, bool is_tls, bool as_json)
     const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
                                     {"resp", sdb_server_address(server, "resp")},
                                     {"dns", sdb_server_address(server, "dns")},
+                                    {"cluster", sdb_server_address(server, "cluster")},
                                     {"console", console},
                                     {"token_file", sdb_server_token_file(server)}};
     struct bytebuf text = {0};

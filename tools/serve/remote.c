@@ -77,3 +77,27 @@ int remote_connect(struct tool *tool, const struct args *args, sdb_client **out_
     sdb_client_close(client);
     return STATUS_FAILED;
 }
+
+sdb_status remote_query_reply(sdb_slice reply, const char *select, sdb_row_fn fn, void *context)
+{
+    sdb_db *db = NULL;
+    sdb_sql *sql = NULL;
+    sdb_stmt *stmt = NULL;
+    sdb_status status = sdb_open(":memory:", NULL, &db);
+
+    if (status == SDB_OK) status = sdb_sql_open(db, NULL, &sql);
+    if (status == SDB_OK) status = sdb_stmt_prepare(sql, select, SDB_SQL_WHOLE, &stmt, NULL);
+    if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, reply.data, reply.size);
+    while (status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) (void)fn(context, stmt);
+    sdb_stmt_free(stmt);
+    sdb_sql_close(sql);
+    (void)sdb_close(db);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+void remote_copy_column(char *to, size_t capacity, sdb_stmt *row, unsigned column)
+{
+    const sdb_slice text = sdb_stmt_text(row, column);
+
+    (void)snprintf(to, capacity, "%.*s", (int)text.size, text.size ? (const char *)text.data : "");
+}

@@ -19,4 +19,9 @@ int remote_options(const struct tool *tool, const struct args *args, char text[R
 /* Opens a client for the URL in the first operand, and checks that the server accepts its token. */
 int remote_connect(struct tool *tool, const struct args *args, sdb_client **out_client);
 
+/* Reads a server's reply with the JSON functions of SQL. `select` gets it as its parameter. */
+sdb_status remote_query_reply(sdb_slice reply, const char *select, sdb_row_fn fn, void *context);
+/* Copies the text of a column, cut to fit. NULL becomes "". */
+void remote_copy_column(char *to, size_t capacity, sdb_stmt *row, unsigned column);
+
 #endif

@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* serve_missing.c: the server's commands in a build without libsdb-server. */
+#include "tools/cluster/cluster_tool.h"
 #include "tools/lock/lock_tool.h"
 #include "tools/serve/serve_tool.h"
 
@@ -31,6 +32,26 @@ int cmd_token_list(struct tool *tool, const struct args *args)
 }
 
 int cmd_token_revoke(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_cluster_status(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_cluster_remove(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_cluster_transfer(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_cluster_demo(struct tool *tool, const struct args *args)
 {
     return fail_without_server(tool, args);
 }

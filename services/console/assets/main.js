@@ -8,6 +8,7 @@
 import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
 import archive from "./panel_archive.js";
+import cluster from "./panel_cluster.js";
 import locks from "./panel_locks.js";
 import metrics from "./panel_metrics.js";
 import series from "./panel_series.js";
@@ -15,7 +16,7 @@ import services from "./panel_services.js";
 import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 
-const PANELS = [sql, series, locks, services, metrics, archive, tokens];
+const PANELS = [sql, series, locks, services, metrics, cluster, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
