@@ -3,7 +3,6 @@
 #include "engine/cluster/gossip/gossip_core.h"
 
 enum { MAX_FACTOR = 1000, MAX_INTERVAL_MS = 3600 * 1000, MAX_MEMBERS = 1 << 20 };
-enum { EARLY_SYNC_INTERVALS = 5 };
 
 static void advance(sdb_gossip *gossip, uint64_t now_ms)
 {
@@ -90,6 +89,7 @@ sdb_status sdb_gossip_new(const sdb_gossip_options *options, uint64_t now_ms,
     gossip->sequence = (uint32_t)gossip_random(gossip);
     gossip->probe.salt = gossip_random(gossip);
     gossip->probe.next_ms = staggered(gossip, complete.probe_interval_ms);
+    gossip->sync_delay_ms = complete.sync_interval_ms;
     gossip->next_sync_ms = staggered(gossip, complete.sync_interval_ms);
     gossip->next_reconnect_ms = staggered(gossip, complete.sync_interval_ms);
     status = sdb__gossip_update_self(gossip, SDB_GOSSIP_ALIVE, options->metadata);
@@ -151,8 +151,6 @@ static sdb_status merge_records(sdb_gossip *gossip, enum gossip_type type, const
     /* What a newcomer learns when it joins is no news to the group. */
     bool is_quiet = type == GOSSIP_SYNC_REPLY && gossip->count == 1;
     uint64_t changes = gossip->changes;
-    uint64_t soon_ms =
-        gossip->now_ms + EARLY_SYNC_INTERVALS * (uint64_t)gossip->options.probe_interval_ms;
     sdb_status result = SDB_OK;
     struct gossip_record record;
 
@@ -163,9 +161,7 @@ static sdb_status merge_records(sdb_gossip *gossip, enum gossip_type type, const
         status = sdb__gossip_merge(gossip, &record, is_quiet);
         if (status != SDB_OK) result = status;
     }
-    /* An exchange that brings news shows that views differ, so the next one comes early. */
-    if (type >= GOSSIP_SYNC && gossip->changes != changes && soon_ms < gossip->next_sync_ms)
-        gossip->next_sync_ms = soon_ms;
+    if (type >= GOSSIP_SYNC && gossip->changes != changes) sdb__gossip_sync_soon(gossip);
     return result;
 }
 

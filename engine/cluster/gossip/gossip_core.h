@@ -102,6 +102,7 @@ struct sdb_gossip {
     uint64_t changes;        /* reported so far */
     uint64_t next_expiry_ms; /* no member's `due_ms` is earlier */
     uint64_t next_gossip_ms, next_sync_ms, next_reconnect_ms;
+    uint64_t sync_delay_ms; /* before the next push-pull exchange */
     sdb_gossip_stats stats;
 };
 
@@ -171,6 +172,8 @@ void sdb__gossip_send(sdb_gossip *gossip, struct gossip_header header,
 sdb_status sdb__gossip_send_state(sdb_gossip *gossip, enum gossip_type type, uint64_t to,
                                   sdb_slice address);
 void sdb__gossip_send_rumors(sdb_gossip *gossip);
+/* A push-pull exchange has shown that views differ, so the next ones come early. */
+void sdb__gossip_sync_soon(sdb_gossip *gossip);
 /* Sends rumors and starts push-pull exchanges, if they are due. */
 void sdb__gossip_spread_tick(sdb_gossip *gossip);
 

@@ -8,7 +8,8 @@
  */
 #include "engine/cluster/gossip/gossip_core.h"
 
-enum { RANDOM_ATTEMPTS = 8, LIVE_STATES = 1 << SDB_GOSSIP_ALIVE | 1 << SDB_GOSSIP_SUSPECT };
+enum { RANDOM_ATTEMPTS = 8, EARLY_SYNC_INTERVALS = 3 };
+enum { LIVE_STATES = 1 << SDB_GOSSIP_ALIVE | 1 << SDB_GOSSIP_SUSPECT };
 
 void sdb__gossip_end_rumor(sdb_gossip *gossip, struct gossip_member *member)
 {
@@ -168,6 +169,13 @@ static void sync_with_one_of(sdb_gossip *gossip, unsigned states)
                                      member->record.address));
 }
 
+void sdb__gossip_sync_soon(sdb_gossip *gossip)
+{
+    gossip->sync_delay_ms = EARLY_SYNC_INTERVALS * (uint64_t)gossip->options.probe_interval_ms;
+    if (gossip->now_ms + gossip->sync_delay_ms < gossip->next_sync_ms)
+        gossip->next_sync_ms = gossip->now_ms + gossip->sync_delay_ms;
+}
+
 void sdb__gossip_spread_tick(sdb_gossip *gossip)
 {
     uint32_t interval_ms = gossip->options.sync_interval_ms;
@@ -176,8 +184,12 @@ void sdb__gossip_spread_tick(sdb_gossip *gossip)
     if (gossip->rumors && gossip->now_ms >= gossip->next_gossip_ms) sdb__gossip_send_rumors(gossip);
     if (!gossip_is_live(gossip->self)) return;
     if (gossip->now_ms >= gossip->next_sync_ms) {
+        uint64_t max_ms = sdb__gossip_sync_interval_ms(interval_ms, live);
+
         sync_with_one_of(gossip, 1 << SDB_GOSSIP_ALIVE);
-        gossip->next_sync_ms = gossip->now_ms + sdb__gossip_sync_interval_ms(interval_ms, live);
+        gossip->sync_delay_ms *= 2;
+        if (gossip->sync_delay_ms > max_ms) gossip->sync_delay_ms = max_ms;
+        gossip->next_sync_ms = gossip->now_ms + gossip->sync_delay_ms;
     }
     /* This heals partitions. The whole group tries each dead member about once per interval. */
     if (gossip->now_ms >= gossip->next_reconnect_ms) {
