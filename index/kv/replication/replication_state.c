@@ -182,6 +182,7 @@ static sdb_status current_record(sdb_db *db, struct replication_record *out)
         return SDB_OK;
     }
     if (status == SDB_OK && out->local_commit != db->last_commit) {
+        out->sequence++; /* followers are then behind, and have not diverged themselves */
         out->checksum = sdb__random_seed() | 1;
         out->flags |= RECORD_MODIFIED;
     }
