@@ -25,6 +25,7 @@
 #include "tools/cypher/cypher_tool.h"
 #include "tools/doc/cmd_doc.h"
 #include "tools/lock/lock_tool.h"
+#include "tools/replica/replica_tool.h"
 #include "tools/serve/serve_tool.h"
 #include "tools/shell/shell.h"
 #include "tools/shell/startup.h"
@@ -190,7 +191,7 @@ const struct command commands[] = {
      cypher_details, ACCEPT_CYPHER, 2, 2, cmd_cypher},
     {"serve", "FILE",
      "Serve a database over HTTP, WebSocket and the Redis protocol",
-     SERVE_DETAILS, ACCEPT_SERVE | ACCEPT_ARCHIVE_ROLES, 0, 1, cmd_serve},
+     SERVE_DETAILS, ACCEPT_SERVE | ACCEPT_ARCHIVE_ROLES | ACCEPT_REPLICATION, 0, 1, cmd_serve},
     {"token create", "DATABASE NAME",
      "Create a token for the server, and print its only copy",
      TOKEN_DETAILS, ACCEPT(ROLE) | ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
@@ -215,6 +216,19 @@ const struct command commands[] = {
     {"cluster demo", "",
      "Run a cluster of three nodes on this machine",
      CLUSTER_DEMO_DETAILS, 0, 0, 0, cmd_cluster_demo},
+    {"replica status", "URL",
+     "Show a server's role in replication, and the lag of replicas",
+     REPLICA_STATUS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_replica_status},
+    {"replica promote", "URL",
+     "Make a read replica the primary, and fence the old one",
+     REPLICA_PROMOTE_DETAILS, ACCEPT(JSON) | ACCEPT(FORCE) | ACCEPT_CLIENT, 1, 1,
+     cmd_replica_promote},
+    {"replica remove", "URL NAME",
+     "Make a primary forget a replica that is gone",
+     REPLICA_REMOVE_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 2, 2, cmd_replica_remove},
+    {"replica detach", "FILE",
+     "Make the file of a replica or a cluster's member writable",
+     REPLICA_DETACH_DETAILS, 0, 1, 1, cmd_replica_detach},
     {"backup", "FILE TARGET",
      "Write a consistent copy of a database to a new file",
      NULL, ACCEPT(JSON) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 2, cmd_backup},
@@ -319,7 +333,7 @@ static bool is_group(const char *name)
 static bool names_database(const char *name)
 {
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
-                                        "archive", "lock", "cluster"};
+                                        "archive", "lock", "cluster", "replica"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -341,6 +355,7 @@ static const char *suggest(const char *name)
     names[count++] = "snapshot";
     names[count++] = "token";
     names[count++] = "archive";
+    names[count++] = "replica";
     names[count++] = "cluster";
     names[count] = NULL;
     return tool_nearest(name, names);

@@ -57,7 +57,7 @@ sdb_status sdb__leader_call(sdb_server *server, struct leader_call *call);
 
 /* ---- for the service that replicates the database ----------------------------------------- */
 
-/* Every function may be NULL. None calls `done` before it returns. */
+/* Every function may be NULL. Only `acknowledge` may call `done` before it returns. */
 struct replicator {
     /* See sdb__read_barrier. */
     void (*barrier)(void *context, struct durable_wait *wait);
@@ -76,15 +76,19 @@ struct replicator {
      * or returns it with sdb__api_dispatch. If it is NULL, the request is refused with `refusal`.
      */
     void (*forward)(void *context, struct api_request *request);
-    /* See sdb__leader_call. It is set together with `forward`. */
+    /* See sdb__leader_call. It needs `forward`. */
     sdb_status (*call)(void *context, struct leader_call *call);
     /* Any thread. Tells a client why this server does not write, and where to go. Borrowed. */
     const char *(*refusal)(void *context);
 };
 
-/* Called once, from `start`, by a service that precedes those that write in the service list. */
+/*
+ * Called once, from `start`, by a service that precedes those that write in the service list. One
+ * without `commit` may be set later, when a server that runs alone gets its first replica.
+ */
 void sdb__server_set_replicator(sdb_server *server, const struct replicator *replicator,
                                 void *context);
+bool sdb__server_has_replicator(const sdb_server *server);
 /* A server is the leader until this says otherwise. A change is passed to service.leadership. */
 void sdb__server_set_leader(sdb_server *server, bool is_leader);
 /* Serves the HTTP requests that an authenticated peer forwards on this stream. */

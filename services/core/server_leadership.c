@@ -107,6 +107,11 @@ void sdb__server_set_replicator(sdb_server *server, const struct replicator *rep
     else if (replicator->acknowledge) server->syncs_commits = true;
 }
 
+bool sdb__server_has_replicator(const sdb_server *server)
+{
+    return server->parts->leadership.is_replicated;
+}
+
 void sdb__leadership_init(sdb_server *server)
 {
     static const struct replicator none = {0};

@@ -10,6 +10,7 @@
 #include "services/discovery/discovery.h"
 #include "services/live/live.h"
 #include "services/locks/locks.h"
+#include "services/replica/replica_service.h"
 #include "services/resp/resp.h"
 #include "services/rest/rest.h"
 
@@ -17,6 +18,7 @@
 static const struct service *const services[] = {
     &sdb__service_cluster,
     &sdb__service_archive,
+    &sdb__service_replica,
     &sdb__service_kv,
     &sdb__service_query,
     &sdb__service_docs,

@@ -130,6 +130,8 @@ static const struct {
     [OPTION_BOOTSTRAP] = {"bootstrap", NULL, "start a new cluster, unless FILE is a member"},
     [OPTION_JOIN] = {"join", "HOST:PORT", "join the cluster of the node with this --cluster"},
     [OPTION_SECRET_FILE] = {"secret-file", "FILE", "file with the secret that the nodes share"},
+    [OPTION_REPLICA_OF] = {"replica-of", "URL", "be a read replica of the server at this URL"},
+    [OPTION_REPLICATION] = {"replication", "MODE", "as a primary: async, semi-sync or sync"},
     [OPTION_CONFIG] = {"config", "FILE", "read the server's settings from this file"},
     [OPTION_SET] = {"set", "NAME=VALUE", "change a setting of the server; repeatable"},
     [OPTION_SHOW_CONFIG] = {"show-config", NULL, "print all settings as a config file, and exit"},

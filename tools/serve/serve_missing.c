@@ -2,6 +2,7 @@
 /* serve_missing.c: the server's commands in a build without libsdb-server. */
 #include "tools/cluster/cluster_tool.h"
 #include "tools/lock/lock_tool.h"
+#include "tools/replica/replica_tool.h"
 #include "tools/serve/serve_tool.h"
 
 static int fail_without_server(struct tool *tool, const struct args *args)
@@ -17,6 +18,21 @@ int cmd_serve(struct tool *tool, const struct args *args)
 }
 
 int cmd_lock(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_replica_status(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_replica_promote(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_replica_remove(struct tool *tool, const struct args *args)
 {
     return fail_without_server(tool, args);
 }
