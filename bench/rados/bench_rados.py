@@ -75,7 +75,7 @@ def compare_commits(pool, name):
         rounds.append([measure_sdb(f'rados://{pool}/{name}')])
         for journal in ('WAL', 'PERSIST') if library else ():
             rounds[-1].append(measure_sqlite(library, pool, f'{name}-{journal}.db', journal))
-    print('| durable commits a second | sdb | SQLite, WAL | SQLite, PERSIST | sdb / faster SQLite |')
+    print('| durable commits/s | sdb | SQLite, WAL | SQLite, PERSIST | sdb / faster SQLite |')
     print('|---|---:|---:|---:|---:|')
     for i, workload in enumerate(WORKLOADS):
         own, *peers = [statistics.median(r[e][i] for r in rounds) for e in range(len(rounds[0]))]

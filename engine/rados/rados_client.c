@@ -123,7 +123,8 @@ sdb_status sdb__rados_connect(struct rados_client *client, const struct rados_ur
     int error, needs_alignment = 0;
 
     (void)pthread_once(&once, load_rados);
-    if (*rados_problem.text) return FAIL(SDB_INVALID, "Ceph needs librados: %s", rados_problem.text);
+    if (*rados_problem.text)
+        return FAIL(SDB_INVALID, "Ceph needs librados: %s", rados_problem.text);
     error = to_errno(rados.create(&client->cluster, *url->id ? url->id : NULL));
     if (error) return fail_connect(url, error);
     TRY(configure(client->cluster, url));

@@ -66,7 +66,8 @@ static const char *name_within(const struct rados_node *node, const struct rados
 
 static sdb_status check_writer(const struct rados_volume *v, const char *path)
 {
-    return v->is_writer ? SDB_OK : FAIL(SDB_READONLY, "cannot change %s: it is open read-only", path);
+    if (v->is_writer) return SDB_OK;
+    return FAIL(SDB_READONLY, "cannot change %s: it is open read-only", path);
 }
 
 static sdb_status create_locked(struct rados_volume *v, const char *path, enum rados_kind kind,
@@ -100,7 +101,8 @@ static sdb_status remove_locked(struct rados_volume *v, const char *path, enum r
     TRY(find_existing(v, path, kind, &node));
     TRY(check_writer(v, path));
     for (const struct rados_node *other = v->nodes; other; other = other->next)
-        if (name_within(other, node)) return FAIL(SDB_IO, "cannot remove %s: it is not empty", path);
+        if (name_within(other, node))
+            return FAIL(SDB_IO, "cannot remove %s: it is not empty", path);
     entry = node->entry;
     entry.kind = RADOS_DELETED;
     TRY(sdb__volume_fail(v, "remove", path, NULL, sdb__volume_update(v, node, entry)));

@@ -5,13 +5,24 @@
  * A pipeline is a ring of requests in flight. They run in parallel, and are collected in the order
  * in which they were started, so an operation is complete when its last piece has been collected.
  *
+ * The pager submits pages one by one. Neighbours in a batch are merged into one operation through a
+ * buffer, since the OSD's cost is mostly per request.
+ *
  * A completed write is durable, so a sync only has to save a size that has grown. The log allocates
  * its segments ahead, which makes a commit one request.
  */
 #include "engine/base/status.h"
 #include "engine/rados/rados_volume.h"
 
-enum { SINGLE_OP_DEPTH = 8, QUEUE_DEPTH_MAX = 256 };
+enum { SINGLE_OP_DEPTH = 8, QUEUE_DEPTH_MAX = 256, MERGED_BYTES_MAX = 1 << 20 };
+enum { IO_MERGED = 1 << 30 }; /* the flag of an operation that is a struct merged_op */
+
+/* Its buffer follows the members. */
+struct merged_op {
+    struct io_op op;
+    size_t count;
+    struct io_op *members[];
+};
 
 struct piece {
     struct rados_request request;
@@ -63,6 +74,73 @@ sdb_status sdb__rados_explain(const struct io_op *op)
     return op->status;
 }
 
+/* ---- merging ------------------------------------------------------------------------------ */
+
+/* Returns how many operations, from the first, are unlinked reads or writes of adjacent ranges. */
+static size_t count_neighbours(struct io_op *const *ops, size_t count)
+{
+    const struct io_op *first = ops[0];
+    size_t taken = 0, bytes = 0;
+
+    if ((first->kind != IO_READ && first->kind != IO_WRITE) || !node_of_op(first)) return 0;
+    for (; taken < count; bytes += ops[taken++]->size) {
+        struct io_op *op = ops[taken];
+
+        if (op->file != first->file || op->kind != first->kind || (op->flags & IO_LINK) ||
+            op->offset != first->offset + bytes || op->size > MERGED_BYTES_MAX - bytes ||
+            !sdb__io_judge(op))
+            break;
+    }
+    return taken;
+}
+
+/* Returns NULL if memory runs out; the operations then run separately. */
+static struct io_op *merge(struct io_op *const *ops, size_t count)
+{
+    const struct io_op *first = ops[0], *last = ops[count - 1];
+    const size_t size = (size_t)(last->offset - first->offset) + last->size;
+    struct merged_op *merged = sdb__mem_alloc(first->file->io->allocator,
+                                              sizeof *merged + count * sizeof(void *) + size);
+    char *buffer;
+
+    if (!merged) return NULL;
+    buffer = (char *)&merged->members[count];
+    merged->op = (struct io_op){.file = first->file, .kind = first->kind, .flags = IO_MERGED,
+                                .offset = first->offset, .size = size, .memory = buffer};
+    merged->count = count;
+    for (size_t i = 0; i < count; i++) {
+        merged->members[i] = ops[i];
+        if (first->kind == IO_WRITE)
+            memcpy(buffer + (ops[i]->offset - first->offset), ops[i]->memory, ops[i]->size);
+    }
+    return &merged->op;
+}
+
+/* Hands an ended operation to the queue, or each member of a merged one. */
+static void finish_op(struct io_queue *queue, struct io_op *op)
+{
+    struct merged_op *merged = (struct merged_op *)op;
+
+    if (!(op->flags & IO_MERGED)) {
+        sdb__io_finish(queue, op);
+        return;
+    }
+    for (size_t i = 0; i < merged->count; i++) {
+        struct io_op *member = merged->members[i];
+        const size_t at = (size_t)(member->offset - op->offset);
+        const size_t available = op->done > at ? op->done - at : 0;
+
+        member->done = available < member->size ? available : member->size;
+        if (op->kind == IO_READ) memcpy(member->memory, (char *)op->memory + at, member->done);
+        if (member->done < member->size) {
+            member->status = op->status;
+            member->error = op->error;
+        }
+        sdb__io_finish(queue, member);
+    }
+    sdb__mem_free(queue->io->allocator, merged);
+}
+
 /* ---- pipelines ---------------------------------------------------------------------------- */
 
 /* Waits for the oldest piece. `done` stops growing at an operation's first failure. */
@@ -80,7 +158,7 @@ static void collect_piece(struct pipeline *p)
     if (op->status == SDB_OK && request->action != RADOS_ZERO) op->done += request->size;
     p->first = (p->first + 1) % p->capacity;
     p->count--;
-    if (piece->is_last && p->queue) sdb__io_finish(p->queue, op);
+    if (piece->is_last && p->queue) finish_op(p->queue, op);
 }
 
 static void drain(struct pipeline *p)
@@ -242,11 +320,18 @@ void sdb__rados_submit(struct io_queue *queue, struct io_op *const *ops, size_t 
     struct pipeline *p = &((struct rados_queue *)queue)->pipeline;
     bool is_broken = false;
 
-    for (size_t i = 0; i < count; i++) {
-        struct io_op *op = ops[i];
+    for (size_t i = 0; i < count;) {
+        const size_t neighbours = is_broken ? 0 : count_neighbours(ops + i, count - i);
+        struct io_op *op = neighbours > 1 ? merge(ops + i, neighbours) : NULL;
 
+        if (op) {
+            i += neighbours;
+            if (!start_op(p, op)) finish_op(queue, op);
+            continue;
+        }
+        op = ops[i++];
         if (is_broken) sdb__io_cancel(op);
-        if (is_broken || !sdb__io_judge(op) || !start_op(p, op)) sdb__io_finish(queue, op);
+        if (is_broken || !sdb__io_judge(op) || !start_op(p, op)) finish_op(queue, op);
         if (op->flags & IO_LINK) drain(p);
         is_broken = (op->flags & IO_LINK) && op->status != SDB_OK;
     }
