@@ -33,7 +33,7 @@ static uint64_t now_ms, leader;
 static void check(sdb_status status)
 {
     if (status >= 0) return;
-    fprintf(stderr, "%s\n", sdb_errmsg());
+    (void)fprintf(stderr, "%s\n", sdb_errmsg());
     exit(1);
 }
 

@@ -40,10 +40,10 @@ bool trace_run_quorum(struct directive *directive)
         values[at] = given[used++];
         if (is_vote) votes[at] = (enum raft_vote)values[at];
     }
-    if (is_vote) fprintf(directive->out, "%s\n", results[sdb__raft_quorum_vote(&config, votes)]);
+    if (is_vote) put_fmt(directive->out, "%s\n", results[sdb__raft_quorum_vote(&config, votes)]);
     else if (sdb__raft_quorum_value(&config, values) == UINT64_MAX)
-        fprintf(directive->out, "<empty majority quorum>∞\n");
-    else fprintf(directive->out, "%" PRIu64 "\n", sdb__raft_quorum_value(&config, values));
+        put_fmt(directive->out, "<empty majority quorum>∞\n");
+    else put_fmt(directive->out, "%" PRIu64 "\n", sdb__raft_quorum_value(&config, values));
     return true;
 }
 
@@ -69,7 +69,7 @@ bool trace_run_confchange(struct directive *directive)
     else return false;
     raft->log.last = last_index++;
     if (status != SDB_OK) {
-        fprintf(directive->out, "%s\n", sdb_errmsg());
+        put_fmt(directive->out, "%s\n", sdb_errmsg());
         return true;
     }
     sdb__raft_set_config(raft, &config);
@@ -162,7 +162,7 @@ static int run_file(FILE *file)
         if (!directive.out) abort();
         if (!trace_run_quorum(&directive) && !trace_run_confchange(&directive) &&
             !trace_run_interaction(&directive))
-            fprintf(directive.out, "unknown command\n");
+            put_fmt(directive.out, "unknown command\n");
         if (fclose(directive.out)) abort();
         if (directive.is_silent) *output = 0;
         count = directive.unsupported ? 0 : compare(file, output, command);

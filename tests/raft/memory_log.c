@@ -20,7 +20,7 @@ const sdb_raft_entry *memory_log_at(const struct memory_log *log, uint64_t index
 
 static void free_data(const sdb_raft_entry *entry)
 {
-    free((void *)(uintptr_t)entry->data.data);
+    free((void *)entry->data.data);
 }
 
 void memory_log_put(struct memory_log *log, const sdb_raft_entry *entry)

@@ -97,6 +97,19 @@ START_TEST(slow_disks_delay_commits_but_not_reads_or_heartbeats)
 }
 END_TEST
 
+START_TEST(a_leader_whose_disk_hangs_hands_over)
+{
+    group_open(&group, 3, NULL);
+    group.nodes[1].disk_is_slow = true;
+    ck_assert_int_eq(propose(1, 1), SDB_OK);
+    group_run(&group, ELECTION_MS);
+    ck_assert_uint_eq(group_leader(&group), 1);
+    group_run(&group, ELECTION_MS);
+    ck_assert_uint_gt(group_leader(&group), 1);
+    ck_assert_uint_eq(group_info(&group, 2).applied, 4);
+}
+END_TEST
+
 START_TEST(a_candidate_leads_only_after_its_term_is_durable)
 {
     group_start(&group, 3, NULL);
@@ -112,7 +125,7 @@ START_TEST(a_candidate_leads_only_after_its_term_is_durable)
 END_TEST
 
 /* The followers learn of the failure at different times, and either may have the longer log. */
-START_TEST(a_reported_failure_is_repaired_in_one_election_within_two_heartbeats)
+START_TEST(a_reported_failure_is_repaired_by_one_early_election)
 {
     uint64_t round = (uint64_t)_i;
     uint64_t first = 2 + round % 2, behind = 2 + round / 2 % 3, lag_ms = 7 * (round / 6);
@@ -126,7 +139,7 @@ START_TEST(a_reported_failure_is_repaired_in_one_election_within_two_heartbeats)
     sdb_raft_peer_down(core(first), group.now_ms, 1);
     group_run(&group, lag_ms);
     sdb_raft_peer_down(core(5 - first), group.now_ms, 1);
-    group_run(&group, 2 * (uint64_t)HEARTBEAT_MS);
+    group_run(&group, HEARTBEAT_MS / 4);
     ck_assert_uint_ne(group_leader(&group), 0);
     ck_assert_uint_eq(group_info(&group, group_leader(&group)).term, 3);
     ck_assert_uint_eq(group_info(&group, group_leader(&group)).applied, 4);
@@ -351,9 +364,9 @@ int main(void)
     tcase_add_test(cases, reads_share_a_round_and_write_nothing);
     tcase_add_test(cases, a_leader_without_a_quorum_serves_no_read_and_steps_down);
     tcase_add_test(cases, slow_disks_delay_commits_but_not_reads_or_heartbeats);
+    tcase_add_test(cases, a_leader_whose_disk_hangs_hands_over);
     tcase_add_test(cases, a_candidate_leads_only_after_its_term_is_durable);
-    tcase_add_loop_test(cases, a_reported_failure_is_repaired_in_one_election_within_two_heartbeats,
-                        0, 30);
+    tcase_add_loop_test(cases, a_reported_failure_is_repaired_by_one_early_election, 0, 30);
     tcase_add_test(cases, a_false_report_of_failure_changes_nothing);
     tcase_add_test(cases, a_transfer_waits_for_the_target_and_times_out);
     tcase_add_test(cases, all_voters_can_be_replaced_at_once);

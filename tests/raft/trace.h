@@ -33,6 +33,8 @@ size_t directive_changes(const struct directive *directive, sdb_raft_member *out
 /* Adds `role` to the members listed under `key`, keeping ids in order. */
 void trace_add_members(const struct directive *directive, const char *key, unsigned role,
                        sdb_raft_config *config);
+/* fprintf that aborts on an error. */
+void put_fmt(FILE *out, const char *format, ...) __attribute__((format(printf, 2, 3)));
 void trace_print_config(FILE *out, const sdb_raft_config *config);
 void trace_print_progress(FILE *out, const sdb_raft *raft);
 void trace_print_entry(FILE *out, const sdb_raft_entry *entry);

@@ -82,7 +82,7 @@ static void show_config(FILE *out, struct trace_node *node, bool always)
     sdb_raft_config_encode(&node->shown_config, shown);
     if (!always && !memcmp(now, shown, sizeof now)) return;
     node->shown_config = node->raft->config;
-    fprintf(out, "INFO %" PRIu64 " switched to configuration ", node->raft->id);
+    put_fmt(out, "INFO %" PRIu64 " switched to configuration ", node->raft->id);
     trace_print_config(out, &node->shown_config);
 }
 
@@ -139,10 +139,10 @@ static const char *role_name(sdb_raft_role role)
 
 static void print_entries(FILE *out, const char *title, const sdb_raft_entry *entries, size_t count)
 {
-    if (count) fprintf(out, "%s", title);
+    if (count) put_fmt(out, "%s", title);
     for (size_t i = 0; i < count; i++) {
         trace_print_entry(out, &entries[i]);
-        fprintf(out, "\n");
+        put_fmt(out, "\n");
     }
 }
 
@@ -151,18 +151,18 @@ static void print_ready(FILE *out, struct trace_node *node, const sdb_raft_outpu
     sdb_raft_info info = {.size = sizeof info};
 
     sdb_raft_get_info(node->raft, &info);
-    fprintf(out, "Ready MustSync=%s:\n",
+    put_fmt(out, "Ready MustSync=%s:\n",
             output->vote_changed || output->entry_count ? "true" : "false");
     if (output->role != node->shown.role || output->leader != node->shown.leader)
-        fprintf(out, "Lead:%" PRIu64 " State:%s\n", output->leader, role_name(output->role));
+        put_fmt(out, "Lead:%" PRIu64 " State:%s\n", output->leader, role_name(output->role));
     if (output->vote_changed || info.commit != node->shown.commit) {
-        fprintf(out, "HardState Term:%" PRIu64, output->hard_state.term);
-        if (output->hard_state.vote) fprintf(out, " Vote:%" PRIu64, output->hard_state.vote);
-        fprintf(out, " Commit:%" PRIu64 "\n", info.commit);
+        put_fmt(out, "HardState Term:%" PRIu64, output->hard_state.term);
+        if (output->hard_state.vote) put_fmt(out, " Vote:%" PRIu64, output->hard_state.vote);
+        put_fmt(out, " Commit:%" PRIu64 "\n", info.commit);
     }
     print_entries(out, "Entries:\n", output->entries, output->entry_count);
     if (output->snapshot) {
-        fprintf(out, "Snapshot ");
+        put_fmt(out, "Snapshot ");
         trace_print_snapshot(out, output->snapshot);
     }
     print_entries(out, "CommittedEntries:\n", output->committed, output->committed_count);
@@ -178,9 +178,9 @@ static bool handle_ready(FILE *out, uint64_t id, bool with_title)
     sdb_status status = sdb__raft_collect(raft, &output);
     bool stores = output.write_id || raft->held_count || raft->log.commit != node->shown.commit;
 
-    if (status < 0 || raft->send_error != SDB_OK) abort();
+    if (status < 0 || raft->deferred_error != SDB_OK) abort();
     if (status == SDB_END && !stores) return false;
-    if (with_title) fprintf(out, "> %" PRIu64 " handling Ready\n", id);
+    if (with_title) put_fmt(out, "> %" PRIu64 " handling Ready\n", id);
     print_ready(out, node, &output);
     memory_log_store(&node->log, &output);
     for (size_t i = 0; i < output.message_count; i++)
@@ -230,12 +230,12 @@ static bool deliver(FILE *out, uint64_t id, bool drop)
         if (item.kind == PERSISTED) sdb_raft_persisted(raft, item.number);
         if (item.kind == APPLIED) sdb_raft_applied(raft, item.number);
         if (item.kind != MESSAGE) continue;
-        if (drop) fprintf(out, "dropped: ");
+        if (drop) put_fmt(out, "dropped: ");
         message = print_item(out, &item);
         if (!drop && sdb_raft_step(raft, raft->now_ms, &message) != SDB_OK)
-            fprintf(out, "%s\n", sdb_errmsg());
+            put_fmt(out, "%s\n", sdb_errmsg());
         if (!drop) show_config(out, &nodes[id], false);
-        free((void *)(uintptr_t)item.bytes.data);
+        free((void *)item.bytes.data);
     }
     return found;
 }
@@ -273,7 +273,7 @@ static void propose_change(const struct directive *directive, sdb_raft *raft)
     }
     if (status != SDB_OK &&
         sdb__raft_propose_entry(raft, SDB_RAFT_ENTRY_NOOP, (sdb_slice){0}, NULL) != SDB_OK)
-        fprintf(directive->out, "raft proposal dropped\n");
+        put_fmt(directive->out, "raft proposal dropped\n");
 }
 
 static bool run_on_node(struct directive *directive, uint64_t id, bool with_title)
@@ -287,13 +287,13 @@ static bool run_on_node(struct directive *directive, uint64_t id, bool with_titl
         sdb_raft_campaign(raft, raft->now_ms);
     } else if (directive_is(directive, "propose")) {
         if (sdb_raft_propose(raft, (sdb_slice){last_word, strlen(last_word)}, NULL) != SDB_OK)
-            fprintf(out, "raft proposal dropped\n");
+            put_fmt(out, "raft proposal dropped\n");
     } else if (directive_is(directive, "propose-conf-change")) {
         propose_change(directive, raft);
     } else if (directive_is(directive, "process-ready")) {
         if (handle_ready(out, id, with_title)) return true;
-        if (with_title) fprintf(out, "> %" PRIu64 " handling Ready\n", id);
-        fprintf(out, "<empty Ready>\n");
+        if (with_title) put_fmt(out, "> %" PRIu64 " handling Ready\n", id);
+        put_fmt(out, "<empty Ready>\n");
     } else if (directive_is(directive, "process-append-thread")) {
         run_job(out, &node->append_thread);
     } else if (directive_is(directive, "process-apply-thread")) {
@@ -321,7 +321,7 @@ static void print_states(FILE *out)
     for (uint64_t id = 1; id <= node_count; id++) {
         const sdb_raft *raft = nodes[id].raft;
 
-        fprintf(out, "%" PRIu64 ": %s (%sVoter) Term:%" PRIu64 " Lead:%" PRIu64 "\n", id,
+        put_fmt(out, "%" PRIu64 ": %s (%sVoter) Term:%" PRIu64 " Lead:%" PRIu64 "\n", id,
                 role_name(raft->role), raft_is_voter(raft, id) ? "" : "Non-", raft->term,
                 raft->leader);
     }

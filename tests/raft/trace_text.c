@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* trace_text.c: reads the arguments of a trace's commands, and prints states in its notation. */
+#include <stdarg.h>
 #include <stdlib.h>
 
 #include "tests/raft/trace.h"
@@ -97,6 +98,15 @@ void trace_add_members(const struct directive *directive, const char *key, unsig
     }
 }
 
+void put_fmt(FILE *out, const char *format, ...)
+{
+    va_list arguments;
+
+    va_start(arguments, format);
+    if (vfprintf(out, format, arguments) < 0) abort();
+    va_end(arguments);
+}
+
 /* The sets into which a trace divides the members. */
 enum member_set { VOTERS, OUTGOING, LEARNERS, LEARNERS_NEXT };
 
@@ -115,8 +125,8 @@ static void print_set(FILE *out, const sdb_raft_config *config, enum member_set 
 
     for (size_t i = 0; i < config->count; i++)
         if (is_in_set(config->members[i].roles, set))
-            fprintf(out, "%s%" PRIu64, count++ ? " " : before, config->members[i].id);
-    if (count || always) fprintf(out, "%s%s", count ? "" : before, after);
+            put_fmt(out, "%s%" PRIu64, count++ ? " " : before, config->members[i].id);
+    if (count || always) put_fmt(out, "%s%s", count ? "" : before, after);
 }
 
 void trace_print_config(FILE *out, const sdb_raft_config *config)
@@ -125,7 +135,7 @@ void trace_print_config(FILE *out, const sdb_raft_config *config)
     print_set(out, config, OUTGOING, "&&(", ")", false);
     print_set(out, config, LEARNERS, " learners=(", ")", false);
     print_set(out, config, LEARNERS_NEXT, " learners_next=(", ")", false);
-    fprintf(out, "%s\n", config->auto_leave ? " autoleave" : "");
+    put_fmt(out, "%s\n", config->auto_leave ? " autoleave" : "");
 }
 
 void trace_print_progress(FILE *out, const sdb_raft *raft)
@@ -141,17 +151,17 @@ void trace_print_progress(FILE *out, const sdb_raft *raft)
                                       .match = raft->log.durable,
                                       .next = raft->log.durable + 1,
                                       .active = true};
-        fprintf(out, "%" PRIu64 ": %s match=%" PRIu64 " next=%" PRIu64, member->id,
+        put_fmt(out, "%" PRIu64 ": %s match=%" PRIu64 " next=%" PRIu64, member->id,
                 flows[peer.flow], peer.match, peer.next);
-        if (member->roles == SDB_RAFT_LEARNER) fprintf(out, " learner");
-        if (peer.paused || peer.flow == SDB_RAFT_SNAPSHOTTING) fprintf(out, " paused");
+        if (member->roles == SDB_RAFT_LEARNER) put_fmt(out, " learner");
+        if (peer.paused || peer.flow == SDB_RAFT_SNAPSHOTTING) put_fmt(out, " paused");
         if (peer.flow == SDB_RAFT_SNAPSHOTTING)
-            fprintf(out, " pendingSnap=%" PRIu64, peer.next - 1);
-        if (!peer.active) fprintf(out, " inactive");
+            put_fmt(out, " pendingSnap=%" PRIu64, peer.next - 1);
+        if (!peer.active) put_fmt(out, " inactive");
         if (peer.inflight_count)
-            fprintf(out, " inflight=%zu%s", peer.inflight_count,
+            put_fmt(out, " inflight=%zu%s", peer.inflight_count,
                     sdb__raft_window_is_full(raft, &peer) ? "[full]" : "");
-        fprintf(out, "\n");
+        put_fmt(out, "\n");
     }
 }
 
@@ -161,12 +171,12 @@ void trace_print_entry(FILE *out, const sdb_raft_entry *entry)
     sdb_slice text = entry->data;
     sdb_raft_config config;
 
-    fprintf(out, "%" PRIu64 "/%" PRIu64 " ", entry->term, entry->index);
+    put_fmt(out, "%" PRIu64 "/%" PRIu64 " ", entry->term, entry->index);
     if (entry->type != SDB_RAFT_ENTRY_CONFIG)
-        fprintf(out, "EntryNormal \"%.*s\"", (int)text.size,
+        put_fmt(out, "EntryNormal \"%.*s\"", (int)text.size,
                 text.size ? (const char *)text.data : "");
     else if (sdb_raft_config_decode(entry->data, &config, &text) == SDB_OK)
-        fprintf(out, "EntryConfChange%s%.*s", text.size ? " " : "", (int)text.size,
+        put_fmt(out, "EntryConfChange%s%.*s", text.size ? " " : "", (int)text.size,
                 (const char *)text.data);
 }
 
@@ -174,12 +184,12 @@ void trace_print_snapshot(FILE *out, const sdb_raft_snapshot *snapshot)
 {
     const sdb_raft_config *config = &snapshot->config;
 
-    fprintf(out, "Index:%" PRIu64 " Term:%" PRIu64, snapshot->index, snapshot->term);
+    put_fmt(out, "Index:%" PRIu64 " Term:%" PRIu64, snapshot->index, snapshot->term);
     print_set(out, config, VOTERS, " ConfState:Voters:[", "]", true);
     print_set(out, config, OUTGOING, " VotersOutgoing:[", "]", true);
     print_set(out, config, LEARNERS, " Learners:[", "]", true);
     print_set(out, config, LEARNERS_NEXT, " LearnersNext:[", "]", true);
-    fprintf(out, " AutoLeave:%s\n", config->auto_leave ? "true" : "false");
+    put_fmt(out, " AutoLeave:%s\n", config->auto_leave ? "true" : "false");
 }
 
 /* The commit index and its term in vote messages are an addition of sdb, and are left out. */
@@ -191,18 +201,18 @@ void trace_print_message(FILE *out, const sdb_raft_message *message)
     bool is_vote = message->type >= SDB_RAFT_PRE_VOTE && message->type <= SDB_RAFT_VOTE_REPLY;
     const char *separator = message->entry_count > 1 ? "\n" : "";
 
-    fprintf(out, "%" PRIu64 "->%" PRIu64 " Msg%s Term:%" PRIu64 " Log:%" PRIu64 "/%" PRIu64,
+    put_fmt(out, "%" PRIu64 "->%" PRIu64 " Msg%s Term:%" PRIu64 " Log:%" PRIu64 "/%" PRIu64,
             message->from, message->to, names[message->type], message->term, message->log_term,
             message->index);
-    if (message->reject) fprintf(out, " Rejected (Hint: %" PRIu64 ")", is_vote ? 0 : message->hint);
-    if (message->commit && !is_vote) fprintf(out, " Commit:%" PRIu64, message->commit);
+    if (message->reject) put_fmt(out, " Rejected (Hint: %" PRIu64 ")", is_vote ? 0 : message->hint);
+    if (message->commit && !is_vote) put_fmt(out, " Commit:%" PRIu64, message->commit);
     for (size_t i = 0; i < message->entry_count; i++) {
-        fprintf(out, "%s%s", i ? "" : " Entries:[", separator);
+        put_fmt(out, "%s%s", i ? "" : " Entries:[", separator);
         trace_print_entry(out, &message->entries[i]);
     }
-    fprintf(out, "%s%s\n", separator, message->entry_count ? "]" : "");
+    put_fmt(out, "%s%s\n", separator, message->entry_count ? "]" : "");
     if (message->snapshot) {
-        fprintf(out, "Snapshot: ");
+        put_fmt(out, "Snapshot: ");
         trace_print_snapshot(out, message->snapshot);
     }
 }

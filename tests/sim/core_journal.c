@@ -61,7 +61,7 @@ static size_t replay(struct core_journal *journal, const struct buffer *bytes, u
     struct record record;
     size_t at = 0;
 
-    for (; bytes->size - at >= sizeof record; at += sizeof record + record.size) {
+    for (; bytes->data && bytes->size - at >= sizeof record; at += sizeof record + record.size) {
         memcpy(&record, bytes->data + at, sizeof record);
         if (record.size > bytes->size - at - sizeof record ||
             get_u64(bytes->data + at) !=

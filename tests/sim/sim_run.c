@@ -322,15 +322,15 @@ static void judge_key(struct sim_run *run, size_t key)
 
 void sim_end(struct sim_run *run)
 {
-    struct sim_table *tables[] = {&run->leader_of_term, &run->committed_term, &run->committed_data,
-                                  &run->state_at,       &run->versions,       &run->first_version};
+    const struct sim_table tables[] = {run->leader_of_term, run->committed_term, run->state_at,
+                                       run->committed_data, run->first_version,  run->versions};
 
     for (size_t key = 0; key < SIM_KEYS; key++) {
         if (sim_is_sound(run)) judge_key(run, key);
         sdb__mem_free(&sdb__mem_default, run->history[key].operations);
     }
     for (size_t i = 0; i < sizeof tables / sizeof *tables; i++)
-        sdb__mem_free(&sdb__mem_default, tables[i]->values);
+        sdb__mem_free(&sdb__mem_default, tables[i].values);
     for (size_t i = 0; i < SIM_MAX_NODES; i++)
         sdb__mem_free(&sdb__mem_default, run->vote_of[i].values);
 }

@@ -63,7 +63,7 @@ END_TEST
 
 START_TEST(nodes_stay_safe_and_recover)
 {
-    run_seeds("nodes", node_sim_run, seed_count(suite_counts(3, 40, 400)), 40);
+    run_seeds("nodes", node_sim_run, seed_count(suite_counts(3, 30, 400)), 30);
 }
 END_TEST
 

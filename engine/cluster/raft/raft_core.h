@@ -115,7 +115,7 @@ struct raft_variant {
     bool no_pre_vote, no_check_quorum;
     bool unbatched;     /* send an append for each proposal and each advance of the commit index */
     bool apply_early;   /* return committed entries before they are durable here */
-    bool no_handover;   /* a removed leader names no successor */
+    bool no_handover;   /* a leader never names a successor by itself */
     bool never_resigns; /* a removed leader keeps replicating */
 };
 
@@ -137,6 +137,7 @@ struct sdb_raft {
     uint64_t takeover_until_ms;        /* a TIMEOUT_NOW is pending until then */
 
     uint64_t heartbeat_due_ms, term_start, transfer_to, transfer_until_ms;
+    uint64_t commit_at_check; /* the commit index at the previous quorum check */
     size_t pending_bytes, applying_bytes;
 
     uint64_t write_id, durable_write_id, durable_term;
@@ -149,7 +150,8 @@ struct sdb_raft {
         sdb_raft_role role;
         uint64_t term, leader, read_ticket;
     } reported;
-    sdb_status send_error; /* why a message was dropped; the next poll returns it */
+    sdb_status deferred_error;
+    char deferred_message[256];
 
     sdb_raft_entry *decoded_entries;
     size_t decoded_capacity;
@@ -287,6 +289,8 @@ uint64_t sdb__raft_reads_deadline(const sdb_raft *raft);
 
 /* raft_output.c */
 
+/* For a failure that the protocol recovers from by itself. The next poll returns it. */
+void sdb__raft_defer_error(sdb_raft *raft, sdb_status status);
 /* These set `from`, and `term` if it is 0. Without memory the message is lost: returns false. */
 bool sdb__raft_send(sdb_raft *raft, sdb_raft_message message);
 /* Sends once the current term, vote and log are durable. */

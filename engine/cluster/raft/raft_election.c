@@ -164,7 +164,7 @@ void sdb__raft_count_votes(sdb_raft *raft)
     } else if (result == RAFT_VOTE_YES && raft->durable_term == raft->term) {
         sdb_status status = sdb__raft_become_leader(raft);
 
-        if (status != SDB_OK) raft->send_error = status;
+        if (status != SDB_OK) sdb__raft_defer_error(raft, status);
     }
 }
 
@@ -223,6 +223,8 @@ void sdb__raft_on_vote(sdb_raft *raft, const sdb_raft_message *message)
                (order > 0 || message->from < raft->id)) {
         /* Of two pre-candidates one withdraws, or both might go on to split the vote. */
         sdb__raft_become_follower(raft, raft->term, 0);
+    } else if (pre_vote && order < 0 && raft->now_ms < raft->early_until_ms) {
+        raft->early_ms = raft->now_ms; /* the sender has lost the leader too, but cannot win */
     }
     reply_to_vote(raft, message, grant);
 }

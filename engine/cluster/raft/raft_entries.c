@@ -172,8 +172,7 @@ static void retire(sdb_raft *raft, const sdb_raft_entry *entry)
 {
     raft->log.cached_bytes -= raft_entry_cost(entry);
     if (entry->data.size) {
-        struct raft_payload *payload =
-            (struct raft_payload *)((uintptr_t)entry->data.data - sizeof *payload);
+        struct raft_payload *payload = (struct raft_payload *)entry->data.data - 1;
 
         payload->next = raft->next.retired;
         raft->next.retired = payload;

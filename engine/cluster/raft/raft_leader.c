@@ -114,7 +114,7 @@ void sdb__raft_auto_leave(sdb_raft *raft)
     if (!raft->config.auto_leave || raft->log.config_count || raft->transfer_to) return;
     status = sdb__raft_config_leave_joint(&raft->config, &config);
     if (status == SDB_OK) status = sdb__raft_propose_config(raft, &config, (sdb_slice){0}, NULL);
-    if (status != SDB_OK) raft->send_error = status;
+    if (status != SDB_OK) sdb__raft_defer_error(raft, status);
 }
 
 /* The other voter with the longest log, and of those the one heard from last; or NULL. */
@@ -139,6 +139,13 @@ void sdb__raft_offer_leadership(sdb_raft *raft, uint64_t to)
     sdb__raft_send(raft, (sdb_raft_message){.type = SDB_RAFT_TIMEOUT_NOW, .to = to});
 }
 
+static void start_transfer(sdb_raft *raft, const struct raft_peer *peer)
+{
+    raft->transfer_to = raft_peer_id(raft, peer);
+    raft->transfer_until_ms = raft->now_ms + raft->options.election_ms;
+    if (peer->match == raft->log.last) sdb__raft_offer_leadership(raft, raft->transfer_to);
+}
+
 sdb_status sdb_raft_transfer(sdb_raft *raft, uint64_t now_ms, uint64_t to)
 {
     struct raft_peer *peer = to ? raft_peer(raft, to) : best_successor(raft);
@@ -148,11 +155,8 @@ sdb_status sdb_raft_transfer(sdb_raft *raft, uint64_t now_ms, uint64_t to)
     if (!to && !peer) return FAIL(SDB_INVALID, "there is no other voter to transfer leadership to");
     if (!peer || !raft_is_voter(raft, raft_peer_id(raft, peer)))
         return FAIL(SDB_INVALID, "cannot transfer leadership to %016" PRIx64 ": not a voter", to);
-    to = raft_peer_id(raft, peer);
-    if (to == raft->transfer_to) return SDB_OK;
-    raft->transfer_to = to == raft->id ? 0 : to;
-    raft->transfer_until_ms = raft->now_ms + raft->options.election_ms;
-    if (raft->transfer_to && peer->match == raft->log.last) sdb__raft_offer_leadership(raft, to);
+    if (to == raft->id) raft->transfer_to = 0;
+    else if (raft_peer_id(raft, peer) != raft->transfer_to) start_transfer(raft, peer);
     return SDB_OK;
 }
 
@@ -199,16 +203,31 @@ uint64_t sdb__raft_leader_deadline(const sdb_raft *raft)
     return raft->transfer_to ? raft_min(deadline_ms, raft->transfer_until_ms) : deadline_ms;
 }
 
+/*
+ * Heartbeats do not wait for the disk, so followers would never replace a leader whose disk hangs,
+ * although it can apply nothing. It hands over once it lags a quorum by an election timeout.
+ */
+static void check_own_disk(sdb_raft *raft)
+{
+    struct raft_peer *successor = best_successor(raft);
+
+    if (raft->log.durable < raft->commit_at_check && successor && !raft->transfer_to &&
+        !raft->variant.no_handover)
+        start_transfer(raft, successor);
+    raft->commit_at_check = raft->log.commit;
+}
+
 void sdb__raft_leader_timers(sdb_raft *raft)
 {
+    if (raft->now_ms >= raft->transfer_until_ms) raft->transfer_to = 0;
     if (raft->now_ms - raft->election_start_ms >= raft->options.election_ms) {
         raft->election_start_ms = raft->now_ms;
         if (!raft->variant.no_check_quorum && !quorum_is_active(raft)) {
             sdb__raft_become_follower(raft, raft->term, 0);
             return;
         }
+        check_own_disk(raft);
     }
-    if (raft->now_ms >= raft->transfer_until_ms) raft->transfer_to = 0;
     if (raft->now_ms < raft->heartbeat_due_ms) return;
     raft->heartbeat_due_ms = raft->now_ms + raft->options.heartbeat_ms;
     for (size_t i = 0; i < raft->config.count; i++) {

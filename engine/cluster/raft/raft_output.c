@@ -5,8 +5,17 @@
  * Output accumulates in one batch while the host uses the previous one; a poll swaps them. Votes
  * and acknowledgements are held back, each with the id of the write that must be durable first.
  */
+#include <stdio.h>
+
 #include "engine/base/status.h"
 #include "engine/cluster/raft/raft_core.h"
+
+void sdb__raft_defer_error(sdb_raft *raft, sdb_status status)
+{
+    raft->deferred_error = status;
+    (void)snprintf(raft->deferred_message, sizeof raft->deferred_message, "%s",
+                   status == SDB_NOMEM ? "out of memory in the Raft core" : sdb_errmsg());
+}
 
 static void address(const sdb_raft *raft, sdb_raft_message *message)
 {
@@ -22,7 +31,7 @@ bool sdb__raft_send(sdb_raft *raft, sdb_raft_message message)
                          batch->message_count + 1, sizeof *batch->messages);
 
     if (status != SDB_OK) {
-        raft->send_error = status;
+        sdb__raft_defer_error(raft, status);
         return false;
     }
     address(raft, &message);
@@ -62,7 +71,7 @@ void sdb__raft_send_when_durable(sdb_raft *raft, sdb_raft_message message)
     }
     status = sdb__mem_reserve(&raft->allocator, &raft->held, &raft->held_capacity,
                               raft->held_count + 1, sizeof *raft->held);
-    if (status != SDB_OK) raft->send_error = status;
+    if (status != SDB_OK) sdb__raft_defer_error(raft, status);
     else raft->held[raft->held_count++] = (struct raft_held){write_id, message};
 }
 
@@ -211,12 +220,9 @@ sdb_status sdb_raft_poll(sdb_raft *raft, uint64_t now_ms, sdb_raft_output *out_o
     }
     sdb__raft_reads_run(raft);
     release_held(raft);
-    if (raft->send_error != SDB_OK) {
-        status = raft->send_error;
-        raft->send_error = SDB_OK;
-        if (status == SDB_NOMEM) return FAIL(status, "out of memory for a Raft message");
-        return FAIL(status, "cannot read the Raft log for a follower: %s", sdb_status_text(status));
-    }
+    status = raft->deferred_error;
+    raft->deferred_error = SDB_OK;
+    if (status != SDB_OK) return FAIL(status, "%s", raft->deferred_message);
     status = sdb__raft_collect(raft, &output);
     if (status >= 0) sdb__mem_give(out_output, &output, sizeof output);
     return status;

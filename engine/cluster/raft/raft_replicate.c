@@ -54,7 +54,7 @@ static void send_snapshot(sdb_raft *raft, struct raft_peer *peer)
     if (!peer->active) return;
     snapshot = sdb__arena_alloc(&raft->next.arena, sizeof *snapshot);
     if (!snapshot) {
-        raft->send_error = FAIL(SDB_NOMEM, "out of memory for a Raft message");
+        sdb__raft_defer_error(raft, SDB_NOMEM);
         return;
     }
     *snapshot = (sdb_raft_snapshot){index, sdb_raft_term_at(raft, index), raft->config};
@@ -100,7 +100,7 @@ static bool send_append(sdb_raft *raft, struct raft_peer *peer, enum if_empty if
     }
     status = next_entries(raft, peer, &slice);
     if (status != SDB_OK) {
-        raft->send_error = status;
+        sdb__raft_defer_error(raft, status);
         peer->paused = true; /* the next heartbeat retries, and other followers proceed */
         return false;
     }
