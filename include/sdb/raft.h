@@ -296,7 +296,8 @@ SDB_API uint64_t sdb_raft_read(sdb_raft *raft);
  * Proposes new roles for some members: SDB_RAFT_VOTER, SDB_RAFT_LEARNER, or 0 to remove. If more
  * than one voter changes, the group passes through a joint configuration, and the leader appends a
  * second CONFIG entry, without context, to leave it. `context` is for the host, such as an address.
- * A leader that is no longer a voter hands over and steps down.
+ * A leader that is no longer a voter hands over and steps down. Keep a removed voter running until
+ * a remaining voter has stored the new configuration: until then its vote may be needed.
  * Errors: those of sdb_raft_propose; SDB_BUSY (a change is in progress); SDB_INVALID (no voter
  * would remain); SDB_LIMIT (too many members).
  */

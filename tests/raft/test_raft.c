@@ -218,6 +218,28 @@ START_TEST(the_last_voter_takes_over_although_it_missed_the_commit)
 }
 END_TEST
 
+START_TEST(a_handover_may_overtake_the_commit_of_the_removal)
+{
+    sdb_raft_output output = {.size = sizeof output};
+    uint64_t index;
+
+    group_open(&group, 2, NULL);
+    ck_assert_int_eq(sdb_raft_change(core(1), &(sdb_raft_member){1, 0}, 1, no_context, &index),
+                     SDB_OK);
+    group_poll(&group, 1);
+    while (group_poll(&group, 2)) continue;
+    group.nodes[1].is_cut = true;
+    group_poll(&group, 1);
+    ck_assert_int_eq(sdb_raft_poll(core(1), 0, &output), SDB_OK);
+    ck_assert_uint_eq(output.message_count, 1);
+    ck_assert_int_eq(output.messages[0].type, SDB_RAFT_TIMEOUT_NOW);
+    ck_assert_int_eq(sdb_raft_step(core(2), 0, &output.messages[0]), SDB_OK);
+    group_settle(&group);
+    ck_assert_uint_eq(group_leader(&group), 2);
+    ck_assert_uint_gt(group_info(&group, 2).applied, index);
+}
+END_TEST
+
 START_TEST(memory_and_bytes_in_flight_stay_within_their_limits)
 {
     enum { LIMIT = 20000, ENTRIES = 2000 };
@@ -371,6 +393,7 @@ int main(void)
     tcase_add_test(cases, a_transfer_waits_for_the_target_and_times_out);
     tcase_add_test(cases, all_voters_can_be_replaced_at_once);
     tcase_add_test(cases, the_last_voter_takes_over_although_it_missed_the_commit);
+    tcase_add_test(cases, a_handover_may_overtake_the_commit_of_the_removal);
     tcase_add_test(cases, memory_and_bytes_in_flight_stay_within_their_limits);
     tcase_add_test(cases, a_log_of_a_trillion_entries_opens_with_a_few_hundred_reads);
     tcase_add_test(cases, bad_options_and_damaged_logs_are_refused);

@@ -254,7 +254,7 @@ sdb_status sdb__raft_propose_config(sdb_raft *raft, const sdb_raft_config *confi
                                     sdb_slice context, uint64_t *out_index);
 void sdb__raft_leader_config_changed(sdb_raft *raft);
 void sdb__raft_auto_leave(sdb_raft *raft);
-void sdb__raft_offer_leadership(sdb_raft *raft, uint64_t to);
+void sdb__raft_offer_leadership(sdb_raft *raft, const struct raft_peer *peer);
 uint64_t sdb__raft_leader_deadline(const sdb_raft *raft);
 void sdb__raft_leader_timers(sdb_raft *raft);
 

@@ -54,13 +54,20 @@ static sdb_status on_append(sdb_raft *raft, const sdb_raft_message *message)
     return SDB_OK;
 }
 
-static sdb_status on_heartbeat(sdb_raft *raft, const sdb_raft_message *message)
+/* For messages whose commit index is at most what this node has acknowledged. */
+static sdb_status adopt_commit(sdb_raft *raft, const sdb_raft_message *message)
 {
     if (message->commit > raft->log.last)
         return FAIL(SDB_INVALID, "the Raft log ends at entry %" PRIu64 ", but this node has "
                     "acknowledged entry %" PRIu64 ": remove it from the group and add it under a "
                     "new id", raft->log.last, message->commit);
     raft->log.commit = raft_max(raft->log.commit, message->commit);
+    return SDB_OK;
+}
+
+static sdb_status on_heartbeat(sdb_raft *raft, const sdb_raft_message *message)
+{
+    TRY(adopt_commit(raft, message));
     sdb__raft_send(raft, (sdb_raft_message){.type = SDB_RAFT_HEARTBEAT_REPLY,
                                             .to = raft->leader,
                                             .context = message->context});
@@ -97,6 +104,7 @@ sdb_status sdb__raft_on_leader_message(sdb_raft *raft, const sdb_raft_message *m
         on_snapshot(raft, message->snapshot);
         break;
     case SDB_RAFT_TIMEOUT_NOW: /* the election may have to wait until a configuration is applied */
+        TRY(adopt_commit(raft, message));
         raft->takeover_until_ms = raft->now_ms + raft->options.election_ms;
         break;
     default:

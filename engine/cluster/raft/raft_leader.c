@@ -134,16 +134,19 @@ static struct raft_peer *best_successor(sdb_raft *raft)
     return best;
 }
 
-void sdb__raft_offer_leadership(sdb_raft *raft, uint64_t to)
+/* The successor must know of a committed change, and will ignore appends of this term from now. */
+void sdb__raft_offer_leadership(sdb_raft *raft, const struct raft_peer *peer)
 {
-    sdb__raft_send(raft, (sdb_raft_message){.type = SDB_RAFT_TIMEOUT_NOW, .to = to});
+    sdb__raft_send(raft, (sdb_raft_message){.type = SDB_RAFT_TIMEOUT_NOW,
+                                            .to = raft_peer_id(raft, peer),
+                                            .commit = raft_min(peer->match, raft->log.commit)});
 }
 
 static void start_transfer(sdb_raft *raft, const struct raft_peer *peer)
 {
     raft->transfer_to = raft_peer_id(raft, peer);
     raft->transfer_until_ms = raft->now_ms + raft->options.election_ms;
-    if (peer->match == raft->log.last) sdb__raft_offer_leadership(raft, raft->transfer_to);
+    if (peer->match == raft->log.last) sdb__raft_offer_leadership(raft, peer);
 }
 
 sdb_status sdb_raft_transfer(sdb_raft *raft, uint64_t now_ms, uint64_t to)
@@ -166,7 +169,7 @@ static void resign(sdb_raft *raft)
 
     if (successor && !raft->variant.no_handover) {
         sdb__raft_flush(raft);
-        sdb__raft_offer_leadership(raft, raft_peer_id(raft, successor));
+        sdb__raft_offer_leadership(raft, successor);
     }
     sdb__raft_become_follower(raft, raft->term, 0);
 }

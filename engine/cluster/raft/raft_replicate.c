@@ -208,7 +208,7 @@ static void on_acceptance(sdb_raft *raft, struct raft_peer *peer, uint64_t index
     sdb__raft_advance_commit(raft);
     if (raft->variant.unbatched) flush_peer(raft, peer);
     if (raft->transfer_to == raft_peer_id(raft, peer) && index == raft->log.last)
-        sdb__raft_offer_leadership(raft, raft->transfer_to);
+        sdb__raft_offer_leadership(raft, peer);
 }
 
 sdb_status sdb__raft_on_append_reply(sdb_raft *raft, struct raft_peer *peer,
@@ -233,6 +233,6 @@ sdb_status sdb__raft_on_heartbeat_reply(sdb_raft *raft, struct raft_peer *peer,
     peer->probe_due = peer->paused = false;
     if (peer->match < raft->log.last || peer->flow == SDB_RAFT_PROBING)
         send_append(raft, peer, SEND_PROBE);
-    else if (raft->transfer_to == message->from) sdb__raft_offer_leadership(raft, message->from);
+    else if (raft->transfer_to == message->from) sdb__raft_offer_leadership(raft, peer);
     return SDB_OK;
 }
