@@ -7,6 +7,8 @@
  *
  * Committed entries go to the apply worker in batches. It also changes the role of the database,
  * so that the loop never waits for a long apply. Until it does, the queue refuses stale commits.
+ * Two shortcuts save thread switches. Small commits that the loop has made itself are short work,
+ * so it also applies them itself. And a follower without a waiting read lets entries gather.
  */
 #include <stdatomic.h>
 
@@ -14,7 +16,7 @@
 #include "engine/base/thread.h"
 #include "services/node/node_state.h"
 
-enum { LARGE_BYTES = 2 * 1024 * 1024 };
+enum { SMALL_BYTES = 256 * 1024, LARGE_BYTES = 2 * 1024 * 1024 };
 
 /* ---- Proposals ---- */
 
@@ -37,7 +39,8 @@ sdb_status sdb__node_replicate(void *context, uint64_t term, sdb_slice entry)
             shared->first = proposal;
         shared->last = proposal;
         atomic_fetch_add_explicit(&shared->bytes, entry.size, memory_order_relaxed);
-        if (shared->loop_thread == thread_self())
+        proposal->is_from_loop = shared->loop_thread == thread_self();
+        if (proposal->is_from_loop)
             node_schedule(node);
         else
             sdb__loop_post(node->loop, &node->wake_task);
@@ -86,6 +89,7 @@ void sdb__node_propose(struct raft_node *node)
 {
     const sdb_raft_info core = node_core(node);
     struct proposal *first;
+    uint64_t index = 0;
 
     if (core.role != SDB_RAFT_LEADER || core.term != node->apply.leading_term) {
         sdb__node_drop_proposals(node);
@@ -93,7 +97,8 @@ void sdb__node_propose(struct raft_node *node)
     }
     first = accept_term(node, core.transfer_to || sdb__node_is_handing_over(node) ? 0 : core.term);
     while (first &&
-           sdb_raft_propose(node->raft, (sdb_slice){first->data, first->size}, NULL) == SDB_OK) {
+           sdb_raft_propose(node->raft, (sdb_slice){first->data, first->size}, &index) == SDB_OK) {
+        if (!first->is_from_loop) node->apply.foreign_index = index;
         node->status.proposals++;
         first = pop_proposal(node, first);
     }
@@ -162,6 +167,7 @@ static sdb_status run_apply(void *context)
 
 sdb_status sdb__node_apply_add(struct raft_node *node, const sdb_raft_output *output)
 {
+    if (!node->apply.gathering.size) node->apply.gathered_ns = node_now_ns(node);
     for (size_t i = 0; i < output->committed_count; i++) {
         const sdb_raft_entry *entry = &output->committed[i];
         const struct node_item item = {entry->index, entry->term, (uint32_t)entry->data.size,
@@ -176,24 +182,47 @@ sdb_status sdb__node_apply_add(struct raft_node *node, const sdb_raft_output *ou
     return SDB_OK;
 }
 
+static bool should_gather(struct raft_node *node, const sdb_raft_info *core)
+{
+    const struct node_apply *apply = &node->apply;
+    const uint64_t until_ns = apply->gathered_ns + NODE_LAZY_NS;
+
+    if (node->storage.stored_commit < node->storage.required_commit) return true;
+    if (!core->leader || core->role == SDB_RAFT_LEADER || !link_is_alone(&node->reads) ||
+        apply->gathering.size >= SMALL_BYTES || node_now_ns(node) >= until_ns)
+        return false;
+    sdb__node_wake_at(node, until_ns);
+    return true;
+}
+
+static bool is_short_work(const struct raft_node *node, const sdb_raft_info *core)
+{
+    const struct node_apply *apply = &node->apply;
+
+    return apply->role_term && apply->role_term == apply->lead_term &&
+           apply->foreign_index <= core->applied && !apply->partial_bytes &&
+           apply->applying.size < SMALL_BYTES && !sdb__node_is_applying_large(node);
+}
+
 void sdb__node_apply_run(struct raft_node *node)
 {
     struct node_apply *apply = &node->apply;
     sdb_raft_info core;
 
     if (apply->job.is_active || node_now_ns(node) < apply->retry_ns) return;
-    if (!apply->applying.size && node->storage.stored_commit >= node->storage.required_commit) {
+    core = node_core(node);
+    if (!apply->applying.size && apply->gathering.size && !should_gather(node, &core)) {
         const struct buffer spare = apply->applying;
 
         apply->applying = apply->gathering;
         apply->gathering = spare;
         apply->applying_index = apply->gathered_index;
     }
-    core = node_core(node);
     apply->lead_term = 0;
     if (core.role == SDB_RAFT_LEADER && apply->applying_index >= core.term_start)
         apply->lead_term = core.term;
-    if (apply->applying.size || apply->lead_term != apply->role_term)
+    if (!apply->applying.size && apply->lead_term == apply->role_term) return;
+    if (!is_short_work(node, &core) || !sdb__node_worker_run_here(&node->apply_worker, &apply->job))
         sdb__node_worker_submit(&node->apply_worker, &apply->job);
 }
 

@@ -7,7 +7,10 @@
  * nothing to disk until then, so a failed join leaves no trace.
  *
  * A member announces itself while its addresses differ from the table, or while it knows no leader.
- * The leader then updates the table, and a member that no longer lists the sender tells it so.
+ * The leader then updates the table, and a voter that no longer lists the sender tells it so.
+ *
+ * A member that has applied its own removal keeps running until it is told. Until a remaining voter
+ * has that change on disk, the group may still need this member's vote.
  */
 #include <stdio.h>
 
@@ -156,7 +159,7 @@ void sdb__node_on_join(struct raft_node *node, const struct peer_node *from,
     struct node_message reply = {.type = MESSAGE_JOIN_REPLY, .id = node->status.cluster_id};
 
     if (record->peer.id != from->id) return;
-    if (sdb__member_table_find(&node->table, from->id) < node->table.count) {
+    if (node_lists(node, from->id)) {
         sdb__node_accept_join(node, from);
         return;
     }
@@ -176,16 +179,16 @@ static bool is_current(const struct raft_node *node, const struct member_record 
 {
     const size_t i = sdb__member_table_find(&node->table, record->peer.id);
 
-    return i == node->table.count ||
-           (address_equals(&node->table.records[i].peer.address, &record->peer.address) &&
-            strcmp(node->table.records[i].client_address, record->client_address) == 0);
+    return i < node->table.count &&
+           address_equals(&node->table.records[i].peer.address, &record->peer.address) &&
+           strcmp(node->table.records[i].client_address, record->client_address) == 0;
 }
 
 static void update_addresses(struct raft_node *node, struct member_record record)
 {
     const uint64_t id = record.peer.id;
 
-    if (is_current(node, &record) || !sdb__node_may_change(node)) return;
+    if (!node_lists(node, id) || is_current(node, &record) || !sdb__node_may_change(node)) return;
     record.is_permanent_learner = sdb__node_member(node, id)->is_permanent_learner;
     if (sdb__node_change(node, &record, sdb_raft_config_roles(node_core(node).config, id), NULL) ==
         SDB_OK)
@@ -194,8 +197,19 @@ static void update_addresses(struct raft_node *node, struct member_record record
 
 void sdb__node_send_not_member(struct raft_node *node, const struct peer_node *to)
 {
+    const struct node_member *self = sdb__node_member(node, node->status.id);
+
+    if (!self || !self->is_voter || node->storage.stored_commit < node->table.index) return;
     (void)sdb__node_send(
         node, to, (struct node_message){.type = MESSAGE_NOT_MEMBER, .offset = node->table.index});
+}
+
+/* Ids are never reused, so a later table without this one is final. A leader hands over first. */
+void sdb__node_on_not_member(struct raft_node *node, const struct node_message *message)
+{
+    if (message->offset < node->table.index || node_core(node).role == SDB_RAFT_LEADER) return;
+    if (message->offset > node->table.index || !node_lists(node, node->status.id))
+        sdb__node_end(node, NODE_REMOVED, sdb__node_removed_error(node));
 }
 
 sdb_status sdb__node_removed_error(const struct raft_node *node)
@@ -210,7 +224,7 @@ void sdb__node_on_announce(struct raft_node *node, const struct peer_node *from,
     const struct member_record *record = &message->table->records[0];
 
     if (record->peer.id != from->id) return;
-    if (sdb__member_table_find(&node->table, from->id) == node->table.count) {
+    if (!node_lists(node, from->id)) {
         sdb__node_send_not_member(node, from);
         return;
     }

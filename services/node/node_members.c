@@ -93,12 +93,8 @@ void sdb__node_set_table(struct raft_node *node, const struct member_table *tabl
     node->table = *table;
     node->has_changed = true;
     for (size_t i = 0; i < removed_count; i++) {
-        if (removed[i].id == node->status.id) {
-            sdb__node_end(node, NODE_REMOVED, sdb__node_removed_error(node));
-        } else {
-            sdb__node_log(node, NODE_LOG_INFO, "member " NODE_ID " was removed", removed[i].id);
-            sdb__node_send_not_member(node, &removed[i]);
-        }
+        sdb__node_log(node, NODE_LOG_INFO, "member " NODE_ID " was removed", removed[i].id);
+        sdb__node_send_not_member(node, &removed[i]);
     }
     if (table->count > old_count && node->status.leader == node->status.id)
         sdb__node_accept_join(node, &node->members[table->count - 1].peer);

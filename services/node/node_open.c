@@ -466,6 +466,7 @@ void sdb__node_halt(struct raft_node *node)
     sdb__node_drop_proposals(node);
     sdb__timer_stop(node->loop, &node->core_timer);
     sdb__timer_stop(node->loop, &node->tick_timer);
+    sdb__timer_stop(node->loop, &node->notice_timer);
     if (node->status.state == NODE_FAILED) sdb__node_close_channels(node); /* a quick failover */
     sdb__keepalive_stop(node->keepalive);
     sdb__node_worker_stop(&node->log_worker);

@@ -19,6 +19,9 @@
 
 #define NODE_ID "%016" PRIx64
 
+/* Work that no client is waiting for is put off this long, so that it joins later work. */
+#define NODE_LAZY_NS (2 * NET_MS)
+
 enum { NODE_MAX_CHUNK_BYTES = 2 * 1024 * 1024 };
 
 /* A step of work for the log or for the database. Its data follows it in a buffer, unaligned. */
@@ -59,6 +62,8 @@ struct node_apply {
     uint64_t leading_term;  /* role_term, as of the last job */
     uint64_t stored_index;  /* position, as of the last job */
     uint64_t partial_bytes; /* of the entries after it */
+    uint64_t foreign_index; /* the last entry that was not proposed on the loop's thread */
+    uint64_t gathered_ns;   /* when the first item of `gathering` arrived */
     uint64_t retry_ns;      /* not 0: an apply was refused, and is repeated at this time */
 };
 
@@ -66,6 +71,7 @@ struct node_apply {
 struct proposal {
     struct proposal *next;
     size_t size;
+    bool is_from_loop;
     uint8_t data[];
 };
 
@@ -148,7 +154,9 @@ struct raft_node {
     uint64_t warned_ns;
 
     struct net_task step_task, wake_task;
-    struct net_timer core_timer, tick_timer;
+    struct net_timer core_timer, tick_timer, notice_timer;
+    sdb_raft_message notices[NODE_MAX_MEMBERS]; /* commit indexes that wait for an append */
+    size_t notice_count;
     struct buffer header, encoded; /* of the message being sent */
     struct member_table decoded_table;
     struct net_link reads, changes; /* waits, oldest first */
@@ -184,6 +192,11 @@ static inline uint64_t node_election_ns(const struct raft_node *node)
 static inline bool node_is_live(const struct raft_node *node)
 {
     return node->status.state <= NODE_RUNNING;
+}
+
+static inline bool node_lists(const struct raft_node *node, uint64_t id)
+{
+    return sdb__member_table_find(&node->table, id) < node->table.count;
 }
 
 static inline sdb_raft_info node_core(const struct raft_node *node)
@@ -225,6 +238,8 @@ void sdb__node_halt(struct raft_node *node);
 
 /* node_step.c */
 void sdb__node_step_init(struct raft_node *node);
+/* Runs a step at this time at the latest. */
+void sdb__node_wake_at(struct raft_node *node, uint64_t deadline_ns);
 void sdb__node_open_channels(struct raft_node *node);
 void sdb__node_close_channels(struct raft_node *node);
 /* Enters a final state with sdb_errmsg() as its reason. The node halts at the end of the turn. */
@@ -291,8 +306,9 @@ void sdb__node_on_join_lost(struct raft_node *node, enum peer_loss loss, const c
 void sdb__node_on_announce(struct raft_node *node, const struct peer_node *from,
                            const struct node_message *message);
 void sdb__node_accept_join(struct raft_node *node, const struct peer_node *to);
-/* Tells a node that it is not in the current table. */
+/* Tells a node that it is not in the current table, if this member can vouch for that. */
 void sdb__node_send_not_member(struct raft_node *node, const struct peer_node *to);
+void sdb__node_on_not_member(struct raft_node *node, const struct node_message *message);
 sdb_status sdb__node_removed_error(const struct raft_node *node);
 
 /* node_waits.c */

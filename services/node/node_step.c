@@ -109,6 +109,35 @@ static void send_raft(struct raft_node *node, const sdb_raft_message *message)
         sdb_raft_peer_down(node->raft, node_now_ms(node), message->to);
 }
 
+static void send_notices(void *context)
+{
+    struct raft_node *node = context;
+
+    while (node->notice_count) send_raft(node, &node->notices[--node->notice_count]);
+}
+
+/*
+ * A notice is an append that only carries a new commit index. It waits briefly, because the next
+ * append usually makes it unnecessary. A follower that is serving a read gets it at once.
+ */
+static void send_or_hold(struct raft_node *node, const sdb_raft_message *message)
+{
+    const bool is_append = message->type == SDB_RAFT_APPEND;
+
+    for (size_t i = 0; i < node->notice_count; i++) {
+        if (node->notices[i].to != message->to || message->type == SDB_RAFT_HEARTBEAT) continue;
+        if (!is_append) send_raft(node, &node->notices[i]);
+        node->notices[i] = node->notices[--node->notice_count];
+    }
+    if (!is_append || message->entry_count || !message->context ||
+        node->notice_count == NODE_MAX_MEMBERS) {
+        send_raft(node, message);
+        return;
+    }
+    node->notices[node->notice_count++] = *message;
+    if (!node->notice_timer.active) sdb__timer_start(node->loop, &node->notice_timer, NODE_LAZY_NS);
+}
+
 /* ---- Receiving ---- */
 
 static void on_raft(struct raft_node *node, const struct peer_node *from, sdb_slice bytes)
@@ -145,9 +174,8 @@ static void dispatch(struct raft_node *node, const struct peer_node *from,
     case MESSAGE_ANNOUNCE:
         sdb__node_on_announce(node, from, message);
         break;
-    case MESSAGE_NOT_MEMBER: /* ids are never reused, so a later table without ours is final */
-        if (message->offset > node->table.index)
-            sdb__node_end(node, NODE_REMOVED, sdb__node_removed_error(node));
+    case MESSAGE_NOT_MEMBER:
+        sdb__node_on_not_member(node, message);
         break;
     case MESSAGE_PROGRESS:
         sdb__node_on_progress(node, message);
@@ -274,7 +302,7 @@ static void note_leader(struct raft_node *node, const sdb_raft_output *output)
 static sdb_status handle_output(struct raft_node *node, const sdb_raft_output *output)
 {
     if (output->role_changed) note_leader(node, output);
-    for (size_t i = 0; i < output->message_count; i++) send_raft(node, &output->messages[i]);
+    for (size_t i = 0; i < output->message_count; i++) send_or_hold(node, &output->messages[i]);
     if (output->read_ticket != node->read_ticket) node->status.read_rounds++;
     node->read_ticket = output->read_ticket;
     TRY(sdb__node_storage_add(node, output));
@@ -282,15 +310,18 @@ static sdb_status handle_output(struct raft_node *node, const sdb_raft_output *o
 }
 
 /* A follower's deadline moves with every message. An early timer only costs one more poll. */
+void sdb__node_wake_at(struct raft_node *node, uint64_t deadline_ns)
+{
+    if (!node->core_timer.active || deadline_ns < node->core_timer.deadline_ns)
+        sdb__timer_start(node->loop, &node->core_timer, deadline_ns - node_now_ns(node));
+}
+
 static void set_core_timer(struct raft_node *node, uint64_t deadline_ms)
 {
-    const uint64_t now_ns = node_now_ns(node), now_ms = node_now_ms(node);
-    uint64_t deadline_ns;
+    const uint64_t now_ms = node_now_ms(node);
 
-    if (deadline_ms == UINT64_MAX) return;
-    deadline_ns = (deadline_ms > now_ms ? deadline_ms - 1 : now_ms) * NET_MS;
-    if (!node->core_timer.active || deadline_ns < node->core_timer.deadline_ns)
-        sdb__timer_start(node->loop, &node->core_timer, deadline_ns - now_ns);
+    if (deadline_ms != UINT64_MAX)
+        sdb__node_wake_at(node, (deadline_ms > now_ms ? deadline_ms - 1 : now_ms) * NET_MS);
 }
 
 static void poll_core(struct raft_node *node)
@@ -315,15 +346,6 @@ static void poll_core(struct raft_node *node)
     sdb__node_apply_run(node);
 }
 
-/* A leader that has removed itself asks a successor to campaign. */
-static void send_last_messages(struct raft_node *node)
-{
-    sdb_raft_output output = {.size = sizeof output};
-
-    if (sdb_raft_poll(node->raft, node_now_ms(node), &output) != SDB_OK) return;
-    for (size_t i = 0; i < output.message_count; i++) send_raft(node, &output.messages[i]);
-}
-
 /* The loop may be opened on one thread and run on another. */
 static void adopt_thread(struct raft_node *node)
 {
@@ -342,7 +364,6 @@ static void step(void *context)
         adopt_thread(node);
         if (node->raft) poll_core(node);
     }
-    if (node->status.state == NODE_REMOVED && !node->is_halted) send_last_messages(node);
     if (!node_is_live(node)) sdb__node_halt(node);
     if (node->has_changed && node->status.state != NODE_STOPPED) {
         node->has_changed = false;
@@ -403,5 +424,6 @@ void sdb__node_step_init(struct raft_node *node)
     node->step_task = (struct net_task){.run = step, .context = node};
     node->wake_task = (struct net_task){.run = wake, .context = node};
     node->core_timer = (struct net_timer){.run = wake, .context = node};
+    node->notice_timer = (struct net_timer){.run = send_notices, .context = node};
     node->tick_timer = (struct net_timer){.run = tick, .context = node};
 }

@@ -233,17 +233,18 @@ static void on_written(void *context, sdb_status status)
 {
     struct raft_node *node = context;
     struct node_storage *storage = &node->storage;
+    const uint64_t base = sdb__raft_log_base(storage->log).index;
 
     if (status != SDB_OK) {
         sdb__node_end(node, NODE_FAILED, sdb__status_add(status, "cannot write the Raft log"));
         return;
     }
     sdb__node_items_clear(node, &storage->writing.items);
-    storage->stored_commit = storage->writing.commit;
+    storage->stored_commit = storage->writing.commit > base ? storage->writing.commit : base;
     node->status.log_syncs++;
     node->status.log_bytes = sdb__raft_log_bytes(storage->log);
     sdb_raft_persisted(node->raft, storage->writing.write_id);
-    if (node->status.state == NODE_JOINING && sdb__raft_log_base(storage->log).index) {
+    if (node->status.state == NODE_JOINING && base) {
         node->status.state = NODE_RUNNING;
         node->has_changed = true;
     }

@@ -146,7 +146,8 @@ static sdb_status start_removal(struct raft_node *node, const sdb_raft_info *cor
 static sdb_status await_removal(const struct raft_node *node, const sdb_raft_info *core,
                                 const struct node_wait *wait)
 {
-    if (sdb__member_table_find(&node->table, wait->id) == node->table.count) return SDB_OK;
+    /* A removal of this member ends when the node does. */
+    if (!node_lists(node, wait->id)) return wait->id == node->status.id ? SDB_END : SDB_OK;
     if (core->applied < wait->index) return SDB_END;
     return FAIL(SDB_BUSY, "the leader changed, and the member was not removed");
 }
@@ -211,8 +212,8 @@ static sdb_status expiry_status(const struct raft_node *node, const struct node_
 {
     const uint32_t timeout_ms = node->options.request_timeout_ms;
 
-    if (wait->kind == WAIT_REMOVING && node->status.state == NODE_REMOVED &&
-        wait->id == node->status.id)
+    if (wait->kind == WAIT_REMOVING && wait->id == node->status.id &&
+        (node->status.state == NODE_REMOVED || !node_lists(node, wait->id)))
         return SDB_OK;
     if (wait->kind == WAIT_REMOVING)
         return FAIL(SDB_IN_DOUBT, "no quorum has confirmed the removal; it may still happen");

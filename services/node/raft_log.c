@@ -19,6 +19,7 @@
 
 enum {
     ZERO_FILL_BYTES = 512 * 1024,
+    ZERO_PIECE_BYTES = 16 * 1024, /* larger writes create larger folios, which are slower to sync */
     LARGE_BATCH_BYTES = 128 * 1024, /* filling would cost more than it saves */
     MAX_BATCH_BYTES = 4 * 1024 * 1024,
     READ_AHEAD_BYTES = 128 * 1024
@@ -71,21 +72,31 @@ static sdb_status remember_failure(struct raft_log *log, sdb_status status)
     return log->failure;
 }
 
+static sdb_status fill_with_zeros(struct raft_log *log, size_t offset)
+{
+    static const uint8_t zeros[ZERO_PIECE_BYTES];
+    const size_t goal = offset + ZERO_FILL_BYTES - offset % ZERO_PIECE_BYTES;
+    const size_t end = goal < log->segment_bytes ? goal : log->segment_bytes;
+
+    while (offset < end) {
+        const size_t room = ZERO_PIECE_BYTES - offset % ZERO_PIECE_BYTES;
+        const size_t size = room < end - offset ? room : end - offset;
+
+        TRY(sdb__io_write(log->queue, log->file, zeros, size, offset));
+        offset += size;
+    }
+    log->zeroed = (uint32_t)offset;
+    return SDB_OK;
+}
+
 static sdb_status write_batch(struct raft_log *log)
 {
     struct log_segment *segment = last_segment(log);
     const size_t size = log->batch.size, end = segment->length + size;
-    size_t fill = 0;
 
-    if (end > log->zeroed && size < LARGE_BATCH_BYTES && end < log->segment_bytes) {
-        fill = log->segment_bytes - end < ZERO_FILL_BYTES ? log->segment_bytes - end
-                                                          : ZERO_FILL_BYTES;
-        TRY(sdb__buffer_reserve(log->allocator, &log->batch, size + fill));
-        memset(log->batch.data + size, 0, fill);
-    }
-    TRY(sdb__io_write(log->queue, log->file, log->batch.data, size + fill, segment->length));
+    TRY(sdb__io_write(log->queue, log->file, log->batch.data, size, segment->length));
+    if (end > log->zeroed && size < LARGE_BATCH_BYTES) TRY(fill_with_zeros(log, end));
     if (!MUTANT(raft_log_not_synced)) TRY(sdb__io_sync(log->queue, log->file));
-    if (end + fill > log->zeroed) log->zeroed = (uint32_t)(end + fill);
     log->batch.size = 0;
     (void)pthread_mutex_lock(&log->lock);
     segment->length = (uint32_t)end;

@@ -49,7 +49,7 @@ struct raft_log {
 
     struct io_queue *queue;
     struct io_file *file; /* the last segment */
-    uint32_t zeroed;      /* its size on disk */
+    uint32_t zeroed;      /* it is filled with zeros up to here */
     struct buffer batch;  /* records that follow its durable length */
 
     pthread_mutex_t lock; /* the writer holds it to change the fields below, the reader to look */

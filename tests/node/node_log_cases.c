@@ -215,8 +215,10 @@ START_TEST(a_batch_takes_one_write_and_one_sync)
     struct raft_log *log = create_log(disk);
     struct io_stats before, after;
 
+    OK(append_term(log, 1, 7));
+    OK(sdb__raft_log_flush(log));
     sdb__io_stats(disk, &before);
-    for (uint64_t index = 1; index <= 20; index++) OK(append_term(log, index, 7));
+    for (uint64_t index = 2; index <= 20; index++) OK(append_term(log, index, 7));
     OK(sdb__raft_log_set_hard_state(log, &(struct raft_log_hard_state){7, 1, 3}));
     OK(sdb__raft_log_flush(log));
     sdb__io_stats(disk, &after);

@@ -228,6 +228,26 @@ START_TEST(the_last_member_restarts_after_a_removal)
 }
 END_TEST
 
+START_TEST(a_leader_that_removed_itself_stays_until_its_successor_knows)
+{
+    struct outcome removal;
+    uint64_t last;
+
+    cluster_form(2);
+    sdb__netsim_run(network, NET_MS * ELECTION_MS);
+    last = status_of(&hosts[0])->last_index;
+    sdb__node_remove_member(hosts[0].node, status_of(&hosts[0])->id, outcome_begin(&removal));
+    RUN_UNTIL(status_of(&hosts[0])->commit_index > last);
+    host_kill(&hosts[1], 0);
+    OK(outcome_await(&removal));
+    host_kill(&hosts[0], 0);
+    OK(host_start(&hosts[0]));
+    OK(host_start(&hosts[1]));
+    expect_failure(&hosts[0], NODE_REMOVED, "was removed from cluster");
+    OK(host_put(cluster_leader(), 1, 10));
+}
+END_TEST
+
 START_TEST(a_member_that_lost_its_disk_is_replaced)
 {
     uint64_t id;
@@ -329,6 +349,7 @@ void add_member_cases(TCase *cases)
     tcase_add_test(cases, every_member_reports_roles_and_lag);
     tcase_add_loop_test(cases, a_removed_member_says_so_and_may_join_again, 0, 3);
     tcase_add_test(cases, the_last_member_restarts_after_a_removal);
+    tcase_add_test(cases, a_leader_that_removed_itself_stays_until_its_successor_knows);
     tcase_add_test(cases, a_member_that_lost_its_disk_is_replaced);
     tcase_add_test(cases, a_transfer_commits_the_writes_before_it);
     tcase_add_test(cases, a_survivor_forces_a_new_cluster);
