@@ -109,7 +109,8 @@ sdb_status sdb__catalog_decode(sdb_slice value, struct catalog_instance *out_ins
     for (size_t i = 0, count = list_strings(out_instance, strings); i < count; i++) {
         *strings[i] = (const char *)at;
         at = memchr(at, 0, (size_t)(end - at));
-        if (!at++) return fail_damaged();
+        if (!at) return fail_damaged();
+        at++;
     }
     return at == end ? SDB_OK : fail_damaged();
 }

@@ -16,6 +16,9 @@
 #include "services/core/settings.h"
 #include "services/locks/locks.h"
 
+/* When a forwarded request ends, it may be the follower that has gone, and not the client. */
+#define RECONNECT_NS (500 * NET_MS)
+
 static const struct setting settings[] = {
     {"locks.max_entries", SETTING_COUNT, "100000", "The most holders and waiters of all locks", 1,
      10000000, NULL},
@@ -30,7 +33,9 @@ struct lock_call {
     uint64_t number;
     sdb_lock_reply reply;
     struct durable_wait wait;
+    bool keeps_place;
     bool has_left; /* it was queued, and its client has gone */
+    struct net_timer leave_timer;
 };
 
 static sdb_status step(struct lock_service *service, sdb_lock_event *event);
@@ -49,7 +54,10 @@ static const char *name_of(const struct lock_call *call)
 
 static void free_call(struct lock_call *call)
 {
-    sdb__mem_free(call->service->stored.server->allocator, call);
+    sdb_server *server = call->service->stored.server;
+
+    sdb__timer_stop(server->loop, &call->leave_timer);
+    sdb__mem_free(server->allocator, call);
 }
 
 static void reply_with_lease(const struct lock_call *call, struct text_writer *out)
@@ -98,10 +106,10 @@ static void on_committed(void *context, sdb_status status)
 {
     struct lock_call *call = context;
 
-    if (status != SDB_OK)
-        sdb__api_fail(call->request, status);
-    else if (call->has_left)
+    if (call->has_left)
         abandon(call);
+    else if (status != SDB_OK)
+        sdb__api_fail(call->request, status);
     else
         send_reply(call);
     free_call(call);
@@ -130,19 +138,29 @@ static sdb_status step(struct lock_service *service, sdb_lock_event *event)
 
 /* ---- requests ----------------------------------------------------------------------------- */
 
-static void leave_queue(struct api_request *request)
+static void leave_queue(void *context)
 {
-    struct lock_call *call = request->user;
+    struct lock_call *call = context;
 
-    call->has_left = true;
     if (!sdb_table_del(call->service->unanswered, key_of(&call->number))) return;
     abandon(call);
     free_call(call);
 }
 
+static void on_client_gone(struct api_request *request)
+{
+    struct lock_call *call = request->user;
+
+    call->has_left = true;
+    if (call->keeps_place && request->is_forwarded && !request->is_revoked)
+        sdb__timer_start(request->server->loop, &call->leave_timer, RECONNECT_NS);
+    else
+        leave_queue(call);
+}
+
 static void on_http_event(struct http_request *http, enum http_event event)
 {
-    if (event != HTTP_WRITABLE) leave_queue(http->user);
+    if (event != HTTP_WRITABLE) on_client_gone(http->user);
 }
 
 void sdb__lock_submit(struct api_request *request, sdb_lock_event *event)
@@ -154,7 +172,9 @@ void sdb__lock_submit(struct api_request *request, sdb_lock_event *event)
     event->request = ++service->last_request;
     if (status == SDB_OK) {
         *call = (struct lock_call){service, request, event->type, event->request,
-                                   .wait = {.done = on_committed, .context = call}};
+                                   .wait = {.done = on_committed, .context = call},
+                                   .keeps_place = event->keep_ms != 0,
+                                   .leave_timer = {.run = leave_queue, .context = call}};
         status = sdb_table_put(service->unanswered, key_of(&event->request), call, NULL);
     }
     if (status == SDB_OK) status = step(service, event);
@@ -167,9 +187,9 @@ void sdb__lock_submit(struct api_request *request, sdb_lock_event *event)
             sdb__api_fail(request, status);
     } else if (sdb_table_get(service->unanswered, key_of(&event->request))) {
         request->user = call;
-        request->revoked = leave_queue;
+        request->revoked = on_client_gone;
         sdb__http_watch(request->http, on_http_event);
-        if (sdb__http_has_hung_up(request->http)) leave_queue(request);
+        if (sdb__http_has_hung_up(request->http)) on_client_gone(request);
     }
 }
 
@@ -218,7 +238,7 @@ static void drop_table(void *context)
         struct lock_call *call = found;
 
         (void)sdb_table_del(service->unanswered, key_of(&call->number));
-        if (!sdb__server_is_leader(server) && !server->is_draining)
+        if (!sdb__server_is_leader(server) && !server->is_draining && !call->has_left)
             sdb__api_reroute(call->request);
         else
             sdb__api_error(call->request, 503, SDB_BUSY, "the wait was interrupted by a shutdown "

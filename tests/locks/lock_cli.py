@@ -133,6 +133,14 @@ def case_paused():
         finish(holder, 76, "is stale")
         assert server.sql("SELECT count(*) FROM sqlite_schema") == [[0]]
 
+        # To a paused server, its clock has jumped.
+        lease = server.request("POST", "/v1/locks/job/acquire", {"ttl_ms": 2000})
+        server.process.send_signal(signal.SIGSTOP)
+        time.sleep(2.5)
+        server.process.send_signal(signal.SIGCONT)
+        time.sleep(0.1)
+        assert server.request("GET", "/v1/locks/job")["token"] == lease["token"]
+
 
 def case_restart():
     with serve(SDB, "--no-auth") as server:
@@ -140,7 +148,7 @@ def case_restart():
         holder, token = hold(url, "--ttl", "6s")
         waiters = [enqueue(server, url, label) for label in "abcd"]
         server.process.kill()
-    with serve(SDB, "--no-auth", "--listen", server.address) as server:
+    with serve(SDB, "--no-auth", listen=server.address) as server:
         time.sleep(9)  # longer than the TTL, and than a place is kept without a request
         assert server.request("GET", "/v1/locks/job")["token"] == token
         for process in [holder] + waiters:

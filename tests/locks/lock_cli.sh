@@ -11,7 +11,15 @@ python_check "Redlock needs a majority, and its tokens increase" $script redlock
 if [ "${SDB_TEST_FULL:-}" = 1 ]; then
     python_check "a paused holder's write is refused" $script paused
     python_check "a holder and its queue outlast a killed server" $script restart
+    script=tests/locks/lock_cluster.py
+    python_check "a holder and its queue outlast failovers" $script failover
+    python_check "fencing loses no update under pauses and failovers" $script contention
+    if command -v dig >/dev/null; then
+        python_check "service discovery outlasts the leader" $script discovery
+    else
+        skip "needs dig"
+    fi
 else
-    skip "pauses and restarts need SDB_TEST_FULL=1"
+    skip "pauses, restarts and failovers need SDB_TEST_FULL=1"
 fi
 done_testing

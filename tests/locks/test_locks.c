@@ -87,6 +87,9 @@ START_TEST(waiters_are_served_in_order_and_may_leave)
     REPLIES(STEP(4, ABANDON, .request = 3), "4:OK=3"); /* it left before it saw its grant */
     TICK(13);
     ck_assert_str_eq(replies(), "6:BUSY");
+    REPLIES(STEP(14, ACQUIRE, .request = 7, .id = "x", .ttl_ms = 100, .keep_ms = 50), "7:BUSY");
+    ck_assert_uint_eq(sdb_lock_table_counts(table).waiters, 1);
+    REPLIES(STEP(15, ABANDON, .request = 7), "");
     ck_assert_uint_eq(sdb_lock_table_counts(table).waiters, 0);
 }
 END_TEST

@@ -30,7 +30,8 @@ struct lock_entry {
     sdb_pairing_node deadline; /* first, so that a node of the heap leads here */
     struct named_lock *lock;
     struct lock_entry *previous, *next; /* in the queue */
-    uint64_t request; /* of an attached waiter; it stays with a grant until the client returns */
+    uint64_t request; /* the last one that has waited; a renewal clears it */
+    bool is_attached;
     struct lock_record record;
 };
 
@@ -166,9 +167,10 @@ static bool grant_to_first(sdb_lock_table *table, struct named_lock *lock)
 {
     struct lock_entry *first = lock->first;
 
-    if (lock->holder || !first || !first->request) return false;
+    if (lock->holder || !first || !first->is_attached) return false;
     write_entry(table, first, true);
     dequeue(table, first);
+    first->is_attached = false;
     grant(table, first, first->request);
     return true;
 }
@@ -216,10 +218,10 @@ static struct lock_entry *find_holder(const struct named_lock *lock, uint64_t to
 
 static void end_wait(sdb_lock_table *table, struct lock_entry *waiter)
 {
-    const bool keeps_place = waiter->request && waiter->record.keep_ms;
+    const bool keeps_place = waiter->is_attached && waiter->record.keep_ms;
 
-    if (waiter->request) reply(table, waiter->request, SDB_BUSY, NULL);
-    waiter->request = 0;
+    if (waiter->is_attached) reply(table, waiter->request, SDB_BUSY, NULL);
+    waiter->is_attached = false;
     if (keeps_place)
         set_deadline(table, waiter, waiter->record.keep_ms);
     else
@@ -248,7 +250,8 @@ static void extend_lease(sdb_lock_table *table, struct lock_entry *holder, uint6
 
 static void attach(sdb_lock_table *table, struct lock_entry *waiter, const sdb_lock_event *event)
 {
-    if (waiter->request) reply(table, waiter->request, SDB_CANCELLED, NULL);
+    if (waiter->is_attached) reply(table, waiter->request, SDB_CANCELLED, NULL);
+    waiter->is_attached = true;
     waiter->request = event->request;
     if (grant_to_first(table, waiter->lock)) return;
     if (event->wait_ms)
@@ -351,8 +354,7 @@ static void release(sdb_lock_table *table, const struct named_lock *lock,
 
     reply(table, event->request, entry ? SDB_OK : SDB_NOTFOUND, NULL);
     if (!entry) return;
-    if (entry != entry->lock->holder && entry->request)
-        reply(table, entry->request, SDB_CANCELLED, NULL);
+    if (entry->is_attached) reply(table, entry->request, SDB_CANCELLED, NULL);
     remove_entry(table, entry);
 }
 

@@ -11,7 +11,19 @@ function create(section) {
   const prefix = element("input", {name: "prefix"});
   const list = element("div");
   const note = element("p");
+  let shownKey;
   let timer;
+
+  /** Rows are replaced only when a lock changes, so that a click or a selection is not lost. */
+  function show(locks) {
+    const key = JSON.stringify(locks.map((lock) => [lock.name, lock.token, lock.waiters]));
+    if (key !== shownKey) list.replaceChildren(table(HEADINGS, locks.map(row)));
+    shownKey = key;
+    list.querySelectorAll("tbody tr").forEach((line, i) => {
+      const left = locks[i].held ? `${(locks[i].remaining_ms / 1000).toFixed(1)} s` : "";
+      line.cells[HEADINGS.indexOf("Lease left")].textContent = left;
+    });
+  }
 
   function row(lock) {
     const release = releaseError.guard(async () => {
@@ -20,10 +32,8 @@ function create(section) {
       await request("POST", path, {token: lock.token});
       await refresh();
     });
-    const cells = lock.held
-      ? [lock.owner, String(lock.token), `${(lock.remaining_ms / 1000).toFixed(1)} s`]
-      : ["reserved for the first waiter", "", ""];
-    return [lock.name, ...cells, String(lock.waiters),
+    const cells = lock.held ? [lock.owner, String(lock.token)] : ["reserved for a waiter", ""];
+    return [lock.name, ...cells, "", String(lock.waiters),
       lock.held ? element("button", {onclick: release}, "Release") : ""]
       .map((content) => element("td", {}, content));
   }
@@ -33,7 +43,7 @@ function create(section) {
     if (section.hidden || !section.isConnected) return;
     timer = setTimeout(refresh, 1000);
     const {locks, more} = await getJson(`v1/locks?prefix=${encodeURIComponent(prefix.value)}`);
-    list.replaceChildren(table(HEADINGS, locks.map(row)));
+    show(locks);
     note.textContent = locks.length ? "" : "No lock is in use.";
     if (more) note.textContent = `These are the first ${locks.length} locks.`;
   });
