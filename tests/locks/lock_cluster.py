@@ -61,7 +61,7 @@ def case_failover():
         os.environ["SDB_TOKEN"] = cluster.token
         nodes = cluster.roles()
         urls = ",".join(node.url for node in reversed(nodes))
-        holder, token = hold(urls, "--ttl", "8s")
+        holder, token = hold(urls, "--ttl", "12s")
         waiters = []
         for label in "abcd":
             waiters.append(start(urls, "--", "sh", "-c", f"echo {label} >>order"))
