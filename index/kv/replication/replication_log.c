@@ -163,6 +163,8 @@ static sdb_status apply_part(sdb_replication *r, const struct wal_part *part,
     if (part->first) reset(r);
     if (!part->first && !(r->arrival.is_active && r->has_log_keyspaces))
         return FAIL(SDB_INVALID, "a commit of the log must begin with its first part");
+    /* A first part may hold only the head, and the rest must then point into some memory. */
+    TRY(sdb__buffer_reserve(r->db->allocator, &r->log_body.room, 1));
     status = sdb__body_take(&r->log_body, part);
     if (status == SDB_CORRUPT) return FAIL(status, "a commit of the log %s", r->log_body.wrong);
     TRY(status);
