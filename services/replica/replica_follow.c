@@ -18,7 +18,7 @@
 #include "engine/base/thread.h"
 
 enum { RETRY_MS = 200 };
-enum { REQUEST_TIMEOUT_MS = 30000, IDLE_TIMEOUT_MS = 5000, FENCE_TIMEOUT_MS = 2000 };
+enum { REQUEST_TIMEOUT_MS = 30000, IDLE_TIMEOUT_MS = 5000, FENCE_TIMEOUT_MS = 5000 };
 
 static void report(const sdb_replica *r, bool is_warning, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
@@ -271,6 +271,10 @@ static sdb_status follow_once(sdb_replica *r, bool may_wait)
     TRY(head.kind == BATCH_ENTRIES ? apply_frames(r, frames) : copy_snapshot(r, &head));
     if (!sdb__database_id_is_set(info_of(r).label))
         TRY(sdb_replication_set_label(r->replication, head.database_id));
+    if (head.kind != BATCH_ENTRIES) { /* it streams once the primary has registered it */
+        r->is_wanted = true;
+        return SDB_END;
+    }
     if (!(head.flags & BATCH_FENCED)) note_progress(r, head.sequence, asked_ns);
     set_state(r, SDB_REPLICA_STREAMING,
               head.flags & BATCH_FENCED
