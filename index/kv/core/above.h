@@ -81,6 +81,11 @@ SDB_MUST_USE sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name,
 /* A mark of the present; and whether the making of a keyspace had begun by such a one. */
 uint32_t sdb__keyspaces_mark(sdb_db *db);
 bool sdb__keyspace_is_before(const sdb_keyspace *keyspace, uint32_t mark);
+/*
+ * Once after each promotion of a replicated database: the mark from that time. No transaction that
+ * created a keyspace before it can still commit. Otherwise 0.
+ */
+uint32_t sdb__replication_take_mark(sdb_db *db);
 /* Of how many keyspaces `counts` says so. It is called under a lock, also with empty names. */
 size_t sdb__keyspaces_count(sdb_db *db, bool (*counts)(const char *name));
 

@@ -389,6 +389,7 @@ static sdb_status lead_locked(sdb_replication *r, sdb_replication_role role, uin
                           role == SDB_ROLE_PRIMARY ? SDB_DURABILITY_FULL : SDB_DURABILITY_NONE));
     sdb__commit_lock(db);
     atomic_store(&r->oldest_writer, db->last_commit);
+    if (!r->first_pending) atomic_store(&r->keyspace_mark, sdb__keyspaces_mark(db));
     r->term = term;
     set_role(r, role);
     (void)pthread_mutex_unlock(&db->commit_lock);
@@ -408,6 +409,13 @@ sdb_status sdb_replication_lead(sdb_replication *r, sdb_replication_role role, u
     (void)pthread_mutex_unlock(&r->apply_lock);
     sdb__waiters_call(r, &finished);
     return status;
+}
+
+uint32_t sdb__replication_take_mark(sdb_db *db)
+{
+    sdb_replication *r = atomic_load(&db->replication);
+
+    return r && !db_is_follower(db) ? atomic_exchange(&r->keyspace_mark, 0) : 0;
 }
 
 void sdb_replication_follow(sdb_replication *r, const char *hint)

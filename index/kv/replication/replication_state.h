@@ -69,6 +69,7 @@ struct sdb_replication {
     sdb_db *db;
     _Atomic bool is_open;
     _Atomic sdb_replication_role role; /* changed under `lock` */
+    _Atomic uint32_t keyspace_mark;    /* sdb__replication_take_mark */
     _Atomic uintptr_t loop_thread;
     sdb_replication_options options; /* changed under all three locks */
 
