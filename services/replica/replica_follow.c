@@ -133,7 +133,7 @@ static sdb_status download(sdb_replica *r, const struct batch_head *head, uint64
 {
     while (offset < head->snapshot_bytes) {
         char target[sizeof SNAPSHOT_PATH + 64];
-        sdb_slice chunk;
+        sdb_slice chunk = {NULL, 0};
 
         note_copied(r, offset, head->snapshot_bytes);
         (void)snprintf(target, sizeof target, SNAPSHOT_PATH "/%016" PRIx64 "?offset=%" PRIu64,

@@ -203,7 +203,7 @@ static sdb_status read_token(const char *path, bool is_optional, char token[TOKE
 static sdb_status find_token(const sdb_server *server, char token[TOKEN_FILE_BYTES])
 {
     const char *path = sdb__setting_text(server, "replica.token_file");
-    const char *given = getenv("SDB_TOKEN"), *given_path = getenv("SDB_TOKEN_FILE");
+    const char *given = secure_getenv("SDB_TOKEN"), *given_path = secure_getenv("SDB_TOKEN_FILE");
 
     if (*path) return read_token(path, false, token);
     if (given && *given) {

@@ -10,7 +10,7 @@ static void append(struct group *g, uint64_t term, sdb_slice entry)
 
     ck_assert(copy && g->last_index + 1 < LOG_MAX);
     if (entry.size) memcpy(copy, entry.data, entry.size);
-    g->log[++g->last_index] = (struct log_entry){term, {copy, entry.size}};
+    g->log[++g->last_index] = (struct log_entry){term, {copy, entry.size}, copy};
 }
 
 static sdb_status replicate(void *context, uint64_t term, sdb_slice entry)
@@ -127,8 +127,7 @@ void group_switch(struct group *g)
 
 void group_truncate(struct group *g, uint64_t index)
 {
-    for (; g->last_index > index; g->last_index--)
-        free((void *)(uintptr_t)g->log[g->last_index].bytes.data);
+    for (; g->last_index > index; g->last_index--) free(g->log[g->last_index].memory);
 }
 
 void group_open(struct group *g)

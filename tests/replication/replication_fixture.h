@@ -30,6 +30,7 @@ struct group {
     struct log_entry {
         uint64_t term;
         sdb_slice bytes;
+        void *memory;
     } *log; /* from index 1 */
     uint64_t last_index, term;
     bool has_no_quorum; /* blocking commits time out */

@@ -11,6 +11,7 @@ enum { WRITERS = 4, ACCOUNTS = 5 };
 struct queued {
     uint64_t term;
     sdb_slice entry;
+    void *memory;
 };
 
 static struct kv_folder folder;
@@ -23,7 +24,7 @@ static _Atomic uint64_t last_index;
 static sdb_status replicate(void *context, uint64_t term, sdb_slice entry)
 {
     void *copy = malloc(entry.size);
-    const struct queued queued = {term, {copy, entry.size}};
+    const struct queued queued = {term, {copy, entry.size}, copy};
 
     (void)context;
     if (!copy) return SDB_NOMEM;
@@ -41,7 +42,7 @@ static void *apply_all(void *context)
 
         for (unsigned i = 0; i < 2; i++)
             MUST(sdb_replication_apply(members[(queued.term + i) % 2], position, queued.entry));
-        free((void *)(uintptr_t)queued.entry.data);
+        free(queued.memory);
     }
     return context;
 }

@@ -92,16 +92,15 @@ static sdb_status stage_op(sdb_replication *r, const struct kv_op *op)
     if (op->code == OP_MAKE) return stage_make(r, op);
     if (op->code == OP_LOAD)
         return FAIL(SDB_CONFLICT, "the log has a bulk load, whose data it does not contain");
-    if (!entry || (is_large && !entry->keyspace))
+    if (entry && entry->slots[is_large])
+        return sdb__stage_add(stage, entry->slots[is_large] - 1, op);
+    if (!entry || !entry->keyspace)
         return FAIL(SDB_CONFLICT, "%s has diverged from the log: it has no keyspace %" PRIu32,
                     r->db->path, op->keyspace);
-    if (entry->keyspace && entry->keyspace == atomic_load(&r->db->replication_keyspace))
-        return SDB_OK;
-    if (!entry->slots[is_large]) {
-        TRY(sdb__stage_use(stage, name_of(entry->keyspace), is_large));
-        entry->slots[is_large] = stage->target_count;
-    }
-    return sdb__stage_add(stage, entry->slots[is_large] - 1, op);
+    if (entry->keyspace == atomic_load(&r->db->replication_keyspace)) return SDB_OK;
+    TRY(sdb__stage_use(stage, name_of(entry->keyspace), is_large));
+    entry->slots[is_large] = stage->target_count;
+    return sdb__stage_add(stage, stage->target_count - 1, op);
 }
 
 static sdb_status stage_part(sdb_replication *r)

@@ -40,7 +40,7 @@ static char *join(const sdb_allocator *allocator, const char *start, const char 
 static char *folder_of(sdb_replication *r)
 {
     const sdb_db *db = r->db;
-    const char *temporary = getenv("TMPDIR");
+    const char *temporary = secure_getenv("TMPDIR");
     char name[NAME_BYTES], *folder;
 
     (void)pthread_mutex_lock(&r->lock);
