@@ -163,6 +163,9 @@ sdb_status sdb__session_sweep(struct sdb_sql *sql, int database, uint32_t mark)
 
 void sdb__session_settle(struct sdb_sql *sql)
 {
+    /* Orphans of an earlier leader go with the first definition; the schema is read after this. */
+    const uint32_t mark =
+        sql->loose ? sdb__replication_take_mark(sql->databases[DATABASE_MAIN].db) : 0;
     sdb_status status = SDB_OK;
 
     if (sql->loose) ASIDE(status = sdb__session_look(sql));
@@ -178,6 +181,8 @@ void sdb__session_settle(struct sdb_sql *sql)
         }
         sdb__mem_free(sql->allocator, loose);
     }
+    if (mark && status == SDB_OK && !session_is_open(sql))
+        ASIDE(sdb__session_sweep(sql, DATABASE_MAIN, mark));
 }
 
 /* ---- connections -------------------------------------------------------------------------- */

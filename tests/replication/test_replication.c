@@ -392,6 +392,23 @@ START_TEST(a_rolled_back_schema_is_not_taken_for_the_new_leaders)
 }
 END_TEST
 
+START_TEST(a_new_leader_drops_the_keyspace_of_an_unfinished_table)
+{
+    sdb_sql *sql = g.leader->sql;
+    char name[SDB_KEYSPACE_NAME_MAX + 1];
+
+    DO("CREATE TABLE kept(a); BEGIN; CREATE TABLE lost(a)");
+    group_switch(&g);
+    BALKS("COMMIT", "not the leader");
+    sql = g.leader->sql;
+    OK(sdb_keyspace_next(g.leader->db, "sql/l", name));
+    ck_assert(strncmp(name, "sql/lost/", 9) == 0);
+    DO("CREATE TABLE new(a); INSERT INTO kept VALUES (1)");
+    OK(sdb_keyspace_next(g.leader->db, "sql/l", name));
+    ck_assert(strncmp(name, "sql/new/", 8) == 0);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("replication");
@@ -414,6 +431,7 @@ int main(void)
     tcase_add_test(commits, an_apply_waits_for_readers_that_need_too_much);
     tcase_add_test(commits, metadata_rides_in_the_commit_of_sql);
     tcase_add_test(commits, a_rolled_back_schema_is_not_taken_for_the_new_leaders);
+    tcase_add_test(commits, a_new_leader_drops_the_keyspace_of_an_unfinished_table);
     suite_add_tcase(suite, commits);
     suite_add_tcase(suite, random_cases());
     suite_add_tcase(suite, snapshot_cases());
