@@ -69,7 +69,7 @@ static sdb_status load_reply(struct write_attempt *attempt, sdb_txn *txn)
     sdb_status status;
 
     describe_request(attempt->request, &stored);
-    status = sdb__request_find(attempt->request->server->requests, txn, stored.key,
+    status = sdb__request_load(attempt->request->server->requests, txn, stored.key,
                                stored.fingerprint, &value);
     if (status == SDB_NOTFOUND || MUTANT(server_ignores_idempotency_key)) return SDB_OK;
     if (status == SDB_CONSTRAINT) {

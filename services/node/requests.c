@@ -49,7 +49,7 @@ static sdb_slice result_key(sdb_slice key, uint8_t out[1 + REQUEST_KEY_MAX])
     return (sdb_slice){out, 1 + key.size};
 }
 
-sdb_status sdb__request_find(struct request_table *table, sdb_txn *txn, sdb_slice key,
+sdb_status sdb__request_load(struct request_table *table, sdb_txn *txn, sdb_slice key,
                              uint64_t fingerprint, sdb_slice *out_result)
 {
     uint8_t name[1 + REQUEST_KEY_MAX];

@@ -2,7 +2,7 @@
 /*
  * requests.h: idempotent retries. A table maps the idempotency key of a request to its result.
  *
- *     status = sdb__request_find(table, txn, key, fingerprint, &result);
+ *     status = sdb__request_load(table, txn, key, fingerprint, &result);
  *     if (status == SDB_NOTFOUND) { do the work; sdb__request_record(table, txn, key, ...); }
  *
  * The table is the keyspace "sdb/requests", and a row is written in the request's own transaction.
@@ -36,7 +36,7 @@ sdb_status sdb__request_table_create(struct request_table *table);
  * SDB_OK with the first result, borrowed as by sdb_get, or SDB_NOTFOUND. Fails with SDB_CONSTRAINT
  * if the key was used with another fingerprint, or SDB_LIMIT if it is empty or too long.
  */
-sdb_status sdb__request_find(struct request_table *table, sdb_txn *txn, sdb_slice key,
+sdb_status sdb__request_load(struct request_table *table, sdb_txn *txn, sdb_slice key,
                              uint64_t fingerprint, sdb_slice *out_result);
 
 /* Adds the row to the transaction. Fails with SDB_LIMIT if the key or the result is too long. */

@@ -11,7 +11,7 @@ static unsigned request(struct host *host, const char *key, unsigned result)
     struct outcome outcome;
     sdb_slice found;
 
-    if (sdb__request_find(table, txn, kv_slice(key), 1, &found) == SDB_OK) {
+    if (sdb__request_load(table, txn, kv_slice(key), 1, &found) == SDB_OK) {
         memcpy(&result, found.data, sizeof result);
         sdb_txn_abort(txn);
         return result;
@@ -50,7 +50,7 @@ static sdb_status find(struct request_table *table, unsigned key, uint64_t finge
     sdb_txn *txn = kv_begin(table->db, SDB_TXN_WRITE);
     sdb_slice result;
     const sdb_status status =
-        sdb__request_find(table, txn, (sdb_slice){&key, sizeof key}, fingerprint, &result);
+        sdb__request_load(table, txn, (sdb_slice){&key, sizeof key}, fingerprint, &result);
 
     sdb_txn_abort(txn);
     return status;

@@ -99,7 +99,7 @@ static sdb_status prepare_write(struct attempt *attempt, sdb_txn *txn)
     const struct sim_request *request = &attempt->request;
     sdb_slice key = {request, 2 * sizeof(uint32_t)}, stored;
     size_t size = sim_chance(run, host->sim->large_percent) ? sizeof value : 200;
-    sdb_status status = sdb__request_find(table, txn, key, request->a, &stored);
+    sdb_status status = sdb__request_load(table, txn, key, request->a, &stored);
     sdb_keyspace *keyspace;
     uint8_t result[8];
 
