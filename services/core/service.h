@@ -15,6 +15,7 @@
 #include "engine/net/loop.h"
 
 struct raft_node;      /* services/node/node.h */
+struct fanout;         /* services/peer/fanout.h */
 struct peer_transport; /* services/peer/peer.h */
 struct request_table;  /* services/node/requests.h */
 struct route;          /* api.h */
@@ -35,6 +36,7 @@ struct sdb_server {
     /* Set in `start` by the service that opens it, and valid until `stop`; NULL when alone. */
     struct peer_transport *peers;
     struct raft_node *node;         /* the same, for the member of a cluster */
+    struct fanout *fanout;          /* the same, for publishing to the other nodes */
     struct request_table *requests; /* the stored replies of Idempotency-Key */
     struct server_parts *parts;
 };

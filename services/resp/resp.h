@@ -8,6 +8,7 @@
 #include "services/core/durable.h"
 #include "services/core/metrics.h"
 #include "services/core/topics.h"
+#include "services/peer/fanout.h"
 #include "services/resp/resp_parse.h"
 #include "services/resp/resp_reply.h"
 
@@ -195,8 +196,10 @@ void sdb__resp_touch(struct resp_call *call, sdb_slice key);
 
 /* resp_pubsub.c */
 
-/* Sends the messages of a transaction that has committed. */
-void sdb__resp_deliver(struct resp_service *service, const struct buffer *messages);
+/* Sends the messages of a transaction that has committed, also to the other nodes. */
+void sdb__resp_deliver(struct resp_service *service, sdb_slice messages);
+/* Sends one message to the subscribers of this node. The context is the service. */
+void sdb__resp_relay(void *context, sdb_slice channel, sdb_slice payload);
 
 static inline size_t resp_subscription_count(const struct resp_connection *connection)
 {

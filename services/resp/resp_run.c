@@ -331,6 +331,7 @@ size_t sdb__resp_run(struct resp_connection *connection, const uint8_t *data, si
     if (reply->status != SDB_OK) connection->is_quitting = true;
     else if (reply->bytes.size)
         sdb__stream_write(connection->stream, reply->bytes.data, reply->bytes.size);
-    if (service->messages.size) sdb__resp_deliver(service, &service->messages);
+    if (service->messages.size)
+        sdb__resp_deliver(service, (sdb_slice){service->messages.data, service->messages.size});
     return used;
 }

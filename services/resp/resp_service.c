@@ -254,6 +254,7 @@ static sdb_status start(sdb_server *server, void **out_state)
         free_service(service);
         return status;
     }
+    if (server->fanout) sdb__fanout_listen(server->fanout, FANOUT_REDIS, sdb__resp_relay, service);
     if (service->listener)
         sdb__server_listening(server, "resp", sdb__listener_address(service->listener));
     sdb__metric_register(server, &service->connection_count, METRIC_GAUGE, "sdb_resp_connections",

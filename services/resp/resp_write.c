@@ -6,7 +6,8 @@
  * one self-contained message, so it can outlive its connection and can be sent to the leader:
  *
  *     message:  version u8, flags u8, keyspace size u8, watches size u32, keyspace, watches, commands
- *     result:   status i32, bytes of commands that ran u32, keyspace size u8, keyspace, replies
+ *     result:   status i32, bytes of commands that ran u32, keyspace size u8, published size u32,
+ *               keyspace, replies, published messages
  *
  * A result with a failed status has the error message in place of the replies. Pipelined commands
  * stop when their replies are large, and the rest is submitted when the client has read them.
@@ -20,7 +21,7 @@
 
 #define PEER_PATH "/peer/resp"
 
-enum { MESSAGE_VERSION = 1, MESSAGE_HEAD = 7, RESULT_HEAD = 9 };
+enum { MESSAGE_VERSION = 1, MESSAGE_HEAD = 7, RESULT_HEAD = 13 };
 enum { IS_RESP3 = 1, IS_BLOCK = 2 };
 
 struct resp_write {
@@ -32,7 +33,7 @@ struct resp_write {
 
     sdb_slice watches, commands; /* in `message` */
     bool has_run, has_lost_watch;
-    struct buffer result, published;
+    struct buffer result;
     size_t size;
     uint8_t message[];
 };
@@ -42,7 +43,6 @@ static void free_write(struct resp_write *write)
     const sdb_allocator *allocator = write->service->server->allocator;
 
     sdb__buffer_done(allocator, &write->result);
-    sdb__buffer_done(allocator, &write->published);
     sdb__mem_free(allocator, write);
 }
 
@@ -149,6 +149,7 @@ static sdb_status set_result(struct resp_write *write, sdb_status status, size_t
     put_u32(to, (uint32_t)status);
     put_u32(to + 4, (uint32_t)used);
     to[8] = (uint8_t)space_size;
+    put_u32(to + 9, 0);
     memcpy(to + RESULT_HEAD, (const uint8_t *)space, space_size);
     if (text.size) memcpy(to + RESULT_HEAD + space_size, text.data, text.size);
     write->result.size = size;
@@ -167,7 +168,7 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     memcpy(call.space, write->message + MESSAGE_HEAD, write->message[2]);
     sdb__resp_truncate_reply(reply, 0);
     reply->is_resp3 = service->stand_in.is_resp3 = write->message[1] & IS_RESP3;
-    service->messages.size = write->published.size = 0;
+    service->messages.size = 0;
     /* From the first run on, the block's own changes mark its watched keys too. */
     if (!write->has_run && write->connection)
         write->has_lost_watch = write->connection->watch_failed;
@@ -175,11 +176,13 @@ static sdb_status run_write(void *context, sdb_txn *txn)
     if (!(write->message[1] & IS_BLOCK)) TRY(run_pipeline(&call, write->commands, &used));
     else if (write->has_lost_watch) TRY(sdb__reply_null_array(reply));
     else TRY(sdb__resp_run_block(&call, write->watches, write->commands));
-    if (sdb__buffer_append(service->server->allocator, &write->published, service->messages.data,
+    TRY(set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
+                   (sdb_slice){reply->bytes.data, reply->bytes.size}));
+    put_u32(write->result.data + 9, (uint32_t)service->messages.size);
+    if (sdb__buffer_append(service->server->allocator, &write->result, service->messages.data,
                            service->messages.size) != SDB_OK)
         return FAIL(SDB_NOMEM, "out of memory for a message");
-    return set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
-                      (sdb_slice){reply->bytes.data, reply->bytes.size});
+    return SDB_OK;
 }
 
 /* ---- on the node that has the connection -------------------------------------------------- */
@@ -211,16 +214,17 @@ static void report_failure(struct resp_write *write, sdb_status status)
     while (count--) sdb__stream_write(stream, reply->bytes.data, reply->bytes.size);
 }
 
-/* Sends the replies, and removes the commands that they answer from the message. */
+/* Sends the replies and messages, and removes the commands that they answer from the message. */
 static sdb_status take_result(struct resp_write *write, sdb_slice result)
 {
     struct resp_connection *c = write->connection;
     const uint8_t *bytes = result.data;
     uint8_t *commands = write->message + write->size - write->commands.size;
     const size_t text_at = result.size < RESULT_HEAD ? SIZE_MAX : RESULT_HEAD + (size_t)bytes[8];
-    size_t used;
+    size_t used, text_end;
 
-    if (text_at > result.size || get_u32(bytes + 4) > write->commands.size)
+    if (text_at > result.size || get_u32(bytes + 4) > write->commands.size ||
+        get_u32(bytes + 9) > result.size - text_at)
         return FAIL(SDB_IN_DOUBT, "the leader's reply is malformed");
     if (get_u32(bytes))
         return FAIL((sdb_status)(int32_t)get_u32(bytes), "%.*s", (int)(result.size - text_at),
@@ -230,8 +234,10 @@ static sdb_status take_result(struct resp_write *write, sdb_slice result)
     write->size -= used;
     write->commands.size -= used;
     memmove(commands, commands + used, write->commands.size);
+    text_end = result.size - get_u32(bytes + 9);
+    if (c->stream) sdb__stream_write(c->stream, bytes + text_at, text_end - text_at);
+    sdb__resp_deliver(write->service, (sdb_slice){bytes + text_end, result.size - text_end});
     if (!c->stream) return SDB_OK;
-    sdb__stream_write(c->stream, bytes + text_at, result.size - text_at);
     if (bytes[8] && sdb__resp_select(c, (sdb_slice){bytes + RESULT_HEAD, bytes[8]}) != SDB_OK)
         c->is_quitting = true;
     return SDB_OK;
@@ -245,8 +251,6 @@ static void finish_write(void *context, sdb_status status, sdb_slice result)
     if (status == SDB_OK) status = take_result(write, result);
     if (status != SDB_OK) report_failure(write, status);
     if (write->message[1] & IS_BLOCK) sdb__resp_discard(c);
-    if (status == SDB_OK) sdb__resp_deliver(write->service, &write->published);
-    write->published.size = 0;
     if (!write->commands.size) sdb__resp_drop_write(c);
     sdb__resp_wake(c);
 }
@@ -257,7 +261,6 @@ static void after_local_write(void *context, sdb_status status)
     sdb_server *server = write->service->server;
 
     if (status == SDB_READONLY && sdb__server_forwards(server)) {
-        write->published.size = 0;
         write->remote.body = (sdb_slice){write->message, write->size};
         status = sdb__leader_call(server, &write->remote);
         if (status == SDB_OK) return;
@@ -338,7 +341,6 @@ static void reply_to_peer(void *context, sdb_status status)
     struct resp_write *write = context;
     const char *message = sdb_errmsg();
 
-    if (status == SDB_OK) sdb__resp_deliver(write->service, &write->published);
     if (status == SDB_READONLY)
         sdb__api_reroute(write->request);
     else if (status != SDB_OK &&

@@ -8,6 +8,7 @@
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/discovery/discovery.h"
+#include "services/gossip/gossip_service.h"
 #include "services/live/live.h"
 #include "services/locks/locks.h"
 #include "services/replica/replica_service.h"
@@ -17,6 +18,7 @@
 /* Services start in this order and stop in reverse. Routes are matched in this order too. */
 static const struct service *const services[] = {
     &sdb__service_cluster,
+    &sdb__service_gossip,
     &sdb__service_archive,
     &sdb__service_replica,
     &sdb__service_kv,
