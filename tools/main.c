@@ -97,6 +97,10 @@ static const char restore_details[] =
 static const char snapshot_details[] =
     "Old data stays in the file until the snapshot is dropped. To read a snapshot, pass\n"
     "--snapshot NAME to kv get, kv ttl, kv scan, kv count, export or backup.";
+static const char rados_details[] =
+    "URL is rados://POOL/NAME, which every command also accepts as FILE. The cluster is the one\n"
+    "in /etc/ceph/ceph.conf or $CEPH_CONF. Options follow a '?' and are joined by '&':\n"
+    "conf=FILE, id=USER, keyring=FILE, timeout=SECONDS, lease=SECONDS and takeover=1.";
 static const char shell_details[] =
     "Runs SQL statements, dot commands and key-value commands, creating FILE if needed.\n"
     "FILE may be a URI such as file:app.sdb?mode=ro. Without it, the database is in memory.\n"
@@ -270,6 +274,12 @@ const struct command commands[] = {
     {"snapshot drop", "FILE NAME",
      "Drop a snapshot and free the space that only it uses",
      NULL, ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 2, 2, cmd_snapshot_drop},
+    {"rados takeover", "URL",
+     "Fence the owner of a database in Ceph, and recover the database",
+     rados_details, ACCEPT_READING & ~ACCEPT(READONLY), 1, 1, cmd_rados_takeover},
+    {"rados delete", "URL",
+     "Delete a database in Ceph; with --force, even while it is open",
+     rados_details, ACCEPT(FORCE), 1, 1, cmd_rados_delete},
     {"expire", "FILE",
      "Remove expired values from the file",
      NULL, ACCEPT(LIMIT) | ACCEPT(JSON) | (ACCEPT_READING & ~ACCEPT(READONLY)), 1, 1, cmd_expire},
@@ -333,7 +343,7 @@ static bool is_group(const char *name)
 static bool names_database(const char *name)
 {
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
-                                        "archive", "lock", "cluster", "replica"};
+                                        "archive", "lock", "cluster", "replica", "rados"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -357,6 +367,7 @@ static const char *suggest(const char *name)
     names[count++] = "archive";
     names[count++] = "replica";
     names[count++] = "cluster";
+    names[count++] = "rados";
     names[count] = NULL;
     return tool_nearest(name, names);
 }
@@ -408,6 +419,7 @@ static void print_overview(FILE *out)
                 "usage: sdb [FILE]                 open the SQL shell on FILE, or in memory\n"
                 "       sdb FILE SQL...            run SQL or shell commands, then exit\n"
                 "       sdb FILE <SCRIPT           run a script\n"
+                "       sdb rados://POOL/NAME      open the shell on a database in a Ceph pool\n"
                 "       sdb http://HOST:PORT       open the shell on a server\n"
                 "       sdb COMMAND ...            run one of the commands below\n\n"
                 "Examples:\n"

@@ -12,6 +12,7 @@
 #include <time.h>
 
 #include "engine/base/status.h"
+#include "engine/rados/rados_io.h"
 #include "index/archive/archive_files.h"
 #include "index/archive/archive_reader.h"
 #include "index/kv/recovery/recover_batch.h"
@@ -275,7 +276,8 @@ static sdb_status prepare(struct restore *restore, const char *path)
     int64_t holder;
     sdb_status status;
 
-    TRY(sdb__io_new(SDB_BACKEND_POSIX, restore->allocator, &restore->io));
+    TRY(sdb__io_new_for_path(path, IO_ACCESS_CREATE, SDB_BACKEND_POSIX, restore->allocator,
+                             &restore->io));
     TRY(sdb__io_queue_new(restore->io, 1, &restore->queue));
     TRY(sdb__io_resolve(restore->io, restore->allocator, path, 0, &restore->path));
     TRY(sdb__path_join(&restore->part, restore->path, ".restoring", ""));

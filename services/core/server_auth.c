@@ -15,6 +15,7 @@
 #include <stdlib.h>
 #include <sys/stat.h>
 #include <unistd.h>
+#include <sdb/rados.h>
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
@@ -281,6 +282,8 @@ static sdb_status choose_token_file(sdb_server *server)
     if (!*setting && strcmp(database, ":memory:") == 0)
         return FAIL(SDB_INVALID, "a database in memory needs the setting token_file for its first "
                                  "token, or authentication turned off");
+    /* A database in Ceph has no folder, so its token goes to the working directory. */
+    if (sdb_rados_is_url(database)) database = strrchr(database, '/') + 1;
     server->parts->token_file = sdb__mem_alloc(server->allocator, size);
     if (!server->parts->token_file) return SDB_NOMEM;
     (void)snprintf(server->parts->token_file, size, *setting ? "%s" : "%s.token",

@@ -20,6 +20,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
+#include "engine/rados/rados_io.h"
 #include "index/btree/node_dense.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/birth.h"
@@ -379,6 +380,12 @@ static sdb_status finish_open(sdb_db *db, bool in_memory, sdb_db **out_db)
     return SDB_OK;
 }
 
+static enum io_access access_of(unsigned flags)
+{
+    if (flags & SDB_OPEN_READONLY) return IO_ACCESS_READ;
+    return flags & SDB_OPEN_MUST_EXIST ? IO_ACCESS_WRITE : IO_ACCESS_CREATE;
+}
+
 /*
  * Opens once, with options that have been filled in; io NULL: a backend of its own. log_until: as
  * in the handle.
@@ -397,7 +404,8 @@ static sdb_status open_once(struct io *io, const char *path, const sdb_options *
     }
     if (status == SDB_OK && !io) {
         status = db->is_memory ? sdb__io_new_memory(db->allocator, &io)
-                               : sdb__io_new(filled->backend, db->allocator, &io);
+                               : sdb__io_new_for_path(path, access_of(filled->flags),
+                                                      filled->backend, db->allocator, &io);
         db->owns_io = status == SDB_OK;
     }
     if (status != SDB_OK) {
@@ -494,6 +502,7 @@ static sdb_status close_cleanly(sdb_db *db)
     wal = atomic_exchange(&db->wal, NULL);
     if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
     TRY(sdb__pager_trim_file(db->pager));
+    if (sdb_rados_is_url(db->path)) return SDB_OK; /* each small hole would cost a round trip */
     return db->options.flags & SDB_OPEN_KEEP_SPACE ? SDB_OK : sdb__pager_give_rest(db->pager);
 }
 
