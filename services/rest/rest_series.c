@@ -129,5 +129,4 @@ static const struct route routes[] = {
     {.method = NULL},
 };
 
-const struct service sdb__service_series = {
-    .name = "series", .routes = routes, .accepts_fences = true};
+const struct service sdb__service_series = {.name = "series", .routes = routes};

@@ -8,7 +8,6 @@
 #include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
-#include <sdb/rados.h>
 
 #include "tools/commands/commands.h"
 #include "tools/common/files.h"
@@ -25,7 +24,7 @@ static bool make_absolute(char **path)
     char *folder, *absolute;
     bool succeeded;
 
-    if (**path == '/' || sdb_rados_is_url(*path)) return true;
+    if (**path == '/') return true;
     folder = getcwd(NULL, 0);
     succeeded = folder && asprintf(&absolute, "%s/%s", folder, *path) >= 0;
     free(folder);
