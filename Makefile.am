@@ -5,7 +5,8 @@ LINT_ENV = CC='$(CC)' CXX='$(CXX)' NM='$(NM)' SYSTEM_LIBS='$(SYSTEM_LIBS) $(SERV
   CPPFLAGS='$(CPPFLAGS) $(SYSTEM_CFLAGS)'
 SYSTEM_CFLAGS = $(XXHASH_CFLAGS) $(ZSTD_CFLAGS) $(LZ4_CFLAGS) $(MD_CFLAGS) $(URING_CFLAGS) \
   $(UTF8PROC_CFLAGS) $(STEMMER_CFLAGS) $(GEOS_CFLAGS) $(ZLIB_CFLAGS) $(PCRE2_CFLAGS) \
-  $(BROTLI_CFLAGS) $(OPENSSL_CFLAGS) $(CURL_CFLAGS) $(EXPAT_CFLAGS)
+  $(BROTLI_CFLAGS) $(OPENSSL_CFLAGS) $(CURL_CFLAGS) $(EXPAT_CFLAGS) $(ISAL_CFLAGS) \
+  $(NGHTTP2_CFLAGS) $(GUMBO_CFLAGS) $(PNG_CFLAGS) $(TURBOJPEG_CFLAGS)
 
 # config.h comes first in every file, so that no file can forget it.
 AM_CPPFLAGS = -include config.h -I$(top_srcdir) -I$(top_builddir) \
@@ -121,7 +122,8 @@ libsdb-server-test.so: $(SERVER_FLOORS) | libsdb-test.so
 	  -Wl,-soname,'$(abs_builddir)/$@' -Wl,--whole-archive $(SERVER_ARCHIVES) \
 	  -Wl,--no-whole-archive -L. -lsdb-test $(SERVER_LIBS)
 SERVER_TEST_FOLDERS = $(addprefix tests/,net/% server/% resp/% live/% console/% sim/% node/% \
-  cluster/% shard/% replica/% gossip/% locks/% discovery/% archive/%) \
+  cluster/% shard/% replica/% gossip/% locks/% discovery/% archive/% s3api/% balancer/% \
+  translate/% gateway/% search/% links/% chat/%) \
   $(addprefix bench/,server/% cluster/% remote/%)
 $(filter $(SERVER_TEST_FOLDERS),$(TEST_LIBRARY_USERS)): | libsdb-server-test.so
 
@@ -183,6 +185,7 @@ include index/events/local.am
 include index/notify/local.am
 include index/scheduler/local.am
 include index/topic/local.am
+include index/objects/local.am
 include sql-lite-frontend/local.am
 include sql-lite-frontend/sqlite3/local.am
 if WITH_SERVER
@@ -210,6 +213,11 @@ include bench/cluster/local.am
 include bench/sync/local.am
 include bench/remote/local.am
 include bench/rados/local.am
+include bench/objects/local.am
+include bench/proxy/local.am
+include bench/search/local.am
+include bench/links/local.am
+include bench/chat/local.am
 include examples/local.am
 include docs/guide/local.am
 include debian/local.am
@@ -260,6 +268,7 @@ include tests/scheduler/local.am
 include tests/saga/local.am
 include tests/queue/local.am
 include tests/topic/local.am
+include tests/objects/local.am
 if WITH_SERVER
 include tests/net/local.am
 include tests/server/local.am
@@ -275,6 +284,13 @@ include tests/gossip/local.am
 include tests/locks/local.am
 include tests/discovery/local.am
 include tests/archive/local.am
+include tests/s3api/local.am
+include tests/balancer/local.am
+include tests/translate/local.am
+include tests/gateway/local.am
+include tests/search/local.am
+include tests/links/local.am
+include tests/chat/local.am
 endif
 include tests/module/local.am
 include tests/method/local.am

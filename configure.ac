@@ -125,6 +125,16 @@ SDB_OPTIONAL([RADOS], [rados], [], [rados/librados.h], [rados], [rados_create2],
 # The server is a second library, so libsdb links none of its dependencies.
 SDB_OPTIONAL([OPENSSL], [openssl], [openssl >= 3.0], [], [], [], [libssl-dev],
   [the server library and sdb serve])
+# The services load these at first use.
+SDB_OPTIONAL([ISAL], [isal], [libisal >= 2.26], [], [], [], [libisal-dev],
+  [erasure coding in the object store])
+SDB_OPTIONAL([NGHTTP2], [nghttp2], [libnghttp2 >= 1.40], [], [], [], [libnghttp2-dev],
+  [gRPC calls of the gateway])
+SDB_OPTIONAL([GUMBO], [gumbo], [gumbo >= 0.10], [], [], [], [libgumbo-dev],
+  [HTML in the search engine])
+SDB_OPTIONAL([PNG], [png], [libpng16], [], [], [], [libpng-dev], [thumbnails of PNG images])
+SDB_OPTIONAL([TURBOJPEG], [turbojpeg], [libturbojpeg >= 2.0], [], [], [], [libturbojpeg0-dev],
+  [thumbnails of JPEG images])
 have_server=no
 AS_IF([test "$have_OPENSSL$have_ZLIB" = yesyes], [have_server=yes
   AC_DEFINE([WITH_SERVER], [1], [Define to 1 if libsdb-server is built.])])
@@ -281,6 +291,10 @@ sdb $VERSION
   S3                $have_CURL, $have_EXPAT (libcurl, expat)
   Ceph RADOS        $have_RADOS
   server            $have_server (needs OpenSSL and zlib)
+  erasure coding    $have_ISAL (ISA-L)
+  gRPC              $have_NGHTTP2 (nghttp2)
+  HTML              $have_GUMBO (gumbo)
+  thumbnails        $have_PNG, $have_TURBOJPEG (libpng, TurboJPEG)
   web console       ${JAVASCRIPT_DIR:+yes, with the libraries in }${JAVASCRIPT_DIR:-no}
   tests             $have_tests
   warnings fatal    $enable_werror
