@@ -339,3 +339,5 @@ const struct command commands[] = {
     {NULL, NULL, NULL, NULL, 0, 0, 0, NULL},
 };
 /* clang-format on */
+
+_Static_assert(sizeof commands / sizeof *commands <= MAX_COMMANDS, "raise MAX_COMMANDS");

@@ -64,7 +64,7 @@ static const struct command *find_command(const struct word *words, size_t count
 }
 
 /* The second words of the commands that begin with `group`, ended by NULL; how many. */
-static size_t words_of(const char *group, const char *names[16])
+static size_t words_of(const char *group, const char *names[MAX_COMMANDS])
 {
     size_t size = strlen(group), count = 0;
 
@@ -78,7 +78,7 @@ static size_t words_of(const char *group, const char *names[16])
 /* A first word that is no command by itself. */
 static bool is_group(const char *name)
 {
-    const char *names[16];
+    const char *names[MAX_COMMANDS];
 
     return words_of(name, names) > 0;
 }
@@ -92,7 +92,8 @@ static bool names_database(const char *name)
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
                                         "events", "queue", "notify",
                                         "saga", "archive", "lock", "cluster", "replica", "rados",
-                                        "jobs", "sync", "topic"};
+                                        "jobs", "sync", "topic", "objects", "s3", "balancer",
+                                        "gateway", "search", "links", "chat"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
@@ -104,25 +105,15 @@ static bool names_database(const char *name)
 /* The subcommand that `name` may mean, or NULL. */
 static const char *suggest(const char *name)
 {
-    const char *names[sizeof commands / sizeof *commands];
+    const char *names[MAX_COMMANDS];
+    static char first_words[MAX_COMMANDS][16];
     size_t count = 0;
 
-    for (const struct command *command = commands; command->name; command++)
-        if (!strchr(command->name, ' ')) names[count++] = command->name;
-    names[count++] = "kv";
-    names[count++] = "doc";
-    names[count++] = "snapshot";
-    names[count++] = "events";
-    names[count++] = "token";
-    names[count++] = "queue";
-    names[count++] = "notify";
-    names[count++] = "jobs";
-    names[count++] = "saga";
-    names[count++] = "topic";
-    names[count++] = "archive";
-    names[count++] = "replica";
-    names[count++] = "cluster";
-    names[count++] = "rados";
+    for (const struct command *command = commands; command->name; command++, count++) {
+        (void)snprintf(first_words[count], sizeof first_words[count], "%.*s",
+                       (int)strcspn(command->name, " "), command->name);
+        names[count] = first_words[count];
+    }
     names[count] = NULL;
     return tool_nearest(name, names);
 }
@@ -130,7 +121,7 @@ static const char *suggest(const char *name)
 /* There is no command `group` with the second word `name`, which may be missing: "". */
 static int unknown_in(const struct tool *tool, const char *group, const char *name)
 {
-    const char *names[16], *meant;
+    const char *names[MAX_COMMANDS], *meant;
     char list[200] = "";
     size_t count = words_of(group, names), at = 0;
 
@@ -204,7 +195,7 @@ static int no_such_command(const struct tool *tool, const char *name)
 
 static void print_group(const char *group)
 {
-    const char *names[16];
+    const char *names[MAX_COMMANDS];
     size_t size = strlen(group);
 
     for (const struct command *command = commands; command->name; command++)

@@ -11,6 +11,7 @@
 
 /* All of them, ended by one without a name. */
 extern const struct command commands[];
+enum { MAX_COMMANDS = 256 }; /* including the last entry */
 
 /* Their implementations. Each opens the database, works, and closes it. */
 int cmd_kv_get(struct tool *tool, const struct args *args);
