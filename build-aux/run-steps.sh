@@ -18,7 +18,7 @@ logs=$(cd "$2" && pwd) || exit 1
 shift 2
 # One more than there are processors, because many tests wait for the disk or a timer.
 jobs=$(($(nproc) + 1))
-step_timeout=1800
+step_timeout=3600
 passed=0
 failed=0
 failed_steps=

@@ -42,6 +42,8 @@ tap_end()
 trap tap_end EXIT
 trap 'exit 130' INT
 trap 'exit 143' TERM
+# The mutant runner stops reading at the first failure; the servers of a test must still be stopped.
+trap 'exit 141' PIPE
 
 # tap_claim HELD(0/1) NAME
 tap_claim()
