@@ -31,7 +31,7 @@ enum {
 
     /*
      * Where a route runs in a cluster or on a replica (leadership.h). Without one of these flags, a
-     * GET is ROUTE_READS and any other method is ROUTE_LEADER. A public route is always local.
+     * GET is ROUTE_READS and any other method is ROUTE_LEADER, but a public route is local.
      */
     ROUTE_LEADER = 1 << 4, /* on the leader, after a read barrier; other nodes forward it */
     ROUTE_READS = 1 << 5,  /* on this node, after a read barrier unless a stale read is asked for */
@@ -40,6 +40,8 @@ enum {
     ROUTE_WRITE_BATCH = 1 << 7,
     /* Only for sdb__leader_call of another node, which needs no token. It is not published. */
     ROUTE_PEER = 1 << 8,
+    /* For OpenAPI: `admit` requires the login token of one of the service's own accounts. */
+    ROUTE_ACCOUNT = 1 << 9,
     /* The first capture is a keyspace. If that is sharded, services/shard takes the request. */
     ROUTE_SHARDED = 1 << 12
 };
@@ -73,6 +75,14 @@ struct route {
     struct route_content body;           /* if it has a type, the body is read before `handle` */
     int status;                          /* of success; 0 means 200 */
     struct route_content reply;
+
+    size_t max_body; /* if it is not 0, it lowers the setting max_body */
+    /*
+     * Optional, for a public route: checks the client before the body is read, on each node that
+     * the request passes. SDB_LIMIT is a 429. SDB_DENIED is a 401, but a follower first asks again
+     * after a read barrier.
+     */
+    sdb_status (*admit)(struct api_request *request);
 };
 
 /* Valid until `http` is finished. A worker thread may read it. */

@@ -83,7 +83,9 @@ static void write_operation(struct text_writer *out, const struct route_entry *e
     write_cstring(out, route->summary);
     sdb__write_format(out, ",\"tags\":[\"%s\"],\"x-role\":\"%s\",\"security\":[%s]",
                       entry->owner->service->name, sdb_role_name(route->role),
-                      route->flags & ROUTE_PUBLIC ? "" : "{\"token\":[]}");
+                      route->flags & ROUTE_ACCOUNT  ? "{\"account\":[]}"
+                      : route->flags & ROUTE_PUBLIC ? ""
+                                                    : "{\"token\":[]}");
     write_parameters(out, entry);
     if (route->body.type) {
         write_text(out, ",\"requestBody\":{\"required\":true");
@@ -124,7 +126,9 @@ void sdb__openapi_write(const sdb_server *server, struct text_writer *out)
         write_text(out, "}");
     }
     write_text(out, "},\n\"components\":{"
-                    "\"securitySchemes\":{\"token\":{\"type\":\"http\",\"scheme\":\"bearer\"}},"
+                    "\"securitySchemes\":{\"token\":{\"type\":\"http\",\"scheme\":\"bearer\"},"
+                    "\"account\":{\"type\":\"http\",\"scheme\":\"bearer\","
+                    "\"description\":\"A login token, not a database token\"}},"
                     "\"responses\":{\"Error\":{\"description\":\"The request failed.\","
                     "\"content\":{\"" CONTENT_JSON "\":{\"schema\":{\"type\":\"object\","
                     "\"required\":[\"error\"],\"properties\":{\"error\":{\"type\":\"string\"},"

@@ -12,9 +12,10 @@
 
 unsigned sdb__route_placement(const struct route *route)
 {
-    if (route->flags & (ROUTE_PUBLIC | ROUTE_LOCAL)) return ROUTE_LOCAL;
+    if (route->flags & ROUTE_LOCAL) return ROUTE_LOCAL;
     if (route->flags & (ROUTE_LEADER | ROUTE_WRITE_BATCH)) return ROUTE_LEADER;
     if (route->flags & ROUTE_READS) return ROUTE_READS;
+    if (route->flags & ROUTE_PUBLIC) return ROUTE_LOCAL;
     return route->method[0] == 'G' ? ROUTE_READS : ROUTE_LEADER;
 }
 

@@ -160,6 +160,29 @@ static void admit_after_barrier(void *request, sdb_status status)
     admit_request(request);
 }
 
+static void wait_for_token(struct api_request *request)
+{
+    request->has_waited_for_token = true;
+    request->wait = (struct durable_wait){.done = admit_after_barrier, .context = request};
+    sdb__read_barrier(request->server, &request->wait);
+}
+
+static bool check_with_service(struct api_request *request)
+{
+    const sdb_status status = request->route->admit(request);
+
+    if (status == SDB_OK) return true;
+    if (status == SDB_LIMIT)
+        sdb__api_error(request, 429, status, "%s", sdb_errmsg());
+    else if (status != SDB_DENIED)
+        sdb__api_error(request, 503, status, "cannot check the client's credentials");
+    else if (request->has_waited_for_token || sdb__server_is_leader(request->server))
+        sdb__api_refuse_credentials(request, sdb_errmsg());
+    else
+        wait_for_token(request);
+    return false;
+}
+
 static bool authenticate(struct api_request *request)
 {
     const sdb_slice token = find_token(request);
@@ -172,9 +195,7 @@ static bool authenticate(struct api_request *request)
     }
     if (!request->has_waited_for_token &&
         sdb__auth_may_lag(request->server, token.data, token.size)) {
-        request->has_waited_for_token = true;
-        request->wait = (struct durable_wait){.done = admit_after_barrier, .context = request};
-        sdb__read_barrier(request->server, &request->wait);
+        wait_for_token(request);
         return false;
     }
     status = sdb__auth_check(request->server, token.data, token.size, &request->http->peer,
@@ -195,7 +216,8 @@ static bool check_access(struct api_request *request)
     uint64_t wait_ms;
 
     request->credential = auth_anonymous(request->server);
-    if (route->flags & (ROUTE_PUBLIC | ROUTE_PEER)) return true;
+    if (route->flags & (ROUTE_PUBLIC | ROUTE_PEER))
+        return !route->admit || check_with_service(request);
     if (request->server->requires_auth && !authenticate(request)) return false;
     if (request->credential.role < route->role) {
         sdb__api_error(request, 403, SDB_DENIED, "this route needs the %s role, and the token has "
@@ -300,9 +322,10 @@ static void on_body(struct http_request *http, sdb_status status)
 static void admit_request(struct api_request *request)
 {
     const struct route *route = request->route;
-    const size_t max_body =
+    size_t max_body =
         route->flags & ROUTE_PEER ? PEER_BODY_MAX : request->server->parts->router.max_body;
 
+    if (route->max_body && route->max_body < max_body) max_body = route->max_body;
     if (!check_access(request) || !check_query(request) || !decode_captures(request) ||
         !check_idempotency_key(request) || !check_fence_support(request))
         return;
