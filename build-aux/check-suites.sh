@@ -102,6 +102,11 @@ if applies blocks/cron && command -v python3 >/dev/null; then
     suite blocks/cron python3 "$src/tests/scheduler/cron_vectors.py" "$build/sdb" \
         "$suites/blocks/cron"
 fi
+if applies blocks/url && test -x "$build/tests/links/parse_web_url" &&
+    command -v python3 >/dev/null; then
+    suite blocks/url python3 "$src/tests/links/web_url_cases.py" \
+        "$build/tests/links/parse_web_url" "$suites/blocks/url"
+fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi
