@@ -12,6 +12,7 @@
 #include "services/events/events_service.h"
 #include "services/gossip/gossip_service.h"
 #include "services/leaderless/leaderless.h"
+#include "services/links/links_service.h"
 #include "services/live/live.h"
 #include "services/locks/locks.h"
 #include "services/notify/notify_service.h"
@@ -55,6 +56,7 @@ static const struct service *const services[] = {
     &sdb__service_notify_hooks,
     &sdb__service_scheduler,
     &sdb__service_topic,
+    &sdb__service_links,
     &sdb__service_discovery,
     &sdb__service_dns,
     &sdb__service_events,

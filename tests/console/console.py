@@ -234,6 +234,29 @@ def use_saga_panel(page, server):
     page.find("#panel-sagas h2", "t/1: compensated")
 
 
+def use_links_panel(page, server):
+    page.find("nav a", "Links").click()
+    page.find("#panel-links [name=url]").send_keys("javascript:alert(1)\n")
+    page.find("#panel-links .error", "must start with http")
+    page.find("#panel-links [name=url]").clear()
+    page.find("#panel-links [name=alias]").send_keys("home")
+    page.find("#panel-links [name=url]").send_keys(f"http://{server.address}/health#{MARKUP}\n")
+    page.driver.get(page.find("#panel-links td a", "/home").text)
+    assert page.driver.current_url.startswith(f"http://{server.address}/health#%3Cimg")
+    server.sql(f"""INSERT INTO short_link_clicks SELECT datetime('now', -value || ' hours'), '1',
+                   iif(value % 3, 'news.example', '{MARKUP}'), value FROM generate_series(1, 40)""")
+    page.driver.get(f"http://{server.address}/#links")
+    page.find("#panel-links td:nth-child(5)", "1")
+    page.find("#panel-links button", "Chart").click()
+    page.find("#panel-links h2", "Clicks on home: 821")
+    page.find("#panel-links td", MARKUP)
+    assert page.chart_points("links") == [48] * 4
+    page.screenshot("links")
+    page.find("#panel-links button", "Delete").click()
+    page.driver.switch_to.alert.accept()
+    page.until(lambda: not page.texts("#panel-links td a"))
+
+
 def use_topic_panel(page, server):
     server.request("PUT", "/v1/topics/t", {"partitions": 2})
     page.find("nav a", "Topics").click()
@@ -258,6 +281,7 @@ def use_console(page, server):
     use_coordination_panels(page, server)
     use_events_panel(page, server)
     use_notification_panel(page, server)
+    use_links_panel(page, server)
     use_jobs_panel(page, server)
     use_saga_panel(page, server)
     use_queue_panel(page, server)
@@ -270,7 +294,7 @@ def use_console(page, server):
     page.find(".error", "role")
     assert page.texts("nav a") == ["SQL", "Series", "Locks", "Services", "Jobs",
                                    "Sagas", "Queues", "Topics",
-                                   "Events", "Notifications",
+                                   "Events", "Notifications", "Links",
                                    "Metrics", "Cluster", "Shards", "Replication", "Archive"]
     page.find("#sign-out").click()
     page.sign_in(server.token)
@@ -295,7 +319,7 @@ def check_browser(*_):
                  "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1100,720",
                  f"user-data-dir={os.getcwd()}/profile"] + ["no-sandbox"] * (os.geteuid() == 0):
         options.add_argument(f"--{flag}")
-    with serve(sys.argv[1]) as server:
+    with serve(sys.argv[1], "--links", "127.0.0.1:0") as server:
         fill(server)
         service = Service(shutil.which("chromedriver"))
         with webdriver.Chrome(service=service, options=options) as driver:

@@ -125,6 +125,7 @@ static const struct {
     [OPTION_DROP] = {"drop", "INDEX", "drop this index"},
     [OPTION_LISTEN] = {"listen", "HOST:PORT", "address for HTTP (default 127.0.0.1:7070)"},
     [OPTION_RESP] = {"resp", "HOST:PORT", "also serve the Redis protocol at this address"},
+    [OPTION_LINKS] = {"links", "HOST:PORT", "also redirect short links at this address"},
     [OPTION_DNS] = {"dns", "HOST:PORT", "also answer DNS queries for services at this address"},
     [OPTION_CLUSTER] = {"cluster", "HOST:PORT", "address for the other nodes of a cluster"},
     [OPTION_BOOTSTRAP] = {"bootstrap", NULL, "start a new cluster, unless FILE is a member"},

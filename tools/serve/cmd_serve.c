@@ -43,6 +43,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
     const char *const settings[][2] = {
         {"listen", args_text(args, OPTION_LISTEN)},
         {"resp.listen", args_text(args, OPTION_RESP)},
+        {"links.listen", args_text(args, OPTION_LINKS)},
         {"dns.listen", args_text(args, OPTION_DNS)},
         {"replica.of", args_text(args, OPTION_REPLICA_OF)},
         {"replica.ca", args_text(args, OPTION_TLS_CA)},
@@ -141,6 +142,7 @@ static void announce(const sdb_server *server, bool is_tls, bool as_json)
     char console[128];
     const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
                                     {"resp", sdb_server_address(server, "resp")},
+                                    {"links", sdb_server_address(server, "links")},
                                     {"dns", sdb_server_address(server, "dns")},
                                     {"cluster", sdb_server_address(server, "cluster")},
                                     {"console", console},

@@ -11,6 +11,7 @@ import archive from "./panel_archive.js";
 import cluster from "./panel_cluster.js";
 import events from "./panel_events.js";
 import jobs from "./panel_jobs.js";
+import links from "./panel_links.js";
 import locks from "./panel_locks.js";
 import metrics from "./panel_metrics.js";
 import queues from "./panel_queues.js";
@@ -25,7 +26,7 @@ import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
 const PANELS = [sql, series, locks, services, jobs, sagas, queues, topics,
-  events, notifications, metrics, cluster, shards, replication, archive, tokens];
+  events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
