@@ -202,6 +202,7 @@ include bench/series/local.am
 include bench/doc/local.am
 include bench/graph/local.am
 include bench/scheduler/local.am
+include bench/coordination/local.am
 include bench/crdt/local.am
 include bench/events/local.am
 include bench/queue/local.am
