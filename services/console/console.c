@@ -7,54 +7,15 @@
  */
 #include "services/console/console.h"
 
-#include <stdio.h>
-
-#include "engine/base/bytes.h"
-#include "services/core/api.h"
 #include "services/core/settings.h"
 
 static const char policy[] =
     "default-src 'none'; script-src 'self'; style-src 'self'; connect-src 'self'; img-src 'self' "
     "data:; base-uri 'none'; form-action 'none'; frame-ancestors 'none'";
 
-static const char *content_type(const char *name)
-{
-    const char *extension = strrchr(name, '.');
-
-    if (!strcmp(extension, ".js")) return "text/javascript; charset=utf-8";
-    if (!strcmp(extension, ".css")) return "text/css; charset=utf-8";
-    return !strcmp(extension, ".svg") ? "image/svg+xml" : "text/html; charset=utf-8";
-}
-
-static void send_file(struct api_request *request, const struct console_file *file)
-{
-    struct http_request *http = request->http;
-    const char *known = http_request_header(http, "if-none-match");
-    size_t size = (size_t)(file->end - file->start);
-    char tag[24];
-
-    (void)snprintf(tag, sizeof tag, "\"%016llx\"",
-                   (unsigned long long)sdb__digest(file->start, size, 0));
-    (void)sdb__http_add_header(http, "Content-Security-Policy", policy);
-    (void)sdb__http_add_header(http, "Referrer-Policy", "no-referrer");
-    (void)sdb__http_add_header(http, "Cache-Control", "no-cache");
-    (void)sdb__http_add_header(http, "ETag", tag);
-    if (sdb__http_has_token(known, tag)) sdb__http_reply(http, 304, NULL, NULL, 0);
-    else sdb__http_reply(http, 200, content_type(file->name), file->start, size);
-}
-
 static void get_file(struct api_request *request)
 {
-    sdb_slice name = request->captures[0];
-
-    if (request->route->argument)
-        name = (sdb_slice){request->route->argument, strlen(request->route->argument)};
-    for (const struct console_file *file = sdb__console_files; file->name; file++) {
-        if (strlen(file->name) != name.size || memcmp(file->name, name.data, name.size) != 0)
-            continue;
-        send_file(request, file);
-        return;
-    }
+    if (sdb__embedded_send(request, sdb__console_files, policy)) return;
     sdb__api_error(request, 404, SDB_NOTFOUND, "%s",
                    sdb__console_files[0].name
                        ? "the console has no such file"
