@@ -20,7 +20,7 @@
 #include "services/core/write_batch.h"
 #include "services/node/requests.h"
 
-enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 8, MAX_LISTENERS = 8 };
+enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 8, MAX_LISTENERS = 16 };
 
 struct running_service {
     const struct service *service;

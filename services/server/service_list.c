@@ -2,6 +2,7 @@
 /* service_list.c: the services of `sdb serve`, and the public functions that need the list. */
 #include "engine/base/status.h"
 #include "services/archive/archive_service.h"
+#include "services/balancer/balancer.h"
 #include "services/cluster/cluster.h"
 #include "services/console/console.h"
 #include "services/core/outbound.h"
@@ -59,6 +60,7 @@ static const struct service *const services[] = {
     &sdb__service_links,
     &sdb__service_discovery,
     &sdb__service_dns,
+    &sdb__service_balancer,
     &sdb__service_events,
     &sdb__service_console,
     NULL,

@@ -8,6 +8,7 @@
 import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
 import archive from "./panel_archive.js";
+import balancer from "./panel_balancer.js";
 import cluster from "./panel_cluster.js";
 import events from "./panel_events.js";
 import jobs from "./panel_jobs.js";
@@ -25,7 +26,7 @@ import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
-const PANELS = [sql, series, locks, services, jobs, sagas, queues, topics,
+const PANELS = [sql, series, locks, services, balancer, jobs, sagas, queues, topics,
   events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 
