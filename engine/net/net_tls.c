@@ -204,6 +204,15 @@ sdb_status sdb__tls_attach(struct net_stream *stream, struct net_tls *tls, const
     return FAIL(SDB_INVALID, "invalid TLS server name \"%.100s\"", server_name);
 }
 
+sdb_status sdb__tls_offer_http2(struct net_stream *stream)
+{
+    static const unsigned char protocols[] = {2, 'h', '2'};
+
+    if (SSL_set_alpn_protos(stream->tls->ssl, protocols, sizeof protocols) == 0) return SDB_OK;
+    ERR_clear_error();
+    return FAIL(SDB_NOMEM, "out of memory");
+}
+
 void sdb__tls_detach(struct net_stream *stream)
 {
     SSL_free(stream->tls->ssl);

@@ -10,6 +10,7 @@
 
 #include <sdb/db.h>
 
+struct net_stream;
 struct net_tls;
 
 /* Paths of PEM files. */
@@ -31,5 +32,8 @@ sdb_status sdb__tls_new_client(const sdb_allocator *allocator,
                                const struct net_tls_options *options, struct net_tls **out_tls);
 /* NULL is allowed. */
 void sdb__tls_free(struct net_tls *tls);
+
+/* Offers only "h2" by ALPN. Call it right after sdb__stream_connect with TLS. SDB_NOMEM. */
+sdb_status sdb__tls_offer_http2(struct net_stream *stream);
 
 #endif
