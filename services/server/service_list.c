@@ -17,6 +17,7 @@
 #include "services/live/live.h"
 #include "services/locks/locks.h"
 #include "services/notify/notify_service.h"
+#include "services/objects/objects_service.h"
 #include "services/prepared/prepared_routes.h"
 #include "services/queue/dispatcher.h"
 #include "services/queue/queue_service.h"
@@ -62,6 +63,8 @@ static const struct service *const services[] = {
     &sdb__service_dns,
     &sdb__service_balancer,
     &sdb__service_events,
+    &sdb__service_objects,
+    &sdb__service_object_drive,
     &sdb__service_console,
     NULL,
 };

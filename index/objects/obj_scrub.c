@@ -1,0 +1,181 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * obj_scrub.c: verifies shards, rebuilds the bad ones, and moves them after a change of drives.
+ *
+ * A shard is repaired in place. Its intact pieces are rewritten with the same bytes, so concurrent
+ * readers and crashes do no harm. A moved shard is removed after its new place is durable.
+ */
+#include "index/objects/obj_shards.h"
+
+struct scrub {
+    sdb_db *db;
+    sdb_objects_task *task;
+    uint8_t *buffer;
+    struct obj_shards source, target;
+};
+
+/* Assigns new drives to the shards whose drive is no longer among the blob's. Returns them. */
+static unsigned plan_moves(const struct obj_drives *drives, struct obj_blob *blob)
+{
+    const unsigned count = obj_shard_count(blob->storage);
+    struct obj_blob wanted = *blob;
+    unsigned moved = 0, next = 0;
+
+    if (sdb__obj_place(drives, &wanted) != SDB_OK) return 0; /* too few drives: all shards stay */
+    for (unsigned i = 0; i < count; i++) {
+        if (memchr(wanted.drives, blob->drives[i], count)) continue;
+        while (memchr(blob->drives, wanted.drives[next], count)) next++;
+        blob->drives[i] = wanted.drives[next];
+        moved |= 1u << i;
+    }
+    return moved;
+}
+
+static sdb_status load_current(struct obj_store *store, void *blob)
+{
+    return sdb__obj_load_blob(store, OBJ_BLOBS, blob);
+}
+
+/* Returns SDB_END if another scrub has moved the blob meanwhile. */
+static sdb_status record_moves(struct obj_store *store, void *context)
+{
+    const struct scrub *scrub = context;
+    struct obj_blob blob = scrub->source.blob;
+
+    TRY(load_current(store, &blob));
+    if (memcmp(blob.drives, scrub->source.blob.drives, OBJ_SHARDS) != 0) return SDB_END;
+    for (size_t i = 0; i < OBJ_SHARDS; i++)
+        if (!(scrub->target.failed >> i & 1)) blob.drives[i] = scrub->target.blob.drives[i];
+    sdb_txn_set_durability(store->txn, SDB_DURABILITY_FULL);
+    return sdb__obj_save_blob(store, OBJ_BLOBS, &blob);
+}
+
+static sdb_status rebuild(struct scrub *scrub, unsigned mask)
+{
+    const struct obj_drives *drives = scrub->target.drives;
+    const struct obj_blob *blob = &scrub->target.blob;
+
+    if (blob->storage == SDB_STORAGE_ERASURE) TRY(sdb__obj_erasure_load());
+    for (size_t i = 0; i < OBJ_SHARDS; i++)
+        if (mask >> i & 1 && blob->drives[i] < drives->count &&
+            !drive_is_node(drives->names[blob->drives[i]]))
+            ASIDE(sdb__obj_create_folder(scrub->db, drives->names[blob->drives[i]]));
+    for (uint64_t block = 0; block * OBJ_BLOCK_BYTES < blob->size; block++) {
+        TRY(sdb__obj_poll(scrub->task));
+        TRY(sdb__obj_shards_read(&scrub->source, block, scrub->buffer));
+        sdb__obj_shards_write(&scrub->target, mask, block, scrub->buffer);
+    }
+    sdb__obj_shards_apply(&scrub->target, mask, DRIVE_SYNC);
+    return SDB_OK;
+}
+
+static void remove_shards(struct obj_shards *shards, unsigned mask)
+{
+    sdb__obj_shards_close(shards);
+    sdb__obj_shards_apply(shards, mask, DRIVE_REMOVE);
+}
+
+static sdb_status repair(struct scrub *scrub, unsigned bad, unsigned moved)
+{
+    const sdb_status rebuilt = rebuild(scrub, bad | moved);
+    const unsigned written = (bad | moved) & ~scrub->target.failed;
+    struct obj_blob current = scrub->source.blob;
+    sdb_status status;
+
+    if (rebuilt != SDB_CORRUPT) TRY(rebuilt);
+    status = rebuilt == SDB_OK && moved & written
+                 ? sdb__obj_with(scrub->db, NULL, NULL, OBJ_WRITE, record_moves, scrub)
+                 : sdb__obj_with(scrub->db, NULL, NULL, 0, load_current, &current);
+    if (status == SDB_NOTFOUND) remove_shards(&scrub->target, moved); /* deleted meanwhile */
+    if (status != SDB_OK) return status < SDB_OK ? status : SDB_OK;
+    if (rebuilt == SDB_CORRUPT) {
+        scrub->task->lost_blobs++;
+        return SDB_OK;
+    }
+    remove_shards(&scrub->source, moved & written);
+    scrub->task->repaired_shards += obj_mask_size(bad & written);
+    scrub->task->moved_shards += obj_mask_size(moved & written);
+    scrub->task->degraded_blobs += scrub->target.failed != 0;
+    return SDB_OK;
+}
+
+static sdb_status check_blob(struct scrub *scrub)
+{
+    struct obj_shards *source = &scrub->source;
+    const unsigned moved = plan_moves(source->drives, &scrub->target.blob);
+
+    for (uint64_t block = 0; block * OBJ_BLOCK_BYTES < source->blob.size; block++) {
+        TRY(sdb__obj_poll(scrub->task));
+        sdb__obj_shards_verify(source, block, scrub->buffer);
+        scrub->task->scrubbed_bytes += obj_block_size(&source->blob, block);
+        if (source->failed == obj_all_shards(&source->blob)) break;
+    }
+    return source->failed | moved ? repair(scrub, source->failed, moved) : SDB_OK;
+}
+
+static sdb_status scrub_blob(struct scrub *scrub, const struct obj_blob *blob)
+{
+    struct obj_pin pin = {.blobs = blob, .count = 1};
+    struct obj_drives *drives;
+    sdb_keyspace *keyspace;
+    sdb_status status;
+
+    TRY(sdb_keyspace_open(scrub->db, OBJ_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace));
+    TRY(sdb__obj_drives_open(scrub->db, &drives));
+    scrub->source = scrub->target = (struct obj_shards){drives, *blob, .is_maintenance = true};
+    status = sdb__obj_pin(keyspace, &pin);
+    if (status == SDB_OK) status = check_blob(scrub);
+    sdb__obj_unpin(&pin);
+    sdb__obj_shards_close(&scrub->source);
+    sdb__obj_shards_close(&scrub->target);
+    sdb__obj_drives_close(drives);
+    return status;
+}
+
+static sdb_status save_time(struct obj_store *store, void *context)
+{
+    const uint64_t time = htole64(store->now_ms);
+    struct obj_key key;
+
+    (void)context;
+    return obj_put(store, obj_table_key(&key, OBJ_LAST_SCRUB), (sdb_slice){&time, sizeof time});
+}
+
+static sdb_status load_time(struct obj_store *store, void *out_ms)
+{
+    struct obj_key key;
+
+    TRY(sdb__obj_get(store, obj_table_key(&key, OBJ_LAST_SCRUB)));
+    if (store->value.size != sizeof(uint64_t)) return obj_damaged();
+    *(uint64_t *)out_ms = get_u64(store->value.data);
+    return SDB_OK;
+}
+
+uint64_t sdb__obj_last_scrub_ms(sdb_db *db)
+{
+    uint64_t time_ms = 0;
+
+    ASIDE(sdb__obj_with(db, NULL, NULL, 0, load_time, &time_ms));
+    return time_ms;
+}
+
+sdb_status sdb_objects_scrub(sdb_db *db, sdb_objects_task *task)
+{
+    struct scrub scrub = {.db = db, .task = task};
+    struct obj_blob blob = {0};
+    sdb_status status;
+
+    TRY(sdb__obj_check_task(db, task));
+    scrub.buffer = sdb__mem_alloc(db->allocator, OBJ_STRIPE_BYTES);
+    if (!scrub.buffer) return SDB_NOMEM;
+    do {
+        status = sdb__obj_next_blob(db, OBJ_BLOBS, &blob);
+        if (status == SDB_OK)
+            status = obj_shard_count(blob.storage) ? scrub_blob(&scrub, &blob)
+                                                   : sdb__obj_poll(task);
+    } while (status == SDB_OK);
+    sdb__mem_free(db->allocator, scrub.buffer);
+    if (status == SDB_END)
+        status = sdb__obj_with(db, NULL, NULL, OBJ_WRITE | OBJ_NO_SYNC, save_time, NULL);
+    return status == SDB_NOTFOUND ? SDB_OK : status;
+}
