@@ -107,6 +107,10 @@ if applies blocks/url && test -x "$build/tests/links/parse_web_url" &&
     suite blocks/url python3 "$src/tests/links/web_url_cases.py" \
         "$build/tests/links/parse_web_url" "$suites/blocks/url"
 fi
+if applies blocks/jwt && grep -q 'define WITH_SERVER' "$build/config.h"; then
+    suite blocks/jwt python3 -B "$src/tests/gateway/jws_vectors.py" "$build/sdb" \
+        "$suites/blocks/jwt"
+fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi

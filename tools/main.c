@@ -93,7 +93,7 @@ static bool names_database(const char *name)
                                         "events", "queue", "notify",
                                         "saga", "archive", "lock", "cluster", "replica", "rados",
                                         "jobs", "sync", "topic", "objects", "s3", "balancer",
-                                        "gateway", "search", "chat"};
+                                        "search", "chat"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)

@@ -11,6 +11,7 @@
 #include "services/crdt/crdt_service.h"
 #include "services/discovery/discovery.h"
 #include "services/events/events_service.h"
+#include "services/gateway/gateway.h"
 #include "services/gossip/gossip_service.h"
 #include "services/leaderless/leaderless.h"
 #include "services/links/links_service.h"
@@ -62,6 +63,7 @@ static const struct service *const services[] = {
     &sdb__service_discovery,
     &sdb__service_dns,
     &sdb__service_balancer,
+    &sdb__service_gateway,
     &sdb__service_events,
     &sdb__service_objects,
     &sdb__service_object_drive,

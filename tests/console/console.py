@@ -165,6 +165,18 @@ def use_events_panel(page, server):
     page.find("#panel-events td:nth-child(4)", "55")
 
 
+def use_gateway_panel(page, server):
+    page.find("nav a", "Gateway").click()
+    page.find("#panel-gateway [name=route]").send_keys("api")
+    page.find("#panel-gateway button", "Save route").click()
+    page.find("#panel-gateway td", "/api/{rest...}")
+    page.find("#panel-gateway [name=consumer]").send_keys(MARKUP)
+    page.find("#panel-gateway button", "Create key").click()
+    page.find("#panel-gateway td", MARKUP)
+    page.find("#panel-gateway code", server.request("GET", "/v1/gateway/keys")["keys"][0]["id"])
+    page.screenshot("gateway")
+
+
 def use_queue_panel(page, server):
     page.find("nav a", "Queues").click()
     page.find("#panel-queues [name=queue]").send_keys("orders")
@@ -284,6 +296,7 @@ def use_console(page, server):
     use_links_panel(page, server)
     use_jobs_panel(page, server)
     use_saga_panel(page, server)
+    use_gateway_panel(page, server)
     use_queue_panel(page, server)
     use_topic_panel(page, server)
     read_token = use_other_panels(page)

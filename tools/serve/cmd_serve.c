@@ -42,6 +42,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
 {
     const char *const settings[][2] = {
         {"listen", args_text(args, OPTION_LISTEN)},
+        {"gateway.listen", args_text(args, OPTION_GATEWAY)},
         {"balancer.proxy", args_text(args, OPTION_BALANCE)},
         {"resp.listen", args_text(args, OPTION_RESP)},
         {"links.listen", args_text(args, OPTION_LINKS)},
@@ -146,6 +147,7 @@ static void announce(const sdb_server *server, bool is_tls, bool as_json)
                                     {"links", sdb_server_address(server, "links")},
                                     {"dns", sdb_server_address(server, "dns")},
                                     {"cluster", sdb_server_address(server, "cluster")},
+                                    {"gateway", sdb_server_address(server, "gateway")},
                                     {"balancer", sdb_server_address(server, "balancer")},
                                     {"console", console},
                                     {"token_file", sdb_server_token_file(server)}};

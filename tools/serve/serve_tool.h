@@ -19,7 +19,7 @@
 #define ACCEPT_SERVE                                                                               \
     (ACCEPT(LISTEN) | ACCEPT(RESP) | ACCEPT(CONFIG) | ACCEPT(SET) | ACCEPT(SHOW_CONFIG) |          \
      ACCEPT(NO_AUTH) | ACCEPT(TOKEN_FILE) | ACCEPT_TLS | ACCEPT(JSON) | ACCEPT(DNS) |              \
-     ACCEPT(LINKS) | ACCEPT(BALANCE) | ACCEPT_CLUSTER | ACCEPT_OPENING)
+     ACCEPT(LINKS) | ACCEPT(BALANCE) | ACCEPT(GATEWAY) | ACCEPT_CLUSTER | ACCEPT_OPENING)
 
 #define SERVE_DETAILS                                                                              \
     "Serves FILE over HTTP, creating it if needed, until SIGINT or SIGTERM. The first start\n"     \

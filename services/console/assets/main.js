@@ -11,6 +11,7 @@ import archive from "./panel_archive.js";
 import balancer from "./panel_balancer.js";
 import cluster from "./panel_cluster.js";
 import events from "./panel_events.js";
+import gateway from "./panel_gateway.js";
 import jobs from "./panel_jobs.js";
 import links from "./panel_links.js";
 import locks from "./panel_locks.js";
@@ -26,7 +27,7 @@ import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
-const PANELS = [sql, series, locks, services, balancer, jobs, sagas, queues, topics,
+const PANELS = [sql, series, locks, services, balancer, gateway, jobs, sagas, queues, topics,
   events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 

@@ -1,0 +1,17 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# gateway_server.sh: the API gateway of real servers, with mock back ends on loopback.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+script=tests/gateway/gateway_server.py
+python_check "matching, transforms, cache, breaker, changes under load, restart" $script alone
+python_check "routes, keys and purges reach the other nodes of a cluster" $script cluster
+python_check "API keys, claims and rate limits" tests/gateway/gateway_auth.py access
+if /usr/bin/python3 -c 'import importlib.util as u
+exit(not all(map(u.find_spec, ("jwt", "cryptography", "websockets"))))'; then
+    python_check "PyJWT's tokens in every algorithm, and a WebSocket client" \
+        tests/gateway/gateway_auth.py clients
+else
+    skip "needs python3-jwt, python3-cryptography and python3-websockets"
+fi
+done_testing
