@@ -136,6 +136,15 @@ def use_other_panels(page):
     return token
 
 
+def use_balancer_panel(page, server):
+    server.request("PUT", "/v1/balancer/pools/web", {"backends": [server.address], "breaker": {}})
+    server.request("PUT", "/v1/balancer/listeners/web", {"listen": "127.0.0.1:0", "pool": "web"})
+    page.find("nav a", "Balancer").click()
+    page.find("#panel-balancer button", "Drain").click()
+    page.find("#panel-balancer td", "drained")
+    page.screenshot("balancer")
+
+
 def use_coordination_panels(page, server):
     server.request("POST", "/v1/locks/a%2Fb/acquire", {"owner": MARKUP, "ttl_ms": 600000})
     server.request("PUT", "/v1/services/web/a", {"address": "::1", "port": 80, "tags": [MARKUP]})
@@ -290,6 +299,7 @@ def use_console(page, server):
     page.find("#sign-in-error", "token")
     page.sign_in(server.token)
     use_sql_panel(page, server)
+    use_balancer_panel(page, server)
     use_coordination_panels(page, server)
     use_events_panel(page, server)
     use_notification_panel(page, server)
