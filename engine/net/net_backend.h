@@ -50,6 +50,11 @@ struct task_list {
     struct net_task *head, *tail;
 };
 
+struct chunk_cache {
+    struct net_chunk *first;
+    size_t count;
+};
+
 struct net_loop {
     const struct net_backend_ops *ops;
     void *backend;
@@ -63,8 +68,7 @@ struct net_loop {
     uint64_t timer_sequence;
     struct net_link streams, listeners;
     struct net_link dirty; /* streams with something to send at the end of the turn */
-    struct net_chunk *cached_chunks;
-    size_t cached_chunk_count;
+    struct chunk_cache small_chunks, large_chunks;
     struct ws_codec *ws_codec; /* zlib state shared by all WebSockets, created on first use */
     void (*free_ws_codec)(struct net_loop *loop);
 

@@ -6,7 +6,8 @@
 enum {
     SMALL_CHUNK = 4096 - 64, /* the first chunk of a queue; with its header it fits in a page */
     LARGE_CHUNK = 32 * 1024,
-    MAX_CACHED_CHUNKS = 512,
+    MAX_CACHED_SMALL = 512,
+    MAX_CACHED_LARGE = 128,
     MIN_SHARED_BLOB = 1024 /* below this, a copy is cheaper than a chunk of its own */
 };
 
@@ -27,13 +28,25 @@ void sdb__blob_release(struct net_loop *loop, struct net_blob *blob)
     if (blob && --blob->references == 0) sdb__mem_free(loop->allocator, blob);
 }
 
+/* Without a cache, malloc trims its heap after each turn, and the next one faults it in. */
+static bool is_cached_size(size_t capacity)
+{
+    return capacity == SMALL_CHUNK || capacity == LARGE_CHUNK;
+}
+
+static struct chunk_cache *cache_for(struct net_loop *loop, size_t capacity)
+{
+    return capacity == SMALL_CHUNK ? &loop->small_chunks : &loop->large_chunks;
+}
+
 static struct net_chunk *add_chunk(struct net_loop *loop, struct net_queue *queue, size_t capacity)
 {
-    struct net_chunk *chunk = loop->cached_chunks;
+    struct chunk_cache *cache = cache_for(loop, capacity);
+    struct net_chunk *chunk = is_cached_size(capacity) ? cache->first : NULL;
 
-    if (capacity == SMALL_CHUNK && chunk) {
-        loop->cached_chunks = chunk->next;
-        loop->cached_chunk_count--;
+    if (chunk) {
+        cache->first = chunk->next;
+        cache->count--;
     } else {
         if (capacity > SIZE_MAX / 2) return NULL;
         chunk = sdb__mem_alloc(loop->allocator, sizeof *chunk + capacity);
@@ -50,12 +63,15 @@ static struct net_chunk *add_chunk(struct net_loop *loop, struct net_queue *queu
 
 static void release_chunk(struct net_loop *loop, struct net_chunk *chunk)
 {
+    struct chunk_cache *cache = cache_for(loop, chunk->capacity);
+    const size_t max = chunk->capacity == SMALL_CHUNK ? MAX_CACHED_SMALL : MAX_CACHED_LARGE;
+
     if (chunk->blob) {
         sdb__blob_release(loop, chunk->blob);
-    } else if (chunk->capacity == SMALL_CHUNK && loop->cached_chunk_count < MAX_CACHED_CHUNKS) {
-        chunk->next = loop->cached_chunks;
-        loop->cached_chunks = chunk;
-        loop->cached_chunk_count++;
+    } else if (is_cached_size(chunk->capacity) && cache->count < max) {
+        chunk->next = cache->first;
+        cache->first = chunk;
+        cache->count++;
         return;
     }
     sdb__mem_free(loop->allocator, chunk);
@@ -66,7 +82,8 @@ uint8_t *sdb__output_reserve(struct net_loop *loop, struct net_queue *queue, siz
     struct net_chunk *chunk = queue->tail;
 
     if (!chunk || chunk->blob || chunk->capacity - chunk->end < size) {
-        size_t capacity = chunk && !chunk->blob ? LARGE_CHUNK : SMALL_CHUNK;
+        const bool is_large = (chunk && !chunk->blob) || size >= LARGE_CHUNK / 2;
+        const size_t capacity = is_large ? LARGE_CHUNK : SMALL_CHUNK;
 
         chunk = add_chunk(loop, queue, size > capacity ? size : capacity);
         if (!chunk) return NULL;
@@ -79,7 +96,6 @@ bool sdb__output_append(struct net_loop *loop, struct net_queue *queue, const vo
 {
     const struct net_chunk *tail = queue->tail;
     size_t room = tail ? tail->capacity - tail->end : 0;
-    uint8_t *to;
 
     if (room && room < size) {
         memcpy(queue->tail->bytes + tail->end, data, room);
@@ -87,10 +103,16 @@ bool sdb__output_append(struct net_loop *loop, struct net_queue *queue, const vo
         data = (const uint8_t *)data + room;
         size -= room;
     }
-    to = sdb__output_reserve(loop, queue, size);
-    if (!to) return false;
-    memcpy(to, data, size);
-    output_commit(queue, size);
+    while (size) {
+        const size_t piece = size > NET_HIGH_WATER ? size : min_size(size, LARGE_CHUNK);
+        uint8_t *to = sdb__output_reserve(loop, queue, piece);
+
+        if (!to) return false;
+        memcpy(to, data, piece);
+        output_commit(queue, piece);
+        data = (const uint8_t *)data + piece;
+        size -= piece;
+    }
     return true;
 }
 
@@ -153,13 +175,19 @@ void sdb__output_consume(struct net_loop *loop, struct net_queue *queue, size_t 
         queue->tail = NULL;
 }
 
-void sdb__output_free_cache(struct net_loop *loop)
+static void free_cache(const struct net_loop *loop, struct chunk_cache *cache)
 {
-    while (loop->cached_chunks) {
-        struct net_chunk *chunk = loop->cached_chunks;
+    while (cache->first) {
+        struct net_chunk *chunk = cache->first;
 
-        loop->cached_chunks = chunk->next;
+        cache->first = chunk->next;
         sdb__mem_free(loop->allocator, chunk);
     }
-    loop->cached_chunk_count = 0;
+    cache->count = 0;
+}
+
+void sdb__output_free_cache(struct net_loop *loop)
+{
+    free_cache(loop, &loop->small_chunks);
+    free_cache(loop, &loop->large_chunks);
 }
