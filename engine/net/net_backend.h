@@ -198,6 +198,8 @@ void sdb__stream_destroy(struct net_stream *stream);
 /* Starts an accepted stream. Returns false if it failed, and will be freed. */
 bool sdb__stream_accept(struct net_stream *stream, struct net_tls *tls);
 void sdb__stream_flush(struct net_stream *stream);
+/* A hint from `data` that it leaves its input until there are `size` bytes; it saves copies. */
+void sdb__stream_expect_input(struct net_stream *stream, size_t size);
 
 /* Events from a back end. They are ignored once the stream has finished. */
 void sdb__stream_connected(struct net_stream *stream);

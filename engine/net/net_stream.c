@@ -182,6 +182,15 @@ static void buffer_input(struct net_stream *stream, const uint8_t *data, size_t 
         fail_without_memory(stream);
 }
 
+void sdb__stream_expect_input(struct net_stream *stream, size_t size)
+{
+    struct buffer *input = &stream->input;
+
+    if (input->data) return; /* the caller may be reading it */
+    input->data = sdb__mem_alloc(stream->loop->allocator, size);
+    input->capacity = input->data ? size : 0;
+}
+
 static void after_input(struct net_stream *stream)
 {
     update_reading(stream);

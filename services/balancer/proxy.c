@@ -341,7 +341,10 @@ static bool read_head(struct proxy *proxy, uint8_t *data, size_t size, size_t *u
     attempt->body = sdb__http_response_body(&head, proxy->is_head);
     if (attempt->body.remaining <= MAX_RETRY_BYTES && may_retry(proxy)) {
         attempt->awaited = head.size + (size_t)attempt->body.remaining;
-        if (size - *used < attempt->awaited) return false;
+        if (size - *used < attempt->awaited) {
+            sdb__stream_expect_input(proxy->upstream->stream, attempt->awaited);
+            return false;
+        }
     }
     *used += head.size;
     return accept_head(proxy, &head, (char *)data + *used - head.size);

@@ -291,6 +291,14 @@ def check_discovery(server, a, b):
     assert site.ask().status == 503
 
 
+def check_lookups(server, a, _):
+    name = a.address.replace("127.0.0.1", "127.1")  # goes to the resolver, but to no name server
+    for protocol in "http", "tcp":
+        assert Site(server, [name], {"protocol": protocol}).picks() == [a.address]
+    site = Site(server, ["127.2:9"])
+    assert site.ask().status == 503 and "outbound.allow" in site.column("reason")[0]
+
+
 def check_tunnels(server, a, _):
     for protocol in "http", "tcp":
         site = Site(server, [DEAD, a], {"protocol": protocol})
