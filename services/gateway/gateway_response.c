@@ -210,6 +210,13 @@ static void on_client_event(struct http_request *http, enum http_event event)
     sdb__gateway_abort(http->user, 0, "the client left");
 }
 
+/* The translator describes the client itself. CGI reads '_' in a header's name as '-'. */
+static bool names_client(const char *header)
+{
+    return sdb__http_has_token("forwarded,x-real-ip,x_real-ip,x-real_ip,x_real_ip", header) ||
+           strncmp(header, "x-forwarded", 11) == 0 || strncmp(header, "x_forwarded", 11) == 0;
+}
+
 static sdb_status start_translation(struct gateway_call *call)
 {
     const struct gateway_rules *rules = &call->route->rules;
@@ -237,8 +244,7 @@ static sdb_status start_translation(struct gateway_call *call)
         const char *name = http->headers[i].name;
 
         if (!is_edited(upstream->headers, upstream->header_count, name) &&
-            !sdb__http_has_token("connection,forwarded,x-real-ip", name) &&
-            !sdb__http_has_token(connection, name) && strncmp(name, "x-forwarded-", 12) != 0)
+            !sdb__http_has_token(connection, name) && !names_client(name))
             headers[request.header_count++] = http->headers[i];
     }
     for (size_t i = 0; i < upstream->header_count; i++)

@@ -29,6 +29,8 @@ class Echo(http.server.BaseHTTPRequestHandler):
             "headers": {name.lower(): ",".join(self.headers.get_all(name))
                         for name in self.headers},
             "body": self.rfile.read(int(self.headers.get("Content-Length", 0))).decode()})).encode()
+        if self.path == "/graphql":
+            body = b'{"data":{"seen":%s}}' % body
         if wish.get("hold"):
             arrived.release()
             released.acquire()

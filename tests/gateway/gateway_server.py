@@ -15,6 +15,7 @@ from cluster_harness import FAST_TIMERS, Cluster, wait_for
 SDB = sys.argv[1]
 IS_FULL = os.environ.get("SDB_TEST_FULL") == "1"
 HOUR = {"ttl_ms": 3600000}
+GRAPHQL_QUERY = "/g?query=%7Bseen%7D"
 SECOND_BACKEND = Backend()
 
 
@@ -219,6 +220,18 @@ def check_failures(gateway):
     assert b'sdb_gateway_breaker_open{route="f"} 1' in gateway.admin("GET", "/metrics").body
 
 
+def check_translated_route(gateway):
+    graphql = {"services": [{"pool": "later", "path": "/graphql", "query": ["seen"]}]}
+    gateway.route("g", pool=None, graphql=graphql, auth={"api_key": {}},
+                  response={"json": {"remove": ["data.seen.port"]}})
+    gateway.expect(401, GRAPHQL_QUERY)
+    headers = {"X-Api-Key": gateway.key("app")["key"], "X-Consumer": "b", "X_Forwarded_For": "c"}
+    seen = gateway.seen("/g", headers, "POST", {"query": "{seen}"})["data"]["seen"]
+    assert "port" not in seen and seen["headers"]["x-consumer"] == "app"
+    assert not {"x-api-key", "x_forwarded_for"} & set(seen["headers"])
+    gateway.route("g", pool=None, graphql=graphql)
+
+
 def check_changes_under_load(gateway):
     """Each request sees one whole version, at least as new as the last acknowledged one."""
     backends, stop, acknowledged = (BACKEND, SECOND_BACKEND), threading.Event(), 0
@@ -272,7 +285,7 @@ def alone():
     with start(SDB) as gateway:
         for check in (check_management, check_matching, check_normalization, check_rewrites,
                       check_json, check_freshness, check_cache_keys, check_invalidation,
-                      check_failures, check_changes_under_load):
+                      check_failures, check_translated_route, check_changes_under_load):
             check(gateway)
         gateway.route("admin", path="/n/admin", pool=SECOND_BACKEND.pool)
         slow = gateway.hold("/n")
@@ -286,7 +299,9 @@ def alone():
         gateway.seen("/n")
         gateway.expect(503, "/n/admin")  # and not the broader route
         gateway.route("new", 403, pool=SECOND_BACKEND.pool)
-        slow = gateway.hold("/c/unfinished")
+        unfinished = gateway.hold("/c/unfinished"), gateway.hold(GRAPHQL_QUERY)
+    for connection in unfinished:  # the server has stopped cleanly without waiting for them
+        connection.close()
 
 
 def cluster():
