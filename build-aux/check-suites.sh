@@ -111,6 +111,10 @@ if applies blocks/jwt && grep -q 'define WITH_SERVER' "$build/config.h"; then
     suite blocks/jwt python3 -B "$src/tests/gateway/jws_vectors.py" "$build/sdb" \
         "$suites/blocks/jwt"
 fi
+if applies blocks/search && grep -q 'define WITH_SERVER' "$build/config.h"; then
+    suite blocks/search env PYTHONPATH="$src/tests/lib" python3 -B \
+        "$src/tests/search/cranfield.py" "$build/sdb" "$suites/blocks/search"
+fi
 if applies blocks/ids; then
     suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi

@@ -14,6 +14,7 @@
 #include "tools/replica/replica_tool.h"
 #include "tools/saga/saga_tool.h"
 #include "tools/scheduler/jobs_tool.h"
+#include "tools/search/search_tool.h"
 #include "tools/serve/serve_tool.h"
 #include "tools/shell/shell.h"
 #include "tools/sync/sync_tool.h"
@@ -181,6 +182,7 @@ const struct command commands[] = {
      LOCK_DETAILS, ACCEPT_LOCK, 2, -1, cmd_lock},
     EVENTS_COMMANDS,
     QUEUE_COMMANDS,
+    SEARCH_COMMANDS,
     NOTIFY_COMMANDS,
     JOBS_COMMANDS,
     {"saga define", "DATABASE TYPE FILE",

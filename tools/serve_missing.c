@@ -9,6 +9,7 @@
 #include "tools/notify/notify_tool.h"
 #include "tools/saga/saga_tool.h"
 #include "tools/scheduler/jobs_tool.h"
+#include "tools/search/search_tool.h"
 #include "tools/serve/serve_tool.h"
 #include "tools/topic/topic_tool.h"
 
@@ -50,6 +51,11 @@ int cmd_queue(struct tool *tool, const struct args *args)
 }
 
 int cmd_notify(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_search(struct tool *tool, const struct args *args)
 {
     return fail_without_server(tool, args);
 }

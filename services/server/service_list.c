@@ -27,6 +27,7 @@
 #include "services/rest/rest.h"
 #include "services/saga/saga_service.h"
 #include "services/scheduler/scheduler_service.h"
+#include "services/search/search_service.h"
 #include "services/shard/shard_service.h"
 #include "services/sync/sync_service.h"
 #include "services/topic/topic_service.h"
@@ -59,6 +60,7 @@ static const struct service *const services[] = {
     &sdb__service_notify_hooks,
     &sdb__service_scheduler,
     &sdb__service_topic,
+    &sdb__service_search,
     &sdb__service_links,
     &sdb__service_discovery,
     &sdb__service_dns,

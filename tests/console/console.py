@@ -315,7 +315,7 @@ def use_console(page, server):
     page.sign_in(read_token)
     page.submit("DELETE FROM orders")
     page.find(".error", "role")
-    assert page.texts("nav a") == ["SQL", "Series", "Locks", "Services", "Balancer", "Jobs",
+    assert page.texts("nav a") == ["SQL", "Series", "Search", "Locks", "Services", "Balancer", "Jobs",
                                    "Sagas", "Queues", "Topics",
                                    "Events", "Notifications", "Links",
                                    "Metrics", "Cluster", "Shards", "Replication", "Archive"]

@@ -144,6 +144,7 @@ static const struct {
     [OPTION_CONFIG] = {"config", "FILE", "read the server's settings from this file"},
     [OPTION_SET] = {"set", "NAME=VALUE", "change a setting of the server; repeatable"},
     [OPTION_SHOW_CONFIG] = {"show-config", NULL, "print all settings as a config file, and exit"},
+    [OPTION_SEARCH] = {"search", "URL|FOLDER", "crawl this into the search index 'site'"},
     [OPTION_NO_AUTH] = {"no-auth", NULL, "serve without tokens; on loopback only"},
     [OPTION_ROLE] = {"role", "read|write|admin", "what the token may do"},
     [OPTION_WAIT] = {"wait", "DURATION|0", "give up after this time; by default, wait forever"},

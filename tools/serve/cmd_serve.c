@@ -51,6 +51,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
         {"replica.ca", args_text(args, OPTION_TLS_CA)},
         {"replica.force", args_has(args, OPTION_FORCE) ? "on" : NULL},
         {"replication.mode", args_text(args, OPTION_REPLICATION)},
+        {"search.source", args_text(args, OPTION_SEARCH)},
         {"auth", args_has(args, OPTION_NO_AUTH) ? "off" : NULL},
         {"token_file", args_text(args, OPTION_TOKEN_FILE)},
         {"tls.certificate", args_text(args, OPTION_TLS_CERT)},

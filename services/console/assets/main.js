@@ -20,6 +20,7 @@ import queues from "./panel_queues.js";
 import replication from "./panel_replication.js";
 import notifications from "./panel_notify.js";
 import sagas from "./panel_sagas.js";
+import search from "./panel_search.js";
 import series from "./panel_series.js";
 import services from "./panel_services.js";
 import shards from "./panel_shards.js";
@@ -27,7 +28,8 @@ import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
-const PANELS = [sql, series, locks, services, balancer, gateway, jobs, sagas, queues, topics,
+const PANELS = [sql, series, search,
+  locks, services, balancer, gateway, jobs, sagas, queues, topics,
   events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 

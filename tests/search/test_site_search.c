@@ -1,0 +1,194 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_site_search.c: robots.txt, page formats, transactions and the stored format. */
+#include "services/search/crawler.h"
+#include "tests/lib/suite.h"
+
+#define OK(call) ck_assert_msg((call) == SDB_OK, "%s", sdb_errmsg())
+#define BYTES(literal) ((sdb_slice){literal, sizeof(literal) - 1})
+
+static sdb_db *db;
+static sdb_search *site;
+
+static void open_site(void)
+{
+    OK(sdb_open(":memory:", NULL, &db));
+    OK(sdb_search_open(db, "site", 0, &site));
+}
+
+static void close_site(void)
+{
+    sdb_search_close(site);
+    OK(sdb_close(db));
+}
+
+START_TEST(robots_rules_follow_rfc_9309)
+{
+    static const struct { const char *text, *allowed, *denied; } cases[] = {
+        {"\xef\xbb\xbfuser-AGENT : * # all\rDisallow: /a # b", "/b/a", "/ab"},
+        {"User-agent: *\nDisallow: /\nAllow: /a\nDisallow: /a\nDisallow: /ab", "/a", "/abc"},
+        {"User-agent: *\nDisallow: /*.gif$", "/a.gif?x", "/a.gif.gif"},
+        {"User-agent: *\nDisallow: /a$\nDisallow:", "/a/a", "/a"},
+        {"User-agent: *\nDisallow: /%7e\xc3\xa9%2f", "/~%C3%A9/", "/~%C3%A9%2F"},
+        {"User-agent: *\nDisallow: /a\nUser-agent: SdbBot/1\nUser-agent: x\nDisallow: /b\n"
+         "User-agent: *\nDisallow: /a", "/a", "/b"},
+        {"Disallow: /a\nUser-agent: *\nDisallow: /b\nUser-agent: x\nDisallow: /a", "/a", "/b"}};
+    struct robots robots = {.rules.allocator = &sdb__mem_default};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        OK(sdb__robots_parse(text_slice(cases[i].text), &robots));
+        ck_assert_msg(sdb__robots_allow(&robots, cases[i].allowed) &&
+                      !sdb__robots_allow(&robots, cases[i].denied), "%s", cases[i].text);
+    }
+    writer_done(&robots.rules);
+}
+END_TEST
+
+/* A NULL `body` expects a refusal. */
+static void expect_body(sdb_slice page, enum page_format format, const char *type, const char *body)
+{
+    struct page_content content;
+    const sdb_status status = sdb__content_read(&sdb__mem_default, page, format, type, &content);
+
+    ck_assert(body ? status == SDB_OK : status == SDB_INVALID || status == SDB_LIMIT);
+    sdb__write_bytes(&content.parts[PART_BODY], "", 1);
+    if (body) ck_assert_str_eq(written(&content.parts[PART_BODY]).data, body);
+    sdb__content_done(&content);
+}
+
+START_TEST(charsets_are_honoured)
+{
+    expect_body(BYTES("caf\xe9 noir\r\n"), PAGE_TEXT, NULL, "café noir");
+    expect_body(BYTES("\xff\xfez\0\xe9\0"), PAGE_TEXT, "text/plain; charset=koi8-r", "zé");
+    expect_body(BYTES("\x80"), PAGE_TEXT, "text/plain;charset=\"ISO-8859-1\"", "€");
+    expect_body(BYTES("\x92\x83"), PAGE_TEXT, "text/plain; charset=Shift_JIS", "茶");
+    expect_body(BYTES("é\xff"), PAGE_TEXT, "text/plain; charset=utf-8", "é\xef\xbf\xbd");
+    expect_body(BYTES("\xef\xf0\xe8\xe2\xe5\xf2 \xec\xe8\xf0"), PAGE_TEXT, NULL, NULL);
+    expect_body(BYTES("a"), PAGE_TEXT, "text/plain; charset=unheard-of", NULL);
+}
+END_TEST
+
+#ifdef HAVE_GUMBO
+START_TEST(html_gives_its_visible_text)
+{
+    static const char *const cases[][2] = {
+        {"<title>t</title><nav>n</nav><p>a<b>b</b><p>c&nbsp;&lt;d&shy;e<script>s</script>",
+         "ab c <de"},
+        {"<!-- <meta charset=koi8-r> --><meta charset='windows-1251'>\xf7\xe0\xe9", "чай"},
+        {"a<svg><title/><path/></svg>b<svg/>c<template>t</template><math><mi>d", "a b c d"},
+        {"<table><math><select><mi><select><td>a", "a"}};
+
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++)
+        expect_body(text_slice(cases[i][0]), PAGE_HTML, NULL, cases[i][1]);
+}
+END_TEST
+
+START_TEST(deep_nesting_has_a_bounded_cost)
+{
+    struct text_writer html = {.allocator = &sdb__mem_default};
+
+    for (int i = 0; i < 500; i++) write_text(&html, "<div>");
+    write_text(&html, "deep");
+    expect_body(written(&html), PAGE_HTML, NULL, "deep");
+    if (suite_count(0, 1)) { /* quadratic time */
+        for (int i = 0; i < 200000; i++) write_text(&html, "<div>");
+        expect_body(written(&html), PAGE_HTML, NULL, NULL);
+    }
+    writer_done(&html);
+    for (int i = 0; i < 2000; i++) sdb__write_format(&html, "<p><b id=%d>x", i); /* and memory */
+    expect_body(written(&html), PAGE_HTML, NULL, NULL);
+    writer_done(&html);
+}
+END_TEST
+#endif
+
+static sdb_status resolve_to_loopback(const char *host, uint16_t port, struct net_address *out,
+                                      size_t max, size_t *out_count)
+{
+    (void)max;
+    ck_assert_str_eq(host, "docs.test");
+    *out_count = sdb__address_from_host("127.0.0.1", port, out);
+    return SDB_OK;
+}
+
+START_TEST(resolved_address_must_be_allowed)
+{
+    const sdb_search_access access = {.allow = "none"};
+    struct http_server_options listening = {0};
+    struct http_server *listener;
+    struct crawler *crawler;
+    struct net_loop *loop;
+    char options[100];
+    sdb_slice reply;
+    sdb_txn *txn;
+
+    OK(sdb__loop_new(&sdb__mem_default, 0, &loop));
+    OK(sdb__address_parse("127.0.0.1:0", &listening.address));
+    OK(sdb__http_server_open(loop, &listening, &listener));
+    (void)snprintf(options, sizeof options, "{\"url\":\"http://docs.test:%u\",\"delay_ms\":0,"
+                   "\"retry_ms\":0,\"timeout_ms\":1}", sdb__http_server_address(listener)->port);
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    OK(sdb__crawl_start(txn, site, text_slice(options), &access));
+    OK(sdb_txn_commit(txn));
+    OK(sdb__crawler_new(&sdb__mem_default, &access, &crawler));
+    crawler->resolver = resolve_to_loopback;
+    for (uint64_t wait_ms = 0; wait_ms != CRAWL_IDLE;) OK(sdb__crawl_step(crawler, site, &wait_ms));
+    OK(sdb_search_problems(site, &reply));
+    ck_assert_ptr_nonnull(strstr(reply.data, "outbound.allow"));
+    sdb__crawler_free(crawler);
+    sdb__http_server_close(listener);
+    sdb__loop_free(loop);
+}
+END_TEST
+
+START_TEST(failed_batch_leaves_the_transaction_usable)
+{
+    sdb_slice reply;
+    sdb_txn *txn;
+
+    OK(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
+    OK(sdb_search_add(txn, site, BYTES("{\"id\":1,\"a\":\"tea\"}"), NULL));
+    ck_assert_int_eq(sdb_search_add(txn, site, BYTES("{\"id\":2,\"a\":\"tea\"} 7"), NULL),
+                     SDB_INVALID);
+    ck_assert_int_eq(sdb_search_get(site, BYTES("1"), &reply), SDB_NOTFOUND);
+    OK(sdb_txn_commit(txn));
+    OK(sdb_search_query(site, "tea", "limit=0", &reply));
+    ck_assert_str_eq(reply.data, "{\"total\":1,\"hits\":[]}");
+}
+END_TEST
+
+START_TEST(stored_format_is_stable)
+{
+    char value[100];
+    sdb_search *newer;
+    size_t size;
+
+    OK(sdb_search_add(NULL, site, BYTES("{\"id\":\"a\",\"date\":2}"), NULL));
+    OK(sdb_get_copy(site->records, BYTES("a\x0e\x6c\x63\x2b\x61\xe9\x64\xe1"), value, 100, &size));
+    ck_assert(slices_equal((sdb_slice){value, size},
+                           BYTES("\2\0\0\0\0\0\0\0\0\0\0\0\0\0\0\0\2id\1a\4date\0012")));
+    OK(sdb_get_copy(site->records, BYTES("d\x0e\x6c\x63\x2b\x61\xe9\x64\xe1"), value, 100, &size));
+    ck_assert(slices_equal((sdb_slice){value, size}, BYTES("a\0{\"id\":\"a\",\"date\":2}")));
+    OK(sdb_put(NULL, site->records, BYTES("o\0\0\0\0\0\0\0\0"), BYTES("\2{}")));
+    ck_assert_int_eq(sdb_search_open(db, "site", 0, &newer), SDB_INVALID);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("site_search");
+    TCase *cases = tcase_create("search");
+
+    tcase_set_timeout(cases, 120);
+    tcase_add_checked_fixture(cases, open_site, close_site);
+    tcase_add_test(cases, robots_rules_follow_rfc_9309);
+    tcase_add_test(cases, charsets_are_honoured);
+#ifdef HAVE_GUMBO
+    tcase_add_test(cases, html_gives_its_visible_text);
+    tcase_add_test(cases, deep_nesting_has_a_bounded_cost);
+#endif
+    tcase_add_test(cases, resolved_address_must_be_allowed);
+    tcase_add_test(cases, failed_batch_leaves_the_transaction_usable);
+    tcase_add_test(cases, stored_format_is_stable);
+    suite_add_tcase(suite, cases);
+    return suite_run(suite);
+}
