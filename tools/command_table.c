@@ -10,6 +10,7 @@
 #include "tools/events/events_tool.h"
 #include "tools/lock/lock_tool.h"
 #include "tools/notify/notify_tool.h"
+#include "tools/objects/objects_tool.h"
 #include "tools/queue/queue_tool.h"
 #include "tools/replica/replica_tool.h"
 #include "tools/saga/saga_tool.h"
@@ -183,6 +184,7 @@ const struct command commands[] = {
     EVENTS_COMMANDS,
     QUEUE_COMMANDS,
     SEARCH_COMMANDS,
+    OBJECTS_COMMANDS,
     NOTIFY_COMMANDS,
     JOBS_COMMANDS,
     {"saga define", "DATABASE TYPE FILE",

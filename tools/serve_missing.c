@@ -4,6 +4,7 @@
 #include "tools/cluster/shard_tool.h"
 #include "tools/events/events_tool.h"
 #include "tools/lock/lock_tool.h"
+#include "tools/objects/objects_tool.h"
 #include "tools/queue/queue_tool.h"
 #include "tools/replica/replica_tool.h"
 #include "tools/notify/notify_tool.h"
@@ -41,6 +42,11 @@ int cmd_jobs(struct tool *tool, const struct args *args)
 }
 
 int cmd_lock(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
+int cmd_objects(struct tool *tool, const struct args *args)
 {
     return fail_without_server(tool, args);
 }

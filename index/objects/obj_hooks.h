@@ -47,6 +47,8 @@ sdb_status sdb__obj_serve_drive(sdb_db *db, const char *folder,
 /* Fails with SDB_INVALID if the class needs more drives, or a library that is missing. */
 sdb_status sdb__obj_check_drives(sdb_storage_class storage, size_t count);
 
+/* True for a write transaction. */
+bool sdb__obj_may_write(const sdb_txn *txn);
 /* True if reading does no I/O. */
 bool sdb__obj_is_in_memory(const sdb_object_reader *reader);
 /* The shard reads and writes of this handle that have failed, outside scrubs. */

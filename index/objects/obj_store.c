@@ -4,6 +4,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/utf8.h"
+#include "index/kv/core/txn_state.h"
 #include "index/model/model_transact.h"
 
 struct store_call {
@@ -58,6 +59,11 @@ sdb_status sdb__obj_with(sdb_db *db, sdb_txn *txn, const sdb_object_name *name, 
     TRY(status);
     return model_transact(db, txn, flags & OBJ_WRITE ? SDB_TXN_WRITE : SDB_TXN_READ, run_call,
                           &call);
+}
+
+bool sdb__obj_may_write(const sdb_txn *txn)
+{
+    return txn && txn->flags & SDB_TXN_WRITE;
 }
 
 /* Unlike sdb_get, this leaves the values valid that the caller has borrowed. */

@@ -8,6 +8,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "services/core/jobs.h"
 #include "services/core/settings.h"
 #include "services/objects/objects_service.h"
 
@@ -59,6 +60,7 @@ static sdb_status submit_access(struct api_request *request)
     struct shard_job *job;
     sdb_status status;
 
+    if (sdb__jobs_cancelled(request->server)) return FAIL(SDB_BUSY, "the server is shutting down");
     if (request->captures[0].size != ID_DIGITS + 2 ||
         strspn(name, "0123456789abcdef") != ID_DIGITS || name[ID_DIGITS] != '.' ||
         !strspn(name + ID_DIGITS + 1, "012345678"))

@@ -351,6 +351,7 @@ static void stop_service(void *state)
 const struct service sdb__service_objects = {
     .name = "objects",
     .settings = settings,
+    .routes = sdb__objects_routes,
     .start = start_service,
     .metrics = write_metrics,
     .leadership = on_leadership,

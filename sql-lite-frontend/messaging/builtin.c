@@ -12,6 +12,7 @@
 extern const struct builtin sdb__builtins_jobs[];
 extern const struct builtin sdb__builtins_events[];
 extern const struct builtin sdb__builtins_notify[];
+extern const struct builtin sdb__builtins_objects[];
 extern const struct builtin sdb__builtins_queue[];
 extern const struct builtin sdb__builtins_topic[];
 
@@ -19,6 +20,7 @@ static const struct builtin *const tables[] = {
     sdb__builtins_events,
     sdb__builtins_notify,
     sdb__builtins_jobs,
+    sdb__builtins_objects,
     sdb__builtins_queue,
     sdb__builtins_topic,
     NULL};

@@ -201,6 +201,30 @@ def use_queue_panel(page, server):
     page.find("#panel-queues td", "ready")
 
 
+def use_objects_panel(page, server):
+    data = os.urandom(9 << 20)
+    with open("film.bin", "wb") as file:
+        file.write(data)
+    page.driver.execute_cdp_cmd("Page.setDownloadBehavior",
+                                {"behavior": "allow", "downloadPath": os.path.abspath("saved")})
+    page.find("nav a", "Objects").click()
+    page.find("#panel-objects [name=bucket]").send_keys("media")
+    page.find("#panel-objects button", "Create bucket").click()
+    page.find("#panel-objects h2", "media/")
+    server.sql(f"SELECT object_put('media', 'notes/{MARKUP}', 'text')")
+    page.find("#panel-objects [name=files]").send_keys(os.path.abspath("film.bin"))
+    page.find("#panel-objects td", "film.bin")
+    page.screenshot("objects")
+    page.find("#panel-objects button", "Open").click()
+    page.find("#panel-objects td", MARKUP)
+    page.find("#panel-objects button", "Up").click()
+    page.find("#panel-objects td", "film.bin")
+    page.find("#panel-objects button", "Download").click()
+    page.until(lambda: os.path.exists("saved/film.bin") and os.path.getsize("saved/film.bin"))
+    with open("saved/film.bin", "rb") as file:
+        assert file.read() == data
+
+
 def use_notification_panel(page, server):
     for path, definition in {
             "providers/hook": {"type": "webhook", "secret": "whsec_" + "A" * 32, "max_attempts": 1,
@@ -309,6 +333,7 @@ def use_console(page, server):
     use_gateway_panel(page, server)
     use_queue_panel(page, server)
     use_topic_panel(page, server)
+    use_objects_panel(page, server)
     read_token = use_other_panels(page)
 
     page.find("#sign-out").click()
@@ -316,7 +341,7 @@ def use_console(page, server):
     page.submit("DELETE FROM orders")
     page.find(".error", "role")
     assert page.texts("nav a") == ["SQL", "Series", "Search", "Locks", "Services", "Balancer", "Jobs",
-                                   "Sagas", "Queues", "Topics",
+                                   "Sagas", "Queues", "Topics", "Objects",
                                    "Events", "Notifications", "Links",
                                    "Metrics", "Cluster", "Shards", "Replication", "Archive"]
     page.find("#sign-out").click()

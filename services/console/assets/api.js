@@ -15,15 +15,17 @@ export function setToken(token) {
  * its `status` and `offset`. A refused token also raises the window event "signedout".
  * @param {string} method
  * @param {string} path relative, so that the console works under a proxy's prefix
- * @param {object} [body]
+ * @param {object|Blob} [body] a Blob is sent as it is, and anything else as JSON
  * @param {AbortSignal} [signal]
  * @returns {Promise<Response>}
  */
 export async function request(method, path, body, signal) {
   const token = sessionStorage.getItem(TOKEN_KEY);
   const headers = token ? {Authorization: `Bearer ${token}`} : {};
-  if (body) headers["Content-Type"] = "application/json";
-  const response = await fetch(path, {method, headers, signal, body: JSON.stringify(body)})
+  const isJson = body && !(body instanceof Blob);
+  if (isJson) headers["Content-Type"] = "application/json";
+  const content = isJson ? JSON.stringify(body) : body;
+  const response = await fetch(path, {method, headers, signal, body: content})
     .catch((error) => {
       throw error.name === "AbortError" ? error : new Error("The server cannot be reached.");
     });

@@ -16,6 +16,7 @@ import jobs from "./panel_jobs.js";
 import links from "./panel_links.js";
 import locks from "./panel_locks.js";
 import metrics from "./panel_metrics.js";
+import objects from "./panel_objects.js";
 import queues from "./panel_queues.js";
 import replication from "./panel_replication.js";
 import notifications from "./panel_notify.js";
@@ -30,7 +31,7 @@ import topics from "./panel_topics.js";
 
 const PANELS = [sql, series, search,
   locks, services, balancer, gateway, jobs, sagas, queues, topics,
-  events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
+  objects, events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
