@@ -2,8 +2,8 @@
 /*
  * notify_attempt.c: the rules that apply when a message is due.
  *
- * A digest is closed in a commit of its own before its content is sent. Closing and joining both
- * write the digest's record, so they conflict, and no item joins a digest that is on its way.
+ * A digest is closed in a commit of its own before it is sent or dropped. Closing and joining both
+ * write the digest's record, so they conflict, and no item joins a digest after that decision.
  */
 #include "index/notify/notify_attempt.h"
 
@@ -48,9 +48,7 @@ static sdb_status apply_preferences(struct notify_store *store, struct notify_at
     if (strcmp(message->priority, "urgent") != 0)
         TRY(sdb__notify_quiet_end(store->pool, user, store->now_ms, &quiet_end_ms));
     attempt->delay_ms = quiet_end_ms - store->now_ms;
-    if (attempt->delay_ms) return decide(attempt, "queued", "quiet hours");
-    attempt->closes_digest = message->collecting && !MUTANT(notify_sends_open_digest);
-    return attempt->closes_digest ? decide(attempt, "queued", "") : SDB_OK;
+    return attempt->delay_ms ? decide(attempt, "queued", "quiet hours") : SDB_OK;
 }
 
 static sdb_status read_attempt(struct notify_store *store, void *context)
@@ -82,8 +80,11 @@ sdb_status sdb__notify_prepare(sdb_db *db, const char *id, struct notify_attempt
     *attempt = (struct notify_attempt){.pool.arena = attempt->pool.arena, .message.id = id};
     status = sdb__notify_transact(db, NULL, SDB_TXN_READ, read_attempt, attempt);
     if (attempt->pool.failed) return FAIL(SDB_NOMEM, "out of memory");
-    if (status != SDB_INVALID && status != SDB_NOTFOUND) return status;
-    return decide(attempt, "dead", sdb_errmsg());
+    if (status == SDB_INVALID || status == SDB_NOTFOUND)
+        status = decide(attempt, "dead", sdb_errmsg());
+    if (status != SDB_OK || attempt->is_obsolete || attempt->delay_ms) return status;
+    attempt->closes_digest = attempt->message.collecting && !MUTANT(notify_sends_open_digest);
+    return attempt->closes_digest ? decide(attempt, "queued", "") : SDB_OK;
 }
 
 void sdb__notify_conclude(struct notify_attempt *attempt, enum notify_result result)

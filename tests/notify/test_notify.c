@@ -246,6 +246,18 @@ START_TEST(digest_takes_no_item_once_closed_or_full)
 }
 END_TEST
 
+START_TEST(item_that_joins_an_expiring_digest_is_sent)
+{
+    const char *digest = post("batch", "{'ttl_ms':2000}");
+
+    kv_clock_ms += 3000;
+    OK(sdb__notify_prepare(db, digest, &attempt));
+    STATE_IS(post("batch", NULL), "digested");
+    OK(sdb__notify_record(db, NULL, &attempt));
+    STATE_IS(dispatch(digest, NOTIFY_ACCEPTED), "sent");
+}
+END_TEST
+
 START_TEST(retries_end_in_a_dead_letter_and_states_only_advance)
 {
     const char *id = post("note", NULL), *brief = post("note", "{'ttl_ms':5}");
@@ -347,6 +359,7 @@ int main(void)
     tcase_add_test(rules, user_limit_counts_notifications_and_spares_urgent_ones);
     tcase_add_test(rules, quiet_hours_follow_the_local_clock);
     tcase_add_test(rules, digest_takes_no_item_once_closed_or_full);
+    tcase_add_test(rules, item_that_joins_an_expiring_digest_is_sent);
     tcase_add_test(rules, retries_end_in_a_dead_letter_and_states_only_advance);
     tcase_add_test(rules, bad_input_changes_nothing);
     tcase_add_test(rules, reads_version_1_and_reports_other_records);
