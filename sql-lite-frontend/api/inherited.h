@@ -16,7 +16,7 @@
 static inline bool session_is_inherited(const struct sdb_sql *sql)
 {
     if (sdb_is_inherited(sql->databases[DATABASE_MAIN].db)) return true;
-    if (sql->attached <= 1) return false; /* only the main database has ever been added */
+    if (session_has_only_main(sql)) return false;
     for (int i = DATABASE_ATTACHED; i < DATABASES_MOST; i++)
         if (sql->databases[i].db && sdb_is_inherited(sql->databases[i].db)) return true;
     return false;
