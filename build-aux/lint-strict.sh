@@ -25,8 +25,10 @@ check_c()
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
     # shellcheck disable=SC2086 # $flags is a list
     clang-tidy --quiet "$@" -- -x c $flags -Wreserved-identifier \
+        -Werror=implicit-function-declaration -Werror=visibility \
         -Xclang -analyzer-config -Xclang max-nodes=$states || status=1
-    product=$(printf '%s\n' "$@" | grep -v '^tests/\|^bench/\|^examples/') || return $status
+    # The compiler sees each header through the files that include it.
+    product=$(printf '%s\n' "$@" | grep -v '^tests/\|^bench/\|^examples/\|\.h$') || return $status
     # shellcheck disable=SC2086 # so are $CC and $product
     ${CC:-cc} -x c -fsyntax-only -Wconversion -Werror $flags $product || status=1
     return $status

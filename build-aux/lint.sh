@@ -71,9 +71,10 @@ for header in "$src"/include/sdb/*.h; do
     echo "C++17 $cxx -std=c++17 $strict $public $temp/$count.cc" >>"$temp/jobs"
     count=$((count + 1))
 done
+# clang-tidy has already compiled each header that is not exempt.
 # shellcheck disable=SC2046
-for header in $(cd "$src" && find $(sed '/^#/d;/^include/d' LAYERS) tests/lib -name '*.h' | sort -u)
-do
+for header in $(cd "$src" && find $(sed '/^#/d;/^include/d' LAYERS) tests/lib -name '*.h' |
+    sort -u | grep -xFf build-aux/lint-exempt); do
     echo "#include \"$header\"" >"$temp/$count.c"
     # Our own warnings, not -pedantic: gcc's extensions are allowed inside.
     echo "C11 $cc -std=c11 -Wall -Wextra -Werror -fsyntax-only $inside $temp/$count.c" \

@@ -65,6 +65,8 @@ rejected wal/second.c clang-analyzer-core.NullDereference
 rm wal/a_clean.c
 write_c wal/new.c 'unsigned char low(unsigned n) { return n; }'
 rejected wal/new.c conversion
+write_c wal/new.h 'static inline int twice(void) { return 2 * undeclared(); }'
+rejected wal/new.h implicit-function-declaration
 printf '#!/bin/sh\ncd somewhere\n' >wal/new.sh
 rejected wal/new.sh SC2164
 
