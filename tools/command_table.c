@@ -178,6 +178,11 @@ const struct command commands[] = {
     {"token revoke", "DATABASE ID",
      "Revoke a token, and end its connections",
      TOKEN_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_token_revoke},
+    {"s3 env", "URL",
+     "Print the S3 endpoint and access key for a token",
+     "URL is the HTTP address of a server that runs with --s3. The key has the token's role, and\n"
+     "ends with it. To set the AWS_* variables: eval \"$(sdb s3 env URL --token-file FILE)\"",
+     ACCEPT_CLIENT, 1, 1, cmd_s3_env},
     {"lock", "URL NAME -- COMMAND...",
      "Run a command while holding a lock on a server",
      LOCK_DETAILS, ACCEPT_LOCK, 2, -1, cmd_lock},

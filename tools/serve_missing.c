@@ -101,6 +101,11 @@ int cmd_token_list(struct tool *tool, const struct args *args)
     return fail_without_server(tool, args);
 }
 
+int cmd_s3_env(struct tool *tool, const struct args *args)
+{
+    return fail_without_server(tool, args);
+}
+
 int cmd_token_revoke(struct tool *tool, const struct args *args)
 {
     return fail_without_server(tool, args);

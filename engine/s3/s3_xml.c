@@ -11,6 +11,7 @@
 
 #include "engine/base/status.h"
 #include "engine/s3/dynamic_library.h"
+#include "engine/s3/expat_library.h"
 #include "engine/s3/s3_text.h"
 
 void sdb__s3_document_done(struct s3_document *document)
@@ -23,18 +24,14 @@ void sdb__s3_document_done(struct s3_document *document)
 }
 
 #ifdef HAVE_EXPAT
-#include <expat.h>
 
-#define EXPAT_FUNCTIONS(X)                                                                         \
-    X(ParserCreate) X(ParserFree) X(Parse) X(StopParser) X(SetUserData) X(SetElementHandler)       \
-    X(SetCharacterDataHandler) X(SetStartDoctypeDeclHandler) X(GetErrorCode) X(ErrorString)
-
-static struct {
-#define X(name) __typeof__(XML_##name) *name; /* NOLINT(bugprone-macro-parentheses) */
-    EXPAT_FUNCTIONS(X)
-#undef X
-} expat;
+static struct expat_functions expat;
 static struct library_problem expat_problem;
+
+const struct expat_functions *sdb__expat(void)
+{
+    return &expat;
+}
 
 static void load_expat(void)
 {

@@ -128,20 +128,27 @@ static const char *canonical_headers(struct arena *arena, const struct sigv4_req
     return names ? text : NULL;
 }
 
+void sdb__sigv4_sign_next(struct sigv4_result *result, const char *string_to_sign)
+{
+    uint8_t digest[DIGEST_SIZE];
+
+    hmac(result->key, DIGEST_SIZE, string_to_sign, strlen(string_to_sign), digest);
+    sdb__sigv4_hex(digest, result->signature);
+}
+
 static sdb_status compute_signature(struct arena *arena, const struct sigv4_request *request,
                                     const char *secret, struct sigv4_result *result)
 {
-    const char *const steps[] = {request->region, request->service, "aws4_request",
-                                 result->string_to_sign};
+    const char *const steps[] = {request->region, request->service, "aws4_request"};
     char *first_key = sdb__s3_format(arena, "AWS4%s", secret);
-    uint8_t key[DIGEST_SIZE];
+    uint8_t *const key = result->key;
 
     if (!first_key) return SDB_NOMEM;
     hmac(first_key, strlen(first_key), request->timestamp, strnlen(request->timestamp, 8), key);
     explicit_bzero(first_key, strlen(first_key));
     for (size_t i = 0; i < sizeof steps / sizeof *steps; i++)
-        hmac(key, sizeof key, steps[i], strlen(steps[i]), key);
-    sdb__sigv4_hex(key, result->signature);
+        hmac(key, DIGEST_SIZE, steps[i], strlen(steps[i]), key);
+    sdb__sigv4_sign_next(result, result->string_to_sign);
     return SDB_OK;
 }
 

@@ -36,11 +36,14 @@ struct sigv4_result {
     const char *canonical_request, *string_to_sign;
     const char *scope, *signed_headers;
     char signature[SIGV4_HEX_SIZE];
+    uint8_t key[32]; /* derived from the secret and the scope */
 };
 
 /* SDB_LIMIT: over SIGV4_PAIRS_MAX headers or parameters. SDB_NOMEM. */
 SDB_MUST_USE sdb_status sdb__sigv4_sign(struct arena *arena, const struct sigv4_request *request,
                                         const char *secret, struct sigv4_result *out_result);
+/* Replaces the signature with that of another string, as for the chunks of a streamed body. */
+void sdb__sigv4_sign_next(struct sigv4_result *result, const char *string_to_sign);
 
 void sdb__sigv4_hash(const void *data, size_t size, char out_hex[SIGV4_HEX_SIZE]);
 void sdb__sigv4_hex(const uint8_t digest[32], char out_hex[SIGV4_HEX_SIZE]);

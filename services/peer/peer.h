@@ -44,6 +44,7 @@ enum peer_channel {
     PEER_CHANNEL_SHARD_LOG = 13,
     PEER_CHANNEL_SHARD_SNAPSHOT = 14,
     PEER_CHANNEL_LEADERLESS = 20,
+    PEER_CHANNEL_S3 = 23, /* raw streams with forwarded S3 writes */
     PEER_CHANNEL_COUNT = 32 /* the other numbers below this one are free */
 };
 

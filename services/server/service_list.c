@@ -25,6 +25,7 @@
 #include "services/replica/replica_service.h"
 #include "services/resp/resp.h"
 #include "services/rest/rest.h"
+#include "services/s3/s3_service.h"
 #include "services/saga/saga_service.h"
 #include "services/scheduler/scheduler_service.h"
 #include "services/search/search_service.h"
@@ -69,6 +70,7 @@ static const struct service *const services[] = {
     &sdb__service_events,
     &sdb__service_objects,
     &sdb__service_object_drive,
+    &sdb__service_s3,
     &sdb__service_console,
     NULL,
 };

@@ -127,6 +127,7 @@ static const struct {
     [OPTION_GATEWAY] = {"gateway", "HOST:PORT", "also run an API gateway at this address"},
     [OPTION_BALANCE] = {"balance", "ADDR=LIST", "also balance load from ADDR over these back ends"},
     [OPTION_RESP] = {"resp", "HOST:PORT", "also serve the Redis protocol at this address"},
+    [OPTION_S3] = {"s3", "HOST:PORT", "also serve the S3 API at this address"},
     [OPTION_LINKS] = {"links", "HOST:PORT", "also redirect short links at this address"},
     [OPTION_DNS] = {"dns", "HOST:PORT", "also answer DNS queries for services at this address"},
     [OPTION_CLUSTER] = {"cluster", "HOST:PORT", "address for the other nodes of a cluster"},

@@ -116,6 +116,7 @@ enum option_id {
     OPTION_GATEWAY,
     OPTION_BALANCE,
     OPTION_RESP,
+    OPTION_S3,
     OPTION_LINKS,
     OPTION_DNS,
     OPTION_CLUSTER,

@@ -45,6 +45,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
         {"gateway.listen", args_text(args, OPTION_GATEWAY)},
         {"balancer.proxy", args_text(args, OPTION_BALANCE)},
         {"resp.listen", args_text(args, OPTION_RESP)},
+        {"s3.listen", args_text(args, OPTION_S3)},
         {"links.listen", args_text(args, OPTION_LINKS)},
         {"dns.listen", args_text(args, OPTION_DNS)},
         {"replica.of", args_text(args, OPTION_REPLICA_OF)},
@@ -145,6 +146,7 @@ static void announce(const sdb_server *server, bool is_tls, bool as_json)
     char console[128];
     const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
                                     {"resp", sdb_server_address(server, "resp")},
+                                    {"s3", sdb_server_address(server, "s3")},
                                     {"links", sdb_server_address(server, "links")},
                                     {"dns", sdb_server_address(server, "dns")},
                                     {"cluster", sdb_server_address(server, "cluster")},

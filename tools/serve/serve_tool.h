@@ -18,7 +18,7 @@
     (ACCEPT(CLUSTER) | ACCEPT(BOOTSTRAP) | ACCEPT(JOIN) | ACCEPT(SECRET_FILE) | ACCEPT(TLS_CA))
 #define ACCEPT_SERVE                                                                               \
     (ACCEPT(LISTEN) | ACCEPT(RESP) | ACCEPT(CONFIG) | ACCEPT(SET) | ACCEPT(SHOW_CONFIG) |          \
-     ACCEPT(SEARCH) |                                                                              \
+     ACCEPT(SEARCH) | ACCEPT(S3) |                                                                 \
      ACCEPT(NO_AUTH) | ACCEPT(TOKEN_FILE) | ACCEPT_TLS | ACCEPT(JSON) | ACCEPT(DNS) |              \
      ACCEPT(LINKS) | ACCEPT(BALANCE) | ACCEPT(GATEWAY) | ACCEPT_CLUSTER | ACCEPT_OPENING)
 
@@ -45,6 +45,7 @@ int cmd_serve(struct tool *tool, const struct args *args);
 int cmd_token_create(struct tool *tool, const struct args *args);
 int cmd_token_list(struct tool *tool, const struct args *args);
 int cmd_token_revoke(struct tool *tool, const struct args *args);
+int cmd_s3_env(struct tool *tool, const struct args *args);
 
 /* Connects to the URL in the first operand, and sets tool->backend for the shell. */
 int remote_shell_open(struct tool *tool, const struct args *args);

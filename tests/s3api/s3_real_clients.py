@@ -1,0 +1,90 @@
+# SPDX-License-Identifier: Apache-2.0
+"""Usage: s3_real_clients.py SDB CLIENT. A real client round-trips a folder and a large file.
+
+SDB_TEST_S3_MIB is the size of the file. The server's peak memory is appended to ../memory.
+"""
+import os
+import pathlib
+import random
+import shutil
+import subprocess
+import sys
+
+from s3_client import Client
+from sdb_server import serve
+
+SDB, CLIENT = sys.argv[1:3]
+MIB = int(os.environ.get("SDB_TEST_S3_MIB", 1024))
+FILES = {"empty": 0, "a b+c&d=%41.txt": 10, "deep/er/été 日本": 70000, "deep/<x>#?": 1500000,
+         **{f"many/{i}": i for i in range(20)}}
+
+
+def run(*command):
+    return subprocess.check_output(command, text=True)
+
+
+def awscli(s3):
+    aws = "aws", "--endpoint-url", s3.endpoint, "s3"
+    run(*aws, "mb", "s3://box")
+    run(*aws, "sync", "--no-progress", "in", "s3://box")
+    run(*aws, "sync", "--no-progress", "s3://box", "out")
+    run(*aws, "rb", "--force", "s3://box")
+
+
+def rclone(s3):
+    command = ("rclone", "-q", "--retries=1", "--low-level-retries=1", "--s3-provider=Other",
+               f"--s3-endpoint={s3.endpoint}", f"--s3-access-key-id={s3.key}",
+               f"--s3-secret-access-key={s3.secret}")
+    run(*command, "sync", "in", ":s3:box")
+    run(*command, "sync", ":s3:box", "out")
+    run(*command, "purge", ":s3:box")
+
+
+def boto3(s3):
+    from boto3 import resource
+    from botocore.config import Config
+
+    config = Config(signature_version="s3v4", retries={"max_attempts": 0})
+    bucket = resource("s3", endpoint_url=s3.endpoint, config=config).create_bucket(Bucket="box")
+    bucket.Versioning().enable()
+    for name in *FILES, "large":
+        bucket.upload_file(f"in/{name}", name, {"ChecksumAlgorithm": "CRC32"})
+    for entry in bucket.objects.page_size(7):
+        os.makedirs(os.path.dirname(f"out/{entry.key}"), exist_ok=True)
+        bucket.download_file(entry.key, f"out/{entry.key}")
+    url = bucket.meta.client.generate_presigned_url("get_object", dict(Bucket="box", Key="many/9"))
+    assert len(s3.send("GET", url).body) == 9
+    bucket.object_versions.page_size(7).delete()
+    bucket.delete()
+
+
+def javascript(s3):
+    run("node", os.path.join(os.path.dirname(__file__), "sdk_client.js"), *FILES, "large")
+
+
+def create_files():
+    generator = random.Random(1)
+    for name, size in FILES.items():
+        pathlib.Path("in", name).parent.mkdir(parents=True, exist_ok=True)
+        pathlib.Path("in", name).write_bytes(generator.randbytes(size))
+    noise = generator.randbytes(2 << 20)
+    with open("in/large", "wb") as file:
+        for start in range(MIB):  # the blocks differ, so a misplaced one is noticed
+            file.write(noise[start:start + (1 << 20)])
+
+
+create_files()
+os.mkdir("db")
+with serve(SDB, "--s3", "127.0.0.1:0", database="db/test.sdb") as server:
+    client = Client(**server.request("GET", "/v1/s3/credentials"))
+    client.export_environment()
+    globals()[CLIENT](client)
+    status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
+    peak_mib = int(status.split("VmHWM:")[1].split()[0]) // 1024
+    assert client("GET", "/").all("Name") == []
+run("diff", "-r", "in", "out")
+for folder in "in", "out", "db":
+    shutil.rmtree(folder)
+with open("../memory", "a") as report:
+    print(f"# {CLIENT}: a file of {MIB} MiB; the server's peak RSS is {peak_mib} MiB", file=report)
+assert MIB < 1024 or peak_mib < MIB / 2
