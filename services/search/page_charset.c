@@ -108,6 +108,16 @@ static sdb_status guess(sdb_slice bytes, bool claims_utf8, struct text_writer *o
     return FAIL(SDB_INVALID, "the text is not UTF-8, UTF-16 or Windows-1252, and names no charset");
 }
 
+/* Text may have a few stray NUL bytes. */
+static bool is_binary(sdb_slice bytes)
+{
+    size_t zeros = 0;
+
+    for (size_t i = 0; i < bytes.size && i < PRESCAN_BYTES; i++)
+        zeros += !((const char *)bytes.data)[i];
+    return zeros > 8;
+}
+
 sdb_status sdb__content_decode(sdb_slice bytes, bool is_html, const char *content_type,
                                struct text_writer *out)
 {
@@ -124,8 +134,7 @@ sdb_status sdb__content_decode(sdb_slice bytes, bool is_html, const char *conten
     if (content_type) find_label(content_type, strchr(content_type, 0), "charset", label);
     if (!*label && is_html) prescan(bytes, label);
     if (*label && strcmp(label, "utf-8") != 0) return convert(bytes, iconv_name(label), out);
-    if (!*label && memchr(bytes.data, 0, bytes.size < 512 ? bytes.size : 512))
-        return FAIL(SDB_INVALID, "the content is binary");
+    if (!*label && is_binary(bytes)) return FAIL(SDB_INVALID, "the content is binary");
     if (!utf8_is_valid(bytes.data, bytes.size)) return guess(bytes, *label, out);
     sdb__write_bytes(out, bytes.data, bytes.size);
     return SDB_OK;

@@ -4,6 +4,15 @@
 
 enum { TITLE_BYTES = 500 };
 
+/* The size of the terminal colour code that starts with an escape character, or 0. */
+static size_t colour_code_size(const uint8_t *text, size_t size)
+{
+    size_t at = 2;
+
+    while (at < size && (ascii_is_digit(text[at]) || text[at] == ';')) at++;
+    return at < size && text[1] == '[' && text[at] == 'm' ? at + 1 : 0;
+}
+
 void sdb__content_append(struct text_writer *out, sdb_slice text)
 {
     const uint8_t *from = text.data;
@@ -17,7 +26,12 @@ void sdb__content_append(struct text_writer *out, sdb_slice text)
     to = out->buffer.data;
     for (size_t i = 0; i < text.size; i++) {
         uint8_t c = from[i];
+        const size_t code = c == 0x1b ? colour_code_size(from + i, text.size - i) : 0;
 
+        if (code) {
+            i += code - 1;
+            continue;
+        }
         if (c == 0xc2 && i + 1 < text.size && (from[i + 1] <= 0xa0 || from[i + 1] == 0xad)) {
             if (from[++i] == 0xad) continue; /* a soft hyphen */
             c = ' ';

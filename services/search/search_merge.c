@@ -22,7 +22,7 @@ struct merger {
     struct tally tally;
 };
 
-static bool starts_with(struct json value, char c) { return value.from && *value.from == c; }
+static bool starts_with(struct json value, uint8_t c) { return value.from && *value.from == c; }
 
 static struct json find_member(struct json object, sdb_slice name)
 {

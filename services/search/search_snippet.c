@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* search_snippet.c: the id, the stored members and the highlights of a hit. */
+#include "services/search/page_content.h"
 #include "services/search/search_query.h"
 
 enum {
@@ -120,13 +121,16 @@ static sdb_status mark_column(struct text_highlight h, int column, sdb_slice tex
 static sdb_status write_fragment(const struct text_highlight *all, const sdb_slice *columns,
                                  int column, struct text_writer *out)
 {
-    struct text_writer marked = {.allocator = all->allocator};
+    struct text_writer marked = {.allocator = all->allocator}, line = marked;
     sdb_status status = SDB_OK;
 
     if (column >= 0)
         status = mark_column(in_column(*all, column), column, columns[column], &marked.buffer);
     if (marked.buffer.size > MEMBERS_BYTES) marked.buffer.size = 0; /* it does not have words */
-    sdb__write_string(out, written(&marked).data, marked.buffer.size);
+    sdb__content_append(&line, written(&marked));
+    if (line.failed) status = SDB_NOMEM;
+    sdb__write_string(out, written(&line).data, line.buffer.size);
+    writer_done(&line);
     writer_done(&marked);
     return status;
 }

@@ -232,6 +232,14 @@ def crawls():
             same(crawl(server, url=root, retry_ms=0)["state"], "failed")
             same((set(site.paths), outside.paths), ({"/robots.txt"}, []))
         same(sorted(ids(server, "", root)), remaining)
+        pages.update({"/robots.txt": "", "/x/big": "a" * (9 << 20),
+                      "/x/slow": threading.Event().wait,
+                      **{f"/x/{i}": (302, {"Location": i + 1}, "") for i in range(20)}})
+        crawl(server, url=[f"{site.url}/x/big", f"{site.url}/x/0"])
+        same(problems(server, site.url),
+             {"/x/big": "larger than 8 MiB", "/x/10": "more than 10 redirects"})
+        assert "timeout_ms" in crawl(server, url=f"{site.url}/x/slow", timeout_ms=20,
+                                     retry_ms=0)["error"]
 
 
 def folders():

@@ -63,6 +63,7 @@ START_TEST(charsets_are_honoured)
     expect_body(BYTES("\x92\x83"), PAGE_TEXT, "text/plain; charset=Shift_JIS", "茶");
     expect_body(BYTES("é\xff"), PAGE_TEXT, "text/plain; charset=utf-8", "é\xef\xbf\xbd");
     expect_body(BYTES("\xef\xf0\xe8\xe2\xe5\xf2 \xec\xe8\xf0"), PAGE_TEXT, NULL, NULL);
+    expect_body(BYTES("\033[1;32mok\033[0m\0go"), PAGE_TEXT, NULL, "ok go");
     expect_body(BYTES("a"), PAGE_TEXT, "text/plain; charset=unheard-of", NULL);
 }
 END_TEST
