@@ -18,7 +18,7 @@
 struct fanout;
 
 /* Separate name spaces. The numbers are part of the protocol. */
-enum fanout_kind { FANOUT_ROOM, FANOUT_REDIS, FANOUT_KINDS };
+enum fanout_kind { FANOUT_ROOM, FANOUT_REDIS, FANOUT_CHAT, FANOUT_KINDS };
 
 enum { FANOUT_STALL_MS = 2000, FANOUT_BUFFER_MAX = 512 * 1024 * 1024 };
 

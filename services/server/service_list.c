@@ -3,6 +3,7 @@
 #include "engine/base/status.h"
 #include "services/archive/archive_service.h"
 #include "services/balancer/balancer.h"
+#include "services/chat/chat_service.h"
 #include "services/cluster/cluster.h"
 #include "services/console/console.h"
 #include "services/core/outbound.h"
@@ -71,6 +72,7 @@ static const struct service *const services[] = {
     &sdb__service_objects,
     &sdb__service_object_drive,
     &sdb__service_s3,
+    &sdb__service_chat,
     &sdb__service_console,
     NULL,
 };

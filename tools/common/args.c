@@ -126,6 +126,7 @@ static const struct {
     [OPTION_LISTEN] = {"listen", "HOST:PORT", "address for HTTP (default 127.0.0.1:7070)"},
     [OPTION_GATEWAY] = {"gateway", "HOST:PORT", "also run an API gateway at this address"},
     [OPTION_BALANCE] = {"balance", "ADDR=LIST", "also balance load from ADDR over these back ends"},
+    [OPTION_CHAT] = {"chat", NULL, "also serve chat, with its web client at /chat"},
     [OPTION_RESP] = {"resp", "HOST:PORT", "also serve the Redis protocol at this address"},
     [OPTION_S3] = {"s3", "HOST:PORT", "also serve the S3 API at this address"},
     [OPTION_LINKS] = {"links", "HOST:PORT", "also redirect short links at this address"},

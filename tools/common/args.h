@@ -115,6 +115,7 @@ enum option_id {
     OPTION_LISTEN,
     OPTION_GATEWAY,
     OPTION_BALANCE,
+    OPTION_CHAT,
     OPTION_RESP,
     OPTION_S3,
     OPTION_LINKS,

@@ -53,6 +53,7 @@ static int configure(const struct tool *tool, const struct args *args, sdb_serve
         {"replica.force", args_has(args, OPTION_FORCE) ? "on" : NULL},
         {"replication.mode", args_text(args, OPTION_REPLICATION)},
         {"search.source", args_text(args, OPTION_SEARCH)},
+        {"chat", args_has(args, OPTION_CHAT) ? "on" : NULL},
         {"auth", args_has(args, OPTION_NO_AUTH) ? "off" : NULL},
         {"token_file", args_text(args, OPTION_TOKEN_FILE)},
         {"tls.certificate", args_text(args, OPTION_TLS_CERT)},
@@ -141,9 +142,9 @@ static void write_log_line(void *context, const char *line)
     (void)fprintf(stderr, "%s\n", line);
 }
 
-static void announce(const sdb_server *server, bool is_tls, bool as_json)
+static void announce(const sdb_server *server, bool is_tls, bool has_chat, bool as_json)
 {
-    char console[128];
+    char console[128], chat[sizeof console + 4];
     const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
                                     {"resp", sdb_server_address(server, "resp")},
                                     {"s3", sdb_server_address(server, "s3")},
@@ -153,10 +154,12 @@ static void announce(const sdb_server *server, bool is_tls, bool as_json)
                                     {"gateway", sdb_server_address(server, "gateway")},
                                     {"balancer", sdb_server_address(server, "balancer")},
                                     {"console", console},
+                                    {"chat", has_chat ? chat : NULL},
                                     {"token_file", sdb_server_token_file(server)}};
     struct bytebuf text = {0};
 
     (void)snprintf(console, sizeof console, "%s://%s/", is_tls ? "https" : "http", facts[0][1]);
+    (void)snprintf(chat, sizeof chat, "%schat", console);
     for (size_t i = 0; i < sizeof facts / sizeof *facts; i++) {
         if (!facts[i][1]) continue;
         if (as_json) {
@@ -193,7 +196,8 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     status = sdb_server_open(db, &options, &server);
     if (status == SDB_OK) {
         catch_signals(server);
-        announce(server, uses_tls(config), args_has(args, OPTION_JSON));
+        announce(server, uses_tls(config), args_has(args, OPTION_CHAT),
+                 args_has(args, OPTION_JSON));
         status = sdb_server_run(server);
         running_server = NULL;
     }

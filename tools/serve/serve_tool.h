@@ -18,7 +18,7 @@
     (ACCEPT(CLUSTER) | ACCEPT(BOOTSTRAP) | ACCEPT(JOIN) | ACCEPT(SECRET_FILE) | ACCEPT(TLS_CA))
 #define ACCEPT_SERVE                                                                               \
     (ACCEPT(LISTEN) | ACCEPT(RESP) | ACCEPT(CONFIG) | ACCEPT(SET) | ACCEPT(SHOW_CONFIG) |          \
-     ACCEPT(SEARCH) | ACCEPT(S3) |                                                                 \
+     ACCEPT(SEARCH) | ACCEPT(S3) | ACCEPT(CHAT) |                                                  \
      ACCEPT(NO_AUTH) | ACCEPT(TOKEN_FILE) | ACCEPT_TLS | ACCEPT(JSON) | ACCEPT(DNS) |              \
      ACCEPT(LINKS) | ACCEPT(BALANCE) | ACCEPT(GATEWAY) | ACCEPT_CLUSTER | ACCEPT_OPENING)
 

@@ -9,6 +9,7 @@ import {getJson, setToken} from "./api.js";
 import {element} from "./dom.js";
 import archive from "./panel_archive.js";
 import balancer from "./panel_balancer.js";
+import chat from "./panel_chat.js";
 import cluster from "./panel_cluster.js";
 import events from "./panel_events.js";
 import gateway from "./panel_gateway.js";
@@ -29,7 +30,7 @@ import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
-const PANELS = [sql, series, search,
+const PANELS = [sql, series, search, chat,
   locks, services, balancer, gateway, jobs, sagas, queues, topics,
   objects, events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
 const ROLES = ["read", "write", "admin"];
