@@ -24,6 +24,7 @@ struct object_call {
     sdb_txn *txn;
     struct text_writer *out;
     int *http_status;
+    sdb_object_writer **writer; /* a job keeps it, so that a conflict repeats only the commit */
     struct arena arena;
     sdb_object_name name;
     bool is_upload; /* name.version is an upload id */
@@ -230,22 +231,22 @@ static sdb_status write_result(struct object_call *call, sdb_status status,
     return SDB_OK;
 }
 
-static sdb_status put_part(struct object_call *call, unsigned part, sdb_slice data,
-                           sdb_object_result *out_result)
+static sdb_status write_body(struct object_call *call)
 {
-    sdb_object_writer *writer = NULL;
+    const struct http_request *http = call->request->http;
+    sdb_storage_class storage = call->options.storage;
     sdb_object_reader *upload;
-    sdb_status status;
+    sdb_bucket bucket;
 
-    TRY(sdb_multipart_open(DB_AND_TXN(call), &call->name, &upload));
-    status = sdb_object_writer_open(call->request->server->db, sdb_object_info(upload)->storage,
-                                    &writer);
-    sdb_object_close(upload);
-    if (status == SDB_OK) status = sdb_object_write(writer, data.data, data.size);
-    if (status == SDB_OK)
-        status = sdb_multipart_put(writer, call->txn, &call->name, part, NULL, out_result);
-    sdb_object_writer_close(writer);
-    return status;
+    TRY(sdb_bucket_get(DB_AND_TXN(call), call->name.bucket, &bucket));
+    if (call->is_upload) {
+        TRY(sdb_multipart_open(DB_AND_TXN(call), &call->name, &upload));
+        storage = sdb_object_info(upload)->storage;
+        sdb_object_close(upload);
+    }
+    TRY(sdb_object_writer_open(call->request->server->db, storage ? storage : bucket.storage,
+                               call->writer));
+    return sdb_object_write(*call->writer, http->body, http->body_size);
 }
 
 static sdb_status read_part_number(struct object_call *call, const char *name, uint64_t *number)
@@ -257,14 +258,18 @@ static sdb_status read_part_number(struct object_call *call, const char *name, u
 
 static sdb_status put_object(struct object_call *call)
 {
-    const sdb_slice data = {call->request->http->body, call->request->http->body_size};
     sdb_object_result result;
     uint64_t part = 0;
     sdb_status status;
 
     TRY(read_part_number(call, "part", &part));
-    status = part ? put_part(call, (unsigned)part, data, &result)
-                  : sdb_object_put(DB_AND_TXN(call), &call->name, data, &call->options, &result);
+    if (!*call->writer) TRY(write_body(call));
+    if (part)
+        status = sdb_multipart_put(*call->writer, call->txn, &call->name, (unsigned)part, NULL,
+                                   &result);
+    else
+        status = sdb_object_writer_commit(*call->writer, call->txn, &call->name, &call->options,
+                                          &result);
     return write_result(call, status, &result);
 }
 
@@ -364,7 +369,8 @@ static sdb_status run_in_txn(sdb_txn *txn, void *context)
 
     job->out.buffer.size = 0;
     return run_action(
-        &(struct object_call){job->request, txn, &job->out, .http_status = &job->http_status});
+        &(struct object_call){job->request, txn, &job->out, &job->http_status,
+                              .writer = job->data});
 }
 
 static sdb_status run_write(struct api_job *job)
@@ -380,10 +386,19 @@ static sdb_status step_job(struct api_job *job)
     return SDB_END;
 }
 
+static void release_job(struct api_job *job)
+{
+    sdb_object_writer_close(*(sdb_object_writer **)job->data);
+}
+
 static sdb_status run_in_batch(struct api_request *request, sdb_txn *txn, struct text_writer *out)
 {
-    return run_action(
-        &(struct object_call){request, txn, out, .http_status = &request->http_status});
+    sdb_object_writer *writer = NULL;
+    const sdb_status status = run_action(
+        &(struct object_call){request, txn, out, &request->http_status, .writer = &writer});
+
+    sdb_object_writer_close(writer);
+    return status;
 }
 
 static void handle_put(struct api_request *request)
@@ -394,7 +409,7 @@ static void handle_put(struct api_request *request)
 
 /* ---- the table ---------------------------------------------------------------------------- */
 
-#define ACTION(fn) &(const struct object_action){{.step = step_job}, fn}
+#define ACTION(fn) &(const struct object_action){{step_job, release_job, sizeof(void *), false}, fn}
 #define ON_WORKER(role, fn) (role), 0, sdb__api_job_handle, ACTION(fn)
 #define QUERY(...) .query = (const struct route_parameter[]){__VA_ARGS__, {0}}
 #define VERSION_ID {"version", "string", "A version instead of the latest."}
