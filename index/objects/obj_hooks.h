@@ -16,7 +16,7 @@ enum drive_operation { DRIVE_READ, DRIVE_WRITE, DRIVE_SYNC, DRIVE_REMOVE };
 /* One operation on a shard file. A short read is an error, and removing a missing file is not. */
 struct drive_request {
     enum drive_operation operation;
-    const char *shard; /* the file name: 32 hex digits, a dot and a digit */
+    const char *shard; /* the file name: 32 hex digits, a dot and 4 digits */
     uint64_t offset;
     void *data;
     size_t size;

@@ -27,11 +27,12 @@ static void mark_failed(struct obj_shards *shards, unsigned shard, const char *e
 static bool call_drive(struct obj_shards *shards, unsigned shard, struct drive_request request)
 {
     enum { DIGITS = 2 * OBJ_ID_BYTES };
-    char name[DIGITS + 3] = "";
+    char name[DIGITS + 16];
 
     sdb__obj_hex(shards->blob.id.bytes, name);
-    name[DIGITS] = '.';
-    name[DIGITS + 1] = (char)('0' + shard);
+    /* If two drives are names of one folder, a move between them must not remove its own result. */
+    (void)snprintf(name + DIGITS, sizeof name - DIGITS, ".%u%03u", shard,
+                   shards->blob.drives[shard]);
     request.shard = name;
     if (sdb__obj_drive_call(shards->drives, shards->blob.drives[shard], &shards->files[shard],
                             &request) == SDB_OK)

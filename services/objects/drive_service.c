@@ -14,7 +14,7 @@
 
 #define FOLDER_SETTING "objects.shard_folder"
 
-enum { DRIVE_THREADS = 4, ID_DIGITS = 32 };
+enum { DRIVE_THREADS = 4, ID_DIGITS = 32, SUFFIX_DIGITS = 4 };
 
 struct shard_job {
     struct api_request *request;
@@ -61,10 +61,10 @@ static sdb_status submit_access(struct api_request *request)
     sdb_status status;
 
     if (sdb__jobs_cancelled(request->server)) return FAIL(SDB_BUSY, "the server is shutting down");
-    if (request->captures[0].size != ID_DIGITS + 2 ||
+    if (request->captures[0].size != ID_DIGITS + 1 + SUFFIX_DIGITS ||
         strspn(name, "0123456789abcdef") != ID_DIGITS || name[ID_DIGITS] != '.' ||
-        !strspn(name + ID_DIGITS + 1, "012345678"))
-        return FAIL(SDB_INVALID, "a shard name is 32 hex digits, a dot and a digit");
+        strspn(name + ID_DIGITS + 1, "0123456789") != SUFFIX_DIGITS)
+        return FAIL(SDB_INVALID, "a shard name is 32 hex digits, a dot and 4 digits");
     TRY(sdb__api_query_number(request, "offset", 0, INT64_MAX / 2, &offset));
     TRY(sdb__api_query_number(request, "size", 0, OBJ_BLOCK_BYTES + OBJ_CHECKSUM_BYTES, &size));
     if (*operation == DRIVE_WRITE && size != request->http->body_size)

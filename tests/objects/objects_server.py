@@ -85,8 +85,23 @@ def check_command(place, data):
     command("drop", place, "files")
 
 
+def check_renamed_drives(place):
+    """The old and the new name of a drive lead to the same folder while its shards move."""
+    command("drives", place, "a", "b", "c")
+    command("create", place, "box", '{"storage":"replicated"}')
+    command("put", place, "box", "key", "-", data=DATA)
+    os.rename("a", "renamed")
+    os.symlink("renamed", "a")
+    command("drives", place, "renamed", "b", "c")
+    assert maintain(place)["moved_shards"] == 1
+    shutil.rmtree("b")
+    shutil.rmtree("c")
+    assert command("get", place, "box", "key") == DATA
+
+
 def alone():
     check_command("local.sdb", DATA)
+    check_renamed_drives("local.sdb")
     with server(lifecycle_interval="20ms") as node:
         check_routes(node)
         node.send("GET", f"{BOX}/a").close()
