@@ -23,6 +23,11 @@ struct balancer *sdb__balancer_of(const sdb_server *server);
 /* Applies committed changes now, instead of at the next poll. It is cheap if there are none. */
 void sdb__balancer_refresh(struct balancer *balancer);
 
+/* Runs on a worker, in the transaction that deletes a pool. A failure refuses the deletion. */
+typedef sdb_status pool_delete_check(sdb_db *db, sdb_txn *txn, const char *pool);
+/* For the `start` of the one other service whose stored definitions name pools. */
+void sdb__balancer_set_delete_check(struct balancer *balancer, pool_delete_check *check);
+
 /* Returns a reference to a pool. While it is not defined, it has no back ends. SDB_NOMEM. */
 sdb_status sdb__balancer_pool(struct balancer *balancer, const char *name,
                               struct backend_pool **out_pool);

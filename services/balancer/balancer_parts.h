@@ -24,6 +24,7 @@ struct balancer {
     struct health_checker checker;
     struct net_tls *own_tls, *tls; /* for listeners; `tls` may be the server's, or NULL */
     struct text_writer default_pool, default_listener; /* JSON; constant after the start */
+    pool_delete_check *delete_check;                   /* optional; constant after the start */
     struct stored_watch watch;
     struct net_timer catalog_timer;
     struct net_link pools, frontends;

@@ -116,6 +116,8 @@ static sdb_status delete_pool(struct change *change)
 
     TRY(sdb__stored_scan(&change->config, KIND_LISTENER, refuse_pool_user, change));
     TRY(sdb__stored_delete(&change->config, KIND_POOL, change->name));
+    if (change->balancer->delete_check)
+        TRY(change->balancer->delete_check(change->config.db, change->config.txn, change->name));
     status = sdb__stored_delete(&change->config, KIND_DRAINING, change->name);
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
@@ -280,7 +282,7 @@ const struct route sdb__balancer_routes[] = {
     {"PUT", POOL_PATH, SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &pool_put,
      .summary = "Create or replace a pool", .body = {CONTENT_JSON, POOL_SCHEMA}, .status = 204},
     {"DELETE", POOL_PATH, SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &pool_delete,
-     .summary = "Delete a pool that no listener uses", .status = 204},
+     .summary = "Delete a pool that no listener or gateway route uses", .status = 204},
     {"PUT", POOL_PATH "/draining/{address}", SDB_ROLE_ADMIN, 0, drain_member, &pool_drain,
      .summary = "Stop sending new clients to a back end", .status = 204},
     {"DELETE", POOL_PATH "/draining/{address}", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &pool_drain,

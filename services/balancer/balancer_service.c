@@ -36,6 +36,11 @@ void sdb__balancer_refresh(struct balancer *balancer)
     sdb__stored_watch_check(&balancer->watch);
 }
 
+void sdb__balancer_set_delete_check(struct balancer *balancer, pool_delete_check *check)
+{
+    balancer->delete_check = check;
+}
+
 static sdb_slice text_of(const struct text_writer *writer)
 {
     return (sdb_slice){writer->buffer.data, writer->buffer.size};

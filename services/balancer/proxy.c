@@ -390,6 +390,8 @@ static size_t on_response_data(void *context, uint8_t *data, size_t size)
         fail_attempt(proxy, 502, attempt->body.error);
     else if (attempt->body.state == BODY_DONE)
         complete(proxy, used == size);
+    else if (!proxy->is_buffered && proxy->request->is_head) /* it was sent as a GET */
+        complete(proxy, false);
     return used;
 }
 

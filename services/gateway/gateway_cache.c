@@ -2,9 +2,9 @@
 /*
  * gateway_cache.c: a shared HTTP cache (RFC 9111) of fresh responses, without revalidation.
  *
- * The key is a SHA-256 of the route's version, the URL, every credential, and the headers that the
- * route sets. For a response with Vary, that key leads to an entry with only the Vary names, and
- * the response is under a second key that also covers the values of those headers.
+ * The key is a SHA-256 of the route's version, the URL, every credential, and the headers and body
+ * that the route sets. For a response with Vary, that key leads to an entry with only the Vary
+ * names, and the response is under a second key that also covers the values of those headers.
  *
  * A request notes the invalidation clock before it goes to the back end. Its response is valid only
  * if no later invalidation covers it, so a slow read cannot bring back data from before a write.
@@ -156,6 +156,7 @@ static bool make_key(struct gateway_call *call)
     add_part(&parts, call->values.target.path);
     add_part(&parts, call->upstream.target);
     add_part(&parts, call->credential ? call->credential : "");
+    add_part(&parts, call->upstream.body.size ? call->upstream.body.data : "");
     if (!MUTANT(gateway_caches_across_credentials))
         add_named_headers(&parts, call->http, "authorization,cookie,x-api-key,accept-encoding,"
                                               "forwarded,x-forwarded-host,x-forwarded-proto");
@@ -186,12 +187,26 @@ static sdb_slice slice_of(const uint8_t *key)
 
 /* ---- invalidation ------------------------------------------------------------------------- */
 
+/* Routes ignore a final slash, so invalidation does too. */
+static size_t trimmed_size(const char *path)
+{
+    const size_t size = strlen(path);
+
+    return size - (path[size - 1] == '/');
+}
+
+static bool is_same_path(const char *a, const char *b)
+{
+    const size_t size = trimmed_size(a);
+
+    return size == trimmed_size(b) && memcmp(a, b, size) == 0;
+}
+
 /* Paths that share a bucket invalidate each other, which only costs a miss. */
 static uint64_t *written_at(const struct gateway_call *call)
 {
     const char *path = call->values.target.decoded_path;
-    const size_t size = strlen(path);
-    const uint64_t hash = sdb__digest(path, size - (path[size - 1] == '/'), 0);
+    const uint64_t hash = sdb__digest(path, trimmed_size(path), 0);
 
     return &call->gateway->cache.written_at[hash % GATEWAY_PATH_BUCKETS];
 }
@@ -210,7 +225,7 @@ void sdb__gateway_cache_purge(struct gateway_cache *cache, const struct gateway_
 
         entry->is_purged |=
             (!purge->route || strcmp(entry->route, purge->route) == 0) &&
-            (!purge->path || strcmp(entry->path, purge->path) == 0) &&
+            (!purge->path || is_same_path(entry->path, purge->path)) &&
             (!purge->prefix || strncmp(entry->path, purge->prefix, strlen(purge->prefix)) == 0) &&
             (!purge->tag || sdb__http_has_token(entry->tags, purge->tag));
     }

@@ -141,13 +141,36 @@ static sdb_status prepare_response_headers(struct gateway_call *call)
 
 /* ---- the request -------------------------------------------------------------------------- */
 
+/* A refusal needs the route's CORS headers too. Expanding them may overwrite its message. */
+static sdb_status admit(struct gateway_call *call)
+{
+    const sdb_status status = sdb__gateway_admit(call);
+    const char *reason;
+
+    if (status == SDB_OK) return prepare_response_headers(call);
+    reason = gateway_copy(&call->arena, sdb_errmsg(), strlen(sdb_errmsg()));
+    if (!reason) return SDB_NOMEM;
+    (void)prepare_response_headers(call);
+    return FAIL(status, "%s", reason);
+}
+
+/* A translator also takes fields from the query and needs no body. Neither may evade the rules. */
+static sdb_status enforce_json_rules(struct gateway_call *call)
+{
+    const struct gateway_transform *transform = &call->route->rules.request;
+
+    if (!call->route->translation || !transform->rule_count) return SDB_OK;
+    if (strchr(call->upstream.target, '?'))
+        return FAIL(SDB_INVALID, "this route takes its fields from a JSON body, not the query");
+    call->upstream.body = (sdb_slice){"{}", 2};
+    return sdb__gateway_transform_json(&call->values, transform, &call->upstream.body);
+}
+
 static sdb_status prepare(struct gateway_call *call)
 {
     const struct gateway_rules *rules = &call->route->rules;
-    const sdb_status admission = sdb__gateway_admit(call);
 
-    TRY(prepare_response_headers(call)); /* a browser needs CORS headers to read a refusal */
-    TRY(admission);
+    TRY(admit(call));
     call->upstream.max_request_bytes = rules->max_body_bytes;
     call->upstream.max_response_bytes = GATEWAY_MAX_BUFFERED;
     call->upstream.timeout_ms = rules->timeout_ms;
@@ -156,6 +179,7 @@ static sdb_status prepare(struct gateway_call *call)
     if (rules->retries >= 0)
         call->upstream.retries = rules->retries ? rules->retries : PROXY_NO_RETRIES;
     TRY(sdb__gateway_rewrite(&call->values, &call->upstream.target));
+    TRY(enforce_json_rules(call));
     return edit_request_headers(call);
 }
 
@@ -166,8 +190,9 @@ static sdb_status transform_body(struct gateway_call *call)
     const struct http_request *http = call->http;
 
     call->upstream.has_body = true;
+    if (!http->body_size) return SDB_OK;
     call->upstream.body = (sdb_slice){http->body, http->body_size};
-    if (!transform->rule_count || !http->body_size) return SDB_OK;
+    if (!transform->rule_count) return SDB_OK;
     if (sdb__gateway_is_json(http->headers, http->header_count) &&
         !http_request_header(http, "content-encoding"))
         return sdb__gateway_transform_json(&call->values, transform, &call->upstream.body);

@@ -5,6 +5,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "services/balancer/proxy_headers.h"
 #include "services/gateway/gateway.h"
 
 void sdb__gateway_add_number(struct gateway_call *call, const char *name, uint64_t number)
@@ -19,6 +20,16 @@ static void add_headers(struct http_request *http, const struct http_header *hea
 {
     for (size_t i = 0; i < count; i++)
         if (headers[i].value) (void)sdb__http_add_header(http, headers[i].name, headers[i].value);
+}
+
+/* Without these, a browser hides the gateway's own errors from the page. */
+static void add_cors_headers(const struct gateway_call *call)
+{
+    const struct gateway_list *edits = &call->response_headers;
+
+    for (size_t i = 0; i < edits->count; i++)
+        if (strncmp(edits->items[i].name, "access-control-", 15) == 0)
+            add_headers(call->http, &edits->items[i], 1);
 }
 
 /* The breaker judges a call by its status, so that a long stream does not hold a probe. */
@@ -38,7 +49,8 @@ static void leave_breaker(struct gateway_call *call, int http_status)
 static void conclude(struct gateway_call *call, const struct proxy_result *result)
 {
     sdb__gateway_record(call, result);
-    leave_breaker(call, result->status);
+    /* A client that left, or whose body was refused, says nothing about the back end. */
+    if (!result->error || result->status >= 500) leave_breaker(call, result->status);
     sdb__gateway_cache_end(call, !result->error);
 }
 
@@ -61,7 +73,6 @@ void sdb__gateway_abort(struct gateway_call *call, int http_status, const char *
 void sdb__gateway_fail(struct gateway_call *call, sdb_status status)
 {
     const char *error = status == SDB_NOMEM ? "out of memory" : sdb_errmsg();
-    const struct gateway_list *edits = &call->response_headers;
 
     if (!call->error_status)
         call->error_status = status == SDB_INVALID                       ? 400
@@ -70,9 +81,7 @@ void sdb__gateway_fail(struct gateway_call *call, sdb_status status)
                              : status == SDB_BUSY || status == SDB_NOMEM ? 503
                                                                          : 500;
     conclude(call, &(struct proxy_result){call->error_status, error, .backend = ""});
-    for (size_t i = 0; i < edits->count; i++)
-        if (strncmp(edits->items[i].name, "access-control-", 15) == 0)
-            add_headers(call->http, &edits->items[i], 1);
+    add_cors_headers(call);
     /* An error of the database may name its files. */
     sdb__http_reply_error(call->http, call->error_status,
                           call->error_status == 500 ? "internal error" : error);
@@ -175,6 +184,7 @@ static void on_proxied(void *call, const struct proxy_result *result)
 {
     /* A write that got no response may still have happened. */
     if (result->error && result->attempts) sdb__gateway_cache_invalidate(call);
+    if (result->error) add_cors_headers(call);
     conclude(call, result);
     free_call(call);
 }
@@ -223,8 +233,8 @@ static sdb_status start_translation(struct gateway_call *call)
     const struct proxy_options *upstream = &call->upstream;
     const char *query = strchr(upstream->target, '?');
     struct http_request *http = call->http;
-    const char *connection = http_request_header(http, "connection");
     struct http_header parameters[GATEWAY_MAX_ITEMS], headers[PROXY_MAX_HEADERS];
+    const size_t count = sdb__proxy_end_to_end(http->headers, http->header_count, headers);
     struct translate_request request = {
         .pool = call->route->pool, .origin = http, .method = http->is_head ? "GET" : http->method,
         .query = query ? query + 1 : NULL, .parameters = parameters, .headers = headers,
@@ -240,13 +250,10 @@ static sdb_status start_translation(struct gateway_call *call)
         if (!parameter.value) return SDB_NOMEM;
         parameters[request.parameter_count++] = parameter;
     }
-    for (size_t i = 0; i < http->header_count; i++) {
-        const char *name = http->headers[i].name;
-
-        if (!is_edited(upstream->headers, upstream->header_count, name) &&
-            !sdb__http_has_token(connection, name) && !names_client(name))
-            headers[request.header_count++] = http->headers[i];
-    }
+    for (size_t i = 0; i < count; i++)
+        if (!is_edited(upstream->headers, upstream->header_count, headers[i].name) &&
+            !names_client(headers[i].name))
+            headers[request.header_count++] = headers[i];
     for (size_t i = 0; i < upstream->header_count; i++)
         if (upstream->headers[i].value) headers[request.header_count++] = upstream->headers[i];
     TRY(sdb__translate_start(call->gateway->translator, call->route->translation, &request,

@@ -165,6 +165,31 @@ void sdb__gateway_refresh(struct gateway *gateway)
     sdb__stored_watch_check(&gateway->purge_watch);
 }
 
+/* ---- pools in use; on a worker ------------------------------------------------------------ */
+
+static sdb_status refuse_pool_user(void *context, const char *name, sdb_slice definition)
+{
+    const char *pool = *(const char **)context;
+    struct json_steps services = {.at = NULL};
+    struct json route;
+    bool is_used;
+
+    TRY(sdb__fields_parse(definition.data, definition.size, &route));
+    is_used = sdb__jwt_lists(sdb__jwt_member(route, "pool"), pool);
+    services.of = sdb__jwt_member(sdb__jwt_member(route, "graphql"), "services");
+    while (services.of.from && *services.of.from == '[' && sdb__json_next(&services))
+        is_used |= sdb__jwt_lists(sdb__jwt_member(services.value, "pool"), pool);
+    if (!is_used) return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "the gateway route %s uses the pool %s", name, pool);
+}
+
+/* Reads the stored routes, because a node without a listener has no table. */
+static sdb_status check_pool_unused(sdb_db *db, sdb_txn *txn, const char *pool)
+{
+    return sdb__stored_scan(&(struct stored_config){db, txn, GATEWAY_ROUTES}, "route",
+                            refuse_pool_user, (void *)&pool);
+}
+
 /* ---- the service -------------------------------------------------------------------------- */
 
 static void free_bucket(void *server, void *bucket)
@@ -222,6 +247,7 @@ static sdb_status start_gateway(sdb_server *server, void **out_state)
     if (!gateway) return SDB_NOMEM;
     gateway->server = server;
     gateway->balancer = sdb__balancer_of(server);
+    sdb__balancer_set_delete_check(gateway->balancer, check_pool_unused);
     status = *sdb__setting_text(server, "gateway.listen") ? open_listener(gateway) : SDB_OK;
     if (status == SDB_OK) *out_state = gateway;
     else free_gateway(gateway);

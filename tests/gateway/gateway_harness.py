@@ -6,6 +6,7 @@ import http.server
 import itertools
 import json
 import os
+import ssl
 import sys
 import threading
 
@@ -66,7 +67,11 @@ BACKEND = Backend()
 
 
 def send(address, method, path, body, headers):
+    """Uses TLS if the test has created a certificate."""
     connection = http.client.HTTPConnection(address, timeout=60)
+    if os.path.exists("cert.pem"):
+        connection = http.client.HTTPSConnection(
+            address, timeout=60, context=ssl.create_default_context(cafile="cert.pem"))
     if isinstance(body, (dict, list)):
         body, headers = json.dumps(body), {"Content-Type": "application/json", **headers}
     connection.request(method, path, body, headers)

@@ -1,10 +1,12 @@
 # SPDX-License-Identifier: Apache-2.0
 """Usage: gateway_server.py SDB SCENARIO. See gateway_server.sh."""
+import base64
 import contextlib
 import http.client
 import json
 import os
 import socket
+import subprocess
 import sys
 import threading
 from concurrent.futures import ThreadPoolExecutor
@@ -177,6 +179,8 @@ def check_invalidation(gateway):
                           ({"tag": "red"}, "MHMH"), ({"route": "redacted"}, "HHHM"), ({}, "MMMM")]:
         gateway.admin("POST", "purge", purge)
         assert misses() == result, purge
+    gateway.admin("POST", "purge", {"path": "/c/a/"})
+    assert misses() == "MMHH"
     for _ in range(64):  # the stored log wraps around
         gateway.admin("POST", "purge", {"tag": "green"})
     gateway.expect(403, "/c/a", method="PUT", reply={"status": 403})
@@ -232,6 +236,69 @@ def check_translated_route(gateway):
     gateway.route("g", pool=None, graphql=graphql)
 
 
+def check_pool_in_use(gateway):
+    path = "/v1/balancer/pools/used"
+    gateway.admin("PUT", path, BACKEND.pool)
+    services = [{"pool": name, "query": [name]} for name in ("other", "used")]
+    for members in {"pool": "used"}, {"pool": None, "graphql": {"services": services}}:
+        gateway.route("user", **members)
+        assert b"route user" in gateway.admin("DELETE", path, status=409).body
+    gateway.admin("DELETE", "/v1/balancer/pools/other", status=404)
+    gateway.route("user", pool="used2")
+    gateway.admin("DELETE", path)
+
+
+def check_own_errors(gateway):
+    gateway.route("e", pool="absent", auth={"api_key": {}}, response={
+        "headers": {"Access-Control-Allow-Origin": "*", "X-User": "{consumer}"}})
+    assert b"needs an API key" in gateway.expect(401, "/e").body
+    reply = gateway.expect(503, "/e", {"X-Api-Key": gateway.key("app")["key"]})
+    assert reply.headers.get_all("Access-Control-Allow-Origin") == ["*"]
+
+
+def check_breaker_ignores_clients(gateway):
+    gateway.route("i", max_body_bytes=1,
+                  breaker={"min_calls": 1, "failure_percent": 100, "open_ms": 3600000})
+    gateway.hold("/i/left").close()
+    wait_for(lambda: b"/i/left" in gateway.admin("GET", "log?limit=1").body, "the hangup")
+    released.release()
+    gateway.expect(413, "/i", method="POST", body="ab")
+    gateway.expect(500, "/i", reply={"status": 500})
+    gateway.expect(503, "/i")
+
+
+def check_head_skips_body(gateway):
+    gateway.route("h", retries=0, response={"json": {"remove": ["a"]}})
+    gateway.expect(200, "/h", method="HEAD",
+                   reply={"cut": True, "headers": {"Content-Type": "text/plain"}})
+    entry = gateway.last_request()
+    assert entry["path"] == "/h" and "error" not in entry, entry
+
+
+def check_grpc_policies(gateway):
+    def field(number, data):
+        return bytes([number << 3 | 2, len(data)]) + data
+
+    # message M { optional int32 id = 1; } service S { rpc Get(M) returns (M); }
+    message = field(1, b"M") + field(2, field(1, b"id") + b"\x18\x01\x20\x01\x28\x05")
+    service = field(1, b"S") + field(2, field(1, b"Get") + field(2, b".M") + field(3, b".M"))
+    schema = field(1, field(1, b"s.proto") + field(4, message) + field(6, service))
+    grpc = {"method": "S/Get", "descriptor_set": base64.b64encode(schema).decode()}
+    if b"nghttp2" in gateway.route("rpc", 400, grpc={}).body:
+        return
+    gateway.route("rpc", path="/rpc", pool="absent", grpc=grpc,
+                  request={"json": {"set": {"id": "{request_id}"}}})
+    gateway.expect(400, "/rpc?id=2", {"X-Request-Id": "1"}, "POST", {})
+    for value, status in ("1", 503), ("text", 400):  # the 400 shows that the field was set
+        for body in None, iter([]), {"id": 2}:
+            gateway.expect(status, "/rpc", {"X-Request-Id": value}, "POST", body)
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        gateway.route("rpc", path="/rpc", pool={"backends": ["%s:%d" % silent.getsockname()]},
+                      grpc=grpc, breaker={"min_calls": 1})
+        for _ in range(2):
+            gateway.expect(408, "/rpc", {"Grpc-Timeout": "1m"})
+
+
 def check_changes_under_load(gateway):
     """Each request sees one whole version, at least as new as the last acknowledged one."""
     backends, stop, acknowledged = (BACKEND, SECOND_BACKEND), threading.Event(), 0
@@ -285,7 +352,9 @@ def alone():
     with start(SDB) as gateway:
         for check in (check_management, check_matching, check_normalization, check_rewrites,
                       check_json, check_freshness, check_cache_keys, check_invalidation,
-                      check_failures, check_translated_route, check_changes_under_load):
+                      check_failures, check_translated_route, check_pool_in_use, check_own_errors,
+                      check_breaker_ignores_clients, check_head_skips_body, check_grpc_policies,
+                      check_changes_under_load):
             check(gateway)
         gateway.route("admin", path="/n/admin", pool=SECOND_BACKEND.pool)
         slow = gateway.hold("/n")
@@ -302,6 +371,21 @@ def alone():
         unfinished = gateway.hold("/c/unfinished"), gateway.hold(GRAPHQL_QUERY)
     for connection in unfinished:  # the server has stopped cleanly without waiting for them
         connection.close()
+
+
+def tls():
+    subprocess.run("openssl req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem "
+                   "-subj /CN=test -addext subjectAltName=IP:127.0.0.1".split(), check=True,
+                   capture_output=True)
+    with start(SDB, "--set=tls.certificate=cert.pem", "--set=tls.key=key.pem") as gateway:
+        gateway.route("t", cache=HOUR)
+        seen = gateway.seen("/t", method="PUT", body="x" * 300000)
+        assert (len(seen["body"]), seen["headers"]["x-forwarded-proto"]) == (300000, "https")
+        assert [gateway.cache("/t") for _ in range(2)] == ["MISS", "HIT"]
+        plain = http.client.HTTPConnection(gateway.address, timeout=60)
+        with contextlib.suppress(ConnectionError, http.client.BadStatusLine):
+            plain.request("GET", "/t")
+            assert receive(plain).status == 400
 
 
 def cluster():
