@@ -39,6 +39,7 @@ struct grpc_route {
     struct pb_mapping mapping;
     const struct pb_method *method; /* NULL if the path chooses one of `service` */
     const char *service, *body_path;
+    uint64_t max_metadata_bytes;
 };
 
 struct grpc_call {
@@ -116,10 +117,11 @@ static sdb_status load_schema(struct arena *arena, struct json base64, struct pb
 
 static sdb_status parse(struct translation *translation, struct json configuration)
 {
-    enum { SET, METHOD, SERVICE, BODY, IGNORE_UNKNOWN, EMIT_DEFAULTS, PROTO_NAMES, COUNT };
+    enum { SET, METHOD, SERVICE, BODY, IGNORE_UNKNOWN, EMIT_DEFAULTS, PROTO_NAMES, LIMIT, COUNT };
     struct json_field fields[COUNT] = {
         {.name = "descriptor_set"}, {.name = "method"}, {.name = "service"}, {.name = "body"},
-        {.name = "ignore_unknown"}, {.name = "emit_defaults"}, {.name = "proto_names"}};
+        {.name = "ignore_unknown"}, {.name = "emit_defaults"}, {.name = "proto_names"},
+        {.name = "max_metadata_bytes"}};
     struct arena *arena = &translation->arena;
     struct grpc_route *route = arena_array(arena, 1, sizeof *route);
     const char *method = NULL;
@@ -127,6 +129,7 @@ static sdb_status parse(struct translation *translation, struct json configurati
     if (!route) return SDB_NOMEM;
     translation->route = route;
     route->body_path = "";
+    route->max_metadata_bytes = 8192;
     TRY(sdb__grpc_client_load());
     TRY(sdb__fields_find(configuration, fields, COUNT));
     TRY(sdb__field_require(&fields[SET]));
@@ -136,6 +139,7 @@ static sdb_status parse(struct translation *translation, struct json configurati
     TRY(sdb__field_flag(&fields[IGNORE_UNKNOWN], &route->mapping.ignore_unknown));
     TRY(sdb__field_flag(&fields[EMIT_DEFAULTS], &route->mapping.emit_defaults));
     TRY(sdb__field_flag(&fields[PROTO_NAMES], &route->mapping.proto_names));
+    TRY(sdb__field_number(&fields[LIMIT], 1024, 49152, &route->max_metadata_bytes));
     TRY(load_schema(arena, fields[SET].value, &route->mapping.schema));
     if (!method == !route->service)
         return FAIL(SDB_INVALID, "exactly one of \"method\" and \"service\" is required");
@@ -277,6 +281,15 @@ static void format_timeout(const struct translate_call *call, char *text, size_t
     (void)snprintf(text, capacity, "%" PRIu64 "%c", fits ? ms : ms / 1000 + 1, fits ? 'm' : 'S');
 }
 
+/* The size as HTTP/2 defines it. Past their limit, some servers break the shared connection. */
+static size_t header_list_size(const struct http_header *headers, size_t count)
+{
+    size_t size = 32 * count;
+
+    for (size_t i = 0; i < count; i++) size += strlen(headers[i].name) + strlen(headers[i].value);
+    return size;
+}
+
 static void send_attempt(struct grpc_call *call)
 {
     struct translate_call *base = &call->base;
@@ -302,6 +315,11 @@ static void send_attempt(struct grpc_call *call)
     memcpy(all, own, sizeof own);
     for (size_t i = 0; i < base->forwarded_count; i++)
         if (is_metadata(base->forwarded[i])) all[count++] = base->forwarded[i];
+    if (header_list_size(all, count) > call->route->max_metadata_bytes) {
+        reply_error(call, 431, CODE_RESOURCE_EXHAUSTED,
+                    "the headers are larger than the route's max_metadata_bytes", NULL);
+        return;
+    }
     sdb__grpc_exchange_reset(&base->translator->grpc, &call->exchange, false);
     sdb__grpc_exchange_start(&base->translator->grpc, &call->exchange, target, all, count);
 }
