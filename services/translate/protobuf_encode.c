@@ -298,7 +298,7 @@ static sdb_status encode_any(struct encoder *e, const struct pb_type *any, struc
 }
 
 /* The field of google.protobuf.Value that holds this kind of JSON. */
-static size_t value_field_index(struct json value)
+static size_t value_index(struct json value)
 {
     switch (*value.from) {
     case 'n': return 0;
@@ -326,7 +326,7 @@ static sdb_status encode_message(struct encoder *e, const struct pb_type *type, 
     TRY(descend(e, json_size(value)));
     switch (type->form) {
     case PB_FORM_WRAPPER: TRY(encode_field(e, type->fields, value)); break;
-    case PB_FORM_VALUE: TRY(encode_record(e, &type->fields[value_field_index(value)], value)); break;
+    case PB_FORM_VALUE: TRY(encode_record(e, &type->fields[value_index(value)], value)); break;
     case PB_FORM_TIMESTAMP:
     case PB_FORM_DURATION: TRY(encode_time(e, type->form, value)); break;
     case PB_FORM_FIELD_MASK: TRY(encode_field_mask(e, value)); break;
