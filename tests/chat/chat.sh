@@ -26,9 +26,10 @@ else
     skip "needs libcurl"
 fi
 if [ "${SDB_TEST_FULL:-}" != 1 ]; then
-    skip "the cluster and the browsers need SDB_TEST_FULL=1"
+    skip "the replica, the cluster and the browsers need SDB_TEST_FULL=1"
     done_testing
 fi
+python_check "a read replica serves only reads" $script replica
 python_check "users on two followers chat across a failover" $script cluster
 if built_with PNG && grep -q '^JAVASCRIPT_DIR = .' "$build/Makefile" && has_module selenium &&
     command -v chromedriver >/dev/null; then

@@ -407,4 +407,20 @@ def check_cluster():
         assert search(b, "failover") and search(a, "n299") == texts(sent[-1:])
 
 
+def check_replica():
+    with chat_server() as server:
+        a, = register(server.address, "a")
+        group = a.create_group()
+        a.call("POST", f"{group}/attachments?name=file&text={SECRET}", b"data")
+        os.link("test.sdb.token", "b.sdb.token")
+        with serve(SDB, *CHAT, f"--replica-of=http://{server.address}", database="b.sdb") as copy:
+            a.address, deadline = copy.address, time.monotonic() + 60
+            while not a.call("GET", "search?q=file", status=(200, 401, 503)).get("messages"):
+                assert time.monotonic() < deadline
+                time.sleep(0.05)
+            assert a.call("GET", f"{group}/messages/2/attachment") == b"data"
+            a.send(group, "refused", 403)
+            assert Socket(a).status == 503
+
+
 globals()["check_" + sys.argv[2]]()
