@@ -18,7 +18,7 @@ struct sdb_object_reader {
     struct obj_pin pin; /* has the blob of each segment; none if the content is inline */
     uint64_t *starts;   /* of each segment, then the size of the object */
     struct obj_shards shards;
-    uint8_t *buffer;
+    struct buffer buffer;
     bool has_block; /* `buffer` holds `block` of shards.blob */
     uint64_t block;
 };
@@ -101,6 +101,7 @@ void sdb_object_close(sdb_object_reader *reader)
     sdb__obj_unpin(&reader->pin);
     sdb__obj_shards_close(&reader->shards);
     sdb__obj_drives_close(reader->shards.drives);
+    sdb__buffer_done(reader->db->allocator, &reader->buffer);
     sdb__arena_done(&reader->arena);
     sdb__mem_free(reader->db->allocator, reader);
 }
@@ -129,27 +130,31 @@ static sdb_status read_from_database(sdb_object_reader *reader)
 {
     const struct obj_blob *blob = &reader->shards.blob;
     struct obj_key key;
-    size_t size;
-    const sdb_status status =
-        sdb_get_copy(reader->keyspace, obj_block_key(&key, blob->id, reader->block), reader->buffer,
-                     OBJ_BLOCK_BYTES, &size);
+    sdb_status status;
+    sdb_txn *txn;
 
+    /* Unlike sdb_get_copy, this reads a large value straight into the buffer. */
+    TRY(sdb_txn_begin(reader->db, SDB_TXN_READ, &txn));
+    status = sdb__model_get(txn, reader->keyspace, obj_block_key(&key, blob->id, reader->block),
+                            &reader->buffer);
+    sdb_txn_abort(txn);
     if (status == SDB_NOTFOUND)
         return FAIL(SDB_IO, "the object's data has been reclaimed, or is not committed yet");
     TRY(status);
-    return size == obj_block_size(blob, reader->block) ? SDB_OK : obj_damaged();
+    return reader->buffer.size == obj_block_size(blob, reader->block) ? SDB_OK : obj_damaged();
 }
 
 static sdb_status read_from_drives(sdb_object_reader *reader)
 {
     struct obj_shards *shards = &reader->shards;
 
+    TRY(sdb__buffer_reserve(reader->db->allocator, &reader->buffer, OBJ_STRIPE_BYTES));
     for (;;) {
         struct obj_blob latest = shards->blob;
         sdb_status status;
 
         if (!shards->drives) TRY(sdb__obj_drives_open(reader->db, &shards->drives));
-        status = sdb__obj_shards_read(shards, reader->block, reader->buffer);
+        status = sdb__obj_shards_read(shards, reader->block, reader->buffer.data);
         /* A scrub may have moved the shards since the reader was opened. */
         if (status == SDB_CORRUPT)
             ASIDE(sdb__obj_reload_blob(reader->keyspace, OBJ_BLOBS, &latest));
@@ -168,8 +173,6 @@ static sdb_status load_block(sdb_object_reader *reader, const struct obj_blob *b
     } else if (block == reader->block) {
         return SDB_OK;
     }
-    if (!reader->buffer) reader->buffer = sdb__arena_alloc(&reader->arena, OBJ_STRIPE_BYTES);
-    if (!reader->buffer) return SDB_NOMEM;
     reader->has_block = false;
     reader->block = block;
     TRY(obj_shard_count(blob->storage) ? read_from_drives(reader) : read_from_database(reader));
@@ -209,7 +212,7 @@ sdb_status sdb_object_read(sdb_object_reader *reader, uint64_t offset, sdb_slice
     TRY(load_block(reader, &reader->pin.blobs[index], position / OBJ_BLOCK_BYTES));
     position %= OBJ_BLOCK_BYTES;
     rest = reader->starts[index + 1] - offset;
-    *out_data = (sdb_slice){reader->buffer + position,
+    *out_data = (sdb_slice){reader->buffer.data + position,
                             rest < OBJ_BLOCK_BYTES - position ? rest : OBJ_BLOCK_BYTES - position};
     return SDB_OK;
 }

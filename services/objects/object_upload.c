@@ -56,6 +56,16 @@ static void store_buffer(void *context)
         (void)snprintf(upload->message, sizeof upload->message, "%s", sdb_errmsg());
 }
 
+/* Growing a large buffer step by step would copy it. */
+static sdb_status fill(struct object_upload *upload, const void *data, size_t size)
+{
+    const sdb_allocator *allocator = upload->server->allocator;
+
+    if (upload->job.run || upload->filling.size + size > SDB_OBJECT_INLINE_MAX)
+        TRY(sdb__buffer_reserve(allocator, &upload->filling, OBJ_BLOCK_BYTES));
+    return sdb__buffer_append(allocator, &upload->filling, data, size);
+}
+
 /* Gives the worker whole blocks, which the writer need not copy. */
 static void swap_buffers(struct object_upload *upload)
 {
@@ -64,9 +74,7 @@ static void swap_buffers(struct object_upload *upload)
 
     upload->filling = upload->storing;
     upload->filling.size = 0;
-    if (rest && sdb__buffer_append(upload->server->allocator, &upload->filling,
-                                   full.data + full.size - rest, rest) == SDB_OK)
-        full.size -= rest;
+    if (rest && fill(upload, full.data + full.size - rest, rest) == SDB_OK) full.size -= rest;
     upload->storing = full;
     upload->is_last = upload->has_ended;
     if (!upload->is_out_of_memory) return;
@@ -130,8 +138,7 @@ sdb_status sdb__upload_new(sdb_server *server, struct http_request *http, sdb_st
 void sdb__upload_write(struct object_upload *upload, const void *data, size_t size)
 {
     if (upload->is_reported || upload->has_ended) return;
-    if (sdb__buffer_append(upload->server->allocator, &upload->filling, data, size) != SDB_OK)
-        upload->is_out_of_memory = upload->has_ended = true;
+    if (fill(upload, data, size) != SDB_OK) upload->is_out_of_memory = upload->has_ended = true;
     advance(upload);
 }
 
