@@ -12,6 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
+#include "engine/s3/s3_text.h"
 #include "services/search/crawler.h"
 
 enum { DEFAULT_DELAY_MS = 1000, ROBOTS_REDIRECTS = 5, DAY_MS = 86400000, ADDRESSES_MAX = 16 };
@@ -72,20 +73,10 @@ static sdb_status connect_to(struct exchange *x, sdb_slice origin)
 
 /* ---- one request -------------------------------------------------------------------------- */
 
-/* Reads "Sun, 06 Nov 1994 08:49:37 GMT". Returns 0 for anything else. */
+/* Returns Unix seconds, or 0. */
 static int64_t parse_http_date(const char *text)
 {
-    static const char months[] = "JanFebMarAprMayJunJulAugSepOctNovDec";
-    int64_t seconds;
-    char iso[32];
-
-    for (size_t month = 0; text && strlen(text) == 29 && month < 12; month++) {
-        if (strncmp(text + 8, months + 3 * month, 3) != 0) continue;
-        (void)snprintf(iso, sizeof iso, "%.4s-%02zu-%.2s %.8s", text + 12, month + 1, text + 5,
-                       text + 17);
-        if (sdb__site_parse_date(text_slice(iso), &seconds)) return seconds;
-    }
-    return 0;
+    return text ? (int64_t)(sdb__s3_parse_time_ms(text) / 1000) : 0;
 }
 
 static uint64_t parse_retry_after(const char *text)

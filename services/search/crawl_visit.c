@@ -152,7 +152,18 @@ static sdb_status store_page(struct page_visit *v)
                            (struct json){out->buffer.data, out->buffer.data + out->buffer.size});
 }
 
-/* The first URL with some content gets the document, on the node that the content belongs to. */
+/*
+ * All nodes must agree on this. A page's text may differ between their requests, and a folder's
+ * location between their machines, so only the URL below the scope counts.
+ */
+static bool is_own_part(const struct crawl_options *options, const char *url)
+{
+    const char *relative = url + strlen(sdb__crawl_scope_of(options, url));
+
+    return rowid_of(text_slice(relative)) % options->parts == options->part;
+}
+
+/* The first URL with some content gets the document. */
 static sdb_status claim_content(struct page_visit *v)
 {
     struct crawl *crawl = v->crawl;
@@ -168,7 +179,7 @@ static sdb_status claim_content(struct page_visit *v)
     }
     TRY(ok_if_missing(status));
     crawl->numbers[CRAWL_READ]++;
-    v->is_indexed = content % crawl->options.parts == crawl->options.part;
+    v->is_indexed = is_own_part(&crawl->options, v->item.url);
     crawl->numbers[v->has_document && content == v->old.content ? CRAWL_UNCHANGED : CRAWL_INDEXED]
         += v->is_indexed;
     return sdb__site_put(crawl->txn, crawl->index, RECORD_CONTENT, content,

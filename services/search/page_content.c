@@ -4,6 +4,8 @@
 
 enum { TITLE_BYTES = 500 };
 
+#define DIRECTIVE_SEPARATORS ",; \t\r\n"
+
 /* The size of the terminal colour code that starts with an escape character, or 0. */
 static size_t colour_code_size(const uint8_t *text, size_t size)
 {
@@ -49,15 +51,15 @@ static bool is_word(const char *text, size_t size, const char *word)
 
 void sdb__content_directives(struct page_content *content, const char *list)
 {
-    for (size_t size; *(list += strspn(list, ", \t")); list += size) {
-        size = strcspn(list, ", \t:");
+    for (size_t size; *(list += strspn(list, DIRECTIVE_SEPARATORS)); list += size) {
+        size = strcspn(list, DIRECTIVE_SEPARATORS ":");
         if (list[size] != ':') {
             content->no_index |= is_word(list, size, "noindex") || is_word(list, size, "none");
             content->no_follow |= is_word(list, size, "nofollow") || is_word(list, size, "none");
         } else if (is_word(list, size, CRAWLER_NAME)) {
             size++;
         } else if (!ascii_ncasecmp(list, "max-", 4) || is_word(list, size, "unavailable_after")) {
-            size = strcspn(list, ",");
+            size = strcspn(list, ",;");
         } else {
             return; /* the rest is for another crawler */
         }

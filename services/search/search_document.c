@@ -6,6 +6,7 @@
  * facets and ranking never read the document itself.
  */
 #include <inttypes.h>
+#include <math.h>
 
 #include "engine/base/utf8.h"
 #include "engine/tabular/cell_parse.h"
@@ -89,17 +90,19 @@ bool sdb__site_parse_date(sdb_slice text, int64_t *out_seconds)
 
 static sdb_status read_date(struct json value, int64_t *out_seconds)
 {
-    const int64_t max_seconds = INT64_C(100000000000); /* a larger number is in milliseconds */
+    const double max_seconds = 1e11; /* a larger number is in milliseconds */
+    double number;
 
     if (*value.from == 'n') return SDB_OK;
-    if (sdb__fields_decode_integer(value.from, json_size(value), out_seconds)) {
-        if (*out_seconds > max_seconds) *out_seconds /= 1000;
+    if (sdb__site_number(json_slice(value), &number) && fabs(number) <= 1000 * max_seconds) {
+        *out_seconds = (int64_t)(fabs(number) > max_seconds ? number / 1000 : number);
         return SDB_OK;
     }
     if (*value.from == '"' &&
         sdb__site_parse_date((sdb_slice){value.from + 1, json_size(value) - 2}, out_seconds))
         return SDB_OK;
-    return FAIL(SDB_INVALID, "\"date\" must be in ISO 8601, as \"2024-05-31\", or a Unix time");
+    return FAIL(SDB_INVALID, "\"date\" must be in ISO 8601, as \"2024-05-31\", or a Unix time in "
+                "seconds or milliseconds");
 }
 
 /* Appends a length byte and a scalar. Returns false if that is too long. */

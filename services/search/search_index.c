@@ -8,6 +8,7 @@
 #include "services/search/search_index.h"
 
 #include <math.h>
+#include <pthread.h>
 
 #include "engine/base/c_locale.h"
 #include "index/kv/core/above.h"
@@ -17,6 +18,9 @@ enum { FORMAT_VERSION = 1, KEYSPACES = 3, KEY_BYTES = 9, OPTIONS_MAX = 16384 };
 
 static const char *const prefixes[KEYSPACES] = {"sdb/search/", "sdb/search-text/",
                                                 "sdb/search-words/"};
+
+/* Without it, a new index could adopt keyspaces that a concurrent drop is about to remove. */
+static pthread_mutex_t create_drop_mutex = PTHREAD_MUTEX_INITIALIZER;
 
 /* ---- records ------------------------------------------------------------------------------ */
 
@@ -270,11 +274,13 @@ static sdb_status create_index(sdb_db *db, const char *name, sdb_slice options, 
 
     TRY(new_handle(db, name, &index));
     status = read_options(options, &index->arena, &index->options);
+    (void)pthread_mutex_lock(&create_drop_mutex);
     if (status == SDB_OK) status = open_texts(index, 0);
     if (status == SDB_OK) status = open_keyspace(index, 0, 0, &index->records);
     if (status == SDB_OK)
         status = sdb_txn_run(db, SDB_TXN_WRITE, store_options, &(struct creation){index, replaces},
                              0);
+    (void)pthread_mutex_unlock(&create_drop_mutex);
     sdb_search_close(index);
     return status;
 }
@@ -321,10 +327,12 @@ sdb_status sdb_search_drop(sdb_db *db, const char *name)
     sdb_search *index = NULL;
     sdb_status status = new_handle(db, name, &index);
 
+    (void)pthread_mutex_lock(&create_drop_mutex);
     for (size_t i = 0; status == SDB_OK && i < KEYSPACES; i++)
         status = ok_if_missing(open_keyspace(index, i, SDB_KEYSPACE_MUST_EXIST, &keyspaces[i]));
     for (size_t i = 0; status == SDB_OK && i < KEYSPACES; i++)
         if (keyspaces[i]) status = sdb_keyspace_drop(keyspaces[i]);
+    (void)pthread_mutex_unlock(&create_drop_mutex);
     sdb_search_close(index);
     TRY(status);
     return keyspaces[0] ? SDB_OK : FAIL(SDB_NOTFOUND, "no such search index: %s", name);

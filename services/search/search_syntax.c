@@ -71,40 +71,47 @@ static sdb_status add_pattern(void *context, const struct text_token *token)
 {
     struct syntax_parser *p = context;
     const char *text = (const char *)token->text;
-    const bool is_prefix = !p->max_edits && !has_wildcard(text, token->size - 1) &&
-                           text[token->size - 1] == '*';
     const uint32_t count = p->phrase.term_count;
+    size_t size = token->size;
     struct text_term *term;
+    bool is_prefix;
 
-    if (!p->max_edits && !has_wildcard(text, token->size))
-        return sdb__query_builder_terms(&p->builder, &p->phrase, 0, text, token->size);
+    while (size > 1 && text[size - 1] == '?') size--; /* a question ends within the phrase */
+    is_prefix = !p->max_edits && !has_wildcard(text, size - 1) && text[size - 1] == '*';
+    if (!p->max_edits && !has_wildcard(text, size))
+        return sdb__query_builder_terms(&p->builder, &p->phrase, 0, text, size);
     TRY(sdb__query_builder_terms(&p->builder, &p->phrase,
-                                 TOKENIZE_KEEP_STOPWORDS | TOKENIZE_NO_STEMMING, text,
-                                 token->size));
+                                 TOKENIZE_KEEP_STOPWORDS | TOKENIZE_NO_STEMMING, text, size));
     if (p->phrase.term_count == count) return SDB_OK; /* wildcards alone */
     if (++p->patterns > PATTERNS_MAX)
         return FAIL(SDB_LIMIT, "a query may have at most %d wildcard or fuzzy words", PATTERNS_MAX);
+    if (is_prefix && p->phrase.term_count > count + 1) { /* the index splits it, as for CJK */
+        p->phrase.terms[p->phrase.term_count - 1].kind = TEXT_TERM_PREFIX;
+        return SDB_OK;
+    }
     p->phrase.term_count = count + 1;
     term = &p->phrase.terms[count];
     p->prefix = (sdb_slice){term->text, is_prefix ? term->size : 0};
     if (is_prefix) term->kind = TEXT_TERM_PREFIX;
     else *term = (struct text_term){.text = (const uint8_t *)"\xff", .size = 1}; /* in no text */
-    return expand(p, (sdb_slice){text, token->size}, term);
+    return expand(p, (sdb_slice){text, size}, term);
 }
 
 static sdb_status add_words(struct syntax_parser *p, const char *text, size_t size)
 {
     struct query_run *run = p->run;
+    /* A pattern would expand to trigrams, any one of which would count as a match. */
+    const bool has_words = !strcasestr(run->index->options.tokenizer, "trigram");
 
     while (size && strchr("?!.,;", text[size - 1])) size--; /* the end of a sentence */
     p->max_edits = 0;
-    if (size > 2 && text[size - 2] == '~' && strchr("12", text[size - 1])) {
+    if (has_words && size > 2 && text[size - 2] == '~' && strchr("12", text[size - 1])) {
         p->max_edits = (unsigned)(text[size - 1] - '0');
         size -= 2;
     } else if (size > 1 && text[size - 1] == '~') {
         p->max_edits = 1;
     }
-    if (p->max_edits || has_wildcard(text, size))
+    if (has_words && (p->max_edits || has_wildcard(text, size)))
         return sdb__tokenizer_run(run->splitter, TOKENIZE_QUERY, text, size, add_pattern, p);
     if (!p->negations && run->plain_count < sizeof run->plain / sizeof *run->plain)
         run->plain[run->plain_count++] = (sdb_slice){text, size};
@@ -191,6 +198,7 @@ static sdb_status parse_all(struct syntax_parser *p, const uint64_t *columns,
         bool is_negated = take_keyword(p, "NOT");
         struct query_node *node = NULL;
 
+        if (is_at_keyword(p, "AND") || is_at_keyword(p, "OR")) continue; /* a stray operator */
         if (*p->at == '-' && p->at[1] != '-') { /* --option is a word */
             is_negated = true;
             p->at++;

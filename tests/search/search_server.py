@@ -1,5 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 """Usage: search_server.py SDB SCENARIO [SCREENSHOT]. See search_server.sh."""
+import contextlib
 import json
 import os
 import shutil
@@ -23,7 +24,7 @@ DRINKS = [
     {"id": 1, "title": "Green tea", "body": "Brewing leaves gently", "tags": ["hot", "hot", "tea"],
      "price": 3, "date": "2020-01-01"},
     {"id": 2, "title": "Coffee", "body": "Not green, not tea", "tags": ["hot"], "price": 10.5,
-     "date": 1700000000},
+     "date": 1700000000.5},
     {"id": 3, "title": "Lemonade", "body": f"{MARKUP} fresh lemons", "tags": ["cold"], "price": 2},
     {"id": "a/b", "maker": {"name": "open_bottle brewery"}}]
 
@@ -90,6 +91,7 @@ def check_syntax(server):
             "brew*": "1 a/b", "*ing": "1", "l?mon*e": "3", "tea*x": "", "open_bot*": "a/b",
             "cofefe~": "2", "kofee~": "", "kofee~2": "2", '"green te*"': "1", "coffee?": "2",
             ') ("coffee': "2", "OR coffee AND": "2", "--coffee": "2", "...": "", "tea lemon": "",
+            '"green? not tea"': "2", "lemon AND OR coffee": "2 3", "tea AND AND coffee": "2",
             "*": "1 2 3 a/b"}.items():
         same((text, sorted(ids(server, text, typos=0))), (text, expected.split()))
     same(sorted(ids(server, "lemon tea AND coffee", match="any")), ["2", "3"])
@@ -125,6 +127,7 @@ def documents():
         same(call("POST", path, DRINKS), {"added": 4})
         refused(400, "document 2: it needs", call, "POST", path, [{"id": 9}, {}])
         refused(400, "ISO 8601", call, "POST", path, {"id": 9, "date": "01/02/2024"})
+        refused(400, "milliseconds", call, "POST", path, {"id": 9, "date": time.time_ns()})
         check_syntax(server)
         check_results(server)
         same(ids(server, "green"), ["1", "2"])
@@ -139,6 +142,11 @@ def documents():
         same(query(server, "needle")["hits"][0]["snippet"],
              "…" + "word " * 15 + "<mark>needle</mark>" + " word" * 16 + "…")
         call("DELETE", INDEX)
+        for tokenizer, text, other in ("trigram", "brew*", "bread"), ("english", "東京*", "東北"):
+            call("PUT", INDEX, {"tokenizer": tokenizer})
+            call("POST", path, [{"id": 1, "body": text}, {"id": 2, "body": other}])
+            same(ids(server, text), ["1"])
+            call("DELETE", INDEX)
         same(call("GET", "/v1/search"), {"indexes": []})
         lines = (json.dumps({"id": i, "body": "news", "date": int(time.time()) - i * 86400})
                  for i in range(200))
@@ -150,6 +158,29 @@ def documents():
              limit=25)], [str(i) for i in range(200)])
         server.token = server.create_token("write")["token"]
         refused(403, "admin", crawl, server, folder=".")
+
+
+def drops():
+    def add():
+        server.request("POST", f"{INDEX}/documents", {"id": 1, "body": "tea"})
+
+    def keep_adding():
+        while not stop.is_set():
+            with contextlib.suppress(HTTPError):  # a drop may interrupt it
+                add()
+
+    stop = threading.Event()
+    with serve(SDB) as server:
+        writers = [threading.Thread(target=keep_adding, daemon=True) for _ in range(3)]
+        for writer in writers:
+            writer.start()
+        for _ in range(25):
+            add()
+            same(ids(server, "tea"), ["1"])
+            server.request("DELETE", INDEX)
+        stop.set()
+        for writer in writers:
+            writer.join()
 
 
 def scatter():
@@ -193,7 +224,7 @@ def crawls():
         "/d/away": (302, {"Location": outside.url}, ""),
         "/d/loop1": (302, {"Location": "loop2"}, ""), "/d/loop2": (302, {"Location": "loop1"}, ""),
         "/d/ru": (200, {"Content-Type": "text/plain; charset=KOI8-R"}, "чай".encode("koi8-r")),
-        "/d/noindex": "<meta name=robots content=noindex>hidden" + links("b"),
+        "/d/noindex": "<meta name=robots content='noarchive;\nnoindex'>hidden" + links("b"),
         "/d/tagged": (200, {"X-Robots-Tag": "none"}, "hidden" + links("ad")),
         "/d/image": (200, {"Content-Type": "image/png"}, "png")}
     site = Site(pages)
@@ -269,6 +300,16 @@ def folders():
     assert command("crawl", "test.sdb", "site", "docs2").startswith("documents   3\n")
     same(sum(json.loads(command("crawl", ":memory:", "site", "--json", json.dumps(
         {"folder": "docs", "part": part, "parts": 2})))["documents"] for part in (0, 1)), 2)
+
+
+def parts():
+    site = Site({f"/{i}": lambda: f"visitor {len(site.paths)}" for i in range(10)})
+    urls, found = [site.url + path for path in site.pages], []
+    with serve(SDB, *site.allow) as server:
+        for part in 0, 1:
+            crawl(server, url=urls, part=part, parts=2)
+            found += ids(server)
+    same(sorted(found), urls)
 
 
 def gated_site():

@@ -5,6 +5,7 @@
 
 script=tests/search/search_server.py
 python_check "queries, facets, paging, suggestions and roles" $script documents
+python_check "an index that is created during a drop is complete" $script drops
 python_check "scatter-gather merges nodes, and reports the missing ones" $script scatter
 if ! grep -q 'define HAVE_GUMBO' "${build:?}/config.h"; then
     skip "crawls need gumbo"
@@ -12,6 +13,7 @@ if ! grep -q 'define HAVE_GUMBO' "${build:?}/config.h"; then
 fi
 python_check "a crawl keeps to its rules, and a recrawl updates and removes" $script crawls
 python_check "only allowed folders are indexed" $script folders
+python_check "a page whose text varies belongs to exactly one part" $script parts
 python_check "a crawl resumes after a pause and after a kill" $script resume
 if [ "${SDB_TEST_FULL:-}" != 1 ]; then
     skip "the cluster and the browser need SDB_TEST_FULL=1"
