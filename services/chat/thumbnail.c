@@ -32,6 +32,17 @@ struct conversion {
 
 #if defined(HAVE_PNG) || defined(HAVE_TURBOJPEG)
 
+/* Returns 0 for a number that is not inside `bytes`. */
+static size_t read_number(sdb_slice bytes, size_t at, size_t size, bool is_big_endian)
+{
+    const uint8_t *data = bytes.data;
+    size_t number = 0;
+
+    for (size_t i = 0; i < size && at < bytes.size && size <= bytes.size - at; i++)
+        number = number << 8 | data[at + (is_big_endian ? i : size - 1 - i)];
+    return number;
+}
+
 static sdb_status allocate(struct conversion *c, size_t width, size_t height, struct bitmap *out)
 {
     *out = (struct bitmap){sdb__arena_alloc(c->arena, width * height * CHANNELS), width, height};
@@ -118,8 +129,41 @@ static void load_png(void)
     sdb__library_load("libpng16.so.16", symbols, sizeof symbols / sizeof *symbols, &png.problem);
 }
 
+/* The type of a critical chunk starts with an upper-case letter. */
+static bool affects_pixels(const uint8_t *type)
+{
+    return !(type[0] & 0x20) || memcmp(type, "tRNS", 4) == 0 || memcmp(type, "gAMA", 4) == 0 ||
+           memcmp(type, "sRGB", 4) == 0;
+}
+
+/*
+ * Replaces the file with a copy without metadata. libpng would inflate and keep up to 1,000 text
+ * chunks of 8 MB each, whatever the image's size, and its simplified API cannot turn that off.
+ */
+static sdb_status strip_png_metadata(struct conversion *c)
+{
+    enum { SIGNATURE_BYTES = 8, CHUNK_OVERHEAD = 12 }; /* a chunk's length, type and CRC */
+    const uint8_t *bytes = c->file.data;
+    uint8_t *copy = sdb__arena_alloc(c->arena, c->file.size);
+    size_t kept = c->file.size < SIGNATURE_BYTES ? c->file.size : SIGNATURE_BYTES;
+
+    if (!copy) return SDB_NOMEM;
+    memcpy(copy, bytes, kept);
+    for (size_t at = kept, size; c->file.size - at >= CHUNK_OVERHEAD; at += size) {
+        size = read_number(c->file, at, 4, true);
+        if (size > c->file.size - at - CHUNK_OVERHEAD) break;
+        size += CHUNK_OVERHEAD;
+        if (!affects_pixels(bytes + at + 4)) continue;
+        memcpy(copy + kept, bytes + at, size);
+        kept += size;
+    }
+    c->file = (sdb_slice){copy, kept};
+    return SDB_OK;
+}
+
 static sdb_status decode_png(struct conversion *c, png_image *image)
 {
+    TRY(strip_png_metadata(c));
     if (png.begin_read(image, c->file.data, c->file.size)) {
         TRY(check_size(c, image->width, image->height));
         TRY(allocate(c, image->width, image->height, &c->large));
@@ -196,17 +240,6 @@ static void load_jpeg(void)
 
     sdb__library_load("libturbojpeg.so.0", symbols, sizeof symbols / sizeof *symbols,
                       &jpeg.problem);
-}
-
-/* Returns 0 for a number that is not inside `bytes`. */
-static size_t read_number(sdb_slice bytes, size_t at, size_t size, bool is_big_endian)
-{
-    const uint8_t *data = bytes.data;
-    size_t number = 0;
-
-    for (size_t i = 0; i < size && at < bytes.size && size <= bytes.size - at; i++)
-        number = number << 8 | data[at + (is_big_endian ? i : size - 1 - i)];
-    return number;
 }
 
 /* Exif is a TIFF directory: a count, then 12-byte entries with a tag at 0 and a value at 8. */

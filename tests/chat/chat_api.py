@@ -10,6 +10,7 @@ import re
 import socket
 import sys
 import time
+import zlib
 from urllib.parse import quote
 
 from chat_user import CHAT, PASSWORD, Socket, User, metric, png, register
@@ -237,6 +238,9 @@ def try_database_token(server, client):
     # A public bucket of the same name is another bucket.
     assert sql("SELECT object_get('chat', '1/3/attachment')").get("rows") == [[None]]
     assert sql("SELECT * FROM object_versions('chat')")["rows"] == []
+    # In the object store's keys, a private bucket's name has a leading slash.
+    client.call("PUT", "/v1/objects/%2Fchat", status=(400, 403))
+    client.call("GET", "/v1/objects/%2Fchat/1/3/attachment", status=(400, 404))
     assert client.call("GET", "/v1/objects/chat")["objects"] == []
     for part in ["attachment", "thumbnail"]:
         client.call("GET", f"/v1/objects/chat/1/3/{part}", status=404)
@@ -312,6 +316,10 @@ def check_thumbnails():
     def upload(data):
         return a.call("POST", f"{group}/attachments?name=image", data)
 
+    def peak_memory_kib():
+        with open(f"/proc/{server.process.pid}/status") as status:
+            return int(re.search(r"VmHWM:\s*(\d+)", status.read())[1])
+
     def compare(image, kind, **options):
         file = io.BytesIO()
         image.save(file, kind, **options)
@@ -330,6 +338,7 @@ def check_thumbnails():
         image.paste("red", (0, 0, 256, 32))
         for mode in ["RGB", "P", "L"]:
             compare(image.convert(mode), "PNG")
+        compare(image.convert("P").resize((40, 30)), "PNG", transparency=bytes([128] * 256))
         for mode in ["L", "CMYK"]:
             compare(image.convert(mode).resize((3200, 64)), "JPEG", progressive=True)
         for orientation in range(1, 9):
@@ -340,6 +349,12 @@ def check_thumbnails():
         compare(image.resize((40, 30)), "PNG")
         huge = upload(png(1, 1, (60000, 60000)))
         assert "chat.max_pixels" in huge["attachment"]["thumbnail_error"]
+
+        # Compressed metadata, here 200 MiB, is not inflated.
+        text, before = zlib.compress(b"x" * 2**20), peak_memory_kib()
+        chunks = [b"zTXtk\0\0" + text, b"iTXtk\0\1\0\0\0" + text] * 100
+        assert "thumbnail" in upload(png(1, 1, extra_chunks=chunks))["attachment"]
+        assert peak_memory_kib() - before < 50 * 1024
 
 
 def check_notifications():

@@ -91,11 +91,11 @@ def metric(server, name):
     return int(re.search(rf"^{name} (\d+)", text, re.M)[1])
 
 
-def png(width, height, claimed_size=None):
+def png(width, height, claimed_size=None, extra_chunks=()):
     """An image with a vertical gradient, whose header may claim another size."""
     rows = b"".join(b"\0" + bytes([40, y * 255 // height, 200]) * width for y in range(height))
     chunks = [b"IHDR" + struct.pack(">IIBB3x", *claimed_size or (width, height), 8, 2),
-              b"IDAT" + zlib.compress(rows), b"IEND"]
+              *extra_chunks, b"IDAT" + zlib.compress(rows), b"IEND"]
     return b"\x89PNG\r\n\x1a\n" + b"".join(
         struct.pack(">I", len(chunk) - 4) + chunk + struct.pack(">I", zlib.crc32(chunk))
         for chunk in chunks)
