@@ -186,7 +186,7 @@ sdb_status sdb__s3api_add_attributes(struct s3api_request *r, const sdb_object *
     const char *cursor = a->tags;
     unsigned tags = 0;
 
-    r->content_type = S3_FORMAT(r, "%s", *a->content_type ? a->content_type : "binary/octet-stream");
+    r->content_type = *a->content_type ? a->content_type : "binary/octet-stream";
     TRY(add_overrides(r));
     for (size_t i = 0; i < a->metadata_count; i++) {
         const char *name = a->metadata[i].name;

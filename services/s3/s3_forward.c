@@ -65,7 +65,8 @@ static size_t on_data(void *forward, uint8_t *data, size_t size)
 
     for (size_t at = 0;; at += head.size) {
         size_t examined = 0;
-        const int result = sdb__http_parse_response(data + at, size - at, &limits, &examined, &head);
+        const int result =
+            sdb__http_parse_response(data + at, size - at, &limits, &examined, &head);
 
         if (result == HTTP_INCOMPLETE) return at;
         if (result != HTTP_COMPLETE) {

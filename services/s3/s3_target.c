@@ -132,7 +132,8 @@ static bool is_subresource(const struct s3api_request *r, const char *name)
         return sdb__s3api_is_listed("acl attributes legal-hold retention tagging torrent uploadId",
                                     ' ', name);
     if (ascii_ncasecmp(name, "x-", 2) == 0) return false;
-    if (r->is_write) return !*r->name.key || !sdb__s3api_is_listed("partNumber versionId", ' ', name);
+    if (r->is_write)
+        return !*r->name.key || !sdb__s3api_is_listed("partNumber versionId", ' ', name);
     return !sdb__s3api_is_listed("bucket-region continuation-token delimiter encoding-type "
                                  "fetch-owner key-marker list-type marker max-buckets max-keys "
                                  "max-uploads prefix start-after upload-id-marker "

@@ -66,7 +66,7 @@ def check_objects(s3):
     etag = s3("PUT", "/box/a", DIGITS, content_type="a/b", x_amz_meta_who="me", cache_control="x",
               x_amz_tagging="k=a+b", if_none_match="*").headers["ETag"]
     assert etag == f'"{hashlib.md5(DIGITS).hexdigest()}"'
-    for span, body in {"1-2": b"23", "7-": b"89", "-3": b"789", "8-99": b"9", "-99": DIGITS}.items():
+    for span, body in ("1-2", b"23"), ("7-", b"89"), ("-2", b"89"), ("8-99", b"9"), ("-99", DIGITS):
         assert s3("GET", "/box/a", range=f"bytes={span}", expect=206).body == body
     date = s3("HEAD", "/box/a").headers["Last-Modified"]
     for status, headers in [
@@ -193,7 +193,8 @@ def check_multipart(s3):
         etags = {n: s3("PUT", "/box/m", data, {**upload, "partNumber": n}).headers["ETag"]
                  for n, data in [(1, DIGITS[:4]), (2, b"x")]}
         etags[7] = s3("PUT", "/box/m", b"", {**upload, "partNumber": 7},
-                      x_amz_copy_source="box/digits", x_amz_copy_source_range="bytes=4-8").one("ETag")
+                      x_amz_copy_source="box/digits",
+                      x_amz_copy_source_range="bytes=4-8").one("ETag")
         listing = pages(s3, "/box/m", {**upload, "max-parts": 2},
                         {"part-number-marker": "NextPartNumberMarker"})
         assert [page.all("Size") for page in listing] == [["4", "1"], ["5"]]

@@ -15,7 +15,8 @@ async function main(names) {
   await client.createBucket({Bucket});
   for (const [i, Key] of names.entries()) {
     const ChecksumAlgorithm = Key === 'large' ? undefined : algorithms[i % algorithms.length];
-    await client.putObject({Bucket, Key, ChecksumAlgorithm, Body: fs.createReadStream(`in/${Key}`)});
+    const Body = fs.createReadStream(`in/${Key}`);
+    await client.putObject({Bucket, Key, ChecksumAlgorithm, Body});
   }
   for await (const page of paginateListObjectsV2({client, pageSize: 7}, {Bucket})) {
     for (const {Key} of page.Contents) {
