@@ -163,7 +163,7 @@ sdb_status sdb__s3api_find_operation(struct s3api_request *r)
         sdb__s3api_object_operations,    sdb__s3api_multipart_operations,
         sdb__s3api_listing_operations,   sdb__s3api_bucket_operations,
         sdb__s3api_attribute_operations, sdb__s3api_cors_operations,
-        sdb__s3api_lifecycle_operations};
+        sdb__s3api_lifecycle_operations, NULL};
     const unsigned level = *r->name.key ? S3_OBJECT : *r->name.bucket ? S3_BUCKET : S3_SERVICE;
     const char *method = r->http->method, *subresource = "";
     const bool is_copy = s3_equals(method, "PUT") && s3_header(r, "x-amz-copy-source");
@@ -175,7 +175,7 @@ sdb_status sdb__s3api_find_operation(struct s3api_request *r)
             return S3_UNSUPPORTED(r, "?%s&%s is not supported", subresource, r->query[i].name);
         subresource = r->query[i].name;
     }
-    for (size_t i = 0; i < sizeof lists / sizeof *lists; i++) {
+    for (size_t i = 0; lists[i]; i++) {
         for (const struct s3_operation *op = lists[i]; op->method; op++) {
             if (!(op->flags & level) || is_copy != !!(op->flags & S3_COPY) ||
                 !s3_equals(op->method, method) || !s3_equals(op->subresource, subresource))
