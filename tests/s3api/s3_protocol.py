@@ -4,6 +4,7 @@ import base64
 import hashlib
 import os
 import random
+import shutil
 import socket
 import subprocess
 import sys
@@ -340,6 +341,23 @@ def archive():
             writer.request("POST", "/v1/archive/flush")
         subprocess.run([SDB, "restore", "s3://box/app", "copy.sdb"], check=True)
     assert b"42" in subprocess.check_output([SDB, "copy.sdb", "SELECT * FROM t"])
+
+
+def drives():
+    folders = [os.path.abspath(f"drive{i}") for i in range(9)]
+    options = (*OPTIONS, "--set", f"objects.drives={','.join(folders)}", "--set",
+               "s3.cold_storage=erasure")
+    with serve(SDB, *options) as server:
+        s3 = connect(server.request)
+        s3("PUT", "/box/plain", LARGE)
+        s3("PUT", "/box/put", LARGE, x_amz_storage_class="ERASURE")
+        s3("PUT", "/box/copy", x_amz_copy_source="box/plain", x_amz_storage_class="GLACIER")
+        for lost, status in (folders[:3], 200), (folders[3:], 500):
+            for folder in lost:
+                shutil.rmtree(folder)
+            for key in "put", "copy":
+                assert s3("GET", f"/box/{key}", expect=status).body == LARGE or status == 500
+        assert s3("GET", "/box/plain").body == LARGE
 
 
 def cluster():

@@ -33,8 +33,7 @@ def awscli(s3):
 
 def rclone(s3):
     command = ("rclone", "-q", "--retries=1", "--low-level-retries=1", "--s3-provider=Other",
-               f"--s3-endpoint={s3.endpoint}", f"--s3-access-key-id={s3.key}",
-               f"--s3-secret-access-key={s3.secret}")
+               f"--s3-endpoint={s3.endpoint}", "--s3-env-auth")
     run(*command, "sync", "in", ":s3:box")
     run(*command, "sync", ":s3:box", "out")
     run(*command, "purge", ":s3:box")

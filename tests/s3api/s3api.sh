@@ -27,6 +27,9 @@ if grep -q "define HAVE_CURL 1" "$build/config.h"; then
     python_check "sdb archives a database to its own S3 API, and restores it" $script archive
 fi
 if [ "${SDB_TEST_FULL:-}" = 1 ]; then
+    if grep -q "define HAVE_ISAL 1" "$build/config.h"; then
+        python_check "storage classes select erasure coding, which survives 3 losses" $script drives
+    fi
     # The memory of a sanitized server says nothing, so a smaller file will do.
     if grep -q '^MODE_CFLAGS = .*-fsanitize=' "$build/Makefile"; then export SDB_TEST_S3_MIB=32; fi
     export NODE_PATH="$build/clients/node_modules:$top/build/clients/node_modules"
