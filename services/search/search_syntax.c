@@ -10,6 +10,7 @@
  * the words as written, and become the list of their stems: `*ing` finds "brewing", although the
  * index holds "brew".
  */
+#include "engine/base/ascii.h"
 #include "index/inverted/analysis/text_query_build.h"
 #include "services/search/search_query.h"
 
@@ -97,11 +98,18 @@ static sdb_status add_pattern(void *context, const struct text_token *token)
     return expand(p, (sdb_slice){text, size}, term);
 }
 
+static bool uses_trigrams(const char *tokenizer)
+{
+    for (const char *at = tokenizer; *at; at++)
+        if (ascii_ncasecmp(at, "trigram", strlen("trigram")) == 0) return true;
+    return false;
+}
+
 static sdb_status add_words(struct syntax_parser *p, const char *text, size_t size)
 {
     struct query_run *run = p->run;
     /* A pattern would expand to trigrams, any one of which would count as a match. */
-    const bool has_words = !strcasestr(run->index->options.tokenizer, "trigram");
+    const bool has_words = !uses_trigrams(run->index->options.tokenizer);
 
     while (size && strchr("?!.,;", text[size - 1])) size--; /* the end of a sentence */
     p->max_edits = 0;
