@@ -15,6 +15,8 @@ BUILD=$(cd "${BUILD:-$(dirname "$0")/../build}" && pwd) || exit 1
 export BUILD
 cd "$(dirname "$0")/.." || exit 1
 
+varargs='va_\(list\|start\|copy\|arg\|end\)'
+
 # check_c FILE...
 check_c()
 {
@@ -23,8 +25,11 @@ check_c()
     # The analyzer's default, 225000 states for each function, takes about ten times as long.
     states=4000
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
+    # In a group, the va_list checker can mistake any call for va_end (see `groups`).
+    checks=
+    [ $# -eq 1 ] || checks='-clang-analyzer-valist.*'
     # shellcheck disable=SC2086 # $flags is a list
-    clang-tidy --quiet "$@" -- -x c $flags -Wreserved-identifier \
+    clang-tidy --quiet --checks="$checks" "$@" -- -x c $flags -Wreserved-identifier \
         -Werror=implicit-function-declaration -Werror=visibility \
         -Xclang -analyzer-config -Xclang max-nodes=$states || status=1
     # The compiler sees each header through the files that include it.
@@ -58,11 +63,13 @@ check_group()
 
 # groups FILE...: prints one group on each line. Starting clang-tidy costs as much as checking a
 # file, but its va_list checker reports false findings in every file of a run except the first.
+# A file with variable arguments is therefore checked alone.
 groups()
 {
     sources=$(printf '%s\n' "$@" | grep '\.[ch]$')
     # shellcheck disable=SC2086 # $sources is a list
-    [ -z "$sources" ] || { grep -L va_list $sources | xargs -r -n 12 && grep -l va_list $sources; }
+    [ -z "$sources" ] ||
+        { grep -L "$varargs" $sources | xargs -r -n 12 && grep -l "$varargs" $sources; }
     for suffix in js py; do printf '%s\n' "$@" | grep "\\.$suffix\$" | xargs -r; done
     printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }

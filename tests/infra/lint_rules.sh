@@ -62,6 +62,9 @@ rejected wal/new.c reserved-identifier
 write_c wal/a_clean.c 'int twice(int n) { return 2 * n; }'
 write_c wal/second.c "$null_dereference"
 rejected wal/second.c clang-analyzer-core.NullDereference
+write_c wal/second.c '#include <stdarg.h>
+int first(int n, ...) { va_list rest; va_start(rest, n); return n; }'
+rejected wal/second.c clang-analyzer-valist.Unterminated
 rm wal/a_clean.c
 write_c wal/new.c 'unsigned char low(unsigned n) { return n; }'
 rejected wal/new.c conversion
