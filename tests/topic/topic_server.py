@@ -103,6 +103,7 @@ def use_groups(node):
     first = receive(polls["y"]).json()
     node.call("DELETE", group + "/members/y")
     assert receive(polls["x"]).json() == first and values(first) == ["1", "2"]
+    node.call("GET", T + "b")  # a read barrier: /metrics shows only what this node has applied
     assert b'sdb_topic_group_lag{topic="b",group="g"} 2' in node.call("GET", "/metrics")
     commit = {"commit": first["commit"]}
     assert not values(node.call("POST", group + "/poll", {"member": "x", **commit}))
