@@ -92,8 +92,7 @@ static bool names_database(const char *name)
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
                                         "events", "queue", "notify",
                                         "saga", "archive", "lock", "cluster", "replica", "rados",
-                                        "jobs", "sync", "topic", "objects", "s3", "balancer",
-                                        "search", "chat"};
+                                        "jobs", "sync", "topic", "objects", "s3", "search"};
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
