@@ -2,7 +2,7 @@
 /*
  * proxy_headers.h: rewrites message heads for the next hop (RFC 9110, section 7.6), without I/O.
  *
- * A head is always written anew from its parsed fields, with the proxy's own framing. A back end
+ * A head is always rebuilt from its parsed fields, with the proxy's own framing. A back end
  * therefore cannot disagree with the proxy about where a request ends.
  */
 #ifndef SDB_SERVICES_BALANCER_PROXY_HEADERS_H

@@ -156,7 +156,7 @@ def administer_group(a, b):
     b.call("PUT", f"{group}/members/b", {"admin": True}, 403)
     b.call("POST", f"{group}/members", {"members": ["a"]}, 403)
     b.call("DELETE", f"{group}/members/a", status=403)
-    a.call("POST", f"{group}/members", {"members": ["nobody"]}, 404)
+    a.call("POST", f"{group}/members", {"members": ["unknown"]}, 404)
     a.call("DELETE", f"{group}/members/a", status=409)
     a.call("PUT", f"{group}/members/b", {"admin": True})
     a.call("PUT", f"{group}/members/a", {"admin": False})

@@ -219,16 +219,16 @@ def check_access(s3, server):
         return Client(s3.endpoint, "any-region", key, secret, age)
 
     token = server.create_token("read")["token"]
-    reader, nobody = client(token[4:20], sha256(token.encode())), client(None)
+    reader, anonymous = client(token[4:20], sha256(token.encode())), client(None)
     s3("PUT", "/acl")
     s3("PUT", "/acl/private", "secret")
     s3.send("PUT", s3.presign("PUT", "/acl/public", **{"x-amz-acl": "public-read"}), b"open")
-    assert nobody("GET", "/acl/public").body == b"open"
+    assert anonymous("GET", "/acl/public").body == b"open"
     assert reader("GET", "/acl/public", query="acl").all("Permission") == ["FULL_CONTROL", "READ"]
     for path in "/", "/acl", "/acl/private", "/acl/none", "/none/a":
         for query in None, "acl", "tagging", "cors", "lifecycle", "uploads", "versions", "delete":
             for method in "GET", "PUT", "POST", "DELETE":
-                for who in [nobody] + [reader] * (method != "GET"):
+                for who in [anonymous] + [reader] * (method != "GET"):
                     who(method, path, query=query, expect=(403, 405, 501))
     server.request("DELETE", f"/v1/tokens/{reader.key}")
     reader("GET", "/", expect="InvalidAccessKeyId")
@@ -242,13 +242,13 @@ def check_access(s3, server):
     s3.send("PUT", s3.presign("PUT", "/acl/x"), headers={"x-amz-copy-source": "acl/private"},
             expect="AccessDenied")
     s3("PUT", "/acl", query="acl", x_amz_acl="public-read")
-    assert nobody("GET", "/acl").all("Key") == ["private", "public"]
-    nobody("GET", "/acl/none", expect="NoSuchKey")
-    nobody("PUT", "/acl/new", expect="AccessDenied")
+    assert anonymous("GET", "/acl").all("Key") == ["private", "public"]
+    anonymous("GET", "/acl/none", expect="NoSuchKey")
+    anonymous("PUT", "/acl/new", expect="AccessDenied")
     s3("PUT", "/acl", query="acl", x_amz_acl="public-read-write")
-    nobody("PUT", "/acl/new")
-    nobody("GET", "/acl/private", expect="AccessDenied")
-    nobody("PUT", "/acl/new", x_amz_copy_source="acl/private", expect="AccessDenied")
+    anonymous("PUT", "/acl/new")
+    anonymous("GET", "/acl/private", expect="AccessDenied")
+    anonymous("PUT", "/acl/new", x_amz_copy_source="acl/private", expect="AccessDenied")
 
 
 def check_cors(s3):
