@@ -37,4 +37,9 @@ bool sdb__address_is_loopback(const struct net_address *address);
 
 bool sdb__address_same_host(const struct net_address *a, const struct net_address *b);
 
+static inline bool address_equals(const struct net_address *a, const struct net_address *b)
+{
+    return a->port == b->port && sdb__address_same_host(a, b);
+}
+
 #endif

@@ -130,8 +130,7 @@ static sdb_status refuse_same_address(void *context, const char *name, sdb_slice
 
     if (!address->port || strcmp(name, change->name) == 0) return SDB_OK;
     TRY(sdb__balancer_parse_frontend(change->request->server->allocator, document, &spec));
-    if (spec.address.port != address->port || !sdb__address_same_host(&spec.address, address))
-        return SDB_OK;
+    if (!address_equals(&spec.address, address)) return SDB_OK;
     return FAIL(SDB_CONSTRAINT, "the listener %s has the same address", name);
 }
 

@@ -123,8 +123,8 @@ struct frontend *sdb__frontend_find(const struct balancer *balancer, const char 
 
 static bool is_same_socket(const struct frontend_spec *a, const struct frontend_spec *b)
 {
-    return sdb__address_same_host(&a->address, &b->address) && a->address.port == b->address.port &&
-           a->is_tcp == b->is_tcp && a->is_tls == b->is_tls;
+    return address_equals(&a->address, &b->address) && a->is_tcp == b->is_tcp &&
+           a->is_tls == b->is_tls;
 }
 
 sdb_status sdb__frontend_define(struct balancer *balancer, const char *name, sdb_slice json)

@@ -236,9 +236,7 @@ static void check_seed(struct cluster *cluster)
 
     if (cluster->is_new || !seed.address.port) return;
     for (size_t i = 0; i < count; i++)
-        if (members[i].peer.address.port == seed.address.port &&
-            sdb__address_same_host(&members[i].peer.address, &seed.address))
-            return;
+        if (address_equals(&members[i].peer.address, &seed.address)) return;
     if (sdb__peer_dial(cluster->peers, PEER_CHANNEL_HTTP, &seed, after_seed_check, cluster,
                        &cluster->seed_check) != SDB_OK)
         cluster->seed_check = NULL;

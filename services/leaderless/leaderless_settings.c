@@ -95,8 +95,7 @@ static sdb_status add_member(struct leaderless *service, char *name)
     }
     TRY(status);
     for (unsigned i = 0; i < service->member_count; i++)
-        if (service->members[i].address.port == port &&
-            sdb__address_same_host(&service->members[i].address, &member.address))
+        if (address_equals(&service->members[i].address, &member.address))
             return FAIL(SDB_INVALID, "the address is listed twice");
     if (strcmp(name, sdb__setting_text(service->server, "leaderless.self")) == 0)
         service->self = service->member_count;

@@ -214,11 +214,6 @@ static inline void node_schedule(struct raft_node *node)
     sdb__loop_defer(node->loop, &node->step_task);
 }
 
-static inline bool address_equals(const struct net_address *a, const struct net_address *b)
-{
-    return a->port == b->port && sdb__address_same_host(a, b);
-}
-
 /* Reads the item at *offset, and moves past it and its data. */
 static inline sdb_slice node_item_next(const struct buffer *items, size_t *offset,
                                        struct node_item *out_item)

@@ -33,14 +33,9 @@ void sdb__peer_warn(struct peer_transport *transport, const char *message)
 
 /* Routes */
 
-static bool same_address(const struct net_address *a, const struct net_address *b)
-{
-    return a->port == b->port && sdb__address_same_host(a, b);
-}
-
 static bool same_node(const struct peer_node *a, const struct peer_node *b)
 {
-    return a->id == b->id && (a->id || same_address(&a->address, &b->address));
+    return a->id == b->id && (a->id || address_equals(&a->address, &b->address));
 }
 
 static struct net_link *bucket_of(struct peer_transport *transport, enum peer_channel channel,
@@ -168,7 +163,7 @@ bool sdb__peer_is_full(struct peer_transport *transport, enum peer_channel chann
 
 static sdb_status connect_route(struct peer_route *route, const struct peer_node *to)
 {
-    if (!same_address(&route->node.address, &to->address)) route->retry_at_ns = 0;
+    if (!address_equals(&route->node.address, &to->address)) route->retry_at_ns = 0;
     if (sdb__loop_now_ns(route->transport->loop) < route->retry_at_ns)
         return FAIL(SDB_IO, "%s", route->reason);
     route->node = *to;

@@ -310,8 +310,8 @@ static struct grpc_connection *choose_connection(struct grpc_client *client,
          at = at->next) {
         struct grpc_connection *c = NET_CONTAINER(at, struct grpc_connection, link);
 
-        if (c->is_draining || c->address.port != target->address.port || c->tls != target->tls ||
-            !sdb__address_same_host(&c->address, &target->address) ||
+        if (c->is_draining || c->tls != target->tls ||
+            !address_equals(&c->address, &target->address) ||
             (c->tls && strcmp(c->server_name, target->server_name) != 0))
             continue;
         if (c->exchange_count <
