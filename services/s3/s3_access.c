@@ -43,8 +43,6 @@ static sdb_status authenticate(struct s3api_request *r)
     TRY(status);
     TRY(sdb__s3api_verify_signature(r, secret, sdb__clock_unix_ms()));
     r->credential = credential;
-    if (sdb__auth_throttle(r->service->server, credential))
-        return S3_FAIL(r, 503, "SlowDown", "too many requests (max_request_rate)");
     return SDB_OK;
 }
 
@@ -91,6 +89,8 @@ sdb_status sdb__s3api_admit(struct s3api_request *r)
                                : S3_FAIL(r, 403, "AccessForbidden", "no CORS rule allows this");
     r->credential = auth_anonymous(server);
     TRY(server->requires_auth ? authenticate(r) : check_origin(r, is_cors_allowed));
+    if (sdb__auth_throttle(r->service->server, r->credential))
+        return S3_FAIL(r, 503, "SlowDown", "too many requests (max_request_rate)");
     TRY(sdb__s3api_find_operation(r));
     if (!*r->bucket.name || !(r->operation->flags & S3_OBJECT_ACL))
         TRY(sdb__s3api_check_bucket_acl(r));

@@ -50,6 +50,7 @@ static sdb_status attempt(sdb_txn *txn, void *request)
     r->error_code = NULL;
     r->out.buffer.size = r->reply_headers.buffer.size = 0;
     if (r->is_write) sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    TRY(sdb__s3api_check_bucket_acl(r)); /* it may have changed while the body arrived */
     if (root)
         sdb__write_format(&r->out, XML_DECLARATION
                           "<%s xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">", root);

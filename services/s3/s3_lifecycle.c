@@ -56,6 +56,13 @@ static sdb_status write_date(struct s3api_request *r, const char *member, const 
     return SDB_OK;
 }
 
+static sdb_status write_prefix(struct s3api_request *r, const struct xml_node *node)
+{
+    if (node && node->first) return S3_BAD_XML(r, "Prefix must contain text, not elements");
+    if (node) write_string(r, "prefix", node->text);
+    return SDB_OK;
+}
+
 static sdb_status write_filter(struct s3api_request *r, const struct xml_node *filter)
 {
     const char *tags;
@@ -65,7 +72,7 @@ static sdb_status write_filter(struct s3api_request *r, const struct xml_node *f
     TRY(sdb__s3api_check_children(r, filter, "Prefix ObjectSizeGreaterThan ObjectSizeLessThan",
                                   "Tag"));
     TRY(sdb__s3api_read_tags(r, filter, &tags));
-    write_string(r, "prefix", xml_text(filter, "Prefix"));
+    TRY(write_prefix(r, xml_child(filter, "Prefix")));
     write_string(r, "tags", tags);
     TRY(write_number(r, "min_size", xml_child(filter, "ObjectSizeGreaterThan"), &size_above));
     return write_number(r, "max_size", xml_child(filter, "ObjectSizeLessThan"), &size_below);
@@ -130,7 +137,7 @@ static sdb_status write_rule(struct s3api_request *r, const struct xml_node *rul
         return S3_BAD_XML(r, "a rule has either Prefix or Filter");
     sdb__write_format(&r->out, "{\"enabled\":%s", is_enabled ? "true" : "false");
     write_string(r, "id", xml_text(rule, "ID"));
-    write_string(r, "prefix", xml_text(rule, "Prefix"));
+    TRY(write_prefix(r, xml_child(rule, "Prefix")));
     TRY(write_filter(r, xml_child(rule, "Filter")));
     size_without_actions = r->out.buffer.size;
     TRY(write_expirations(r, rule));

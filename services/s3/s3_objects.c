@@ -77,6 +77,8 @@ sdb_status sdb__s3api_read_conditions(struct s3api_request *r)
 
     if (none_match && !s3_equals(none_match, "*"))
         return S3_UNSUPPORTED(r, "a write supports If-None-Match only with *");
+    if (s3_header(r, "if-unmodified-since") || s3_header(r, "content-range"))
+        return S3_UNSUPPORTED(r, "a write supports neither If-Unmodified-Since nor Content-Range");
     r->options.if_absent = none_match != NULL;
     r->options.if_match = s3_unquote(r, s3_header(r, "if-match"));
     return SDB_OK;

@@ -79,6 +79,9 @@ def check_objects(s3):
             (200, dict(if_none_match='"0"', if_modified_since=FUTURE))]:
         s3("GET", "/box/a", expect=status, **headers)
     s3("PUT", "/box/a", if_none_match="*", expect="PreconditionFailed")
+    for method in "PUT", "DELETE":
+        s3(method, "/box/a", if_unmodified_since=PAST, expect="NotImplemented")
+    s3("PUT", "/box/a", "x", content_range="bytes 8-8/9", expect="NotImplemented")
     s3("DELETE", "/box/a", if_match='"0"', expect="PreconditionFailed")
     s3("PUT", "/box/c", x_amz_copy_source="box/a", x_amz_copy_source_if_none_match=etag, expect=412)
     s3("PUT", "/box/c", x_amz_copy_source="box/none", expect="NoSuchKey")
@@ -249,6 +252,14 @@ def check_access(s3, server):
     anonymous("PUT", "/acl/new")
     anonymous("GET", "/acl/private", expect="AccessDenied")
     anonymous("PUT", "/acl/new", x_amz_copy_source="acl/private", expect="AccessDenied")
+    with socket.create_connection(tuple(s3.host.split(":"))) as late, late.makefile("rb") as reply:
+        late.sendall(f"PUT /acl/private HTTP/1.1\r\nHost: {s3.host}\r\nContent-Length: 1\r\n"
+                     "Expect: 100-continue\r\n\r\n".encode())
+        assert b" 100 " in reply.readline() + reply.readline()
+        s3("PUT", "/acl", query="acl", x_amz_acl="private")
+        late.sendall(b"x")
+        assert b" 403 " in reply.readline()
+    assert s3("GET", "/acl/private").body == b"secret"
 
 
 def check_cors(s3):
@@ -281,6 +292,7 @@ def check_lifecycle(s3):
         s3("PUT", f"/life/{key}", body, x_amz_tagging=tags)
     expired = {"Expiration": {"Date": "2001-01-01T00:00:00Z"}}
     put({"Filter": {"Prefx": "t/"}, **expired}, expect="MalformedXML")
+    put({"Filter": {"Prefix": {"Value": "t/"}}, **expired}, expect="MalformedXML")
     put({"Expiration": {"Days": 0}}, expect="InvalidArgument")
     put({}, expect="InvalidRequest")
     put({"Filter": {"And": {"Prefix": "t/", "ObjectSizeGreaterThan": 1,
@@ -331,6 +343,9 @@ def alone():
         s3("GET", "/", host="rebound.test", expect="AccessDenied")
         s3("PUT", "/box/a", origin="https://a.test", expect="AccessDenied")
     unfinished.close()
+    with serve(SDB, *OPTIONS, "--no-auth", "--set", "max_request_rate=3") as server:
+        s3 = connect(server.request)
+        assert any(s3("HEAD", "/box", expect=(200, 503)).status == 503 for _ in range(1000))
 
 
 def archive():
