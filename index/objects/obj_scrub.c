@@ -31,6 +31,16 @@ static unsigned plan_moves(const struct obj_drives *drives, struct obj_blob *blo
     return moved;
 }
 
+static bool uses_retired_drive(const struct obj_shards *shards)
+{
+    for (unsigned i = 0; i < obj_shard_count(shards->blob.storage); i++) {
+        const unsigned drive = shards->blob.drives[i];
+
+        if (drive < shards->drives->count && !shards->drives->is_active[drive]) return true;
+    }
+    return false;
+}
+
 static sdb_status load_current(struct obj_store *store, void *blob)
 {
     return sdb__obj_load_blob(store, OBJ_BLOBS, blob);
@@ -95,7 +105,7 @@ static sdb_status repair(struct scrub *scrub, unsigned bad, unsigned moved)
     remove_shards(&scrub->source, moved & written);
     scrub->task->repaired_shards += obj_mask_size(bad & written);
     scrub->task->moved_shards += obj_mask_size(moved & written);
-    scrub->task->degraded_blobs += scrub->target.failed != 0;
+    scrub->task->degraded_blobs += scrub->target.failed || uses_retired_drive(&scrub->target);
     return SDB_OK;
 }
 
@@ -110,7 +120,9 @@ static sdb_status check_blob(struct scrub *scrub)
         scrub->task->scrubbed_bytes += obj_block_size(&source->blob, block);
         if (source->failed == obj_all_shards(&source->blob)) break;
     }
-    return source->failed | moved ? repair(scrub, source->failed, moved) : SDB_OK;
+    if (source->failed | moved) return repair(scrub, source->failed, moved);
+    scrub->task->degraded_blobs += uses_retired_drive(source);
+    return SDB_OK;
 }
 
 static sdb_status scrub_blob(struct scrub *scrub, const struct obj_blob *blob)

@@ -279,6 +279,8 @@ static sdb_status post_upload(struct object_call *call)
     sdb_object_part *parts;
     uint64_t count = 0;
 
+    if (call->request->http->content_length)
+        return FAIL(SDB_INVALID, "this POST takes no body; store an object or a part with PUT");
     TRY(read_part_number(call, "parts", &count));
     if (!count) {
         if (call->options.if_match || call->options.if_absent)

@@ -55,6 +55,7 @@ def check_routes(node):
     for body in b"", DATA:
         assert node.request("PUT", f"{BOX}/a", body, {"If-None-Match": "*"}).status == 412
     node.call("PUT", f"{BOX}/a", DATA, {"If-Match": f'"{first["etag"]}"'})
+    assert node.request("POST", f"{BOX}/a", b"meant as a PUT").status == 400
     old = node.request("GET", f"{BOX}/a?version={first['version']}")
     assert (old.body, old.headers["Content-Security-Policy"]) == (b"abc", "sandbox")
     assert node.call("GET", f"{BOX}/a?offset=786000&length=1000") == DATA[786000:787000]

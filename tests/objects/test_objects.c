@@ -429,6 +429,8 @@ START_TEST(shards_follow_a_change_of_drives)
     OK(sdb_objects_set_drives(db, drives, OBJ_COPIES));
     OK(PUT(NULL, "a", MEDIUM, OPTIONS(.storage = SDB_STORAGE_REPLICATED)));
     OK(sdb_object_open(db, NULL, NAME("a"), 0, &reader));
+    OK(sdb_objects_set_drives(db, drives + 1, OBJ_COPIES - 1)); /* too few to empty drive 0 */
+    ck_assert(run_task(sdb_objects_scrub).degraded_blobs == 1 && shard_on(0));
     OK(sdb_objects_set_drives(db, drives + 1, OBJ_COPIES));
     ck_assert(run_task(sdb_objects_scrub).moved_shards == 1 && !shard_on(0));
     OK(sdb_objects_set_drives(db, drives + 4, DRIVES - 4));

@@ -305,7 +305,8 @@ static sdb_status maintain(struct objects_command *command)
     }
     if (status == SDB_OK && is_json) (void)puts("}");
     if (task.lost_blobs) return fail(command, "scrub", "some objects are unreadable");
-    return task.degraded_blobs ? fail(command, "scrub", "some shards cannot be written") : status;
+    if (!task.degraded_blobs) return status;
+    return fail(command, "scrub", "some shards cannot be written, or too few drives are active");
 }
 
 static int run(struct tool *tool, const struct args *args, enum tool_access access,
