@@ -340,10 +340,10 @@ def use_console(page, server):
     page.sign_in(read_token)
     page.submit("DELETE FROM orders")
     page.find(".error", "role")
-    assert page.texts("nav a") == ["SQL", "Series", "Search", "Locks", "Services", "Balancer", "Jobs",
-                                   "Sagas", "Queues", "Topics", "Objects",
-                                   "Events", "Notifications", "Links",
-                                   "Metrics", "Cluster", "Shards", "Replication", "Archive"]
+    assert page.texts("nav a") == [
+        "SQL", "Series", "Search", "Objects", "Queues", "Topics", "Events", "Jobs", "Sagas",
+        "Notifications", "Services", "Balancer", "Links", "Metrics", "Cluster", "Shards",
+        "Replication", "Archive", "Locks"]
     page.find("#sign-out").click()
     page.sign_in(server.token)
     page.find("nav a", "Tokens").click()

@@ -30,9 +30,12 @@ import sql from "./panel_sql.js";
 import tokens from "./panel_tokens.js";
 import topics from "./panel_topics.js";
 
-const PANELS = [sql, series, search, chat,
-  locks, services, balancer, gateway, jobs, sagas, queues, topics,
-  objects, events, notifications, links, metrics, cluster, shards, replication, archive, tokens];
+const PANELS = {
+  Data: [sql, series, search, objects],
+  Messaging: [queues, topics, events, jobs, sagas, notifications, chat],
+  Traffic: [services, balancer, gateway, links],
+  Operations: [metrics, cluster, shards, replication, archive, locks, tokens],
+};
 const ROLES = ["read", "write", "admin"];
 
 const byId = (id) => document.getElementById(id);
@@ -49,13 +52,18 @@ function showPanel() {
   chosen.refresh();
 }
 
+function groupLinks([title, panels]) {
+  const shown = tabs.filter((tab) => panels.includes(tab.panel));
+  return shown.length ? [element("h2", {}, title), ...shown.map((tab) => tab.link)] : [];
+}
+
 function setTabs(panels) {
   tabs = panels.map((panel) => ({
     panel,
     link: element("a", {href: `#${panel.id}`}, panel.title),
     section: element("section", {id: `panel-${panel.id}`}),
   }));
-  byId("tabs").replaceChildren(...tabs.map((tab) => tab.link));
+  byId("tabs").replaceChildren(...Object.entries(PANELS).flatMap(groupLinks));
   byId("panels").replaceChildren(...tabs.map((tab) => tab.section));
   showPanel();
 }
@@ -80,7 +88,8 @@ async function start() {
     byId("sign-in").hidden = true;
     byId("sign-out").hidden = !me.id;
     byId("identity").textContent = `${me.id ? me.role : "no authentication"} · sdb ${me.version}`;
-    setTabs(PANELS.filter((panel) => ROLES.indexOf(panel.role) <= ROLES.indexOf(me.role)));
+    setTabs(Object.values(PANELS).flat()
+      .filter((panel) => ROLES.indexOf(panel.role) <= ROLES.indexOf(me.role)));
   } catch (error) {
     if (error.status !== 401) showSignIn(error.message);
   }
