@@ -215,8 +215,7 @@ static sdb_status open_listener(struct gateway *gateway)
     TRY(sdb_cache_new(server->allocator, &buckets, &gateway->buckets));
     TRY(sdb__gateway_cache_init(gateway, sdb__setting_number(server, "gateway.cache")));
     TRY(sdb__gateway_log_init(gateway));
-    TRY(sdb__translator_new(server->allocator, server->loop, gateway->balancer,
-                            &gateway->translator));
+    TRY(sdb__translator_new(server, gateway->balancer, &gateway->translator));
     TRY(sdb__http_server_open(server->loop, &options, &gateway->http));
     sdb__server_listening(server, "gateway", sdb__http_server_address(gateway->http));
     sdb__stored_watch_start(server, &gateway->route_watch, GATEWAY_ROUTES, load_routes, gateway);
@@ -278,9 +277,8 @@ static void stop_gateway(void *state)
     for (struct net_link *link; (link = link_pop(&gateway->translations)) != NULL;)
         sdb__gateway_abort(NET_CONTAINER(link, struct gateway_call, link), 0, "the server stopped");
     sdb__http_server_close(gateway->http);
-    sdb__translator_free(gateway->translator);
+    sdb__translator_stop(gateway->translator);
     gateway->http = NULL;
-    gateway->translator = NULL;
 }
 
 static const struct setting settings[] = {

@@ -309,12 +309,13 @@ static void write_data(struct graphql_call *call)
 }
 
 /* Only a 200 has "data". */
-static void reply(struct graphql_call *call, int status)
+static sdb_status write_reply(struct translate_call *base)
 {
+    struct graphql_call *call = (struct graphql_call *)base;
     struct text_writer *out = &call->base.body;
 
     write_text(out, "{");
-    if (status == 200) write_data(call);
+    if (base->status == 200) write_data(call);
     if (call->errors.buffer.size) {
         write_separator(out);
         write_text(out, "\"errors\":[");
@@ -322,10 +323,28 @@ static void reply(struct graphql_call *call, int status)
         write_text(out, "]");
     }
     write_text(out, "}");
-    out->failed |= call->errors.failed;
     if (call->errors.buffer.size || call->is_private)
         sdb__translate_add_header(&call->base, "cache-control", "no-store");
-    sdb__translate_finish(&call->base, status);
+    return call->errors.failed ? SDB_NOMEM : SDB_OK;
+}
+
+static void on_reply_written(struct translate_call *base, sdb_status status)
+{
+    base->body.failed |= status != SDB_OK;
+    sdb__translate_finish(base, base->status);
+}
+
+/* Introspection runs on a worker, because even a short query can visit a million values. */
+static void reply(struct graphql_call *call, int status)
+{
+    bool introspects = false;
+
+    for (const struct fetch *fetch = call->fetches; fetch; fetch = fetch->next)
+        introspects |= fetch->is_for_schema && status == 200;
+    call->base.status = status;
+    sdb__timer_stop(call->base.loop, &call->base.deadline);
+    sdb__translate_convert(&call->base, (struct conversion){write_reply, on_reply_written},
+                           introspects);
 }
 
 static void reply_with_results(struct graphql_call *call)

@@ -11,7 +11,11 @@
 #include "services/translate/protobuf.h"
 #include "services/translate/translate_call.h"
 
-enum { MAX_ATTEMPTS = 3 };
+enum {
+    MAX_ATTEMPTS = 3,
+    MAX_INLINE_BYTES = 16 << 10,       /* larger messages are converted on a worker */
+    MAX_INLINE_WITH_DEFAULTS = 1 << 10 /* emit_defaults expands 2 bytes to a whole object */
+};
 
 enum code {
     CODE_OK = 0,
@@ -46,11 +50,13 @@ struct grpc_call {
     struct translate_call base;
     const struct grpc_route *route;
     const struct pb_method *method;
-    struct text_writer message;
+    sdb_slice json; /* the request's body */
+    struct text_writer parameters, message;
     struct backend_pool *pool;
     struct backend_pick pick;
     struct grpc_exchange exchange;
     bool is_idempotent, has_client_deadline, has_reconnected;
+    bool was_delayed; /* over half of the time had passed when a worker finished the request */
 };
 
 /* Configuration */
@@ -243,7 +249,35 @@ static void reply_with_status(struct grpc_call *call, enum code code)
                 response_header(call, "grpc-status-details-bin"));
 }
 
-/* Finishes the call, unless the response is invalid. */
+static void reply_bad_response(struct grpc_call *call)
+{
+    (void)sdb__status_add(SDB_PEER, "bad response from the back end");
+    sdb__backend_release(&call->pick, BACKEND_ERRORED);
+    reply_error(call, 502, CODE_INTERNAL, sdb_errmsg(), NULL);
+}
+
+static sdb_status decode_response(struct translate_call *base)
+{
+    const struct grpc_call *call = (struct grpc_call *)base;
+    const struct buffer *body = &call->exchange.response;
+    const sdb_slice message = {body->data + GRPC_PREFIX_SIZE, body->size - GRPC_PREFIX_SIZE};
+
+    return sdb__pb_to_json(&call->route->mapping, call->method->output, message, &base->body);
+}
+
+static void on_decoded(struct translate_call *base, sdb_status status)
+{
+    struct grpc_call *call = (struct grpc_call *)base;
+
+    if (status != SDB_OK) {
+        reply_bad_response(call);
+        return;
+    }
+    sdb__backend_release(&call->pick, BACKEND_SUCCEEDED);
+    sdb__translate_finish(base, 200);
+}
+
+/* Finishes the call now or later, unless the response is invalid. */
 static sdb_status reply_with_response(struct grpc_call *call)
 {
     const char *status = response_header(call, "grpc-status");
@@ -258,14 +292,18 @@ static sdb_status reply_with_response(struct grpc_call *call)
     copy_response_metadata(call);
     if (code != CODE_OK) {
         reply_with_status(call, code > 0 && code < CODE_COUNT ? (enum code)code : CODE_UNKNOWN);
+        if (call->base.status != 408)
+            sdb__backend_release(&call->pick,
+                                 call->base.status < 500 ? BACKEND_SUCCEEDED : BACKEND_ERRORED);
         return SDB_OK;
     }
     if (body->size < GRPC_PREFIX_SIZE || __builtin_bswap32(get_u32(body->data + 1)) != size)
         return FAIL(SDB_PEER, "expected exactly one message");
     if (body->data[0]) return FAIL(SDB_PEER, "the message is compressed, which was not offered");
-    TRY(sdb__pb_to_json(&call->route->mapping, call->method->output,
-                        (sdb_slice){body->data + GRPC_PREFIX_SIZE, size}, &call->base.body));
-    sdb__translate_finish(&call->base, 200);
+    sdb__timer_stop(call->base.loop, &call->base.deadline);
+    sdb__translate_convert(
+        &call->base, (struct conversion){decode_response, on_decoded},
+        size > (call->route->mapping.emit_defaults ? MAX_INLINE_WITH_DEFAULTS : MAX_INLINE_BYTES));
     return SDB_OK;
 }
 
@@ -357,13 +395,7 @@ static void on_exchange_done(void *context)
     if (exchange->outcome == GRPC_TOO_LARGE) {
         reply_error(call, 502, CODE_RESOURCE_EXHAUSTED, exchange->problem, NULL);
     } else if (exchange->outcome == GRPC_ANSWERED) {
-        if (reply_with_response(call) != SDB_OK) {
-            (void)sdb__status_add(SDB_PEER, "bad response from the back end");
-            reply_error(call, 502, CODE_INTERNAL, sdb_errmsg(), NULL);
-        }
-        if (call->base.status != 408)
-            sdb__backend_release(&call->pick,
-                                 call->base.status < 500 ? BACKEND_SUCCEEDED : BACKEND_ERRORED);
+        if (reply_with_response(call) != SDB_OK) reply_bad_response(call);
     } else if (prepare_retry(call)) {
         send_attempt(call);
     } else {
@@ -371,11 +403,11 @@ static void on_exchange_done(void *context)
     }
 }
 
-/* A client must not be able to eject back ends by asking for short deadlines. */
+/* A client must not be able to eject back ends with short deadlines or slow conversions. */
 static void expire(void *context)
 {
     struct grpc_call *call = context;
-    const bool blames_backend = !call->has_client_deadline;
+    const bool blames_backend = !call->has_client_deadline && !call->was_delayed;
 
     sdb__grpc_exchange_reset(&call->base.translator->grpc, &call->exchange, blames_backend);
     sdb__backend_release(&call->pick, blames_backend ? BACKEND_FAILED : BACKEND_ABANDONED);
@@ -389,6 +421,7 @@ static void destroy(struct translate_call *base)
     sdb__grpc_exchange_reset(&base->translator->grpc, &call->exchange, false);
     sdb__backend_release(&call->pick, BACKEND_ABANDONED);
     sdb__backend_pool_release(call->pool);
+    writer_done(&call->parameters);
     writer_done(&call->message);
 }
 
@@ -454,35 +487,62 @@ static sdb_status encode_query(struct grpc_call *call, const char *query)
         if (strlen(name) != size) return FAIL(SDB_INVALID, "a parameter's name has a NUL byte");
         TRY(sdb__url_decode(pair.value, pair.value_size, true, value, &size));
         TRY(sdb__pb_from_parameter(&call->route->mapping, call->method->input, name,
-                                   (sdb_slice){value, size}, &call->message));
+                                   (sdb_slice){value, size}, &call->parameters));
     }
     return SDB_OK;
 }
 
 /* The path comes last, so that neither the body nor the query can override it. */
-static sdb_status encode_request(struct grpc_call *call, const struct translate_request *request)
+static sdb_status encode_parameters(struct grpc_call *call, const struct translate_request *request)
 {
     const struct grpc_route *route = call->route;
-    struct text_writer *out = &call->message;
-    struct json body;
+    struct text_writer *out = &call->parameters;
 
-    out->allocator = call->base.arena.allocator;
-    sdb__write_bytes(out, (uint8_t[GRPC_PREFIX_SIZE]){0}, GRPC_PREFIX_SIZE);
-    if (request->body_size) {
-        TRY(sdb__fields_parse(request->body, request->body_size, &body));
-        TRY(sdb__pb_from_json(&route->mapping, call->method->input, route->body_path, body, out));
-    }
     TRY(encode_query(call, request->query));
     for (size_t i = 0; i < request->parameter_count; i++)
         if (route->method || strcmp(request->parameters[i].name, "method") != 0)
             TRY(sdb__pb_from_parameter(&route->mapping, call->method->input,
                                        request->parameters[i].name,
                                        slice_of_text(request->parameters[i].value), out));
+    return SDB_OK;
+}
+
+static sdb_status encode_request(struct translate_call *base)
+{
+    struct grpc_call *call = (struct grpc_call *)base;
+    const struct grpc_route *route = call->route;
+    struct text_writer *out = &call->message;
+    struct json body;
+
+    sdb__write_bytes(out, (uint8_t[GRPC_PREFIX_SIZE]){0}, GRPC_PREFIX_SIZE);
+    if (call->json.size) {
+        TRY(sdb__fields_parse(call->json.data, call->json.size, &body));
+        TRY(sdb__pb_from_json(&route->mapping, call->method->input, route->body_path, body, out));
+    }
+    write_slice(out, slice_of_writer(&call->parameters));
     if (out->failed) return SDB_NOMEM;
     if (out->buffer.size > GRPC_PREFIX_SIZE + GRPC_MAX_MESSAGE)
         return FAIL(SDB_LIMIT, "the encoded message is larger than %d bytes", GRPC_MAX_MESSAGE);
     put_u32(out->buffer.data + 1, __builtin_bswap32((uint32_t)out->buffer.size - GRPC_PREFIX_SIZE));
-    return read_headers(call);
+    return SDB_OK;
+}
+
+static void on_encoded(struct translate_call *base, sdb_status status)
+{
+    struct grpc_call *call = (struct grpc_call *)base;
+    const uint64_t halfway_ns = base->origin->start_ns / 2 + base->deadline.deadline_ns / 2;
+
+    call->was_delayed = call->json.size > MAX_INLINE_BYTES &&
+                        sdb__loop_now_ns(base->loop) > halfway_ns;
+    call->exchange.request = slice_of_writer(&call->message);
+    if (status == SDB_NOMEM)
+        reply_error(call, 503, CODE_RESOURCE_EXHAUSTED, "out of memory", NULL);
+    else if (status != SDB_OK)
+        reply_error(call, 400, CODE_INVALID_ARGUMENT, sdb_errmsg(), NULL);
+    else if (!pick_backend(call))
+        reply_error(call, 503, CODE_UNAVAILABLE, sdb_errmsg(), NULL);
+    else
+        send_attempt(call);
 }
 
 static void start(struct translate_call *base, const struct translate_request *request)
@@ -502,21 +562,21 @@ static void start(struct translate_call *base, const struct translate_request *r
                     "the path parameter {method} names no unary method of the service", NULL);
         return;
     }
-    status = encode_request(call, request);
     call->pool = request->pool;
     sdb__backend_pool_retain(call->pool);
     call->is_idempotent = sdb__http_has_token("GET,HEAD,PUT,DELETE", request->method);
+    call->parameters.allocator = call->message.allocator = base->arena.allocator;
     call->exchange.arena = &base->arena;
-    call->exchange.request = slice_of_writer(&call->message);
     call->exchange.done = (struct net_task){.run = on_exchange_done, .context = call};
-    if (status == SDB_NOMEM)
-        reply_error(call, 503, CODE_RESOURCE_EXHAUSTED, "out of memory", NULL);
-    else if (status != SDB_OK)
-        reply_error(call, 400, CODE_INVALID_ARGUMENT, sdb_errmsg(), NULL);
-    else if (!pick_backend(call))
-        reply_error(call, 503, CODE_UNAVAILABLE, sdb_errmsg(), NULL);
+    call->json = (sdb_slice){request->body, request->body_size};
+    call->json.data = arena_join(&base->arena, "", call->json); /* a job may outlive the client */
+    status = call->json.data ? read_headers(call) : SDB_NOMEM;
+    if (status == SDB_OK) status = encode_parameters(call, request);
+    if (status == SDB_OK)
+        sdb__translate_convert(base, (struct conversion){encode_request, on_encoded},
+                               call->json.size > MAX_INLINE_BYTES);
     else
-        send_attempt(call);
+        on_encoded(base, status);
 }
 
 const struct translate_protocol sdb__translate_grpc = {

@@ -1,6 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* translate.c: the lifetime of translations and calls, and the headers that a call passes on. */
+#include <stdio.h>
+
 #include "services/translate/translate_call.h"
+
+/* Clients of public routes must not be able to occupy all workers, or to fill their queue. */
+enum { MAX_JOBS = 2 };
 
 sdb_status sdb__translation_parse(const sdb_allocator *allocator, enum translation_kind kind,
                                   struct json configuration, struct translation **out_translation)
@@ -32,23 +37,28 @@ void sdb__translation_release(struct translation *translation)
     sdb__mem_free(allocator, translation);
 }
 
-sdb_status sdb__translator_new(const sdb_allocator *allocator, struct net_loop *loop,
-                               struct balancer *balancer, struct translator **out_translator)
+sdb_status sdb__translator_new(sdb_server *server, struct balancer *balancer,
+                               struct translator **out_translator)
 {
-    struct translator *translator = sdb__mem_alloc(allocator, sizeof *translator);
+    struct translator *translator = sdb__mem_alloc(server->allocator, sizeof *translator);
 
     if (!translator) return SDB_NOMEM;
-    *translator = (struct translator){balancer, {.allocator = allocator, .loop = loop}};
+    *translator = (struct translator){
+        server, balancer, .grpc = {.allocator = server->allocator, .loop = server->loop}};
     link_init(&translator->grpc.connections);
+    link_init(&translator->waiting);
     *out_translator = translator;
     return SDB_OK;
 }
 
+void sdb__translator_stop(struct translator *translator)
+{
+    sdb__grpc_client_done(&translator->grpc);
+}
+
 void sdb__translator_free(struct translator *translator)
 {
-    if (!translator) return;
-    sdb__grpc_client_done(&translator->grpc);
-    sdb__mem_free(translator->grpc.allocator, translator);
+    if (translator) sdb__mem_free(translator->grpc.allocator, translator);
 }
 
 /* False for headers about the client's connection, or about bodies that translation replaces. */
@@ -85,11 +95,72 @@ void sdb__translate_cancel(struct translate_call *call)
 {
     sdb__timer_stop(call->loop, &call->deadline);
     sdb__loop_undefer(call->loop, &call->delivery);
+    link_remove(&call->worker.link);
+    call->worker.is_cancelled = true;
+    if (call->worker.is_running) return; /* end_job frees it */
     call->translation->protocol->destroy(call);
     sdb__translation_release(call->translation);
     sdb__arena_done(&call->arena);
     writer_done(&call->body);
     sdb__mem_free(call->body.allocator, call);
+}
+
+static void on_deadline(void *context)
+{
+    struct translate_call *call = context;
+
+    link_remove(&call->worker.link);
+    call->worker.has_expired = call->worker.is_running;
+    if (!call->worker.is_running) call->translation->protocol->expire(call);
+}
+
+static void run_job(void *context)
+{
+    struct translate_call *call = context;
+
+    call->worker.status = call->worker.conversion.run(call);
+    if (call->worker.status != SDB_OK)
+        (void)snprintf(call->worker.error, sizeof call->worker.error, "%s", sdb_errmsg());
+}
+
+static void start_next_job(struct translator *translator)
+{
+    struct translate_call *call;
+
+    if (translator->job_count == MAX_JOBS || link_is_alone(&translator->waiting)) return;
+    call = NET_CONTAINER(link_pop(&translator->waiting), struct translate_call, worker.link);
+    call->worker.is_running = true;
+    translator->job_count++;
+    sdb__job_continue(translator->server, &call->worker.job);
+}
+
+static void end_job(void *context)
+{
+    struct translate_call *call = context;
+
+    call->worker.is_running = false;
+    call->translator->job_count--;
+    start_next_job(call->translator);
+    if (call->worker.status != SDB_OK) (void)FAIL(call->worker.status, "%s", call->worker.error);
+    if (call->worker.is_cancelled)
+        sdb__translate_cancel(call);
+    else if (call->worker.has_expired)
+        on_deadline(call);
+    else
+        call->worker.conversion.done(call, call->worker.status);
+}
+
+void sdb__translate_convert(struct translate_call *call, struct conversion conversion,
+                            bool is_large)
+{
+    if (!is_large) {
+        conversion.done(call, conversion.run(call));
+        return;
+    }
+    call->worker.conversion = conversion;
+    call->worker.job = (struct job){.run = run_job, .done = end_job, .context = call};
+    link_append(&call->translator->waiting, &call->worker.link);
+    start_next_job(call->translator);
 }
 
 static void deliver(void *context)
@@ -118,8 +189,9 @@ sdb_status sdb__translate_start(struct translator *translator, struct translatio
     *call = (struct translate_call){
         .translator = translator, .translation = translation, .loop = translator->grpc.loop,
         .origin = request->origin, .arena.allocator = allocator, .body.allocator = allocator,
-        .deadline = {.run = protocol->expire, .context = call},
+        .deadline = {.run = on_deadline, .context = call},
         .delivery = {.run = deliver, .context = call}, .done = done, .context = context};
+    link_init(&call->worker.link);
     translation->references++;
     if (copy_headers(call, request) != SDB_OK) {
         sdb__translate_cancel(call);

@@ -12,6 +12,7 @@
 
 #include "engine/net/http.h"
 #include "engine/value/json.h"
+#include "services/core/service.h"
 
 struct backend_pool;
 struct balancer;
@@ -32,9 +33,11 @@ sdb_status sdb__translation_parse(const sdb_allocator *allocator, enum translati
 /* Running calls keep the translation until they end. NULL is allowed. */
 void sdb__translation_release(struct translation *translation);
 
-sdb_status sdb__translator_new(const sdb_allocator *allocator, struct net_loop *loop,
-                               struct balancer *balancer, struct translator **out_translator);
-/* Call it after every call has ended, and before the balancer is freed. NULL is allowed. */
+sdb_status sdb__translator_new(sdb_server *server, struct balancer *balancer,
+                               struct translator **out_translator);
+/* For service.stop, after every call has ended or was cancelled. Closes the connections. */
+void sdb__translator_stop(struct translator *translator);
+/* For service.free, when no worker holds a cancelled call any more. NULL is allowed. */
 void sdb__translator_free(struct translator *translator);
 
 /* Everything but `origin` is borrowed only until sdb__translate_start returns. */

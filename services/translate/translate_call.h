@@ -3,12 +3,23 @@
 #ifndef SDB_SERVICES_TRANSLATE_TRANSLATE_CALL_H
 #define SDB_SERVICES_TRANSLATE_TRANSLATE_CALL_H
 
+#include "services/core/jobs.h"
 #include "services/translate/grpc_client.h"
 #include "services/translate/translate.h"
 
 struct translator {
+    sdb_server *server;
     struct balancer *balancer;
     struct grpc_client grpc; /* also holds the allocator and the loop */
+    struct net_link waiting; /* calls whose conversion waits for a worker */
+    unsigned job_count;
+};
+
+struct conversion {
+    /* May run on a worker, so it uses only the call's memory and the route's configuration. */
+    sdb_status (*run)(struct translate_call *call);
+    /* On the loop's thread, with the status and sdb_errmsg() of `run`. */
+    void (*done)(struct translate_call *call, sdb_status status);
 };
 
 struct translation {
@@ -28,6 +39,15 @@ struct translate_call {
     struct http_header *forwarded; /* lower-case names, with room for 2 more */
     size_t forwarded_count;
     struct net_timer deadline;
+
+    struct {
+        struct conversion conversion;
+        struct net_link link;
+        struct job job;
+        sdb_status status;
+        char error[512];
+        bool is_running, is_cancelled, has_expired;
+    } worker;
 
     int status;
     struct http_header headers[HTTP_MAX_HEADERS];
@@ -51,6 +71,12 @@ struct translate_protocol {
 
 extern const struct translate_protocol sdb__translate_grpc, sdb__translate_graphql;
 
+/*
+ * Runs a conversion now, or on a worker if it `is_large`. The call must have no I/O pending. `done`
+ * is not called if the call is cancelled or expires first.
+ */
+void sdb__translate_convert(struct translate_call *call, struct conversion conversion,
+                            bool is_large);
 /* Adds a copy to the reply. Headers past HTTP_MAX_HEADERS are dropped. */
 void sdb__translate_add_header(struct translate_call *call, const char *name, const char *value);
 /* Delivers the reply later in this turn. */

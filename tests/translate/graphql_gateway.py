@@ -206,7 +206,11 @@ def check_introspection():
         return sorted(graphql.print_schema(schema).strip().split("\n\n"))
 
     gateway.route("/shallow", graphql=config(max_depth=1))
-    equal(definitions(ask(INTROSPECTION, "/shallow").body),
+    with gateway.busy_worker():
+        client = gateway.begin("/shallow", {"query": INTROSPECTION})
+        gateway.wait_for_metric("sdb_jobs 2")
+        same("{ echo }")
+    equal(definitions(receive(client).body),
           definitions(execute(REFERENCE, {"query": INTROSPECTION})))
     same('query($n: String!) { echo t: __type(name: $n) { __typename fields { name } '
          'all: fields(includeDeprecated: true) { isDeprecated type { name } } '

@@ -262,6 +262,22 @@ def check_concurrency_and_deadlines():
     equal(gateway.call("/short/Wait").status, 504)
 
 
+def check_large_messages_use_workers():
+    large = {"aString": "x" * 20000}
+    answered, event = gateway.begin("/rpc/Wait", large), waiting.get(timeout=60)
+    with gateway.busy_worker():
+        event.set()
+        gateway.wait_for_metric("sdb_jobs 2")
+        abandoned = gateway.begin("/rpc/Echo", large)
+        gateway.wait_for_metric("sdb_jobs 3")
+        abandoned.close()
+        queued = gateway.begin("/rpc/Echo", {**large, "color": "BLUE"})
+        equal(gateway.call("/rpc/Echo", large, {"Grpc-Timeout": "1m"}).status, 408)
+        equal(gateway.call("/rpc/Echo", {"number": 1}).body, {"number": 1})
+    equal(receive(answered).body, large)
+    refused(receive(queued), 400, 'color: sample.v1.All.Color has no value "BLUE"')
+
+
 def check_failures():
     def statuses(method, *backends):
         gateway.route("/some/{method}", pool={"backends": backends}, grpc=config())
@@ -309,6 +325,7 @@ with start_gateway("--set", "outbound.ca_file=cert.pem") as gateway:
     check_other_spellings()
     check_bad_messages()
     check_metadata_and_status()
+    check_large_messages_use_workers()
     check_concurrency_and_deadlines()
     check_failures()
     check_parameters()

@@ -7,7 +7,9 @@ import json
 import os
 import random
 import socket
+import struct
 import sys
+import time
 
 from sdb_server import serve
 
@@ -53,9 +55,8 @@ class Gateway:
         self.server.request("PUT", f"/v1/balancer/pools/{name}", {"backends": backends})
 
     def try_route(self, path, **members):
-        return receive(send(self.server.address, "PUT", f"/v1/gateway/routes/{path.split('/')[1]}",
-                            {"path": path, **members},
-                            {"Authorization": f"Bearer {self.server.token}"}))
+        return receive(self.admin("PUT", f"/v1/gateway/routes/{path.split('/')[1]}",
+                                  {"path": path, **members}))
 
     def route(self, path, **members):
         reply = self.try_route(path, **members)
@@ -68,10 +69,30 @@ class Gateway:
     def call(self, *arguments, **named):
         return receive(self.begin(*arguments, **named))
 
+    def admin(self, method, path, body=None):
+        return send(self.server.address, method, path, body,
+                    {"Authorization": f"Bearer {self.server.token}"})
+
+    def wait_for_metric(self, line):
+        deadline = time.monotonic() + 20
+        while f"\n{line}\n".encode() not in self.admin("GET", "/metrics").getresponse().read():
+            assert time.monotonic() < deadline, line
+            time.sleep(0.002)
+
+    @contextlib.contextmanager
+    def busy_worker(self):
+        """Occupies the only worker with a query that runs until its connection is reset."""
+        self.wait_for_metric("sdb_jobs 0")
+        query = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT max(i) FROM n"
+        with contextlib.closing(self.admin("POST", "/v1/sql", {"sql": query})) as client:
+            client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+            self.wait_for_metric("sdb_jobs 1")
+            yield
+
 
 @contextlib.contextmanager
 def start_gateway(*options):
     print(f"SEED={SEED}", file=sys.stderr)
     with serve(sys.argv[1], "--gateway", "127.0.0.1:0", "--set", "gateway.access_log=off",
-               *options) as server:
+               "--set", "workers=1", *options) as server:
         yield Gateway(server)
