@@ -254,6 +254,7 @@ static sdb_status start_translation(struct gateway_call *call)
         if (!is_edited(upstream->headers, upstream->header_count, headers[i].name) &&
             !names_client(headers[i].name))
             headers[request.header_count++] = headers[i];
+    request.client_header_count = request.header_count;
     for (size_t i = 0; i < upstream->header_count; i++)
         if (upstream->headers[i].value) headers[request.header_count++] = upstream->headers[i];
     TRY(sdb__translate_start(call->gateway->translator, call->route->translation, &request,

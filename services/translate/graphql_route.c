@@ -452,6 +452,7 @@ static sdb_status start_fetch(struct fetch *fetch)
     struct proxy_options options = {
         .method = "POST", .target = call->route->services[fetch->service].path,
         .headers = call->base.forwarded, .header_count = call->base.forwarded_count,
+        .host = sdb__http_find_header(call->base.forwarded, call->base.forwarded_count, "host"),
         .has_body = true, .body = slice_of_text(sdb__gql_schema_request()),
         .is_idempotent = call->document.operation->kind == GQL_QUERY};
     const struct gql_field *fields[GQL_MAX_KEYS];

@@ -228,6 +228,7 @@ static void copy_response_metadata(struct grpc_call *call)
         const char *name = i < call->exchange.first_trailer ? "grpc-metadata-" : "grpc-trailer-";
 
         if (!is_metadata(header)) continue;
+        if (sdb__http_has_token("cache-control,cache-tag,vary", header.name)) name = "";
         name = arena_join(&call->base.arena, name, slice_of_text(header.name));
         if (name)
             sdb__translate_add_header(&call->base, name, header.value);
@@ -328,6 +329,19 @@ static size_t header_list_size(const struct http_header *headers, size_t count)
     return size;
 }
 
+/* Only a route can supply a header that the gateway also sets. It replaces the gateway's. */
+static bool replace_header(struct http_header *own, size_t count, struct http_header header)
+{
+    const char *name = strcmp(header.name, "host") == 0 ? ":authority" : header.name;
+
+    for (size_t i = 0; i < count; i++) {
+        if (strcmp(own[i].name, name) != 0) continue;
+        own[i].value = header.value;
+        return true;
+    }
+    return false;
+}
+
 static void send_attempt(struct grpc_call *call)
 {
     struct translate_call *base = &call->base;
@@ -352,7 +366,9 @@ static void send_attempt(struct grpc_call *call)
     (void)inet_ntop(peer->is_v6 ? AF_INET6 : AF_INET, peer->ip, client, sizeof client);
     memcpy(all, own, sizeof own);
     for (size_t i = 0; i < base->forwarded_count; i++)
-        if (is_metadata(base->forwarded[i])) all[count++] = base->forwarded[i];
+        if (is_metadata(base->forwarded[i]) &&
+            !replace_header(all, sizeof own / sizeof *own, base->forwarded[i]))
+            all[count++] = base->forwarded[i];
     if (header_list_size(all, count) > call->route->max_metadata_bytes) {
         reply_error(call, 431, CODE_RESOURCE_EXHAUSTED,
                     "the headers are larger than the route's max_metadata_bytes", NULL);
@@ -469,7 +485,10 @@ static sdb_status read_headers(struct grpc_call *call)
         struct http_header *header = &call->base.forwarded[i];
         const char *suffix = strrchr(header->name, '-');
 
-        if (strcmp(header->name, "grpc-timeout") == 0) TRY(shorten_deadline(call, header->value));
+        if (strcmp(header->name, "grpc-timeout") == 0)
+            TRY(shorten_deadline(call, header->value));
+        else if (i >= call->base.client_header_count && !is_metadata(*header))
+            return FAIL(SDB_INVALID, "the header %.100s is not valid gRPC metadata", header->name);
         if (suffix && strcmp(suffix, "-bin") == 0) TRY(normalize_binary(&call->base.arena, header));
     }
     return SDB_OK;

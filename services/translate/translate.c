@@ -62,15 +62,16 @@ void sdb__translator_free(struct translator *translator)
 }
 
 /* False for headers about the client's connection, or about bodies that translation replaces. */
-static bool is_forwarded(const char *name)
+static bool is_forwarded(const char *name, bool is_from_client)
 {
-    static const char *const prefixes[] = {"content-", "if-", "proxy-", "x-forwarded-"};
+    static const char *const prefixes[] = {"content-", "if-", "proxy-"};
 
+    if (has_prefix(name, "x-forwarded-") || sdb__http_has_token("forwarded,host", name))
+        return !is_from_client;
     for (size_t i = 0; i < sizeof prefixes / sizeof *prefixes; i++)
         if (has_prefix(name, prefixes[i])) return false;
-    return !sdb__http_has_token("accept,accept-encoding,connection,expect,forwarded,host,"
-                                "http2-settings,keep-alive,range,te,trailer,transfer-encoding,"
-                                "upgrade", name);
+    return !sdb__http_has_token("accept,accept-encoding,connection,expect,http2-settings,"
+                                "keep-alive,range,te,trailer,transfer-encoding,upgrade", name);
 }
 
 static sdb_status copy_headers(struct translate_call *call, const struct translate_request *request)
@@ -79,14 +80,16 @@ static sdb_status copy_headers(struct translate_call *call, const struct transla
     if (!call->forwarded) return SDB_NOMEM;
     for (size_t i = 0; i < request->header_count; i++) {
         const struct http_header *header = &request->headers[i];
+        const bool is_from_client = i < request->client_header_count;
         char *name, *value;
 
-        if (!header->value || !is_forwarded(header->name)) continue;
+        if (!header->value || !is_forwarded(header->name, is_from_client)) continue;
         name = arena_join(&call->arena, "", slice_of_text(header->name));
         value = arena_join(&call->arena, "", slice_of_text(header->value));
         if (!name || !value) return SDB_NOMEM;
         for (char *at = name; *at; at++) *at = (char)ascii_to_lower(*at);
         call->forwarded[call->forwarded_count++] = (struct http_header){name, value};
+        call->client_header_count += is_from_client;
     }
     return SDB_OK;
 }

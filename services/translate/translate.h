@@ -52,6 +52,7 @@ struct translate_request {
     /* What a proxied request would carry. Hop-by-hop and content headers are not passed on. */
     const struct http_header *headers;
     size_t header_count;
+    size_t client_header_count; /* the route has set those that follow */
     const char *body;
     size_t body_size;
     uint64_t timeout_ns; /* for the whole call; 0 means 30 seconds */

@@ -37,7 +37,7 @@ struct translate_call {
     const struct http_request *origin;
     struct arena arena;
     struct http_header *forwarded; /* lower-case names, with room for 2 more */
-    size_t forwarded_count;
+    size_t forwarded_count, client_header_count; /* the route's headers follow the client's */
     struct net_timer deadline;
 
     struct {

@@ -123,6 +123,14 @@ def check_queries():
         {"data": {"echo": "&"}})
 
 
+def check_route_headers():
+    headers = {"Host": "shop", "X-Forwarded-User": "ann", "X-Forwarded-Proto": "https"}
+    gateway.route("/own", graphql=config(), request={"headers": headers})
+    ask("{ echo }", "/own", {"X-Forwarded-User": "bob"})
+    for name, value in headers.items():
+        equal(requests[-1][1].get_all(name), [value])
+
+
 def random_selections(parent, fragments, depth=0):
     parts = []
     for _ in range(rng.randint(1, 3)):
@@ -265,6 +273,7 @@ with start_gateway() as gateway:
     gateway.pool("down", DOWN)
     gateway.route("/graphql", graphql=config())
     check_queries()
+    check_route_headers()
     check_random_queries()
     check_mutations()
     check_partial_results()

@@ -34,7 +34,7 @@ def b64(data):
 def echo(request, context):
     calls.append((request, dict(context.invocation_metadata()), context.peer(),
                   context.time_remaining()))
-    context.send_initial_metadata([("early", "1")])
+    context.send_initial_metadata([("early", "1"), ("vary", "x-session")])
     context.set_trailing_metadata([("late-bin", b"\0\1\2")])
     return request
 
@@ -208,6 +208,19 @@ def check_parameters():
     equal(gateway.call("/items/a%20b", {"maybe": 1}).body, {"child": {"maybe": 1, "word": "a b"}})
 
 
+def check_route_policies():
+    gateway.route("/own", pool="main",
+                  request={"headers": {"X-Forwarded-User": "ann", "X-Forwarded-Proto": "https"}},
+                  grpc=config(method=f"{SERVICE}/Echo"))
+    equal(gateway.call("/own", None, {"X-Forwarded-User": "bob"}).status, 200)
+    equal([calls[-1][1].get(f"x-forwarded-{key}") for key in ("user", "proto")], ["ann", "https"])
+    gateway.route("/own/{word}", pool="main", request={"headers": {"X-Tenant": "{word}"}},
+                  cache={"ttl_ms": 600000}, grpc=config(method=f"{SERVICE}/Echo"))
+    refused(gateway.call("/own/%C3%A9"), 400, "x-tenant")
+    equal([gateway.call("/own/a", None, {"X-Session": user}).headers["X-Cache"] for user in "aab"],
+          ["MISS", "HIT", "MISS"])
+
+
 def check_metadata_and_status():
     reply = gateway.call("/rpc/Echo", {}, {"Authorization": "Bearer x", "Key-Bin": "_w", "a!": "b",
                                            "X-Forwarded-For": "other", "Grpc-Encoding": "gzip"})
@@ -329,4 +342,5 @@ with start_gateway("--set", "outbound.ca_file=cert.pem") as gateway:
     check_concurrency_and_deadlines()
     check_failures()
     check_parameters()
+    check_route_policies()
 backend.stop(0)
