@@ -10,6 +10,7 @@
 #define SDB_SERVICES_BALANCER_BALANCER_H
 
 #include "engine/net/http.h"
+#include "engine/net/list.h"
 #include "services/core/service.h"
 
 extern const struct service sdb__service_balancer;
@@ -76,6 +77,16 @@ sdb_status sdb__backend_pick(struct backend_pool *pool, const struct net_address
                              const struct http_request *request, struct backend_pick *pick);
 /* Ends an attempt. It does nothing if none is running. */
 void sdb__backend_release(struct backend_pick *pick, enum backend_outcome outcome);
+
+/* Waits for the first lookup of a host name. The task is deferred when a lookup ends. */
+struct pool_waiter {
+    struct net_link link;
+    struct net_task task;
+};
+
+/* Returns false if there is no lookup to wait for. */
+bool sdb__backend_wait(struct backend_pool *pool, struct pool_waiter *waiter);
+void sdb__backend_cancel_wait(struct backend_pool *pool, struct pool_waiter *waiter);
 
 /* The resolved and allowed address, the pool's connect timeout, and TLS for an https back end. */
 struct net_connect_options sdb__backend_connect_options(const struct backend *backend);

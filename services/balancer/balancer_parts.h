@@ -76,12 +76,6 @@ struct backend {
     struct backend_spec spec;
 };
 
-/* Waits for the first lookup of a host name. The task is deferred when a lookup ends. */
-struct pool_waiter {
-    struct net_link link;
-    struct net_task task;
-};
-
 static inline struct net_loop *pool_loop(const struct backend_pool *pool)
 {
     return pool->balancer->server->loop;
@@ -123,9 +117,6 @@ void sdb__backend_stop_check(struct backend *backend);
 void sdb__backend_stop(struct backend *backend);
 /* The passive health check. */
 void sdb__backend_observe(struct backend *backend, enum backend_outcome outcome);
-/* Returns false if there is no lookup to wait for. */
-bool sdb__backend_wait(struct backend_pool *pool, struct pool_waiter *waiter);
-void sdb__backend_cancel_wait(struct backend_pool *pool, struct pool_waiter *waiter);
 
 /* ---- backend_pick.c ----------------------------------------------------------------------- */
 

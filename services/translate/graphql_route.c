@@ -435,9 +435,13 @@ static void on_fetched(void *context, const struct proxy_result *result,
     struct fetch *fetch = context;
 
     fetch->running = NULL;
-    if (!response)
-        fail_fetch(fetch, result->status, result->status == 504 ? "TIMEOUT" : "SERVICE_FAILED",
-                   result->error);
+    /* The proxy has logged result->error, which may name internal addresses. */
+    if (!response && result->status == 504)
+        fail_fetch(fetch, 504, "TIMEOUT", "the service did not answer in time");
+    else if (!response)
+        fail_fetch(fetch, result->status, "SERVICE_FAILED",
+                   result->status == 502 ? "the service did not send a usable response"
+                                         : result->error);
     else if (read_answer(fetch, response) != SDB_OK)
         fail_fetch(fetch,
                    response->status == 401 || response->status == 403 ? response->status : 502,

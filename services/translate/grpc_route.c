@@ -8,6 +8,7 @@
 #include "engine/base/mutant.h"
 #include "engine/net/url.h"
 #include "services/balancer/balancer.h"
+#include "services/core/log.h"
 #include "services/translate/protobuf.h"
 #include "services/translate/translate_call.h"
 
@@ -53,6 +54,7 @@ struct grpc_call {
     sdb_slice json; /* the request's body */
     struct text_writer parameters, message;
     struct backend_pool *pool;
+    struct pool_waiter waiter;
     struct backend_pick pick;
     struct grpc_exchange exchange;
     bool is_idempotent, has_client_deadline, has_reconnected;
@@ -385,6 +387,16 @@ static bool pick_backend(struct grpc_call *call)
     return sdb__backend_pick(call->pool, &origin->peer, origin, &call->pick) == SDB_OK;
 }
 
+static void send_first_attempt(void *context)
+{
+    struct grpc_call *call = context;
+
+    if (pick_backend(call))
+        send_attempt(call);
+    else if (!sdb__backend_wait(call->pool, &call->waiter))
+        reply_error(call, 503, CODE_UNAVAILABLE, sdb_errmsg(), NULL);
+}
+
 /* Chooses the back end for another attempt, if one is safe. */
 static bool prepare_retry(struct grpc_call *call)
 {
@@ -415,7 +427,12 @@ static void on_exchange_done(void *context)
     } else if (prepare_retry(call)) {
         send_attempt(call);
     } else {
-        reply_error(call, 502, CODE_UNAVAILABLE, exchange->problem, NULL);
+        /* The reason may name internal addresses, so only the log gets it. */
+        SERVER_LOG(call->base.translator->server, LEVEL_WARN, "cannot make a gRPC call",
+                   LOG_TEXT("pool", sdb__backend_pool_name(call->pool)),
+                   LOG_TEXT("error", exchange->problem));
+        reply_error(call, 502, CODE_UNAVAILABLE, "the back end did not send a usable response",
+                    NULL);
     }
 }
 
@@ -425,6 +442,7 @@ static void expire(void *context)
     struct grpc_call *call = context;
     const bool blames_backend = !call->has_client_deadline && !call->was_delayed;
 
+    sdb__backend_cancel_wait(call->pool, &call->waiter);
     sdb__grpc_exchange_reset(&call->base.translator->grpc, &call->exchange, blames_backend);
     sdb__backend_release(&call->pick, blames_backend ? BACKEND_FAILED : BACKEND_ABANDONED);
     reply_error(call, 504, CODE_DEADLINE_EXCEEDED, "the back end did not answer in time", NULL);
@@ -436,6 +454,7 @@ static void destroy(struct translate_call *base)
 
     sdb__grpc_exchange_reset(&base->translator->grpc, &call->exchange, false);
     sdb__backend_release(&call->pick, BACKEND_ABANDONED);
+    if (call->pool) sdb__backend_cancel_wait(call->pool, &call->waiter);
     sdb__backend_pool_release(call->pool);
     writer_done(&call->parameters);
     writer_done(&call->message);
@@ -558,10 +577,8 @@ static void on_encoded(struct translate_call *base, sdb_status status)
         reply_error(call, 503, CODE_RESOURCE_EXHAUSTED, "out of memory", NULL);
     else if (status != SDB_OK)
         reply_error(call, 400, CODE_INVALID_ARGUMENT, sdb_errmsg(), NULL);
-    else if (!pick_backend(call))
-        reply_error(call, 503, CODE_UNAVAILABLE, sdb_errmsg(), NULL);
     else
-        send_attempt(call);
+        send_first_attempt(call);
 }
 
 static void start(struct translate_call *base, const struct translate_request *request)
@@ -583,6 +600,8 @@ static void start(struct translate_call *base, const struct translate_request *r
     }
     call->pool = request->pool;
     sdb__backend_pool_retain(call->pool);
+    link_init(&call->waiter.link);
+    call->waiter.task = (struct net_task){.run = send_first_attempt, .context = call};
     call->is_idempotent = sdb__http_has_token("GET,HEAD,PUT,DELETE", request->method);
     call->parameters.allocator = call->message.allocator = base->arena.allocator;
     call->exchange.arena = &base->arena;

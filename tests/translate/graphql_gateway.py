@@ -183,6 +183,7 @@ def check_partial_results():
         equal((reply.status, reply.body["data"]), (200, {"echo": "a", "x": None}))
         equal(failures(reply), [("x", "SERVICE_FAILED")])
         equal(reply.headers["Cache-Control"], "no-store")
+        assert DOWN not in str(reply.body), reply
     refused(ask("{ find }", "/partial"), 502, "no GraphQL response")
     equal(ask("{ __schema { types { name } } }", "/partial").body["data"], {"__schema": None})
     reply = ask('{ echo(text: "a")\n order { nothing } }')

@@ -308,6 +308,10 @@ def check_failures():
     equal(statuses("POST", dropping, address), [200, 502])
     equal(statuses("PUT", address, dropping), [200, 200])
     equal(statuses("POST", DOWN), [502, 502])
+    assert DOWN not in gateway.call("/some/Echo").body["error"]
+    assert DOWN in pathlib.Path("server.log").read_text()
+    # This name goes to the resolver, but to no name server.
+    equal(statuses("POST", address.replace("127.0.0.1", "127.1")), [200, 200])
     equal(statuses("POST", gateway.server.address), [502, 502])  # it speaks HTTP/1.1
     pair = [pathlib.Path(name).read_bytes() for name in ("key.pem", "cert.pem")]
     server, secure = start_backend(credentials=grpc.ssl_server_credentials([pair]))
