@@ -251,6 +251,7 @@ static const struct change_type
         TEXT("hash_key") "," TEXT("sticky_cookie") "," NUMBER("timeout_ms") ","                    \
         NUMBER("connect_timeout_ms") "," NUMBER("keepalive_ms") "," NUMBER("tunnel_timeout_ms")    \
         "," NUMBER("retries") ",\"retry_statuses\":" SCHEMA_ARRAY(SCHEMA_INTEGER) ","              \
+        NUMBER("max_retry_bytes") ","                                                              \
         NUMBER("max_active") "," FLAG("preserve_host") "," FLAG("trust_forwarded") ",\"health\":"  \
         SCHEMA_OBJECT(TEXT("http") "," NUMBER("interval_ms") "," NUMBER("timeout_ms") ","          \
                       NUMBER("successes") "," NUMBER("failures"))                                  \

@@ -211,14 +211,14 @@ static sdb_status read_algorithm(const struct json_field *algorithm,
 static sdb_status read_pool(struct json object, struct pool_spec *spec)
 {
     enum { BACKENDS, SERVICE, TAG, ALGORITHM, HASH_KEY, COOKIE, TIMEOUT, CONNECT, KEEPALIVE, TUNNEL,
-           RETRIES, STATUSES, MAX_ACTIVE, HOST, FORWARDED, HEALTH, PASSIVE, BREAKER };
+           RETRIES, STATUSES, MAX_ACTIVE, HOST, FORWARDED, HEALTH, PASSIVE, BREAKER, RETRY_BYTES };
     struct json_field fields[] = {
         {.name = "backends"}, {.name = "service"}, {.name = "tag"}, {.name = "algorithm"},
         {.name = "hash_key"}, {.name = "sticky_cookie"}, {.name = "timeout_ms"},
         {.name = "connect_timeout_ms"}, {.name = "keepalive_ms"}, {.name = "tunnel_timeout_ms"},
         {.name = "retries"}, {.name = "retry_statuses"}, {.name = "max_active"},
         {.name = "preserve_host"}, {.name = "trust_forwarded"}, {.name = "health"},
-        {.name = "passive"}, {.name = "breaker"}};
+        {.name = "passive"}, {.name = "breaker"}, {.name = "max_retry_bytes"}};
 
     TRY(sdb__fields_find(object, fields, COUNT_OF(fields)));
     TRY(sdb__field_text(&fields[SERVICE], &spec->arena, &spec->service));
@@ -239,6 +239,7 @@ static sdb_status read_pool(struct json object, struct pool_spec *spec)
     TRY(sdb__field_number(&fields[KEEPALIVE], 0, DAY_MS, &spec->keepalive_ms));
     TRY(sdb__field_number(&fields[TUNNEL], 1, UINT64_C(30) * DAY_MS, &spec->tunnel_timeout_ms));
     TRY(sdb__field_number(&fields[RETRIES], 0, POOL_MAX_RETRIES, &spec->retries));
+    TRY(sdb__field_number(&fields[RETRY_BYTES], 0, 16 << 20, &spec->max_retry_bytes));
     TRY(read_retry_statuses(&fields[STATUSES], spec));
     TRY(sdb__field_number(&fields[MAX_ACTIVE], 0, 1000000, &spec->max_active));
     TRY(sdb__field_flag(&fields[HOST], &spec->preserves_host));
@@ -257,7 +258,7 @@ sdb_status sdb__balancer_parse_pool(const sdb_allocator *allocator, sdb_slice js
     *out_spec = (struct pool_spec){
         .arena = {.allocator = allocator}, .timeout_ms = 30000, .connect_timeout_ms = 5000,
         .keepalive_ms = 4000, .tunnel_timeout_ms = HOUR_MS, .retries = 2, .preserves_host = true,
-        .passive_failures = 3, .eject_ms = 10000};
+        .max_retry_bytes = 64 << 10, .passive_failures = 3, .eject_ms = 10000};
     TRY(parse_definition(json, &whole.value));
     TRY(sdb__field_json(&whole, &out_spec->arena, &copy));
     out_spec->json = (sdb_slice){copy, strlen(copy)};

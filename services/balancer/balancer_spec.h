@@ -50,7 +50,7 @@ struct pool_spec {
     const char *hash_name;
     const char *sticky_cookie; /* optional */
     uint64_t timeout_ms, connect_timeout_ms, keepalive_ms, tunnel_timeout_ms;
-    uint64_t retries, max_active;
+    uint64_t retries, max_retry_bytes, max_active;
     bool retry_statuses[LAST_RETRY_STATUS - FIRST_RETRY_STATUS + 1];
     bool preserves_host, trusts_forwarded;
     struct check_spec health; /* its target is a path */

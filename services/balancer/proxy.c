@@ -22,7 +22,7 @@
 #include "services/balancer/proxy_headers.h"
 #include "services/core/log.h"
 
-enum { MAX_RETRY_BYTES = 64 * 1024, MAX_INTERIM_RESPONSES = 16, DEFAULT_MAX_RESPONSE = 8 << 20 };
+enum { MAX_INTERIM_RESPONSES = 16, DEFAULT_MAX_RESPONSE = 8 << 20 };
 
 /* What is reset for each connection that the request is sent on. */
 struct attempt {
@@ -147,10 +147,11 @@ static void fail(struct proxy *proxy, int status, const char *reason)
 
 /* ---- retries ------------------------------------------------------------------------------ */
 
+/* A call passes nothing on before its response is complete. */
 static bool may_send_again(const struct proxy *proxy)
 {
-    return !proxy->attempt.has_head && (!proxy->attempt.is_sent || proxy->is_repeatable) &&
-           !proxy->pool->balancer->is_stopped;
+    return (!proxy->attempt.has_head || !proxy->request) &&
+           (!proxy->attempt.is_sent || proxy->is_repeatable) && !proxy->pool->balancer->is_stopped;
 }
 
 static bool may_retry(const struct proxy *proxy)
@@ -291,6 +292,7 @@ static bool accept_head(struct proxy *proxy, const struct http_head *head, char 
                                       : status >= 500                ? BACKEND_ERRORED
                                                                      : BACKEND_SUCCEEDED);
     if (!proxy->request || proxy->hooks->response) {
+        sdb__mem_free(pool_allocator(proxy->pool), proxy->response_memory);
         proxy->response_memory = headers = sdb__mem_alloc(
             pool_allocator(proxy->pool), PROXY_MAX_HEADERS * sizeof *headers + head->size);
         if (!headers) {
@@ -339,9 +341,11 @@ static bool read_head(struct proxy *proxy, uint8_t *data, size_t size, size_t *u
     }
     if (is_retry_status(proxy, head.status) && retry_after_status(proxy)) return false;
     attempt->body = sdb__http_response_body(&head, proxy->is_head);
-    if (attempt->body.remaining <= MAX_RETRY_BYTES && may_retry(proxy)) {
+    if (attempt->body.remaining <= proxy->pool->spec.max_retry_bytes && may_retry(proxy)) {
         attempt->awaited = head.size + (size_t)attempt->body.remaining;
         if (size - *used < attempt->awaited) {
+            sdb__stream_set_input_limit(proxy->upstream->stream,
+                                        attempt->awaited + NET_INPUT_LIMIT);
             sdb__stream_expect_input(proxy->upstream->stream, attempt->awaited);
             return false;
         }
@@ -444,7 +448,7 @@ static void on_request_piece(struct http_request *request, const uint8_t *data, 
     struct proxy *proxy = request->user;
 
     proxy->is_repeatable =
-        proxy->is_repeatable && proxy->kept.size + size <= MAX_RETRY_BYTES &&
+        proxy->is_repeatable && proxy->kept.size + size <= proxy->pool->spec.max_retry_bytes &&
         sdb__buffer_append(pool_allocator(proxy->pool), &proxy->kept, data, size) == SDB_OK;
     proxy->body = (sdb_slice){proxy->kept.data, proxy->kept.size};
     send_piece(proxy, data, size);
@@ -514,6 +518,7 @@ static void connect_backend(struct proxy *proxy, bool may_reuse)
         .eof = on_upstream_eof, .closed = on_upstream_closed};
 
     proxy->attempt = (struct attempt){0};
+    proxy->collected.size = 0;
     if (proxy->is_uploading) sdb__http_pause_body(proxy->request, true);
     while (sdb__upstream_take(proxy->pick.backend, may_reuse, &handler, on_timeout, proxy,
                               &proxy->upstream) != SDB_OK)

@@ -227,6 +227,20 @@ def check_retries(server, a, b):
     assert Site(server, []).ask("POST", body=b"x").status == 503
 
 
+def check_truncation(server, a, b):
+    sized = b"HTTP/1.1 200 OK\r\nContent-Length: %d\r\n\r\n" % (2 * len(BLOCK)) + BLOCK
+    site = Site(server, [a])
+    a.script = [sized, CHUNKED + b"1\r\na\r\n"]
+    with contextlib.suppress(http.client.IncompleteRead):
+        raise AssertionError(site.ask())
+    with contextlib.suppress(ConnectionResetError):
+        raise AssertionError(site.raw(b"GET / HTTP/1.0\r\n\r\n")[1].read())
+    a.script, count = [sized], 256 if FULL else 40
+    site = Site(server, [a, b], max_retry_bytes=count * len(BLOCK))
+    assert site.ask("PUT", f"/blocks/{count}", BLOCK * count).body == BLOCK * count
+    assert site.column("failures") == [1, 0]
+
+
 def check_health(server, a, b):
     site = Site(server, [DEAD, a], passive={"failures": 2, "eject_ms": 600000})
     assert site.picks(8) == [a.address] * 8

@@ -74,6 +74,9 @@ class Service(http.server.BaseHTTPRequestHandler):
             released = threading.Event()
             held.put((self.connection, released))
             released.wait()
+        if self.headers["X-Truncate"] == str(self.server.server_port):
+            self.wfile.write(b"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n1\r\n{\r\n")
+            return
         answer = CANNED.get(self.path) or json.dumps(execute(SCHEMAS[self.path], body)).encode()
         with contextlib.suppress(OSError):
             self.send_response(200)
@@ -84,6 +87,12 @@ class Service(http.server.BaseHTTPRequestHandler):
 
     def log_message(self, *_):
         pass
+
+
+def start_backend():
+    server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Service)
+    threading.Thread(target=server.serve_forever, daemon=True).start()
+    return server
 
 
 def config(pool="live", path="/orders", **members):
@@ -191,6 +200,14 @@ def check_partial_results():
     equal(reply.body["errors"][0]["locations"], [{"line": 2, "column": 10}])
 
 
+def check_truncated_answers():
+    gateway.pool("pair", *(f"127.0.0.1:{one.server_port}" for one in (backend, start_backend())))
+    gateway.route("/pair", graphql=config(pool="pair"))
+    headers = {"X-Truncate": backend.server_port}
+    for query, statuses in ("mutation { times(n: 1) }", [200, 502]), ("{ find }", [200, 200]):
+        equal(sorted(ask(query, "/pair", headers).status for _ in range(2)), statuses)
+
+
 def check_concurrency_and_timeouts():
     client = gateway.begin("/graphql", {"query": "{ echo find }"}, {"X-Hold": "1"})
     both = [held.get(timeout=60) for _ in range(2)]
@@ -267,8 +284,7 @@ def check_refusals():
         refused(gateway.try_route("/bad", graphql=config(**members)), 400, text)
 
 
-backend = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Service)
-threading.Thread(target=backend.serve_forever, daemon=True).start()
+backend = start_backend()
 with start_gateway() as gateway:
     gateway.pool("live", f"127.0.0.1:{backend.server_port}")
     gateway.pool("down", DOWN)
@@ -278,6 +294,7 @@ with start_gateway() as gateway:
     check_random_queries()
     check_mutations()
     check_partial_results()
+    check_truncated_answers()
     check_introspection()
     check_refusals()
     check_concurrency_and_timeouts()
