@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "services/core/log.h"
 
+/* Only commits of this process send a wake-up. Followers and read replicas rely on the poll. */
 #define POLL_NS (250 * NET_MS)
 
 enum { FORMAT_VERSION = 1, HEADER_SIZE = 9, KEY_SIZE = STORED_KIND_MAX + STORED_NAME_MAX + 2 };
