@@ -99,7 +99,7 @@ struct gql_limits {
 /* The selections that share one key of a response object. */
 struct gql_field {
     const struct gql_node *node;
-    struct gql_field *duplicates, *last_duplicate; /* further selections; only `node` is set */
+    struct gql_field *duplicates, *last_duplicate; /* further selections, without children */
     struct gql_field *children;                    /* only in introspection, like the next two */
     const struct gql_meta_field *meta;
     sdb_slice argument;

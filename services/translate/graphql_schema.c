@@ -314,11 +314,35 @@ static sdb_status plan_argument(struct gql_document *document, struct gql_field 
         return GQL_FAIL(document, given->name, "wrong arguments for \"%.*s\"", SHOWN(node->name));
     if (given) value = sdb__gql_value(document, given->value);
     field->argument = slice_of_json(value);
-    if (!slice_is_text(node->name, "__type")) return SDB_OK;
+    if (!slice_is_text(node->name, "__type")) {
+        if (!value.from || slice_is_text(field->argument, "null") ||
+            slice_is_text(field->argument, "true") || slice_is_text(field->argument, "false"))
+            return SDB_OK;
+        return GQL_FAIL(document, node->tokens.from, "\"includeDeprecated\" must be a Boolean");
+    }
     if (!json_starts(value, '"') || json_size(value) > 1024 ||
         !sdb__json_whole(value.from, json_size(value), &value))
         return GQL_FAIL(document, node->tokens.from, "__type needs a \"name\" of up to 1 KiB");
     return sdb__fields_decode_string(value, document->arena, &field->argument);
+}
+
+/* Checks each selection that shares the field's key. */
+static sdb_status plan_selections(struct gql_document *document, struct gql_field *field,
+                                  const struct gql_meta_field *meta)
+{
+    for (struct gql_field *each = field; each; each = each->duplicates) {
+        const struct gql_token *at = each->node->tokens.from;
+
+        if (!meta->type != !each->node->selections)
+            return GQL_FAIL(document, at, "\"%s\" %s a selection of fields", meta->name,
+                            meta->type ? "needs" : "cannot have");
+        each->meta = meta;
+        TRY(plan_argument(document, each));
+        if (!slices_match(each->argument, field->argument))
+            return GQL_FAIL(document, at, "\"%.*s\" is selected with different arguments",
+                            SHOWN(each->node->key));
+    }
+    return SDB_OK;
 }
 
 sdb_status sdb__gql_plan_introspection(struct gql_document *document, const char *type,
@@ -333,11 +357,7 @@ sdb_status sdb__gql_plan_introspection(struct gql_document *document, const char
     if (!meta)
         return GQL_FAIL(document, node->tokens.from, "%s has no field \"%.*s\"", type,
                         SHOWN(node->name));
-    if (!meta->type != !node->selections)
-        return GQL_FAIL(document, node->tokens.from, "\"%s\" %s a selection of fields", meta->name,
-                        meta->type ? "needs" : "cannot have");
-    field->meta = meta;
-    TRY(plan_argument(document, field));
+    TRY(plan_selections(document, field, meta));
     if (!meta->type) return SDB_OK;
     TRY(sdb__gql_collect(document, field, meta->type));
     for (struct gql_field *child = field->children; child; child = child->next)

@@ -211,23 +211,28 @@ static sdb_status write_members(struct decoder *d, const struct pb_type *type,
 /* Fails for a path that would not convert back to itself. */
 static bool write_field_mask(struct text_writer *out, struct occurrences paths)
 {
-    write_text(out, "\"");
+    struct text_writer text = {.allocator = out->allocator};
+    bool is_valid = true;
+
     for (size_t i = 0; i < paths.count; i++) {
         const sdb_slice path = bytes_of(paths.items[i]);
 
-        if (i) write_text(out, ",");
+        is_valid &= sdb__text_is_utf8(path.data, path.size);
+        if (i) write_text(&text, ",");
         for (const char *at = path.data, *end = at + path.size; at < end; at++) {
             char c = *at;
 
             if (c == '_' && at + 1 < end && ascii_is_lower(at[1]))
                 c = (char)ascii_to_upper(*++at);
-            else if (!ascii_is_lower(c) && !ascii_is_digit(c) && c != '.' && c != '*')
-                return false;
-            sdb__write_bytes(out, &c, 1);
+            else if (c == '_' || c == ',' || ascii_is_upper(c))
+                is_valid = false;
+            sdb__write_bytes(&text, &c, 1);
         }
     }
-    write_text(out, "\"");
-    return true;
+    sdb__write_string(out, slice_of_writer(&text).data, text.buffer.size);
+    out->failed |= text.failed;
+    writer_done(&text);
+    return is_valid;
 }
 
 static sdb_status write_any_members(struct decoder *d, struct occurrences rest)

@@ -159,6 +159,7 @@ def check_random_messages():
 def check_other_spellings():
     for value in ({"aInt32": "-5", "aInt64": 2**63 - 1, "aUint32": 1e3, "aFloat": "1.5"},
                   {"aBytes": "-_8", "color": "SCARLET", "duration": "1.5s", "any": {}},
+                  {"mask": 'labels.my-key,labels.`é"`'},
                   {"child": None, "int32s": None, "value": None, "word": None, "number": 0},
                   {"time": "2024-02-29T23:59:59.5-08:30", "int32s": [], "aInt32": 0}):
         equal(gateway.call("/rpc/Echo", value).body,
