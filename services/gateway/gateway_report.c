@@ -187,6 +187,9 @@ void sdb__gateway_write_metrics(void *state, struct text_writer *out)
     if (!gateway->http) return;
     sdb__metric_write(out, METRIC_GAUGE, "sdb_gateway_cache_bytes", "Memory of the response cache.",
                       cache_bytes(gateway));
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_gateway_conversions",
+                      "gRPC and GraphQL conversions in the worker pool.",
+                      sdb__translator_job_count(gateway->translator));
     sdb__metric_write(out, METRIC_GAUGE, "sdb_gateway_active_requests", "Requests in progress.",
                       sdb__http_server_stats(gateway->http).active_requests);
     write_family(out, "requests", "counter", "Requests by route and status class.");

@@ -51,6 +51,11 @@ sdb_status sdb__translator_new(sdb_server *server, struct balancer *balancer,
     return SDB_OK;
 }
 
+unsigned sdb__translator_job_count(const struct translator *translator)
+{
+    return translator->job_count;
+}
+
 void sdb__translator_stop(struct translator *translator)
 {
     sdb__grpc_client_done(&translator->grpc);

@@ -35,6 +35,8 @@ void sdb__translation_release(struct translation *translation);
 
 sdb_status sdb__translator_new(sdb_server *server, struct balancer *balancer,
                                struct translator **out_translator);
+/* The number of conversions that have been given to the workers and have not ended. */
+unsigned sdb__translator_job_count(const struct translator *translator);
 /* For service.stop, after every call has ended or was cancelled. Closes the connections. */
 void sdb__translator_stop(struct translator *translator);
 /* For service.free, when no worker holds a cancelled call any more. NULL is allowed. */

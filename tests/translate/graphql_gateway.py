@@ -234,7 +234,7 @@ def check_introspection():
     gateway.route("/shallow", graphql=config(max_depth=1))
     with gateway.busy_worker():
         client = gateway.begin("/shallow", {"query": INTROSPECTION})
-        gateway.wait_for_metric("sdb_jobs 2")
+        gateway.wait_for_metric("sdb_gateway_conversions", 1)
         same("{ echo }")
     equal(definitions(receive(client).body),
           definitions(execute(REFERENCE, {"query": INTROSPECTION})))

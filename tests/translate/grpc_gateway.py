@@ -281,15 +281,29 @@ def check_large_messages_use_workers():
     answered, event = gateway.begin("/rpc/Wait", large), waiting.get(timeout=60)
     with gateway.busy_worker():
         event.set()
-        gateway.wait_for_metric("sdb_jobs 2")
+        gateway.wait_for_metric("sdb_gateway_conversions", 1)
         abandoned = gateway.begin("/rpc/Echo", large)
-        gateway.wait_for_metric("sdb_jobs 3")
+        gateway.wait_for_metric("sdb_gateway_conversions", 2)
         abandoned.close()
         queued = gateway.begin("/rpc/Echo", {**large, "color": "BLUE"})
         equal(gateway.call("/rpc/Echo", large, {"Grpc-Timeout": "1m"}).status, 408)
         equal(gateway.call("/rpc/Echo", {"number": 1}).body, {"number": 1})
     equal(receive(answered).body, large)
     refused(receive(queued), 400, 'color: sample.v1.All.Color has no value "BLUE"')
+
+
+def check_calls_wait_for_lookup():
+    name = address.replace("127.0.0.1", "127.1")  # goes to the resolver, but to no name server
+    gateway.route("/named/{method}", pool="named", grpc=config())
+    with gateway.busy_worker():
+        change = gateway.admin("PUT", "/v1/balancer/pools/named", {"backends": [name]})
+        gateway.wait_for_metric("sdb_jobs", 2)
+        before_lookup = gateway.busy_worker(jobs_before=2)
+    with before_lookup:
+        assert receive(change).status < 300
+        client = gateway.begin("/named/Echo")
+        equal(gateway.call("/named/Echo", {}, {"Grpc-Timeout": "1m"}).status, 408)
+    equal(receive(client).status, 200)
 
 
 def check_failures():
@@ -311,8 +325,6 @@ def check_failures():
     equal(statuses("POST", DOWN), [502, 502])
     assert DOWN not in gateway.call("/some/Echo").body["error"]
     assert DOWN in pathlib.Path("server.log").read_text()
-    # This name goes to the resolver, but to no name server.
-    equal(statuses("POST", address.replace("127.0.0.1", "127.1")), [200, 200])
     equal(statuses("POST", gateway.server.address), [502, 502])  # it speaks HTTP/1.1
     pair = [pathlib.Path(name).read_bytes() for name in ("key.pem", "cert.pem")]
     server, secure = start_backend(credentials=grpc.ssl_server_credentials([pair]))
@@ -345,6 +357,7 @@ with start_gateway("--set", "outbound.ca_file=cert.pem") as gateway:
     check_metadata_and_status()
     check_large_messages_use_workers()
     check_concurrency_and_deadlines()
+    check_calls_wait_for_lookup()
     check_failures()
     check_parameters()
     check_route_policies()

@@ -73,21 +73,22 @@ class Gateway:
         return send(self.server.address, method, path, body,
                     {"Authorization": f"Bearer {self.server.token}"})
 
-    def wait_for_metric(self, line):
-        deadline = time.monotonic() + 20
-        while f"\n{line}\n".encode() not in self.admin("GET", "/metrics").getresponse().read():
-            assert time.monotonic() < deadline, line
+    def wait_for_metric(self, name, minimum):
+        deadline = time.monotonic() + 60
+        while True:
+            text = self.admin("GET", "/metrics").getresponse().read().decode()
+            if int(text.split(f"\n{name} ")[1].split()[0]) >= minimum:
+                return
+            assert time.monotonic() < deadline, name
             time.sleep(0.002)
 
-    @contextlib.contextmanager
-    def busy_worker(self):
+    def busy_worker(self, jobs_before=0):
         """Occupies the only worker with a query that runs until its connection is reset."""
-        self.wait_for_metric("sdb_jobs 0")
         query = "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i FROM n) SELECT max(i) FROM n"
-        with contextlib.closing(self.admin("POST", "/v1/sql", {"sql": query})) as client:
-            client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-            self.wait_for_metric("sdb_jobs 1")
-            yield
+        client = self.admin("POST", "/v1/sql", {"sql": query})
+        client.sock.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        self.wait_for_metric("sdb_jobs", jobs_before + 1)
+        return contextlib.closing(client)
 
 
 @contextlib.contextmanager
