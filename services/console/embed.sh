@@ -9,7 +9,9 @@ table=
 number=0
 for file; do
     number=$((number + 1))
-    start=${array}_start_$number end=${array}_end_$number
+    # ccache does not follow .incbin, so the source must change when the file does.
+    checksum=$(cksum <"$file")
+    start=${array}_start_${number}_${checksum%% *} end=${array}_end_$number
     printf '__asm__(".pushsection .rodata\\n%s: .incbin \\"%s\\"\\n%s:\\n.popsection");\n' \
         "$start" "$file" "$end"
     printf '__attribute__((visibility("hidden"))) extern const char %s[], %s[];\n' "$start" "$end"

@@ -3,6 +3,8 @@
 # console.sh: the console's files are served, and with SDB_TEST_FULL=1 it works in Chromium.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
+embed() { echo "$1" >asset && sh "${top:?}/services/console/embed.sh" files asset; }
+ok "a changed asset changes the generated source" test "$(embed a)" != "$(embed b)"
 if ! grep -q '^JAVASCRIPT_DIR = .' "${build:?}/Makefile" || [ ! -x /usr/bin/python3 ]; then
     skip "needs a build with the console, and python3"
     done_testing
