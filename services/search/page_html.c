@@ -3,8 +3,9 @@
  * page_html.c: reads HTML with gumbo.
  *
  * gumbo has no limits, takes quadratic time on deep nesting, and cannot survive a failed
- * allocation. It therefore allocates from an arena, and the allocator leaves it with longjmp() once
- * the page has used its share of memory or CPU time. Nothing here recurses over the tree.
+ * allocation. It therefore allocates from an arena, and the allocator leaves it with siglongjmp()
+ * once the page exceeds its limit on memory, CPU time or depth. gumbo has no locks or global state,
+ * so a SIGABRT handler can leave it in the same way. Nothing here recurses over the tree.
  */
 #include "services/search/page_content.h"
 
@@ -22,6 +23,7 @@ enum {
     BASE_MEMORY = 4 << 20,
     MEMORY_PER_BYTE = 200,
     MEMORY_MAX = 512 << 20,
+    DEPTH_MAX = 4096,
     TEXT_RUN_BYTES = 8192
 };
 
@@ -41,8 +43,8 @@ static void load_gumbo(void)
 /* ---- preparing the input ------------------------------------------------------------------ */
 
 /*
- * gumbo 0.10 fails assertions, which end the process, on some misnested SVG, MathML, templates and
- * frames. These tags are renamed, to raw text elements where their content is not wanted.
+ * gumbo 0.10 fails assertions on some misnested SVG, MathML, templates and frames. These tags are
+ * renamed, to raw text elements where their content is not wanted.
  * Returns the rest of the input.
  */
 static const char *rename_tag(const char *name, struct text_writer *out)
@@ -91,9 +93,19 @@ struct parse_budget {
     struct arena arena;
     size_t max_bytes, calls;
     uint64_t cpu_deadline_ns, check_ns; /* the CPU clock is slow to read, so it is read late */
-    sdb_status status;
-    jmp_buf escape;
+    const GumboNode *last_block;        /* the latest allocation with the size of a node */
+    const GumboNode *last_element;
+    sdb_status status; /* of the latest allocation */
+    sigjmp_buf escape;
 };
+
+/* Set only while gumbo's own code runs: an abort in the arena's allocator is not recoverable. */
+static _Thread_local struct parse_budget *volatile active_budget;
+
+void sdb_search_on_abort(void)
+{
+    if (active_budget) siglongjmp(active_budget->escape, 1);
+}
 
 static uint64_t thread_cpu_ns(void)
 {
@@ -114,17 +126,46 @@ static bool has_time(struct parse_budget *budget)
     return true;
 }
 
+/*
+ * One misnested end tag takes time quadratic in the depth without allocating, so has_time cannot
+ * interrupt it. gumbo does not report the depth, but its elements can be recognized among the
+ * allocations: no string or pointer array of their size starts with the integer GUMBO_NODE_ELEMENT.
+ * An element is measured when the next one appears, because by then it has a parent.
+ */
+static sdb_status check_depth(struct parse_budget *budget)
+{
+    size_t depth = 0;
+
+    if (!budget->last_block || budget->last_block->type != GUMBO_NODE_ELEMENT) return SDB_OK;
+    for (const GumboNode *node = budget->last_element; node; node = node->parent)
+        if (depth++ > DEPTH_MAX)
+            return FAIL(SDB_LIMIT, "the HTML has more than %d nested elements", DEPTH_MAX);
+    budget->last_element = budget->last_block;
+    return SDB_OK;
+}
+
+static sdb_status try_allocate(struct parse_budget *budget, size_t size, void **out_memory)
+{
+    if (budget->arena.used_bytes + size >= budget->max_bytes || !has_time(budget))
+        return FAIL(SDB_LIMIT, "the HTML exceeds the parser's limit on time or memory");
+    *out_memory = sdb__arena_alloc(&budget->arena, size ? size : 1);
+    if (!*out_memory) return FAIL(SDB_NOMEM, "out of memory");
+    if (size != sizeof(GumboNode)) return SDB_OK;
+    TRY(check_depth(budget));
+    budget->last_block = memset(*out_memory, 0, size);
+    return SDB_OK;
+}
+
 static void *allocate(void *context, size_t size)
 {
     struct parse_budget *budget = context;
-    const bool is_allowed = budget->arena.used_bytes + size < budget->max_bytes && has_time(budget);
-    void *memory = is_allowed ? sdb__arena_alloc(&budget->arena, size ? size : 1) : NULL;
+    void *memory = NULL;
 
-    if (memory) return memory;
-    budget->status = is_allowed ? FAIL(SDB_NOMEM, "out of memory")
-                                : FAIL(SDB_LIMIT, "the HTML is nested too deeply or is too complex "
-                                       "for the parser's limits on time and memory");
-    longjmp(budget->escape, 1);
+    active_budget = NULL;
+    budget->status = try_allocate(budget, size, &memory);
+    if (budget->status != SDB_OK) siglongjmp(budget->escape, 1);
+    active_budget = budget;
+    return memory;
 }
 
 static void keep_memory(void *context, void *memory)
@@ -133,14 +174,21 @@ static void keep_memory(void *context, void *memory)
     (void)memory;
 }
 
-static __attribute__((noinline)) const GumboOutput *parse(struct parse_budget *budget,
-                                                          const struct buffer *html)
+static __attribute__((noinline)) sdb_status parse(struct parse_budget *budget,
+                                                  const struct buffer *html, GumboNode **out_root)
 {
     const GumboOptions options = {allocate, keep_memory, budget, .tab_stop = 8, .max_errors = 0,
                                   .fragment_context = GUMBO_TAG_LAST};
 
-    if (setjmp(budget->escape)) return NULL;
-    return parse_with_options(&options, (const char *)html->data, html->size - 1);
+    if (sigsetjmp(budget->escape, 1)) {
+        active_budget = NULL;
+        TRY(budget->status);
+        return FAIL(SDB_INVALID, "the HTML parser failed an assertion on this page");
+    }
+    active_budget = budget;
+    *out_root = parse_with_options(&options, (const char *)html->data, html->size - 1)->root;
+    active_budget = NULL;
+    return SDB_OK;
 }
 
 /* ---- reading the tree --------------------------------------------------------------------- */
@@ -277,8 +325,9 @@ sdb_status sdb__content_html(const char *html, struct page_content *out)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     struct text_writer prepared = {.allocator = out->parts->allocator};
-    struct parse_budget budget = {.arena.allocator = prepared.allocator, .status = SDB_NOMEM};
-    const GumboOutput *output;
+    struct parse_budget budget = {.arena.allocator = prepared.allocator};
+    GumboNode *root = NULL;
+    sdb_status status;
 
     (void)pthread_once(&once, load_gumbo);
     if (!parse_with_options) return FAIL(SDB_IO, "reading HTML needs gumbo: %s", problem.text);
@@ -286,14 +335,16 @@ sdb_status sdb__content_html(const char *html, struct page_content *out)
     budget.max_bytes = BASE_MEMORY + MEMORY_PER_BYTE * prepared.buffer.size;
     if (budget.max_bytes > MEMORY_MAX) budget.max_bytes = MEMORY_MAX;
     budget.cpu_deadline_ns = thread_cpu_ns() + BASE_NS + NS_PER_BYTE * prepared.buffer.size;
-    output = prepared.failed ? NULL : parse(&budget, &prepared.buffer);
-    if (output) walk_tree(output->root, out);
+    status = prepared.failed ? SDB_NOMEM : parse(&budget, &prepared.buffer, &root);
+    if (root) walk_tree(root, out);
     sdb__arena_done(&budget.arena);
     writer_done(&prepared);
-    return output ? SDB_OK : budget.status;
+    return status;
 }
 
 #else
+
+void sdb_search_on_abort(void) {}
 
 sdb_status sdb__content_html(const char *html, struct page_content *out)
 {

@@ -302,6 +302,18 @@ def folders():
         {"folder": "docs", "part": part, "parts": 2})))["documents"] for part in (0, 1)), 2)
 
 
+def aborts():
+    os.environ["LD_LIBRARY_PATH"] = os.environ["ABORTING_GUMBO"]
+    os.mkdir("docs")
+    for name in "a.html", "b.html", "c.txt":
+        Path("docs", name).write_text(name)
+    assert command("crawl", ":memory:", "site", "docs").startswith("documents   1\n")
+    with serve(SDB, "--search", "docs") as server:
+        same(finished(server.request)["indexed"], 1)
+        same(list(problems(server, "").values()),
+             ["the HTML parser failed an assertion on this page"] * 2)
+
+
 def parts():
     site = Site({f"/{i}": lambda: f"visitor {len(site.paths)}" for i in range(10)})
     urls, found = [site.url + path for path in site.pages], []

@@ -13,6 +13,13 @@ if ! grep -q 'define HAVE_GUMBO' "${build:?}/config.h"; then
 fi
 python_check "a crawl keeps to its rules, and a recrawl updates and removes" $script crawls
 python_check "only allowed folders are indexed" $script folders
+echo 'void abort(void); void gumbo_parse_with_options(void) { abort(); }' >aborting.c
+if cc -shared -fPIC -o libgumbo.so.3 aborting.c; then
+    export ABORTING_GUMBO="$PWD"
+    python_check "an abort in the HTML parser fails only that page" $script aborts
+else
+    skip "needs cc"
+fi
 python_check "a page whose text varies belongs to exactly one part" $script parts
 python_check "a crawl resumes after a pause and after a kill" $script resume
 if [ "${SDB_TEST_FULL:-}" != 1 ]; then

@@ -90,10 +90,15 @@ START_TEST(deep_nesting_has_a_bounded_cost)
     for (int i = 0; i < 500; i++) write_text(&html, "<div>");
     write_text(&html, "deep");
     expect_body(written(&html), PAGE_HTML, NULL, "deep");
-    if (suite_count(0, 1)) { /* quadratic time */
-        for (int i = 0; i < 200000; i++) write_text(&html, "<div>");
+    if (suite_count(0, 1)) { /* each end tag scans all open elements */
+        for (int i = 0; i < 200000; i++) write_text(&html, i < 3500 ? "<div>" : "</p>");
         expect_body(written(&html), PAGE_HTML, NULL, NULL);
     }
+    writer_done(&html);
+    write_text(&html, "<b>");
+    for (int i = 0; i < 4200; i++) write_text(&html, "<span>x");
+    write_text(&html, "<div></b>");
+    expect_body(written(&html), PAGE_HTML, NULL, NULL);
     writer_done(&html);
     for (int i = 0; i < 2000; i++) sdb__write_format(&html, "<p><b id=%d>x", i); /* and memory */
     expect_body(written(&html), PAGE_HTML, NULL, NULL);

@@ -171,6 +171,7 @@ static sdb_status run_on_file(struct search_command *c, sdb_db *db)
         c->reply = slice_of(&c->text);
         return status;
     default:
+        if (c->verb == CRAWL) serve_catch_parser_aborts();
         if (c->verb == CRAWL) status = sdb_search_crawl(c->index, slice_of(&c->body), &c->access);
         return status == SDB_OK ? sdb_search_status(c->index, &c->reply) : status;
     }

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_serve.c: `sdb serve`: turns options into settings, and runs the server until a signal. */
+#include <sdb/search.h>
 #include <sdb/server.h>
 #include <signal.h>
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <sys/resource.h>
+#include <unistd.h>
 
 #include "tools/archive/archive_tool.h"
 #include "tools/common/encode.h"
@@ -126,6 +128,22 @@ static void catch_signals(sdb_server *server)
     if (tool_interrupted()) sdb_server_stop(server);
 }
 
+static void on_abort(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    if (info->si_pid == getpid()) sdb_search_on_abort();
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+void serve_catch_parser_aborts(void)
+{
+    struct sigaction action = {.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO};
+
+    (void)sigemptyset(&action.sa_mask);
+    (void)sigaction(SIGABRT, &action, NULL);
+}
+
 /* The usual soft limit of 1024 files is for programs that use select(). */
 static void raise_file_limit(void)
 {
@@ -185,6 +203,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     sdb_status status;
     int done;
 
+    serve_catch_parser_aborts();
     opening.option[OPTION_DURABILITY] = NULL;
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */

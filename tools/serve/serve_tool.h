@@ -52,4 +52,7 @@ int remote_shell_open(struct tool *tool, const struct args *args);
 /* Returns `status`, or STATUS_FAILED if a script left a transaction open. */
 int remote_shell_close(struct tool *tool, int status);
 
+/* Installs the SIGABRT handler that lets a crawl survive a failed assertion in the HTML parser. */
+void serve_catch_parser_aborts(void);
+
 #endif
