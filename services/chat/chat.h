@@ -34,6 +34,7 @@ struct chat {
     const char *notify_provider; /* "" turns notifications off */
     uint64_t password_cost, login_ttl_ms, quota_bytes, max_pixels, search_timeout_ms;
     unsigned slow_calls;
+    sdb_table *queues; /* struct account_queue, by name */
 
     pthread_mutex_t lock; /* for the limiters, changes to `online`, and workers that read it */
     uint64_t limiter_seed;
@@ -191,6 +192,8 @@ chat_step sdb__chat_get_me, sdb__chat_update_me, sdb__chat_list_contacts,
 
 /* SDB_DENIED if the other member of a one-to-one conversation has blocked the caller. */
 sdb_status sdb__chat_check_may_send(struct chat_call *call);
+/* Adds that member again after leaving. The caller then appends a message. */
+sdb_status sdb__chat_restore_peer(struct chat_call *call);
 /* Opens an object, and describes the call's conversation. */
 sdb_status sdb__chat_begin_conversation(struct chat_call *call);
 chat_step sdb__chat_create, sdb__chat_list, sdb__chat_get, sdb__chat_rename, sdb__chat_list_members,

@@ -8,11 +8,21 @@
 #include "services/core/jobs.h"
 #include "services/core/write_batch.h"
 
-enum { MAX_SLOW_CALLS = 16, DEFAULT_PAGE = 100 };
+enum { MAX_SLOW_CALLS = 16, MAX_ACCOUNT_CALLS = 32, DEFAULT_PAGE = 100 };
+
+/* The calls of one account that need a worker. Only the oldest runs. It exists while not empty. */
+struct account_queue {
+    struct running_call *last;
+    unsigned count;
+    struct chat_name user;
+};
 
 struct running_call {
     struct chat_call call;
     const struct chat_operation *operation;
+    struct account_queue *queue; /* or NULL */
+    struct running_call *next;   /* in the queue */
+    bool counts_as_slow;
     struct job job;
     struct server_write write;
     sdb_status status; /* of the last step */
@@ -49,6 +59,53 @@ sdb_status sdb__chat_authorize(struct chat_call *call)
     return sdb__chat_enter(call, id);
 }
 
+/* ---- one worker for each account ---------------------------------------------------------- */
+
+static sdb_status find_queue(struct chat_call *call, struct account_queue **out_queue)
+{
+    sdb_status status = sdb__chat_store_begin(call->chat->server->db, &call->store);
+
+    if (status == SDB_OK) status = sdb__chat_authorize(call);
+    sdb__chat_store_end(&call->store);
+    TRY(status);
+    *out_queue = sdb_table_get(call->chat->queues, chat_slice(call->user.text));
+    if (*out_queue) return SDB_OK;
+    *out_queue = sdb__mem_zalloc(call->out.allocator, 1, sizeof **out_queue);
+    if (!*out_queue) return SDB_NOMEM;
+    (*out_queue)->user = call->user;
+    status = sdb_table_put(call->chat->queues, chat_slice(call->user.text), *out_queue, NULL);
+    if (status != SDB_OK) sdb__mem_free(call->out.allocator, *out_queue);
+    return status;
+}
+
+static sdb_status join_queue(struct running_call *running)
+{
+    struct account_queue *queue;
+
+    TRY(find_queue(&running->call, &queue));
+    if (queue->count == MAX_ACCOUNT_CALLS) {
+        running->call.http_status = 429;
+        return FAIL(SDB_LIMIT, "an account can have at most %d reads and uploads in progress",
+                    MAX_ACCOUNT_CALLS);
+    }
+    if (queue->count++) queue->last->next = running;
+    queue->last = running;
+    running->queue = queue;
+    return SDB_OK;
+}
+
+/* Returns the call that may start now, or NULL. */
+static struct running_call *leave_queue(const struct running_call *running)
+{
+    struct account_queue *queue = running->queue;
+
+    if (queue && !--queue->count) {
+        (void)sdb_table_del(running->call.chat->queues, chat_slice(queue->user.text));
+        sdb__mem_free(running->call.out.allocator, queue);
+    }
+    return running->next;
+}
+
 /* ---- steps -------------------------------------------------------------------------------- */
 
 sdb_status sdb__chat_emit(struct chat_call *call, struct chat_event event)
@@ -75,9 +132,11 @@ static void reply_with_success(struct chat_call *call)
     else sdb__api_reply(call->request, call->http_status ? call->http_status : usual, &call->out);
 }
 
+static void start_call(struct running_call *running);
+
 static void finish_call(void *context, sdb_status status)
 {
-    struct running_call *running = context;
+    struct running_call *running = context, *next;
     struct chat_call *call = &running->call;
     const sdb_allocator *allocator = call->out.allocator;
 
@@ -87,12 +146,14 @@ static void finish_call(void *context, sdb_status status)
         sdb__api_error(call->request, call->http_status, status, "%s", sdb_errmsg());
     else
         sdb__api_fail(call->request, status);
-    call->chat->slow_calls -= running->operation->is_slow;
+    call->chat->slow_calls -= running->counts_as_slow;
+    next = leave_queue(running);
     if (running->operation->release) running->operation->release(call->data);
     writer_done(&call->out);
     sdb__buffer_done(allocator, &call->events);
     sdb__arena_done(&call->store.arena);
     sdb__mem_free(allocator, running);
+    if (next) start_call(next);
 }
 
 static sdb_status run_step(struct chat_call *call, chat_step *step)
@@ -147,6 +208,21 @@ static void after_read(void *context)
     }
 }
 
+static void start_call(struct running_call *running)
+{
+    struct chat *chat = running->call.chat;
+    sdb_status status = SDB_OK;
+
+    running->counts_as_slow = running->operation->is_slow;
+    if (running->counts_as_slow && ++chat->slow_calls > MAX_SLOW_CALLS)
+        status = FAIL(SDB_BUSY, "the server is busy with %d logins and uploads", MAX_SLOW_CALLS);
+    else if (running->operation->read)
+        status = sdb__job_submit(chat->server, &running->job);
+    else
+        sdb__write_submit(chat->server, &running->write);
+    if (status != SDB_OK) finish_call(running, status);
+}
+
 void sdb__chat_handle(struct api_request *request)
 {
     const struct chat_operation *operation = request->route->argument;
@@ -154,7 +230,6 @@ void sdb__chat_handle(struct api_request *request)
     struct running_call *running =
         sdb__mem_zalloc(allocator, 1, sizeof *running + operation->data_size);
     struct chat *chat = request->state;
-    sdb_status status = SDB_OK;
 
     if (!running) {
         sdb__api_fail(request, SDB_NOMEM);
@@ -165,13 +240,10 @@ void sdb__chat_handle(struct api_request *request)
     running->operation = operation;
     running->job = (struct job){.run = run_read, .done = after_read, .context = running};
     running->write = (struct server_write){run_write, finish_call, .context = running};
-    if (operation->is_slow && ++chat->slow_calls > MAX_SLOW_CALLS)
-        status = FAIL(SDB_BUSY, "the server is busy with %d logins and uploads", MAX_SLOW_CALLS);
-    else if (operation->read)
-        status = sdb__job_submit(request->server, &running->job);
-    else
-        sdb__write_submit(request->server, &running->write);
-    if (status != SDB_OK) finish_call(running, status);
+    if (operation->read && request->route->flags & ROUTE_ACCOUNT)
+        running->status = join_queue(running);
+    if (running->status != SDB_OK) finish_call(running, running->status);
+    else if (!running->queue || running->queue->count == 1) start_call(running);
 }
 
 /* ---- input -------------------------------------------------------------------------------- */

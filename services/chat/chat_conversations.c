@@ -172,6 +172,30 @@ static sdb_status start_conversation(struct chat_call *call, bool is_group, sdb_
     return add_member(call, call->user.text);
 }
 
+sdb_status sdb__chat_restore_peer(struct chat_call *call)
+{
+    struct chat_name peer;
+
+    if (call->conversation.conversation.is_group || call->conversation.conversation.members == 2)
+        return SDB_OK;
+    peer = other_member(call);
+    return add_member(call, peer.text);
+}
+
+/* Enters the caller's one-to-one conversation, and joins it again if the caller has left. */
+static sdb_status reopen_direct(struct chat_call *call, uint64_t id)
+{
+    const sdb_status status = sdb__chat_enter(call, id);
+
+    if (status != SDB_NOTFOUND) return status;
+    call->id = id;
+    TRY(sdb__chat_load(&call->store, KEY_CONVERSATION(id), &call->conversation));
+    TRY(sdb__chat_check_may_send(call));
+    TRY(add_member(call, call->user.text));
+    TRY(sdb__chat_load(&call->store, KEY_MEMBER(id, call->user.text), &call->member));
+    return sdb__chat_append(call, &(struct chat_draft){.kind = "created"});
+}
+
 static sdb_status open_direct(struct chat_call *call, const char *peer)
 {
     const char *self = call->user.text;
@@ -183,6 +207,7 @@ static sdb_status open_direct(struct chat_call *call, const char *peer)
     if (!order) return FAIL(SDB_INVALID, "that is your own name");
     TRY(sdb__chat_load_or_empty(&call->store, KEY_DIRECT(pair.text), &direct));
     if (direct.link.conversation) {
+        TRY(reopen_direct(call, direct.link.conversation));
         call->http_status = 200;
     } else {
         TRY(start_conversation(call, false, chat_slice(pair.text)));
@@ -259,7 +284,8 @@ static sdb_status announce(struct chat_call *call, const char *kind, const struc
 {
     char details[32 + CHAT_NAME_MAX];
 
-    if (call->conversation.conversation.members && !call->conversation.conversation.admins)
+    if (call->conversation.conversation.is_group && call->conversation.conversation.members &&
+        !call->conversation.conversation.admins)
         return FAIL(SDB_CONSTRAINT, "make another member an admin first");
     (void)snprintf(details, sizeof details, ",\"users\":[\"%s\"],\"count\":1", name->text);
     return sdb__chat_append(call, &(struct chat_draft){kind, .details = details});
@@ -294,7 +320,7 @@ sdb_status sdb__chat_remove_member(struct chat_call *call)
     bool leaves;
 
     TRY(load_target(call, &name, &target));
-    leaves = call->conversation.conversation.is_group && !strcmp(name.text, call->user.text);
+    leaves = !strcmp(name.text, call->user.text);
     if (!leaves) TRY(require_admin(call));
     call->conversation.conversation.members--;
     call->conversation.conversation.admins -= target.member.is_admin;

@@ -105,6 +105,7 @@ sdb_status sdb__chat_post(struct chat_call *call, const struct chat_draft *draft
         return sdb__chat_write_message(call, seq);
     }
     TRY(sdb__chat_check_may_send(call));
+    TRY(sdb__chat_restore_peer(call));
     call->sends_message = true;
     TRY(sdb__chat_append(call, draft));
     TRY(sdb__chat_notify_offline(call));

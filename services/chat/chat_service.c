@@ -65,6 +65,7 @@ static void free_service(void *state)
 
     sdb__chat_events_done(chat);
     sdb__chat_sockets_done(chat);
+    sdb_table_free(chat->queues);
     (void)pthread_mutex_destroy(&chat->lock);
     sdb__mem_free(chat->server->allocator, chat);
 }
@@ -78,7 +79,8 @@ static sdb_status start(sdb_server *server, void **out_state)
     chat->limiter_seed = sdb__random_seed();
     (void)pthread_mutex_init(&chat->lock, NULL);
     read_settings(server, chat);
-    if (sdb__chat_sockets_init(chat) != SDB_OK || sdb__chat_events_init(chat) != SDB_OK) {
+    if (sdb__chat_sockets_init(chat) != SDB_OK || sdb__chat_events_init(chat) != SDB_OK ||
+        sdb_table_new(server->allocator, &chat->queues) != SDB_OK) {
         free_service(chat);
         return FAIL(SDB_NOMEM, "out of memory for the chat service");
     }

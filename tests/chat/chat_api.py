@@ -8,6 +8,7 @@ import json
 import os
 import re
 import socket
+import struct
 import sys
 import time
 import zlib
@@ -146,8 +147,27 @@ def check_messages():
         a.call("POST", "conversations", {"title": "t", "members": ["b"]}, 403)
         b.call("DELETE", "contacts/a")
         a.call("POST", f"{path}/members", {"members": ["b"]}, 400)
+        leave_direct(a, b, path)
         administer_group(a, b)
         large_group_is_linear(server)
+
+
+def leave_direct(a, b, path):
+    def history(user):
+        return texts(user.call("GET", f"{path}/messages")["messages"])
+
+    a.call("DELETE", f"{path}/members/b", status=400)
+    b.call("PUT", "contacts/a", {"blocked": True})
+    b.call("DELETE", f"{path}/members/b")
+    a.send(path, "blocked", 403)
+    a.call("POST", "conversations", {"with": "b"}, 200)
+    assert b.call("GET", "conversations")["conversations"] == [] and history(a)
+    a.call("DELETE", f"{path}/members/a")
+    a.call("POST", "conversations", {"with": "b"}, 403)
+    b.call("DELETE", "contacts/a")
+    assert a.call("POST", "conversations", {"with": "b"}, 200)["members"] == 1
+    a.send(path, "back")
+    assert history(a) == history(b) == ["back"] and b.call("GET", path)["members"] == 2
 
 
 def administer_group(a, b):
@@ -179,6 +199,27 @@ def large_group_is_linear(server):
         user.call("POST", f"{group}/receipts", {"read": message["seq"]})
     sockets[0].until(read_by_all=message["seq"])
     assert metric(server, "sdb_chat_frames_total") - frames <= 3 * len(users)
+
+
+def check_concurrency():
+    def begin(token, route, body=""):
+        link = socket.create_connection(tuple(server.address.split(":")), 60)
+        link.sendall(f"{route} HTTP/1.0\r\nAuthorization: Bearer {token}\r\n"
+                     f"Content-Length: {len(body)}\r\n\r\n{body}".encode())
+        User(server.address).call("GET", "/v1/chat")  # needs no worker, and orders the requests
+        return link
+
+    with serve(SDB, *CHAT, "--set=workers=1", "--set=max_queue=24",
+               "--set=shutdown_timeout=0") as server:
+        a, b = register(server.address, "a", "b")
+        endless = begin(server.token, "POST /v1/sql",
+                        '{"sql": "SELECT count(*) FROM generate_series(1, 1000000000000)"}')
+        links = [begin(user.token, "GET /v1/chat/me") for user in [a] * 33 + [b]]
+        endless.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+        endless.close()
+        statuses = [int(link.recv(1000).split()[1]) for link in links]
+        assert statuses == [200] * 32 + [429, 200], statuses
+        a.call("GET", "me")
 
 
 def assert_hidden(what):

@@ -118,6 +118,8 @@ def use_group(one, two):
     one.click("Details")
     one.expect("dialog strong", "user1", "user2")
     one.capture("group")
+    one.click("Block")
+    one.expect("dialog .row button", "Make admin", "Remove", "Unblock")
     one.click("Remove")
     one.switch_to.alert.accept()
     two.expect("#conversations strong", "user1")
@@ -141,6 +143,13 @@ def catch_up_after_logout(browser, server):
     expect_log([browser], log[1:] + ["Seen"])
     browser.click("Sent")
     browser.expect("#dialog-title", "Read by 0 of 1")
+    for label in "Close", "Details", "Block":
+        browser.click(label)
+    browser.expect("dialog small", "@user3 · blocked")
+    browser.click("Leave conversation")
+    browser.switch_to.alert.accept()
+    browser.expect("#conversations strong", MARKUP, "user2")
+    sender.send(path, "Refused", 403)
 
 
 def disable_in_console(one, two, server):

@@ -79,41 +79,56 @@ export async function showContacts() {
     element("div", {}, note(rows.length ? "Contacts" : "You have no contacts yet."), ...rows));
 }
 
-async function showPeer(conversation, peer) {
-  const contact = (await listAll("", "contacts")).find((user) => user.name === peer.name);
-  const isBlocked = Boolean(contact && contact.blocked);
-  const save = (blocked) => () =>
-    call("PUT", contactPath(peer.name), {blocked}).then(() => showDetails(conversation));
-  showDialog("Details", userRow(peer, isBlocked && "blocked"),
-    !contact && button("Add to contacts", save(false), ""),
-    button(isBlocked ? "Unblock" : "Block", save(!isBlocked), "error"));
+function leaveButton(conversation) {
+  const kind = conversation.with ? "conversation" : "group";
+  return button(`Leave ${kind}`, async () => {
+    if (!confirm(`Leave this ${kind}? You will no longer see its messages.`)) return;
+    await call("DELETE", `/conversations/${conversation.id}/members/${state.login.name}`);
+    dialog.close();
+    location.hash = "";
+  }, "error");
+}
+
+const saveContact = (conversation, name, blocked) =>
+  call("PUT", contactPath(name), {blocked}).then(() => showDetails(conversation));
+
+function blockButton(conversation, contacts, name, className) {
+  const isBlocked = contacts.some((user) => user.name === name && user.blocked);
+  return button(isBlocked ? "Unblock" : "Block",
+    () => saveContact(conversation, name, !isBlocked), className);
+}
+
+function showPeer(conversation, contacts) {
+  const name = conversation.with;
+  const peer = {name, display_name: conversation.title, online: state.online.has(name)};
+  const contact = contacts.find((user) => user.name === name);
+  showDialog("Details", userRow(peer, contact && contact.blocked && "blocked"),
+    !contact && button("Add to contacts", () => saveContact(conversation, name, false), ""),
+    blockButton(conversation, contacts, name, "error"), leaveButton(conversation));
 }
 
 export async function showDetails(conversation) {
+  const contacts = await listAll("", "contacts");
+  if (conversation.with) return showPeer(conversation, contacts);
   const path = `/conversations/${conversation.id}`;
   const members = await listAll(path, "members");
   const change = (method, rest, body) =>
     call(method, path + rest, body).then(sync).then(() => showDetails(conversation));
-  const controls = ({name, admin}) => !conversation.admin || name === state.login.name ? [] : [
+  const adminControls = ({name, admin}) => !conversation.admin ? [] : [
     button(admin ? "Demote" : "Make admin",
       () => change("PUT", `/members/${name}`, {admin: !admin})),
     button("Remove", () => confirm(`Remove ${name}?`) && change("DELETE", `/members/${name}`))];
+  const controls = (user) => user.name === state.login.name ? []
+    : [...adminControls(user), blockButton(conversation, contacts, user.name)];
   const add = ({names}) => change("POST", "/members", {members: splitNames(names)});
 
-  async function leave() {
-    if (!confirm("Leave this group? You will no longer see its messages.")) return;
-    await call("DELETE", `${path}/members/${state.login.name}`);
-    dialog.close();
-  }
-  if (conversation.with)
-    return showPeer(conversation, members.find((user) => user.name === conversation.with));
   return showDialog(conversation.title,
     conversation.admin && form("Add", add, field("User names to add", "names")),
     conversation.admin && form("Rename", (body) => change("PUT", "", body),
       field("Title", "title", {value: conversation.title})),
     element("div", {},
       ...members.map((user) => userRow(user, user.admin && "admin", controls(user)))),
-    button("Leave group", leave, "error"));
+    leaveButton(conversation));
 }
 
 export async function showReceipts({conversation, seq, from}) {
