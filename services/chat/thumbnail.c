@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "engine/s3/dynamic_library.h"
+#include "services/core/slice_compare.h"
 
 #ifdef HAVE_PNG
 #include <png.h>
@@ -347,18 +348,13 @@ static sdb_status convert_jpeg(struct conversion *c)
 
 #endif
 
-static bool starts_with(sdb_slice file, const char *signature)
-{
-    return file.size >= strlen(signature) && memcmp(file.data, signature, strlen(signature)) == 0;
-}
-
 sdb_status sdb__thumbnail_create(struct arena *arena, sdb_slice file, uint64_t max_pixels,
                                  struct thumbnail *out_thumbnail)
 {
     struct conversion c = {arena, file, .max_pixels = max_pixels};
-    const bool is_png = starts_with(file, "\x89PNG");
+    const bool is_png = slice_starts_with(file, (sdb_slice){"\x89PNG", 4});
 
-    if (!is_png && !starts_with(file, "\xff\xd8\xff")) return SDB_NOTFOUND;
+    if (!is_png && !slice_starts_with(file, (sdb_slice){"\xff\xd8\xff", 3})) return SDB_NOTFOUND;
     TRY(is_png ? convert_png(&c) : convert_jpeg(&c));
     *out_thumbnail = (struct thumbnail){c.result, is_png ? "image/png" : "image/jpeg",
                                         c.small.width, c.small.height};

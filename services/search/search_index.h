@@ -9,6 +9,7 @@
 #include "engine/base/status.h"
 #include "engine/value/json_fields.h"
 #include "index/inverted/search/text_api.h"
+#include "services/core/slice_compare.h"
 #include "services/core/text_writer.h"
 
 enum {
@@ -65,16 +66,6 @@ static inline sdb_slice json_slice(struct json json)
 static inline sdb_slice written(const struct text_writer *out)
 {
     return out->buffer.size ? (sdb_slice){out->buffer.data, out->buffer.size} : text_slice("");
-}
-
-static inline bool slice_starts_with(sdb_slice text, sdb_slice prefix)
-{
-    return text.size >= prefix.size && memcmp(text.data, prefix.data, prefix.size) == 0;
-}
-
-static inline bool slices_equal(sdb_slice a, sdb_slice b)
-{
-    return a.size == b.size && slice_starts_with(a, b);
 }
 
 /* A NUL-terminated copy. */
