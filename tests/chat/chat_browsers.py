@@ -76,9 +76,12 @@ def expect_log(browsers, log):
 def meet(one, two, server):
     for browser in (one, two):
         browser.get(f"http://{server.address}/chat/")
-        browser.click("Create an account")
         browser.type("[name=user]", browser.user)
         browser.type("[name=password]", PASSWORD + "\n")
+        browser.expect("#welcome-error", "wrong user name or password")
+        browser.click("Create an account")
+        browser.expect("#welcome-error", "")
+        browser.click("Create account")
         browser.expect("#account small", f"@{browser.user}")
     one.click("New chat")
     one.type("[name=contact]", "user2\n")
@@ -102,6 +105,7 @@ def share_and_search(one, two):
     two.click("Hello")
     two.expect(".found .text", "Hello")
     two.refresh()
+    two.expect("[aria-current=true] strong", "user1")
 
 
 def use_group(one, two):
@@ -113,6 +117,8 @@ def use_group(one, two):
     two.expect("#heading strong", MARKUP)
     two.say("In the group")
     expect_log((one, two), ["In the group"])
+    two.say("http://site.test/a_(b), (or http://site.test/c).")
+    one.expect(".message a", "http://site.test/a_(b)", "http://site.test/c")
     two.set_window_size(420, 760)
     two.capture("narrow")
     one.click("Details")
@@ -141,6 +147,11 @@ def catch_up_after_logout(browser, server):
     sender.call("DELETE", f"{path}/messages/2")
     browser.say("Seen")
     expect_log([browser], log[1:] + ["Seen"])
+    browser.set_window_size(1100, 600)
+    browser.until(lambda: browser.execute_script(
+        "return innerHeight <= 600 && "
+        "messages.scrollHeight - messages.scrollTop - messages.clientHeight < 2"),
+        lambda: "a smaller window hides the newest message")
     browser.click("Sent")
     browser.expect("#dialog-title", "Read by 0 of 1")
     for label in "Close", "Details", "Block":

@@ -16,7 +16,8 @@ function sidebarRow(conversation, message, href, unread) {
   const hasSender = message && message.kind === "text" && !conversation.with;
   const preview = message ? (hasSender ? `${message.from}: ` : "") + describe(message) : "";
   const time = message ? (isToday(message.time_ms) ? formatTime : formatDate)(message.time_ms) : "";
-  return element("a", {className: "row", href, ariaCurrent: String(href === location.hash)},
+  const isOpen = `${location.hash}/`.startsWith(`${href}/`);
+  return element("a", {className: "row", href, ariaCurrent: String(isOpen)},
     ...identity(conversation.title, preview.slice(0, 200), state.online.has(conversation.with)),
     element("span", {className: "side"}, element("small", {}, time),
       unread ? element("small", {className: "badge", title: "unread"}, unread) : ""));
@@ -144,6 +145,7 @@ async function showWelcome() {
   let registers = false;
   byId("switch").onclick = () => {
     registers = !registers;
+    byId("welcome-error").textContent = "";
     byId("display").hidden = !registers;
     byId("enter").textContent = registers ? "Create account" : "Log in";
     byId("switch").textContent = registers ? "I already have an account" : "Create an account";

@@ -10,13 +10,15 @@ const list = byId("messages");
 const earlier = note(button("Show earlier messages", () => loadEarlier(shown)));
 const views = new WeakMap();
 let shown = null;
+let listHeight = 0;
 
 const pathOf = (message) => `/conversations/${message.conversation}/messages/${message.seq}`;
 const isAtEnd = () => list.scrollHeight - list.scrollTop - list.clientHeight < 60;
 
-/** Only http and https addresses become links. */
+/** Only http and https addresses become links. One ends in ")" only if that closes its own "(". */
 function textWithLinks(text) {
-  const parts = text.split(/(https?:\/\/[^\s<>"]*[^\s<>".,;:!?)'])/);
+  const parts =
+    text.split(/(https?:\/\/[^\s<>"]*[^\s<>".,;:!?)'](?:\)(?<=\([^\s()]*\)))?)/);
   return element("p", {className: "text", dir: "auto"}, ...parts.map((part, i) =>
     i % 2 ? element("a", {href: part, target: "_blank", rel: "noreferrer"}, part) : part));
 }
@@ -140,5 +142,10 @@ export async function jumpTo(seq) {
   view.node.focus();
 }
 
+// A phone's keyboard or a growing composer must not cover the newest messages.
+new ResizeObserver(() => {
+  list.scrollTop += Math.max(0, listHeight - list.clientHeight);
+  listHeight = list.clientHeight;
+}).observe(list);
 list.onscroll = markReadIfSeen;
 document.addEventListener("visibilitychange", markReadIfSeen);

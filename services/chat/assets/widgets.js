@@ -56,7 +56,7 @@ export const isToday = (ms) => formatDate(ms) === formatDate(Date.now());
 
 export function formatSize(bytes) {
   const power = Math.min(4, Math.floor(Math.log2(bytes || 1) / 10));
-  const unit = ["bytes", "KiB", "MiB", "GiB", "TiB"][power];
+  const unit = [bytes === 1 ? "byte" : "bytes", "KiB", "MiB", "GiB", "TiB"][power];
   return `${Number((bytes / 1024 ** power).toFixed(1))} ${unit}`;
 }
 
