@@ -5,6 +5,8 @@ import json
 import os
 import re
 import signal
+import ssl
+import subprocess
 import sys
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -187,6 +189,22 @@ def alone():
         sql_changes_show_after_the_cache_ttl(server, client_of(server))
         rates_are_limited_for_each_client(server, client_of(server))
     replica_redirects_without_counting()
+
+
+def tls():
+    def request(address, *arguments):
+        connection = http.client.HTTPSConnection(
+            address, timeout=60, context=ssl.create_default_context(cafile="cert.pem"))
+        connection.request(*arguments)
+        return receive(connection)
+
+    subprocess.run("openssl req -x509 -newkey ed25519 -nodes -keyout key.pem -out cert.pem "
+                   "-subj /CN=test -addext subjectAltName=IP:127.0.0.1".split(), check=True,
+                   capture_output=True)
+    with start("--no-auth", "--tls-cert=cert.pem", "--tls-key=key.pem") as server:
+        link = request(server.address, "POST", "/v1/links", json.dumps({"url": URL})).json()
+        assert link["short_url"] == f"https://{server.facts['links']}/{link['code']}"
+        assert request(server.facts["links"], "GET", f"/{link['code']}").headers["Location"] == URL
 
 
 class LinkCluster(Cluster):
