@@ -317,6 +317,20 @@ def use_topic_panel(page, server):
     page.screenshot("topics")
 
 
+def use_phone_width(page):
+    """No panel is wider than the screen, and the link of the current one is in view."""
+    page.driver.execute_cdp_cmd("Emulation.setDeviceMetricsOverride", {
+        "width": 375, "height": 667, "deviceScaleFactor": 1, "mobile": False})
+    for link in page.driver.find_elements("css selector", "nav a"):
+        name = link.get_attribute("hash")[1:]
+        page.script("location.hash = arguments[0]", name)
+        panel = page.find(f"#panel-{name}")
+        page.screenshot(f"phone-{name}")
+        page.until(lambda: panel.get_property("scrollWidth") <= 375)  # charts resize later
+        assert 0 < link.rect["x"] + link.rect["width"] / 2 < 375, name
+    page.driver.execute_cdp_cmd("Emulation.clearDeviceMetricsOverride", {})
+
+
 def use_console(page, server):
     page.driver.get(f"http://{server.address}/")
     page.sign_in("sdb_wrong")
@@ -335,6 +349,7 @@ def use_console(page, server):
     use_topic_panel(page, server)
     use_objects_panel(page, server)
     read_token = use_other_panels(page)
+    use_phone_width(page)
 
     page.find("#sign-out").click()
     page.sign_in(read_token)
@@ -364,7 +379,7 @@ def check_browser(*_):
     options.set_capability("goog:loggingPrefs", {"browser": "WARNING"})
     for flag in ["headless", "disable-gpu", "disable-quic", "no-first-run", "disable-sync",
                  "disable-background-networking", "disable-component-update", "no-proxy-server",
-                 "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1100,720",
+                 "host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1", "window-size=1240,860",
                  f"user-data-dir={os.getcwd()}/profile"] + ["no-sandbox"] * (os.geteuid() == 0):
         options.add_argument(f"--{flag}")
     with serve(sys.argv[1], "--links", "127.0.0.1:0") as server:

@@ -400,6 +400,8 @@ def use_page(driver, server, site):
                    {"url": "javascript:alert(1)", "title": MARKUP, "section": MARKUP})
     type_query("title:onerror\n")
     find("article h3 span", MARKUP)
+    find("article summary").click()
+    find("article .card", f"section: {MARKUP}")
     same(driver.find_elements("css selector", "#panel-search img"), [])
 
 

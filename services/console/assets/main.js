@@ -48,6 +48,7 @@ function showPanel() {
     tab.section.hidden = tab !== chosen;
     tab.link.setAttribute("aria-current", tab === chosen ? "page" : "false");
   }
+  chosen.link.scrollIntoView({block: "nearest", inline: "center"});
   chosen.refresh = chosen.refresh || chosen.panel.create(chosen.section);
   chosen.refresh();
 }

@@ -21,12 +21,26 @@ function marked(html) {
   });
 }
 
-function hitView({id, title, snippet, document: {url}}) {
+/** Loads the stored document on demand, for a hit that has no web address to open. */
+function documentView(index, id) {
+  const [content, error] = [element("p", {className: "card"}), errorLine()];
+  const line = ([name, value]) => [element("b", {}, `${name}: `),
+    typeof value === "string" ? value : JSON.stringify(value), "\n"];
+  const ontoggle = error.guard(async () => {
+    if (content.firstChild) return;
+    const members = await getJson(`${pathOf(index)}/documents/${encodeURIComponent(id)}`);
+    content.replaceChildren(...Object.entries(members).flatMap(line));
+  });
+  return element("details", {ontoggle}, element("summary", {}, "Show document"), error, content);
+}
+
+function hitView({id, title, snippet, document: {url}}, localIndex) {
   const text = title ? marked(title) : [id];
   const isLink = typeof url === "string" && /^https?:\/\//i.test(url);
   return element("article", {},
     element("h3", {}, isLink ? element("a", {href: url}, ...text) : element("span", {}, ...text)),
-    element("cite", {}, isLink ? url : id), element("p", {}, ...marked(snippet)));
+    element("cite", {}, isLink ? url : id), element("p", {}, ...marked(snippet)),
+    !isLink && localIndex ? documentView(localIndex, id) : "");
 }
 
 function facetView([name, values], go) {
@@ -42,7 +56,7 @@ function facetView([name, values], go) {
   return values.length ? [element("h2", {}, name), ...values.map(choice)] : [];
 }
 
-function resultView({total, corrected, hits, facets = {}, missing = []}, go) {
+function resultView({total, corrected, hits, facets = {}, nodes = 1, missing = []}, index, go) {
   const offset = Number(current().get("offset"));
   const button = (text, changes, disabled) =>
     element("button", {disabled, onclick: () => go(changes)}, text);
@@ -53,7 +67,7 @@ function resultView({total, corrected, hits, facets = {}, missing = []}, go) {
       ...corrected ? [" for ", element("b", {}, corrected)] : []),
     ...missing.map(({node, error}) =>
       element("p", {className: "error"}, `The results of ${node} are missing: ${error}`)),
-    ...hits.map(hitView),
+    ...hits.map((hit) => hitView(hit, nodes === 1 && index)),
     element("div", {className: "toolbar", hidden: total <= PAGE && !offset},
       button("Previous", {offset: Math.max(offset - PAGE, 0)}, !offset),
       button("Next", {offset: offset + PAGE}, offset + PAGE >= total))),
@@ -116,7 +130,7 @@ function create(section) {
     parameters.delete("index");
     parameters.set("facet", facet.value);
     const reply = await getJson(`${pathOf(index.value)}/query?${parameters}`);
-    if (asked === location.search) results.replaceChildren(...resultView(reply, go));
+    if (asked === location.search) results.replaceChildren(...resultView(reply, index.value, go));
   });
 
   function go(changes) {
