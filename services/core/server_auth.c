@@ -244,18 +244,18 @@ static bool sync_folder_of(const char *path)
 }
 
 /* The file is always a new one, so no other user can have it open. mkostemp gives it mode 0600. */
-static sdb_status write_token_file(const char *path, const char *token)
+sdb_status sdb__auth_write_secret(const char *path, const char *secret)
 {
+    const size_t size = strlen(secret);
     char temporary[PATH_MAX];
     int fd, error = 0;
 
-    TRY(check_replaceable(path));
     if (snprintf(temporary, sizeof temporary, "%s.XXXXXX", path) >= (int)sizeof temporary)
-        return FAIL(SDB_LIMIT, "the path of the token file is too long");
+        return FAIL(SDB_LIMIT, "the path %.100s... is too long", path);
     fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0) return FAIL(SDB_IO, "cannot create %s: %s", path, strerror(errno));
     errno = ENOSPC; /* for a short write */
-    if (write(fd, token, SDB_TOKEN_TEXT - 1) != SDB_TOKEN_TEXT - 1 || write(fd, "\n", 1) != 1 ||
+    if (write(fd, secret, size) != (ssize_t)size || write(fd, "\n", 1) != 1 ||
         fsync(fd) != 0 || rename(temporary, path) != 0 || !sync_folder_of(path))
         error = errno;
     (void)close(fd);
@@ -304,9 +304,10 @@ static sdb_status create_token(sdb_server *server)
     char token[SDB_TOKEN_TEXT];
     sdb_status status;
 
+    TRY(check_replaceable(server->parts->token_file));
     TRY(sdb__token_generate(token));
     /* The file comes first: after a crash in between, the next start simply begins again. */
-    status = write_token_file(server->parts->token_file, token);
+    status = sdb__auth_write_secret(server->parts->token_file, token);
     if (status == SDB_OK) status = sdb__token_store(server->db, token, "admin", SDB_ROLE_ADMIN, 0);
     OPENSSL_cleanse(token, sizeof token);
     TRY(status);

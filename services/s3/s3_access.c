@@ -1,30 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * s3_access.c: decides who the client is and what it may do, before any of the body is read.
- *
- * Every token is also an access key. The key's id is the token's id, and its secret is the SHA-256
- * of the token in hex, which is what the token's record stores.
- */
-#include <stdlib.h>
-
+/* s3_access.c: decides who the client is and what it may do, before any of the body is read. */
 #include "engine/base/clock.h"
 #include "services/core/server_parts.h"
-#include "services/core/token_store.h"
 #include "services/s3/s3_api.h"
-
-sdb_status sdb__s3api_load_key(sdb_db *db, const char *access_key,
-                               struct credential *out_credential, char out_secret[SIGV4_HEX_SIZE])
-{
-    struct token_record record;
-    sdb_keyspace *tokens;
-
-    if (strlen(access_key) != TOKEN_ID_DIGITS) return SDB_NOTFOUND;
-    TRY(sdb_keyspace_open(db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &tokens));
-    TRY(sdb__token_load(tokens, access_key, &record));
-    *out_credential = (struct credential){record.info.role, strtoull(access_key, NULL, 16)};
-    sdb__sigv4_hex(record.hash, out_secret);
-    return SDB_OK;
-}
 
 static sdb_status authenticate(struct s3api_request *r)
 {
@@ -36,7 +14,7 @@ static sdb_status authenticate(struct s3api_request *r)
     if (!r->signature.access_key) return SDB_OK;
     if (!s3_equals(r->signature.service, "s3"))
         return S3_UNSUPPORTED(r, "the request is signed for a service other than s3");
-    status = sdb__s3api_load_key(r->db, r->signature.access_key, &credential, secret);
+    status = sdb__s3api_load_key(r->service, r->signature.access_key, &credential, secret);
     if (status == SDB_NOTFOUND)
         return S3_FAIL(r, 403, "InvalidAccessKeyId", "the access key is unknown, expired or "
                        "revoked; 'sdb s3 env' prints the key of a token");

@@ -24,7 +24,7 @@
 #define S3_ACL_CONFIG "s3.acl"
 #define S3_NOT_SIGNED "the request is not signed, and no ACL allows it"
 
-enum { S3_PAGE_MAX = 1000, S3_CHUNK_LINE_MAX = 256 };
+enum { S3_PAGE_MAX = 1000, S3_CHUNK_LINE_MAX = 256, S3_MASTER_KEY_BYTES = 32 };
 
 struct s3_service {
     sdb_server *server;
@@ -33,6 +33,7 @@ struct s3_service {
     const char *region, *domain, *allowed_hosts;
     uint64_t max_put_size, min_part_size, last_request_id;
     sdb_storage_class cold_storage;
+    uint8_t master_key[S3_MASTER_KEY_BYTES];
     struct metric reads, writes, client_errors, server_errors, denied, received, sent, forwarded;
 };
 
@@ -217,7 +218,7 @@ sdb_status sdb__s3api_parse_body(struct s3api_request *r);
 sdb_status sdb__s3api_check_children(struct s3api_request *r, const struct xml_node *node,
                                      const char *single, const char *repeated);
 
-/* ---- s3_signature.c, s3_access.c ---------------------------------------------------------- */
+/* ---- s3_signature.c, s3_keys.c, s3_access.c ----------------------------------------------- */
 
 sdb_status sdb__s3api_parse_signature(struct s3api_request *r);
 sdb_status sdb__s3api_verify_signature(struct s3api_request *r, const char *secret,
@@ -226,8 +227,10 @@ sdb_status sdb__s3api_verify_signature(struct s3api_request *r, const char *secr
 sdb_status sdb__s3api_verify_chunk(struct s3api_request *r, struct s3_checksum *hash,
                                    bool is_trailer, const char *claimed);
 
+/* Sets service->master_key, and creates its file on the first start. */
+sdb_status sdb__s3api_load_master_key(struct s3_service *service);
 /* SDB_NOTFOUND if no token has this id. */
-sdb_status sdb__s3api_load_key(sdb_db *db, const char *access_key,
+sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *access_key,
                                struct credential *out_credential, char out_secret[SIGV4_HEX_SIZE]);
 /* Authenticates, finds the operation and the bucket, and authorizes. A preflight has none. */
 sdb_status sdb__s3api_admit(struct s3api_request *r);

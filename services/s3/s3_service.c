@@ -62,7 +62,7 @@ static void get_credentials(struct api_request *request)
 
     (void)snprintf(id, sizeof id, "%016" PRIx64, request->credential.token_id);
     if (request->server->requires_auth)
-        status = sdb__s3api_load_key(request->server->db, id, &credential, secret);
+        status = sdb__s3api_load_key(service, id, &credential, secret);
     if (status != SDB_OK) {
         sdb__api_fail(request, status);
         return;
@@ -122,6 +122,7 @@ static sdb_status open_listener(struct s3_service *service)
         return FAIL(SDB_INVALID, "s3.region and s3.domain must consist of a-z, 0-9, '-' and '.'");
     TRY(sdb__s3_xml_load());
     TRY(sdb__server_listen_address(server, "s3.listen", &options.address));
+    if (server->requires_auth) TRY(sdb__s3api_load_master_key(service));
     return sdb__http_server_open(server->loop, &options, &service->listener);
 }
 
@@ -186,6 +187,9 @@ static void free_service(void *state)
 
 static const struct setting settings[] = {
     {"s3.listen", SETTING_TEXT, "", "Address for the S3 API; empty turns it off", 0, 0, NULL},
+    {"s3.key_file", SETTING_TEXT, "",
+     "File with the master key for S3 secrets; default: FILE.s3key, or the cluster secret", 0, 0,
+     NULL},
     {"s3.region", SETTING_TEXT, S3_DEFAULT_REGION, "Region that buckets report", 0, 0, NULL},
     {"s3.domain", SETTING_TEXT, "localhost", "A request to BUCKET.DOMAIN names that bucket", 0, 0,
      NULL},

@@ -2,6 +2,7 @@
 """Usage: s3_protocol.py SDB SCENARIO. See s3api.sh."""
 import base64
 import hashlib
+import hmac
 import os
 import random
 import shutil
@@ -217,12 +218,30 @@ def check_multipart(s3):
     complete([1], expect="NoSuchUpload")
 
 
+def secret_of(token):
+    with open("test.sdb.s3key", "rb") as file:
+        master_key = hmac.digest(file.read().strip(), b"sdb s3 master key", "sha256")
+    return hmac.digest(master_key, sha256(token.encode()).encode(), "sha256").hex()
+
+
+def check_master_key(s3, server):
+    assert os.stat("test.sdb.s3key").st_mode & 0o777 == 0o600
+    Client(s3.endpoint, "r", s3.key, sha256(server.token.encode()))(
+        "GET", "/", expect="SignatureDoesNotMatch")
+    for options, message in [(("--replica-of", f"http://{server.address}", "--token-file",
+                               "test.sdb.token"), b"copy the primary's"),
+                             (("--set", "s3.key_file=/dev/null"), b"16 to 1024")]:
+        done = subprocess.run([SDB, "serve", f"{len(options)}.sdb", "--listen", "127.0.0.1:0",
+                               *OPTIONS, *options], capture_output=True, timeout=120)
+        assert done.returncode and message in done.stderr, done
+
+
 def check_access(s3, server):
     def client(key=s3.key, secret=s3.secret, age=0):
         return Client(s3.endpoint, "any-region", key, secret, age)
 
     token = server.create_token("read")["token"]
-    reader, anonymous = client(token[4:20], sha256(token.encode())), client(None)
+    reader, anonymous = client(token[4:20], secret_of(token)), client(None)
     s3("PUT", "/acl")
     s3("PUT", "/acl/private", "secret")
     s3.send("PUT", s3.presign("PUT", "/acl/public", **{"x-amz-acl": "public-read"}), b"open")
@@ -329,6 +348,8 @@ def alone():
     with serve(SDB, *OPTIONS, "--set", "objects.lifecycle_interval=50ms", "--durability",
                "everysec") as server:
         s3 = connect(server.request)
+        check_master_key(s3, server)
+        key = s3.key, s3.secret
         start_upload(s3).close()
         for check in (check_buckets, check_objects, check_payloads, check_listings, check_versions,
                       check_multipart, check_cors, check_lifecycle):
@@ -343,8 +364,9 @@ def alone():
         s3("GET", "/", host="rebound.test", expect="AccessDenied")
         s3("PUT", "/box/a", origin="https://a.test", expect="AccessDenied")
     unfinished.close()
-    with serve(SDB, *OPTIONS, "--no-auth", "--set", "max_request_rate=3") as server:
+    with serve(SDB, *OPTIONS, "--set", "max_request_rate=3") as server:
         s3 = connect(server.request)
+        assert (s3.key, s3.secret) == key
         assert any(s3("HEAD", "/box", expect=(200, 503)).status == 503 for _ in range(1000))
 
 
@@ -389,6 +411,7 @@ def cluster():
             leader.stop()
             wait_for(lambda: s3("PUT", "/box/a", expect=(200, 503)).status == 200, "a new leader")
         assert connect(other.call)("GET", "/box/large").body == LARGE
+        assert connect(other.call).secret == s3.secret
         metrics = node.call("GET", "/metrics").decode()
         assert int(metrics.split("\nsdb_s3_forwarded_total ")[1].split()[0]) > 10
 
