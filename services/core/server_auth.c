@@ -53,7 +53,12 @@ static void free_presented(sdb_server *server, struct presented_token *token)
     sdb__mem_free(server->allocator, token);
 }
 
-static sdb_status remember(sdb_server *server, uint64_t id, const char *id_text)
+static void format_id(uint64_t id, char out_digits[TOKEN_ID_DIGITS])
+{
+    for (size_t i = TOKEN_ID_DIGITS; i--; id >>= 4) out_digits[i] = "0123456789abcdef"[id & 15];
+}
+
+static sdb_status remember(sdb_server *server, uint64_t id)
 {
     struct authenticator *auth = &server->parts->auth;
     const sdb_rate rate = {SDB_RATE_BUCKET, auth->max_rate, NET_SECOND, 0};
@@ -65,7 +70,7 @@ static sdb_status remember(sdb_server *server, uint64_t id, const char *id_text)
     token = sdb__mem_zalloc(server->allocator, 1, sizeof *token);
     if (!token) return SDB_NOMEM;
     token->id = id;
-    memcpy(token->id_text, id_text, TOKEN_ID_DIGITS);
+    format_id(id, token->id_text);
     if (auth->max_rate) status = sdb_limiter_new(server->allocator, &rate, 1, &token->limiter);
     if (status == SDB_OK) status = sdb_table_put(auth->presented, key, token, NULL);
     if (status != SDB_OK) free_presented(server, token);
@@ -85,7 +90,7 @@ static sdb_status verify(sdb_server *server, const char *text, size_t size,
     TRY(load_record(server, text + TOKEN_ID_AT, &record));
     if (CRYPTO_memcmp(hash, record.hash, sizeof hash) != 0 && !MUTANT(server_ignores_secret))
         return SDB_NOTFOUND;
-    TRY(remember(server, id, record.info.id));
+    TRY(remember(server, id));
     *out_credential = (struct credential){record.info.role, id};
     return SDB_OK;
 }
@@ -113,7 +118,7 @@ bool sdb__auth_knows(sdb_server *server, uint64_t token_id)
     struct token_record record;
     char id[TOKEN_ID_DIGITS];
 
-    for (size_t i = TOKEN_ID_DIGITS; i--; token_id >>= 4) id[i] = "0123456789abcdef"[token_id & 15];
+    format_id(token_id, id);
     return load_record(server, id, &record) != SDB_NOTFOUND;
 }
 
@@ -133,6 +138,8 @@ uint64_t sdb__auth_throttle(sdb_server *server, struct credential credential)
     sdb_rate_answer answer;
 
     if (!auth->max_rate) return 0;
+    /* An S3 client never presents the token itself. Without memory for a limiter, it must retry. */
+    if (credential.token_id && remember(server, credential.token_id) != SDB_OK) return 1;
     token = sdb_table_get(auth->presented, (sdb_slice){&credential.token_id, sizeof(uint64_t)});
     if (!token || sdb_limiter_take(token->limiter, 1, sdb__loop_now_ns(server->loop), &answer))
         return 0;
@@ -188,7 +195,7 @@ sdb_status sdb__auth_init(sdb_server *server)
     sdb__metric_register(server, &auth->failures, METRIC_COUNTER, "sdb_auth_failures_total",
                          "Tokens that were presented and refused.");
     /* Without authentication, all clients share the rate of id 0. */
-    if (!server->requires_auth) return remember(server, 0, "0000000000000000");
+    if (!server->requires_auth) return remember(server, 0);
     TRY(sdb__token_hasher_new(&auth->hasher));
     auth->sweep_timer = (struct net_timer){.run = sweep_periodically, .context = server};
     sdb__timer_start(server->loop, &auth->sweep_timer, SWEEP_INTERVAL_NS);

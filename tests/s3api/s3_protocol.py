@@ -365,8 +365,8 @@ def alone():
         s3("PUT", "/box/a", origin="https://a.test", expect="AccessDenied")
     unfinished.close()
     with serve(SDB, *OPTIONS, "--set", "max_request_rate=3") as server:
-        s3 = connect(server.request)
-        assert (s3.key, s3.secret) == key
+        # The key survives restarts, and is limited although this server never sees its token.
+        s3 = Client(f"http://{server.facts['s3']}", "r", *key)
         assert any(s3("HEAD", "/box", expect=(200, 503)).status == 503 for _ in range(1000))
 
 
