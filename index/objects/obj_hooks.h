@@ -20,6 +20,11 @@ struct drive_request {
     uint64_t offset;
     void *data;
     size_t size;
+    /*
+     * For a write or sync on a node: the random id of the server run that took the earlier writes
+     * of this shard, or 0 at first. The call sets it, and fails if the node has restarted since.
+     */
+    uint64_t *run_id;
 };
 
 struct obj_hooks {

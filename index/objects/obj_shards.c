@@ -34,6 +34,7 @@ static bool call_drive(struct obj_shards *shards, unsigned shard, struct drive_r
     (void)snprintf(name + DIGITS, sizeof name - DIGITS, ".%u%03u", shard,
                    shards->blob.drives[shard]);
     request.shard = name;
+    request.run_id = &shards->run_ids[shard];
     if (sdb__obj_drive_call(shards->drives, shards->blob.drives[shard], &shards->files[shard],
                             &request) == SDB_OK)
         return true;
@@ -59,7 +60,7 @@ static bool transfer(struct obj_shards *shards, enum drive_operation operation, 
     memcpy(saved, piece + size, sizeof saved);
     if (operation == DRIVE_WRITE) put_u64(piece + size, sdb__digest(piece, size, seed));
     is_done = call_drive(shards, shard, (struct drive_request){operation, NULL, block * stride,
-                                                               piece, size + sizeof saved});
+                                                               piece, size + sizeof saved, NULL});
     if (is_done && operation == DRIVE_READ && !MUTANT(objects_ignore_checksums) &&
         get_u64(piece + size) != sdb__digest(piece, size, seed)) {
         mark_failed(shards, shard, "a shard has a wrong checksum");
@@ -121,6 +122,7 @@ void sdb__obj_shards_close(struct obj_shards *shards)
     for (size_t i = 0; i < OBJ_SHARDS; i++) {
         sdb__io_close(shards->files[i]);
         shards->files[i] = NULL;
+        shards->run_ids[i] = 0;
     }
     shards->failed = 0;
 }

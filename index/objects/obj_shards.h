@@ -31,6 +31,7 @@ struct obj_shards {
     bool is_maintenance; /* failures are not counted as shard errors */
     unsigned failed;
     struct io_file *files[OBJ_SHARDS];
+    uint64_t run_ids[OBJ_SHARDS]; /* see drive_request */
     char error[200]; /* of the last failure */
 };
 

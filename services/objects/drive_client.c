@@ -9,6 +9,7 @@
 #include <pthread.h>
 #include <stdio.h>
 
+#include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
@@ -129,6 +130,18 @@ static bool is_cancelled(void *server)
     return sdb__jobs_cancelled(server);
 }
 
+/* A sync proves nothing about writes from before a restart: a power failure may have lost them. */
+static sdb_status check_run_id(const struct http_response *response, uint64_t *run_id)
+{
+    uint64_t current;
+
+    if (response->body_size != sizeof current) return FAIL(SDB_PEER, "the reply has no run id");
+    current = get_u64((const uint8_t *)response->body);
+    if (*run_id && *run_id != current) return FAIL(SDB_IO, "the node restarted during the write");
+    *run_id = current;
+    return SDB_OK;
+}
+
 static sdb_status exchange(sdb_server *server, const struct drive_node *node,
                            struct http_client *client, const struct drive_request *request)
 {
@@ -151,7 +164,8 @@ static sdb_status exchange(sdb_server *server, const struct drive_node *node,
     TRY(sdb__http_fetch(client, &options, &response));
     if (response.status != 200)
         return FAIL(SDB_PEER, "status %d %.120s", response.status, response.body);
-    if (operation != DRIVE_READ) return SDB_OK;
+    if (operation == DRIVE_REMOVE) return SDB_OK;
+    if (operation != DRIVE_READ) return check_run_id(&response, request->run_id);
     if (response.body_size != request->size) return FAIL(SDB_PEER, "the reply has the wrong size");
     memcpy(request->data, response.body, request->size);
     return SDB_OK;

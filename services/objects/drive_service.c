@@ -16,6 +16,12 @@
 
 enum { DRIVE_THREADS = 4, ID_DIGITS = 32, SUFFIX_DIGITS = 4 };
 
+struct drive_service {
+    const sdb_allocator *allocator;
+    sdb_workers *workers;
+    uint64_t run_id; /* random and not 0; tells writers that this server has restarted */
+};
+
 struct shard_job {
     struct api_request *request;
     struct drive_request access;
@@ -41,20 +47,23 @@ static void access_shard(void *context, sdb_status started)
 static void send_result(void *context)
 {
     struct shard_job *job = context;
-    const sdb_allocator *allocator = job->request->server->allocator;
+    const struct drive_service *service = job->request->state;
+    struct http_request *http = job->request->http;
 
-    if (job->status == SDB_OK)
-        sdb__http_reply(job->request->http, 200, job->request->route->reply.type, job->data,
-                        job->access.operation == DRIVE_READ ? job->access.size : 0);
+    if (job->status == SDB_OK && job->access.operation == DRIVE_READ)
+        sdb__http_reply(http, 200, CONTENT_BYTES, job->data, job->access.size);
+    else if (job->status == SDB_OK)
+        sdb__http_reply(http, 200, CONTENT_BYTES, &service->run_id, sizeof service->run_id);
     else
         sdb__api_error(job->request, sdb__api_http_status(job->status), job->status, "%s",
                        job->message);
-    sdb__mem_free(allocator, job);
+    sdb__mem_free(service->allocator, job);
 }
 
 static sdb_status submit_access(struct api_request *request)
 {
     const enum drive_operation *operation = request->route->argument;
+    const struct drive_service *service = request->state;
     const char *name = request->captures[0].data;
     uint64_t offset = 0, size = 0;
     struct shard_job *job;
@@ -71,11 +80,11 @@ static sdb_status submit_access(struct api_request *request)
         return FAIL(SDB_INVALID, "size must be the size of the body");
     job = sdb__mem_alloc(request->server->allocator, sizeof *job + size);
     if (!job) return SDB_NOMEM;
-    *job = (struct shard_job){request, {*operation, name, offset, job->data, size},
+    *job = (struct shard_job){request, {*operation, name, offset, job->data, size, NULL},
                               .task = {.run = access_shard, .context = job},
                               .completion = {.run = send_result, .context = job}};
     if (*operation == DRIVE_WRITE && size) memcpy(job->data, request->http->body, size);
-    status = sdb_workers_give(request->state, &job->task);
+    status = sdb_workers_give(service->workers, &job->task);
     if (status != SDB_OK) sdb__mem_free(request->server->allocator, job);
     return status;
 }
@@ -95,23 +104,33 @@ static bool has_folder(const sdb_server *server)
 static sdb_status start_drive(sdb_server *server, void **out_state)
 {
     sdb_workers_options options = SDB_WORKERS_OPTIONS_INIT;
-    sdb_workers *workers;
+    struct drive_service *service;
+    sdb_status status;
 
     options.threads = DRIVE_THREADS;
     TRY(sdb__obj_create_folder(server->db, sdb__setting_text(server, FOLDER_SETTING)));
-    TRY(sdb_workers_new(server->allocator, &options, &workers));
-    *out_state = workers;
-    return SDB_OK;
+    service = sdb__mem_zalloc(server->allocator, 1, sizeof *service);
+    if (!service) return SDB_NOMEM;
+    service->allocator = server->allocator;
+    sdb__loop_random(server->loop, &service->run_id, sizeof service->run_id);
+    service->run_id |= 1;
+    status = sdb_workers_new(server->allocator, &options, &service->workers);
+    if (status == SDB_OK) *out_state = service;
+    else sdb__mem_free(server->allocator, service);
+    return status;
 }
 
-static void stop_drive(void *workers)
+static void stop_drive(void *service)
 {
-    sdb_workers_drain(workers);
+    sdb_workers_drain(((struct drive_service *)service)->workers);
 }
 
-static void free_drive(void *workers)
+static void free_drive(void *state)
 {
-    sdb_workers_free(workers);
+    struct drive_service *service = state;
+
+    sdb_workers_free(service->workers);
+    sdb__mem_free(service->allocator, service);
 }
 
 static const struct route_parameter range[] = {{"offset", "integer", "The first byte."},
@@ -120,10 +139,11 @@ static const struct route_parameter range[] = {{"offset", "integer", "The first 
 
 #define SHARD_ROUTE(method, operation, summary)                                                    \
     method, DRIVE_PATH "{shard}", SDB_ROLE_ADMIN, ROUTE_LOCAL, handle_shard,                       \
-        &(const enum drive_operation){operation}, summary, .query = range
+        &(const enum drive_operation){operation}, summary, .query = range,                         \
+        .reply = {CONTENT_BYTES, NULL}
 
 static const struct route routes[] = {
-    {SHARD_ROUTE("GET", DRIVE_READ, "Read a range of a shard"), .reply = {CONTENT_BYTES, NULL}},
+    {SHARD_ROUTE("GET", DRIVE_READ, "Read a range of a shard")},
     {SHARD_ROUTE("PUT", DRIVE_WRITE, "Write a range of a shard"), .body = {CONTENT_BYTES, NULL}},
     {SHARD_ROUTE("POST", DRIVE_SYNC, "Make a shard durable")},
     {SHARD_ROUTE("DELETE", DRIVE_REMOVE, "Remove a shard")},

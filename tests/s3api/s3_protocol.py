@@ -370,6 +370,26 @@ def alone():
         assert any(s3("HEAD", "/box", expect=(200, 503)).status == 503 for _ in range(1000))
 
 
+def power():
+    """One drive is missing, and a node loses the start of a shard, as in a power failure."""
+    node = Cluster(SDB, name="drive").new_node()
+    drive = dict(database=":memory:", listen=node.http)
+    options = "--no-auth", "--set=objects.shard_folder=c"
+    with serve(SDB, *OPTIONS, "--set=objects.storage=replicated",
+               f"--set=objects.drives=a,b,{node.url}") as server:
+        s3 = connect(server.request)
+        os.rmdir("a")
+        with serve(SDB, *options, **drive):
+            upload = start_upload(s3)
+            wait_for(lambda: any(each.stat().st_size > 3 * 768 * 1024 for each in os.scandir("c")),
+                     "the whole blocks")
+        os.truncate(f"c/{os.listdir('c')[0]}", 0)
+        with serve(SDB, *options, **drive), upload:
+            upload.sendall(b"x")
+            assert b" 500 " in upload.makefile("rb").readline()
+        s3("GET", "/box/cut", expect="NoSuchKey")
+
+
 def archive():
     with serve(SDB, *OPTIONS) as server:
         connect(server.request).export_environment()
