@@ -308,6 +308,12 @@ SDB_API SDB_MUST_USE sdb_status sdb_multipart_abort(sdb_db *db, sdb_txn *txn,
  */
 SDB_API SDB_MUST_USE sdb_status sdb_objects_set_drives(sdb_db *db, const char *const *drives,
                                                        size_t count);
+/*
+ * Makes this database the owner of its drives. A copied, moved or restored one is not, so it never
+ * deletes or moves shards: sdb_objects_collect frees only other data, and returns SDB_DENIED.
+ * Call this only when the previous owner will not be used again.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_objects_claim_drives(sdb_db *db);
 
 /* The three functions below add to the counts. A server runs them in the background. */
 typedef struct sdb_objects_task {

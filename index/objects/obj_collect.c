@@ -113,13 +113,17 @@ sdb_status sdb_objects_collect(sdb_db *db, sdb_objects_task *task)
 {
     struct obj_blob blob = {0};
     sdb_status status;
+    bool is_owner;
 
     TRY(sdb__obj_check_task(db, task));
     TRY(mark_table(db, task, OBJ_STAGED, OBJ_STAGING_LEASE_MS));
     TRY(mark_table(db, task, OBJ_RELEASED, task->grace_ms));
+    is_owner = sdb__obj_check_owner(db) == SDB_OK;
     while ((status = sdb__obj_next_blob(db, OBJ_GARBAGE, &blob)) == SDB_OK) {
-        status = sweep_blob(db, task, &blob);
+        status = is_owner || !obj_shard_count(blob.storage) ? sweep_blob(db, task, &blob)
+                                                            : sdb__obj_poll(task);
         if (status < SDB_OK) return status;
     }
-    return status == SDB_END ? SDB_OK : status;
+    if (status != SDB_END) return status;
+    return is_owner ? SDB_OK : sdb__obj_check_owner(db);
 }

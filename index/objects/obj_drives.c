@@ -132,8 +132,10 @@ static sdb_status change_table(struct obj_store *store, void *context)
     struct obj_drives *drives = change->drives;
     struct buffer *value = &store->value;
     struct obj_key key;
+    bool is_first;
 
     TRY(load_table(store, drives));
+    is_first = !drives->count;
     memset(drives->is_active, 0, sizeof drives->is_active);
     for (size_t i = 0; i < change->count; i++)
         TRY(activate(drives, &store->arena, change->names[i]));
@@ -145,6 +147,7 @@ static sdb_status change_table(struct obj_store *store, void *context)
     }
     if (!compare_bytes(value->data, value->size, drives->stored.data, drives->stored.size))
         return SDB_OK;
+    if (is_first) TRY(sdb__obj_save_owner(store, NULL));
     TRY(obj_delete(store, obj_table_key(&key, OBJ_LAST_SCRUB))); /* shards may have to move */
     return obj_put(store, obj_table_key(&key, OBJ_DRIVES), obj_value(store));
 }

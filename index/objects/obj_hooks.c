@@ -30,7 +30,13 @@ static sdb_status refuse_node(sdb_db *db, const char *url, const struct drive_re
     return FAIL(SDB_INVALID, "only a server can reach the drive %s", url);
 }
 
-static const struct obj_hooks embedded = {md5_begin, md5_add, md5_end, refuse_node};
+static uint64_t no_cluster(sdb_db *db)
+{
+    (void)db;
+    return 0;
+}
+
+static const struct obj_hooks embedded = {md5_begin, md5_add, md5_end, refuse_node, no_cluster};
 static const struct obj_hooks *_Atomic current = &embedded;
 
 void sdb__obj_set_hooks(const struct obj_hooks *hooks)

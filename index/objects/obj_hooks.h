@@ -33,6 +33,8 @@ struct obj_hooks {
     void (*md5_end)(void *state, uint8_t *out_digest);
     /* Blocks until the node at `url` has carried out the request. */
     sdb_status (*call_node)(sdb_db *db, const char *url, const struct drive_request *request);
+    /* The id of the cluster that the database is served in, or 0. */
+    uint64_t (*cluster_id)(sdb_db *db);
 };
 
 static inline bool drive_is_node(const char *drive)

@@ -11,6 +11,7 @@ struct scrub {
     sdb_db *db;
     sdb_objects_task *task;
     uint8_t *buffer;
+    bool may_move;
     struct obj_shards source, target;
 };
 
@@ -112,7 +113,7 @@ static sdb_status repair(struct scrub *scrub, unsigned bad, unsigned moved)
 static sdb_status check_blob(struct scrub *scrub)
 {
     struct obj_shards *source = &scrub->source;
-    const unsigned moved = plan_moves(source->drives, &scrub->target.blob);
+    const unsigned moved = scrub->may_move ? plan_moves(source->drives, &scrub->target.blob) : 0;
 
     for (uint64_t block = 0; block * OBJ_BLOCK_BYTES < source->blob.size; block++) {
         TRY(sdb__obj_poll(scrub->task));
@@ -178,6 +179,9 @@ sdb_status sdb_objects_scrub(sdb_db *db, sdb_objects_task *task)
     sdb_status status;
 
     TRY(sdb__obj_check_task(db, task));
+    status = sdb__obj_check_owner(db);
+    if (status != SDB_DENIED) TRY(status);
+    scrub.may_move = status == SDB_OK;
     scrub.buffer = sdb__mem_alloc(db->allocator, OBJ_STRIPE_BYTES);
     if (!scrub.buffer) return SDB_NOMEM;
     do {

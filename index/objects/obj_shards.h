@@ -55,6 +55,13 @@ sdb_status sdb__obj_place(const struct obj_drives *drives, struct obj_blob *blob
 sdb_status sdb__obj_drive_call(struct obj_drives *drives, unsigned drive, struct io_file **file,
                                const struct drive_request *request);
 
+/* ---- obj_owner.c -------------------------------------------------------------------------- */
+
+/* Makes this database the owner of its drives. `context` is unused. */
+sdb_status sdb__obj_save_owner(struct obj_store *store, void *context);
+/* SDB_DENIED if this database is a copy, which must not remove shards. */
+sdb_status sdb__obj_check_owner(sdb_db *db);
+
 /* ---- obj_shards.c ------------------------------------------------------------------------- */
 
 /* These two skip the shards in `failed`, and add those that fail. */

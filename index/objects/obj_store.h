@@ -26,6 +26,7 @@ enum obj_table {
     OBJ_LAST_SCRUB = 'S',
     OBJ_UPLOADS = 'U',
     OBJ_NONCURRENT = 'V',
+    OBJ_OWNER = 'W',
     OBJ_BLOBS = 'b',
     OBJ_CONTENTS = 'c',
     OBJ_BLOCKS = 'd',

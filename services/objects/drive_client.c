@@ -34,6 +34,7 @@ struct drive_node {
 struct drive_clients {
     struct drive_clients *next;
     sdb_server *server;
+    _Atomic uint64_t cluster_id;
     struct drive_node *nodes; /* the one with an empty URL has the default token */
 };
 
@@ -123,6 +124,22 @@ void sdb__drive_clients_free(struct drive_clients *clients)
         sdb__mem_free(clients->server->allocator, node);
     }
     sdb__mem_free(clients->server->allocator, clients);
+}
+
+void sdb__drive_set_cluster_id(struct drive_clients *clients, uint64_t cluster_id)
+{
+    clients->cluster_id = cluster_id;
+}
+
+uint64_t sdb__drive_cluster_id(sdb_db *db)
+{
+    uint64_t cluster_id = 0;
+
+    pthread_mutex_lock(&lock);
+    for (const struct drive_clients *each = registry; each; each = each->next)
+        if (each->server->db == db) cluster_id = each->cluster_id;
+    pthread_mutex_unlock(&lock);
+    return cluster_id;
 }
 
 static bool is_cancelled(void *server)

@@ -481,5 +481,6 @@ const struct route sdb__objects_routes[] = {
      .reply = {CONTENT_JSON, MAINTENANCE}},
     {"POST", "/v1/object-maintenance", SDB_ROLE_ADMIN, 0, sdb__objects_maintain, NULL,
      "Start lifecycle rules, garbage collection and a scrub", .status = 202,
+     QUERY({"claim", "boolean", "First make this database the owner of its drives."}),
      .reply = {CONTENT_JSON, MAINTENANCE}},
     {0}};

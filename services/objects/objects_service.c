@@ -20,6 +20,7 @@
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/settings.h"
+#include "services/node/node.h"
 #include "services/objects/object_transfer.h"
 
 #define YEAR_MS (UINT64_C(365) * 24 * 3600 * 1000)
@@ -47,7 +48,7 @@ struct objects_service {
     char *drive_text;
     const char *drives[SDB_OBJECT_DRIVES_MAX];
     size_t drive_count;
-    _Atomic bool is_active, has_stored_drives;
+    _Atomic bool is_active, has_stored_drives, wants_claim;
     uint64_t errors_at_scrub;
     struct drive_clients *clients;
     struct chore chores[CHORES];
@@ -131,6 +132,14 @@ static sdb_status store_drives(struct objects_service *service)
     return SDB_OK;
 }
 
+static sdb_status claim_drives(struct objects_service *service)
+{
+    if (!service->wants_claim) return SDB_OK;
+    TRY(sdb_objects_claim_drives(service->server->db));
+    service->wants_claim = false;
+    return SDB_OK;
+}
+
 static void run_chore(void *context)
 {
     static sdb_status (*const functions[CHORES])(sdb_db *, sdb_objects_task *) = {
@@ -139,6 +148,7 @@ static void run_chore(void *context)
 
     chore->task.degraded_blobs = chore->task.lost_blobs = 0;
     chore->status = store_drives(chore->service);
+    if (chore->status == SDB_OK) chore->status = claim_drives(chore->service);
     if (chore->status == SDB_OK)
         chore->status = functions[chore->kind](chore->service->server->db, &chore->task);
     (void)snprintf(chore->message, sizeof chore->message, "%s", chore->status ? sdb_errmsg() : "");
@@ -176,11 +186,12 @@ static void after_chore(void *context)
 {
     struct chore *chore = context;
     sdb_server *server = chore->service->server;
+    const bool is_new_error = strcmp(chore->error, chore->message) != 0;
 
     chore->is_running = false;
     chore->totals = chore->task;
     memcpy(chore->error, chore->message, sizeof chore->error);
-    if (chore->status != SDB_OK && chore->status != SDB_CANCELLED)
+    if (chore->status != SDB_OK && chore->status != SDB_CANCELLED && is_new_error)
         SERVER_LOG(server, LEVEL_WARN, "object maintenance failed",
                    LOG_TEXT("error", chore->error));
     if (chore->task.lost_blobs || chore->task.degraded_blobs)
@@ -210,6 +221,10 @@ static void on_leadership(void *state, bool is_leader)
     struct objects_service *service = state;
 
     service->is_active = is_leader && !service->server->is_draining;
+    service->wants_claim = false;
+    if (is_leader && service->server->node)
+        sdb__drive_set_cluster_id(service->clients,
+                                  sdb__node_status(service->server->node)->cluster_id);
     for (struct chore *chore = service->chores; chore < service->chores + CHORES; chore++) {
         sdb__timer_stop(service->server->loop, &chore->timer);
         chore->is_requested = chore->kind == COLLECT && !service->has_stored_drives;
@@ -244,7 +259,14 @@ void sdb__objects_report(struct api_request *request)
 void sdb__objects_maintain(struct api_request *request)
 {
     struct objects_service *service = request->state;
+    bool wants_claim = false;
+    const sdb_status status = sdb__api_query_flag(request, "claim", &wants_claim);
 
+    if (status != SDB_OK) {
+        sdb__api_fail(request, status);
+        return;
+    }
+    if (wants_claim) service->wants_claim = true;
     for (struct chore *chore = service->chores; chore < service->chores + CHORES; chore++) {
         chore->is_requested = true;
         schedule(chore);
@@ -316,7 +338,8 @@ static void free_service(void *state)
 
 static sdb_status start_service(sdb_server *server, void **out_state)
 {
-    static const struct obj_hooks hooks = {md5_begin, md5_add, md5_end, sdb__drive_call_node};
+    static const struct obj_hooks hooks = {md5_begin, md5_add, md5_end, sdb__drive_call_node,
+                                           sdb__drive_cluster_id};
     const uint64_t intervals[CHORES] = {sdb__setting_number(server, "objects.lifecycle_interval"),
                                         COLLECT_INTERVAL_MS,
                                         sdb__setting_number(server, "objects.scrub_interval")};

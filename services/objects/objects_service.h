@@ -24,5 +24,8 @@ sdb_status sdb__drive_clients_new(sdb_server *server, struct drive_clients **out
 void sdb__drive_clients_free(struct drive_clients *clients); /* accepts NULL */
 /* The `call_node` of obj_hooks.h. Any thread but the loop's. */
 sdb_status sdb__drive_call_node(sdb_db *db, const char *url, const struct drive_request *request);
+/* The `cluster_id` of obj_hooks.h, for any thread. It returns what was last set, or 0. */
+uint64_t sdb__drive_cluster_id(sdb_db *db);
+void sdb__drive_set_cluster_id(struct drive_clients *clients, uint64_t cluster_id);
 
 #endif

@@ -100,9 +100,26 @@ def check_renamed_drives(place):
     assert command("get", place, "box", "key") == DATA
 
 
+def check_copy_keeps_shards(original):
+    shutil.copy(original, "copy.sdb")
+    with server("copy", grace="0s", drives="x,y,z") as node:
+        assert maintain(node.url, status=1)["moved_shards"] == 0
+        node.call("PUT", f"{BOX}/key", DATA[::-1])
+        assert maintain(node.url, status=1)["collected_blobs"] == 1  # in the database class
+        assert "sdb objects claim" in node.log()
+        assert command("get", original, "box", "key") == DATA
+        command("claim", node.url)
+        assert not os.listdir("renamed")
+    os.rename("copy.sdb", "moved.sdb")
+    command("maintain", "moved.sdb", status=1)
+    command("claim", "moved.sdb")
+    assert command("get", "moved.sdb", "box", "key") == DATA[::-1]
+
+
 def alone():
     check_command("local.sdb", DATA)
     check_renamed_drives("local.sdb")
+    check_copy_keeps_shards("local.sdb")
     with server(lifecycle_interval="20ms") as node:
         check_routes(node)
         node.send("GET", f"{BOX}/a").close()
@@ -172,6 +189,9 @@ def cluster():
         node = group.roles()[1]
         node.call("PUT", f"{BOX}/c?storage=replicated", DATA)
         assert all(node.call("GET", f"{BOX}/{key}") == DATA for key in "abc")
+        os.environ["SDB_TOKEN"] = group.token
+        assert maintain(node.url, status=1)["degraded_blobs"] == 2
+        assert node.call("GET", "/v1/object-maintenance")["last_error"] == ""  # still the owner
 
 
 def gigabyte():

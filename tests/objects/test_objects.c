@@ -179,7 +179,7 @@ static void expect_no_leak(void)
     txn = kv_begin(db, SDB_TXN_READ);
     OK(sdb_count(txn, kv_keyspace(db, OBJ_KEYSPACE), NULL, &count));
     sdb_txn_abort(txn);
-    ck_assert_uint_eq(count, sdb__obj_last_scrub_ms(db) ? 2 : 1); /* the drive table stays */
+    ck_assert_uint_eq(count, sdb__obj_last_scrub_ms(db) ? 3 : 2); /* the drives and their owner */
     for (size_t i = 0; i < DRIVES; i++) ck_assert_msg(!shard_on(i), "%s is left", shard);
 }
 

@@ -255,8 +255,15 @@ static sdb_status set_drives(struct objects_command *command)
     return sdb_objects_set_drives(command->db, drives, command->args->count - 1);
 }
 
+static bool is_claim(const struct args *args)
+{
+    return strcmp(args->command->name, "objects claim") == 0;
+}
+
 static sdb_status maintain_local(struct objects_command *command, sdb_objects_task *task)
 {
+    if (is_claim(command->args) && sdb_objects_claim_drives(command->db))
+        return fail(command, "claim", sdb_errmsg());
     if (sdb_objects_scrub(command->db, task)) (void)fail(command, "scrub", sdb_errmsg());
     if (sdb_objects_apply_lifecycle(command->db, task))
         (void)fail(command, "lifecycle", sdb_errmsg());
@@ -265,11 +272,12 @@ static sdb_status maintain_local(struct objects_command *command, sdb_objects_ta
 
 static sdb_status maintain_remote(struct objects_command *command)
 {
+    const char *path = is_claim(command->args) ? MAINTENANCE_PATH "?claim=true" : MAINTENANCE_PATH;
     char running[MEMBER_BYTES];
 
-    for (const char *method = "POST";; method = "GET") {
-        sdb_status status = sdb_client_call(command->client, method, MAINTENANCE_PATH,
-                                            (sdb_slice){0}, &command->reply);
+    for (const char *method = "POST";; method = "GET", path = MAINTENANCE_PATH) {
+        sdb_status status =
+            sdb_client_call(command->client, method, path, (sdb_slice){0}, &command->reply);
 
         if (status == SDB_OK) status = read_member(command, "running", running);
         if (status != SDB_OK) return status;
@@ -338,7 +346,8 @@ int cmd_objects(struct tool *tool, const struct args *args)
 
     if (strcmp(verb, "put") == 0) return run(tool, args, TOOL_WRITE, "storing", put_file);
     if (strcmp(verb, "get") == 0) return run(tool, args, TOOL_READ, "reading", get_file);
-    if (strcmp(verb, "maintain") == 0) return run(tool, args, TOOL_WRITE, "scrubbing", maintain);
+    if (strcmp(verb, "maintain") == 0 || is_claim(args))
+        return run(tool, args, TOOL_WRITE, "scrubbing", maintain);
     if (strcmp(verb, "create") == 0 && is_remote)
         return run(tool, args, TOOL_MAKE, verb, create_remote);
     if (strcmp(verb, "drives") != 0) return sql_command_dispatch(tool, args, verbs);

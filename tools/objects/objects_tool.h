@@ -19,6 +19,9 @@
 #define OBJECTS_MAINTAIN_DETAILS                                                                   \
     "The exit status is 1 if data is lost or could not be repaired. A server also does this by\n"  \
     "itself, and reports the totals since its start.\n" OBJECTS_DETAILS
+#define OBJECTS_CLAIM_DETAILS                                                                      \
+    "A moved, restored or promoted database deletes no shards until it has claimed its drives.\n"  \
+    "The previous owner must never be used again.\n" OBJECTS_DETAILS
 
 /* The rows of the command table. */
 #define OBJECTS_COMMANDS                                                                           \
@@ -49,6 +52,9 @@
     {"objects drives", "FILE DRIVE...",                                                            \
      "Set the folders that hold replicated and erasure-coded objects",                             \
      OBJECTS_DRIVES_DETAILS, 0, 2, 1 + SDB_OBJECT_DRIVES_MAX, cmd_objects},                        \
+    {"objects claim", "DATABASE",                                                                  \
+     "Make this copy of a database the owner of its drives, and run maintenance",                  \
+     OBJECTS_CLAIM_DETAILS, ACCEPT_OBJECTS, 1, 1, cmd_objects},                                    \
     {"objects maintain", "DATABASE",                                                               \
      "Apply lifecycle rules, reclaim space, and check and repair all shards",                      \
      OBJECTS_MAINTAIN_DETAILS, ACCEPT_OBJECTS, 1, 1, cmd_objects}
