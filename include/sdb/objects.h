@@ -289,6 +289,7 @@ typedef struct sdb_object_part {
  * Joins the parts into an object without copying data, and discards the others. Only the conditions
  * and the checksum of `options` are used. SDB_INVALID: a part is unknown, has another ETag or is
  * out of order. SDB_LIMIT: a part before the last is smaller than `min_part_size`.
+ * Repeating a successful call returns the same result while its version is the latest.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_multipart_complete(sdb_db *db, sdb_txn *txn,
                                                        const sdb_object_name *upload,

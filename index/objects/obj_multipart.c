@@ -2,6 +2,7 @@
 /* obj_multipart.c: multipart uploads. Each part is a blob, and completion only lists them. */
 #include <inttypes.h>
 
+#include "engine/base/ascii.h"
 #include "index/objects/obj_blob.h"
 
 /* The arguments of the functions in this file; each uses some. */
@@ -184,6 +185,44 @@ static sdb_status load_part(struct obj_store *store, const struct upload_call *c
     return out_part->is_inline ? obj_damaged() : SDB_OK;
 }
 
+/* Whether the listed parts give this version's ETag. If one has no ETag, their count decides. */
+static bool has_same_parts(const struct upload_call *call, const struct obj_record *record,
+                           uint8_t *digests)
+{
+    enum { DIGITS = 2 * MD5_SIZE };
+    uint8_t md5[MD5_SIZE], *next = digests;
+
+    if (call->count != record->parts) return false;
+    for (size_t i = 0; i < call->count; i++) {
+        const char *hex = call->parts[i].etag;
+
+        if (!hex) return true;
+        if (strspn(hex, "0123456789abcdef") != DIGITS || hex[DIGITS]) return false;
+        for (; *hex; hex += 2)
+            *next++ = (uint8_t)(ascii_hex_value(hex[0]) * 16 + ascii_hex_value(hex[1]));
+    }
+    sdb__md5(digests, call->count * MD5_SIZE, "", 0, md5);
+    return memcmp(md5, record->md5, MD5_SIZE) == 0;
+}
+
+/* The record is written again, so that this commit is not durable before the first one is. */
+static sdb_status repeat_completion(struct obj_store *store, const struct upload_call *call,
+                                    uint8_t *digests)
+{
+    struct obj_record latest;
+    struct obj_key key;
+    const sdb_slice name = obj_object_key(&key, OBJ_LATEST, store);
+    const sdb_status status = sdb__obj_load(store, name, &latest);
+    uint64_t upload;
+
+    if (status < SDB_OK) return status;
+    if (status != SDB_OK || !sdb__obj_parse_sequence(store->name.version, &upload) || !upload ||
+        upload != latest.upload || !has_same_parts(call, &latest, digests))
+        return FAIL(SDB_NOTFOUND, "there is no such multipart upload");
+    sdb__obj_result(&latest, call->result);
+    return sdb__obj_save(store, name, &latest);
+}
+
 static sdb_status complete_upload(struct obj_store *store, void *context)
 {
     const struct upload_call *call = context;
@@ -193,9 +232,13 @@ static sdb_status complete_upload(struct obj_store *store, void *context)
     struct obj_record record, part;
     sdb_slice content;
     sdb_object upload;
+    sdb_status status;
 
     if (!segments || !digests) return SDB_NOMEM;
-    TRY(sdb__obj_find_upload(store, &record));
+    status = sdb__obj_find_upload(store, &record);
+    if (status == SDB_NOTFOUND) return repeat_completion(store, call, digests);
+    TRY(status);
+    record.upload = record.sequence;
     for (size_t i = 0; i < call->count; i++) {
         TRY(load_part(store, call, &record, i, &part));
         TRY(sdb__obj_load_content(store, &part, &content));

@@ -6,7 +6,7 @@
 #include "engine/base/clock.h"
 #include "index/objects/obj_store.h"
 
-enum { FLAG_MARKER = 1, FLAG_NULL = 2, FLAG_INLINE = 4 };
+enum { FLAG_MARKER = 1, FLAG_NULL = 2, FLAG_INLINE = 4, FLAG_UPLOAD = 8 };
 enum {
     AT_FLAGS = 1, AT_STORAGE = 2, AT_PARTS = 3, AT_SIZE = 5, AT_MODIFIED = 13, AT_SEQUENCE = 21,
     AT_NULL_SEQUENCE = 29, AT_CONTENT = 37, AT_MD5 = 53, HEADER_BYTES = 69
@@ -16,9 +16,11 @@ enum { FIXED_STRINGS = 6, MAX_STRINGS = FIXED_STRINGS + 2 * SDB_OBJECT_METADATA_
 sdb_status sdb__obj_decode(sdb_slice value, struct obj_record *out_record)
 {
     const uint8_t *at = value.data;
+    const bool has_upload = value.size > AT_FLAGS && at[AT_FLAGS] & FLAG_UPLOAD;
+    const size_t header = HEADER_BYTES + has_upload * sizeof(uint64_t);
 
-    if (value.size < HEADER_BYTES || at[0] != OBJ_FORMAT || at[AT_STORAGE] > SDB_STORAGE_ERASURE ||
-        (value.size > HEADER_BYTES && at[value.size - 1]))
+    if (value.size < header || at[0] != OBJ_FORMAT || at[AT_STORAGE] > SDB_STORAGE_ERASURE ||
+        (value.size > header && at[value.size - 1]))
         return obj_damaged();
     *out_record = (struct obj_record){
         .is_marker = at[AT_FLAGS] & FLAG_MARKER,
@@ -30,7 +32,8 @@ sdb_status sdb__obj_decode(sdb_slice value, struct obj_record *out_record)
         .modified_ms = get_u64(at + AT_MODIFIED),
         .sequence = get_u64(at + AT_SEQUENCE),
         .null_sequence = get_u64(at + AT_NULL_SEQUENCE),
-        .attributes = {at + HEADER_BYTES, value.size - HEADER_BYTES}};
+        .upload = has_upload ? get_u64(at + HEADER_BYTES) : 0,
+        .attributes = {at + header, value.size - header}};
     memcpy(&out_record->content, at + AT_CONTENT, OBJ_ID_BYTES);
     memcpy(out_record->md5, at + AT_MD5, MD5_SIZE);
     return SDB_OK;
@@ -52,12 +55,14 @@ sdb_status sdb__obj_load(struct obj_store *store, sdb_slice key, struct obj_reco
 sdb_status sdb__obj_save(struct obj_store *store, sdb_slice key, const struct obj_record *record)
 {
     const sdb_slice attributes = record->attributes;
-    uint8_t *at = sdb__arena_alloc(&store->arena, HEADER_BYTES + attributes.size);
+    const bool has_upload = record->upload != 0;
+    const size_t header = HEADER_BYTES + has_upload * sizeof(uint64_t);
+    uint8_t *at = sdb__arena_alloc(&store->arena, header + attributes.size);
 
     if (!at) return SDB_NOMEM;
     at[0] = OBJ_FORMAT;
     at[AT_FLAGS] = (uint8_t)(record->is_marker * FLAG_MARKER | record->is_null * FLAG_NULL |
-                             record->is_inline * FLAG_INLINE);
+                             record->is_inline * FLAG_INLINE | has_upload * FLAG_UPLOAD);
     at[AT_STORAGE] = (uint8_t)record->storage;
     put_u16(at + AT_PARTS, (uint16_t)record->parts);
     put_u64(at + AT_SIZE, record->size);
@@ -66,8 +71,9 @@ sdb_status sdb__obj_save(struct obj_store *store, sdb_slice key, const struct ob
     put_u64(at + AT_NULL_SEQUENCE, record->null_sequence);
     memcpy(at + AT_CONTENT, &record->content, OBJ_ID_BYTES);
     memcpy(at + AT_MD5, record->md5, MD5_SIZE);
-    if (attributes.size) memcpy(at + HEADER_BYTES, attributes.data, attributes.size);
-    return obj_put(store, key, (sdb_slice){at, HEADER_BYTES + attributes.size});
+    if (has_upload) put_u64(at + HEADER_BYTES, record->upload);
+    if (attributes.size) memcpy(at + header, attributes.data, attributes.size);
+    return obj_put(store, key, (sdb_slice){at, header + attributes.size});
 }
 
 sdb_status sdb__obj_encode_attributes(struct arena *arena, const sdb_object_attributes *attributes,

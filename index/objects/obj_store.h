@@ -65,6 +65,7 @@ struct obj_record {
     uint64_t size, modified_ms;
     uint64_t sequence;      /* orders the versions or uploads of a key, and is their id */
     uint64_t null_sequence; /* in the latest version: where the version "null" may be */
+    uint64_t upload;        /* the sequence of the upload that became this version, or 0 */
     struct obj_id content;
     uint8_t md5[MD5_SIZE];
     sdb_slice attributes; /* encoded */

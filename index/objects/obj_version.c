@@ -230,6 +230,7 @@ static sdb_status share_data(struct obj_store *store, void *context)
     copy->storage = copy->options.storage ? copy->options.storage : store->bucket.storage;
     if (!record->is_inline && record->storage != copy->storage) return SDB_END;
     record->storage = copy->storage;
+    record->upload = 0;
     if (!copy->keeps_attributes)
         TRY(sdb__obj_encode_attributes(&store->arena, &copy->options.attributes,
                                        &record->attributes));

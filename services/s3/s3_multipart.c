@@ -11,7 +11,7 @@
 #include "services/s3/s3_api.h"
 
 /* Opens the upload as r->reader, and puts its id in r->name. */
-static sdb_status open_upload(struct s3api_request *r)
+static sdb_status find_upload(struct s3api_request *r)
 {
     sdb_status status;
 
@@ -19,8 +19,18 @@ static sdb_status open_upload(struct s3api_request *r)
     r->reader = NULL;
     r->name.version = s3_query(r, "uploadId");
     status = sdb_multipart_open(r->db, r->txn, &r->name, &r->reader);
-    if (status != SDB_NOTFOUND && status != SDB_INVALID) return status;
+    return status == SDB_INVALID ? SDB_NOTFOUND : status;
+}
+
+static sdb_status require_upload(struct s3api_request *r, sdb_status lookup)
+{
+    if (lookup != SDB_NOTFOUND) return lookup;
     return S3_FAIL(r, 404, "NoSuchUpload", "the upload is unknown, aborted or completed");
+}
+
+static sdb_status open_upload(struct s3api_request *r)
+{
+    return require_upload(r, find_upload(r));
 }
 
 static void write_name(struct s3api_request *r)
@@ -273,17 +283,34 @@ static sdb_status verify_parts(struct s3api_request *r, struct completion *c)
     return sdb__s3api_finish_checksum(r, c->is_composite ? S3_FORMAT(r, "-%zu", c->count) : "");
 }
 
+/* The upload is gone, but the store recognizes a retry of the request that completed it. */
+static sdb_status repeat_completion(struct s3api_request *r, const struct completion *c,
+                                    sdb_object_result *out_result)
+{
+    TRY(require_upload(r, sdb_multipart_complete(r->db, r->txn, &r->name, c->parts, c->count, 0,
+                                                 NULL, out_result)));
+    r->name.version = NULL;
+    TRY(sdb_object_open(r->db, r->txn, &r->name, SDB_OBJECT_HEAD, &r->reader));
+    r->options.attributes.checksum =
+        S3_FORMAT(r, "%s", sdb_object_info(r->reader)->attributes.checksum);
+    return SDB_OK;
+}
+
 static sdb_status complete_upload(struct s3api_request *r)
 {
     struct completion c = {.request = r};
     sdb_object_result result;
     sdb_status status;
 
-    TRY(open_upload(r));
     TRY(read_parts(r, &c));
-    TRY(verify_parts(r, &c));
-    status = sdb_multipart_complete(r->db, r->txn, &r->name, c.parts, c.count,
-                                    r->service->min_part_size, &r->options, &result);
+    status = find_upload(r);
+    if (status == SDB_NOTFOUND) {
+        status = repeat_completion(r, &c, &result);
+    } else if (status == SDB_OK) {
+        TRY(verify_parts(r, &c));
+        status = sdb_multipart_complete(r->db, r->txn, &r->name, c.parts, c.count,
+                                        r->service->min_part_size, &r->options, &result);
+    }
     if (status == SDB_LIMIT)
         return S3_FAIL(r, 400, "EntityTooSmall", "%s", S3_FORMAT(r, "%s", sdb_errmsg()));
     TRY(status);

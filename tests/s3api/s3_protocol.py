@@ -207,7 +207,10 @@ def check_multipart(s3):
         complete([1, 3], expect="InvalidPart")
         complete([2, 7], expect="EntityTooSmall")
         complete([1, 2], expect="BadDigest", **{header: value})
-        assert complete([1, 7], **{header: value}).one("ETag").endswith('-2"')
+        first = complete([1, 7], **{header: value})
+        assert first.one("ETag").endswith('-2"')
+        assert complete([1, 7], if_none_match="*", **{header: value}).body == first.body
+        complete([1, 2], expect="NoSuchUpload")
         reply = s3("GET", "/box/m", x_amz_checksum_mode="ENABLED")
         assert (reply.body, reply.headers[header], reply.headers["Content-Type"]) == \
             (DIGITS, value, "m/p")
@@ -215,7 +218,7 @@ def check_multipart(s3):
     s3("POST", "/box/m", query="uploads")
     upload = {"uploadId": s3("GET", "/box", query="uploads").one("UploadId")}
     s3("DELETE", "/box/m", query=upload)
-    complete([1], expect="NoSuchUpload")
+    complete([1, 7], expect="NoSuchUpload")
 
 
 def secret_of(token):
