@@ -60,7 +60,9 @@ bool sdb__obj_may_write(const sdb_txn *txn);
 bool sdb__obj_is_in_memory(const sdb_object_reader *reader);
 /* The shard reads and writes of this handle that have failed, outside scrubs. */
 uint64_t sdb__obj_shard_errors(sdb_db *db);
-/* When the last complete scrub ended, or 0. */
-uint64_t sdb__obj_last_scrub_ms(sdb_db *db);
+/* Records that a shard needs repair, in a commit of its own that is not synced. */
+sdb_status sdb__obj_request_repair(sdb_db *db);
+/* True if the last complete scrub is that old, or an hour old while a repair is pending. */
+bool sdb__obj_is_scrub_due(sdb_db *db, uint64_t interval_ms);
 
 #endif

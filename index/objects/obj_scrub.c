@@ -7,11 +7,18 @@
  */
 #include "index/objects/obj_shards.h"
 
+enum {
+    REPAIR_INTERVAL_MS = 3600 * 1000,
+    FAILURE_RESOLUTION_MS = 60 * 1000, /* failures are recorded at most this often */
+    COMMIT_MARGIN_MS = 10 * 60 * 1000  /* a scrub may miss a blob that failed this long before it */
+};
+
 struct scrub {
     sdb_db *db;
     sdb_objects_task *task;
     uint8_t *buffer;
     bool may_move;
+    uint64_t start_ms, unrepaired_before;
     struct obj_shards source, target;
 };
 
@@ -145,31 +152,73 @@ static sdb_status scrub_blob(struct scrub *scrub, const struct obj_blob *blob)
     return status;
 }
 
-static sdb_status save_time(struct obj_store *store, void *context)
+/* ---- scheduling --------------------------------------------------------------------------- */
+
+static sdb_status save_time(struct obj_store *store, enum obj_table table)
 {
     const uint64_t time = htole64(store->now_ms);
     struct obj_key key;
 
-    (void)context;
-    return obj_put(store, obj_table_key(&key, OBJ_LAST_SCRUB), (sdb_slice){&time, sizeof time});
+    return obj_put(store, obj_table_key(&key, table), (sdb_slice){&time, sizeof time});
 }
 
-static sdb_status load_time(struct obj_store *store, void *out_ms)
+/* A missing time is 0. */
+static sdb_status load_time(struct obj_store *store, enum obj_table table, uint64_t *out_ms)
 {
     struct obj_key key;
+    const sdb_status status = sdb__obj_get(store, obj_table_key(&key, table));
 
-    TRY(sdb__obj_get(store, obj_table_key(&key, OBJ_LAST_SCRUB)));
+    *out_ms = 0;
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     if (store->value.size != sizeof(uint64_t)) return obj_damaged();
-    *(uint64_t *)out_ms = get_u64(store->value.data);
+    *out_ms = get_u64(store->value.data);
     return SDB_OK;
 }
 
-uint64_t sdb__obj_last_scrub_ms(sdb_db *db)
+static sdb_status record_failure(struct obj_store *store, void *context)
 {
-    uint64_t time_ms = 0;
+    uint64_t failure_ms;
 
-    ASIDE(sdb__obj_with(db, NULL, NULL, 0, load_time, &time_ms));
-    return time_ms;
+    (void)context;
+    TRY(load_time(store, OBJ_LAST_FAILURE, &failure_ms));
+    if (store->now_ms - failure_ms < FAILURE_RESOLUTION_MS) return SDB_OK;
+    return save_time(store, OBJ_LAST_FAILURE);
+}
+
+sdb_status sdb__obj_request_repair(sdb_db *db)
+{
+    return sdb__obj_with(db, NULL, NULL, OBJ_WRITE | OBJ_NO_SYNC, record_failure, NULL);
+}
+
+static sdb_status record_scrub(struct obj_store *store, void *context)
+{
+    const struct scrub *scrub = context;
+    uint64_t failure_ms;
+    struct obj_key key;
+
+    TRY(save_time(store, OBJ_LAST_SCRUB));
+    if (scrub->task->degraded_blobs + scrub->task->lost_blobs > scrub->unrepaired_before)
+        return save_time(store, OBJ_LAST_FAILURE);
+    TRY(load_time(store, OBJ_LAST_FAILURE, &failure_ms));
+    if (!failure_ms || failure_ms + COMMIT_MARGIN_MS > scrub->start_ms) return SDB_OK;
+    return obj_delete(store, obj_table_key(&key, OBJ_LAST_FAILURE));
+}
+
+/* Returns SDB_END if no scrub is due. */
+static sdb_status check_due(struct obj_store *store, void *context)
+{
+    uint64_t interval_ms = *(const uint64_t *)context, scrub_ms, failure_ms;
+
+    TRY(load_time(store, OBJ_LAST_SCRUB, &scrub_ms));
+    TRY(load_time(store, OBJ_LAST_FAILURE, &failure_ms));
+    if (failure_ms && interval_ms > REPAIR_INTERVAL_MS) interval_ms = REPAIR_INTERVAL_MS;
+    return store->now_ms - scrub_ms >= interval_ms ? SDB_OK : SDB_END;
+}
+
+/* After an error the scrub runs, and reports it. */
+bool sdb__obj_is_scrub_due(sdb_db *db, uint64_t interval_ms)
+{
+    return sdb__obj_with(db, NULL, NULL, 0, check_due, &interval_ms) <= SDB_OK;
 }
 
 sdb_status sdb_objects_scrub(sdb_db *db, sdb_objects_task *task)
@@ -182,6 +231,8 @@ sdb_status sdb_objects_scrub(sdb_db *db, sdb_objects_task *task)
     status = sdb__obj_check_owner(db);
     if (status != SDB_DENIED) TRY(status);
     scrub.may_move = status == SDB_OK;
+    scrub.start_ms = sdb__db_now_ms(db);
+    scrub.unrepaired_before = task->degraded_blobs + task->lost_blobs;
     scrub.buffer = sdb__mem_alloc(db->allocator, OBJ_STRIPE_BYTES);
     if (!scrub.buffer) return SDB_NOMEM;
     do {
@@ -192,6 +243,6 @@ sdb_status sdb_objects_scrub(sdb_db *db, sdb_objects_task *task)
     } while (status == SDB_OK);
     sdb__mem_free(db->allocator, scrub.buffer);
     if (status == SDB_END)
-        status = sdb__obj_with(db, NULL, NULL, OBJ_WRITE | OBJ_NO_SYNC, save_time, NULL);
+        status = sdb__obj_with(db, NULL, NULL, OBJ_WRITE | OBJ_NO_SYNC, record_scrub, &scrub);
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }

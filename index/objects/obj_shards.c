@@ -87,6 +87,9 @@ void sdb__obj_shards_apply(struct obj_shards *shards, unsigned mask, enum drive_
     for (unsigned i = 0; i < OBJ_SHARDS; i++)
         if ((mask & ~shards->failed) >> i & 1)
             (void)call_drive(shards, i, (struct drive_request){.operation = operation});
+    /* This precedes the object's commit in the log. If it fails, a server repeats it later. */
+    if (operation == DRIVE_SYNC && shards->failed && !shards->is_maintenance)
+        ASIDE(sdb__obj_request_repair(shards->drives->db));
 }
 
 sdb_status sdb__obj_shards_read(struct obj_shards *shards, uint64_t block, uint8_t *buffer)

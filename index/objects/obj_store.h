@@ -20,6 +20,7 @@ enum obj_table {
     OBJ_BUCKETS = 'B',
     OBJ_CONFIGS = 'C',
     OBJ_DRIVES = 'D',
+    OBJ_LAST_FAILURE = 'F',
     OBJ_USAGE = 'N',
     OBJ_LATEST = 'O',
     OBJ_PARTS = 'P',

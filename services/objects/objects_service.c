@@ -12,7 +12,6 @@
 #include <openssl/md5.h>
 #include <stdio.h>
 
-#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "services/core/jobs.h"
@@ -25,7 +24,7 @@
 
 #define YEAR_MS (UINT64_C(365) * 24 * 3600 * 1000)
 
-enum { COLLECT_INTERVAL_MS = 10000, REPAIR_INTERVAL_MS = 3600 * 1000 };
+enum { COLLECT_INTERVAL_MS = 10000 };
 enum chore_kind { LIFECYCLE, COLLECT, SCRUB, CHORES };
 
 struct chore {
@@ -49,7 +48,7 @@ struct objects_service {
     const char *drives[SDB_OBJECT_DRIVES_MAX];
     size_t drive_count;
     _Atomic bool is_active, has_stored_drives, wants_claim;
-    uint64_t errors_at_scrub;
+    uint64_t recorded_errors; /* belongs to the worker of COLLECT */
     struct drive_clients *clients;
     struct chore chores[CHORES];
 };
@@ -140,6 +139,16 @@ static sdb_status claim_drives(struct objects_service *service)
     return SDB_OK;
 }
 
+/* Readers only count their errors, because they must not write. */
+static void record_shard_errors(struct objects_service *service)
+{
+    sdb_db *db = service->server->db;
+    const uint64_t errors = sdb__obj_shard_errors(db);
+
+    if (errors != service->recorded_errors && sdb__obj_request_repair(db) == SDB_OK)
+        service->recorded_errors = errors;
+}
+
 static void run_chore(void *context)
 {
     static sdb_status (*const functions[CHORES])(sdb_db *, sdb_objects_task *) = {
@@ -147,6 +156,7 @@ static void run_chore(void *context)
     struct chore *chore = context;
 
     chore->task.degraded_blobs = chore->task.lost_blobs = 0;
+    if (chore->kind == COLLECT) record_shard_errors(chore->service);
     chore->status = store_drives(chore->service);
     if (chore->status == SDB_OK) chore->status = claim_drives(chore->service);
     if (chore->status == SDB_OK)
@@ -160,16 +170,10 @@ static bool is_due(const struct chore *chore)
     const struct objects_service *service = chore->service;
     sdb_db *db = service->server->db;
     sdb_keyspace *keyspace;
-    uint64_t age_ms;
 
     if (chore->is_requested || !service->has_stored_drives) return true;
     if (sdb_keyspace_open(db, OBJ_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &keyspace)) return false;
-    if (chore->kind != SCRUB) return true;
-    age_ms = sdb__clock_unix_ms() - sdb__obj_last_scrub_ms(db);
-    return age_ms >= chore->interval_ms ||
-           (age_ms >= REPAIR_INTERVAL_MS &&
-            (chore->totals.degraded_blobs || chore->totals.lost_blobs ||
-             sdb__obj_shard_errors(db) != service->errors_at_scrub));
+    return chore->kind != SCRUB || sdb__obj_is_scrub_due(db, chore->interval_ms);
 }
 
 static void schedule(struct chore *chore)
@@ -210,7 +214,6 @@ static void on_tick(void *context)
         schedule(chore);
         return;
     }
-    if (chore->kind == SCRUB) chore->service->errors_at_scrub = sdb__obj_shard_errors(server->db);
     chore->is_requested = false;
     chore->is_running = true;
     sdb__job_continue(server, &chore->job);

@@ -176,10 +176,11 @@ static void expect_no_leak(void)
     OK(sdb_bucket_drop(db, NULL, "box"));
     kv_clock_ms += OBJ_STAGING_LEASE_MS;
     (void)run_task(sdb_objects_collect);
+    (void)run_task(sdb_objects_scrub);
     txn = kv_begin(db, SDB_TXN_READ);
     OK(sdb_count(txn, kv_keyspace(db, OBJ_KEYSPACE), NULL, &count));
     sdb_txn_abort(txn);
-    ck_assert_uint_eq(count, sdb__obj_last_scrub_ms(db) ? 3 : 2); /* the drives and their owner */
+    ck_assert_uint_eq(count, 3); /* the drives, their owner and the time of the scrub */
     for (size_t i = 0; i < DRIVES; i++) ck_assert_msg(!shard_on(i), "%s is left", shard);
 }
 
@@ -422,6 +423,30 @@ START_TEST(bit_rot_is_detected_and_repaired)
 }
 END_TEST
 
+static bool is_scrub_due_after_restart(void)
+{
+    OK(sdb_close(db));
+    kv_clock_ms += UINT64_C(3600000);
+    db = kv_open(disk, &options);
+    sdb__db_set_clock(db, kv_tell_time);
+    return sdb__obj_is_scrub_due(db, UINT32_MAX);
+}
+
+START_TEST(pending_repairs_survive_a_restart)
+{
+    OK(sdb_objects_set_drives(db, drives, OBJ_COPIES));
+    (void)run_task(sdb_objects_scrub);
+    remove_drives(01);
+    OK(PUT(NULL, "a", MEDIUM, OPTIONS(.storage = SDB_STORAGE_REPLICATED)));
+    ck_assert(is_scrub_due_after_restart());
+    ck_assert(run_task(sdb_objects_scrub).repaired_shards == 1);
+    ck_assert(!is_scrub_due_after_restart());
+    remove_drives(07);
+    ck_assert(run_task(sdb_objects_scrub).lost_blobs == 1);
+    ck_assert(is_scrub_due_after_restart());
+}
+END_TEST
+
 START_TEST(shards_follow_a_change_of_drives)
 {
     sdb_object_reader *reader;
@@ -597,6 +622,7 @@ int main(void)
         if (best == SDB_STORAGE_ERASURE)
             tcase_add_test(cases, any_three_of_nine_drives_may_be_lost);
         tcase_add_test(cases, bit_rot_is_detected_and_repaired);
+        tcase_add_test(cases, pending_repairs_survive_a_restart);
         tcase_add_test(cases, shards_follow_a_change_of_drives);
         tcase_add_loop_test(cases, power_failure_leaves_the_old_or_the_new_object, 0, 2);
         tcase_add_test(cases, collector_never_takes_data_that_commits);
