@@ -164,6 +164,20 @@ sdb_status sdb_objects_set_drives(sdb_db *db, const char *const *drives, size_t 
     return status;
 }
 
+sdb_status sdb__obj_check_cluster_drives(sdb_db *db)
+{
+    struct obj_drives *drives;
+    sdb_status status = sdb__obj_drives_open(db, &drives);
+
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    for (size_t i = 0; status == SDB_OK && i < drives->count; i++)
+        if (drives->is_active[i] && !drive_is_node(drives->names[i]))
+            status = FAIL(SDB_INVALID, "in a cluster, each drive must be the URL of a node, but "
+                          "the stored list has %s; set a new list", drives->names[i]);
+    sdb__obj_drives_close(drives);
+    return status;
+}
+
 /* ---- placement ---------------------------------------------------------------------------- */
 
 sdb_status sdb__obj_check_drives(sdb_storage_class storage, size_t count)

@@ -53,6 +53,8 @@ sdb_status sdb__obj_serve_drive(sdb_db *db, const char *folder,
                                 const struct drive_request *request);
 /* Fails with SDB_INVALID if the class needs more drives, or a library that is missing. */
 sdb_status sdb__obj_check_drives(sdb_storage_class storage, size_t count);
+/* Fails with SDB_INVALID if the stored list has an active folder, which a cluster cannot share. */
+sdb_status sdb__obj_check_cluster_drives(sdb_db *db);
 
 /* True for a write transaction. */
 bool sdb__obj_may_write(const sdb_txn *txn);

@@ -324,6 +324,7 @@ static sdb_status configure_drives(struct objects_service *service)
             return FAIL(SDB_INVALID, "in a cluster, each drive must be the URL of a node");
         service->drives[service->drive_count++] = drive;
     }
+    if (server->node && !service->drive_count) TRY(sdb__obj_check_cluster_drives(server->db));
     TRY(sdb__obj_check_drives(storage, service->drive_count));
     service->has_stored_drives = !service->drive_count;
     /* A server that runs alone can write already, and so report a bad folder at its start. */

@@ -116,10 +116,17 @@ def check_copy_keeps_shards(original):
     assert command("get", "moved.sdb", "box", "key") == DATA[::-1]
 
 
+def check_cluster_refuses_folders(place):
+    done = subprocess.run([SDB, "serve", place, "--no-auth", "--listen", "127.0.0.1:0", "--cluster",
+                           "127.0.0.1:0", "--bootstrap"], capture_output=True, timeout=60)
+    assert done.returncode and b"the stored list has" in done.stderr, done
+
+
 def alone():
     check_command("local.sdb", DATA)
     check_renamed_drives("local.sdb")
     check_copy_keeps_shards("local.sdb")
+    check_cluster_refuses_folders("local.sdb")
     with server(lifecycle_interval="20ms") as node:
         check_routes(node)
         node.send("GET", f"{BOX}/a").close()
