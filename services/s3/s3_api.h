@@ -123,6 +123,7 @@ struct s3api_request {
     struct xml_node *xml;         /* the body; NULL if it is empty */
     struct object_upload *upload; /* if it is set, it owns the writer */
     sdb_object_writer *writer;
+    const char *staged_etag; /* of the source, if a CopyObject has put its data in the writer */
     sdb_object_options options;
     unsigned part_number;
     sdb_txn *txn;
@@ -298,6 +299,8 @@ static inline const char *s3_label(const sdb_object *object)
 sdb_status sdb__s3api_open(struct s3api_request *r, const sdb_object_name *name, unsigned flags);
 sdb_status sdb__s3api_open_source(struct s3api_request *r, unsigned flags,
                                   sdb_object_name *out_name);
+/* Copies the range of r->reader to a new r->writer, and finishes that. */
+sdb_status sdb__s3api_copy_data(struct s3api_request *r);
 /* Writes the result of a copy from r->reader. */
 void sdb__s3api_report_copy(struct s3api_request *r, const sdb_object_result *result,
                             const char *checksum);

@@ -146,19 +146,7 @@ static sdb_status prepare_part_copy(struct s3api_request *r)
 
 static sdb_status copy_part_data(struct s3api_request *r)
 {
-    const uint64_t end = r->offset + r->length;
-    sdb_slice block;
-
-    TRY(sdb_object_writer_open(r->db, r->options.storage, &r->writer));
-    for (uint64_t at = r->offset; at < end; at += block.size) {
-        if (sdb__jobs_cancelled(r->service->server))
-            return FAIL(SDB_BUSY, "the server is shutting down");
-        TRY(sdb_object_read(r->reader, at, &block));
-        if (block.size > end - at) block.size = (size_t)(end - at);
-        sdb__s3api_payload_observe(r, block.data, block.size);
-        TRY(sdb_object_write(r->writer, block.data, block.size));
-    }
-    TRY(sdb_object_writer_finish(r->writer, NULL));
+    TRY(sdb__s3api_copy_data(r));
     return sdb__s3api_finish_checksum(r, "");
 }
 

@@ -235,6 +235,50 @@ static sdb_status read_directive(struct s3api_request *r, const char *name, bool
     return S3_BAD_ARGUMENT(r, "%s must be COPY or REPLACE", name);
 }
 
+sdb_status sdb__s3api_copy_data(struct s3api_request *r)
+{
+    const uint64_t end = r->offset + r->length;
+    sdb_slice block;
+
+    TRY(sdb_object_writer_open(r->db, r->options.storage, &r->writer));
+    for (uint64_t at = r->offset; at < end; at += block.size) {
+        if (sdb__jobs_cancelled(r->service->server))
+            return FAIL(SDB_BUSY, "the server is shutting down");
+        TRY(sdb_object_read(r->reader, at, &block));
+        if (block.size > end - at) block.size = (size_t)(end - at);
+        sdb__s3api_payload_observe(r, block.data, block.size);
+        TRY(sdb_object_write(r->writer, block.data, block.size));
+    }
+    return sdb_object_writer_finish(r->writer, NULL);
+}
+
+/* Data that changes its class cannot be shared. It is copied once, before the transaction. */
+static sdb_status stage_copy(struct s3api_request *r)
+{
+    const sdb_object *object;
+    sdb_object_name source;
+
+    TRY(sdb__s3api_open_source(r, 0, &source));
+    object = sdb_object_info(r->reader);
+    if (object->storage == r->options.storage || object->size <= SDB_OBJECT_INLINE_MAX)
+        return SDB_OK;
+    r->length = object->size;
+    r->staged_etag = S3_FORMAT(r, "%s", object->etag);
+    return sdb__s3api_copy_data(r);
+}
+
+/* A staged copy keeps the version that it has read, unless it would undo a write to its own key. */
+static sdb_status refresh_source(struct s3api_request *r, sdb_object_name *out_source)
+{
+    if (!r->staged_etag) return sdb__s3api_open_source(r, SDB_OBJECT_HEAD, out_source);
+    TRY(sdb__s3api_parse_copy_source(r, out_source));
+    if (!s3_equals(out_source->bucket, r->name.bucket) || !s3_equals(out_source->key, r->name.key))
+        return SDB_OK;
+    TRY(sdb__s3api_open_source(r, SDB_OBJECT_HEAD, out_source));
+    if (s3_equals(r->staged_etag, sdb_object_info(r->reader)->etag)) return SDB_OK;
+    return S3_FAIL(r, 503, "SlowDown", "the object was overwritten during the copy; try again");
+}
+
 /* The ACL and the storage class are never inherited. */
 static sdb_status copy_object(struct s3api_request *r)
 {
@@ -247,7 +291,7 @@ static sdb_status copy_object(struct s3api_request *r)
 
     TRY(read_directive(r, "x-amz-metadata-directive", &copies_metadata));
     TRY(read_directive(r, "x-amz-tagging-directive", &copies_tags));
-    TRY(sdb__s3api_open_source(r, SDB_OBJECT_HEAD, &source));
+    TRY(refresh_source(r, &source));
     from = &sdb_object_info(r->reader)->attributes;
     to->checksum = from->checksum;
     if (copies_tags) to->tags = from->tags;
@@ -256,7 +300,10 @@ static sdb_status copy_object(struct s3api_request *r)
         to->metadata = from->metadata;
         to->metadata_count = from->metadata_count;
     }
-    TRY(sdb_object_copy(r->db, r->txn, &source, &r->name, &options, &result));
+    if (r->staged_etag)
+        TRY(sdb_object_writer_commit(r->writer, r->txn, &r->name, &options, &result));
+    else
+        TRY(sdb_object_copy(r->db, r->txn, &source, &r->name, &options, &result));
     sdb__s3api_add_version(r, result.version);
     sdb__s3api_report_copy(r, &result, to->checksum);
     return SDB_OK;
@@ -335,7 +382,7 @@ const struct s3_operation sdb__s3api_object_operations[] = {
     {"PUT", "", S3_OBJECT | S3_BUCKET_ACL | S3_UPLOAD | S3_BATCHED, .prepare = prepare_put,
      .run = put_object},
     {"PUT", "", S3_OBJECT | S3_COPY, .reply_root = "CopyObjectResult", .prepare = prepare_put,
-     .run = copy_object},
+     .stage = stage_copy, .run = copy_object},
     {"DELETE", "", S3_OBJECT | S3_BUCKET_ACL | S3_BATCHED, .prepare = sdb__s3api_read_conditions,
      .run = delete_object},
     {"POST", "delete", S3_BUCKET | S3_BUCKET_ACL, "Delete", "DeleteResult", .run = delete_objects},

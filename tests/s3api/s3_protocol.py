@@ -3,12 +3,14 @@
 import base64
 import hashlib
 import hmac
+import http.server
 import os
 import random
 import shutil
 import socket
 import subprocess
 import sys
+import threading
 import zlib
 from urllib.parse import unquote
 
@@ -418,6 +420,36 @@ def drives():
             for key in "put", "copy":
                 assert s3("GET", f"/box/{key}", expect=status).body == LARGE or status == 500
         assert s3("GET", "/box/plain").body == LARGE
+
+
+def copies():
+    """A mock drive overwrites the source while a copy to another class is being written."""
+    class Drive(http.server.BaseHTTPRequestHandler):
+        def do_PUT(self):
+            self.rfile.read(int(self.headers.get("Content-Length", 0)))
+            if self.command == "PUT":
+                s3("PUT", "/box/source", "newer")
+            self.send_response(200)
+            self.send_header("Content-Length", 8)
+            self.end_headers()
+            self.wfile.write(b"a run id")
+
+        do_POST = do_PUT
+
+    drive, data = http.server.HTTPServer(("127.0.0.1", 0), Drive), LARGE[:70000]
+    threading.Thread(target=drive.serve_forever, daemon=True).start()
+    with serve(SDB, *OPTIONS, "--set=workers=2",
+               f"--set=objects.drives=a,b,http://127.0.0.1:{drive.server_port}") as server:
+        s3 = connect(server.request)
+        for key, status, expected in ("copy", 200, data), ("source", 503, b"newer"):
+            s3("PUT", "/box/source", data)
+            s3("PUT", f"/box/{key}", x_amz_copy_source="box/source", expect=status,
+               x_amz_storage_class="REPLICATED")
+            assert s3("GET", f"/box/{key}").body == expected
+        s3("PUT", "/box/copy", x_amz_copy_source="box/copy", x_amz_storage_class="DATABASE")
+        shutil.rmtree("a")
+        shutil.rmtree("b")
+        assert s3("GET", "/box/copy").body == data
 
 
 def cluster():

@@ -22,6 +22,7 @@ if ! grep -q "define HAVE_EXPAT 1" "$build/config.h"; then
 fi
 script=tests/s3api/s3_protocol.py
 python_check "operations, signatures, checksums, ACLs, bad input and a restart" $script alone
+python_check "a copy to another class is written outside its transaction" $script copies
 python_check "a follower passes writes to the leader, and every node reads them" $script cluster
 python_check "a drive that restarts during a write does not count toward its quorum" $script power
 if grep -q "define HAVE_CURL 1" "$build/config.h"; then
