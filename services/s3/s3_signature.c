@@ -80,7 +80,8 @@ sdb_status sdb__s3api_parse_signature(struct s3api_request *r)
         s->claimed = header_field(r, header, "Signature=");
     } else {
         return S3_BAD_REQUEST(r, "only " ALGORITHM " signatures are supported; in boto3, use "
-                                 "Config(signature_version='s3v4')");
+                                 "Config(signature_version='s3v4'); for awscli, run "
+                                 "'aws configure set s3.signature_version s3v4'");
     }
     if (!credential || !s->signed_headers || !s->claimed)
         return malformed(r, "Credential, SignedHeaders and Signature are required");

@@ -80,7 +80,8 @@ class Client:
 
     def send(self, method, target, body=b"", headers=None, expect=None):
         """`expect` is an error code, a status or a tuple of statuses; by default 200 or 204."""
-        connection = http.client.HTTPConnection(self.host, timeout=120)
+        connection = (http.client.HTTPSConnection if self.endpoint.startswith("https:")
+                      else http.client.HTTPConnection)(self.host, timeout=120)
         connection.request(method, target, body, headers or {})
         reply = Reply(connection.getresponse())
         connection.close()

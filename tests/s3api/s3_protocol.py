@@ -260,6 +260,9 @@ def check_access(s3, server):
     server.request("DELETE", f"/v1/tokens/{reader.key}")
     reader("GET", "/", expect="InvalidAccessKeyId")
     client(secret="wrong")("GET", "/", expect="SignatureDoesNotMatch")
+    message = s3.send("GET", f"/acl/private?AWSAccessKeyId={s3.key}&Signature=x&Expires=1",
+                      expect="InvalidRequest").one("Message")
+    assert "signature_version='s3v4'" in message and "aws configure" in message
     client(age=3600)("GET", "/", expect="RequestTimeTooSkewed")
     url = client(age=3600).presign("GET", "/acl/private", 7200)
     assert s3.send("GET", url).body == b"secret"

@@ -1,8 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Usage: s3_real_clients.py SDB CLIENT. A real client round-trips a folder and a large file.
+"""Usage: s3_real_clients.py SDB CLIENT[-tls]. A real client round-trips a folder and a large file.
 
 SDB_TEST_S3_MIB is the size of the file. The server's peak memory is appended to ../memory.
 """
+import json
 import os
 import pathlib
 import random
@@ -13,8 +14,10 @@ import sys
 from s3_client import Client
 from sdb_server import serve
 
-SDB, CLIENT = sys.argv[1:3]
-MIB = int(os.environ.get("SDB_TEST_S3_MIB", 1024))
+SDB, CLIENT = sys.argv[1], sys.argv[2].removesuffix("-tls")
+USES_TLS = CLIENT != sys.argv[2]
+CA_VARIABLES = {"rclone": "RCLONE_CA_CERT", "javascript": "NODE_EXTRA_CA_CERTS"}
+MIB = 20 if USES_TLS else int(os.environ.get("SDB_TEST_S3_MIB", 1024))
 FILES = {"empty": 0, "a b+c&d=%41.txt": 10, "deep/er/été 日本": 70000, "deep/<x>#?": 1500000,
          **{f"many/{i}": i for i in range(20)}}
 
@@ -74,9 +77,19 @@ def create_files():
 
 create_files()
 os.mkdir("db")
-with serve(SDB, "--s3", "127.0.0.1:0", database="db/test.sdb") as server:
-    client = Client(**server.request("GET", "/v1/s3/credentials"))
+options = ["--s3", "127.0.0.1:0"]
+if USES_TLS:
+    run(*"openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=test "
+         "-addext subjectAltName=IP:127.0.0.1 -keyout key.pem -out cert.pem".split())
+    options += ["--tls-cert", "cert.pem", "--tls-key", "key.pem"]
+    os.environ["SSL_CERT_FILE"] = "cert.pem"
+with serve(SDB, *options, database="db/test.sdb") as server:
+    api = Client(f"{'https' if USES_TLS else 'http'}://{server.address}")
+    client = Client(**json.loads(api.send(
+        "GET", "/v1/s3/credentials", headers={"Authorization": f"Bearer {server.token}"}).body))
     client.export_environment()
+    if USES_TLS:
+        os.environ[CA_VARIABLES.get(CLIENT, "AWS_CA_BUNDLE")] = "cert.pem"
     globals()[CLIENT](client)
     status = pathlib.Path(f"/proc/{server.process.pid}/status").read_text()
     peak_mib = int(status.split("VmHWM:")[1].split()[0]) // 1024

@@ -11,6 +11,7 @@ real_client()
     if "$@" >/dev/null 2>&1; then
         python_check "$client round-trips a folder and a large file" \
             tests/s3api/s3_real_clients.py "$client"
+        python_check "$client does so over TLS" tests/s3api/s3_real_clients.py "$client-tls"
     else
         skip "the client $client is not installed"
     fi
