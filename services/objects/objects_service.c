@@ -327,8 +327,10 @@ static sdb_status configure_drives(struct objects_service *service)
     if (server->node && !service->drive_count) TRY(sdb__obj_check_cluster_drives(server->db));
     TRY(sdb__obj_check_drives(storage, service->drive_count));
     service->has_stored_drives = !service->drive_count;
+    if (sdb__server_has_replicator(server) || *sdb__setting_text(server, "replica.of"))
+        return SDB_OK;
     /* A server that runs alone can write already, and so report a bad folder at its start. */
-    return sdb__server_has_replicator(server) ? SDB_OK : store_drives(service);
+    return store_drives(service);
 }
 
 static void free_service(void *state)

@@ -455,6 +455,20 @@ def copies():
         assert s3("GET", "/box/copy").body == data
 
 
+def replica():
+    options = *OPTIONS, "--set=objects.drives=a,b,c", "--set=s3.key_file=shared.key"
+    with serve(SDB, *options) as primary:
+        s3 = connect(primary.request)
+        s3("PUT", "/box/a", LARGE, x_amz_storage_class="REPLICATED")
+        shutil.copy("test.sdb.token", "b.sdb.token")
+        with serve(SDB, *options, "--replica-of", f"http://{primary.address}",
+                   database="b.sdb") as second:
+            s3 = Client(f"http://{second.facts['s3']}", "r", s3.key, s3.secret)
+            wait_for(lambda: s3("GET", "/box/a", expect=(200, 403)).body == LARGE, "the snapshot")
+            second.request("POST", "/v1/replica/promote")
+            s3("PUT", "/box/b", LARGE, x_amz_storage_class="REPLICATED")
+
+
 def cluster():
     # A long election timeout keeps the leader in place on a loaded machine.
     with Cluster(SDB, (*FAST_TIMERS, *OPTIONS, "--set", "cluster.election_timeout=2s")) as group:

@@ -30,6 +30,7 @@ if grep -q "define HAVE_CURL 1" "$build/config.h"; then
     python_check "sdb archives a database to its own S3 API, and restores it" $script archive
 fi
 if [ "${SDB_TEST_FULL:-}" = 1 ]; then
+    python_check "keys and drives work on a replica, and after its promotion" $script replica
     if grep -q "define HAVE_ISAL 1" "$build/config.h"; then
         python_check "storage classes select erasure coding, which survives 3 losses" $script drives
     fi
