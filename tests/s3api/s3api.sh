@@ -23,13 +23,13 @@ if ! grep -q "define HAVE_EXPAT 1" "$build/config.h"; then
 fi
 script=tests/s3api/s3_protocol.py
 python_check "operations, signatures, checksums, ACLs, bad input and a restart" $script alone
-python_check "a copy to another class is written outside its transaction" $script copies
 python_check "a follower passes writes to the leader, and every node reads them" $script cluster
-python_check "a drive that restarts during a write does not count toward its quorum" $script power
 if grep -q "define HAVE_CURL 1" "$build/config.h"; then
     python_check "sdb archives a database to its own S3 API, and restores it" $script archive
 fi
 if [ "${SDB_TEST_FULL:-}" = 1 ]; then
+    python_check "a copy to another class is written outside its transaction" $script copies
+    python_check "a drive that restarts during a write is not part of its quorum" $script power
     python_check "keys and drives work on a replica, and after its promotion" $script replica
     if grep -q "define HAVE_ISAL 1" "$build/config.h"; then
         python_check "storage classes select erasure coding, which survives 3 losses" $script drives
