@@ -279,7 +279,7 @@ static sdb_status post_upload(struct object_call *call)
     sdb_object_part *parts;
     uint64_t count = 0;
 
-    if (call->request->http->content_length)
+    if (call->request->http->body_size)
         return FAIL(SDB_INVALID, "this POST takes no body; store an object or a part with PUT");
     TRY(read_part_number(call, "parts", &count));
     if (!count) {
@@ -472,6 +472,8 @@ const struct route sdb__objects_routes[] = {
     {"POST", OBJECT_PATH, ON_WORKER(SDB_ROLE_WRITE, post_upload),
      "Begin or complete a multipart upload",
      QUERY(ATTRIBUTES, IF_MATCH, UPLOAD_ID, {"parts", "integer", "The number of parts to join."}),
+     /* A follower forwards only a declared body, and the leader must see one to refuse it. */
+     .body = {CONTENT_BYTES, "{\"type\":\"string\",\"maxLength\":0}"},
      .reply = {CONTENT_JSON, SCHEMA_OBJECT(RESULT STRING("upload"))}},
     {"DELETE", OBJECT_PATH, ON_WORKER(SDB_ROLE_WRITE, delete_object),
      "Delete an object, a version or an upload", QUERY(VERSION_ID, IF_MATCH, UPLOAD_ID),
