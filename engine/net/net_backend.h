@@ -137,6 +137,7 @@ struct net_stream {
     /* for the back end */
     int fd;
     unsigned pending;
+    bool polls_input;
     void *endpoint;
 };
 

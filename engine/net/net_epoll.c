@@ -14,7 +14,7 @@
 #include "engine/base/clock.h"
 #include "engine/net/net_socket.h"
 
-enum { MAX_EVENTS = 256, MAX_SEND_PARTS = 64, READ_SIZE = 64 * 1024 };
+enum { MAX_EVENTS = 256, MAX_SEND_PARTS = 64 };
 
 /* The pointer in an event is NULL for the wake-up, a stream, or a listener plus this offset. */
 enum { LISTENER_TAG = 1 };
@@ -23,7 +23,7 @@ struct epoll_backend {
     int epoll_fd, wake_fd;
     struct net_link closed_listeners; /* freed after the events that may refer to them */
     struct epoll_event events[MAX_EVENTS];
-    uint8_t input[READ_SIZE];
+    uint8_t input[SOCKET_READ_SIZE];
 };
 
 /* Returns 0 or an errno. */
@@ -99,14 +99,8 @@ static void handle_stream(struct epoll_backend *backend, struct net_stream *stre
         }
         sdb__stream_mark_dirty(stream);
     }
-    if (stream->wants_input && (events & (EPOLLIN | EPOLLERR | EPOLLHUP))) {
-        ssize_t size = recv(stream->fd, backend->input, sizeof backend->input, 0);
-
-        if (size >= 0)
-            sdb__stream_received(stream, backend->input, (size_t)size);
-        else if (errno != EAGAIN && errno != EINTR)
-            sdb__stream_system_error(stream, errno);
-    }
+    if (stream->wants_input && (events & (EPOLLIN | EPOLLERR | EPOLLHUP)))
+        sdb__socket_receive(stream, backend->input);
 }
 
 static void epoll_update_accepting(struct net_listener *listener)

@@ -197,6 +197,16 @@ void sdb__socket_connect_done(struct net_stream *stream)
         sdb__stream_connected(stream);
 }
 
+void sdb__socket_receive(struct net_stream *stream, uint8_t buffer[SOCKET_READ_SIZE])
+{
+    const ssize_t size = recv(stream->fd, buffer, SOCKET_READ_SIZE, MSG_DONTWAIT);
+
+    if (size >= 0)
+        sdb__stream_received(stream, buffer, (size_t)size);
+    else if (errno != EAGAIN && errno != EINTR)
+        sdb__stream_system_error(stream, errno);
+}
+
 void sdb__socket_shutdown(struct net_stream *stream)
 {
     (void)shutdown(stream->fd, SHUT_WR); /* if the connection is gone, the next read says so */

@@ -38,6 +38,9 @@ sdb_status sdb__socket_send_datagram(struct net_datagram_socket *socket,
 /* Starts to connect. The back end calls sdb__socket_connect_done when the socket is writable. */
 sdb_status sdb__socket_connect(struct net_stream *stream);
 void sdb__socket_connect_done(struct net_stream *stream);
+enum { SOCKET_READ_SIZE = 64 * 1024 };
+/* Reads once without blocking, and passes the data, the end or the error to the stream. */
+void sdb__socket_receive(struct net_stream *stream, uint8_t buffer[SOCKET_READ_SIZE]);
 void sdb__socket_shutdown(struct net_stream *stream);
 /* Closes the socket and destroys the stream. */
 void sdb__socket_close(struct net_stream *stream);

@@ -3,6 +3,8 @@
  * net_uring.c: the io_uring back end. It needs Linux 6.0 and liburing 2.3.
  *
  * Each stream has one multishot receive, which takes buffers from a ring that all streams share.
+ * The kernel can fill the whole ring before a cancellation arrives, so a stream that has once had
+ * to stop reading polls instead, and gets one recv() per turn.
  * The sends of a turn are submitted by the system call that also waits for the next turn.
  * Accepting and connecting are rare, so they poll and then use the code in net_socket.c.
  *
@@ -36,7 +38,7 @@ enum {
 };
 
 /* The low bits of an operation's user data; the rest is the address of its owner. */
-enum operation { OP_CANCEL, OP_WAKE, OP_ACCEPT, OP_CONNECT, OP_RECEIVE, OP_SEND, OP_MASK = 7 };
+enum operation { OP_CANCEL, OP_WAKE, OP_ACCEPT, OP_CONNECT, OP_RECEIVE, OP_POLL, OP_SEND, OP_MASK };
 
 #define BIT(operation) (1u << (operation))
 #define RECEIVE_CANCELLED BIT(OP_MASK + 1)
@@ -58,6 +60,7 @@ struct uring_backend {
     struct io_uring_sqe discarded; /* stands in for an entry after `error` */
     size_t message_count;          /* the kernel copies these at submission */
     struct gathered_send messages[MAX_MESSAGES];
+    uint8_t input[SOCKET_READ_SIZE]; /* for the streams that poll */
 };
 
 static bool is_transient(int result)
@@ -182,15 +185,20 @@ static void uring_update_reading(struct net_stream *stream)
     struct uring_backend *backend = stream->loop->backend;
     bool is_receiving = stream->pending & BIT(OP_RECEIVE);
 
-    if (stream->wants_input && !is_receiving) {
+    if (stream->wants_input && !is_receiving && !(stream->pending & BIT(OP_POLL))) {
         struct io_uring_sqe *entry = next_entry(backend);
 
-        io_uring_prep_recv_multishot(entry, stream->fd, NULL, 0, 0);
-        entry->flags |= IOSQE_BUFFER_SELECT;
-        entry->buf_group = BUFFER_GROUP;
-        track(backend, entry, stream, &stream->pending, OP_RECEIVE);
+        if (stream->polls_input) {
+            io_uring_prep_poll_add(entry, stream->fd, POLLIN);
+        } else {
+            io_uring_prep_recv_multishot(entry, stream->fd, NULL, 0, 0);
+            entry->flags |= IOSQE_BUFFER_SELECT;
+            entry->buf_group = BUFFER_GROUP;
+        }
+        track(backend, entry, stream, &stream->pending, stream->polls_input ? OP_POLL : OP_RECEIVE);
     } else if (!stream->wants_input && is_receiving && !(stream->pending & RECEIVE_CANCELLED)) {
         stream->pending |= RECEIVE_CANCELLED;
+        stream->polls_input = true;
         cancel(backend, stream, OP_RECEIVE);
     }
 }
@@ -249,6 +257,18 @@ static void complete_receive(struct net_stream *stream, int result, unsigned fla
     if (stream->state < STREAM_FINISHED) uring_update_reading(stream);
 }
 
+static void complete_poll(struct net_stream *stream, int result)
+{
+    struct uring_backend *backend = stream->loop->backend;
+
+    stream->pending &= ~BIT(OP_POLL);
+    if (result >= 0 && stream->wants_input)
+        sdb__socket_receive(stream, backend->input);
+    else if (result < 0 && result != -ECANCELED && !is_transient(result))
+        sdb__stream_system_error(stream, -result);
+    if (stream->state < STREAM_FINISHED) uring_update_reading(stream);
+}
+
 static void complete_send(struct net_stream *stream, int result)
 {
     stream->pending &= ~BIT(OP_SEND);
@@ -295,6 +315,8 @@ static void complete(struct uring_backend *backend, char *tag, int result, unsig
         complete_receive(stream, result, flags);
     else if (operation == OP_SEND)
         complete_send(stream, result);
+    else if (operation == OP_POLL)
+        complete_poll(stream, result);
     else
         complete_connect(stream, result);
     if (stream->state == STREAM_RELEASED && !stream->pending) sdb__socket_close(stream);

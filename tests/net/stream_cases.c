@@ -8,6 +8,7 @@
 #include <sys/syscall.h>
 
 #include "engine/base/clock.h"
+#include "engine/net/net_backend.h"
 #include "tests/net/net_cases.h"
 
 static struct raw_peer client, server;
@@ -144,15 +145,22 @@ START_TEST(a_paused_reader_stops_the_writer)
     size_t sent = 0;
 
     connect_pair(_i);
-    sdb__stream_pause(server.stream);
-    for (; !sdb__stream_is_full(client.stream); run_some_turns()) {
-        sdb__stream_write(client.stream, piece, sizeof piece);
-        sent += sizeof piece;
-        ck_assert_uint_lt(sent, world.sim ? 1 << 20 : 64 << 20); /* the kernel buffers some */
+    for (int round = 0; round < 2; round++) {
+        const size_t before = sent;
+
+        sdb__stream_pause(server.stream);
+        for (; !sdb__stream_is_full(client.stream); run_some_turns()) {
+            sdb__stream_write(client.stream, piece, sizeof piece);
+            sent += sizeof piece;
+            /* The kernel buffers some. */
+            ck_assert_uint_lt(sent - before, world.sim ? 1 << 20 : 64 << 20);
+        }
+        ck_assert_uint_eq(server.input.size, before);
+        /* io_uring can read further ahead, but only the first time. */
+        if (round && !world.sim) ck_assert_uint_le(server.stream->input.size, 128 << 10);
+        sdb__stream_resume(server.stream);
+        RUN_UNTIL(server.input.size == sent && !sdb__stream_is_full(client.stream));
     }
-    ck_assert_uint_eq(server.input.size, 0);
-    sdb__stream_resume(server.stream);
-    RUN_UNTIL(server.input.size == sent && !sdb__stream_is_full(client.stream));
     close_pair();
 }
 
