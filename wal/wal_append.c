@@ -28,6 +28,7 @@
 
 enum {
     STUB = 64, /* a body is not split for the sake of less room than this */
+    SMALL_RECORD_RUN = 16,
     ASKED_MOST = 512 /* bytes brought near; of longer records the processor sees it coming */
 };
 
@@ -181,10 +182,14 @@ static bool store_locked(struct wal *wal, size_t offset, size_t bytes)
     const struct wal_buffer *buffer = &wal->buffers[wal->active];
     bool stores = wal->mapping && bytes <= WAL_STORE_MOST;
     uint8_t *place;
+    bool storing;
 
     wal->unsynced_records++;
-    if (atomic_load_explicit(&wal->storing, memory_order_relaxed) != stores)
-        atomic_store_explicit(&wal->storing, stores, memory_order_relaxed);
+    /* A few small records between large ones do not repay zeroing and mapping ahead. */
+    if (bytes > WAL_STORE_MOST) wal->storing_from = wal->stats.records + SMALL_RECORD_RUN;
+    storing = stores && wal->stats.records >= wal->storing_from;
+    if (atomic_load_explicit(&wal->storing, memory_order_relaxed) != storing)
+        atomic_store_explicit(&wal->storing, storing, memory_order_relaxed);
     if (!stores) return false;
     if (wal->written != wal->position && !MUTANT(map_overtakes_the_buffer)) return false;
     place = sdb__wal_map_locked(wal, offset, bytes);

@@ -114,7 +114,8 @@ struct wal {
     _Atomic bool mapping;
     uint64_t unsynced_records; /* since the last sync began */
     unsigned small_syncs;      /* consecutive syncs of few records (wal_group.c) */
-    _Atomic bool storing; /* they did with the last record: maps are of use */
+    _Atomic bool storing; /* they did with the last records: maps are of use */
+    uint64_t storing_from; /* the record count from which `storing` may be set again */
     uint64_t position, durable;
     _Atomic uint64_t written, end; /* changed under the mutex; read without it, too */
     uint64_t prepare_from;        /* nothing is made ahead before `end` has reached this LSN */

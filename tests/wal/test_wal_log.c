@@ -141,6 +141,26 @@ START_TEST(no_zeros_are_written_where_a_large_body_is_about_to_be)
 }
 END_TEST
 
+START_TEST(small_records_between_large_ones_cause_no_zeroing)
+{
+    enum { BODY = 2 * WAL_RECORD_MAX + 100, BODIES = 40 };
+    struct io_stats stats;
+
+    f.segment_bytes = 1 << 20;
+    fixture_begin(&f);
+    for (int i = 0; i < BODIES; i++) {
+        fixture_add(&f, BODY);
+        fixture_add(&f, 50);
+        OK(sdb__wal_flush(f.wal, sdb__wal_end(f.wal)));
+        OK(sdb__wal_prepare(f.wal));
+    }
+    fixture_sync(&f);
+    sdb__io_stats(f.io, &stats);
+    ck_assert_uint_le(stats.written_bytes, BODY * (BODIES + 1));
+    fixture_replay_all(&f, 0);
+}
+END_TEST
+
 START_TEST(empty_log_replays_to_nothing)
 {
     f.first_lsn = 800;
@@ -628,6 +648,7 @@ int main(void)
     tcase_add_test(t, segments_double_up_to_the_limit);
     tcase_add_test(t, a_large_body_gets_a_segment_that_holds_it);
     tcase_add_test(t, no_zeros_are_written_where_a_large_body_is_about_to_be);
+    tcase_add_test(t, small_records_between_large_ones_cause_no_zeroing);
     tcase_add_test(t, empty_log_replays_to_nothing);
     tcase_add_test(t, prepared_empty_segment_is_the_end);
     tcase_add_test(t, log_that_ends_where_its_segment_does);
