@@ -134,6 +134,8 @@ struct posix_file {
     struct io_file base;
     struct descriptor descriptor;
     pid_t locker; /* the process that has locked it; 0: none */
+    struct descriptor direct; /* for IO_UNCACHED reads, opened by the first */
+    _Atomic bool has_tried_direct, has_direct;
 };
 
 static inline int posix_fd(const struct io_file *file)
@@ -163,6 +165,8 @@ sdb_status sdb__posix_fail(const char *verb, const char *path, int error);
 
 sdb_status sdb__posix_new(const sdb_allocator *allocator, struct io **out_io);
 void sdb__posix_run(struct io_op *op);
+/* Moves what it can, and sets `done`. Ordinary calls move the rest, and report any error. */
+void sdb__posix_try_uncached(struct io_op *op);
 
 void sdb__posix_free(struct io *io);
 sdb_status sdb__posix_open(struct io *io, const char *path, unsigned flags,

@@ -38,7 +38,15 @@ enum io_kind {
     IO_PUNCH     /* give back the space of [offset, offset + size), which then reads as zeros */
 };
 
-enum { IO_LINK = 1 << 0, IO_PACED = 1 << 1 /* see sdb__io_sync_paced */ };
+enum {
+    IO_LINK = 1 << 0,
+    IO_PACED = 1 << 1, /* see sdb__io_sync_paced */
+    /*
+     * A hint that the kernel should not keep these bytes in its page cache. It has no effect on a
+     * ring, or where the kernel or the file system cannot follow it (posix_uncached.c).
+     */
+    IO_UNCACHED = 1 << 2
+};
 
 /*
  * One operation. The caller owns it and its memory, and leaves both alone until it has come back.

@@ -47,6 +47,7 @@ static int transfer(struct io_op *op, int fd)
 {
     char *memory = op->memory;
 
+    if (op->flags & IO_UNCACHED) sdb__posix_try_uncached(op);
     while (op->done < op->size) {
         off_t offset = (off_t)(op->offset + op->done);
         ssize_t moved;

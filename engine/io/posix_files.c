@@ -200,6 +200,7 @@ void sdb__posix_close(struct io_file *base)
      * A child that closes it leaves them alone. What was not synced was not promised either.
      */
     if (file->locker == getpid()) (void)fcntl(posix_fd(base), F_OFD_SETLK, &none);
+    if (file->has_direct) sdb__descriptor_close(&file->direct);
     sdb__descriptor_close(&file->descriptor);
     sdb__mem_free(base->io->allocator, file);
 }

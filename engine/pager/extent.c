@@ -24,6 +24,13 @@ enum { EXTENT_PIECE = 4 * 1024 * 1024, EXTENT_PIECES = 8 };
 
 static const uint64_t EXTENT_MOST = (UINT64_C(1) << 22) * SPACE_BLOCK; /* what a place can say */
 
+static _Thread_local unsigned thread_io_flags;
+
+void sdb__pager_extents_uncached(bool is_on)
+{
+    thread_io_flags = is_on ? IO_UNCACHED : 0;
+}
+
 /* Moves a run of bytes between memory and file. */
 static sdb_status move(struct pager *p, enum io_kind kind, uint64_t offset, void *memory,
                        uint64_t size)
@@ -41,7 +48,8 @@ static sdb_status move(struct pager *p, enum io_kind kind, uint64_t offset, void
             size_t piece = size - at < EXTENT_PIECE ? (size_t)(size - at) : EXTENT_PIECE;
 
             ops[count++] = (struct io_op){.file = p->options.file, .memory = (char *)memory + at,
-                                          .offset = offset + at, .size = piece, .kind = kind};
+                                          .offset = offset + at, .size = piece, .kind = kind,
+                                          .flags = thread_io_flags};
             at += piece;
         }
         status = sdb__io_run(queue, ops, count);

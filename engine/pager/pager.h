@@ -199,6 +199,8 @@ SDB_MUST_USE sdb_status sdb__pager_extent_read(struct pager *pager, const struct
  */
 SDB_MUST_USE sdb_status sdb__pager_extent_peek(struct pager *pager, const struct extent *extent,
                                                uint64_t offset, size_t size, void *memory);
+/* While this is on, the calling thread reads and writes extents with IO_UNCACHED. */
+void sdb__pager_extents_uncached(bool is_on);
 
 /* ---- checkpoints -------------------------------------------------------------------------- */
 

@@ -4,9 +4,10 @@
  *
  * Blobs are immutable, so a reader needs no snapshot. It copies the manifest and pins the blobs.
  */
+#include "engine/base/digest.h"
 #include "index/objects/obj_shards.h"
 
-enum { OPEN_UPLOAD = 1 << 16 };
+enum { OPEN_UPLOAD = 1 << 16, READ_HISTORY = 16384 };
 
 struct sdb_object_reader {
     sdb_db *db;
@@ -126,6 +127,20 @@ sdb_status sdb_object_part_range(const sdb_object_reader *reader, unsigned part,
     return SDB_OK;
 }
 
+/*
+ * Records a read. A block of a large blob enters the kernel's cache only at its second read, so one
+ * pass over a bucket evicts nothing. The history is a table of hashes that overwrite each other.
+ */
+static bool admit_to_cache(const struct obj_blob *blob, uint64_t block)
+{
+    static _Atomic uint32_t history[READ_HISTORY];
+    const uint64_t hash = sdb__digest(&blob->id, sizeof blob->id, block);
+    const uint32_t tag = (uint32_t)(hash >> 32);
+
+    return blob->size < OBJ_BLOCK_BYTES ||
+           atomic_exchange(&history[hash % READ_HISTORY], tag) == tag;
+}
+
 static sdb_status read_from_database(sdb_object_reader *reader)
 {
     const struct obj_blob *blob = &reader->shards.blob;
@@ -135,8 +150,10 @@ static sdb_status read_from_database(sdb_object_reader *reader)
 
     /* Unlike sdb_get_copy, this reads a large value straight into the buffer. */
     TRY(sdb_txn_begin(reader->db, SDB_TXN_READ, &txn));
+    sdb__pager_extents_uncached(!admit_to_cache(blob, reader->block));
     status = sdb__model_get(txn, reader->keyspace, obj_block_key(&key, blob->id, reader->block),
                             &reader->buffer);
+    sdb__pager_extents_uncached(false);
     sdb_txn_abort(txn);
     if (status == SDB_NOTFOUND)
         return FAIL(SDB_IO, "the object's data has been reclaimed, or is not committed yet");

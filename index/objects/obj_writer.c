@@ -112,8 +112,11 @@ static sdb_status commit_block(sdb_object_writer *writer, uint64_t block, sdb_sl
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
     status = sdb_put(txn, writer->pin.model->keyspace,
                      obj_block_key(&key, writer->shards.blob.id, block), data);
-    if (status == SDB_OK) return sdb_txn_commit(txn);
-    sdb_txn_abort(txn);
+    /* A large upload must not evict the database's pages from the kernel's cache. */
+    sdb__pager_extents_uncached(writer->shards.blob.size >= OBJ_BLOCK_BYTES);
+    if (status == SDB_OK) status = sdb_txn_commit(txn);
+    else sdb_txn_abort(txn);
+    sdb__pager_extents_uncached(false);
     return status;
 }
 

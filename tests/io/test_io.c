@@ -36,6 +36,35 @@ START_TEST(written_bytes_read_back)
 }
 END_TEST
 
+START_TEST(uncached_and_cached_transfers_see_each_other)
+{
+    static const size_t offsets[] = {0, 1, 512, 4096, 19456};
+    static char out[20000], back[sizeof out];
+    BEGIN(4);
+    struct io_file *file = make_file(&f, "a");
+    struct io_op op = op_of(file, IO_WRITE, out + 3, sizeof out - 3, 3, IO_UNCACHED);
+
+    for (size_t i = 0; i < sizeof out; i++) out[i] = (char)(i * 31 + i / 256);
+    OK(sdb__io_write(f.queue, file, out, 3, 0));
+    OK(sdb__io_run(f.queue, &op, 1));
+    for (size_t i = 0; i < 100; i++) { /* various alignments, and reads past the end */
+        const size_t offset = offsets[i % 5], size = 448 + i * 64, left = sizeof out - offset;
+        char *memory = back + 1 + i * 21;
+
+        out[offset + 7]++;
+        OK(sdb__io_write(f.queue, file, out + offset + 7, 1, offset + 7));
+        memset(back, '-', sizeof back);
+        op = op_of(file, IO_READ, memory, size, offset, IO_UNCACHED);
+        OK(sdb__io_run(f.queue, &op, 1));
+        ck_assert_uint_eq(op.done, size < left ? size : left);
+        ck_assert_int_eq(memcmp(memory, out + offset, op.done), 0);
+        ck_assert(memory[-1] == '-' && memory[size] == '-');
+    }
+    sdb__io_close(file);
+    END();
+}
+END_TEST
+
 START_TEST(read_is_short_only_at_end_of_file)
 {
     char out[100], back[100];
@@ -356,6 +385,7 @@ static Suite *make_suite(void)
 
 #define EACH(tcase, test) tcase_add_loop_test(tcase, test, 0, BACKENDS)
     EACH(ops, written_bytes_read_back);
+    EACH(ops, uncached_and_cached_transfers_see_each_other);
     EACH(ops, read_is_short_only_at_end_of_file);
     EACH(ops, incomplete_plain_read_says_where_the_file_ends);
     EACH(ops, write_behind_the_end_leaves_zeros_between);
