@@ -9,7 +9,8 @@
 
 static inline bool slice_starts_with(sdb_slice text, sdb_slice prefix)
 {
-    return text.size >= prefix.size && memcmp(text.data, prefix.data, prefix.size) == 0;
+    return text.size >= prefix.size &&
+           (!prefix.size || memcmp(text.data, prefix.data, prefix.size) == 0);
 }
 
 static inline bool slices_equal(sdb_slice a, sdb_slice b)

@@ -80,7 +80,7 @@ static inline void gql_document_done(struct gql_document *document)
 
 static inline struct gql_node *gql_find(struct gql_node *list, sdb_slice name)
 {
-    while (list && !slices_match(list->name, name)) list = list->next;
+    while (list && !slices_equal(list->name, name)) list = list->next;
     return list;
 }
 

@@ -120,7 +120,7 @@ static sdb_status parse_definition(struct parser *p, node_parser *parse, const c
         if (!node->name.size || !(*list)->name.size)
             return GQL_FAIL(p->document, node->tokens.from,
                             "an operation without a name must be the only one");
-        if (slices_match(node->name, (*list)->name))
+        if (slices_equal(node->name, (*list)->name))
             return GQL_FAIL(p->document, node->tokens.from, "two %s are named \"%.*s\"", plural,
                             SHOWN(node->name));
     }

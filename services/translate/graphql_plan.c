@@ -145,7 +145,7 @@ static sdb_status add_field(struct gql_document *document, const struct gql_node
 
     if (!field) return SDB_NOMEM;
     *field = (struct gql_field){.node = node, .last_duplicate = field};
-    for (size_t count = 1; *list && !slices_match((*list)->node->key, node->key); count++) {
+    for (size_t count = 1; *list && !slices_equal((*list)->node->key, node->key); count++) {
         if (count == GQL_MAX_KEYS)
             return GQL_FAIL(document, node->tokens.from, "an object has more than %d fields",
                             GQL_MAX_KEYS);
@@ -155,7 +155,7 @@ static sdb_status add_field(struct gql_document *document, const struct gql_node
         *list = field;
         return SDB_OK;
     }
-    if (!slices_match((*list)->node->name, node->name))
+    if (!slices_equal((*list)->node->name, node->name))
         return GQL_FAIL(document, node->tokens.from, "\"%.*s\" stands for two different fields",
                         SHOWN(node->key));
     (*list)->last_duplicate->duplicates = field;

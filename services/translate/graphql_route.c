@@ -67,7 +67,7 @@ struct graphql_call {
 
 static size_t find_listed(const struct routed_field *list, sdb_slice name)
 {
-    while (list && !slices_match(list->name, name)) list = list->next;
+    while (list && !slices_equal(list->name, name)) list = list->next;
     return list ? list->service : SIZE_MAX;
 }
 

@@ -156,7 +156,7 @@ static sdb_status unite(struct gql_schema *schema, struct tree *kept, struct tre
         const struct tree *same = list->first;
 
         next = item->next;
-        for (; same && !slices_match(text_of(same, "name"), name); same = same->next)
+        for (; same && !slices_equal(text_of(same, "name"), name); same = same->next)
             if (++schema->steps > MAX_STEPS)
                 return FAIL(SDB_LIMIT, "merging the schemas takes more than %d steps", MAX_STEPS);
         if (!same) append_child(list, item);
@@ -184,7 +184,7 @@ static sdb_status publish(struct gql_schema *schema, struct name_index *index, s
     for (size_t i = 0; list && i < index->count; i++) {
         const struct named_tree item = index->items[i];
 
-        if (!count || !slices_match(index->items[count - 1].name, item.name)) {
+        if (!count || !slices_equal(index->items[count - 1].name, item.name)) {
             index->items[count++] = item;
             if (!item.is_alias) append_child(list, item.tree);
         } else if (index == &schema->types) {
@@ -203,7 +203,7 @@ static void add_type(struct gql_schema *schema, const struct gql_schema_sources 
     for (enum gql_kind kind = GQL_QUERY; kind <= GQL_MUTATION && !entry.is_alias; kind++) {
         struct tree *fields = member(schema->operation_types[kind], "fields");
 
-        if (!slices_match(entry.name, text_of(member(source, root_members[kind]), "name")))
+        if (!slices_equal(entry.name, text_of(member(source, root_members[kind]), "name")))
             continue;
         entry.tree = schema->operation_types[kind];
         entry.is_alias = true;
@@ -213,7 +213,7 @@ static void add_type(struct gql_schema *schema, const struct gql_schema_sources 
                 append_child(fields, field);
         }
     }
-    if (!slices_match(entry.name, text_of(member(source, "subscriptionType"), "name")))
+    if (!slices_equal(entry.name, text_of(member(source, "subscriptionType"), "name")))
         schema->types.items[schema->types.count++] = entry;
 }
 
@@ -338,7 +338,7 @@ static sdb_status plan_selections(struct gql_document *document, struct gql_fiel
                             meta->type ? "needs" : "cannot have");
         each->meta = meta;
         TRY(plan_argument(document, each));
-        if (!slices_match(each->argument, field->argument))
+        if (!slices_equal(each->argument, field->argument))
             return GQL_FAIL(document, at, "\"%.*s\" is selected with different arguments",
                             SHOWN(each->node->key));
     }

@@ -70,7 +70,7 @@ static const struct pb_method *find_method(const struct pb_schema *schema, sdb_s
     for (const struct pb_method *method = schema->methods; method; method = method->next) {
         const char *path = method->path + 1;
 
-        if (slices_match(service, (sdb_slice){path, strcspn(path, "/")}) &&
+        if (slices_equal(service, (sdb_slice){path, strcspn(path, "/")}) &&
             (!name || strcmp(path + service.size + 1, name) == 0))
             return method;
     }

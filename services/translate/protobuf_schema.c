@@ -170,9 +170,9 @@ const struct pb_type *sdb__pb_find_message(const struct pb_schema *schema, sdb_s
 const struct pb_field *sdb__pb_field_by_name(const struct pb_type *type, sdb_slice name)
 {
     for (size_t i = 0; i < type->field_count; i++)
-        if (slices_match(type->fields[i].json_name, name)) return &type->fields[i];
+        if (slices_equal(type->fields[i].json_name, name)) return &type->fields[i];
     for (size_t i = 0; i < type->field_count; i++)
-        if (slices_match(type->fields[i].name, name)) return &type->fields[i];
+        if (slices_equal(type->fields[i].name, name)) return &type->fields[i];
     return NULL;
 }
 

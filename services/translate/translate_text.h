@@ -6,6 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/value/json_fields.h"
+#include "services/core/slice_compare.h"
 #include "services/core/text_writer.h"
 
 enum { TRANSLATE_MAX_REPLY = 32 << 20 };
@@ -25,14 +26,9 @@ static inline sdb_slice slice_of_writer(const struct text_writer *out)
     return out->buffer.size ? (sdb_slice){out->buffer.data, out->buffer.size} : (sdb_slice){"", 0};
 }
 
-static inline bool slices_match(sdb_slice a, sdb_slice b)
-{
-    return a.size == b.size && (!a.size || memcmp(a.data, b.data, a.size) == 0);
-}
-
 static inline bool slice_is_text(sdb_slice a, const char *text)
 {
-    return slices_match(a, slice_of_text(text));
+    return slices_equal(a, slice_of_text(text));
 }
 
 static inline bool has_prefix(const char *text, const char *lower_case_prefix)
