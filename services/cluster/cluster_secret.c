@@ -9,12 +9,13 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "services/cluster/cluster.h"
 #include "services/core/log.h"
+#include "services/core/secret_file.h"
 
-enum { SECRET_MIN = 16, RANDOM_BYTES = 32 };
+enum { RANDOM_BYTES = 32 };
+_Static_assert((int)SECRET_FILE_MAX == PEER_SECRET_MAX, "peers must accept every secret file");
 
 /* link() never replaces a file, so nodes that start together all end up with the same secret. */
 static sdb_status create_secret(sdb_server *server, const char *path)
@@ -46,28 +47,6 @@ static sdb_status create_secret(sdb_server *server, const char *path)
     return SDB_OK;
 }
 
-/* White space and a byte order mark around the secret are ignored, since editors add them. */
-static sdb_status take_secret(const char *path, const char *text, size_t size,
-                              char out_secret[PEER_SECRET_MAX], size_t *out_size)
-{
-    size_t start = size >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0 ? 3 : 0;
-
-    if (size > PEER_SECRET_MAX)
-        return FAIL(SDB_LIMIT, "the cluster secret in %s has more than %d bytes", path,
-                    PEER_SECRET_MAX);
-    while (start < size && ascii_is_space(text[start])) start++;
-    while (size > start && ascii_is_space(text[size - 1])) size--;
-    for (size_t i = start; i < size; i++)
-        if (!ascii_is_print(text[i]))
-            return FAIL(SDB_INVALID, "the cluster secret in %s must be one line of ASCII", path);
-    if (size - start < SECRET_MIN)
-        return FAIL(SDB_INVALID, "the cluster secret in %s must have at least %d characters", path,
-                    SECRET_MIN);
-    memcpy(out_secret, text + start, size - start);
-    *out_size = size - start;
-    return SDB_OK;
-}
-
 /* The nodes that one user runs on one machine find the same file without an option. */
 static sdb_status find_default_path(bool creates_folders, char out_path[PATH_MAX])
 {
@@ -91,28 +70,17 @@ static sdb_status find_default_path(bool creates_folders, char out_path[PATH_MAX
 sdb_status sdb__cluster_load_secret(sdb_server *server, const char *path, bool may_create,
                                     char out_secret[PEER_SECRET_MAX], size_t *out_size)
 {
-    char text[PEER_SECRET_MAX + 1], default_path[PATH_MAX];
+    char default_path[PATH_MAX];
     struct stat facts;
     sdb_status status;
-    ssize_t size;
-    int fd;
 
     if (!*path) {
         TRY(find_default_path(may_create, default_path));
         path = default_path;
     }
     if (may_create && stat(path, &facts) != 0 && errno == ENOENT) TRY(create_secret(server, path));
-    fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    if (fd < 0)
-        return FAIL(SDB_IO, "cannot open the cluster secret %s: %s; copy that file from the first "
-                    "node, or name another one with --secret-file", path, strerror(errno));
-    size = read(fd, text, sizeof text);
-    status = size < 0 ? FAIL(SDB_IO, "cannot read %s: %s", path, strerror(errno))
-                      : take_secret(path, text, (size_t)size, out_secret, out_size);
-    if (status == SDB_OK && fstat(fd, &facts) == 0 && facts.st_mode & S_IROTH)
-        SERVER_LOG(server, LEVEL_WARN, "every user can read the cluster secret; use chmod 600",
-                   LOG_TEXT("file", path));
-    (void)close(fd);
-    OPENSSL_cleanse(text, sizeof text);
-    return status;
+    status = sdb__secret_file_read(server, path, "cluster secret", out_secret, out_size);
+    if (status != SDB_NOTFOUND) return status;
+    return FAIL(SDB_IO, "cannot open the cluster secret %s: %s; copy that file from the first "
+                "node, or name another one with --secret-file", path, strerror(ENOENT));
 }

@@ -6,10 +6,7 @@
  * or process revoked it. Connections that stay open are covered by a sweep over the tokens that
  * clients have presented.
  */
-#include <errno.h>
 #include <fcntl.h>
-#include <libgen.h>
-#include <limits.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -20,6 +17,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "services/core/jobs.h"
+#include "services/core/secret_file.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/token_store.h"
@@ -236,41 +234,6 @@ static sdb_status check_replaceable(const char *path)
                 path);
 }
 
-static bool sync_folder_of(const char *path)
-{
-    char copy[PATH_MAX];
-    int fd;
-    bool is_synced;
-
-    (void)snprintf(copy, sizeof copy, "%s", path);
-    fd = open(dirname(copy), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    if (fd < 0) return false;
-    is_synced = fsync(fd) == 0 || errno == EINVAL;
-    (void)close(fd);
-    return is_synced;
-}
-
-/* The file is always a new one, so no other user can have it open. mkostemp gives it mode 0600. */
-sdb_status sdb__auth_write_secret(const char *path, const char *secret)
-{
-    const size_t size = strlen(secret);
-    char temporary[PATH_MAX];
-    int fd, error = 0;
-
-    if (snprintf(temporary, sizeof temporary, "%s.XXXXXX", path) >= (int)sizeof temporary)
-        return FAIL(SDB_LIMIT, "the path %.100s... is too long", path);
-    fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0) return FAIL(SDB_IO, "cannot create %s: %s", path, strerror(errno));
-    errno = ENOSPC; /* for a short write */
-    if (write(fd, secret, size) != (ssize_t)size || write(fd, "\n", 1) != 1 ||
-        fsync(fd) != 0 || rename(temporary, path) != 0 || !sync_folder_of(path))
-        error = errno;
-    (void)close(fd);
-    if (!error) return SDB_OK;
-    (void)unlink(temporary);
-    return FAIL(SDB_IO, "cannot write %s: %s", path, strerror(error));
-}
-
 static int stop_at_first(void *context, const sdb_token_info *info)
 {
     (void)context;
@@ -314,7 +277,7 @@ static sdb_status create_token(sdb_server *server)
     TRY(check_replaceable(server->parts->token_file));
     TRY(sdb__token_generate(token));
     /* The file comes first: after a crash in between, the next start simply begins again. */
-    status = sdb__auth_write_secret(server->parts->token_file, token);
+    status = sdb__secret_file_write(server->parts->token_file, token);
     if (status == SDB_OK) status = sdb__token_store(server->db, token, "admin", SDB_ROLE_ADMIN, 0);
     OPENSSL_cleanse(token, sizeof token);
     TRY(status);

@@ -176,8 +176,6 @@ sdb_status sdb__auth_init(sdb_server *server);
 /* sdb__auth_create_first_token on a worker, for a member that has become the leader. */
 void sdb__auth_ensure_token(sdb_server *server);
 void sdb__auth_done(sdb_server *server);
-/* Durably replaces the file with one of mode 0600 that holds the secret and a newline. */
-sdb_status sdb__auth_write_secret(const char *path, const char *secret);
 
 sdb_status sdb__jobs_init(sdb_server *server);
 /* Waits for the workers. The `done` callbacks of their jobs are still in the loop's queue. */

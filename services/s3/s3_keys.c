@@ -5,8 +5,6 @@
  * SigV4 needs the secret itself on the server, so it cannot be stored as a hash. It is instead an
  * HMAC of the token's stored hash, under a master key that is kept outside the database.
  */
-#include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <openssl/crypto.h>
 #include <openssl/hmac.h>
@@ -14,19 +12,16 @@
 #include <sdb/rados.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <unistd.h>
 
-#include "engine/base/ascii.h"
 #include "services/cluster/cluster.h"
+#include "services/core/secret_file.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/core/token_store.h"
 #include "services/s3/s3_api.h"
 
-enum { KEY_TEXT_MIN = 16 };
-
 struct key_text {
-    char bytes[PEER_SECRET_MAX + 1];
+    char bytes[SECRET_FILE_MAX];
     size_t size;
 };
 
@@ -42,23 +37,6 @@ static sdb_status generate_key(struct key_text *out_key)
     return SDB_OK;
 }
 
-static sdb_status read_key_file(const char *path, struct key_text *out_key)
-{
-    const int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-    const ssize_t size = fd < 0 ? -1 : read(fd, out_key->bytes, sizeof out_key->bytes);
-    const int error = errno;
-
-    if (fd >= 0) (void)close(fd);
-    if (size < 0)
-        return FAIL(error == ENOENT ? SDB_NOTFOUND : SDB_IO, "cannot read %s: %s", path,
-                    strerror(error));
-    out_key->size = (size_t)size;
-    while (out_key->size && ascii_is_space(out_key->bytes[out_key->size - 1])) out_key->size--;
-    if (out_key->size >= KEY_TEXT_MIN && size <= PEER_SECRET_MAX) return SDB_OK;
-    return FAIL(SDB_INVALID, "%s must have %d to %d characters", path, KEY_TEXT_MIN,
-                PEER_SECRET_MAX);
-}
-
 /* With a key of its own, such a server would reject all clients after a failover. */
 static bool needs_shared_key(const sdb_server *server)
 {
@@ -68,7 +46,8 @@ static bool needs_shared_key(const sdb_server *server)
 
 static sdb_status open_key_file(sdb_server *server, const char *path, struct key_text *out_key)
 {
-    const sdb_status status = read_key_file(path, out_key);
+    const sdb_status status =
+        sdb__secret_file_read(server, path, "S3 master key", out_key->bytes, &out_key->size);
 
     if (status != SDB_NOTFOUND) return status;
     if (needs_shared_key(server))
@@ -76,7 +55,7 @@ static sdb_status open_key_file(sdb_server *server, const char *path, struct key
                     "master key; copy the primary's FILE.s3key or, if there is none, create it "
                     "with 'openssl rand -hex 32'", path);
     TRY(generate_key(out_key));
-    TRY(sdb__auth_write_secret(path, out_key->bytes));
+    TRY(sdb__secret_file_write(path, out_key->bytes));
     SERVER_LOG(server, LEVEL_INFO, "created the S3 master key", LOG_TEXT("file", path));
     return SDB_OK;
 }

@@ -5,6 +5,7 @@ import hashlib
 import hmac
 import http.server
 import os
+import pathlib
 import random
 import shutil
 import socket
@@ -235,7 +236,7 @@ def check_master_key(s3, server):
         "GET", "/", expect="SignatureDoesNotMatch")
     for options, message in [(("--replica-of", f"http://{server.address}", "--token-file",
                                "test.sdb.token"), b"copy the primary's"),
-                             (("--set", "s3.key_file=/dev/null"), b"16 to 1024")]:
+                             (("--set", "s3.key_file=/dev/null"), b"at least 16")]:
         done = subprocess.run([SDB, "serve", f"{len(options)}.sdb", "--listen", "127.0.0.1:0",
                                *OPTIONS, *options], capture_output=True, timeout=120)
         assert done.returncode and message in done.stderr, done
@@ -461,12 +462,17 @@ def replica():
         s3 = connect(primary.request)
         s3("PUT", "/box/a", LARGE, x_amz_storage_class="REPLICATED")
         shutil.copy("test.sdb.token", "b.sdb.token")
+        # The replica gets the key as an editor might save it.
+        key = pathlib.Path("shared.key")
+        key.write_bytes(b"\xef\xbb\xbf " + key.read_bytes().strip() + b"\r\n")
+        key.chmod(0o644)
         with serve(SDB, *options, "--replica-of", f"http://{primary.address}",
                    database="b.sdb") as second:
             s3 = Client(f"http://{second.facts['s3']}", "r", s3.key, s3.secret)
             wait_for(lambda: s3("GET", "/box/a", expect=(200, 403)).body == LARGE, "the snapshot")
             second.request("POST", "/v1/replica/promote")
             s3("PUT", "/box/b", LARGE, x_amz_storage_class="REPLICATED")
+    assert pathlib.Path("server.log").read_text().count("every user can read the S3 master") == 1
 
 
 def cluster():
