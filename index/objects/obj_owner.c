@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "engine/io/descriptor.h"
 #include "index/objects/obj_shards.h"
 
 enum { IDENTITY_SIZE = PATH_MAX + 80, MACHINE_ID_DIGITS = 32 };
@@ -19,7 +20,7 @@ enum { IDENTITY_SIZE = PATH_MAX + 80, MACHINE_ID_DIGITS = 32 };
 /* Returns 0 if the system has no machine id. The id itself is confidential. */
 static uint64_t machine_digest(void)
 {
-    const int fd = open("/etc/machine-id", O_RDONLY | O_CLOEXEC);
+    const int fd = sdb__fd_open(AT_FDCWD, "/etc/machine-id", O_RDONLY | O_CLOEXEC, 0);
     char id[MACHINE_ID_DIGITS];
     const bool is_known = fd >= 0 && read(fd, id, sizeof id) == MACHINE_ID_DIGITS;
 
