@@ -52,7 +52,8 @@ for phase in fill overwrite; do
     "$build/sdb" stat "$dir/real.sdb" big --json >"$dir/stat" || exit 1
     echo "real phase=$phase merged=$(sum merged_bytes) runs=$(($(sum runs) - 1)) bytes=$(sum bytes)"
 done >"$dir/real" || exit 1
-"$build/bench/lsm_sim" --keys="$keys" --memory=$((memory_mb << 20)) >"$dir/sim" || exit 1
+# big_work waits for compaction, which makes the keyspace idle.
+"$build/bench/lsm_sim" --keys="$keys" --memory=$((memory_mb << 20)) --idle=1 >"$dir/sim" || exit 1
 grep "strategy=$strategy " "$dir/sim" | cat - "$dir/real" | awk -v all=$all -v percent="$percent" '
     function fact(name,    i, part) {
         for (i = 1; i <= NF; i++) {

@@ -23,12 +23,13 @@ enum { RUNS_MOST = 4096, ENTRY_COST = 24 /* of memory, beside key and value: lsm
 static const char *const names[LSM_STRATEGIES] = {"lazy", "leveled", "tiered"};
 
 static const char usage[] =
-    "Usage: lsm_sim [--keys=N] [--entry=BYTES] [--memory=BYTES] [--rounds=N]\n"
+    "Usage: lsm_sim [--keys=N] [--entry=BYTES] [--memory=BYTES] [--rounds=N] [--idle=0|1]\n"
     "Tells for each strategy of LSM keyspaces what merges would write, how many runs a read would\n"
     "look into, and what the file would take.\n"
     "\n"
     "--keys entries (20000000) of --entry bytes (116) are put in random order, then all are given\n"
     "new values --rounds times (1), in random order; --memory is lsm_memory_bytes (67108864).\n"
+    "With --idle=1, each phase ends with the compaction that an idle keyspace runs.\n"
     "\n"
     "Prints a line for each strategy and phase: written and stored are in units of the data, of\n"
     "runs and space the mean and the most. The log is not counted.\n";
@@ -51,6 +52,7 @@ struct simulation {
         double random; /* part of all keys that came again */
     } runs[RUNS_MOST];
     size_t count;
+    bool ends_idle;
     bool again; /* keys come that are there already */
 };
 
@@ -74,7 +76,7 @@ static void merge(struct simulation *s, size_t count, struct phase *phase)
     phase->written += part_of(&s->runs[0]) * s->all;
 }
 
-static size_t plan(const struct simulation *s)
+static size_t plan(const struct simulation *s, bool is_idle)
 {
     static struct lsm_size sizes[RUNS_MOST];
     double older = 0;
@@ -82,11 +84,12 @@ static size_t plan(const struct simulation *s)
     for (size_t i = s->count; i-- > 0; older += s->runs[i].first)
         sizes[i] = (struct lsm_size){(uint64_t)(part_of(&s->runs[i]) * s->all),
                                      (uint64_t)(s->runs[i].random * older * s->all)};
+    for (size_t i = 0; is_idle && i < s->count; i++) sizes[i].again = sizes[i].bytes;
     return sdb__lsm_plan(s->strategy, s->memory, sizes, s->count, true);
 }
 
 /* The memory is full once more. */
-static void fill(struct simulation *s, struct phase *phase)
+static void fill(struct simulation *s, struct phase *phase, bool is_last)
 {
     double space = 0;
     size_t taken;
@@ -100,7 +103,7 @@ static void fill(struct simulation *s, struct phase *phase)
     *(s->again ? &s->runs[0].random : &s->runs[0].first) =
         fmin(1, (double)s->fill_bytes / s->all);
     phase->written += (double)s->fill_bytes;
-    while ((taken = plan(s)) != 0) merge(s, taken, phase);
+    while ((taken = plan(s, is_last && s->ends_idle)) != 0) merge(s, taken, phase);
     for (size_t i = 0; i < s->count; i++) space += part_of(&s->runs[i]) * s->all;
     phase->fills++;
     phase->runs += (double)s->count;
@@ -128,21 +131,21 @@ static void simulate(struct simulation s, uint64_t rounds)
     uint64_t fills = (uint64_t)(s.all / (double)s.fill_bytes) + 1;
     struct phase first = {0}, then = {0};
 
-    for (uint64_t i = 0; i < fills; i++) fill(&s, &first);
+    for (uint64_t i = 0; i < fills; i++) fill(&s, &first, i + 1 == fills);
     show(&s, "fill", &first);
     s.again = true;
-    for (uint64_t i = 0; i < fills * rounds; i++) fill(&s, &then);
+    for (uint64_t i = 0; i < fills * rounds; i++) fill(&s, &then, i + 1 == fills * rounds);
     if (rounds) show(&s, "overwrite", &then);
 }
 
 int main(int argc, char **argv)
 {
-    uint64_t keys = 20000000, entry = 116, memory = 64 << 20, rounds = 1;
+    uint64_t keys = 20000000, entry = 116, memory = 64 << 20, rounds = 1, idle = 0;
     const struct {
         const char *name;
         uint64_t *value;
     } options[] = {{"--keys=", &keys}, {"--entry=", &entry}, {"--memory=", &memory},
-                   {"--rounds=", &rounds}};
+                   {"--rounds=", &rounds}, {"--idle=", &idle}};
 
     for (int i = 1; i < argc; i++) {
         char *end = NULL;
@@ -165,6 +168,7 @@ int main(int argc, char **argv)
     }
     for (int s = 0; s < LSM_STRATEGIES; s++)
         simulate((struct simulation){.strategy = (enum lsm_strategy)s, .memory = memory,
+                                     .ends_idle = idle != 0,
                                      .fill_bytes = memory / (entry + ENTRY_COST) * entry,
                                      .all = (double)keys * (double)entry}, rounds);
     return 0;

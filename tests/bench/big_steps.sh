@@ -63,6 +63,9 @@ simulation()
         "$build"
 }
 
+run "$build/bench/lsm_sim" --idle=1
+like "$(printf '%s\n' "$out" | head -n 1)" "strategy=lazy phase=fill * runs_last=1" \
+    "lsm_sim --idle=1 ends a fill with one run"
 simulation SIM_PERCENT=60
 is "$status" 0 "merges write about what lsm_sim says"
 is "$(printf '%s\n' "$out" | grep -c '^[fo][a-z]* .*[0-9]\.[0-9][0-9]$')" 6 "side by side"
