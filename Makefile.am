@@ -18,8 +18,17 @@ AM_LDFLAGS = $(MODE_LDFLAGS) -Wl,--as-needed
 LDADD = -L. -lsdb-test $(SYSTEM_LIBS) $(TEST_LIBS)
 STATIC_LDADD = libsdb-internal.la $(TEST_LIBS)
 # Each source is compiled once: the static libraries hold the position-independent objects too.
-%.lo: AM_LIBTOOLFLAGS = --tag=disable-static
+$(eval %.lo: AM_LIBTOOLFLAGS = --tag=disable-static)
 tests/%.o: CFLAGS += $(TEST_CFLAGS)
+if am__fastdepCC
+# These replace Automake's rules, which start four more processes for each object. Leaving out the
+# system headers also shortens the start of make.
+dependency_flags = -MT $@ -MMD -MP -MF $(@D)/$(DEPDIR)/$(*F).$(1)
+%.o: %.c
+	$(AM_V_CC)$(COMPILE) $(call dependency_flags,Po) -c -o $@ $<
+%.lo: %.c
+	$(AM_V_CC)$(LTCOMPILE) $(call dependency_flags,Plo) -c -o $@ $<
+endif
 # Tests spend their time in these folders, so the sanitizer builds optimize only them.
 CORE_FOLDERS = engine/base engine/sync engine/value engine/io engine/pager wal index/btree \
   index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
@@ -108,6 +117,7 @@ LINK_LIBSTDCXX = -Wl,--no-as-needed -lstdc++
 TEST_LIBRARY_USERS = $(sort $(UNIT_TESTS) $(check_PROGRAMS) \
   $(filter-out $(FUZZERS),$(EXTRA_PROGRAMS)))
 $(TEST_LIBRARY_USERS): | libsdb-test.so
+$(eval $(filter tests/%,$(TEST_LIBRARY_USERS)): private LDFLAGS += $$(TEST_LDFLAGS))
 
 # ---- the server library: the network layer and the services ------------------------------------
 SERVER_LIBS = $(OPENSSL_LIBS) $(ZLIB_LIBS) $(URING_LIBS) $(XXHASH_LIBS) $(PTHREAD_LIBS) -lm
@@ -320,7 +330,7 @@ valid-area:
 
 # $(call run_tests,LIST). Shell tests may use any program; without them only LIST is built.
 run_tests = $(MAKE) $(AM_MAKEFLAGS) TESTS='$(1)' \
-  $(if $(filter %.sh,$(1)),check,check-TESTS check_PROGRAMS= check_LTLIBRARIES=)
+  $(if $(filter %.sh,$(1)),check,check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS=)
 
 check-area: valid-area
 	+@$(call run_tests,$(call in_area,$(TESTS)))
@@ -346,7 +356,7 @@ VARIANT_CC_fuzz = clang
 VARIANT_CC_clang = clang
 VARIANT_CFLAGS_fuzz = -O1 -g1
 # UBSan's messages need 15 MB of data, which each process relocates and LeakSanitizer scans.
-VARIANT_CFLAGS_asan = -Og -g1 -fsanitize-undefined-trap-on-error $(call inline_checks,0)
+VARIANT_CFLAGS_asan = -O0 -g1 -fsanitize-undefined-trap-on-error $(call inline_checks,0)
 # How many memory checks of a function are inlined. Calls compile faster, but run slower.
 inline_checks = --param=asan-instrumentation-with-call-threshold=$(1)
 VARIANT_CFLAGS_tsan = -O0 -g1

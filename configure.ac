@@ -265,7 +265,25 @@ DEFS_LDFLAGS=
 AS_IF([test "x$MODE_CFLAGS" = x], [DEFS_LDFLAGS=-Wl,-z,defs])
 AC_SUBST([DEFS_LDFLAGS])
 
-AC_CONFIG_FILES([Makefile sdb.pc sdb-server.pc])
+# gold links the hundreds of test programs three times as fast as GNU ld. Nothing installed uses it.
+AC_ARG_VAR([TEST_LDFLAGS], [linker flags that are added for the test programs])
+AS_IF([test -z "${TEST_LDFLAGS+set}"], [
+  sdb_saved_LDFLAGS=$LDFLAGS LDFLAGS="$LDFLAGS $MODE_LDFLAGS -fuse-ld=gold -Wl,--fatal-warnings"
+  AC_MSG_CHECKING([whether gold can link the tests])
+  AC_LINK_IFELSE([AC_LANG_PROGRAM([], [])], [AC_MSG_RESULT([yes])
+    TEST_LDFLAGS=-fuse-ld=gold], [AC_MSG_RESULT([no])])
+  LDFLAGS=$sdb_saved_LDFLAGS
+])
+
+# Automake would create the empty dependency files one by one, with three processes for each.
+AC_CONFIG_FILES([Makefile], [
+  sed -n 's|^include \(.*\)/$(DEPDIR)/\(.*\) # am--include-marker$|\1/'"$DEPDIR"'/\2|p' Makefile \
+    >conftest.deps
+  sed 's|\(.*\)/.*|\1|' conftest.deps | sort -u | xargs -r mkdir -p
+  xargs -r touch -a <conftest.deps
+  rm -f conftest.deps
+], [DEPDIR=$DEPDIR])
+AC_CONFIG_FILES([sdb.pc sdb-server.pc])
 AC_OUTPUT
 
 sdb_peers=
