@@ -4,12 +4,12 @@
 # build-aux/lint-exempt does not name. `make lint` runs the second form.
 #
 #   C files and headers   clang-tidy with .clang-tidy
-#   ... of the product    also the compiler with -Wconversion -Werror
+#   ... of the product    also clang's -Wconversion as errors; the build has gcc's
 #   shell scripts         shellcheck
 #   JavaScript, Python    eslint with .eslintrc.json, pyflakes
 #
 # Paths are relative to the top of the source tree. Environment: BUILD, the configured build
-# directory (default: build); CC; CPPFLAGS, for libraries outside the default search path.
+# directory (default: build); CPPFLAGS, for libraries outside the default search path.
 set -u
 BUILD=$(cd "${BUILD:-$(dirname "$0")/../build}" && pwd) || exit 1
 export BUILD
@@ -21,7 +21,10 @@ varargs='va_\(list\|start\|copy\|arg\|end\)'
 check_c()
 {
     flags="-include $BUILD/config.h -I. -I$BUILD -Iinclude -DSDB_BUILDING ${CPPFLAGS:-}"
-    status=0
+    case $1 in
+    tests/* | bench/* | examples/*) ;;
+    *) flags="$flags -Werror=conversion" ;;
+    esac
     # The analyzer's default, 225000 states for each function, takes about ten times as long.
     states=4000
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
@@ -31,12 +34,7 @@ check_c()
     # shellcheck disable=SC2086 # $flags is a list
     clang-tidy --quiet --checks="$checks" "$@" -- -x c $flags -Wreserved-identifier \
         -Werror=implicit-function-declaration -Werror=visibility \
-        -Xclang -analyzer-config -Xclang max-nodes=$states || status=1
-    # The compiler sees each header through the files that include it.
-    product=$(printf '%s\n' "$@" | grep -v '^tests/\|^bench/\|^examples/\|\.h$') || return $status
-    # shellcheck disable=SC2086 # so are $CC and $product
-    ${CC:-cc} -x c -fsyntax-only -Wconversion -Werror $flags $product || status=1
-    return $status
+        -Xclang -analyzer-config -Xclang max-nodes=$states
 }
 
 # check_script FILE: a file that is only sourced has no #! line, and is taken to be POSIX sh.
@@ -63,13 +61,16 @@ check_group()
 
 # groups FILE...: prints one group on each line. Starting clang-tidy costs as much as checking a
 # file, but its va_list checker reports false findings in every file of a run except the first.
-# A file with variable arguments is therefore checked alone.
+# A file with variable arguments is therefore checked alone. The product has stricter flags, and so
+# has groups of its own.
 groups()
 {
-    sources=$(printf '%s\n' "$@" | grep '\.[ch]$')
-    # shellcheck disable=SC2086 # $sources is a list
-    [ -z "$sources" ] ||
-        { grep -L "$varargs" $sources | xargs -r -n 12 && grep -l "$varargs" $sources; }
+    for match in -vE -E; do
+        sources=$(printf '%s\n' "$@" | grep '\.[ch]$' | grep $match '^(tests|bench|examples)/')
+        # shellcheck disable=SC2086 # $sources is a list
+        [ -z "$sources" ] ||
+            { grep -L "$varargs" $sources | xargs -r -n 24 && grep -l "$varargs" $sources; }
+    done
     for suffix in js py; do printf '%s\n' "$@" | grep "\\.$suffix\$" | xargs -r; done
     printf '%s\n' "$@" | grep -v '\.\([ch]\|js\|py\)$'
 }
