@@ -313,7 +313,8 @@ int main(void)
     TCase *tcase = tcase_create("filters"), *theory = tcase_create("theory");
 
     tcase_set_timeout(theory, 30);
-    tcase_add_loop_test(theory, it_is_wrong_as_often_as_theory_says, 0, KINDS * 3);
+    tcase_add_loop_test(theory, it_is_wrong_as_often_as_theory_says, 0,
+                        KINDS * (int)suite_counts(1, 3, 3));
     suite_add_tcase(suite, theory);
     tcase_set_timeout(tcase, 30);
     tcase_add_test(tcase, it_grows_and_is_no_more_often_wrong);

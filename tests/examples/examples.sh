@@ -65,6 +65,15 @@ keeps_promise()
     cd .. && rm -rf run
 }
 
+# wants_static NAME: static links are slow. These three cover the KV interface, C++ and all models.
+wants_static()
+{
+    case $1 in
+    01-hello.c | 04-hello.cpp | all_models.c) ;;
+    *) [ "${SDB_TEST_FULL:-}" = 1 ] || [ ! -e "$lib/libsdb.so" ] ;;
+    esac
+}
+
 # try NAME COMPILER… : an example, each way that there is
 try()
 {
@@ -84,6 +93,8 @@ try()
     fi
     if [ ! -e "$lib/libsdb.a" ]; then
         skip "$example, static: there is no static library"
+    elif ! wants_static "$example"; then
+        skip "$example, static: needs SDB_TEST_FULL=1"
     else
         # shellcheck disable=SC2086
         compiles "$example, static," "$@" $static $mode "$source" -o program-static $static_flags

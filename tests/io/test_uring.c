@@ -323,7 +323,8 @@ static Suite *make_suite(void)
     tcase_add_test(refusals, auto_falls_back_to_posix_and_says_why);
     tcase_add_test(refusals, queue_goes_on_by_plain_calls_when_the_kernel_changes_its_mind);
     tcase_add_test(refusals, queue_without_a_ring_works_by_plain_calls_if_it_may);
-    tcase_add_test(large, transfer_larger_than_a_piece_is_one_operation_of_its_chain);
+    if (!suite_is_quick_tsan()) /* it has one thread */
+        tcase_add_test(large, transfer_larger_than_a_piece_is_one_operation_of_its_chain);
     tcase_set_timeout(refusals, 60);
     tcase_set_timeout(large, 120);
     suite_add_tcase(suite, refusals);

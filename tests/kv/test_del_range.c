@@ -369,7 +369,7 @@ START_TEST(readers_see_all_of_a_range_or_nothing)
     options.page_size = 4096;
     OK(sdb_open(":memory:", &options, &r.db));
     r.space = kv_keyspace(r.db, "space");
-    for (unsigned round = 0; round < ROUNDS; round++) {
+    for (unsigned round = 0; round < suite_counts(ROUNDS / 3, ROUNDS, ROUNDS); round++) {
         OK(sdb_txn_begin(r.db, round % 2 ? SDB_TXN_WRITE : SDB_TXN_BATCH, &txn));
         OK(sdb_del_range(txn, r.space, NULL));
         for (unsigned n = 0; n < KEYS; n++) {

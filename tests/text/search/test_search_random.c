@@ -221,7 +221,7 @@ START_TEST(pruned_ranking_equals_exhaustive_ranking)
     for (unsigned round = 0; round < suite_count(1, 20); round++) {
         begin(round, DOCUMENTS_MAX);
         ck_assert_uint_gt(reader->segment_count, 1);
-        for (int i = 0; i < 500; i++) {
+        for (unsigned i = 0; i < suite_counts(150, 500, 500); i++) {
             if (i % 3) model_query_text(&model, true, text);
             else write_flat_or(i % 2 ? 1 : 2 + model_random(&model, 24));
             check_pruning();
