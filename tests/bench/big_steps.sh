@@ -63,9 +63,13 @@ simulation()
         "$build"
 }
 
-run "$build/bench/lsm_sim" --idle=1
-like "$(printf '%s\n' "$out" | head -n 1)" "strategy=lazy phase=fill * runs_last=1" \
-    "lsm_sim --idle=1 ends a fill with one run"
+lazy_fill()
+{
+    "$build/bench/lsm_sim" --keys=10000000 --memory=16777216 "$@" | grep 'lazy phase=fill'
+}
+
+like "$(lazy_fill)" "* written=1.76 * runs_last=??" "lsm_sim leaves the runs of a fill unmerged"
+like "$(lazy_fill --idle=1)" "* written=2.76 * runs_last=1" "--idle=1 rewrites them once, into one"
 simulation SIM_PERCENT=60
 is "$status" 0 "merges write about what lsm_sim says"
 is "$(printf '%s\n' "$out" | grep -c '^[fo][a-z]* .*[0-9]\.[0-9][0-9]$')" 6 "side by side"
