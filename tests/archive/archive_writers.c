@@ -330,10 +330,15 @@ START_TEST(checkpoint_is_never_ahead_of_the_log)
 }
 END_TEST
 
+static bool has_only_a_current_checkpoint(const sdb_archive_status *status)
+{
+    return status->checkpoint_commit == status->commit &&
+           memory_bucket_count(&test_bucket, "checkpoints/") == 1;
+}
+
 static bool has_expired_twice(const sdb_archive_status *status)
 {
-    return status->checkpoint_commit == status->commit && status->expired >= 2 &&
-           memory_bucket_count(&test_bucket, "checkpoints/") == 1;
+    return status->expired >= 2 && has_only_a_current_checkpoint(status);
 }
 
 static bool has_a_checkpoint(const sdb_archive_status *status)
@@ -350,7 +355,10 @@ START_TEST(old_generations_expire_but_not_the_last)
     machine_init(&writer, "a");
     writer.archive.checkpoint_interval_ms = writer.archive.retention_ms = 2;
     MUST(machine_open(&writer, SDB_ARCHIVE_WRITE));
-    ship_steps(&writer, 5);
+    /* Two rounds, because one checkpoint that starts slowly can cover every step of a round. */
+    ship_steps(&writer, 3);
+    (void)machine_await(&writer, has_only_a_current_checkpoint);
+    ship_steps(&writer, 2);
     (void)machine_await(&writer, has_expired_twice);
     MUST(machine_close(&writer));
     ck_assert_uint_eq(restored_steps(NULL), 5);
