@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 """Runs clusters of `sdb serve` processes on loopback, with a proxy that can isolate a node."""
 import contextlib
+import errno
 import http.client
 import json
 import os
@@ -40,11 +41,22 @@ def split_address(address):
 
 
 def free_address():
-    """Ports below the ephemeral range are not taken by outgoing connections during a restart."""
+    """Returns an address that no other call, in any process, returns until this process exits.
+
+    Ports below the ephemeral range are not taken by outgoing connections during a restart. An
+    abstract Unix socket, which has the same scope as the port, serves as the lock on it.
+    """
     while True:
         port = 10000 + int.from_bytes(os.urandom(2), "little") % 20000
-        with socket.socket() as probe, contextlib.suppress(OSError):
-            probe.bind(("127.0.0.1", port))
+        with socket.socket() as probe, socket.socket(socket.AF_UNIX) as lock:
+            try:
+                lock.bind(f"\0sdb-test-port-{port}")
+                probe.bind(("127.0.0.1", port))
+            except OSError as error:
+                if error.errno == errno.EADDRINUSE:
+                    continue
+                raise
+            lock.detach()
             return f"127.0.0.1:{port}"
 
 
