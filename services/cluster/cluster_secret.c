@@ -1,13 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cluster_secret.c: reads the file with the cluster secret, and creates it for a new cluster. */
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <openssl/crypto.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include "engine/base/status.h"
 #include "services/cluster/cluster.h"
@@ -17,31 +15,29 @@
 enum { RANDOM_BYTES = 32 };
 _Static_assert((int)SECRET_FILE_MAX == PEER_SECRET_MAX, "peers must accept every secret file");
 
-/* link() never replaces a file, so nodes that start together all end up with the same secret. */
+static sdb_status fail_with_hint(const char *hint)
+{
+    char reason[400];
+
+    (void)snprintf(reason, sizeof reason, "%s", sdb_errmsg());
+    return FAIL(SDB_IO, "%s; %s", reason, hint);
+}
+
+/* The file is never replaced, so nodes that start together all end up with the same secret. */
 static sdb_status create_secret(sdb_server *server, const char *path)
 {
     uint8_t random[RANDOM_BYTES];
-    char text[2 * RANDOM_BYTES + 2], temporary[PATH_MAX];
-    int fd, error = 0;
+    char text[2 * RANDOM_BYTES + 1];
+    sdb_status status;
 
-    if (snprintf(temporary, sizeof temporary, "%s.XXXXXX", path) >= (int)sizeof temporary)
-        return FAIL(SDB_LIMIT, "the path of the secret file is too long");
-    fd = mkostemp(temporary, O_CLOEXEC);
-    if (fd < 0)
-        return FAIL(SDB_IO, "cannot create the cluster secret %s: %s; choose another place with "
-                    "--secret-file", path, strerror(errno));
     sdb__loop_random(server->loop, random, sizeof random);
-    for (size_t i = 0; i < sizeof random; i++) (void)snprintf(text + 2 * i, 4, "%02x\n", random[i]);
-    errno = ENOSPC; /* for a short write */
-    if (write(fd, text, sizeof text - 1) != (ssize_t)sizeof text - 1 || fsync(fd) != 0 ||
-        link(temporary, path) != 0)
-        error = errno;
-    (void)unlink(temporary);
-    (void)close(fd);
+    for (size_t i = 0; i < sizeof random; i++) (void)snprintf(text + 2 * i, 3, "%02x", random[i]);
+    status = sdb__secret_file_create(path, text);
     OPENSSL_cleanse(random, sizeof random);
     OPENSSL_cleanse(text, sizeof text);
-    if (error == EEXIST) return SDB_OK;
-    if (error) return FAIL(SDB_IO, "cannot write %s: %s", path, strerror(error));
+    if (status == SDB_IO)
+        return fail_with_hint("choose another place for the cluster secret with --secret-file");
+    if (status != SDB_OK) return status == SDB_EXISTS ? SDB_OK : status;
     SERVER_LOG(server, LEVEL_INFO, "created the cluster secret; nodes on other machines need a "
                "copy", LOG_TEXT("file", path));
     return SDB_OK;
@@ -80,7 +76,7 @@ sdb_status sdb__cluster_load_secret(sdb_server *server, const char *path, bool m
     }
     if (may_create && stat(path, &facts) != 0 && errno == ENOENT) TRY(create_secret(server, path));
     status = sdb__secret_file_read(server, path, "cluster secret", out_secret, out_size);
-    if (status != SDB_NOTFOUND) return status;
-    return FAIL(SDB_IO, "cannot open the cluster secret %s: %s; copy that file from the first "
-                "node, or name another one with --secret-file", path, strerror(ENOENT));
+    if (status != SDB_NOTFOUND && status != SDB_IO) return status;
+    return fail_with_hint("copy that file from the first node, or name another one with "
+                          "--secret-file");
 }

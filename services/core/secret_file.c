@@ -86,7 +86,7 @@ static bool sync_folder_of(const char *path)
 }
 
 /* The file is always a new one, so no other user can have it open. mkostemp gives it mode 0600. */
-sdb_status sdb__secret_file_write(const char *path, const char *secret)
+static sdb_status write_secret(const char *path, const char *secret, bool replaces)
 {
     const size_t size = strlen(secret);
     char temporary[PATH_MAX];
@@ -97,11 +97,22 @@ sdb_status sdb__secret_file_write(const char *path, const char *secret)
     fd = mkostemp(temporary, O_CLOEXEC);
     if (fd < 0) return FAIL(SDB_IO, "cannot create %s: %s", path, strerror(errno));
     errno = ENOSPC; /* for a short write */
-    if (write(fd, secret, size) != (ssize_t)size || write(fd, "\n", 1) != 1 ||
-        fsync(fd) != 0 || rename(temporary, path) != 0 || !sync_folder_of(path))
+    if (write(fd, secret, size) != (ssize_t)size || write(fd, "\n", 1) != 1 || fsync(fd) != 0 ||
+        (replaces ? rename(temporary, path) : link(temporary, path)) != 0)
         error = errno;
     (void)close(fd);
-    if (!error) return SDB_OK;
-    (void)unlink(temporary);
-    return FAIL(SDB_IO, "cannot write %s: %s", path, strerror(error));
+    if (error || !replaces) (void)unlink(temporary);
+    if (!error && !sync_folder_of(path)) error = errno;
+    if (error == EEXIST && !replaces) return FAIL(SDB_EXISTS, "%s already exists", path);
+    return error ? FAIL(SDB_IO, "cannot write %s: %s", path, strerror(error)) : SDB_OK;
+}
+
+sdb_status sdb__secret_file_write(const char *path, const char *secret)
+{
+    return write_secret(path, secret, true);
+}
+
+sdb_status sdb__secret_file_create(const char *path, const char *secret)
+{
+    return write_secret(path, secret, false);
 }

@@ -19,6 +19,10 @@ refused "*not a URL*" "--join takes a cluster address" --cluster 127.0.0.1:0 --j
 echo short >short.secret
 refused "*at least 16*" "a short secret is refused" --cluster 127.0.0.1:0 --bootstrap \
     --secret-file short.secret
+refused "*cannot read*--secret-file*" "an unreadable secret names the option" \
+    --cluster 127.0.0.1:0 --bootstrap --secret-file .
+refused "*cannot create*--secret-file*" "so does one that cannot be created" \
+    --cluster 127.0.0.1:0 --bootstrap --secret-file missing/new.secret
 run "$sdb" new.sdb "CREATE TABLE t(a)"
 is "$status:$err" "0:" "a refused start leaves an ordinary database"
 

@@ -4,6 +4,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "services/core/secret_file.h"
 #include "services/core/server_parts.h"
 #include "services/core/token_store.h"
 #include "tests/server/server_fixture.h"
@@ -333,6 +334,27 @@ START_TEST(the_first_token_goes_to_a_private_file)
 }
 END_TEST
 
+START_TEST(creating_a_secret_keeps_an_existing_one)
+{
+    char secret[SECRET_FILE_MAX];
+    struct kv_folder folder;
+    struct stat facts;
+    size_t size = 0;
+
+    server_start(NULL, "");
+    kv_folder_make(&folder);
+    OK(sdb__secret_file_create(kv_in(&folder, "key"), "the first secret"));
+    ck_assert_int_eq(sdb__secret_file_create(kv_in(&folder, "key"), "another"), SDB_EXISTS);
+    OK(sdb__secret_file_read(served.server, kv_in(&folder, "key"), "key", secret, &size));
+    ck_assert_uint_eq(size, 16);
+    ck_assert_mem_eq(secret, "the first secret", 16);
+    ck_assert_int_eq(stat(kv_in(&folder, "key"), &facts), 0);
+    ck_assert_uint_eq(facts.st_nlink, 1);
+    kv_folder_remove(&folder);
+    server_finish();
+}
+END_TEST
+
 START_TEST(text_from_clients_stays_text)
 {
     struct reply reply;
@@ -390,6 +412,7 @@ void add_safety_tests(Suite *suite)
     tcase_add_test(tcase, a_foreign_web_page_cannot_drive_the_server);
     tcase_add_test(tcase, authentication_is_off_on_loopback_only);
     tcase_add_test(tcase, the_first_token_goes_to_a_private_file);
+    tcase_add_test(tcase, creating_a_secret_keeps_an_existing_one);
     tcase_add_test(tcase, text_from_clients_stays_text);
     tcase_add_test(tcase, limits_are_refused_by_name);
     suite_add_tcase(suite, tcase);
