@@ -131,6 +131,7 @@ static void add_text(sqlite3_str *o, const struct directive *d, const char *text
     for (size_t i = 0; quote && i < size; i++) written += text[i] == quote;
     for (size_t i = 0; d->exact && i < size; i++) written -= continues_character(text[i]);
     width = (size_t)d->width > written ? d->width - (int)written : 0;
+    if (width) (void)reserve(o, (size_t)d->width); /* too wide a field fails before it is filled */
     if (!d->left) fill(o, width);
     if (enclosed) add(o, &quote, 1);
     if (!quote) add(o, text, size);
