@@ -15,16 +15,14 @@ BUILD=$(cd "${BUILD:-$(dirname "$0")/../build}" && pwd) || exit 1
 export BUILD
 cd "$(dirname "$0")/.." || exit 1
 
+outside_product='^(tests|bench|examples)/'
 varargs='va_\(list\|start\|copy\|arg\|end\)'
 
 # check_c FILE...
 check_c()
 {
     flags="-include $BUILD/config.h -I. -I$BUILD -Iinclude -DSDB_BUILDING ${CPPFLAGS:-}"
-    case $1 in
-    tests/* | bench/* | examples/*) ;;
-    *) flags="$flags -Werror=conversion" ;;
-    esac
+    echo "$1" | grep -qE "$outside_product" || flags="$flags -Werror=conversion"
     # The analyzer's default, 225000 states for each function, takes about ten times as long.
     states=4000
     [ "${SDB_TEST_FULL:-}" != 1 ] || states=225000
@@ -66,7 +64,7 @@ check_group()
 groups()
 {
     for match in -vE -E; do
-        sources=$(printf '%s\n' "$@" | grep '\.[ch]$' | grep $match '^(tests|bench|examples)/')
+        sources=$(printf '%s\n' "$@" | grep '\.[ch]$' | grep $match "$outside_product")
         # shellcheck disable=SC2086 # $sources is a list
         [ -z "$sources" ] ||
             { grep -L "$varargs" $sources | xargs -r -n 24 && grep -l "$varargs" $sources; }
