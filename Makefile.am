@@ -318,6 +318,7 @@ include tests/package/local.am
 include tests/histories/local.am
 include tests/mutants/local.am
 include tests/fuzz/local.am
+include build-aux/unity.am
 
 # ---- targets -----------------------------------------------------------------------------------
 lint: $(lib_LTLIBRARIES)
@@ -344,9 +345,10 @@ check-all: valid-area
 
 # A variant is a build directory TARGET.dir inside this one; VARIANT_NAME holds its configure
 # options. Only clang's has --enable-werror, because sanitizers cause false warnings.
-VARIANT_asan = --disable-shared --enable-tests --enable-sanitizers=address,undefined \
+SANITIZER_OPTIONS = --disable-shared --enable-tests --enable-unity-build
+VARIANT_asan = $(SANITIZER_OPTIONS) --enable-sanitizers=address,undefined \
   CORE_CFLAGS='-O1 $(call inline_checks,7000)' TEST_CFLAGS='-O0 -fno-sanitize=undefined'
-VARIANT_tsan = --disable-shared --enable-tests --enable-sanitizers=thread CORE_CFLAGS=-O1
+VARIANT_tsan = $(SANITIZER_OPTIONS) --enable-sanitizers=thread CORE_CFLAGS=-O1
 VARIANT_coverage = --disable-shared --enable-tests --enable-coverage
 VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
   --enable-sanitizers=address,undefined

@@ -61,6 +61,10 @@ AC_ARG_ENABLE([coverage],
 AC_ARG_ENABLE([fuzzers],
   [AS_HELP_STRING([--enable-fuzzers], [build the fuzz targets; needs clang with libFuzzer])],
   [], [enable_fuzzers=no])
+AC_ARG_ENABLE([unity-build],
+  [AS_HELP_STRING([--enable-unity-build], [compile several sources as one and without warnings,
+    which is faster; needs perl and GNU make 4.2])], [], [enable_unity_build=no])
+AM_CONDITIONAL([UNITY_BUILD], [test "$enable_unity_build" = yes])
 AC_ARG_ENABLE([tests],
   [AS_HELP_STRING([--disable-tests], [build no tests; by default they are built when the check
     library is there, and --enable-tests makes its absence an error])],
@@ -211,6 +215,13 @@ m4_foreach_w([flag], [-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes -W
   -Wpointer-arith -Wwrite-strings -Wvla -Wno-format-truncation],
   [SDB_FLAG(m4_defn([flag]), [WARNING_CFLAGS])])
 AS_IF([test "$enable_werror" = yes], [WARNING_CFLAGS="$WARNING_CFLAGS -Werror"])
+# A unity build would give false warnings. Without them and macro tracking, it is a tenth faster.
+AS_IF([test "$enable_unity_build" = yes], [
+  AS_IF([test "$enable_werror" = yes],
+    [AC_MSG_ERROR([--enable-unity-build turns warnings off, so --enable-werror has no effect])])
+  WARNING_CFLAGS=-w
+  SDB_FLAG([-ftrack-macro-expansion=0], [WARNING_CFLAGS])
+])
 AC_SUBST([WARNING_CFLAGS])
 # Nobody replaces a function of the library within it, so its own calls need no detour.
 CALL_CFLAGS=

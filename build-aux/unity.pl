@@ -1,0 +1,127 @@
+#!/usr/bin/perl
+# SPDX-License-Identifier: Apache-2.0
+# unity.pl SRCDIR: plans a unity build in the current directory.
+#
+# Reads "UNITY_EXCLUDED= SOURCE..." and then any number of "VARIABLE= OBJECT...". Writes C files
+# that each include several sources of a folder, and prints each make VARIABLE with its new objects.
+# Two sources share a unit only if they, and the project headers that they include, define no name
+# twice. A unit is rewritten only if it changes, so that make rebuilds no more than it must.
+use strict;
+use warnings;
+use File::Basename qw(dirname);
+use File::Path qw(make_path);
+use List::Util qw(first none);
+
+# Larger units save little more, and leave processors idle at the end of the build.
+my $UNIT_SOURCES_MAX = 20;
+my $srcdir = shift // die "usage: unity.pl SRCDIR <LISTS\n";
+my (%excluded, %scans, %unit_counts);
+
+# Returns undef if the file does not exist.
+sub read_file {
+    my ($path) = @_;
+    return unless -e $path;
+    open my $in, '<', $path or die "unity.pl: cannot read $path: $!\n";
+    local $/;
+    return scalar <$in>;
+}
+
+# The file-scope names in C code without comments, strings and directives, except those of external
+# definitions, which are unique. It relies on the project's layout, and misses names from macros.
+sub defined_names {
+    my ($code) = @_;
+    $code =~ s/^\{\n.*?^\}/;/msg;
+    $code =~ s/\b(?:__attribute__|_Alignas|_Atomic)\s*(\((?:[^()]++|(?1))*\))//g;
+    my @names = map {"tag $_"} $code =~ /\b(?:struct|union|enum)\s+(\w+)\s*\{/g;
+    push @names, map {/(?:^|,)\s*(\w+)/g} $code =~ /\benum\b[\w\s]*\{([^}]*)\}/g;
+    $code =~ s/(\{(?:[^{}]++|(?1))*\})/ /g;
+    for my $declaration ($code =~ /^(?=((?:static|typedef)\b[^;]*))/mg) {
+        $declaration =~ s/\(\*(?:const )?(\w+)(?:\[[^]]*\])?\)/ $1/;
+        $declaration =~ s/(\((?:[^()]++|(?1))*\))|\[[^]]*\]/,/g;
+        $declaration =~ s/=[^,]*//g;
+        push @names, $declaration =~ /(\w+)\s*(?:,|\z)/g;
+    }
+    return @names;
+}
+
+# A file is compiled alone if it is generated, or could change the meaning of the files after it.
+sub scan {
+    my ($path) = @_;
+    my $text = read_file("$srcdir/$path") // return {is_alone => 1, includes => [], names => []};
+    my @includes = $text =~ /^#include "([^"]+)"/mg;
+    push @includes, map {"include/$_"} $text =~ m{^#include <(sdb/[^>]+)>}mg;
+    my $is_alone = $excluded{$path} ||
+        $path =~ /\.c$/ && $text =~ /^#(?:pragma|(?:define|undef)\b.*^#include)/ms;
+
+    $text =~ s{/\*.*?\*/|"(?:[^"\\]++|\\.)*"|'(?:[^'\\]++|\\.)*'}{}sg;
+    $text =~ s/\\\n//g;
+    my @macros = $text =~ /^#\s*define (\w+)/mg;
+    $text =~ s/^#.*//mg;
+    return {is_alone => $is_alone, includes => \@includes, macros => \@macros,
+            names => [@macros, defined_names($text)]};
+}
+
+# Maps each name that a source can see to the file that defines it. Returns undef if the source
+# must be compiled alone.
+sub visible_names {
+    my @pending = @_;
+    my (%seen, %files);
+    while (my $path = pop @pending) {
+        next if $seen{$path}++;
+        my $scan = $scans{$path} //= scan($path);
+        return if $scan->{is_alone};
+        $files{$_} = $path for @{$scan->{names}};
+        push @pending, @{$scan->{includes}};
+    }
+    return \%files;
+}
+
+sub fits {
+    my ($unit, $folder, $names) = @_;
+    return $unit->{folder} eq $folder && @{$unit->{sources}} < $UNIT_SOURCES_MAX &&
+        none { ($unit->{names}{$_} // $names->{$_}) ne $names->{$_} } keys %$names;
+}
+
+# Returns its object. The name repeats the folder, because an archive keeps only base names.
+sub write_unit {
+    my ($unit) = @_;
+    my $folder = $unit->{folder};
+    my $stem = "$folder/unity-" . ($folder =~ tr{/}{-}r) . '-' . ++$unit_counts{$folder};
+    my $text = '';
+
+    for my $source (@{$unit->{sources}}) {
+        $text .= qq{#include "$source"\n};
+        $text .= "#undef $_\n" for @{$scans{$source}{macros}};
+    }
+    if ((read_file("$stem.c") // '') ne $text) {
+        make_path($folder);
+        open my $out, '>', "$stem.c" or die "unity.pl: cannot create $stem.c: $!\n";
+        print {$out} $text and close $out or die "unity.pl: cannot write $stem.c: $!\n";
+    }
+    return "$stem.$unit->{suffix}";
+}
+
+sub combine {
+    my (@units, @alone);
+    for my $object (@_) {
+        my ($stem, $suffix) = $object =~ /^(.+)\.(l?o)$/ or die "unity.pl: bad object $object\n";
+        my ($source, $folder) = ("$stem.c", dirname($object));
+        my $names = visible_names($source);
+        if (!$names) {
+            push @alone, $object;
+            next;
+        }
+        my $unit = first { fits($_, $folder, $names) } @units;
+        push @units, $unit = {folder => $folder, suffix => $suffix} if !$unit;
+        push @{$unit->{sources}}, $source;
+        @{$unit->{names}}{keys %$names} = values %$names;
+    }
+    return ((map { write_unit($_) } @units), @alone);
+}
+
+my ($exclusions, @lists) = map { [split ' '] } split /\s+(?=\S+=)/, join '', <STDIN>;
+%excluded = map { $_ => 1 } @$exclusions;
+for my $list (@lists) {
+    my ($assignment, @objects) = @$list;
+    print join(' ', $assignment, combine(@objects)), "\n";
+}
