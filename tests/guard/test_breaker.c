@@ -353,7 +353,8 @@ END_TEST
 
 /* ---- against a list of the calls that have ended ------------------------------------------ */
 
-enum { ROUNDS = 2000, STEPS = 500, ON_THEIR_WAY = 8 };
+enum { STEPS = 500, ON_THEIR_WAY = 8 };
+#define ROUNDS suite_counts(300, 2000, 2000)
 
 static struct model {
     sdb_breaker_state state;

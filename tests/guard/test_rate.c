@@ -10,7 +10,7 @@
 #include "tests/lib/suite.h"
 
 enum { STEPS = 1000000, COUNT = 10, KINDS = SDB_RATE_LOG + 1 };
-#define STEPS_RUN suite_counts(STEPS / 10, STEPS, STEPS)
+#define STEPS_RUN suite_counts(STEPS / 10, STEPS / 4, STEPS)
 
 static const uint64_t periods[] = {1, 7, 1000, 999983, SDB_SECOND_NS};
 

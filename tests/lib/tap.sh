@@ -68,8 +68,9 @@ run()
 {
     status=0
     "$@" >"$work/.out" 2>"$work/.err" </dev/null || status=$?
-    out=$(cat "$work/.out")
-    err=$(cat "$work/.err")
+    out='' err=''
+    [ ! -s "$work/.out" ] || out=$(cat "$work/.out")
+    [ ! -s "$work/.err" ] || err=$(cat "$work/.err")
 }
 
 ok()

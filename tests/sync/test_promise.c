@@ -12,7 +12,8 @@
 #include <sdb/guard.h>
 #include <sdb/promise.h>
 
-enum { CHAIN = 300000, THREADS = 4, ROUNDS = 3000 };
+enum { THREADS = 4, ROUNDS = 3000 };
+#define CHAIN ((int)suite_counts(30000, 300000, 300000))
 
 #define OK(call) ck_assert_int_eq(call, SDB_OK)
 

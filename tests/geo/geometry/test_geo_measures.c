@@ -162,7 +162,7 @@ END_TEST
 START_TEST(geodesics_converge_near_the_antipode)
 {
     state = suite_seed("antipodes", 2);
-    for (unsigned i = 0; i < suite_count(3000, 60000); i++) {
+    for (unsigned i = 0; i < suite_counts(600, 3000, 60000); i++) {
         double near = pow(10, uniform(-12, 0));
         struct geo_xy a = {0, i % 4 ? uniform(-88, 88) : uniform(-near, near)};
         struct geo_xy antipode = {180, -a.y}, b = {180 - uniform(0, near), -a.y + uniform(0, near)};
@@ -316,7 +316,7 @@ START_TEST(index_bounds_never_exclude_a_match)
     enum geo_metric metric = (enum geo_metric)_i;
 
     state = suite_seed("bounds", 5);
-    for (unsigned i = 0; i < suite_count(3000, 60000); i++) {
+    for (unsigned i = 0; i < suite_counts(600, 3000, 60000); i++) {
         struct geo_xy centre = any_position();
         double radius = pow(10, uniform(-7, 0)), away = below(4) ? uniform(0, 3) * radius : 3;
         struct geometry a = circle(0, 1 + below(3), centre, radius);

@@ -681,11 +681,11 @@ int main(void)
     tcase_add_test(goes, expired_values_go_with_a_merge);
     tcase_add_test(goes, large_values_are_not_merged);
     tcase_add_test(goes, a_btree_has_no_levels_and_nothing_to_merge);
-    tcase_add_loop_test(meanwhile, a_range_deleted_during_a_merge_does_not_come_back, 0, all);
-    tcase_add_loop_test(meanwhile, a_cancelled_merge_changes_no_answer, 0, all);
     tcase_add_loop_test(meanwhile, readers_writers_and_merges_go_together, 0, all);
     tcase_add_test(meanwhile, threads_merge_parts_side_by_side);
     if (!suite_is_quick_tsan()) { /* these have one thread */
+        tcase_add_loop_test(meanwhile, a_range_deleted_during_a_merge_does_not_come_back, 0, all);
+        tcase_add_loop_test(meanwhile, a_cancelled_merge_changes_no_answer, 0, all);
         suite_add_tcase(suite, stays);
         suite_add_tcase(suite, goes);
     }

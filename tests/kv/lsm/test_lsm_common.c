@@ -185,10 +185,12 @@ int main(void)
     Suite *suite = suite_create("lsm_common");
     TCase *tcase = tcase_create("lsm_common");
 
-    tcase_add_test(tcase, one_look_tells_that_no_run_has_a_key);
-    tcase_add_test(tcase, it_is_begun_anew_when_the_oldest_run_takes_the_others_in);
-    tcase_add_test(tcase, what_is_loaded_is_found_though_no_common_filter_was_told);
-    tcase_add_test(tcase, a_filter_that_cannot_be_read_is_an_error_and_no_answer);
+    if (!suite_is_quick_tsan()) { /* these have one thread */
+        tcase_add_test(tcase, one_look_tells_that_no_run_has_a_key);
+        tcase_add_test(tcase, it_is_begun_anew_when_the_oldest_run_takes_the_others_in);
+        tcase_add_test(tcase, what_is_loaded_is_found_though_no_common_filter_was_told);
+        tcase_add_test(tcase, a_filter_that_cannot_be_read_is_an_error_and_no_answer);
+    }
     tcase_add_test(tcase, what_was_not_merged_when_the_file_was_closed_gets_a_filter);
     suite_add_tcase(suite, tcase);
     return suite_run(suite);

@@ -166,7 +166,8 @@ START_TEST(conditions_with_queries_within_are_shared)
     make_shop();
     for (size_t i = 0; i < sizeof conditions / sizeof *conditions; i++) {
         (void)snprintf(text, sizeof text, "SELECT id, note FROM orders o NOT INDEXED WHERE "
-                       "coalesce(%s, 0) AND id < 3000", conditions[i]);
+                       "coalesce(%s, 0) AND id < %u", conditions[i],
+                       suite_counts(1000, 3000, 3000));
         ask_for_all(text, true);
     }
 }
@@ -376,7 +377,7 @@ static int stop_soon(void *context)
 
 START_TEST(a_scan_that_gives_nothing_can_be_ended)
 {
-    for (int i = 0; i < 2; i++) {
+    for (int i = suite_is_quick_tsan(); i < 2; i++) { /* the first has one thread */
         int asked = 0;
 
         ck_assert_str_eq(sql_rows(sqls[i], "CREATE TABLE t(a); INSERT INTO t SELECT value FROM "
@@ -421,7 +422,7 @@ START_TEST(all_threads_see_the_same_moment)
     ck_assert_str_eq(sql_rows(sqls[1], text), "");
     ck_assert_int_eq(pthread_create(&thread, NULL, move_money, dbs[1]), 0);
     (void)snprintf(text, sizeof text, "%d|%d", ACCOUNTS, SUM);
-    for (int i = 0; i < 30; i++)
+    for (unsigned i = 0; i < suite_counts(10, 30, 30); i++)
         ck_assert_str_eq(sql_rows(sqls[1], "SELECT count(*), sum(money) FROM account WHERE money < "
                                   "1000000"), text);
     atomic_store(&over, 1);

@@ -168,13 +168,13 @@ START_TEST(results_equal_brute_force)
 
     for (unsigned round = 0; round < suite_count(3, 30); round++) {
         begin(round, sizes[round % 3]);
-        for (int i = 0; i < 300; i++) {
+        for (unsigned i = 0; i < suite_counts(100, 300, 300); i++) {
             model_query_text(&model, true, text);
             matches += check_query();
         }
         end();
     }
-    ck_assert_uint_gt(matches, 10000);
+    ck_assert_uint_gt(matches, suite_counts(3000, 10000, 10000));
 }
 END_TEST
 
