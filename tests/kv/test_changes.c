@@ -493,13 +493,16 @@ int main(void)
         tcase_add_loop_test(tcase, large_commits_come_in_parts_and_small_memory, 0,
                             (int)suite_counts(1, 2, 2));
         if (suite_runs_large_cases())
-            tcase_add_loop_test(tcase, too_large_a_commit_is_not_given_whole, 0, 2);
+            tcase_add_loop_test(tcase, too_large_a_commit_is_not_given_whole, 0,
+                                (int)suite_count(1, 2));
         tcase_add_test(tcase, whole_commits_and_parts_do_not_mix_within_one);
         tcase_add_test(tcase, a_commit_is_kept_while_it_is_taken);
         tcase_add_loop_test(tcase, refused_memory_loses_no_change, 0, 2);
         tcase_add_test(tcase, senseless_places_are_refused);
     }
-    tcase_add_loop_test(tcase, nothing_is_missed_while_the_log_is_recycled, 0, 4);
+    /* The two in the middle cover both engines and both ways to read. */
+    tcase_add_loop_test(tcase, nothing_is_missed_while_the_log_is_recycled,
+                        (int)suite_counts(1, 0, 0), (int)suite_counts(3, 4, 4));
     suite_add_tcase(suite, tcase);
     return kv_main(suite);
 }

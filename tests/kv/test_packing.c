@@ -366,7 +366,7 @@ int main(void)
 
     tcase_set_timeout(cases, 30);
     tcase_add_test(cases, compressed_keyspaces_hold_what_others_hold);
-    tcase_add_test(cases, statistics_tell_what_compression_saves);
+    if (suite_runs_large_cases()) tcase_add_test(cases, statistics_tell_what_compression_saves);
     tcase_add_test(cases, options_outlive_crashes);
     tcase_add_test(cases, senseless_options_are_refused);
     tcase_add_test(cases, copy_of_compressed_keyspaces_is_whole);

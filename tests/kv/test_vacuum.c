@@ -646,7 +646,8 @@ int main(void)
     TCase *cases = tcase_create("vacuum");
 
     tcase_set_timeout(cases, 60);
-    tcase_add_loop_test(cases, free_space_goes_back_by_itself_unless_it_is_kept, 0, 2);
+    tcase_add_loop_test(cases, free_space_goes_back_by_itself_unless_it_is_kept, 0,
+                        (int)suite_counts(1, 2, 2));
     tcase_add_loop_test(cases, a_closed_file_takes_hardly_more_than_what_is_in_it, 0, 2);
     tcase_add_test(cases, what_a_named_snapshot_needs_becomes_no_hole);
     if (suite_runs_large_cases())

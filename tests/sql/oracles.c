@@ -641,7 +641,8 @@ static void share_soon(void)
 
 START_TEST(queries_that_must_agree_do)
 {
-    uint64_t first = suite_seed("oracles", 1), schemas = kv_number("SCHEMAS", 8);
+    uint64_t first = suite_seed("oracles", 1);
+    uint64_t schemas = kv_number("SCHEMAS", suite_counts(3, 8, 8));
 
     for (seed = first; seed - first < schemas; seed++) {
         shake(seed, 0);

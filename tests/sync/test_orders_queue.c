@@ -196,7 +196,7 @@ int main(void)
     tcase_add_test(tcase, what_is_put_is_taken_once);
     tcase_add_test(tcase, only_a_full_queue_drops);
     tcase_add_test(tcase, who_has_put_one_finds_one_however_slow_others_are);
-    tcase_add_test(tcase, each_element_wakes_one_who_sleeps);
+    if (suite_runs_large_cases()) tcase_add_test(tcase, each_element_wakes_one_who_sleeps);
     tcase_add_loop_test(tcase, room_wakes_who_selects_for_it, 0, 2);
     tcase_add_test(tcase, who_was_woken_and_has_not_run_is_not_woken_again);
     suite_add_tcase(suite, tcase);

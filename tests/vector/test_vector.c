@@ -223,7 +223,7 @@ int main(void)
     tcase_add_test(cases, a_long_join_can_be_cancelled);
     tcase_add_test(cases, every_failed_allocation_is_reported);
     suite_add_tcase(suite, cases);
-    add_kernel_cases(suite);
+    if (!suite_is_quick_tsan()) add_kernel_cases(suite); /* these have one thread */
     add_random_cases(suite);
     return kv_main(suite);
 }

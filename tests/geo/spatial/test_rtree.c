@@ -237,7 +237,7 @@ START_TEST(random_histories_match_the_model)
 
     h = (struct history){.random = suite_seed("histories", 1) * 8 + (uint64_t)_i};
     tree_open(&h.f, shapes[_i], NULL);
-    for (unsigned round = 0; round < suite_count(160, 6000); round++) {
+    for (unsigned round = 0; round < suite_counts(80, 160, 6000); round++) {
         uint64_t action = random_below(&h.random, 40);
 
         h.insert_percent = round % 160 < 80 ? 85 : round % 160 < 130 ? 0 : 50;
@@ -483,7 +483,7 @@ START_TEST(a_failed_allocation_changes_nothing)
     h = (struct history){.random = suite_seed("memory", 1)};
     tree_open(&h.f, (struct rtree_shape){2, 8, false}, &allocator);
     sdb__rtree_set_buffer_limit(h.f.io.tree, 40);
-    for (unsigned round = 0; round < suite_count(100, 3000); round++) {
+    for (unsigned round = 0; round < suite_counts(40, 100, 3000); round++) {
         fill(&h, 7); /* a delta for maintenance to fold */
         h.insert_percent = 30;
         tree_begin(&h.f, SDB_TXN_WRITE);
