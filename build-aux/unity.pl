@@ -47,18 +47,17 @@ sub defined_names {
 # A file is compiled alone if it is generated, or could change the meaning of the files after it.
 sub scan {
     my ($path) = @_;
-    my $text = read_file("$srcdir/$path") // return {is_alone => 1, includes => [], names => []};
-    my @includes = $text =~ /^#include "([^"]+)"/mg;
-    push @includes, map {"include/$_"} $text =~ m{^#include <(sdb/[^>]+)>}mg;
-    my $is_alone = $excluded{$path} ||
+    my $text = read_file("$srcdir/$path") // return {is_alone => 1};
+    return {is_alone => 1} if $excluded{$path} ||
         $path =~ /\.c$/ && $text =~ /^#(?:pragma|(?:define|undef)\b.*^#include)/ms;
 
+    my @includes = $text =~ /^#include "([^"]+)"/mg;
+    push @includes, map {"include/$_"} $text =~ m{^#include <(sdb/[^>]+)>}mg;
     $text =~ s{/\*.*?\*/|"(?:[^"\\]++|\\.)*"|'(?:[^'\\]++|\\.)*'}{}sg;
     $text =~ s/\\\n//g;
     my @macros = $text =~ /^#\s*define (\w+)/mg;
     $text =~ s/^#.*//mg;
-    return {is_alone => $is_alone, includes => \@includes, macros => \@macros,
-            names => [@macros, defined_names($text)]};
+    return {includes => \@includes, macros => \@macros, names => [@macros, defined_names($text)]};
 }
 
 # Maps each name that a source can see to the file that defines it. Returns undef if the source

@@ -116,7 +116,7 @@ START_TEST(a_limit_holds_and_says_the_truth)
 
     if (period < COUNT && rate.kind <= SDB_RATE_QUEUE) return; /* more than 10^9 a second */
     history.count = history.owed_least = history.owed_most = 0;
-    for (unsigned i = 0; i < STEPS_RUN; i++) {
+    for (unsigned i = 0, steps = STEPS_RUN; i < steps; i++) {
         uint64_t cost = 1 + random_below(&random, 3);
         sdb_rate_answer answer;
         bool passed;

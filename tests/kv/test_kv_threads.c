@@ -571,7 +571,7 @@ START_TEST(the_only_key_of_a_leaf_comes_and_goes_under_a_reader)
     char value[8];
     size_t size;
 
-    for (unsigned i = 0; i < suite_counts(20000, 1000000, 4000000); i++) {
+    for (unsigned i = 0, reads = suite_counts(20000, 1000000, 4000000); i < reads; i++) {
         sdb_status status = sdb_get_copy(accounts, TEXT("only"), value, sizeof value, &size);
 
         if (status != SDB_OK && status != SDB_NOTFOUND) OK(status);

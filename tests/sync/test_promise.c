@@ -13,7 +13,6 @@
 #include <sdb/promise.h>
 
 enum { THREADS = 4, ROUNDS = 3000 };
-#define CHAIN ((int)suite_counts(30000, 300000, 300000))
 
 #define OK(call) ck_assert_int_eq(call, SDB_OK)
 
@@ -211,12 +210,13 @@ END_TEST
 
 START_TEST(a_chain_may_be_long)
 {
+    const int length = (int)suite_counts(30000, 300000, 300000);
     sdb_promise *first, *last;
 
     if (_i) OK(sdb_workers_new(NULL, NULL, &workers));
     OK(sdb_promise_new(_i ? NULL : &allocator, &first)); /* only this thread uses it */
     last = sdb_promise_retain(first);
-    for (int i = 0; i < CHAIN; i++) {
+    for (int i = 0; i < length; i++) {
         sdb_promise *next = then(last, SDB_THEN_KEPT, add_one, NULL);
 
         sdb_promise_release(last);
@@ -224,7 +224,7 @@ START_TEST(a_chain_may_be_long)
     }
     keep(first, 0);
     sdb_promise_release(first);
-    ck_assert_int_eq(take(last), CHAIN);
+    ck_assert_int_eq(take(last), length);
     sdb_workers_free(workers);
     workers = NULL;
     expect_nothing_left();
