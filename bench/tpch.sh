@@ -8,6 +8,7 @@
 #   ROUNDS   how often the two take turns at that; the medians of those are printed (3)
 #   INDEXES  yes: both have nine indexes beside their keys; without, SQLite takes minutes (yes)
 #   TABLES   a folder with other tables than those, of any scale: what `dbgen -s 1` has written
+#   STRIDE   with RUNS=0, load only the orders whose key is a multiple of this (1)
 #   SQLITE   its library (libsqlite3.so.0)
 set -u
 LC_ALL=C
@@ -31,6 +32,12 @@ if [ -n "$tables" ]; then # dbgen ends each line with a separator
     done
 else
     zstd -dc "$folder/sf0.1.tar.zst" | tar x && mv sf0.1 tables || exit 1
+fi
+if [ "$runs" = 0 ] && [ "${STRIDE:-1}" -gt 1 ]; then
+    for table in orders lineitem; do
+        awk -F '|' -v stride="$STRIDE" '$1 % stride == 0' "tables/$table.tbl" >sample.tbl &&
+            mv sample.tbl "tables/$table.tbl" || exit 1
+    done
 fi
 scale=$(awk 'END { print NR / 10000 }' tables/supplier.tbl)
 

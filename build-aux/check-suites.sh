@@ -29,7 +29,7 @@ suite()
     } >"$temp/$ran.out" 2>&1 &
 }
 
-# stride N: a sample is every Nth file.
+# stride N: a sample is every Nth file or row.
 stride()
 {
     if test "${SDB_TEST_FULL:-}" = 1; then echo 1; else echo "$1"; fi
@@ -75,7 +75,7 @@ if applies sql; then
         "$suites/sql/sqlite-tcl-fts5-dev.tar.zst" "$src/tests/text/sql/known_fts5.txt"
     suite sqltest sh "$src/tests/sql/sqltest.sh" "$build" \
         "$suites/sql/turso-sqltest-dev.tar.zst" "$src/tests/sql/known_sqltest.txt"
-    suite tpch env RUNS=0 sh "$src/bench/tpch.sh" "$build" "$suites/sql/tpch"
+    suite tpch env RUNS=0 STRIDE="$(stride 3)" sh "$src/bench/tpch.sh" "$build" "$suites/sql/tpch"
 fi
 if applies models; then
     suite text/snowball sh "$src/tests/text/analysis/suite.sh" "$build" "$suites"

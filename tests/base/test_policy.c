@@ -255,7 +255,7 @@ START_TEST(every_policy_chooses_as_its_model_does)
     struct pair pair;
 
     pair_init(&pair, (sdb_cache_policy)_i);
-    for (unsigned step = 0; step < STEPS; step++) {
+    for (unsigned step = 0, steps = suite_counts(STEPS / 4, STEPS, STEPS); step < steps; step++) {
         /* Few keys often, all of them rarely, and now and then a scan. */
         uint32_t key = (uint32_t)(random_below(&random, 3) ? random_below(&random, SLOTS / 2)
                                                            : random_below(&random, KEYS));

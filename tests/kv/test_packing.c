@@ -15,7 +15,8 @@
 
 #define COPY "copy.sdb"
 
-enum { KEYS = 3000, VALUE = 200, LARGE = 50000 };
+#define KEYS suite_count(1000, 3000)
+enum { VALUE = 200, LARGE = 50000 };
 
 static const struct {
     const char *name;
@@ -75,7 +76,7 @@ static void expect(sdb_keyspace *keyspace, bool noise)
     sdb_txn *txn;
 
     OK(sdb_txn_begin(keyspace->db, SDB_TXN_READ, &txn));
-    for (unsigned i = 0; i < KEYS; i++) {
+    for (unsigned i = 0, keys = KEYS; i < keys; i++) {
         value_of(value, i, noise);
         OK(sdb_get(txn, keyspace,
                    (sdb_slice){key, (size_t)snprintf(key, sizeof key, "%06u",

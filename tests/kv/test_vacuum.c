@@ -214,25 +214,25 @@ END_TEST
 
 START_TEST(file_is_hardly_larger_than_what_is_in_it)
 {
-    enum { KEYS = 12000 };
+    const unsigned keys = suite_count(6000, 12000);
     sdb_options options = kv_options(4096);
     struct io *io = kv_disk(1);
     sdb_db *db = kv_open(io, &options);
     sdb_keyspace *keyspace = make(db, (sdb_compression)_i);
 
     for (unsigned round = 0; round < 3; round++) {
-        write_round(keyspace, KEYS, round);
+        write_round(keyspace, keys, round);
         OK(sdb_checkpoint(db));
     }
-    for (unsigned i = 0; i < KEYS / 2; i++) OK(sdb_del(NULL, keyspace, key_of(i)));
+    for (unsigned i = 0; i < keys / 2; i++) OK(sdb_del(NULL, keyspace, key_of(i)));
     OK(sdb_vacuum(db, 0, NULL, NULL));
     expect_tight(db);
-    expect_round(keyspace, KEYS / 2, KEYS, 2);
+    expect_round(keyspace, keys / 2, keys, 2);
     kv_check_sound(db);
     OK(sdb_close(db));
     db = kv_open(io, &options);
     expect_tight(db);
-    expect_round(kv_keyspace(db, "k"), KEYS / 2, KEYS, 2);
+    expect_round(kv_keyspace(db, "k"), keys / 2, keys, 2);
     OK(sdb_vacuum(db, 0, NULL, NULL)); /* once more changes nothing */
     expect_tight(db);
     end_sound(io, db);

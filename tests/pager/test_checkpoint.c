@@ -55,7 +55,7 @@ START_TEST(changes_after_the_cut_are_not_in_the_checkpoint)
     uint64_t state = suite_seed("cut", 5) + (uint64_t)_i, now[RIG_PAGES];
 
     make_pages(400);
-    for (int round = 0; round < 6; round++) {
+    for (int round = 0; round < (int)suite_counts(3, 6, 6); round++) {
         OK(disturb(&state, 150, 500));
         memcpy(at_cut, rig.versions, sizeof at_cut);
         sdb__pager_checkpoint_cut(rig.pager);

@@ -207,7 +207,7 @@ START_TEST(any_bytes_do_no_harm)
 {
     uint64_t random = suite_seed("any_bytes", 11);
 
-    for (unsigned i = 0; i < ROUNDS; i++) {
+    for (unsigned i = 0, rounds = suite_count(ROUNDS / 4, ROUNDS); i < rounds; i++) {
         size_t size;
 
         fill_page(&random, (unsigned)random_below(&random, 200));

@@ -81,7 +81,8 @@ START_TEST(random_bodies_come_back_from_any_start)
     }
     fixture_sync(&f);
     fixture_close(&f);
-    for (size_t from = 0; from <= f.count; from += 7) fixture_replay_all(&f, from);
+    for (size_t from = 0; from <= f.count; from += suite_counts(61, 19, 7))
+        fixture_replay_all(&f, from);
 }
 END_TEST
 

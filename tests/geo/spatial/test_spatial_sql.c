@@ -134,7 +134,7 @@ START_TEST(indexed_queries_equal_full_scans)
         if (i == 200) DO(format("CREATE INDEX i ON t USING %s", methods[_i]));
         DO(format("INSERT INTO t(g) VALUES (%s)", random_geometry(&random, _i)));
     }
-    for (unsigned round = 0; round < suite_count(100, 1200); round++) {
+    for (unsigned round = 0; round < suite_counts(40, 100, 1200); round++) {
         if (round % 20 == 10) DO("BEGIN");
         change_rows(&random, _i);
         compare_predicate(&random);

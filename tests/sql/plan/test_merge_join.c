@@ -86,11 +86,12 @@ START_TEST(indexes_in_the_same_order_are_merged)
         "a.k = b.k AND a.n = b.n", "a.k = b.k AND b.n <> 1", "a.k = b.k AND a.id < b.id",
         "a.k = b.k AND b.k > 70", "a.k = b.k AND b.k < 700", "a.k = b.k AND a.s = b.s",
         "a.k = b.k WHERE b.id IS NULL", "a.k = b.k AND a.n", "b.k = a.k", "a.k = b.id"};
+    const unsigned stride = suite_counts(3, 1, 1);
 
     fill(&shapes[_i]);
     ck_assert(is_merged(BY_INDEXES, "LEFT", "a.k = b.k") == shapes[_i].merges);
     ck_assert(is_merged(BY_INDEXES, "CROSS", "a.k = b.k") == shapes[_i].merges);
-    for (unsigned i = 0; i < 2 * sizeof more / sizeof *more; i++)
+    for (unsigned i = (unsigned)_i % stride; i < 2 * sizeof more / sizeof *more; i += stride)
         (void)is_merged(BY_INDEXES, i % 2 ? "LEFT" : "CROSS", more[i / 2]);
 }
 END_TEST

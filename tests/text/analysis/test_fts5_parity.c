@@ -397,7 +397,7 @@ START_TEST(queries_find_the_same_rows_or_fail_with_the_same_message)
     struct text_query_options options = {
         &sdb__mem_default, new_tokenizer(NULL),        column_names,
         COLUMNS,           (enum text_query_detail)_i, TEXT_SYNTAX_FTS5};
-    unsigned rounds = suite_count(4000, 60000), valid = 0;
+    unsigned rounds = suite_counts(1200, 4000, 60000), valid = 0;
     struct buffer text = {0};
     sqlite3_stmt *select;
 
