@@ -19,7 +19,7 @@ LDADD = -L. -lsdb-test $(SYSTEM_LIBS) $(TEST_LIBS)
 STATIC_LDADD = libsdb-internal.la $(TEST_LIBS)
 # Each source is compiled once: the static libraries hold the position-independent objects too.
 $(eval %.lo: AM_LIBTOOLFLAGS = --tag=disable-static)
-tests/%.o: CFLAGS += $(TEST_CFLAGS)
+$(eval tests/%.o: CFLAGS += $$(TEST_CFLAGS))
 if am__fastdepCC
 # These replace Automake's rules, which start four more processes for each object. Leaving out the
 # system headers also shortens the start of make.
@@ -57,6 +57,8 @@ check_PROGRAMS = $(UNIT_TESTS)
 TESTS = $(UNIT_TESTS) $(SHELL_TESTS)
 TEST_EXTENSIONS = .sh
 SH_LOG_COMPILER = $(SHELL)
+# configure prefers bash, which starts and forks more slowly.
+$(eval tests/%.log: private SHELL = /bin/sh)
 # Check cannot time a case that it has not forked.
 LOG_COMPILER = $(if $(UNFORKED),timeout 600)
 FLOORS =
@@ -331,7 +333,11 @@ valid-area:
 
 # $(call run_tests,LIST). Shell tests may use any program; without them only LIST is built.
 run_tests = $(MAKE) $(AM_MAKEFLAGS) TESTS='$(1)' \
-  $(if $(filter %.sh,$(1)),check,check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS=)
+  $(if $(filter %.sh,$(1)),check $(without_benchmarks),\
+    check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS=)
+# Only tests that are slow_under_sanitizers run the benchmark programs.
+without_benchmarks = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN),\
+  check_PROGRAMS='$(filter-out bench/% $(UNIT_TESTS),$(check_PROGRAMS)) $$(UNIT_TESTS)')
 
 check-area: valid-area
 	+@$(call run_tests,$(call in_area,$(TESTS)))
@@ -354,6 +360,8 @@ VARIANT_fuzz = --disable-shared --disable-tests --enable-fuzzers \
   --enable-sanitizers=address,undefined
 VARIANT_mutants = --disable-shared --enable-tests CPPFLAGS=-DSDB_MUTANTS
 VARIANT_clang = --disable-static --enable-tests --enable-werror
+# The ThreadSanitizer of clang 14 runs the tests in two thirds of the time that gcc 12's takes.
+VARIANT_CC_tsan = clang
 VARIANT_CC_fuzz = clang
 VARIANT_CC_clang = clang
 VARIANT_CFLAGS_fuzz = -O1 -g1
@@ -426,6 +434,8 @@ THREAD_TESTS += tests/io/test_uring
 endif
 
 check-tsan:
+	@command -v $(firstword $(VARIANT_CC_tsan)) >/dev/null || { echo 'check-tsan needs clang' \
+	  '(Debian: apt-get install clang libclang-rt-dev), or VARIANT_CC_tsan=gcc' >&2; exit 1; }
 	$(VARIANT) check-threads
 
 check-threads: valid-area
@@ -472,7 +482,7 @@ sql-soak: tests/sql/random_queries$(EXEEXT)
 
 soak: sql-soak crash-soak wake-soak
 
-check-suites check-suites-sample: valid-area all-am bench/cache_sim $(SUITE_TOOLS)
+check-suites check-suites-sample: valid-area all-am tests/lib/sdb bench/cache_sim $(SUITE_TOOLS)
 	@SDB_TEST_FULL=$(if $(filter %-sample,$@),0,1) \
 	  sh $(srcdir)/build-aux/check-suites.sh '$(srcdir)' '$(abs_top_builddir)'
 

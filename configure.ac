@@ -237,6 +237,12 @@ AS_IF([test "$enable_sanitizers" != no], [
   MODE_LDFLAGS="-fsanitize=$enable_sanitizers"
   TEST_PATIENCE=25
 ])
+AH_BOTTOM([/* gcc defines this macro itself. */
+#if defined __has_feature && !defined __SANITIZE_THREAD__
+#if __has_feature(thread_sanitizer)
+#define __SANITIZE_THREAD__ 1
+#endif
+#endif])
 AS_IF([test "$enable_coverage" = yes], [
   MODE_CFLAGS="$MODE_CFLAGS --coverage -O0 -fprofile-update=atomic"
   MODE_LDFLAGS="$MODE_LDFLAGS --coverage"
@@ -285,6 +291,10 @@ AS_IF([test -z "${TEST_LDFLAGS+set}"], [
     TEST_LDFLAGS=-fuse-ld=gold], [AC_MSG_RESULT([no])])
   LDFLAGS=$sdb_saved_LDFLAGS
 ])
+
+# Other compilers have other rules for precompiled headers.
+AC_CHECK_DECL([__clang__], [sdb_is_gcc=no], [sdb_is_gcc=$GCC])
+AM_CONDITIONAL([PRECOMPILED_HEADER], [test "$sdb_is_gcc" = yes])
 
 # Automake would create the empty dependency files one by one, with three processes for each.
 AC_CONFIG_FILES([Makefile], [

@@ -92,7 +92,7 @@ run "$bench" --engine="$list" --benchmarks=overwritecheckpoint,readseq --num=200
     --db="$work/db"
 sides=$(printf '%s\n' "$out" | grep '^engine=sdb workload=overwritecheckpoint\.' |
     sed 's/.* operations=\([0-9]*\) .*/\1/' | paste -s -d + -)
-is "$((sides))" 20000 "a commit is beside a checkpoint or between two: $sides"
+is "$((${sides:-0}))" 20000 "a commit is beside a checkpoint or between two: $sides"
 like "$out" '*p999_us=*max_us=*' "and the worst of them are told"
 case " $engines " in
 *' lmdb '*) like "$out" '*failure=lmdb workload=overwritecheckpoint *' "who has none says so" ;;

@@ -7,4 +7,4 @@ if [ -f "$2/jsonpath-cts.json" ]; then
     cat "$2/jsonpath-cts.json"
 else
     zstd -dc --long=27 "$2/models/models-dev.tar.zst" | tar xO --wildcards '*/jsonpath-cts.json'
-fi | timeout 600 python3 "$(dirname "$0")/compliance.py" "$1/sdb"
+fi | timeout 600 python3 "$(dirname "$0")/compliance.py" "$1/tests/lib/sdb"

@@ -39,7 +39,7 @@ code()
 # cell_of SHELL EXAMPLE GIVES: runs it on a new file, and prints what its cell has to say.
 cell_of()
 (
-    rm -rf row && mkdir row && cp "$(basename "$1").db" row/t.db && cd row || exit 1
+    rm -rf row && mkdir row && cp "${1##*/}.db" row/t.db && cd row || exit 1
     failed=
     printf '%s;\n' "$2" | "$1" -bail -init /dev/null -separator , t.db >out 2>err || failed=$?
     got=$(paste -s -d ' ' out)
@@ -57,7 +57,7 @@ cell_of()
 says()
 {
     got=$(cell_of "$1" "$(code "$example")" "$gives")
-    is "$got" "$2" "$(basename "$1"): $feature"
+    is "$got" "$2" "${1##*/}: $feature"
     [ "$got" = "$2" ] || tap_show printed "$(cat row/out row/err)"
 }
 
