@@ -36,11 +36,12 @@ CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
+IS_QUICK_ASAN = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN))
 # Forking a sanitized process for each case can cost more than the case. The cases in these folders
 # keep no state from one to the next, so that they can share a process.
 UNFORKED_FOLDERS = base btree column cypher document geo graph import kv module pager parquet prop \
   series sql text vector wal
-UNFORKED = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN),\
+UNFORKED = $(and $(IS_QUICK_ASAN),\
   $(filter $(UNFORKED_FOLDERS:%=tests/%/%),$@),CK_FORK=no; export CK_FORK;)
 # Check gives a case 4 s; a machine may be slow or busy, and sanitizers are.
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)' builddir='$(builddir)'; export srcdir builddir; \
@@ -336,7 +337,7 @@ run_tests = $(MAKE) $(AM_MAKEFLAGS) TESTS='$(1)' \
   $(if $(filter %.sh,$(1)),check $(without_benchmarks),\
     check-TESTS check_PROGRAMS= check_LTLIBRARIES= check_SCRIPTS=)
 # Only tests that are slow_under_sanitizers run the benchmark programs.
-without_benchmarks = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN),\
+without_benchmarks = $(and $(IS_QUICK_ASAN),\
   check_PROGRAMS='$(filter-out bench/% $(UNIT_TESTS),$(check_PROGRAMS)) $$(UNIT_TESTS)')
 
 check-area: valid-area

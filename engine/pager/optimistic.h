@@ -36,10 +36,6 @@
 
 #if defined(__SANITIZE_THREAD__)
 #define OPTIMISTIC 0
-#elif defined(__has_feature)
-#if __has_feature(thread_sanitizer)
-#define OPTIMISTIC 0
-#endif
 #endif
 #ifndef OPTIMISTIC
 #define OPTIMISTIC 1
