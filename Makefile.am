@@ -263,6 +263,7 @@ include tests/jsonpath/local.am
 include tests/graph/local.am
 include tests/cypher/local.am
 include tests/models/local.am
+include tests/kinds/local.am
 include tests/scaling/kv/local.am
 include tests/scaling/footprint/local.am
 include tests/scaling/plan/local.am

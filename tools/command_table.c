@@ -303,9 +303,14 @@ const struct command commands[] = {
      cmd_bench},
     {"check", "FILE",
      "Verify the integrity of a closed database",
-     "Verifies every byte in use, and the contents of full-text and spatial indexes. Prints\n"
+     "Verifies every byte in use, and the records and indexes of each kind of data. Prints\n"
      "\"sound\" and a summary, or lists each problem and exits with status 1.",
      ACCEPT(JSON) | ACCEPT(CACHE) | ACCEPT(BACKEND), 1, 1, cmd_check},
+    {"kinds", "[FILE [KIND]]",
+     "List a database's tables, keyspaces, queues and other data by kind",
+     "Without FILE, lists all kinds of data, and which ways of copying hold them.\n"
+     "--delete removes all data of one KIND, for example the tokens from a copy.",
+     ACCEPT(JSON) | ACCEPT(DELETE) | ACCEPT_OPENING, 0, 2, cmd_kinds},
     {"stat", "FILE [KEYSPACE]",
      "Print statistics for the database or one keyspace",
      NULL, ACCEPT(JSON) | ACCEPT_READING, 1, 2, cmd_stat},

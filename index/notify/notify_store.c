@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/model/data_kind.h"
 #include "index/model/model_transact.h"
 
 enum { RECORD_VERSION = 1 };
@@ -44,6 +45,15 @@ sdb_slice sdb__notify_key(struct notify_store *store, enum notify_table table, c
     return notify_slice(sdb__notify_format(store->pool, "%c%s", (int)table, name));
 }
 
+static sdb_status decode_record(sdb_slice value, struct json *out_record)
+{
+    if (kind_tag(value) == RECORD_VERSION) {
+        *out_record = sdb__notify_parse((sdb_slice){(const char *)value.data + 1, value.size - 1});
+        if (out_record->from) return SDB_OK;
+    }
+    return FAIL(SDB_CORRUPT, "a record in " NOTIFY_KEYSPACE " is damaged, or of a newer version");
+}
+
 sdb_status sdb__notify_find(struct notify_store *store, enum notify_table table, const char *name,
                             struct json *out_record)
 {
@@ -56,10 +66,7 @@ sdb_status sdb__notify_find(struct notify_store *store, enum notify_table table,
     status = sdb_get(store->txn, store->keyspace, sdb__notify_key(store, table, name), &value);
     if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
     copy = sdb__notify_copy(store->pool, value.data, value.size);
-    if (*copy == RECORD_VERSION)
-        *out_record = sdb__notify_parse((sdb_slice){copy + 1, value.size - 1});
-    if (out_record->from) return SDB_OK;
-    return FAIL(SDB_CORRUPT, "a record in " NOTIFY_KEYSPACE " is damaged, or of a newer version");
+    return decode_record((sdb_slice){copy, value.size}, out_record);
 }
 
 enum notify_table sdb__notify_table(sdb_notify_kind kind)
@@ -124,3 +131,15 @@ sdb_status sdb__notify_scan(struct notify_store *store, struct notify_scan scan,
     sdb_cursor_close(cursor);
     return status == SDB_END ? SDB_OK : status;
 }
+
+static sdb_status check_notify_record(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+{
+    struct json record;
+
+    (void)scope;
+    return kind_tag(key) == NOTIFY_LIMITS ? SDB_OK : decode_record(value, &record);
+}
+
+const struct data_kind sdb__kind_notifications = {
+    KIND_FACTS("notifications"), .keyspaces = KIND_NAMES(NOTIFY_KEYSPACE),
+    .check = check_notify_record};

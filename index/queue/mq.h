@@ -137,6 +137,8 @@ sdb_status sdb__mq_move(sdb_txn *txn, sdb_cursor *cursor, const sdb_slice *from,
 
 sdb_status sdb__mq_send(struct mq *mq, sdb_slice body, const sdb_mq_send_options *options,
                         uint64_t *out_id);
+/* Makes new messages get ids above one that was restored from a copy. */
+sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id);
 sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sdb_mq_batch *batch);
 
 enum mq_verb { MQ_ACK, MQ_NACK, MQ_DEFER /* a nack that does not count */, MQ_REJECT, MQ_EXTEND };

@@ -51,22 +51,32 @@ static sdb_status store_last_id(struct txn_hook *hook, enum txn_hook_event event
                      (sdb_slice){value, sizeof value});
 }
 
+static const struct model_type mq_type = {.name = "message queue", .last_id = read_last_id};
+
+sdb_status sdb__mq_reserve_id(sdb_keyspace *keyspace, uint64_t id)
+{
+    struct model *model;
+
+    TRY(sdb__model_open(keyspace, &mq_type, &model));
+    sdb__model_reserve_id(model, id);
+    return SDB_OK;
+}
+
 static sdb_status begin_sending(struct mq *mq)
 {
-    static const struct model_type type = {.name = "message queue", .last_id = read_last_id};
     struct mq_key buffer;
     const sdb_slice key = mq_key(&buffer, mq, MQ_OPTIONS);
     struct model *model;
 
-    TRY(sdb__model_open(mq->keyspace, &type, &model));
+    TRY(sdb__model_open(mq->keyspace, &mq_type, &model));
     TRY(sdb__model_may_write(model, mq->txn));
     TRY(sdb__model_guard(mq->txn, mq->keyspace, key, key)); /* against a concurrent drop */
     TRY(sdb__signal_on_commit(mq->txn, MQ_KEYSPACE));
-    mq->ids = (struct mq_id_hook *)sdb__txn_hook_find(mq->txn, &type);
+    mq->ids = (struct mq_id_hook *)sdb__txn_hook_find(mq->txn, &mq_type);
     if (mq->ids) return SDB_OK;
     mq->ids = sdb__mem_alloc(mq->allocator, sizeof *mq->ids);
     if (!mq->ids) return SDB_NOMEM;
-    *mq->ids = (struct mq_id_hook){{.owner = &type, .notify = store_last_id}, model, mq->txn, 0};
+    *mq->ids = (struct mq_id_hook){{.owner = &mq_type, .notify = store_last_id}, model, mq->txn, 0};
     sdb__txn_hook_add(mq->txn, &mq->ids->hook);
     sdb__model_expect_runs(model);
     return SDB_OK;

@@ -5,6 +5,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/model/data_kind.h"
 #include "index/model/model_transact.h"
 
 struct store_call {
@@ -136,3 +137,19 @@ sdb_status sdb__saga_delete(struct saga_store *store, sdb_slice key)
 
     return status == SDB_NOTFOUND ? SDB_OK : status;
 }
+
+static sdb_status check_saga_record(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+{
+    (void)scope;
+    switch (kind_tag(key)) {
+    case SAGA_TYPES: return sdb__saga_decode(SAGA_RECORD_PLAN, value, &(struct saga_plan){0});
+    case SAGA_SAGAS: return sdb__saga_decode(SAGA_RECORD_SAGA, value, &(struct saga){0});
+    case SAGA_EVENTS:
+    case SAGA_OUTBOX: return sdb__saga_decode(SAGA_RECORD_EVENT, value, &(sdb_saga_event){0});
+    default: return SDB_OK;
+    }
+}
+
+const struct data_kind sdb__kind_sagas = {
+    KIND_FACTS("sagas"), .keyspaces = KIND_NAMES(SAGA_KEYSPACE),
+    .catalog = {(const char[]){SAGA_TYPES}, 1}, .check = check_saga_record};

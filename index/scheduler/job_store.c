@@ -5,6 +5,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/model/data_kind.h"
 #include "index/model/model_transact.h"
 #include "index/queue/commit_signal.h"
 #include "index/scheduler/job_spec.h"
@@ -307,3 +308,18 @@ sdb_status sdb__job_read_history(struct job_store *store, const struct stored_jo
     }
     return SDB_OK;
 }
+
+static sdb_status check_job_record(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+{
+    char name[SDB_JOB_NAME_MAX + 1];
+    struct stored_job job;
+
+    (void)scope;
+    if (kind_tag(key) != JOB_RECORDS) return SDB_OK;
+    TRY(sdb__job_name_in_key(key, 1, name));
+    return sdb__job_decode(name, value, &job);
+}
+
+const struct data_kind sdb__kind_jobs = {
+    KIND_FACTS("jobs"), .keyspaces = KIND_NAMES(JOB_KEYSPACE),
+    .catalog = {(const char[]){JOB_RECORDS}, 1}, .check = check_job_record};

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sync_routes.c: /v1/sync: the sync protocol, and JSON routes for keyspaces and their conflicts. */
 #include <inttypes.h>
+#include <sdb/kinds.h>
 #include <sdb/multileader.h>
 
 #include "engine/base/bytes.h"
@@ -114,6 +115,20 @@ static sdb_status step_disable(struct api_job *job)
     return SDB_END;
 }
 
+static void write_omission(void *out, const char *message)
+{
+    sdb__write_format(out, "%s\n", message);
+}
+
+static sdb_status step_omitted(struct api_job *job)
+{
+    const char *name;
+
+    TRY(read_name(job, &name));
+    TRY(sdb_keyspace_omitted(job->server->db, name, write_omission, &job->out));
+    return SDB_END;
+}
+
 struct conflict_listing {
     struct text_writer *out;
     sdb_slice after;
@@ -185,6 +200,9 @@ static const struct route routes[] = {
                             "\"siblings\",\"lww\",\"crdt\"]}}}"}, .status = 204},
     {"DELETE", "/v1/sync/{keyspace}", SDB_ROLE_WRITE, 0, JOB(step_disable),
      .summary = "Discard the versions and hidden siblings of a keyspace", .status = 204},
+    {"GET", "/v1/sync/{keyspace}/omitted", SDB_ROLE_READ, 0, JOB(step_omitted),
+     .summary = "Name the keys that a sync leaves out, such as Redis hashes",
+     .reply = {"text/plain; charset=utf-8", NULL}},
     /* Listing a key that was edited gives it a version, which only the leader can store. */
     {"GET", "/v1/sync/{keyspace}/conflicts", SDB_ROLE_READ, ROUTE_LEADER, JOB(step_conflicts),
      .summary = "List the keys that have siblings", .query = page_parameters,

@@ -18,6 +18,7 @@
 #include "index/kv/core/above.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
 
@@ -373,9 +374,13 @@ sdb_status sdb__vacuum_into(struct run *run, const char *name, const char *path)
     if (place == DATABASES_MOST) return FAIL(SDB_INVALID, "unknown database %s", name);
     TRY(sdb__session_may_write(sql));
     if (!sql->databases[place].db) TRY(sdb__attach_temporary(sql));
+    if (!sql->hooks.omission) TRY(sdb_kinds_require_local(sql->databases[place].db));
     status = find_target(sql, path, &target);
     if (status == SDB_OK) status = sdb__db_remove_unused(sql->allocator, target);
     if (status == SDB_OK) status = sdb_backup(sql->databases[place].db, target, may_copy, &copying);
+    if (status == SDB_OK && sql->hooks.omission)
+        status = sdb_kinds_omitted(sql->databases[place].db, SDB_COPY_BACKUP, sql->hooks.omission,
+                                   sql->hooks.omission_context);
     sdb__mem_free(sql->allocator, target);
     return copying.stopped == SDB_OK ? status : copying.stopped;
 }

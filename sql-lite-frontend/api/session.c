@@ -21,10 +21,9 @@
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/exec/parallel.h"
-#include "sql-lite-frontend/column/column_method.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/plan/sample.h"
-#include "sql-lite-frontend/series/series_plan.h"
 
 /* ---- the schema --------------------------------------------------------------------------- */
 
@@ -482,8 +481,7 @@ static sdb_status vacuum(struct sdb_sql *sql, const char *name)
     for (const struct database *d = sql->databases; d < sql->databases + DATABASES_MOST; d++) {
         if (!d->name || sdb__name_compare(d->name, name) != 0) continue;
         TRY(sdb__database_may_write(d));
-        if (d->db) TRY(sdb__column_vacuum(sql, (int)(d - sql->databases)));
-        if (d->db) TRY(sdb__series_vacuum(sql, (int)(d - sql->databases)));
+        if (d->db) TRY(sdb__kinds_vacuum(sql, (int)(d - sql->databases)));
         return d->db ? sdb_vacuum(d->db, 0, NULL, NULL) : SDB_OK; /* temp may not be there yet */
     }
     return FAIL(SDB_INVALID, "unknown database %s", name);

@@ -3,6 +3,7 @@
 #include <sdb/column.h>
 
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/column/column_method.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
@@ -157,3 +158,7 @@ sdb_status sdb__column_vacuum(struct sdb_sql *sql, int database)
     sdb__schema_free(schema, sql->allocator);
     return status;
 }
+
+const struct data_kind sdb__kind_columns = {
+    KIND_TABLE_FACTS("column-tables"), .methods = KIND_NAMES("column"),
+    .vacuum = sdb__column_vacuum};

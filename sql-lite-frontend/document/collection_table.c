@@ -1,5 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* collection_table.c: CREATE VIRTUAL TABLE … USING collection: the instance, and all writes. */
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/document/collection_method.h"
 
 static const char declaration[] =
@@ -219,3 +220,6 @@ const struct method sdb__collection_method = {
     .estimate = estimate, .plan = sdb__collection_plan, .start = sdb__collection_start,
     .next = sdb__collection_next, .close_cursor = sdb__collection_close_cursor, .write = write_row,
     .check = check, .rollback_to_mark = forget_catalog, .discard = forget_catalog};
+
+const struct data_kind sdb__kind_collections = {
+    KIND_TABLE_FACTS("collections"), .methods = KIND_NAMES("collection")};

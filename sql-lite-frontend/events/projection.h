@@ -64,6 +64,13 @@ sdb_status sdb__generation_create(struct projector *projector, const char *defin
 /* SDB_EXISTS if one of its public names is taken, other than by the live generation. */
 sdb_status sdb__generation_check_names(struct projector *projector, uint64_t generation,
                                        uint64_t live_generation);
+/* The highest generation that has objects in the schema, or 0. */
+sdb_status sdb__generation_highest(struct projector *projector, uint64_t *out_generation);
+/* The lowest generation that has published one of this one's names, or 0. */
+sdb_status sdb__generation_find_rival(struct projector *projector, uint64_t generation,
+                                      uint64_t *out_rival);
+/* Drops its public views, and keeps its tables. */
+sdb_status sdb__generation_unpublish(struct projector *projector, uint64_t generation);
 /* Creates the views that give its tables their public names. */
 sdb_status sdb__generation_publish(struct projector *projector, uint64_t generation);
 sdb_status sdb__generation_drop(struct projector *projector, uint64_t generation);

@@ -139,16 +139,39 @@ sdb_status sdb__projection_swap(struct projector *projector, void *context)
     return live.is_inline || built.is_inline ? save_inline_prefixes(projector) : SDB_OK;
 }
 
-static sdb_status take_generation(const struct event_store *store, uint64_t *out_generation)
+static sdb_status take_generation(struct projector *projector, uint64_t *out_generation)
 {
+    const struct event_store *store = &projector->store;
     struct event_key room;
     const sdb_slice key = sdb__events_key(&room, EVENTS_LAST_GENERATION, "", 0);
     struct event_record last = {0};
     const sdb_status status = sdb__events_get(store, key, NULL, &last);
 
     if (status != SDB_NOTFOUND) TRY(status);
-    *out_generation = last.numbers[0] + 1;
+    TRY(sdb__generation_highest(projector, out_generation));
+    if (*out_generation < last.numbers[0]) *out_generation = last.numbers[0];
+    ++*out_generation;
     return sdb__events_put(store, key, &(struct event_record){.numbers = {*out_generation}});
+}
+
+/*
+ * A copy of the tables alone has generations that the event store does not know. They give up the
+ * public names that a new one needs. Their rows stay, because the events may be gone.
+ */
+static sdb_status release_orphaned_names(struct projector *projector, uint64_t generation)
+{
+    for (;;) {
+        struct projection rival = {0};
+        struct event_record record;
+        struct event_key key;
+        sdb_status status;
+
+        TRY(sdb__generation_find_rival(projector, generation, &rival.generation));
+        if (!rival.generation) return SDB_OK;
+        status = sdb__events_get(&projector->store, definition_key(&key, &rival), NULL, &record);
+        if (status != SDB_NOTFOUND) return status;
+        TRY(sdb__generation_unpublish(projector, rival.generation));
+    }
 }
 
 static sdb_status check_room(const struct event_store *store)
@@ -181,8 +204,9 @@ static sdb_status start_build(struct projector *projector, const struct projecti
 
     TRY(remove_generation(projector, &command->building));
     if (!command->live.generation) TRY(check_room(store));
-    TRY(take_generation(store, &build.generation));
+    TRY(take_generation(projector, &build.generation));
     TRY(sdb__generation_create(projector, definition, &build));
+    TRY(release_orphaned_names(projector, build.generation));
     TRY(sdb__generation_check_names(projector, build.generation, command->live.generation));
     TRY(sdb__events_put(store, definition_key(&key, &build),
                         &(struct event_record){.texts = {definition}}));

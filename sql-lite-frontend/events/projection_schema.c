@@ -7,6 +7,7 @@
  */
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "engine/base/ascii.h"
 #include "engine/value/json_fields.h"
@@ -300,6 +301,43 @@ sdb_status sdb__generation_check_names(struct projector *projector, uint64_t gen
                      (uint64_t[2]){generation, live_generation}, &taken));
     return *taken ? FAIL(SDB_EXISTS, "a table, view or index named \"%s\" already exists", taken)
                   : SDB_OK;
+}
+
+static sdb_status query_generation(struct projector *projector, uint64_t generation,
+                                   const char *query, uint64_t *out_generation)
+{
+    const char *digits;
+
+    TRY(query_schema(projector, query, (uint64_t[2]){generation}, &digits));
+    *out_generation = strtoull(digits, NULL, 10);
+    return SDB_OK;
+}
+
+#define GENERATION_OF_NAME "CAST(substr(name, length('sdb_projection_') + 1, 15) AS INTEGER)"
+
+sdb_status sdb__generation_highest(struct projector *projector, uint64_t *out_generation)
+{
+    return query_generation(projector, 0,
+                            "SELECT ifnull(max(" GENERATION_OF_NAME "), 0) FROM main.sqlite_schema "
+                            "WHERE name GLOB 'sdb_projection_[1-9]*'", out_generation);
+}
+
+sdb_status sdb__generation_find_rival(struct projector *projector, uint64_t generation,
+                                      uint64_t *out_rival)
+{
+    return query_generation(
+        projector, generation,
+        "SELECT number FROM main.sqlite_schema, (SELECT DISTINCT " GENERATION_OF_NAME " AS number "
+        "FROM main.sqlite_schema WHERE name GLOB 'sdb_projection_[1-9]*') WHERE name COLLATE "
+        "NOCASE IN " PUBLIC_NAMES " AND sql = " VIEW_SQL("'sdb_projection_' || number || '_'")
+        " ORDER BY 1 LIMIT 1", out_rival);
+}
+
+sdb_status sdb__generation_unpublish(struct projector *projector, uint64_t generation)
+{
+    return run_generated(projector, generation,
+                         "SELECT printf('DROP VIEW main.\"%w\";', name) FROM main.sqlite_schema "
+                         "WHERE sql = " VIEW_SQL("?1"));
 }
 
 sdb_status sdb__generation_publish(struct projector *projector, uint64_t generation)

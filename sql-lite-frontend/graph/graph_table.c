@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "engine/pager/superblock.h"
 #include "index/kv/core/above.h"
+#include "index/model/data_kind.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/graph/graph_json.h"
 #include "sql-lite-frontend/graph/graph_methods.h"
@@ -217,3 +218,6 @@ const struct method sdb__method_graph = {
     .estimate = estimate_rows, .plan = sdb__graph_rows_plan, .start = sdb__graph_rows_start,
     .next = sdb__graph_rows_next, .close_cursor = sdb__graph_rows_close, .write = write_change,
     .check = check_table};
+
+const struct data_kind sdb__kind_graphs = {
+    KIND_TABLE_FACTS("graphs"), .methods = KIND_NAMES("graph")};

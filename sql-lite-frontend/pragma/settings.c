@@ -19,6 +19,7 @@
 #include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/parse/sql_text.h"
@@ -31,7 +32,8 @@ enum {
     OF_DATABASE = 1 << 2, /* it gives none for a database that is not there */
     WHEN_RUN = 1 << 3,    /* it is told when its statement runs: it may change without a new plan */
     KEPT = 1 << 4,        /* in the file */
-    LISTS = 1 << 5        /* catalog.c has its rows */
+    LISTS = 1 << 5,       /* catalog.c has its rows */
+    WRITES = 1 << 6       /* it changes the database, and has no value */
 };
 
 struct pragma;
@@ -114,7 +116,7 @@ bool sdb__session_keeps(const struct statement *pragma)
 {
     const struct pragma *which = pragma->expr ? find_pragma(pragma->name) : NULL;
 
-    return which && which->flags & KEPT;
+    return which && which->flags & (KEPT | WRITES);
 }
 
 /* The database whose number a PRAGMA is about. */
@@ -407,6 +409,9 @@ static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragm
     X(quick_check, LISTS, .tell = NULL)                                                            \
     X(read_uncommitted, 0, SWITCH(reads_uncommitted))                                              \
     X(recursive_triggers, PLANS, SWITCH(recursive_triggers))                                       \
+    X(restore_entry, WRITES, .set = sdb__restore_pragma)                                           \
+    X(restore_keyspace, WRITES, .set = sdb__restore_pragma)                                        \
+    X(restore_part, WRITES, .set = sdb__restore_pragma)                                            \
     X(reverse_unordered_selects, 0, FIXED(0))                                                      \
     X(schema_version, OF_DATABASE, .tell = tell_schema_version)                                    \
     X(secure_delete, ANSWERS, FIXED(0))                                                            \

@@ -39,7 +39,8 @@ struct hooks {
     sdb_row_change_fn row;
     int (*commit)(void *context);
     void (*rollback)(void *context);
-    void *row_context, *commit_context, *rollback_context;
+    void (*omission)(void *context, const char *message);
+    void *row_context, *commit_context, *rollback_context, *omission_context;
 };
 
 /* Statements that were freed, and may be asked for again (plan_cache.c). */

@@ -3,6 +3,7 @@
 #include <sdb/series.h>
 
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/series/series_functions.h"
 #include "sql-lite-frontend/series/series_plan.h"
@@ -91,3 +92,9 @@ SERIES_SCALAR(sdb__series_compact_table)
                ? compact_table(&c, table)
                : FAIL(SDB_INVALID, "no such series table: %.200s", names[0]);
 }
+
+const struct data_kind sdb__kind_series = {
+    KIND_TABLE_FACTS("series"), .methods = KIND_NAMES("series"), .vacuum = sdb__series_vacuum};
+
+const struct data_kind sdb__kind_rollups = {
+    KIND_FACTS("rollups"), .methods = KIND_NAMES("series_rollup")};

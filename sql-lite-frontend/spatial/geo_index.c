@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "index/geo/spatial/id_key.h"
 #include "index/kv/core/above.h"
+#include "index/model/data_kind.h"
 
 enum { EMPTY_KEY_SIZE = 9 };
 
@@ -302,3 +303,6 @@ static sdb_status check_index(struct instance *instance, struct run *run, struct
 const struct method sdb__method_spatial = {.name = "spatial", GEO_INDEX_CALLBACKS,
                                            .build = build_rtree, RTREE_METHOD_BUFFERING};
 const struct method sdb__method_quadtree = {.name = "quadtree", GEO_INDEX_CALLBACKS};
+
+const struct data_kind sdb__kind_spatial = {
+    KIND_FACTS("spatial-indexes"), .methods = KIND_NAMES("spatial", "quadtree")};

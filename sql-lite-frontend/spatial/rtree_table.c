@@ -12,6 +12,7 @@
 
 #include "engine/base/status.h"
 #include "engine/value/record.h"
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/parse/token.h"
 
 /* ---- definition --------------------------------------------------------------------------- */
@@ -274,3 +275,6 @@ const struct function sdb__functions_rtree[] = {
 
 const struct method sdb__method_rtree = {.name = "rtree", RTREE_TABLE_CALLBACKS};
 const struct method sdb__method_rtree_i32 = {.name = "rtree_i32", RTREE_TABLE_CALLBACKS};
+
+const struct data_kind sdb__kind_rtree = {
+    KIND_SQLITE_FACTS("rtree-tables"), .methods = KIND_NAMES("rtree", "rtree_i32")};

@@ -4,7 +4,7 @@
  *
  * Idea: the copy is made with SQL, in one transaction on the destination. It reports two "pages":
  *   the first copies all rows, the second commits. If the source has a new commit between the two,
- *   the copy starts again.
+ *   the copy starts again. All other kinds of data are copied by sdb_kinds_copy.
  * Invariants: I1 the destination is written through a private connection, so the program's
  *   temporary and attached objects, triggers on them, authorizer, hooks and change counters are not
  *   involved. That connection borrows the program's functions and collations, which indexes and
@@ -16,6 +16,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sdb/convert.h>
+#include <sdb/kinds.h>
 
 #include "sql-lite-frontend/sqlite3/shim.h"
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
@@ -93,11 +94,12 @@ static int list_columns(const sqlite3_backup *b, const char *table, const struct
     code = finish_query(b, s, SQLITE_OK);
     while (alias < ALIASES && is_shadowed[alias]) alias++;
     if (code != SQLITE_OK || alias == ALIASES || (keys == 1 && has_integer_key)) return code;
-    code = shim_prepare_internal(b->from, &s, "SELECT %s FROM \"%w\".\"%w\"", aliases[alias],
-                                 b->schema, table);
+    /* This fails for a table WITHOUT ROWID, and for an engine that numbers the rows itself. */
+    code = shim_prepare_internal(b->writer, &s, "INSERT INTO main.\"%w\"(%s) VALUES(?)", table,
+                                 aliases[alias]);
     (void)sqlite3_finalize(s);
     if (code == SQLITE_OK) add_column(list, ",%s", aliases[alias]);
-    return code == SQLITE_ERROR ? SQLITE_OK /* WITHOUT ROWID */ : report(b, b->from, code);
+    return code == SQLITE_ERROR ? SQLITE_OK : report(b, b->writer, code);
 }
 
 static int copy_row(sqlite3_stmt *select, sqlite3_stmt *insert)
@@ -293,6 +295,22 @@ static int copy_schema(sqlite3_backup *b)
     return code;
 }
 
+static void log_omission(void *context, const char *message)
+{
+    (void)context;
+    sqlite3_log(SQLITE_WARNING, "the backup does not include the %s", message);
+}
+
+static int copy_other_kinds(const sqlite3_backup *b)
+{
+    const sdb_status status =
+        sdb_kinds_copy(b->from->sql, b->schema, b->writer->sql, log_omission, NULL);
+
+    if (status == SDB_EXISTS || status == SDB_INVALID)
+        return shim_fail(b->to, SQLITE_ERROR, sdb_errmsg());
+    return report(b, b->writer, shim_note(b->writer, status));
+}
+
 /* Gives the writer the value that a numeric PRAGMA has in a database of `db`. */
 static int copy_pragma(const sqlite3_backup *b, sqlite3 *db, const char *schema, const char *name)
 {
@@ -362,6 +380,7 @@ static int copy_snapshot(sqlite3_backup *b)
         code = report(b, b->from, shim_run_internal(b->from, NULL, "BEGIN"));
     if (code == SQLITE_OK) code = drop_objects(b);
     if (code == SQLITE_OK) code = copy_schema(b);
+    if (code == SQLITE_OK) code = copy_other_kinds(b);
     if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "user_version");
     if (code == SQLITE_OK) code = copy_pragma(b, b->from, b->schema, "application_id");
     if (begins && !sqlite3_get_autocommit(b->from)) {

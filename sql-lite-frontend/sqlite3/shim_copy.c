@@ -7,6 +7,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <sdb/kinds.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -86,7 +87,8 @@ unsigned char *sqlite3_serialize(sqlite3 *db, const char *schema, sqlite3_int64 
     folder = name && handle ? temporary_name("copy") : NULL;
     if (folder && mkdtemp(folder)) {
         path = sqlite3_mprintf("%s/copy", folder);
-        if (path && shim_note(db, sdb_backup(handle, path, NULL, NULL)) == SQLITE_OK)
+        if (path && shim_note(db, sdb_kinds_require_local(handle)) == SQLITE_OK &&
+            shim_note(db, sdb_backup(handle, path, NULL, NULL)) == SQLITE_OK)
             data = read_whole(path, out_size ? out_size : &ignored);
         if (path) (void)unlink(path);
         (void)rmdir(folder);

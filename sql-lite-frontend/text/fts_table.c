@@ -3,6 +3,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/text/fts_query.h"
@@ -262,3 +263,9 @@ const struct method sdb__fulltext_method = {
     .clear = sdb__fts_clear,
     SHARED_CALLBACKS,
 };
+
+const struct data_kind sdb__kind_fts5 = {
+    KIND_SQLITE_FACTS("fts5-tables"), .methods = KIND_NAMES("fts5", "fts5vocab")};
+
+const struct data_kind sdb__kind_fulltext = {
+    KIND_FACTS("fulltext-indexes"), .methods = KIND_NAMES("fulltext")};

@@ -93,7 +93,9 @@ static struct outcome read_all(struct rows *rows, size_t size, struct bytebuf *c
     for (uint64_t calls = 0;; calls++) {
         MUST(calls <= size + 2);
         outcome.end = rows_next(rows, &row);
-        if (first && copy) dump_begin(&writer, copy, rows->dump.keyspaces, rows->dump.expiries);
+        if (first && copy)
+            dump_begin(&writer, copy, rows->dump.keyspaces, rows->dump.expiries,
+                       rows->dump.settings);
         first = false;
         if (outcome.end == ROWS_END || outcome.end == ROWS_FATAL) break;
         if (outcome.end == ROWS_BAD) {
@@ -102,7 +104,7 @@ static struct outcome read_all(struct rows *rows, size_t size, struct bytebuf *c
         }
         if (outcome.end == ROWS_KEYSPACE) {
             digest(&outcome, row.keyspace, strlen(row.keyspace));
-            if (copy) dump_keyspace(&writer, copy, row.keyspace, row.ttl_ms);
+            if (copy) dump_keyspace(&writer, copy, row.keyspace, &rows->dump.options);
         }
         if (outcome.end == ROWS_ROW) {
             outcome.rows++;

@@ -38,29 +38,6 @@ static uint64_t used_bytes(sdb_db *db)
     return sdb_stat(db, &stats) == SDB_OK ? stats.used_bytes : 0;
 }
 
-/* The catalog (docs/format/sharding.md) lists them even on a member that has no shard files. */
-static void warn_of_sharded_keyspaces(sdb_db *db)
-{
-    const sdb_range names = {.prefix = {"name/", 5}};
-    sdb_keyspace *catalog;
-    sdb_cursor *cursor = NULL;
-    sdb_txn *txn = NULL;
-    sdb_slice key;
-    sdb_status status = sdb_keyspace_open(db, "sdb/shards", SDB_KEYSPACE_MUST_EXIST, &catalog);
-
-    if (status == SDB_OK) status = sdb_txn_begin(db, SDB_TXN_READ, &txn);
-    if (status == SDB_OK) status = sdb_cursor_open(txn, catalog, &names, &cursor);
-    while (status == SDB_OK && (status = sdb_cursor_next(cursor, &key, NULL)) == SDB_OK)
-        tool_note("sdb: warning: the backup does not include the sharded keyspace \"%.*s\"; "
-                  "export it from the cluster with GET /v1/kv/KEYSPACE",
-                  (int)(key.size - names.prefix.size), (const char *)key.data + names.prefix.size);
-    if (status < SDB_OK)
-        tool_note("sdb: warning: cannot check for sharded keyspaces, which a backup does not "
-                  "include: %s", sdb_errmsg());
-    sdb_cursor_close(cursor);
-    sdb_txn_abort(txn);
-}
-
 int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
 {
     struct progress progress;
@@ -79,8 +56,7 @@ int backup_to(struct tool *tool, sdb_db *db, const char *target, bool json)
     else
         (void)printf("backed up to %s: %s, %s\n", target, tool_bytes((uint64_t)facts.st_size),
                      tool_duration(seconds));
-    warn_of_sharded_keyspaces(db);
-    return STATUS_DONE;
+    return kinds_report_omitted(tool, db, SDB_COPY_BACKUP);
 }
 
 int cmd_backup(struct tool *tool, const struct args *args)

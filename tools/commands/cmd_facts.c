@@ -5,7 +5,7 @@
  * Idea: check, stat and version print what is so, for people or as JSON, and change nothing.
  * Invariants: I1 "sound" is printed only when every page was read back and verified. I2 every
  *   problem that the check reports is printed.
- * Not here: the checks themselves (sdb_check, check_methods.c).
+ * Not here: the checks themselves (sdb_check, sdb_kinds_check).
  */
 #include <stdlib.h>
 #include <string.h>
@@ -87,7 +87,7 @@ static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct che
     sdb_options options = tool->options;
     sdb_status status, closed;
 
-    if (db) return check_methods(db, print_problem, check);
+    if (db) return kinds_check(db, print_problem, check);
     options.flags |= SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST | SDB_OPEN_SHARED;
     status = sdb_open(tool->path, &options, &db);
     if (status == SDB_INVALID) { /* its log needs a merge operator of the program's own */
@@ -95,7 +95,7 @@ static sdb_status check_contents(const struct tool *tool, sdb_db *db, struct che
         return SDB_OK;
     }
     if (status != SDB_OK) return status;
-    status = check_methods(db, print_problem, check);
+    status = kinds_check(db, print_problem, check);
     closed = sdb_close(db);
     return status == SDB_OK ? closed : status;
 }

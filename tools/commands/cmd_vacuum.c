@@ -29,6 +29,7 @@ static int vacuum(struct tool *tool, sdb_db *db, const char *path, bool holes, b
     sdb_status status = sdb_stat(db, &before);
 
     progress_begin(&progress, "reclaiming space", PROGRESS_BYTES);
+    if (status == SDB_OK && !holes) status = kinds_vacuum(db);
     if (status == SDB_OK)
         status = sdb_vacuum(db, holes ? SDB_VACUUM_HOLES : 0, progress_report, &progress);
     seconds = progress_end(&progress);

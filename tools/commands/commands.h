@@ -5,6 +5,8 @@
 #ifndef SDB_TOOLS_COMMANDS_H
 #define SDB_TOOLS_COMMANDS_H
 
+#include <sdb/kinds.h>
+
 #include "tools/common/args.h"
 #include "tools/import/import_options.h"
 #include "tools/output/render.h"
@@ -33,6 +35,7 @@ int cmd_backup(struct tool *tool, const struct args *args);
 int cmd_restore(struct tool *tool, const struct args *args);
 int cmd_bench(struct tool *tool, const struct args *args);
 int cmd_check(struct tool *tool, const struct args *args);
+int cmd_kinds(struct tool *tool, const struct args *args);
 int cmd_stat(struct tool *tool, const struct args *args);
 int cmd_checkpoint(struct tool *tool, const struct args *args);
 int cmd_vacuum(struct tool *tool, const struct args *args);
@@ -97,7 +100,12 @@ int compact_show(struct tool *tool, sdb_db *db, const char *name, bool json);
 int expire_show(const struct tool *tool, sdb_db *db, const struct args *args, bool json);
 /* Checks an open database, or with db NULL the closed file tool->path, and prints the outcome. */
 int check_show(struct tool *tool, sdb_db *db, bool json);
-/* Verifies the full-text and spatial tables and indexes. SDB_CORRUPT: it reported a problem. */
-sdb_status check_methods(sdb_db *db, sdb_problem_fn report, void *context);
+/* Verifies the contents of each kind of data. SDB_CORRUPT: it reported a problem. */
+sdb_status kinds_check(sdb_db *db, sdb_problem_fn report, void *context);
+sdb_status kinds_vacuum(sdb_db *db);
+/* Warns of each kind of data that a finished copy lacks. */
+int kinds_report_omitted(const struct tool *tool, sdb_db *db, sdb_copy_format format);
+/* The sdb_omission_fn that prints such a warning. `context` is NULL, or a word for the copy. */
+void kinds_note_omission(void *context, const char *message);
 
 #endif

@@ -44,6 +44,8 @@ struct export
     struct target to;
     struct progress progress;
     uint64_t entries, total; /* total 0: not counted */
+    bool may_expire, has_settings;
+    bool has_expiries; /* an exported entry has one */
 };
 
 static bool has_force(const struct export *job)
@@ -117,28 +119,22 @@ static int add_row(struct export *job, sdb_slice key, sdb_slice value)
     return STATUS_DONE;
 }
 
-static int add_record(struct export *job, sdb_slice key, sdb_slice value)
+static int add_entry(struct export *job, sdb_slice key, sdb_slice value)
 {
     uint64_t expiry_ms = 0;
+    int done = STATUS_DONE;
 
-    if (job->dump.expiries) {
+    if (job->may_expire && (job->format == FORMAT_DUMP || !job->has_expiries)) {
         sdb_status status = sdb_expiry_get(job->txn, job->keyspace, key, &expiry_ms);
 
         if (status != SDB_OK) return tool_fail_status(job->tool, status);
+        if (expiry_ms) job->has_expiries = true;
     }
-    dump_entry(&job->dump, &job->out, key, value, expiry_ms);
-    return STATUS_DONE;
-}
-
-static int add_entry(struct export *job, sdb_slice key, sdb_slice value)
-{
-    int done = STATUS_DONE;
-
     switch (job->format) {
     case FORMAT_CSV:
     case FORMAT_TSV: done = add_row(job, key, value); break;
     case FORMAT_LINES: done = add_line(job, key); break;
-    case FORMAT_DUMP: done = add_record(job, key, value); break;
+    case FORMAT_DUMP: dump_entry(&job->dump, &job->out, key, value, expiry_ms); break;
     default:
         if (args_has(job->args, OPTION_DOCUMENTS))
             done = add_document(job, key, value);
@@ -209,23 +205,25 @@ static int add_header(struct export *job)
     return STATUS_DONE;
 }
 
-static int begin_dump(struct export *job, uint32_t keyspaces)
+/* A dump has the lowest version that holds its keyspaces, so that older programs can read it. */
+static int note_settings(struct export *job, const char *name)
 {
-    sdb_stats stats = {.size = sizeof stats};
-    sdb_status status = sdb_stat(job->db, &stats);
+    sdb_keyspace_options options = SDB_KEYSPACE_OPTIONS_INIT;
+    sdb_keyspace *keyspace;
+    sdb_status status = sdb_keyspace_open(job->db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace);
 
-    if (status != SDB_OK) return tool_fail_status(job->tool, status);
-    dump_begin(&job->dump, &job->out, keyspaces, stats.expiring_keyspaces > 0);
-    return STATUS_DONE;
+    if (status == SDB_OK) status = sdb_keyspace_settings(keyspace, &options);
+    if (options.engine || options.compression) job->has_settings = true;
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
 }
 
 static int begin_keyspace(struct export *job, sdb_keyspace *keyspace, const char *name)
 {
-    uint64_t ttl_ms;
-    sdb_status status = sdb_keyspace_ttl(keyspace, &ttl_ms);
+    sdb_keyspace_options options = SDB_KEYSPACE_OPTIONS_INIT;
+    sdb_status status = sdb_keyspace_settings(keyspace, &options);
 
     if (status != SDB_OK) return tool_fail_status(job->tool, status);
-    dump_keyspace(&job->dump, &job->out, name, ttl_ms);
+    dump_keyspace(&job->dump, &job->out, name, &options);
     return STATUS_DONE;
 }
 
@@ -245,7 +243,8 @@ static int export_one(struct export *job, const char *name)
     if (table && !args_has(job->args, OPTION_NO_HEADER)) done = add_header(job);
     if (done) return done;
     if (job->format == FORMAT_DUMP) {
-        done = begin_dump(job, 1);
+        done = note_settings(job, name);
+        dump_begin(&job->dump, &job->out, 1, job->may_expire, job->has_settings);
         if (!done) done = begin_keyspace(job, keyspace, name);
         if (done) return done;
     }
@@ -289,7 +288,8 @@ static int export_all(struct export *job)
     if (status < 0) done = tool_fail_status(job->tool, status);
     if (count) qsort(names, count, sizeof *names, compare_for_dump);
     if (!done) done = target_open(&job->to, job->tool, job->target, has_force(job));
-    if (!done) done = begin_dump(job, count);
+    for (uint32_t i = 0; i < count && !done; i++) done = note_settings(job, names[i]);
+    dump_begin(&job->dump, &job->out, count, job->may_expire, job->has_settings);
     for (uint32_t i = 0; i < count && !done; i++) {
         sdb_keyspace *keyspace;
 
@@ -372,6 +372,17 @@ static void report(const struct export *job, double seconds)
                      tool_number((uint64_t)((double)job->entries / (seconds > 0 ? seconds : 1))));
 }
 
+static int report_omitted(const struct export *job, const char *keyspace)
+{
+    sdb_status status;
+
+    if (!keyspace) return kinds_report_omitted(job->tool, job->db, SDB_COPY_LOGICAL);
+    if (job->has_expiries && job->format != FORMAT_DUMP)
+        kinds_note_omission(NULL, "expiry times; use --format dump to copy them");
+    status = sdb_keyspace_omitted(job->db, keyspace, kinds_note_omission, NULL);
+    return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
+}
+
 /* A KEYSPACE operand may also be a table, if no keyspace has the name. */
 static bool names_table(sdb_db *db, const char *name)
 {
@@ -386,6 +397,7 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
 {
     struct export job = {.tool = tool, .args = args, .db = db, .target = target};
     const char *table = args_text(args, OPTION_TABLE);
+    sdb_stats stats = {.size = sizeof stats};
     sdb_status status;
     double seconds;
     int done;
@@ -396,12 +408,16 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
     if (table || args_has(args, OPTION_QUERY)) return export_table(tool, db, args, table, target);
     done = take_options(&job, keyspace);
     job.out.limit = (size_t)16 << 30;
-    if (!done && job.format == FORMAT_SQLITE)
-        return sqlitefile_export(tool, db, target, args_has(args, OPTION_FORCE),
+    if (!done && job.format == FORMAT_SQLITE) {
+        done = sqlitefile_export(tool, db, target, args_has(args, OPTION_FORCE),
                                  args_has(args, OPTION_JSON));
+        return done ? done : kinds_report_omitted(tool, db, SDB_COPY_SQLITE);
+    }
     if (done) goto out;
     progress_begin(&job.progress, "exporting", PROGRESS_ROWS);
     status = sdb_txn_begin(db, SDB_TXN_READ, &job.txn);
+    if (status == SDB_OK) status = sdb_stat(db, &stats);
+    job.may_expire = stats.expiring_keyspaces > 0;
     if (status != SDB_OK)
         done = tool_fail_status(tool, status);
     else
@@ -410,6 +426,7 @@ int export_from(struct tool *tool, sdb_db *db, const struct args *args, const ch
     done = target_close(&job.to, done);
     seconds = progress_end(&job.progress);
     if (!done) report(&job, seconds);
+    if (!done) done = report_omitted(&job, keyspace);
 out:
     columns_done(&job.columns);
     bytebuf_done(&job.out);

@@ -174,10 +174,19 @@ static int enter_keyspace(struct import *job, const char *name, uint64_t ttl_ms)
 {
     sdb_status status = sdb_keyspace_open(job->db, name, SDB_KEYSPACE_MUST_EXIST, &job->keyspace);
     struct sdb_keyspace_options how = job->how;
+    const sdb_keyspace_options *dumped = &job->rows.dump.options; /* zeros in other formats */
 
     if (status == SDB_NOTFOUND) {
         if (remember_made(job, name)) return STATUS_FAILED;
         if (ttl_ms) how.ttl_ms = ttl_ms;
+        if (dumped->engine && !args_has(job->args, OPTION_ENGINE)) {
+            how.engine = dumped->engine;
+            how.filter_prefix = dumped->filter_prefix;
+        }
+        if (!args_has(job->args, OPTION_COMPRESSION)) {
+            how.compression = dumped->compression;
+            how.level = dumped->level;
+        }
         status = sdb_keyspace_make(job->db, name, &how, &job->keyspace);
     }
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
@@ -194,6 +203,33 @@ static bool may_restore_sql(const struct import *job)
     return !job->ttl_ms && !(data_next_keyspace(job->db, name) && data_is_sql_keyspace(name));
 }
 
+static bool count_keys(const struct import *job, uint64_t *out_count)
+{
+    sdb_txn *txn = NULL;
+    sdb_status status = sdb_txn_begin(job->db, SDB_TXN_READ, &txn);
+
+    if (status == SDB_OK) status = sdb_count(txn, job->keyspace, NULL, out_count);
+    sdb_txn_abort(txn);
+    return status == SDB_OK;
+}
+
+/* The records of two databases have the same ids, so merging them would replace some. */
+static int check_internal_keyspace(const struct import *job, const char *name)
+{
+    uint64_t count = 0;
+
+    if (!sdb_keyspace_is_internal(name) || data_is_sql_keyspace(name) ||
+        args_has(job->args, OPTION_FORCE))
+        return STATUS_DONE;
+    if (job->ttl_ms)
+        return tool_fail(job->tool, "--ttl would also expire the %s in the dump; omit it, or add "
+                         "--force", sdb_kind_of_keyspace(name));
+    if (!count_keys(job, &count)) return tool_fail(job->tool, "%s", sdb_errmsg());
+    if (!count) return STATUS_DONE;
+    return tool_fail(job->tool, "the dump would overwrite the %s of this database; import it into "
+                     "a new one, or add --force", sdb_kind_of_keyspace(name));
+}
+
 static int enter_dumped_keyspace(struct import *job, const struct row *row)
 {
     if (!job->restores_sql && data_check_writable(job->tool, job->args, row->keyspace)) {
@@ -201,7 +237,8 @@ static int enter_dumped_keyspace(struct import *job, const struct row *row)
                   "none, and not with --ttl");
         return STATUS_FAILED;
     }
-    return enter_keyspace(job, row->keyspace, row->ttl_ms);
+    if (enter_keyspace(job, row->keyspace, row->ttl_ms)) return STATUS_FAILED;
+    return check_internal_keyspace(job, row->keyspace);
 }
 
 /* Takes away what an import that failed has made. */
@@ -215,25 +252,6 @@ static void drop_made(struct import *job)
         if (status == SDB_OK) status = sdb_keyspace_drop(keyspace);
         if (status < 0) (void)tool_fail_status(job->tool, status);
     }
-}
-
-/* A keyspace that the import has made under a name of its own is else what the dump says. */
-static int take_ttl(struct import *job, uint64_t ttl_ms)
-{
-    sdb_status status = SDB_OK;
-
-    if (ttl_ms && job->made_count) status = sdb_keyspace_set_ttl(job->keyspace, ttl_ms);
-    return status == SDB_OK ? STATUS_DONE : tool_fail_status(job->tool, status);
-}
-
-static bool count_keys(const struct import *job, uint64_t *out_count)
-{
-    sdb_txn *txn = NULL;
-    sdb_status status = sdb_txn_begin(job->db, SDB_TXN_READ, &txn);
-
-    if (status == SDB_OK) status = sdb_count(txn, job->keyspace, NULL, out_count);
-    sdb_txn_abort(txn);
-    return status == SDB_OK;
 }
 
 /* The puts are blind, so replaced keys show only in the number of keys. */
@@ -377,7 +395,8 @@ static int load(struct import *job)
 {
     enum rows_answer answer;
     struct row row;
-    int done = job->name ? enter_keyspace(job, job->name, 0) : STATUS_DONE;
+    const bool is_dump = job->rows.config.format == FORMAT_DUMP;
+    int done = job->name && !is_dump ? enter_keyspace(job, job->name, 0) : STATUS_DONE;
 
     if (!done) begin_counting(job);
     job->restores_sql = may_restore_sql(job);
@@ -394,11 +413,13 @@ static int load(struct import *job)
         if (answer == ROWS_ROW) done = put_row(job, &row);
         if (answer == ROWS_KEYSPACE) done = check_dump(job);
         if (answer == ROWS_KEYSPACE && !done)
-            done = job->name ? take_ttl(job, row.ttl_ms) : enter_dumped_keyspace(job, &row);
+            done = job->name ? enter_keyspace(job, job->name, row.ttl_ms)
+                             : enter_dumped_keyspace(job, &row);
         if (count % POLL) continue;
         if (!done && tool_interrupted()) return interrupted(job);
         show_dump_progress(job);
     }
+    if (!done && job->name && !job->keyspace) done = enter_keyspace(job, job->name, 0);
     if (!done && !job->batch) progress_last(&job->feedback.progress, "committing");
     if (!done) done = commit(job);
     if (!done) end_counting(job);

@@ -142,7 +142,7 @@ static const struct {
     [OPTION_REPLICATION] = {"replication", "MODE", "as a primary: async, semi-sync or sync"},
     [OPTION_POLICY] = {"policy", "NAME", "for conflicts: siblings (the default), lww or crdt"},
     [OPTION_PICK] = {"pick", "N", "keep this sibling"},
-    [OPTION_DELETE] = {"delete", NULL, "delete the key"},
+    [OPTION_DELETE] = {"delete", NULL, "delete it"},
     [OPTION_CONFIG] = {"config", "FILE", "read the server's settings from this file"},
     [OPTION_SET] = {"set", "NAME=VALUE", "change a setting of the server; repeatable"},
     [OPTION_SHOW_CONFIG] = {"show-config", NULL, "print all settings as a config file, and exit"},

@@ -24,6 +24,8 @@
 
 #define FORMAT_PLAIN    1u
 #define FORMAT_EXPIRIES 2u
+#define FORMAT_SETTINGS 3u
+#define SETTINGS_BYTES  12u
 #define HEADER_BYTES    32u
 #define HEAD_BYTES      16u
 #define TIME_BYTES      8u
@@ -77,24 +79,32 @@ static void add_record(struct bytebuf *out, enum record type, sdb_slice first, u
     bytebuf_add(out, sum, sizeof sum);
 }
 
-void dump_begin(struct dump_writer *writer, struct bytebuf *out, uint32_t keyspaces, bool expiries)
+void dump_begin(struct dump_writer *writer, struct bytebuf *out, uint32_t keyspaces, bool expiries,
+                bool settings)
 {
     uint8_t header[HEADER_BYTES] = {0};
 
-    *writer = (struct dump_writer){.keyspaces = keyspaces, .expiries = expiries};
+    *writer = (struct dump_writer){.keyspaces = keyspaces, .expiries = expiries || settings,
+                                   .settings = settings};
     memcpy(header, magic, sizeof magic);
-    put32(header + 8, expiries ? FORMAT_EXPIRIES : FORMAT_PLAIN);
+    put32(header + 8, settings ? FORMAT_SETTINGS : expiries ? FORMAT_EXPIRIES : FORMAT_PLAIN);
     put32(header + 12, keyspaces);
     put32(header + 28, crc32c_add(0, header, 28));
     bytebuf_add(out, header, sizeof header);
 }
 
 void dump_keyspace(struct dump_writer *writer, struct bytebuf *out, const char *name,
-                   uint64_t ttl_ms)
+                   const sdb_keyspace_options *options)
 {
+    uint8_t bytes[SETTINGS_BYTES] = {[TIME_BYTES] = (uint8_t)options->engine,
+                                     (uint8_t)options->filter_prefix,
+                                     (uint8_t)options->compression, (uint8_t)options->level};
+    const size_t ttl_size = writer->expiries && options->ttl_ms ? TIME_BYTES : 0;
+
+    put64(bytes, options->ttl_ms);
     writer->keyspaces--;
-    add_record(out, RECORD_KEYSPACE, (sdb_slice){name, strlen(name)},
-               writer->expiries ? ttl_ms : 0, (sdb_slice){NULL, 0});
+    add_record(out, RECORD_KEYSPACE, (sdb_slice){name, strlen(name)}, 0,
+               (sdb_slice){bytes, writer->settings ? sizeof bytes : ttl_size});
 }
 
 void dump_entry(struct dump_writer *writer, struct bytebuf *out, sdb_slice key, sdb_slice value,
@@ -144,7 +154,8 @@ static enum dump_answer read_header(struct dump_reader *reader, struct source *s
     if (memcmp(header, magic, sizeof magic) != 0) return fatal(reader, "not an sdb dump");
     if (get32(header + 28) != crc32c_add(0, header, 28))
         return fatal(reader, "the dump header is corrupt");
-    reader->expiries = get32(header + 8) == FORMAT_EXPIRIES;
+    reader->settings = get32(header + 8) == FORMAT_SETTINGS;
+    reader->expiries = reader->settings || get32(header + 8) == FORMAT_EXPIRIES;
     if (!reader->expiries && get32(header + 8) != FORMAT_PLAIN)
         return fatal(reader, "the dump format is too new; upgrade sdb");
     reader->keyspaces = get32(header + 12);
@@ -161,7 +172,16 @@ static enum dump_answer take_keyspace(struct dump_reader *reader, size_t size)
         return fatal(reader, "the dump has more keyspaces than its header declares");
     memcpy(reader->name, data, size);
     reader->name[size] = '\0';
-    reader->ttl_ms = reader->payload.size > size ? get64(data + size) : 0;
+    reader->options = SDB_KEYSPACE_OPTIONS_INIT;
+    reader->options.ttl_ms = reader->payload.size > size ? get64(data + size) : 0;
+    if (reader->settings) {
+        const uint8_t *bytes = (const uint8_t *)data + size + TIME_BYTES;
+
+        reader->options.engine = (sdb_engine)bytes[0];
+        reader->options.filter_prefix = bytes[1];
+        reader->options.compression = (sdb_compression)bytes[2];
+        reader->options.level = bytes[3];
+    }
     reader->have_last_key = false;
     return DUMP_KEYSPACE;
 }
@@ -202,15 +222,19 @@ static enum dump_answer take_end(struct dump_reader *reader, struct source *sour
 }
 
 /* Whether the lengths of a head can be true. */
-static bool sizes_fit(bool expiries, uint32_t type, uint32_t first, uint32_t second)
+static bool sizes_fit(const struct dump_reader *reader, uint32_t type, uint32_t first,
+                      uint32_t second)
 {
+    const bool expiries = reader->expiries;
+
     if (type == RECORD_ENTRY) return first <= SDB_KEY_MAX && second <= SDB_VALUE_MAX;
     if (type == RECORD_EXPIRING)
         return expiries && first <= SDB_KEY_MAX && second >= TIME_BYTES &&
                second - TIME_BYTES <= SDB_VALUE_MAX;
     if (type == RECORD_KEYSPACE)
         return first >= 1 && first <= SDB_KEYSPACE_NAME_MAX &&
-               (second == 0 || (expiries && second == TIME_BYTES));
+               (reader->settings ? second == SETTINGS_BYTES
+                                 : second == 0 || (expiries && second == TIME_BYTES));
     return type == RECORD_END && first == 8 && second == 0;
 }
 
@@ -229,7 +253,7 @@ enum dump_answer dump_read(struct dump_reader *reader, struct source *source)
     first = get32(head + 4);
     second = get32(head + 8);
     if (get32(head + 12) != crc32c_add(0, head, 12) ||
-        !sizes_fit(reader->expiries, type, first, second))
+        !sizes_fit(reader, type, first, second))
         return fatal(reader, "corrupt record header; the rest of the dump is unreadable");
     if (!read_exactly(reader, source, (size_t)first + second))
         return fatal(reader, reader->payload.failed ? "out of memory"

@@ -18,15 +18,18 @@
 struct dump_writer {
     uint64_t entries;
     uint32_t keyspaces; /* announced and not yet begun */
-    bool expiries;
+    bool expiries, settings;
 };
 
-/* `expiries`: values may have one, or keyspaces a time to live. Older programs refuse the dump. */
+/*
+ * `expiries`: values may have one, or keyspaces a time to live. `settings`: keyspaces may have an
+ * engine or compression. Each needs a later version of the format, which older programs refuse.
+ */
 void dump_begin(struct dump_writer *writer, struct bytebuf *out, uint32_t keyspaces,
-                bool expiries);
+                bool expiries, bool settings);
 /* ttl_ms, and expiry_ms of an entry: 0 if there is none, or if the dump has no expiries. */
 void dump_keyspace(struct dump_writer *writer, struct bytebuf *out, const char *name,
-                   uint64_t ttl_ms);
+                   const sdb_keyspace_options *options);
 void dump_entry(struct dump_writer *writer, struct bytebuf *out, sdb_slice key, sdb_slice value,
                 uint64_t expiry_ms);
 void dump_end(struct dump_writer *writer, struct bytebuf *out);
@@ -34,7 +37,7 @@ void dump_end(struct dump_writer *writer, struct bytebuf *out);
 /* ---- reading ------------------------------------------------------------------------------ */
 
 enum dump_answer {
-    DUMP_KEYSPACE, /* a keyspace begins: `name`, `ttl_ms` */
+    DUMP_KEYSPACE, /* a keyspace begins: `name`, `options` */
     DUMP_ENTRY,    /* `key` and `value`, borrowed until the next call; `expiry_ms` */
     DUMP_END,      /* the dump is whole */
     DUMP_BAD,      /* this record is damaged and was passed over: `reason` */
@@ -52,7 +55,9 @@ struct dump_reader {
     bool expiries; /* of this dump: what has none lives for ever, whatever its keyspace says */
     char name[SDB_KEYSPACE_NAME_MAX + 1];
     sdb_slice key, value;
-    uint64_t ttl_ms, expiry_ms; /* 0: none */
+    bool settings; /* keyspace records have an engine and a compression */
+    sdb_keyspace_options options;
+    uint64_t expiry_ms; /* 0: none */
     const char *reason; /* static storage */
     struct bytebuf payload, last_key;
     bool have_last_key;

@@ -287,7 +287,7 @@ static enum rows_answer dump_next(struct rows *rows, struct row *out_row)
     out_row->value = dump->value;
     out_row->has_expiry = dump->expiries;
     out_row->expiry_ms = dump->expiry_ms;
-    out_row->ttl_ms = dump->ttl_ms;
+    out_row->ttl_ms = dump->options.ttl_ms;
     switch (answer) {
     case DUMP_KEYSPACE: return ROWS_KEYSPACE;
     case DUMP_ENTRY: return ROWS_ROW;

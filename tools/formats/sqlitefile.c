@@ -435,6 +435,8 @@ static int copy_file(struct copy *c, sdb_db *db, bool json)
     double seconds;
     int done;
 
+    /* An export reads all tables in one snapshot. */
+    if (status == SDB_OK && !c->import) status = sdb_sql_exec(c->sql, "BEGIN", NULL, NULL);
     progress_begin(&c->progress, c->import ? "importing" : "exporting", PROGRESS_ROWS);
     done = status == SDB_OK ? copy_all(c) : tool_fail_status(c->tool, status);
     seconds = progress_end(&c->progress);

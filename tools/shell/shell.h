@@ -57,6 +57,7 @@ struct shell {
     int exit_status; /* of .exit N */
     struct shell_parameter *parameters;
     char *scratch; /* a temporary file that stands in for :memory: after .restore; owned */
+    bool met_damage; /* the last query of .dump failed with SDB_CORRUPT */
     const char *deferred; /* the database, while another process has it and .timeout may follow */
 };
 

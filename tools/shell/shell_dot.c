@@ -258,7 +258,8 @@ const struct shell_command shell_dot_commands[] = {
      shell_databases_run, false},
     {{".dump", "[PATTERN...]",
       "Print the schema and rows as SQL",
-      "sdb and sqlite3 read each other's dumps:\n"
+      "Without a PATTERN, it includes keyspaces, queues and all other kinds of data, as PRAGMA\n"
+      "statements that only sdb runs. sdb and sqlite3 read each other's tables:\n"
       "    sqlite3 old.db .dump | sdb new.sdb\n"
       "SQLite supports neither ENGINE nor sdb's own types in STRICT tables. --sqlite omits\n"
       "ENGINE, and writes INT for BOOLEAN and TEXT for DATE, TIMESTAMP, DECIMAL and UUID.\n"

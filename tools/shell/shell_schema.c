@@ -62,6 +62,7 @@ static int run(struct shell *shell, const struct bytebuf *text, sdb_row_fn fn, v
     status = sdb_sql_exec(shell->sql, bytebuf_text(text), fn, context);
     /* `fn` stopped it: after reporting an error, or at a failed write, which is reported later. */
     if (status == SDB_CANCELLED && !tool_interrupted()) return STATUS_FAILED;
+    shell->met_damage = status == SDB_CORRUPT;
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(shell->tool, status);
 }
 
@@ -211,7 +212,7 @@ struct dumping {
     struct bytebuf select;
     const char *table;
     struct bytebuf last; /* statements that need the whole schema */
-    bool for_sqlite;
+    bool for_sqlite, is_damaged, has_keyspaces;
     int done;
 };
 
@@ -387,23 +388,79 @@ static int dump_one(void *context, sdb_stmt *row)
     else
         (void)print_definition(NULL, row);
     if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
+    if (d->done && d->shell->met_damage) {
+        tool_note("sdb: table %s is damaged; the dump continues with the next one",
+                  bytebuf_text(&table));
+        d->shell->met_damage = false;
+        d->is_damaged = true;
+        d->done = STATUS_DONE;
+    }
     bytebuf_done(&table);
     return d->done;
+}
+
+static int print_statement(void *context, sdb_slice statement)
+{
+    struct dumping *d = context;
+
+    d->has_keyspaces = true;
+    if (!escape_write(stdout, statement.data, statement.size) || putchar('\n') < 0)
+        tool_output_failed();
+    return ferror(stdout) || tool_interrupted();
+}
+
+static void note_damage(void *context, const char *problem)
+{
+    struct dumping *d = context;
+
+    d->is_damaged = true;
+    tool_note("sdb: %s; the dump continues with the next keyspace", problem);
+}
+
+/* What a dump of the whole database has besides its schema and rows. */
+static int dump_rest(struct dumping *d)
+{
+    struct shell *shell = d->shell;
+    sdb_status status = sdb_sql_exec(
+        shell->sql, "SELECT 'PRAGMA user_version=' || user_version FROM pragma_user_version WHERE "
+        "user_version; SELECT 'PRAGMA application_id=' || application_id FROM "
+        "pragma_application_id WHERE application_id", print_line, statement_end);
+
+    if (status == SDB_CORRUPT) note_damage(d, sdb_errmsg());
+    if ((status == SDB_OK || status == SDB_CORRUPT) && !d->for_sqlite)
+        status = sdb_kinds_dump(shell->sql, NULL, print_statement, note_damage, d);
+    if (status == SDB_CANCELLED && !tool_interrupted()) return STATUS_FAILED;
+    if (status != SDB_OK && (status != SDB_CORRUPT || !d->is_damaged))
+        return tool_fail_status(shell->tool, status);
+    if (d->has_keyspaces)
+        tool_note("sdb: the dump has keyspaces, queues or other data that only sdb loads; "
+                  ".dump --sqlite names what SQLite would not get");
+    return kinds_report_omitted(shell->tool, shell->db,
+                                d->for_sqlite ? SDB_COPY_SQLITE : SDB_COPY_LOGICAL);
 }
 
 int shell_dump_run(struct shell *shell, const struct args *args)
 {
     struct dumping d = {.shell = shell, .for_sqlite = args_has(args, OPTION_SQLITE)};
-    int done;
+    int done = shell_sql_open(shell);
+    const bool begins = !done && !sdb_sql_txn(shell->sql); /* so that all is of one snapshot */
+    const sdb_status status = begins ? sdb_sql_exec(shell->sql, "BEGIN", NULL, NULL) : SDB_OK;
 
+    if (done || status != SDB_OK) return done ? done : tool_fail_status(shell->tool, status);
     if (shell->output.redirected && !shell->output.pipe)
         tool_restrict_access(shell->tool, shell->output.fd);
+    shell->met_damage = false;
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
                   IN_ORDER, args, dump_one, &d);
     if (!done && d.last.failed) done = tool_fail(shell->tool, "out of memory");
     if (!done) (void)escape_write(stdout, d.last.data, d.last.size);
+    if (!done && !args->count) done = dump_rest(&d);
+    if (!done && d.is_damaged)
+        done = tool_fail(shell->tool, "the dump is incomplete, so it ends with ROLLBACK; "
+                         ".recover writes all that is readable, with COMMIT");
     (void)puts(done || d.done ? "ROLLBACK; -- it is not whole" : "COMMIT;");
+    if (begins && sdb_sql_txn(shell->sql)) (void)!sdb_sql_exec(shell->sql, "ROLLBACK", NULL, NULL);
     bytebuf_done(&d.select);
     bytebuf_done(&d.last);
     return done;

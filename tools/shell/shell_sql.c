@@ -10,6 +10,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "tools/commands/commands.h"
 #include "tools/cypher/cypher_tool.h"
 #include "tools/shell/shell.h"
 
@@ -53,6 +54,7 @@ int shell_sql_open(struct shell *shell)
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     sdb_sql_on_progress(shell->sql, at_work, shell);
+    sdb_sql_on_omission(shell->sql, kinds_note_omission, NULL);
     return STATUS_DONE;
 }
 

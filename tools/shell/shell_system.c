@@ -162,7 +162,7 @@ int shell_save_run(struct shell *shell, const struct args *args)
         (void)unlink(copy);
     }
     free(copy);
-    return done;
+    return done ? done : kinds_report_omitted(shell->tool, shell->db, SDB_COPY_BACKUP);
 }
 
 void shell_scratch_remove(struct shell *shell)

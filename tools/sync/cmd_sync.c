@@ -64,8 +64,11 @@ static int sync_keyspace(struct sync_run *run, const char *name)
     progress_begin(&progress, "syncing", PROGRESS_BYTES);
     status = sdb_multileader_sync(&run->a.endpoint, &run->b.endpoint, name, &options, &stats);
     (void)progress_end(&progress);
-    if (status == SDB_OK) print_stats(run, name, &stats);
-    return sync_result(run->tool, status);
+    if (status != SDB_OK) return sync_result(run->tool, status);
+    print_stats(run, name, &stats);
+    sync_copy_warn(&run->a, name);
+    sync_copy_warn(&run->b, name);
+    return STATUS_DONE;
 }
 
 /* Walks both lists of names together. A keyspace that fails does not hold up the others. */
@@ -128,6 +131,10 @@ int cmd_sync(struct tool *tool, const struct args *args)
     if (!done) done = check_before_creating(&run, args);
     if (!done) done = sync_copy_open(tool, args, 1, TOOL_MAKE, &run.b);
     if (!done) done = args->count == 2 ? sync_all(&run) : sync_named(&run, args);
+    if (!done && args->count == 2) {
+        sync_copy_warn(&run.a, NULL);
+        sync_copy_warn(&run.b, NULL);
+    }
     return sync_copy_close(&run.a, sync_copy_close(&run.b, done));
 }
 

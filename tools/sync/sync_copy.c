@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sync_copy.c: a file or a server as an endpoint of sdb/multileader.h. */
+#include <sdb/kinds.h>
+
+#include "tools/common/bytebuf.h"
 #include "tools/serve/remote.h"
 #include "tools/sync/sync_tool.h"
 
@@ -36,6 +39,55 @@ int sync_copy_open(struct tool *tool, const struct args *args, size_t operand,
 #else
     return tool_fail(tool, "this sdb was built without the server, so it can sync only files");
 #endif
+}
+
+static void warn_not_synced(void *context, const char *message)
+{
+    const struct sync_copy *copy = context;
+
+    tool_note("sdb: warning: %s: sync does not copy the %.*s", copy->name,
+              (int)strcspn(message, "\n"), message);
+}
+
+#ifdef WITH_SERVER
+static sdb_status warn_for_server(struct sync_copy *copy, const char *keyspace)
+{
+    struct bytebuf target = {0};
+    sdb_status status = SDB_NOMEM;
+    sdb_slice reply = {0};
+
+    bytebuf_add_text(&target, SDB_MULTILEADER_ROUTE "/");
+    for (; *keyspace; keyspace++) bytebuf_add_format(&target, "%%%02X", (unsigned char)*keyspace);
+    bytebuf_add_text(&target, "/omitted");
+    if (!target.failed)
+        status = sdb_client_call(copy->client, "GET", target.data, (sdb_slice){0}, &reply);
+    bytebuf_done(&target);
+    for (size_t at = 0; status == SDB_OK && at < reply.size;) {
+        const char *line = (const char *)reply.data + at;
+
+        warn_not_synced(copy, line);
+        at += strcspn(line, "\n") + 1;
+    }
+    return status;
+}
+#endif
+
+void sync_copy_warn(struct sync_copy *copy, const char *keyspace)
+{
+    sdb_status status = SDB_OK;
+
+#ifdef WITH_SERVER
+    if (copy->client && keyspace) status = warn_for_server(copy, keyspace);
+    if (copy->client && !keyspace)
+        warn_not_synced(copy, "server's tables, queues or other data outside plain keyspaces, if "
+                        "it has any; use 'sdb backup' to copy them");
+#endif
+    if (copy->db)
+        status = keyspace ? sdb_keyspace_omitted(copy->db, keyspace, warn_not_synced, copy)
+                          : sdb_kinds_omitted(copy->db, SDB_COPY_SYNC, warn_not_synced, copy);
+    if (status != SDB_OK)
+        tool_note("sdb: warning: %s: cannot tell whether it has data that sync does not copy: %s",
+                  copy->name, sdb_errmsg());
 }
 
 int sync_copy_close(struct sync_copy *copy, int done)

@@ -39,6 +39,8 @@ struct sync_copy {
 /* Opens operand 0 or 1. Each request sets tool->path, so that an error names its copy. */
 int sync_copy_open(struct tool *tool, const struct args *args, size_t operand,
                    enum tool_access access, struct sync_copy *copy);
+/* Warns of the data in this copy that a sync of the keyspace leaves out. NULL: of all. */
+void sync_copy_warn(struct sync_copy *copy, const char *keyspace);
 /* Returns `done`, or STATUS_FAILED if closing fails. */
 int sync_copy_close(struct sync_copy *copy, int done);
 

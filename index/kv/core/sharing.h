@@ -119,7 +119,7 @@ enum admin_op {
     ADMIN_DROP,          /* this and the rest need a keyspace */
     ADMIN_SET_TTL,       /* a: time to live */
     ADMIN_SET_ENGINE,    /* a: engine */
-    ADMIN_KEYSPACE_STAT, /* sdb_keyspace_stats */
+    ADMIN_KEYSPACE_STAT, /* a: 1 for sdb__keyspace_brief; sdb_keyspace_stats */
     ADMIN_LEVEL,         /* a: level; sdb_level */
     ADMIN_COMPACT,       /* a: flags */
     ADMIN_TRAIN,         /* a: dictionary bytes; b: flags; sdb_train_result */

@@ -6,6 +6,7 @@
  */
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/keyspace_settings.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/share/share_host.h"
 
@@ -89,7 +90,9 @@ static sdb_status run_on_keyspace(struct request *r, const struct admin *call, u
     case ADMIN_DROP: return sdb__keyspace_drop(keyspace, call->durability);
     case ADMIN_SET_TTL: return sdb_keyspace_set_ttl(keyspace, call->a);
     case ADMIN_SET_ENGINE: return sdb_keyspace_set_engine(keyspace, (sdb_engine)(call->a & 0xff));
-    case ADMIN_KEYSPACE_STAT: return sdb_keyspace_stat(keyspace, &result->keyspace);
+    case ADMIN_KEYSPACE_STAT:
+        return call->a ? sdb__keyspace_brief(keyspace, &result->keyspace)
+                       : sdb_keyspace_stat(keyspace, &result->keyspace);
     case ADMIN_LEVEL: return sdb_keyspace_level(keyspace, (unsigned)call->a, &result->level);
     case ADMIN_COMPACT: return sdb_compact(keyspace, (unsigned)call->a, stops, r);
     default:

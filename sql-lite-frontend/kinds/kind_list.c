@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kind_list.c: the one list of the kinds of data, and which of them owns a keyspace or table. */
+#include "sql-lite-frontend/kinds/kind_list.h"
+
+#include "sql-lite-frontend/api/session.h"
+
+#define FEATURE_KINDS(X)                                                                           \
+    X(columns) X(series) X(rollups) X(collections) X(graphs) X(fts5) X(fulltext) X(rtree)          \
+    X(spatial) X(queues) X(topics) X(events) X(projections) X(jobs) X(sagas) X(notifications)      \
+    X(objects) X(object_drives) X(redis) X(shards) X(leaderless) X(tokens) X(locks) X(discovery)   \
+    X(balancer) X(gateway) X(search) X(chat) X(server)
+#define DECLARE_KIND(name) extern const struct data_kind sdb__kind_##name;
+#define LIST_KIND(name) &sdb__kind_##name,
+
+FEATURE_KINDS(DECLARE_KIND)
+
+static const char *const no_names[] = {NULL};
+
+/* With their views, B-tree indexes and triggers. */
+const struct data_kind sdb__kind_tables = {KIND_SQLITE_FACTS("tables"), .methods = no_names};
+static const struct data_kind lsm_tables = {KIND_TABLE_FACTS("lsm-tables"), .methods = no_names};
+/* Only their definitions: a program's module keeps its data in ordinary tables. */
+const struct data_kind sdb__kind_module_tables = {
+    KIND_SQLITE_FACTS("module-tables"), .methods = no_names,
+    .drop_advice = "run DROP TABLE in a program that has the module"};
+/* Internal keyspaces that no kind of this build claims, such as those of a later release. */
+const struct data_kind sdb__kind_other = {KIND_FACTS("other-internal-keyspaces"),
+                                          .keyspaces = no_names};
+
+static const struct data_kind *const kinds[] = {
+    &sdb__kind_tables, &lsm_tables, &sdb__kind_module_tables, &sdb__kind_keyspaces,
+    &sdb__kind_crdts, &sdb__kind_dictionaries, &sdb__kind_sync_state, &sdb__kind_snapshots,
+    &sdb__kind_prepared, FEATURE_KINDS(LIST_KIND) &sdb__kind_other};
+
+const struct data_kind *sdb__kind_at(size_t index)
+{
+    return index < sizeof kinds / sizeof(const struct data_kind *) ? kinds[index] : NULL;
+}
+
+const sdb_kind *sdb_kind_at(size_t index)
+{
+    const struct data_kind *kind = sdb__kind_at(index);
+
+    return kind ? &kind->facts : NULL;
+}
+
+sdb_status sdb__kind_named(const char *name, const struct data_kind **out_kind)
+{
+    for (size_t i = 0; (*out_kind = sdb__kind_at(i)); i++)
+        if (name && strcmp((*out_kind)->facts.name, name) == 0) return SDB_OK;
+    (void)FAIL(SDB_INVALID, "there is no kind of data \"%s\"", name ? name : "");
+    return SDB_INVALID;
+}
+
+static bool matches(const char *name, const char *pattern)
+{
+    const size_t size = strlen(pattern);
+
+    return strncmp(name, pattern, size + (pattern[size - 1] != '/')) == 0;
+}
+
+int sdb_keyspace_is_internal(const char *keyspace_name)
+{
+    return matches(keyspace_name, "sql/") || matches(keyspace_name, "sdb/");
+}
+
+const struct data_kind *sdb__kind_of_keyspace(const char *name)
+{
+    const struct data_kind *kind;
+
+    if (!sdb_keyspace_is_internal(name)) return &sdb__kind_keyspaces;
+    if (matches(name, SCHEMA_KEYSPACE) || matches(name, SQL_SETTINGS) ||
+        (matches(name, "sql/") && strchr(name + strlen("sql/"), '/')))
+        return &sdb__kind_tables;
+    for (size_t i = 0; (kind = sdb__kind_at(i)); i++)
+        for (const char *const *each = kind->keyspaces; each && *each; each++)
+            if (matches(name, *each)) return kind;
+    return &sdb__kind_other;
+}
+
+const char *sdb_kind_of_keyspace(const char *keyspace_name)
+{
+    return sdb__kind_of_keyspace(keyspace_name)->facts.name;
+}
+
+const struct data_kind *sdb__kind_of_method(const char *name)
+{
+    const struct data_kind *kind;
+
+    for (size_t i = 0; (kind = sdb__kind_at(i)); i++)
+        for (const char *const *each = kind->methods; each && *each; each++)
+            if (sdb__name_compare(name, *each) == 0) return kind;
+    return &sdb__kind_module_tables;
+}
+
+const struct data_kind *sdb__kind_of_table(const struct table *table)
+{
+    if (table->spec) return sdb__kind_of_method(table->spec->name);
+    return table->engine == SDB_ENGINE_BTREE ? &sdb__kind_tables : &lsm_tables;
+}

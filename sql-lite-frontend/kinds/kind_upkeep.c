@@ -1,0 +1,211 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* kind_upkeep.c: checks, vacuums and drops each kind of data. */
+#include <stdio.h>
+
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
+
+enum { PROBLEMS_MAX = 100 /* for each keyspace */, PROBLEM_BYTES = 2048, POLL_ENTRIES = 1024 };
+
+/* Runs a statement that ends with a quoted name. */
+static sdb_status run_on_name(sdb_sql *sql, const char *head, const char *name, sdb_row_fn fn,
+                              void *context)
+{
+    struct sql_text text = {.allocator = sql->allocator};
+    sdb_status status;
+
+    sdb__text_add(&text, head);
+    sdb__text_name(&text, name);
+    sdb__text_add_bytes(&text, "", 1);
+    status = text.status ? text.status : sdb_sql_exec(sql, (char *)text.buffer.data, fn, context);
+    sdb__buffer_done(sql->allocator, &text.buffer);
+    return status;
+}
+
+/* ---- check -------------------------------------------------------------------------------- */
+
+struct kind_check {
+    sdb_problem_fn problem;
+    sdb_omission_fn skipped;
+    void *context;
+    uint64_t entries, problems, problem_limit;
+    char message[PROBLEM_BYTES];
+};
+
+#define REPORT(check, ...)                                                                         \
+    ((void)snprintf((check)->message, PROBLEM_BYTES, __VA_ARGS__), (check)->problems++,            \
+     (check)->problem((check)->context, (check)->message))
+
+static int report_lines(void *context, sdb_stmt *row)
+{
+    const sdb_slice result = sdb_stmt_text(row, 0);
+    struct kind_check *check = context;
+    const char *text = result.data;
+
+    if (result.size == 2 && memcmp(text, "ok", 2) == 0) return 0;
+    for (size_t at = 0, size; at < result.size; at += size + 1) {
+        const char *end = memchr(text + at, '\n', result.size - at);
+
+        size = end ? (size_t)(end - text) - at : result.size - at;
+        if (size) REPORT(check, "%.*s", (int)size, text + at);
+    }
+    return 0;
+}
+
+/* PRAGMA quick_check calls the access methods of a table and its indexes. */
+static sdb_status check_methods(struct kind_scope *scope, const struct table *table)
+{
+    bool has_method = table->spec && sdb__kind_of_table(table) != &sdb__kind_module_tables;
+    struct kind_check *check = scope->context;
+    sdb_status status;
+
+    for (const struct index *index = table->indexes; index; index = index->next)
+        has_method = has_method || index->spec;
+    if (!has_method) return SDB_OK;
+    status = run_on_name(scope->sql, "PRAGMA main.quick_check=", table->name, report_lines, check);
+    if (status == SDB_CORRUPT) REPORT(check, "%s", sdb_errmsg());
+    if (status != SDB_INVALID) return status == SDB_CORRUPT ? SDB_OK : status;
+    (void)snprintf(check->message, PROBLEM_BYTES, "only the pages of table %s were checked: %s",
+                   table->name, sdb_errmsg());
+    check->skipped(check->context, check->message);
+    return SDB_OK;
+}
+
+static sdb_status check_record(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+{
+    struct sql_text shown = {.allocator = scope->sql->allocator};
+    const struct watch *watch = &scope->sql->watch;
+    struct kind_check *check = scope->context;
+    sdb_status status;
+
+    if (++check->entries % POLL_ENTRIES == 0 && watch->progress && watch->progress(watch->context))
+        return FAIL(SDB_CANCELLED, "interrupted");
+    status = scope->kind->check(scope, key, value);
+    if (status != SDB_CORRUPT) return status;
+    sdb__kind_add_shown(&shown, key);
+    if (shown.status == SDB_OK)
+        REPORT(check, "%s: key %.*s of \"%s\": %s", scope->kind->facts.name, (int)shown.buffer.size,
+               (char *)shown.buffer.data, sdb_keyspace_name(scope->keyspace), sdb_errmsg());
+    sdb__buffer_done(shown.allocator, &shown.buffer);
+    if (check->problems < check->problem_limit) return shown.status;
+    return FAIL(SDB_CORRUPT, "stopped after %d problems", PROBLEMS_MAX);
+}
+
+static sdb_status check_records(struct kind_scope *scope)
+{
+    struct kind_check *check = scope->context;
+    sdb_status status;
+
+    if (!scope->kind->check) return SDB_OK;
+    check->problem_limit = check->problems + PROBLEMS_MAX;
+    status = sdb__kind_scan(scope, (sdb_slice){0}, check_record);
+    if (status != SDB_CORRUPT) return status;
+    REPORT(check, "%s: %s", scope->kind->facts.name, sdb_errmsg());
+    return SDB_OK;
+}
+
+sdb_status sdb_kinds_check(sdb_sql *sql, sdb_problem_fn problem, sdb_omission_fn skipped,
+                           void *context)
+{
+    struct kind_check check = {.problem = problem, .skipped = skipped, .context = context};
+    struct kind_walk walk;
+    sdb_status status;
+
+    if (!problem || !skipped) return FAIL(SDB_INVALID, "sdb_kinds_check: a callback is NULL");
+    status = sdb__walk_begin(&walk, sql, NULL);
+    walk.scope.context = &check;
+    if (status == SDB_OK) status = sdb__walk_all_keyspaces(&walk, check_records);
+    if (status == SDB_OK) status = sdb__walk_tables(&walk, check_methods);
+    if (status == SDB_CORRUPT) REPORT(&check, "%s", sdb_errmsg());
+    if (status == SDB_OK && check.problems) status = FAIL(SDB_CORRUPT, "the database is damaged");
+    return sdb__walk_end(&walk, status);
+}
+
+/* ---- vacuum ------------------------------------------------------------------------------- */
+
+sdb_status sdb__kinds_vacuum(sdb_sql *sql, int database)
+{
+    const struct data_kind *kind;
+
+    assert(!session_is_open(sql));
+    for (size_t i = 0; (kind = sdb__kind_at(i)); i++)
+        if (kind->vacuum) TRY(kind->vacuum(sql, database));
+    return SDB_OK;
+}
+
+sdb_status sdb_kinds_vacuum(sdb_sql *sql)
+{
+    if (!sql || session_is_open(sql))
+        return FAIL(SDB_INVALID, "sdb_kinds_vacuum needs a connection without a transaction");
+    TRY(sdb__database_may_write(&sql->databases[DATABASE_MAIN]));
+    return sdb__kinds_vacuum(sql, DATABASE_MAIN);
+}
+
+/* ---- drop --------------------------------------------------------------------------------- */
+
+static sdb_status collect_name(void *context, const sdb_kind *kind, sdb_slice name)
+{
+    struct sql_text *names = context;
+
+    (void)kind;
+    sdb__text_add_bytes(names, name.data, name.size);
+    sdb__text_add_bytes(names, "", 1);
+    return names->status;
+}
+
+static sdb_status drop_from_schema(struct kind_scope *scope, const char *name)
+{
+    struct table *table;
+
+    TRY(sdb__session_look(scope->sql));
+    TRY(sdb__schema_use(scope->sql->schema, DATABASE_MAIN, name, &table));
+    if (!table) return run_on_name(scope->sql, "DROP INDEX IF EXISTS main.", name, NULL, NULL);
+    return run_on_name(scope->sql, table->is_view ? "DROP VIEW main." : "DROP TABLE main.", name,
+                       NULL, NULL);
+}
+
+static sdb_status drop_items(struct kind_walk *walk, const struct data_kind *kind)
+{
+    struct sql_text names = {.allocator = sdb__db_allocator(walk->scope.db)};
+    sdb_status status = sdb__walk_items(walk, kind, collect_name, &names);
+
+    if (status == SDB_OK && names.buffer.size && kind->drop_advice)
+        status = FAIL(SDB_INVALID, "cannot drop %s: %s", kind->facts.name, kind->drop_advice);
+    for (size_t at = 0; status == SDB_OK && at < names.buffer.size;) {
+        const char *name = (const char *)names.buffer.data + at;
+
+        status = (kind->drop ? kind->drop : drop_from_schema)(&walk->scope, name);
+        at += strlen(name) + 1;
+    }
+    sdb__buffer_done(names.allocator, &names.buffer);
+    return status;
+}
+
+static sdb_status drop_kind(struct kind_walk *walk, const struct data_kind *kind)
+{
+    const struct data_kind *guest;
+
+    for (size_t i = 0; (guest = sdb__kind_at(i)); i++)
+        if (guest->host == kind && (guest->drop || guest->blocks_host_drop))
+            TRY(drop_items(walk, guest));
+    if (kind->drop || kind->drop_advice || kind->methods) return drop_items(walk, kind);
+    assert(kind->keyspaces);
+    return sdb__walk_keyspaces(walk, kind, sdb__restore_remove);
+}
+
+sdb_status sdb_kind_drop(sdb_sql *sql, const char *kind)
+{
+    const struct data_kind *found;
+    struct kind_walk walk;
+    sdb_status status;
+
+    if (!sql) return FAIL(SDB_INVALID, "the connection is NULL");
+    TRY(sdb__kind_named(kind, &found));
+    TRY(sdb__session_may_write(sql));
+    TRY(sdb_sql_exec(sql, "BEGIN", NULL, NULL));
+    status = sdb__walk_begin(&walk, sql, NULL);
+    status = sdb__walk_end(&walk, status == SDB_OK ? drop_kind(&walk, found) : status);
+    if (status == SDB_OK) status = sdb_sql_exec(sql, "COMMIT", NULL, NULL);
+    if (session_is_open(sql)) ASIDE(sdb_sql_exec(sql, "ROLLBACK", NULL, NULL));
+    return status;
+}

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * server_kinds.c: the kinds of data that only the server writes. They are described here because a
+ * program that copies the file need not link the server. docs/format has their layouts.
+ */
+#include "engine/base/bytes.h"
+#include "engine/base/status.h"
+#include "index/model/data_kind.h"
+
+#define REDIS_PREFIX "sdb/resp1/"
+
+enum { REDIS_HASH = 'h', REDIS_LIMITER = 't', REDIS_HASH_BYTES = 16 };
+
+static sdb_status list_redis_keys(struct kind_scope *scope)
+{
+    TRY(sdb__kind_list_names(scope, (sdb_slice){&(char){REDIS_HASH}, 1}));
+    return sdb__kind_list_names(scope, (sdb_slice){&(char){REDIS_LIMITER}, 1});
+}
+
+static sdb_status list_redis_keys_of(struct kind_scope *scope, const char *owner)
+{
+    const char *space = sdb_keyspace_name(scope->keyspace) + strlen(REDIS_PREFIX);
+
+    return strcmp(space, owner) == 0 ? list_redis_keys(scope) : SDB_OK;
+}
+
+static sdb_status check_redis_key(struct kind_scope *scope, sdb_slice key, sdb_slice value)
+{
+    (void)scope;
+    if (kind_tag(key) != REDIS_HASH || (value.size == REDIS_HASH_BYTES && get_u64(value.data)))
+        return SDB_OK;
+    return FAIL(SDB_CORRUPT, "the header of a Redis hash is damaged");
+}
+
+const struct data_kind sdb__kind_redis = {
+    KIND_FACTS("redis-hashes"), .keyspaces = KIND_NAMES(REDIS_PREFIX), .list = list_redis_keys,
+    .list_keys_of = list_redis_keys_of, .check = check_redis_key};
+
+/* The file has only the catalog, which lists them even on a member without shard files. */
+const struct data_kind sdb__kind_shards = {
+    {"sharded-keyspaces", 0, "export it from the cluster with GET /v1/kv/KEYSPACE"},
+    .keyspaces = KIND_NAMES("sdb/shards"), .remote_noun = "sharded keyspace",
+    .catalog = {"name/", 5}, .drop_advice = "use 'sdb cluster drop-keyspace'"};
+
+const struct data_kind sdb__kind_leaderless = {KIND_FACTS("leaderless-replicas"),
+                                               .keyspaces = KIND_NAMES("sdb/leaderless/")};
+const struct data_kind sdb__kind_tokens = {KIND_FACTS("tokens"),
+                                           .keyspaces = KIND_NAMES("sdb/tokens")};
+const struct data_kind sdb__kind_locks = {KIND_FACTS("locks"),
+                                          .keyspaces = KIND_NAMES("sdb/locks", "sdb/fences")};
+const struct data_kind sdb__kind_discovery = {KIND_FACTS("registered-services"),
+                                              .keyspaces = KIND_NAMES("sdb/services")};
+const struct data_kind sdb__kind_balancer = {KIND_FACTS("balancer-pools"),
+                                             .keyspaces = KIND_NAMES("sdb/balancer")};
+const struct data_kind sdb__kind_gateway = {
+    KIND_FACTS("gateway-routes"),
+    .keyspaces = KIND_NAMES("sdb/gateway", "sdb/gateway-keys", "sdb/gateway-purges")};
+const struct data_kind sdb__kind_search = {
+    KIND_FACTS("search-indexes"),
+    .keyspaces = KIND_NAMES("sdb/search/", "sdb/search-text/", "sdb/search-words/"),
+    .is_cached = true};
+const struct data_kind sdb__kind_chat = {
+    KIND_FACTS("chats"), .keyspaces = KIND_NAMES("sdb/chat", "sdb/chat/"), .is_cached = true};
+const struct data_kind sdb__kind_server = {
+    KIND_FACTS("server-records"), .keyspaces = KIND_NAMES("sdb/requests", "sdb/replicas"),
+    .drop_advice = "the server needs them to recognize repeated requests and its replicas"};
