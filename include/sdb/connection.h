@@ -50,6 +50,7 @@ typedef struct sdb_column_facts {
     const char *type;      /* as declared; NULL if there is none */
     const char *collation;
     int not_null, primary_key, autoincrement;
+    const char *engine;    /* of the table, such as "column", if that assigns its rowids; or NULL */
 } sdb_column_facts;
 
 /*

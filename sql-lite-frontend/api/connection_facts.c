@@ -60,6 +60,7 @@ static sdb_status describe_table(struct sdb_sql *sql, int place, const char *nam
 
     TRY(sdb__schema_use(sql->schema, place, name, &t));
     if (!t || t->is_view) return SDB_NOTFOUND;
+    if (table_has_engine(t)) out->engine = t->spec->name;
     if (!column) return SDB_OK;
     if (table_is_virtual(t)) TRY(sdb__method_connect(sql->schema, &sql->schema->arena, t, NULL));
     number = sdb__table_column(t, column);

@@ -75,7 +75,9 @@ static int list_columns(const sqlite3_backup *b, const char *table, const struct
     enum { NAME = 1, TYPE = 2, KEY = 5, HIDDEN = 6, ALIASES = 3 };
     static const char *const aliases[ALIASES] = {"rowid", "_rowid_", "oid"};
     bool is_shadowed[ALIASES] = {false}, has_integer_key = false;
+    sdb_column_facts rowid = {.size = sizeof rowid};
     int keys = 0, alias = 0;
+    sdb_status status;
     sqlite3_stmt *s;
     int code = shim_prepare_internal(b->from, &s, "PRAGMA \"%w\".table_xinfo(%Q)", b->schema,
                                      table);
@@ -94,12 +96,10 @@ static int list_columns(const sqlite3_backup *b, const char *table, const struct
     code = finish_query(b, s, SQLITE_OK);
     while (alias < ALIASES && is_shadowed[alias]) alias++;
     if (code != SQLITE_OK || alias == ALIASES || (keys == 1 && has_integer_key)) return code;
-    /* This fails for a table WITHOUT ROWID, and for an engine that numbers the rows itself. */
-    code = shim_prepare_internal(b->writer, &s, "INSERT INTO main.\"%w\"(%s) VALUES(?)", table,
-                                 aliases[alias]);
-    (void)sqlite3_finalize(s);
-    if (code == SQLITE_OK) add_column(list, ",%s", aliases[alias]);
-    return code == SQLITE_ERROR ? SQLITE_OK : report(b, b->writer, code);
+    status = sdb_sql_describe(b->from->sql, b->schema, table, aliases[alias], &rowid);
+    if (status == SDB_NOTFOUND) return SQLITE_OK; /* WITHOUT ROWID */
+    if (status == SDB_OK && !rowid.engine) add_column(list, ",%s", aliases[alias]);
+    return shim_note(b->to, status);
 }
 
 static int copy_row(sqlite3_stmt *select, sqlite3_stmt *insert)
