@@ -21,8 +21,7 @@
 /* The facts of a kind that all of sdb's own formats hold. */
 #define KIND_FACTS(kind_name) {(kind_name), KIND_IN_SDB, KIND_USE_BACKUP}
 /* The same, if SQLite gets its rows in an ordinary table. */
-#define KIND_TABLE_FACTS(kind_name)                                                                \
-    {(kind_name), KIND_IN_SDB, "an SQLite file gets only their rows; " KIND_USE_BACKUP " whole"}
+#define KIND_TABLE_FACTS(kind_name) KIND_FACTS(kind_name), .exports_rows = true
 #define KIND_SQLITE_FACTS(kind_name) {(kind_name), KIND_IN_SDB | SDB_COPY_SQLITE, KIND_USE_BACKUP}
 
 /* One kind in one snapshot of a database. */
@@ -46,6 +45,7 @@ struct data_kind {
     const char *const *methods;   /* its table engines, modules and index methods */
     const char *const *keyspaces; /* a name that ends with '/' is a prefix */
     const struct data_kind *host; /* or the kind whose keyspaces it shares */
+    bool exports_rows;            /* to an ordinary table of SQLite */
     bool is_restored_last;        /* writes to other keyspaces change it */
     bool is_cached;               /* by a data model, so it cannot be replaced while in use */
     /*

@@ -14,6 +14,7 @@ struct omission {
     void *context;
     struct sql_text message;
     unsigned count;
+    bool has_rows; /* the copy has this kind's rows in ordinary tables */
 };
 
 void sdb__kind_add_shown(struct sql_text *text, sdb_slice name)
@@ -39,7 +40,7 @@ static sdb_status send_message(struct omission *omission, const sdb_kind *kind)
 {
     struct sql_text *message = &omission->message;
 
-    sdb__text_add(message, "; ");
+    sdb__text_add(message, omission->has_rows ? ", only their rows; " : "; ");
     sdb__text_add_bytes(message, kind->advice, strlen(kind->advice) + 1);
     TRY(message->status);
     omission->report(omission->context, (const char *)message->buffer.data);
@@ -56,6 +57,7 @@ static sdb_status add_omitted_name(void *context, const sdb_kind *kind, sdb_slic
         sdb__text_add(&omission->message, " and more, which 'sdb kinds' lists");
         return SDB_END;
     }
+    if (!omission->count && omission->has_rows) sdb__text_add(&omission->message, "engine of the ");
     sdb__text_add(&omission->message, omission->count++ ? "," : noun ? noun : kind->name);
     sdb__text_add(&omission->message, " ");
     sdb__kind_add_shown(&omission->message, name);
@@ -102,6 +104,7 @@ sdb_status sdb_kinds_omitted(sdb_db *db, sdb_copy_format format, sdb_omission_fn
     status = sdb__walk_begin_db(&omission.walk, db);
     for (size_t i = 0; status == SDB_OK && (kind = sdb__kind_at(i)); i++) {
         if (kind->facts.formats & format || !kind->facts.advice) continue;
+        omission.has_rows = kind->exports_rows && format == SDB_COPY_SQLITE;
         if (kind->methods && !*sql) status = sdb_sql_open(db, NULL, sql);
         if (status == SDB_OK) status = report_kind(&omission, kind);
     }

@@ -119,7 +119,9 @@ INSERT INTO "b(" VALUES(true, '2026-01-31', '2026-01-02T03:04',
 INSERT INTO c VALUES(false);
 END
 run "$sdb" export --sqlite own.sdb own.db
-is "$status:$err" "0:" "tables with an engine and types of sdb's are exported"
+is "$status:$err" "0:sdb: warning: the copy does not include the engine of the lsm-tables \
+\"a\", \"b(\", only their rows; use 'sdb backup' to copy them" \
+    "tables with an engine and types of sdb's are exported"
 is "$(sqlite3 own.db "SELECT sql FROM sqlite_schema WHERE name = 'a'")" \
     "CREATE TABLE a(x DATE, engine DECIMAL(4, 2))" "without the engine; it keeps its types"
 is "$(sqlite3 own.db "SELECT group_concat(type), max(dflt_value) FROM pragma_table_info('b(');
