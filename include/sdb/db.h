@@ -310,7 +310,10 @@ SDB_API int sdb_is_readonly(const sdb_db *db);
  */
 SDB_API int sdb_is_inherited(const sdb_db *db);
 
-/* Writes all committed changes into the database file now. Writers go on meanwhile. */
+/*
+ * Writes all committed changes into the database file now. Writers go on meanwhile. If none commits
+ * from the start of this call on, a copy of the file opens without the log.
+ */
 SDB_API SDB_MUST_USE sdb_status sdb_checkpoint(sdb_db *db);
 
 /* Makes every commit so far durable, whatever its level. */
@@ -390,6 +393,11 @@ typedef struct sdb_restore_result {
     uint64_t commit;  /* number of the last one */
     uint64_t lsn;     /* behind it */
     uint64_t last_ms; /* when it was made (Unix milliseconds); 0 if none was replayed */
+    /*
+     * 1 if the log ends before until_ms or, without a target, at a gap. Commits after the last one
+     * may be missing: an archive cannot tell an idle database from one that was not archived.
+     */
+    uint64_t log_ends_early;
 } sdb_restore_result;
 
 /*

@@ -38,7 +38,7 @@ static sdb_status append_marker(struct bucket *bucket, struct archive_header mar
     marker.at = archive_cursor_after(head);
     if (marker.kind == ARCHIVE_HISTORY) marker.history = marker.at.sequence;
     marker.created_ms = sdb__clock_unix_ms();
-    marker.size = marker.salt = 0;
+    marker.size = 0;
     sdb__archive_header_encode(&marker, bytes);
     TRY(sdb__bucket_append(bucket, &marker, bytes, head));
     *head = marker;
@@ -56,6 +56,7 @@ sdb_status sdb__archive_fence(struct archive *archive, struct bucket *bucket,
         struct archive_header fence = *head;
 
         fence.kind = ARCHIVE_FENCE;
+        fence.salt = 0;
         fence.writer = archive->state.writers[0];
         if (position) fence.end = *position;
         status = append_marker(bucket, fence, head);
@@ -146,7 +147,10 @@ static sdb_status record_claim(struct archive *archive, const struct archive_hea
 static sdb_status start_history(struct archive *archive, struct bucket *bucket,
                                 struct archive_header *head, const struct log_position *file)
 {
+    const bool is_requested =
+        archive->state.role == LOCAL_PROMOTED || archive->options.mode == SDB_ARCHIVE_REPLACE;
     const struct archive_header marker = {.kind = ARCHIVE_HISTORY,
+                                          .salt = is_requested ? ARCHIVE_HISTORY_REQUESTED : 0,
                                           .archive_id = archive->state.archive_id,
                                           .writer = archive->state.writers[0],
                                           .end = *file};

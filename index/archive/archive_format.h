@@ -60,6 +60,9 @@ struct archive_header {
     uint64_t checksum;
 };
 
+/* The salt of a new history that a takeover or a replacement began, rather than a gap. */
+enum { ARCHIVE_HISTORY_REQUESTED = 1 };
+
 static inline struct archive_cursor archive_cursor_after(const struct archive_header *header)
 {
     return (struct archive_cursor){header->at.sequence + 1, header->checksum};

@@ -9,6 +9,7 @@
 #include "index/archive/archive_restore.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <time.h>
 
 #include "engine/base/status.h"
@@ -19,7 +20,7 @@
 #include "index/kv/verify/verify.h"
 #include "index/kv/writeset/body.h"
 
-enum { BATCH_BYTES = 8 << 20, SPILL_PART_BYTES = 256 * 1024 };
+enum { BATCH_BYTES = 8 << 20, SPILL_PART_BYTES = 256 * 1024, TIME_TEXT_BYTES = 96 };
 
 struct restore {
     sdb_restore_options options;
@@ -41,6 +42,7 @@ struct restore {
     struct body body;
     struct recover_batch batch;
     bool has_reached; /* the target */
+    bool log_ends_early;
 };
 
 /* ---- applying commits --------------------------------------------------------------------- */
@@ -171,6 +173,54 @@ static sdb_status replay(struct restore *restore)
     return SDB_OK;
 }
 
+static const char *format_time(uint64_t ms, char out[TIME_TEXT_BYTES])
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm t = {0};
+
+    (void)gmtime_r(&seconds, &t);
+    (void)snprintf(out, TIME_TEXT_BYTES, "%04d-%02d-%02dT%02d:%02d:%02d.%03dZ", t.tm_year + 1900,
+                   t.tm_mon + 1, t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, (int)(ms % 1000));
+    return out;
+}
+
+/* The time up to which the restored commits are known to be all that the database had. */
+static uint64_t covered_until_ms(const struct restore *restore)
+{
+    const struct log_reader *reader = &restore->reader;
+    uint64_t ms = reader->commit_ms;
+
+    for (size_t i = 0; i < restore->checkpoints.count; i++) {
+        const struct archive_checkpoint *checkpoint = &restore->checkpoints.items[i];
+
+        if (reader->history && checkpoint->sequence > reader->history) break;
+        if (checkpoint->commit <= reader->commit && checkpoint->created_ms > ms)
+            ms = checkpoint->created_ms;
+    }
+    return ms;
+}
+
+/* The history has ended before a commit past the target. Fails if commits are known to be lost. */
+static sdb_status check_coverage(struct restore *restore)
+{
+    const uint64_t until_ms = restore->options.until_ms, covered_ms = covered_until_ms(restore);
+    char from[TIME_TEXT_BYTES], to[TIME_TEXT_BYTES];
+    struct archive_header marker;
+
+    if (until_ms && until_ms <= covered_ms) return SDB_OK;
+    restore->log_ends_early = until_ms != 0;
+    if (!restore->reader.history) return SDB_OK;
+    TRY(sdb__bucket_log_header(&restore->watched.bucket, restore->reader.history, &marker));
+    if (marker.salt == ARCHIVE_HISTORY_REQUESTED || marker.end.commit <= restore->reader.commit)
+        return SDB_OK;
+    restore->log_ends_early = true;
+    if (!until_ms) return SDB_OK;
+    return FAIL(SDB_NOTFOUND, "the restore target is in a gap of %s: commits between %s and %s "
+                "were not archived. Restore to the first of these times, or to a later checkpoint",
+                restore->watched.bucket.store->url, format_time(covered_ms, from),
+                format_time(marker.created_ms, to));
+}
+
 static sdb_status roll_forward(struct restore *restore)
 {
     const sdb_status status = replay(restore);
@@ -180,6 +230,7 @@ static sdb_status roll_forward(struct restore *restore)
         return FAIL(SDB_NOTFOUND, "%s does not have commit %" PRIu64 ": the nearest before it is %"
                     PRIu64, restore->watched.bucket.store->url, restore->options.until_commit,
                     restore->reader.commit);
+    if (!restore->has_reached && !has_target_commit(restore)) TRY(check_coverage(restore));
     TRY(apply_batch(restore));
     atomic_store(&restore->db->visible, restore->db->last_commit);
     restore->db->changed = true;
@@ -191,14 +242,11 @@ static sdb_status roll_forward(struct restore *restore)
 static sdb_status target_is_too_old(const struct restore *restore)
 {
     const struct archive_checkpoint *oldest = &restore->checkpoints.items[0];
-    const time_t seconds = (time_t)(oldest->created_ms / 1000);
-    struct tm t = {0};
+    char text[TIME_TEXT_BYTES];
 
-    (void)gmtime_r(&seconds, &t);
     return FAIL(SDB_NOTFOUND, "the restore target is before the oldest checkpoint of %s, which has "
-                "commit %" PRIu64 " and the time %04d-%02d-%02dT%02d:%02d:%02d.%03dZ",
-                restore->watched.bucket.store->url, oldest->commit, t.tm_year + 1900, t.tm_mon + 1,
-                t.tm_mday, t.tm_hour, t.tm_min, t.tm_sec, (int)(oldest->created_ms % 1000));
+                "commit %" PRIu64 " and the time %s", restore->watched.bucket.store->url,
+                oldest->commit, format_time(oldest->created_ms, text));
 }
 
 static sdb_status choose_base(struct restore *restore)
@@ -344,7 +392,8 @@ sdb_status sdb__archive_restore(struct object_store *store, const char *path,
     if (status == SDB_OK && out_result && out_result->size >= sizeof out_result->size) {
         const sdb_restore_result result = {.commits = restore->reader.commit - restore->base.commit,
                                            .commit = restore->reader.commit,
-                                           .last_ms = restore->reader.commit_ms};
+                                           .last_ms = restore->reader.commit_ms,
+                                           .log_ends_early = restore->log_ends_early};
 
         sdb__mem_give(out_result, &result, sizeof result);
     }

@@ -182,12 +182,16 @@ END_TEST
 START_TEST(change_without_the_archive_starts_a_history)
 {
     sdb_restore_options options = {.size = sizeof options};
+    sdb_restore_options in_gap = options;
     struct machine writer, copy;
 
     machine_start(&writer, "a", SDB_ARCHIVE_WRITE);
     add_steps(writer.db, 3, 100);
     MUST(machine_close(&writer));
     change_without_archive(&writer, 4);
+    sdb__clock_sleep_ns(2000000);
+    in_gap.until_ms = sdb__clock_unix_ms();
+    sdb__clock_sleep_ns(2000000);
     writer.client.fails_checkpoints = true;
     EXPECT(machine_open(&writer, SDB_ARCHIVE_WRITE), SDB_PEER, "cannot upload a checkpoint");
     ck_assert_uint_eq(restored_steps(NULL), 3);
@@ -205,6 +209,7 @@ START_TEST(change_without_the_archive_starts_a_history)
     options.until_commit = 6;
     machine_init(&copy, "b");
     EXPECT(machine_restore(&copy, &options), SDB_NOTFOUND, "does not have commit 6");
+    EXPECT(machine_restore(&copy, &in_gap), SDB_NOTFOUND, "is in a gap");
 }
 END_TEST
 

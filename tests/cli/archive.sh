@@ -24,6 +24,15 @@ is "$(value r1.sdb)" 2 "which was the last"
 run "$sdb" restore b.sdb r2.sdb --archive kept --until "$now"
 like "$status:$out" "0:*as of commit 5*" "to a time"
 is "$(value r2.sdb)" 3 "behind the last before it"
+for time in "$(TZ=EAST-5:30 date -d "$now" +%FT%T%:z)" "$(TZ=WEST+8 date -d "$now" '+%F %T.%N%z')"
+do
+    run "$sdb" restore b.sdb zone.sdb --archive kept --until "$time"
+    is "$status:$err:$(value zone.sdb)" 0::3 "to $time"
+    rm -f zone.sdb
+done
+run "$sdb" restore b.sdb late.sdb --archive kept --until 2999-01-01T00:00:00Z --json
+like "$status:$out:$err" '0:*"log_ends_early":true}:*warning*ends with commit 7, before 2999*' \
+    "a time after the end of the archive gives a warning"
 run "$sdb" restore b.sdb r3.sdb --archive kept --json
 like "$status:$out" '0:{"commits":5,"commit":7,"lsn":*,"last_ms":*,"seconds":*}' \
     "to the end, as JSON"
@@ -39,7 +48,8 @@ like "$status:$err" "1:*r3.sdb already exists*" "nothing is replaced"
 run "$sdb" restore b.sdb r3.sdb --archive kept --force
 is "$status" 2 "not with --force either"
 for bad in yesterday commit: commit:x lsn:0 2026-01-31 2026-01-31T12:00:00 \
-    2026-01-31T12:00:00.1Z; do
+    2026-01-31T12:00:00+24:00 2026-01-31T12:00:00+02: 2026-02-30T12:00:00Z \
+    1970-01-01T00:00:00Z 2026-01-31T12:00:00.-12Z 2026-01-31T12:00:00.1Z; do
     run "$sdb" restore b.sdb r4.sdb --archive kept --until "$bad"
     like "$status:$err" "2:*--until must be a time*" "'$bad' is no moment"
 done

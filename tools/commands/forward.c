@@ -12,6 +12,7 @@
 
 #include "tools/commands/commands.h"
 #include "tools/common/progress.h"
+#include "tools/common/timestamp.h"
 
 /* Reads digits to the end of the text; 0 is no number. */
 static bool read_number(const char *text, uint64_t *out)
@@ -21,32 +22,6 @@ static bool read_number(const char *text, uint64_t *out)
     if (*text < '0' || *text > '9') return false;
     *out = strtoull(text, &end, 10);
     return *end == '\0' && *out > 0 && *out < UINT64_MAX;
-}
-
-/* Reads 2026-01-31T12:34:56Z or 2026-01-31T12:34:56.789Z (UTC), as milliseconds since 1970. */
-static bool read_time(const char *text, uint64_t *out)
-{
-    struct tm tm = {0};
-    int used = 0, year, month, millis = 0;
-    time_t seconds;
-
-    for (const char *form = "0000-00-00T00:00:00", *at = text; *form; form++, at++)
-        if (*form == '0' ? *at < '0' || *at > '9' : *at != *form) return false;
-    if (sscanf(text, "%4d-%2d-%2dT%2d:%2d:%2d%n", &year, &month, &tm.tm_mday, &tm.tm_hour,
-               &tm.tm_min, &tm.tm_sec, &used) != 6 || used != 19)
-        return false;
-    text += used;
-    if (*text == '.' && (sscanf(text, ".%3d%n", &millis, &used) != 1 || used != 4)) return false;
-    if (*text == '.') text += used;
-    if (strcmp(text, "Z") != 0 || year < 1970 || tm.tm_hour > 23 || tm.tm_min > 59 ||
-        tm.tm_sec > 59)
-        return false;
-    tm.tm_year = year - 1900;
-    tm.tm_mon = month - 1;
-    seconds = timegm(&tm);
-    if (seconds < 0 || tm.tm_mon != month - 1) return false;
-    *out = (uint64_t)seconds * 1000 + (uint64_t)millis;
-    return true;
 }
 
 static int read_until(struct tool *tool, const char *text, sdb_restore_options *options)
@@ -59,11 +34,11 @@ static int read_until(struct tool *tool, const char *text, sdb_restore_options *
     else if (strncmp(text, "lsn:", 4) == 0)
         good = read_number(text + 4, &options->until_lsn);
     else
-        good = read_time(text, &options->until_ms);
+        good = timestamp_parse(text, &options->until_ms);
     if (good) return STATUS_DONE;
     return tool_misuse(tool,
-                       "--until must be a time such as 2026-01-31T12:34:56.789Z, commit:N or "
-                       "lsn:N, got '%s'", text);
+                       "--until must be a time such as 2026-01-31T12:34:56.789Z or "
+                       "2026-01-31T14:34:56+02:00, commit:N or lsn:N, got '%s'", text);
 }
 
 static int show(void *context, sdb_phase phase, uint64_t done, uint64_t total)
@@ -88,9 +63,10 @@ static void report(const sdb_restore_result *result, const char *file, const cha
 
     if (json) {
         (void)printf("{\"commits\":%llu,\"commit\":%llu,\"lsn\":%llu,\"last_ms\":%llu,"
-                     "\"seconds\":%.6f}\n", (unsigned long long)result->commits,
+                     "\"seconds\":%.6f%s}\n", (unsigned long long)result->commits,
                      (unsigned long long)result->commit, (unsigned long long)result->lsn,
-                     (unsigned long long)result->last_ms, seconds);
+                     (unsigned long long)result->last_ms, seconds,
+                     result->log_ends_early ? ",\"log_ends_early\":true" : "");
         return;
     }
     (void)printf("restored %s as of commit %s: %s commits %s", file, tool_number(result->commit),
@@ -129,5 +105,9 @@ int restore_forward(struct tool *tool, const struct args *args)
     if (status != SDB_OK) return tool_fail_status(tool, status);
     report(&result, file, is_s3 ? "after the checkpoint" : "behind the backup", seconds,
            args_has(args, OPTION_JSON));
+    if (result.log_ends_early)
+        tool_note("sdb: warning: the archived log ends with commit %s, before %s; any later "
+                  "commits are missing from %s", tool_number(result.commit),
+                  options.until_ms ? args_text(args, OPTION_UNTIL) : "a gap", file);
     return STATUS_DONE;
 }

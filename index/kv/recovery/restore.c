@@ -391,6 +391,8 @@ static sdb_status replay_all(struct restore *r)
     r->result.commit = r->db->last_commit;
     r->result.commits = r->db->last_commit - r->from.commit;
     r->result.lsn = lsn;
+    r->result.log_ends_early = !reached && r->options.until_ms > r->result.last_ms &&
+                               r->options.until_ms > r->from.written_ms;
     return SDB_OK;
 }
 
