@@ -233,10 +233,9 @@ static void set_superblock(struct pager *p, const struct superblock *superblock,
  * well. SDB_FULL: the first write was refused, as it can be on a copy-on-write file system, and the
  * old superblock is still the newest. Any other failure is SDB_IO.
  */
-static sdb_status flip(struct pager *p, struct io_queue *queue, const struct superblock *next,
-                       bool both)
+static sdb_status write_slots(struct pager *p, struct io_queue *queue, unsigned slot,
+                              const struct superblock *next, bool both)
 {
-    unsigned slot = MUTANT(newest_superblock_overwritten) ? p->slot : p->slot ^ 1;
     sdb_status status;
 
     status = sdb__superblock_write(queue, p->options.file, slot, next);
@@ -250,6 +249,15 @@ static sdb_status flip(struct pager *p, struct io_queue *queue, const struct sup
     if (both && (sdb__superblock_write(queue, p->options.file, slot ^ 1, next) != SDB_OK ||
                  sdb__io_sync(queue, p->options.file) != SDB_OK))
         return SDB_IO;
+    return SDB_OK;
+}
+
+static sdb_status flip(struct pager *p, struct io_queue *queue, const struct superblock *next,
+                       bool both)
+{
+    unsigned slot = MUTANT(newest_superblock_overwritten) ? p->slot : p->slot ^ 1;
+
+    TRY(write_slots(p, queue, slot, next, both));
     set_superblock(p, next, slot);
     return SDB_OK;
 }
@@ -300,6 +308,7 @@ sdb_status sdb__pager_checkpoint_finish(struct pager *p, const struct superblock
     next.lsn = state->lsn;
     next.commit = state->commit;
     next.log_id = state->log_id;
+    next.log_is_optional = false;
     next.history = state->history;
     next.catalog_root = state->catalog_root;
     next.written_ms = sdb__pager_now_ms();
@@ -344,4 +353,25 @@ sdb_status sdb__pager_announce_log(struct pager *p, uint64_t log_id, uint64_t ls
     status = flip(p, queue, &next, false);
     sdb__pool_queue_put(p, queue);
     return status;
+}
+
+sdb_status sdb__pager_set_log_optional(struct pager *p, bool is_optional)
+{
+    struct superblock next = p->superblock;
+    struct io_queue *queue;
+    sdb_status status;
+
+    next.sequence++;
+    next.log_is_optional = is_optional;
+    TRY(sdb__pool_queue_get(p, &queue));
+    status = write_slots(p, queue, p->slot ^ 1, &next, false);
+    sdb__pool_queue_put(p, queue);
+    TRY(status);
+    /* The other fields are not assigned, because other threads may be reading them. */
+    (void)pthread_mutex_lock(&p->map_lock);
+    p->superblock.sequence = next.sequence;
+    p->superblock.log_is_optional = is_optional;
+    p->slot ^= 1;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    return SDB_OK;
 }

@@ -273,6 +273,8 @@ uint64_t sdb__pager_held_end(struct pager *pager);
  */
 SDB_MUST_USE sdb_status sdb__pager_announce_log(struct pager *pager, uint64_t log_id,
                                                 uint64_t lsn);
+/* Changes the superblock's `log_is_optional`, with the same conditions and errors. */
+SDB_MUST_USE sdb_status sdb__pager_set_log_optional(struct pager *pager, bool is_optional);
 
 /*
  * Keeps the newest durable checkpoint readable in the file until unpinned (blocks that fall out of

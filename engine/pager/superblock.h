@@ -11,7 +11,7 @@
  *  72 directory place   80 directory checksum            88 map chunks      96 page limit
  * 104 catalog root     112 end of the file in blocks    120 made, 128 written (Unix ms)
  * 136 place of the table of kept checkpoints (kept.h), 144 its checksum, 152 how many it lists
- * 160 log of the last commit      168 zeros              4088 digest of the bytes before it
+ * 160 log of the last commit      168 flags   176 zeros  4088 digest of the bytes before it
  * (u64 where nothing else is said)
  */
 #ifndef SDB_ENGINE_PAGER_SUPERBLOCK_H
@@ -62,6 +62,7 @@ struct superblock {
     uint64_t kept_place; /* table of kept checkpoints; 0: there are none */
     uint64_t kept_checksum;
     uint64_t kept_count;
+    bool log_is_optional; /* the log has no commit after `lsn`, except maintenance steps */
 };
 
 void sdb__superblock_encode(const struct superblock *from, uint8_t to[SUPERBLOCK_SIZE]);

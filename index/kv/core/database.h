@@ -226,6 +226,7 @@ struct sdb_db {
     unsigned claims;           /* keyspaces that somebody has to himself */
     struct wal *_Atomic wal;   /* NULL before the first commit */
     uint64_t log_id;           /* of the log in use; 0: none */
+    bool log_is_optional;      /* as in the superblock; see optional_log.h */
     uint64_t log_first;        /* its first LSN */
     uint64_t history;          /* id of the last log before it that has commits; 0: none */
     /*

@@ -334,6 +334,12 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
     memcpy(what.identity.database_id, superblock->database_id, sizeof what.identity.database_id);
     if (db->log_until) what.until_commit = *db->log_until;
     status = sdb__replay(db, &what);
+    /* A damaged superblock may be a newer one, in which the log was no longer optional. */
+    if (status == SDB_NOTFOUND && superblock->log_is_optional && !sdb__pager_is_lame(db->pager) &&
+        what.end_lsn == what.from_lsn && !what.failed) {
+        status = SDB_OK;
+        log_id = 0; /* there is nothing to archive */
+    }
     if ((status == SDB_NOTFOUND || status == SDB_CORRUPT) &&
         (db->options.flags & SDB_OPEN_DISCARD_LOG) && !what.failed)
         status = SDB_OK;

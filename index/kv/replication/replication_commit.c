@@ -6,6 +6,7 @@
  * nothing, and a failure while it is applied disables the handle. The log gets the results of
  * merges, and the merges themselves only as superseded operations.
  */
+#include "index/kv/core/optional_log.h"
 #include "index/kv/replication/replication_state.h"
 
 #include "engine/base/bytes.h"
@@ -163,6 +164,7 @@ static sdb_status commit_list(sdb_db *db, struct local_commit *c, const struct s
 
     TRY(sdb__db_alive(db));
     if (c->data && !c->is_own) TRY(sdb__commit_check_versions(db, c->data));
+    if (!c->is_step) TRY(db_set_log_optional(db, false));
     if (c->merged) TRY(sdb__commit_write_extents(db, c->merged, &c->merged_extents));
     TRY(sdb__pager_reserve(db->pager, RESERVE_PAGES * (list->op_count + 2) +
                                           RESERVE_RANGE * list->range_count));

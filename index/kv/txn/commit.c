@@ -26,6 +26,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "index/kv/core/optional_log.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
@@ -385,6 +386,8 @@ static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read
         return FAIL(SDB_CONFLICT, "replication was started during this commit: retry it");
     TRY(validate(db, w, reads, snapshot, out_keys));
     TRY(check_versions(db, w));
+    if (db->log_is_optional && !maintenance_in_step(&db->maintenance))
+        TRY(db_set_log_optional(db, false));
     if (merged) {
         if (w->spill)
             sdb__writes_may_spill(&merged->puts, db->pager, db->options.txn_memory_bytes,

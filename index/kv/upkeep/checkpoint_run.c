@@ -19,6 +19,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/optional_log.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/two_phase.h"
 #include "index/kv/lsm/lsm.h"
@@ -97,19 +98,38 @@ static sdb_status catch_up(sdb_db *db, enum checkpoint_kind kind)
     return db->archive_is_behind ? give_up_log(db, kind) : SDB_OK;
 }
 
-/* Cuts, writes and finishes. Under checkpoint_lock. */
-static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const char *name)
+/* Marks the log as optional, unless a user commit came after the cut. Under checkpoint_lock. */
+static sdb_status mark_log_optional(sdb_db *db)
 {
-    struct superblock state = *sdb__pager_superblock(db->pager);
-    bool last = kind == CHECKPOINT_LAST, named = name != NULL;
+    const struct superblock *superblock = sdb__pager_superblock(db->pager);
+    sdb_status status;
+
+    (void)pthread_mutex_lock(&db->commit_lock);
+    status = sdb__db_alive(db);
+    if (status == SDB_OK && superblock->log_id && db->last_user_commit <= superblock->commit)
+        status = db_set_log_optional(db, true);
+    (void)pthread_mutex_unlock(&db->commit_lock);
+    return status;
+}
+
+/* Cuts, writes and finishes. Under checkpoint_lock. */
+static sdb_status run_checkpoint(sdb_db *db, enum checkpoint_kind kind, const char *name,
+                                 bool *out_log_was_optional)
+{
+    struct superblock state;
+    bool last = kind == CHECKPOINT_LAST, named = name != NULL, is_needed;
     struct wal *wal;
     sdb_status status;
 
     TRY(judge(db, kind, name));
     (void)pthread_mutex_lock(&db->commit_lock);
+    state = *sdb__pager_superblock(db->pager);
+    *out_log_was_optional = db->log_is_optional;
     status = sdb__db_alive(db);
     if (status == SDB_OK) sdb__prepared_checkpoint(db, kind != CHECKPOINT_BACKGROUND, &state);
-    if (status != SDB_OK || (!db->changed && !named && !(last && state.log_id))) {
+    is_needed = db->changed || named || (last && state.log_id);
+    if (status == SDB_OK && is_needed) status = db_set_log_optional(db, false);
+    if (status != SDB_OK || !is_needed) {
         (void)pthread_mutex_unlock(&db->commit_lock);
         return status == SDB_OK && kind == CHECKPOINT_FULL ? catch_up(db, kind) : status;
     }
@@ -152,6 +172,7 @@ sdb_status sdb__db_checkpoint(sdb_db *db, bool last)
 sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const char *name)
 {
     uint64_t begun = sdb__clock_now_ns();
+    bool log_was_optional = false;
     sdb_status status;
 
     if (db->readonly) return SDB_OK;
@@ -161,7 +182,11 @@ sdb_status sdb__db_checkpoint_kind(sdb_db *db, enum checkpoint_kind kind, const 
     }
     TRY(sdb__keyspaces_tidy(db));
     (void)pthread_mutex_lock(&db->checkpoint_lock);
-    status = run_checkpoint(db, kind, name);
+    status = run_checkpoint(db, kind, name, &log_was_optional);
+    if (status == SDB_OK && kind == CHECKPOINT_FULL)
+        status = mark_log_optional(db);
+    else if (log_was_optional)
+        ASIDE(mark_log_optional(db)); /* after a failure, a copy is refused, which is safe */
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     if (status != SDB_OK) return status;
     atomic_fetch_add(&db->checkpoints, 1);

@@ -100,7 +100,7 @@ sdb_status sdb__verify_log(struct verify_run *run)
                                    PART_BYTES, judge_part, NULL, &r, &replay);
     sdb__body_done(&r.body);
     run->result.log_records = status == SDB_OK ? replay.records : r.bodies;
-    if (status == SDB_NOTFOUND)
+    if (status == SDB_NOTFOUND && !superblock->log_is_optional)
         sdb__verify_problem(
             run,
             "the database was not closed cleanly, and its log %s is missing or belongs to another "
