@@ -86,8 +86,9 @@ sdb_status sdb__object_writer_commit(struct object_writer *writer)
     writer->is_finished = true;
     if (!writer->is_uploading)
         return store->ops->put(store, writer->key, writer->part.data, writer->part.size,
-                               OBJECT_REPLACE, writer->cancel);
+                               writer->mode, writer->cancel);
     TRY(send_part(writer));
+    writer->upload.mode = writer->mode;
     TRY(store->ops->upload_commit(store, &writer->upload, writer->etags, writer->count,
                                   writer->cancel));
     writer->is_uploading = false;

@@ -78,13 +78,6 @@ struct object_list {
     void *context;
 };
 
-/* A multipart upload. Use struct object_writer instead of the four upload operations. */
-struct object_upload {
-    const char *key;
-    char id[OBJECT_UPLOAD_ID_MAX + 1];
-    char write_id[OBJECT_WRITE_ID_SIZE]; /* lets a retried commit recognize its object */
-};
-
 enum object_put_mode {
     OBJECT_REPLACE,
     /*
@@ -92,6 +85,14 @@ enum object_put_mode {
      * recognizes the object that an earlier attempt of the same call created, and returns SDB_OK.
      */
     OBJECT_CREATE
+};
+
+/* A multipart upload. Use struct object_writer instead of the four upload operations. */
+struct object_upload {
+    const char *key;
+    enum object_put_mode mode; /* applies at the commit */
+    char id[OBJECT_UPLOAD_ID_MAX + 1];
+    char write_id[OBJECT_WRITE_ID_SIZE]; /* lets a retried commit recognize its object */
 };
 
 struct object_store;
@@ -165,7 +166,7 @@ SDB_MUST_USE sdb_status sdb__object_store_probe(struct object_store *store,
                                                 const struct object_cancel *cancel);
 
 /*
- * Streams one object of unknown size, which replaces an older one at the commit. An object that
+ * Streams one object of unknown size, which becomes visible only at the commit. An object that
  * fits in one part is sent with one `put`. Set the first fields, zero the rest, and always end
  * with sdb__object_writer_done. One thread at a time uses a writer.
  */
@@ -174,6 +175,7 @@ struct object_writer {
     const char *key;                    /* borrowed */
     const struct object_cancel *cancel; /* borrowed; may be NULL */
     size_t part_size;                   /* 0 means 8 MiB; it doubles after every 1,000 parts */
+    enum object_put_mode mode;          /* may change until the commit */
 
     struct buffer part;
     struct object_upload upload;

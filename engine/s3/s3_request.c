@@ -214,7 +214,7 @@ static sdb_status classify(unsigned http, const char *code, const char **out_cau
          "the store is full"},
         {403, " ", SDB_DENIED, "access denied; check the credentials and the bucket's policy"},
         {404, " ", SDB_NOTFOUND, "no such object"},
-        {412, " ", SDB_EXISTS, "the object already exists"},
+        {412, " PreconditionFailed ", SDB_EXISTS, "the object already exists"},
         {416, " ", SDB_END, "the range is past the end of the object"}};
 
     for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {

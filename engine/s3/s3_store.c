@@ -273,7 +273,10 @@ static sdb_status s3_upload_commit(struct object_store *store, const struct obje
                                  .expected_root = "CompleteMultipartUploadResult"};
     struct buffer xml = {0};
     sdb_status status = format_parts(store->allocator, parts, count, &xml);
+    bool exists;
 
+    if (upload->mode == OBJECT_CREATE)
+        request.headers[0] = (struct sigv4_pair){"if-none-match", "*"};
     if (status == SDB_OK) {
         request.body = xml.data;
         request.body_size = xml.size;
@@ -281,8 +284,11 @@ static sdb_status s3_upload_commit(struct object_store *store, const struct obje
         sdb__s3_request_done(&request);
     }
     sdb__buffer_done(store->allocator, &xml);
+    exists = status == SDB_EXISTS;
     if (status > 0) status = find_own_write(store, upload->key, upload->write_id, cancel);
     if (status <= 0) return status;
+    if (exists)
+        return sdb__s3_request_fail(&request, FAIL(SDB_EXISTS, "the object already exists"));
     return sdb__s3_request_fail(&request, FAIL(SDB_PEER, "the multipart upload was aborted"));
 }
 

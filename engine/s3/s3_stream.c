@@ -147,6 +147,13 @@ sdb_status sdb_s3_writer_commit(sdb_s3_writer *writer)
     return sdb__object_writer_commit(&writer->writer);
 }
 
+sdb_status sdb_s3_writer_commit_new(sdb_s3_writer *writer)
+{
+    if (!writer) return FAIL(SDB_INVALID, "sdb_s3_writer_commit_new: the writer is NULL");
+    writer->writer.mode = OBJECT_CREATE;
+    return sdb__object_writer_commit(&writer->writer);
+}
+
 void sdb_s3_writer_close(sdb_s3_writer *writer)
 {
     if (!writer) return;

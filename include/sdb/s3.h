@@ -102,6 +102,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_s3_writer_open(const char *url, const sdb_s3
 SDB_API SDB_MUST_USE sdb_status sdb_s3_writer_write(sdb_s3_writer *writer, const void *data,
                                                     size_t size);
 SDB_API SDB_MUST_USE sdb_status sdb_s3_writer_commit(sdb_s3_writer *writer);
+/* Commits with If-None-Match: *. Returns SDB_EXISTS, and keeps the object, if there is one. */
+SDB_API SDB_MUST_USE sdb_status sdb_s3_writer_commit_new(sdb_s3_writer *writer);
 /* Discards the uploaded parts unless the commit succeeded. NULL is allowed. */
 SDB_API void sdb_s3_writer_close(sdb_s3_writer *writer);
 

@@ -65,8 +65,8 @@ sdb_status sdb__checkpoint_upload(struct bucket *bucket, struct io *io, struct i
                                   struct archive_checkpoint *checkpoint)
 {
     struct transfer transfer;
-    struct object_writer writer = {
-        .store = bucket->store, .key = transfer.key, .cancel = &bucket->cancel};
+    struct object_writer writer = {.store = bucket->store, .key = transfer.key,
+                                   .cancel = &bucket->cancel, .mode = OBJECT_CREATE};
     sdb_status status =
         transfer_init(&transfer, bucket, io, checkpoint, ARCHIVE_BLOCK_HEADER + ARCHIVE_BLOCK_MAX);
 
@@ -74,7 +74,8 @@ sdb_status sdb__checkpoint_upload(struct bucket *bucket, struct io *io, struct i
     if (status == SDB_OK) status = send_blocks(&transfer, &writer, header, &checkpoint->bytes);
     sdb__object_writer_done(&writer);
     transfer_done(&transfer);
-    return status;
+    /* The key has the log position, time and commit, so an existing object holds the same state. */
+    return status == SDB_EXISTS ? SDB_OK : status;
 }
 
 static sdb_status wrong_length(const struct transfer *transfer, const char *how)

@@ -134,6 +134,8 @@ class Store(http.server.ThreadingHTTPServer):
         if r.command == 'PUT':
             self.uploads[r.key][int(r.query['partNumber'])] = r.body
             return 200, '', {'etag': '"part"'}
+        if r.headers['if-none-match'] and r.key in self.objects:
+            return error(412, 'PreconditionFailed')
         parts = self.uploads.pop(r.key)
         if r.command == 'DELETE':
             return 204, '', {}

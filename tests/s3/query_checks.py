@@ -133,6 +133,10 @@ def failed_exports():
     export(url, 5)
     before = dict(store.objects)
     assert 'already exists; use --force' in export(url, 6, status=1)
+    for rows in 6, 2500:  # one PUT, and a multipart upload
+        store.faults = [lambda r: error(404, 'NoSuchKey')]  # the object appears after the check
+        assert 'already exists; use --force' in export(url, rows, columns="printf('%.5000c', 'x')",
+                                                       status=1)
     overflow = "printf('%.5000c', 'x'), iif(value < 2500, 1, abs(-9223372036854775807 - 1))"
     store.log.clear()
     assert 'overflow' in export(url, 2500, '--force', columns=overflow, status=1)

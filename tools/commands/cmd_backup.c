@@ -250,10 +250,11 @@ static void remove_log(const char *path)
  * The copy takes FILE's name. An old log is moved aside first and removed last: whenever this
  * stops, what is called FILE is a database with its own log or without one, never with another's.
  */
-static int take_place(const struct restore *job)
+static int take_place(const struct restore *job, bool force)
 {
     bool had_log = is_there(job->log);
 
+    if (!force && (had_log || is_there(job->file))) return tool_fail_exists(job->tool, job->file);
     /* It says that FILE was never finished, and would have the next to open begin anew; so does its
      * being empty. */
     if (is_there(job->marker)) {
@@ -264,7 +265,7 @@ static int take_place(const struct restore *job)
     }
     if (had_log && rename(job->log, job->aside) != 0)
         return fail_errno(job, job->log, "cannot be renamed");
-    if (rename(job->part, job->file) != 0) {
+    if ((force ? rename(job->part, job->file) : tool_rename_new(job->part, job->file)) != 0) {
         int done = fail_errno(job, job->file, "cannot be replaced");
 
         if (had_log && rename(job->aside, job->log) != 0)
@@ -323,7 +324,7 @@ static int restore(const struct restore *job, bool force)
     if (done) return done;
     done = copy_backup(job);
     if (!done) done = verify_file(job, job->part, "checking the copy");
-    if (!done) done = take_place(job);
+    if (!done) done = take_place(job, force);
     if (done) (void)unlink(job->part);
     return done;
 }

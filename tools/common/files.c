@@ -91,12 +91,17 @@ void tool_keep_access(int fd, const char *path)
     if (stat(path, &model) == 0) (void)fchmod(fd, take_owner(fd, &model) | S_IRUSR | S_IWUSR);
 }
 
+int tool_fail_exists(const struct tool *tool, const char *target)
+{
+    return tool_fail(tool, "%s already exists; use --force to replace it", target);
+}
+
 static int check_replaceable(const struct tool *tool, const char *target, mode_t mode, bool force)
 {
     if (tool_is_database(tool, target))
         return tool_fail(tool, "%s is the database itself; choose another file", target);
     if (!S_ISREG(mode)) return tool_fail(tool, "cannot replace %s: not a regular file", target);
-    if (!force) return tool_fail(tool, "%s already exists; use --force to replace it", target);
+    if (!force) return tool_fail_exists(tool, target);
     return STATUS_DONE;
 }
 
@@ -128,11 +133,24 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
     return fd;
 }
 
-int tool_end_file(const struct tool *tool, char *part, const char *target, int done)
+int tool_rename_new(const char *from, const char *to)
 {
-    if (!done && rename(part, target) != 0)
-        done = tool_fail(tool, "cannot rename the temporary file to \"%s\": %s",
-                         target, strerror(errno));
+    if (link(from, to) == 0) {
+        (void)unlink(from);
+        return 0;
+    }
+    /* The file system may have no hard links, or `to` may be a dangling symbolic link. */
+    if (access(to, F_OK) != 0) return rename(from, to);
+    errno = EEXIST;
+    return -1;
+}
+
+int tool_end_file(const struct tool *tool, char *part, const char *target, bool force, int done)
+{
+    if (!done && (force ? rename(part, target) : tool_rename_new(part, target)) != 0)
+        done = errno == EEXIST ? tool_fail_exists(tool, target)
+                               : tool_fail(tool, "cannot rename the temporary file to \"%s\": %s",
+                                           target, strerror(errno));
     if (done) (void)unlink(part);
     free(part);
     return done;

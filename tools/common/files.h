@@ -27,9 +27,14 @@ void tool_restrict_access(const struct tool *tool, int fd);
 int tool_begin_file(const struct tool *tool, const char *target, bool force, char **out_part);
 /*
  * Renames the temporary file to `target`, or removes it if `done` is not STATUS_DONE. Frees `part`.
- * Returns `done`, or the status of a failed rename.
+ * Returns `done`, or the status of a failed rename. Without `force`, a target that has appeared
+ * since tool_begin_file is kept.
  */
-int tool_end_file(const struct tool *tool, char *part, const char *target, int done);
+int tool_end_file(const struct tool *tool, char *part, const char *target, bool force, int done);
+/* Like rename(), but fails with EEXIST if `to` exists. */
+int tool_rename_new(const char *from, const char *to);
+/* Reports that replacing `target` needs --force, and returns the exit status. */
+int tool_fail_exists(const struct tool *tool, const char *target);
 /* Gives a new file the owner and permissions of `path`, if that exists. */
 void tool_keep_access(int fd, const char *path);
 

@@ -24,9 +24,7 @@ static int open_object(struct target *target, bool force)
     options.is_cancelled = tool_poll_interrupt;
     status = force ? SDB_NOTFOUND : sdb_s3_reader_open(target->name, &options, &existing, NULL);
     sdb_s3_reader_close(existing);
-    if (status == SDB_OK)
-        return tool_fail(target->tool, "%s already exists; use --force to replace it",
-                         target->name);
+    if (status == SDB_OK) return tool_fail_exists(target->tool, target->name);
     if (status == SDB_NOTFOUND)
         status = sdb_s3_writer_open(target->name, &options, &target->object);
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(target->tool, status);
@@ -34,9 +32,13 @@ static int open_object(struct target *target, bool force)
 
 static int close_object(struct target *target, int done)
 {
-    const sdb_status status = done ? SDB_OK : sdb_s3_writer_commit(target->object);
+    sdb_status status = SDB_OK;
 
-    if (status != SDB_OK) done = tool_fail_status(target->tool, status);
+    if (!done)
+        status = target->force ? sdb_s3_writer_commit(target->object)
+                               : sdb_s3_writer_commit_new(target->object);
+    if (status == SDB_EXISTS) done = tool_fail_exists(target->tool, target->name);
+    else if (status != SDB_OK) done = tool_fail_status(target->tool, status);
     sdb_s3_writer_close(target->object);
     target->object = NULL;
     return done;
@@ -47,7 +49,7 @@ int target_open(struct target *target, const struct tool *tool, const char *name
     struct stat file;
     int fd, done;
 
-    *target = (struct target){.tool = tool, .name = name};
+    *target = (struct target){.tool = tool, .name = name, .force = force};
     if (sdb_s3_is_url(name)) return open_object(target, force);
     if (strcmp(name, "-") == 0) {
         target->file = stdout;
@@ -63,7 +65,7 @@ int target_open(struct target *target, const struct tool *tool, const char *name
     if (target->file) return STATUS_DONE;
     done = target_fail(target);
     (void)close(fd);
-    return tool_end_file(tool, target->part, name, done);
+    return tool_end_file(tool, target->part, name, force, done);
 }
 
 int target_write(struct target *target, const void *data, size_t size)
@@ -96,5 +98,6 @@ int target_close(struct target *target, int done)
     if (!done && target->part && fsync(fileno(target->file)) != 0) done = target_fail(target);
     if (fclose(target->file) != 0 && !done) done = target_fail(target);
     target->file = NULL;
-    return target->part ? tool_end_file(target->tool, target->part, target->name, done) : done;
+    if (!target->part) return done;
+    return tool_end_file(target->tool, target->part, target->name, target->force, done);
 }

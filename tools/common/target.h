@@ -20,6 +20,7 @@ struct target {
     FILE *file; /* NULL unless it is open */
     sdb_s3_writer *object; /* instead of the file */
     char *part; /* the temporary name, or NULL */
+    bool force;
 };
 
 /* An existing regular file or object is replaced only with `force`. */

@@ -515,7 +515,7 @@ int sqlitefile_export(struct tool *tool, sdb_db *db, const char *target, bool fo
     if (sqlite3_close(c.lite) != SQLITE_OK && !done)
         done = tool_fail(tool, "cannot close \"%s\"", target);
     (void)close(fd); /* now, for SQLite would lose its locks */
-    return tool_end_file(tool, part, target, done);
+    return tool_end_file(tool, part, target, force, done);
 }
 
 #else
