@@ -17,7 +17,7 @@ sdb_status sdb__secret_file_read(sdb_server *server, const char *path, const cha
 /* Durably replaces the file with one of mode 0600 that holds the secret and a newline. */
 sdb_status sdb__secret_file_write(const char *path, const char *secret);
 
-/* The same, but keeps an existing file and returns SDB_EXISTS. It needs hard links. */
+/* The same, but keeps an existing file and returns SDB_EXISTS. */
 sdb_status sdb__secret_file_create(const char *path, const char *secret);
 
 #endif

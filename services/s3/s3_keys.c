@@ -46,7 +46,7 @@ static bool needs_shared_key(const sdb_server *server)
 
 static sdb_status open_key_file(sdb_server *server, const char *path, struct key_text *out_key)
 {
-    const sdb_status status =
+    sdb_status status =
         sdb__secret_file_read(server, path, "S3 master key", out_key->bytes, &out_key->size);
 
     if (status != SDB_NOTFOUND) return status;
@@ -55,7 +55,10 @@ static sdb_status open_key_file(sdb_server *server, const char *path, struct key
                     "master key; copy the primary's FILE.s3key or, if there is none, create it "
                     "with 'openssl rand -hex 32'", path);
     TRY(generate_key(out_key));
-    TRY(sdb__secret_file_write(path, out_key->bytes));
+    status = sdb__secret_file_create(path, out_key->bytes);
+    if (status == SDB_EXISTS) /* another server has just created it */
+        return sdb__secret_file_read(server, path, "S3 master key", out_key->bytes, &out_key->size);
+    TRY(status);
     SERVER_LOG(server, LEVEL_INFO, "created the S3 master key", LOG_TEXT("file", path));
     return SDB_OK;
 }
