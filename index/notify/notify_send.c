@@ -161,6 +161,8 @@ static sdb_status join_digest(struct draft *draft)
     if (!id.from) return SDB_NOTFOUND;
     TRY(sdb__notify_load_message(store, sdb__notify_decode(store->pool, id), &digest.message));
     if (!digest.message.collecting) return SDB_NOTFOUND;
+    /* After a change of the template, an opt-out of the old category must not drop this item. */
+    if (strcmp(digest.message.category, draft->message.category) != 0) return SDB_NOTFOUND;
     TRY(sdb__notify_find(store, NOTIFY_CONTENTS, digest.message.id, &content));
     digest.unsubscribe_url = notify_field(store->pool, content, "unsubscribe_url");
     content = sdb__notify_member(content, "data");

@@ -258,6 +258,20 @@ START_TEST(item_that_joins_an_expiring_digest_is_sent)
 }
 END_TEST
 
+START_TEST(item_is_not_suppressed_with_a_digest_of_another_category)
+{
+    const char *old = post("batch", NULL), *id;
+
+    OK(sdb_notify_opt_out(db, NULL, "u", "batch", NULL, 1));
+    OK(PUT(TEMPLATE, "batch", "{'subject':'s','text':'t','digest_ms':1000,'mandatory':true}"));
+    id = post("batch", NULL);
+    STATE_IS(dispatch(old, NOTIFY_ACCEPTED), "queued");
+    STATE_IS(dispatch(old, NOTIFY_ACCEPTED), "suppressed");
+    STATE_IS(dispatch(id, NOTIFY_ACCEPTED), "queued");
+    STATE_IS(dispatch(id, NOTIFY_ACCEPTED), "sent");
+}
+END_TEST
+
 START_TEST(retries_end_in_a_dead_letter_and_states_only_advance)
 {
     const char *id = post("note", NULL), *brief = post("note", "{'ttl_ms':5}");
@@ -360,6 +374,7 @@ int main(void)
     tcase_add_test(rules, quiet_hours_follow_the_local_clock);
     tcase_add_test(rules, digest_takes_no_item_once_closed_or_full);
     tcase_add_test(rules, item_that_joins_an_expiring_digest_is_sent);
+    tcase_add_test(rules, item_is_not_suppressed_with_a_digest_of_another_category);
     tcase_add_test(rules, retries_end_in_a_dead_letter_and_states_only_advance);
     tcase_add_test(rules, bad_input_changes_nothing);
     tcase_add_test(rules, reads_version_1_and_reports_other_records);
