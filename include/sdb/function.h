@@ -52,7 +52,9 @@ enum {
      * exempt. Set it on functions with side effects, so that an untrusted file cannot run them.
      */
     SDB_FUNCTION_DIRECT_ONLY = 1 << 1,
-    SDB_FUNCTION_INNOCUOUS = 1 << 2 /* see SDB_FEATURE_TRUSTED_SCHEMA in sdb/connection.h */
+    SDB_FUNCTION_INNOCUOUS = 1 << 2, /* see SDB_FEATURE_TRUSTED_SCHEMA in sdb/connection.h */
+    /* Direct-only for SQL stored in a database that has been served, or has server tokens. */
+    SDB_FUNCTION_DIRECT_ONLY_IF_SERVED = 1 << 3
 };
 
 /*

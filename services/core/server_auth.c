@@ -286,11 +286,30 @@ static sdb_status create_token(sdb_server *server)
     return SDB_OK;
 }
 
+/*
+ * The keyspace of tokens, even if empty, tells SDB_FUNCTION_DIRECT_ONLY_IF_SERVED that clients may
+ * have stored SQL. A database that cannot be written, such as on a full disk, is still served.
+ */
+static void mark_as_served(void *context)
+{
+    sdb_server *server = context;
+    sdb_keyspace *tokens;
+
+    if (!sdb_is_readonly(server->db) &&
+        sdb_keyspace_open(server->db, TOKEN_KEYSPACE, 0, &tokens) != SDB_OK)
+        SERVER_LOG(server, LEVEL_WARN, "cannot mark the database as served",
+                   LOG_TEXT("error", sdb_errmsg()));
+}
+
 sdb_status sdb__auth_create_first_token(sdb_server *server)
 {
     sdb_status status = SDB_OK;
 
-    if (!server->requires_auth || !sdb__server_is_leader(server)) return SDB_OK;
+    if (!sdb__server_is_leader(server)) return SDB_OK;
+    if (!server->requires_auth) {
+        mark_as_served(server);
+        return SDB_OK;
+    }
     if (has_tokens(server, &status) || status != SDB_OK) return status;
     TRY(choose_token_file(server));
     return create_token(server);
@@ -318,10 +337,12 @@ void sdb__auth_ensure_token(sdb_server *server)
     struct authenticator *auth = &server->parts->auth;
     sdb_status status = SDB_OK;
 
-    if (!server->requires_auth || !server->parts->leadership.replicator->commit ||
-        auth->is_creating_token || has_tokens(server, &status) || status != SDB_OK)
+    if (!server->parts->leadership.replicator->commit || auth->is_creating_token ||
+        has_tokens(server, &status) || status != SDB_OK)
         return;
-    if (!server->parts->token_file && choose_token_file(server) != SDB_OK) return;
+    if (server->requires_auth && !server->parts->token_file && choose_token_file(server) != SDB_OK)
+        return;
     auth->is_creating_token =
-        sdb__job_spawn(server, create_token_on_worker, after_token_job, server) == SDB_OK;
+        sdb__job_spawn(server, server->requires_auth ? create_token_on_worker : mark_as_served,
+                       after_token_job, server) == SDB_OK;
 }

@@ -70,6 +70,23 @@ static bool runs_stored_sql(const struct resolver *r, const struct sdb_sql *sql,
     return r->within && r->only && !r->watch && !sql->is_judging;
 }
 
+/*
+ * Could a server's client have stored the text being resolved? Every server creates the keyspace of
+ * tokens. The database of a table's definition is not known here, so then each one counts.
+ */
+static bool may_be_from_client(const struct resolver *r, const struct sdb_sql *sql)
+{
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        sdb_db *db = sql->databases[i].db;
+        sdb_keyspace *tokens;
+
+        if (!db || (!r->is_aside && r->within && r->only != i + 1)) continue;
+        if (sdb_keyspace_open(db, "sdb/tokens", SDB_KEYSPACE_MUST_EXIST, &tokens) != SDB_NOTFOUND)
+            return true;
+    }
+    return false;
+}
+
 void sdb__resolve_direct_only(struct resolver *r, const struct own_function *function,
                               const struct select *core, uint32_t at)
 {
@@ -77,8 +94,9 @@ void sdb__resolve_direct_only(struct resolver *r, const struct own_function *fun
     const bool is_trusted = flags & SDB_FUNCTION_INNOCUOUS ||
                             session_has(function->sql, SDB_FEATURE_TRUSTED_SCHEMA);
 
-    if ((flags & SDB_FUNCTION_DIRECT_ONLY || !is_trusted) &&
-        runs_stored_sql(r, function->sql, core))
+    if (!runs_stored_sql(r, function->sql, core)) return;
+    if (flags & SDB_FUNCTION_DIRECT_ONLY || !is_trusted ||
+        (flags & SDB_FUNCTION_DIRECT_ONLY_IF_SERVED && may_be_from_client(r, function->sql)))
         sdb__parse_fail(r->p, SDB_INVALID, at,
                         "unsafe use of %s(); stored SQL cannot call a direct-only function",
                         function->own.name);

@@ -272,18 +272,10 @@ static void file_notice(void *context, sdb_import_notice kind, const char *text)
 
 /* ---- all of them -------------------------------------------------------------------------- */
 
-/* A server's clients can store views and triggers, which must not reach the operator's files. */
-static unsigned file_function_flags(sdb_db *db)
+sdb_status shell_functions(sdb_sql *sql)
 {
-    sdb_keyspace *tokens;
-
-    return sdb_keyspace_open(db, "sdb/tokens", SDB_KEYSPACE_MUST_EXIST, &tokens) == SDB_NOTFOUND
-               ? 0 : SDB_FUNCTION_DIRECT_ONLY;
-}
-
-sdb_status shell_functions(sdb_db *db, sdb_sql *sql)
-{
-    const unsigned flags = file_function_flags(db);
+    /* A server's clients can store views and triggers, which must not reach local files. */
+    const unsigned flags = SDB_FUNCTION_DIRECT_ONLY_IF_SERVED;
     struct pattern *pattern = calloc(1, sizeof *pattern);
     const sdb_function functions[] = {
         {.name = "regexp", .args = 2, .each = match, .context = pattern, .done = free_pattern},

@@ -50,7 +50,7 @@ int shell_sql_open(struct shell *shell)
     options.context = shell->tool;
     if (!shell->sql) {
         status = sdb_sql_open(shell->db, &options, &shell->sql);
-        if (status == SDB_OK) status = shell_functions(shell->db, shell->sql);
+        if (status == SDB_OK) status = shell_functions(shell->sql);
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
     sdb_sql_on_progress(shell->sql, at_work, shell);
