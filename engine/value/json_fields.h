@@ -23,6 +23,13 @@ static inline size_t json_size(struct json value)
     return (size_t)(value.to - value.from);
 }
 
+static inline bool json_has_members(struct json object)
+{
+    struct json_steps steps = {.of = object};
+
+    return object.from && *object.from == '{' && sdb__json_next(&steps);
+}
+
 /* Checks that the text is one JSON value in UTF-8. A byte order mark is skipped. */
 sdb_status sdb__fields_parse(const void *text, size_t size, struct json *out_value);
 /* Finds the values of `fields` in an object. An unknown or repeated member is a mistake. */

@@ -48,7 +48,7 @@ typedef struct sdb_mq_options {
     uint64_t push_concurrency;      /* requests in progress at a time; 8, at most 1,000 */
 } sdb_mq_options;
 
-/* Creates a queue, or replaces all its options. `options` may be NULL. */
+/* Creates a queue, or replaces all its options. With NULL, an existing queue is unchanged. */
 SDB_API SDB_MUST_USE sdb_status sdb_mq_create(sdb_db *db, sdb_txn *txn, const char *queue,
                                               const sdb_mq_options *options);
 /* Deletes a queue with its messages and dedupe keys. */

@@ -24,7 +24,8 @@ extern "C" {
 typedef struct sdb_search sdb_search;
 
 /*
- * Creates an index, or replaces its options, and commits. Empty `options` select the defaults.
+ * Creates an index, or replaces its options, and commits. Empty `options` or {} select the
+ * defaults for a new index, and leave an existing one unchanged.
  * SDB_EXISTS: the index has other fields or another tokenizer.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_search_create(sdb_db *db, const char *name, sdb_slice options);

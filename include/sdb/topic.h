@@ -48,8 +48,8 @@ typedef struct sdb_topic_options {
 } sdb_topic_options;
 
 /*
- * Creates a topic, or replaces its options (NULL: defaults). The first topic of a database also
- * creates a keyspace, in a commit of its own.
+ * Creates a topic, or replaces its options. With NULL, an existing topic is unchanged. The first
+ * topic of a database also creates a keyspace, in a commit of its own.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_topic_create(sdb_db *db, sdb_txn *txn, const char *topic,
                                                  const sdb_topic_options *options);

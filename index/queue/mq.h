@@ -111,6 +111,8 @@ sdb_status sdb__mq_with(sdb_db *db, sdb_txn *txn, const char *name, unsigned fla
 void sdb__mq_fill_defaults(sdb_mq_options *options);
 sdb_status sdb__mq_check_duration(const char *name, uint64_t duration_ms);
 sdb_status sdb__mq_configure(struct mq *mq, sdb_mq_options options);
+/* Creates the queue with the default options, unless it exists. */
+sdb_status sdb__mq_ensure(struct mq *mq);
 sdb_status sdb__mq_drop(struct mq *mq);
 /* Replaces `name`, at first "", with that of the next queue or push queue, or returns SDB_END. */
 sdb_status sdb__mq_next_name(sdb_db *db, sdb_txn *txn, bool push_only,

@@ -53,9 +53,11 @@ static sdb_status copy_options(void *to, size_t capacity, const void *from)
 
 static sdb_status create_queue(struct mq *mq, void *context)
 {
+    const struct operation *op = context;
     sdb_mq_options options = {0};
 
-    TRY(copy_options(&options, sizeof options, ((struct operation *)context)->input));
+    if (!op->input) return sdb__mq_ensure(mq);
+    TRY(copy_options(&options, sizeof options, op->input));
     return sdb__mq_configure(mq, options);
 }
 

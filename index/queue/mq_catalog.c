@@ -178,6 +178,15 @@ sdb_status sdb__mq_configure(struct mq *mq, sdb_mq_options options)
     return set_push_entry(mq, *options.push_url);
 }
 
+sdb_status sdb__mq_ensure(struct mq *mq)
+{
+    struct mq_key key;
+    const sdb_status status =
+        sdb__model_get(mq->txn, mq->keyspace, mq_key(&key, mq, MQ_OPTIONS), &mq->read);
+
+    return status == SDB_NOTFOUND ? sdb__mq_configure(mq, (sdb_mq_options){0}) : status;
+}
+
 sdb_status sdb__mq_drop(struct mq *mq)
 {
     const sdb_range range = {.prefix = {mq->name, mq->name_size + 1}};

@@ -95,6 +95,7 @@ struct catalog_call {
     struct topic_store *store;
     sdb_topic_name_fn fn;
     void *context;
+    bool has_options;
 };
 
 static sdb_status create_topic(struct topic_store *store, void *context)
@@ -106,6 +107,7 @@ static sdb_status create_topic(struct topic_store *store, void *context)
     const sdb_slice name_key = sdb__topic_name_key(&key, "", topic_text(call->topic));
 
     TRY(topic_errors_only(sdb__topic_lookup(store, name_key, &topic)));
+    if (topic.id && !call->has_options) return SDB_OK;
     if (!topic.id) topic.partitions = options->partitions ? options->partitions : 1;
     if (options->partitions && options->partitions != topic.partitions)
         return FAIL(SDB_CONSTRAINT, "the partition count of topic %s is %u and cannot change",
@@ -123,7 +125,7 @@ static sdb_status create_topic(struct topic_store *store, void *context)
 sdb_status sdb_topic_create(sdb_db *db, sdb_txn *txn, const char *topic,
                             const sdb_topic_options *options)
 {
-    struct catalog_call call = {.topic = topic};
+    struct catalog_call call = {.topic = topic, .has_options = options != NULL};
     sdb_keyspace *keyspace;
 
     TRY(sdb__topic_check_name("topic", topic));

@@ -149,6 +149,7 @@ static sdb_status put_queue(struct mq *mq, void *context)
     struct url url;
 
     TRY(sdb__mq_parse_options(call->body, &call->arena, &options));
+    if (!json_has_members(call->body)) return sdb__mq_ensure(mq);
     TRY(sdb__mq_configure(mq, options));
     if (!options.push_url || !*options.push_url) return SDB_OK;
     TRY(sdb__url_parse(options.push_url, &url));

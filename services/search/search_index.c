@@ -287,9 +287,12 @@ static sdb_status create_index(sdb_db *db, const char *name, sdb_slice options, 
 
 sdb_status sdb_search_create(sdb_db *db, const char *name, sdb_slice options)
 {
+    struct json object = {0};
+
     if (options.size > OPTIONS_MAX)
         return FAIL(SDB_LIMIT, "the options may have at most %d bytes", OPTIONS_MAX);
-    return create_index(db, name, options, true);
+    if (options.size) TRY(sdb__fields_parse(options.data, options.size, &object));
+    return create_index(db, name, options, json_has_members(object));
 }
 
 static sdb_status load_own_options(sdb_txn *txn, void *index)

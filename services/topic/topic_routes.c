@@ -99,7 +99,8 @@ static sdb_status create_topic(struct topic_change *change)
 
     TRY(sdb__topic_parse_options(change->body, &options));
     TRY(sdb__write_keyspace(change->request->server, TOPIC_KEYSPACE, &keyspace));
-    return sdb_topic_create(change->db, change->txn, change->topic, &options);
+    return sdb_topic_create(change->db, change->txn, change->topic,
+                            json_has_members(change->body) ? &options : NULL);
 }
 
 static sdb_status drop_topic(struct topic_change *change)

@@ -16,7 +16,7 @@ static sdb_status queue_create(sdb_call *call)
     TRY(sdb__builtin_object(call, 1, &object));
     TRY(sdb__mq_parse_options(object, sdb__builtin_arena(call), &options));
     sdb_give_int(call, 1);
-    return sdb_mq_create(DB_AND_TXN(call), queue, &options);
+    return sdb_mq_create(DB_AND_TXN(call), queue, json_has_members(object) ? &options : NULL);
 }
 
 static sdb_status queue_drop(sdb_call *call)

@@ -24,7 +24,7 @@ static sdb_status topic_create(sdb_call *call)
     TRY(sdb__builtin_object(call, 1, &object));
     TRY(sdb__topic_parse_options(object, &options));
     sdb_give_int(call, 1);
-    return sdb_topic_create(DB_AND_TXN(call), topic, &options);
+    return sdb_topic_create(DB_AND_TXN(call), topic, json_has_members(object) ? &options : NULL);
 }
 
 static sdb_status topic_drop(sdb_call *call)
