@@ -6,6 +6,13 @@
 sdb_status sdb_cypher_prepare(sdb_sql *sql, const sdb_cypher_options *options, const char *text,
                               size_t size, sdb_stmt **out_stmt, size_t *out_size)
 {
+    return sdb__cypher_prepare_in(sql, NULL, options, text, size, out_stmt, out_size);
+}
+
+sdb_status sdb__cypher_prepare_in(sdb_sql *sql, const char *schema,
+                                  const sdb_cypher_options *options, const char *text, size_t size,
+                                  sdb_stmt **out_stmt, size_t *out_size)
+{
     const sdb_cypher_options given = options && options->size >= sizeof given
                                          ? *options : SDB_CYPHER_OPTIONS_INIT;
     const char *graph = given.graph ? given.graph : GRAPH_DEFAULT_NAME;
@@ -23,6 +30,7 @@ sdb_status sdb_cypher_prepare(sdb_sql *sql, const sdb_cypher_options *options, c
     if (!kept) return SDB_NOMEM;
     kept->notation = given.notation;
     kept->has_graph = given.graph != NULL;
+    kept->schema = schema;
     memcpy(kept->graph, graph, name_size);
     status = sdb__stmt_prepare(sql, &sdb__cypher_language, kept, text, size, &stmt, out_size);
     if (!stmt) sdb__mem_free(sql->allocator, kept);

@@ -14,10 +14,24 @@
 
 enum { ARG_QUERY, ARG_PARAMETERS, ARG_GRAPH, ARG_COUNT };
 
+/* A call, with the attached database whose view or trigger has it. */
+struct cypher_call {
+    union {
+        struct function scalar;
+        struct row_function rows;
+    } as;
+    const char *schema; /* NULL: there is none */
+};
+
+static const char *calling_schema(const struct resolver *r)
+{
+    return r->only > DATABASE_ATTACHED ? r->schema->names[r->only - 1] : NULL;
+}
+
 /* ---- the nested statement ----------------------------------------------------------------- */
 
 /* `graph` may be NULL. The text must be exactly one statement. */
-static sdb_status prepare_nested(struct sdb_sql *sql, const struct value *query,
+static sdb_status prepare_nested(struct sdb_sql *sql, const char *schema, const struct value *query,
                                  const struct value *graph, sdb_stmt **out)
 {
     sdb_cypher_options options = SDB_CYPHER_OPTIONS_INIT;
@@ -33,7 +47,8 @@ static sdb_status prepare_nested(struct sdb_sql *sql, const struct value *query,
         options.graph = sdb__string_keep(&arena, graph->data, graph->size);
         if (!options.graph) status = SDB_NOMEM;
     }
-    if (status == SDB_OK) status = sdb_cypher_prepare(sql, &options, text, query->size, out, &size);
+    if (status == SDB_OK)
+        status = sdb__cypher_prepare_in(sql, schema, &options, text, query->size, out, &size);
     if (status == SDB_OK && size < query->size)
         status = sdb_cypher_prepare(sql, &options, text + size, query->size - size, &next, NULL);
     if (status == SDB_OK && (next || !*out))
@@ -77,6 +92,7 @@ struct table_op {
     struct op op;
     struct code *parameters;
     struct value query, graph; /* literals */
+    const char *schema;
     sdb_stmt *stmt;
     bool is_over;
 };
@@ -97,7 +113,7 @@ static sdb_status table_open(struct op *op)
 
     t->is_over = false;
     sdb__arena_reset(&op->eval.texts);
-    if (!t->stmt) TRY(prepare_nested(op->eval.run->sql, &t->query, &t->graph, &t->stmt));
+    if (!t->stmt) TRY(prepare_nested(op->eval.run->sql, t->schema, &t->query, &t->graph, &t->stmt));
     if (t->parameters) TRY(sdb__code_value(t->parameters, &op->eval, &parameters));
     return bind_parameters(t->stmt, parameters);
 }
@@ -149,6 +165,7 @@ struct op *sdb__cypher_op(struct planner *planner, const struct source *source,
     const struct item *parameters = source->args.first->next;
 
     if (!t) return NULL;
+    t->schema = ((const struct cypher_call *)source->function)->schema;
     t->query = literal_argument(source, ARG_QUERY);
     t->graph = literal_argument(source, ARG_GRAPH);
     if (parameters && sdb__compile(planner, parameters->expr, scope, &t->parameters) != SDB_OK)
@@ -170,7 +187,7 @@ static sdb_status describe_columns(struct resolver *r, const struct source *sour
     const char **names;
     sdb_stmt *stmt;
 
-    TRY(prepare_nested(sql, &query, &graph, out_stmt));
+    TRY(prepare_nested(sql, calling_schema(r), &query, &graph, out_stmt));
     stmt = *out_stmt;
     if (!sdb_stmt_reads_only(stmt) && (resolver_is_stored(r) || r->is_definition || sql->depth))
         return FAIL(SDB_INVALID, "unsafe use of cypher(); a view or trigger cannot change a graph");
@@ -187,12 +204,16 @@ static sdb_status describe_columns(struct resolver *r, const struct source *sour
 
 const struct row_function *sdb__cypher_source(struct resolver *r, const struct source *source)
 {
-    struct row_function *f = sdb__parse_alloc(r->p, sizeof *f);
+    struct cypher_call *call = sdb__parse_array(r->p, 1, sizeof *call);
+    struct row_function *f;
     bool has_literals = source->args.count >= 1 && source->args.count <= ARG_COUNT;
     sdb_stmt *stmt = NULL;
     unsigned number = 0;
     sdb_status status;
 
+    if (!call) return NULL;
+    call->schema = calling_schema(r);
+    f = &call->as.rows;
     for (const struct item *i = source->args.first; i; i = i->next, number++)
         has_literals &= number == ARG_PARAMETERS || sdb__expr_is_literal(i->expr);
     *f = (struct row_function){.name = "cypher", .least = 1, .most = ARG_COUNT,
@@ -253,7 +274,9 @@ static sdb_status f_cypher(const struct call *call, const struct value *const *a
                            struct value *out)
 {
     sdb_stmt *stmt = NULL;
-    sdb_status status = prepare_nested(call->run->sql, args[ARG_QUERY],
+    const char *schema = call->function == sdb__functions_cypher
+                             ? NULL : ((const struct cypher_call *)call->function)->schema;
+    sdb_status status = prepare_nested(call->run->sql, schema, args[ARG_QUERY],
                                        count > ARG_GRAPH ? args[ARG_GRAPH] : NULL, &stmt);
 
     if (status == SDB_OK)
@@ -261,6 +284,15 @@ static sdb_status f_cypher(const struct call *call, const struct value *const *a
     if (status == SDB_OK) status = collect_rows(call, stmt, out);
     sdb_stmt_free(stmt);
     return status;
+}
+
+const struct function *sdb__cypher_scalar(struct resolver *r)
+{
+    struct cypher_call *call = calling_schema(r) ? sdb__parse_array(r->p, 1, sizeof *call) : NULL;
+
+    if (!call) return sdb__functions_cypher;
+    *call = (struct cypher_call){.as.scalar = *sdb__functions_cypher, .schema = calling_schema(r)};
+    return &call->as.scalar;
 }
 
 const struct method *const sdb__methods_cypher[] = {NULL};

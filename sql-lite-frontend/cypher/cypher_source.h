@@ -11,5 +11,7 @@ enum { ROW_FUNCTION_CYPHER = INT32_MIN }; /* row_function.which */
 const struct row_function *sdb__cypher_source(struct resolver *r, const struct source *source);
 struct op *sdb__cypher_op(struct planner *planner, const struct source *source,
                           const struct scope *scope);
+/* The scalar cypher(), bound to the attached database whose view or trigger calls it. */
+const struct function *sdb__cypher_scalar(struct resolver *r);
 
 #endif

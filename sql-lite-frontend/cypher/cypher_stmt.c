@@ -57,7 +57,8 @@ static bool is_allowed(const struct sdb_stmt *s, sdb_action action)
     sdb_access access = {action, graph, NULL, "main", NULL};
 
     if (!guard) return true;
-    table = sdb__schema_table(s->sql->schema, DATABASE_ANY, graph);
+    table = sdb__schema_table(s->sql->schema,
+                              sdb__schema_database(s->sql->schema, options_of(s)->schema), graph);
     if (table) access.database = table->schema;
     if (is_index) access.what = "";
     if (is_index || action == SDB_READ || action == SDB_UPDATE)
@@ -251,8 +252,8 @@ static sdb_status check_missing(const struct sdb_stmt *s)
 static sdb_status find_graph(struct sdb_stmt *s, struct cy_statement *c)
 {
     const bool writes = c->statement.kind == STATEMENT_UPDATE;
-    const sdb_status status = sdb__graph_sql_use(&s->run, options_of(s)->graph, writes,
-                                                 &c->context.graph);
+    const sdb_status status = sdb__graph_sql_use(&s->run, options_of(s)->schema,
+                                                 options_of(s)->graph, writes, &c->context.graph);
 
     if (status != SDB_NOTFOUND) return status;
     c->context.graph = NULL;

@@ -13,6 +13,7 @@ enum { CY_UNBOUND = CY_SUBTYPE + CY_NULL };
 struct cy_options {
     sdb_cypher_notation notation;
     bool has_graph; /* the caller named it */
+    const char *schema; /* of the graph; NULL: any */
     char graph[];
 };
 
@@ -29,6 +30,11 @@ struct cy_statement {
 };
 
 extern const struct language sdb__cypher_language;
+
+/* sdb_cypher_prepare() for a graph of one database. `schema` must outlive the statement. */
+SDB_MUST_USE sdb_status sdb__cypher_prepare_in(sdb_sql *sql, const char *schema,
+                                               const sdb_cypher_options *options, const char *text,
+                                               size_t size, sdb_stmt **out_stmt, size_t *out_size);
 
 static inline void cy_unbind(struct sdb_stmt *stmt)
 {

@@ -46,6 +46,12 @@ static int *find_targets(struct planner *planner, struct resolver *r, const stru
     return targets;
 }
 
+static void mark_assigned(const struct changer *c)
+{
+    for (unsigned i = 0; c->writer->assigned && i < c->target_count; i++)
+        if (c->targets[i] >= 0) c->writer->assigned[c->targets[i]] = true;
+}
+
 /* Columns of a virtual table may be costly, so they are read only if the change needs them. */
 static bool needs_old_value(const struct changer *c, const struct change *change, unsigned column)
 {
@@ -195,8 +201,7 @@ static struct op *plan_old_rows(struct planner *planner, struct resolver *r,
         sdb__parse_fail(r->p, SDB_INVALID, change->table->at,
                         "misuse of aggregate or window function in SET");
     if (r->p->status != SDB_OK) return NULL;
-    for (unsigned i = 0; c->writer->assigned && i < c->target_count; i++)
-        if (c->targets[i] >= 0) c->writer->assigned[c->targets[i]] = true;
+    mark_assigned(c);
     add_old_row(r, core, copy, c, change);
     return r->p->status == SDB_OK ? plan_rows(planner, r, c, core) : NULL;
 }
@@ -606,6 +611,7 @@ struct changer *sdb__change_plan(struct planner *planner, struct resolver *r,
     find_named_part(c, statement->name);
     if (c->kind == STATEMENT_INSERT) {
         good = plan_insert(planner, r, c, change, names);
+        if (good) mark_assigned(c);
     } else {
         c->target_count = change->columns.count;
         c->is_joined = change->from.count && !c->is_view;

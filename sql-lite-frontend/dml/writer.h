@@ -57,7 +57,7 @@ struct writer {
     /* By index, for those with a method; or of a virtual table. NULL: the table has neither. */
     struct method_ref *method_refs;
     struct value *method_keys;
-    bool *assigned;          /* by column of a virtual table: UPDATE sets it */
+    bool *assigned;          /* by column of a virtual table: INSERT or UPDATE sets it */
     struct triggers *removal; /* what is done when it does; NULL: nothing (recursive_triggers) */
     const struct table *sequences; /* AUTOINCREMENT: sqlite_sequence, and the table's row in it */
     int64_t sequence_row, sequence; /* what it says; -1: it is not there */

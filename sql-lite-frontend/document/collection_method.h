@@ -89,8 +89,9 @@ struct collection_table {
 /* Attaches the collection to the transaction in which `run` uses it. */
 SDB_MUST_USE sdb_status sdb__collection_use(struct instance *instance, struct run *run);
 /* sdb__method_use, with an error unless the table is a collection. `schema` may be NULL. */
-SDB_MUST_USE sdb_status sdb__collection_named(struct run *run, const struct value *schema,
-                                              const struct value *name, struct instance **out);
+SDB_MUST_USE sdb_status sdb__collection_named(struct run *run, const char *default_schema,
+                                              const struct value *schema, const struct value *name,
+                                              struct instance **out);
 
 /* The callbacks for reading (collection_scan.c). */
 sdb_status sdb__collection_plan(struct instance *instance, struct method_path *path);

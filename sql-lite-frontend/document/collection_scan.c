@@ -370,7 +370,7 @@ static sdb_status start_find(struct instance *instance, const struct method_scan
 
     if (*cursor) sdb__collection_close_cursor(*cursor);
     *cursor = NULL;
-    TRY(sdb__collection_named(scan->run, NULL, name, &instance));
+    TRY(sdb__collection_named(scan->run, instance_home(instance), NULL, name, &instance));
     status = open_cursor(instance, true, cursor);
     if (status == SDB_OK) return start_scan(*cursor, scan, FIND_FILTER);
     sdb__method_unuse(instance);

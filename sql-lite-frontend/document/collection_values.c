@@ -92,8 +92,9 @@ const struct value *sdb__doc_argument(const struct method_scan *scan, int column
 
 void sdb__doc_close_function(struct instance *instance) { (void)instance; }
 
-sdb_status sdb__collection_named(struct run *run, const struct value *schema,
-                                 const struct value *name, struct instance **out)
+sdb_status sdb__collection_named(struct run *run, const char *default_schema,
+                                 const struct value *schema, const struct value *name,
+                                 struct instance **out)
 {
     struct arena arena = {.allocator = run->allocator};
     const bool has_schema = schema && schema->type == VALUE_TEXT;
@@ -103,7 +104,7 @@ sdb_status sdb__collection_named(struct run *run, const struct value *schema,
     if (!name || name->type != VALUE_TEXT)
         return FAIL(SDB_INVALID, "the first argument must be the name of a collection");
     table = sdb__string_keep(&arena, name->data, name->size);
-    database = has_schema ? sdb__string_keep(&arena, schema->data, schema->size) : NULL;
+    database = has_schema ? sdb__string_keep(&arena, schema->data, schema->size) : default_schema;
     if (table && (database || !has_schema)) status = sdb__method_use(run, database, table, out);
     if (status == SDB_OK && (*out)->method != &sdb__collection_method) {
         sdb__method_unuse(*out);

@@ -112,7 +112,8 @@ static sdb_status start_indexes(struct instance *instance, const struct method_s
     *self = cursor = sdb__mem_zalloc(instance->allocator, 1, sizeof *cursor);
     if (!cursor) return FAIL(SDB_NOMEM, "out of memory listing indexes");
     *cursor = (struct index_cursor){.run = scan->run, .text.allocator = instance->allocator};
-    TRY(sdb__collection_named(scan->run, sdb__doc_argument(scan, INDEXES_SCHEMA),
+    TRY(sdb__collection_named(scan->run, instance_home(instance),
+                              sdb__doc_argument(scan, INDEXES_SCHEMA),
                               sdb__doc_argument(scan, INDEXES_COLLECTION), &instance));
     status = sdb__collection_use(instance, scan->run);
     if (status == SDB_OK) {

@@ -219,7 +219,7 @@ static sdb_status start_function(struct instance *instance, const struct method_
         if (term->used && term->args[0]->type != VALUE_NULL)
             c->given[signature_of(instance)->columns[term->column]] = term->args[0];
     }
-    TRY(sdb__graph_sql_argument(scan->run, c->given[GRAPH], &c->graph));
+    TRY(sdb__graph_sql_argument(scan->run, instance_home(instance), c->given[GRAPH], &c->graph));
     TRY(read_query(c, &query));
     TRY(sdb__graph_run_open(c->graph, &query, &c->algorithm));
     charge_memory(c);

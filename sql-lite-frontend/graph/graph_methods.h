@@ -42,8 +42,8 @@ bool sdb__graph_value_id(const struct value *value, uint64_t *out_id);
  * The graph that a function's argument names; a missing or NULL argument is the default graph.
  * SDB_INVALID if there is none.
  */
-SDB_MUST_USE sdb_status sdb__graph_sql_argument(struct run *run, const struct value *name,
-                                                struct graph **out);
+SDB_MUST_USE sdb_status sdb__graph_sql_argument(struct run *run, const char *schema,
+                                                const struct value *name, struct graph **out);
 
 /* Scans of the three tables (graph_rows.c). */
 SDB_MUST_USE sdb_status sdb__graph_rows_plan(struct instance *instance, struct method_path *path);

@@ -154,7 +154,8 @@ sdb_status sdb__graph_rows_start(struct instance *instance, const struct method_
         if (term->used) c->given[field_of(instance, term->column)] = term->args[0];
     }
     TRY(instance->keyspaces[0] ? sdb__graph_attach(scan->txn, instance->keyspaces[0], &graph)
-                               : sdb__graph_sql_argument(scan->run, c->given[FIELD_GRAPH], &graph));
+                               : sdb__graph_sql_argument(scan->run, instance_home(instance),
+                                                         c->given[FIELD_GRAPH], &graph));
     if (graph != c->graph) close_scans(c);
     c->graph = graph;
     c->kinds = shape_of(instance)->kinds;

@@ -7,31 +7,30 @@
 #include "sql-lite-frontend/graph/graph_methods.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
-static sdb_status find_graph(const struct schema *schema, const char *name, struct table **out)
+static sdb_status find_graph(const struct schema *schema, int database, const char *name,
+                             struct table **out)
 {
     TRY(sdb__schema_parse(schema, NULL));
-    *out = sdb__schema_table(schema, DATABASE_ANY, name);
+    *out = sdb__schema_table(schema, database, name);
     if (!*out) return SDB_NOTFOUND;
     if ((*out)->spec && sdb__name_compare((*out)->spec->name, sdb__method_graph.name) == 0)
         return SDB_OK;
     return FAIL(SDB_INVALID, "%s is a table, not a graph", name);
 }
 
-sdb_status sdb__graph_sql_use(struct run *run, const char *name, bool writes, struct graph **out)
+sdb_status sdb__graph_sql_use(struct run *run, const char *schema, const char *name, bool writes,
+                              struct graph **out)
 {
     struct table *table;
 
-    TRY(find_graph(run->schema, name ? name : GRAPH_DEFAULT_NAME, &table));
+    TRY(find_graph(run->schema, sdb__schema_database(run->schema, schema),
+                   name ? name : GRAPH_DEFAULT_NAME, &table));
     if (writes) TRY(sdb__database_may_write(&run->sql->databases[table->database]));
     return sdb__graph_attach(run->txns[table->database], table->keyspace, out);
 }
 
-sdb_status sdb__graph_sql_read(struct run *run, const char *name, struct graph **out)
-{
-    return sdb__graph_sql_use(run, name, false, out);
-}
-
-sdb_status sdb__graph_sql_argument(struct run *run, const struct value *name, struct graph **out)
+sdb_status sdb__graph_sql_argument(struct run *run, const char *schema, const struct value *name,
+                                   struct graph **out)
 {
     struct arena arena = {.allocator = run->allocator};
     const char *text = GRAPH_DEFAULT_NAME;
@@ -42,7 +41,7 @@ sdb_status sdb__graph_sql_argument(struct run *run, const struct value *name, st
             return FAIL(SDB_INVALID, "the first argument must be the name of a graph, or NULL");
         text = sdb__string_keep(&arena, name->data, name->size);
     }
-    status = text ? sdb__graph_sql_read(run, text, out) : SDB_NOMEM;
+    status = text ? sdb__graph_sql_use(run, schema, text, false, out) : SDB_NOMEM;
     if (status == SDB_NOTFOUND) status = FAIL(SDB_INVALID, "no such graph: %s", text);
     sdb__arena_done(&arena);
     return status;
@@ -87,7 +86,7 @@ static sdb_status create_graph(struct sdb_sql *sql, const char *name)
 static sdb_status look_up(struct sdb_sql *sql, const char *name, struct table **out)
 {
     TRY(sdb__session_look(sql));
-    return find_graph(sql->schema, name, out);
+    return find_graph(sql->schema, DATABASE_ANY, name, out);
 }
 
 sdb_status sdb_graph_open_sql(struct sdb_sql *sql, const char *name, unsigned flags,

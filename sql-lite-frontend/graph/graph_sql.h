@@ -17,11 +17,10 @@
  * Returns a graph in the transaction of a running statement, for reading. Nothing needs releasing,
  * but cursors must be closed before the run ends. SDB_NOTFOUND, without a message: there is no such
  * table; treat the default graph as empty then. SDB_INVALID: the table is not a graph.
+ * SDB_READONLY: `writes` is set, and the database is read-only. A NULL `schema` means any.
  */
-SDB_MUST_USE sdb_status sdb__graph_sql_read(struct run *run, const char *name, struct graph **out);
-/* The same for a statement that writes, if `writes` is set. SDB_READONLY: the database is so. */
-SDB_MUST_USE sdb_status sdb__graph_sql_use(struct run *run, const char *name, bool writes,
-                                           struct graph **out);
+SDB_MUST_USE sdb_status sdb__graph_sql_use(struct run *run, const char *schema, const char *name,
+                                           bool writes, struct graph **out);
 
 /* The cancellation, deadline and remaining memory of a statement. */
 struct graph_guard sdb__graph_sql_guard(struct run *run);

@@ -49,6 +49,7 @@ const struct function *sdb__builtin_resolve(struct resolver *r, const char *name
     const struct builtin *builtin = find(name, is_table);
     struct statement *statement = r->p->statement;
     const struct function *function;
+    struct builtin *bound;
 
     if (!builtin) return NULL;
     *out_exists = true;
@@ -60,7 +61,12 @@ const struct function *sdb__builtin_resolve(struct resolver *r, const char *name
                         r->is_definition ? "the definition of a table or index" : "a view");
     else if (builtin->access == BUILTIN_WRITES && statement && statement->kind == STATEMENT_SELECT)
         statement->name = function->name; /* see is_writing_select */
-    return function;
+    if (r->only - 1 < DATABASE_ATTACHED) return function;
+    bound = sdb__parse_array(r->p, 1, sizeof *bound);
+    if (!bound) return function; /* r->p has failed */
+    *bound = *builtin;
+    bound->database = r->only - 1;
+    return &bound->base.function;
 }
 
 bool sdb__builtin_writes(const struct expr *x)
@@ -122,14 +128,19 @@ sdb_status sdb__builtin_rows(sdb_call *call)
     return status;
 }
 
+int sdb__builtin_database(const sdb_call *call)
+{
+    return ((const struct builtin *)call->call->function)->database;
+}
+
 sdb_db *sdb__builtin_db(const sdb_call *call)
 {
-    return sdb_call_sql(call)->databases[DATABASE_MAIN].db;
+    return sdb_call_sql(call)->databases[sdb__builtin_database(call)].db;
 }
 
 sdb_txn *sdb__builtin_txn(const sdb_call *call)
 {
-    return call->call->run->txns[DATABASE_MAIN];
+    return call->call->run->txns[sdb__builtin_database(call)];
 }
 
 struct arena *sdb__builtin_arena(const sdb_call *call)

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * builtin.h: built-in SQL functions that work in the statement's transaction on the main database.
+ * builtin.h: built-in SQL functions that work in the statement's transaction. They use the main
+ * database, or the attached one that holds the trigger or view that calls them.
  * Their callbacks use sdb/function.h. A table of them ends with BUILTIN_END, and is listed in
  * builtin.c.
  *
@@ -21,11 +22,12 @@ struct builtin {
     struct own_function base;
     sdb_call_fn run; /* SDB_NOTFOUND and SDB_EXISTS fail the statement, with sdb_errmsg() */
     enum builtin_access access;
+    int database; /* a call in an attached database has its own copy of this struct */
 };
 
 #define BUILTIN_SCALAR(sql_name, min_args, max_args, access, fn)                                   \
     {{.function = {.name = (sql_name), (min_args), (max_args), IMPURE, sdb__builtin_scalar},       \
-      .own = {.name = (sql_name)}}, (fn), (access)}
+      .own = {.name = (sql_name)}}, (fn), (access), DATABASE_MAIN}
 /*
  * `fn` is called until it returns SDB_END, and returns at least one row with each SDB_OK. It keeps
  * its position in sdb_call_state, and no cursor between calls. `column_names` is like "id, body".
@@ -33,9 +35,10 @@ struct builtin {
 #define BUILTIN_TABLE(sql_name, min_args, max_args, access, fn, column_names)                      \
     {{.function = {.name = (sql_name), (min_args), (max_args), IMPURE},                            \
       .own = {.name = (sql_name), .rows = sdb__builtin_rows, .columns = (column_names)}},          \
-     (fn), (access)}
+     (fn), (access), DATABASE_MAIN}
 #define BUILTIN_END {.run = NULL}
 
+int sdb__builtin_database(const sdb_call *call);
 sdb_db *sdb__builtin_db(const sdb_call *call);
 sdb_txn *sdb__builtin_txn(const sdb_call *call);
 /* For memory that lasts at least until the callback returns. */

@@ -14,6 +14,25 @@ static sdb_status optional_text(sdb_call *call, unsigned arg, const char **out_t
 
 /* ---- events ------------------------------------------------------------------------------- */
 
+/* The handlers of projections name the tables of the main database. */
+static sdb_status refuse_inline(struct event_store *store, void *context)
+{
+    const sdb_event_batch *batch = context;
+    bool has_inline;
+
+    TRY(sdb__events_has_inline(store, batch->stream, &has_inline));
+    if (!has_inline) return SDB_OK;
+    return FAIL(SDB_INVALID, "stream \"%s\" has an inline projection, which cannot run in an "
+                "attached database; open that file as the main database", batch->stream);
+}
+
+static sdb_status append_to_attached(sdb_call *call, sdb_event_batch *batch,
+                                     sdb_append_result *out_result)
+{
+    TRY(sdb__events_writing(sdb__builtin_db(call), sdb__builtin_txn(call), refuse_inline, batch));
+    return sdb_events_append(sdb__builtin_db(call), sdb__builtin_txn(call), batch, out_result);
+}
+
 static sdb_status append_event(sdb_call *call)
 {
     sdb_event_data event;
@@ -28,7 +47,9 @@ static sdb_status append_event(sdb_call *call)
     TRY(optional_text(call, 4, &event.id));
     TRY(optional_text(call, 5, &event.metadata));
     if (expected != UINT64_MAX) batch.expected_version = (int64_t)expected;
-    TRY(sdb_events_append_sql(sdb_call_sql(call), &batch, &result));
+    TRY(sdb__builtin_database(call) == DATABASE_MAIN
+            ? sdb_events_append_sql(sdb_call_sql(call), &batch, &result)
+            : append_to_attached(call, &batch, &result));
     sdb_give_int(call, (int64_t)result.version);
     return SDB_OK;
 }

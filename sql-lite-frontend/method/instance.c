@@ -141,6 +141,11 @@ void sdb__instances_collect(struct sdb_sql *sql)
     }
 }
 
+bool sdb__method_is_registered(const struct sdb_sql *sql, const char *name)
+{
+    return find_registration(sql, name, false) != NULL;
+}
+
 void sdb__instance_put(struct opened *opened)
 {
     if (!--opened->users && opened->is_retired) sdb__instances_collect(opened->instance.sql);
@@ -346,7 +351,8 @@ static struct opened *find_instance(const struct sdb_sql *sql, const struct meth
         o->is_retired = method->is_outdated && method->is_outdated(&o->instance);
         if (o->is_retired) continue;
         if (keyspace ? strcmp(o->text, ref_text(ref)) == 0
-                     : sdb__name_compare(o->instance.name, ref->table->name) == 0)
+                     : o->instance.database == ref->table->database &&
+                           sdb__name_compare(o->instance.name, ref->table->name) == 0)
             return o;
     }
     return NULL;

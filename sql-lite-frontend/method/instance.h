@@ -66,6 +66,8 @@ void sdb__method_keyspace_name(const sdb_keyspace *first, unsigned number,
 SDB_MUST_USE sdb_status sdb__instance_get(struct sdb_sql *sql, struct method_ref *ref, bool is_new,
                                           struct opened **out);
 void sdb__instance_put(struct opened *opened);
+/* Whether the connection has registered a module of that name. */
+bool sdb__method_is_registered(const struct sdb_sql *sql, const char *name);
 /* Closes the retired instances that are idle. */
 void sdb__instances_collect(struct sdb_sql *sql);
 /* Retires the instances of a keyspace, or if that is NULL, all instances in a database. */

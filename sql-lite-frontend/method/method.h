@@ -67,6 +67,15 @@ static inline sdb_txn *instance_txn(const struct instance *instance, const struc
     return run->txns[instance->database];
 }
 
+/*
+ * Where a table function looks up a name: in the attached database whose view or trigger calls it.
+ * NULL: in all databases.
+ */
+static inline const char *instance_home(const struct instance *instance)
+{
+    return instance->database >= DATABASE_ATTACHED ? instance->schema : NULL;
+}
+
 /* ---- planning ----------------------------------------------------------------------------- */
 
 enum term_op {
@@ -179,7 +188,7 @@ struct method_change {
     struct value rowid;     /* insert and update, as given. If it is NULL, a table chooses one. */
     const struct value *values;
     const struct value *old; /* of a table engine: the columns that were read; may be NULL */
-    const bool *assigned; /* update: by column, whether SET names it */
+    const bool *assigned; /* by column, whether SET or a virtual table's INSERT names it */
     bool keeps_last_rowid; /* set by the method: this INSERT was a command, and added no row */
 };
 

@@ -41,12 +41,17 @@ static struct table *new_eponymous(struct resolver *r, const struct method *meth
     struct table *table = sdb__parse_array(r->p, 1, sizeof *table);
     struct method_spec *spec = sdb__parse_array(r->p, 1, sizeof *spec);
     const char *name = sdb__string_keep(r->p->arena, method->name, strlen(method->name));
+    /* See instance_home(). As in SQLite, a program's own module is always in the main database. */
+    const int database =
+        r->only > DATABASE_ATTACHED && !sdb__method_is_registered(r->schema->sql, method->name)
+            ? r->only - 1 : DATABASE_MAIN;
 
     if (!name) r->p->status = SDB_NOMEM;
     if (r->p->status != SDB_OK) return NULL;
     spec->name = name;
-    *table = (struct table){.name = name, .schema = r->schema->names[DATABASE_MAIN],
-                            .rowid = ROWID, .spec = spec, .method = &sdb__virtual_tables};
+    *table = (struct table){.name = name, .schema = r->schema->names[database], .rowid = ROWID,
+                            .database = (uint8_t)database, .spec = spec,
+                            .method = &sdb__virtual_tables};
     return table;
 }
 

@@ -119,7 +119,8 @@ static struct value old_key(const struct table *table, const struct value *old)
 sdb_status sdb__virtual_insert(struct writer *w, enum written *out_written,
                                struct upsert **out_upsert)
 {
-    struct method_change change = {.kind = CHANGE_INSERT, .values = w->row};
+    struct method_change change = {.kind = CHANGE_INSERT, .values = w->row,
+                                   .assigned = w->assigned};
 
     *out_upsert = NULL;
     TRY(new_key(w, true, &change.rowid));

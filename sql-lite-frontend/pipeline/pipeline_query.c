@@ -78,6 +78,15 @@ static void add_name(const struct generator *g, const char *name)
     doc_append_byte(text, '"');
 }
 
+static void add_collection(const struct generator *g, const char *name)
+{
+    if (g->query->schema) {
+        add_name(g, g->query->schema);
+        doc_append_byte(&g->query->text, '.');
+    }
+    add_name(g, name);
+}
+
 /* Returns the parameter's number. */
 static unsigned add_parameter(const struct generator *g, struct value v)
 {
@@ -91,7 +100,7 @@ static unsigned add_parameter(const struct generator *g, struct value v)
 static void add_source(const struct generator *g)
 {
     add(g, "SELECT doc_row AS d FROM ", 0);
-    add_name(g, g->collection);
+    add_collection(g, g->collection);
     add(g, " WHERE filter = ?#", add_parameter(g, value_pointer(g->request)));
     if (g->has_variables) add(g, " AND doc_variables = @", 0);
     if (g->is_hash_join)
@@ -101,8 +110,8 @@ static void add_source(const struct generator *g)
         add(g, " AND doc_join = l#.j", g->lookup);
 }
 
-static sdb_status find_collection(struct sdb_sql *sql, const struct run *caller, const char *name,
-                                  const struct table **out)
+static sdb_status find_collection(struct sdb_sql *sql, const struct run *caller,
+                                  const char *database, const char *name, const struct table **out)
 {
     const struct schema *schema;
     const struct table *table;
@@ -110,7 +119,7 @@ static sdb_status find_collection(struct sdb_sql *sql, const struct run *caller,
     if (!caller) TRY(sdb__session_look(sql));
     schema = caller ? caller->schema : sql->schema;
     TRY(sdb__schema_parse(schema, NULL));
-    *out = table = sdb__schema_table(schema, sdb__schema_database(schema, NULL), name);
+    *out = table = sdb__schema_table(schema, sdb__schema_database(schema, database), name);
     if (!table) return SDB_NOTFOUND;
     if (table->spec && ascii_casecmp(table->spec->name, sdb__collection_method.name) == 0)
         return SDB_OK;
@@ -150,8 +159,8 @@ static sdb_status add_lookup(struct generator *g, const struct level *level, uns
     struct generator inner = {g->query, stage->lookup.from, NULL, n,
                               g->has_variables || stage->lookup.variables, false};
     const struct table *table = NULL;
-    const sdb_status status = find_collection(g->query->sql, g->query->caller, inner.collection,
-                                              &table);
+    const sdb_status status = find_collection(g->query->sql, g->query->caller, g->query->schema,
+                                              inner.collection, &table);
     bool is_indexed = true;
 
     if (status < SDB_OK) return status;
@@ -165,7 +174,7 @@ static sdb_status add_lookup(struct generator *g, const struct level *level, uns
         inner.is_hash_join = true;
         inner.request->join_path = &sdb__doc_id_field.path;
         add(g, "WITH sdb_doc_f# AS MATERIALIZED (SELECT u.k, u.id FROM ", n);
-        add_name(g, table->name);
+        add_collection(g, table->name);
         add(g, " AS c CROSS JOIN sdb_doc_keys(?#, c.doc_row) AS u) ", n);
     }
     add(g, "SELECT sdb_doc_join(?#, l#.d, (SELECT sdb_doc_array(?#, d) FROM (", n);
@@ -288,7 +297,7 @@ static sdb_status add_pipeline(struct generator *g, const struct doc_stage *stag
 
 sdb_status sdb__collection_exists(struct sdb_sql *sql, const char *name)
 {
-    return find_collection(sql, NULL, name, &(const struct table *){NULL});
+    return find_collection(sql, NULL, NULL, name, &(const struct table *){NULL});
 }
 
 void sdb__pipeline_init(struct pipeline_query *q, struct sdb_sql *sql)

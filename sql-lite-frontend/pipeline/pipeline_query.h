@@ -11,6 +11,7 @@ struct pipeline_query {
     struct doc_program program;
     /* Set by the caller, in `program`. */
     const char *collection, *hint;
+    const char *schema; /* of all its collections; NULL: any */
     struct doc_stage *stages;
     struct run *caller; /* NULL, or the statement inside which this one runs */
     /* Private. */

@@ -181,7 +181,8 @@ static sdb_status start_aggregate(struct instance *instance, const struct method
     q = &cursor->query;
     sdb__pipeline_reset(q);
     if (!pipeline) return FAIL(SDB_INVALID, "doc_aggregate() needs a collection and a pipeline");
-    TRY(sdb__collection_named(scan->run, NULL, name, &instance));
+    q->schema = instance_home(instance);
+    TRY(sdb__collection_named(scan->run, q->schema, NULL, name, &instance));
     sdb__method_unuse(instance);
     q->caller = scan->run;
     q->collection = sdb__string_keep(&q->program.arena, name->data, name->size);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "sql-lite-frontend/cypher/cypher_source.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/messaging/builtin.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -111,6 +112,7 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     x->function = sdb__function_find(defined, x->name, count, &exists);
     while (defined && &defined->function != x->function) defined = defined->next;
     if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
+    if (x->function == sdb__functions_cypher) x->function = sdb__cypher_scalar(r);
     if (!x->function) x->function = sdb__builtin_resolve(r, x->name, count, false, x->at, &exists);
     /* Expressions are computed in batches, before LIMIT drops any rows. */
     if (core && core->limit && core->from.first && sdb__builtin_writes(x))

@@ -68,7 +68,7 @@ static sdb_status stat_start(struct instance *instance, const struct method_scan
 {
     struct arena arena = {.allocator = instance->allocator};
     const struct method_path *path = scan->path;
-    const char *names[ARGUMENTS] = {NULL, NULL};
+    const char *names[ARGUMENTS] = {NULL, instance_home(instance)};
     struct stat_cursor *c = *cursor;
     struct series_stats stats = {0};
     sdb_status status = SDB_OK;

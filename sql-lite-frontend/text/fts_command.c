@@ -39,6 +39,9 @@ static sdb_status delete_one(struct fts_table *table, struct method_change *chan
     if (table->config.contentless_delete)
         return FAIL(SDB_INVALID, "'delete' may not be used with a contentless_delete=1 table");
     if (change->rowid.type == VALUE_NULL) return SDB_OK;
+    for (unsigned i = 0; i < table->config.column_count; i++)
+        if (!table->config.unindexed[i] && change->assigned[i])
+            return sdb__fts_delete_terms(table, change);
     return sdb__fts_delete_row(table, change->rowid.i);
 }
 

@@ -150,6 +150,9 @@ SDB_MUST_USE sdb_status sdb__fts_index_row(struct fts_table *table, struct run *
                                            const struct value *values);
 /* Removes a row from the index and the records, if it is there. */
 SDB_MUST_USE sdb_status sdb__fts_delete_row(struct fts_table *table, int64_t rowid);
+/* Removes the terms of the change's values from its row, and the row if it has no others. */
+SDB_MUST_USE sdb_status sdb__fts_delete_terms(struct fts_table *table,
+                                              const struct method_change *change);
 /* Fails with "datatype mismatch" if an INSERT gives no rowid. */
 SDB_MUST_USE sdb_status sdb__fts_require_rowid(const struct fts_table *table,
                                                struct method_change *change);

@@ -190,6 +190,7 @@ static sdb_status open_source(struct cursor *c, const struct instance *instance,
         if (!names[argument]) return SDB_NOMEM;
     }
     if (!names[0]) return FAIL(SDB_INVALID, "%s() needs the name of an fts5 table", instance->name);
+    if (!names[1]) names[1] = instance_home(instance);
     return sdb__fts_use(c->run, names[1], names[0], &c->source);
 }
 

@@ -11,6 +11,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/inverted/store/inv_check.h"
+#include "index/inverted/store/inv_remove.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/text/fts_table.h"
 
@@ -18,11 +19,14 @@ enum { RANDOM_ROWID_TRIES = 100, TOKENS_PER_CHECK = 65536 };
 
 /* ---- tokenizing a row --------------------------------------------------------------------- */
 
-/* The tokens of a row, on their way to a writer or a checksum. */
+/* The tokens of a row, on their way to a writer, a checksum or a list. */
 struct feed {
     struct run *run;
     struct inv_writer *writer;
     struct inv_checksum checksum;
+    struct arena texts; /* of `terms` */
+    sdb_slice *terms;
+    size_t term_count, term_capacity;
     uint32_t column, positions;
 };
 
@@ -48,6 +52,18 @@ static sdb_status sum_token(void *context, const struct text_token *token)
 
     sdb__inv_checksum_token(&feed->checksum, token->text, token->size, feed->column, offset);
     return feed->positions % TOKENS_PER_CHECK ? SDB_OK : run_check(feed->run);
+}
+
+static sdb_status list_token(void *context, const struct text_token *token)
+{
+    struct feed *feed = context;
+    const char *term = sdb__string_keep(&feed->texts, token->text, token->size);
+
+    if (!term) return SDB_NOMEM;
+    TRY(sdb__mem_reserve(feed->texts.allocator, &feed->terms, &feed->term_capacity,
+                         feed->term_count + 1, sizeof *feed->terms));
+    feed->terms[feed->term_count++] = (sdb_slice){term, token->size};
+    return feed->term_count % TOKENS_PER_CHECK ? SDB_OK : run_check(feed->run);
 }
 
 static sdb_status tokenize_row(struct fts_table *table, const struct value *values,
@@ -92,6 +108,25 @@ sdb_status sdb__fts_delete_row(struct fts_table *table, int64_t rowid)
     if (rowid == table->highest) table->knows_highest = false;
     TRY(sdb__inv_writer_delete(writer, rowid));
     return fts_has_records(table) ? sdb__fts_record_delete(table, rowid) : SDB_OK;
+}
+
+sdb_status sdb__fts_delete_terms(struct fts_table *table, const struct method_change *change)
+{
+    const sdb_allocator *allocator = table->instance->allocator;
+    struct feed feed = {.run = change->run, .texts.allocator = allocator};
+    sdb_status status;
+
+    TRY(sdb__fts_writer(table, &feed.writer));
+    table->generation++;
+    status = tokenize_row(table, change->values, list_token, &feed);
+    if (status == SDB_OK)
+        status = sdb__inv_remove_terms(
+            feed.writer, &(struct inv_removal){allocator, change->rowid.i, feed.terms,
+                                               feed.term_count, sdb__fts_progress, change->run});
+    sdb__mem_free(allocator, feed.terms);
+    sdb__arena_done(&feed.texts);
+    return status == SDB_END ? sdb__fts_delete_row(table, change->rowid.i)
+                             : sdb__fts_stopped(change->run, status);
 }
 
 sdb_status sdb__fts_clear(struct instance *instance)

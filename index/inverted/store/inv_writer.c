@@ -14,6 +14,7 @@
 #include "engine/base/mutant.h"
 #include "index/inverted/store/inv_buffer.h"
 #include "index/inverted/store/inv_merge.h"
+#include "index/inverted/store/inv_remove.h"
 #include "index/kv/core/above.h"
 
 enum {
@@ -388,6 +389,27 @@ sdb_status sdb__inv_writer_contains(struct inv_writer *writer, int64_t rowid, bo
     sdb__model_track(writer->txn, writer->index.keyspace, inv_key_slice(&all), inv_key_slice(&all));
     TRY(need_view(writer));
     return is_stored(writer, rowid, out_found);
+}
+
+sdb_status sdb__inv_writer_locate(struct inv_writer *writer, int64_t rowid,
+                                  struct inv_location *out)
+{
+    struct inv_stored *stored;
+    size_t member;
+    bool is_live;
+
+    TRY(sdb__inv_writer_contains(writer, rowid, &is_live));
+    if (!is_live) return SDB_END;
+    out->buffer = &writer->buffer;
+    TRY(sdb__inv_buffer_find(&writer->buffer, rowid, &out->op));
+    if (out->op) return SDB_OK;
+    TRY(sdb__inv_members_find(writer->view->members, writer->view->count, writer->txn, rowid,
+                              &member, &out->ordinal));
+    stored = writer->view->members[member].stored;
+    TRY(inv_table_need(stored, writer->txn, INV_TABLE_LENGTHS));
+    TRY(sdb__inv_segment_init(&out->segment, stored, writer->txn));
+    out->segment.lengths = inv_table(stored, INV_TABLE_LENGTHS);
+    return SDB_OK;
 }
 
 /* Raises *rowid to the member's highest live one, if that is higher or none was found yet. */

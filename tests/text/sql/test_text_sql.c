@@ -408,6 +408,24 @@ START_TEST(settings_are_validated_and_stored)
 }
 END_TEST
 
+#define DELETE_TERMS(values) "INSERT INTO t(t, rowid, a, b) VALUES('delete', 1, " values "); "
+#define ROW_TERMS "SELECT term, col, offset FROM fts5_instances('t') WHERE doc = 1"
+
+/* The row is stored in the first round, and still buffered in the second. */
+START_TEST(delete_command_removes_only_the_given_terms)
+{
+    DO("CREATE VIRTUAL TABLE t USING fts5(a, b, content = '')");
+    if (_i) DO("BEGIN");
+    DO("INSERT INTO t(rowid, a, b) VALUES(2, 'tea', 'cup'), (1, 'tea green tea', 'tea hot')");
+    EXPECT_ROWS(DELETE_TERMS("NULL, NULL") DELETE_TERMS("'cup', ''")
+                DELETE_TERMS("'TEA tea rice', NULL") ROW_TERMS, "green|a|1;hot|b|1");
+    EXPECT_ROWS(DELETE_TERMS("'hot', 'green'") "SELECT rowid FROM t; PRAGMA integrity_check",
+                "2;ok");
+    EXPECT_ROWS("INSERT INTO t(t, rowid) VALUES('delete', 2); SELECT count(*) FROM t", "0");
+    if (_i) DO("COMMIT");
+}
+END_TEST
+
 START_TEST(contentless_tables_keep_only_what_they_are_asked_to)
 {
     add_animals("CREATE VIRTUAL TABLE t USING fts5(a, b, content = '')");
@@ -569,6 +587,7 @@ int main(void)
     tcase_add_test(cases, bad_arguments_get_the_messages_of_fts5);
     tcase_add_test(cases, rowids_are_chosen_and_checked);
     tcase_add_test(cases, settings_are_validated_and_stored);
+    tcase_add_loop_test(cases, delete_command_removes_only_the_given_terms, 0, 2);
     tcase_add_test(cases, contentless_tables_keep_only_what_they_are_asked_to);
     tcase_add_test(cases, external_content_is_read_from_a_table_or_view);
     tcase_add_loop_test(cases, vocabulary_tables_list_terms, 0, 2);
