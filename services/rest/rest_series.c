@@ -9,10 +9,13 @@
 #include "engine/base/status.h"
 #include "services/core/api_job.h"
 #include "services/core/settings.h"
+#include "services/rest/influx_bucket.h"
 #include "services/rest/rest.h"
+#include "sql-lite-frontend/series/series_lines.h"
 
 struct line_write {
     sdb_series_options options;
+    struct influx_bucket bucket;
     sdb_slice text;
     struct text_writer inflated;
 };
@@ -73,11 +76,13 @@ static sdb_status read_precision(struct api_job *job, int64_t *out_unit_ns)
 
 static sdb_status write_lines(struct api_job *job)
 {
-    const struct line_write *write = job->data;
+    struct line_write *write = job->data;
+    const struct line_router router = {sdb__influx_bucket_table, &write->bucket};
     sdb_series_result result = {.size = sizeof result};
 
-    TRY(sdb_series_write_lines(job->connection->sql, write->text.size ? write->text.data : "",
-                               write->text.size, &write->options, &result));
+    TRY(sdb__series_route_lines(job->connection->sql, write->text.size ? write->text.data : "",
+                                write->text.size, &write->options,
+                                write->bucket.owners ? &router : NULL, &result));
     if (job->request->route->reply.type)
         sdb__write_format(&job->out, "{\"rows\":%" PRIu64 ",\"values\":%" PRIu64 ",\"tables\":%"
                           PRIu64 ",\"skipped_strings\":%" PRIu64 "}\n", result.rows, result.values,
@@ -97,6 +102,7 @@ static sdb_status step_write(struct api_job *job)
     if (has_fixed_schema) write->options.flags |= SDB_SERIES_FIXED_SCHEMA;
     if (skips_strings) write->options.flags |= SDB_SERIES_SKIP_STRINGS;
     TRY(read_body(job));
+    TRY(sdb__influx_bucket_open(job, &write->bucket));
     TRY(sdb__api_job_transaction(job, false, write_lines));
     return SDB_END;
 }
@@ -113,6 +119,8 @@ static const struct route_parameter parameters[] = {
     {"precision", "string", "Unit of the timestamps: ns (the default), us, ms or s"},
     {"fixed_schema", "boolean", "Fail instead of creating a table or adding a column"},
     {"skip_strings", "boolean", "Leave out string fields that have no TEXT column"},
+    {"bucket", "string", "Keeps the measurements apart from those of other buckets"},
+    {"org", "string", "The organization that has the bucket"},
     {NULL, NULL, NULL},
 };
 
@@ -124,7 +132,7 @@ static const struct route routes[] = {
                              "\"values\":{\"type\":\"integer\"},\"tables\":{\"type\":\"integer\"},"
                              "\"skipped_strings\":{\"type\":\"integer\"}}}"}},
     {"POST", "/api/v2/write", SDB_ROLE_WRITE, ROUTE_GZIP | ROUTE_ANY_QUERY, sdb__api_job_handle,
-     &write_job, .summary = "The same as /v1/series for InfluxDB 2 clients; ignores org and bucket",
+     &write_job, .summary = "The same as /v1/series for InfluxDB 2 clients",
      .query = parameters, .body = {"text/plain", "{\"type\":\"string\"}"}, .status = 204},
     {.method = NULL},
 };

@@ -14,6 +14,7 @@
 #include "engine/base/status.h"
 #include "index/series/series_time.h"
 #include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/series/series_lines.h"
 #include "sql-lite-frontend/series/series_measurement.h"
 
 enum { BUFFERED_BYTES_MAX = 4 * 1024 * 1024, UNFLUSHED_TABLES_MAX = 4, NOTICES_MAX = 20 };
@@ -24,12 +25,13 @@ enum { BUFFERED_BYTES_MAX = 4 * 1024 * 1024, UNFLUSHED_TABLES_MAX = 4, NOTICES_M
 struct line_writer {
     struct line_import import;
     const sdb_import_options *input; /* NULL for text in memory */
+    const struct line_router *router;
     struct line line;
     sdb_table *by_name; /* in lower case, as SQL compares them */
     struct measurement **measurements, *recent;
     size_t count, capacity;
-    struct buffer name;
-    bool is_own_transaction, has_warned;
+    struct buffer name, first_measurement;
+    bool is_own_transaction, has_warned, mixes_measurements;
 };
 
 static sdb_status execute(const struct line_writer *w, const char *text)
@@ -57,9 +59,25 @@ static sdb_status open_measurement(struct line_writer *w, sdb_slice name, sdb_sl
                     SDB_SERIES_MEASUREMENTS_MAX);
     TRY(sdb__mem_reserve(w->import.allocator, &w->measurements, &w->capacity, w->count + 1,
                          sizeof(struct measurement *)));
+    if (w->router) TRY(w->router->choose_table(w->router->context, &name));
     TRY(sdb__measurement_open(&w->import, name, &w->line, &w->recent));
     w->measurements[w->count++] = w->recent;
     return sdb_table_put(w->by_name, key, w->recent, NULL);
+}
+
+/* With options.table, the measurement no longer tells points apart. */
+static sdb_status warn_of_mixing(struct line_writer *w)
+{
+    const sdb_slice name = w->line.measurement;
+    struct buffer *first = &w->first_measurement;
+
+    if (!first->size) return sdb__buffer_append(w->import.allocator, first, name.data, name.size);
+    w->mixes_measurements = name.size != first->size ||
+                            memcmp(name.data, first->data, name.size) != 0;
+    if (w->mixes_measurements)
+        warn(w, "several measurements go to one table, where points with the same tags and time "
+                "are merged");
+    return SDB_OK;
 }
 
 /* Sets w->recent. */
@@ -68,6 +86,7 @@ static sdb_status find_measurement(struct line_writer *w)
     const char *table = w->import.options.table;
     const sdb_slice name = table ? (sdb_slice){table, strlen(table)} : w->line.measurement;
 
+    if (table && !w->mixes_measurements) TRY(warn_of_mixing(w));
     w->name.size = 0;
     TRY(sdb__buffer_append(w->import.allocator, &w->name, name.data, name.size));
     for (size_t i = 0; i < name.size; i++)
@@ -173,6 +192,7 @@ static sdb_status finish(struct line_writer *w, sdb_status status, sdb_series_re
     for (size_t i = 0; i < w->count; i++) sdb__measurement_free(w->measurements[i]);
     sdb__mem_free(w->import.allocator, (void *)w->measurements);
     sdb__buffer_done(w->import.allocator, &w->name);
+    sdb__buffer_done(w->import.allocator, &w->first_measurement);
     sdb_table_free(w->by_name);
     sdb__line_done(&w->line);
     if (status != SDB_OK) w->import.result = (sdb_series_result){0};
@@ -183,7 +203,14 @@ static sdb_status finish(struct line_writer *w, sdb_status status, sdb_series_re
 sdb_status sdb_series_write_lines(sdb_sql *sql, const char *text, size_t size,
                                   const sdb_series_options *options, sdb_series_result *out_result)
 {
-    struct line_writer w = {0};
+    return sdb__series_route_lines(sql, text, size, options, NULL, out_result);
+}
+
+sdb_status sdb__series_route_lines(sdb_sql *sql, const char *text, size_t size,
+                                   const sdb_series_options *options,
+                                   const struct line_router *router, sdb_series_result *out_result)
+{
+    struct line_writer w = {.router = router};
     sdb_status status = SDB_OK;
     uint64_t number = 0;
 

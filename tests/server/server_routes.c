@@ -188,6 +188,28 @@ START_TEST(line_protocol_is_written_whole_or_not_at_all)
 }
 END_TEST
 
+#define WRITE_POINT(query, line) client_call(WRITER, "POST /api/v2/write?" query, line)
+
+START_TEST(buckets_have_separate_tables)
+{
+    server_start(NULL, "");
+    /* This table has no owner, like one from a release that ignored buckets. */
+    EXPECT(client_call(WRITER, "POST /v1/series", "cpu v=1 1"), 200, "");
+    EXPECT(WRITE_POINT("org=o&bucket=b", "cpu v=9 2\nbad"), 400, "line 2");
+    EXPECT(WRITE_POINT("org=o&bucket=a", "cpu v=2 2"), 204, "");
+    EXPECT(WRITE_POINT("org=o&bucket=b", "CPU v=4 2\nmem v=8 2"), 204, "");
+    EXPECT(WRITE_POINT("org=p&bucket=b", "cpu v=16 2"), 204, "");
+    EXPECT(WRITE_POINT("org=o&bucket=a", "b.cpu v=32 2"), 204, "");
+    EXPECT(WRITE_POINT("bucket=a", "cpu v=64 3"), 204, "");
+    EXPECT(WRITE_POINT("org=p&bucket=B", "cpu v=9 2"), 400, "another bucket");
+    EXPECT(WRITE_POINT("bucket=%ff", "cpu v=9 2"), 400, "UTF-8");
+    EXPECT(client_sql(READER, "SELECT sum(v), (SELECT v FROM [b.cpu]), (SELECT v FROM mem), "
+                              "(SELECT v FROM [p.b.cpu]), (SELECT v FROM [a.b.cpu]) FROM cpu"),
+           200, "[[67.0,4.0,8.0,16.0,32.0]]");
+    server_finish();
+}
+END_TEST
+
 START_TEST(openapi_and_metrics_cover_the_routes)
 {
     static const char select[] =
@@ -225,6 +247,7 @@ void add_route_tests(Suite *suite)
     tcase_add_test(tcase, keys_and_values_are_any_bytes);
     tcase_add_test(tcase, scans_match_a_model);
     tcase_add_test(tcase, documents_are_written_and_queried);
+    tcase_add_test(tcase, buckets_have_separate_tables);
     tcase_add_test(tcase, line_protocol_is_written_whole_or_not_at_all);
     tcase_add_test(tcase, openapi_and_metrics_cover_the_routes);
     suite_add_tcase(suite, tcase);
