@@ -24,6 +24,7 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/method/method.h"
 #include "sql-lite-frontend/parquet/arrow_column.h"
+#include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/vector/vector_plan.h"
 
 enum { BATCH_ROWS = 65536, TEXT_MOST = 1 << 30 /* bytes of text in a batch */ };
@@ -289,7 +290,7 @@ static char declared_format(const char *type)
 /* So does the type of a STRICT table. A DECIMAL has to say its digits, and have few enough. */
 static void take_strict(struct arrow_column *c, const struct fact *fact)
 {
-    struct strict type = {.type = fact->strict};
+    struct strict type = {.type = strict_without_flags(fact->strict)};
 
     if (type.type == STRICT_DECIMAL) {
         if (fact->of) type = fact->of->columns[fact->of_column].strict;

@@ -4,6 +4,7 @@
 #define SDB_SQL_IMPORT_TABLE_LOAD_H
 
 #include "sql-lite-frontend/import/file_rows.h"
+#include "sql-lite-frontend/series/series_tally.h"
 
 struct table_load {
     sdb_sql *sql;
@@ -19,6 +20,7 @@ struct table_load {
     bool uses_vectors;  /* the table has an engine that may take them */
     sdb_reader *reader; /* NULL for Parquet */
     uint64_t rows_read, rows_inserted;
+    struct series_tally tally;
 };
 
 #define LOAD_SAVEPOINT "sdb_import_table"

@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/time_operand.h"
 
 /* The storage classes that matter here, as a set. */
 enum { MAY_BE_NUMBER = 1, MAY_BE_TEXT = 2, MAY_BE_EITHER = MAY_BE_NUMBER | MAY_BE_TEXT };
@@ -53,7 +54,8 @@ static unsigned classes_of(const struct expr *x)
 /* Accounts for one more origin of a column's values, with that affinity and those classes. */
 static void add_origin(struct fact *column, enum affinity affinity, unsigned classes)
 {
-    if (column->affinity < AFFINITY_TEXT || column->strict > STRICT_ANY) return;
+    if (column->affinity < AFFINITY_TEXT || strict_without_flags(column->strict) > STRICT_ANY)
+        return;
     if (classes & ~classes_of_affinity((enum affinity)column->affinity))
         column->affinity = AFFINITY_BLOB;
     column->needs_real = column->affinity == AFFINITY_REAL &&

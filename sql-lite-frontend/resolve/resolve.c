@@ -10,6 +10,7 @@
 #include "sql-lite-frontend/messaging/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
+#include "sql-lite-frontend/resolve/time_operand.h"
 #include "sql-lite-frontend/resolve/unknown_collation.h"
 
 static void resolve_expr(struct resolver *r, struct expr *x, struct select *core);
@@ -343,6 +344,7 @@ static void join_by(struct resolver *r, struct select *core, struct source *righ
     take_column(y, right, column);
     fact->merged = true;
     x = sdb__parse_binary(r->p, OP_EQ, x, y);
+    if (r->p->status == SDB_OK) sdb__time_resolve(r->p, x);
     right->on = right->on ? sdb__parse_binary(r->p, OP_AND, right->on, x) : x;
 }
 

@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"
+#include "sql-lite-frontend/resolve/time_operand.h"
 
 /* ---- comparisons -------------------------------------------------------------------------- */
 
@@ -31,7 +32,6 @@ static sdb_status as_stored(uint8_t type, struct arena *arena, struct value *v)
 static sdb_status f_stored(const struct call *call, const struct value *const *args, unsigned count,
                            struct value *out);
 
-static const struct function as_timestamp = {.name = "timestamp", 1, 1, PURE, f_stored};
 static const struct function as_uuid = {.name = "uuid", 1, 1, PURE, f_stored};
 
 static sdb_status f_stored(const struct call *call, const struct value *const *args, unsigned count,
@@ -39,7 +39,7 @@ static sdb_status f_stored(const struct call *call, const struct value *const *a
 {
     (void)count;
     *out = *args[0];
-    return as_stored(call->function == &as_uuid ? STRICT_UUID : STRICT_TIMESTAMP, call->arena, out);
+    return as_stored(STRICT_UUID, call->arena, out);
 }
 
 static struct expr *call_of(struct parse *p, const struct function *function, struct expr *first,
@@ -62,9 +62,9 @@ static void meet(struct parse *p, uint8_t type, struct expr **at)
 {
     struct expr *x = *at, *made;
 
-    if (type != STRICT_TIMESTAMP && type != STRICT_UUID) return;
+    if (type != STRICT_UUID) return; /* times: time_operand.c */
     if (x->kind == EXPR_PARAM) {
-        made = call_of(p, type == STRICT_UUID ? &as_uuid : &as_timestamp, x, NULL);
+        made = call_of(p, &as_uuid, x, NULL);
         made->strict = type;
     } else if (x->kind == EXPR_VALUE) {
         made = sdb__parse_alloc(p, sizeof *made);
@@ -155,14 +155,16 @@ static void sum_exactly(struct parse *p, struct expr *x)
 
 struct outcomes {
     uint8_t type; /* of those so far; STRICT_NONE: they differ */
-    bool any, has_decimal, has_blob;
+    bool any, has_decimal, has_blob, has_series_time;
 };
 
 static void note(struct outcomes *o, const struct expr *x)
 {
     if (!x || (x->kind == EXPR_VALUE && x->value.type == VALUE_NULL)) return;
-    o->type = !o->any || o->type == x->strict ? x->strict : STRICT_NONE;
+    if (!o->any) o->type = x->strict;
+    o->type = strict_without_flags(o->type ^ x->strict) ? STRICT_NONE : o->type & x->strict;
     o->any = true;
+    o->has_series_time = o->has_series_time || x->strict & TIME_OF_SERIES;
     o->has_decimal = o->has_decimal || x->strict == STRICT_DECIMAL;
     o->has_blob = o->has_blob || x->value.type == VALUE_BLOB || x->strict == STRICT_BLOB;
 }
@@ -173,7 +175,7 @@ static void take_outcomes(struct parse *p, struct expr *x, const struct outcomes
     if (o->has_decimal && !o->has_blob)
         be_decimal(p, x);
     else if (!o->has_decimal)
-        x->strict = o->type;
+        x->strict = !o->type && o->has_series_time ? TIME_UNCHECKED : o->type;
 }
 
 static void resolve_case(struct parse *p, struct expr *x)
@@ -221,6 +223,7 @@ static void resolve_choice(struct parse *p, struct expr *x)
 
 void sdb__resolve_strict(struct resolver *r, struct expr *x)
 {
+    sdb__time_resolve(r->p, x);
     switch (x->kind) {
     case EXPR_BINARY:
         if (x->op < OP_EQ || x->op > OP_IS_NOT) return;

@@ -180,6 +180,7 @@ static sdb_status insert_row(struct series_table *t, const struct value *values,
         return put_row(t, &row, values, SERIES_REPLACE);
     }
     if (rejects || conflict == CONFLICT_IGNORE) TRY(claim_new_row(t, &row));
+    t->tally_expired += row.time < t->tally_cutoff;
     return put_row(t, &row, values, SERIES_MERGE);
 }
 

@@ -27,6 +27,9 @@ struct series_table {
     struct series_column *columns;
     unsigned column_count, time_column;
     struct series_writer writer; /* its model is NULL until the first write */
+    /* For series_tally.c: how many inserted rows were older than the cutoff. */
+    int64_t tally_cutoff;
+    uint64_t tally_expired;
     /* Of a rollup. */
     const char *base, *base_text; /* the name and the definition of the series table */
     struct series_level rollup;

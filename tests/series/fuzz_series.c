@@ -9,6 +9,7 @@
 
 #include "index/series/line_protocol.h"
 #include "index/series/series_summary.h"
+#include "sql-lite-frontend/resolve/time_operand.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -91,9 +92,24 @@ static void try_text(const uint8_t *data, size_t size)
     require(first <= TIME_MAX && last >= TIME_MAX);
 }
 
+/* Every time that can be inserted is also a literal, with the same meaning. */
+static void try_literal(const uint8_t *data, size_t size)
+{
+    struct value v = value_text(data, size);
+    struct arena arena = {.allocator = &sdb__mem_default};
+    const sdb_status status = sdb__time_literal_parse(&arena, true, &v);
+    int64_t time, again;
+
+    if (sdb__time_parse(data, size, &time) == TIME_OK)
+        require(status == SDB_OK && sdb__time_parse(v.data, v.size, &again) == TIME_OK &&
+                again == time);
+    sdb__arena_done(&arena);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     if (size) try_chunk(data, size);
     try_text(data, size);
+    try_literal(data, size);
     return 0;
 }
