@@ -314,6 +314,7 @@ include tests/golden/local.am
 include tests/wal/local.am
 include tests/bench/local.am
 include tests/cli/local.am
+include tests/damage/local.am
 include tests/examples/local.am
 include tests/compat/local.am
 include tests/safety/local.am

@@ -3,6 +3,7 @@
 #include "tools/archive/archive_tool.h"
 #include "tools/cluster/cluster_tool.h"
 #include "tools/cluster/shard_tool.h"
+#include "tools/commands/cmd_recover.h"
 #include "tools/commands/commands.h"
 #include "tools/convert/cmd_convert.h"
 #include "tools/cypher/cypher_tool.h"
@@ -294,6 +295,9 @@ const struct command commands[] = {
      "Verify a backup, copy it to FILE, and verify the copy",
      restore_details, ACCEPT(FORCE) | ACCEPT(ARCHIVE) | ACCEPT(LOG) | ACCEPT(UNTIL) | ACCEPT(JSON),
      2, 2, cmd_restore},
+    {"recover", "FILE NEW",
+     "Copy all that is readable in a damaged database to a new file",
+     RECOVER_DETAILS, ACCEPT(JSON) | ACCEPT(CACHE), 2, 2, cmd_recover},
     {"archive list", "URL",
      "List what an archive in an object store can restore",
      ARCHIVE_LIST_DETAILS, ACCEPT(JSON), 1, 1, cmd_archive_list},

@@ -233,7 +233,8 @@ static sdb_status relieve(const struct btree *tree, const struct page *parent, u
     else
         return SDB_OK;
     if (node_child(p, beside) == page->id) return SDB_OK; /* damaged: the split will say so */
-    TRY(sdb__btree_latch_child(tree, parent, beside, &other));
+    status = sdb__btree_latch_child(tree, parent, beside, &other);
+    if (status != SDB_OK) return status == SDB_CORRUPT ? SDB_OK : status; /* split instead */
     status = beside < slot ? sdb__btree_shift(tree, parent, beside, &other, page, false)
                            : sdb__btree_shift(tree, parent, slot, page, &other, true);
     unlatch(tree, &other, true);

@@ -205,6 +205,7 @@ sdb_status sdb__filter_ask(const struct filter *filter, uint64_t hash, bool *out
     uint64_t id;
     struct page page;
     size_t offset;
+    sdb_status status;
 
     *out_maybe = true;
     if (!filter->pages) return SDB_OK;
@@ -217,7 +218,9 @@ sdb_status sdb__filter_ask(const struct filter *filter, uint64_t hash, bool *out
             return SDB_OK;
         }
     }
-    TRY(sdb__pager_latch_shared(filter->pager, id, &page));
+    status = sdb__pager_latch_shared(filter->pager, id, &page);
+    *out_maybe = !MUTANT(filter_error_taken_for_no);
+    if (status != SDB_OK) return status == SDB_CORRUPT ? SDB_OK : status; /* the table can tell */
     *out_maybe = sdb__bloom_has(page.data + offset, hash, PROBES);
     sdb__pager_unlatch_shared(filter->pager, &page);
     return SDB_OK;

@@ -16,12 +16,14 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/ddl/ddl_reload.h"
 #include "sql-lite-frontend/method/instance.h"
 
 struct migration {
     struct sdb_sql *sql;
     bool is_explicit; /* REINDEX: also rebuilds indexes with duplicates, and returns errors */
-    const char *name; /* REINDEX name: the index or table whose method indexes it rebuilds */
+    const char *name; /* REINDEX name: an index, a table or a collation */
+    const char *schema; /* its qualifier, or NULL */
     int database;     /* the table that is being migrated */
     uint32_t table_id;
 };
@@ -32,10 +34,6 @@ static bool needs_rebuild(const struct migration *m, const struct index *index)
 
     if (index->state == INDEX_STALE || (m->is_explicit && index->state == INDEX_DUPLICATES))
         return true;
-    if (index->spec && m->is_explicit &&
-        (!m->name || sdb__name_compare(m->name, index->name) == 0 ||
-         sdb__name_compare(m->name, table->name) == 0))
-        return true;
     if (!table->is_stale) return false;
     for (unsigned i = 0; i < index->count; i++) {
         int column = index->parts[i].column;
@@ -45,10 +43,31 @@ static bool needs_rebuild(const struct migration *m, const struct index *index)
     return index->has_expressions || index->where; /* they may name a generated column */
 }
 
+static const char *part_collation(const struct table *table, const struct part *part)
+{
+    if (part->collation_text) return part->collation_text;
+    return part->column >= 0 ? column_collation(&table->columns[part->column]) : "BINARY";
+}
+
+/* Does REINDEX ask for this index? Without a name, it skips read-only attached databases. */
+static bool is_selected(const struct migration *m, const struct index *index)
+{
+    const struct table *table = index->table;
+
+    if (!m->is_explicit) return false;
+    if (!m->name)
+        return table->database == DATABASE_MAIN || !m->sql->databases[table->database].is_readonly;
+    if (m->schema && sdb__name_compare(m->schema, table->schema) != 0) return false;
+    for (unsigned i = 0; i < index->count; i++)
+        if (sdb__name_compare(m->name, part_collation(table, &index->parts[i])) == 0) return true;
+    return sdb__name_compare(m->name, index->name) == 0 ||
+           sdb__name_compare(m->name, table->name) == 0;
+}
+
 static bool needs_migration(const struct migration *m, const struct table *table)
 {
     for (const struct index *i = table->indexes; i; i = i->next)
-        if (needs_rebuild(m, i)) return true;
+        if (needs_rebuild(m, i) || is_selected(m, i)) return true;
     return table->is_stale;
 }
 
@@ -140,6 +159,8 @@ static sdb_status migrate_table(const struct migration *m)
     if (!table || !needs_migration(m, table)) return SDB_OK;
     schema->uses++;
     status = rebuild_table(m, schema, table);
+    for (const struct index *i = table->indexes; i && status == SDB_OK; i = i->next)
+        if (i->state == INDEX_READY && is_selected(m, i)) status = sdb__ddl_reindex(sql, i);
     sdb__schema_free(schema, sql->allocator);
     return status;
 }
@@ -219,6 +240,7 @@ static sdb_status migrate_all(struct migration *m)
         if (status == SDB_OK)
             status = session_is_open(sql) ? migrate_in_open_txn(m)
                                           : sdb__txn_try(migrate_in_own_txn, m, 0);
+        if (m->is_explicit && !session_is_open(sql)) sdb__session_settle(sql);
         if (status != SDB_OK) result = status;
     }
     sdb__schema_free(schema, sql->allocator);
@@ -256,9 +278,9 @@ sdb_status sdb__migrate_before(const struct sdb_stmt *stmt)
     return SDB_OK; /* I1; PRAGMA integrity_check lists what is left, and REINDEX says why */
 }
 
-sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const char *name)
+sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s)
 {
-    struct migration m = {.sql = sql, .is_explicit = true, .name = name};
+    struct migration m = {.sql = sql, .is_explicit = true, .name = s->name, .schema = s->schema};
 
     if (sql->running > 1) return SDB_OK; /* the calling statement has planned with the old state */
     TRY(migrate_all(&m));

@@ -167,10 +167,10 @@ void sdb__functions_free(struct sdb_sql *sql);
  */
 SDB_MUST_USE sdb_status sdb__migrate_before(const struct sdb_stmt *stmt);
 /*
- * REINDEX: the same, with errors. It also rebuilds the indexes with a method that `name` selects;
+ * REINDEX: the same, with errors. It also rebuilds the indexes that s->name selects;
  * NULL selects all. SDB_CONSTRAINT: a UNIQUE index has duplicate keys.
  */
-SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const char *name);
+SDB_MUST_USE sdb_status sdb__migrate_reindex(struct sdb_sql *sql, const struct statement *s);
 
 /* ---- definitions (ddl.c) ------------------------------------------------------------------ */
 

@@ -497,7 +497,7 @@ static sdb_status begin(struct sdb_stmt *s)
     if (statement->kind == STATEMENT_PRAGMA) TRY(sdb__session_set(s->sql, statement));
     if (statement->kind == STATEMENT_SELECT || statement->kind == STATEMENT_PRAGMA)
         return begin_reading(s);
-    return statement->kind == STATEMENT_REINDEX ? sdb__migrate_reindex(s->sql, statement->name)
+    return statement->kind == STATEMENT_REINDEX ? sdb__migrate_reindex(s->sql, statement)
                                                 : sdb__session_run(s->sql, statement);
 }
 

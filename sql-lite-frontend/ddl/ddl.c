@@ -44,8 +44,8 @@ static sdb_status make_named(struct sdb_stmt *stmt, int database, const char *na
 }
 
 /* A keyspace for entry number `id`; its name says whose it is. */
-static sdb_status make_keyspace(struct sdb_stmt *stmt, int database, const char *name, uint32_t id,
-                                int engine, sdb_keyspace **out)
+sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *name, uint32_t id,
+                             int engine, sdb_keyspace **out)
 {
     sdb_keyspace_options how = SDB_KEYSPACE_OPTIONS_INIT;
     char full[SDB_KEYSPACE_NAME_MAX + 1], stem[NAME_MOST + 1];
@@ -173,7 +173,7 @@ static sdb_status put_entry(struct sdb_stmt *stmt, int database, const char *kin
                     name);
     stmt->sql->schema->next_ids[database]++;
     if (engine != NO_ROWS) {
-        TRY(make_keyspace(stmt, database, name, entry.id, engine, &keyspace));
+        TRY(sdb__ddl_keyspace(stmt, database, name, entry.id, engine, &keyspace));
         entry.keyspace = sdb_keyspace_name(keyspace);
     }
     return sdb__ddl_write_entry(stmt, database, &entry);

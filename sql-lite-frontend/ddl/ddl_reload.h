@@ -14,4 +14,13 @@ SDB_MUST_USE sdb_status sdb__ddl_write_entry(struct sdb_stmt *stmt, int database
  */
 SDB_MUST_USE sdb_status sdb__ddl_reload(struct sdb_stmt *stmt);
 
+/* Creates the keyspace of entry `id`. It is dropped again unless an entry that names it commits. */
+SDB_MUST_USE sdb_status sdb__ddl_keyspace(struct sdb_stmt *stmt, int database, const char *name,
+                                          uint32_t id, int engine, sdb_keyspace **out);
+/*
+ * Rebuilds an index in new keyspaces, in sql->txns. This reloads the schema, so the caller must
+ * hold a reference to the one that `index` belongs to.
+ */
+SDB_MUST_USE sdb_status sdb__ddl_reindex(struct sdb_sql *sql, const struct index *index);
+
 #endif

@@ -418,6 +418,14 @@ static sdb_status open_entry(const sdb_txn *txn, struct made *made)
     return sdb__keyspace_seen(txn, entry->keyspace, &made->keyspace);
 }
 
+/* REINDEX moves the index of a constraint to another keyspace, while its table stays the same. */
+static bool is_same_constraint(const struct made *old, const struct entry *entry)
+{
+    return !entry->text && old->entry.id == entry->id && old->state != DROPPED && old->index &&
+           !old->entry.text && strcmp(old->entry.name, entry->name) == 0 &&
+           strcmp(old->entry.table, entry->table) == 0;
+}
+
 /* Notes an entry. *at: how far it has come in the list of the schema before. */
 static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int database, sdb_slice key,
                              sdb_slice value, const struct made_list *old, size_t *at)
@@ -448,6 +456,8 @@ static sdb_status read_entry(const sdb_txn *txn, struct schema *schema, int data
     status = open_entry(txn, &made);
     /* one that was dropped and made again may read the same, while its indexes do not */
     if (before && before->keyspace != made.keyspace) before = NULL;
+    if (!before && *at < old->count && is_same_constraint(&old->items[*at], &made.entry))
+        before = &old->items[*at];
     if (status == SDB_OK && schema->is_whole) status = take_entry(schema, database, &made, before);
     list->items[list->count++] = made;
     if (status == SDB_OK && schema->is_whole)

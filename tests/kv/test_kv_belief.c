@@ -4,6 +4,7 @@
  * has rotted under a commit.
  */
 #include <stdio.h>
+#include <sdb/recover.h>
 
 #include "tests/kv/kv_fixture.h"
 
@@ -99,8 +100,31 @@ static bool flip_bit(const char *path, long at)
     return byte != EOF;
 }
 
+/* `padding` puts into cached pages come first in the same commit. */
+static sdb_status put_padded(int key, int padding)
+{
+    sdb_txn *txn = kv_begin(db, SDB_TXN_BATCH);
+    sdb_keyspace *cached = kv_keyspace(db, "b");
+
+    for (int i = 0; i < padding; i++)
+        MUST(sdb_put(txn, cached, (sdb_slice){&i, sizeof i}, TEXT("")));
+    OK(sdb_put(txn, keyspace, (sdb_slice){&key, sizeof key}, TEXT("x")));
+    return sdb_txn_commit(txn);
+}
+
+static void expect_recovered(const char *path)
+{
+    sdb_recover_result result = {.size = sizeof result};
+    char copy[4096];
+
+    (void)snprintf(copy, sizeof copy, "%s.recovered", path);
+    OK(sdb_recover(path, copy, NULL, NULL, NULL, NULL, &result));
+    ck_assert(result.repaired == 1 && result.lost == 0 && result.commits >= 3);
+}
+
 /* Makes a database of some pages, and puts into it after one of them was damaged. */
-static sdb_status put_into_damaged(const char *path, const sdb_options *options, long at)
+static sdb_status put_into_damaged(const char *path, const sdb_options *options, long at,
+                                   int padding)
 {
     static const uint8_t value[100];
     sdb_status status;
@@ -117,41 +141,43 @@ static sdb_status put_into_damaged(const char *path, const sdb_options *options,
     if (status == SDB_OK) status = sdb_put(NULL, keyspace, TEXT("before"), TEXT("1"));
     if (status == SDB_OK) status = sdb_keyspace_open(db, "a", 0, &keyspace);
     for (int i = 0; status == SDB_OK && i < 1000; i += 100)
-        status = sdb_put(NULL, keyspace, (sdb_slice){&i, sizeof i}, TEXT("x"));
+        status = put_padded(i, padding);
     (void)!sdb_close(db);
     return status;
 }
 
-/* A commit finds a damaged page when it is in the log already, and so does each recovery. */
+/* A small commit is refused. A large one may find the damage only after it was logged. */
 START_TEST(a_damaged_page_does_not_lock_the_database)
 {
     sdb_options options = kv_options(4096);
     struct kv_folder folder;
-    unsigned locked = 0;
+    unsigned locked = 0, refused = 0;
     sdb_status status;
     const char *path;
 
     options.durability = SDB_DURABILITY_NONE; /* the log goes to the file at once */
     kv_folder_make(&folder);
     path = kv_in(&folder, "t.sdb");
-    for (long at = 2 * 4096 + 100; (status = put_into_damaged(path, &options, at)) != SDB_END;
-         at += 4096) {
+    for (long at = 2 * 4096 + 100;
+         (status = put_into_damaged(path, &options, at, _i * 1100)) != SDB_END; at += 4096) {
         options.flags = SDB_OPEN_NO_THREADS;
         if (status != SDB_OK && sdb_open(path, &options, &db) == SDB_CORRUPT) {
             locked++;
+            expect_recovered(path);
             options.flags |= SDB_OPEN_DISCARD_LOG;
             OK(sdb_open(path, &options, &db));
             kv_put_text(kv_keyspace(db, "b"), "new", "1");
             kv_expect(kv_keyspace(db, "b"), "before", "1"); /* of the log as much as can be had */
             options.flags = SDB_OPEN_NO_THREADS;
         }
+        refused += status == SDB_CORRUPT;
         if (status != SDB_OK) OK(sdb_close(db));
         kv_folder_remove(&folder);
         kv_folder_make(&folder);
         path = kv_in(&folder, "t.sdb");
     }
     kv_folder_remove(&folder);
-    ck_assert_uint_gt(locked, 0);
+    ck_assert(_i ? locked > 0 : locked == 0 && refused > 0);
 }
 END_TEST
 
@@ -163,7 +189,7 @@ int main(void)
     tcase_set_timeout(cases, 60);
     tcase_add_test(cases, a_sync_that_failed_is_not_believed_later);
     tcase_add_test(cases, a_vacuum_that_failed_is_not_believed_later);
-    tcase_add_test(cases, a_damaged_page_does_not_lock_the_database);
+    tcase_add_loop_test(cases, a_damaged_page_does_not_lock_the_database, 0, 2);
     suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

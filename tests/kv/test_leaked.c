@@ -178,13 +178,11 @@ END_TEST
 START_TEST(damage_in_remains_costs_their_space_and_nothing_else)
 {
     const char *words = _i ? "a deleted range of keyspace" : "dropped keyspace";
-    unsigned passed_over = 0;
     struct stage s;
 
     begin(&s, _i);
     for (size_t i = 0; i < s.count; i++) {
         sdb_stats first, later;
-        sdb_status status;
         struct io *io;
         sdb_db *db;
 
@@ -204,18 +202,16 @@ START_TEST(damage_in_remains_costs_their_space_and_nothing_else)
         ck_assert_uint_le(later.pages, first.pages + 1);
         ck_assert_uint_eq(later.extents, first.extents);
         expect_kept(db, 1);
-        status = sdb_vacuum(db, 0, NULL, NULL);
-        ck_assert_msg(status == SDB_OK || status == SDB_CORRUPT, "%s", sdb_errmsg());
-        if (status == SDB_CORRUPT) {
-            ck_assert_ptr_nonnull(strstr(sdb_errmsg(), "moves of corrupt data"));
-            passed_over++;
-        }
-        expect_kept(db, 1);
         expect_one_problem(db, words);
+        OK(i % 2 ? sdb_vacuum(db, 0, NULL, NULL) : sdb_backup(db, KV_PATH "-copy", NULL, NULL));
+        if (i % 5 == 0) db = kv_lose_power(io, &s.options, db);
+        ck_assert_uint_eq(kv_stats(db).leaked_trees, 0);
+        ck_assert_uint_eq(kv_stats(db).extents, 0);
+        expect_kept(db, 1);
+        kv_check_sound(db);
         OK(sdb_close(db));
         sdb__io_free(io);
     }
-    ck_assert_uint_gt(passed_over, 0);
     sdb__io_free(s.io);
 }
 END_TEST
@@ -279,6 +275,7 @@ START_TEST(dictionaries_outlive_leaked_pages)
     struct stage s = {.io = kv_disk(2), .options = kv_options(4096)};
     sdb_db *db = kv_open(s.io, &s.options);
     sdb_keyspace *gone = with_dictionary(db);
+    sdb_txn *reader;
 
     fill(gone);
     db->has_workers = true;
@@ -291,11 +288,17 @@ START_TEST(dictionaries_outlive_leaked_pages)
     OK(sdb__sim_flip(s.io, KV_PATH, s.offsets[s.count / 2] + 20, 3));
     db = kv_open(s.io, &s.options);
     ck_assert_uint_eq(kv_stats(db).leaked_trees, 1);
+    reader = kv_begin(db, SDB_TXN_READ); /* so that the drop does not reclaim them */
     OK(sdb_keyspace_drop(kv_keyspace(db, "gone")));
+    sdb_txn_abort(reader);
+    OK(sdb__keyspaces_tidy(db));
     ck_assert_uint_eq(kv_stats(db).leaked_trees, 2);
     db = kv_reopen(s.io, &s.options, db);
     ck_assert_uint_eq(kv_stats(db).leaked_trees, 2);
     expect_one_problem(db, "a deleted range of keyspace");
+    OK(sdb_vacuum(db, 0, NULL, NULL));
+    ck_assert_uint_eq(kv_stats(db).extents, 0);
+    kv_check_sound(db);
     OK(sdb_close(db));
     sdb__io_free(s.io);
 }

@@ -193,7 +193,7 @@ int tool_open(struct tool *tool, const char *path, enum tool_access access, sdb_
     if (access == TOOL_READ || access == TOOL_WRITE || told) options.flags |= SDB_OPEN_MUST_EXIST;
     status = open_when_free(tool, path, &options, &db);
     (void)progress_end(&progress);
-    if (status == SDB_BUSY && tool->tolerates_busy) {
+    if ((status == SDB_BUSY || status == SDB_CORRUPT) && tool->tolerates_busy) {
         *out_db = NULL;
         return STATUS_DONE;
     }

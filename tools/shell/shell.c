@@ -49,7 +49,8 @@ const struct shell_command *shell_find(const char *name)
 static int open_deferred(struct shell *shell, const char *command)
 {
     static const char *const settings[] = {".timeout", ".mode", ".headers", ".separator", ".guard",
-                                           ".nullvalue", ".width", ".bail", ".echo", ".timer"};
+                                           ".nullvalue", ".width", ".bail", ".echo", ".timer",
+                                           ".recover"};
     const char *path = shell->deferred;
     struct tool *tool = shell->tool;
 
@@ -198,7 +199,7 @@ static int begin(struct shell *shell, struct tool *tool, const char *path, bool 
 static int end(struct shell *shell, int status)
 {
     shell->tool->line = 0;
-    if (!status) status = open_deferred(shell, "");
+    if (!status && !shell->has_recovered) status = open_deferred(shell, "");
     status = shell_output_end(shell, status);
     if (shell->txn && !shell->txn_reads) {
         (void)tool_fail(shell->tool, "the open transaction was rolled back");

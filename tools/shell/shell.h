@@ -58,7 +58,8 @@ struct shell {
     struct shell_parameter *parameters;
     char *scratch; /* a temporary file that stands in for :memory: after .restore; owned */
     bool met_damage; /* the last query of .dump failed with SDB_CORRUPT */
-    const char *deferred; /* the database, while another process has it and .timeout may follow */
+    const char *deferred; /* the database, while it is not open: .timeout or .recover may follow */
+    bool has_recovered;   /* the shell need not open `deferred` before it ends */
 };
 
 /* Runs the shell's SQL elsewhere (tool->backend). shell->db is then empty, and in memory. */
@@ -138,6 +139,7 @@ int shell_tables_run(struct shell *shell, const struct args *args);
 int shell_indexes_run(struct shell *shell, const struct args *args);
 int shell_databases_run(struct shell *shell, const struct args *args);
 int shell_schema_run(struct shell *shell, const struct args *args);
+int shell_recover_run(struct shell *shell, const struct args *args);
 int shell_dump_run(struct shell *shell, const struct args *args);
 /*
  * shell_vtab.c. Is this statement a dump's INSERT into sqlite_schema? If so, shell_vtab_defer takes

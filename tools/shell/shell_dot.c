@@ -266,6 +266,10 @@ const struct shell_command shell_dot_commands[] = {
       "It also omits indexes with USING. A contentless FTS5 table moves between the two only\n"
       "with sdb import and sdb export.",
       ACCEPT(SQLITE), 0, ARGS_MAX, NULL}, shell_dump_run, false},
+    {{".recover", "[NEW]", "Print what is readable in a damaged database as SQL, or save it as NEW",
+      "    sdb bad.sdb .recover | sdb new.sdb\n"
+      "Without NEW, it holds what .dump holds. See sdb help recover.",
+      ACCEPT(SQLITE), 0, 1, NULL}, shell_recover_run, false},
     {{".keyspaces", "",
       "List the keyspaces", NULL, ACCEPT(COUNT), 0, 0, NULL}, run_keyspaces, false},
     {{".stat", "[KEYSPACE]", "Print statistics for the database or one keyspace", NULL, 0, 0, 1,

@@ -8,6 +8,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/packing.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/core/txn_state.h"
@@ -226,11 +227,13 @@ sdb_status sdb_keyspace_make(sdb_db *db, const char *name, const sdb_keyspace_op
 sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
 {
     struct attachment *attachment;
+    uint32_t leaked;
 
     if (!keyspace) return FAIL(SDB_INVALID, "sdb_keyspace_drop: keyspace is NULL");
     TRY(sdb__db_alive(keyspace->db));
     if (keyspace->db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only", keyspace->db->path);
+    leaked = atomic_load(&keyspace->db->leaked);
     if (keyspace->db->guest)
         TRY(GUEST_ADMIN(keyspace->db, ADMIN_DROP, .keyspace = keyspace, .durability = durability));
     else
@@ -242,7 +245,11 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
         attachment->dropped(attachment);
         sdb__maintenance_unlock(&keyspace->db->maintenance);
     }
-    return keyspace->db->guest ? SDB_OK : sdb__keyspace_free_dropped(keyspace);
+    if (keyspace->db->guest) return SDB_OK;
+    TRY(sdb__keyspace_free_dropped(keyspace));
+    /* The drop has committed. If this fails, the next vacuum or backup tries again. */
+    if (atomic_load(&keyspace->db->leaked) > leaked) ASIDE(sdb__leaked_reclaim(keyspace->db));
+    return SDB_OK;
 }
 
 sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)

@@ -200,7 +200,6 @@ struct lsm_table *sdb__lsm_next_table(struct lsm_search *s, uint64_t before, sdb
         if (s->peeks && !table->live) s->missing = sdb__filter_missing(&table->filter, s->hash);
         if (s->missing != PAGE_NONE) return NULL;
         *status = sdb__lsm_table_ask(table, s->hash, &maybe);
-        if (*status != SDB_OK && MUTANT(filter_error_taken_for_no)) *status = SDB_OK, maybe = false;
         if (*status != SDB_OK) return NULL;
         if (maybe) return table;
     }

@@ -197,6 +197,12 @@ static sdb_status damaged(sdb_db *db, const char *what)
                 db->path, what);
 }
 
+/* For reads at open that only gather hints. A later read of the damaged page reports the error. */
+static sdb_status ignore_damage(sdb_status status)
+{
+    return status == SDB_CORRUPT ? SDB_OK : status;
+}
+
 static sdb_status take_entry(sdb_db *db, struct found *found, struct bytes key, struct bytes value)
 {
     struct lsm_table entry, *table;
@@ -213,8 +219,8 @@ static sdb_status take_entry(sdb_db *db, struct found *found, struct bytes key, 
     table->tree.pager = db->pager;
     found->tables[found->count++] = table;
     if (entry.filter_root)
-        TRY(sdb__filter_open(db->allocator, db->pager, entry.tree.id, entry.filter_root,
-                             &table->filter));
+        TRY(ignore_damage(sdb__filter_open(db->allocator, db->pager, entry.tree.id,
+                                           entry.filter_root, &table->filter)));
     return SDB_OK;
 }
 
@@ -368,7 +374,7 @@ static sdb_status find_large(sdb_db *db)
 
     for (size_t i = 0; status == SDB_OK && i < db->keyspace_count; i++) {
         struct lsm *lsm = db->keyspaces[i]->lsm;
-        bool empty = true;
+        bool empty = false;
         uint8_t room[5];
 
         if (!lsm) continue;
@@ -377,9 +383,9 @@ static sdb_status find_large(sdb_db *db)
         if (!lsm->large || atomic_load(&lsm->large->dropped))
             status = damaged(db, "has no tree for large values");
         if (status == SDB_OK)
-            status = sdb__lsm_is_empty(db, &lsm->large->tree, &empty);
+            status = ignore_damage(sdb__lsm_is_empty(db, &lsm->large->tree, &empty));
         atomic_store(&lsm->has_large, !empty);
-        if (status == SDB_OK) status = measure_top(lsm);
+        if (status == SDB_OK) status = ignore_damage(measure_top(lsm));
     }
     return status;
 }

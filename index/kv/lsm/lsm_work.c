@@ -88,15 +88,27 @@ static sdb_status work_off(struct lsm *lsm, uint64_t since_ns)
     return status == SDB_END || status == LSM_STOPPED ? SDB_OK : status;
 }
 
+/* A damaged keyspace does not stop the compaction of the others. */
+static sdb_status work_off_all(sdb_db *db, bool is_quiet)
+{
+    sdb_status result = SDB_OK;
+
+    for (struct lsm *lsm = next_lsm(db, 0); lsm; lsm = next_lsm(db, lsm->keyspace->tree.id)) {
+        const sdb_status status = work_off(lsm, is_quiet ? 0 : sdb__clock_now_ns());
+
+        if (status != SDB_CORRUPT) TRY(status);
+        else result = status;
+    }
+    return result;
+}
+
 sdb_status sdb__lsm_work(sdb_db *db)
 {
     sdb_status status = SDB_OK;
 
     (void)pthread_mutex_lock(&db->merge_lock);
     atomic_store(&db->lsm_due, false);
-    for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
-         lsm = next_lsm(db, lsm->keyspace->tree.id))
-        status = work_off(lsm, sdb__clock_now_ns());
+    status = work_off_all(db, false);
     (void)pthread_mutex_unlock(&db->merge_lock);
     return status;
 }
@@ -160,9 +172,7 @@ static sdb_status settle(sdb_db *db)
     db->tended_commit = commit;
     if (!is_quiet) return SDB_OK;
     (void)pthread_mutex_lock(&db->merge_lock);
-    for (struct lsm *lsm = next_lsm(db, 0); lsm && status == SDB_OK;
-         lsm = next_lsm(db, lsm->keyspace->tree.id))
-        status = work_off(lsm, 0);
+    status = work_off_all(db, true);
     (void)pthread_mutex_unlock(&db->merge_lock);
     if (status != SDB_OK || !atomic_exchange(&db->has_merged, false)) return status;
     return sdb__db_checkpoint(db, false);

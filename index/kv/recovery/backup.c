@@ -35,6 +35,7 @@
 #include "engine/rados/rados_io.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/sharing.h"
 
 enum { BATCH = 32, PIECE = 1024 * 1024 };
@@ -362,6 +363,7 @@ sdb_status sdb__backup(sdb_db *db, const char *path, bool fresh, sdb_progress_fn
         sdb__io_inherit_access(c.io, db->file);
     }
     status = sdb__io_resolve(c.io, db->allocator, path, 0, &target);
+    if (status == SDB_OK) status = sdb__leaked_reclaim(db);
     if (status == SDB_OK && !db->readonly) status = sdb__db_checkpoint(db, false);
     if (status == SDB_OK) {
         sdb__pager_pin(db->pager, &c.superblock);

@@ -34,6 +34,7 @@
 #include "index/kv/core/two_phase.h"
 #include "index/kv/txn/commit_steps.h"
 #include "index/kv/txn/txn.h"
+#include "index/kv/txn/write_probe.h"
 
 enum { SEGMENT_BYTES = 64 * 1024 * 1024, KEYS_TOLD = 16 };
 enum { SAMPLE = 8 }; /* of so many commits one is asked whether it had to read */
@@ -386,6 +387,7 @@ static sdb_status ready(sdb_db *db, const struct write_set *w, const struct read
         return FAIL(SDB_CONFLICT, "replication was started during this commit: retry it");
     TRY(validate(db, w, reads, snapshot, out_keys));
     TRY(check_versions(db, w));
+    TRY(sdb__writes_probe(db, w));
     if (db->log_is_optional && !maintenance_in_step(&db->maintenance))
         TRY(db_set_log_optional(db, false));
     if (merged) {

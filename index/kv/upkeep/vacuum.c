@@ -25,6 +25,7 @@
 
 #include "engine/base/status.h"
 #include "engine/pager/space.h"
+#include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/sharing.h"
 #include "index/kv/upkeep/repack.h"
 
@@ -210,6 +211,7 @@ sdb_status sdb_vacuum(sdb_db *db, unsigned flags, sdb_progress_fn progress, void
     if (db->readonly) return FAIL(SDB_READONLY, "%s is open read-only", db->path);
     if (db->guest) return GUEST_ADMIN(db, ADMIN_VACUUM, .a = flags);
     if (db_is_deferred(db)) TRY(sdb__recover_store(db));
+    TRY(sdb__leaked_reclaim(db));
     TRY(sdb__db_checkpoint(db, false));
     if (flags & SDB_VACUUM_HOLES) return sdb__pager_punch(db->pager, HOLE_BYTES, &holes);
     TRY(repack(&v));

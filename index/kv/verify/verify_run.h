@@ -40,6 +40,8 @@ struct verify_run {
     uint16_t *extents;
     /* some of a tree could not be walked, so not all that is unreached is lost */
     bool incomplete;
+    const uint64_t *skipped_roots; /* dropped trees that are not walked */
+    size_t skipped_count;
     uint64_t done, total; /* progress, in pages */
     sdb_check_result result;
 };

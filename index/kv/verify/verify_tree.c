@@ -126,8 +126,8 @@ static const char *show_tree(const struct walk *w, unsigned layer, char to[TEXT_
 /* What to do when a part of the tree cannot be read. */
 static const char *advice(const struct walk *w)
 {
-    return w->tree->is_dropped ? "no data is missing, but its space cannot be reclaimed; to "
-                                 "recover the space, export to a dump and import it into a new file"
+    return w->tree->is_dropped ? "no data is missing, but its space cannot be reclaimed until "
+                                 "sdb vacuum runs"
                                : "restore a backup";
 }
 
@@ -602,6 +602,8 @@ static sdb_status walk_tree(struct walk *w, const struct verify_tree *tree)
     char text[TEXT_ROOM];
     sdb_status status;
 
+    for (size_t i = 0; tree->is_dropped && i < w->run->skipped_count; i++)
+        if (w->run->skipped_roots[i] == tree->root) return SDB_OK;
     w->tree = tree;
     w->missing = 0;
     w->depth = 0;

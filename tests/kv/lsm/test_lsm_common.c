@@ -128,7 +128,7 @@ static void damage(uint64_t id)
     OK(sdb__sim_flip(io, KV_PATH, place_offset(entry.place) + 100, 1));
 }
 
-START_TEST(a_filter_that_cannot_be_read_is_an_error_and_no_answer)
+START_TEST(a_damaged_filter_hides_no_key)
 {
     const struct filter *filter;
     char room[32], value[32];
@@ -146,7 +146,7 @@ START_TEST(a_filter_that_cannot_be_read_is_an_error_and_no_answer)
     filter = &space->lsm->newest->runs[0].tables[0]->filter;
     ck_assert_uint_gt(filter->count, 1);
     for (unsigned i = 0; i < filter->count; i++) damage(filter->pages[i]);
-    IS(sdb_get_copy(space, key_of("first", 1, room), value, sizeof value, &size), SDB_CORRUPT);
+    OK(sdb_get_copy(space, key_of("first", 1, room), value, sizeof value, &size));
     OK(sdb_close(db));
     sdb__io_free(io);
 }
@@ -189,7 +189,7 @@ int main(void)
         tcase_add_test(tcase, one_look_tells_that_no_run_has_a_key);
         tcase_add_test(tcase, it_is_begun_anew_when_the_oldest_run_takes_the_others_in);
         tcase_add_test(tcase, what_is_loaded_is_found_though_no_common_filter_was_told);
-        tcase_add_test(tcase, a_filter_that_cannot_be_read_is_an_error_and_no_answer);
+        tcase_add_test(tcase, a_damaged_filter_hides_no_key);
     }
     tcase_add_test(tcase, what_was_not_merged_when_the_file_was_closed_gets_a_filter);
     suite_add_tcase(suite, tcase);

@@ -1,0 +1,136 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* salvage_catalog.c: lists the keyspaces of a damaged file, with their trees and settings. */
+#include <stdlib.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/dict.h"
+#include "index/kv/core/packing.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/salvage/salvage.h"
+
+/* Dictionaries come first, then the trees from oldest to newest, then the TTL. */
+#define ORDER_RUN (UINT64_C(1) << 32)
+#define ORDER_MAIN (UINT64_C(2) << 32)
+
+static sdb_status parse_keyspace(struct salvage *s, struct bytes name, struct bytes value,
+                                 struct salvage_entry *entry)
+{
+    if (value.size != CATALOG_VALUE || name.size > SDB_KEYSPACE_NAME_MAX ||
+        sdb__keyspace_judge_name(name) || !sdb__packing_is_known(get_u32(value.data + 4)))
+        return SDB_CORRUPT;
+    entry->keyspace = get_u32(value.data);
+    entry->packing = get_u32(value.data + 4);
+    entry->root = get_u64(value.data + 8);
+    entry->order = ORDER_MAIN;
+    entry->name = sdb__salvage_keep(s, name.data, name.size);
+    sdb__salvage_reference(s, entry->root, entry->keyspace, true);
+    return entry->name ? SDB_OK : SDB_NOMEM;
+}
+
+static sdb_status parse_lsm_table(struct salvage *s, struct bytes key, struct bytes value,
+                                  struct salvage_entry *entry)
+{
+    struct lsm_table table;
+
+    if (sdb__lsm_parse(key, value, &table)) return SDB_CORRUPT;
+    entry->root = table.tree.root;
+    entry->order = ORDER_RUN + table.run;
+    entry->data.data = sdb__salvage_keep(s, table.lower, table.lower_size);
+    entry->data.size = table.lower_size;
+    sdb__salvage_reference(s, entry->root, entry->keyspace, true);
+    sdb__salvage_reference(s, table.filter_root, entry->keyspace, false);
+    return entry->data.data ? SDB_OK : SDB_NOMEM;
+}
+
+static sdb_status parse_dictionary(struct salvage *s, struct bytes key, struct bytes value,
+                                   struct salvage_entry *entry)
+{
+    const struct dictionary *dictionary;
+    uint32_t number;
+
+    if (!sdb__dict_parse(key, &entry->keyspace, &number) || value.size < DICTIONARY_LEAST ||
+        value.size > DICTIONARY_MOST)
+        return SDB_CORRUPT;
+    TRY(sdb__dictionaries_add(&s->dictionaries, number, value.data, value.size, 0, &dictionary));
+    TRY(sdb__dictionary_ready(dictionary));
+    entry->order = number;
+    entry->data = (struct bytes){sdb__salvage_keep(s, value.data, value.size), value.size};
+    return entry->data.data ? SDB_OK : SDB_NOMEM;
+}
+
+/* SDB_END: the entry is valid, and there is nothing to copy. */
+static sdb_status parse_entry(struct salvage *s, struct bytes key, struct bytes value,
+                              struct salvage_entry *entry)
+{
+    entry->type = (char)key.data[0];
+    if (key.size >= 5) entry->keyspace = be32toh(get_u32(key.data + 1));
+    if (entry->type == 'k')
+        return parse_keyspace(s, (struct bytes){key.data + 1, key.size - 1}, value, entry);
+    if (entry->type == 'l') return parse_lsm_table(s, key, value, entry);
+    if (entry->type == 'z') return parse_dictionary(s, key, value, entry);
+    if (entry->type == 'n') return SDB_END;
+    if (entry->type == 'c' && key.size == 9 && is_cut_size(value.size)) {
+        sdb__salvage_reference(s, be64toh(get_u64(key.data + 1)), get_u32(value.data), true);
+        return SDB_END;
+    }
+    if (key.size != 5 || value.size < 8) return SDB_CORRUPT;
+    switch (entry->type) {
+    case 'b':
+        entry->root = get_u64(value.data);
+        entry->order = ORDER_MAIN + 1;
+        sdb__salvage_reference(s, entry->root, entry->keyspace | LSM_LARGE, true);
+        return SDB_OK;
+    case 't':
+        entry->ttl_ms = get_u64(value.data);
+        entry->order = ORDER_MAIN + 2;
+        return entry->keyspace & LSM_LARGE ? SDB_END : SDB_OK; /* its values recreate it */
+    case 'd': sdb__salvage_reference(s, get_u64(value.data), entry->keyspace, true); return SDB_END;
+    default: return SDB_CORRUPT;
+    }
+}
+
+static sdb_status visit_entry(void *context, struct bytes key, struct bytes value, uint64_t expiry)
+{
+    struct salvage *s = context;
+    struct salvage_entry entry = {0};
+    const sdb_status status = key.size ? parse_entry(s, key, value, &entry) : SDB_CORRUPT;
+
+    (void)expiry;
+    if (status == SDB_END) return SDB_OK;
+    if (status == SDB_NOMEM) return status;
+    if (status != SDB_OK || entry.keyspace == CATALOG_TREE || entry.keyspace >= LSM_LARGE - 1) {
+        s->has_bad_catalog = true;
+        return sdb__salvage_report(s, (sdb_finding){SDB_FINDING_LOST, .message =
+            "an entry of the keyspace catalog is invalid"});
+    }
+    TRY(sdb__mem_reserve(s->options.allocator, &s->entries, &s->entry_capacity, s->entry_count + 1,
+                         sizeof entry));
+    s->entries[s->entry_count++] = entry;
+    return SDB_OK;
+}
+
+static int compare_catalog_entries(const void *left, const void *right)
+{
+    const struct salvage_entry *a = left, *b = right;
+
+    if (a->keyspace != b->keyspace) return a->keyspace < b->keyspace ? -1 : 1;
+    if (a->order != b->order) return a->order < b->order ? -1 : 1;
+    return compare_keys(a->data, b->data);
+}
+
+sdb_status sdb__salvage_catalog(struct salvage *s)
+{
+    const struct salvage_tree catalog = {.root = s->superblock.catalog_root, .id = CATALOG_TREE,
+                                         .is_metadata = true, .visit = visit_entry, .context = s};
+
+    sdb__salvage_reference(s, catalog.root, CATALOG_TREE, true);
+    TRY(sdb__salvage_survey(s));
+    TRY(sdb__salvage_walk(s, &catalog));
+    if (s->entry_count)
+        qsort(s->entries, s->entry_count, sizeof *s->entries, compare_catalog_entries);
+    /* A damaged catalog may name a root wrongly. Then only a walk shows that a tree is in use. */
+    for (size_t i = 0; s->has_bad_catalog && i < s->entry_count; i++)
+        if (s->entries[i].root < s->superblock.page_limit)
+            s->ids[s->entries[i].root].is_referenced = false;
+    return sdb__salvage_survey(s);
+}

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * salvage_copy.c: writes the readable keyspaces of a damaged file to a new database.
+ *
+ * Entries are applied directly, as in log replay, so they get no log records or edit stamps.
+ * Keyspace ids and the commit number stay the same, which lets the old log continue the copy.
+ */
+#include <stdio.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/dict.h"
+#include "index/kv/core/log_folder.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/salvage/salvage.h"
+
+enum { COPY_BATCH_BYTES = 256 * 1024 };
+
+struct salvage_copy {
+    struct salvage *s;
+    sdb_db *db;
+    sdb_keyspace *keyspace; /* that is being filled */
+    struct bytes lower;     /* keys below it were clipped from the current LSM table */
+    struct write_set writes;
+    uint64_t log_until;     /* the last commit to replay */
+};
+
+static sdb_status apply_batch(struct salvage_copy *c)
+{
+    for (const struct write_chunk *chunk = c->writes.first; chunk; chunk = chunk->next)
+        TRY(sdb__apply(c->db, chunk->data, chunk->used, c->db->last_commit, false, NULL));
+    sdb__writes_reset(&c->writes);
+    c->db->changed = true;
+    return atomic_load(&c->db->lsm_due) ? sdb__lsm_work(c->db) : SDB_OK;
+}
+
+static sdb_status copy_cell(void *context, struct bytes key, struct bytes value, uint64_t expiry)
+{
+    struct salvage_copy *c = context;
+    struct kv_op op = {.code = OP_DEL, .keyspace = c->keyspace->tree.id, .key = key};
+
+    if (compare_keys(key, c->lower) < 0) return SDB_OK;
+    if (expiry != EXPIRY_DELETED) {
+        op.code = OP_PUT;
+        op.value = value;
+        op.time = expiry;
+        c->s->result.entries++;
+    }
+    TRY(sdb__writes_add_timed(&c->writes, &op, false));
+    return c->writes.bytes < COPY_BATCH_BYTES ? SDB_OK : apply_batch(c);
+}
+
+static sdb_status copy_tree(struct salvage_copy *c, struct salvage_tree tree, struct bytes lower)
+{
+    tree.keyspace = c->keyspace->name;
+    tree.is_metadata = strcmp(tree.keyspace, "sql/schema") == 0;
+    tree.visit = copy_cell;
+    tree.context = c;
+    c->lower = lower;
+    TRY(sdb__salvage_walk(c->s, &tree));
+    return apply_batch(c);
+}
+
+static sdb_keyspace *keyspace_named(const struct salvage_copy *c, const char *name)
+{
+    return sdb_trie_get(c->db->names, (sdb_slice){name, strlen(name)});
+}
+
+static sdb_status create_keyspace(struct salvage_copy *c, uint32_t id, const char *name,
+                                  uint32_t packing)
+{
+    TRY(sdb__keyspace_apply_make(c->db, id, (struct bytes){(const uint8_t *)name, strlen(name)},
+                                 packing, c->db->last_commit));
+    c->keyspace = sdb__keyspace_by_id(c->db, id);
+    c->s->result.keyspaces++;
+    return SDB_OK;
+}
+
+/* Creates keyspace `id` for data of tree `tree`, whose catalog entry is lost. */
+static sdb_status create_nameless(struct salvage_copy *c, uint32_t id, uint32_t tree)
+{
+    char name[64];
+    unsigned serial = 0;
+
+    do {
+        (void)snprintf(name, sizeof name, LOST_AND_FOUND "%u%s%.0u", tree, serial ? "." : "",
+                       serial);
+        serial++;
+    } while (keyspace_named(c, name));
+    TRY(create_keyspace(c, id, name, 0));
+    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
+        "it holds entries whose keyspace is unknown", .keyspace = name});
+}
+
+static sdb_status create_keyspaces(struct salvage_copy *c)
+{
+    for (size_t i = 0; i < c->s->entry_count; i++) {
+        const struct salvage_entry *entry = &c->s->entries[i];
+
+        if (entry->type != 'k' || sdb__keyspace_by_id(c->db, entry->keyspace)) continue;
+        TRY(keyspace_named(c, entry->name)
+                ? create_nameless(c, entry->keyspace, entry->keyspace)
+                : create_keyspace(c, entry->keyspace, entry->name, entry->packing));
+    }
+    return SDB_OK;
+}
+
+static sdb_status copy_dictionary(struct salvage_copy *c, struct bytes data)
+{
+    const struct dictionary *dictionary;
+
+    TRY(sdb__dict_keep(c->keyspace, data.data, data.size, &dictionary));
+    sdb__dict_use(c->keyspace, dictionary); /* no checkpoint of an unfinished copy is ever used */
+    return SDB_OK;
+}
+
+static sdb_status copy_entries(struct salvage_copy *c)
+{
+    const struct salvage_entry *oldest = NULL; /* the first tree of the current keyspace */
+
+    for (size_t i = 0; i < c->s->entry_count; i++) {
+        const struct salvage_entry *entry = &c->s->entries[i];
+        struct salvage_tree tree = {.root = entry->root, .id = entry->keyspace};
+
+        c->keyspace = sdb__keyspace_by_id(c->db, entry->keyspace);
+        if (entry->type == 'z') {
+            if (c->keyspace) TRY(copy_dictionary(c, entry->data));
+        } else if (entry->type == 't') {
+            if (c->keyspace) TRY(sdb__keyspace_apply_ttl(c->keyspace, entry->ttl_ms));
+        } else {
+            if (!c->keyspace) TRY(create_nameless(c, entry->keyspace, entry->keyspace));
+            if (!oldest || oldest->keyspace != entry->keyspace) oldest = entry;
+            if (entry->type == 'b') tree.id |= LSM_LARGE;
+            tree.hides_older = oldest->order < entry->order;
+            TRY(copy_tree(c, tree, entry->data));
+        }
+    }
+    return SDB_OK;
+}
+
+/*
+ * Saves the trees that a damaged catalog no longer names. Before the replay, they get their own
+ * ids, which the log may use. Those whose id is taken get new ones after it.
+ */
+static sdb_status copy_orphans(struct salvage_copy *c, bool is_replayed)
+{
+    uint32_t current = CATALOG_TREE;
+
+    for (size_t i = 0; c->s->has_bad_catalog && i < c->s->orphans.count; i++) {
+        const struct salvage_page *orphan = &c->s->orphans.items[i];
+        const uint32_t id = orphan->tree & ~LSM_LARGE;
+
+        if (id == CATALOG_TREE || !orphan->cells || c->s->ids[orphan->id].is_visited) continue;
+        if (id != current) {
+            if (!is_replayed && sdb__keyspace_by_id(c->db, id)) continue;
+            TRY(create_nameless(c, is_replayed ? c->db->next_keyspace : id, id));
+            current = id;
+        }
+        TRY(copy_tree(c, (struct salvage_tree){.root = orphan->id, .id = orphan->tree},
+                      (struct bytes){0}));
+    }
+    return SDB_OK;
+}
+
+/* SDB_END: a commit was applied in part. Start again, with the lowered c->log_until. */
+static sdb_status replay_folder(struct salvage_copy *c, const char *folder)
+{
+    const struct superblock *super = &c->s->superblock;
+    struct replay replay = {.folders = {folder}, .identity.log_id = super->log_id,
+                            .from_lsn = super->lsn, .until_lsn = UINT64_MAX,
+                            .until_commit = c->log_until, .until_ms = UINT64_MAX};
+    struct io *own_io = c->db->io;
+    sdb_status status = SDB_OK;
+    char message[160];
+
+    memcpy(replay.identity.database_id, super->database_id, sizeof super->database_id);
+    if (!super->log_id)
+        status = sdb__wal_find(c->s->io, folder, super->database_id, super->lsn, &replay.identity);
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    c->db->log_until = &c->log_until;
+    c->db->io = c->s->io; /* the log is read through this; the pager has its own reference */
+    if (status == SDB_OK) status = sdb__replay(c->db, &replay);
+    c->db->io = own_io;
+    c->db->log_until = NULL;
+    if (replay.failed)
+        return status == SDB_CORRUPT && c->log_until < replay.until_commit ? SDB_END : status;
+    if (status != SDB_CORRUPT && status != SDB_NOTFOUND) TRY(status);
+    c->s->result.commits = c->db->last_commit - super->commit;
+    if (status == SDB_NOTFOUND && super->log_is_optional && !c->s->has_bad_slot &&
+        !c->s->result.commits)
+        return SDB_OK;
+    if (status == SDB_OK && !replay.reached) return SDB_OK;
+    (void)snprintf(message, sizeof message, "the log %s: any commits after number %llu are lost",
+                   status == SDB_NOTFOUND ? "is missing" : "cannot be replayed to its end",
+                   (unsigned long long)c->db->last_commit);
+    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_LOST, .message = message});
+}
+
+static sdb_status replay_log(struct salvage_copy *c)
+{
+    struct salvage *s = c->s;
+    char *folder;
+    sdb_status status;
+
+    if (!s->superblock.log_id && !s->has_bad_slot) return SDB_OK;
+    TRY(sdb__log_folder_find(s->io, s->options.allocator, s->file, s->path, &s->superblock,
+                             &folder));
+    status = replay_folder(c, folder);
+    sdb__mem_free(s->options.allocator, folder);
+    return status;
+}
+
+/* A copy that may lack data must not claim a position in a replicated log. */
+static sdb_status forget_replication(struct salvage_copy *c)
+{
+    const sdb_keyspace *keyspace = atomic_load(&c->db->replication_keyspace);
+
+    if (!keyspace) return SDB_OK;
+    TRY(sdb__writes_add_range(&c->writes, keyspace->tree.id, (struct bytes){0}, NULL));
+    TRY(apply_batch(c));
+    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_OMITTED, .message =
+        "the replication position: the new database is not a cluster member or a replica"});
+}
+
+static sdb_status fill_database(struct salvage_copy *c)
+{
+    const uint32_t sql_features = FEATURE_SQL_KEYS | FEATURE_SQL_SEMANTICS | FEATURE_SQL_METHODS |
+                                  FEATURE_SQL_ENGINES;
+    const struct superblock *super = &c->s->superblock;
+
+    c->db->last_commit = super->sequence ? super->commit : 1; /* it is unknown if guessed */
+    atomic_store(&c->db->visible, c->db->last_commit);
+    sdb__pager_need_feature(c->db->pager, super->features & sql_features);
+    TRY(create_keyspaces(c));
+    TRY(copy_entries(c));
+    TRY(copy_orphans(c, false));
+    TRY(replay_log(c));
+    TRY(copy_orphans(c, true));
+    TRY(forget_replication(c));
+    if (!super->kept_count) return SDB_OK;
+    return sdb__salvage_report(c->s, (sdb_finding){SDB_FINDING_OMITTED, .message =
+        "named snapshots: copy each with sdb backup --snapshot NAME"});
+}
+
+static sdb_status copy_once(struct salvage_copy *c, struct io *io, const char *path)
+{
+    sdb_options options = c->s->options;
+    sdb_status status;
+
+    options.page_size = c->s->superblock.page_size;
+    TRY(sdb__db_open(io, path, &options, &c->db));
+    sdb__writes_init(&c->writes, options.allocator, false);
+    status = fill_database(c);
+    sdb__writes_done(&c->writes);
+    if (status == SDB_OK) return sdb_close(c->db);
+    if (status == SDB_END && sdb__io_truncate(c->db->file, 0) != SDB_OK) status = SDB_IO;
+    sdb__db_free(c->db);
+    return status;
+}
+
+sdb_status sdb__salvage_copy(struct salvage *s, struct io *io, const char *path)
+{
+    struct salvage_copy c = {.s = s, .log_until = UINT64_MAX};
+    const size_t findings = s->finding_count;
+    sdb_status status;
+
+    while ((status = copy_once(&c, io, path)) == SDB_END) {
+        s->finding_count = findings;
+        s->result = (sdb_recover_result){0};
+        for (uint64_t id = 0; id < s->superblock.page_limit; id++) s->ids[id].is_visited = false;
+    }
+    return status;
+}

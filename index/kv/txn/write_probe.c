@@ -1,0 +1,74 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * write_probe.c: reads the pages that a commit will change, before it is logged.
+ *
+ * A logged commit that cannot be applied kills the handle, and fails again in every replay. One
+ * damaged page would then lock the whole file.
+ *
+ * Costs: a descent through the inner nodes for each operation. The leaves would be read anyway.
+ * To keep bulk writes fast, the probe ends after PROBE_MAX operations in a row have found their
+ * leaves in the cache, or when it has filled a quarter of the cache.
+ */
+#include "index/kv/txn/write_probe.h"
+
+#include "engine/base/status.h"
+#include "index/kv/lsm/lsm.h"
+#include "index/kv/txn/commit_steps.h"
+
+enum { PROBE_MAX = QUIET_MOST };
+
+struct write_probe {
+    sdb_db *db;
+    const struct kv_op *op;
+    unsigned hits; /* operations since the last read */
+    uint64_t read_bytes;
+};
+
+static sdb_status probe_key(struct write_probe *probe, const struct btree *tree, struct bytes key)
+{
+    if (key.size <= btree_key_most(sdb__pager_page_size(tree->pager)) &&
+        sdb__btree_missing(tree, key, false) == PAGE_NONE)
+        return SDB_OK;
+    probe->hits = 0;
+    probe->read_bytes += sdb__pager_page_size(tree->pager);
+    return sdb__btree_get(tree, key, sdb__btree_ignore, NULL);
+}
+
+/* A range delete reads only the leaves at its two edges. */
+static sdb_status probe_edges(void *context, const struct btree *tree)
+{
+    struct write_probe *probe = context;
+    const struct bytes *upper = op_upper(probe->op);
+    struct btree_leaf leaf = {.allocator = probe->db->allocator};
+    sdb_status status;
+
+    TRY(probe_key(probe, tree, probe->op->key));
+    if (upper) return probe_key(probe, tree, *upper);
+    status = sdb__btree_leaf_read(tree, (struct btree_place){.end = true}, true, 1, NULL, NULL,
+                                  &leaf);
+    sdb__btree_leaf_done(&leaf);
+    return status;
+}
+
+static sdb_status probe_op(void *context, const struct kv_op *op)
+{
+    struct write_probe *probe = context;
+    sdb_keyspace *keyspace = sdb__keyspace_by_id(probe->db, op->keyspace);
+
+    if (++probe->hits > PROBE_MAX || probe->read_bytes > probe->db->options.cache_bytes / 4)
+        return SDB_END;
+    if (!keyspace || op->superseded) return SDB_OK;
+    probe->op = op;
+    if (op->code == OP_DELRANGE) return sdb__keyspace_each_tree(keyspace, probe_edges, probe);
+    if (op->code != OP_PUT && op->code != OP_DEL) return SDB_OK; /* a merge reads its key */
+    if (keyspace->lsm && atomic_load(&keyspace->lsm->has_large))
+        TRY(probe_key(probe, &keyspace->lsm->large->tree, op->key));
+    return probe_key(probe, &keyspace->tree, op->key);
+}
+
+sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
+{
+    struct write_probe probe = {.db = db};
+
+    return db->is_memory ? SDB_OK : sdb__commit_each_op(writes, probe_op, &probe);
+}

@@ -1,0 +1,241 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* recover_file.c: sdb_recover. It copies the keyspaces, then repairs the tables that lost data. */
+#include <stdio.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/database.h"
+#include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/recover_schema.h"
+
+struct table_repair {
+    struct salvage *s;
+    sdb_sql *sql;
+    const char *table;
+    char problem[512]; /* of the last statement, or "" */
+};
+
+static bool is_loss(const sdb_finding *finding)
+{
+    return finding->type == SDB_FINDING_LOST || finding->type == SDB_FINDING_UNCERTAIN;
+}
+
+/* Does an error end the recovery, and not only the repair of one table? */
+static bool ends_recovery(sdb_status status)
+{
+    return status == SDB_NOMEM || status == SDB_IO || status == SDB_FULL || status == SDB_CANCELLED;
+}
+
+static bool uses_method(const struct table *table, const char *name)
+{
+    return table && table->spec && sdb__name_compare(table->spec->name, name) == 0;
+}
+
+static void set_problem(struct table_repair *r, const char *text, size_t size)
+{
+    (void)snprintf(r->problem, sizeof r->problem, "it is still inconsistent: %.*s",
+                   size < 400 ? (int)size : 400, text);
+}
+
+static int note_check_result(void *context, sdb_stmt *row)
+{
+    const sdb_slice text = sdb_stmt_text(row, 0);
+
+    if (text.size != 2 || memcmp(text.data, "ok", 2) != 0)
+        set_problem(context, text.data, text.size);
+    return 0;
+}
+
+/* Runs SQL in which @ stands for the table. An error that concerns only it goes to r->problem. */
+static sdb_status run_on_table(struct table_repair *r, const char *pattern)
+{
+    struct sql_text text = {.allocator = r->s->options.allocator};
+    const char *statement;
+    sdb_status status;
+
+    for (const char *at = pattern; *at; at++) {
+        if (*at == '@') sdb__text_name(&text, r->table);
+        else sdb__text_add_bytes(&text, at, 1);
+    }
+    TRY(sdb__text_keep(&text, &r->s->arena, &statement));
+    TRY(sdb__salvage_progress(r->s, 0));
+    r->problem[0] = '\0';
+    status = sdb_sql_exec(r->sql, statement, note_check_result, r);
+    if (status == SDB_OK || ends_recovery(status)) return status;
+    set_problem(r, sdb_errmsg(), strlen(sdb_errmsg()));
+    return SDB_OK;
+}
+
+static sdb_status repair_table(struct table_repair *r, const struct saved_entry *entries,
+                               const struct saved_entry *saved)
+{
+    const bool is_fts = uses_method(saved->table, "fts5");
+
+    TRY(run_on_table(r, is_fts ? "INSERT INTO @(@) VALUES ('rebuild')" : "REINDEX main.@"));
+    if (!r->problem[0]) TRY(run_on_table(r, "PRAGMA quick_check(@)"));
+    if (r->problem[0] && saved->table->spec && !is_fts &&
+        !uses_method(saved->table, "series_rollup")) {
+        const sdb_status status = sdb__recover_reload(r->s, r->sql, saved);
+
+        if (ends_recovery(status)) return status;
+        if (status != SDB_OK) set_problem(r, sdb_errmsg(), strlen(sdb_errmsg()));
+        else TRY(run_on_table(r, "PRAGMA quick_check(@)"));
+    }
+    if (r->problem[0])
+        return sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_UNCERTAIN, r->problem,
+                                                       .table = r->table});
+    for (size_t i = 0; i < r->s->finding_count; i++) {
+        sdb_finding *f = &r->s->findings[i];
+        const struct entry *owner;
+
+        if (!f->table || sdb__name_compare(f->table, r->table) != 0) continue;
+        owner = sdb__recover_owner(entries, f->keyspace);
+        if (!owner || strcmp(owner->kind, "index") != 0) continue;
+        f->type = SDB_FINDING_REPAIRED;
+        f->message = "the index was damaged, and has been rebuilt";
+    }
+    return SDB_OK;
+}
+
+/* A rollup is stored with its series, so it is gone after that was reloaded. */
+static sdb_status repair_rollup(struct table_repair *r, const struct entry *entry)
+{
+    r->table = entry->name;
+    TRY(run_on_table(r, "SELECT 'ok' FROM @ LIMIT 1"));
+    if (!r->problem[0]) return SDB_OK;
+    TRY(run_on_table(r, "DROP TABLE @"));
+    TRY(sdb_sql_exec(r->sql, entry->text, NULL, NULL));
+    return sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
+        "the rollup was computed again from the remaining rows", .table = r->table});
+}
+
+/* Has a table lost data? With `table` NULL, has anything? */
+static bool has_loss(const struct salvage *s, const char *table)
+{
+    for (size_t i = 0; i < s->finding_count; i++) {
+        const sdb_finding *f = &s->findings[i];
+
+        if (is_loss(f) && (!table || (f->table && sdb__name_compare(f->table, table) == 0)))
+            return true;
+    }
+    return s->has_bad_catalog;
+}
+
+static sdb_status repair_tables(struct salvage *s, sdb_db *db)
+{
+    struct table_repair r = {.s = s};
+    struct saved_entry *entries;
+    sdb_status status = SDB_OK;
+
+    TRY(sdb__recover_schema(s, db, &entries));
+    if (!entries) return SDB_OK;
+    for (size_t i = 0; i < s->finding_count; i++) {
+        const struct entry *owner = sdb__recover_owner(entries, s->findings[i].keyspace);
+
+        if (owner) s->findings[i].table = owner->table;
+    }
+    TRY(sdb_sql_open(db, NULL, &r.sql));
+    for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next) {
+        r.table = e->entry.name;
+        if (e->table && e->entry.keyspace && has_loss(s, r.table))
+            status = repair_table(&r, entries, e);
+    }
+    for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next)
+        if (uses_method(e->table, "series_rollup")) status = repair_rollup(&r, &e->entry);
+    sdb_sql_close(r.sql);
+    return status;
+}
+
+static sdb_status fill_part_file(struct salvage *s, struct io *io, const char *part)
+{
+    char message[512];
+    sdb_status status;
+    sdb_db *db;
+
+    TRY(sdb__salvage_catalog(s));
+    TRY(sdb__salvage_copy(s, io, part));
+    if (!has_loss(s, NULL)) return SDB_OK;
+    TRY(sdb__db_open(io, part, &s->options, &db));
+    status = repair_tables(s, db);
+    if (status != SDB_OK && !ends_recovery(status)) {
+        (void)snprintf(message, sizeof message, "the SQL tables could not be repaired: %s",
+                       sdb_errmsg());
+        status = sdb__salvage_report(s, (sdb_finding){SDB_FINDING_UNCERTAIN, .message = message});
+    }
+    if (status == SDB_OK) return sdb_close(db);
+    ASIDE(sdb_close(db));
+    return status;
+}
+
+static sdb_status create_empty_file(struct io *io, const char *path)
+{
+    struct io_file *file;
+
+    TRY(sdb__io_open(io, path, IO_OPEN_WRITE | IO_OPEN_CREATE | IO_OPEN_NEW, &file));
+    sdb__io_close(file);
+    return SDB_OK;
+}
+
+/* The rename replaces only a file that this call has created. */
+static sdb_status publish_part_file(struct io *io, const char *part, const char *path)
+{
+    sdb_status status;
+
+    TRY(create_empty_file(io, path));
+    status = sdb__io_rename(io, part, path);
+    if (status == SDB_OK) status = sdb__io_parent_sync(io, path);
+    if (status != SDB_OK) ASIDE(sdb__io_remove(io, path));
+    return status;
+}
+
+static sdb_status recover_into(struct salvage *s, struct io *io, const char *path)
+{
+    const size_t size = strlen(path) + sizeof ".part";
+    char *part = sdb__arena_alloc(&s->arena, size);
+    struct io_file *file;
+    sdb_status status;
+
+    if (!part) return SDB_NOMEM;
+    (void)snprintf(part, size, "%s.part", path);
+    if (sdb__io_open(io, path, 0, &file) == SDB_OK) {
+        sdb__io_close(file);
+        return FAIL(SDB_EXISTS, "%s already exists", path);
+    }
+    sdb__io_inherit_access(io, s->file);
+    TRY(create_empty_file(io, part));
+    status = fill_part_file(s, io, part);
+    if (status == SDB_OK) status = publish_part_file(io, part, path);
+    if (status != SDB_OK) ASIDE(sdb__io_remove(io, part));
+    return status;
+}
+
+sdb_status sdb_recover(const char *path, const char *new_path, const sdb_options *options,
+                       sdb_finding_fn report, sdb_progress_fn progress, void *context,
+                       sdb_recover_result *out_result)
+{
+    struct salvage s = {.path = path, .progress = progress, .context = context};
+    struct io *io = NULL;
+    sdb_status status;
+
+    if (!path || !*path || !new_path || !*new_path || strcmp(path, ":memory:") == 0 ||
+        strcmp(new_path, ":memory:") == 0 || strstr(new_path, "://"))
+        return FAIL(SDB_INVALID, "recovery reads a database file and writes a new local file");
+    if (out_result && out_result->size < sizeof out_result->size)
+        return FAIL(SDB_INVALID, "sdb_recover: set out_result->size first");
+    TRY(sdb__options_fill(options, &s.options));
+    s.options.flags = SDB_OPEN_NO_THREADS;
+    s.options.durability = SDB_DURABILITY_NONE; /* closing the database syncs it */
+    s.options.archive_folder = NULL;
+    status = sdb__salvage_open(&s);
+    if (status == SDB_OK) status = sdb__io_new(SDB_BACKEND_POSIX, s.options.allocator, &io);
+    if (status == SDB_OK) status = recover_into(&s, io, new_path);
+    for (size_t i = 0; status == SDB_OK && i < s.finding_count; i++) {
+        s.result.repaired += s.findings[i].type == SDB_FINDING_REPAIRED;
+        s.result.lost += s.findings[i].type == SDB_FINDING_LOST;
+        s.result.uncertain += s.findings[i].type == SDB_FINDING_UNCERTAIN;
+        if (report) report(context, &s.findings[i]);
+    }
+    if (status == SDB_OK && out_result) sdb__mem_give(out_result, &s.result, sizeof s.result);
+    if (io) sdb__io_free(io);
+    sdb__salvage_done(&s);
+    return status;
+}

@@ -1,0 +1,35 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* recover_schema.h: makes the SQL schema of a recovered database loadable again. */
+#ifndef SDB_SQL_API_RECOVER_SCHEMA_H
+#define SDB_SQL_API_RECOVER_SCHEMA_H
+
+#include <sdb/sql.h>
+
+#include "index/kv/salvage/salvage.h"
+#include "sql-lite-frontend/schema/schema.h"
+
+/* A valid schema entry. The list lives in the arena of the salvage, newest first. */
+struct saved_entry {
+    struct saved_entry *next;
+    struct entry entry;
+    struct table *table; /* the table or view that it defines, or NULL */
+};
+
+/* Call this before any SQL connection opens `db`, which would drop keyspaces without an entry. */
+SDB_MUST_USE sdb_status sdb__recover_schema(struct salvage *s, sdb_db *db,
+                                            struct saved_entry **out_entries);
+/* The entry that owns a keyspace, or NULL. */
+const struct entry *sdb__recover_owner(const struct saved_entry *entries, const char *keyspace);
+
+typedef sdb_status (*repair_fn)(void *context, sdb_slice key, sdb_slice value);
+/* Calls `fn` for each entry of a snapshot, up to the first error. */
+SDB_MUST_USE sdb_status sdb__recover_scan(sdb_db *db, sdb_keyspace *keyspace, repair_fn fn,
+                                          void *context);
+/* Copies a keyspace to lost+found/, and reports that. */
+SDB_MUST_USE sdb_status sdb__recover_set_aside(struct salvage *s, sdb_db *db,
+                                               sdb_keyspace *keyspace, const char *message);
+/* recover_reload.c. After a failure, the table keeps its data. */
+SDB_MUST_USE sdb_status sdb__recover_reload(struct salvage *s, sdb_sql *sql,
+                                            const struct saved_entry *saved);
+
+#endif
