@@ -8,7 +8,7 @@
     X(columns) X(series) X(rollups) X(collections) X(graphs) X(fts5) X(fulltext) X(rtree)          \
     X(spatial) X(queues) X(topics) X(events) X(projections) X(jobs) X(sagas) X(notifications)      \
     X(objects) X(object_drives) X(redis) X(shards) X(leaderless) X(tokens) X(locks) X(discovery)   \
-    X(balancer) X(gateway) X(search) X(chat) X(server)
+    X(balancer) X(gateway) X(search) X(chat) X(influx) X(server)
 #define DECLARE_KIND(name) extern const struct data_kind sdb__kind_##name;
 #define LIST_KIND(name) &sdb__kind_##name,
 

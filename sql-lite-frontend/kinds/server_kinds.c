@@ -44,6 +44,8 @@ const struct data_kind sdb__kind_shards = {
 
 const struct data_kind sdb__kind_leaderless = {KIND_FACTS("leaderless-replicas"),
                                                .keyspaces = KIND_NAMES("sdb/leaderless/")};
+const struct data_kind sdb__kind_influx = {KIND_FACTS("influx-buckets"),
+                                           .keyspaces = KIND_NAMES("sdb/influx-buckets")};
 const struct data_kind sdb__kind_tokens = {KIND_FACTS("tokens"),
                                            .keyspaces = KIND_NAMES("sdb/tokens")};
 const struct data_kind sdb__kind_locks = {KIND_FACTS("locks"),

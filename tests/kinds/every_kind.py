@@ -58,6 +58,7 @@ KINDS = {
     "gateway-routes": Kind("sdb/gateway", "", ("sdb/gateway", "sdb/gateway-keys")),
     "search-indexes": Kind("sdb/search/pages", "", ("sdb/search/pages", "sdb/search-text/pages")),
     "chats": Kind("sdb/chat", "", ("sdb/chat",)),
+    "influx-buckets": Kind("sdb/influx-buckets", "", ("sdb/influx-buckets",)),
     "server-records": Kind("sdb/requests", "", ("sdb/requests",)),
     "other-internal-keyspaces": Kind("sdb/later", "", ("sdb/later",)),
 }
@@ -126,6 +127,7 @@ def add_server_kinds(sdb, file):
         call, backends = server.request, {"backends": [server.address]}
         call("POST", "/v1/crdt/counters/stock",
              {"type": "pn-counter", "op": "increment", "amount": 10})
+        call("POST", "/api/v2/write?bucket=home", b"room,name=lab heat=21 1700000000000000000")
         call("PUT", "/v1/leaderless/carts/ann", b"tea")
         call("POST", "/v1/locks/report/acquire", {"ttl_ms": 3600000})
         call("PUT", "/v1/services/web/web-1", {"address": "127.0.0.1", "port": 8080})
