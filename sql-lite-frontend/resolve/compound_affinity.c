@@ -86,6 +86,14 @@ void sdb__affinity_of_values(struct select *values)
     if (values->values->next) relax_casts(values->columns, values);
 }
 
+/* Beside the times of a series, the column may have times in another form, or other text. */
+static void mix_with_series_time(struct fact *column)
+{
+    const uint8_t type = strict_without_flags(column->strict);
+
+    column->strict = type ? type : (uint8_t)TIME_UNCHECKED;
+}
+
 static void add_arm(struct fact *columns, const struct select *arm)
 {
     const struct item *i = arm->values ? arm->values->items.first : arm->result.first;
@@ -94,6 +102,7 @@ static void add_arm(struct fact *columns, const struct select *arm)
     for (const struct fact *own = arm->columns; i; i = i->next, own++, columns++) {
         const enum affinity affinity = (enum affinity)own->affinity;
 
+        if ((columns->strict ^ own->strict) & TIME_OF_SERIES) mix_with_series_time(columns);
         add_origin(columns, own->needs_real ? AFFINITY_NUMERIC : affinity,
                    has_many_rows ? classes_of_affinity(affinity) : classes_of(i->expr));
     }
@@ -114,6 +123,7 @@ static void copy_affinities(struct fact *to, const struct select *from)
 {
     for (unsigned i = 0; i < from->column_count; i++) {
         to[i].affinity = from->columns[i].affinity;
+        to[i].strict = from->columns[i].strict;
         to[i].needs_real = from->columns[i].needs_real;
     }
 }

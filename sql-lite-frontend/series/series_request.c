@@ -10,7 +10,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/series/series_table.h"
 
-enum { ROWS_PER_CHUNK = 512 };
+enum { ROWS_PER_CHUNK = 512, YEAR_DIGITS = 4 };
 #define START_COST 100.0
 
 static uint64_t count_keys(sdb_keyspace *keyspace, const struct store_key *prefix)
@@ -91,17 +91,50 @@ sdb_status sdb__series_plan(struct instance *instance, struct method_path *path)
 
 /* ---- the terms of a scan ------------------------------------------------------------------ */
 
-/* The resolver has normalized the operand (resolve/time_operand.c). */
+/* The first time whose text is not less than `v`, as for time >= '2024-03'. */
+static int64_t first_not_less(const struct value *v)
+{
+    int64_t low = TIME_MIN, high = TIME_MAX + 1;
+
+    while (low < high) {
+        const int64_t middle = low + (int64_t)(time_between(low, high) / 2);
+        char text[TIME_TEXT_MAX];
+        const struct value time = value_text(text, sdb__time_format(middle, text));
+
+        if (sdb__value_compare(&time, v, ORDERED_BYTES) < 0)
+            low = middle + 1;
+        else
+            high = middle;
+    }
+    return low;
+}
+
+/* As text, such a number would sort among the timestamps by its first digits. */
+static bool is_epoch_number(const struct value *v)
+{
+    struct value number;
+
+    return value_is_number(v) || (v->type == VALUE_TEXT && v->size > YEAR_DIGITS &&
+                                  sdb__numeral_read(v->data, v->size, &number) == NUMERAL_WHOLE);
+}
+
+/*
+ * The resolver normalizes the operand (resolve/time_operand.c), unless the term was pushed down
+ * from a compound whose column has other values too.
+ */
 static sdb_status narrow_time(const struct method_term *term, struct series_request *r)
 {
     const struct value *v = term->args[0];
     int64_t not_less = TIME_MAX + 1, greater = TIME_MAX + 1; /* a blob is after all text */
 
+    if (is_epoch_number(v))
+        return FAIL(SDB_INVALID, "the time of a series cannot be compared with a number; use "
+                    "datetime(seconds, 'unixepoch')");
     if (v->type == VALUE_NULL) r->last = TIME_MIN - 1;
     if (v->type == VALUE_TEXT && sdb__time_parse(v->data, v->size, &not_less) != TIME_MALFORMED)
         greater = not_less + 1;
-    else if (v->type == VALUE_TEXT || value_is_number(v))
-        return FAIL(SDB_INVALID, "the time of a series can be compared only with a timestamp");
+    else if (v->type == VALUE_TEXT)
+        greater = not_less = first_not_less(v);
     if (term->op != TERM_LT && term->op != TERM_LE)
         r->first = time_later(r->first, term->op == TERM_GT ? greater : not_less);
     if (term->op != TERM_GT && term->op != TERM_GE)

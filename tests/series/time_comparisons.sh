@@ -60,6 +60,17 @@ sums 2 "m WHERE time IN (SELECT time FROM typed)"
 sums 3 "m WHERE time IN (SELECT time FROM typed UNION VALUES ('2024-1-5'))"
 sums 2 "m WHERE (time, v) IN (VALUES ('2024-6-5', 2), ('2024-1-5', 9))"
 sums 7 "m HAVING max(time) > '2024-2-1'"
+for first in m buckets; do
+    mixed="(SELECT * FROM $first UNION ALL SELECT time, 8 FROM typed UNION ALL SELECT 'total', 16)"
+    sums 15 "$mixed WHERE time <> 'total'"
+    sums 16 "(WITH c AS $mixed SELECT * FROM c) WHERE time = 'total'"
+    sums 8 "$mixed JOIN typed USING (time)"
+    sums 6 "$mixed WHERE time >= '2024-06' AND v < 8"
+    sums 1 "$mixed WHERE time < '2024-2-1'"
+done
+mixed="(SELECT 'total' AS time, 16 AS v UNION ALL SELECT * FROM m)"
+sums 16 "$mixed WHERE time = 'total'"
+sums 1 "$mixed WHERE time < '2024-2-1'"
 for text in 2024-02-30 2024-13 '' '2024-01-01 25:00' '2024-01-01 1:00 PM'; do
     refused "UPDATE m SET v = 0 WHERE time <> '$text'"
 done
