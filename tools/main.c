@@ -90,7 +90,7 @@ static bool is_group(const char *name)
 static bool names_database(const char *name)
 {
     static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
-                                        "events", "queue", "notify",
+                                        "events", "queue", "notify", "kinds", "recover",
                                         "saga", "archive", "lock", "cluster", "replica", "rados",
                                         "jobs", "sync", "topic", "objects", "s3", "search"};
     struct stat file;

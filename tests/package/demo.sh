@@ -39,4 +39,8 @@ run "$sdb" demo --help
 like "$status:$out" "0:*sdb demo*DIR*" "it has --help"
 "$sdb" ./demo 'CREATE TABLE t(a); INSERT INTO t VALUES (7)'
 is "$("$sdb" demo 'SELECT a FROM t')" 7 "a database named demo still opens"
+for name in kinds recover; do
+    cp demo $name
+    is "$("$sdb" $name 'SELECT a FROM t')" 7 "a database named $name still opens"
+done
 done_testing
