@@ -244,11 +244,15 @@ static sdb_status copy_keyspace(struct kind_scope *scope)
 
 static sdb_status copy_keyspaces(struct kind_walk *source, struct kind_walk *destination)
 {
+    sdb_status status;
+
     source->scope.context = &destination->scope;
     destination->scope.context = &source->scope;
     if (source->scope.db) TRY(sdb_kinds_require_local(source->scope.db));
-    if (sdb_kinds_require_local(destination->scope.db) != SDB_OK)
+    status = sdb_kinds_require_local(destination->scope.db);
+    if (status == SDB_INVALID)
         return FAIL(SDB_INVALID, "cannot replace a database that may have sharded keyspaces");
+    TRY(status);
     TRY(sdb__walk_all_keyspaces(source, copy_keyspace));
     sdb__restore_stop(destination->scope.txn);
     return sdb__walk_all_keyspaces(destination, remove_unless_in_source);

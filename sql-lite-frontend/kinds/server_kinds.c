@@ -42,12 +42,22 @@ const struct data_kind sdb__kind_shards = {
     .keyspaces = KIND_NAMES("sdb/shards"), .remote_noun = "sharded keyspace",
     .catalog = {"name/", 5}, .drop_advice = "use 'sdb cluster drop-keyspace'"};
 
+/* The empty keyspace stays, because SDB_FUNCTION_DIRECT_ONLY_IF_SERVED looks for it. */
+static sdb_status delete_tokens(struct kind_scope *scope, const char *name)
+{
+    sdb_keyspace *tokens;
+
+    TRY(sdb_keyspace_open(scope->db, name, SDB_KEYSPACE_MUST_EXIST, &tokens));
+    return sdb_del_range(scope->txn, tokens, NULL);
+}
+
+const struct data_kind sdb__kind_tokens = {
+    KIND_FACTS("tokens"), .keyspaces = KIND_NAMES("sdb/tokens"), .drop = delete_tokens};
+
 const struct data_kind sdb__kind_leaderless = {KIND_FACTS("leaderless-replicas"),
                                                .keyspaces = KIND_NAMES("sdb/leaderless/")};
 const struct data_kind sdb__kind_influx = {KIND_FACTS("influx-buckets"),
                                            .keyspaces = KIND_NAMES("sdb/influx-buckets")};
-const struct data_kind sdb__kind_tokens = {KIND_FACTS("tokens"),
-                                           .keyspaces = KIND_NAMES("sdb/tokens")};
 const struct data_kind sdb__kind_locks = {KIND_FACTS("locks"),
                                           .keyspaces = KIND_NAMES("sdb/locks", "sdb/fences")};
 const struct data_kind sdb__kind_discovery = {KIND_FACTS("registered-services"),

@@ -189,6 +189,8 @@ def each_kind_is_dropped_or_refused():
         left -= {name, "crdts", "compression-dictionaries"} if name == "keyspaces" else {name}
         assert set(every_kind.items(SDB, "less.sdb")) == left, name
     sdb("check", "less.sdb")
+    sdb("less.sdb", "CREATE VIEW of_a_client AS SELECT readfile('pages/tea.md')")
+    assert "unsafe use" in sdb("less.sdb", "SELECT * FROM of_a_client", status=1)[1]
 
 
 every_kind.build(SDB, "local.sdb")
