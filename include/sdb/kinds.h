@@ -79,6 +79,7 @@ SDB_API void sdb_sql_on_omission(sdb_sql *sql, sdb_omission_fn fn, void *context
 /*
  * Replaces all that the main database of `to` stores outside its tables with that of `from`. `to`
  * must have an open transaction; after a failure, roll it back. `omitted` may be NULL.
+ * The server tokens of `to` stay if `from` has none.
  *
  * SDB_INVALID: `from` has sharded keyspaces. SDB_EXISTS: a keyspace of `to` has the same name but
  * another engine or compression, or is open as a graph or an index.

@@ -47,6 +47,7 @@ struct data_kind {
     const struct data_kind *host; /* or the kind whose keyspaces it shares */
     bool exports_rows;            /* to an ordinary table of SQLite */
     bool is_restored_last;        /* writes to other keyspaces change it */
+    bool stays_unless_copied;     /* a destination keeps its own if the source has no entries */
     bool is_cached;               /* by a data model, so it cannot be replaced while in use */
     /*
      * What to call one item, if its rows are in other files. Each is then reported by itself, and

@@ -216,6 +216,7 @@ static sdb_status remove_unless_in_source(struct kind_scope *scope)
     const struct kind_scope *source = scope->context;
     sdb_keyspace *found;
 
+    if (scope->kind->stays_unless_copied) return SDB_OK;
     if (source->txn &&
         sdb__keyspace_seen(source->txn, sdb_keyspace_name(scope->keyspace), &found) == SDB_OK)
         return SDB_OK;
@@ -234,11 +235,18 @@ static sdb_status copy_entry(struct kind_scope *scope, sdb_slice key, sdb_slice 
 static sdb_status copy_keyspace(struct kind_scope *scope)
 {
     const struct kind_scope *destination = scope->context;
+    const char *name = sdb_keyspace_name(scope->keyspace);
     sdb_keyspace_options options = SDB_KEYSPACE_OPTIONS_INIT;
+    sdb_keyspace *own;
 
+    if (scope->kind->stays_unless_copied &&
+        sdb__keyspace_seen(destination->txn, name, &own) == SDB_OK) {
+        const sdb_status has = sdb__kind_has_entries(scope->txn, scope->keyspace);
+
+        if (has != SDB_OK) return has == SDB_END ? SDB_OK : has;
+    }
     TRY(sdb_keyspace_settings(scope->keyspace, &options));
-    TRY(sdb__restore_keyspace(destination->db, destination->txn,
-                              sdb_keyspace_name(scope->keyspace), &options, true));
+    TRY(sdb__restore_keyspace(destination->db, destination->txn, name, &options, true));
     return sdb__kind_scan(scope, (sdb_slice){0}, copy_entry);
 }
 

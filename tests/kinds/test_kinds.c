@@ -65,6 +65,19 @@ START_TEST(copy_replaces_everything_or_nothing)
 }
 END_TEST
 
+START_TEST(copy_keeps_the_tokens_unless_the_source_has_some)
+{
+    if (_i == 1) LOAD(source, "PRAGMA restore_keyspace='0,0,0,0,0,sdb/tokens';");
+    if (_i == 2) LOAD(source, KEYSPACE("0,0,0,0,0,sdb/tokens", "0,01,01"));
+    LOAD(sql, KEYSPACE("0,0,0,0,0,sdb/tokens", "0,02,02"));
+    DO("BEGIN");
+    OK(sdb_kinds_copy(source, NULL, sql, NULL, NULL));
+    DO("COMMIT");
+    ck_assert_str_eq(dumped(), _i == 2 ? "0,0,0,0,0,sdb/tokens 0,01,01 "
+                                       : "0,0,0,0,0,sdb/tokens 0,02,02 ");
+}
+END_TEST
+
 START_TEST(copy_refuses_another_engine)
 {
     LOAD(source, KEYSPACE("1,0,0,0,0,a", "0,01,01"));
@@ -132,6 +145,7 @@ int main(void)
 
     tcase_add_checked_fixture(cases, open_both, close_both);
     tcase_add_loop_test(cases, copy_replaces_everything_or_nothing, 0, 2);
+    tcase_add_loop_test(cases, copy_keeps_the_tokens_unless_the_source_has_some, 0, 3);
     tcase_add_test(cases, copy_refuses_another_engine);
     tcase_add_test(cases, copy_has_a_keyspace_that_was_dropped_after_its_snapshot);
     tcase_add_test(cases, new_messages_do_not_take_the_ids_of_copied_ones);
