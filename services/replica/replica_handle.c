@@ -85,7 +85,8 @@ static sdb_status attach(sdb_replica *r)
         return FAIL(SDB_EXISTS, "%s has data of its own, which the primary's would replace: use a "
                     "new file, or --force", sdb_path(r->db));
     TRY(sdb__promotion_load(r->db, &r->promotion));
-    options.is_primary = status == SDB_OK && info.role == SDB_ROLE_PRIMARY && !r->may_replace &&
+    /* SDB_REPLICA_FORCE may be left over from the first start, and must not undo a promotion. */
+    options.is_primary = status == SDB_OK && info.role == SDB_ROLE_PRIMARY &&
                          strcmp(r->promotion.url, r->url) == 0;
     TRY(sdb_replication_open(r->db, &options, &r->replication));
     if (options.is_primary) {
