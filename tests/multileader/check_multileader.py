@@ -127,6 +127,10 @@ def leaderless():
         assert status == 300 and len(json.loads(body)["siblings"]) == 2
         assert call(a, "PUT", "leaderless/carts/other", "", context)[0] == 400
         assert call(a, "PUT", "leaderless/carts/k", "x" * (2**20 + 1))[0] == 413
+        for command in ("kv put 0.sdb carts k v", "kv get 0.sdb carts k", "kv del 0.sdb carts k",
+                        "export 0.sdb carts out.csv", "sync 0.sdb 1.sdb carts"):
+            assert "is leaderless" in sdb(command, 1)
+        assert "is leaderless" in sdb("0.sdb", 1, "put carts k v\n")
 
         kill(c)
         wait_for(lambda: a.request("GET", "/v1/leaderless")["members"][2]["state"] == "down")

@@ -216,6 +216,18 @@ def check_backup(node):
         assert f'does not include the sharded keyspace "{name}"' in result.stderr, result
 
 
+def check_file_commands(path):
+    with open("rows.csv", "w") as file:
+        file.write("key,value\nk,v\n")
+    for words in (("kv", "put", path, "hash", "k", "v"), ("kv", "get", path, "hash", "k"),
+                  ("kv", "del", path, "hash", "k"), ("kv", "scan", path, "hash"),
+                  (path, "put hash k v"), (path, "get hash k"),
+                  ("import", path, "hash", "rows.csv"), ("export", path, "hash", "out.csv"),
+                  ("sync", path, "other.sdb", "hash")):
+        result = subprocess.run([SDB, *words], text=True, timeout=120, capture_output=True)
+        assert result.returncode == 1 and "is sharded" in result.stderr, result
+
+
 def service(rounds):
     with Cluster(SDB, has_proxies=True) as cluster:
         for name, shards in (("hash", 6), ("range", 1), ("directory", 1)):
@@ -223,6 +235,8 @@ def service(rounds):
                    {"strategy": name, "shards": shards})
         check_scans(cluster.nodes, int(rounds))
         check_backup(cluster.leader())
+        for path in (f"{cluster.leader().name}.sdb", "backup.sdb"):
+            check_file_commands(path)
         check_requests(cluster.nodes)
         check_bank(cluster, int(rounds))
 

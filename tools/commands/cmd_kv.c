@@ -123,7 +123,7 @@ static int kv_begin(struct kv *kv, struct tool *tool, const struct args *args,
     if (!done) done = tool_open(tool, args->operand[0].text, access, &kv->db);
     if (done) return done;
     if (access != TOOL_MAKE) return data_keyspace(tool, kv->db, kv->keyspace_name, &kv->keyspace);
-    return make_keyspace(kv);
+    return data_check_local(tool, kv->db, kv->keyspace_name) ? STATUS_FAILED : make_keyspace(kv);
 }
 
 static int kv_end(struct kv *kv, int status)

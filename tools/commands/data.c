@@ -38,12 +38,42 @@ static bool nearest_keyspace(sdb_db *db, const char *name, char out[SDB_KEYSPACE
     return false;
 }
 
+static sdb_keyspace *find_keyspace(sdb_db *db, const char *name)
+{
+    sdb_keyspace *found;
+
+    return sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &found) == SDB_OK ? found : NULL;
+}
+
+int data_check_local(const struct tool *tool, sdb_db *db, const char *name)
+{
+    char text[sizeof "sdb/leaderless/" + SDB_KEYSPACE_NAME_MAX], value[1];
+    sdb_keyspace *shards = find_keyspace(db, "sdb/shards");
+    bool is_leaderless, is_sharded;
+    size_t size;
+
+    (void)snprintf(text, sizeof text, "sdb/leaderless/%s", name);
+    is_leaderless = find_keyspace(db, text) != NULL;
+    (void)snprintf(text, sizeof text, "name/%s", name);
+    is_sharded = shards && sdb_get_copy(shards, (sdb_slice){text, strlen(text)}, value,
+                                        sizeof value, &size) == SDB_OK;
+    if ((is_leaderless || is_sharded) && find_keyspace(db, name))
+        tool_note("sdb: warning: using this file's own keyspace %s, not the %s one of that name",
+                  name, is_sharded ? "sharded" : "leaderless");
+    else if (is_leaderless)
+        return tool_fail(tool, "the keyspace %s is leaderless, and needs a quorum of servers; use "
+                         "the HTTP routes /v1/leaderless", name);
+    return STATUS_DONE;
+}
+
 int data_keyspace(const struct tool *tool, sdb_db *db, const char *name,
                   sdb_keyspace **out_keyspace)
 {
-    sdb_status status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
     char meant[SDB_KEYSPACE_NAME_MAX + 1];
+    sdb_status status;
 
+    if (data_check_local(tool, db, name)) return STATUS_FAILED;
+    status = sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, out_keyspace);
     if (status == SDB_OK) return STATUS_DONE;
     if (status != SDB_NOTFOUND) return tool_fail_status(tool, status);
     if (nearest_keyspace(db, name, meant))

@@ -28,6 +28,11 @@ struct data_view {
 
 extern const struct render_column data_columns[2]; /* key, value */
 
+/*
+ * Returns STATUS_FAILED, after a message, for a leaderless keyspace; the library refuses a sharded
+ * one. If the file also has a local keyspace of that name, it only warns.
+ */
+int data_check_local(const struct tool *tool, sdb_db *db, const char *name);
 /* Opens a keyspace. If it is not there: STATUS_FAILED, with the name that may have been meant. */
 int data_keyspace(const struct tool *tool, sdb_db *db, const char *name,
                   sdb_keyspace **out_keyspace);

@@ -396,8 +396,9 @@ static int load(struct import *job)
     enum rows_answer answer;
     struct row row;
     const bool is_dump = job->rows.config.format == FORMAT_DUMP;
-    int done = job->name && !is_dump ? enter_keyspace(job, job->name, 0) : STATUS_DONE;
+    int done = job->name ? data_check_local(job->tool, job->db, job->name) : STATUS_DONE;
 
+    if (!done && job->name && !is_dump) done = enter_keyspace(job, job->name, 0);
     if (!done) begin_counting(job);
     job->restores_sql = may_restore_sql(job);
     job->expiry_ms = lifetime_end(job->ttl_ms);

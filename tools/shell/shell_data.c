@@ -90,6 +90,7 @@ static int run_put(struct shell *shell, const struct args *args)
     int done = take_target(shell, args, 2, &name, &first);
 
     if (!done) done = lifetime_option(shell->tool, args, &ttl_ms);
+    if (!done) done = data_check_local(shell->tool, shell->db, name);
     if (done) return done;
     status = sdb_keyspace_open(shell->db, name, making(shell), &keyspace);
     if (status == SDB_OK)
@@ -105,6 +106,7 @@ static int run_merge(struct shell *shell, const struct args *args)
     sdb_keyspace *keyspace;
     int done = take_target(shell, args, 3, &name, &first);
 
+    if (!done) done = data_check_local(shell->tool, shell->db, name);
     if (!done) done = answer(shell, sdb_keyspace_open(shell->db, name, making(shell), &keyspace));
     return done ? done : data_merge(shell->tool, shell->txn, keyspace, slice_of(&first[0]),
                                     first[1].text, slice_of(&first[2]), true);
@@ -315,6 +317,7 @@ static int run_create(struct shell *shell, const struct args *args)
 
     if (!done) done = lifetime_option(shell->tool, args, &options.ttl_ms);
     if (!done) done = data_check_writable(shell->tool, args, args->operand[0].text);
+    if (!done) done = data_check_local(shell->tool, shell->db, args->operand[0].text);
     if (done) return done;
     return answer(shell, sdb_keyspace_make(shell->db, args->operand[0].text, &options, &keyspace));
 }

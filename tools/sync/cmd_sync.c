@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <unistd.h>
 
+#include "tools/commands/data.h"
 #include "tools/common/encode.h"
 #include "tools/common/progress.h"
 #include "tools/output/render.h"
@@ -115,8 +116,15 @@ static int sync_named(struct sync_run *run, const struct args *args)
 {
     int done = STATUS_DONE;
 
-    for (size_t i = 2; i < args->count && !tool_interrupted(); i++)
-        done |= sync_keyspace(run, args->operand[i].text);
+    for (size_t i = 2; i < args->count && !tool_interrupted(); i++) {
+        const char *name = args->operand[i].text;
+
+        if ((run->a.db && data_check_local(run->tool, run->a.db, name)) ||
+            (run->b.db && data_check_local(run->tool, run->b.db, name)))
+            done |= STATUS_FAILED;
+        else
+            done |= sync_keyspace(run, name);
+    }
     return done;
 }
 

@@ -2,6 +2,7 @@
 /*
  * keyspace_names.c: finding, creating and dropping keyspaces by name. keyspace.c has the catalog.
  */
+#include <stdio.h>
 #include <string.h>
 
 #include "engine/base/bytes.h"
@@ -93,6 +94,31 @@ static sdb_status find_current(sdb_db *db, const char *name, sdb_keyspace **out_
     return SDB_OK;
 }
 
+/*
+ * A cluster lists its sharded keyspaces in "sdb/shards" (docs/format/sharding.md). Their keys are
+ * in other files, so a local keyspace of the same name would take writes that no client reads.
+ * A file that was detached from its cluster may use the names again.
+ */
+static sdb_status check_not_sharded(sdb_db *db, const char *name)
+{
+    char row[sizeof "name/" + SDB_KEYSPACE_NAME_MAX], value[1];
+    sdb_keyspace *names;
+    sdb_status status;
+    size_t size;
+
+    if (strncmp(name, "sdb/", 4) == 0 || strncmp(name, "sql/", 4) == 0) return SDB_OK;
+    if (!db->guest && !db->readonly && !atomic_load(&db->replication) &&
+        !atomic_load(&db->is_follower))
+        return SDB_OK;
+    names = find_by_name(db, "sdb/shards");
+    if (!names) return SDB_OK;
+    (void)snprintf(row, sizeof row, "name/%s", name);
+    status = sdb_get_copy(names, (sdb_slice){row, strlen(row)}, value, sizeof value, &size);
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? SDB_OK : status;
+    return FAIL(SDB_INVALID, "the keyspace %s is sharded, and its keys are not in this file; use "
+                "the cluster's HTTP routes /v1/kv and /v1/shards/transaction", name);
+}
+
 /* Commits a single catalog operation, and a time to live if it is not 0. */
 static sdb_status commit_op(sdb_db *db, enum op_code code, uint32_t id, struct bytes name,
                             struct bytes value, uint64_t ttl_ms, sdb_durability durability)
@@ -175,6 +201,7 @@ static sdb_status open_or_make(sdb_db *db, const char *name, unsigned flags, uin
             return SDB_OK;
         }
         TRY(check_name(name)); /* one that is found was validated when it was created */
+        TRY(check_not_sharded(db, name));
         if (flags & SDB_KEYSPACE_MUST_EXIST)
             return FAIL(SDB_NOTFOUND, "there is no keyspace \"%s\" in %s", name, db->path);
         if (db->readonly)
