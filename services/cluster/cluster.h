@@ -39,6 +39,7 @@ struct cluster {
     struct net_address seeds[NODE_MAX_SEEDS];
     uint64_t election_timeout_ms, request_timeout_ms;
     bool is_new; /* this start has bootstrapped, joined or recovered */
+    bool may_be_duplicate; /* cluster.bootstrap is on, and has created this cluster */
     struct peer_connection *seed_check; /* asks whether cluster.join names another cluster */
 
     struct wait_list barriers; /* of this turn; they share one barrier of the node */
@@ -57,6 +58,16 @@ extern const struct setting sdb__cluster_settings[];
 sdb_status sdb__cluster_open(struct cluster *cluster, struct node_options *node);
 /* True for 0.0.0.0 and [::]. */
 bool sdb__cluster_is_wildcard(const struct net_address *address);
+
+/* cluster_guard.c */
+
+/* Opens a member's node without a recovery. It stays NULL if only a recovery can open it. */
+sdb_status sdb__cluster_resume_node(struct cluster *cluster, struct node_options *node);
+/* Then bootstraps, joins or recovers, as far as that is asked for and safe. It may take seconds. */
+sdb_status sdb__cluster_settle_node(struct cluster *cluster, const struct peer_options *peer,
+                                    struct node_options *node);
+/* peer_options.misdirected: stops a lone node that has bootstrapped at a member's address. */
+void sdb__cluster_on_misdirected(void *context, const struct peer_node *from, bool has_secret);
 
 /* cluster_secret.c */
 

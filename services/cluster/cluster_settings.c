@@ -21,7 +21,7 @@ const struct setting sdb__cluster_settings[] = {
     {"cluster.advertise", SETTING_TEXT, "",
      "Address at which the other nodes reach this one; default: cluster.listen", 0, 0, NULL},
     {"cluster.bootstrap", SETTING_FLAG, "off",
-     "Start a new cluster, unless the database is a member already", 0, 0, NULL},
+     "Start a new cluster, unless the database or its address is a member's", 0, 0, NULL},
     {"cluster.join", SETTING_TEXT, "",
      "Cluster addresses of members, separated by commas, through which to join", 0, 0, NULL},
     {"cluster.learner", SETTING_FLAG, "off",
@@ -128,7 +128,7 @@ static sdb_status read_node_options(struct cluster *cluster, struct node_options
         cluster->request_timeout_ms = ELECTIONS_PER_REQUEST * cluster->election_timeout_ms;
     options->election_timeout_ms = (uint32_t)cluster->election_timeout_ms;
     options->request_timeout_ms = (uint32_t)cluster->request_timeout_ms;
-    cluster->is_new = !is_member || options->force_new_cluster;
+    cluster->is_new = !is_member;
     if (options->bootstrap && options->join_count)
         return FAIL(SDB_INVALID, "--bootstrap starts a cluster and --join enters one; give only "
                                  "one of them");
@@ -204,15 +204,18 @@ static sdb_status find_secret(struct cluster *cluster, const struct net_address 
 {
     sdb_server *server = cluster->server;
     const char *path = sdb__setting_text(server, "cluster.secret_file");
-    const bool may_create = cluster->is_new && (!cluster->seeds[0].port ||
-                                                sdb__address_is_loopback(&cluster->seeds[0]));
+    const bool may_create =
+        (cluster->is_new || sdb__setting_number(server, "cluster.force_new")) &&
+        (!cluster->seeds[0].port || sdb__address_is_loopback(&cluster->seeds[0]));
 
     if (!*path && !server->requires_auth && sdb__address_is_loopback(listen)) return SDB_OK;
     return sdb__cluster_load_secret(server, path, may_create, out_secret, out_size);
 }
 
-static void log_warning(void *server, const char *message)
+static void log_warning(void *context, const char *message)
 {
+    sdb_server *server = ((struct cluster *)context)->server;
+
     SERVER_LOG(server, LEVEL_WARN, "cluster connection", LOG_TEXT("problem", message));
 }
 
@@ -224,10 +227,10 @@ static sdb_status open_parts(struct cluster *cluster, struct peer_options *peer,
 
     TRY(read_node_options(cluster, node));
     TRY(start_tls(cluster, peer));
-    if (sdb__node_exists(node->db)) TRY(sdb__node_open(node, &cluster->node));
+    if (sdb__node_exists(node->db)) TRY(sdb__cluster_resume_node(cluster, node));
     TRY(choose_addresses(cluster, peer));
     TRY(find_secret(cluster, &peer->listen, secret, &peer->secret_size));
-    if (!cluster->node) TRY(sdb__node_open(node, &cluster->node));
+    TRY(sdb__cluster_settle_node(cluster, peer, node));
     peer->node_id = sdb__node_status(cluster->node)->id;
     peer->cluster_id = sdb__node_status(cluster->node)->cluster_id;
     status = sdb__peer_open(cluster->server->loop, peer, &cluster->peers);
@@ -239,14 +242,12 @@ sdb_status sdb__cluster_open(struct cluster *cluster, struct node_options *node)
     sdb_server *server = cluster->server;
     char secret[PEER_SECRET_MAX];
     struct peer_options peer = {.allocator = server->allocator, .secret = secret,
-                                .warn = log_warning, .context = server};
+                                .warn = log_warning, .misdirected = sdb__cluster_on_misdirected,
+                                .context = cluster};
     const sdb_status status = open_parts(cluster, &peer, secret, node);
 
     OPENSSL_cleanse(secret, sizeof secret);
     TRY(status);
-    if (node->force_new_cluster)
-        sdb__log(server, LEVEL_WARN, "cluster.force_new drops all other members at every start; "
-                 "turn it off before the next one", NULL);
     if (!peer.tls_server && !sdb__address_is_loopback(&peer.listen))
         sdb__log(server, LEVEL_WARN, "data and tokens travel unencrypted between the nodes; set "
                  "cluster.tls_ca", NULL);

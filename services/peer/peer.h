@@ -87,6 +87,12 @@ struct peer_options {
      * are reported in that time.
      */
     void (*warn)(void *context, const char *message);
+    /*
+     * Optional: a member of a cluster that this node is not in has called another node at this
+     * address, and is refused. Without `has_secret`, `from` is only its claim. The callback must
+     * not close the transport.
+     */
+    void (*misdirected)(void *context, const struct peer_node *from, bool has_secret);
     void *context;
 };
 

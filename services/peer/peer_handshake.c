@@ -130,6 +130,17 @@ static enum peer_loss explain(const struct peer_connection *connection, unsigned
     return loss;
 }
 
+static void report_if_misdirected(const struct peer_connection *connection, const uint8_t *proof)
+{
+    const struct peer_options *options = &connection->transport->options;
+    const struct peer_hello *remote = &connection->remote;
+
+    if (options->misdirected && remote->cluster_id && remote->cluster_id != options->cluster_id &&
+        remote->receiver_id && remote->receiver_id != options->node_id)
+        options->misdirected(options->context, &remote->sender,
+                             is_valid_proof(connection, LABEL_CLIENT_PROOF, proof));
+}
+
 static void answer_proof(struct peer_connection *connection, const uint8_t *proof)
 {
     enum peer_verdict verdict = check_peer(connection, LABEL_CLIENT_PROOF, proof);
@@ -144,6 +155,7 @@ static void answer_proof(struct peer_connection *connection, const uint8_t *proo
     }
     sdb__stream_write(connection->stream, reply, sizeof reply);
     if (verdict != VERDICT_ACCEPTED) {
+        report_if_misdirected(connection, proof);
         refuse(connection, explain(connection, verdict, why), why);
         return;
     }

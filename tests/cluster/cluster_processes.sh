@@ -36,6 +36,8 @@ python_check "any node takes any request, and every model survives a failover" $
 python_check "without a quorum, requests fail and name their outcome" $script quorum
 python_check "status, transfer, remove, restart, and foreign nodes" $script operation
 python_check "a new cluster starts from a detached backup" $script restore
+python_check "--bootstrap on a lost disk rejoins or stops" $script repeated_bootstrap
+python_check "cluster.force_new can stay on" $script repeated_force
 python_check "sdb cluster demo runs and cleans up" $script demo
 if command -v openssl >/dev/null; then
     python_check "nodes use TLS" $script tls

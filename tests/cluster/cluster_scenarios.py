@@ -1,8 +1,10 @@
 # SPDX-License-Identifier: Apache-2.0
 """Uses clusters of real processes as a client and an operator. usage: SDB SCENARIO"""
+import glob
 import json
 import os
 import re
+import shutil
 import signal
 import subprocess
 import sys
@@ -174,13 +176,14 @@ def operation():
         # A node of another cluster, with the same secret, takes over a member's address.
         assert second.stop(signal.SIGTERM) == 0
         foreign = cluster.new_node("--bootstrap")
+        assert foreign.start() and foreign.stop(signal.SIGTERM) == 0, foreign.log()
+        foreign.command.remove("--bootstrap")
         foreign.command[foreign.command.index("--cluster") + 1] = second.address
         assert foreign.start(), foreign.log()
         wait_for(lambda: "cluster" in foreign.log().partition("level=warn")[2], "a refusal")
         first.call("PUT", "/v1/kv/a/b", b"ours")
         assert foreign.request("GET", "/v1/kv/a/b").status == 401
         assert foreign.stop(signal.SIGTERM) == 0
-        foreign.command.remove("--bootstrap")
         foreign.command += ["--join", first.address]
         foreign.start()
         assert foreign.process.wait() == 1 and "already a member" in foreign.log(), foreign.log()
@@ -231,6 +234,78 @@ def restore():
         assert node.sql("SELECT * FROM kept") == [[7]]
 
 
+def lose_disk(node):
+    node.stop()
+    for path in glob.glob(f"{node.name}.sdb*"):
+        (shutil.rmtree if os.path.isdir(path) else os.remove)(path)
+
+
+def start_and_read(node, value):
+    assert node.start(), node.log()
+    wait_for(lambda: node.request("GET", "/v1/kv/a/b").body == value, f"{node.name} to catch up")
+    node.id = node.status()["id"]
+
+
+def repeated_bootstrap():
+    """The first node loses its disk while the others run, and then while they are down."""
+    with Cluster(SDB) as cluster:
+        first, *others = cluster.nodes
+        first.call("PUT", "/v1/kv/a/b", b"old")
+        usual = first.command
+        patient = [*usual, "--set", "cluster.election_timeout=2s"]
+        lose_disk(first)
+        first.command = [*patient, "--secret-file", "new.secret"]
+        assert not first.start() and first.process.wait() == 1
+        assert "copy its secret file" in first.log(), first.log()
+        first.command = patient
+        start_and_read(first, b"old")
+        cluster.wait_until_healthy()
+
+        for node in others:
+            node.stop()
+        lose_disk(first)
+        first.command = usual
+        assert all(node.start() for node in cluster.nodes)
+        assert first.process.wait(60) == 1
+        assert "another cluster has a member" in first.log(), first.log()
+        assert not first.start() and first.process.wait() == 1
+        lose_disk(first)
+        first.command = patient
+        start_and_read(first, b"old")
+
+
+def repeated_force():
+    """cluster.force_new acts once, and only without a majority."""
+    force = ["--set", "cluster.force_new=on", "--set", "cluster.election_timeout=1s"]
+
+    def restart(node, *options):
+        usual, node.command = node.command, [*node.command, *options]
+        node.stop(signal.SIGTERM)
+        has_started = node.start()
+        node.command = usual
+        return has_started and node.status()["cluster"]
+
+    with Cluster(SDB) as cluster:
+        first, second, third = cluster.nodes
+        first.call("PUT", "/v1/kv/a/b", b"old")
+        assert all(node.call("GET", "/v1/kv/a/b") == b"old" for node in cluster.nodes)
+        old = first.status()["cluster"]
+        assert restart(first, *force) == old and "a majority" in first.log(), first.log()
+        second.stop(signal.SIGTERM)
+        lose_disk(third)
+        assert restart(first) == old
+        new = restart(first, *force)
+        assert new and new != old, first.log()
+        assert not restart(second, *force) and "recovered already" in second.log(), second.log()
+        lose_disk(second)
+        for node in (second, third):
+            start_and_read(node, b"old")
+        for node in (second, third):
+            node.stop()
+        assert restart(first, *force) == new and len(first.status()["members"]) == 3
+        start_and_read(second, b"old")
+
+
 def demo():
     process = subprocess.Popen([SDB, "cluster", "demo"], stdout=subprocess.PIPE, text=True,
                                env={**os.environ, "TMPDIR": os.getcwd()})
@@ -247,5 +322,5 @@ def demo():
     assert not any(os.path.exists(f"/proc/{pid}") for _, _, pid in nodes)
 
 
-SCENARIOS = (requests, quorum, operation, tls, restore, demo)
+SCENARIOS = (requests, quorum, operation, tls, restore, repeated_bootstrap, repeated_force, demo)
 {scenario.__name__: scenario for scenario in SCENARIOS}[sys.argv[2]]()
