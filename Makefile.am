@@ -432,6 +432,9 @@ THREAD_TESTS += \
   tests/wal/test_wal_threads
 THREAD_TESTS += tests/sql/test_databases tests/sql/test_sql_txn tests/sql/sqlite3/test_sqlite3 \
   tests/sql/sqlite3/test_sqlite3_values
+THREAD_TESTS += tests/base/test_status tests/kv/test_sequence tests/kv/test_vacuum \
+  tests/kv/verify/test_check_use tests/pager/test_pager tests/scaling/footprint/test_repack \
+  tests/sql/test_definers
 if HAVE_LIBURING
 THREAD_TESTS += tests/io/test_uring
 endif

@@ -6,7 +6,7 @@ int main(void)
 {
     Suite *suite = suite_create("archive");
 
-    if (!suite_is_quick_tsan()) add_restore_tests(suite);
+    add_restore_tests(suite);
     add_writer_tests(suite);
     add_replica_tests(suite);
     return suite_run(suite);

@@ -76,7 +76,7 @@ static void recover(struct io *disk, const sdb_options *options, unsigned acknow
 START_TEST(committed_rows_survive_a_crash)
 {
     uint64_t random = suite_seed("column_crash", 1) + (unsigned)_i, steps;
-    const uint64_t points = kv_number("COLUMN_STEPS", suite_counts(3, 6, 100));
+    const uint64_t points = kv_number("COLUMN_STEPS", suite_counts(20, 60, 100));
     sdb_options options = kv_options(4096);
     struct io *disk = kv_disk(1);
 

@@ -167,5 +167,5 @@ END_TEST
 void add_model_cases(Suite *suite)
 {
     tcase_add_loop_test(new_case(suite, "model"), a_column_table_behaves_like_a_row_table, 0,
-                        (int)suite_counts(1, 2, 8));
+                        (int)suite_counts(2, 4, 8));
 }

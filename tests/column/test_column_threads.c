@@ -39,7 +39,7 @@ static void *write_rows(void *context)
     sdb_sql *sql;
 
     MUST(sdb_sql_open(db, NULL, &sql));
-    for (unsigned round = 0; round < suite_counts(6, 15, 150); round++) {
+    for (unsigned round = 0; round < suite_counts(20, 60, 150); round++) {
         const int half = round % 3 ? 20 : 700;
 
         (void)snprintf(text, sizeof text, "BEGIN; WITH RECURSIVE n(i) AS (VALUES (-%d) UNION ALL "

@@ -476,7 +476,7 @@ static void pass_minute(struct world *w)
 
 START_TEST(stays_the_same_through_a_long_day)
 {
-    uint64_t hours = kv_number("CHURN_HOURS", suite_counts(3, 6, 24));
+    uint64_t hours = kv_number("CHURN_HOURS", suite_counts(6, 12, 24));
     struct world *w = begin();
 
     for (w->minute = 1; w->minute <= 60 * hours; w->minute++) {

@@ -269,7 +269,7 @@ START_TEST(a_definition_is_whole_or_not_there_after_a_crash)
     steps = sdb__sim_steps(io);
     sdb__io_free(io);
     ck_assert(r.index_spilled == spills);
-    stride = 1 + steps / (1 + kv_number("DDL_STEPS", suite_counts(2, 6, 6)));
+    stride = 1 + steps / (1 + kv_number("DDL_STEPS", suite_counts(6, 18, 18)));
     for (uint64_t from = 1; from <= steps + 1; from += stride) {
         r.step = from + random_below(&random, stride);
         explore_step(&r, &random);

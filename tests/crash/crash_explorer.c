@@ -168,7 +168,7 @@ static void explore_death(struct explorer *e, struct work *w)
 
 static uint64_t crash_points(void)
 {
-    return kv_number("CRASH_POINTS", suite_counts(600, 2000, 100000));
+    return kv_number("CRASH_POINTS", suite_counts(1200, 6000, 100000));
 }
 
 static struct io *fresh_disk(struct work *w, uint64_t seed)

@@ -264,7 +264,7 @@ static void run_history(sdb_crdt_type type, uint64_t seed)
 
 START_TEST(histories_follow_the_model_obey_the_laws_and_converge)
 {
-    for (unsigned i = 0; i < suite_counts(16, 64, 2000); i++)
+    for (unsigned i = 0; i < suite_counts(64, 256, 2000); i++)
         run_history((sdb_crdt_type)_i, test_seed + i);
 }
 END_TEST

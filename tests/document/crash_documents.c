@@ -105,7 +105,7 @@ START_TEST(documents_and_indexes_agree_after_a_crash)
     if (_i) options.txn_memory_bytes = UINT64_C(16) * KIB;
     (void)run_script(io, &options, digests);
     total = sdb__sim_steps(io);
-    stride = total / kv_number("DOCUMENT_STEPS", suite_counts(3, 6, 300)) + 1;
+    stride = total / kv_number("DOCUMENT_STEPS", suite_counts(15, 60, 300)) + 1;
     for (uint64_t first = 1; first <= total; first += stride) {
         unsigned acknowledged;
 

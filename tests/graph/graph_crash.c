@@ -117,7 +117,7 @@ START_TEST(a_crash_keeps_whole_commits)
     run_script(io, &options, hashes);
     steps = sdb__sim_steps(io);
     sdb__io_free(io);
-    for (unsigned trial = 0; trial < suite_counts(3, 6, 150); trial++) {
+    for (unsigned trial = 0; trial < suite_counts(12, 40, 150); trial++) {
         const char *what;
         uint64_t acknowledged;
 

@@ -45,7 +45,7 @@ static void *work(void *context)
 {
     struct writer *w = context;
 
-    for (unsigned i = 0; i < suite_count(100, 1000); i++) {
+    for (unsigned i = 0; i < suite_counts(200, 500, 1000); i++) {
         MUST(sdb_txn_run(w->db, SDB_TXN_WRITE, change, w, 600000));
         w->added += w->deletes ? 0 : 2;
     }

@@ -276,7 +276,7 @@ START_TEST(what_threads_do_at_once_is_linearizable)
     pthread_t threads[THREADS];
 
     block = &blocks[_i];
-    for (unsigned n = 0; n < suite_counts(HISTORIES / 4, HISTORIES, HISTORIES); n++) {
+    for (unsigned n = 0; n < HISTORIES; n++) {
         for (unsigned i = 0; i < THREADS * OPS; i++)
             ops[i] = (struct wgl_op){.f = (uint32_t)random_below(&random, KINDS_OF_OPS),
                                      .a = (uint32_t)random_below(&random, KEYS),

@@ -82,7 +82,7 @@ static void begin(int number, uint64_t otherwise)
     if (!way->in_memory) kv_folder_make(&folder);
     open_db();
     until_ns = sdb__clock_now_ns() +
-               kv_number("MS_EACH", suite_counts(200, 350, 700)) * UINT64_C(1000000);
+               kv_number("MS_EACH", suite_count(500, 700)) * UINT64_C(1000000);
 }
 
 static void end(void)

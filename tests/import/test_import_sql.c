@@ -253,14 +253,11 @@ int main(void)
     Suite *suite = suite_create("import in SQL");
     TCase *cases[] = {tcase_create("tables"), tcase_create("functions")};
 
-    tcase_add_loop_test(cases[0], a_late_misfit_widens_its_column, 0,
-                        suite_is_quick_tsan() ? 1 : 3);
+    tcase_add_loop_test(cases[0], a_late_misfit_widens_its_column, 0, 3);
     tcase_add_test(cases[0], an_existing_table_decides_how_cells_are_read);
     tcase_add_test(cases[0], a_load_can_be_cancelled_at_any_call);
-    if (!suite_is_quick_tsan()) {
-        tcase_add_test(cases[0], late_rows_settle_conventions_and_add_members);
-        tcase_add_loop_test(cases[0], a_failed_load_changes_nothing, 0, 2);
-    }
+    tcase_add_test(cases[0], late_rows_settle_conventions_and_add_members);
+    tcase_add_loop_test(cases[0], a_failed_load_changes_nothing, 0, 2);
     tcase_add_test(cases[1], files_are_tables);
     tcase_add_test(cases[1], a_prepared_statement_notices_new_columns);
     tcase_add_test(cases[1], only_trusted_statements_read_files);

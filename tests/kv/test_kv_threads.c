@@ -24,7 +24,7 @@ static uint64_t duration_ms(void)
 {
     uint64_t seconds = kv_number("SECONDS_EACH", 0);
 
-    return seconds ? seconds * 1000 : suite_count(500, 2000);
+    return seconds ? seconds * 1000 : suite_count(1000, 2000);
 }
 static _Atomic bool stopping;
 
@@ -598,7 +598,7 @@ START_TEST(a_seek_past_expired_values_is_not_led_by_what_a_cursor_did_before)
                              : sdb_put_expiring(NULL, accounts, kv_slice(key), TEXT("gone"), 1));
     for (key[0] = 'b', key[1] = '0'; key[1] < '9'; key[1]++) kv_put_text(counters, key, "");
     kv_put_text(accounts, "z0", "here");
-    for (unsigned i = 0, seeks = suite_counts(4000, 100000, 400000); i < seeks; i++) {
+    for (unsigned i = 0, seeks = suite_counts(10000, 400000, 400000); i < seeks; i++) {
         sdb_txn *txn;
         sdb_cursor *cursor;
         sdb_slice at;

@@ -303,6 +303,7 @@ int main(void)
     tcase_add_loop_test(limits, each_key_has_a_limit_which_outlives_the_process, 0,
                         SDB_RATE_LOG + 1);
     tcase_add_test(limits, what_is_taken_in_a_transaction_counts_if_it_commits);
+    tcase_set_timeout(sequences, 60);
     suite_add_tcase(suite, sequences);
     suite_add_tcase(suite, leases);
     suite_add_tcase(suite, limits);

@@ -452,7 +452,7 @@ static void *walker_main(void *context)
         use_no_transaction, change_keyspaces, read_many_at_once, follow_the_changes, use_snapshots,
         look_after_it};
     struct walker *w = context;
-    uint64_t calls = kv_number("CALLS", suite_counts(CALLS / 4, CALLS, CALLS));
+    uint64_t calls = kv_number("CALLS", suite_counts(CALLS / 2, CALLS, CALLS));
 
     for (uint64_t i = 0; i < calls; i++) acts[below(w, sizeof acts / sizeof *acts)](w);
     return NULL;

@@ -645,7 +645,10 @@ int main(void)
     Suite *suite = suite_create("kv/vacuum");
     TCase *cases = tcase_create("vacuum");
 
-    tcase_set_timeout(cases, 60);
+    tcase_set_timeout(cases, 300);
+    suite_add_tcase(suite, cases);
+    tcase_add_test(cases, readers_and_writers_go_on);
+    if (suite_is_quick_tsan()) return kv_main(suite); /* the rest start no threads */
     tcase_add_loop_test(cases, free_space_goes_back_by_itself_unless_it_is_kept, 0,
                         (int)suite_counts(1, 2, 2));
     tcase_add_loop_test(cases, a_closed_file_takes_hardly_more_than_what_is_in_it, 0, 2);
@@ -653,7 +656,6 @@ int main(void)
     if (suite_runs_large_cases())
         tcase_add_loop_test(cases, file_is_hardly_larger_than_what_is_in_it, 0, 3);
     tcase_add_test(cases, a_large_value_at_the_end_is_moved_too);
-    tcase_add_test(cases, readers_and_writers_go_on);
     tcase_add_test(cases, old_snapshots_read_what_they_saw);
     tcase_add_test(cases, power_may_fail_at_any_step);
     tcase_add_test(cases, moved_things_wait_for_the_checkpoint);
@@ -662,6 +664,5 @@ int main(void)
     tcase_add_test(cases, a_write_that_fails_is_not_taken_for_damage);
     tcase_add_test(cases, it_can_be_cancelled);
     tcase_add_test(cases, holes_take_no_space);
-    suite_add_tcase(suite, cases);
     return kv_main(suite);
 }

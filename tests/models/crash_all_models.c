@@ -151,7 +151,7 @@ START_TEST(a_crash_keeps_a_transaction_in_all_models_or_none)
     io = run_until(&options, 0, &last);
     steps = sdb__sim_steps(io);
     sdb__io_free(io);
-    stride = 1 + steps / kv_number("MODELS_STEPS", suite_counts(4, 12, 2000));
+    stride = 1 + steps / kv_number("MODELS_STEPS", suite_counts(50, 200, 2000));
     for (uint64_t from = 1; from <= steps; from += stride) {
         const uint64_t step = from + random_below(&random, stride);
 

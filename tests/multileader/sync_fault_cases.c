@@ -186,7 +186,7 @@ START_TEST(a_busy_key_neither_starves_a_sync_nor_conflicts_with_itself)
 
     OK(sdb_multileader_enable(&copies[A], KEYSPACE, SDB_POLICY_SIBLINGS));
     ck_assert_int_eq(pthread_create(&writer, NULL, write_hot_key, last), 0);
-    for (unsigned i = 0; i < suite_counts(2, 3, 100); i++) {
+    for (unsigned i = 0; i < suite_counts(4, 12, 100); i++) {
         fill(A, "k", 300, text("value"));
         OK(try_sync(i % 2, !(i % 2), KEYSPACE));
     }

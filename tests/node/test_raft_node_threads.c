@@ -122,7 +122,7 @@ static void on_done(void *context, sdb_status status)
 
 static void commit_more(void)
 {
-    const unsigned goal = atomic_load(&committed) + suite_count(60, 2000);
+    const unsigned goal = atomic_load(&committed) + suite_count(200, 2000);
 
     TURN_UNTIL(atomic_load(&committed) >= goal);
 }

@@ -587,7 +587,7 @@ int main(void)
     tcase_add_test(memory, refused_memory_gives_a_checkpoint_up_and_changes_nothing);
     tcase_add_test(memory, refused_memory_keeps_a_database_from_opening_and_nothing_leaks);
     tcase_add_loop_test(simulated, every_crash_leaves_a_whole_checkpoint, 0,
-                        (int)suite_counts(1, 4, 4));
+                        (int)suite_counts(2, 4, 4));
     tcase_add_test(simulated, a_damaged_page_is_seen);
     tcase_add_test(simulated, a_damaged_extent_is_seen);
     tcase_add_test(simulated, a_damaged_map_is_seen_and_told);

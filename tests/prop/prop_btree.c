@@ -292,7 +292,7 @@ START_TEST(a_range_that_is_cut_off_is_gone_and_all_else_stays)
     rig_create(&rig);
     grove_init(&g, &rig);
     src = source_of(&rig, seed, (enum shape)((unsigned)_i % SHAPES));
-    for (unsigned round = 0; round < suite_count(4, 24); round++) {
+    for (unsigned round = 0; round < suite_counts(6, 12, 24); round++) {
         for (unsigned step = 0; step < 120; step++) change(&g, &src, 5);
         cut(&g, &src);
         if (random_below(&src.state, 4) == 0) OK(rig_checkpoint(&rig));

@@ -391,7 +391,7 @@ static void step(struct world *w)
 START_TEST(every_reader_sees_what_is_there_at_its_time)
 {
     struct world w = {.random = suite_seed("prop_expiry", 12)};
-    uint64_t rounds = kv_number("ROUNDS", suite_count(20, 60));
+    uint64_t rounds = kv_number("ROUNDS", suite_counts(30, 60, 60));
 
     w.room = malloc(VALUE_MOST);
     ck_assert_ptr_nonnull(w.room);

@@ -606,7 +606,7 @@ START_TEST(every_answer_is_the_models)
 {
     uint32_t page_size = (uint32_t)4096 << _i;
     uint64_t seed = suite_seed("prop_kv", 20260) + (uint64_t)_i * 1000;
-    uint64_t rounds = kv_number("ROUNDS", suite_count(1, 6));
+    uint64_t rounds = kv_number("ROUNDS", suite_counts(3, 6, 6));
 
     /* With a single round, the page sizes take turns at being in memory. */
     for (uint64_t i = 0; i < rounds; i++)

@@ -313,7 +313,7 @@ static void step(struct world *w)
 START_TEST(snapshots_read_as_they_were_made_whatever_happens_since)
 {
     struct world *w = calloc(1, sizeof *w);
-    uint64_t steps = kv_number("NAMED_STEPS", suite_counts(600, 1500, 1500));
+    uint64_t steps = kv_number("NAMED_STEPS", 1500);
 
     ck_assert_ptr_nonnull(w);
     w->random = suite_seed("prop_named", 4711) + (uint64_t)_i * 1000;

@@ -246,8 +246,7 @@ START_TEST(recovered_is_what_was_lived)
 {
     uint64_t random = suite_seed("prop_recovery", sdb__random_seed());
 
-    for (uint64_t round = kv_number("ROUNDS", suite_is_quick_tsan() ? 1 : 3); round; round--)
-        live(random_next(&random));
+    for (uint64_t round = kv_number("ROUNDS", 3); round; round--) live(random_next(&random));
 }
 END_TEST
 

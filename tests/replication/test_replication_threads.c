@@ -99,7 +99,7 @@ static int take_total(void *context, sdb_stmt *row)
 
 static void *transfer(void *context)
 {
-    const unsigned number = *(const unsigned *)context, rounds = suite_count(40, 1000);
+    const unsigned number = *(const unsigned *)context, rounds = suite_count(120, 1000);
     sdb_sql *sql, *follower;
     char text[256];
 
@@ -138,8 +138,8 @@ START_TEST(concurrent_writers_lose_no_update)
         ck_assert_int_eq(pthread_create(&threads[i], NULL, transfer, &numbers[i]), 0);
     }
     for (unsigned i = 0; i < WRITERS; i++) ck_assert_int_eq(pthread_join(threads[i], NULL), 0);
-    (void)snprintf(wanted, sizeof wanted, "%u;%u", 2 * WRITERS * suite_count(40, 1000),
-                   WRITERS * suite_count(40, 1000));
+    (void)snprintf(wanted, sizeof wanted, "%u;%u", 2 * WRITERS * suite_count(120, 1000),
+                   WRITERS * suite_count(120, 1000));
     OK(sdb_sql_open(dbs[1], NULL, &sql));
     GIVES("SELECT sum(moves) FROM account; SELECT count(*) FROM note WHERE note MATCH 'moved'",
           wanted);

@@ -82,7 +82,7 @@ START_TEST(reaches_its_end_after_a_crash_at_any_point)
     unsigned crashes = 0;
 
     /* Unsynced writes are all lost, all kept, or partly kept. */
-    for (unsigned round = 0; round < suite_count(2, 24); round++) {
+    for (unsigned round = 0; round < suite_counts(3, 6, 24); round++) {
         const sdb_durability durability = round % 2 ? SDB_DURABILITY_FULL : SDB_DURABILITY_NONE;
         const uint64_t fate = round == 0 || round == 3 ? 0 : round < 3 ? UINT64_MAX : seed + round;
 

@@ -86,7 +86,7 @@ static void recover(struct io *io, const sdb_options *options, char (*states)[ST
 START_TEST(acknowledged_rows_and_their_rollups_survive)
 {
     uint64_t random = suite_seed("crash_series", 1), steps;
-    const uint64_t cuts = kv_number("SERIES_STEPS", suite_counts(4, 12, 300));
+    const uint64_t cuts = kv_number("SERIES_STEPS", suite_counts(20, 60, 300));
     static char states[COMMITS + 1][STATE_SIZE];
     sdb_options options = kv_options(4096);
     struct io *io = kv_disk(1);

@@ -305,9 +305,7 @@ int main(void)
     tcase_add_test(tcase, the_config_file_names_the_line_of_a_mistake);
     suite_add_tcase(suite, tcase);
     add_query_tests(suite);
-    if (!suite_is_quick_tsan()) {
-        add_route_tests(suite);
-        add_safety_tests(suite);
-    }
+    add_route_tests(suite);
+    add_safety_tests(suite);
     return suite_run(suite);
 }

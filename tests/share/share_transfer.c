@@ -155,7 +155,7 @@ static void create_accounts(void)
 START_TEST(no_transfer_is_lost_or_doubled)
 {
     uint64_t random = suite_seed("no_transfer_is_lost_or_doubled", sdb__random_seed());
-    const unsigned kills = suite_count(8, 200);
+    const unsigned kills = suite_counts(12, 24, 200);
     unsigned owners = 0;
     pid_t workers[WORKERS];
 

@@ -473,7 +473,7 @@ int main(void)
     Suite *suite = suite_create("share");
     TCase *tcase = share_case("handles");
 
-    if (!suite_is_quick_tsan()) tcase_add_loop_test(tcase, guest_agrees_with_private_handle, 0, 3);
+    tcase_add_loop_test(tcase, guest_agrees_with_private_handle, 0, 3);
     tcase_add_test(tcase, catalog_changes_are_seen_and_receipts_are_not);
     tcase_add_test(tcase, guest_administers_and_loads);
     tcase_add_test(tcase, claim_holds_across_handles_until_rolled_back);

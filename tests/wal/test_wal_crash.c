@@ -99,7 +99,7 @@ static void crash_everywhere(uint64_t seed, size_t bodies)
     ck_assert_uint_gt(f.wal->tail->number, 6); /* some of them reused */
     ck_assert_uint_gt(last - first, 100);
     ck_assert_uint_gt(p.from, 0);
-    for (uint64_t step = first; step <= last; step += suite_counts(23, 5, 1)) {
+    for (uint64_t step = first; step <= last; step += suite_counts(7, 1, 1)) {
         restart(seed);
         fixture_begin(&f);
         p = (struct promises){0};

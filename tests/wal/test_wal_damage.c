@@ -344,7 +344,6 @@ START_TEST(every_single_bit_flip_is_harmless_or_reported)
             sdb_status status;
 
             if (at >= 64 && at < WAL_SEGMENT_HEADER - 8 && at % 61) continue; /* zeros, all alike */
-            if ((at + bit) % suite_counts(4, 1, 1) != 0) continue;
             OK(sdb__io_write(queue, file, &byte, 1, at));
             status = fixture_replay(&f, 0); /* fails the test at a wrong body */
             if (at < WAL_SEGMENT_HEADER)

@@ -122,7 +122,7 @@ START_TEST(indexes_match_their_tables_after_a_crash)
     io = run_script(&r);
     steps = sdb__sim_steps(io);
     sdb__io_free(io);
-    stride = 1 + steps / kv_number("SPATIAL_STEPS", suite_count(8, 2000));
+    stride = 1 + steps / kv_number("SPATIAL_STEPS", suite_counts(24, 80, 2000));
     for (uint64_t from = 1; from <= steps; from += stride) {
         r.step = from + random_below(&random, stride);
         io = run_script(&r);

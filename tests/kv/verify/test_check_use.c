@@ -388,6 +388,10 @@ int main(void)
     Suite *suite = suite_create("check_use");
     TCase *around = tcase_create("around");
 
+    tcase_set_timeout(around, 300);
+    suite_add_tcase(suite, around);
+    tcase_add_loop_test(around, a_check_and_writers_do_not_disturb_each_other, 0, 2);
+    if (suite_is_quick_tsan()) return suite_run(suite); /* the rest start no threads */
     tcase_add_loop_test(around, the_log_of_a_crash_is_read_too, 0, 2);
     tcase_add_loop_test(around, a_log_that_recovery_could_not_use_is_a_problem, 0, 8);
     tcase_add_test(around, a_damaged_or_missing_log_is_a_problem);
@@ -398,8 +402,5 @@ int main(void)
     tcase_add_test(around, a_check_without_memory_says_so);
     tcase_add_test(around, a_page_that_cannot_be_read_is_a_problem);
     tcase_add_test(around, a_check_sees_its_checkpoint_whatever_is_written_meanwhile);
-    tcase_add_loop_test(around, a_check_and_writers_do_not_disturb_each_other, 0, 2);
-    tcase_set_timeout(around, 300);
-    suite_add_tcase(suite, around);
     return suite_run(suite);
 }

@@ -239,12 +239,13 @@ int main(void)
     TCase *tests = tcase_create("repack");
 
     seed = suite_seed("repack", 1);
-    tcase_set_timeout(tests, 120);
+    tcase_set_timeout(tests, 300);
+    suite_add_tcase(suite, tests);
+    tcase_add_loop_test(tests, readers_and_writers_go_on_during_a_vacuum, 0, 2);
+    if (suite_is_quick_tsan()) return kv_main(suite); /* the rest start no threads */
     tcase_add_loop_test(tests, a_vacuum_leaves_no_more_pages_than_a_fresh_load, 0, SHAPES);
     tcase_add_test(tests, a_cancelled_vacuum_survives_commits_and_power_loss);
-    tcase_add_loop_test(tests, readers_and_writers_go_on_during_a_vacuum, 0, 2);
     tcase_add_test(tests, pages_that_a_named_snapshot_holds_are_not_copied);
     tcase_add_test(tests, overwriting_a_large_value_reuses_only_what_nobody_needs);
-    suite_add_tcase(suite, tests);
     return kv_main(suite);
 }

@@ -392,7 +392,7 @@ START_TEST(reads_match_the_model)
     if (w.variant & EXPIRES) OK(sdb_put_expiring(NULL, w.keyspace, w.keys[0], w.keys[0], NOW));
     ordered_load();
     kv_check_sound(w.db);
-    for (unsigned i = suite_counts(400, 1500, 20000); i > 0; i--) take_step();
+    for (unsigned i = suite_counts(1000, 4000, 20000); i > 0; i--) take_step();
     for (int i = 0; i < ACTORS; i++)
         if (w.actors[i].txn) end(&w.actors[i]);
     ck_assert_uint_eq(kv_stats(w.db).version_bytes, 0);

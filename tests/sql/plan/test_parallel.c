@@ -341,7 +341,6 @@ START_TEST(many_threads_read_what_one_does)
     ask("SELECT a, (SELECT count(*) FROM t y WHERE y.a = x.a AND y.id < x.id) FROM t x WHERE a = 3 "
         "AND id < 9100");
     ask("SELECT a, count(*), min(s) FROM t WHERE round(r) > 5 GROUP BY a ORDER BY 2 DESC, 1");
-    if (suite_is_quick_tsan()) return; /* the rest tests how rowids are divided */
     /* numbers far apart, up to the last one that there is */
     ask("DELETE FROM t WHERE a > 20; INSERT INTO t SELECT 1000000 + value * value * 1000003, "
         "value, 'far', 1 FROM generate_series(1, 40000); INSERT INTO t "
@@ -422,7 +421,7 @@ START_TEST(all_threads_see_the_same_moment)
     ck_assert_str_eq(sql_rows(sqls[1], text), "");
     ck_assert_int_eq(pthread_create(&thread, NULL, move_money, dbs[1]), 0);
     (void)snprintf(text, sizeof text, "%d|%d", ACCOUNTS, SUM);
-    for (unsigned i = 0; i < suite_counts(10, 30, 30); i++)
+    for (unsigned i = 0; i < 30; i++)
         ck_assert_str_eq(sql_rows(sqls[1], "SELECT count(*), sum(money) FROM account WHERE money < "
                                   "1000000"), text);
     atomic_store(&over, 1);
@@ -471,20 +470,17 @@ int main(void)
     TCase *cases = tcase_create("parallel");
 
     tcase_add_checked_fixture(cases, setup, teardown);
-    tcase_set_timeout(cases, 60);
+    tcase_set_timeout(cases, 300);
     tcase_add_test(cases, many_threads_read_what_one_does);
-    tcase_add_loop_test(cases, joins_and_searches_are_shared, suite_is_quick_tsan(), 2);
+    tcase_add_loop_test(cases, joins_and_searches_are_shared, 0, 2);
     tcase_add_test(cases, conditions_with_queries_within_are_shared);
-    if (!suite_is_quick_tsan())
-        tcase_add_test(cases, what_has_no_twin_stays_with_its_thread);
-    if (!suite_is_quick_tsan())
-        tcase_add_test(cases, nothing_runs_between_two_steps);
+    tcase_add_test(cases, what_has_no_twin_stays_with_its_thread);
+    tcase_add_test(cases, nothing_runs_between_two_steps);
     tcase_add_test(cases, a_join_fails_as_with_one_thread);
-    if (!suite_is_quick_tsan())
-        tcase_add_test(cases, nothing_is_joined_for_a_reader_who_may_stop);
+    tcase_add_test(cases, nothing_is_joined_for_a_reader_who_may_stop);
     if (suite_runs_large_cases())
         tcase_add_test(cases, large_rows_do_not_pile_up);
-    tcase_add_loop_test(cases, without_memory_there_is_no_wrong_answer, suite_is_quick_tsan(), 2);
+    tcase_add_loop_test(cases, without_memory_there_is_no_wrong_answer, 0, 2);
     if (suite_runs_large_cases())
         tcase_add_test(cases, nothing_is_read_before_its_time);
     tcase_add_test(cases, a_scan_that_gives_nothing_can_be_ended);

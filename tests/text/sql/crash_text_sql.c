@@ -95,7 +95,7 @@ START_TEST(table_and_indexes_agree_after_a_crash)
     ck_assert_int_eq(run_workload(io, &options, 0), TRANSACTIONS);
     steps = sdb__sim_steps(io);
     sdb__io_free(io);
-    stride = 1 + steps / suite_count(12, 1000);
+    stride = 1 + steps / suite_counts(30, 100, 1000);
     for (uint64_t from = 1; from <= steps; from += stride) {
         int confirmed;
 

@@ -333,7 +333,7 @@ static void *write_share(void *argument)
     const unsigned first = *(const unsigned *)argument;
     uint64_t random = first;
 
-    for (unsigned i = suite_count(300, 5000); i > 0; i--) {
+    for (unsigned i = suite_counts(500, 1500, 5000); i > 0; i--) {
         const unsigned slot = first + PAIR * (unsigned)random_below(&random, SHARE / PAIR);
 
         commit_and_note(slot, PAIR, i % 4 ? 1 + random_below(&random, 100000) : 0);

@@ -387,7 +387,7 @@ static bool crash_at(uint64_t step, uint64_t seed, uint64_t *out_steps)
 START_TEST(a_power_failure_keeps_whole_commits_and_merges_resume)
 {
     uint64_t random = suite_seed("test_inv_random", 31), steps, ignored;
-    const unsigned crashes = suite_counts(8, 20, 600);
+    const unsigned crashes = suite_counts(20, 80, 600);
     unsigned resumed = 0;
 
     (void)crash_at(0, 1, &steps);
