@@ -57,7 +57,10 @@ static sdb_slice join_names(struct arena *arena, const char *const *names, size_
     return (sdb_slice){text, size - 1};
 }
 
-/* SDB_EXISTS: the owner is another. An organization that is not given matches any. */
+/*
+ * SDB_EXISTS: the owner is another. An organization that is not given matches any.
+ * SDB_NOTFOUND: the record matches but lacks the organization, so the caller must claim it again.
+ */
 static sdb_status match_owner(const struct influx_bucket *bucket, const char *measurement,
                               sdb_slice record)
 {
@@ -71,9 +74,10 @@ static sdb_status match_owner(const struct influx_bucket *bucket, const char *me
         left -= strlen(at) + 1;
         at += strlen(at) + 1;
     }
-    return strcmp(parts[0], bucket->name) == 0 && ascii_casecmp(parts[1], measurement) == 0 &&
-                   (!*parts[2] || !*bucket->org || strcmp(parts[2], bucket->org) == 0)
-               ? SDB_OK : SDB_EXISTS;
+    if (strcmp(parts[0], bucket->name) != 0 || ascii_casecmp(parts[1], measurement) != 0)
+        return SDB_EXISTS;
+    if (!*bucket->org || strcmp(parts[2], bucket->org) == 0) return SDB_OK;
+    return *parts[2] ? SDB_EXISTS : SDB_NOTFOUND;
 }
 
 static sdb_status claim_table(const struct influx_bucket *bucket, const char *measurement,
@@ -90,7 +94,7 @@ static sdb_status claim_table(const struct influx_bucket *bucket, const char *me
     for (size_t i = 0; i < table.size; i++)
         lower[i] = (char)ascii_to_lower(((const char *)table.data)[i]);
     status = sdb_get(txn, bucket->owners, key, &record);
-    if (status == SDB_OK) return match_owner(bucket, measurement, record);
+    if (status == SDB_OK) status = match_owner(bucket, measurement, record);
     if (status != SDB_NOTFOUND) return status;
     record = join_names(&bucket->job->arena, owner, INFLUX_NAME_PARTS, '\0');
     record.size++;

@@ -210,6 +210,19 @@ START_TEST(buckets_have_separate_tables)
 }
 END_TEST
 
+START_TEST(first_organization_takes_a_bucket_that_had_none)
+{
+    server_start(NULL, "");
+    EXPECT(WRITE_POINT("bucket=a", "cpu v=1 1"), 204, "");
+    EXPECT(WRITE_POINT("org=o&bucket=a", "cpu v=2 2"), 204, "");
+    EXPECT(WRITE_POINT("org=p&bucket=a", "cpu v=4 2"), 204, "");
+    EXPECT(WRITE_POINT("bucket=a", "cpu v=8 3"), 204, "");
+    EXPECT(client_sql(READER, "SELECT sum(v), (SELECT v FROM [a.cpu]) FROM cpu"), 200,
+           "[[11.0,4.0]]");
+    server_finish();
+}
+END_TEST
+
 START_TEST(openapi_and_metrics_cover_the_routes)
 {
     static const char select[] =
@@ -248,6 +261,7 @@ void add_route_tests(Suite *suite)
     tcase_add_test(tcase, scans_match_a_model);
     tcase_add_test(tcase, documents_are_written_and_queried);
     tcase_add_test(tcase, buckets_have_separate_tables);
+    tcase_add_test(tcase, first_organization_takes_a_bucket_that_had_none);
     tcase_add_test(tcase, line_protocol_is_written_whole_or_not_at_all);
     tcase_add_test(tcase, openapi_and_metrics_cover_the_routes);
     suite_add_tcase(suite, tcase);
