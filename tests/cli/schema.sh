@@ -34,7 +34,18 @@ COMMIT;" "a table that is not there has nothing to dump"
 run "$sdb" b.sdb "ALTER TABLE k RENAME TO l; VACUUM; EXPLAIN QUERY PLAN SELECT * FROM l"
 like "$out" "*SCAN l*" "the shell knows all statements by their first words"
 
+"$sdb" later.sdb "CREATE TABLE old(id INTEGER PRIMARY KEY AUTOINCREMENT); DROP TABLE old;
+    CREATE TABLE plain(a); INSERT INTO plain VALUES(5)" .dump >unused.sql
+run "$sdb" :memory: ".read unused.sql" "SELECT a, (SELECT count(*) FROM sqlite_sequence) FROM plain"
+is "$status $out" "0 5|0" "a dump loads after the last AUTOINCREMENT table was dropped"
+"$sdb" later.sdb "CREATE TABLE t(id INTEGER PRIMARY KEY AUTOINCREMENT); INSERT INTO t VALUES(9);
+    DELETE FROM t" .dump >later.sql
+run "$sdb" :memory: ".read later.sql" "INSERT INTO t DEFAULT VALUES RETURNING id"
+is "$status $out" "0 10" "a dump loads if sqlite_sequence is older than its tables"
+
 if command -v sqlite3 >/dev/null; then
+    run sqlite3 :memory: ".read later.sql" "SELECT * FROM sqlite_sequence"
+    is "$status $out" "0 t|9" "SQLite loads that dump too"
     sqlite3 c.db <dump.sql
     run sqlite3 c.db .dump
     theirs=$(printf '%s\n' "$out" | sed 's/INTO \([a-z_1]*\) /INTO "\1" /;s/1\.0e+300/1e300/')

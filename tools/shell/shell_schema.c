@@ -9,6 +9,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include <sdb/connection.h>
+
 #include "sql-lite-frontend/sqlite3/vtab_copy.h"
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
@@ -212,7 +214,7 @@ struct dumping {
     struct bytebuf select;
     const char *table;
     struct bytebuf last; /* statements that need the whole schema */
-    bool for_sqlite, is_damaged, has_keyspaces;
+    bool for_sqlite, is_damaged, has_keyspaces, has_autoincrement;
     int done;
 };
 
@@ -368,6 +370,23 @@ static bool dump_method(struct dumping *d, const char *name, sdb_stmt *row)
     return is_handled;
 }
 
+static bool uses_autoincrement(sdb_sql *sql, const char *table)
+{
+    sdb_column_facts facts = {.size = sizeof facts};
+
+    return sdb_sql_describe(sql, "main", table, "_rowid_", &facts) == SDB_OK && facts.autoincrement;
+}
+
+/* sqlite_sequence is created with the first AUTOINCREMENT table, but outlives the last one. */
+static void print_sequence_reset(const struct dumping *d)
+{
+    if (!d->has_autoincrement)
+        (void)puts("PRAGMA writable_schema=ON;\n"
+                   "CREATE TABLE IF NOT EXISTS sqlite_sequence(name,seq);\n"
+                   "PRAGMA writable_schema=OFF;");
+    (void)puts("DELETE FROM sqlite_sequence;");
+}
+
 /* A definition, and a table's rows behind it. */
 static int dump_one(void *context, sdb_stmt *row)
 {
@@ -380,13 +399,15 @@ static int dump_one(void *context, sdb_stmt *row)
     if (dump_method(d, bytebuf_text(&table), row))
         is_table = false;
     else if (strcmp(bytebuf_text(&table), "sqlite_sequence") == 0)
-        (void)puts("DELETE FROM sqlite_sequence;"); /* the first table that needs it makes it */
+        print_sequence_reset(d);
     else if (strcmp(bytebuf_text(&table), "sqlite_stat1") == 0)
         (void)puts("ANALYZE sqlite_schema;"); /* which does no more than to make it */
     else if (is_table && d->for_sqlite)
         d->done = print_plain(d, sql);
     else
         (void)print_definition(NULL, row);
+    if (is_table && uses_autoincrement(d->shell->sql, bytebuf_text(&table)))
+        d->has_autoincrement = true;
     if (is_table && !d->done) d->done = dump_rows(d, bytebuf_text(&table));
     if (d->done && d->shell->met_damage) {
         tool_note("sdb: table %s is damaged; the dump continues with the next one",
@@ -452,7 +473,7 @@ int shell_dump_run(struct shell *shell, const struct args *args)
     shell->met_damage = false;
     (void)puts("PRAGMA foreign_keys=OFF;\nBEGIN TRANSACTION;");
     done = run_of(shell, "SELECT sql, name, type FROM every WHERE sql NOT NULL AND place = 0",
-                  IN_ORDER, args, dump_one, &d);
+                  IN_ORDER ", name = 'sqlite_sequence'", args, dump_one, &d);
     if (!done && d.last.failed) done = tool_fail(shell->tool, "out of memory");
     if (!done) (void)escape_write(stdout, d.last.data, d.last.size);
     if (!done && !args->count) done = dump_rest(&d);
