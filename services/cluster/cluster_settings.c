@@ -99,7 +99,8 @@ static sdb_status read_seeds(struct cluster *cluster, size_t *out_count)
 static sdb_status check_first_start(const sdb_server *server, const struct node_options *options)
 {
     if (options->force_new_cluster)
-        return FAIL(SDB_INVALID, "cluster.force_new is for a member, and this database is none");
+        return FAIL(SDB_INVALID, "cluster.force_new is for a member, and this database is none: "
+                                 "check the file name, or remove the setting if the disk was lost");
     if (!options->bootstrap && !options->join_count)
         return FAIL(SDB_INVALID, "this database is not in a cluster yet: add --bootstrap for the "
                                  "first node, or --join with the --cluster address of a member");
