@@ -59,7 +59,7 @@ typedef enum sdb_action {
     SDB_ATTACH = 24,       /* path, also of VACUUM INTO; NULL: it is worked out later */
     SDB_DETACH = 25,       /* database; NULL: it is worked out later */
     SDB_ALTER_TABLE = 26,  /* database, table */
-    SDB_REINDEX = 27,      /* which has nothing to do */
+    SDB_REINDEX = 27,
     SDB_ANALYZE = 28,      /* table, index or database; NULL: all */
     SDB_CALL = 31,         /* NULL, function */
     SDB_SAVEPOINT = 32,    /* "BEGIN", "RELEASE", "ROLLBACK"; its name */

@@ -509,7 +509,7 @@ typedef struct sdb_stats {
     /*
      * Dropped keyspaces, and parts that deleted ranges cut off, whose space cannot be given back,
      * since a page of them is damaged; sdb_check names it. Tried anew at the next open. Backups are
-     * refused meanwhile, as whenever a page is damaged: export, and import into a new file.
+     * refused meanwhile, as whenever a page is damaged: sdb_vacuum frees these trees.
      */
     uint64_t leaked_trees;
     uint64_t merge_waits; /* commits that waited because merges of LSM keyspaces did not keep up */

@@ -57,7 +57,7 @@ void sdb__kind_add_shown(struct sql_text *text, sdb_slice name);
 /*
  * Makes `name` the empty keyspace that sdb__restore_entry fills in this transaction. If it aborts,
  * a new keyspace is dropped, and an old one gets its settings back. SDB_EXISTS: the keyspace cannot
- * have these options, or it has entries and `replaces` is false.
+ * have these options. If it has entries and `replaces` is false, the first new entry is refused.
  */
 SDB_MUST_USE sdb_status sdb__restore_keyspace(sdb_db *db, sdb_txn *txn, const char *name,
                                               const sdb_keyspace_options *options, bool replaces);

@@ -21,6 +21,7 @@ struct catalog_change {
 struct restore {
     struct txn_hook hook;
     struct kind_scope target; /* `keyspace` is NULL while no entry is expected */
+    sdb_keyspace *occupied;   /* was named last, but has entries of its own */
     struct catalog_change *changes;
     struct buffer parts;
     struct arena arena;
@@ -105,19 +106,12 @@ static sdb_status clear_keyspace(sdb_txn *txn, sdb_keyspace *keyspace)
 }
 
 static sdb_status reuse_keyspace(struct restore *restore, sdb_keyspace *keyspace,
-                                 const sdb_keyspace_options *options, bool replaces)
+                                 const sdb_keyspace_options *options)
 {
     const struct data_kind *kind = restore->target.kind;
     const char *name = sdb_keyspace_name(keyspace);
     sdb_keyspace_options now = SDB_KEYSPACE_OPTIONS_INIT;
-    const sdb_status has = replaces ? SDB_END
-                                    : sdb__kind_has_entries(restore->target.txn, keyspace);
 
-    if (has == SDB_OK)
-        return FAIL(SDB_EXISTS, "cannot restore the %s in \"%s\", which is not empty; load the "
-                    "dump into a new database, or write only the tables with .dump %%",
-                    kind->facts.name, name);
-    if (has != SDB_END) return has;
     if (kind->is_cached && sdb__keyspace_has_model(keyspace))
         return FAIL(SDB_EXISTS, "cannot replace keyspace \"%s\", which is in use as a graph or an "
                     "index; close the destination in all programs first", name);
@@ -139,7 +133,7 @@ sdb_status sdb__restore_keyspace(sdb_db *db, sdb_txn *txn, const char *name,
     sdb_status status;
 
     if (!restore) return SDB_NOMEM;
-    restore->target.keyspace = NULL;
+    restore->target.keyspace = restore->occupied = NULL;
     restore->target.kind = sdb__kind_of_keyspace(name);
     if (restore->parts.size) return FAIL(SDB_INVALID, "the last restored value is incomplete");
     if (!restore->target.kind->keyspaces)
@@ -148,7 +142,10 @@ sdb_status sdb__restore_keyspace(sdb_db *db, sdb_txn *txn, const char *name,
     status = sdb__keyspace_make(db, name, options, SDB_DURABILITY_NONE, &keyspace);
     if (status == SDB_EXISTS) {
         TRY(sdb_keyspace_open(db, name, SDB_KEYSPACE_MUST_EXIST, &keyspace));
-        TRY(reuse_keyspace(restore, keyspace, options, replaces));
+        status = replaces ? SDB_END : sdb__kind_has_entries(txn, keyspace);
+        if (status == SDB_OK) restore->occupied = keyspace;
+        if (status != SDB_END) return status;
+        TRY(reuse_keyspace(restore, keyspace, options));
     } else {
         TRY(status);
         TRY(record_change(restore, (struct catalog_change){.verb = CREATED, keyspace}));
@@ -162,7 +159,13 @@ static sdb_status find_open_restore(const sdb_txn *txn, struct restore **out_res
 {
     *out_restore = find_restore(txn);
     if (*out_restore && (*out_restore)->target.keyspace) return SDB_OK;
-    (void)FAIL(SDB_INVALID, "an entry must follow a PRAGMA restore_keyspace that succeeded");
+    if (*out_restore && (*out_restore)->occupied)
+        (void)FAIL(SDB_INVALID, "cannot restore the %s in \"%s\", which is not empty; load the "
+                   "dump into a new database, or write only the tables with .dump %%",
+                   (*out_restore)->target.kind->facts.name,
+                   sdb_keyspace_name((*out_restore)->occupied));
+    else
+        (void)FAIL(SDB_INVALID, "an entry must follow a PRAGMA restore_keyspace that succeeded");
     return SDB_INVALID;
 }
 

@@ -40,7 +40,9 @@ const struct data_kind sdb__kind_redis = {
 const struct data_kind sdb__kind_shards = {
     {"sharded-keyspaces", 0, "export it from the cluster with GET /v1/kv/KEYSPACE"},
     .keyspaces = KIND_NAMES("sdb/shards"), .remote_noun = "sharded keyspace",
-    .catalog = {"name/", 5}, .drop_advice = "use 'sdb cluster drop-keyspace'"};
+    .catalog = {"name/", 5},
+    .drop_advice = "use 'sdb cluster drop-keyspace'; in a file that has left its cluster, the "
+                   "shell's 'drop sdb/shards' removes their list"};
 
 /* The empty keyspace stays, because SDB_FUNCTION_DIRECT_ONLY_IF_SERVED looks for it. */
 static sdb_status delete_tokens(struct kind_scope *scope, const char *name)

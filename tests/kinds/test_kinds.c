@@ -117,9 +117,10 @@ START_TEST(dump_never_writes_into_other_data)
     LOAD(sql, KEYSPACE("0,0,0,0,0,a", "0,01,01"));
     BALKS("PRAGMA restore_keyspace='0,0,0,0,0,b'", "needs a transaction");
     DO("BEGIN; PRAGMA restore_keyspace='0,0,0,0,0,b'");
-    BALKS("PRAGMA restore_keyspace='0,0,0,0,0,a'", "not empty");
-    BALKS("PRAGMA restore_entry='0,01,02'", "must follow");
+    DO("PRAGMA restore_keyspace='0,0,0,0,0,a'");
+    BALKS("PRAGMA restore_entry='0,01,02'", "not empty");
     BALKS("PRAGMA restore_keyspace='0,0,0,0,0,sql/schema'", "belongs to SQL");
+    BALKS("PRAGMA restore_entry='0,01,02'", "must follow");
     BALKS("PRAGMA restore_entry='0,1,02'", "EXPIRY,HEX,HEX");
     BALKS("PRAGMA restore_entry='99999999999999999999,01,02'", "EXPIRY,HEX,HEX");
     BALKS("PRAGMA restore_keyspace='0,0,0,0,0,b'; PRAGMA restore_part='01'; COMMIT", "incomplete");
