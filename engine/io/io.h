@@ -16,7 +16,7 @@
  * renamed or removed name is durable after sync_folder on its folder.
  *
  * Four backends: io_uring, posix, memory (a RAM disk, for `:memory:`) and simulated (tests; see
- * simulated.h). A fifth, on Ceph, is engine/rados; its reads may also end with SDB_CORRUPT.
+ * simulated.h). A fifth, on Ceph, is engine/remote/rados; its reads may also end with SDB_CORRUPT.
  */
 #ifndef SDB_ENGINE_IO_IO_H
 #define SDB_ENGINE_IO_IO_H

@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/s3/dynamic_library.h"
+#include "engine/base/dynamic_library.h"
 
 /* libidn2 comes with libcurl. Declaring two functions here avoids a build dependency. */
 enum { IDN2_TRANSITIONAL = 4, IDN2_NONTRANSITIONAL = 8 };

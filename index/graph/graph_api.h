@@ -3,7 +3,7 @@
 #ifndef SDB_INDEX_GRAPH_GRAPH_API_H
 #define SDB_INDEX_GRAPH_GRAPH_API_H
 
-#include "index/graph/graph_algorithm.h"
+#include "index/graph/algo/graph_algorithm.h"
 #include "index/graph/store/graph_store.h"
 
 struct sdb_graph {

@@ -42,7 +42,10 @@ enum {
     ROUTE_PEER = 1 << 8,
     /* For OpenAPI: `admit` requires the login token of one of the service's own accounts. */
     ROUTE_ACCOUNT = 1 << 9,
-    /* The first capture is a keyspace. If that is sharded, services/shard takes the request. */
+    /*
+     * The first capture is a keyspace. If that is sharded, services/cluster/shard takes the
+     * request.
+     */
     ROUTE_SHARDED = 1 << 12
 };
 

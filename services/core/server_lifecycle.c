@@ -7,7 +7,7 @@
 #include "engine/net/tls.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
-#include "services/node/node.h"
+#include "services/cluster/node/node.h"
 
 /* ---- for services ------------------------------------------------------------------------- */
 

@@ -18,7 +18,7 @@
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/write_batch.h"
-#include "services/node/requests.h"
+#include "services/cluster/node/requests.h"
 
 enum { STATUS_CLASSES = 6, LATENCY_BUCKETS = 8, MAX_LISTENERS = 16 };
 

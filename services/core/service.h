@@ -14,10 +14,10 @@
 #include "engine/base/mem.h"
 #include "engine/net/loop.h"
 
-struct raft_node;      /* services/node/node.h */
-struct fanout;         /* services/peer/fanout.h */
-struct peer_transport; /* services/peer/peer.h */
-struct request_table;  /* services/node/requests.h */
+struct raft_node;      /* services/cluster/node/node.h */
+struct fanout;         /* services/cluster/peer/fanout.h */
+struct peer_transport; /* services/cluster/peer/peer.h */
+struct request_table;  /* services/cluster/node/requests.h */
 struct route;          /* api.h */
 struct setting;        /* settings.h */
 struct sharding_hooks; /* sharded.h */

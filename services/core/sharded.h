@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sharded.h: what other services need to know of sharded keyspaces (services/shard). */
+/* sharded.h: what other services need to know of sharded keyspaces (services/cluster/shard). */
 #ifndef SDB_SERVICES_CORE_SHARDED_H
 #define SDB_SERVICES_CORE_SHARDED_H
 

@@ -7,7 +7,7 @@
 #include <stdarg.h>
 
 #include "engine/base/c_locale.h"
-#include "engine/tabular/text_decoder.h"
+#include "engine/formats/tabular/text_decoder.h"
 #include "engine/value/json.h"
 #include "engine/value/json_scan.h"
 

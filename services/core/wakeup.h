@@ -1,9 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* wakeup.h: runs a callback on the event loop after the signals of index/queue/commit_signal.h. */
+/* wakeup.h: runs a callback on the event loop after the signals of index/model/commit_signal.h. */
 #ifndef SDB_SERVICES_CORE_WAKEUP_H
 #define SDB_SERVICES_CORE_WAKEUP_H
 
-#include "index/queue/commit_signal.h"
+#include "index/model/commit_signal.h"
 #include "services/core/service.h"
 
 /* The fields are private. The memory must last until service.free. */

@@ -10,7 +10,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/messaging/builtin.h"
+#include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 #include "sql-lite-frontend/api/session.h"

@@ -10,7 +10,7 @@
 
 #include <sdb/sql.h>
 
-#include "engine/vector/vector.h"
+#include "engine/batch/vector.h"
 
 struct bulk_insert {
     const char *schema;         /* NULL: any database */

@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* method_list.c: the built-in access methods. */
 #include "sql-lite-frontend/method/method.h"
-#include "sql-lite-frontend/spatial/spatial_methods.h"
-#include "sql-lite-frontend/text/fts_table.h"
+#include "sql-lite-frontend/models/spatial/spatial_methods.h"
+#include "sql-lite-frontend/models/text/fts_table.h"
 
 static const struct method *const text_and_spatial[] = {
     &sdb__method_rtree, &sdb__method_rtree_i32, &sdb__method_spatial, &sdb__method_quadtree,

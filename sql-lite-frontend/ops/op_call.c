@@ -17,7 +17,7 @@
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/cypher/cypher_source.h"
+#include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 /* The hidden column of an argument. */

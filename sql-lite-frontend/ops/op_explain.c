@@ -18,7 +18,7 @@
 #include "engine/value/json.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/parse/sql_text.h"
-#include "sql-lite-frontend/vector/vector_plan.h"
+#include "sql-lite-frontend/batch/vector_plan.h"
 
 static const char *column_name(const struct table *table, const struct path *path, unsigned part)
 {

@@ -14,8 +14,8 @@
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/plan/window_limit.h"
-#include "sql-lite-frontend/series/series_plan.h"
-#include "sql-lite-frontend/vector/vector_plan.h"
+#include "sql-lite-frontend/models/series/series_plan.h"
+#include "sql-lite-frontend/batch/vector_plan.h"
 
 struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
                               const struct scope *scope)

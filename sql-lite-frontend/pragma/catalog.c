@@ -9,7 +9,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/messaging/builtin.h"
+#include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/dml/references.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/ops/rowsource.h"

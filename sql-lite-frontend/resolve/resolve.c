@@ -7,7 +7,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "sql-lite-frontend/messaging/builtin.h"
+#include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/resolve/compound_affinity.h"
 #include "sql-lite-frontend/resolve/time_operand.h"

@@ -8,9 +8,9 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/cypher/cypher_source.h"
+#include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/messaging/builtin.h"
+#include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/resolve/resolve.h"

@@ -7,8 +7,8 @@
 #include <unistd.h>
 
 #include "engine/base/status.h"
-#include "index/archive/archive_handle.h"
-#include "index/archive/archive_restore.h"
+#include "services/replication/archive/store/archive_handle.h"
+#include "services/replication/archive/store/archive_restore.h"
 
 struct memory_bucket test_bucket = {.mutex = PTHREAD_MUTEX_INITIALIZER};
 static char folder[200];

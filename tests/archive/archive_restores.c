@@ -4,7 +4,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "index/archive/archive_restore.h"
+#include "services/replication/archive/store/archive_restore.h"
 #include "tests/archive/archive_fixture.h"
 
 static uint64_t moment(void)

@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
-#include "index/archive/archive_files.h"
+#include "services/replication/archive/store/archive_files.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

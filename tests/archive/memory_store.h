@@ -6,7 +6,7 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
-#include "engine/s3/object_store.h"
+#include "engine/remote/s3/object_store.h"
 
 struct stored_object {
     char key[128];

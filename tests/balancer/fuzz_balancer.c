@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "engine/net/http_parser.h"
-#include "services/balancer/balancer_parts.h"
-#include "services/balancer/proxy_headers.h"
+#include "services/web/balancer/balancer_parts.h"
+#include "services/web/balancer/proxy_headers.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

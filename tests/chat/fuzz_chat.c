@@ -9,8 +9,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "services/chat/chat.h"
-#include "services/chat/thumbnail.h"
+#include "services/web/chat/chat.h"
+#include "services/web/chat/thumbnail.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 

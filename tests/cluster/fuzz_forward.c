@@ -9,7 +9,7 @@
 
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
-#include "services/resp/resp.h"
+#include "services/protocols/resp/resp.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

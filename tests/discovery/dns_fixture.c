@@ -8,7 +8,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
-#include "services/discovery/service_catalog.h"
+#include "services/cluster/discovery/service_catalog.h"
 
 #define REQUIRE(condition) require(condition, #condition)
 

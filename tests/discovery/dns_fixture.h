@@ -3,7 +3,7 @@
 #ifndef SDB_TESTS_DISCOVERY_DNS_FIXTURE_H
 #define SDB_TESTS_DISCOVERY_DNS_FIXTURE_H
 
-#include "services/discovery/dns_zone.h"
+#include "services/cluster/discovery/dns_zone.h"
 
 enum { BIG_INSTANCES = 400 };
 

@@ -11,7 +11,7 @@
 #include <sdb/lock_table.h>
 #include <stdlib.h>
 
-#include "services/discovery/discovery.h"
+#include "services/cluster/discovery/discovery.h"
 #include "tests/discovery/dns_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

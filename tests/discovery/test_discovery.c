@@ -8,7 +8,7 @@
 
 #include "engine/base/status.h"
 #include "services/core/server_parts.h"
-#include "services/discovery/discovery.h"
+#include "services/cluster/discovery/discovery.h"
 #include "tests/discovery/discovery_tests.h"
 #include "tests/server/server_fixture.h"
 

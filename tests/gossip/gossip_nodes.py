@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Checks services/gossip. usage: gossip_nodes.py SDB CHECK; it runs in an empty folder."""
+"""Checks services/cluster/gossip. usage: gossip_nodes.py SDB CHECK; it runs in an empty folder."""
 import asyncio
 import json
 import os

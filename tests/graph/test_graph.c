@@ -3,7 +3,7 @@
 #include <math.h>
 
 #include "engine/base/bytes.h"
-#include "index/graph/graph.h"
+#include "index/graph/store/graph.h"
 #include "tests/graph/graph_fixture.h"
 
 static struct graph_fixture f;

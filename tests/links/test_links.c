@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "services/links/link_store.h"
+#include "services/web/links/link_store.h"
 #include "tests/lib/suite.h"
 
 #define MUST(call) ck_assert_msg((call) == SDB_OK, "%s", sdb_errmsg())

@@ -8,7 +8,7 @@
 
 #include "services/core/fence.h"
 #include "services/core/server_parts.h"
-#include "services/locks/locks.h"
+#include "services/cluster/locks/locks.h"
 #include "tests/locks/lock_tests.h"
 #include "tests/server/server_fixture.h"
 

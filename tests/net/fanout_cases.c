@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fanout_cases.c: published messages between three simulated nodes (services/peer/fanout.h). */
+/*
+ * fanout_cases.c: published messages between three simulated nodes
+ * (services/cluster/peer/fanout.h).
+ */
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "services/peer/fanout.h"
+#include "services/cluster/peer/fanout.h"
 #include "tests/net/net_cases.h"
 
 enum { NODES = 3, BUFFER_BYTES = 100000, PAYLOAD_BYTES = 1000 };

@@ -5,7 +5,7 @@
  * The first byte chooses their role: a client's handshake, a server's handshake, or frames after a
  * valid handshake. A fuzzer has no secret, so no message may ever be delivered.
  */
-#include "services/peer/peer_protocol.h"
+#include "services/cluster/peer/peer_protocol.h"
 #include "tests/net/net_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

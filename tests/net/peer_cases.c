@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* peer_cases.c: the transport between nodes (services/peer). */
+/* peer_cases.c: the transport between nodes (services/cluster/peer). */
 #include <unistd.h>
 
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/net/tls.h"
-#include "services/peer/peer_protocol.h"
+#include "services/cluster/peer/peer_protocol.h"
 #include "tests/net/net_cases.h"
 
 enum { SMALL = PEER_CHANNEL_RAFT, BULK = PEER_CHANNEL_SNAPSHOT, RAW = PEER_CHANNEL_HTTP };

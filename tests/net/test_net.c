@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* test_net.c: tests of engine/net and services/peer. This file has addresses, URLs and timers. */
+/*
+ * test_net.c: tests of engine/net and services/cluster/peer. This file has addresses, URLs and
+ * timers.
+ */
 #include "engine/base/clock.h"
 #include "engine/net/url.h"
 #include "tests/net/net_cases.h"

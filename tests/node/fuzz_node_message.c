@@ -8,7 +8,7 @@
  * to a join. It may fail, but must not crash or leak. 8 bytes of 0xEE stand for its id.
  */
 #include "engine/base/bytes.h"
-#include "services/node/node_codec.h"
+#include "services/cluster/node/node_codec.h"
 #include "tests/node/node_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

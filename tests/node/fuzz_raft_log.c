@@ -9,8 +9,8 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
-#include "services/node/node_codec.h"
-#include "services/node/raft_log_state.h"
+#include "services/cluster/node/node_codec.h"
+#include "services/cluster/node/raft_log_state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -9,7 +9,7 @@
 
 #include "engine/io/simulated.h"
 #include "engine/net/sim.h"
-#include "services/node/node.h"
+#include "services/cluster/node/node.h"
 
 enum { HOST_COUNT = 5, HEARTBEAT_MS = 10, ELECTION_MS = 100 };
 

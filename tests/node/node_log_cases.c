@@ -2,8 +2,8 @@
 /* node_log_cases.c: the durable Raft log, against a model and on a disk that fails. */
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "services/node/node_codec.h"
-#include "services/node/raft_log.h"
+#include "services/cluster/node/node_codec.h"
+#include "services/cluster/node/raft_log.h"
 #include "tests/node/node_cases.h"
 
 enum { MAX_INDEX = 400, MAX_STATES = 400, STEPS = 60 };

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_request_cases.c: the table of idempotency keys. */
-#include "services/node/requests.h"
+#include "services/cluster/node/requests.h"
 #include "tests/node/node_cases.h"
 
 /* Commits `result` under the key, unless it is there. Returns the first result in any case. */

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* node_write_cases.c: writes and reads under failures, compaction and snapshots. */
 #include "engine/base/clock.h"
-#include "services/node/node_state.h"
+#include "services/cluster/node/node_state.h"
 #include "tests/node/node_cases.h"
 
 static uint64_t now_ms(void) { return sdb__netsim_now_ns(network) / NET_MS; }

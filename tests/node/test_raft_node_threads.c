@@ -6,7 +6,7 @@
 #include <pthread.h>
 
 #include "engine/base/clock.h"
-#include "services/node/node.h"
+#include "services/cluster/node/node.h"
 #include "tests/kv/kv_fixture.h"
 
 enum { NODES = 3, WRITERS = 4 };

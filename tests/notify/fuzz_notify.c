@@ -5,9 +5,9 @@
  */
 #include <stdlib.h>
 
-#include "index/notify/notify_template.h"
-#include "services/notify/notify_providers.h"
-#include "services/notify/notify_service.h"
+#include "services/messaging/notify/store/notify_template.h"
+#include "services/messaging/notify/http/notify_providers.h"
+#include "services/messaging/notify/http/notify_service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

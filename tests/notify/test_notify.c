@@ -3,8 +3,8 @@
 #include <sdb/sql.h>
 #include <stdio.h>
 
-#include "index/notify/notify_attempt.h"
-#include "index/notify/notify_template.h"
+#include "services/messaging/notify/store/notify_attempt.h"
+#include "services/messaging/notify/store/notify_template.h"
 #include "tests/kv/kv_fixture.h"
 
 #define MAIL "{'type':'smtp','endpoint':'smtp://127.0.0.1:1','from':'shop@app.example'"

@@ -2,8 +2,8 @@
 /* fuzz_objects.c: stored records of the object store, and bucket settings with lifecycle rules. */
 #include <stdlib.h>
 
-#include "index/objects/obj_json.h"
-#include "index/objects/obj_rules.h"
+#include "services/objects/store/obj_json.h"
+#include "services/objects/store/obj_rules.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

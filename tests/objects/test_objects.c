@@ -2,7 +2,7 @@
 /* test_objects.c: the object store through C and SQL, on a simulated disk and clock. */
 #include <sdb/sql.h>
 
-#include "index/objects/obj_shards.h"
+#include "services/objects/store/obj_shards.h"
 #include "tests/kv/kv_fixture.h"
 
 #define NAME(text) (&(sdb_object_name){"box", .key = (text)})

@@ -3,7 +3,7 @@
 #include "tests/parquet/crafted_file.h"
 
 #include "engine/base/bitpack.h"
-#include "engine/parquet/thrift.h"
+#include "engine/formats/parquet/thrift.h"
 
 struct crafting {
     struct thrift_writer data, chunks;

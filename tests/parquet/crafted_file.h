@@ -3,7 +3,7 @@
 #ifndef SDB_TESTS_PARQUET_CRAFTED_FILE_H
 #define SDB_TESTS_PARQUET_CRAFTED_FILE_H
 
-#include "engine/parquet/parquet_format.h"
+#include "engine/formats/parquet/parquet_format.h"
 #include "tests/parquet/parquet_test.h"
 
 #define BYTES(s) {(s), sizeof(s) - 1}

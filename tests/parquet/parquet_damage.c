@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* parquet_damage.c: damaged and unsupported files, and failing allocations. */
 #include "engine/base/bytes.h"
-#include "engine/parquet/parquet_file.h"
+#include "engine/formats/parquet/parquet_file.h"
 #include "tests/lib/sparing.h"
 #include "tests/parquet/crafted_file.h"
 

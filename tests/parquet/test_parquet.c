@@ -3,8 +3,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "engine/parquet/parquet_reader.h"
-#include "engine/parquet/parquet_writer.h"
+#include "engine/formats/parquet/parquet_reader.h"
+#include "engine/formats/parquet/parquet_writer.h"
 #include "tests/parquet/parquet_test.h"
 
 sdb_sql *sql;

@@ -2,7 +2,7 @@
 /* fuzz_queue.c: stored keys and records of a queue, JSON options, and receipts. */
 #include <stdlib.h>
 
-#include "index/queue/mq.h"
+#include "services/messaging/queue/store/mq.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <sdb/sql.h>
 
 #include "index/kv/core/above.h"
-#include "index/queue/outbox.h"
+#include "services/messaging/queue/store/outbox.h"
 #include "tests/kv/kv_fixture.h"
 
 #define CREATE(...)                                                                                \

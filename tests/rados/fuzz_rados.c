@@ -3,7 +3,7 @@
 #include <stdlib.h>
 
 #include "engine/base/bytes.h"
-#include "engine/rados/rados_format.h"
+#include "engine/remote/rados/rados_format.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

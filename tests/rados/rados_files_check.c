@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
-#include "engine/rados/rados_io.h"
+#include "engine/remote/rados/rados_io.h"
 
 #define REQUIRE(condition) require(condition, #condition, __LINE__)
 #define OK(call) REQUIRE((call) == SDB_OK)

@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "services/replica/replica_backlog.h"
+#include "services/replication/replica/replica_backlog.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
 /* fuzz_resp.c: a request parses the same whether it arrives at once or byte by byte. */
 #include <stdlib.h>
 
-#include "services/resp/resp_parse.h"
+#include "services/protocols/resp/resp_parse.h"
 
 enum { MAX_SIZE = 2048, PATTERN_MAX = 64 };
 

@@ -2,10 +2,10 @@
 /* fuzz_s3.c: gives the input to every parser of the S3 client, and to the matcher of keys. */
 #include <stdlib.h>
 
-#include "engine/s3/s3_config.h"
-#include "engine/s3/s3_xml.h"
-#include "engine/s3/sigv4.h"
-#include "sql-lite-frontend/parquet/parquet_files.h"
+#include "engine/remote/s3/s3_config.h"
+#include "engine/remote/s3/s3_xml.h"
+#include "engine/remote/s3/sigv4.h"
+#include "sql-lite-frontend/files/parquet/parquet_files.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

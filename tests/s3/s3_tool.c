@@ -11,8 +11,8 @@
 #include <stdlib.h>
 
 #include "engine/base/clock.h"
-#include "engine/s3/object_store.h"
-#include "engine/s3/sigv4.h"
+#include "engine/remote/s3/object_store.h"
+#include "engine/remote/s3/sigv4.h"
 
 static struct object_store *store;
 static uint64_t cancel_at_ns = UINT64_MAX;

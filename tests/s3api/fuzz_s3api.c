@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "engine/net/http_parser.h"
-#include "services/s3/s3_api.h"
+#include "services/objects/s3/s3_api.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

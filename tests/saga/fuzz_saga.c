@@ -6,7 +6,7 @@
 #include <sdb/saga_json.h>
 #include <stdlib.h>
 
-#include "services/saga/saga_service.h"
+#include "services/messaging/saga/http/saga_service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

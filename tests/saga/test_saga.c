@@ -3,7 +3,7 @@
 #include <pthread.h>
 
 #include "engine/base/clock.h"
-#include "index/saga/saga_store.h"
+#include "services/messaging/saga/store/saga_store.h"
 #include "tests/saga/saga_shop.h"
 
 static void set_up(void)

@@ -8,7 +8,7 @@
 #include <unistd.h>
 
 #include "engine/base/mem.h"
-#include "index/scheduler/cron.h"
+#include "services/messaging/scheduler/store/cron.h"
 #include "tests/kv/kv_fixture.h"
 
 #define ZONEINFO "/usr/share/zoneinfo/"

@@ -2,10 +2,10 @@
 /* fuzz_scheduler.c: reads the input as a cron expression, a TZif file, JSON and a job's record. */
 #include <stdlib.h>
 
-#include "index/scheduler/cron.h"
-#include "index/scheduler/job_json.h"
-#include "index/scheduler/job_spec.h"
-#include "index/scheduler/job_store.h"
+#include "services/messaging/scheduler/store/cron.h"
+#include "services/messaging/scheduler/store/job_json.h"
+#include "services/messaging/scheduler/store/job_spec.h"
+#include "services/messaging/scheduler/store/job_store.h"
 
 #define NOW_S INT64_C(1900000000)
 

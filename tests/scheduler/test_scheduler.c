@@ -4,7 +4,7 @@
 #include <sdb/function.h>
 #include <sdb/message_queue.h>
 
-#include "index/scheduler/job_store.h"
+#include "services/messaging/scheduler/store/job_store.h"
 #include "tests/kv/kv_fixture.h"
 #include "tests/scheduler/cron_cases.h"
 

@@ -2,8 +2,8 @@
 /* fuzz_site_search.c: the parsers of the search engine. The first byte selects one. */
 #include <stdlib.h>
 
-#include "services/search/crawler.h"
-#include "services/search/search_query.h"
+#include "services/web/search/crawler.h"
+#include "services/web/search/search_query.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

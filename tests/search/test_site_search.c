@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* test_site_search.c: robots.txt, page formats, transactions and the stored format. */
-#include "services/search/crawler.h"
+#include "services/web/search/crawler.h"
 #include "tests/lib/suite.h"
 
 #define OK(call) ck_assert_msg((call) == SDB_OK, "%s", sdb_errmsg())

@@ -11,7 +11,7 @@
 
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
-#include "services/server/client_state.h"
+#include "services/client/client_state.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -2,7 +2,7 @@
 /* fuzz_shard.c: reads its input as a catalog, as a JSON transaction, and as messages. */
 #include <stdlib.h>
 
-#include "services/shard/shard_service.h"
+#include "services/cluster/shard/shard_service.h"
 #include "tests/shard/store_fixture.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* shard_map_cases.c: shard maps, and the format of the catalog. */
 #include "engine/base/clock.h"
-#include "services/shard/shard_catalog.h"
+#include "services/cluster/shard/shard_catalog.h"
 #include "tests/lib/suite.h"
 #include "tests/shard/shard_cases.h"
 

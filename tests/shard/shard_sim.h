@@ -6,7 +6,7 @@
 #ifndef SDB_TESTS_SHARD_SHARD_SIM_H
 #define SDB_TESTS_SHARD_SHARD_SIM_H
 
-#include "services/shard/host_state.h"
+#include "services/cluster/shard/host_state.h"
 #include "tests/sim/node_sim.h"
 
 enum { MAX_MACHINES = 11, MAX_WAIT_MS = 60000 };

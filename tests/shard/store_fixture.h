@@ -4,7 +4,7 @@
 #define SDB_TESTS_SHARD_STORE_FIXTURE_H
 
 #include "engine/base/status.h"
-#include "services/shard/group_store.h"
+#include "services/cluster/shard/group_store.h"
 
 /* The range keyspace "k", with id 1, has one shard, which move 1 copies from group 1 to group 2. */
 struct store_pair {

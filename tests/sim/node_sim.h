@@ -2,16 +2,16 @@
 /*
  * node_sim.h: the simulator of whole nodes.
  *
- * Each host runs what a server runs below its protocols: a database, services/node and the peer
- * transport, without threads, on the simulated network and its own simulated disk. node_sim.c has
- * the faults, node_sim_host.c a host and its invariants, and node_sim_client.c the requests.
+ * Each host runs what a server runs below its protocols: a database, services/cluster/node and the
+ * peer transport, without threads, on the simulated network and its own simulated disk. node_sim.c
+ * has the faults, node_sim_host.c a host and its invariants, and node_sim_client.c the requests.
  */
 #ifndef SDB_TESTS_SIM_NODE_SIM_H
 #define SDB_TESTS_SIM_NODE_SIM_H
 
 #include "engine/io/simulated.h"
 #include "engine/net/sim.h"
-#include "services/node/node.h"
+#include "services/cluster/node/node.h"
 #include "tests/sim/sim_run.h"
 
 #define HOST_KEYSPACE "registers"

@@ -10,7 +10,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "services/node/requests.h"
+#include "services/cluster/node/requests.h"
 #include "tests/sim/node_sim.h"
 
 enum { RETRY_MS = 20, TIMEOUT_MS = 60, LARGE_VALUE_BYTES = 9000 };

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 
 #include "engine/value/json_scan.h"
-#include "services/resp/resp_stream.h"
-#include "services/topic/topic_service.h"
+#include "services/protocols/resp/resp_stream.h"
+#include "services/messaging/topic/http/topic_service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

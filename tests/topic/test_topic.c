@@ -4,7 +4,7 @@
 #include <sdb/sql.h>
 
 #include "engine/base/clock.h"
-#include "index/topic/topic_store.h"
+#include "services/messaging/topic/store/topic_store.h"
 #include "tests/kv/kv_fixture.h"
 
 #define CREATE(...) \

@@ -7,8 +7,8 @@
  */
 #include <stdlib.h>
 
-#include "services/translate/graphql.h"
-#include "services/translate/protobuf.h"
+#include "services/web/translate/graphql.h"
+#include "services/web/translate/protobuf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

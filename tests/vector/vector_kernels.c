@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* vector_kernels.c: kernels, dates and hash tables against their definitions. */
-#include "engine/vector/group_table.h"
-#include "engine/vector/join_index.h"
-#include "engine/vector/memory_pool.h"
+#include "engine/batch/group_table.h"
+#include "engine/batch/join_index.h"
+#include "engine/batch/memory_pool.h"
 #include "tests/vector/vector_tests.h"
 
 /* Dense selections reach the SIMD loops, and sparse ones the portable loops. */

@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * saga_core.h: the state machine of one saga, and its encoding. See index/saga/README.md.
+ * saga_core.h: the state machine of one saga, and its encoding. See
+ * services/messaging/saga/README.md.
  *
  * The structs borrow all their strings. An absent string is "", never NULL.
  */

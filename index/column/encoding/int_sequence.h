@@ -8,7 +8,7 @@
 #ifndef SDB_INDEX_COLUMN_ENCODING_INT_SEQUENCE_H
 #define SDB_INDEX_COLUMN_ENCODING_INT_SEQUENCE_H
 
-#include "engine/vector/vector.h"
+#include "engine/batch/vector.h"
 #include "index/column/encoding/stream.h"
 
 enum { SEGMENT_ROWS_MAX = 65536 };

@@ -3,7 +3,8 @@
  * doc_stage.h: the stages of an aggregation pipeline.
  *
  * This compiles them, and provides what each does to one document or one group. It does not run a
- * pipeline: sql-lite-frontend/pipeline turns the list into a SQL query that calls these functions.
+ * pipeline: sql-lite-frontend/models/pipeline turns the list into a SQL query that calls these
+ * functions.
  */
 #ifndef SDB_INDEX_DOCUMENT_DOC_STAGE_H
 #define SDB_INDEX_DOCUMENT_DOC_STAGE_H

@@ -11,7 +11,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/tabular/text_decoder.h"
+#include "engine/formats/tabular/text_decoder.h"
 #include "engine/value/json.h"
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_number.h"

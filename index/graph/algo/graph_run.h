@@ -3,7 +3,7 @@
 #ifndef SDB_INDEX_GRAPH_ALGO_GRAPH_RUN_H
 #define SDB_INDEX_GRAPH_ALGO_GRAPH_RUN_H
 
-#include "index/graph/graph_algorithm.h"
+#include "index/graph/algo/graph_algorithm.h"
 #include "index/graph/store/adjacency.h"
 #include "index/graph/store/id_set.h"
 

@@ -7,7 +7,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "index/graph/graph.h"
+#include "index/graph/store/graph.h"
 #include "index/kv/core/txn_hook.h"
 #include "index/model/model.h"
 

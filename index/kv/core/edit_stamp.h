@@ -3,8 +3,9 @@
  * edit_stamp.h: records when the keys of a synced keyspace change.
  *
  * While the keyspace "sdb/sync/NAME" exists, each write to NAME also stores a stamp there, in the
- * same transaction. index/multileader turns stamps into versions. Each opening of the database is
- * a new actor, so copies of a file never share one. docs/format/sync.md has the layout.
+ * same transaction. services/replication/multileader/store turns stamps into versions. Each opening
+ * of the database is a new actor, so copies of a file never share one. docs/format/sync.md has the
+ * layout.
  */
 #ifndef SDB_INDEX_KV_CORE_EDIT_STAMP_H
 #define SDB_INDEX_KV_CORE_EDIT_STAMP_H

@@ -20,7 +20,7 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/io/overlay.h"
-#include "engine/rados/rados_io.h"
+#include "engine/remote/rados/rados_io.h"
 #include "index/btree/node_dense.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/birth.h"

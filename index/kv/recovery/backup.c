@@ -32,7 +32,7 @@
 #include "engine/pager/map.h"
 #include "engine/pager/pack.h"
 #include "index/btree/node_dense.h"
-#include "engine/rados/rados_io.h"
+#include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/leaked_trees.h"

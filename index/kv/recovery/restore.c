@@ -28,7 +28,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/rados/rados_io.h"
+#include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/database.h"
 #include "index/kv/verify/verify.h"
 #include "wal/wal_archive.h"

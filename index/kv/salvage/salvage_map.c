@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/rados/rados_io.h"
+#include "engine/remote/rados/rados_io.h"
 #include "index/btree/node_dense.h"
 #include "index/kv/salvage/salvage.h"
 

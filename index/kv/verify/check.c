@@ -15,7 +15,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/rados/rados_io.h"
+#include "engine/remote/rados/rados_io.h"
 #include "index/kv/core/birth.h"
 #include "index/kv/core/database.h"
 #include "index/kv/core/log_folder.h"

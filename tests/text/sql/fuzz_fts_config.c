@@ -8,7 +8,7 @@
 #include <sdb/sdb.h>
 #include <sdb/sql.h>
 
-#include "sql-lite-frontend/text/fts_config.h"
+#include "sql-lite-frontend/models/text/fts_config.h"
 
 enum { ARGS_MAX = 64 };
 

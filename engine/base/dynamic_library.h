@@ -1,0 +1,23 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* dynamic_library.h: loads the client library of a remote store, which libsdb does not link. */
+#ifndef SDB_ENGINE_BASE_DYNAMIC_LIBRARY_H
+#define SDB_ENGINE_BASE_DYNAMIC_LIBRARY_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct library_symbol {
+    const char *name;
+    void *pointer; /* the address of a function pointer, which receives the symbol */
+    bool is_optional;
+};
+
+struct library_problem {
+    char text[200]; /* empty if the library was loaded */
+};
+
+/* Loads a library for the life of the process, and resolves `count` symbols. */
+void sdb__library_load(const char *soname, const struct library_symbol *symbols, size_t count,
+                       struct library_problem *out_problem);
+
+#endif

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * memory_pool.h: an allocator with a limit, whose blocks can all be freed at once.
+ *
+ * Several threads may allocate from one pool. Each block costs a header and a short lock, so small
+ * objects belong in an arena on top of the pool.
+ */
+#ifndef SDB_ENGINE_BATCH_MEMORY_POOL_H
+#define SDB_ENGINE_BATCH_MEMORY_POOL_H
+
+#include <pthread.h>
+#include <stdbool.h>
+
+#include "engine/base/mem.h"
+
+/* It must not move. Its fields may be read and set while no other thread uses it. */
+struct memory_pool {
+    sdb_allocator allocator; /* fails like any allocator when the limit would be exceeded */
+    const sdb_allocator *parent;
+    pthread_mutex_t lock;
+    struct pool_block *blocks;
+    uint64_t used_bytes, max_bytes;
+    bool was_exceeded; /* an allocation failed because of the limit */
+};
+
+void sdb__memory_pool_init(struct memory_pool *pool, const sdb_allocator *parent,
+                           uint64_t max_bytes);
+/* Frees every block that is still allocated. */
+void sdb__memory_pool_done(struct memory_pool *pool);
+
+#endif

@@ -1,0 +1,238 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* vector_table.c: appending batches, concatenating them into columns, and gathering rows. */
+#include "engine/batch/vector_table.h"
+
+#include "engine/base/status.h"
+#include "engine/batch/kernels.h"
+
+struct table_batch {
+    struct table_batch *next;
+    uint64_t morsel;
+    unsigned count;
+    struct vector vectors[];
+};
+
+/* Whether the elements are 8-byte numbers, which are copied alike whatever they mean. */
+static bool has_words(uint8_t type) { return type >= VECTOR_INT && type <= VECTOR_DATE; }
+
+/* ---- appending ---------------------------------------------------------------------------- */
+
+static sdb_status compact_bytes(struct arena *arena, const uint8_t *from, struct selection s,
+                                const uint8_t **out)
+{
+    uint8_t *to = from ? sdb__arena_alloc(arena, s.count) : NULL;
+
+    if (from && !to) return SDB_NOMEM;
+    for (unsigned i = 0; to && i < s.count; i++) to[i] = from[s.rows[i]];
+    *out = to;
+    return SDB_OK;
+}
+
+static sdb_status compact_words(struct arena *arena, const struct vector *from, struct selection s,
+                                struct vector *out)
+{
+    int64_t *to = sdb__arena_alloc(arena, s.count * sizeof *to);
+
+    if (!to) return SDB_NOMEM;
+    for (unsigned i = 0; i < s.count; i++) memcpy(&to[i], &from->ints[s.rows[i]], sizeof *to);
+    *out = (struct vector){.type = from->type, .ints = to};
+    TRY(compact_bytes(arena, from->nulls, s, &out->nulls));
+    if (from->type != VECTOR_NUMERIC) return SDB_OK;
+    return compact_bytes(arena, from->is_int, s, &out->is_int);
+}
+
+static sdb_status compact_values(struct table_builder *builder, const struct vector *from,
+                                 struct selection s, struct vector *out)
+{
+    struct value *to = sdb__arena_alloc(&builder->batches, s.count * sizeof *to);
+    uint8_t *text;
+    size_t size = 0;
+
+    if (!to) return SDB_NOMEM;
+    TRY(sdb__vector_to_values(from, s, &builder->texts, to));
+    *out = (struct vector){.type = VECTOR_MIXED, .values = to};
+    for (unsigned i = 0; i < s.count; i++) size += value_is_bytes(&to[i]) ? to[i].size : 0;
+    text = sdb__arena_alloc(&builder->texts, size + 1);
+    if (!text) return SDB_NOMEM;
+    for (struct value *v = to; v < to + s.count; v++) {
+        if (!value_is_bytes(v)) continue;
+        if (v->size) memcpy(text, v->data, v->size);
+        v->data = text;
+        text += v->size;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__vector_table_append(struct table_builder *builder, uint64_t morsel,
+                                    const struct vector *vectors, unsigned width,
+                                    struct selection s)
+{
+    struct table_batch *batch =
+        sdb__arena_alloc(&builder->batches, sizeof *batch + width * sizeof *vectors);
+
+    if (!batch) return SDB_NOMEM;
+    *batch = (struct table_batch){.morsel = morsel, .count = s.count};
+    for (unsigned i = 0; i < width; i++)
+        TRY(has_words(vectors[i].type)
+                ? compact_words(&builder->batches, &vectors[i], s, &batch->vectors[i])
+                : compact_values(builder, &vectors[i], s, &batch->vectors[i]));
+    *(builder->last ? &builder->last->next : &builder->first) = batch;
+    builder->last = batch;
+    return SDB_OK;
+}
+
+/* ---- finishing ---------------------------------------------------------------------------- */
+
+static struct table_batch *merge_by_morsel(struct table_batch *a, struct table_batch *b)
+{
+    struct table_batch *first = NULL, **link = &first;
+
+    while (a && b) {
+        struct table_batch **earlier = a->morsel <= b->morsel ? &a : &b;
+
+        *link = *earlier;
+        link = &(*earlier)->next;
+        *earlier = *link;
+    }
+    *link = a ? a : b;
+    return first;
+}
+
+/* One column of a list of batches, and where it is copied to. */
+struct concatenation {
+    const struct table_batch *first;
+    unsigned column;
+    size_t rows;
+    struct arena *texts;
+    bool has_nulls, has_is_int;
+};
+
+static sdb_status concatenate_words(const struct concatenation *c, struct vector *out)
+{
+    const sdb_allocator *a = c->texts->allocator;
+    int64_t *words = sdb__mem_alloc(a, (c->rows + 1) * sizeof *words);
+    uint8_t *nulls = c->has_nulls ? sdb__mem_zalloc(a, c->rows + 1, 1) : NULL;
+    uint8_t *is_int = c->has_is_int ? sdb__mem_zalloc(a, c->rows + 1, 1) : NULL;
+    size_t at = 0;
+
+    if (!words || (c->has_nulls && !nulls) || (c->has_is_int && !is_int)) return SDB_NOMEM;
+    for (const struct table_batch *batch = c->first; batch; batch = batch->next) {
+        const struct vector *v = &batch->vectors[c->column];
+
+        memcpy(words + at, v->ints, batch->count * sizeof *words);
+        if (nulls && v->nulls) memcpy(nulls + at, v->nulls, batch->count);
+        if (is_int && v->is_int)
+            memcpy(is_int + at, v->is_int, batch->count);
+        else if (is_int)
+            sdb__mark_whole(v->reals, (struct selection){sdb__vector_all, batch->count},
+                            is_int + at);
+        at += batch->count;
+    }
+    words[at] = 0;
+    if (nulls) nulls[at] = 1;
+    out->ints = words;
+    out->nulls = nulls;
+    out->is_int = is_int;
+    return SDB_OK;
+}
+
+static sdb_status concatenate_values(const struct concatenation *c, struct table_column *out)
+{
+    struct value *values = sdb__mem_alloc(c->texts->allocator, (c->rows + 1) * sizeof *values);
+    size_t at = 0;
+
+    if (!values) return SDB_NOMEM;
+    for (const struct table_batch *batch = c->first; batch; batch = batch->next) {
+        TRY(sdb__vector_to_values(&batch->vectors[c->column],
+                                  (struct selection){sdb__vector_all, batch->count}, c->texts,
+                                  values + at));
+        at += batch->count;
+    }
+    values[at] = value_null();
+    out->vector.values = values;
+    for (size_t i = 0; i < at && !out->dictionary.id; i++)
+        if (value_is_bytes(&values[i]))
+            out->dictionary = (struct vector_dictionary){values, (uint32_t)at + 1,
+                                                         sdb__vector_dictionary_id()};
+    return SDB_OK;
+}
+
+static sdb_status concatenate(struct concatenation c, struct table_column *out)
+{
+    uint8_t type = c.first ? c.first->vectors[c.column].type : VECTOR_INT;
+
+    for (const struct table_batch *batch = c.first; batch; batch = batch->next) {
+        const struct vector *v = &batch->vectors[c.column];
+
+        if (v->type != type) type = VECTOR_MIXED;
+        c.has_nulls |= v->nulls != NULL;
+        c.has_is_int |= v->is_int != NULL;
+    }
+    out->vector.type = type;
+    return has_words(type) ? concatenate_words(&c, &out->vector) : concatenate_values(&c, out);
+}
+
+sdb_status sdb__vector_table_finish(struct table_builder *builders, unsigned count, unsigned width,
+                                    bool has_null_row, struct vector_table *out)
+{
+    struct concatenation c = {.texts = &builders->texts, .has_nulls = has_null_row};
+    struct table_batch *first = NULL;
+
+    for (unsigned i = 0; i < count; i++) first = merge_by_morsel(first, builders[i].first);
+    for (c.first = first; first; first = first->next) c.rows += first->count;
+    if (c.rows > VECTOR_TABLE_ROWS_MAX)
+        return FAIL(SDB_LIMIT, "a join input has more than %u rows", VECTOR_TABLE_ROWS_MAX);
+    out->rows = (uint32_t)c.rows;
+    out->columns = sdb__mem_zalloc(c.texts->allocator, width, sizeof *out->columns);
+    if (!out->columns) return SDB_NOMEM;
+    for (; c.column < width; c.column++) TRY(concatenate(c, &out->columns[c.column]));
+    for (unsigned i = 0; i < count; i++) {
+        sdb__arena_done(&builders[i].batches);
+        builders[i].first = builders[i].last = NULL;
+    }
+    return SDB_OK;
+}
+
+/* ---- gathering ---------------------------------------------------------------------------- */
+
+static const uint8_t *gather_bytes(const uint8_t *from, const uint32_t *rows, struct selection s,
+                                   uint8_t *to)
+{
+    if (!from) return NULL;
+    for (unsigned i = 0; i < s.count; i++) to[s.rows[i]] = from[rows[s.rows[i]]];
+    return to;
+}
+
+void sdb__vector_gather(const struct vector *from, const uint32_t *rows, struct selection s,
+                        struct vector_buffer *buffer, struct vector *out)
+{
+    *out = *from;
+    out->ints = buffer->ints;
+    if (has_words(from->type)) {
+        const int64_t *words = from->ints;
+
+        for (unsigned i = 0; i < s.count; i++)
+            memcpy(&buffer->ints[s.rows[i]], &words[rows[s.rows[i]]], sizeof *words);
+    } else if (from->type == VECTOR_DICTIONARY) {
+        for (unsigned i = 0; i < s.count; i++)
+            buffer->codes[s.rows[i]] = from->codes[rows[s.rows[i]]];
+    } else {
+        for (unsigned i = 0; i < s.count; i++)
+            buffer->values[s.rows[i]] = from->values[rows[s.rows[i]]];
+    }
+    if (from->type != VECTOR_MIXED) out->nulls = gather_bytes(from->nulls, rows, s, buffer->nulls);
+    if (from->type == VECTOR_NUMERIC)
+        out->is_int = gather_bytes(from->is_int, rows, s, buffer->is_int);
+}
+
+void sdb__vector_table_gather(const struct table_column *column, const uint32_t *rows,
+                              struct selection s, struct vector_buffer *buffer, struct vector *out)
+{
+    if (column->dictionary.id) {
+        *out = (struct vector){.type = VECTOR_DICTIONARY, .codes = rows,
+                               .dictionary = &column->dictionary};
+        return;
+    }
+    sdb__vector_gather(&column->vector, rows, s, buffer, out);
+    if (out->type == VECTOR_MIXED) sdb__vector_from_values(buffer->values, s, buffer, out);
+}

@@ -1,0 +1,49 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * parquet_writer.h: writes a Parquet file of flat, optional columns, one column chunk at a time.
+ *
+ * Pages go to the output as they are made. Only the footer grows with the file, by about 100 bytes
+ * for each chunk. After a failure, the writer can only be freed.
+ */
+#ifndef SDB_ENGINE_FORMATS_PARQUET_PARQUET_WRITER_H
+#define SDB_ENGINE_FORMATS_PARQUET_PARQUET_WRITER_H
+
+#include "engine/formats/parquet/parquet_file.h"
+
+/* Its kind is BOOLEAN, INTEGER, REAL, DECIMAL, DATE, TIMESTAMP, UUID, TEXT or BLOB. */
+struct parquet_field {
+    const char *name;
+    struct parquet_type type;
+};
+
+/* Set the first group of members, and zero the rest. */
+struct parquet_writer {
+    const sdb_allocator *allocator;
+    const struct parquet_field *fields;
+    unsigned field_count;
+    enum parquet_codec codec;
+    int level;
+    bool is_version_2;  /* version 2 pages, with the delta and byte-stream-split encodings */
+    size_t page_rows;   /* 0: the default */
+    sdb_status (*write)(void *context, const void *data, size_t size);
+    void *context;
+
+    uint64_t offset, rows, group_count, group_bytes;
+    unsigned next_field;
+    struct thrift_writer groups, header;
+    struct buffer page, compressed, codes, levels, slots, dictionary;
+};
+
+SDB_MUST_USE sdb_status sdb__parquet_writer_begin(struct parquet_writer *w);
+/*
+ * Writes the next column of a row group; each has the same number of rows, at least 1. `validity`
+ * has a bit for each row, set unless it is NULL. `values` are the `count` raw values of the others.
+ */
+SDB_MUST_USE sdb_status sdb__parquet_writer_add(struct parquet_writer *w, size_t rows,
+                                                const uint8_t *validity,
+                                                const struct value *values, size_t count);
+/* Writes the footer. */
+SDB_MUST_USE sdb_status sdb__parquet_writer_finish(struct parquet_writer *w);
+void sdb__parquet_writer_done(struct parquet_writer *w);
+
+#endif

@@ -1,0 +1,320 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * column_decide.c: chooses each column's type and conventions from its profile.
+ *
+ * A column has a type only if all its cells do. Where its cells allow two conventions that give
+ * different values, the other columns of the file decide, and failing that the import stops. There
+ * are two defaults: 1.234 has a decimal point unless the file is separated by semicolons, and
+ * 01.02.2024 has the day first.
+ */
+#include "engine/formats/tabular/column_type.h"
+
+#include <float.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/mutant.h"
+
+enum { NOTICES_MAX = 20 };
+
+struct decision {
+    const sdb_import_options *options;
+    char separator;
+    unsigned marks, orders; /* that some column is certain of */
+    unsigned notices_left;
+    const struct reader_column *column;
+    struct phrase name;
+};
+
+/* Warns about the current column. `rest` continues the sentence after its name. */
+#define EXPLAIN(d, rest, ...)                                                                      \
+    do {                                                                                           \
+        if (may_explain(d))                                                                        \
+            IMPORT_WARN((d)->options, "column %s " rest, (d)->name.text, __VA_ARGS__);             \
+    } while (0)
+
+static bool may_explain(struct decision *d)
+{
+    if (!d->notices_left) return false;
+    if (--d->notices_left) return true;
+    IMPORT_WARN(d->options, "notices about further columns are not shown");
+    return false;
+}
+
+static bool is_single(unsigned set)
+{
+    return set && !(set & (set - 1));
+}
+
+/* The class of all cells, or CLASS_TEXT. A wanted type has its class, whatever the cells are. */
+static enum cell_class class_of(const struct reader_column *c)
+{
+    static const uint8_t classes[] = {
+        [SDB_READER_TEXT] = CLASS_TEXT,   [SDB_READER_INTEGER] = CLASS_NUMBER,
+        [SDB_READER_REAL] = CLASS_NUMBER, [SDB_READER_BOOLEAN] = CLASS_TRUTH,
+        [SDB_READER_DATE] = CLASS_MOMENT, [SDB_READER_TIMESTAMP] = CLASS_MOMENT,
+        [SDB_READER_BLOB] = CLASS_BLOB,   [SDB_READER_JSON] = CLASS_NESTED,
+        [SDB_READER_DECIMAL] = CLASS_NUMBER};
+    unsigned found = CLASSES;
+
+    if (c->wanted != TYPE_INFERRED) return classes[c->wanted];
+    for (unsigned i = 0; i < CLASSES; i++)
+        if (c->profile.counts[i]) found = found == CLASSES ? i : CLASS_TEXT;
+    return found == CLASSES ? CLASS_TEXT : found;
+}
+
+/* Only digits and dots, as in 192.168.100.200, are not enough to show a decimal comma. */
+static bool shows_mark(const struct column_profile *p, char separator)
+{
+    return is_single(p->marks) &&
+           (p->marks == MARK_POINT || p->fraction & MARK_COMMA || separator == ';');
+}
+
+static void gather_evidence(struct decision *d, const struct reader_column *columns, unsigned count)
+{
+    for (const struct reader_column *c = columns; c < columns + count; c++) {
+        const enum cell_class class = class_of(c);
+
+        if (class == CLASS_NUMBER && shows_mark(&c->profile, d->separator))
+            d->marks |= c->profile.marks;
+        if (class == CLASS_MOMENT && is_single(c->profile.orders)) d->orders |= c->profile.orders;
+    }
+}
+
+/* ---- text --------------------------------------------------------------------------------- */
+
+static bool is_missing_mark(const char *quoted)
+{
+    static const char *const marks[] = {"\"NA\"",   "\"N/A\"",  "\"n/a\"", "\"#N/A\"", "\"NULL\"",
+                                        "\"null\"", "\"None\"", "\"NaN\"", "\"nan\"",  "\"\\N\"",
+                                        "\"-\"",    "\"?\"",    "\".\"",   "\"#NV\""};
+
+    for (size_t i = 0; i < sizeof marks / sizeof *marks; i++)
+        if (strcmp(quoted, marks[i]) == 0) return true;
+    return false;
+}
+
+/* Says which cell kept a mostly typed column from having that type. */
+static void explain_text(struct decision *d)
+{
+    static const char *const nouns[] = {"numbers", "dates", "booleans", "blobs", "JSON values"};
+    const struct column_profile *p = &d->column->profile;
+    const struct example *cause = NULL;
+    uint64_t total = p->counts[CLASS_TEXT];
+    unsigned top = 0;
+
+    for (unsigned i = 0; i < CLASS_TEXT; i++) {
+        total += p->counts[i];
+        if (p->counts[i] > p->counts[top]) top = i;
+    }
+    for (unsigned i = 0; i < CLASSES; i++)
+        if (i != top && p->counts[i] && (!cause || p->firsts[i].line < cause->line))
+            cause = &p->firsts[i];
+    if (!cause) return;
+    if (p->counts[top] && is_missing_mark(cause->quoted.text)) {
+        struct phrase value = cause->quoted;
+
+        value.text[0] = value.text[strlen(value.text) - 1] = '\'';
+        EXPLAIN(d,
+                "is TEXT: it has %s, but line %llu has %s; if that means a missing value, use %s",
+                nouns[top], (unsigned long long)cause->line, cause->quoted.text,
+                OPTION(d->options, "null", value.text));
+    } else if (p->counts[top] * 2 >= total) {
+        EXPLAIN(d, "is TEXT: it has %s such as %s, but line %llu has %s", nouns[top],
+                p->firsts[top].quoted.text, (unsigned long long)cause->line, cause->quoted.text);
+    } else if (p->has_unit) {
+        EXPLAIN(d, "is TEXT, because its numbers have a unit: line %llu has %s (%s drops a "
+                "currency)", (unsigned long long)p->firsts[CLASS_TEXT].line,
+                p->firsts[CLASS_TEXT].quoted.text, OPTION(d->options, "types", "NAME:real"));
+    }
+}
+
+/* ---- numbers ------------------------------------------------------------------------------ */
+
+static sdb_status choose_mark(const struct decision *d, unsigned *out_mark)
+{
+    const struct column_profile *p = &d->column->profile;
+    const bool has_only_points = p->doubtful == MARK_POINT;
+
+    if (is_single(p->marks))
+        *out_mark = p->marks;
+    else if (!p->doubtful ||
+             (has_only_points && d->separator != ';' && !(d->marks & MARK_COMMA)))
+        *out_mark = MARK_POINT;
+    else if (is_single(d->marks) && !(has_only_points && d->separator == ','))
+        *out_mark = d->marks;
+    else
+        return IMPORT_FAIL(d->options, SDB_INVALID,
+                           "column %s is ambiguous: %s on line %llu may "
+                           "have a decimal mark or a thousands mark; use %s for numbers like "
+                           "1,234.5, or %s for 1.234,5",
+                           d->name.text, p->doubt.quoted.text, (unsigned long long)p->doubt.line,
+                           OPTION(d->options, "decimal", "point"),
+                           OPTION(d->options, "decimal", "comma"));
+    return SDB_OK;
+}
+
+/* Might an inferred column hold phone numbers or addresses, which only look like numbers? */
+static bool is_identifier(const struct decision *d)
+{
+    const struct column_profile *p = &d->column->profile;
+
+    if (d->column->wanted != TYPE_INFERRED || d->options->decimal) return false;
+    if (p->marks == MARK_COMMA) return !shows_mark(p, d->separator) && d->marks != MARK_COMMA;
+    return !(p->number_traits & NUMBER_UNSPACED);
+}
+
+static void explain_mark(struct decision *d, unsigned mark)
+{
+    const struct column_profile *p = &d->column->profile;
+    const bool is_guess = p->doubtful && !is_single(p->marks);
+
+    if (d->options->decimal) return;
+    if (mark == MARK_COMMA)
+        EXPLAIN(d, "is read with a decimal comma, like 1.234,5 (%s)",
+                OPTION(d->options, "decimal", "point|comma"));
+    else if (p->doubtful & MARK_COMMA || (is_guess && d->separator != ','))
+        EXPLAIN(d, "is read with a decimal point, like 1,234.5 (%s)",
+                OPTION(d->options, "decimal", "point|comma"));
+}
+
+/* A spreadsheet saves a date without a format as the number of days since 1899-12-30. */
+static void explain_serial_dates(struct decision *d)
+{
+    enum { YEAR_1990 = 32874, YEAR_2050 = 54789 };
+    static const char *const words[] = {"date", "datum", "day", "time", "timestamp", "at"};
+    const struct column_profile *p = &d->column->profile;
+    const char *name = d->column->name;
+    size_t last = strlen(name), first = 0;
+
+    if (p->first_number < YEAR_1990 || p->first_number > YEAR_2050) return;
+    while (ascii_is_alpha(name[first])) first++;
+    while (last && ascii_is_alpha(name[last - 1])) last--;
+    for (size_t i = 0; i < sizeof words / sizeof *words; i++) {
+        if (ascii_casecmp(name + last, words[i]) != 0 &&
+            (strlen(words[i]) != first || ascii_ncasecmp(name, words[i], first) != 0))
+            continue;
+        EXPLAIN(d, "has numbers such as %s, which may be a spreadsheet's serial dates; "
+                "datetime(x + 2415018.5) converts those", p->firsts[CLASS_NUMBER].quoted.text);
+        return;
+    }
+}
+
+static sdb_status decide_number(struct decision *d, struct column_format *format)
+{
+    const struct column_profile *p = &d->column->profile;
+    unsigned mark, inexact;
+
+    if (is_identifier(d)) {
+        EXPLAIN(d,
+                "is TEXT, because values like %s may be identifiers; if they are numbers, use %s",
+                p->firsts[CLASS_NUMBER].quoted.text, OPTION(d->options, "decimal", "point|comma"));
+        return SDB_OK;
+    }
+    TRY(choose_mark(d, &mark));
+    explain_mark(d, mark);
+    format->mark = (uint8_t)mark;
+    if (format->type == SDB_READER_REAL && p->number_traits & NUMBER_WIDE &&
+        (!format->keeps_integers || p->fraction & mark || p->number_traits & NUMBER_OVERFLOW))
+        EXPLAIN(d, "has long numbers, which its type rounds to %d digits", DBL_DIG);
+    if (d->column->wanted != TYPE_INFERRED) return SDB_OK;
+    explain_serial_dates(d);
+    format->type = p->fraction & mark ? SDB_READER_REAL : SDB_READER_INTEGER;
+    inexact = format->type == SDB_READER_REAL ? NUMBER_WIDE : NUMBER_OVERFLOW;
+    if (!(p->number_traits & inexact)) return SDB_OK;
+    format->type = p->number_traits & NUMBER_INFINITE ? SDB_READER_TEXT : SDB_READER_DECIMAL;
+    EXPLAIN(d, "is %s, to keep all the digits of its long numbers",
+            sdb_reader_type_name((sdb_reader_type)format->type));
+    return SDB_OK;
+}
+
+/* ---- dates -------------------------------------------------------------------------------- */
+
+static sdb_status choose_order(const struct decision *d, unsigned *out_order)
+{
+    const struct column_profile *p = &d->column->profile;
+    const unsigned first = p->orders & -(unsigned)p->orders;
+    const unsigned second = p->orders & ~first;
+
+    if (is_single(p->orders) || !(p->moment_traits & MOMENT_NOT_DOTTED) ||
+        MUTANT(import_guesses_date_order))
+        *out_order = first;
+    else if (is_single(d->orders) && d->orders & p->orders)
+        *out_order = d->orders;
+    else
+        return IMPORT_FAIL(d->options, SDB_INVALID, "column %s is ambiguous: %s on line %llu may "
+                           "have the %s or the %s first; use %s or %s", d->name.text,
+                           p->doubt.quoted.text, (unsigned long long)p->doubt.line,
+                           first == ORDER_DMY ? "day" : "month",
+                           second & ORDER_MDY ? "month" : "year",
+                           OPTION(d->options, "date-order", first == ORDER_DMY ? "dmy" : "mdy"),
+                           OPTION(d->options, "date-order", second & ORDER_MDY ? "mdy" : "ymd"));
+    return SDB_OK;
+}
+
+static sdb_status decide_moment(struct decision *d, struct column_format *format)
+{
+    const unsigned traits = d->column->profile.moment_traits;
+    const bool is_inferred = d->column->wanted == TYPE_INFERRED;
+    unsigned order;
+
+    if (is_inferred && traits & MOMENT_ZONED && traits & MOMENT_LOCAL) {
+        EXPLAIN(d, "is TEXT, because only some of its times have a UTC offset; to take the others "
+                "as UTC, use %s", OPTION(d->options, "types", "NAME:timestamp"));
+        return SDB_OK;
+    }
+    TRY(choose_order(d, &order));
+    format->order = (uint8_t)order;
+    if (is_inferred) format->type = traits & MOMENT_TIME ? SDB_READER_TIMESTAMP : SDB_READER_DATE;
+    if (traits & MOMENT_ORDERED && !d->options->date_order)
+        EXPLAIN(d, "is read with the %s first (%s)",
+                order == ORDER_DMY ? "day" : order == ORDER_MDY ? "month" : "year",
+                OPTION(d->options, "date-order", "dmy|mdy|ymd"));
+    if (traits & MOMENT_SHORT_YEAR)
+        EXPLAIN(d, "has two-digit years, which are read as 1969 to 2068 (%s keeps the text)",
+                OPTION(d->options, "types", "NAME:text"));
+    if (traits & MOMENT_SHIFTED)
+        EXPLAIN(d, "is converted to UTC (%s keeps the offsets)",
+                OPTION(d->options, "types", "NAME:text"));
+    return SDB_OK;
+}
+
+/* ---- all columns -------------------------------------------------------------------------- */
+
+static sdb_status decide(struct decision *d, struct column_format *format)
+{
+    const struct reader_column *c = d->column;
+    const enum cell_class class = class_of(c);
+
+    *format = (struct column_format){c->wanted == TYPE_INFERRED ? SDB_READER_TEXT : c->wanted,
+                                     MARK_POINT, ORDER_DMY, c->format.keeps_integers,
+                                     c->is_optional && sdb__profile_is_empty(&c->profile)};
+    if (class == CLASS_NUMBER) return decide_number(d, format);
+    if (class == CLASS_MOMENT) return decide_moment(d, format);
+    if (c->wanted != TYPE_INFERRED) return SDB_OK;
+    if (class == CLASS_TRUTH) format->type = SDB_READER_BOOLEAN;
+    if (class == CLASS_BLOB) format->type = SDB_READER_BLOB;
+    if (class == CLASS_NESTED) format->type = SDB_READER_JSON;
+    if (class == CLASS_TEXT) explain_text(d);
+    return SDB_OK;
+}
+
+sdb_status sdb__columns_decide(struct reader_column *columns, unsigned count,
+                               const sdb_import_options *options, char separator, bool is_final,
+                               bool *out_has_changed)
+{
+    struct decision d = {options, separator, .notices_left = is_final ? NOTICES_MAX + 1 : 0};
+
+    *out_has_changed = false;
+    if (!count) return SDB_OK;
+    gather_evidence(&d, columns, count);
+    for (struct reader_column *c = columns; c < columns + count; c++) {
+        struct column_format format;
+
+        d.column = c;
+        d.name = sdb__import_excerpt(c->name, strlen(c->name));
+        TRY(decide(&d, &format));
+        if (memcmp(&format, &c->format, sizeof format) != 0) *out_has_changed = true;
+        c->format = format;
+    }
+    return SDB_OK;
+}

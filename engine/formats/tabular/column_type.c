@@ -1,0 +1,281 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* column_type.c: the work for each cell: parse it, add it to its column's profile, convert it. */
+#include "engine/formats/tabular/column_type.h"
+
+#include <stdlib.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/decimal.h"
+
+enum { TEXTS_BEYOND_DOUBT = 1000 };
+
+void sdb__profile_reset(struct reader_column *c, const sdb_import_options *options)
+{
+    const unsigned order = options_order(options);
+
+    c->profile = (struct column_profile){.marks = MARK_ANY,
+                                         .orders = (uint8_t)(order ? order : ORDER_ANY)};
+    if (options->decimal) c->profile.marks = options->decimal == ',' ? MARK_COMMA : MARK_POINT;
+    c->profile.is_text = c->wanted == SDB_READER_TEXT && !c->is_optional;
+}
+
+static uint64_t cell_count(const struct column_profile *p)
+{
+    uint64_t count = 0;
+
+    for (int i = 0; i < CLASSES; i++) count += p->counts[i];
+    return count;
+}
+
+bool sdb__profile_is_empty(const struct column_profile *p)
+{
+    return cell_count(p) == 0;
+}
+
+/* ---- parsing ------------------------------------------------------------------------------ */
+
+static bool is_blob(const struct text_cell *cell)
+{
+    if (cell->size % 2 || cell->text[0] != '\\' || cell->text[1] != 'x') return false;
+    for (uint32_t i = 2; i < cell->size; i++)
+        if (!ascii_is_xdigit(cell->text[i])) return false;
+    return true;
+}
+
+static bool parse_truth(const struct text_cell *cell, bool is_expected, struct parsed_cell *out)
+{
+    const int truth = sdb__truth_parse(cell->text, cell->size, is_expected);
+
+    out->truth = truth == 1;
+    return truth >= 0;
+}
+
+/* A number with a currency before or after it; with `allows_percent`, also a percentage. */
+static bool parse_amount(struct text_cell cell, bool allows_percent, struct number *out)
+{
+    static const char *const units[] = {"%", "$", "€", "£", "¥", "EUR", "USD", "CHF", "GBP"};
+    const bool is_negative = *cell.text == '-';
+
+    if (cell.size > NUMBER_TEXT_MAX) return false;
+    if (is_negative) cell.text++, cell.size--;
+    for (size_t i = !allows_percent; i < sizeof units / sizeof *units; i++) {
+        const uint32_t size = (uint32_t)strlen(units[i]);
+        struct text_cell rest = {cell.text, cell.size - size, cell.kind, false};
+
+        if (cell.size <= size) continue;
+        if (memcmp(cell.text, units[i], size) == 0)
+            rest.text += size;
+        else if (memcmp(cell.text + rest.size, units[i], size) != 0)
+            continue;
+        if (rest.size > 2 && memcmp(rest.text + rest.size - 2, "\xc2\xa0", 2) == 0) rest.size -= 2;
+        rest = cell_trimmed(rest);
+        if (!rest.size || !sdb__number_parse(rest.text, rest.size, out)) return false;
+        if (is_negative && out->is_negative) return false;
+        out->is_negative |= is_negative;
+        out->traits |= NUMBER_DECORATED;
+        return true;
+    }
+    return false;
+}
+
+/* JSON says which values are numbers and booleans, but has no dates. */
+static enum cell_class parse_json(const struct reader_column *c, const struct text_cell *cell,
+                                  unsigned order, struct parsed_cell *out)
+{
+    enum { FINITE_EXPONENT_MAX = 290 };
+
+    if (cell->kind == CELL_NESTED) return CLASS_NESTED;
+    if (cell->kind == CELL_TRUTH) return parse_truth(cell, false, out) ? CLASS_TRUTH : CLASS_TEXT;
+    if (cell->kind == CELL_NUMBER) {
+        struct number *n = &out->number;
+
+        if (c->wanted == SDB_READER_BOOLEAN && parse_truth(cell, true, out)) return CLASS_TRUTH;
+        if (!sdb__number_parse(cell->text, cell->size, n) ||
+            (n->traits & NUMBER_CODE && abs(n->exponent) > FINITE_EXPONENT_MAX))
+            return CLASS_TEXT;
+        n->marks = MARK_POINT;
+        n->traits &= (uint8_t)~NUMBER_GROUPED;
+        return CLASS_NUMBER;
+    }
+    if (is_blob(cell)) return CLASS_BLOB;
+    return sdb__moment_parse(cell->text, cell->size, order, &out->moment) ? CLASS_MOMENT
+                                                                          : CLASS_TEXT;
+}
+
+static enum cell_class parse(const struct reader_column *c, const struct text_cell *cell,
+                             unsigned order, struct parsed_cell *out)
+{
+    const bool is_inferred = c->wanted == TYPE_INFERRED;
+    const bool expects_moment = c->profile.counts[CLASS_MOMENT] > 0;
+
+    if (cell->kind >= CELL_STRING && (is_inferred || cell->kind != CELL_STRING))
+        return parse_json(c, cell, order, out);
+    if (c->wanted == SDB_READER_BOOLEAN && parse_truth(cell, true, out)) return CLASS_TRUTH;
+    /* No text is both a number and a date, so the order of these attempts affects only speed. */
+    if (expects_moment && sdb__moment_parse(cell->text, cell->size, order, &out->moment))
+        return CLASS_MOMENT;
+    if (sdb__number_parse(cell->text, cell->size, &out->number))
+        return is_inferred && out->number.traits & NUMBER_CODE ? CLASS_TEXT : CLASS_NUMBER;
+    if (!expects_moment && sdb__moment_parse(cell->text, cell->size, order, &out->moment))
+        return CLASS_MOMENT;
+    if (parse_truth(cell, false, out)) return CLASS_TRUTH;
+    if (c->is_requested && parse_amount(*cell, false, &out->number)) return CLASS_NUMBER;
+    return is_blob(cell) ? CLASS_BLOB : CLASS_TEXT;
+}
+
+void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell, unsigned order,
+                     struct parsed_cell *out)
+{
+    out->class = (uint8_t)parse(c, cell, order, out);
+}
+
+/* ---- profiles ----------------------------------------------------------------------------- */
+
+static void set_example(struct example *example, const struct text_cell *cell, uint64_t line)
+{
+    *example = (struct example){line, sdb__import_excerpt(cell->text, cell->size)};
+}
+
+void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
+                      const struct parsed_cell *parsed, uint64_t line)
+{
+    const struct number *n = &parsed->number;
+    const struct moment *m = &parsed->moment;
+    unsigned class = parsed->class;
+    bool is_doubtful = false;
+
+    /* A cell that contradicts the conventions of earlier ones counts as text. */
+    if (class == CLASS_NUMBER && (p->marks & n->marks || cell->kind == CELL_NUMBER)) {
+        is_doubtful = n->marks == MARK_ANY && n->fraction && n->fraction != MARK_ANY;
+        p->marks = cell->kind == CELL_NUMBER ? MARK_POINT : p->marks & n->marks;
+        p->fraction |= n->fraction;
+        p->number_traits |= n->traits;
+        if (is_doubtful) p->doubtful |= n->fraction;
+    } else if (class == CLASS_MOMENT && p->orders & m->orders) {
+        is_doubtful = m->traits & MOMENT_ORDERED;
+        p->orders &= m->orders;
+        p->moment_traits |= m->traits;
+    } else if (class == CLASS_NUMBER || class == CLASS_MOMENT) {
+        class = CLASS_TEXT;
+    }
+    if (is_doubtful && !p->doubt.line) set_example(&p->doubt, cell, line);
+    if (!p->counts[class]++) {
+        struct number amount;
+
+        set_example(&p->firsts[class], cell, line);
+        if (class == CLASS_TEXT) p->has_unit = cell->size && parse_amount(*cell, true, &amount);
+        if (class == CLASS_NUMBER) p->first_number = sdb__number_real(n, cell->text, cell->size,
+                                                                      MARK_POINT);
+    }
+    if (class == CLASS_TEXT && p->counts[class] == TEXTS_BEYOND_DOUBT)
+        p->is_text = cell_count(p) < 2 * p->counts[class];
+}
+
+/* ---- conversion --------------------------------------------------------------------------- */
+
+static sdb_status convert_integer(const struct number *n, unsigned mark, struct value *out)
+{
+    uint64_t digits = n->digits;
+
+    if (n->traits & (NUMBER_OVERFLOW | NUMBER_INFINITE)) return SDB_END;
+    if (n->fraction & mark) { /* 3.00 and 1e3 fit a column that is declared INTEGER */
+        int power = n->exponent - n->tail;
+
+        for (; power < 0 && digits % 10 == 0; power++) digits /= 10;
+        for (; power > 0 && digits <= INT64_MAX / 10; power--) digits *= 10;
+        if (power) return SDB_END;
+    }
+    *out = value_int(n->is_negative ? (int64_t)(0 - digits) : (int64_t)digits);
+    return SDB_OK;
+}
+
+static sdb_status convert_decimal(const struct number *n, const struct text_cell *cell,
+                                  unsigned mark, struct arena *arena, struct value *out)
+{
+    char plain[NUMBER_TEXT_MAX + 8], text[DECIMAL_TEXT];
+    struct decimal decimal;
+
+    if (n->traits & NUMBER_INFINITE) return SDB_END;
+    if (!(n->traits & NUMBER_DECORATED) && (mark == MARK_POINT || !n->tail) &&
+        (n->digits || !n->is_negative)) {
+        *out = value_text(cell->text, cell->size);
+        return SDB_OK;
+    }
+    if (!sdb__decimal_read(plain, sdb__number_write(n, cell->text, cell->size, mark, plain),
+                           &decimal))
+        return SDB_END;
+    *out = value_text(text, sdb__decimal_write(&decimal, text));
+    return sdb__value_keep(arena, out);
+}
+
+static sdb_status convert_number(struct column_format format, const struct text_cell *cell,
+                                 const struct number *n, struct arena *arena, struct value *out)
+{
+    const unsigned mark = cell->kind == CELL_NUMBER ? MARK_POINT : format.mark;
+
+    if (!(n->marks & mark)) return SDB_END;
+    if (format.type == SDB_READER_INTEGER) return convert_integer(n, mark, out);
+    if (format.type == SDB_READER_DECIMAL) return convert_decimal(n, cell, mark, arena, out);
+    if (format.type != SDB_READER_REAL) return SDB_END;
+    if (format.keeps_integers && !(n->fraction & mark) && convert_integer(n, mark, out) == SDB_OK)
+        return SDB_OK;
+    /* Adding zero drops the sign of -0.0, as storing it would. */
+    *out = value_real(sdb__number_real(n, cell->text, cell->size, mark) + 0.0);
+    return SDB_OK;
+}
+
+static sdb_status convert_moment(struct column_format format, const struct text_cell *cell,
+                                 const struct moment *m, struct arena *arena, struct value *out)
+{
+    const bool has_time = format.type == SDB_READER_TIMESTAMP;
+    char *text;
+
+    if ((!has_time && format.type != SDB_READER_DATE) || !(m->orders & format.order))
+        return SDB_END;
+    /* A column that is declared DATE takes midnight, but loses no time of day. */
+    if (!has_time && (m->hour || m->minute || m->second || m->offset_minutes)) return SDB_END;
+    for (unsigned i = 0; !has_time && i < m->fraction_size; i++)
+        if (m->fraction[i] != '0') return SDB_END;
+    if (!(m->traits & MOMENT_RESPELLED) && has_time == !!(m->traits & MOMENT_TIME)) {
+        *out = value_text(cell->text, cell->size);
+        return SDB_OK;
+    }
+    text = sdb__arena_alloc(arena, MOMENT_TEXT_MAX);
+    if (!text) return SDB_NOMEM;
+    *out = value_text(text, sdb__moment_write(m, format.order, has_time, text));
+    return out->size ? SDB_OK : SDB_END;
+}
+
+static sdb_status convert_blob(const struct text_cell *cell, struct arena *arena, struct value *out)
+{
+    const uint32_t size = cell->size / 2 - 1;
+    const char *hex = cell->text + 2;
+    uint8_t *bytes = sdb__arena_alloc(arena, (size_t)size + 1);
+
+    if (!bytes) return SDB_NOMEM;
+    for (uint32_t i = 0; i < size; i++, hex += 2)
+        bytes[i] = (uint8_t)(ascii_hex_value(hex[0]) * 16 + ascii_hex_value(hex[1]));
+    *out = value_blob(bytes, size);
+    return SDB_OK;
+}
+
+sdb_status sdb__cell_convert(struct column_format format, const struct text_cell *cell,
+                             const struct parsed_cell *parsed, struct arena *arena,
+                             struct value *out)
+{
+    switch (parsed->class) {
+    case CLASS_NUMBER: return convert_number(format, cell, &parsed->number, arena, out);
+    case CLASS_MOMENT: return convert_moment(format, cell, &parsed->moment, arena, out);
+    case CLASS_TRUTH:
+        *out = value_int(parsed->truth);
+        return format.type == SDB_READER_BOOLEAN || (format.type == SDB_READER_INTEGER &&
+                                                     cell->kind == CELL_TRUTH) ? SDB_OK : SDB_END;
+    case CLASS_BLOB:
+        return format.type == SDB_READER_BLOB ? convert_blob(cell, arena, out) : SDB_END;
+    case CLASS_NESTED:
+        *out = value_text(cell->text, cell->size);
+        out->subtype = SUBTYPE_JSON;
+        return format.type == SDB_READER_JSON ? SDB_OK : SDB_END;
+    default: return SDB_END;
+    }
+}

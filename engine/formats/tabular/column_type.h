@@ -1,0 +1,95 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* column_type.h: infers the type of each column from its cells, and converts cells to values. */
+#ifndef SDB_ENGINE_FORMATS_TABULAR_COLUMN_TYPE_H
+#define SDB_ENGINE_FORMATS_TABULAR_COLUMN_TYPE_H
+
+#include "engine/formats/tabular/cell.h"
+#include "engine/formats/tabular/cell_parse.h"
+#include "engine/formats/tabular/import_config.h"
+#include "engine/value/value.h"
+
+enum { TYPE_INFERRED = 255 }; /* in place of an sdb_reader_type */
+
+enum cell_class { CLASS_NUMBER, CLASS_MOMENT, CLASS_TRUTH, CLASS_BLOB, CLASS_NESTED, CLASS_TEXT,
+                  CLASSES };
+
+/* What a cell looks like. */
+struct parsed_cell {
+    uint8_t class; /* enum cell_class */
+    union {
+        struct number number;
+        struct moment moment;
+        bool truth;
+    };
+};
+
+struct example {
+    uint64_t line; /* 0: there is none */
+    struct phrase quoted;
+};
+
+/* A summary of the cells that are not empty. */
+struct column_profile {
+    uint64_t counts[CLASSES];
+    uint8_t marks, orders;   /* the conventions that fit all numbers and dates */
+    uint8_t fraction;        /* MARK_…: those under which some number has a fraction */
+    uint8_t doubtful;        /* MARK_…: the marks seen in numbers like 1,234 and 1.234 */
+    uint8_t number_traits, moment_traits;
+    bool has_unit;           /* its first text is a number with a currency or percent sign */
+    bool is_text;            /* beyond doubt, so cells are no longer parsed */
+    double first_number;
+    struct example firsts[CLASSES];
+    struct example doubt;    /* the first cell that has several readings */
+};
+
+/* How cells are read. */
+struct column_format {
+    uint8_t type;  /* sdb_reader_type */
+    uint8_t mark;  /* MARK_POINT or MARK_COMMA */
+    uint8_t order; /* one ORDER_… */
+    bool keeps_integers; /* of SDB_READER_REAL */
+    bool is_dropped;
+};
+
+struct reader_column {
+    struct column_format format;
+    uint8_t wanted;    /* an sdb_reader_type, or TYPE_INFERRED */
+    bool is_requested; /* `wanted` comes from the `types` option, not from a table */
+    bool is_optional;  /* it has no name, and is dropped if it stays empty */
+    const char *name;
+    const char *key;   /* JSON: the member's name, which may hold NULs */
+    size_t key_size;
+    struct column_profile profile;
+};
+
+void sdb__profile_reset(struct reader_column *c, const sdb_import_options *options);
+bool sdb__profile_is_empty(const struct column_profile *p);
+
+/* Parses a cell that is trimmed and not empty. */
+void sdb__cell_parse(const struct reader_column *c, const struct text_cell *cell, unsigned order,
+                     struct parsed_cell *out);
+void sdb__profile_add(struct column_profile *p, const struct text_cell *cell,
+                      const struct parsed_cell *parsed, uint64_t line);
+/*
+ * Converts a parsed cell for a column whose type is not text. Rewritten text goes to the arena.
+ * SDB_END, without a message: it does not fit the format.
+ */
+SDB_MUST_USE sdb_status sdb__cell_convert(struct column_format format, const struct text_cell *cell,
+                                          const struct parsed_cell *parsed, struct arena *arena,
+                                          struct value *out);
+
+/*
+ * Sets the format of every column from the profiles (column_decide.c). SDB_INVALID: a column is
+ * ambiguous. `is_final`: report each guess. *out_has_changed: some format differs from before.
+ */
+SDB_MUST_USE sdb_status sdb__columns_decide(struct reader_column *columns, unsigned count,
+                                            const sdb_import_options *options, char separator,
+                                            bool is_final, bool *out_has_changed);
+
+/* The ORDER_… that the options ask for, or 0. */
+static inline unsigned options_order(const sdb_import_options *options)
+{
+    return options->date_order ? 1u << (options->date_order - SDB_IMPORT_DAY_FIRST) : 0;
+}
+
+#endif

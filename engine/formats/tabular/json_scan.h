@@ -1,0 +1,33 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* json_scan.h: validates one JSON value in text that may end too early, and lists its members. */
+#ifndef SDB_ENGINE_FORMATS_TABULAR_JSON_SCAN_H
+#define SDB_ENGINE_FORMATS_TABULAR_JSON_SCAN_H
+
+#include <stddef.h>
+
+#include "engine/formats/tabular/cell.h"
+
+struct json_member {
+    struct text_cell key, value;
+};
+
+struct json_record {
+    /* Set by the caller: NULL, or room for the SDB_IMPORT_COLUMNS_MAX members of an object. */
+    struct json_member *members;
+    unsigned count;
+    struct text_cell value;   /* the whole value */
+    size_t size;         /* of its text; after a failure, the offset of the byte at fault */
+    uint64_t lines;      /* line ends in that text */
+    const char *problem; /* after SCAN_BAD and SCAN_LIMIT; static storage */
+};
+
+/* Scans the value that starts at `at`. The other parameters are those of sdb__csv_scan. */
+enum scan_result sdb__json_scan(const char *at, const char *end, bool is_last,
+                                struct json_record *record);
+
+static inline bool json_is_space(char c)
+{
+    return c == ' ' || c == '\n' || c == '\r' || c == '\t';
+}
+
+#endif

@@ -1,0 +1,392 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* reader_csv.c: the header and the rows of delimited text. */
+#include "engine/base/ascii.h"
+#include "engine/base/bytes.h"
+#include "engine/formats/tabular/csv_sniff.h"
+#include "engine/formats/tabular/row_reader.h"
+
+/* Scans the next row and moves past it. The result is SDB_CONSTRAINT if it is malformed. */
+static sdb_status scan(sdb_reader *r, struct csv_row *row)
+{
+    struct sdb_input *in = &r->input;
+    enum scan_result result = SCAN_MORE;
+
+    row->cells = r->cells;
+    for (;;) {
+        if (in->at < in->end)
+            result = sdb__csv_scan(&r->layout.dialect, in->data + in->at, in->data + in->end,
+                                   in->is_last, row);
+        if (result != SCAN_MORE) break;
+        if (in->is_last) return SDB_END;
+        TRY(sdb__input_extend(in));
+    }
+    r->line = in->line;
+    if (result == SCAN_LIMIT)
+        return IMPORT_FAIL(&in->options, SDB_LIMIT, "line %llu: more than 4,096 columns",
+                           (unsigned long long)r->line);
+    if (row->size > in->options.max_row_bytes + 2) return sdb__input_fail_long_row(in);
+    in->at += row->size;
+    in->line += row->lines;
+    if (result == SCAN_DONE) return SDB_OK;
+    return READER_BAD_ROW(r, "%s; if quotes are ordinary characters here, use %s", row->problem,
+                          OPTION(&in->options, "quote", "none"));
+}
+
+/* The window is not read again after a row has been scanned, so cells are rewritten in place. */
+static void finish_cells(sdb_reader *r, const struct csv_row *row)
+{
+    char *const data = r->input.data;
+
+    for (unsigned i = 0; (row->has_escapes || r->layout.trims) && i < row->count; i++) {
+        struct text_cell *cell = &row->cells[i];
+
+        if (cell->is_escaped)
+            sdb__csv_unescape(cell, r->layout.dialect.quote, data + (cell->text - data));
+        if (r->layout.trims && cell->kind == CELL_PLAIN) *cell = cell_trimmed(*cell);
+    }
+}
+
+/* ---- the start of the file ---------------------------------------------------------------- */
+
+/* Excel reads and writes "sep=;" as a first line. Returns that separator, or 0. */
+static char take_separator_line(struct sdb_input *in)
+{
+    const char *from = in->data + in->at, *end = in->data + in->end;
+    const char *at = from + (from < end && *from == '"');
+    char separator;
+
+    if (end - at < 6 || ascii_ncasecmp(at, "sep=", 4) != 0) return 0;
+    separator = at[4];
+    at += 5 + (*from == '"' && at[5] == '"');
+    if (at == end || (*at != '\r' && *at != '\n') || ascii_is_alnum(separator) ||
+        (!ascii_is_print(separator) && separator != '\t') || separator == in->options.quote ||
+        separator == in->options.line_end)
+        return 0;
+    at += 1 + (*at == '\r' && at + 1 < end && at[1] == '\n');
+    in->at += (size_t)(at - from);
+    in->line++;
+    return separator;
+}
+
+static sdb_status guess_layout(sdb_reader *r, struct csv_guess *guess)
+{
+    struct sdb_input *in = &r->input;
+    sdb_import_options options = in->options;
+    const char stated = take_separator_line(in);
+
+    if (!options.separator) options.separator = stated;
+    for (;;) {
+        sdb__csv_sniff(&options, in->data + in->at, in->data + in->end, in->is_last, r->cells,
+                       guess);
+        if (guess->has_rows || in->is_last) break;
+        TRY(sdb__input_extend(in));
+    }
+    if (guess->rival)
+        return IMPORT_FAIL(&options, SDB_INVALID, "the separator is ambiguous: both %s and %s give "
+                           "even rows; use %s or %s", SEPARATOR(guess->dialect.separator),
+                           SEPARATOR(guess->rival),
+                           OPTION(&options, "separator", SEPARATOR(guess->dialect.separator)),
+                           OPTION(&options, "separator", SEPARATOR(guess->rival)));
+    if (!options.separator && options.likely_separator &&
+        guess->dialect.separator != options.likely_separator && guess->dialect.separator != ',')
+        IMPORT_WARN(&options, "the separator is %s (%s)", SEPARATOR(guess->dialect.separator),
+                    OPTION(&options, "separator", "C"));
+    return SDB_OK;
+}
+
+static void skip_titles(sdb_reader *r, const struct csv_guess *guess)
+{
+    struct sdb_input *in = &r->input;
+    const char *title = in->data + in->at + guess->title_offset;
+    size_t size = 0;
+
+    while (guess->title_offset + size < guess->offset && title[size] != '\n' && title[size] != '\r')
+        size++;
+    in->at += guess->offset;
+    in->line += guess->lines;
+    if (guess->titles)
+        IMPORT_WARN(&in->options, "skipped %u title row%s above the header on line %llu, starting "
+                    "with %s (%s)", guess->titles, plural(guess->titles),
+                    (unsigned long long)in->line, EXCERPT(title, size),
+                    OPTION(&in->options, "skip", "N"));
+}
+
+static bool has_header(const sdb_reader *r, const struct csv_guess *guess,
+                       const struct csv_row *row)
+{
+    const unsigned flags = reader_options(r)->flags;
+
+    if (flags & SDB_IMPORT_NO_HEADER) return false;
+    if (flags & (SDB_IMPORT_HEADER | SDB_IMPORT_TEXT) || !guess->looks_like_data) return true;
+    for (unsigned i = 0; i < row->count; i++) {
+        const struct text_cell name = cell_trimmed(row->cells[i]);
+
+        if (!sdb__target_find(r->target, name.text, name.size)) return false;
+    }
+    return true;
+}
+
+/* Is there a space after every separator? */
+static bool is_padded(const struct csv_row *row)
+{
+    unsigned padded = 0;
+
+    for (const struct text_cell *cell = row->cells + 1; cell < row->cells + row->count; cell++) {
+        if (cell->kind == CELL_QUOTED ? cell->text[-2] == ' ' : cell->size && *cell->text == ' ')
+            padded++;
+        else if (cell->size)
+            return false;
+    }
+    return padded > 0;
+}
+
+/* Are all names in quotes, some without need? */
+static bool is_all_quoted(const struct csv_row *row)
+{
+    bool is_needless = false;
+
+    for (const struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++) {
+        uint32_t plain = 0;
+
+        if (cell->kind != CELL_QUOTED) return false;
+        while (plain < cell->size && !strchr(",;|\t\"\r\n", cell->text[plain])) plain++;
+        is_needless |= plain && plain == cell->size;
+    }
+    return is_needless;
+}
+
+static sdb_status take_header(sdb_reader *r, struct csv_row *row)
+{
+    const sdb_import_options *o = reader_options(r);
+    const bool is_typed = r->phase != PHASE_TEXT;
+
+    if (row->has_stray_quote)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu: the header has text after a closing quote; "
+                           "if quotes are ordinary characters here, use %s",
+                           (unsigned long long)r->line, OPTION(o, "quote", "none"));
+    finish_cells(r, row);
+    r->layout.min_cells = 1;
+    for (unsigned i = 0; i < row->count; i++) {
+        struct text_cell *name = &row->cells[i];
+
+        if (is_typed && !(o->flags & SDB_IMPORT_NO_TRIM)) *name = cell_trimmed(*name);
+        if (is_typed && !(o->flags & SDB_IMPORT_RAW)) (void)sdb__cell_unguard(name);
+        if (name->size) r->layout.min_cells = i + 1;
+    }
+    return sdb__columns_from_header(r, row->cells, row->count);
+}
+
+/* The first row that is not malformed gives the number of columns. */
+static sdb_status count_columns(sdb_reader *r, sdb_status status, struct csv_row *row)
+{
+    if (!(reader_options(r)->flags & SDB_IMPORT_NO_HEADER))
+        IMPORT_WARN(reader_options(r), "line %llu looks like data, so the file is read without a "
+                    "header (%s)", (unsigned long long)r->line,
+                    OPTION(reader_options(r), "header", NULL));
+    for (unsigned i = 0; status == SDB_CONSTRAINT && i < SNIFF_ROWS; i++) {
+        const struct sdb_input *in = &r->input;
+
+        /* Only within the window, because a pipe cannot go back for the malformed rows. */
+        if (in->at == in->end ||
+            sdb__csv_scan(&r->layout.dialect, in->data + in->at, in->data + in->end, in->is_last,
+                          row) == SCAN_MORE)
+            break;
+        status = scan(r, row);
+    }
+    TRY(status);
+    r->layout.min_cells = row->count;
+    return sdb__columns_from_header(r, NULL, row->count);
+}
+
+static sdb_status read_first_row(sdb_reader *r, const struct csv_guess *guess)
+{
+    struct sdb_input *in = &r->input;
+    struct file_layout *layout = &r->layout;
+    const unsigned flags = in->options.flags;
+    struct csv_row row = {0};
+    const sdb_status status = scan(r, &row);
+
+    if (status != SDB_OK && (status != SDB_CONSTRAINT || !(flags & SDB_IMPORT_NO_HEADER)))
+        return status;
+    layout->has_header = has_header(r, guess, &row);
+    layout->has_extra_cell = guess->has_extra_cell && layout->has_header;
+    layout->trims = flags & SDB_IMPORT_TRIM;
+    if (status == SDB_OK && !(flags & (SDB_IMPORT_NO_TRIM | SDB_IMPORT_ANY_BYTES)) &&
+        (layout->has_header || r->phase != PHASE_TEXT) && !layout->trims && is_padded(&row)) {
+        layout->trims = true;
+        IMPORT_WARN(&in->options, "a space follows each separator, so spaces around cells are "
+                    "dropped (%s)", OPTION(&in->options, "no-trim", NULL));
+    }
+    layout->quotes_all = status == SDB_OK && is_all_quoted(&row) && !guess->has_unquoted_empty_cell;
+    if (!layout->has_header) return count_columns(r, status, &row);
+    layout->header_digest = sdb__digest(in->data + in->at - row.size, row.size, 0);
+    layout->data_offset = in->offset + in->at;
+    layout->data_line = in->line;
+    return take_header(r, &row);
+}
+
+/* Fixed-width exports leave a NUL here and there, but seldom in the first line. */
+static bool looks_binary(const struct sdb_input *in)
+{
+    const char *at = in->data + in->at, *end = in->data + in->end;
+    const char *first = memchr(at, 0, (size_t)(end - at));
+
+    if (!first) return false;
+    if (!sdb__count_line_ends(at, first)) return true;
+    for (size_t controls = 0; first < end; first++)
+        if (*first > 0 && *first < '\t' && ++controls > 2) return true;
+    return false;
+}
+
+sdb_status sdb__csv_begin(sdb_reader *r)
+{
+    struct sdb_input *in = &r->input;
+    struct file_layout *layout = &r->layout;
+    struct csv_guess guess;
+    sdb_status status;
+
+    if (!(in->options.flags & SDB_IMPORT_TEXT) && !in->options.encoding && looks_binary(in))
+        return IMPORT_FAIL(&in->options, SDB_INVALID, "the file has NUL bytes, so it does not look "
+                           "like text; to read it anyway, use %s",
+                           OPTION(&in->options, "encoding", "utf-8"));
+    TRY(guess_layout(r, &guess));
+    layout->dialect = guess.dialect;
+    layout->data_offset = in->offset + in->at;
+    layout->data_line = in->line;
+    if (!guess.has_rows) return SDB_OK;
+    skip_titles(r, &guess);
+    layout->header_offset = in->offset + in->at;
+    layout->header_line = in->line;
+    status = read_first_row(r, &guess);
+    if (status != SDB_OK) return status == SDB_CONSTRAINT ? SDB_INVALID : status;
+    return sdb__input_seek(in, layout->data_offset, layout->data_line);
+}
+
+sdb_status sdb__csv_verify(sdb_reader *r)
+{
+    struct sdb_input *in = &r->input;
+    struct csv_row row = {0};
+    sdb_status status;
+
+    if (!r->layout.has_header) return SDB_OK;
+    TRY(sdb__input_seek(in, r->layout.header_offset, r->layout.header_line));
+    status = scan(r, &row);
+    if (status < SDB_OK && status != SDB_CONSTRAINT) return status;
+    if (status != SDB_OK ||
+        sdb__digest(in->data + in->at - row.size, row.size, 0) != r->layout.header_digest)
+        return sdb__reader_fail_changed(r);
+    return SDB_OK;
+}
+
+/* ---- rows --------------------------------------------------------------------------------- */
+
+static bool is_blank_line(sdb_reader *r, const struct csv_row *row)
+{
+    const unsigned flags = reader_options(r)->flags;
+
+    if (row->count > 1 || row->cells->kind != CELL_PLAIN || cell_trimmed(*row->cells).size)
+        return false;
+    if (r->column_count > 1) return true;
+    /* In a file of one column it may be a value. */
+    if (flags & SDB_IMPORT_KEEP_EMPTY_ROWS || (row->cells->size && r->phase == PHASE_TEXT))
+        return false;
+    if (r->phase != PHASE_TEXT && r->column_count) tally_add(&r->pass.empty_rows, r->line);
+    return true;
+}
+
+/* Spreadsheets save rows that were only formatted as separators without text. */
+static bool is_empty_row(sdb_reader *r, const struct csv_row *row)
+{
+    if (r->phase == PHASE_TEXT || reader_options(r)->flags & SDB_IMPORT_KEEP_EMPTY_ROWS)
+        return false;
+    for (const struct text_cell *cell = row->cells; cell < row->cells + row->count; cell++)
+        if (cell->size || (cell->kind == CELL_QUOTED && !r->layout.quotes_all)) return false;
+    tally_add(&r->pass.empty_rows, r->line);
+    return true;
+}
+
+/* A stray pair of quotes hides the rows between them in one cell. */
+static void check_swallowed_rows(sdb_reader *r, const struct csv_row *row)
+{
+    const char separator = r->layout.dialect.separator, *end = r->input.data + r->input.at;
+    uint64_t separators = 0;
+
+    if (r->column_count < (separator == ',' ? 3u : 2u) || r->pass.swallowed_rows.count) return;
+    for (const char *at = end - row->size; at < end; at++) separators += *at == separator;
+    if (separators == (r->column_count - 1) * row->lines)
+        tally_add(&r->pass.swallowed_rows, r->line);
+}
+
+static bool is_total(const struct csv_row *row)
+{
+    static const char *const words[] = {"total", "totals", "grand total", "sum",
+                                        "summe", "gesamt", "gesamtsumme"};
+    const struct text_cell *cell = &row->cells[!row->cells->size && row->count > 1];
+    const int first = cell->size ? ascii_to_lower(*cell->text) : 0;
+
+    for (size_t i = 0; first > '9' && i < sizeof words / sizeof *words; i++) {
+        const size_t size = first == *words[i] ? strlen(words[i]) : SIZE_MAX;
+
+        if (cell->size >= size && ascii_ncasecmp(cell->text, words[i], size) == 0 &&
+            (cell->size == size || cell->text[size] == ':' || cell->text[size] == ' '))
+            return true;
+    }
+    return false;
+}
+
+static sdb_status fail_width(const sdb_reader *r, unsigned count)
+{
+    const sdb_import_options *o = reader_options(r);
+    const char *first = r->layout.has_header ? "header" : "first row";
+
+    if (r->phase == PHASE_TEXT || o->flags & SDB_IMPORT_KEEP_GOING)
+        return READER_BAD_ROW(r, "found %u column%s, but the %s has %u", count, plural(count),
+                              first, r->column_count);
+    if (count > r->column_count)
+        return READER_BAD_ROW(r, "found %u columns, but the %s on line %llu has %u when split at "
+                              "%s; use %s if that is wrong, %s to skip title rows, or %s to skip "
+                              "such rows", count, first, (unsigned long long)r->layout.header_line,
+                              r->column_count, SEPARATOR(r->layout.dialect.separator),
+                              OPTION(o, "separator", "C"), OPTION(o, "skip", "N"),
+                              OPTION(o, "keep-going", NULL));
+    return READER_BAD_ROW(r,
+                          "found %u column%s, but the %s has %u: %s; use %s to skip a footer, %s "
+                          "to fill short rows with NULL, or %s to skip them",
+                          count, plural(count), first, r->column_count,
+                          EXCERPT(r->cells->text, r->cells->size), OPTION(o, "skip-footer", "N"),
+                          OPTION(o, "pad-rows", NULL), OPTION(o, "keep-going", NULL));
+}
+
+static sdb_status even_out(sdb_reader *r, unsigned count)
+{
+    const bool is_ragged = reader_options(r)->flags & SDB_IMPORT_RAGGED;
+
+    if (r->layout.has_extra_cell && count == r->column_count + 1 &&
+        !cell_trimmed(r->cells[count - 1]).size)
+        return SDB_OK;
+    if (is_ragged && r->phase == PHASE_TEXT) {
+        r->cell_count = count;
+        return SDB_OK;
+    }
+    if (count > r->column_count || (count < r->layout.min_cells && !is_ragged))
+        return fail_width(r, count);
+    if (count < r->layout.min_cells) tally_add(&r->pass.padded_rows, r->line);
+    while (count < r->column_count) r->cells[count++] = (struct text_cell){.text = ""};
+    return SDB_OK;
+}
+
+sdb_status sdb__csv_next(sdb_reader *r)
+{
+    struct csv_row row;
+
+    do {
+        TRY(scan(r, &row));
+    } while ((!row.cells->size || row.count == 1) &&
+             (is_blank_line(r, &row) || is_empty_row(r, &row)));
+    if (row.has_stray_quote) tally_add(&r->pass.stray_quotes, r->line);
+    if (row.lines > 1) check_swallowed_rows(r, &row);
+    finish_cells(r, &row);
+    if (r->phase != PHASE_TEXT) r->pass.total_line = is_total(&row) ? r->line : 0;
+    r->cell_count = r->column_count;
+    return row.count == r->column_count ? SDB_OK : even_out(r, row.count);
+}

@@ -1,0 +1,288 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * reader_json.c: the records of a JSON file: the elements of its array, or its values in sequence.
+ *
+ * The members of an object become the cells of a row; any other record is a row with one member,
+ * "value". Objects mostly list their members in one order, so the column after that of the previous
+ * member is tried before the hash table.
+ */
+#include "engine/formats/tabular/row_reader.h"
+#include "engine/value/json.h"
+
+static const char *skip_spaces(const char *at, const char *end)
+{
+    while (at < end && json_is_space(*at)) at++;
+    return at;
+}
+
+bool sdb__json_is_likely(const struct sdb_input *in)
+{
+    const char *end = in->data + in->end, *at = skip_spaces(in->data + in->at, end), *next;
+    struct json_record record = {0};
+    enum scan_result result;
+
+    if (at == end || (*at != '{' && *at != '[')) return false;
+    result = sdb__json_scan(at, end, in->is_last, &record);
+    next = at + record.size;
+    if (result == SCAN_DONE) return next == end || (*next != ',' && *next != ';' && *next != '|');
+    if (result != SCAN_BAD) return true;
+    /* Broken JSON should get a JSON error, but [id],[name] is a CSV header. */
+    next = skip_spaces(at + 1, end);
+    return next < end && (*next == '"' || *next == '{' || (*at == '{' && *next == '\''));
+}
+
+/* Skips white space. *out_next is the byte after it; SDB_END if there is none. */
+static sdb_status peek(struct sdb_input *in, char *out_next)
+{
+    for (;;) {
+        for (; in->at < in->end && json_is_space(in->data[in->at]); in->at++) {
+            const bool is_cr = in->data[in->at] == '\r';
+
+            if (is_cr && in->at + 1 == in->end && !in->is_last) break; /* an LF may follow */
+            in->line += in->data[in->at] == '\n' || (is_cr && in->data[in->at + 1] != '\n');
+        }
+        if (in->at < in->end && in->data[in->at] != '\r') break;
+        if (in->is_last) return SDB_END;
+        TRY(sdb__input_extend(in));
+    }
+    *out_next = in->data[in->at];
+    return SDB_OK;
+}
+
+static sdb_status fail_here(const sdb_reader *r, const char *problem)
+{
+    const struct sdb_input *in = &r->input;
+    const char *at = in->data + in->at;
+    size_t size = 0;
+
+    while (in->at + size < in->end && size < 24 && at[size] != '\n' && at[size] != '\r') size++;
+    return IMPORT_FAIL(&in->options, SDB_INVALID, "line %llu: %s, at %s",
+                       (unsigned long long)in->line, problem,
+                       in->at < in->end ? EXCERPT(at, size) : "the end of the file");
+}
+
+/* As peek, where the file must not end. */
+static sdb_status peek_more(sdb_reader *r, char *out_next)
+{
+    const sdb_status status = peek(&r->input, out_next);
+
+    return status == SDB_END ? fail_here(r, "invalid JSON: the text is incomplete") : status;
+}
+
+/* In a sequence, reading continues on the line after the start of a malformed record. */
+static sdb_status reject(sdb_reader *r, const struct json_record *record, bool is_final)
+{
+    struct sdb_input *in = &r->input;
+    const char *at = in->data + in->at, *fault = at + record->size;
+    const char *shown = record->size > 24 ? fault - 24 : at;
+    const char *end = fault + (in->at + record->size < in->end);
+    const unsigned long long line = in->line + record->lines;
+    const struct phrase context = sdb__import_excerpt(shown, (size_t)(end - shown));
+
+    if (!is_final) TRY(sdb__input_skip_lines(in, in->line));
+    if (line != r->line)
+        return IMPORT_FAIL(&in->options, is_final ? SDB_INVALID : SDB_CONSTRAINT, "line %llu: "
+                           "invalid JSON in the value that starts on line %llu: %s, near %s", line,
+                           (unsigned long long)r->line, record->problem, context.text);
+    return IMPORT_FAIL(&in->options, is_final ? SDB_INVALID : SDB_CONSTRAINT,
+                       "line %llu: invalid JSON: %s, near %s", line, record->problem, context.text);
+}
+
+/* Scans the value at the start of the window, and moves past it. */
+static sdb_status scan(sdb_reader *r, struct json_record *record)
+{
+    struct sdb_input *in = &r->input;
+    enum scan_result result;
+
+    r->line = in->line;
+    while ((result = sdb__json_scan(in->data + in->at, in->data + in->end, in->is_last, record)) ==
+           SCAN_MORE)
+        TRY(sdb__input_extend(in));
+    if (result == SCAN_LIMIT)
+        return IMPORT_FAIL(&in->options, SDB_LIMIT, "line %llu: the JSON value %s %s",
+                           (unsigned long long)(in->line + record->lines),
+                           *record->problem == 'n' ? "is" : "has", record->problem);
+    if (result == SCAN_BAD) return reject(r, record, r->layout.is_array);
+    if (record->size > in->options.max_row_bytes) return sdb__input_fail_long_row(in);
+    in->at += record->size;
+    in->line += record->lines;
+    return SDB_OK;
+}
+
+static sdb_status unescape(sdb_reader *r, struct text_cell *cell)
+{
+    const uint8_t *text = (const uint8_t *)cell->text;
+    uint8_t *to = sdb__arena_alloc(&r->texts, (size_t)cell->size + 2);
+
+    if (!to) return SDB_NOMEM;
+    cell->size = (uint32_t)sdb__json_unescape((struct json){text - 1, text + cell->size + 1}, to);
+    cell->text = (const char *)to;
+    cell->is_escaped = false;
+    return SDB_OK;
+}
+
+/* Drops the white space between tokens, in place, so that indentation does not change a value. */
+static void minify(sdb_reader *r, struct text_cell *cell)
+{
+    char *text = r->input.data + (cell->text - r->input.data);
+    bool is_in_string = false;
+    uint32_t size = 0;
+
+    for (uint32_t i = 0; i < cell->size; i++) {
+        if (text[i] == '"') is_in_string = !is_in_string;
+        if (text[i] == '\\') text[size++] = text[i++];
+        if (is_in_string || !json_is_space(text[i])) text[size++] = text[i];
+    }
+    cell->size = size;
+}
+
+/* ---- the start of the file ---------------------------------------------------------------- */
+
+/* Moves to the value of a member of the object at the start of the window. */
+static sdb_status enter_member(sdb_reader *r, const char *name, size_t size)
+{
+    struct sdb_input *in = &r->input;
+    char next = 0;
+
+    TRY(peek_more(r, &next));
+    for (char opener = '{'; next == opener; opener = ',') {
+        struct json_record record = {0};
+        bool is_wanted;
+
+        in->at++;
+        TRY(peek_more(r, &next));
+        if (next != '"') break;
+        TRY(scan(r, &record));
+        if (record.value.is_escaped) TRY(unescape(r, &record.value));
+        is_wanted = record.value.size == size && memcmp(record.value.text, name, size) == 0;
+        sdb__arena_reset(&r->texts);
+        TRY(peek_more(r, &next));
+        if (next != ':') return fail_here(r, "invalid JSON: expected a colon");
+        in->at++;
+        TRY(peek_more(r, &next));
+        if (is_wanted) return SDB_OK;
+        TRY(scan(r, &record));
+        TRY(peek_more(r, &next));
+    }
+    return IMPORT_FAIL(&in->options, SDB_INVALID,
+                       "line %llu: expected an object with the member %s",
+                       (unsigned long long)in->line, EXCERPT(name, size));
+}
+
+/* JSON Lines whose records are arrays: a whole array is on the first line, and more follows. */
+static bool has_array_lines(const struct sdb_input *in)
+{
+    const char *at = in->data + in->at, *end = in->data + in->end;
+    struct json_record record = {0};
+
+    return sdb__json_scan(at, end, in->is_last, &record) == SCAN_DONE && !record.lines &&
+           *skip_spaces(at + 1, end) != '{' && skip_spaces(at + record.size, end) < end;
+}
+
+sdb_status sdb__json_begin(sdb_reader *r)
+{
+    struct sdb_input *in = &r->input;
+    const char *records = in->options.records;
+    sdb_status status;
+    char next = 0;
+
+    r->layout.is_array = true; /* until then, every error is final */
+    for (const char *at = records; at && *at;) {
+        const size_t size = strcspn(at, ".");
+
+        TRY(enter_member(r, at, size));
+        at += size + (at[size] == '.');
+    }
+    status = peek(in, &next);
+    if (status < SDB_OK) return status;
+    if (records && *records && next != '[') return fail_here(r, "expected an array of records");
+    r->layout.is_array = next == '[' && ((records && *records) || !has_array_lines(in));
+    in->at += r->layout.is_array;
+    r->layout.data_offset = in->offset + in->at;
+    r->layout.data_line = in->line;
+    if (!(in->options.flags & SDB_IMPORT_DOCUMENTS)) return SDB_OK;
+    return sdb__columns_from_header(r, &(struct text_cell){"json", 4, CELL_PLAIN, false}, 1);
+}
+
+/* ---- records ------------------------------------------------------------------------------ */
+
+/* Moves to the next element. Another array may follow the first, as pages of an API do. */
+static sdb_status find_element(sdb_reader *r)
+{
+    struct sdb_input *in = &r->input;
+    char next = 0;
+
+    for (;;) {
+        TRY(peek_more(r, &next));
+        if (next != ']') break;
+        in->at++;
+        if (in->options.records && *in->options.records) return SDB_END;
+        TRY(peek(in, &next));
+        if (next != '[') return fail_here(r, "invalid JSON: unexpected text after the array");
+        in->at++;
+        r->pass.has_element = false;
+    }
+    if (r->pass.has_element) {
+        if (next != ',') return fail_here(r, "invalid JSON: expected a comma or closing bracket");
+        in->at++;
+        TRY(peek_more(r, &next));
+    }
+    r->pass.has_element = true;
+    return SDB_OK;
+}
+
+static sdb_status find_column(sdb_reader *r, const struct text_cell *key, unsigned *column)
+{
+    const unsigned known = r->column_count;
+    sdb_status status;
+
+    if (*column < known && r->columns[*column].key_size == key->size &&
+        memcmp(r->columns[*column].key, key->text, key->size) == 0)
+        return SDB_OK;
+    status = sdb__column_for_key(r, key, r->phase != PHASE_FINAL, column);
+    if (status == SDB_NOTFOUND) return sdb__reader_fail_changed(r);
+    if (status == SDB_OK && *column == known) {
+        r->cells[known] = (struct text_cell){0};
+        r->must_restart |= r->phase == PHASE_PROVISIONAL;
+    }
+    return status;
+}
+
+static sdb_status place_members(sdb_reader *r, struct json_member *members, unsigned count)
+{
+    unsigned column = 0;
+
+    memset(r->cells, 0, r->column_count * sizeof *r->cells);
+    for (struct json_member *m = members; m < members + count; m++, column++) {
+        if (m->key.is_escaped) TRY(unescape(r, &m->key));
+        if (m->value.is_escaped) TRY(unescape(r, &m->value));
+        if (m->value.kind == CELL_NESTED && r->phase != PHASE_INFERRING) minify(r, &m->value);
+        TRY(find_column(r, &m->key, &column));
+        if (r->cells[column].text)
+            return READER_BAD_ROW(r, "the object has the member %s twice",
+                                  EXCERPT(m->key.text, m->key.size));
+        r->cells[column] = m->value;
+    }
+    r->cell_count = r->column_count;
+    return SDB_OK;
+}
+
+sdb_status sdb__json_next_record(sdb_reader *r)
+{
+    struct json_record record = {.members = r->members};
+    struct json_member only = {.key = {"value", 5, CELL_STRING, false}};
+    char next = 0;
+
+    TRY(r->layout.is_array ? find_element(r) : peek(&r->input, &next));
+    TRY(scan(r, &record));
+    if (reader_options(r)->flags & SDB_IMPORT_DOCUMENTS) {
+        r->cells[0] = (struct text_cell){r->input.data + r->input.at - record.size,
+                                    (uint32_t)record.size, CELL_NESTED, false};
+        r->cell_count = 1;
+        return SDB_OK;
+    }
+    if (record.value.kind == CELL_NESTED && *record.value.text == '{')
+        return place_members(r, record.members, record.count);
+    only.value = record.value;
+    return place_members(r, &only, 1);
+}

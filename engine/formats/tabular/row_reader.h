@@ -1,0 +1,162 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * row_reader.h: the state of an sdb_reader, and the calls by which SQL uses it.
+ *
+ * Types come from the whole file. To save a pass, a loader may start with the types of a sample:
+ * the reader then profiles the rows as it returns them, and ends early with `must_restart` if the
+ * sample was misleading. The loader undoes its work, calls sdb__reader_infer and reads again.
+ */
+#ifndef SDB_ENGINE_FORMATS_TABULAR_ROW_READER_H
+#define SDB_ENGINE_FORMATS_TABULAR_ROW_READER_H
+
+#include "engine/formats/tabular/column_type.h"
+#include "engine/formats/tabular/csv_scan.h"
+#include "engine/formats/tabular/json_scan.h"
+#include "engine/formats/tabular/text_input.h"
+
+/* A column of the existing table that the rows are for. */
+struct target_column {
+    const char *name;
+    uint8_t type;    /* an sdb_reader_type, or TYPE_INFERRED */
+    bool is_numeric; /* it has NUMERIC affinity, so with SDB_READER_REAL it keeps integers */
+};
+
+struct target {
+    const struct target_column *columns;
+    unsigned count; /* 0: there is no such table */
+};
+
+/* What opening found out about the file. */
+struct file_layout {
+    sdb_import_format format;
+    uint64_t data_offset, data_line; /* where the first row may start */
+    /* CSV */
+    struct csv_dialect dialect;
+    bool has_header;
+    bool trims;
+    bool quotes_all;       /* so "" is a missing value, not an empty text */
+    unsigned min_cells;    /* a row may lack the unnamed columns at the end */
+    bool has_extra_cell;   /* or have a trailing separator that the header lacks */
+    uint64_t header_offset, header_line, header_digest;
+    /* JSON */
+    bool is_array;
+};
+
+/* Something that may happen on many lines, and is reported once. */
+struct tally {
+    uint64_t count, first_line;
+};
+
+/* What one pass over the rows has met. */
+struct pass {
+    uint64_t rows, skipped;
+    struct tally stray_quotes, swallowed_rows, empty_rows, padded_rows, guards;
+    uint64_t total_line; /* of the last row, if that looks like a sum */
+    bool has_element;    /* JSON: a comma or the end of the array comes next */
+    bool has_ended;
+};
+
+enum reader_phase {
+    PHASE_TEXT,        /* there are no types */
+    PHASE_INFERRING,   /* rows are profiled, and not returned */
+    PHASE_PROVISIONAL, /* rows are profiled, and converted by the types of a sample */
+    PHASE_FINAL,
+    PHASE_FAILED       /* the whole file has turned out to be ambiguous */
+};
+
+struct sdb_reader {
+    struct sdb_input input; /* which also holds the options */
+    struct file_layout layout;
+    struct target target;
+    uint8_t phase;          /* enum reader_phase */
+    bool must_restart;
+    bool is_clone;          /* the columns belong to another reader */
+    bool has_reported;
+    uint64_t reported_line; /* of the last skipped row that got a notice */
+    uint64_t total_rows;    /* once the types are final */
+    struct pass pass;
+    /* The columns of the file, of which `shown` lists those that are not dropped. */
+    struct reader_column *columns;
+    size_t column_capacity;
+    unsigned column_count, shown_count;
+    uint16_t *shown;
+    uint16_t *name_slots, *key_slots; /* hash tables of 1 + a column number */
+    struct arena names;
+    /* The current row. */
+    uint64_t line;
+    struct text_cell *cells;
+    unsigned cell_count;
+    struct json_member *members;
+    struct value *values; /* of the shown columns */
+    unsigned value_count;
+    sdb_reader_value *public_values;
+    struct arena texts;
+};
+
+static inline const sdb_import_options *reader_options(const struct sdb_reader *r)
+{
+    return &r->input.options;
+}
+
+static inline void tally_add(struct tally *tally, uint64_t line)
+{
+    if (!tally->count++) tally->first_line = line;
+}
+
+/* Fails with SDB_CONSTRAINT for the current row. */
+#define READER_BAD_ROW(r, format, ...)                                                             \
+    IMPORT_FAIL(reader_options(r), SDB_CONSTRAINT, "line %llu: " format,                           \
+                (unsigned long long)(r)->line, __VA_ARGS__)
+
+/* ---- row_reader.c ------------------------------------------------------------------------- */
+
+/* Opens a reader up to its header. `target` must outlive it. sdb__reader_infer follows. */
+SDB_MUST_USE sdb_status sdb__reader_begin(const char *path, const sdb_import_options *options,
+                                          struct target target, sdb_reader **out);
+/* Sets the types from `rows` more rows, or from the rest of the file, and rewinds. */
+SDB_MUST_USE sdb_status sdb__reader_infer(sdb_reader *r, uint64_t rows);
+/* As sdb_reader_next, into r->values and r->line. */
+SDB_MUST_USE sdb_status sdb__reader_step(sdb_reader *r);
+/* Frees what only reading needs. The types must be final; clones can still be made. */
+void sdb__reader_park(sdb_reader *r);
+/* Opens the file again with the columns of `r`, which must outlive the clone. */
+SDB_MUST_USE sdb_status sdb__reader_clone(const sdb_reader *r,
+                                          int (*progress)(void *, uint64_t, uint64_t),
+                                          void *context, sdb_reader **out);
+/* Fails with SDB_INVALID, because the file no longer matches its columns. */
+sdb_status sdb__reader_fail_changed(const sdb_reader *r);
+
+/* ---- reader_columns.c --------------------------------------------------------------------- */
+
+/* Adds the columns that a header names. `cells` NULL: there is no header. */
+SDB_MUST_USE sdb_status sdb__columns_from_header(sdb_reader *r, const struct text_cell *cells,
+                                                 unsigned count);
+/* The column of a JSON member. SDB_NOTFOUND, without a message, if it is new and not `may_add`. */
+SDB_MUST_USE sdb_status sdb__column_for_key(sdb_reader *r, const struct text_cell *key,
+                                            bool may_add, unsigned *out_column);
+/* The column of the target that has this name; NULL: none. */
+const struct target_column *sdb__target_find(struct target target, const char *name, size_t size);
+/* Checks the syntax of the `types` option, and with `has_columns` that its columns exist. */
+SDB_MUST_USE sdb_status sdb__columns_check_types(const sdb_reader *r, bool has_columns);
+/* Removes the apostrophe that `sdb export` puts before a formula. False: there is none. */
+bool sdb__cell_unguard(struct text_cell *cell);
+
+/* ---- reader_csv.c and reader_json.c: both fill r->cells and r->line ----------------------- */
+
+SDB_MUST_USE sdb_status sdb__csv_begin(sdb_reader *r);
+/* Reads the header of a clone. */
+SDB_MUST_USE sdb_status sdb__csv_verify(sdb_reader *r);
+SDB_MUST_USE sdb_status sdb__csv_next(sdb_reader *r);
+
+/* Does the sample in the window look like JSON? */
+bool sdb__json_is_likely(const struct sdb_input *in);
+SDB_MUST_USE sdb_status sdb__json_begin(sdb_reader *r);
+SDB_MUST_USE sdb_status sdb__json_next_record(sdb_reader *r);
+
+/* ---- reader_report.c ---------------------------------------------------------------------- */
+
+void sdb__report_layout(const sdb_reader *r);
+/* After the first complete pass. */
+void sdb__report_pass(const sdb_reader *r);
+
+#endif

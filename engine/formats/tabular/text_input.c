@@ -1,0 +1,356 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * text_input.c: the window of decoded text, and the public calls that return blocks and lines.
+ *
+ * An encoding error is held back until the scanner has used the text before it, so that errors
+ * come in file order and name the right line. The window grows only for a row that does not fit,
+ * and then doubles, so rescanning that row takes linear time in all.
+ */
+#include "engine/formats/tabular/text_input.h"
+
+#include "engine/base/ascii.h"
+
+enum { BLOCK_BYTES = 64 << 10, START_BYTES = 4 };
+
+sdb_status sdb__input_init(struct sdb_input *in, const char *path,
+                           const sdb_import_options *options)
+{
+    *in = (struct sdb_input){.options = *options, .line = 1};
+    in->decoder.encoding = options->encoding;
+    in->decoder.is_unchecked = options->flags & SDB_IMPORT_ANY_BYTES;
+    if (path && !(in->path = sdb__mem_strdup(options->allocator, path))) return SDB_NOMEM;
+    if (options->name == path) in->options.name = in->path;
+    return sdb__stream_open(&in->stream, path, &in->options);
+}
+
+sdb_status sdb__input_init_like(struct sdb_input *in, const struct sdb_input *other,
+                                int (*progress)(void *, uint64_t, uint64_t), void *context)
+{
+    *in = (struct sdb_input){.options = other->options, .line = 1, .decoder = other->decoder};
+    in->options.notice = NULL;
+    in->options.progress = progress;
+    in->options.context = context;
+    if (other->stream.is_pipe) return sdb__stream_share(&in->stream, &other->stream, &in->options);
+    return sdb__stream_open(&in->stream, other->path, &in->options);
+}
+
+void sdb__input_park(struct sdb_input *in)
+{
+    if (in->data) sdb__mem_free(in->options.allocator, in->data);
+    if (in->block) sdb__mem_free(in->options.allocator, in->block);
+    in->data = NULL;
+    in->block = NULL;
+    if (in->stream.options) sdb__stream_park(&in->stream);
+}
+
+void sdb__input_done(struct sdb_input *in)
+{
+    sdb__input_park(in);
+    sdb__stream_done(&in->stream);
+    if (in->path) sdb__mem_free(in->options.allocator, in->path);
+}
+
+uint64_t sdb__count_line_ends(const char *at, const char *end)
+{
+    uint64_t count = 0;
+
+    for (; at < end; at++)
+        count += *at == '\n' || (*at == '\r' && (at + 1 == end || at[1] != '\n'));
+    return count;
+}
+
+/* ---- decoding ----------------------------------------------------------------------------- */
+
+/* The line on which the decoded text ends. */
+static unsigned long long last_line(const struct sdb_input *in)
+{
+    return in->line + sdb__count_line_ends(in->data + in->at, in->data + in->filled);
+}
+
+static sdb_status fail_encoding(const struct sdb_input *in)
+{
+    const sdb_import_options *o = &in->options;
+
+    if (in->problem == DECODE_UNKNOWN)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu is not UTF-8, and does not look like "
+                           "Windows-1252; convert the file to UTF-8 (iconv -f ENCODING -t utf-8), "
+                           "or use %s", last_line(in), OPTION(o, "encoding", "windows-1252"));
+    if (in->problem == DECODE_MIXED)
+        return IMPORT_FAIL(o, SDB_INVALID, "line %llu is UTF-8, but earlier text is not; the file "
+                           "mixes encodings, so fix it or use %s", last_line(in),
+                           OPTION(o, "encoding", "windows-1252"));
+    return IMPORT_FAIL(o, SDB_INVALID, "line %llu is not valid %s; if the file has another "
+                       "encoding, use %s", last_line(in), sdb__decoder_name(&in->decoder),
+                       OPTION(o, "encoding", "windows-1252"));
+}
+
+/* Can decoding continue after this event? */
+static bool accepts(struct sdb_input *in, enum decode_event event)
+{
+    const sdb_import_options *o = &in->options;
+
+    if (event == DECODE_GUESSED_1252) return true;
+    if (!(o->flags & SDB_IMPORT_KEEP_BAD_UTF8) || in->decoder.encoding == SDB_IMPORT_UTF16LE ||
+        in->decoder.encoding == SDB_IMPORT_UTF16BE)
+        return false;
+    IMPORT_WARN(o, "line %llu has an unknown or mixed encoding; from there on, bytes are kept as "
+                "they are", last_line(in));
+    in->has_warned = true;
+    in->decoder = (struct text_decoder){.encoding = SDB_IMPORT_UTF8, .is_unchecked = true};
+    return true;
+}
+
+static void decode(struct sdb_input *in, const uint8_t *from, const uint8_t *end)
+{
+    const uint8_t *const block = from;
+    const size_t filled = in->filled;
+    enum decode_event event;
+    unsigned long long guessed_line = 0;
+
+    do {
+        uint8_t *to = (uint8_t *)in->data + in->filled;
+
+        event = sdb__decoder_run(&in->decoder, &from, end, in->has_stream_ended, &to);
+        in->filled = (size_t)(to - (uint8_t *)in->data);
+        if (event != DECODE_GUESSED_1252) continue;
+        guessed_line = last_line(in);
+        from = block; /* the guess is checked against the bytes before, too */
+        in->filled = filled;
+    } while (event != DECODE_OK && accepts(in, event));
+    if (guessed_line && event == DECODE_OK && !in->has_warned)
+        IMPORT_WARN(&in->options, "line %llu is not UTF-8; reading the file as Windows-1252 (%s)",
+                    guessed_line, OPTION(&in->options, "encoding", "NAME"));
+    /* A later pass may have other block boundaries, and must not come to another verdict. */
+    if (in->has_stream_ended && event == DECODE_OK) in->decoder.is_guessed = false;
+    in->problem = (uint8_t)event;
+    in->undecoded = (size_t)(end - from);
+    memmove(in->block, from, in->undecoded);
+    memset(in->data + in->filled, 0, INPUT_PADDING);
+}
+
+static sdb_status read_block(struct sdb_input *in)
+{
+    const sdb_import_options *o = &in->options;
+    size_t size = in->undecoded, mark = 0, got;
+
+    if (!in->block && !(in->block = sdb__mem_alloc(o->allocator, BLOCK_BYTES))) return SDB_NOMEM;
+    do {
+        TRY(sdb__stream_read(&in->stream, in->block + size, BLOCK_BYTES - size, &got));
+        size += got;
+    } while (got && !in->has_started && size < START_BYTES);
+    in->has_stream_ended = !got;
+    if (!in->has_started) {
+        const char *format = sdb__decoder_foreign_format(in->block, size);
+
+        if (format && !o->encoding) return IMPORT_FAIL(o, SDB_INVALID, "the file is %s", format);
+        mark = sdb__decoder_start(&in->decoder, in->block, size);
+        in->has_started = true;
+    }
+    TRY(sdb__mem_reserve(o->allocator, &in->data, &in->capacity,
+                         in->filled + size * DECODER_GROWTH + INPUT_PADDING, 1));
+    decode(in, in->block + mark, in->block + size);
+    return SDB_OK;
+}
+
+/* ---- the window --------------------------------------------------------------------------- */
+
+static bool is_line_end(char c)
+{
+    return c == '\n' || c == '\r';
+}
+
+/* Where the last `skip_footer` lines start. Lines of spaces and separators do not count. */
+static size_t footer_start(const struct sdb_input *in)
+{
+    size_t at = in->filled;
+
+    for (uint64_t lines = in->options.skip_footer; lines && at > in->end;) {
+        bool has_text = false;
+
+        while (at > in->end && is_line_end(in->data[at - 1])) at--;
+        for (; at > in->end && !is_line_end(in->data[at - 1]); at--)
+            has_text |= !strchr(" \t,;|", in->data[at - 1]);
+        lines -= has_text;
+    }
+    return at;
+}
+
+sdb_status sdb__input_fail_long_row(const struct sdb_input *in)
+{
+    const sdb_import_options *o = &in->options;
+    const size_t limit = o->max_row_bytes;
+    const bool is_round = limit % (1 << 20) == 0;
+
+    return IMPORT_FAIL(o, SDB_LIMIT, "line %llu: the row is longer than the limit of %zu %s; check "
+                       "for an unterminated quote, or raise the limit with %s",
+                       (unsigned long long)in->line, is_round ? limit >> 20 : limit,
+                       is_round ? "MiB" : "bytes", OPTION(o, "max-row-size", "SIZE"));
+}
+
+/* Sets in->problem, not an error, if the text stops before anything was added. */
+static sdb_status slide(struct sdb_input *in)
+{
+    const size_t limit = in->options.max_row_bytes + 2, kept = in->end - in->at;
+    const size_t wanted = kept < BLOCK_BYTES ? kept : kept < limit / 2 ? 2 * kept : limit;
+
+    if (in->at && in->data)
+        memmove(in->data, in->data + in->at, in->filled - in->at + INPUT_PADDING);
+    in->offset += in->at;
+    in->filled -= in->at;
+    in->end = kept;
+    in->at = 0;
+    while (in->end <= wanted && !in->is_last && !in->problem) {
+        const size_t held = in->filled - in->end;
+
+        if (held > limit) return sdb__input_fail_long_row(in);
+        /* The search for the footer starts over each time, so its text must double too. */
+        do {
+            TRY(read_block(in));
+        } while (in->filled - in->end < 2 * held && !in->has_stream_ended && !in->problem);
+        in->end = footer_start(in);
+        in->is_last = in->has_stream_ended && !in->problem;
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__input_extend(struct sdb_input *in)
+{
+    const size_t kept = in->end - in->at;
+
+    if (kept > in->options.max_row_bytes + 2) return sdb__input_fail_long_row(in);
+    TRY(slide(in));
+    return in->problem && in->end == kept ? fail_encoding(in) : SDB_OK;
+}
+
+sdb_status sdb__input_sample(struct sdb_input *in, size_t bytes, uint64_t lines)
+{
+    uint64_t found = 0;
+    size_t counted = 0;
+
+    if (bytes > in->options.max_row_bytes) bytes = in->options.max_row_bytes;
+    while (!in->is_last && !in->problem && in->end - in->at < bytes) {
+        if (in->data)
+            found += sdb__count_line_ends(in->data + in->at + counted, in->data + in->end);
+        counted = in->end - in->at;
+        if (found >= lines) break;
+        TRY(slide(in));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__input_seek(struct sdb_input *in, uint64_t offset, uint64_t line)
+{
+    while (in->offset + in->end < offset && !in->is_last) {
+        in->at = in->end;
+        TRY(sdb__input_extend(in));
+    }
+    in->at = in->offset + in->end < offset ? in->end : (size_t)(offset - in->offset);
+    in->line = line;
+    return SDB_OK;
+}
+
+/* The next line end in the window, or NULL. */
+static const char *find_line_end(const struct sdb_input *in)
+{
+    enum { STEP_BYTES = 512 }; /* so that a file without LF is not searched to the end each time */
+    const char line_end = in->options.line_end;
+
+    for (size_t at = in->at; at < in->end; at += STEP_BYTES) {
+        const char *from = in->data + at;
+        const size_t size = in->end - at < STEP_BYTES ? in->end - at : STEP_BYTES;
+        const char *found = memchr(from, line_end ? line_end : '\n', size);
+        const char *cr =
+            line_end ? NULL : memchr(from, '\r', found ? (size_t)(found - from) : size);
+
+        if (cr || found) return cr ? cr : found;
+    }
+    return NULL;
+}
+
+static sdb_status next_line(struct sdb_input *in, sdb_slice *out_line)
+{
+    const char *stop, *from;
+    size_t size;
+
+    while (!(stop = find_line_end(in)) ||
+           (*stop == '\r' && stop + 1 == in->data + in->end && !in->options.line_end)) {
+        if (in->is_last) break;
+        TRY(sdb__input_extend(in));
+    }
+    if (in->at == in->end) return SDB_END;
+    from = in->data + in->at;
+    size = stop ? (size_t)(stop - from) : in->end - in->at;
+    if (size > in->options.max_row_bytes) return sdb__input_fail_long_row(in);
+    in->at += size + (stop != NULL);
+    if (stop && *stop == '\r' && in->at < in->end && stop[1] == '\n' && !in->options.line_end)
+        in->at++;
+    if (size && from[size - 1] == '\r' && in->options.line_end == '\n') size--;
+    in->line++;
+    *out_line = (sdb_slice){from, size};
+    return SDB_OK;
+}
+
+sdb_status sdb__input_skip_lines(struct sdb_input *in, uint64_t count)
+{
+    sdb_status status = SDB_OK;
+    sdb_slice line;
+
+    while (status == SDB_OK && in->line <= count) status = next_line(in, &line);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* ---- public calls ------------------------------------------------------------------------- */
+
+sdb_status sdb_input_open(const char *path, const sdb_import_options *options,
+                          sdb_input **out_input)
+{
+    sdb_import_options full;
+    sdb_status status;
+    sdb_input *in;
+
+    TRY(sdb__import_configure(options, path, &full));
+    in = sdb__mem_alloc(full.allocator, sizeof *in);
+    if (!in) return SDB_NOMEM;
+    status = sdb__input_init(in, path, &full);
+    if (status == SDB_OK)
+        *out_input = in;
+    else
+        sdb_input_close(in);
+    return status;
+}
+
+void sdb_input_close(sdb_input *input)
+{
+    if (!input) return;
+    sdb__input_done(input);
+    sdb__mem_free(input->options.allocator, input);
+}
+
+sdb_status sdb_input_read(sdb_input *input, sdb_slice *out_bytes)
+{
+    TRY(sdb__input_skip_lines(input, input->options.skip));
+    if (input->at == input->end && !input->is_last) TRY(sdb__input_extend(input));
+    if (input->at == input->end) return SDB_END;
+    *out_bytes = (sdb_slice){input->data + input->at, input->end - input->at};
+    input->line += sdb__count_line_ends(input->data + input->at, input->data + input->end);
+    input->at = input->end;
+    return SDB_OK;
+}
+
+sdb_status sdb_input_line(sdb_input *input, sdb_slice *out_line, uint64_t *out_number)
+{
+    TRY(sdb__input_skip_lines(input, input->options.skip));
+    if (out_number) *out_number = input->line;
+    return next_line(input, out_line);
+}
+
+sdb_status sdb_input_rewind(sdb_input *input)
+{
+    TRY(sdb__stream_rewind(&input->stream));
+    input->at = input->end = input->filled = input->undecoded = 0;
+    input->offset = 0;
+    input->line = 1;
+    input->is_last = input->has_started = input->has_stream_ended = false;
+    input->problem = DECODE_OK;
+    return SDB_OK;
+}

@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* expat_library.h: the functions of expat, which libsdb does not link. */
+#ifndef SDB_ENGINE_REMOTE_S3_EXPAT_LIBRARY_H
+#define SDB_ENGINE_REMOTE_S3_EXPAT_LIBRARY_H
+
+struct expat_functions;
+
+#ifdef HAVE_EXPAT
+#include <expat.h>
+
+#define EXPAT_FUNCTIONS(X)                                                                         \
+    X(ParserCreate) X(ParserFree) X(Parse) X(StopParser) X(SetUserData) X(SetElementHandler)       \
+    X(SetCharacterDataHandler) X(SetStartDoctypeDeclHandler) X(GetErrorCode) X(ErrorString)
+
+struct expat_functions {
+#define X(name) __typeof__(XML_##name) *name; /* NOLINT(bugprone-macro-parentheses) */
+    EXPAT_FUNCTIONS(X)
+#undef X
+};
+
+/* The functions may be called once sdb__s3_xml_load has succeeded. */
+const struct expat_functions *sdb__expat(void);
+#endif
+
+#endif

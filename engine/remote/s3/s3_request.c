@@ -1,0 +1,410 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * s3_request.c: signs and sends a request, and turns the reply into a status.
+ *
+ * A call passes the store's circuit breaker once, and makes up to `max_attempts` attempts with
+ * exponential backoff. Only transient failures are retried and counted by the breaker: network
+ * errors, timeouts, malformed replies, and the replies in which a store asks for a retry.
+ */
+#include "engine/remote/s3/s3_request.h"
+
+#include <stdio.h>
+#include <time.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+
+enum {
+    TIMEOUTS_MAX = 2, /* a silent store costs a whole timeout each time */
+    HEADERS_MAX = S3_EXTRA_HEADERS_MAX + 4,
+    ERROR_BODY_MAX = 1 << 20,
+    SECRET_WINDOW = 8
+};
+
+struct s3_call {
+    struct s3_request *request;
+    struct s3_exchange exchange;
+    struct arena arena; /* of one attempt */
+    struct buffer reply;
+    char payload_hash[SIGV4_HEX_SIZE];
+    sdb_status cancel_status;
+    unsigned timeouts;
+};
+
+sdb_status sdb__s3_request_fail(const struct s3_request *request, sdb_status status)
+{
+    return sdb__status_add(status, "cannot %s %.150s/%.150s", request->verb,
+                           request->store->base.url, request->key);
+}
+
+static sdb_status check_cancelled(void *context)
+{
+    struct s3_call *call = context;
+    const struct object_cancel *cancel = call->request->cancel;
+    const struct s3_store *store = call->request->store;
+
+    if (cancel && cancel->check) call->cancel_status = cancel->check(cancel->context);
+    if (call->cancel_status == SDB_OK && store->is_cancelled && !call->request->is_cleanup &&
+        store->is_cancelled(store->context))
+        call->cancel_status = SDB_CANCELLED;
+    if (call->cancel_status == SDB_OK) return SDB_OK;
+    return FAIL(call->cancel_status, "interrupted%s",
+                call->cancel_status == SDB_TIMEOUT ? "; the time limit was exceeded" : "");
+}
+
+/* ---- the request -------------------------------------------------------------------------- */
+
+static void format_timestamp(char out[static 17])
+{
+    const time_t now = (time_t)(sdb__clock_unix_ms() / 1000);
+    struct tm t = {0};
+
+    (void)gmtime_r(&now, &t);
+    (void)snprintf(out, 17, "%04u%02u%02uT%02u%02u%02uZ", (unsigned)(t.tm_year + 1900) % 10000,
+                   (unsigned)(t.tm_mon + 1) % 100, (unsigned)t.tm_mday % 100,
+                   (unsigned)t.tm_hour % 100, (unsigned)t.tm_min % 100, (unsigned)t.tm_sec % 100);
+}
+
+static const char *format_path(struct arena *arena, const struct s3_request *request)
+{
+    const struct s3_store *store = request->store;
+    const bool is_virtual = store->config.is_virtual_host;
+    const char *base = store->config.endpoint.path;
+
+    if (request->is_for_bucket)
+        return sdb__s3_format(arena, "%s/%s", base, is_virtual ? "" : store->bucket);
+    return sdb__s3_format(arena, "%s/%s%s%s%s", base, is_virtual ? "" : store->bucket,
+                          is_virtual ? "" : "/", store->prefix, request->key);
+}
+
+static sdb_status format_headers(struct s3_call *call, const struct sigv4_request *signing,
+                                 const struct sigv4_result *signature)
+{
+    const char *id = call->request->store->config.access_key_id;
+    const char **lines = (const char **)sdb__arena_alloc(&call->arena,
+                                                         (HEADERS_MAX + 2) * sizeof *lines);
+    size_t count = 0;
+
+    if (!lines) return SDB_NOMEM;
+    for (; count < signing->header_count; count++)
+        lines[count] = sdb__s3_format(&call->arena, "%s: %s", signing->headers[count].name,
+                                      signing->headers[count].value);
+    if (signing->method[0] == 'P') lines[count++] = "content-type: application/octet-stream";
+    if (id)
+        lines[count++] = sdb__s3_format(
+            &call->arena,
+            "authorization: AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%s", id,
+            signature->scope, signature->signed_headers, signature->signature);
+    for (size_t i = 0; i < count; i++)
+        if (!lines[i]) return SDB_NOMEM;
+    call->exchange.header_lines = lines;
+    call->exchange.header_count = count;
+    return SDB_OK;
+}
+
+/* Sets the exchange's URL and headers. Each attempt is signed again, with the current time. */
+static sdb_status sign(struct s3_call *call)
+{
+    const struct s3_request *request = call->request;
+    const struct s3_config *config = &request->store->config;
+    const char *host = config->is_virtual_host ? sdb__s3_format(&call->arena, "%s.%s",
+                                                                request->store->bucket,
+                                                                config->endpoint.host)
+                                               : config->endpoint.host;
+    char timestamp[17];
+    struct sigv4_pair headers[HEADERS_MAX] = {
+        {"host", host}, {"x-amz-date", timestamp}, {"x-amz-content-sha256", call->payload_hash}};
+    struct sigv4_request signing = {
+        .method = request->method, .path = format_path(&call->arena, request),
+        .query = request->query, .headers = headers, .header_count = 3,
+        .payload_hash = call->payload_hash, .timestamp = timestamp, .region = config->region,
+        .service = "s3"};
+    struct sigv4_result result;
+
+    if (!host || !signing.path) return SDB_NOMEM;
+    format_timestamp(timestamp);
+    while (signing.query_count < S3_QUERY_MAX && request->query[signing.query_count].name)
+        signing.query_count++;
+    for (size_t i = 0; i < S3_EXTRA_HEADERS_MAX && request->headers[i].name; i++)
+        headers[signing.header_count++] = request->headers[i];
+    if (config->session_token)
+        headers[signing.header_count++] =
+            (struct sigv4_pair){"x-amz-security-token", config->session_token};
+    TRY(sdb__sigv4_sign(&call->arena, &signing,
+                        config->secret_access_key ? config->secret_access_key : "", &result));
+    call->exchange.url =
+        sdb__s3_format(&call->arena, "http%s://%s%s%s%s", config->endpoint.is_secure ? "s" : "",
+                       host, result.path, *result.query ? "?" : "", result.query);
+    return call->exchange.url ? format_headers(call, &signing, &result) : SDB_NOMEM;
+}
+
+/* ---- the reply ---------------------------------------------------------------------------- */
+
+static bool is_success(const struct s3_reply_head *head)
+{
+    return head->status >= 200 && head->status < 300;
+}
+
+static sdb_status receive(void *context, const void *data, size_t size)
+{
+    struct s3_call *call = context;
+    struct object_read *read = call->request->read;
+    const sdb_allocator *a = call->arena.allocator;
+    const bool is_ok = is_success(&call->exchange.head);
+
+    if (!read || !is_ok) {
+        if (call->reply.size + size > (is_ok ? S3_XML_MAX : ERROR_BODY_MAX))
+            return FAIL(SDB_IO, "the store sent an oversized reply with HTTP status %u",
+                        call->exchange.head.status);
+        return sdb__buffer_append(a, &call->reply, data, size);
+    }
+    if (size > read->size - read->done)
+        return FAIL(SDB_IO, "the store sent more than the requested range");
+    if (read->buffer)
+        TRY(sdb__buffer_append(a, read->buffer, data, size));
+    else
+        memcpy((char *)read->memory + read->done, data, size);
+    read->done += size;
+    return SDB_OK;
+}
+
+/* A store may quote a part of the request, so any piece of a secret counts. */
+static bool quotes_secret(const char *text, const char *secret)
+{
+    const size_t size = secret ? strlen(secret) : 0;
+    const size_t window = size < SECRET_WINDOW ? size : SECRET_WINDOW, text_size = strlen(text);
+
+    for (size_t i = 0; window && i + window <= text_size; i++)
+        if (memmem(secret, size, text + i, window)) return true;
+    return false;
+}
+
+static void copy_without_secrets(const struct s3_config *config, char *to, size_t capacity,
+                                 const char *text)
+{
+    sdb__s3_copy_printable(to, capacity, text ? text : "");
+    if (quotes_secret(to, config->secret_access_key) || quotes_secret(to, config->session_token))
+        *to = '\0';
+}
+
+static bool is_one_of(const char *code, const char *list)
+{
+    const char *at = *code ? strstr(list, code) : NULL;
+
+    return at && at[-1] == ' ' && at[strlen(code)] == ' ';
+}
+
+/* Returns the status for a failed reply, and the cause in our own words. */
+static sdb_status classify(unsigned http, const char *code, const char **out_cause,
+                           bool *out_is_transient)
+{
+    /* NOLINTNEXTLINE(clang-analyzer-optin.performance.Padding): conditions, then results */
+    static const struct {
+        unsigned http;
+        const char *codes;
+        sdb_status status;
+        const char *cause;
+    } rules[] = {
+        {0, " NoSuchBucket ", SDB_INVALID, "the bucket does not exist"},
+        {0, " NoSuchUpload ", SDB_NOTFOUND, "the multipart upload was aborted"},
+        {0, " RequestTimeTooSkewed ", SDB_DENIED, "this machine's clock differs from the store's"},
+        {401, " InvalidAccessKeyId SignatureDoesNotMatch ExpiredToken InvalidToken InvalidTokenId ",
+         SDB_DENIED, "the store rejected the credentials"},
+        {507, " QuotaExceeded XMinioStorageFull XMinioAdminBucketQuotaExceeded ", SDB_FULL,
+         "the store is full"},
+        {403, " ", SDB_DENIED, "access denied; check the credentials and the bucket's policy"},
+        {404, " ", SDB_NOTFOUND, "no such object"},
+        {412, " PreconditionFailed ", SDB_EXISTS, "the object already exists"},
+        {416, " ", SDB_END, "the range is past the end of the object"}};
+
+    for (size_t i = 0; i < sizeof rules / sizeof *rules; i++) {
+        if ((!http || http != rules[i].http) && !is_one_of(code, rules[i].codes)) continue;
+        *out_cause = rules[i].cause;
+        return rules[i].status;
+    }
+    *out_is_transient = (http >= 500 && http != 501) || http == 408 || http == 429 ||
+                        is_one_of(code, " InternalError SlowDown RequestTimeout OperationAborted "
+                                        "ConditionalRequestConflict IncompleteBody BadDigest "
+                                        "XAmzContentSHA256Mismatch ");
+    *out_cause = http / 100 == 3 ? "the store sent a redirect; check AWS_REGION and the endpoint"
+                                 : "the store reported an error";
+    return SDB_PEER;
+}
+
+static sdb_status fail_reply(struct s3_call *call)
+{
+    const struct s3_request *request = call->request;
+    const struct s3_config *config = &request->store->config;
+    const struct s3_reply_head *head = &request->head;
+    const char *cause, *raw_code = request->document.code;
+    char code[48], message[160], region[sizeof head->region];
+    const sdb_status status =
+        classify(head->status, raw_code ? raw_code : "", &cause, &call->exchange.is_transient);
+
+    copy_without_secrets(config, code, sizeof code, raw_code);
+    copy_without_secrets(config, message, sizeof message, request->document.message);
+    copy_without_secrets(config, region, sizeof region, head->region);
+    if (status > 0 && raw_code) atomic_store(&request->store->has_seen_bucket, true);
+    if (status > 0) return FAIL(status, "%s", cause);
+    if (*region && strcmp(region, config->region) != 0 && head->status <= 400)
+        return FAIL(SDB_INVALID, "the bucket is in region %s, not %s; set AWS_REGION", region,
+                    config->region);
+    return FAIL(status, "%s (HTTP %u%s%s%s%s)", cause, head->status, *code ? " " : "", code,
+                *message ? ": " : "", message);
+}
+
+static sdb_status check_range(const struct s3_reply_head *head, struct object_read *read)
+{
+    const bool is_partial = head->status == 206;
+    const uint64_t total = is_partial ? head->range_total : read->done;
+
+    if (is_partial ? !head->has_range || head->range_first != read->offset ||
+                         head->range_last - head->range_first + 1 != read->done ||
+                         (read->done < read->size && head->range_last + 1 != total)
+                   : head->status != 200 || (read->offset && read->done))
+        return FAIL(SDB_IO, "the store sent another range than the requested one");
+    read->info = (struct object_info){total, head->modified_ms, head->etag};
+    return SDB_OK;
+}
+
+static sdb_status interpret(struct s3_call *call)
+{
+    struct s3_request *request = call->request;
+    struct s3_document *document = &request->document;
+    sdb_status status = SDB_OK;
+
+    if (!is_success(&request->head)) {
+        /* The body is optional, and a proxy may send HTML. */
+        if (sdb__s3_xml_parse(call->reply.data, call->reply.size, document) == SDB_NOMEM)
+            return SDB_NOMEM;
+        return fail_reply(call);
+    }
+    if (request->read) status = check_range(&request->head, request->read);
+    if (request->expected_root) {
+        status = sdb__s3_xml_parse(call->reply.data, call->reply.size, document);
+        /* An upload can fail after its status line was sent. */
+        if (status == SDB_OK && !strcmp(document->root, "Error")) return fail_reply(call);
+        if (status == SDB_OK && strcmp(document->root, request->expected_root) != 0)
+            status = FAIL(SDB_IO, "the store's reply is not a %s", request->expected_root);
+    }
+    call->exchange.is_transient = status == SDB_IO;
+    if (status == SDB_OK) atomic_store(&request->store->has_seen_bucket, true);
+    return status;
+}
+
+/* ---- attempts ----------------------------------------------------------------------------- */
+
+static sdb_status send_on_idle_connection(struct s3_store *store, struct s3_exchange *exchange)
+{
+    struct s3_connection connection = {0};
+    sdb_status status;
+    bool is_kept;
+
+    (void)pthread_mutex_lock(&store->mutex);
+    if (store->idle_count) connection = store->idle[--store->idle_count];
+    (void)pthread_mutex_unlock(&store->mutex);
+    status = sdb__s3_http_run(&connection, exchange);
+    (void)pthread_mutex_lock(&store->mutex);
+    is_kept = status == SDB_OK && store->idle_count < S3_IDLE_CONNECTIONS_MAX;
+    if (is_kept) store->idle[store->idle_count++] = connection;
+    (void)pthread_mutex_unlock(&store->mutex);
+    if (!is_kept) sdb__s3_connection_done(&connection);
+    return status;
+}
+
+static sdb_status attempt(struct s3_call *call)
+{
+    struct s3_request *request = call->request;
+    const struct s3_config *config = &request->store->config;
+    const unsigned factor = request->timeout_factor ? request->timeout_factor : 1;
+
+    call->exchange = (struct s3_exchange){
+        .config = config, .method = request->method, .body = request->body,
+        .body_size = request->body_size, .timeout_ms = (uint64_t)config->timeout_ms * factor,
+        .cancel = {check_cancelled, call}, .receive = receive, .context = call};
+    call->reply.size = 0;
+    request->head = call->exchange.head;
+    sdb__arena_reset(&call->arena);
+    sdb__s3_document_done(&request->document);
+    if (request->read) request->read->done = 0;
+    if (request->read && request->read->buffer) request->read->buffer->size = 0;
+    TRY(sign(call));
+    TRY(send_on_idle_connection(request->store, &call->exchange));
+    request->head = call->exchange.head;
+    return interpret(call);
+}
+
+static bool stops_waiting(void *context)
+{
+    return check_cancelled(context) != SDB_OK;
+}
+
+static sdb_status attempt_with_retries(struct s3_call *call)
+{
+    const struct s3_request *request = call->request;
+    sdb_retry_options options = SDB_RETRY_OPTIONS_INIT;
+    sdb_retry retry;
+
+    options.jitter = SDB_JITTER_EQUAL;
+    options.first_ns = 50 * SDB_MS_NS;
+    options.most_ns = 5 * SDB_SECOND_NS;
+    options.within_ns = 86400 * SDB_SECOND_NS;
+    options.tries = request->is_cleanup ? 1 : request->store->config.max_attempts;
+    sdb_retry_begin(&retry, &options, sdb__clock_now_ns(), sdb__random_seed());
+    for (;;) {
+        const sdb_status status = attempt(call);
+        uint64_t wait_ns;
+
+        call->timeouts += status == SDB_TIMEOUT;
+        if (!call->exchange.is_transient || call->timeouts == TIMEOUTS_MAX ||
+            !sdb_retry_again(&retry, sdb__clock_now_ns(), &wait_ns))
+            return status;
+        if (!sdb__clock_sleep_unless(wait_ns, stops_waiting, call)) return call->cancel_status;
+    }
+}
+
+static sdb_status call_through_breaker(struct s3_call *call)
+{
+    struct s3_store *store = call->request->store;
+    const uint64_t begun_ns = sdb__clock_now_ns();
+    const unsigned ticket = sdb_breaker_enter(store->breaker, begun_ns, NULL);
+    sdb_status status = ticket ? attempt_with_retries(call) : SDB_BUSY;
+    const bool has_failed = call->exchange.is_transient && call->cancel_status == SDB_OK;
+    const uint64_t now_ns = sdb__clock_now_ns();
+
+    (void)pthread_mutex_lock(&store->mutex);
+    if (has_failed) (void)snprintf(store->last_failure, sizeof store->last_failure, "%s",
+                                   sdb_errmsg());
+    if (!ticket)
+        status = FAIL(SDB_BUSY, "the circuit breaker is open after repeated failures: %s",
+                      store->last_failure);
+    (void)pthread_mutex_unlock(&store->mutex);
+    if (ticket) sdb_breaker_leave(store->breaker, ticket, now_ns, now_ns - begun_ns, has_failed);
+    return status;
+}
+
+sdb_status sdb__s3_request_run(struct s3_request *request)
+{
+    const sdb_allocator *a = request->store->base.allocator;
+    struct s3_call call = {.request = request, .arena.allocator = a};
+    const size_t key_size = strlen(request->store->prefix) + strlen(request->key);
+    sdb_status status;
+
+    request->document.arena.allocator = a;
+    if (key_size > OBJECT_KEY_MAX || (!*request->key && !request->is_for_bucket)) {
+        status = FAIL(SDB_INVALID, "an object's key has 1 to %d bytes", OBJECT_KEY_MAX);
+    } else {
+        sdb__s3_hash_payload(request->body, request->body_size, call.payload_hash);
+        status = call_through_breaker(&call);
+    }
+    sdb__arena_done(&call.arena);
+    sdb__buffer_done(a, &call.reply);
+    if (!request->expected_root) sdb__s3_request_done(request);
+    if (status == SDB_NOMEM) status = FAIL(SDB_NOMEM, "out of memory");
+    return status == SDB_OK ? SDB_OK : sdb__s3_request_fail(request, status);
+}
+
+void sdb__s3_request_done(struct s3_request *request)
+{
+    sdb__s3_document_done(&request->document);
+}

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cluster.h: the service that makes a server a member of a cluster. */
+#ifndef SDB_SERVICES_CLUSTER_MEMBERS_CLUSTER_H
+#define SDB_SERVICES_CLUSTER_MEMBERS_CLUSTER_H
+
+#include "services/core/api.h"
+#include "services/core/leadership.h"
+#include "services/core/metrics.h"
+#include "services/core/settings.h"
+#include "services/cluster/node/node.h"
+
+extern const struct service sdb__service_cluster;
+
+/* A member is named by its id or a prefix of it, its cluster address, or its HTTP address. */
+sdb_status sdb__cluster_find_member(struct raft_node *node, const char *name, uint64_t *out_id);
+
+/* The rest is private to services/cluster/members. */
+
+struct forwarder {
+    struct net_link forwards; /* every request that is being forwarded */
+    struct net_link idle;     /* connections to the leader, the most recently used last */
+    size_t connection_count;
+    uint64_t leader; /* as of the last change */
+    bool is_stopped;
+
+    /* While requests are with the leader, read barriers check that it is still there. */
+    struct net_timer probe_timer;
+    struct durable_wait probe;
+    bool is_probing;
+
+    struct metric forwarded, retries;
+};
+
+struct cluster {
+    sdb_server *server;
+    struct raft_node *node;
+    struct peer_transport *peers;
+    struct net_tls *tls_server, *tls_client;
+    struct net_address seeds[NODE_MAX_SEEDS];
+    uint64_t election_timeout_ms, request_timeout_ms;
+    bool is_new; /* this start has bootstrapped, joined or recovered */
+    bool may_be_duplicate; /* cluster.bootstrap is on, and has created this cluster */
+    struct peer_connection *seed_check; /* asks whether cluster.join names another cluster */
+
+    struct wait_list barriers; /* of this turn; they share one barrier of the node */
+    struct net_task barrier_task;
+    struct node_wait commit, handover;
+    struct durable_wait *commit_wait;
+    struct net_timer linger_timer;
+    struct forwarder forwarder;
+};
+
+/* cluster_settings.c */
+
+extern const struct setting sdb__cluster_settings[];
+
+/* Completes the node's options from the settings, and opens the node and its transport. */
+sdb_status sdb__cluster_open(struct cluster *cluster, struct node_options *node);
+/* True for 0.0.0.0 and [::]. */
+bool sdb__cluster_is_wildcard(const struct net_address *address);
+
+/* cluster_guard.c */
+
+/* Opens a member's node without a recovery. It stays NULL if only a recovery can open it. */
+sdb_status sdb__cluster_resume_node(struct cluster *cluster, struct node_options *node);
+/* Then bootstraps, joins or recovers, as far as that is asked for and safe. It may take seconds. */
+sdb_status sdb__cluster_settle_node(struct cluster *cluster, const struct peer_options *peer,
+                                    struct node_options *node);
+/* peer_options.misdirected: stops a lone node that has bootstrapped at a member's address. */
+void sdb__cluster_on_misdirected(void *context, const struct peer_node *from, bool has_secret);
+
+/* cluster_secret.c */
+
+/* Reads the secret file, or with "" the user's default one. `may_create` allows a new one. */
+sdb_status sdb__cluster_load_secret(sdb_server *server, const char *path, bool may_create,
+                                    char out_secret[PEER_SECRET_MAX], size_t *out_size);
+
+/* cluster_service.c */
+
+/* Passes the node's current state on to the server. A node's callback must call it first. */
+void sdb__cluster_refresh(struct cluster *cluster);
+
+/* cluster_forward.c */
+
+void sdb__forwarder_init(struct cluster *cluster);
+/* replicator.forward and replicator.call. */
+void sdb__forward_request(void *cluster, struct api_request *request);
+sdb_status sdb__forward_call(void *cluster, struct leader_call *call);
+/* The leader, or its readiness, may have changed. */
+void sdb__forwarder_refresh(struct cluster *cluster);
+/* Fails all forwarded requests, and those that follow. */
+void sdb__forwarder_stop(struct cluster *cluster);
+
+/* cluster_routes.c */
+
+extern const struct route sdb__cluster_routes[];
+
+void sdb__cluster_write_metrics(void *cluster, struct text_writer *out);
+
+#endif

@@ -1,0 +1,335 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * node_state.h: the state of a node, and the functions that its files share.
+ *
+ * Everything belongs to the loop's thread, except for `shared`, which has a lock, and for the
+ * fields that a job is said to own while it is active.
+ */
+#ifndef SDB_SERVICES_CLUSTER_NODE_NODE_STATE_H
+#define SDB_SERVICES_CLUSTER_NODE_NODE_STATE_H
+
+#include <inttypes.h>
+#include <sdb/replication.h>
+
+#include "services/cluster/node/node_codec.h"
+#include "services/cluster/node/node_keepalive.h"
+#include "services/cluster/node/node_worker.h"
+#include "services/cluster/node/raft_log.h"
+#include "services/cluster/node/requests.h"
+
+#define NODE_ID "%016" PRIx64
+
+/* Work that no client is waiting for is put off this long, so that it joins later work. */
+#define NODE_LAZY_NS (2 * NET_MS)
+
+enum { NODE_MAX_CHUNK_BYTES = 2 * 1024 * 1024 };
+
+/* A step of work for the log or for the database. Its data follows it in a buffer, unaligned. */
+struct node_item {
+    uint64_t index, term;
+    uint32_t size;
+    uint32_t kind; /* an sdb_raft_entry_type, or one of the following */
+};
+enum { ITEM_VOTE = 16 /* `index` is the vote */, ITEM_RESET, ITEM_COMPACT /* data: metadata */ };
+
+/* Items, and what is true once they are on disk. */
+struct write_batch {
+    struct buffer items;
+    uint64_t write_id, commit;
+};
+
+struct node_storage {
+    struct raft_log *log; /* NULL until a join is accepted */
+    struct node_job job;  /* owns `writing`, and the writer's side of the log */
+    struct write_batch gathering, writing;
+    uint64_t started_ns;      /* of the job */
+    uint64_t stored_commit;   /* the commit index on disk */
+    uint64_t required_commit; /* the last committed CONFIG entry, which waits for stored_commit */
+    struct node_job sync_job; /* owns `sync_result` */
+    sdb_position sync_result;
+    uint64_t synced_index; /* the database is durable up to here */
+};
+
+struct node_apply {
+    struct node_job job; /* owns the next six fields */
+    struct buffer applying;
+    size_t offset;      /* of its first item that is not applied */
+    bool is_large;      /* it may end a large commit */
+    uint64_t lead_term; /* to lead in after these items, or 0 to follow */
+    uint64_t role_term; /* what the database was told last */
+    uint64_t position;  /* the index that the database has stored */
+    struct buffer gathering;
+    uint64_t applying_index, gathered_index; /* the last entry that each buffer has had */
+    uint64_t leading_term;  /* role_term, as of the last job */
+    uint64_t stored_index;  /* position, as of the last job */
+    uint64_t partial_bytes; /* of the entries after it */
+    uint64_t foreign_index; /* the last entry that was not proposed on the loop's thread */
+    uint64_t gathered_ns;   /* when the first item of `gathering` arrived */
+    uint64_t retry_ns;      /* not 0: an apply was refused, and is repeated at this time */
+};
+
+/* An entry that waits for the core to accept it. */
+struct proposal {
+    struct proposal *next;
+    size_t size;
+    bool is_from_loop;
+    uint8_t data[];
+};
+
+/* What committing threads and the apply worker hand to the loop. */
+struct node_shared {
+    pthread_mutex_t lock;
+    uint64_t accepted_term; /* commits of another term are refused */
+    struct proposal *first, *last;
+    _Atomic size_t bytes;
+    struct net_link outcomes; /* waits that have their status */
+    uintptr_t loop_thread;
+};
+
+/* A snapshot on its way to one member. */
+struct snapshot_sender {
+    struct raft_node *node;
+    uint64_t to;         /* 0: unused */
+    bool uses_copy;      /* otherwise it waits for one */
+    uint64_t sent_ns, heard_ns, advanced_ns;
+    struct node_job job; /* reads and owns the next fields */
+    uint64_t offset;
+    struct buffer chunk;
+};
+
+/* The copy of the database that the senders share. */
+struct snapshot_source {
+    struct node_job job; /* replaces and owns the next three fields */
+    bool creates;        /* otherwise it only deletes */
+    sdb_transfer *transfer;
+    sdb_transfer_info info;
+    bool is_stale;
+    sdb_raft_snapshot description; /* the copy may be newer, but not older */
+    struct member_table table;
+    uint64_t used_ns, retry_ns;
+    struct snapshot_sender senders[NODE_MAX_MEMBERS];
+};
+
+struct snapshot_receiver {
+    struct node_job job; /* opens, writes or installs, and owns the fields up to `is_forced` */
+    sdb_transfer *transfer;
+    uint64_t id, bytes, offset;
+    struct buffer chunk;
+    uint64_t index; /* of the description */
+    bool is_forced; /* the position of the database means nothing to this cluster */
+    struct peer_node from;
+    struct buffer message;     /* the core's, which it gets after the install */
+    struct member_table table; /* of the offer */
+    struct member_table stepped_table; /* of the last snapshot that the core was given */
+};
+
+struct node_join {
+    struct net_address seeds[NODE_MAX_SEEDS];
+    size_t seed_count, next_seed;
+    uint64_t label; /* the cluster of the database, or 0 */
+    uint64_t deadline_ns, announce_ns;
+    bool is_redirected; /* since the last tick */
+    char problem[NODE_ERROR_MAX - 64];
+};
+
+struct raft_node {
+    struct node_options options; /* with defaults */
+    const sdb_allocator *allocator;
+    struct net_loop *loop;
+    struct peer_transport *transport; /* NULL before the start and after the channels are closed */
+    sdb_replication *replication;
+    sdb_raft *raft; /* NULL until a join is accepted */
+    struct request_table requests;
+    struct node_status status;
+    bool is_halted; /* a final state was reached, and the workers are gone */
+
+    struct member_record self;  /* with the addresses of this run */
+    struct member_table table;  /* as of the applied index */
+    struct node_member members[NODE_MAX_MEMBERS]; /* the same, with the latest peer addresses */
+    struct peer_node strangers[4]; /* senders that this member has not yet seen join */
+    size_t next_stranger;
+    uint64_t reported_commit, reported_ns; /* of the last progress message */
+    uint64_t elected_ns;                   /* when the current leader became known */
+    uint64_t promotion_index;              /* a learner that has this entry has caught up */
+    bool has_changed;
+    uint64_t warned_ns;
+
+    struct net_task step_task, wake_task;
+    struct net_timer core_timer, tick_timer, notice_timer;
+    sdb_raft_message notices[NODE_MAX_MEMBERS]; /* commit indexes that wait for an append */
+    size_t notice_count;
+    struct buffer header, encoded; /* of the message being sent */
+    struct member_table decoded_table;
+    struct net_link reads, changes; /* waits, oldest first */
+    uint64_t read_ticket;
+
+    struct node_worker log_worker, apply_worker, copy_worker;
+    struct node_keepalive *keepalive; /* NULL without threads, and until a join is accepted */
+    struct node_storage storage;
+    struct node_apply apply;
+    struct node_shared shared;
+    struct snapshot_source source;
+    struct snapshot_receiver receiver;
+    struct node_join join;
+    char folder[]; /* of the log */
+};
+
+static inline uint64_t node_now_ns(const struct raft_node *node)
+{
+    return sdb__loop_now_ns(node->loop);
+}
+
+/* Never 0, which the core uses for "never". */
+static inline uint64_t node_now_ms(const struct raft_node *node)
+{
+    return node_now_ns(node) / NET_MS + 1;
+}
+
+static inline uint64_t node_election_ns(const struct raft_node *node)
+{
+    return node->options.election_timeout_ms * NET_MS;
+}
+
+static inline bool node_is_live(const struct raft_node *node)
+{
+    return node->status.state <= NODE_RUNNING;
+}
+
+static inline bool node_lists(const struct raft_node *node, uint64_t id)
+{
+    return sdb__member_table_find(&node->table, id) < node->table.count;
+}
+
+static inline sdb_raft_info node_core(const struct raft_node *node)
+{
+    sdb_raft_info info = {.size = sizeof info};
+
+    if (node->raft) sdb_raft_get_info(node->raft, &info);
+    return info;
+}
+
+/* Polls the core at the end of this turn. Call it after anything that may have changed the core. */
+static inline void node_schedule(struct raft_node *node)
+{
+    sdb__loop_defer(node->loop, &node->step_task);
+}
+
+/* Reads the item at *offset, and moves past it and its data. */
+static inline sdb_slice node_item_next(const struct buffer *items, size_t *offset,
+                                       struct node_item *out_item)
+{
+    const uint8_t *start = items->data + *offset;
+
+    memcpy(out_item, start, sizeof *out_item);
+    *offset += sizeof *out_item + out_item->size;
+    return (sdb_slice){start + sizeof *out_item, out_item->size};
+}
+
+/* node_open.c */
+/* Creates the log of a member whose join was accepted, and its core. */
+sdb_status sdb__node_create_joined(struct raft_node *node, uint64_t cluster_id,
+                                   const struct member_table *table);
+/* Stops the workers and the replication, and ends all waits. The state is already final. */
+void sdb__node_halt(struct raft_node *node);
+
+/* node_step.c */
+void sdb__node_step_init(struct raft_node *node);
+/* Runs a step at this time at the latest. */
+void sdb__node_wake_at(struct raft_node *node, uint64_t deadline_ns);
+void sdb__node_open_channels(struct raft_node *node);
+void sdb__node_close_channels(struct raft_node *node);
+/* Enters a final state with sdb_errmsg() as its reason. The node halts at the end of the turn. */
+void sdb__node_end(struct raft_node *node, enum node_state state, sdb_status status);
+void sdb__node_log(struct raft_node *node, enum node_log_level level, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Logs sdb_errmsg() after `what`, at most once a second. */
+void sdb__node_warn(struct raft_node *node, const char *what);
+/* Sets the group and picks the channel. Callers ignore a failure, as they would a lost message. */
+bool sdb__node_send(struct raft_node *node, const struct peer_node *to,
+                    struct node_message message);
+/* Encodes a message of the core. The result is valid until the next call; without memory, empty. */
+sdb_slice sdb__node_encode_raft(struct raft_node *node, const sdb_raft_message *message);
+
+/* node_storage.c */
+void sdb__node_storage_init(struct raft_node *node);
+sdb_status sdb__node_item_add(struct raft_node *node, struct buffer *items, struct node_item item,
+                              const void *data);
+/* Empties a buffer, and frees it if it is large. */
+void sdb__node_items_clear(struct raft_node *node, struct buffer *items);
+/* Queues the write of an output. */
+sdb_status sdb__node_storage_add(struct raft_node *node, const sdb_raft_output *output);
+/* Starts the next write or compaction, if the worker is free. */
+void sdb__node_storage_run(struct raft_node *node);
+/* The membership as of `index`, which is in the log. No write may be active. */
+sdb_status sdb__node_metadata_at(struct raft_node *node, uint64_t index, struct node_metadata *out);
+
+/* node_apply.c */
+void sdb__node_apply_init(struct raft_node *node);
+/* The `replicate` callback of sdb/replication.h. */
+sdb_status sdb__node_replicate(void *context, uint64_t term, sdb_slice entry);
+/* Passes waiting entries to the core, or drops them, and decides whether more are accepted. */
+void sdb__node_propose(struct raft_node *node);
+void sdb__node_drop_proposals(struct raft_node *node);
+sdb_status sdb__node_apply_add(struct raft_node *node, const sdb_raft_output *output);
+void sdb__node_apply_run(struct raft_node *node);
+
+/* node_members.c */
+/* Makes a table the current one, unless it is older. */
+void sdb__node_set_table(struct raft_node *node, const struct member_table *table);
+/* Notes where a sender is. */
+void sdb__node_learn_route(struct raft_node *node, const struct peer_node *from);
+const struct peer_node *sdb__node_find_peer(struct raft_node *node, uint64_t id);
+/* On the leader: whether a member has replied within an election timeout. */
+bool sdb__node_is_reachable(const struct raft_node *node, uint64_t id);
+/* Whether this member leads, and may propose a change now. */
+bool sdb__node_may_change(const struct raft_node *node);
+/* Proposes to add or update a member with `roles`, or with roles 0 to remove it. */
+sdb_status sdb__node_change(struct raft_node *node, const struct member_record *record,
+                            unsigned roles, uint64_t *out_index);
+/* Fails with SDB_INVALID if the group could not continue without the member. */
+sdb_status sdb__node_check_removal(const struct raft_node *node, uint64_t id);
+/* Of the other reachable voters, the one with the longest log. Fails with SDB_INVALID. */
+sdb_status sdb__node_choose_successor(const struct raft_node *node, uint64_t *out_id);
+void sdb__node_members_tick(struct raft_node *node);
+void sdb__node_on_progress(struct raft_node *node, const struct node_message *message);
+
+/* node_join.c */
+void sdb__node_join_tick(struct raft_node *node);
+void sdb__node_on_join(struct raft_node *node, const struct peer_node *from,
+                       const struct node_message *message);
+void sdb__node_on_join_reply(struct raft_node *node, const struct node_message *message);
+void sdb__node_on_join_lost(struct raft_node *node, enum peer_loss loss, const char *reason);
+void sdb__node_on_announce(struct raft_node *node, const struct peer_node *from,
+                           const struct node_message *message);
+void sdb__node_accept_join(struct raft_node *node, const struct peer_node *to);
+/* Tells a node that it is not in the current table, if this member can vouch for that. */
+void sdb__node_send_not_member(struct raft_node *node, const struct peer_node *to);
+void sdb__node_on_not_member(struct raft_node *node, const struct node_message *message);
+sdb_status sdb__node_removed_error(const struct raft_node *node);
+
+/* node_waits.c */
+/* Any thread. Gives a wait its status and sdb_errmsg(); sdb__node_waits_run calls it back. */
+void sdb__node_finish_wait(struct raft_node *node, struct node_wait *wait, sdb_status status);
+/* Advances removals and transfers. */
+void sdb__node_changes_run(struct raft_node *node);
+/* Whether this leader is about to leave, and takes no more writes. */
+bool sdb__node_is_handing_over(const struct raft_node *node);
+/* Calls back the waits that have ended. */
+void sdb__node_waits_run(struct raft_node *node);
+/* Ends the waits whose time is up, or all of them if the node has halted. */
+void sdb__node_waits_expire(struct raft_node *node);
+
+/* node_snapshot_send.c and node_snapshot_receive.c */
+void sdb__node_source_init(struct raft_node *node);
+void sdb__node_source_request(struct raft_node *node, uint64_t to);
+void sdb__node_source_tick(struct raft_node *node);
+/* The index up to which transfers allow the log to be compacted. */
+uint64_t sdb__node_source_limit(const struct raft_node *node);
+void sdb__node_on_snapshot_reply(struct raft_node *node, const struct peer_node *from,
+                                 const struct node_message *message);
+void sdb__node_on_snapshot_offer(struct raft_node *node, const struct peer_node *from,
+                                 const struct node_message *message);
+void sdb__node_on_snapshot_chunk(struct raft_node *node, const struct node_message *message);
+bool sdb__node_is_installing(const struct raft_node *node);
+
+#endif

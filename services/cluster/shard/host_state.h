@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* host_state.h: the state of a shard host and its replicas, and what their files share. */
+#ifndef SDB_SERVICES_CLUSTER_SHARD_HOST_STATE_H
+#define SDB_SERVICES_CLUSTER_SHARD_HOST_STATE_H
+
+#include <inttypes.h>
+
+#include "engine/base/status.h"
+#include "services/cluster/shard/group_store.h"
+#include "services/cluster/shard/shard_host.h"
+
+enum { CALL_BUCKETS = 256, REPLICA_PATH_MAX = 4200 };
+
+/* This node's member of one group. */
+struct group_replica {
+    struct shard_host *host;
+    uint32_t group;
+    sdb_db *db;
+    struct raft_node *node;
+    bool is_stopped, is_obsolete; /* it is freed at the next tick; so are its files */
+
+    struct net_link queue, batch; /* requests that have not run; those that wait for the quorum */
+    size_t queued_count, queued_bytes;
+    bool has_work, has_waiters;
+    bool is_confirming; /* the batch changed nothing, and waits for a read barrier */
+    bool is_in_doubt;   /* a commit has timed out, and may still be pending */
+    uint64_t batch_term, inherited_sequence;
+    struct net_task batch_task;
+    struct node_wait batch_wait;
+
+    struct node_wait change_wait; /* a removal or a transfer */
+    bool is_changing, has_handed_over;
+    uint64_t sweep_ns, swept_sequence, collected_epoch;
+};
+
+/* What a host knows of a group, with or without a replica. */
+struct group_slot {
+    struct group_replica *replica;
+    uint64_t open_ns; /* no attempt to open one before this time */
+    bool has_no_files;
+    uint64_t leader; /* the node that last answered as its leader, or 0 */
+
+    /* For the controller: the last SHARD_STATUS, which holds for one epoch. */
+    bool is_polled, is_settled;
+    uint64_t polled_epoch, raft_id;
+};
+
+enum move_step { MOVE_ASK_CURSOR, MOVE_COPY, MOVE_CLEAN_OTHER, MOVE_CLEAN_OWNER };
+
+struct shard_controller {
+    bool is_calling, is_committing;
+    struct node_wait commit;
+    uint32_t keyspace, shard; /* the ids of the shard that it works on, or last worked on */
+    bool has_failed;          /* another shard gets the next turn */
+    uint64_t move, epoch;     /* of the last request */
+    enum move_step step;
+    struct row_key cursor, next_cursor;
+    unsigned page_flags, log_pages;
+    uint64_t warn_ns; /* no warning before this time */
+};
+
+struct shard_host {
+    struct shard_host_options options;
+    const struct node_options *main; /* of the main node */
+    const sdb_allocator *allocator;
+    struct net_loop *loop;
+    uint64_t id;
+    bool is_stopped, is_draining;
+    void (*drained)(void *context);
+    struct net_timer tick;
+    size_t tick_count;
+
+    sdb_keyspace *store; /* NULL until the main database has a catalog */
+    struct shard_catalog *catalog;
+    uint64_t refused_epoch; /* of a catalog that cannot be read */
+    struct node_wait barrier;
+    bool is_catching_up;
+    bool is_current; /* the catalog is at least as new as at any time before the start */
+
+    struct net_link calls[CALL_BUCKETS];
+    size_t call_count, recovery_count;
+    uint64_t last_call, last_txn_time;
+    struct shard_stats stats;
+    struct shard_controller controller;
+    struct group_slot slots[SDB_SHARD_MAX_GROUPS + 1];
+};
+
+static inline uint64_t host_now_ns(const struct shard_host *host)
+{
+    return sdb__loop_now_ns(host->loop);
+}
+
+static inline uint64_t host_election_ns(const struct shard_host *host)
+{
+    return host->main->election_timeout_ms * NET_MS;
+}
+
+static inline uint64_t host_deadline_ns(const struct shard_host *host)
+{
+    return host_now_ns(host) + host->main->request_timeout_ms * NET_MS;
+}
+
+/* The running replica of a group, or NULL. */
+static inline struct group_replica *host_replica(const struct shard_host *host, uint32_t group)
+{
+    struct group_replica *replica = host->slots[group].replica;
+
+    return replica && !replica->is_stopped ? replica : NULL;
+}
+
+/* False for what is left of a founding that the catalog has not recorded, and never will. */
+static inline bool replica_is_recognized(const struct group_replica *replica)
+{
+    const struct shard_group *group = &replica->host->catalog->groups[replica->group];
+
+    return group->raft_id ? sdb__node_status(replica->node)->cluster_id == group->raft_id
+                          : group->nodes[0] == replica->host->id;
+}
+
+/* shard_host.c */
+/* Makes the main database current soon, because another node has a later catalog. */
+void sdb__shard_catch_up(struct shard_host *host);
+/* Logs sdb_errmsg() after `what`. */
+void sdb__shard_warn(struct shard_host *host, uint32_t group, const char *what);
+
+/* shard_calls.c */
+void sdb__shard_calls_open(struct shard_host *host);
+void sdb__shard_calls_stop(struct shard_host *host);
+/* Calls `done` after a pause that grows with the time since `since_ns`. Fails like a call. */
+sdb_status sdb__shard_back_off(struct shard_host *host, uint64_t since_ns, shard_reply_fn *done,
+                               void *context);
+/* Encodes the reply to a call, with this node's epoch. */
+void sdb__shard_write_reply(struct shard_host *host, uint64_t call, struct shard_message reply,
+                            struct text_writer *out);
+void sdb__shard_send_reply(struct shard_host *host, const struct peer_node *to, sdb_slice reply);
+/* Replies with a status and sdb_errmsg(), and names the leader if it is known. */
+void sdb__shard_refuse(struct shard_host *host, const struct peer_node *to,
+                       const struct shard_message *request, sdb_status status);
+
+/* group_network.c */
+void sdb__group_channels_open(struct shard_host *host);
+void sdb__group_channels_close(struct shard_host *host);
+/* node_options.send. */
+sdb_status sdb__group_send(void *replica, enum peer_channel channel, const struct peer_node *to,
+                           const struct peer_part parts[2]);
+
+/* group_replica.c */
+/* Opens, stops or deletes the group's replica as the catalog says. Returns true after file work. */
+bool sdb__group_supervise(struct shard_host *host, uint32_t group);
+void sdb__group_replica_stop(struct group_replica *replica);
+void sdb__group_replica_free(struct group_replica *replica);
+
+/* group_batch.c */
+void sdb__group_batch_init(struct group_replica *replica);
+/* Queues a request that has been decoded from `bytes`. After a failure, the caller replies. */
+sdb_status sdb__group_submit(struct group_replica *replica, const struct peer_node *from,
+                             const struct shard_message *message, sdb_slice bytes);
+/* Runs the queue at the end of this turn or of the current batch; a follower refuses it. */
+void sdb__group_wake(struct group_replica *replica);
+sdb_status sdb__group_rows(const struct group_replica *replica, sdb_keyspace **out_rows);
+
+/* group_leader.c */
+/* The node of the leader that this replica knows, or 0. */
+uint64_t sdb__group_leader_node(const struct group_replica *replica);
+bool sdb__group_is_settled(const struct group_replica *replica);
+void sdb__group_leader_tick(struct group_replica *replica);
+
+/* shard_commit.c */
+
+/* How one attempt of a transaction gets its operations, and reports back. */
+struct commit_client {
+    sdb_slice (*ops_of)(void *context, uint32_t group);
+    shard_reply_fn *replied; /* for each SHARD_PREPARE and SHARD_DECIDE */
+    void (*ended)(void *context); /* it has committed, unless one of the replies was a failure */
+    void *context;
+    uint64_t deadline_ns;
+    bool is_ordered; /* prepare one group at a time, and wait for locks */
+};
+
+/* Starts a two-phase commit of at least 2 groups. After SDB_OK, `ended` follows. */
+sdb_status sdb__shard_commit_start(struct shard_host *host, sdb_slice groups,
+                                   const struct commit_client *client);
+/* Tries once to finish a transaction whose coordinator may have failed. */
+void sdb__shard_commit_recover(void *host, struct txn_id id, sdb_slice groups);
+
+/* shard_controller.c */
+void sdb__shard_controller_tick(struct shard_host *host);
+
+#endif

@@ -1,0 +1,160 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* shard_host.c: starts and stops a host, runs its tick, and keeps its copy of the catalog. */
+#include <stdio.h>
+
+#include "services/cluster/shard/host_state.h"
+
+void sdb__shard_warn(struct shard_host *host, uint32_t group, const char *what)
+{
+    char line[640];
+
+    (void)snprintf(line, sizeof line, "%s: %s", what, sdb_errmsg());
+    host->options.log(host->options.context, NODE_LOG_WARN, group, line);
+}
+
+static sdb_status reload_catalog(struct shard_host *host)
+{
+    struct shard_catalog *catalog = NULL;
+    sdb_txn *txn = NULL;
+    sdb_status status;
+
+    TRY(sdb_txn_begin(host->main->db, SDB_TXN_READ, &txn));
+    status = sdb__shard_catalog_load(host->allocator, txn, host->store, &catalog);
+    sdb_txn_abort(txn);
+    TRY(status);
+    sdb__shard_catalog_free(host->catalog);
+    host->catalog = catalog;
+    return SDB_OK;
+}
+
+/* An old catalog is safe, because each group checks a request against its own. */
+struct shard_catalog *sdb__shard_host_catalog(struct shard_host *host)
+{
+    uint64_t epoch = 0;
+
+    if (host->is_stopped || sdb__node_is_applying_large(host->options.main_node))
+        return host->catalog;
+    if (!host->store)
+        ASIDE(sdb_keyspace_open(host->main->db, SHARDS_KEYSPACE, SDB_KEYSPACE_MUST_EXIST,
+                                &host->store));
+    if (host->store) epoch = sdb__shard_catalog_epoch(host->store);
+    if (!epoch) host->store = NULL; /* a snapshot may have replaced the keyspace */
+    if (epoch > host->catalog->epoch && reload_catalog(host) != SDB_OK &&
+        epoch != host->refused_epoch) {
+        host->refused_epoch = epoch;
+        sdb__shard_warn(host, 0, "cannot read the shard catalog");
+    }
+    return host->catalog;
+}
+
+static void on_caught_up(void *context, sdb_status status)
+{
+    struct shard_host *host = context;
+
+    host->is_catching_up = false;
+    if (status != SDB_OK || host->is_stopped || host->is_current) return;
+    (void)sdb__shard_host_catalog(host);
+    host->is_current = host->store && host->catalog->epoch == sdb__shard_catalog_epoch(host->store);
+}
+
+void sdb__shard_catch_up(struct shard_host *host)
+{
+    if (host->is_catching_up || host->is_stopped) return;
+    host->is_catching_up = true;
+    host->barrier = (struct node_wait){.done = on_caught_up, .context = host};
+    sdb__node_read_barrier(host->options.main_node, &host->barrier);
+}
+
+/* Opening or deleting a database blocks the loop, so the loop turns after each one. */
+static void tick(void *context)
+{
+    struct shard_host *host = context;
+    const uint32_t count = sdb__shard_host_catalog(host)->group_count;
+    bool is_changing = false;
+
+    host->tick_count++;
+    if (count && !host->is_current) sdb__shard_catch_up(host);
+    for (uint32_t group = 1; group <= count && !host->is_draining; group++) {
+        if (!sdb__group_supervise(host, group)) continue;
+        sdb__timer_start(host->loop, &host->tick, NET_MS);
+        return;
+    }
+    sdb__timer_start(host->loop, &host->tick, host->main->heartbeat_ms * NET_MS);
+    for (uint32_t group = 1; group <= count; group++) {
+        struct group_replica *replica = host_replica(host, group);
+
+        if (!replica) continue;
+        sdb__group_wake(replica);
+        sdb__group_leader_tick(replica);
+        is_changing |= replica->is_changing;
+    }
+    sdb__shard_controller_tick(host);
+    if (host->drained && !is_changing) {
+        host->drained(host->options.context);
+        host->drained = NULL;
+    }
+}
+
+sdb_status sdb__shard_host_open(const struct shard_host_options *options,
+                                struct shard_host **out_host)
+{
+    const struct node_options *main = sdb__node_options(options->main_node);
+    struct shard_host *host = sdb__mem_zalloc(main->allocator, 1, sizeof *host);
+
+    if (!host) return SDB_NOMEM;
+    if (sdb__shard_catalog_decode(main->allocator, (sdb_slice){0}, &host->catalog) != SDB_OK) {
+        sdb__mem_free(main->allocator, host);
+        return SDB_NOMEM;
+    }
+    host->options = *options;
+    host->main = main;
+    host->allocator = main->allocator;
+    host->loop = main->loop;
+    host->id = sdb__peer_self(options->transport)->id;
+    host->tick = (struct net_timer){.run = tick, .context = host};
+    sdb__shard_calls_open(host);
+    sdb__group_channels_open(host);
+    sdb__timer_start(host->loop, &host->tick, 0);
+    *out_host = host;
+    return SDB_OK;
+}
+
+void sdb__shard_host_drain(struct shard_host *host, void (*done)(void *context))
+{
+    host->is_draining = true;
+    host->drained = done;
+    sdb__timer_start(host->loop, &host->tick, 0);
+}
+
+void sdb__shard_host_stop(struct shard_host *host)
+{
+    if (!host || host->is_stopped) return;
+    host->is_stopped = true;
+    sdb__timer_stop(host->loop, &host->tick);
+    for (uint32_t group = 1; group <= SDB_SHARD_MAX_GROUPS; group++)
+        if (host_replica(host, group)) sdb__group_replica_stop(host->slots[group].replica);
+    sdb__shard_calls_stop(host);
+    sdb__group_channels_close(host);
+}
+
+void sdb__shard_host_free(struct shard_host *host)
+{
+    if (!host) return;
+    for (uint32_t group = 1; group <= SDB_SHARD_MAX_GROUPS; group++)
+        if (host->slots[group].replica) sdb__group_replica_free(host->slots[group].replica);
+    sdb__shard_catalog_free(host->catalog);
+    sdb__mem_free(host->allocator, host);
+}
+
+struct shard_stats sdb__shard_host_stats(const struct shard_host *host)
+{
+    struct shard_stats stats = host->stats;
+
+    for (uint32_t group = 1; group <= host->catalog->group_count; group++) {
+        const struct group_replica *replica = host_replica(host, group);
+
+        stats.replicas += host->slots[group].replica != NULL;
+        stats.leaders += replica && sdb__node_status(replica->node)->is_writable;
+    }
+    return stats;
+}

@@ -1,0 +1,72 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* queue_push.c: one HTTP delivery of a message. A 2xx reply acknowledges it. */
+#include "services/messaging/queue/http/queue_push.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "engine/base/status.h"
+#include "services/messaging/queue/store/mq.h"
+#include "services/core/api.h"
+#include "services/core/outbound_http.h"
+
+static void on_reply(void *context, const struct outbound_reply *reply)
+{
+    struct outbox_delivery *delivery = context;
+
+    delivery->user = NULL;
+    sdb__outbox_finish(delivery, reply->http_status / 100 == 2 ? OUTBOX_DONE : OUTBOX_RETRY,
+                       reply->retry_after_ms ? reply->retry_after_ms : SDB_MQ_BACKOFF,
+                       reply->summary);
+}
+
+static const char *content_type(sdb_slice body)
+{
+    struct json value;
+
+    if (!sdb__text_is_utf8(body.data, body.size)) return "application/octet-stream";
+    return sdb__json_whole(body.data, body.size, &value) ? CONTENT_JSON
+                                                         : "text/plain; charset=utf-8";
+}
+
+static sdb_status post_message(struct mq *mq, void *context)
+{
+    struct outbox_delivery *delivery = context;
+    const sdb_mq_message *message = delivery->message;
+    char id[24], attempt[12], key[SDB_MQ_NAME_MAX + 2 * sizeof id];
+    const struct http_header headers[] = {{"User-Agent", "sdb-queue"},
+                                          {"Content-Type", content_type(message->body)},
+                                          {"Idempotency-Key", key},
+                                          {"Sdb-Queue", mq->name},
+                                          {"Sdb-Message-Id", id},
+                                          {"Sdb-Attempt", attempt},
+                                          {"Authorization", mq->options.push_authorization}};
+    const struct outbound_request request = {
+        "POST", mq->options.push_url, headers,
+        sizeof headers / sizeof *headers - !*mq->options.push_authorization, message->body,
+        mq->options.visibility_ms, on_reply, delivery};
+    struct outbound_call *call;
+
+    if (!*request.url) {
+        sdb__outbox_finish(delivery, OUTBOX_DEFER, 0, NULL); /* it has just become a pull queue */
+        return SDB_OK;
+    }
+    (void)snprintf(id, sizeof id, "%" PRIu64, message->id);
+    (void)snprintf(attempt, sizeof attempt, "%u", message->attempts);
+    /* The time tells apart the messages of different databases. */
+    (void)snprintf(key, sizeof key, "%s-%s-%" PRIu64, mq->name, id, message->sent_ms);
+    TRY(sdb__outbound_http(delivery->server, delivery->outbound, &request, &call));
+    delivery->user = call;
+    return SDB_OK;
+}
+
+void sdb__queue_push_start(struct outbox_delivery *delivery)
+{
+    if (sdb__mq_with(delivery->server->db, NULL, delivery->kind, 0, post_message, delivery))
+        sdb__outbox_finish(delivery, OUTBOX_RETRY, SDB_MQ_BACKOFF, sdb_errmsg());
+}
+
+void sdb__queue_push_release(struct outbox_delivery *delivery)
+{
+    sdb__outbound_http_cancel(delivery->user);
+}

@@ -1,0 +1,40 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* queue_service.h: the routes of work queues, and their long polls. */
+#ifndef SDB_SERVICES_MESSAGING_QUEUE_HTTP_QUEUE_SERVICE_H
+#define SDB_SERVICES_MESSAGING_QUEUE_HTTP_QUEUE_SERVICE_H
+
+#include "engine/net/list.h"
+#include "services/messaging/queue/store/mq.h"
+#include "services/core/api.h"
+#include "services/core/outbound.h"
+#include "services/core/wakeup.h"
+#include "services/core/write_batch.h"
+
+extern const struct service sdb__service_queues;
+extern const struct route sdb__queue_routes[];
+
+struct queue_service {
+    sdb_server *server;
+    struct outbound *outbound;
+    struct wakeup wakeup;
+    struct net_timer timer;
+    struct poll_group *groups;
+    size_t poll_count;
+    struct server_write marker; /* ends with the receives of the polls that were last woken */
+    bool is_waking;
+};
+
+/* A name with a NUL byte becomes "", which is refused like any other invalid name. */
+static inline const char *queue_name_of(const struct api_request *request)
+{
+    const sdb_slice name = request->captures[0];
+
+    return strlen(name.data) == name.size ? name.data : "";
+}
+
+/* Runs a route that writes on the loop. For a receive, it does not wait. */
+void sdb__queue_write(struct api_request *request);
+/* Calls sdb__queue_write when a message is ready for this receive, or after wait_ms. */
+void sdb__queue_poll(struct api_request *request, size_t max, uint64_t wait_ms);
+
+#endif

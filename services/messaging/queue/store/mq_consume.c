@@ -1,0 +1,125 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* mq_consume.c: leasing messages, and settling their deliveries. */
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/model/commit_signal.h"
+#include "services/messaging/queue/store/mq.h"
+
+/* Bounds the work of one receive. The next one continues. */
+enum { MAX_DEAD_LETTERS = 1000, MAX_DEAD_BYTES = 4 * SDB_MQ_BATCH_BYTES };
+
+struct receive {
+    sdb_mq_batch *batch;
+    uint64_t visibility_ms;
+    size_t dead_letters, dead_bytes;
+};
+
+static void set_error(struct mq_record *record, const char *error)
+{
+    size_t size = error ? strnlen(error, SDB_MQ_ERROR_MAX) : 0;
+
+    while (size && (error[size] & 0xc0) == 0x80) size--; /* keeps whole UTF-8 characters */
+    record->error = (sdb_slice){error, size};
+}
+
+static sdb_status change_state(struct mq *mq, struct mq_record *record, sdb_mq_state state,
+                               uint64_t duration_ms)
+{
+    TRY(sdb__mq_unlink(mq, record));
+    record->state = (uint8_t)state;
+    record->visible_ms = mq->now_ms + duration_ms;
+    return sdb__mq_store(mq, record);
+}
+
+static sdb_status deliver(struct mq *mq, uint64_t id, struct receive *receive)
+{
+    struct mq_record record;
+    const sdb_status status = sdb__mq_load(mq, id, &record);
+
+    if (status != SDB_OK) return status == SDB_NOTFOUND ? sdb__mq_fail_damaged(mq) : status;
+    if (record.state == SDB_MQ_LEASED) set_error(&record, "the lease expired");
+    if (record.attempts >= mq->options.max_attempts && !MUTANT(queue_retries_forever)) {
+        receive->dead_letters++;
+        receive->dead_bytes += record.body.size;
+        return change_state(mq, &record, SDB_MQ_DEAD, 0);
+    }
+    record.attempts++;
+    record.deliveries++;
+    TRY(mq->options.at_most_once
+            ? sdb__mq_remove(mq, &record)
+            : change_state(mq, &record, SDB_MQ_LEASED, receive->visibility_ms));
+    return sdb__mq_batch_add(mq, &record, !mq->options.at_most_once, receive->batch);
+}
+
+sdb_status sdb__mq_receive(struct mq *mq, size_t max, uint64_t visibility_ms, sdb_mq_batch *batch)
+{
+    struct receive receive = {batch, visibility_ms ? visibility_ms : mq->options.visibility_ms, 0,
+                              0};
+    uint64_t ids[SDB_MQ_BATCH_MAX];
+    struct mq_due due = {.ids = ids};
+
+    TRY(sdb__mq_check_duration("visibility_ms", visibility_ms));
+    while (batch->count < max && due.count == due.max) {
+        due.max = max - batch->count;
+        TRY(sdb__mq_find_due(mq, &due));
+        for (size_t i = 0; i < due.count; i++) {
+            TRY(deliver(mq, ids[i], &receive));
+            if (batch->bytes >= SDB_MQ_BATCH_BYTES || receive.dead_letters > MAX_DEAD_LETTERS ||
+                receive.dead_bytes > MAX_DEAD_BYTES)
+                return SDB_OK;
+        }
+    }
+    return SDB_OK;
+}
+
+/* ---- settling ----------------------------------------------------------------------------- */
+
+/* A receipt stays valid after its lease has ended, until the message is delivered again. */
+static sdb_status load_delivery(struct mq *mq, const char *receipt, struct mq_record *out_record)
+{
+    const char *dash = receipt ? strchr(receipt, '-') : NULL;
+    int64_t id, delivery;
+    sdb_status status;
+
+    if (!dash || !sdb__fields_decode_integer(receipt, (size_t)(dash - receipt), &id) ||
+        !sdb__fields_decode_integer(dash + 1, strlen(dash + 1), &delivery))
+        return FAIL(SDB_INVALID, "malformed receipt; pass the one that came with the message");
+    status = sdb__mq_load(mq, (uint64_t)id, out_record);
+    if (status < SDB_OK) return status;
+    if (status == SDB_OK && out_record->state == SDB_MQ_LEASED &&
+        (out_record->deliveries == (uint64_t)delivery || MUTANT(queue_accepts_stale_receipt)))
+        return SDB_OK;
+    return FAIL(SDB_NOTFOUND, "stale receipt %.*s: the message was already settled, has expired "
+                "or was delivered again", SDB_MQ_RECEIPT_SIZE, receipt);
+}
+
+static uint64_t backoff_ms(const sdb_mq_options *options, uint64_t attempts)
+{
+    uint64_t delay_ms = options->retry_ms;
+
+    for (; attempts > 1 && delay_ms < options->max_retry_ms; attempts--) delay_ms *= 2;
+    return delay_ms < options->max_retry_ms ? delay_ms : options->max_retry_ms;
+}
+
+sdb_status sdb__mq_settle(struct mq *mq, const struct mq_settlement *settlement)
+{
+    const enum mq_verb verb = settlement->verb;
+    uint64_t duration_ms = settlement->duration_ms;
+    struct mq_record record;
+
+    TRY(load_delivery(mq, settlement->receipt, &record));
+    if (verb == MQ_ACK) return sdb__mq_remove(mq, &record);
+    if (verb == MQ_EXTEND) {
+        TRY(sdb__mq_check_duration("visibility_ms", duration_ms));
+        return change_state(mq, &record, SDB_MQ_LEASED,
+                            duration_ms ? duration_ms : mq->options.visibility_ms);
+    }
+    if (duration_ms == SDB_MQ_BACKOFF) duration_ms = backoff_ms(&mq->options, record.attempts);
+    TRY(sdb__mq_check_duration("delay_ms", duration_ms));
+    set_error(&record, settlement->error);
+    if (verb == MQ_DEFER) record.attempts--;
+    if (verb == MQ_REJECT || record.attempts >= mq->options.max_attempts)
+        return change_state(mq, &record, SDB_MQ_DEAD, 0);
+    TRY(sdb__signal_on_commit(mq->txn, MQ_KEYSPACE));
+    return change_state(mq, &record, SDB_MQ_DELAYED, duration_ms);
+}

@@ -1,0 +1,271 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * scheduler_service.c: on the leader, hands due jobs to the worker pool.
+ *
+ * One timer waits for the first entry of the due-time index, so waiting jobs take no memory. Queue
+ * and HTTP jobs have a slot of their own, which slow SQL cannot occupy. Commits are synced in the
+ * background: a crash that loses one also loses its effects, and the job is due again.
+ */
+#include "services/messaging/scheduler/http/scheduler_service.h"
+
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "services/core/leadership.h"
+#include "services/core/log.h"
+#include "services/core/settings.h"
+#include "services/core/sql_pool.h"
+#include "services/messaging/scheduler/sql/job_sql.h"
+
+#define TURN_NS (10 * NET_MS) /* after this long, a slot lets waiting requests have its worker */
+
+static const struct setting settings[] = {
+    {"jobs.run", SETTING_FLAG, "on", "Run scheduled jobs; turn it off to inspect a restored copy",
+     0, 0, NULL},
+    {"jobs.max_sql", SETTING_COUNT, "2", "SQL jobs that run at a time; each takes one of `workers`",
+     1, JOB_EXCLUSIONS_MAX / 2, NULL},
+    {"jobs.max_sql_time", SETTING_DURATION, "0",
+     "Upper limit for the timeout of a SQL job; 0: query_timeout", 0, 86400000, NULL},
+    {"jobs.max_calls", SETTING_COUNT, "64", "HTTP jobs that run at a time", 1, 1000, NULL},
+    {NULL, SETTING_TEXT, NULL, NULL, 0, 0, NULL}};
+
+/* ---- taking a job; any thread ------------------------------------------------------------- */
+
+static sdb_status find_for_slot(struct job_store *store, void *context)
+{
+    struct scheduler_slot *slot = context;
+    struct job_exclusions *exclusions = &slot->scheduler->exclusions;
+
+    if (slot->runs_sql) {
+        TRY(sdb__job_find_due(store, SDB_JOB_SQL, NULL, exclusions, &slot->due));
+    } else {
+        TRY(sdb__job_find_due(store, SDB_JOB_QUEUE, NULL, exclusions, &slot->due));
+        TRY(sdb__job_find_due(store, SDB_JOB_HTTP, NULL, exclusions, &slot->due));
+    }
+    slot->wait_ms = slot->due.due_ms > store->now_ms ? slot->due.due_ms - store->now_ms : 0;
+    if (!slot->wait_ms) sdb__job_exclude(exclusions, slot->due.name);
+    return SDB_OK;
+}
+
+/* Reserves slot->due, or returns false and sets slot->wait_ms. */
+static bool take_job(struct scheduler_slot *slot)
+{
+    struct scheduler *scheduler = slot->scheduler;
+    sdb_status status;
+
+    slot->due.due_ms = slot->wait_ms = UINT64_MAX;
+    (void)pthread_mutex_lock(&scheduler->lock);
+    status = sdb__job_transact(scheduler->server->db, NULL, SDB_TXN_READ, find_for_slot, slot);
+    (void)pthread_mutex_unlock(&scheduler->lock);
+    if (status != SDB_OK)
+        SERVER_LOG(scheduler->server, LEVEL_WARN, "cannot look for due jobs",
+                   LOG_TEXT("error", sdb_errmsg()));
+    return !slot->wait_ms;
+}
+
+/* ---- on a worker -------------------------------------------------------------------------- */
+
+struct sql_session {
+    const struct scheduler *scheduler;
+    struct sql_connection *connection;
+};
+
+static sdb_status begin_sql(void *session)
+{
+    return sdb__sql_begin(((struct sql_session *)session)->connection, false);
+}
+
+static sdb_status end_sql(void *session, sdb_status status)
+{
+    struct sql_connection *connection = ((struct sql_session *)session)->connection;
+
+    if (*connection->prepare || connection->finishes_prepared)
+        status = FAIL(SDB_DENIED, "a job cannot use prepared transactions");
+    else if (status == SDB_DENIED && connection->denial)
+        status = FAIL(SDB_DENIED, "a job has the limits of /v1/sql: %s", connection->denial);
+    return sdb__sql_end(connection, status);
+}
+
+static bool is_cancelled(void *session)
+{
+    const struct scheduler *scheduler = ((struct sql_session *)session)->scheduler;
+
+    return !scheduler->is_active || !sdb__server_is_leader(scheduler->server);
+}
+
+static sdb_status run_sql(const struct scheduler_slot *slot, struct job_counts *counts)
+{
+    sdb_server *server = slot->scheduler->server;
+    struct sql_session session = {slot->scheduler, NULL};
+    struct job_connection connection = {server->db, NULL, slot->scheduler->max_sql_ms, begin_sql,
+                                        end_sql, is_cancelled, &session};
+    sdb_status status;
+
+    TRY(sdb__sql_take(server, SDB_ROLE_WRITE, &session.connection));
+    connection.sql = session.connection->sql;
+    status = sdb__job_run_sql(&connection, &slot->due, counts);
+    sdb__sql_give(server, session.connection);
+    return status;
+}
+
+static void run_slot(void *context)
+{
+    struct scheduler_slot *slot = context;
+    struct scheduler *scheduler = slot->scheduler;
+    const uint64_t end_ns = sdb__clock_now_ns() + TURN_NS;
+
+    do {
+        struct job_counts counts = {0};
+        const sdb_status status =
+            slot->runs_sql ? run_sql(slot, &counts)
+                           : sdb__job_send(scheduler->server->db, &slot->due, true, &counts);
+
+        if (status != SDB_OK && scheduler->is_active)
+            SERVER_LOG(scheduler->server, LEVEL_WARN, "cannot run a job",
+                       LOG_TEXT("job", slot->due.name), LOG_TEXT("error", sdb_errmsg()));
+        metric_add(&scheduler->attempts, (int64_t)counts.attempts);
+        metric_add(&scheduler->failures, (int64_t)counts.failures);
+        (void)pthread_mutex_lock(&scheduler->lock);
+        sdb__job_readmit(&scheduler->exclusions, slot->due.name, status);
+        (void)pthread_mutex_unlock(&scheduler->lock);
+    } while (scheduler->is_active && sdb__clock_now_ns() < end_ns && take_job(slot));
+}
+
+/* ---- on the loop -------------------------------------------------------------------------- */
+
+static void fill_slots(void *context)
+{
+    struct scheduler *scheduler = context;
+    uint64_t wait_ms = SIGNAL_POLL_MS;
+
+    if (!scheduler->is_active) return;
+    for (size_t i = 0; i < scheduler->slot_count; i++) {
+        struct scheduler_slot *slot = &scheduler->slots[i];
+
+        if (slot->is_busy) continue;
+        slot->is_busy = take_job(slot);
+        if (slot->is_busy) {
+            sdb__job_continue(scheduler->server, &slot->task);
+            continue;
+        }
+        if (slot->wait_ms < wait_ms) wait_ms = slot->wait_ms;
+        if (slot->runs_sql) break; /* the remaining slots would find the same */
+    }
+    sdb__timer_start(scheduler->server->loop, &scheduler->timer, wait_ms * NET_MS);
+}
+
+/* Also the callback of the previous sync. A failed sync fails the next commit, which logs it. */
+static void start_sync(void *context, sdb_status status)
+{
+    struct scheduler *scheduler = context;
+
+    scheduler->is_syncing = scheduler->needs_sync && scheduler->is_active && status == SDB_OK;
+    scheduler->needs_sync = false;
+    if (scheduler->is_syncing) sdb__durable_wait(scheduler->server, &scheduler->sync);
+}
+
+static void after_slot(void *context)
+{
+    struct scheduler_slot *slot = context;
+    struct scheduler *scheduler = slot->scheduler;
+
+    slot->is_busy = false;
+    scheduler->needs_sync = scheduler->server->syncs_commits;
+    if (!scheduler->is_syncing) start_sync(scheduler, SDB_OK);
+    fill_slots(scheduler);
+}
+
+static sdb_status write_gauges(struct job_store *store, void *out)
+{
+    static const char prefix = JOB_DUE_INDEX;
+    struct due_job first = {.due_ms = store->now_ms};
+    uint64_t count = 0;
+
+    if (store->keyspace)
+        TRY(sdb_count_approx(store->keyspace, &(sdb_range){.prefix = {&prefix, 1}}, &count));
+    for (sdb_job_kind kind = SDB_JOB_SQL; kind < SDB_JOB_CALLBACK; kind++)
+        TRY(sdb__job_find_due(store, kind, NULL, NULL, &first));
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_scheduler_jobs",
+                      "Jobs that are waiting or running; an estimate if there are many.", count);
+    sdb__metric_write(out, METRIC_GAUGE, "sdb_scheduler_lag_seconds",
+                      "How long the oldest due job of the server has been due.",
+                      (store->now_ms - first.due_ms) / 1000);
+    return SDB_OK;
+}
+
+static void write_metrics(void *state, struct text_writer *out)
+{
+    sdb_server *server = ((struct scheduler *)state)->server;
+
+    if (sdb__job_transact(server->db, NULL, SDB_TXN_READ, write_gauges, out) != SDB_OK)
+        SERVER_LOG(server, LEVEL_WARN, "cannot count jobs", LOG_TEXT("error", sdb_errmsg()));
+}
+
+static void set_leader(void *state, bool is_leader)
+{
+    struct scheduler *scheduler = state;
+    sdb_server *server = scheduler->server;
+
+    scheduler->is_active =
+        is_leader && !server->is_draining && sdb__setting_number(server, "jobs.run");
+    sdb__timer_stop(server->loop, &scheduler->timer);
+    fill_slots(scheduler);
+}
+
+static void drain_scheduler(void *state)
+{
+    set_leader(state, false);
+}
+
+static void stop_scheduler(void *state)
+{
+    drain_scheduler(state);
+    sdb__wakeup_stop(&((struct scheduler *)state)->wakeup);
+}
+
+static void free_scheduler(void *state)
+{
+    struct scheduler *scheduler = state;
+
+    (void)pthread_mutex_destroy(&scheduler->lock);
+    sdb__outbound_free(scheduler->outbound);
+    sdb__mem_free(scheduler->server->allocator, scheduler);
+}
+
+static sdb_status start_scheduler(sdb_server *server, void **out_state)
+{
+    const size_t slot_count = 1 + (size_t)sdb__setting_number(server, "jobs.max_sql");
+    const uint64_t max_sql_ms = sdb__setting_number(server, "jobs.max_sql_time");
+    struct scheduler *scheduler = sdb__mem_alloc(
+        server->allocator, sizeof *scheduler + slot_count * sizeof *scheduler->slots);
+    sdb_status status;
+
+    if (!scheduler) return SDB_NOMEM;
+    *scheduler = (struct scheduler){
+        server, .timer = {.run = fill_slots, .context = scheduler},
+        .sync = {.done = start_sync, .context = scheduler},
+        .max_sql_ms = max_sql_ms ? max_sql_ms : sdb__setting_number(server, "query_timeout"),
+        .lock = PTHREAD_MUTEX_INITIALIZER, .slot_count = slot_count};
+    for (size_t i = 0; i < slot_count; i++)
+        scheduler->slots[i] = (struct scheduler_slot){
+            scheduler, {.run = run_slot, .done = after_slot, .context = &scheduler->slots[i]},
+            .runs_sql = i > 0};
+    status = sdb__outbound_new(server, &scheduler->outbound);
+    if (status == SDB_OK && sdb__setting_number(server, "jobs.run"))
+        status = sdb__scheduler_register_http(scheduler);
+    if (status != SDB_OK) {
+        free_scheduler(scheduler);
+        return status;
+    }
+    sdb__metric_register(server, &scheduler->attempts, METRIC_COUNTER,
+                         "sdb_scheduler_attempts_total", "Attempts of jobs that have ended.");
+    sdb__metric_register(server, &scheduler->failures, METRIC_COUNTER,
+                         "sdb_scheduler_failures_total", "Attempts of jobs that failed.");
+    sdb__wakeup_start(server, &scheduler->wakeup, JOB_KEYSPACE, fill_slots, scheduler);
+    *out_state = scheduler;
+    return SDB_OK;
+}
+
+const struct service sdb__service_scheduler = {
+    .name = "jobs", .settings = settings, .routes = sdb__scheduler_routes, .accepts_fences = true,
+    .start = start_scheduler, .metrics = write_metrics, .leadership = set_leader,
+    .drain = drain_scheduler, .stop = stop_scheduler, .free = free_scheduler};

@@ -1,0 +1,48 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* scheduler_service.h: the scheduler in the server. See services/messaging/scheduler/README.md. */
+#ifndef SDB_SERVICES_MESSAGING_SCHEDULER_HTTP_SCHEDULER_SERVICE_H
+#define SDB_SERVICES_MESSAGING_SCHEDULER_HTTP_SCHEDULER_SERVICE_H
+
+#include <pthread.h>
+
+#include "services/messaging/scheduler/store/job_attempt.h"
+#include "services/core/api.h"
+#include "services/core/jobs.h"
+#include "services/core/metrics.h"
+#include "services/core/outbound.h"
+#include "services/core/wakeup.h"
+
+extern const struct service sdb__service_scheduler;
+extern const struct route sdb__scheduler_routes[];
+
+/* Runs one job at a time on the worker pool. The worker owns it while it is busy. */
+struct scheduler_slot {
+    struct scheduler *scheduler;
+    struct job task;
+    bool runs_sql; /* otherwise queue and HTTP jobs */
+    bool is_busy;
+    struct due_job due;
+    uint64_t wait_ms; /* until that job is due */
+};
+
+struct scheduler {
+    sdb_server *server;
+    struct outbound *outbound;
+    struct wakeup wakeup;
+    struct net_timer timer;
+    struct durable_wait sync;
+    atomic_bool is_active; /* the server leads, and is not shutting down */
+    bool is_syncing, needs_sync;
+    uint64_t max_sql_ms;
+    struct metric attempts, failures;
+
+    pthread_mutex_t lock; /* for `exclusions` */
+    struct job_exclusions exclusions;
+    size_t slot_count;
+    struct scheduler_slot slots[];
+};
+
+/* Registers the outbox handler that makes the requests of HTTP jobs. */
+sdb_status sdb__scheduler_register_http(struct scheduler *scheduler);
+
+#endif

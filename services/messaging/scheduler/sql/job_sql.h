@@ -1,0 +1,24 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* job_sql.h: runs an attempt of a SQL job, for a runner or for the server. */
+#ifndef SDB_SERVICES_MESSAGING_SCHEDULER_SQL_JOB_SQL_H
+#define SDB_SERVICES_MESSAGING_SCHEDULER_SQL_JOB_SQL_H
+
+#include "services/messaging/scheduler/store/job_attempt.h"
+
+/* A connection whose authorizer keeps the job's statements from ending the transaction. */
+struct job_connection {
+    sdb_db *db;
+    sdb_sql *sql;
+    uint64_t max_timeout_ms; /* the server's limit */
+    sdb_status (*begin)(void *context);
+    /* Commits if `status` is SDB_OK, and otherwise rolls back. Returns the outcome. */
+    sdb_status (*end)(void *context, sdb_status status);
+    bool (*is_cancelled)(void *context); /* optional; a cancelled attempt does not count */
+    void *context;
+};
+
+/* Returns SDB_OK also if it recorded a failure, or if the job was no longer due. */
+sdb_status sdb__job_run_sql(const struct job_connection *connection, const struct due_job *due,
+                            struct job_counts *out_counts);
+
+#endif

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* job_due.c: finds the job that is due first, with one seek in the index for each lane. */
+#include <stdio.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/clock.h"
+#include "engine/base/status.h"
+#include "services/messaging/scheduler/store/job_attempt.h"
+
+#define ERROR_PAUSE_NS UINT64_C(1000000000)
+
+void sdb__job_exclude(struct job_exclusions *exclusions, const char *name)
+{
+    struct job_exclusion *entry = exclusions->entries;
+
+    for (size_t i = 1; i < exclusions->count; i++)
+        if (exclusions->entries[i].until_ns < entry->until_ns) entry = &exclusions->entries[i];
+    if (!exclusions->count ||
+        (exclusions->count < JOB_EXCLUSIONS_MAX && entry->until_ns > sdb__clock_now_ns()))
+        entry = &exclusions->entries[exclusions->count++];
+    entry->until_ns = UINT64_MAX;
+    (void)snprintf(entry->name, sizeof entry->name, "%s", name);
+}
+
+void sdb__job_readmit(struct job_exclusions *exclusions, const char *name, sdb_status status)
+{
+    const uint64_t until_ns = status == SDB_OK ? 0 : sdb__clock_now_ns() + ERROR_PAUSE_NS;
+
+    for (size_t i = 0; i < exclusions->count; i++)
+        if (strcmp(exclusions->entries[i].name, name) == 0)
+            exclusions->entries[i].until_ns = until_ns;
+}
+
+static bool is_excluded(const struct job_exclusions *exclusions, const char *name)
+{
+    for (size_t i = 0; exclusions && i < exclusions->count; i++)
+        if (strcmp(exclusions->entries[i].name, name) == 0 &&
+            exclusions->entries[i].until_ns > sdb__clock_now_ns())
+            return true;
+    return false;
+}
+
+sdb_status sdb__job_find_due(struct job_store *store, sdb_job_kind kind, const char *callback,
+                             const struct job_exclusions *exclusions, struct due_job *first)
+{
+    struct job_key prefix;
+    const sdb_range lane = {.prefix = sdb__job_lane(&prefix, kind, callback)};
+    struct due_job found = {.kind = kind};
+    sdb_cursor *cursor;
+    sdb_status status;
+    sdb_slice key;
+
+    if (!store->keyspace) return SDB_OK;
+    TRY(sdb_cursor_open(store->txn, store->keyspace, &lane, &cursor));
+    do {
+        status = sdb_cursor_next(cursor, &key, NULL);
+        if (status == SDB_OK)
+            status = sdb__job_name_in_key(key, prefix.size + sizeof found.due_ms, found.name);
+    } while (status == SDB_OK && is_excluded(exclusions, found.name));
+    if (status == SDB_OK) {
+        found.due_ms = __builtin_bswap64(get_u64((const char *)key.data + prefix.size));
+        if (found.due_ms < first->due_ms) *first = found;
+    }
+    sdb_cursor_close(cursor);
+    return status == SDB_END ? SDB_OK : status;
+}

@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* job_json.c: reads the JSON definition of a job, and turns jobs and attempts into rows. */
+#include "services/messaging/scheduler/store/job_json.h"
+
+#include "engine/base/status.h"
+#include "services/messaging/scheduler/store/cron.h"
+#include "index/series/series_time.h"
+
+/* A smaller number is most likely in seconds, and the job would run at once. */
+#define UNIX_MS_MIN UINT64_C(100000000000)
+
+enum { MS_NS = 1000000 };
+
+/* The first four are in the order of sdb_job_kind. */
+enum {
+    SQL, QUEUE, URL, CALLBACK, PAYLOAD, AT, IN, EVERY, CRON, TIME_ZONE, UNTIL, MISFIRE, GRACE,
+    TIMEOUT, MAX_ATTEMPTS, RETRY, MAX_RETRY, RETENTION, METHOD, CONTENT_TYPE, AUTHORIZATION, MEMBERS
+};
+static const char *const member_names[MEMBERS] = {
+    "sql", "queue", "url", "callback", "payload", "at", "in", "every", "cron", "time_zone", "until",
+    "misfire", "grace", "timeout", "max_attempts", "retry", "max_retry", "retention", "method",
+    "content_type", "authorization"};
+static const char *const kind_names[] = {"sql", "queue", "http", "callback"};
+static const char *const misfire_names[] = {"once", "skip", "all"};
+
+static bool is_string(const struct json_field *field)
+{
+    return field->value.from && *field->value.from == '"';
+}
+
+static sdb_status read_duration(const struct json_field *field, uint64_t *out_ms)
+{
+    struct time_buckets duration;
+
+    if (!field->value.from) return SDB_OK;
+    if (!is_string(field) ||
+        !sdb__time_parse_duration(field->value.from + 1, json_size(field->value) - 2, &duration) ||
+        duration.months || duration.width % MS_NS)
+        return FAIL(SDB_INVALID, "\"%s\" must be a positive duration such as \"500ms\", \"90s\", "
+                    "\"1h30m\" or \"7d\"", field->name);
+    *out_ms = (uint64_t)(duration.width / MS_NS);
+    return SDB_OK;
+}
+
+static sdb_status read_time(const struct json_field *field, const struct time_zone *zone,
+                            struct arena *arena, uint64_t *out_ms)
+{
+    const size_t date_size = strlen("2030-01-31");
+    const char *text = "";
+    int64_t time_ns, time_s;
+
+    if (!is_string(field)) {
+        if (sdb__field_number(field, UNIX_MS_MIN, SDB_JOB_TIME_MAX_MS, out_ms) == SDB_OK)
+            return SDB_OK;
+    } else {
+        TRY(sdb__field_text(field, arena, &text));
+    }
+    text += strspn(text, " ");
+    if (strlen(text) < date_size || sdb__time_parse(text, strlen(text), &time_ns) != TIME_OK ||
+        time_ns / MS_NS < (int64_t)UNIX_MS_MIN)
+        return FAIL(SDB_INVALID, "\"%s\" must be a time such as \"2030-01-31T09:00:00Z\", or Unix "
+                    "milliseconds, in the years 1974 to 2199", field->name);
+    time_s = time_ns / TIME_SECOND;
+    if (!strpbrk(text + date_size, "+-ZzUu")) time_s = sdb__cron_local_to_unix(zone, time_s);
+    *out_ms = (uint64_t)(time_s * 1000 + time_ns % TIME_SECOND / MS_NS);
+    return SDB_OK;
+}
+
+static sdb_status read_schedule(const struct json_field *fields, struct arena *arena, sdb_job *spec)
+{
+    struct time_zone *zone;
+    sdb_status status;
+
+    if (is_string(&fields[IN]) && sdb__json_is_key(fields[IN].value, "0s", 2))
+        spec->delay_ms = 1; /* 0 would make an interval job wait for one interval */
+    else
+        TRY(read_duration(&fields[IN], &spec->delay_ms));
+    TRY(read_duration(&fields[EVERY], &spec->every_ms));
+    TRY(sdb__field_text(&fields[CRON], arena, &spec->cron));
+    TRY(sdb__field_text(&fields[TIME_ZONE], arena, &spec->time_zone));
+    if (spec->cron && !*spec->cron) return FAIL(SDB_INVALID, "\"cron\" is empty");
+    if (!fields[AT].value.from && !spec->delay_ms && !spec->every_ms && !spec->cron)
+        return FAIL(SDB_INVALID, "a job needs a schedule: \"at\", \"in\", \"every\" or \"cron\"");
+    TRY(sdb__time_zone_load(arena->allocator, spec->time_zone, &zone));
+    status = read_time(&fields[AT], zone, arena, &spec->at_ms);
+    if (status == SDB_OK) status = read_time(&fields[UNTIL], zone, arena, &spec->until_ms);
+    sdb__time_zone_free(zone);
+    return status;
+}
+
+static sdb_status read_action(const struct json_field *fields, struct arena *arena, sdb_job *spec)
+{
+    unsigned count = 0;
+
+    for (unsigned kind = SQL; kind <= CALLBACK; kind++) {
+        if (!fields[kind].value.from) continue;
+        spec->kind = kind;
+        count++;
+    }
+    if (count != 1)
+        return FAIL(SDB_INVALID, "a job needs exactly one of \"sql\", \"queue\", \"url\" and "
+                    "\"callback\"");
+    TRY(sdb__field_text(&fields[spec->kind], arena, &spec->target));
+    TRY(sdb__field_text(&fields[METHOD], arena, &spec->method));
+    TRY(sdb__field_text(&fields[CONTENT_TYPE], arena, &spec->content_type));
+    TRY(sdb__field_text(&fields[AUTHORIZATION], arena, &spec->authorization));
+    return is_string(&fields[PAYLOAD]) ? sdb__field_text(&fields[PAYLOAD], arena, &spec->payload)
+                                       : sdb__field_json(&fields[PAYLOAD], arena, &spec->payload);
+}
+
+static sdb_status read_policies(const struct json_field *fields, struct arena *arena, sdb_job *spec)
+{
+    const char *misfire = misfire_names[0];
+
+    TRY(read_duration(&fields[GRACE], &spec->grace_ms));
+    TRY(read_duration(&fields[TIMEOUT], &spec->timeout_ms));
+    TRY(read_duration(&fields[RETRY], &spec->retry_ms));
+    TRY(read_duration(&fields[MAX_RETRY], &spec->max_retry_ms));
+    TRY(read_duration(&fields[RETENTION], &spec->retention_ms));
+    TRY(sdb__field_number(&fields[MAX_ATTEMPTS], 1, SDB_JOB_ATTEMPTS_MAX, &spec->max_attempts));
+    TRY(sdb__field_text(&fields[MISFIRE], arena, &misfire));
+    for (spec->misfire = 0; spec->misfire <= SDB_JOB_MISFIRE_ALL; spec->misfire++)
+        if (strcmp(misfire, misfire_names[spec->misfire]) == 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "\"misfire\" must be \"once\", \"skip\" or \"all\"");
+}
+
+sdb_status sdb__job_from_json(struct json object, struct arena *arena, sdb_job *out_spec)
+{
+    struct json_field fields[MEMBERS];
+
+    for (size_t i = 0; i < MEMBERS; i++) fields[i] = (struct json_field){.name = member_names[i]};
+    *out_spec = (sdb_job){.size = sizeof *out_spec, .time_zone = "UTC"};
+    TRY(sdb__fields_find(object, fields, MEMBERS));
+    TRY(read_schedule(fields, arena, out_spec));
+    TRY(read_action(fields, arena, out_spec));
+    return read_policies(fields, arena, out_spec);
+}
+
+/* ---- rows --------------------------------------------------------------------------------- */
+
+#define TEXT(text) {(text), 0}
+#define NUMBER(number) {NULL, (number)}
+#define UNLESS_ZERO(number) {(number) ? NULL : "", (number)}
+#define ROW(...)                                                                                   \
+    ((struct job_row){sizeof((struct job_cell[]){__VA_ARGS__}) / sizeof(struct job_cell),          \
+                      {__VA_ARGS__}})
+
+struct job_row sdb__job_row(const sdb_job_info *info)
+{
+    const sdb_job *job = info->job;
+
+    return ROW(TEXT(info->name), TEXT(sdb_job_state_name(info->state)), UNLESS_ZERO(info->next_ms),
+               UNLESS_ZERO(info->last_ms), NUMBER(info->successes), NUMBER(info->failures),
+               TEXT(info->error), TEXT(kind_names[job->kind]), TEXT(job->target),
+               TEXT(job->payload), UNLESS_ZERO(job->at_ms), UNLESS_ZERO(job->every_ms),
+               TEXT(job->cron), TEXT(job->time_zone), UNLESS_ZERO(job->until_ms),
+               TEXT(misfire_names[job->misfire]), NUMBER(job->grace_ms), NUMBER(job->timeout_ms),
+               NUMBER(job->max_attempts), NUMBER(job->retry_ms), NUMBER(job->max_retry_ms),
+               NUMBER(job->retention_ms), TEXT(job->method), TEXT(job->content_type));
+}
+
+struct job_row sdb__job_attempt_row(const sdb_job_attempt *attempt)
+{
+    return ROW(NUMBER(attempt->scheduled_ms), NUMBER(attempt->started_ms),
+               NUMBER(attempt->ended_ms), NUMBER(attempt->attempt), NUMBER(attempt->fence),
+               TEXT(sdb_job_state_name(attempt->outcome)), TEXT(attempt->message));
+}

@@ -1,0 +1,31 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* job_spec.h: the definition of a job: its defaults, its limits and its occurrences. */
+#ifndef SDB_SERVICES_MESSAGING_SCHEDULER_STORE_JOB_SPEC_H
+#define SDB_SERVICES_MESSAGING_SCHEDULER_STORE_JOB_SPEC_H
+
+#include <sdb/scheduler.h>
+#include <stdbool.h>
+
+#define JOB_DAY_MS UINT64_C(86400000)
+
+/* `what` is for the message. `name` may be NULL, which is an error. */
+sdb_status sdb__job_check_name(const char *what, const char *name);
+/* Fills in the defaults, turns a delay into a time, and checks the result. */
+sdb_status sdb__job_normalize(sdb_job *spec, uint64_t now_ms);
+
+/* The rest takes normalized definitions. */
+
+/* Checks everything but the cron expression and the time zone. */
+sdb_status sdb__job_check_spec(const sdb_job *spec);
+
+static inline bool job_recurs(const sdb_job *spec)
+{
+    return spec->every_ms || *spec->cron;
+}
+
+/* The first occurrence of a new job. SDB_INVALID: it has none, or a bad expression or zone. */
+sdb_status sdb__job_first(const sdb_job *spec, uint64_t now_ms, uint64_t *out_ms);
+/* Moves the occurrence *next_ms on until it is after after_ms. It becomes 0 if none is left. */
+sdb_status sdb__job_advance(const sdb_job *spec, uint64_t after_ms, uint64_t *next_ms);
+
+#endif

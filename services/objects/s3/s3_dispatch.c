@@ -1,0 +1,214 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* s3_dispatch.c: takes a request through admission, its body, its transaction and the sync. */
+#include "services/core/leadership.h"
+#include "services/objects/s3/s3_api.h"
+
+struct s3api_request *sdb__s3api_request_new(struct s3_service *service, struct http_request *http)
+{
+    const sdb_allocator *allocator = service->server->allocator;
+    struct s3api_request *r = sdb__mem_zalloc(allocator, 1, sizeof *r);
+
+    if (!r) return NULL;
+    r->service = service;
+    r->db = service->server->db;
+    r->http = http;
+    r->id = ++service->last_request_id;
+    r->is_write = !sdb__s3api_is_listed("GET HEAD OPTIONS", ' ', http->method);
+    r->arena.allocator = r->out.allocator = r->reply_headers.allocator = allocator;
+    r->options.size = sizeof r->options;
+    link_append(&service->requests, &r->link);
+    http->user = r;
+    return r;
+}
+
+void sdb__s3api_request_free(struct s3api_request *r)
+{
+    link_remove(&r->link);
+    sdb__s3api_checksum_reset(&r->payload.sha256);
+    sdb__s3api_checksum_reset(&r->payload.checksum);
+    sdb__s3api_checksum_reset(&r->payload.chunks.hash);
+    writer_done(&r->out);
+    writer_done(&r->reply_headers);
+    sdb__arena_done(&r->arena);
+    sdb__mem_free(r->service->server->allocator, r);
+}
+
+static void reply(void *request, sdb_status status)
+{
+    sdb__s3api_reply(request, status);
+}
+
+/* ---- the transaction ---------------------------------------------------------------------- */
+
+static sdb_status attempt(sdb_txn *txn, void *request)
+{
+    struct s3api_request *r = request;
+    const char *root = r->operation->reply_root;
+
+    r->txn = txn;
+    r->http_status = 0;
+    r->error_code = NULL;
+    r->out.buffer.size = r->reply_headers.buffer.size = 0;
+    if (r->is_write) sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    TRY(sdb__s3api_check_bucket_acl(r)); /* it may have changed while the body arrived */
+    if (root)
+        sdb__write_format(&r->out, XML_DECLARATION
+                          "<%s xmlns=\"http://s3.amazonaws.com/doc/2006-03-01/\">", root);
+    TRY(r->operation->run(r));
+    if (root) sdb__write_format(&r->out, "</%s>", root);
+    return r->is_out_of_memory || r->out.failed ? SDB_NOMEM : SDB_OK;
+}
+
+static sdb_status attempt_in_batch(void *request, sdb_txn *txn)
+{
+    TRY(sdb__objects_prepare(((struct s3api_request *)request)->service->server));
+    return attempt(txn, request);
+}
+
+static sdb_status read_document(struct s3api_request *r)
+{
+    const struct http_request *http = r->http;
+    uint8_t md5[16] = {0};
+
+    sdb__s3api_payload_observe(r, http->body, http->body_size);
+    if (r->payload.has_md5 && !EVP_Digest(http->body, http->body_size, md5, NULL, EVP_md5(), NULL))
+        return FAIL(SDB_NOMEM, "OpenSSL cannot compute MD5");
+    TRY(sdb__s3api_payload_verify(r, md5));
+    return sdb__s3api_parse_body(r);
+}
+
+static sdb_status run_steps(struct s3api_request *r)
+{
+    if (r->operation->body_root) TRY(read_document(r));
+    if (r->operation->stage) TRY(r->operation->stage(r));
+    return sdb_txn_run(r->db, r->is_write ? SDB_TXN_WRITE | SDB_TXN_SERIALIZABLE : SDB_TXN_READ,
+                       attempt, r, 0);
+}
+
+static void run_job(void *request)
+{
+    struct s3api_request *r = request;
+
+    r->job_status = run_steps(r);
+    if (r->job_status != SDB_OK) r->job_message = S3_FORMAT(r, "%s", sdb_errmsg());
+}
+
+static void after_job(void *request)
+{
+    struct s3api_request *r = request;
+
+    r->wait = (struct durable_wait){.done = reply, .context = r};
+    if (r->job_status != SDB_OK) reply(r, FAIL(r->job_status, "%s", r->job_message));
+    else if (r->is_write) sdb__durable_wait(r->service->server, &r->wait);
+    else reply(r, SDB_OK);
+}
+
+static sdb_status submit(struct s3api_request *r)
+{
+    sdb_server *server = r->service->server;
+
+    if (r->credential.token_id && !sdb__auth_knows(server, r->credential.token_id))
+        return S3_DENY(r, "the access key was revoked during the request");
+    if (r->operation->flags & S3_BATCHED) {
+        r->write = (struct server_write){.run = attempt_in_batch, .done = reply, .context = r};
+        sdb__write_submit(server, &r->write);
+        return SDB_OK;
+    }
+    r->job = (struct job){.run = run_job, .done = after_job, .context = r};
+    return sdb__job_submit(server, &r->job);
+}
+
+/* ---- the body ----------------------------------------------------------------------------- */
+
+static void after_upload(void *request, sdb_status status, sdb_object_writer *writer)
+{
+    struct s3api_request *r = request;
+    uint8_t md5[16];
+
+    r->writer = writer;
+    if (status == SDB_OK) status = sdb_object_writer_finish(writer, md5);
+    if (status == SDB_OK) status = sdb__s3api_payload_verify(r, md5);
+    if (status == SDB_OK) status = submit(r);
+    if (status != SDB_OK) reply(r, status);
+}
+
+static void on_piece(struct http_request *http, const uint8_t *bytes, size_t size)
+{
+    struct s3api_request *r = http->user;
+    sdb_slice input = {bytes, size}, data;
+    sdb_status status = SDB_OK;
+
+    metric_add(&r->service->received, (int64_t)size);
+    while (input.size && (status = sdb__s3api_payload_next(r, &input, &data)) == SDB_OK)
+        if (data.size) sdb__upload_write(r->upload, data.data, data.size);
+    if (status != SDB_OK) reply(r, status);
+}
+
+static void after_body(struct http_request *http, sdb_status status)
+{
+    struct s3api_request *r = http->user;
+
+    if (status != SDB_OK) status = S3_FAIL(r, 400, "IncompleteBody", "the body did not arrive");
+    else if (r->upload) sdb__upload_finish(r->upload);
+    else status = submit(r);
+    if (status != SDB_OK) reply(r, status);
+}
+
+/* After SDB_OK the request may be finished already. */
+static sdb_status receive_body(struct s3api_request *r)
+{
+    static const struct object_upload_handler handler = {sdb__s3api_payload_observe, after_upload};
+
+    if (r->operation->body_root) {
+        sdb__http_read_body(r->http, XML_MAX_BYTES, after_body);
+        return SDB_OK;
+    }
+    if (!(r->operation->flags & S3_UPLOAD)) return submit(r);
+    TRY(sdb__upload_new(r->service->server, r->http, r->options.storage, &handler, r, &r->upload));
+    sdb__http_stream_body(r->http, INT64_MAX, on_piece, after_body);
+    return SDB_OK;
+}
+
+/* ---- admission ---------------------------------------------------------------------------- */
+
+static sdb_status prepare(struct s3api_request *r)
+{
+    const sdb_server *server = r->service->server;
+
+    TRY(sdb__s3api_admit(r));
+    if (!r->operation) return SDB_OK;
+    if (r->is_write && !sdb__server_is_leader(server))
+        return sdb__server_forwards(server) ? SDB_END : sdb__server_refuse_write(server);
+    if (r->operation->body_root || r->operation->flags & S3_UPLOAD) TRY(sdb__s3api_payload_init(r));
+    return r->operation->prepare ? r->operation->prepare(r) : SDB_OK;
+}
+
+static void after_barrier(void *request, sdb_status status)
+{
+    struct s3api_request *r = request;
+
+    if (status == SDB_OK) status = sdb_txn_begin(r->db, SDB_TXN_READ, &r->txn);
+    if (status == SDB_OK) {
+        status = prepare(r);
+        sdb_txn_abort(r->txn);
+        r->txn = NULL;
+    }
+    if (status == SDB_OK && r->operation && r->operation->run) {
+        status = receive_body(r);
+        if (status == SDB_OK) return;
+    }
+    if (status == SDB_END) sdb__s3api_forward(r);
+    else reply(r, status);
+}
+
+void sdb__s3api_dispatch(struct s3api_request *r)
+{
+    sdb_server *server = r->service->server;
+    const sdb_status status = sdb__s3api_parse_target(r);
+
+    /* An empty body gets no "100 Continue". botocore then misreads the connection's next reply. */
+    if (!r->http->content_length && s3_header(r, "expect")) sdb__http_close_after(r->http);
+    r->wait = (struct durable_wait){.done = after_barrier, .context = r};
+    if (status == SDB_OK && sdb__server_needs_barrier(server)) sdb__read_barrier(server, &r->wait);
+    else after_barrier(r, status);
+}

@@ -1,0 +1,248 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * feed_reader.c: turns the commits in the log into the messages of one change feed.
+ *
+ * A position is an LSN. A large commit takes several messages; all but the last carry the position
+ * at which the commit starts, so a client that resumes there receives the whole commit again.
+ */
+#include "services/protocols/live/feed_reader.h"
+
+#include <inttypes.h>
+#include <sdb/sql.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "services/core/api.h"
+
+enum { MESSAGE_BYTES = 128 * 1024, VALUE_MAX = 64 * 1024, PARTS_PER_READ = 4096 };
+
+static void end_message(struct feed_reader *reader)
+{
+    sdb__write_bytes(&reader->out, "}", 2);
+}
+
+static void write_id(struct feed_reader *reader)
+{
+    if (reader->id) sdb__write_format(&reader->out, ",\"id\":%s", reader->id);
+}
+
+static void write_position(struct feed_reader *reader, uint64_t position)
+{
+    sdb__write_format(&reader->out, ",\"position\":%" PRIu64, position);
+    reader->reported_position = position;
+}
+
+static sdb_status find_table(sdb_stmt *query, struct feed_table *table)
+{
+    sdb_status status;
+
+    sdb_stmt_reset(query);
+    TRY(sdb_stmt_bind_text(query, 1, table->name, strlen(table->name)));
+    status = sdb_stmt_step(query);
+    if (status == SDB_END) return FAIL(SDB_INVALID, "no such row table: %.100s", table->name);
+    TRY(status);
+    table->id = (uint64_t)sdb_stmt_int(query, 0);
+    table->has_rowid = !sdb_stmt_int(query, 1);
+    return SDB_OK;
+}
+
+static sdb_status find_tables(struct feed_reader *reader)
+{
+    static const char text[] = "SELECT s.rootpage, l.wr FROM sqlite_schema s JOIN pragma_table_list"
+                               " l ON l.name = s.name WHERE s.type = 'table' AND l.type = 'table'"
+                               " AND s.name = ? COLLATE NOCASE";
+    sdb_stmt *query = NULL;
+    sdb_status status;
+    sdb_sql *sql;
+
+    TRY(sdb_sql_open(reader->db, NULL, &sql));
+    status = sdb_stmt_prepare(sql, text, sizeof text - 1, &query, NULL);
+    for (size_t i = 0; status == SDB_OK && i < reader->table_count; i++)
+        status = find_table(query, &reader->tables[i]);
+    sdb_stmt_free(query);
+    ASIDE((sdb_sql_close(sql), 0));
+    return status;
+}
+
+static sdb_status open_feed(struct feed_reader *reader)
+{
+    if (reader->table_count) TRY(find_tables(reader));
+    TRY(sdb_changes_open(reader->db, reader->from, reader->keep_bytes, &reader->changes));
+    reader->position = sdb_changes_position(reader->changes);
+    write_text(&reader->out, "{\"type\":\"subscribed\"");
+    write_position(reader, reader->position);
+    write_id(reader);
+    end_message(reader);
+    return SDB_OK;
+}
+
+/* The rows of a table are in the keyspace "sql/NAME/ID", with ".N" after a rewrite. */
+static const struct feed_table *table_of(const struct feed_reader *reader, const char *keyspace)
+{
+    const char *at = strrchr(keyspace, '/');
+    uint64_t id = 0;
+
+    if (strncmp(keyspace, "sql/", 4) != 0 || strchr(at, '+')) return NULL;
+    for (at++; ascii_is_digit(*at); at++) id = id * 10 + (uint64_t)(*at - '0');
+    for (size_t i = 0; i < reader->table_count; i++)
+        if (reader->tables[i].id == id) return &reader->tables[i];
+    return NULL;
+}
+
+static bool is_wanted(const struct feed_reader *reader, const char *keyspace)
+{
+    if (!*keyspace || (!sdb__keyspace_is_public(keyspace) && !MUTANT(feed_shows_private_keys)))
+        return false;
+    for (size_t i = 0; i < reader->keyspace_count; i++)
+        if (!strcmp(reader->keyspaces[i], keyspace)) return true;
+    return !reader->keyspace_count && !reader->table_count;
+}
+
+static const char *kind_name(sdb_change_kind kind)
+{
+    switch (kind) {
+    case SDB_CHANGE_PUT: return "put";
+    case SDB_CHANGE_DEL: return "delete";
+    case SDB_CHANGE_DEL_RANGE: return "delete_range";
+    case SDB_CHANGE_MERGE: return "merge";
+    case SDB_CHANGE_KEYSPACE_MAKE: return "create";
+    case SDB_CHANGE_KEYSPACE_DROP: return "drop";
+    case SDB_CHANGE_KEYSPACE_LOAD: return "load";
+    case SDB_CHANGE_KEYSPACE_TTL: return "ttl";
+    }
+    return "other";
+}
+
+static void write_member(struct text_writer *out, const char *name, sdb_slice bytes)
+{
+    write_text(out, ",");
+    if (bytes.size <= VALUE_MAX) sdb__write_bytes_member(out, name, bytes);
+    else sdb__write_format(out, "\"%s_size\":%zu", name, bytes.size);
+}
+
+static void write_key_change(struct text_writer *out, const sdb_change *change)
+{
+    const uint8_t *value = change->value.data;
+    sdb_change_kind kind = change->kind;
+
+    sdb__write_format(out, "{\"kind\":\"%s\",\"keyspace\":", kind_name(kind));
+    write_cstring(out, change->keyspace_name);
+    if (kind == SDB_CHANGE_PUT || kind == SDB_CHANGE_DEL || kind == SDB_CHANGE_MERGE)
+        write_member(out, "key", change->key);
+    if (kind == SDB_CHANGE_PUT) write_member(out, "value", change->value);
+    if (kind == SDB_CHANGE_PUT && change->time_ms)
+        sdb__write_format(out, ",\"expires_ms\":%" PRIu64, change->time_ms);
+    if (kind == SDB_CHANGE_MERGE && change->value.size) {
+        sdb__write_format(out, ",\"operator\":%u", value[0]);
+        write_member(out, "operand", (sdb_slice){value + 1, change->value.size - 1});
+    }
+    if (kind == SDB_CHANGE_DEL_RANGE) write_member(out, "start", change->key);
+    if (kind == SDB_CHANGE_DEL_RANGE && change->value.size) write_member(out, "end", change->value);
+    if (kind == SDB_CHANGE_KEYSPACE_TTL)
+        sdb__write_format(out, ",\"ttl_ms\":%" PRIu64, change->time_ms);
+    write_text(out, "}");
+}
+
+/* A change that is not of one row with a rowid is reported as "changed". */
+static void write_row_change(struct text_writer *out, const struct feed_table *table,
+                             const sdb_change *change)
+{
+    const uint8_t *key = change->key.data;
+    uint64_t rowid = 0;
+    bool is_row = table->has_rowid && change->key.size == sizeof rowid &&
+                  (change->kind == SDB_CHANGE_PUT || change->kind == SDB_CHANGE_DEL);
+
+    sdb__write_format(out, "{\"kind\":\"%s\",\"table\":",
+                      is_row ? kind_name(change->kind) : "changed");
+    write_cstring(out, table->name);
+    if (is_row) {
+        for (size_t i = 0; i < sizeof rowid; i++) rowid = rowid << 8 | key[i];
+        sdb__write_format(out, ",\"rowid\":%" PRId64, (int64_t)(rowid ^ UINT64_C(1) << 63));
+    }
+    write_text(out, "}");
+}
+
+static void begin_changes(struct feed_reader *reader, const sdb_committed *part)
+{
+    sdb__write_format(&reader->out,
+                      "{\"type\":\"changes\",\"commit\":%" PRIu64 ",\"time_ms\":%" PRIu64
+                      ",\"changes\":[", part->commit, part->time_ms);
+    reader->is_in_commit = true;
+}
+
+static void end_changes(struct feed_reader *reader, const sdb_committed *part, bool is_last)
+{
+    sdb__write_format(&reader->out, "],\"last\":%s", is_last ? "true" : "false");
+    write_position(reader, is_last ? part->next_lsn : part->lsn);
+    end_message(reader);
+    reader->is_in_commit = !is_last;
+}
+
+static void write_part(struct feed_reader *reader, const sdb_committed *part)
+{
+    struct text_writer *out = &reader->out;
+    size_t start = out->buffer.size, count = 0;
+
+    for (size_t i = 0; i < part->count; i++) {
+        const sdb_change *change = &part->changes[i];
+        const struct feed_table *table = table_of(reader, change->keyspace_name);
+
+        if (!table && !is_wanted(reader, change->keyspace_name)) continue;
+        if (count && out->buffer.size - start >= MESSAGE_BYTES) {
+            end_changes(reader, part, false);
+            start = out->buffer.size;
+            count = 0;
+        }
+        if (count++) write_text(out, ",");
+        else begin_changes(reader, part);
+        if (table) write_row_change(out, table, change);
+        else write_key_change(out, change);
+    }
+    if (!count && part->last && reader->is_in_commit) begin_changes(reader, part);
+    else if (!count) return;
+    end_changes(reader, part, part->last);
+}
+
+static sdb_status read_commits(struct feed_reader *reader)
+{
+    if (!reader->changes) TRY(open_feed(reader));
+    reader->is_behind = true;
+    for (int i = 0; i < PARTS_PER_READ && reader->out.buffer.size < MESSAGE_BYTES; i++) {
+        sdb_committed part;
+        sdb_status status = sdb_changes_next_part(reader->changes, 0, &part);
+
+        if (status == SDB_TIMEOUT) reader->is_behind = false;
+        if (status != SDB_OK) return status == SDB_TIMEOUT ? SDB_OK : status;
+        write_part(reader, &part);
+        reader->position = part.next_lsn;
+    }
+    return SDB_OK;
+}
+
+void sdb__feed_read(struct feed_reader *reader, bool reports_position)
+{
+    sdb_status status = read_commits(reader);
+
+    if (status == SDB_OK && reports_position && reader->position != reader->reported_position) {
+        write_text(&reader->out, "{\"type\":\"position\"");
+        write_position(reader, reader->position);
+        end_message(reader);
+    }
+    if (status == SDB_OK) return;
+    reader->has_failed = true;
+    write_text(&reader->out, "{\"type\":\"unsubscribed\",");
+    sdb__api_write_error(&reader->out, status,
+                         status == SDB_NOTFOUND
+                             ? "the log no longer has this position; subscribe without \"from\", "
+                               "then read the data again"
+                             : sdb_errmsg());
+    write_id(reader);
+    end_message(reader);
+}
+
+void sdb__feed_reader_done(struct feed_reader *reader)
+{
+    sdb_changes_close(reader->changes);
+    writer_done(&reader->out);
+}

@@ -1,0 +1,45 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* feed_reader.h: turns the commits in the log into the messages of one change feed. */
+#ifndef SDB_SERVICES_PROTOCOLS_LIVE_FEED_READER_H
+#define SDB_SERVICES_PROTOCOLS_LIVE_FEED_READER_H
+
+#include <sdb/changes.h>
+
+#include "services/core/text_writer.h"
+
+enum { FEED_NAMES_MAX = 64 };
+
+struct feed_table {
+    const char *name;
+    uint64_t id; /* as in the names of its keyspaces; set by the first read */
+    bool has_rowid;
+};
+
+/* The caller sets the fields up to `out`, and zeroes the rest. */
+struct feed_reader {
+    sdb_db *db;
+    uint64_t keep_bytes;
+    uint64_t from; /* 0 for the commits from now on */
+    const char *id; /* JSON to repeat in the first message, or NULL */
+    /* Without any names, the feed has every public keyspace. */
+    const char *keyspaces[FEED_NAMES_MAX];
+    struct feed_table tables[FEED_NAMES_MAX];
+    size_t keyspace_count, table_count;
+    struct text_writer out; /* messages, each followed by a NUL */
+
+    bool has_failed;  /* the last message is an error, and the feed has ended */
+    bool is_behind;   /* the latest read stopped before the end of the log */
+    sdb_changes *changes;
+    uint64_t position, reported_position;
+    bool is_in_commit;      /* a message of the current commit has been begun */
+};
+
+/*
+ * Appends messages for the durable commits, up to a few hundred kilobytes, without waiting. With
+ * `reports_position`, a position that moved past filtered commits is sent as well. It may block on
+ * the disk, so it is for a worker thread.
+ */
+void sdb__feed_read(struct feed_reader *reader, bool reports_position);
+void sdb__feed_reader_done(struct feed_reader *reader);
+
+#endif

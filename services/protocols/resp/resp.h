@@ -1,0 +1,260 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* resp.h: the state of the Redis service, of a connection and of a running command. */
+#ifndef SDB_SERVICES_PROTOCOLS_RESP_RESP_H
+#define SDB_SERVICES_PROTOCOLS_RESP_RESP_H
+
+#include "engine/base/status.h"
+#include "engine/net/list.h"
+#include "services/messaging/topic/store/topic_store.h"
+#include "services/core/api.h"
+#include "services/core/durable.h"
+#include "services/core/metrics.h"
+#include "services/core/topics.h"
+#include "services/core/wakeup.h"
+#include "services/cluster/peer/fanout.h"
+#include "services/protocols/resp/resp_parse.h"
+#include "services/protocols/resp/resp_reply.h"
+
+enum {
+    RESP_DATABASES = 16,
+    RESP_SPACE_NAME_MAX = 200,    /* of a keyspace that can be selected */
+    RESP_NAME_MAX = 1024,         /* of a channel, a pattern or a client */
+    RESP_SUBSCRIPTIONS_MAX = 10000, /* channels, and also watched keys, of one connection */
+    RESP_PATTERNS_MAX = 1000,     /* of the whole server, because PUBLISH tries each */
+    RESP_COMMAND_SLOTS = 512,
+    RESP_BATCH_REPLY_BYTES = 256 * 1024 /* no more pipelined commands join a transaction */
+};
+
+/* The Redis version whose behavior the commands follow. Clients choose features by it. */
+#define RESP_REDIS_VERSION "7.0.0"
+
+#define RESP_SYNTAX_ERROR "ERR syntax error"
+#define RESP_NOT_INTEGER "ERR value is not an integer or out of range"
+#define RESP_BAD_EXPIRY "ERR invalid expire time in '%s' command"
+#define RESP_WRONG_TYPE "WRONGTYPE Operation against a key holding the wrong kind of value"
+
+extern const struct service sdb__service_resp;
+
+struct resp_blocked; /* resp_blocking.c */
+struct resp_scans;   /* resp_scan.c */
+struct resp_write;   /* resp_write.c */
+
+struct resp_connection {
+    struct resp_service *service;
+    struct resp_connection *next, **link;
+    struct net_stream *stream; /* NULL once it has closed */
+    uint64_t id;
+    char *name;
+    char *space; /* the selected keyspace; NULL for database 0 */
+    struct credential credential;
+    bool is_resp3;
+
+    struct resp_progress progress;
+    size_t unbatched; /* so many of the next commands get a transaction each */
+    struct net_timer timer;
+    bool is_waiting, is_quitting, has_hung_up;
+    struct resp_blocked *blocked;
+    struct resp_write *write; /* in flight, or the rest of it while the output is full */
+
+    /* In a cluster, a read must have arrived before the last read barrier began. */
+    struct durable_wait barrier;
+    size_t confirmed_bytes; /* of the unconsumed input */
+    bool has_barrier_failed, reads_stale;
+
+    bool in_multi, multi_failed, watch_failed, queued_writes;
+    size_t queued_count;
+    struct buffer queued;  /* the requests since MULTI */
+    struct buffer watches; /* what the watched keys held (resp_multi.c) */
+    struct subscriber channels, patterns, watched;
+};
+
+struct resp_service {
+    sdb_server *server;
+    struct net_listener *listener;
+    struct resp_connection *connections;
+    uint64_t last_id, started_ns;
+
+    const char *keyspace; /* the name of database 0 */
+    size_t max_request, max_backlog;
+    uint64_t timeout_ns;
+
+    const struct resp_command *commands[RESP_COMMAND_SLOTS]; /* a hash table */
+    struct topics channels, patterns;
+    struct topics watched; /* named by the digest of a keyspace and a key */
+    struct resp_scans *scans;
+
+    struct net_link blocked; /* the commands that wait for stream entries, oldest first */
+    struct net_timer block_timer;
+    struct wakeup wakeup;
+
+    /* Scratch space for the connection that is being served. */
+    struct resp_connection stand_in; /* the connection that the commands of a write see */
+    struct resp_request request;
+    struct resp_reply reply;
+    struct buffer key, value;
+    struct buffer messages; /* published in the running transaction */
+
+    struct metric connection_count, command_count, dropped_count, blocked_count;
+};
+
+/* One transaction, and the command that is running in it. */
+struct resp_call {
+    struct resp_service *service;
+    struct resp_connection *connection;
+    struct resp_reply *reply;
+    const struct resp_command *command;
+    const sdb_slice *args; /* args[0] is the command's name */
+    size_t count;
+
+    unsigned txn_flags;
+    sdb_txn *txn; /* of the write batch; for reads, begun at first use */
+
+    /* The selected keyspace. It becomes the connection's at commit. */
+    char space[RESP_SPACE_NAME_MAX + 1];
+    bool has_selected;
+    sdb_keyspace *keyspaces[2]; /* by enum resp_part; NULL if it does not exist */
+    bool is_open[2];
+    struct topic_store topics;
+    bool has_topics;
+    /* The stream of the last XADD, for the next one. Any other use of a stream clears the size. */
+    struct topic_log appended;
+    size_t appended_key_size;
+    char appended_key[SDB_TOPIC_NAME_MAX];
+};
+
+enum {
+    RESP_READ = 1 << 0,       /* reads keys */
+    RESP_WRITE = 1 << 1,      /* changes keys */
+    RESP_PUBLISH = 1 << 2,    /* needs the write role, but changes no keys */
+    RESP_NO_AUTH = 1 << 3,    /* allowed before AUTH */
+    RESP_SESSION = 1 << 4,    /* changes the connection, so it cannot be batched or retried */
+    RESP_IMMEDIATE = 1 << 5,  /* runs at once inside MULTI */
+    RESP_SUBSCRIBED = 1 << 6, /* allowed on a RESP2 connection that has subscriptions */
+    RESP_CURSOR = 1 << 7,     /* uses state of this node, so it does not join a pipelined write */
+    RESP_MAY_READ = 1 << 8,   /* WATCH and EXEC, which begin their own transaction */
+    RESP_MAY_BLOCK = 1 << 9,
+    RESP_CONTAINER = 1 << 10, /* has only subcommands, so COMMAND reports no flags */
+};
+
+/*
+ * A command writes one reply. An error of the client, such as WRONGTYPE, is a reply too: it must be
+ * found before anything is changed, and the command returns SDB_OK. Any other status aborts the
+ * transaction; after SDB_CONFLICT the command is run again.
+ */
+struct resp_command {
+    const char *name; /* in lower case; NULL ends a list */
+    sdb_status (*run)(struct resp_call *call);
+    int arity; /* with the name; -n means at least n */
+    unsigned flags;
+    int first_key, last_key, key_step; /* as COMMAND reports them */
+    unsigned variant;                  /* for commands that share a function */
+};
+
+extern const struct resp_command sdb__resp_string_commands[], sdb__resp_counter_commands[],
+    sdb__resp_key_commands[], sdb__resp_hash_commands[], sdb__resp_scan_commands[],
+    sdb__resp_multi_commands[], sdb__resp_pubsub_commands[], sdb__resp_session_commands[],
+    sdb__resp_info_commands[], sdb__resp_entry_commands[], sdb__resp_xread_commands[],
+    sdb__resp_group_commands[], sdb__resp_pending_commands[];
+
+static inline bool resp_arity_fits(const struct resp_command *command, size_t count)
+{
+    return command->arity < 0 ? count >= (size_t)-command->arity : count == (size_t)command->arity;
+}
+
+/* resp_service.c */
+
+/* A wait has ended: frees the connection if it has closed, and otherwise lets it go on. */
+void sdb__resp_wake(struct resp_connection *connection);
+
+/* resp_commands.c */
+
+void sdb__resp_index_commands(struct resp_service *service);
+/* Returns NULL for an unknown name. */
+const struct resp_command *sdb__resp_find_command(const struct resp_service *service,
+                                                  sdb_slice name);
+sdb_status sdb__resp_wrong_arity(struct resp_call *call);
+sdb_status sdb__resp_unknown_subcommand(struct resp_call *call);
+
+/* resp_run.c */
+
+/*
+ * Runs a batch of the requests in `data` and queues the replies, or starts a wait. Returns the
+ * bytes consumed, which are 0 if the first request is incomplete or waits for a read barrier.
+ */
+size_t sdb__resp_run(struct resp_connection *connection, const uint8_t *data, size_t size);
+/* Calls `fn` in a read transaction. On failure, nothing is added to the reply. */
+sdb_status sdb__resp_read(struct resp_call *call, sdb_status (*fn)(struct resp_call *call));
+void sdb__resp_truncate_reply(struct resp_reply *reply, size_t size);
+/* Adds the error reply for a call that has just failed to the service's reply. */
+sdb_status sdb__resp_reply_failure(struct resp_service *service, sdb_status status);
+
+/* resp_write.c */
+
+extern const struct route sdb__resp_routes[];
+
+/* Parses the admitted command at offset `at` into the call. */
+sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, size_t at);
+/* Submits admitted commands, or the MULTI block. The connection waits until they are answered. */
+sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice commands,
+                                 bool is_block);
+/* Submits or frees the commands of connection->write that have not run yet. */
+void sdb__resp_continue_write(struct resp_connection *connection);
+void sdb__resp_drop_write(struct resp_connection *connection);
+/* Runs a MULTI block in the call's transaction, unless a watched key has changed. */
+sdb_status sdb__resp_run_block(struct resp_call *call, sdb_slice watches, sdb_slice commands);
+
+/* resp_blocking.c */
+
+/* Whether the parsed command asks to wait. Inside MULTI, it runs without waiting. */
+bool sdb__resp_blocks(struct resp_call *call);
+/* Runs such a command. Without a reply, the connection waits. */
+sdb_status sdb__resp_start_blocking(struct resp_call *call);
+/* Returns true if this reply is to be dropped. Otherwise the connection is no longer blocked. */
+bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice reply);
+/* Ends a wait as if it had timed out. It may call sdb__resp_wake. */
+void sdb__resp_unblock(struct resp_connection *connection);
+/* The context is the service. */
+void sdb__resp_retry_blocked(void *context);
+
+/* resp_multi.c */
+
+/* Adds the parsed request to the connection's MULTI block. */
+sdb_status sdb__resp_queue(struct resp_call *call, const uint8_t *request, size_t size);
+/* Ends a MULTI block and forgets the watched keys. */
+void sdb__resp_discard(struct resp_connection *connection);
+/* Compares the keys with what WATCH has recorded. SDB_END: one has changed. */
+sdb_status sdb__resp_check_watches(struct resp_call *call, sdb_slice watches);
+/* Fails the EXEC of each connection that watches this key. */
+void sdb__resp_touch(struct resp_call *call, sdb_slice key);
+
+/* resp_pubsub.c */
+
+/* Sends the messages of a transaction that has committed, also to the other nodes. */
+void sdb__resp_deliver(struct resp_service *service, sdb_slice messages);
+/* Sends one message to the subscribers of this node. The context is the service. */
+void sdb__resp_relay(void *context, sdb_slice channel, sdb_slice payload);
+
+static inline size_t resp_subscription_count(const struct resp_connection *connection)
+{
+    return connection->channels.count + connection->patterns.count;
+}
+
+/* resp_session.c */
+
+/* Frees the connection's name, selection, subscriptions and MULTI block. */
+void sdb__resp_clear_session(struct resp_connection *connection);
+/* Whether a client may select the keyspace of this name. */
+bool sdb__resp_is_space_name(sdb_slice name);
+/* Database 0 is the keyspace of the setting resp.keyspace, and the others add "-1" and so on. */
+void sdb__resp_database_name(const struct resp_service *service, int number,
+                             char out_name[RESP_SPACE_NAME_MAX + 1]);
+/* Makes a keyspace the connection's selected one. */
+sdb_status sdb__resp_select(struct resp_connection *connection, sdb_slice name);
+/* Switches the running transaction to another keyspace. */
+void sdb__resp_use_space(struct resp_call *call, const char *name);
+
+/* resp_scan.c */
+
+void sdb__resp_free_scans(struct resp_service *service);
+
+#endif

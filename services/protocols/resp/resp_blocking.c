@@ -1,0 +1,167 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resp_blocking.c: the BLOCK option of XREAD and XREADGROUP.
+ *
+ * A blocked connection keeps a copy of its command, and tries it again after commits, for as long
+ * as the reply would be a null array. It waits on its own node. XREADGROUP goes to the leader as an
+ * ordinary write: once at first, and then only when this node has an entry that it could take.
+ * Connections are tried in the order in which they blocked.
+ */
+#include "index/model/model.h"
+#include "services/core/leadership.h"
+#include "services/protocols/resp/resp_stream.h"
+
+/* Replicated commits send no signal, so a follower looks for them more often. */
+enum { FOLLOWER_POLL_MS = 5 };
+
+#define LONGEST_TIMEOUT_MS (UINT64_C(1) << 40)
+
+struct resp_blocked {
+    struct net_link link;
+    struct resp_connection *connection;
+    struct net_timer timeout;
+    bool is_over;          /* the next null reply is final */
+    uint64_t tried_commit; /* the last commit before the last attempt */
+    size_t size;
+    uint8_t command[];
+};
+
+bool sdb__resp_blocks(struct resp_call *call)
+{
+    uint64_t timeout_ms;
+
+    return call->command->flags & RESP_MAY_BLOCK && !call->connection->has_hung_up &&
+           sdb__xread_blocks(call, &timeout_ms);
+}
+
+static bool is_null_reply(sdb_slice reply)
+{
+    return topic_text_is(reply, "*-1\r\n") || topic_text_is(reply, "_\r\n");
+}
+
+bool sdb__resp_keeps_blocking(struct resp_connection *connection, sdb_slice reply)
+{
+    struct resp_blocked *blocked = connection->blocked;
+    struct resp_service *service = connection->service;
+
+    if (!blocked) return false;
+    if (!blocked->is_over && is_null_reply(reply)) return true;
+    link_remove(&blocked->link);
+    sdb__timer_stop(service->server->loop, &blocked->timeout);
+    sdb__mem_free(service->server->allocator, blocked);
+    connection->blocked = NULL;
+    metric_add(&service->blocked_count, -1);
+    return false;
+}
+
+void sdb__resp_unblock(struct resp_connection *connection)
+{
+    const char *reply = connection->is_resp3 ? "_\r\n" : "*-1\r\n";
+
+    if (!connection->blocked) return;
+    connection->blocked->is_over = true;
+    sdb__timer_stop(connection->service->server->loop, &connection->blocked->timeout);
+    if (connection->write) return; /* its reply ends the wait */
+    (void)sdb__resp_keeps_blocking(connection, topic_text(reply));
+    if (connection->stream) sdb__stream_write(connection->stream, reply, strlen(reply));
+    sdb__resp_wake(connection);
+}
+
+static void on_block_timeout(void *connection)
+{
+    sdb__resp_unblock(connection);
+}
+
+static sdb_slice reply_of(const struct resp_service *service)
+{
+    return (sdb_slice){service->reply.bytes.data, service->reply.bytes.size};
+}
+
+/* Leaves the reply in the service's buffer, or starts a write. */
+static sdb_status attempt(struct resp_connection *c, bool is_first)
+{
+    struct resp_service *service = c->service;
+    const sdb_slice command = {c->blocked->command, c->blocked->size};
+    struct resp_call call = {.service = service, .connection = c, .reply = &service->reply};
+
+    sdb__resp_truncate_reply(call.reply, 0);
+    call.reply->is_resp3 = c->is_resp3;
+    TRY(sdb__resp_load_command(&call, command, 0));
+    if (!(call.command->flags & RESP_WRITE)) return sdb__resp_read(&call, call.command->run);
+    if (!is_first) TRY(sdb__resp_read(&call, sdb__xread_predict));
+    return is_null_reply(reply_of(service)) ? SDB_OK : sdb__resp_start_write(c, command, false);
+}
+
+/* Returns true if the service's buffer has the final reply. */
+static bool is_answered(struct resp_connection *c, bool is_first)
+{
+    const sdb_status status = attempt(c, is_first);
+
+    if (status != SDB_OK) {
+        sdb__resp_truncate_reply(&c->service->reply, 0);
+        (void)sdb__resp_reply_failure(c->service, status);
+    }
+    if (!c->write && !sdb__resp_keeps_blocking(c, reply_of(c->service))) return true;
+    sdb__resp_truncate_reply(&c->service->reply, 0);
+    return false;
+}
+
+static void start_polling(struct resp_service *service)
+{
+    const uint64_t ms = sdb__server_is_leader(service->server) ? SIGNAL_POLL_MS : FOLLOWER_POLL_MS;
+
+    if (service->blocked_count.value && !service->block_timer.active)
+        sdb__timer_start(service->server->loop, &service->block_timer, ms * NET_MS);
+}
+
+void sdb__resp_retry_blocked(void *context)
+{
+    struct resp_service *service = context;
+    uint64_t commit = 0; /* after a failure, each attempt reports it */
+    sdb_txn *txn;
+
+    if (!service->blocked_count.value) return;
+    if (sdb_txn_begin(service->server->db, SDB_TXN_READ, &txn) == SDB_OK) {
+        commit = sdb__model_snapshot(txn);
+        sdb_txn_abort(txn);
+    }
+    for (struct net_link *at = service->blocked.next, *next; at != &service->blocked; at = next) {
+        struct resp_blocked *blocked = NET_CONTAINER(at, struct resp_blocked, link);
+        struct resp_connection *c = blocked->connection;
+
+        next = at->next;
+        if (c->write || (commit && blocked->tried_commit == commit)) continue;
+        blocked->tried_commit = commit;
+        if (!is_answered(c, false)) continue;
+        if (service->reply.status != SDB_OK) c->is_quitting = true;
+        else sdb__stream_write(c->stream, service->reply.bytes.data, service->reply.bytes.size);
+        sdb__resp_wake(c);
+    }
+    start_polling(service);
+}
+
+sdb_status sdb__resp_start_blocking(struct resp_call *call)
+{
+    struct resp_connection *c = call->connection;
+    struct resp_service *service = call->service;
+    struct resp_blocked *blocked;
+    uint64_t timeout_ms = 0;
+
+    (void)sdb__xread_blocks(call, &timeout_ms);
+    TRY(sdb__resp_read(call, sdb__xread_pin_ids));
+    blocked = sdb__mem_alloc(service->server->allocator, sizeof *blocked + call->reply->bytes.size);
+    if (!blocked) return FAIL(SDB_NOMEM, "out of memory for a blocked command");
+    *blocked = (struct resp_blocked){.connection = c, .size = call->reply->bytes.size,
+                                     .timeout = {.run = on_block_timeout, .context = c}};
+    memcpy(blocked->command, call->reply->bytes.data, blocked->size);
+    link_append(&service->blocked, &blocked->link);
+    metric_add(&service->blocked_count, 1);
+    c->blocked = blocked;
+    if (timeout_ms && timeout_ms < LONGEST_TIMEOUT_MS)
+        sdb__timer_start(service->server->loop, &blocked->timeout, timeout_ms * NET_MS);
+    if (is_answered(c, true)) return SDB_OK;
+    c->is_waiting = true;
+    c->confirmed_bytes = 0;
+    start_polling(service);
+    return SDB_OK;
+}

@@ -1,0 +1,208 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* resp_keys.c: the commands for keys of any type: deletion, renaming and expiry. */
+#include "engine/base/clock.h"
+#include "services/protocols/resp/resp_stream.h"
+
+enum { IF_NONE = 1 << 0, IF_ANY = 1 << 1, IF_GREATER = 1 << 2, IF_LESS = 1 << 3 };
+
+static sdb_status run_del(struct resp_call *call)
+{
+    int64_t count = 0;
+
+    for (size_t i = 1; i < call->count; i++) {
+        bool existed;
+
+        TRY(sdb__resp_delete(call, call->args[i], &existed));
+        count += existed;
+    }
+    return sdb__reply_integer(call->reply, count);
+}
+
+static sdb_status run_exists(struct resp_call *call)
+{
+    int64_t count = 0;
+
+    for (size_t i = 1; i < call->count; i++) {
+        struct resp_entry entry;
+
+        TRY(sdb__resp_lookup(call, call->args[i], &entry));
+        count += entry.type != RESP_NONE;
+    }
+    return sdb__reply_integer(call->reply, count);
+}
+
+static sdb_status run_type(struct resp_call *call)
+{
+    static const char *const names[] = {"none", "string", "hash", "stream"};
+    struct resp_entry entry;
+
+    TRY(sdb__resp_lookup(call, call->args[1], &entry));
+    return sdb__reply_simple(call->reply, names[entry.type]);
+}
+
+static sdb_status run_rename(struct resp_call *call)
+{
+    sdb_slice from = call->args[1], to = call->args[2];
+    bool needs_missing = call->command->variant, existed;
+    struct resp_entry entry;
+
+    TRY(sdb__resp_lookup(call, from, &entry));
+    if (entry.type == RESP_NONE) return sdb__reply_error(call->reply, "ERR no such key");
+    TRY(sdb__resp_lookup(call, to, &entry));
+    if (needs_missing && entry.type != RESP_NONE) return sdb__reply_integer(call->reply, 0);
+    if (from.size != to.size || memcmp(from.data, to.data, to.size) != 0) {
+        TRY(sdb__resp_delete(call, to, &existed));
+        TRY(sdb__resp_move(call, from, to));
+    }
+    if (needs_missing) return sdb__reply_integer(call->reply, 1);
+    return sdb__reply_simple(call->reply, "OK");
+}
+
+bool sdb__resp_deadline(int64_t time, unsigned form, int64_t *out_ms)
+{
+    int64_t base_ms = form & RESP_ABSOLUTE ? 0 : (int64_t)sdb__clock_unix_ms();
+
+    return !__builtin_mul_overflow(time, form & RESP_IN_MS ? 1 : 1000, &time) &&
+           !__builtin_add_overflow(time, base_ms, out_ms);
+}
+
+/* Returns false after replying with an error. */
+static bool parse_conditions(struct resp_call *call, unsigned *out_conditions)
+{
+    static const char *const words[] = {"nx", "xx", "gt", "lt"};
+    unsigned conditions = 0;
+    const char *error = NULL;
+
+    for (size_t i = 3; i < call->count && !error; i++) {
+        unsigned bit = 0;
+
+        while (bit < 4 && !sdb__resp_is_word(call->args[i], words[bit])) bit++;
+        if (bit == 4) error = "Unsupported option";
+        conditions |= 1U << bit;
+    }
+    if (!error && conditions & IF_NONE && conditions != IF_NONE)
+        error = "NX and XX, GT or LT options at the same time are not compatible";
+    if (!error && conditions & IF_GREATER && conditions & IF_LESS)
+        error = "GT and LT options at the same time are not compatible";
+    if (error) (void)sdb__reply_error(call->reply, "ERR %s", error);
+    *out_conditions = conditions;
+    return !error;
+}
+
+/* A key without an expiry counts as expiring last. */
+static bool conditions_hold(unsigned conditions, uint64_t old_ms, int64_t new_ms)
+{
+    if (!old_ms) return !(conditions & (IF_ANY | IF_GREATER));
+    if (conditions & IF_GREATER) return new_ms > 0 && (uint64_t)new_ms > old_ms;
+    if (conditions & IF_LESS) return new_ms < 0 || (uint64_t)new_ms < old_ms;
+    return !(conditions & IF_NONE);
+}
+
+static sdb_status run_expire(struct resp_call *call)
+{
+    sdb_slice key = call->args[1];
+    struct resp_entry entry;
+    unsigned conditions;
+    uint64_t old_ms;
+    int64_t new_ms;
+    bool existed;
+
+    if (!parse_conditions(call, &conditions)) return SDB_OK;
+    if (!sdb__resp_parse_integer(call->args[2], &new_ms))
+        return sdb__reply_error(call->reply, RESP_NOT_INTEGER);
+    if (!sdb__resp_deadline(new_ms, call->command->variant, &new_ms))
+        return sdb__reply_error(call->reply, RESP_BAD_EXPIRY, call->command->name);
+    TRY(sdb__resp_lookup(call, key, &entry));
+    TRY(sdb__resp_get_expiry(call, key, entry.type, &old_ms));
+    if (entry.type == RESP_NONE || !conditions_hold(conditions, old_ms, new_ms))
+        return sdb__reply_integer(call->reply, 0);
+    TRY(new_ms <= (int64_t)sdb__clock_unix_ms()
+            ? sdb__resp_delete(call, key, &existed)
+            : sdb__resp_set_expiry(call, key, entry.type, (uint64_t)new_ms));
+    return sdb__reply_integer(call->reply, 1);
+}
+
+static sdb_status run_ttl(struct resp_call *call)
+{
+    unsigned form = call->command->variant;
+    uint64_t time, base_ms = form & RESP_ABSOLUTE ? 0 : sdb__clock_unix_ms();
+    struct resp_entry entry;
+
+    TRY(sdb__resp_lookup(call, call->args[1], &entry));
+    if (entry.type == RESP_NONE) return sdb__reply_integer(call->reply, -2);
+    TRY(sdb__resp_get_expiry(call, call->args[1], entry.type, &time));
+    if (!time) return sdb__reply_integer(call->reply, -1);
+    if (time > INT64_MAX) time = INT64_MAX;
+    time = time > base_ms ? time - base_ms : 0;
+    if (!(form & RESP_IN_MS)) time = (time + 500) / 1000;
+    return sdb__reply_integer(call->reply, (int64_t)time);
+}
+
+static sdb_status run_persist(struct resp_call *call)
+{
+    struct resp_entry entry;
+    uint64_t expiry_ms;
+
+    TRY(sdb__resp_lookup(call, call->args[1], &entry));
+    TRY(sdb__resp_get_expiry(call, call->args[1], entry.type, &expiry_ms));
+    if (entry.type == RESP_NONE || !expiry_ms) return sdb__reply_integer(call->reply, 0);
+    TRY(sdb__resp_set_expiry(call, call->args[1], entry.type, 0));
+    return sdb__reply_integer(call->reply, 1);
+}
+
+static sdb_status flush_selected(struct resp_call *call)
+{
+    for (enum resp_part part = RESP_STRINGS; part <= RESP_PRIVATE; part++) {
+        sdb_keyspace *keyspace;
+
+        TRY(sdb__resp_open(call, part, &keyspace));
+        if (!keyspace) continue;
+        TRY(sdb_del_range(call->txn, keyspace, NULL));
+    }
+    return sdb__xstream_flush(call);
+}
+
+/* FLUSHALL empties the numbered databases, and no other keyspace. */
+static sdb_status flush_all(struct resp_call *call)
+{
+    char selected[sizeof call->space], name[sizeof call->space];
+
+    memcpy(selected, call->space, sizeof selected);
+    for (int number = 0; number < RESP_DATABASES; number++) {
+        sdb__resp_database_name(call->service, number, name);
+        sdb__resp_use_space(call, name);
+        TRY(flush_selected(call));
+    }
+    sdb__resp_use_space(call, selected);
+    return SDB_OK;
+}
+
+static sdb_status run_flush(struct resp_call *call)
+{
+    if (call->count > 2 || (call->count == 2 && !sdb__resp_is_word(call->args[1], "sync") &&
+                            !sdb__resp_is_word(call->args[1], "async")))
+        return sdb__reply_error(call->reply, RESP_SYNTAX_ERROR);
+    TRY(call->command->variant ? flush_all(call) : flush_selected(call));
+    return sdb__reply_simple(call->reply, "OK");
+}
+
+const struct resp_command sdb__resp_key_commands[] = {
+    {"del", run_del, -2, RESP_WRITE, 1, -1, 1, 0},
+    {"exists", run_exists, -2, RESP_READ, 1, -1, 1, 0},
+    {"expire", run_expire, -3, RESP_WRITE, 1, 1, 1, 0},
+    {"expireat", run_expire, -3, RESP_WRITE, 1, 1, 1, RESP_ABSOLUTE},
+    {"expiretime", run_ttl, 2, RESP_READ, 1, 1, 1, RESP_ABSOLUTE},
+    {"flushall", run_flush, -1, RESP_WRITE, 0, 0, 0, true},
+    {"flushdb", run_flush, -1, RESP_WRITE, 0, 0, 0, false},
+    {"persist", run_persist, 2, RESP_WRITE, 1, 1, 1, 0},
+    {"pexpire", run_expire, -3, RESP_WRITE, 1, 1, 1, RESP_IN_MS},
+    {"pexpireat", run_expire, -3, RESP_WRITE, 1, 1, 1, RESP_ABSOLUTE | RESP_IN_MS},
+    {"pexpiretime", run_ttl, 2, RESP_READ, 1, 1, 1, RESP_ABSOLUTE | RESP_IN_MS},
+    {"pttl", run_ttl, 2, RESP_READ, 1, 1, 1, RESP_IN_MS},
+    {"rename", run_rename, 3, RESP_WRITE, 1, 2, 1, false},
+    {"renamenx", run_rename, 3, RESP_WRITE, 1, 2, 1, true},
+    {"touch", run_exists, -2, RESP_READ, 1, -1, 1, 0},
+    {"ttl", run_ttl, 2, RESP_READ, 1, 1, 1, 0},
+    {"type", run_type, 2, RESP_READ, 1, 1, 1, 0},
+    {"unlink", run_del, -2, RESP_WRITE, 1, -1, 1, 0},
+    {0}};

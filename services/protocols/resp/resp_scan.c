@@ -1,0 +1,263 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resp_scan.c: SCAN, HSCAN, KEYS and DBSIZE.
+ *
+ * A scan visits strings, hashes and streams in key order. Clients expect a numeric cursor, so the
+ * server remembers the position that each cursor stands for. A scan occupies one slot of two
+ * positions and alternates between them, which lets a client repeat its latest call. When all slots
+ * are taken, the CLOCK policy evicts a scan that has not advanced lately, and its cursor becomes an
+ * error. Cursors are below 2^53, for JavaScript clients.
+ */
+#include "engine/base/clock.h"
+#include "services/protocols/resp/resp_store.h"
+
+enum {
+    SLOTS = 4096,
+    POSITIONS = 2 * SLOTS,
+    POSITION_BYTES_MAX = 16 * 1024 * 1024,
+    DEFAULT_COUNT = 10,
+    COUNT_MAX = 100000
+};
+
+struct position {
+    uint64_t cursor; /* its remainder by POSITIONS is the index; 0 if unused */
+    enum resp_type type;
+    struct buffer next_name;
+};
+
+struct resp_scans {
+    struct position positions[POSITIONS];
+    bool has_advanced[SLOTS];
+    size_t hand, bytes;
+    uint64_t random;
+};
+
+struct scan {
+    sdb_slice pattern;
+    uint64_t budget; /* names that may still be visited */
+    enum resp_type type;
+    bool is_wanted[RESP_STREAM + 1];
+    bool has_values, only_counts;
+    size_t count;
+    const struct position *start; /* NULL at the beginning */
+};
+
+static void forget(struct resp_service *service, struct position *position)
+{
+    service->scans->bytes -= position->next_name.capacity;
+    sdb__buffer_done(service->server->allocator, &position->next_name);
+    position->cursor = 0;
+}
+
+void sdb__resp_free_scans(struct resp_service *service)
+{
+    for (size_t i = 0; service->scans && i < POSITIONS; i++)
+        forget(service, &service->scans->positions[i]);
+    sdb__mem_free(service->server->allocator, service->scans);
+    service->scans = NULL;
+}
+
+/* Empties a slot and returns the index of its first position. */
+static size_t evict(struct resp_service *service)
+{
+    struct resp_scans *scans = service->scans;
+
+    do {
+        scans->has_advanced[scans->hand] = false;
+        scans->hand = (scans->hand + 1) % SLOTS;
+    } while (scans->has_advanced[scans->hand]);
+    forget(service, &scans->positions[2 * scans->hand]);
+    forget(service, &scans->positions[2 * scans->hand + 1]);
+    return 2 * scans->hand;
+}
+
+/* Remembers the name in service->value as the place at which the scan continues. */
+static sdb_status save_position(struct resp_service *service, const struct scan *scan,
+                                uint64_t *out_cursor)
+{
+    const sdb_allocator *allocator = service->server->allocator;
+    struct resp_scans *scans = service->scans;
+    struct position *position;
+    size_t index;
+
+    if (!scans) {
+        scans = service->scans = sdb__mem_zalloc(allocator, 1, sizeof *scans);
+        if (!scans) return FAIL(SDB_NOMEM, "out of memory for a cursor");
+        sdb__loop_random(service->server->loop, &scans->random, sizeof scans->random);
+    }
+    index = scan->start ? (size_t)(scan->start - scans->positions) ^ 1 : evict(service);
+    while (scans->bytes > POSITION_BYTES_MAX) (void)evict(service);
+    position = &scans->positions[index];
+    forget(service, position);
+    if (sdb__buffer_append(allocator, &position->next_name, service->value.data,
+                           service->value.size) != SDB_OK)
+        return FAIL(SDB_NOMEM, "out of memory for a cursor");
+    scans->bytes += position->next_name.capacity;
+    scans->has_advanced[index / 2] = scan->start != NULL;
+    position->type = scan->type;
+    position->cursor = (1 + random_below(&scans->random, UINT64_C(1) << 39)) * POSITIONS + index;
+    *out_cursor = position->cursor;
+    return SDB_OK;
+}
+
+static sdb_status visit(struct resp_call *call, sdb_slice name, sdb_slice value, void *context)
+{
+    struct scan *scan = context;
+    struct resp_entry entry;
+
+    if (!scan->budget) {
+        call->service->value.size = 0;
+        if (sdb__buffer_append(call->service->server->allocator, &call->service->value, name.data,
+                               name.size) != SDB_OK)
+            return FAIL(SDB_NOMEM, "out of memory for a cursor");
+        return SDB_END;
+    }
+    scan->budget--;
+    if (!sdb__resp_glob_matches(scan->pattern, name)) return SDB_OK;
+    if (scan->type > RESP_STRING) {
+        TRY(sdb__resp_lookup(call, name, &entry));
+        if (entry.type != scan->type) return SDB_OK;
+    }
+    scan->count += scan->has_values ? 2 : 1;
+    if (scan->only_counts) return SDB_OK;
+    TRY(sdb__reply_bulk(call->reply, name));
+    return scan->has_values ? sdb__reply_bulk(call->reply, value) : SDB_OK;
+}
+
+static sdb_status begin_walk(struct scan *scan, struct resp_walk *out_walk)
+{
+    const struct position *start = scan->start;
+
+    *out_walk = (struct resp_walk){.prefix = sdb__resp_glob_prefix(scan->pattern),
+                                   .needs_values = scan->has_values,
+                                   .visit = visit,
+                                   .context = scan};
+    if (start && start->type == scan->type)
+        out_walk->from = (sdb_slice){start->next_name.data, start->next_name.size};
+    if (scan->pattern.size <= RESP_NAME_MAX) return SDB_OK;
+    return FAIL(SDB_LIMIT, "pattern is longer than %d bytes", RESP_NAME_MAX);
+}
+
+/* SDB_END: the budget ran out before the last key. */
+static sdb_status walk_keys(struct resp_call *call, struct scan *scan)
+{
+    scan->type = scan->start && scan->start->type > RESP_STRING ? scan->start->type : RESP_STRING;
+    for (; scan->type <= RESP_STREAM; scan->type++) {
+        struct resp_walk walk;
+
+        TRY(begin_walk(scan, &walk));
+        if (scan->is_wanted[scan->type]) TRY(sdb__resp_walk_keys(call, scan->type, &walk));
+    }
+    return SDB_OK;
+}
+
+static struct scan scan_of(sdb_slice pattern, uint64_t budget)
+{
+    return (struct scan){pattern, budget, .is_wanted = {false, true, true, true}};
+}
+
+/* Reads the cursor at args[at] and the options after it. Returns NULL or an error. */
+static const char *parse_scan(const struct resp_call *call, size_t at, struct scan *scan)
+{
+    const struct resp_scans *scans = call->service->scans;
+    int64_t number;
+
+    if (!sdb__resp_parse_integer(call->args[at], &number) || number < 0)
+        return "ERR invalid cursor";
+    if (number) {
+        if (!scans || scans->positions[number % POSITIONS].cursor != (uint64_t)number)
+            return "ERR invalid cursor: it is unknown or has expired; start again from 0";
+        scan->start = &scans->positions[number % POSITIONS];
+    }
+    for (size_t i = at + 1; i < call->count; i += 2) {
+        sdb_slice option = call->args[i], value;
+
+        if (i + 1 == call->count) return RESP_SYNTAX_ERROR;
+        value = call->args[i + 1];
+        if (sdb__resp_is_word(option, "match")) {
+            scan->pattern = value;
+        } else if (sdb__resp_is_word(option, "count")) {
+            if (!sdb__resp_parse_integer(value, &number)) return RESP_NOT_INTEGER;
+            if (number < 1) return RESP_SYNTAX_ERROR;
+            scan->budget = number < COUNT_MAX ? (uint64_t)number : COUNT_MAX;
+        } else if (sdb__resp_is_word(option, "type") && !scan->has_values) {
+            scan->is_wanted[RESP_STRING] = sdb__resp_is_word(value, "string");
+            scan->is_wanted[RESP_HASH] = sdb__resp_is_word(value, "hash");
+            scan->is_wanted[RESP_STREAM] = sdb__resp_is_word(value, "stream");
+        } else {
+            return RESP_SYNTAX_ERROR;
+        }
+    }
+    return NULL;
+}
+
+/* Puts the cursor and the headers before the names, which were written from offset `start` on. */
+static sdb_status finish_scan(struct resp_call *call, const struct scan *scan, sdb_status status,
+                              size_t start)
+{
+    size_t tail = call->reply->bytes.size;
+    uint64_t cursor = 0;
+
+    TRY(status == SDB_END ? save_position(call->service, scan, &cursor) : status);
+    TRY(sdb__reply_begin(call->reply, RESP_ARRAY, 2));
+    TRY(sdb__reply_decimal(call->reply, cursor));
+    TRY(sdb__reply_begin(call->reply, RESP_ARRAY, scan->count));
+    return sdb__reply_move_tail(call->reply, tail, start);
+}
+
+static sdb_status run_scan(struct resp_call *call)
+{
+    struct scan scan = scan_of((sdb_slice){"*", 1}, DEFAULT_COUNT);
+    const char *error = parse_scan(call, 1, &scan);
+    size_t start = call->reply->bytes.size;
+
+    if (error) return sdb__reply_error(call->reply, "%s", error);
+    return finish_scan(call, &scan, walk_keys(call, &scan), start);
+}
+
+static sdb_status run_hscan(struct resp_call *call)
+{
+    struct scan scan = scan_of((sdb_slice){"*", 1}, DEFAULT_COUNT);
+    size_t start = call->reply->bytes.size;
+    struct resp_entry hash;
+    struct resp_walk walk;
+    const char *error;
+
+    scan.has_values = true;
+    TRY(sdb__resp_lookup(call, call->args[1], &hash));
+    error = resp_is_wrong(&hash, RESP_HASH) ? RESP_WRONG_TYPE : parse_scan(call, 2, &scan);
+    if (error) return sdb__reply_error(call->reply, "%s", error);
+    if (hash.type == RESP_NONE) return finish_scan(call, &scan, SDB_OK, start);
+    TRY(begin_walk(&scan, &walk));
+    return finish_scan(call, &scan, sdb__resp_walk_fields(call, call->args[1], &walk), start);
+}
+
+static sdb_status run_keys(struct resp_call *call)
+{
+    struct scan scan = scan_of(call->args[1], UINT64_MAX);
+    size_t start = call->reply->bytes.size;
+
+    TRY(walk_keys(call, &scan));
+    return sdb__reply_end(call->reply, RESP_ARRAY, scan.count, start);
+}
+
+static sdb_status run_dbsize(struct resp_call *call)
+{
+    struct scan scan = scan_of((sdb_slice){"*", 1}, UINT64_MAX);
+    sdb_keyspace *strings;
+    uint64_t count = 0;
+
+    TRY(sdb__resp_open(call, RESP_STRINGS, &strings));
+    if (strings) TRY(sdb_count(call->txn, strings, NULL, &count));
+    scan.only_counts = true;
+    scan.is_wanted[RESP_STRING] = false;
+    TRY(walk_keys(call, &scan));
+    return sdb__reply_integer(call->reply, (int64_t)(count + scan.count));
+}
+
+const struct resp_command sdb__resp_scan_commands[] = {
+    {"dbsize", run_dbsize, 1, RESP_READ, 0, 0, 0, 0},
+    {"hscan", run_hscan, -3, RESP_READ | RESP_CURSOR, 1, 1, 1, 0},
+    {"keys", run_keys, 2, RESP_READ, 0, 0, 0, 0},
+    {"scan", run_scan, -2, RESP_READ | RESP_CURSOR, 0, 0, 0, 0},
+    {0}};

@@ -1,0 +1,380 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * resp_write.c: runs commands that change keys, in a write batch of this server or of the leader.
+ *
+ * A write is a MULTI block or a run of pipelined commands that were already admitted. It is kept as
+ * one self-contained message, so it can outlive its connection and can be sent to the leader:
+ *
+ *     message:  version u8, flags u8, keyspace size u8, watches size u32, keyspace, watches,
+ *               commands
+ *     result:   status i32, bytes of commands that ran u32, keyspace size u8, published size u32,
+ *               keyspace, replies, published messages
+ *
+ * A result with a failed status has the error message in place of the replies. Pipelined commands
+ * stop when their replies are large, and the rest is submitted when the client has read them.
+ */
+#include <stdio.h>
+
+#include "engine/base/bytes.h"
+#include "services/core/leadership.h"
+#include "services/core/write_batch.h"
+#include "services/protocols/resp/resp.h"
+
+#define PEER_PATH "/peer/resp"
+
+enum { MESSAGE_VERSION = 1, MESSAGE_HEAD = 7, RESULT_HEAD = 13 };
+enum { IS_RESP3 = 1, IS_BLOCK = 2 };
+
+struct resp_write {
+    struct resp_service *service;
+    struct resp_connection *connection; /* NULL if another node has sent the message */
+    struct api_request *request;        /* of that node */
+    struct server_write local;
+    struct leader_call remote;
+
+    sdb_slice watches, commands; /* in `message` */
+    bool has_run, has_lost_watch;
+    struct buffer result;
+    size_t size;
+    uint8_t message[];
+};
+
+static void free_write(struct resp_write *write)
+{
+    const sdb_allocator *allocator = write->service->server->allocator;
+
+    sdb__buffer_done(allocator, &write->result);
+    sdb__mem_free(allocator, write);
+}
+
+static sdb_status locate_parts(struct resp_write *write)
+{
+    const uint8_t *message = write->message;
+    size_t watches_at, watches_size;
+
+    if (write->size < MESSAGE_HEAD || message[0] != MESSAGE_VERSION)
+        return FAIL(SDB_INVALID, "the leader does not understand this version of a Redis write");
+    watches_at = MESSAGE_HEAD + (size_t)message[2];
+    watches_size = get_u32(message + 3);
+    if (watches_at > write->size || watches_size > write->size - watches_at ||
+        !sdb__resp_is_space_name((sdb_slice){message + MESSAGE_HEAD, message[2]}))
+        return FAIL(SDB_INVALID, "a forwarded Redis write is malformed");
+    write->watches = (sdb_slice){message + watches_at, watches_size};
+    write->commands = (sdb_slice){message + watches_at + watches_size,
+                                  write->size - watches_at - watches_size};
+    return SDB_OK;
+}
+
+/* ---- in the transaction ------------------------------------------------------------------- */
+
+sdb_status sdb__resp_load_command(struct resp_call *call, sdb_slice commands, size_t at)
+{
+    struct resp_request *request = &call->service->request;
+    struct resp_progress progress = {0};
+    const struct resp_command *command = NULL;
+    const sdb_status status = sdb__resp_parse(request, &progress,
+                                              (const uint8_t *)commands.data + at,
+                                              commands.size - at, commands.size - at);
+
+    if (status == SDB_NOMEM) return status;
+    if (status == SDB_OK && request->count)
+        command = sdb__resp_find_command(call->service, request->args[0]);
+    if (!command || command->flags & RESP_SESSION || !resp_arity_fits(command, request->count))
+        return FAIL(SDB_INVALID, "a queued command is malformed, or unknown to the leader");
+    call->args = request->args;
+    call->count = request->count;
+    call->command = command;
+    return SDB_OK;
+}
+
+/* A keyspace that is created or dropped during the transaction reports SDB_NOTFOUND. */
+static sdb_status run_command(struct resp_call *call)
+{
+    const sdb_status status = call->command->run(call);
+
+    if (status == SDB_NOTFOUND) return FAIL(SDB_CONFLICT, "the keyspace was dropped");
+    return status == SDB_OK ? call->reply->status : status;
+}
+
+sdb_status sdb__resp_run_block(struct resp_call *call, sdb_slice watches, sdb_slice commands)
+{
+    const size_t start = call->reply->bytes.size;
+    const sdb_status status = sdb__resp_check_watches(call, watches);
+    size_t count = 0;
+
+    if (status != SDB_OK) return status == SDB_END ? sdb__reply_null_array(call->reply) : status;
+    for (size_t at = 0; at < commands.size; count++) {
+        TRY(sdb__resp_load_command(call, commands, at));
+        at += call->service->request.size;
+        TRY(run_command(call));
+    }
+    return sdb__reply_end(call->reply, RESP_ARRAY, count, start);
+}
+
+/* A command that fails is undone and gets an error reply, and the others go on. */
+static sdb_status run_pipeline(struct resp_call *call, sdb_slice commands, size_t *out_used)
+{
+    size_t at = 0;
+
+    while (at < commands.size && call->reply->bytes.size < RESP_BATCH_REPLY_BYTES) {
+        const size_t reply_size = call->reply->bytes.size;
+        uint64_t savepoint = 0;
+        sdb_status status;
+
+        TRY(sdb__resp_load_command(call, commands, at));
+        at += call->service->request.size;
+        if (call->service->request.size != commands.size)
+            TRY(sdb_savepoint_set(call->txn, &savepoint));
+        status = run_command(call);
+        if (status == SDB_OK) continue;
+        if (status == SDB_CONFLICT || status == SDB_READONLY || !savepoint) return status;
+        sdb__resp_truncate_reply(call->reply, reply_size);
+        TRY(sdb__resp_reply_failure(call->service, status));
+        TRY(sdb_savepoint_rollback(call->txn, savepoint));
+    }
+    *out_used = at;
+    return SDB_OK;
+}
+
+static sdb_status set_result(struct resp_write *write, sdb_status status, size_t used,
+                             const char *space, sdb_slice text)
+{
+    const size_t space_size = strlen(space), size = RESULT_HEAD + space_size + text.size;
+    uint8_t *to;
+
+    write->result.size = 0;
+    if (sdb__buffer_reserve(write->service->server->allocator, &write->result, size) != SDB_OK)
+        return FAIL(SDB_NOMEM, "out of memory for a reply");
+    to = write->result.data;
+    put_u32(to, (uint32_t)status);
+    put_u32(to + 4, (uint32_t)used);
+    to[8] = (uint8_t)space_size;
+    put_u32(to + 9, 0);
+    to = mempcpy(to + RESULT_HEAD, space, space_size);
+    if (text.size) memcpy(to, text.data, text.size);
+    write->result.size = size;
+    return SDB_OK;
+}
+
+static sdb_status run_write(void *context, sdb_txn *txn)
+{
+    struct resp_write *write = context;
+    struct resp_service *service = write->service;
+    struct resp_reply *reply = &service->reply;
+    struct resp_call call = {.service = service, .connection = &service->stand_in, .reply = reply,
+                             .txn_flags = SDB_TXN_WRITE, .txn = txn};
+    size_t used = write->commands.size;
+
+    memcpy(call.space, write->message + MESSAGE_HEAD, write->message[2]);
+    sdb__resp_truncate_reply(reply, 0);
+    reply->is_resp3 = service->stand_in.is_resp3 = write->message[1] & IS_RESP3;
+    service->messages.size = 0;
+    /* From the first run on, the block's own changes mark its watched keys too. */
+    if (!write->has_run && write->connection)
+        write->has_lost_watch = write->connection->watch_failed;
+    write->has_run = true;
+    if (!(write->message[1] & IS_BLOCK)) TRY(run_pipeline(&call, write->commands, &used));
+    else if (write->has_lost_watch) TRY(sdb__reply_null_array(reply));
+    else TRY(sdb__resp_run_block(&call, write->watches, write->commands));
+    TRY(set_result(write, SDB_OK, used, call.has_selected ? call.space : "",
+                   (sdb_slice){reply->bytes.data, reply->bytes.size}));
+    put_u32(write->result.data + 9, (uint32_t)service->messages.size);
+    if (sdb__buffer_append(service->server->allocator, &write->result, service->messages.data,
+                           service->messages.size) != SDB_OK)
+        return FAIL(SDB_NOMEM, "out of memory for a message");
+    return SDB_OK;
+}
+
+/* ---- on the node that has the connection -------------------------------------------------- */
+
+static size_t count_replies(struct resp_write *write)
+{
+    struct resp_call call = {.service = write->service};
+    size_t count = 0;
+
+    if (write->message[1] & IS_BLOCK) return 1;
+    for (size_t at = 0; at < write->commands.size; at += write->service->request.size, count++)
+        if (sdb__resp_load_command(&call, write->commands, at) != SDB_OK) return 0;
+    return count;
+}
+
+/* Answers every command of the write with the error. */
+static void report_failure(struct resp_write *write, sdb_status status)
+{
+    struct resp_reply *reply = &write->service->reply;
+    struct net_stream *stream = write->connection->stream;
+    size_t count;
+
+    sdb__resp_truncate_reply(reply, 0);
+    (void)sdb__resp_reply_failure(write->service, status);
+    (void)sdb__resp_keeps_blocking(write->connection, topic_text(""));
+    count = count_replies(write);
+    write->commands.size = 0;
+    if (!stream) return;
+    if (!count || reply->status != SDB_OK || status == SDB_IO) sdb__stream_abort(stream);
+    while (count--) sdb__stream_write(stream, reply->bytes.data, reply->bytes.size);
+}
+
+/* Sends the replies and messages, and removes the commands that they answer from the message. */
+static sdb_status take_result(struct resp_write *write, sdb_slice result)
+{
+    struct resp_connection *c = write->connection;
+    const uint8_t *bytes = result.data;
+    uint8_t *commands = write->message + write->size - write->commands.size;
+    const size_t text_at = result.size < RESULT_HEAD ? SIZE_MAX : RESULT_HEAD + (size_t)bytes[8];
+    size_t used, text_end;
+
+    if (text_at > result.size || get_u32(bytes + 4) > write->commands.size ||
+        get_u32(bytes + 9) > result.size - text_at)
+        return FAIL(SDB_IN_DOUBT, "the leader's reply is malformed");
+    if (get_u32(bytes))
+        return FAIL((sdb_status)(int32_t)get_u32(bytes), "%.*s", (int)(result.size - text_at),
+                    (const char *)bytes + text_at);
+    used = get_u32(bytes + 4);
+    if (!used) return FAIL(SDB_IN_DOUBT, "the leader's reply answers no command");
+    write->size -= used;
+    write->commands.size -= used;
+    memmove(commands, commands + used, write->commands.size);
+    text_end = result.size - get_u32(bytes + 9);
+    if (sdb__resp_keeps_blocking(c, (sdb_slice){bytes + text_at, text_end - text_at}))
+        return SDB_OK;
+    if (c->stream) sdb__stream_write(c->stream, bytes + text_at, text_end - text_at);
+    sdb__resp_deliver(write->service, (sdb_slice){bytes + text_end, result.size - text_end});
+    if (!c->stream) return SDB_OK;
+    if (bytes[8] && sdb__resp_select(c, (sdb_slice){bytes + RESULT_HEAD, bytes[8]}) != SDB_OK)
+        c->is_quitting = true;
+    return SDB_OK;
+}
+
+static void finish_write(void *context, sdb_status status, sdb_slice result)
+{
+    struct resp_write *write = context;
+    struct resp_connection *c = write->connection;
+
+    if (status == SDB_OK) status = take_result(write, result);
+    if (status != SDB_OK) report_failure(write, status);
+    if (write->message[1] & IS_BLOCK) sdb__resp_discard(c);
+    if (!write->commands.size) sdb__resp_drop_write(c);
+    if (c->blocked) sdb__timer_start(c->service->server->loop, &c->service->block_timer, 0);
+    else sdb__resp_wake(c);
+}
+
+static void after_local_write(void *context, sdb_status status)
+{
+    struct resp_write *write = context;
+    sdb_server *server = write->service->server;
+
+    if (status == SDB_READONLY && sdb__server_forwards(server)) {
+        write->remote.body = (sdb_slice){write->message, write->size};
+        status = sdb__leader_call(server, &write->remote);
+        if (status == SDB_OK) return;
+    }
+    finish_write(write, status, (sdb_slice){write->result.data, write->result.size});
+}
+
+static void after_remote_write(void *context, sdb_status status, sdb_slice result)
+{
+    struct resp_write *write = context;
+
+    if (status == SDB_READONLY)
+        sdb__write_submit(write->service->server, &write->local);
+    else
+        finish_write(write, status, result);
+}
+
+void sdb__resp_continue_write(struct resp_connection *connection)
+{
+    connection->is_waiting = true;
+    connection->write->remote.deadline_ns = 0;
+    sdb__write_submit(connection->service->server, &connection->write->local);
+}
+
+void sdb__resp_drop_write(struct resp_connection *connection)
+{
+    if (connection->write) free_write(connection->write);
+    connection->write = NULL;
+}
+
+static struct resp_write *new_write(struct resp_service *service, size_t size,
+                                    void (*done)(void *context, sdb_status status))
+{
+    struct resp_write *write = sdb__mem_alloc(service->server->allocator, sizeof *write + size);
+
+    if (!write) return NULL;
+    *write = (struct resp_write){
+        .service = service,
+        .local = {.run = run_write, .done = done, .context = write},
+        .remote = {.path = PEER_PATH, .done = after_remote_write, .context = write},
+        .size = size};
+    return write;
+}
+
+sdb_status sdb__resp_start_write(struct resp_connection *connection, sdb_slice commands,
+                                 bool is_block)
+{
+    const char *space = connection->space ? connection->space : connection->service->keyspace;
+    const size_t space_size = strlen(space), watches_size = is_block ? connection->watches.size : 0;
+    struct resp_write *write =
+        new_write(connection->service, MESSAGE_HEAD + space_size + watches_size + commands.size,
+                  after_local_write);
+    uint8_t *to;
+
+    if (!write) return FAIL(SDB_NOMEM, "out of memory for a command");
+    to = write->message;
+    *to++ = MESSAGE_VERSION;
+    *to++ = (uint8_t)((connection->is_resp3 ? IS_RESP3 : 0) | (is_block ? IS_BLOCK : 0));
+    *to++ = (uint8_t)space_size;
+    put_u32(to, (uint32_t)watches_size);
+    to = mempcpy(to + 4, space, space_size);
+    if (watches_size) memcpy(to, connection->watches.data, watches_size);
+    memcpy(to + watches_size, commands.data, commands.size);
+    write->watches = (sdb_slice){to, watches_size};
+    write->commands = (sdb_slice){to + watches_size, commands.size};
+    write->connection = connection;
+    connection->write = write;
+    connection->confirmed_bytes = 0; /* later reads must see this write */
+    sdb__resp_continue_write(connection);
+    return SDB_OK;
+}
+
+/* ---- on the leader, for another node ------------------------------------------------------ */
+
+static void reply_to_peer(void *context, sdb_status status)
+{
+    struct resp_write *write = context;
+    const char *message = sdb_errmsg();
+
+    if (status == SDB_READONLY)
+        sdb__api_reroute(write->request);
+    else if (status != SDB_OK &&
+             set_result(write, status, 0, "", (sdb_slice){message, strlen(message)}) != SDB_OK)
+        sdb__http_abort(write->request->http);
+    else
+        sdb__http_reply(write->request->http, 200, NULL, write->result.data, write->result.size);
+    free_write(write);
+}
+
+static void write_for_peer(struct api_request *request)
+{
+    const struct http_request *http = request->http;
+    struct resp_write *write = new_write(request->state, http->body_size, reply_to_peer);
+    sdb_status status;
+
+    if (!write) {
+        sdb__api_fail(request, SDB_NOMEM);
+        return;
+    }
+    write->request = request;
+    if (http->body_size) memcpy(write->message, http->body, http->body_size);
+    status = locate_parts(write);
+    if (status == SDB_OK)
+        sdb__write_submit(request->server, &write->local);
+    else
+        reply_to_peer(write, status);
+}
+
+const struct route sdb__resp_routes[] = {
+    {"POST", PEER_PATH, SDB_ROLE_ADMIN, ROUTE_PEER | ROUTE_WRITE_BATCH, write_for_peer, NULL,
+     .summary = "Run Redis commands for another node", .body = {"application/octet-stream", NULL}},
+    {.method = NULL},
+};

@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* rest_system.c: health, metrics, the OpenAPI description, and token management. */
+#include <inttypes.h>
+#include <openssl/crypto.h>
+
+#include "engine/base/status.h"
+#include "services/core/api_job.h"
+#include "engine/value/json_fields.h"
+#include "services/core/log.h"
+#include "services/core/metrics.h"
+#include "services/core/token_store.h"
+#include "services/protocols/rest/rest.h"
+
+#define CONTENT_METRICS "text/plain; version=0.0.4; charset=utf-8"
+
+/* The route is public, so the reason stays in the log. */
+static void get_health(struct api_request *request)
+{
+    static const char reply[] = "{\"status\":\"ok\"}\n";
+    sdb_txn *txn = NULL;
+    const sdb_status status = sdb_txn_begin(request->server->db, SDB_TXN_READ, &txn);
+
+    sdb_txn_abort(txn);
+    if (status == SDB_OK) {
+        sdb__http_reply(request->http, 200, CONTENT_JSON, reply, sizeof reply - 1);
+        return;
+    }
+    SERVER_LOG(request->server, LEVEL_ERROR, "the health check failed",
+               LOG_TEXT("error", sdb_errmsg()));
+    sdb__api_error(request, 503, status, "the database is not usable; see the server's log");
+}
+
+static void get_metrics(struct api_request *request)
+{
+    struct text_writer out = {.allocator = request->server->allocator};
+
+    sdb__metrics_write_all(request->server, &out);
+    if (out.failed)
+        sdb__api_fail(request, SDB_NOMEM);
+    else
+        sdb__http_reply(request->http, 200, CONTENT_METRICS, out.buffer.data, out.buffer.size);
+    writer_done(&out);
+}
+
+static void get_openapi(struct api_request *request)
+{
+    struct text_writer out = {.allocator = request->server->allocator};
+
+    sdb__openapi_write(request->server, &out);
+    sdb__api_reply(request, 200, &out);
+}
+
+static void get_whoami(struct api_request *request)
+{
+    struct text_writer out = {.allocator = request->server->allocator};
+
+    sdb__write_format(&out, "{\"role\":\"%s\",\"version\":\"%s\",\"id\":",
+                      sdb_role_name(request->credential.role), sdb_version());
+    if (request->credential.token_id)
+        sdb__write_format(&out, "\"%016" PRIx64 "\"}", request->credential.token_id);
+    else
+        write_text(&out, "null}");
+    sdb__api_reply(request, 200, &out);
+}
+
+/* ---- tokens ------------------------------------------------------------------------------- */
+
+static int write_token_info(void *context, const sdb_token_info *info)
+{
+    struct api_job *job = context;
+    size_t *count = job->data;
+
+    write_text(&job->out, (*count)++ ? ",\n{\"id\":" : "\n{\"id\":");
+    write_cstring(&job->out, info->id);
+    write_text(&job->out, ",\"name\":");
+    write_cstring(&job->out, info->name);
+    sdb__write_format(&job->out, ",\"role\":\"%s\",\"created_ms\":%" PRIu64 ",\"expires_ms\":",
+                      sdb_role_name(info->role), info->created_ms);
+    if (info->expires_ms)
+        sdb__write_format(&job->out, "%" PRIu64 "}", info->expires_ms);
+    else
+        write_text(&job->out, "null}");
+    return 0;
+}
+
+static sdb_status step_list_tokens(struct api_job *job)
+{
+    write_text(&job->out, "{\"tokens\":[");
+    TRY(sdb_token_list(job->server->db, write_token_info, job));
+    write_text(&job->out, "\n]}\n");
+    return SDB_END;
+}
+
+struct new_token {
+    const char *name, *role;
+    uint64_t ttl_seconds;
+    char text[SDB_TOKEN_TEXT], id[SDB_TOKEN_ID_TEXT];
+};
+
+static void write_new_token(struct api_job *job, bool shows_secret)
+{
+    const struct new_token *token = job->data;
+
+    job->out.buffer.size = 0;
+    write_text(&job->out, "{\"token\":");
+    if (shows_secret) write_cstring(&job->out, token->text);
+    else write_text(&job->out, "null");
+    sdb__write_format(&job->out, ",\"id\":\"%s\",\"role\":\"%s\",\"name\":", token->id,
+                      token->role);
+    write_cstring(&job->out, token->name);
+    write_text(&job->out, "}\n");
+}
+
+/* This reply is stored for an Idempotency-Key, so it must not have the secret. */
+static sdb_status insert_token(struct api_job *job)
+{
+    const struct new_token *token = job->data;
+
+    TRY(sdb__token_insert(job->server->db, job->txn, token->text, token->name,
+                          sdb_role_from_name(token->role), token->ttl_seconds * 1000));
+    write_new_token(job, false);
+    return SDB_OK;
+}
+
+static sdb_status step_create_token(struct api_job *job)
+{
+    enum { NAME, ROLE, TTL, FIELDS };
+    struct json_field fields[FIELDS] = {{.name = "name"}, {.name = "role"}, {.name = "ttl"}};
+    const struct http_request *http = job->request->http;
+    struct new_token *token = job->data;
+
+    token->name = token->role = "";
+    TRY(sdb__fields_of_body(http->body, http->body_size, fields, FIELDS));
+    TRY(sdb__field_require(&fields[NAME]));
+    TRY(sdb__field_text(&fields[NAME], &job->arena, &token->name));
+    TRY(sdb__field_text(&fields[ROLE], &job->arena, &token->role));
+    TRY(sdb__field_number(&fields[TTL], 1, UINT32_MAX, &token->ttl_seconds));
+    TRY(sdb__token_generate(token->text));
+    memcpy(token->id, token->text + TOKEN_ID_AT, TOKEN_ID_DIGITS);
+    TRY(sdb__api_job_transaction(job, true, insert_token));
+    if (job->is_replayed) return SDB_END;
+    /* Tokens are synced at once, also with durability = everysec. */
+    TRY(sdb_sync(job->server->db));
+    write_new_token(job, true);
+    SERVER_LOG(job->server, LEVEL_INFO, "created a token", LOG_TEXT("id", token->id),
+               LOG_TEXT("name", token->name), LOG_TEXT("role", token->role));
+    return SDB_END;
+}
+
+static void release_token(struct api_job *job)
+{
+    OPENSSL_cleanse(((struct new_token *)job->data)->text, SDB_TOKEN_TEXT);
+}
+
+static sdb_status delete_token(struct api_request *request, sdb_txn *txn, struct text_writer *out)
+{
+    const sdb_slice id = request->captures[0];
+
+    (void)out;
+    return sdb__token_remove(request->server->db, txn, id.size == TOKEN_ID_DIGITS ? id.data : "");
+}
+
+static void after_revocation(struct api_request *request)
+{
+    SERVER_LOG(request->server, LEVEL_INFO, "revoked a token",
+               LOG_TEXT("id", request->captures[0].data));
+    sdb__auth_sweep(request->server);
+}
+
+/* It runs on the loop, so that it succeeds while the token's own queries occupy every worker. */
+static void revoke_token(struct api_request *request)
+{
+    sdb__api_write(request, delete_token, after_revocation);
+}
+
+/* ---- routes ------------------------------------------------------------------------------- */
+
+static const struct api_job_type list_job = {step_list_tokens, NULL, sizeof(size_t), false};
+static const struct api_job_type create_job = {step_create_token, release_token,
+                                               sizeof(struct new_token), false};
+
+#define TOKEN_MEMBERS                                                                              \
+    "\"name\":{\"type\":\"string\"},\"role\":{\"enum\":[\"read\",\"write\",\"admin\"]}"
+
+static const struct route routes[] = {
+    {"GET", "/health", SDB_ROLE_NONE, ROUTE_PUBLIC | ROUTE_ANY_QUERY, get_health, NULL,
+     .summary = "Check that the server runs and its database is usable",
+     .reply = {CONTENT_JSON,
+               "{\"type\":\"object\",\"properties\":{\"status\":{\"const\":\"ok\"}}}"}},
+    {"GET", "/metrics", SDB_ROLE_READ, ROUTE_ANY_QUERY | ROUTE_LOCAL, get_metrics, NULL,
+     .summary = "Metrics for Prometheus", .reply = {"text/plain", "{\"type\":\"string\"}"}},
+    {"GET", "/v1/openapi.json", SDB_ROLE_READ, ROUTE_LOCAL, get_openapi, NULL,
+     .summary = "This description", .reply = {CONTENT_JSON, "{\"type\":\"object\"}"}},
+    {"GET", "/v1/whoami", SDB_ROLE_READ, ROUTE_LOCAL, get_whoami, NULL,
+     .summary = "The role and id of the request's token, and the server's version",
+     .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"role\":{\"type\":\"string\"},"
+                             "\"version\":{\"type\":\"string\"},"
+                             "\"id\":{\"type\":[\"string\",\"null\"]}}}"}},
+    {"GET", "/v1/tokens", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &list_job,
+     .summary = "List the tokens, without their secrets",
+     .reply = {CONTENT_JSON,
+               "{\"type\":\"object\",\"properties\":{\"tokens\":{\"type\":\"array\",\"items\":{"
+               "\"type\":\"object\",\"properties\":{\"id\":{\"type\":\"string\"}," TOKEN_MEMBERS ","
+               "\"created_ms\":{\"type\":\"integer\"},"
+               "\"expires_ms\":{\"type\":[\"integer\",\"null\"]}}}}}}"}},
+    {"POST", "/v1/tokens", SDB_ROLE_ADMIN, 0, sdb__api_job_handle, &create_job,
+     .summary = "Create a token; the reply has the only copy",
+     .body = {CONTENT_JSON,
+              "{\"type\":\"object\",\"required\":[\"name\",\"role\"],\"properties\":{" TOKEN_MEMBERS
+              ",\"ttl\":{\"type\":\"integer\",\"description\":\"Seconds until it expires\"}}}"},
+     .status = 201,
+     .reply = {CONTENT_JSON, "{\"type\":\"object\",\"properties\":{\"token\":{\"type\":\"string\"},"
+                             "\"id\":{\"type\":\"string\"}," TOKEN_MEMBERS "}}"}},
+    {"DELETE", "/v1/tokens/{id}", SDB_ROLE_ADMIN, ROUTE_WRITE_BATCH, revoke_token, NULL,
+     .summary = "Revoke a token, and end its connections and queries", .status = 204},
+    {.method = NULL},
+};
+
+const struct service sdb__service_system = {.name = "system", .routes = routes};

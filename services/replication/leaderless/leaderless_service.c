@@ -1,0 +1,255 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * leaderless_service.c: hosts one core of sdb/quorum.h for each leaderless keyspace.
+ *
+ * The server is not in a Raft cluster, so a step can commit on the loop thread. Confirmations
+ * wait for group commit. On the wire, a message follows its keyspace's name and a NUL.
+ */
+#include <stdio.h>
+
+#include "engine/base/status.h"
+#include "engine/net/tls.h"
+#include "services/core/leadership.h"
+#include "services/core/log.h"
+#include "services/replication/leaderless/leaderless.h"
+
+#define STORAGE_PREFIX "sdb/leaderless/"
+
+/* ---- sending ------------------------------------------------------------------------------ */
+
+/* A message that waits for a sync, or one to this member, which waits for the step to end. */
+struct held_message {
+    struct leaderless_keyspace *keyspace;
+    struct durable_wait wait;
+    struct net_task task;
+    unsigned to;
+    size_t size;
+    uint8_t data[];
+};
+
+/* The core repeats what is lost. */
+static void transmit(const struct leaderless_keyspace *keyspace, unsigned to, sdb_slice data)
+{
+    const struct peer_part parts[] = {{keyspace->name, strlen(keyspace->name) + 1},
+                                      {data.data, data.size}};
+
+    ASIDE(sdb__peer_send_parts(keyspace->owner->peers, PEER_CHANNEL_LEADERLESS,
+                               &keyspace->owner->members[to], parts, 2));
+}
+
+static void release(void *context, sdb_status status)
+{
+    struct held_message *held = context;
+    const struct leaderless *service = held->keyspace->owner;
+    const sdb_quorum_event event = {SDB_QUORUM_MESSAGE, .member = service->self,
+                                    .data = {held->data, held->size}};
+
+    if (status == SDB_OK && service->peers) {
+        if (held->to == service->self)
+            sdb__leaderless_step(held->keyspace, event);
+        else
+            transmit(held->keyspace, held->to, event.data);
+    }
+    sdb__mem_free(service->server->allocator, held);
+}
+
+static void release_now(void *held)
+{
+    release(held, SDB_OK);
+}
+
+static void send_message(struct leaderless_keyspace *keyspace, const sdb_quorum_message *message)
+{
+    sdb_server *server = keyspace->owner->server;
+    const bool waits = message->needs_sync && server->syncs_commits;
+    struct held_message *held;
+
+    if (!waits && message->to != keyspace->owner->self) {
+        transmit(keyspace, message->to, message->data);
+        return;
+    }
+    held = sdb__mem_alloc(server->allocator, sizeof *held + message->data.size);
+    if (!held) return;
+    *held = (struct held_message){keyspace, {.done = release, .context = held},
+                                  {.run = release_now, .context = held}, message->to,
+                                  message->data.size};
+    memcpy(held->data, message->data.data, held->size);
+    if (waits)
+        sdb__durable_wait(server, &held->wait);
+    else
+        sdb__loop_defer(server->loop, &held->task);
+}
+
+/* ---- steps -------------------------------------------------------------------------------- */
+
+/* Once the service has stopped, its clock jumps ahead, which ends the pending requests. */
+static sdb_status commit_step(struct leaderless_keyspace *keyspace, sdb_quorum_event *event,
+                              sdb_quorum_output *output)
+{
+    const sdb_server *server = keyspace->owner->server;
+    sdb_txn *txn = NULL;
+    sdb_status status = sdb_txn_begin(server->db, SDB_TXN_WRITE, &txn);
+
+    event->now_ms = keyspace->owner->peers ? sdb__loop_now_ns(server->loop) / NET_MS : INT64_MAX;
+    event->unix_ms = sdb__loop_unix_ns(server->loop) / NET_MS;
+    if (status == SDB_OK)
+        status = sdb_quorum_step_txn(keyspace->quorum, txn, keyspace->storage, event, output);
+    else
+        ASIDE(sdb_quorum_step_txn(keyspace->quorum, NULL, keyspace->storage, event, output));
+    if (status != SDB_OK) {
+        sdb_txn_abort(txn);
+        return status;
+    }
+    sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
+    status = sdb_txn_commit(txn);
+    if (status != SDB_OK) output->messages = NULL;
+    return status;
+}
+
+void sdb__leaderless_step(struct leaderless_keyspace *keyspace, sdb_quorum_event event)
+{
+    const struct leaderless *service = keyspace->owner;
+    const unsigned member = event.type == SDB_QUORUM_MESSAGE ? event.member : service->self;
+    sdb_quorum_output output;
+
+    if (commit_step(keyspace, &event, &output) != SDB_OK)
+        SERVER_LOG(service->server, LEVEL_WARN, "leaderless replication",
+                   LOG_TEXT("keyspace", keyspace->name),
+                   LOG_TEXT("member", service->member_names[member]),
+                   LOG_TEXT("error", sdb_errmsg()));
+    for (const sdb_quorum_result *result = output.results; result; result = result->next)
+        sdb__leaderless_reply(result);
+    if (!service->peers) return;
+    for (const sdb_quorum_message *message = output.messages; message; message = message->next)
+        send_message(keyspace, message);
+    sdb__timer_start(service->server->loop, &keyspace->timer,
+                     output.tick_ms > event.now_ms ? (output.tick_ms - event.now_ms) * NET_MS : 0);
+}
+
+static void on_timer(void *keyspace)
+{
+    sdb__leaderless_step(keyspace, (sdb_quorum_event){.type = SDB_QUORUM_TICK});
+}
+
+/* Returns member_count for a stranger. */
+static unsigned find_member(const struct leaderless *service, const struct peer_node *node)
+{
+    unsigned member = 0;
+
+    while (member < service->member_count && service->members[member].id != node->id) member++;
+    return member;
+}
+
+static void on_message(void *context, const struct peer_node *from, const uint8_t *data,
+                       size_t size)
+{
+    struct leaderless *service = context;
+    const size_t name_size = size ? strnlen((const char *)data, size) : 0;
+    struct leaderless_keyspace *keyspace =
+        sdb__leaderless_find(service, (sdb_slice){data, name_size});
+    sdb_quorum_event event = {SDB_QUORUM_MESSAGE, .member = find_member(service, from)};
+    char address[NET_ADDRESS_TEXT_MAX];
+
+    if (!keyspace || name_size == size || event.member == service->member_count) {
+        SERVER_LOG(service->server, LEVEL_WARN, "refused a message: its sender is not in "
+                   "leaderless.members, or its keyspace is not in leaderless.keyspaces",
+                   LOG_TEXT("sender", sdb__address_format(&from->address, address)));
+        return;
+    }
+    event.data = (sdb_slice){data + name_size + 1, size - name_size - 1};
+    sdb__leaderless_step(keyspace, event);
+}
+
+static void on_lost(void *context, const struct peer_node *node, enum peer_loss loss,
+                    const char *reason)
+{
+    struct leaderless *service = context;
+    const sdb_quorum_event event = {SDB_QUORUM_UNREACHABLE, .member = find_member(service, node)};
+
+    (void)loss, (void)reason;
+    for (unsigned i = 0; event.member < service->member_count && i < service->keyspace_count; i++)
+        sdb__leaderless_step(&service->keyspaces[i], event);
+}
+
+/* ---- the service -------------------------------------------------------------------------- */
+
+static bool is_enabled(const sdb_server *server)
+{
+    return *sdb__setting_text(server, "leaderless.members") ||
+           *sdb__setting_text(server, "leaderless.self") ||
+           *sdb__setting_text(server, "leaderless.keyspaces");
+}
+
+static void stop(void *state)
+{
+    struct leaderless *service = state;
+
+    sdb__peer_close(service->peers);
+    service->peers = NULL;
+    for (unsigned i = 0; i < service->keyspace_count; i++) {
+        sdb__timer_stop(service->server->loop, &service->keyspaces[i].timer);
+        on_timer(&service->keyspaces[i]);
+    }
+}
+
+static void free_service(void *state)
+{
+    struct leaderless *service = state;
+
+    for (unsigned i = 0; i < service->keyspace_count; i++)
+        sdb_quorum_free(service->keyspaces[i].quorum);
+    sdb__tls_free(service->tls_server);
+    sdb__tls_free(service->tls_client);
+    sdb__arena_done(&service->names);
+    sdb__mem_free(service->server->allocator, service);
+}
+
+/* The first step compares the policy with the stored one. */
+static sdb_status open_storage(struct leaderless_keyspace *keyspace)
+{
+    char name[sizeof STORAGE_PREFIX + LEADERLESS_NAME_MAX];
+    sdb_quorum_event event = {.type = SDB_QUORUM_TICK};
+    sdb_quorum_output output;
+    sdb_status status;
+
+    keyspace->timer = (struct net_timer){.run = on_timer, .context = keyspace};
+    (void)snprintf(name, sizeof name, STORAGE_PREFIX "%s", keyspace->name);
+    TRY(sdb_keyspace_open(keyspace->owner->server->db, name, 0, &keyspace->storage));
+    status = commit_step(keyspace, &event, &output);
+    return status ? sdb__status_add(status, "leaderless.keyspaces: %s", keyspace->name) : SDB_OK;
+}
+
+static sdb_status start(sdb_server *server, void **out_state)
+{
+    struct peer_channel_options channel = {.message = on_message, .lost = on_lost,
+                                           .max_message = SDB_QUORUM_MESSAGE_MAX};
+    struct leaderless *service;
+    sdb_status status;
+
+    if (server->node || !sdb__server_is_leader(server))
+        return FAIL(SDB_INVALID, "a member of a Raft cluster or a read replica cannot have "
+                                 "leaderless keyspaces");
+    channel.context = service = sdb__mem_zalloc(server->allocator, 1, sizeof *service);
+    if (!service) return SDB_NOMEM;
+    service->server = server;
+    service->names.allocator = server->allocator;
+    status = sdb__leaderless_configure(service);
+    for (unsigned i = 0; i < service->keyspace_count && status == SDB_OK; i++)
+        status = open_storage(&service->keyspaces[i]);
+    if (status != SDB_OK) {
+        sdb__peer_close(service->peers);
+        free_service(service);
+        return status;
+    }
+    sdb__peer_open_channel(service->peers, PEER_CHANNEL_LEADERLESS, &channel);
+    for (unsigned i = 0; i < service->keyspace_count; i++) on_timer(&service->keyspaces[i]);
+    SERVER_LOG(server, LEVEL_INFO, "listening", LOG_TEXT("protocol", "leaderless"),
+               LOG_TEXT("address", service->member_names[service->self]));
+    *out_state = service;
+    return SDB_OK;
+}
+
+const struct service sdb__service_leaderless = {
+    .name = "leaderless", .settings = sdb__leaderless_settings, .routes = sdb__leaderless_routes,
+    .is_enabled = is_enabled, .start = start, .metrics = sdb__leaderless_write_metrics,
+    .stop = stop, .free = free_service};

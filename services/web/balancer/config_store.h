@@ -1,0 +1,68 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * config_store.h: named JSON documents in a private keyspace, which every node reloads when they
+ * change. The keyspace is created by the first write, and its name must be a static string.
+ *
+ *     "!"            the format version (u8, 1) and the revision (u64, little-endian)
+ *     KIND "/" NAME  a document
+ *
+ * Every write increases the revision, so concurrent writers conflict.
+ */
+#ifndef SDB_SERVICES_WEB_BALANCER_CONFIG_STORE_H
+#define SDB_SERVICES_WEB_BALANCER_CONFIG_STORE_H
+
+#include "services/core/wakeup.h"
+
+enum { STORED_NAME_MAX = 64, STORED_KIND_MAX = 30 };
+
+/* Fails with SDB_INVALID unless the name has 1 to 64 letters, digits, '.', '_' or '-'. */
+sdb_status sdb__stored_check_name(const char *kind, sdb_slice name);
+
+/* A keyspace within a transaction. */
+struct stored_config {
+    sdb_db *db;
+    sdb_txn *txn;
+    const char *keyspace;
+};
+
+/* These two run on a worker, as in sdb__api_job_transaction. A delete may return SDB_NOTFOUND. */
+sdb_status sdb__stored_put(const struct stored_config *config, const char *kind, const char *name,
+                           sdb_slice document);
+sdb_status sdb__stored_delete(const struct stored_config *config, const char *kind,
+                              const char *name);
+
+/* Any thread. The document is borrowed as from sdb_get. SDB_NOTFOUND comes with a message. */
+sdb_status sdb__stored_get(const struct stored_config *config, const char *kind, const char *name,
+                           sdb_slice *out_document);
+/* The arguments are borrowed during the call. A result other than SDB_OK ends the scan with it. */
+typedef sdb_status stored_document_fn(void *context, const char *name, sdb_slice document);
+/* Any thread. Scans in the order of the names. */
+sdb_status sdb__stored_scan(const struct stored_config *config, const char *kind,
+                            stored_document_fn *fn, void *context);
+
+/* Reads a snapshot, on the loop's thread. A failure is logged, and retried after a second. */
+typedef sdb_status stored_load_fn(void *context, const struct stored_config *config);
+
+/* The fields are private. The memory must last until service.free. */
+struct stored_watch {
+    sdb_server *server;
+    const char *keyspace;
+    stored_load_fn *load;
+    void *context;
+    uint64_t revision;
+    struct wakeup wakeup;
+    struct net_timer timer;
+};
+
+/*
+ * For service.start. Calls `load` now if anything was ever stored, and again after each change: at
+ * once for a commit of this server, and within 250 ms for any other.
+ */
+void sdb__stored_watch_start(sdb_server *server, struct stored_watch *watch, const char *keyspace,
+                             stored_load_fn *load, void *context);
+/* Looks for a change now. */
+void sdb__stored_watch_check(struct stored_watch *watch);
+/* For service.stop. No call follows. */
+void sdb__stored_watch_stop(struct stored_watch *watch);
+
+#endif

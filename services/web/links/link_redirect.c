@@ -1,0 +1,221 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * link_redirect.c: answers visitors, from the cache or with one indexed read on the loop thread.
+ *
+ * A cached link is used until links.cache_ttl after the arrival of the request that loaded it. In
+ * a cluster the load follows a read barrier, so that bound also holds on a node that lags or is
+ * cut off. Unknown codes are not cached: a new link works at once on every node.
+ */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "services/core/leadership.h"
+#include "services/core/log.h"
+#include "services/web/links/links_service.h"
+
+enum { LOOKUP_TIMEOUT_MS = 1000, LOOKUP_MEMORY_BYTES = 16 << 20 };
+
+struct target {
+    int64_t id, expires_ms;
+    uint64_t generation, fresh_until_ns;
+    bool is_permanent;
+    char url[];
+};
+
+struct visit {
+    struct links *links;
+    struct http_request *http;
+    struct target *target;
+    struct durable_wait barrier;
+};
+
+/* One trailing slash is ignored. */
+static sdb_slice code_of(const struct http_request *http)
+{
+    const size_t size = http->path_size - 1;
+
+    return (sdb_slice){http->path + 1, size && http->path[size] == '/' ? size - 1 : size};
+}
+
+static void refuse(struct http_request *http, int status, const char *message)
+{
+    (void)sdb__http_add_header(http, "Cache-Control", "no-store");
+    sdb__http_reply_error(http, status, message);
+}
+
+static void reply_with_failure(struct links *links, struct http_request *http, sdb_status status)
+{
+    if (status == SDB_NOTFOUND) {
+        refuse(http, 404, "This link does not exist.");
+        return;
+    }
+    SERVER_LOG(links->server, LEVEL_WARN, "cannot read a short link", LOG_TEXT("path", http->path),
+               LOG_TEXT("error", status == SDB_NOMEM ? "out of memory" : sdb_errmsg()));
+    refuse(http, 503, "This link is not available now. Please try again later.");
+}
+
+static void redirect(struct links *links, struct http_request *http, const struct target *target)
+{
+    const uint64_t now_ms = sdb__clock_unix_ms();
+    char caching[48] = "no-store";
+
+    if (target->expires_ms <= (int64_t)now_ms) {
+        refuse(http, 410, "This link has expired.");
+        return;
+    }
+    if (target->is_permanent) {
+        const uint64_t left_ms = (uint64_t)target->expires_ms - now_ms;
+
+        (void)snprintf(caching, sizeof caching, "private, max-age=%" PRIu64,
+                       (left_ms < links->max_age_ms ? left_ms : links->max_age_ms) / 1000);
+    }
+    links->redirects++;
+    if (!http->is_head)
+        sdb__clicks_count(links->clicks, target->id, now_ms, http_request_header(http, "referer"));
+    (void)sdb__http_add_header(http, "Location", target->url);
+    (void)sdb__http_add_header(http, "Cache-Control", caching);
+    sdb__http_reply(http, target->is_permanent ? 301 : 302, NULL, NULL, 0);
+}
+
+/* Clients can redefine the tables, so this connection has no access to files and cannot write. */
+static sdb_status open_reader(struct links *links)
+{
+    const sdb_sql_options options = {.size = sizeof options, .time_ms = LOOKUP_TIMEOUT_MS,
+                                     .memory_bytes = LOOKUP_MEMORY_BYTES};
+    sdb_sql *sql;
+    sdb_status status;
+
+    TRY(sdb_sql_open(links->server->db, &options, &sql));
+    status = sdb_sql_set_limit(sql, SDB_LIMIT_ATTACHED, 0);
+    if (status == SDB_OK) status = sdb_sql_exec(sql, "PRAGMA query_only = ON", NULL, NULL);
+    if (status == SDB_OK) links->reader = sql;
+    else sdb_sql_close(sql);
+    return status;
+}
+
+/* The URL is checked again, because the row may have been written with SQL. */
+static sdb_status read_target(void *context, sdb_stmt *row)
+{
+    struct visit *visit = context;
+    struct target *target;
+    struct web_url url;
+
+    TRY(sdb__link_parse_target(sdb_stmt_text(row, 1), &url));
+    target = sdb__mem_alloc(visit->links->server->allocator, sizeof *target + url.size + 1);
+    if (!target) return SDB_NOMEM;
+    target->id = sdb_stmt_int(row, 0);
+    target->is_permanent = sdb_stmt_int(row, 2) == 301;
+    target->expires_ms = sdb_stmt_type(row, 3) == SDB_NULL ? INT64_MAX : sdb_stmt_int(row, 3);
+    target->fresh_until_ns = visit->http->start_ns + visit->links->cache_ttl_ns;
+    memcpy(target->url, url.text, url.size + 1);
+    visit->target = target;
+    return SDB_END;
+}
+
+static sdb_status load_target(struct visit *visit, sdb_cached **out_cached)
+{
+    struct links *links = visit->links;
+    const uint64_t generation = atomic_load(&links->generation); /* before the read */
+    const sdb_slice code = code_of(visit->http);
+    char text[LINK_CODE_MAX + 1] = "";
+    sdb_status status;
+
+    memcpy(text, code.data, code.size);
+    if (!links->reader) TRY(open_reader(links));
+    TRY(sdb__link_schema_check(links->reader));
+    TRY(sdb__link_sql(links->reader,
+                      "SELECT id, url, status, expires_ms FROM short_links WHERE code = ?",
+                      PARAMS(PARAM_TEXT(text)), read_target, visit));
+    visit->target->generation = generation;
+    status = sdb_cache_put(links->targets, code, visit->target,
+                           sizeof *visit->target + strlen(visit->target->url), 0, out_cached);
+    if (status != SDB_OK) sdb__mem_free(links->server->allocator, visit->target);
+    return status;
+}
+
+static void finish_visit(void *context, sdb_status status)
+{
+    struct visit *visit = context;
+    struct links *links = visit->links;
+    sdb_cached *cached = NULL;
+
+    if (status == SDB_OK) status = load_target(visit, &cached);
+    if (status == SDB_OK) {
+        redirect(links, visit->http, cached->value);
+        sdb_cache_unpin(links->targets, cached);
+    } else {
+        reply_with_failure(links, visit->http, status);
+    }
+    sdb__mem_free(links->server->allocator, visit);
+}
+
+static void redirect_from_database(struct links *links, struct http_request *http)
+{
+    struct visit *visit = sdb__mem_alloc(links->server->allocator, sizeof *visit);
+
+    if (!visit) {
+        reply_with_failure(links, http, SDB_NOMEM);
+        return;
+    }
+    links->lookups++;
+    *visit = (struct visit){links, http, NULL, {.done = finish_visit, .context = visit}};
+    if (sdb__server_needs_barrier(links->server)) sdb__read_barrier(links->server, &visit->barrier);
+    else finish_visit(visit, SDB_OK);
+}
+
+static bool redirect_from_cache(struct links *links, struct http_request *http)
+{
+    sdb_cached *cached = sdb_cache_pin(links->targets, code_of(http));
+    const struct target *target;
+    bool is_fresh;
+
+    if (!cached) return false;
+    target = cached->value;
+    is_fresh = (http->start_ns < target->fresh_until_ns || MUTANT(links_caches_forever)) &&
+               target->generation == atomic_load(&links->generation);
+    if (is_fresh) redirect(links, http, target);
+    sdb_cache_unpin(links->targets, cached);
+    return is_fresh;
+}
+
+/* Only the last item was written by the proxy; the client can forge the earlier ones. */
+static struct net_address forwarded_address(const struct http_request *http)
+{
+    const char *list = "", *last;
+    struct net_address address;
+
+    for (size_t i = 0; i < http->header_count; i++)
+        if (strcmp(http->headers[i].name, "x-forwarded-for") == 0) list = http->headers[i].value;
+    last = strrchr(list, ',');
+    last = last ? last + strspn(last, ", \t") : list;
+    return sdb__address_from_host(last, 0, &address) ? address : http->peer;
+}
+
+static bool admit_visitor(struct links *links, struct http_request *http)
+{
+    struct net_address address = links->is_behind_proxy ? forwarded_address(http) : http->peer;
+
+    /* An IPv6 client has a whole /64. Addresses that embed IPv4 start with a zero byte. */
+    if (address.is_v6 && address.ip[0]) memset(address.ip + 8, 0, 8);
+    return sdb__links_admit(links, &links->visit_rate, (sdb_slice){address.ip, sizeof address.ip},
+                            http);
+}
+
+void sdb__links_visit(void *context, struct http_request *http)
+{
+    struct links *links = context;
+
+    if (!http->is_head && strcmp(http->method, "GET") != 0) {
+        (void)sdb__http_add_header(http, "Allow", "GET, HEAD");
+        refuse(http, 405, "A short link accepts only GET and HEAD.");
+    } else if (!sdb__link_code_is_valid(code_of(http))) {
+        reply_with_failure(links, http, SDB_NOTFOUND);
+    } else if (!admit_visitor(links, http)) {
+        refuse(http, 429, "Too many requests. Please try again later.");
+    } else if (!redirect_from_cache(links, http)) {
+        redirect_from_database(links, http);
+    }
+}

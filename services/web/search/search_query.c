@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * search_query.c: runs queries and completes words.
+ *
+ * A query visits every match, so totals, facets and the order are exact. It reads the attributes of
+ * a match only if a filter, facet or sort needs them, or if the largest boost could lift it onto
+ * the page.
+ */
+#include "services/web/search/search_query.h"
+
+#include <inttypes.h>
+#include <math.h>
+#include <stdlib.h>
+
+#include "engine/base/clock.h"
+
+enum { HOUR_S = 3600, DAY_S = 86400, COMPLETIONS_TRIED = 50 };
+
+/* ---- attributes --------------------------------------------------------------------------- */
+
+static bool take_counted(sdb_slice *rest, sdb_slice *out)
+{
+    const uint8_t *at = rest->data;
+
+    if (!rest->size || *at >= rest->size) return false;
+    *out = (sdb_slice){at + 1, *at};
+    *rest = (sdb_slice){at + 1 + *at, rest->size - 1 - *at};
+    return true;
+}
+
+static bool accepts(const struct query_filter *filter, sdb_slice value, double date)
+{
+    double number = date;
+    int order;
+
+    if (filter->is_number && !sdb__site_number(value, &number)) return false;
+    order = filter->is_number || filter->is_date
+                ? (number > filter->number) - (number < filter->number)
+                : compare_bytes(value.data, value.size, filter->value.data, filter->value.size);
+    return filter->accepted & (order < 0 ? FILTER_LESS : order ? FILTER_GREATER : FILTER_EQUAL);
+}
+
+static bool passes_filters(const struct query_parameters *p, sdb_slice pairs, double date)
+{
+    sdb_slice name, value;
+    uint32_t passed = 0;
+
+    while (p->filter_count && take_counted(&pairs, &name) && take_counted(&pairs, &value))
+        for (size_t i = 0; i < p->filter_count; i++)
+            if (slices_equal(name, p->filters[i].name) && accepts(&p->filters[i], value, date))
+                passed |= p->filters[i].group;
+    return passed == p->filter_groups;
+}
+
+/* Counts the facets of a match, and finds its sort key. */
+static sdb_status read_pairs(struct query_run *run, sdb_slice pairs, double date, double *out_key)
+{
+    const struct query_parameters *p = &run->parameters;
+    sdb_slice name, value;
+
+    *out_key = p->sort.size ? -INFINITY : 0;
+    while (take_counted(&pairs, &name) && take_counted(&pairs, &value)) {
+        double number = date;
+
+        for (size_t i = 0; i < p->facet_count; i++)
+            if (slices_equal(name, p->facets[i]))
+                TRY(sdb__tally_add(&run->facets[i], value, 1, run->total));
+        if (!p->sort.size || !slices_equal(name, p->sort)) continue;
+        if (!slices_equal(name, text_slice("date")) && !sdb__site_number(value, &number))
+            return FAIL(SDB_INVALID, "sort needs numbers or the date, but %s has the value '%.*s'",
+                        (const char *)p->sort.data, (int)value.size, (const char *)value.data);
+        *out_key = fmax(*out_key, p->is_descending ? number : -number);
+    }
+    return SDB_OK;
+}
+
+/* ---- ranking ------------------------------------------------------------------------------ */
+
+static int compare_hits(const void *left, const void *right)
+{
+    const struct ranked_hit *a = left, *b = right;
+
+    if (a->key != b->key) return a->key > b->key ? -1 : 1;
+    if (a->score != b->score) return a->score > b->score ? -1 : 1;
+    return (a->rowid > b->rowid) - (a->rowid < b->rowid);
+}
+
+void sdb__site_sort_hits(struct ranked_hit *hits, size_t count)
+{
+    if (count) qsort(hits, count, sizeof *hits, compare_hits);
+}
+
+static void keep_best(struct query_run *run)
+{
+    const size_t window = run->parameters.offset + run->parameters.limit;
+
+    sdb__site_sort_hits(run->hits, run->hit_count);
+    if (run->hit_count <= window) return;
+    if (!run->parameters.sort.size) run->threshold = run->hits[window].score;
+    run->hit_count = window;
+}
+
+static double boost(const struct query_run *run, double date, double rank)
+{
+    const struct index_options *options = &run->index->options;
+    const double age_days = fmax((double)run->now - date, 0) / DAY_S;
+
+    return 1 + options->pagerank * rank / (rank + RANK_UNIT) +
+           (date != 0 ? options->recency * exp2(-age_days / options->half_life_days) : 0);
+}
+
+static sdb_status consider(struct query_run *run, struct ranked_hit hit, sdb_slice attributes)
+{
+    const uint8_t *header = attributes.data;
+    sdb_slice pairs;
+    double date;
+
+    if (attributes.size < ATTRIBUTES_HEADER)
+        return FAIL(SDB_CORRUPT, "the search index %s has damaged attributes", run->index->name);
+    pairs = (sdb_slice){header + ATTRIBUTES_HEADER, attributes.size - ATTRIBUTES_HEADER};
+    date = (double)(int64_t)get_u64(header);
+    if (!passes_filters(&run->parameters, pairs, date)) return SDB_OK;
+    run->total++;
+    TRY(read_pairs(run, pairs, date, &hit.key));
+    hit.score *= boost(run, date, (double)get_u64(header + 8));
+    if (hit.score < run->threshold) return SDB_OK;
+    TRY(sdb__mem_reserve(run->index->allocator, &run->hits, &run->hit_capacity, run->hit_count + 1,
+                         sizeof hit));
+    run->hits[run->hit_count++] = hit;
+    if (run->hit_count > 2 * (run->parameters.offset + run->parameters.limit) + 16) keep_best(run);
+    return SDB_OK;
+}
+
+static sdb_status consider_any(void *run, uint64_t rowid, sdb_slice attributes)
+{
+    return consider(run, (struct ranked_hit){.score = 1, .rowid = rowid}, attributes);
+}
+
+static sdb_status poll_search(void *index, size_t memory_bytes)
+{
+    (void)memory_bytes;
+    return sdb__site_poll(index);
+}
+
+static void close_search(struct query_run *run)
+{
+    sdb__text_search_close(run->search);
+    sdb__text_query_free(run->query);
+    run->search = NULL;
+    run->query = NULL;
+}
+
+static sdb_status open_search(struct query_run *run, const char *text)
+{
+    struct text_search_options options = TEXT_SEARCH_OPTIONS_INIT;
+    sdb_search *index = run->index;
+
+    close_search(run);
+    TRY(sdb__site_parse(run, text));
+    options.allocator = index->allocator;
+    options.ranking = (struct text_ranking){TEXT_FORMULA_BM25, index->options.weights,
+                                            index->options.field_count};
+    options.poll = poll_search;
+    options.context = index;
+    return sdb__text_search_open(run->text_reader, run->query, &options, &run->search);
+}
+
+static sdb_status collect(struct query_run *run, const char *text)
+{
+    const double max_boost = 1 + run->index->options.pagerank + run->index->options.recency;
+    const bool needs_attributes = run->parameters.filter_count || run->parameters.facet_count;
+    sdb_status status;
+    int64_t rowid;
+
+    if (!text[strspn(text, " *")])
+        return sdb__site_scan(run->txn, run->index, RECORD_ATTRIBUTES, consider_any, run);
+    TRY(open_search(run, text));
+    while ((status = sdb__text_search_next(run->search, &rowid)) == SDB_OK) {
+        struct ranked_hit hit = {.rowid = (uint64_t)rowid};
+        sdb_slice attributes;
+
+        TRY(sdb__text_search_score(run->search, NULL, &hit.score));
+        if (!needs_attributes && hit.score * max_boost < run->threshold) {
+            run->total++;
+            continue;
+        }
+        TRY(sdb__site_get(run->txn, run->index, RECORD_ATTRIBUTES, hit.rowid, &attributes));
+        TRY(consider(run, hit, attributes));
+    }
+    return ok_if_missing(status);
+}
+
+/* ---- replies ------------------------------------------------------------------------------ */
+
+static sdb_status write_hits(struct query_run *run, struct text_writer *out)
+{
+    const struct query_parameters *p = &run->parameters;
+
+    keep_best(run);
+    write_text(out, ",\"hits\":[");
+    for (size_t i = p->offset; i < run->hit_count; i++) {
+        const struct ranked_hit *hit = &run->hits[i];
+
+        TRY(sdb__site_poll(run->index));
+        write_text(out, i > p->offset ? ",{" : "{");
+        TRY(sdb__site_write_hit(run, hit->rowid));
+        write_text(out, ",\"score\":");
+        sdb__write_real(out, hit->score);
+        if (p->sort.size && isfinite(hit->key)) {
+            write_text(out, ",\"sort\":");
+            sdb__write_real(out, p->is_descending ? hit->key : -hit->key);
+        }
+        write_text(out, "}");
+    }
+    write_text(out, "]");
+    return SDB_OK;
+}
+
+static sdb_status answer_query(struct query_run *run, struct text_writer *out)
+{
+    const struct query_parameters *p = &run->parameters;
+    const char *text = p->text;
+
+    TRY(collect(run, text));
+    if (!run->total && p->corrects_typos) TRY(sdb__site_respell(run, p->text, &text));
+    if (strcmp(text, p->text) != 0) TRY(collect(run, text));
+    sdb__write_format(out, "{\"total\":%" PRIu64, run->total);
+    if (run->total && text != p->text) {
+        write_text(out, ",\"corrected\":");
+        write_cstring(out, text);
+    }
+    TRY(write_hits(run, out));
+    for (size_t i = 0; i < p->facet_count; i++) {
+        write_text(out, i ? "," : ",\"facets\":{");
+        sdb__write_string(out, p->facets[i].data, p->facets[i].size);
+        write_text(out, ":");
+        sdb__tally_write(&run->facets[i], p->facet_limit, out);
+    }
+    write_text(out, p->facet_count ? "}}" : "}");
+    return SDB_OK;
+}
+
+struct last_word {
+    char pattern[QUERY_WORD_BYTES];
+    size_t size, start, end;
+};
+
+static sdb_status note_word(void *context, const struct text_token *token)
+{
+    struct last_word *last = context;
+
+    *last = (struct last_word){.start = token->start, .end = token->end};
+    if (token->size >= QUERY_WORD_BYTES) return SDB_OK;
+    memcpy(last->pattern, token->text, token->size);
+    last->pattern[token->size] = '*';
+    last->size = token->size + 1;
+    return SDB_OK;
+}
+
+/* After other words, a completion counts only as far as the whole query has matches. */
+static sdb_status answer_suggestion(struct query_run *run, struct text_writer *out)
+{
+    struct tally *words = &run->facets[0], *queries = &run->facets[1];
+    char text[QUERY_BYTES_MAX + QUERY_WORD_BYTES + 1];
+    const size_t size = strlen(run->parameters.text);
+    struct last_word last = {0};
+
+    memcpy(text, run->parameters.text, size + 1);
+    TRY(sdb__tokenizer_run(run->splitter, TOKENIZE_QUERY, text, size, note_word, &last));
+    if (last.size && last.end == size)
+        TRY(sdb__site_find_words(run, (sdb_slice){last.pattern, last.size}, 0, words));
+    sdb__tally_sort(words);
+    for (size_t i = 0; last.start && i < words->count && i < COMPLETIONS_TRIED; i++) {
+        const struct tally_item *word = words->items[i];
+        uint64_t count;
+
+        memcpy(text + last.start, word->text.data, word->text.size);
+        text[last.start + word->text.size] = '\0';
+        TRY(open_search(run, text));
+        TRY(sdb__text_search_count(run->search, &count));
+        if (count > word->count) count = word->count; /* a rare form of a common stem */
+        if (count) TRY(sdb__tally_add(queries, text_slice(text), count, 0));
+    }
+    write_text(out, "{\"suggestions\":");
+    sdb__tally_write(last.start ? queries : words, run->parameters.limit, out);
+    write_text(out, "}");
+    return SDB_OK;
+}
+
+struct query_call {
+    sdb_search *index;
+    const char *text, *parameters;
+    sdb_status (*answer)(struct query_run *run, struct text_writer *out);
+};
+
+static sdb_status begin_run(struct query_run *run, const struct query_call *call)
+{
+    sdb_search *index = run->index;
+
+    /* Ages change once an hour, so that the pages of one result fit together. */
+    run->now = (int64_t)(sdb__clock_unix_ms() / 1000 / HOUR_S + 1) * HOUR_S;
+    for (size_t i = 0; i < QUERY_FACETS_MAX; i++) run->facets[i].arena.allocator = index->allocator;
+    TRY(sdb__site_parameters(call->text, call->parameters, &run->arena, &run->parameters));
+    TRY(sdb__text_api_borrow_tokenizer(index->text, &run->stemmer));
+    TRY(sdb__tokenizer_parse(index->allocator, NULL,
+                             "unicode61 remove_diacritics 0 tokenchars '*?'", &run->splitter));
+    return sdb__text_api_read(run->txn, index->text, &run->text_reader);
+}
+
+static sdb_status run_call(sdb_txn *txn, void *context)
+{
+    const struct query_call *call = context;
+    sdb_search *index = call->index;
+    struct query_run run = {index, txn, .arena.allocator = index->allocator};
+    sdb_status status = begin_run(&run, call);
+
+    if (status == SDB_OK) status = call->answer(&run, &index->reply);
+    close_search(&run);
+    sdb__inv_reader_close(run.text_reader);
+    sdb__inv_reader_close(run.word_reader);
+    if (run.stemmer) sdb__text_api_return_tokenizer(index->text, run.stemmer);
+    sdb__tokenizer_free(run.splitter);
+    for (size_t i = 0; i < QUERY_FACETS_MAX; i++) sdb__tally_done(&run.facets[i]);
+    sdb__mem_free(index->allocator, run.hits);
+    sdb__arena_done(&run.arena);
+    return status;
+}
+
+sdb_status sdb_search_query(sdb_search *index, const char *text, const char *parameters,
+                            sdb_slice *out_reply)
+{
+    struct query_call call = {index, text, parameters, answer_query};
+
+    return sdb__site_reply(index, run_call, &call, out_reply);
+}
+
+sdb_status sdb_search_suggest(sdb_search *index, const char *text, const char *parameters,
+                              sdb_slice *out_reply)
+{
+    struct query_call call = {index, text, parameters, answer_suggestion};
+
+    return sdb__site_reply(index, run_call, &call, out_reply);
+}

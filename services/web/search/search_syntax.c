@@ -1,0 +1,265 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * search_syntax.c: turns the text of a search box into a full-text query.
+ *
+ *     any     = all { "OR" all }
+ *     all     = { ["AND"] ["NOT" | "-"] [FIELD ":"] operand }
+ *     operand = "(" any ")" | '"' words '"' | word ["~" ["1" | "2"]]
+ *
+ * Stray operators, quotes and punctuation are ignored. Wildcard and fuzzy words are looked up among
+ * the words as written, and become the list of their stems: `*ing` finds "brewing", although the
+ * index holds "brew".
+ */
+#include "engine/base/ascii.h"
+#include "index/inverted/analysis/text_query_build.h"
+#include "services/web/search/search_query.h"
+
+enum { NESTING_MAX = 32, PATTERNS_MAX = 16, EXPANSION_MAX = 4096 };
+
+#define SPACES " \t\n\v\f\r"
+
+struct syntax_parser {
+    struct query_run *run;
+    struct query_builder builder;
+    const char *at;
+    unsigned depth, negations, patterns;
+    /* For the current operand: */
+    struct text_phrase phrase;
+    unsigned max_edits;
+    sdb_slice prefix; /* stems that start with it are matched already */
+    struct tally words, stems;
+};
+
+static bool has_wildcard(const void *text, size_t size)
+{
+    return memchr(text, '*', size) || memchr(text, '?', size);
+}
+
+static sdb_status add_stem(void *context, const struct text_token *token)
+{
+    struct syntax_parser *p = context;
+    const sdb_slice stem = {token->text, token->size};
+
+    if (p->prefix.size && slice_starts_with(stem, p->prefix)) return SDB_OK;
+    if (p->stems.count == EXPANSION_MAX)
+        return FAIL(SDB_LIMIT, "a wildcard or fuzzy word matches more than %d words; make it more "
+                    "specific", EXPANSION_MAX);
+    return sdb__tally_add(&p->stems, stem, 1, 0);
+}
+
+static sdb_status expand(struct syntax_parser *p, sdb_slice pattern, struct text_term *term)
+{
+    sdb__tally_done(&p->words);
+    sdb__tally_done(&p->stems);
+    TRY(sdb__site_find_words(p->run, pattern, p->max_edits, &p->words));
+    for (size_t i = 0; i < p->words.count; i++)
+        TRY(sdb__tokenizer_run(p->run->stemmer, TOKENIZE_QUERY, p->words.items[i]->text.data,
+                               p->words.items[i]->text.size, add_stem, p));
+    for (size_t i = 0; i < p->stems.count; i++) {
+        const sdb_slice stem = p->stems.items[i]->text;
+        struct text_term *next = sdb__query_builder_alloc(&p->builder, sizeof *next + stem.size);
+
+        if (!next) return SDB_NOMEM;
+        next->text = memcpy(next + 1, stem.data, stem.size);
+        next->size = (uint32_t)stem.size;
+        term = term->synonym = next;
+    }
+    return SDB_OK;
+}
+
+/* Adds one token of a word that has a wildcard or is fuzzy. */
+static sdb_status add_pattern(void *context, const struct text_token *token)
+{
+    struct syntax_parser *p = context;
+    const char *text = (const char *)token->text;
+    const uint32_t count = p->phrase.term_count;
+    size_t size = token->size;
+    struct text_term *term;
+    bool is_prefix;
+
+    while (size > 1 && text[size - 1] == '?') size--; /* a question ends within the phrase */
+    is_prefix = !p->max_edits && !has_wildcard(text, size - 1) && text[size - 1] == '*';
+    if (!p->max_edits && !has_wildcard(text, size))
+        return sdb__query_builder_terms(&p->builder, &p->phrase, 0, text, size);
+    TRY(sdb__query_builder_terms(&p->builder, &p->phrase,
+                                 TOKENIZE_KEEP_STOPWORDS | TOKENIZE_NO_STEMMING, text, size));
+    if (p->phrase.term_count == count) return SDB_OK; /* wildcards alone */
+    if (++p->patterns > PATTERNS_MAX)
+        return FAIL(SDB_LIMIT, "a query may have at most %d wildcard or fuzzy words", PATTERNS_MAX);
+    if (is_prefix && p->phrase.term_count > count + 1) { /* the index splits it, as for CJK */
+        p->phrase.terms[p->phrase.term_count - 1].kind = TEXT_TERM_PREFIX;
+        return SDB_OK;
+    }
+    p->phrase.term_count = count + 1;
+    term = &p->phrase.terms[count];
+    p->prefix = (sdb_slice){term->text, is_prefix ? term->size : 0};
+    if (is_prefix) term->kind = TEXT_TERM_PREFIX;
+    else *term = (struct text_term){.text = (const uint8_t *)"\xff", .size = 1}; /* in no text */
+    return expand(p, (sdb_slice){text, size}, term);
+}
+
+static bool uses_trigrams(const char *tokenizer)
+{
+    for (const char *at = tokenizer; *at; at++)
+        if (ascii_ncasecmp(at, "trigram", strlen("trigram")) == 0) return true;
+    return false;
+}
+
+static sdb_status add_words(struct syntax_parser *p, const char *text, size_t size)
+{
+    struct query_run *run = p->run;
+    /* A pattern would expand to trigrams, any one of which would count as a match. */
+    const bool has_words = !uses_trigrams(run->index->options.tokenizer);
+
+    while (size && strchr("?!.,;", text[size - 1])) size--; /* the end of a sentence */
+    p->max_edits = 0;
+    if (has_words && size > 2 && text[size - 2] == '~' && strchr("12", text[size - 1])) {
+        p->max_edits = (unsigned)(text[size - 1] - '0');
+        size -= 2;
+    } else if (size > 1 && text[size - 1] == '~') {
+        p->max_edits = 1;
+    }
+    if (has_words && (p->max_edits || has_wildcard(text, size)))
+        return sdb__tokenizer_run(run->splitter, TOKENIZE_QUERY, text, size, add_pattern, p);
+    if (!p->negations && run->plain_count < sizeof run->plain / sizeof *run->plain)
+        run->plain[run->plain_count++] = (sdb_slice){text, size};
+    return sdb__query_builder_terms(&p->builder, &p->phrase, 0, text, size);
+}
+
+/* The size of a straight or typographic double quote, or 0. */
+static size_t quote_size(const char *at)
+{
+    if (!strncmp(at, "\xe2\x80", 2) && at[2] && strchr("\x9c\x9d\x9e", at[2])) return 3;
+    return *at == '"';
+}
+
+static sdb_status parse_phrase(struct syntax_parser *p, const uint64_t *columns,
+                               struct query_node **out)
+{
+    const size_t quote = quote_size(p->at);
+    const char *start = p->at += quote;
+
+    p->phrase = (struct text_phrase){0};
+    while (*p->at && !quote_size(p->at) && (quote || !strchr(SPACES "()", *p->at))) p->at++;
+    TRY(add_words(p, start, (size_t)(p->at - start)));
+    if (quote) p->at += quote_size(p->at);
+    if (!p->phrase.term_count) return SDB_OK;
+    TRY(sdb__query_builder_leaf(&p->builder, columns, out));
+    return sdb__query_builder_add_phrase(&p->builder, *out, &p->phrase);
+}
+
+static sdb_status parse_any(struct syntax_parser *p, const uint64_t *columns,
+                            struct query_node **out, struct query_node **excluded);
+
+static sdb_status parse_operand(struct syntax_parser *p, const uint64_t *columns,
+                                struct query_node **out, struct query_node **excluded)
+{
+    const sdb_slice name = {p->at, strcspn(p->at, SPACES ":()")};
+    const int column = p->at[name.size] == ':' ? sdb__site_column(p->run->index, name) : -1;
+
+    if (column >= 0) {
+        uint64_t *bitmap = sdb__query_builder_alloc(&p->builder, sizeof *bitmap);
+
+        if (!bitmap) return SDB_NOMEM;
+        *bitmap = UINT64_C(1) << column;
+        columns = bitmap;
+        p->at += name.size + 1;
+        p->at += strspn(p->at, SPACES);
+    }
+    if (*p->at != '(') return parse_phrase(p, columns, out);
+    if (++p->depth > NESTING_MAX)
+        return FAIL(SDB_LIMIT, "parentheses may be nested at most %d levels deep", NESTING_MAX);
+    p->at++;
+    TRY(parse_any(p, columns, out, excluded));
+    p->at += *p->at == ')';
+    p->depth--;
+    return SDB_OK;
+}
+
+static bool is_at_keyword(struct syntax_parser *p, const char *keyword)
+{
+    p->at += strspn(p->at, p->depth ? SPACES : SPACES ")");
+    return slices_equal((sdb_slice){p->at, strcspn(p->at, SPACES "(\"")}, text_slice(keyword));
+}
+
+static bool take_keyword(struct syntax_parser *p, const char *keyword)
+{
+    if (!is_at_keyword(p, keyword)) return false;
+    p->at += strlen(keyword);
+    p->at += strspn(p->at, SPACES);
+    return true;
+}
+
+static sdb_status join(struct syntax_parser *p, enum text_node_kind kind, struct query_node **left,
+                       struct query_node *right)
+{
+    return right ? sdb__query_builder_join(&p->builder, kind, left, right) : SDB_OK;
+}
+
+static sdb_status parse_all(struct syntax_parser *p, const uint64_t *columns,
+                            struct query_node **out, struct query_node **excluded)
+{
+    struct query_node *chain = NULL; /* operands that AND connects */
+
+    while (!is_at_keyword(p, "OR") && *p->at && *p->at != ')') {
+        const bool is_required = take_keyword(p, "AND") || !p->run->parameters.matches_any;
+        bool is_negated = take_keyword(p, "NOT");
+        struct query_node *node = NULL;
+
+        if (is_at_keyword(p, "AND") || is_at_keyword(p, "OR")) continue; /* a stray operator */
+        if (*p->at == '-' && p->at[1] != '-') { /* --option is a word */
+            is_negated = true;
+            p->at++;
+        }
+        p->negations += is_negated;
+        TRY(parse_operand(p, columns, &node, is_negated ? NULL : excluded));
+        p->negations -= is_negated;
+        if (is_negated) {
+            TRY(join(p, TEXT_NODE_OR, excluded, node));
+        } else if (is_required) {
+            TRY(join(p, TEXT_NODE_AND, &chain, node));
+        } else if (node) {
+            TRY(join(p, TEXT_NODE_OR, out, chain));
+            chain = node;
+        }
+    }
+    return join(p, TEXT_NODE_OR, out, chain);
+}
+
+/* A group that only excludes, as in `a AND (NOT b)`, adds to `excluded`, which may be NULL. */
+static sdb_status parse_any(struct syntax_parser *p, const uint64_t *columns,
+                            struct query_node **out, struct query_node **excluded)
+{
+    do {
+        struct query_node *wanted = NULL, *unwanted = NULL;
+
+        TRY(parse_all(p, columns, &wanted, &unwanted));
+        if (unwanted && !wanted) {
+            if (excluded && !*out && !is_at_keyword(p, "OR"))
+                return join(p, TEXT_NODE_OR, excluded, unwanted);
+            return FAIL(SDB_INVALID, "NOT and '-' need a word to search for beside them; use "
+                        "quotes to search for the text itself");
+        }
+        TRY(join(p, TEXT_NODE_NOT, &wanted, unwanted));
+        TRY(join(p, TEXT_NODE_OR, out, wanted));
+    } while (take_keyword(p, "OR"));
+    return SDB_OK;
+}
+
+sdb_status sdb__site_parse(struct query_run *run, const char *text)
+{
+    const sdb_search *index = run->index;
+    const struct text_query_options options = {index->allocator, run->stemmer,
+                                               .column_count = index->text->index.column_count};
+    struct syntax_parser p = {run, .at = text, .words.arena.allocator = index->allocator,
+                              .stems.arena.allocator = index->allocator};
+    struct query_node *root = NULL;
+    sdb_status status;
+
+    run->plain_count = 0;
+    TRY(sdb__query_builder_init(&p.builder, &options));
+    status = parse_any(&p, NULL, &root, NULL);
+    sdb__tally_done(&p.words);
+    sdb__tally_done(&p.stems);
+    return sdb__query_builder_finish(&p.builder, status, root, &run->query);
+}

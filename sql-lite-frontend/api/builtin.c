@@ -1,0 +1,220 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* builtin.c: finds and calls the functions of builtin.h, and converts their arguments. */
+#include "sql-lite-frontend/api/builtin.h"
+
+#include <inttypes.h>
+
+#include "engine/base/status.h"
+#include "engine/base/utf8.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/resolve/resolve.h"
+
+extern const struct builtin sdb__builtins_jobs[];
+extern const struct builtin sdb__builtins_events[];
+extern const struct builtin sdb__builtins_notify[];
+extern const struct builtin sdb__builtins_objects[];
+extern const struct builtin sdb__builtins_queue[];
+extern const struct builtin sdb__builtins_topic[];
+
+static const struct builtin *const tables[] = {
+    sdb__builtins_events,
+    sdb__builtins_notify,
+    sdb__builtins_jobs,
+    sdb__builtins_objects,
+    sdb__builtins_queue,
+    sdb__builtins_topic,
+    NULL};
+
+static const struct builtin *find(const char *name, bool is_table)
+{
+    for (size_t i = 0; tables[i]; i++)
+        for (const struct builtin *each = tables[i]; each->run; each++)
+            if (!each->base.function.scalar == is_table &&
+                sdb__name_compare(each->base.function.name, name) == 0)
+                return each;
+    return NULL;
+}
+
+const struct function *sdb__builtin_at(size_t index)
+{
+    for (size_t i = 0; tables[i]; i++)
+        for (const struct builtin *each = tables[i]; each->run; each++)
+            if (!index--) return &each->base.function;
+    return NULL;
+}
+
+const struct function *sdb__builtin_resolve(struct resolver *r, const char *name, unsigned count,
+                                            bool is_table, uint32_t at, bool *out_exists)
+{
+    const struct builtin *builtin = find(name, is_table);
+    struct statement *statement = r->p->statement;
+    const struct function *function;
+    struct builtin *bound;
+
+    if (!builtin) return NULL;
+    *out_exists = true;
+    function = &builtin->base.function;
+    if (count < (unsigned)function->least || count > (unsigned)function->most)
+        sdb__parse_fail(r->p, SDB_INVALID, at, "wrong number of arguments to function %s()", name);
+    else if (r->is_definition || (builtin->access == BUILTIN_WRITES && r->views && !r->watch))
+        sdb__parse_fail(r->p, SDB_INVALID, at, "%s() cannot be used in %s", name,
+                        r->is_definition ? "the definition of a table or index" : "a view");
+    else if (builtin->access == BUILTIN_WRITES && statement && statement->kind == STATEMENT_SELECT)
+        statement->name = function->name; /* see is_writing_select */
+    if (r->only - 1 < DATABASE_ATTACHED) return function;
+    bound = sdb__parse_array(r->p, 1, sizeof *bound);
+    if (!bound) return function; /* r->p has failed */
+    *bound = *builtin;
+    bound->database = r->only - 1;
+    return &bound->base.function;
+}
+
+bool sdb__builtin_writes(const struct expr *x)
+{
+    return x->kind == EXPR_CALL && x->function && x->function->scalar == sdb__builtin_scalar &&
+           ((const struct builtin *)x->function)->access == BUILTIN_WRITES;
+}
+
+static bool only_reads(void *context, struct expr *x)
+{
+    (void)context;
+    return !sdb__builtin_writes(x);
+}
+
+void sdb__builtin_check_alias(struct parse *p, const struct item *column, uint32_t at)
+{
+    if (p->status == SDB_OK && !sdb__expr_walk(column->expr, only_reads, NULL))
+        sdb__parse_fail(p, SDB_INVALID, at, "using the alias %s here would repeat its write; "
+                        "compute it in a subquery", column->name);
+}
+
+/* ---- calls -------------------------------------------------------------------------------- */
+
+static sdb_status run_builtin(sdb_call *call)
+{
+    const struct builtin *builtin = (const struct builtin *)call->call->function;
+    sdb_status status;
+
+    if (!sdb__builtin_txn(call))
+        return FAIL(SDB_INVALID, "%s() cannot be used here", builtin->base.function.name);
+    if (builtin->access == BUILTIN_WRITES) TRY(sdb__session_may_write(sdb_call_sql(call)));
+    status = builtin->run(call);
+    return status == SDB_NOTFOUND || status == SDB_EXISTS ? SDB_INVALID : status;
+}
+
+sdb_status sdb__builtin_scalar(const struct call *call, const struct value *const *args,
+                               unsigned count, struct value *out)
+{
+    struct sdb_call own = {.call = call, .args = args, .count = count};
+
+    TRY(run_builtin(&own));
+    *out = own.out;
+    return own.status;
+}
+
+sdb_status sdb__builtin_rows(sdb_call *call)
+{
+    const struct call *outer = call->call;
+    struct arena scratch = {.allocator = outer->run->allocator};
+    struct call inner = *outer;
+    sdb_status status;
+
+    /* The call's arena lasts for the whole scan, and is needed only until the state exists. */
+    if (call->state->memory) inner.arena = &scratch;
+    call->call = &inner;
+    status = run_builtin(call);
+    call->call = outer;
+    sdb__arena_done(&scratch);
+    return status;
+}
+
+int sdb__builtin_database(const sdb_call *call)
+{
+    return ((const struct builtin *)call->call->function)->database;
+}
+
+sdb_db *sdb__builtin_db(const sdb_call *call)
+{
+    return sdb_call_sql(call)->databases[sdb__builtin_database(call)].db;
+}
+
+sdb_txn *sdb__builtin_txn(const sdb_call *call)
+{
+    return call->call->run->txns[sdb__builtin_database(call)];
+}
+
+struct arena *sdb__builtin_arena(const sdb_call *call)
+{
+    return call->call->arena;
+}
+
+/* ---- arguments and results ---------------------------------------------------------------- */
+
+#define FAIL_ARGUMENT(call, arg, format, ...)                                                      \
+    FAIL(SDB_INVALID, "argument %u of %s() must " format, (arg) + 1,                               \
+         (call)->call->function->name, __VA_ARGS__)
+
+sdb_status sdb__builtin_bytes(sdb_call *call, unsigned arg, sdb_slice *out_bytes)
+{
+    struct value value;
+
+    if (sdb_arg_type(call, arg) == SDB_NULL) return FAIL_ARGUMENT(call, arg, "%s", "not be NULL");
+    value = *call->args[arg];
+    if (value.type != VALUE_BLOB)
+        TRY(sdb__value_to_text(sdb__builtin_arena(call), call->args[arg], &value));
+    *out_bytes = (sdb_slice){value.size ? (const void *)value.data : "", value.size};
+    return SDB_OK;
+}
+
+sdb_status sdb__builtin_text(sdb_call *call, unsigned arg, const char **out_text)
+{
+    sdb_slice bytes = {"", 0};
+
+    TRY(sdb__builtin_bytes(call, arg, &bytes));
+    if (memchr(bytes.data, 0, bytes.size))
+        return FAIL_ARGUMENT(call, arg, "%s", "not contain a NUL character");
+    *out_text = sdb__string_keep(sdb__builtin_arena(call), bytes.data, bytes.size);
+    return *out_text ? SDB_OK : SDB_NOMEM;
+}
+
+sdb_status sdb__builtin_number(sdb_call *call, unsigned arg, uint64_t min, uint64_t max,
+                               uint64_t *out_number)
+{
+    const sdb_type type = sdb_arg_type(call, arg);
+    int64_t number = type == SDB_INTEGER ? sdb_arg_int(call, arg) : -1;
+
+    if (type == SDB_NULL) return SDB_OK;
+    if (type == SDB_TEXT &&
+        !sdb__fields_decode_integer(call->args[arg]->data, call->args[arg]->size, &number))
+        number = -1;
+    if (number < 0 || (uint64_t)number < min || (uint64_t)number > max)
+        return FAIL_ARGUMENT(call, arg, "be an integer from %" PRIu64 " to %" PRIu64, min, max);
+    *out_number = (uint64_t)number;
+    return SDB_OK;
+}
+
+sdb_status sdb__builtin_object(sdb_call *call, unsigned arg, struct json *out_object)
+{
+    sdb_slice text = {"{}", 2};
+
+    if (sdb_arg_type(call, arg) != SDB_NULL) TRY(sdb__builtin_bytes(call, arg, &text));
+    if (sdb__fields_parse(text.data, text.size, out_object) != SDB_OK || *out_object->from != '{')
+        return FAIL_ARGUMENT(call, arg, "%s", "be a JSON object");
+    return SDB_OK;
+}
+
+void sdb__builtin_give_bytes(sdb_call *call, sdb_slice bytes)
+{
+    if (!bytes.size)
+        sdb_give_text(call, "", 0);
+    else if (!memchr(bytes.data, 0, bytes.size) && utf8_is_valid(bytes.data, bytes.size))
+        sdb_give_text(call, bytes.data, bytes.size);
+    else
+        sdb_give_blob(call, bytes.data, bytes.size);
+}
+
+void sdb__builtin_give_string(sdb_call *call, const char *text)
+{
+    if (text && *text) sdb_give_text(call, text, strlen(text));
+    else sdb_give_null(call);
+}

@@ -1,0 +1,300 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * execution.h: one run of a typed query.
+ *
+ * A pipeline scans one relation and passes each batch through join steps. Every relation but one is
+ * first loaded into a table, by a pipeline without steps. The remaining one, the driver, then
+ * probes those tables.
+ *
+ * A batch holds no values, only row numbers: a column is decoded or gathered when a node needs it.
+ * Each thread has a worker with all the state that changes. Everything is allocated from one memory
+ * pool and freed with it, so error paths free nothing.
+ */
+#ifndef SDB_SQL_BATCH_EXECUTION_H
+#define SDB_SQL_BATCH_EXECUTION_H
+
+#include <sdb/sync.h>
+
+#include "engine/base/status.h"
+#include "engine/batch/join_index.h"
+#include "engine/batch/memory_pool.h"
+#include "engine/batch/vector_table.h"
+#include "sql-lite-frontend/exec/twin.h"
+#include "sql-lite-frontend/batch/typed_query.h"
+
+enum { WORKERS_MAX = 64, JOIN_KEYS_MAX = 4, TABLE_MORSEL_ROWS = 16 * VECTOR_ROWS };
+
+/* The rows of a loaded relation, indexed by one key or by a hash of several. */
+struct build_side {
+    struct build_side *next;
+    struct join_key keys[JOIN_KEYS_MAX];
+    unsigned key_count;
+    struct join_index index;
+    const uint32_t *rows; /* of its entries; NULL: entry i is row i */
+    uint8_t key_class;    /* enum key_class */
+};
+
+/* A relation during a run. */
+struct input {
+    const struct relation *relation;
+    const struct vector_source *source;
+    struct vector_request request;
+    struct vector_scan_info info;
+    struct opened *opened;
+    void *scan;
+    bool is_loaded;
+    struct vector_table table;
+    struct build_side *builds;
+    struct key_filter *key_filters;
+    double estimate; /* rows that pass its filters; negative: unknown */
+};
+
+struct node_list {
+    const struct node **items;
+    unsigned count;
+};
+
+struct join_step {
+    unsigned relation;
+    uint8_t role; /* enum role */
+    bool expands; /* a row may match several, so the result is a new batch */
+    uint64_t earlier; /* the relations that are joined before it */
+    struct join_key probes[JOIN_KEYS_MAX];
+    const struct build_side *build;
+    struct node_list equalities; /* needed only if equal keys do not prove them */
+    struct node_list residuals;  /* further conditions of a match */
+    struct node_list filters;    /* of its result */
+};
+
+struct worker;
+
+struct pipeline {
+    struct execution *execution;
+    unsigned relation;
+    uint64_t morsel_count;
+    struct join_step *steps;
+    unsigned step_count;
+    /* Takes the worker's current batch. */
+    sdb_status (*sink)(struct worker *w);
+};
+
+struct batch {
+    struct selection selection;
+    /*
+     * By relation and position: a row of its table, or a position in the batch of its source. NULL
+     * for the source's own batch.
+     */
+    uint32_t *rows[RELATIONS_MAX];
+    uint16_t room[2][VECTOR_ROWS]; /* the selection is in one, and a filter writes the other */
+};
+
+/* A condition or key filter of a scan, and how well it has worked. */
+struct scan_filter {
+    const struct node *node;
+    const struct key_filter *key;
+    uint64_t tried, passed, work;
+    bool is_off;
+};
+
+struct memo {
+    uint64_t dictionary_id;
+    int64_t first_day;
+    uint8_t *states;
+    struct value *values;
+    struct arena texts;
+};
+
+/* A worker's room for one node. */
+struct node_state {
+    bool is_filled, is_converted; /* of a constant: `buffer` and `reals` hold it */
+    bool is_exact;
+    struct vector constant;
+    struct memo memo;
+    struct vector *args;
+    struct code *leaves, **leaf_pointers;
+    uint16_t rows[2][VECTOR_ROWS];
+    uint8_t is_int[VECTOR_ROWS];
+    union {
+        double reals[VECTOR_ROWS]; /* the node's result, converted for arithmetic */
+        uint32_t codes[VECTOR_ROWS];
+    };
+    struct vector_buffer buffer;
+};
+
+struct source_column {
+    uint64_t batch_number; /* for which `vector` was read */
+    struct vector vector;
+    struct vector_buffer *buffer;
+};
+
+struct worker {
+    struct execution *execution;
+    struct twin *twin; /* NULL: it is the connection's thread */
+    struct eval eval;
+    struct arena arena;
+    struct node_state **states;    /* by node; NULL: not needed yet */
+    struct source_column *columns; /* by slot */
+    uint64_t work;                 /* a measure of the time spent in filters */
+    struct vector_keys keys;
+    int64_t combined_keys[VECTOR_ROWS];
+    /* The current pipeline. */
+    const struct pipeline *pipeline;
+    void *reader; /* NULL: it scans a table */
+    uint64_t morsel, batch_number, table_row, scanned_rows, passed_rows;
+    struct scan_filter *filters;
+    unsigned filter_count;
+    struct batch scanned, *batch;
+    struct step_state *steps;
+    struct vector *vectors; /* room for what a sink reads */
+    struct table_builder *builder;
+    struct worker_groups *groups;
+};
+
+struct execution {
+    struct typed_query *query;
+    struct run *run;
+    struct memory_pool pool;
+    struct arena arena;
+    uint64_t counted; /* in run->memory */
+    struct input inputs[RELATIONS_MAX];
+    struct worker *workers[WORKERS_MAX];
+    unsigned worker_count;
+    sdb_workers *threads;           /* the pool; NULL until a pipeline is shared */
+    struct table_builder *builders; /* by worker */
+    bool is_shared;                 /* several threads are running a pipeline */
+    bool is_empty;                  /* a relation that every result needs has no rows */
+    bool may_stop_early;            /* there is a LIMIT above */
+    struct pipeline main;
+};
+
+/* Zeroed memory; NULL if there is none. Only for the connection's thread. */
+static inline void *execution_alloc(struct execution *e, size_t count, size_t size)
+{
+    void *memory = sdb__arena_alloc(&e->arena, count * size + 1);
+
+    return memory ? memset(memory, 0, count * size) : NULL;
+}
+
+/* ---- vector_eval.c ------------------------------------------------------------------------ */
+
+SDB_MUST_USE sdb_status sdb__vector_new_state(struct worker *w, const struct node *node);
+
+static inline sdb_status need_state(struct worker *w, const struct node *node)
+{
+    return w->states[node->id] ? SDB_OK : sdb__vector_new_state(w, node);
+}
+
+/*
+ * Computes a node for positions of w->batch, of which there is at least one. *out is valid until
+ * the node is computed again, the batch changes, or w->eval.texts is reset.
+ */
+SDB_MUST_USE sdb_status sdb__vector_eval(struct worker *w, const struct node *node,
+                                         struct selection s, struct vector *out);
+/* Computes the arguments into the node's state; then runs the row executor's loop on them. */
+SDB_MUST_USE sdb_status sdb__vector_eval_args(struct worker *w, const struct node *node,
+                                              struct selection s);
+SDB_MUST_USE sdb_status sdb__vector_eval_tagged(struct worker *w, const struct node *node,
+                                                struct selection s, struct vector *out);
+/* The numbers of an argument as doubles. NULL: it has other values, or inexact integers. */
+const double *sdb__vector_arg_reals(struct worker *w, const struct node *node, unsigned arg,
+                                    struct selection s);
+
+/* ---- vector_filter.c ---------------------------------------------------------------------- */
+
+/*
+ * Keeps the positions of *s at which a node is true, or false, as `wanted` says. They are written
+ * to `room`, which may be s->rows unless *s is the selection of the source's batch.
+ */
+SDB_MUST_USE sdb_status sdb__vector_filter(struct worker *w, const struct node *node, bool wanted,
+                                           struct selection *s, uint16_t *room);
+/* The positions of `all` that are not in its subset `some`. `room` may be all.rows. */
+struct selection sdb__selection_minus(struct selection all, struct selection some, uint16_t *room);
+/* Whether a value that is not NULL is in the list of a NODE_IN. */
+SDB_MUST_USE sdb_status sdb__vector_is_listed(struct worker *w, const struct node *node,
+                                              struct value value, bool *out_found);
+
+/* ---- vector_memo.c ------------------------------------------------------------------------ */
+
+SDB_MUST_USE sdb_status sdb__vector_memo_eval(struct worker *w, const struct node *node,
+                                              struct selection s, struct vector *out);
+SDB_MUST_USE sdb_status sdb__vector_memo_filter(struct worker *w, const struct node *node,
+                                                bool wanted, struct selection *s, uint16_t *room);
+
+/* ---- vector_like.c ------------------------------------------------------------------------ */
+
+/* Sets node->pattern, or leaves it NULL. */
+SDB_MUST_USE sdb_status sdb__like_prepare(struct execution *e, struct node *node);
+bool sdb__like_matches(const struct like_pattern *pattern, const uint8_t *text, size_t size);
+
+/* ---- vector_constants.c ------------------------------------------------------------------- */
+
+/* Computes the constants of a run, and what depends on them. */
+SDB_MUST_USE sdb_status sdb__vector_bind_constants(struct execution *e);
+/* False: the zone maps show that no row of the morsel passes the scan's filters. */
+bool sdb__vector_morsel_may_match(const struct execution *e, unsigned relation, uint64_t morsel);
+
+/* ---- vector_scan.c ------------------------------------------------------------------------ */
+
+SDB_MUST_USE sdb_status sdb__vector_open_input(struct execution *e, unsigned relation);
+void sdb__vector_close_input(struct execution *e, unsigned relation);
+/* Sets a worker up for the scan of its pipeline. */
+SDB_MUST_USE sdb_status sdb__vector_begin_scan(struct worker *w);
+void sdb__vector_end_scan(struct worker *w);
+/* SDB_END: the morsel has no rows of interest. */
+SDB_MUST_USE sdb_status sdb__vector_seek(struct worker *w, uint64_t morsel);
+/* Makes the morsel's next rows the current batch, filtered and perhaps empty. SDB_END. */
+SDB_MUST_USE sdb_status sdb__vector_scan_next(struct worker *w);
+/* Narrows the current batch to the rows at which a node is true. */
+SDB_MUST_USE sdb_status sdb__vector_narrow(struct worker *w, const struct node *node);
+
+static inline uint16_t *batch_room(struct batch *batch)
+{
+    return batch->room[batch->selection.rows == batch->room[0]];
+}
+
+/* ---- vector_join.c ------------------------------------------------------------------------ */
+
+/* Finds or builds the index of a loaded relation. */
+SDB_MUST_USE sdb_status sdb__vector_build_side(struct execution *e, unsigned relation,
+                                               const struct join_key *keys, unsigned count,
+                                               struct build_side **out);
+/* Computes the keys of the current batch into w->keys. */
+SDB_MUST_USE sdb_status sdb__vector_batch_keys(struct worker *w, const struct join_key *keys,
+                                               unsigned count);
+SDB_MUST_USE sdb_status sdb__vector_begin_steps(struct worker *w);
+/* Makes the pipeline's next rows of the morsel the current batch, which is not empty. SDB_END. */
+SDB_MUST_USE sdb_status sdb__vector_next(struct worker *w);
+
+/* ---- vector_workers.c --------------------------------------------------------------------- */
+
+/* Creates the worker of the connection's thread. */
+SDB_MUST_USE sdb_status sdb__vector_first_worker(struct execution *e);
+/* Ends the other workers' transactions. Their memory stays. */
+void sdb__vector_end_workers(struct execution *e);
+struct pipeline sdb__vector_pipeline(struct execution *e, unsigned relation);
+SDB_MUST_USE sdb_status sdb__vector_begin_pipeline(struct worker *w, const struct pipeline *p);
+/* Passes all batches to p->sink, on several threads if that is possible and worthwhile. */
+SDB_MUST_USE sdb_status sdb__vector_run(struct pipeline *p);
+/* Runs tasks that need no worker, on as many threads as the pipelines have used. */
+SDB_MUST_USE sdb_status sdb__vector_run_tasks(struct execution *e, size_t count,
+                                              sdb_status (*task)(void *, size_t, unsigned),
+                                              void *context);
+/* Fails if the statement is cancelled or out of time, or another worker has failed. */
+SDB_MUST_USE sdb_status sdb__vector_check(struct worker *w);
+/* Adds the pool's memory to the statement's, and sets the pool's limit from what is left. */
+void sdb__vector_count_memory(struct execution *e);
+/* Records a failure of a row operator or of ordinary code, and returns it. */
+sdb_status sdb__vector_nested_failure(struct execution *e, sdb_status status);
+
+/* ---- vector_order.c ----------------------------------------------------------------------- */
+
+/* Loads all relations but the driver, and sets up e->main. */
+SDB_MUST_USE sdb_status sdb__vector_prepare_joins(struct execution *e);
+
+/* ---- vector_aggregate.c ------------------------------------------------------------------- */
+
+/* Runs e->main, and lists the groups in no particular order. */
+SDB_MUST_USE sdb_status sdb__vector_aggregate(struct execution *e, struct group_record ***out,
+                                              size_t *out_count);
+
+#endif

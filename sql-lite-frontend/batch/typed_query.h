@@ -1,0 +1,212 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * typed_query.h: the plan of a SELECT that runs on typed vectors.
+ *
+ * A relation is a table or subquery that takes part in the join. A condition is a conjunct of WHERE
+ * or ON, compiled into a tree of nodes. The plan has no join order: that is chosen at run time.
+ * Threads share the plan and only read it.
+ */
+#ifndef SDB_SQL_BATCH_TYPED_QUERY_H
+#define SDB_SQL_BATCH_TYPED_QUERY_H
+
+#include "engine/batch/accumulator.h"
+#include "engine/batch/group_table.h"
+#include "engine/batch/kernels.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/plan/plan_from.h"
+#include "sql-lite-frontend/batch/vector_plan.h"
+#include "sql-lite-frontend/batch/vector_source.h"
+
+enum { RELATIONS_MAX = 32 };
+
+/* Every relation but an inner one has conditions of its own, which decide what matches. */
+enum role { ROLE_INNER, ROLE_LEFT, ROLE_SEMI, ROLE_ANTI, ROLE_NOT_IN };
+
+struct relation {
+    struct source *source;
+    uint8_t role;                        /* enum role */
+    const struct vector_source *vectors; /* NULL: `rows` produces it */
+    struct method_ref ref;
+    bool *needed, needs_rowids;
+    const struct expr **arg_exprs;
+    struct code **args;
+    unsigned arg_count;
+    struct op *rows;
+    /* Of a subquery that was correlated: it is grouped by its first columns. */
+    bool is_decorrelated;
+    struct typed_query *child; /* which runs that subquery and takes join filters; may be NULL */
+    struct node **stored;      /* the columns that are needed after its scan */
+    unsigned stored_count;
+    struct op *line;           /* only for EXPLAIN */
+};
+
+/* A column of a relation that the query reads. */
+struct slot {
+    struct slot *next;
+    unsigned id, relation;
+    int column;        /* as expressions number it */
+    int source_column; /* as the vector source does, or the index of a binding of `rows` */
+    int stored;        /* its index in relation->stored; -1: it is not there */
+};
+
+enum node_kind {
+    NODE_COLUMN,
+    NODE_CONSTANT,   /* any expression without columns, computed once by ordinary code */
+    NODE_ARITHMETIC,
+    NODE_COMPARE,
+    NODE_RANGE,      /* args: a column, and comparisons of it with constants, joined by AND */
+    NODE_IN,         /* args: the value, which is sought in a list of constants */
+    NODE_LIKE,       /* args: a constant pattern, and the text */
+    NODE_AND,
+    NODE_OR,
+    NODE_NOT,
+    NODE_CASE,       /* args: when, then, ..., and perhaps else */
+    NODE_COALESCE,
+    NODE_MEMO,       /* args: an expression, and its only column; cached by dictionary code */
+    NODE_TAGGED      /* anything else: the row executor's loop runs on tagged values */
+};
+
+/* What a NODE_RANGE accepts in vectors of each type. */
+struct ranges {
+    struct int_range ints, dates;
+    struct real_range reals;
+};
+
+struct node {
+    struct node *next; /* of all in the query; an argument comes after its user */
+    unsigned id;
+    uint8_t kind;      /* enum node_kind */
+    bool may_fail;     /* it calls a function that may refuse a value */
+    bool has_bounds;   /* a comparison or IN that zone maps can decide */
+    uint64_t relations;
+    struct node **args;
+    unsigned arg_count;
+    struct slot *slot;
+    struct code tagged;  /* op, affinity, collation, data and loop, as in the row executor */
+    struct code *code;   /* of NODE_CONSTANT */
+    struct code **codes; /* of NODE_IN */
+    unsigned code_count;
+    /* Set for each run. */
+    struct value value; /* of a constant; of a comparison with bounds, after its affinity */
+    struct value *list; /* of NODE_IN: sorted, and without NULL */
+    unsigned list_count;
+    bool is_int_list;
+    struct ranges ranges;
+    struct like_pattern *pattern; /* NULL: it needs the general function */
+};
+
+/* One side of an equality. */
+struct join_key {
+    struct node *node;
+    struct key_rule rule;
+};
+
+static inline bool is_same_key(const struct join_key *a, const struct join_key *b)
+{
+    return (a->node == b->node || (a->node->slot && a->node->slot == b->node->slot)) &&
+           a->rule.affinity == b->rule.affinity && a->rule.collation == b->rule.collation;
+}
+
+struct condition {
+    struct node *node;
+    uint64_t needs;
+    int owner;     /* the relation whose matches it decides; -1: it filters the result */
+    int local;     /* the relation whose scan checks it; -1: none can */
+    struct join_key sides[2]; /* of an equality between relations; otherwise their nodes are NULL */
+};
+
+/* The state that one or more aggregate calls share. */
+struct aggregation_input {
+    struct accumulator accumulator;
+    const struct expr *call;
+    struct node *arg, *filter; /* may be NULL */
+    bool is_distinct;
+    struct group_layout distinct; /* the keys and the argument */
+};
+
+struct aggregation {
+    struct group_layout layout;
+    struct node **values; /* as in the layout */
+    struct aggregation_input *inputs;
+    unsigned input_count;
+    struct accumulator *results; /* one for each call */
+    unsigned result_count;
+    struct code *having;
+};
+
+/* Lets only rows pass whose key is in a join index. */
+struct key_filter {
+    struct key_filter *next;
+    struct join_key key;
+    const struct join_index *index;
+    bool is_of_ints; /* the index has only integers, which are their own keys */
+};
+
+struct typed_query {
+    struct planner *planner;
+    const struct select *original;
+    struct select *core; /* the copy */
+    struct from from;    /* source i is relation i */
+    struct resolved *resolved;
+    struct relation relations[RELATIONS_MAX];
+    struct condition *conditions;
+    unsigned condition_count;
+    struct slot *slots;
+    struct node *nodes;
+    unsigned slot_count, node_count;
+    struct op *op;
+    struct node **outputs;           /* the columns of `op`, unless it aggregates */
+    struct aggregation *aggregation; /* NULL: it does not */
+    bool has_row_filter;             /* a row operator checks some conjuncts afterwards */
+    bool reads_clock, reads_cte;
+    bool is_in_write;                /* all tables must be read before the first row is returned */
+    /* Set for each run. */
+    struct key_filter *parent_filters; /* from the query that has this one as a child */
+    bool may_retry;                    /* it has failed, and the standby plan might not */
+};
+
+static inline uint64_t relation_bit(unsigned relation) { return UINT64_C(1) << relation; }
+
+/* The relation in a set of exactly one; otherwise -1. */
+static inline int only_relation(uint64_t set)
+{
+    return set && !(set & (set - 1)) ? __builtin_ctzll(set) : -1;
+}
+
+/* ---- vector_analyze.c --------------------------------------------------------------------- */
+
+/* NULL: the source is not a table that has one. */
+const struct vector_source *sdb__vector_source_of(const struct planner *planner,
+                                                  const struct source *source);
+bool sdb__vector_has_source(const struct planner *planner, const struct select *core);
+
+/* ---- vector_unnest.c ---------------------------------------------------------------------- */
+
+/* Adds the conjuncts of WHERE to query->from, and turns the subqueries in them into relations. */
+void sdb__vector_add_where(struct typed_query *query, struct expr *where);
+
+/* ---- vector_compile.c --------------------------------------------------------------------- */
+
+bool sdb__vector_can_compile(const struct typed_query *query, const struct expr *x);
+/* These return NULL if planner->p has failed. */
+struct node *sdb__vector_compile(struct typed_query *query, const struct expr *x);
+struct node *sdb__vector_column(struct typed_query *query, unsigned relation, int column);
+/* Makes `into` also check `other`, if both are ranges of one column. */
+bool sdb__vector_merge_ranges(struct typed_query *query, struct node *into, struct node *other);
+
+/* ---- vector_build.c ----------------------------------------------------------------------- */
+
+/* Lists the stored columns of each relation, once all nodes exist. False: planner->p has failed. */
+bool sdb__vector_plan_storage(struct typed_query *query);
+
+/* ---- op_vector.c -------------------------------------------------------------------------- */
+
+/* The operator of a query. Its caller gives it columns. */
+struct op *sdb__op_vector(struct typed_query *query);
+/* The query that was planned for a SELECT; NULL: there is none. */
+struct typed_query *sdb__vector_query_of(const struct planner *planner,
+                                         const struct select *select);
+/* An operator that only describes the scan of a relation. */
+struct op *sdb__op_vector_line(struct planner *planner, const struct relation *relation);
+
+#endif

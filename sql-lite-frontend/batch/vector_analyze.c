@@ -1,0 +1,225 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_analyze.c: decides whether typed pipelines run a SELECT, and finds its relations.
+ *
+ * They run it if FROM has a vector source and only inner and left joins, and if it does not depend
+ * on an outer row. Row tables and subqueries may take part, but they are read in full, so large row
+ * tables are left to the row planner, which can use their indexes.
+ */
+#include "sql-lite-frontend/method/table_method.h"
+#include "sql-lite-frontend/batch/typed_query.h"
+
+enum {
+    SMALL_ROW_TABLES = 10000, /* so many rows of row tables may always be read */
+    ROW_TABLE_SHARE = 4,      /* and otherwise a quarter of the rows of the vector sources */
+    SEARCH_ADVANTAGE = 100    /* a method's own path wins if it reads this much less than a scan */
+};
+
+const struct vector_source *sdb__vector_source_of(const struct planner *planner,
+                                                  const struct source *source)
+{
+    const struct table *table = source->table;
+    const struct method *method;
+
+    if (!table || source->select || source->is_call) return NULL;
+    if (!table->spec) return table->method ? table->method->vectors : NULL;
+    method = sdb__method_of(planner->run->sql, table->spec, false);
+    return method ? method->vectors : NULL;
+}
+
+bool sdb__vector_has_source(const struct planner *planner, const struct select *core)
+{
+    for (const struct source *s = core->from.first; s; s = s->next)
+        if (sdb__vector_source_of(planner, s)) return true;
+    return false;
+}
+
+static bool is_not_outer(void *cells, struct expr *x)
+{
+    if (x->kind != EXPR_COLUMN) return true;
+    for (const struct cells *c = cells; c && c->outside; c = c->outside->cells)
+        for (unsigned i = 0; i < c->outside->count; i++)
+            if (c->outside->bindings[i].source == x->source) return false;
+    return true;
+}
+
+static bool is_not_cte(void *context, struct source *source)
+{
+    (void)context;
+    return !source->with;
+}
+
+static bool has_method_index(const struct table *table)
+{
+    for (const struct index *index = table->indexes; index; index = index->next)
+        if (index->spec) return true;
+    return false;
+}
+
+static bool sources_qualify(struct planner *planner, const struct select *core)
+{
+    uint64_t vector_rows = 0, other_rows = 0;
+
+    for (const struct source *s = core->from.first; s; s = s->next) {
+        const bool has_vectors = sdb__vector_source_of(planner, s) != NULL;
+
+        if (s->join & JOIN_RIGHT || s->lateral || s->is_call) return false;
+        /* A recursion may be endless, if only a LIMIT stops it. */
+        if (s->with && (s->with->busy || (s->with->recursive && core->limit))) return false;
+        if (!s->table) continue;
+        /* An access method may need a join condition, such as MATCH, to produce its rows. */
+        if (!has_vectors && (s->table->spec || has_method_index(s->table))) return false;
+        *(has_vectors ? &vector_rows : &other_rows) += sdb__estimate_rows(s->table);
+    }
+    return other_rows <= SMALL_ROW_TABLES || other_rows <= vector_rows / ROW_TABLE_SHARE;
+}
+
+static bool may_write(const struct planner *planner)
+{
+    return !planner->p->statement || planner->p->statement->kind != STATEMENT_SELECT;
+}
+
+static bool select_qualifies(struct planner *planner, const struct select *core,
+                             struct cells *cells)
+{
+    struct select alone = *core;
+    struct expr whole = {.kind = EXPR_EXISTS, .select = &alone};
+
+    alone.before = NULL;
+    if (planner->live || planner->firing || core->windowed || core->from.count > RELATIONS_MAX ||
+        sdb__vector_is_standby(planner->group))
+        return false;
+    if (may_write(planner) && !core->aggregates && !core->group.count) return false;
+    return sdb__expr_is_steady(&whole, true) && sdb__expr_walk_deep(&whole, is_not_outer, cells) &&
+           sources_qualify(planner, core);
+}
+
+/* ---- table-valued functions --------------------------------------------------------------- */
+
+static bool is_column(const struct expr *x, const struct source *source, unsigned column)
+{
+    return x->kind == EXPR_COLUMN && x->source == source->number && x->column == (int)column;
+}
+
+/* Takes the term that gives a hidden column a constant value, and returns that value. */
+static const struct expr *take_argument(struct from *f, unsigned i, unsigned column)
+{
+    for (struct term *t = f->terms; t < f->terms + f->term_count; t++) {
+        if (t->done || !is_op(t->expr, OP_EQ) || t->sides[1] || (t->only >= 0 && t->only != (int)i))
+            continue;
+        if (!is_column(t->expr->left, f->sources[i], column)) continue;
+        t->done = true;
+        return t->expr->right;
+    }
+    return NULL;
+}
+
+static void take_arguments(struct typed_query *q, unsigned i)
+{
+    struct relation *r = &q->relations[i];
+    const struct table *table = r->source->table;
+
+    r->arg_exprs = sdb__plan_alloc(q->planner, table->column_count, sizeof(struct expr *));
+    for (unsigned c = 0; r->arg_exprs && c < table->column_count; c++) {
+        if (!table->columns[c].is_hidden) continue;
+        r->arg_exprs[r->arg_count] = take_argument(&q->from, i, c);
+        if (!r->arg_exprs[r->arg_count]) return;
+        r->arg_count++;
+    }
+}
+
+static bool is_not_hidden(void *query, struct expr *x)
+{
+    const struct typed_query *q = query;
+
+    for (unsigned i = 0; x->kind == EXPR_COLUMN && i < q->from.count; i++) {
+        const struct source *s = q->from.sources[i];
+
+        if (s->number == x->source && q->relations[i].vectors &&
+            (unsigned)x->column < s->table->column_count && s->table->columns[x->column].is_hidden)
+            return false;
+    }
+    return true;
+}
+
+/* ---- the whole query ---------------------------------------------------------------------- */
+
+static bool terms_qualify(struct typed_query *q)
+{
+    for (const struct term *t = q->from.terms; t < q->from.terms + q->from.term_count; t++) {
+        if (t->done) continue;
+        if (!sdb__expr_walk_deep(t->expr, is_not_hidden, q)) return false;
+        if (t->only < 0) continue;
+        /* The row planner reports a LEFT JOIN whose ON clause names a later table. */
+        if (q->from.sources[t->only]->join & JOIN_LEFT && t->needs >> t->only > 1) return false;
+        if (!sdb__vector_can_compile(q, t->expr)) return false;
+    }
+    return sdb__select_walk(q->core, NULL, is_not_hidden, q);
+}
+
+/* Whether the method of a single table beats a typed scan: by an index, or by saving a sort. */
+static bool prefers_search(struct typed_query *q)
+{
+    const struct select *core = q->core;
+    struct table *table = q->from.sources[0]->table;
+    struct choice best = {0};
+
+    if (q->from.count > 1) return false;
+    best.rows = best.cost = (double)table->rows;
+    table->method->consider(&q->from, 0, &best);
+    if (best.is_required || best.cost * SEARCH_ADVANTAGE < (double)table->rows) return true;
+    return core->limit && core->order.count && select_keeps_rows(core) &&
+           sdb__method_order(&q->from, core, 0, &best) == core->order.count;
+}
+
+static void add_terms(struct typed_query *q)
+{
+    struct from *f = &q->from;
+    struct expr *where = q->core->where;
+
+    for (struct source *s = q->core->from.first; s; s = s->next) {
+        q->relations[f->count] =
+            (struct relation){.source = s, .role = s->join & JOIN_LEFT ? ROLE_LEFT : ROLE_INNER,
+                              .vectors = sdb__vector_source_of(q->planner, s)};
+        f->sources[f->count++] = s;
+    }
+    f->named = f->count;
+    q->core->where = NULL;
+    sdb__vector_add_where(q, where);
+    for (unsigned i = 0; i < f->named; i++) {
+        sdb__from_say(f, f->sources[i]->on, q->relations[i].role == ROLE_LEFT ? (int)i : -1);
+        f->sources[i]->on = NULL;
+    }
+    if (f->named > 2) sdb__from_conclude(f);
+}
+
+struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *core,
+                                        struct cells *cells, struct select **out_copy)
+{
+    struct select *before = core->before;
+    struct typed_query *q;
+
+    if (!sdb__vector_has_source(planner, core) || !select_qualifies(planner, core, cells))
+        return NULL;
+    q = sdb__plan_alloc(planner, 1, sizeof *q);
+    if (!q) return NULL;
+    q->planner = planner;
+    q->original = core;
+    q->is_in_write = may_write(planner);
+    q->from = (struct from){.planner = planner, .cells = cells, .rows = 1, .last_right = -1,
+                            .wanted = INFINITY, .resolved = &q->resolved};
+    /* The copy is made of the original itself, which is the owner of its aggregate calls. */
+    core->before = NULL;
+    q->core = sdb__select_copy(planner->p, core);
+    core->before = before;
+    if (planner->p->status != SDB_OK) return NULL;
+    q->reads_cte = !sdb__select_walk(q->core, is_not_cte, NULL, NULL);
+    add_terms(q);
+    if (planner->p->status != SDB_OK || prefers_search(q)) return NULL;
+    for (unsigned i = 0; i < q->from.count; i++)
+        if (q->relations[i].vectors) take_arguments(q, i);
+    if (planner->p->status != SDB_OK || !terms_qualify(q)) return NULL;
+    q->core->before = before;
+    *out_copy = q->core;
+    return q;
+}

@@ -1,0 +1,364 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_join.c: the join steps of a pipeline, and the indexes that they probe.
+ *
+ * A step finds candidates by key, and then checks whatever the keys do not prove. If a row needs at
+ * most one match, the step works in place: it narrows the batch and notes the matching row at each
+ * position. Otherwise it fills a batch of its own with pairs, and resumes where that became full.
+ */
+#include "sql-lite-frontend/batch/execution.h"
+
+struct step_state {
+    struct batch *input, *output; /* the same unless the step expands */
+    bool has_input, is_exact;
+    struct selection found; /* the positions with candidates */
+    unsigned at;            /* in `found` */
+    uint16_t found_rows[VECTOR_ROWS], checked_rows[VECTOR_ROWS], parents[VECTOR_ROWS];
+    /* By position: its candidates are index->rows[cursors[i]] to before index->rows[ends[i]]. */
+    uint32_t cursors[VECTOR_ROWS], ends[VECTOR_ROWS];
+    uint8_t is_matched[VECTOR_ROWS];
+};
+
+/* ---- keys and indexes --------------------------------------------------------------------- */
+
+sdb_status sdb__vector_batch_keys(struct worker *w, const struct join_key *keys, unsigned count)
+{
+    struct vector_keys *k = &w->keys;
+    struct vector v;
+
+    sdb__arena_reset(&w->eval.texts);
+    k->selection = w->batch->selection;
+    if (count != 1) memset(w->combined_keys, 0, selection_end(k->selection) * sizeof(int64_t));
+    for (unsigned key = 0; key < count && k->selection.count; key++) {
+        TRY(sdb__vector_eval(w, keys[key].node, k->selection, &v));
+        TRY(sdb__vector_keys(&v, k->selection, keys[key].rule, k));
+        for (unsigned i = 0; count > 1 && i < k->selection.count; i++) {
+            int64_t *combined = &w->combined_keys[k->selection.rows[i]];
+
+            *combined = (int64_t)(key_hash((uint64_t)*combined) +
+                                  (uint64_t)k->keys[k->selection.rows[i]]);
+        }
+    }
+    if (count == 1) return SDB_OK;
+    k->keys = w->combined_keys;
+    k->key_class = count ? KEYS_HASHED : KEYS_INT;
+    return SDB_OK;
+}
+
+static bool are_same_keys(const struct build_side *b, const struct join_key *keys, unsigned count)
+{
+    if (b->key_count != count) return false;
+    for (unsigned i = 0; i < count; i++)
+        if (!is_same_key(&b->keys[i], &keys[i])) return false;
+    return true;
+}
+
+/* A stored column of integers without NULL is its own array of keys. */
+static const int64_t *column_as_keys(const struct input *input, const struct build_side *b)
+{
+    const struct slot *slot = b->key_count == 1 ? b->keys->node->slot : NULL;
+    const struct vector *v = slot ? &input->table.columns[slot->stored].vector : NULL;
+
+    if (!v || v->type != VECTOR_INT || b->keys->rule.affinity == AFFINITY_TEXT) return NULL;
+    return v->nulls && memchr(v->nulls, 1, input->table.rows) ? NULL : v->ints;
+}
+
+static sdb_status index_computed_keys(struct execution *e, unsigned relation, struct build_side *b)
+{
+    const struct pipeline p = sdb__vector_pipeline(e, relation);
+    const size_t size = e->inputs[relation].table.rows;
+    int64_t *keys = sdb__mem_alloc(&e->pool.allocator, size * sizeof *keys);
+    uint32_t *rows = sdb__mem_alloc(&e->pool.allocator, size * sizeof *rows), count = 0;
+    struct worker *w = e->workers[0];
+    const struct vector_keys *k = &w->keys;
+    sdb_status status;
+
+    if (!keys || !rows) return SDB_NOMEM;
+    TRY(sdb__vector_begin_pipeline(w, &p));
+    for (uint64_t morsel = 0; morsel < p.morsel_count; morsel++) {
+        TRY(sdb__vector_seek(w, morsel));
+        while ((status = sdb__vector_next(w)) == SDB_OK) {
+            TRY(sdb__vector_batch_keys(w, b->keys, b->key_count));
+            if (count && b->key_class != k->key_class) b->key_class = KEYS_HASHED;
+            if (!count) b->key_class = k->key_class;
+            for (unsigned i = 0; i < k->selection.count; i++, count++) {
+                keys[count] = k->keys[k->selection.rows[i]];
+                rows[count] = w->batch->rows[relation][k->selection.rows[i]];
+            }
+        }
+        if (status != SDB_END) return status;
+    }
+    b->rows = rows;
+    return sdb__join_index_build(&b->index, &e->pool.allocator, keys, count);
+}
+
+sdb_status sdb__vector_build_side(struct execution *e, unsigned relation,
+                                  const struct join_key *keys, unsigned count,
+                                  struct build_side **out)
+{
+    struct input *input = &e->inputs[relation];
+    struct build_side *b = input->builds;
+    const int64_t *column;
+
+    while (b && !are_same_keys(b, keys, count)) b = b->next;
+    *out = b;
+    if (b) return SDB_OK;
+    *out = b = execution_alloc(e, 1, sizeof *b);
+    if (!b) return SDB_NOMEM;
+    *b = (struct build_side){.next = input->builds, .key_count = count, .key_class = KEYS_INT};
+    input->builds = b;
+    for (unsigned i = 0; i < count; i++) b->keys[i] = keys[i];
+    column = column_as_keys(input, b);
+    if (!column) return index_computed_keys(e, relation, b);
+    return sdb__join_index_build(&b->index, &e->pool.allocator, column, input->table.rows);
+}
+
+/* ---- probing ------------------------------------------------------------------------------ */
+
+sdb_status sdb__vector_begin_steps(struct worker *w)
+{
+    const struct pipeline *p = w->pipeline;
+    struct execution *e = w->execution;
+    struct batch *batch = &w->scanned;
+
+    w->steps = execution_alloc(e, p->step_count, sizeof *w->steps);
+    if (!w->steps) return SDB_NOMEM;
+    for (unsigned i = 0; i < p->step_count; i++) {
+        const struct join_step *step = &p->steps[i];
+        const uint64_t added = relation_bit(step->relation) | (step->expands ? step->earlier : 0);
+
+        w->steps[i].input = batch;
+        if (step->expands) batch = execution_alloc(e, 1, sizeof *batch);
+        if (!batch) return SDB_NOMEM;
+        w->steps[i].output = batch;
+        for (unsigned r = 0; r < RELATIONS_MAX; r++)
+            if (added & relation_bit(r) &&
+                !(batch->rows[r] = execution_alloc(e, VECTOR_ROWS, sizeof(uint32_t))))
+                return SDB_NOMEM;
+    }
+    return SDB_OK;
+}
+
+static bool needs_check(const struct join_step *step, const struct step_state *state)
+{
+    return step->residuals.count || !state->is_exact;
+}
+
+/* Finds the candidates of each row of the current batch. w->keys has the rows without NULL keys. */
+static sdb_status probe(struct worker *w, const struct join_step *step, struct step_state *state)
+{
+    const struct build_side *b = step->build;
+    const uint32_t *starts = b->index.starts;
+
+    TRY(sdb__vector_batch_keys(w, step->probes, b->key_count));
+    state->is_exact = w->keys.key_class == b->key_class && b->key_class != KEYS_HASHED;
+    state->found.rows = state->found_rows;
+    state->found.count = sdb__join_index_find(&b->index, w->keys.keys, w->keys.selection,
+                                              state->found_rows, state->cursors);
+    for (unsigned i = 0; i < state->found.count; i++) {
+        const unsigned row = state->found_rows[i];
+        const uint32_t number = state->cursors[row];
+
+        state->cursors[row] = starts ? starts[number] : number;
+        state->ends[row] = starts ? starts[number + 1] : number + 1;
+    }
+    return SDB_OK;
+}
+
+/* Narrows *s to the candidates that match. */
+static sdb_status check(struct worker *w, const struct join_step *step, struct step_state *state,
+                        struct selection *s)
+{
+    sdb__arena_reset(&w->eval.texts);
+    for (unsigned i = 0; !state->is_exact && i < step->equalities.count; i++)
+        TRY(sdb__vector_filter(w, step->equalities.items[i], true, s, state->checked_rows));
+    for (unsigned i = 0; i < step->residuals.count; i++)
+        TRY(sdb__vector_filter(w, step->residuals.items[i], true, s, state->checked_rows));
+    return SDB_OK;
+}
+
+static void set_selection(struct batch *batch, struct selection s)
+{
+    uint16_t *room = batch_room(batch);
+
+    batch->selection = (struct selection){memcpy(room, s.rows, s.count * sizeof *room), s.count};
+}
+
+static uint32_t null_row(const struct worker *w, const struct join_step *step)
+{
+    return w->execution->inputs[step->relation].table.rows;
+}
+
+/* ---- at most one match -------------------------------------------------------------------- */
+
+/* Each round tries the next candidate of every row that has no match yet. */
+static sdb_status mark_first_matches(struct worker *w, const struct join_step *step,
+                                     struct step_state *state)
+{
+    const uint32_t *candidates = step->build->index.rows;
+    uint32_t *rows = w->batch->rows[step->relation];
+    struct selection open = state->found;
+
+    memset(state->is_matched, 0, selection_end(w->batch->selection));
+    while (open.count) {
+        struct selection matched = open;
+        unsigned count = 0;
+
+        for (unsigned i = 0; i < open.count; i++)
+            rows[open.rows[i]] = candidates[state->cursors[open.rows[i]]++];
+        TRY(check(w, step, state, &matched));
+        for (unsigned i = 0; i < matched.count; i++) state->is_matched[matched.rows[i]] = 1;
+        for (unsigned i = 0; i < open.count; i++) {
+            const uint16_t row = open.rows[i];
+
+            state->found_rows[count] = row;
+            count += (unsigned)!state->is_matched[row] & (state->cursors[row] < state->ends[row]);
+        }
+        open.count = count;
+        if (count) TRY(sdb__vector_check(w));
+    }
+    return SDB_OK;
+}
+
+static sdb_status join_in_place(struct worker *w, const struct join_step *step,
+                                struct step_state *state)
+{
+    const struct join_index *index = &step->build->index;
+    const bool keeps_matches = step->role == ROLE_INNER || step->role == ROLE_SEMI;
+    struct batch *batch = w->batch;
+    uint32_t *rows = batch->rows[step->relation];
+    uint16_t *room;
+
+    /* NOT IN is true of everything if there are no rows, and of nothing if one of them is NULL. */
+    if (step->role == ROLE_NOT_IN && !null_row(w, step)) return SDB_OK;
+    if (step->role == ROLE_NOT_IN && index->count < null_row(w, step)) {
+        batch->selection.count = 0;
+        return SDB_OK;
+    }
+    TRY(probe(w, step, state));
+    if (keeps_matches) set_selection(batch, state->found);
+    if (step->role == ROLE_NOT_IN) set_selection(batch, w->keys.selection);
+    if (keeps_matches && !needs_check(step, state)) {
+        for (unsigned i = 0; step->role == ROLE_INNER && i < state->found.count; i++)
+            rows[state->found_rows[i]] = index->rows[state->cursors[state->found_rows[i]]];
+        return SDB_OK;
+    }
+    TRY(mark_first_matches(w, step, state));
+    if (step->role == ROLE_LEFT) {
+        for (unsigned i = 0; i < batch->selection.count; i++)
+            if (!state->is_matched[batch->selection.rows[i]])
+                rows[batch->selection.rows[i]] = null_row(w, step);
+        return SDB_OK;
+    }
+    room = batch_room(batch);
+    batch->selection = (struct selection){
+        room, sdb__select_bytes(state->is_matched, keeps_matches, batch->selection, room)};
+    return SDB_OK;
+}
+
+/* ---- any number of matches ---------------------------------------------------------------- */
+
+/* Makes the output current, with the earlier relations' rows of `count` parent positions. */
+static void copy_parents(struct worker *w, const struct join_step *step, struct step_state *state,
+                         unsigned count)
+{
+    for (uint64_t left = step->earlier; left; left &= left - 1) {
+        const unsigned r = (unsigned)__builtin_ctzll(left);
+        const uint32_t *from = state->input->rows[r];
+        uint32_t *to = state->output->rows[r];
+
+        for (unsigned i = 0; i < count; i++)
+            to[i] = from ? from[state->parents[i]] : state->parents[i];
+    }
+    state->output->selection = (struct selection){sdb__vector_all, count};
+    w->batch = state->output;
+}
+
+static sdb_status emit_pairs(struct worker *w, const struct join_step *step,
+                             struct step_state *state)
+{
+    const uint32_t *candidates = step->build->index.rows;
+    uint32_t *rows = state->output->rows[step->relation];
+    struct selection matched;
+    unsigned count = 0;
+
+    while (state->at < state->found.count && count < VECTOR_ROWS) {
+        const uint16_t parent = state->found_rows[state->at];
+        const uint32_t end = state->ends[parent];
+        uint32_t cursor = state->cursors[parent];
+
+        for (; cursor < end && count < VECTOR_ROWS; count++) {
+            state->parents[count] = parent;
+            rows[count] = candidates[cursor++];
+        }
+        state->cursors[parent] = cursor;
+        state->at += cursor == end;
+    }
+    copy_parents(w, step, state, count);
+    matched = state->output->selection;
+    TRY(check(w, step, state, &matched));
+    for (unsigned i = 0; step->role == ROLE_LEFT && i < matched.count; i++)
+        state->is_matched[state->parents[matched.rows[i]]] = 1;
+    if (matched.count < count) set_selection(state->output, matched);
+    return SDB_OK;
+}
+
+static void emit_unmatched(struct worker *w, const struct join_step *step, struct step_state *state)
+{
+    const unsigned count =
+        step->role == ROLE_LEFT
+            ? sdb__select_bytes(state->is_matched, 0, state->input->selection, state->parents)
+            : 0;
+
+    for (unsigned i = 0; i < count; i++) state->output->rows[step->relation][i] = null_row(w, step);
+    copy_parents(w, step, state, count);
+}
+
+static sdb_status next_after(struct worker *w, unsigned step_count);
+
+static sdb_status expand(struct worker *w, unsigned number)
+{
+    const struct join_step *step = &w->pipeline->steps[number];
+    struct step_state *state = &w->steps[number];
+
+    if (!state->has_input) {
+        TRY(next_after(w, number));
+        TRY(probe(w, step, state));
+        if (step->role == ROLE_INNER) set_selection(state->input, state->found);
+        if (step->role == ROLE_LEFT) memset(state->is_matched, 0, sizeof state->is_matched);
+        state->has_input = true;
+        state->at = 0;
+    }
+    TRY(sdb__vector_check(w));
+    if (state->at < state->found.count) return emit_pairs(w, step, state);
+    state->has_input = false;
+    emit_unmatched(w, step, state);
+    return SDB_OK;
+}
+
+/* The next batch that is not empty after the first `step_count` steps. */
+static sdb_status next_after(struct worker *w, unsigned step_count)
+{
+    const struct join_step *step = step_count ? &w->pipeline->steps[step_count - 1] : NULL;
+
+    do {
+        if (!step) {
+            TRY(sdb__vector_scan_next(w));
+        } else if (step->expands) {
+            TRY(expand(w, step_count - 1));
+        } else {
+            TRY(next_after(w, step_count - 1));
+            TRY(join_in_place(w, step, &w->steps[step_count - 1]));
+        }
+        for (unsigned i = 0; step && i < step->filters.count; i++)
+            TRY(sdb__vector_narrow(w, step->filters.items[i]));
+    } while (!w->batch->selection.count);
+    return SDB_OK;
+}
+
+sdb_status sdb__vector_next(struct worker *w)
+{
+    TRY(next_after(w, w->pipeline->step_count));
+    sdb__arena_reset(&w->eval.texts);
+    return SDB_OK;
+}

@@ -1,0 +1,412 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_order.c: chooses at run time in which order relations are loaded and joined.
+ *
+ * The relation with the fewest rows after its filters is loaded first. Its join keys then filter
+ * the scans of its neighbours, whose sizes are estimated again by running their scans on a few
+ * batches. The last inner relation is the driver, and is not loaded. By then the sizes and key
+ * counts of all others are exact, and they are joined by rising fan-out.
+ *
+ * Source: Yang et al., Predicate Transfer, CIDR 2024. There is only a forward pass here.
+ */
+#include "sql-lite-frontend/batch/execution.h"
+
+enum {
+    SAMPLED_ROWS_MIN = 8 * VECTOR_ROWS, /* a smaller relation is loaded without an estimate */
+    SAMPLED_MORSELS = 3,
+    SAMPLED_BATCHES = 2, /* of each morsel */
+    SELECTIVE_SHARE = 16
+};
+
+/* ---- key filters -------------------------------------------------------------------------- */
+
+/* Whether a row of `target` is of no use unless the equality finds it a partner in `source`. */
+static bool transfers(const struct typed_query *q, const struct condition *c, int source,
+                      int target)
+{
+    const uint8_t from = q->relations[source].role, to = q->relations[target].role;
+
+    if (c->owner == target) return from == ROLE_INNER && to != ROLE_NOT_IN;
+    if (c->owner == source) return from == ROLE_SEMI && to == ROLE_INNER;
+    return c->owner < 0 && from == ROLE_INNER && to == ROLE_INNER;
+}
+
+/* The relation that side `side` of a condition can filter; -1: there is none. */
+static int filter_target(const struct execution *e, const struct condition *c, unsigned side,
+                         unsigned source)
+{
+    const struct node *own = c->sides[side].node, *other = c->sides[!side].node;
+    const int target = own ? only_relation(other->relations) : -1;
+
+    if (target < 0 || own->relations != relation_bit(source) || own->may_fail || other->may_fail)
+        return -1;
+    if (e->inputs[target].is_loaded || !transfers(e->query, c, (int)source, target)) return -1;
+    return target;
+}
+
+static sdb_status add_key_filter(struct execution *e, struct key_filter **list,
+                                 struct key_filter filter)
+{
+    struct key_filter *added;
+
+    for (const struct key_filter *f = *list; f; f = f->next)
+        if (f->index == filter.index && is_same_key(&f->key, &filter.key)) return SDB_OK;
+    added = execution_alloc(e, 1, sizeof *added);
+    if (!added) return SDB_NOMEM;
+    *added = filter;
+    added->next = *list;
+    *list = added;
+    return SDB_OK;
+}
+
+static sdb_status transfer_keys(struct execution *e, unsigned source)
+{
+    const struct typed_query *q = e->query;
+
+    for (unsigned i = 0; i < 2 * q->condition_count; i++) {
+        const struct condition *c = &q->conditions[i / 2];
+        const int target = filter_target(e, c, i % 2, source);
+        struct key_filter filter = {.key = c->sides[!(i % 2)]};
+        struct build_side *b;
+
+        if (target < 0) continue;
+        TRY(sdb__vector_build_side(e, source, &c->sides[i % 2], 1, &b));
+        filter.index = &b->index;
+        filter.is_of_ints = b->key_class == KEYS_INT;
+        TRY(add_key_filter(e, &e->inputs[target].key_filters, filter));
+        e->inputs[target].estimate = -1;
+    }
+    return SDB_OK;
+}
+
+/* Has a grouped subquery apply the filters on its keys to the rows that it groups. */
+static sdb_status pass_filters_down(struct execution *e, const struct input *input)
+{
+    struct typed_query *child = input->relation->child;
+
+    for (const struct key_filter *f = input->key_filters; f; f = f->next) {
+        const struct slot *slot = f->key.node->slot;
+        struct key_filter filter = *f;
+
+        if (!slot || (unsigned)slot->column >= child->aggregation->layout.key_count) continue;
+        filter.key.node = child->aggregation->values[slot->column];
+        TRY(add_key_filter(e, &child->parent_filters, filter));
+    }
+    return SDB_OK;
+}
+
+static sdb_status take_parent_filters(struct execution *e)
+{
+    for (const struct key_filter *f = e->query->parent_filters; f; f = f->next) {
+        const int target = only_relation(f->key.node->relations);
+
+        if (target >= 0 && e->query->relations[target].role == ROLE_INNER && !f->key.node->may_fail)
+            TRY(add_key_filter(e, &e->inputs[target].key_filters, *f));
+    }
+    return SDB_OK;
+}
+
+/* ---- loading ------------------------------------------------------------------------------ */
+
+static sdb_status append_batch(struct worker *w)
+{
+    const struct relation *r = w->execution->inputs[w->pipeline->relation].relation;
+
+    for (unsigned i = 0; i < r->stored_count; i++)
+        TRY(sdb__vector_eval(w, r->stored[i], w->batch->selection, &w->vectors[i]));
+    return sdb__vector_table_append(w->builder, w->morsel, w->vectors, r->stored_count,
+                                    w->batch->selection);
+}
+
+static sdb_status load(struct execution *e, unsigned relation)
+{
+    const struct arena empty = {.allocator = &e->pool.allocator};
+    struct input *input = &e->inputs[relation];
+    const struct relation *r = input->relation;
+    struct pipeline p = sdb__vector_pipeline(e, relation);
+    sdb_status status = r->child ? pass_filters_down(e, input) : SDB_OK;
+
+    for (unsigned i = 0; i < WORKERS_MAX; i++)
+        e->builders[i] = (struct table_builder){.batches = empty, .texts = empty};
+    p.sink = append_batch;
+    if (status == SDB_OK) status = sdb__vector_run(&p);
+    if (r->child) r->child->parent_filters = NULL;
+    TRY(status);
+    sdb__vector_close_input(e, relation);
+    TRY(sdb__vector_table_finish(e->builders, e->worker_count, r->stored_count,
+                                 r->role == ROLE_LEFT, &input->table));
+    input->is_loaded = true;
+    e->is_empty = !input->table.rows && (r->role == ROLE_INNER || r->role == ROLE_SEMI);
+    return transfer_keys(e, relation);
+}
+
+/* ---- estimates ---------------------------------------------------------------------------- */
+
+static sdb_status sample_morsels(struct worker *w, uint64_t candidates)
+{
+    const struct pipeline *p = w->pipeline;
+    uint64_t seen = 0, taken = 0;
+
+    for (uint64_t morsel = 0; morsel < p->morsel_count && taken < SAMPLED_MORSELS; morsel++) {
+        sdb_status status;
+
+        if (!sdb__vector_morsel_may_match(p->execution, p->relation, morsel)) continue;
+        if (seen++ < taken * candidates / SAMPLED_MORSELS) continue;
+        taken++;
+        status = sdb__vector_seek(w, morsel);
+        for (unsigned i = 0; i < SAMPLED_BATCHES && status == SDB_OK; i++)
+            status = sdb__vector_scan_next(w);
+        if (status < SDB_OK) return status;
+    }
+    return SDB_OK;
+}
+
+static bool has_filters(const struct execution *e, unsigned relation)
+{
+    for (unsigned i = 0; i < e->query->condition_count; i++)
+        if (e->query->conditions[i].local == (int)relation) return true;
+    return e->inputs[relation].key_filters != NULL;
+}
+
+static sdb_status estimate(struct execution *e, unsigned relation)
+{
+    const struct pipeline p = sdb__vector_pipeline(e, relation);
+    struct input *input = &e->inputs[relation];
+    const struct typed_query *child = input->relation->child;
+    struct worker *w = e->workers[0];
+    uint64_t candidates = 0;
+    sdb_status status;
+
+    if (input->estimate >= 0) return SDB_OK;
+    /* A subquery that takes filters waits for them. Any other cannot be estimated, and is first. */
+    input->estimate = child ? INFINITY : (double)input->info.rows;
+    if (input->info.rows < SAMPLED_ROWS_MIN || !has_filters(e, relation)) return SDB_OK;
+    for (uint64_t morsel = 0; morsel < p.morsel_count; morsel++)
+        candidates += sdb__vector_morsel_may_match(e, relation, morsel);
+    status = sdb__vector_begin_pipeline(w, &p);
+    if (status == SDB_OK) status = sample_morsels(w, candidates);
+    sdb__vector_end_scan(w);
+    input->estimate *= (double)candidates / fmax((double)p.morsel_count, 1) *
+                       ((double)w->passed_rows + 0.5) / ((double)w->scanned_rows + 0.5);
+    return status;
+}
+
+static sdb_status find_smallest(struct execution *e, uint64_t pending, unsigned *out)
+{
+    *out = (unsigned)__builtin_ctzll(pending);
+    for (uint64_t left = pending; left; left &= left - 1) {
+        const unsigned r = (unsigned)__builtin_ctzll(left);
+
+        if (e->inputs[r].info.rows < e->inputs[*out].info.rows) *out = r;
+    }
+    if (only_relation(pending) >= 0 ||
+        (e->inputs[*out].info.rows < SAMPLED_ROWS_MIN && !e->inputs[*out].relation->child))
+        return SDB_OK;
+    for (uint64_t left = pending; left; left &= left - 1)
+        TRY(estimate(e, (unsigned)__builtin_ctzll(left)));
+    for (uint64_t left = pending; left; left &= left - 1) {
+        const unsigned r = (unsigned)__builtin_ctzll(left);
+
+        if (e->inputs[r].estimate < e->inputs[*out].estimate) *out = r;
+    }
+    return SDB_OK;
+}
+
+/* Whether the last inner relation is better loaded too, before it drives the join. */
+static sdb_status should_load_driver(struct execution *e, unsigned relation, bool *out)
+{
+    const struct typed_query *q = e->query;
+    const struct input *input = &e->inputs[relation];
+    bool filters_others = false;
+
+    *out = !input->relation->vectors || (q->is_in_write && !q->aggregation);
+    for (unsigned i = 0; i < 2 * q->condition_count; i++)
+        filters_others |= filter_target(e, &q->conditions[i / 2], i % 2, relation) >= 0;
+    if (*out || (!filters_others && (q->aggregation || e->may_stop_early))) return SDB_OK;
+    /* Rows are returned by one thread, so a selective scan gains from being run in advance. */
+    TRY(estimate(e, relation));
+    *out = input->estimate * (filters_others ? 2 : SELECTIVE_SHARE) < (double)input->info.rows ||
+           (filters_others && input->info.rows < SAMPLED_ROWS_MIN);
+    return SDB_OK;
+}
+
+/* Sets *out_driver to the relation that is left, or else to the largest inner one. */
+static sdb_status load_relations(struct execution *e, unsigned *out_driver)
+{
+    const struct typed_query *q = e->query;
+    uint64_t pending = relation_bit(q->from.count) - 1, inner = 0;
+
+    for (unsigned r = 0; r < q->from.count; r++)
+        if (q->relations[r].role == ROLE_INNER) inner |= relation_bit(r);
+    while (pending && !e->is_empty) {
+        bool should_load = true;
+        unsigned r;
+
+        TRY(find_smallest(e, pending, &r));
+        if ((pending & inner) == relation_bit(r)) TRY(should_load_driver(e, r, &should_load));
+        if (should_load) TRY(load(e, r));
+        pending &= ~relation_bit(r);
+    }
+    *out_driver = 0;
+    for (unsigned r = 0; r < q->from.count && e->inputs[*out_driver].is_loaded; r++) {
+        const struct input *input = &e->inputs[r];
+
+        if (!(inner & relation_bit(r))) continue;
+        if (!input->is_loaded || input->table.rows > e->inputs[*out_driver].table.rows)
+            *out_driver = r;
+    }
+    return SDB_OK;
+}
+
+/* ---- join steps --------------------------------------------------------------------------- */
+
+/* Whether a condition decides which rows of `relation` match the relations that are `placed`. */
+static bool joins(const struct typed_query *q, const struct condition *c, unsigned relation,
+                  uint64_t placed)
+{
+    const uint64_t bit = relation_bit(relation);
+
+    if (c->local >= 0) return false;
+    if (q->relations[relation].role != ROLE_INNER) return c->owner == (int)relation;
+    return c->owner < 0 && c->needs & bit && !(c->needs & ~(placed | bit));
+}
+
+/* The side of such a condition that is a key of `relation`; -1: it is not an equality of keys. */
+static int build_side_of(const struct condition *c, unsigned relation)
+{
+    for (int side = 0; side < 2 && c->sides[0].node; side++)
+        if (c->sides[side].node->relations == relation_bit(relation)) return side;
+    return -1;
+}
+
+/* The best single key of a relation, and the rows that it finds for each probe. */
+struct candidate {
+    const struct condition *key; /* NULL: there is none */
+    struct build_side *build;
+    double fan_out;
+};
+
+static sdb_status consider(struct execution *e, unsigned relation, uint64_t placed,
+                           struct candidate *out)
+{
+    const struct typed_query *q = e->query;
+
+    *out = (struct candidate){.fan_out = e->inputs[relation].table.rows};
+    for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++) {
+        struct build_side *b;
+        double fan_out;
+        int side;
+
+        if (!joins(q, c, relation, placed)) continue;
+        if (c->needs & ~(placed | relation_bit(relation))) {
+            out->fan_out = INFINITY;
+            break;
+        }
+        side = build_side_of(c, relation);
+        if (side < 0) continue;
+        TRY(sdb__vector_build_side(e, relation, &c->sides[side], 1, &b));
+        fan_out = b->index.count / fmax(b->index.distinct, 1);
+        if (!out->key || fan_out < out->fan_out) *out = (struct candidate){c, b, fan_out};
+    }
+    return SDB_OK;
+}
+
+/* Steps that only remove rows come before those that multiply them, and cross joins last. */
+static double rank(const struct input *input, const struct candidate *c)
+{
+    const uint8_t role = input->relation->role;
+
+    if (isinf(c->fan_out)) return INFINITY;
+    if (!c->key && c->fan_out > 1) return 1e10 * c->fan_out;
+    if (role >= ROLE_SEMI) return 1 + 1e-9 * (role - ROLE_SEMI + 1);
+    return role == ROLE_LEFT ? fmax(c->fan_out, 1) + 1e-6 : c->fan_out;
+}
+
+static bool has_key(const struct join_key *keys, unsigned count, const struct join_key *key)
+{
+    for (unsigned i = 0; i < count; i++)
+        if (is_same_key(&keys[i], key)) return true;
+    return false;
+}
+
+/* Sorts the conditions of a step into its lists. Combines keys if the best one is not enough. */
+static void add_conditions(const struct typed_query *q, struct join_step *step,
+                           const struct candidate *best, struct join_key *keys,
+                           unsigned *out_count)
+{
+    const uint64_t after = step->earlier | relation_bit(step->relation);
+    const bool needs_more = best->fan_out > (step->role == ROLE_INNER ? 1.25 : 8);
+    unsigned count = 0;
+
+    for (const struct condition *c = q->conditions; c < q->conditions + q->condition_count; c++) {
+        const bool is_own = joins(q, c, step->relation, step->earlier);
+        const int side = is_own ? build_side_of(c, step->relation) : -1;
+        struct node_list *list = &step->residuals;
+
+        if (!is_own) {
+            if (c->owner >= 0 || c->local >= 0) continue;
+            if (c->needs & ~after || !(c->needs & ~step->earlier)) continue;
+            list = &step->filters;
+        } else if (side >= 0 && (needs_more || c == best->key) && count < JOIN_KEYS_MAX &&
+                   !has_key(keys, count, &c->sides[side])) {
+            step->probes[count] = c->sides[!side];
+            keys[count++] = c->sides[side];
+            list = &step->equalities;
+        }
+        list->items[list->count++] = c->node;
+    }
+    *out_count = count;
+}
+
+static sdb_status add_step(struct execution *e, unsigned relation, uint64_t placed,
+                           const struct candidate *best)
+{
+    const struct typed_query *q = e->query;
+    const unsigned most = q->condition_count;
+    const struct node **items = execution_alloc(e, 3 * (size_t)most, sizeof(struct node *));
+    struct join_step *step = &e->main.steps[e->main.step_count++];
+    struct join_key keys[JOIN_KEYS_MAX];
+    struct build_side *b;
+    unsigned count;
+
+    if (!items) return SDB_NOMEM;
+    *step = (struct join_step){.relation = relation, .role = q->relations[relation].role,
+                               .earlier = placed, .equalities.items = items,
+                               .residuals.items = items + most,
+                               .filters.items = items + 2 * (size_t)most};
+    add_conditions(q, step, best, keys, &count);
+    TRY(sdb__vector_build_side(e, relation, keys, count, &b));
+    step->build = b;
+    step->expands = step->role <= ROLE_LEFT && b->index.distinct < b->index.count &&
+                    !q->relations[relation].is_decorrelated;
+    return sdb__join_index_list(&b->index, &e->pool.allocator, b->rows);
+}
+
+sdb_status sdb__vector_prepare_joins(struct execution *e)
+{
+    const unsigned count = e->query->from.count;
+    unsigned driver;
+    uint64_t placed;
+
+    TRY(take_parent_filters(e));
+    TRY(load_relations(e, &driver));
+    e->main = sdb__vector_pipeline(e, driver);
+    e->main.steps = execution_alloc(e, count, sizeof *e->main.steps);
+    if (!e->main.steps) return SDB_NOMEM;
+    if (e->is_empty) e->main.morsel_count = 0;
+    for (placed = relation_bit(driver); !e->is_empty && e->main.step_count + 1 < count;) {
+        struct candidate best = {.fan_out = INFINITY}, candidate;
+        unsigned chosen = driver;
+
+        for (unsigned r = 0; r < count; r++) {
+            if (placed & relation_bit(r)) continue;
+            TRY(consider(e, r, placed, &candidate));
+            if (rank(&e->inputs[r], &candidate) >= rank(&e->inputs[chosen], &best)) continue;
+            best = candidate;
+            chosen = r;
+        }
+        TRY(add_step(e, chosen, placed, &best));
+        placed |= relation_bit(chosen);
+    }
+    return SDB_OK;
+}

@@ -1,0 +1,54 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_plan.h: what the planner and EXPLAIN need of typed pipelines.
+ *
+ * A SELECT that qualifies is planned twice: from a copy with a typed operator for FROM, WHERE and
+ * perhaps GROUP BY, and from the original with row operators only. The second plan is the standby.
+ * It runs if the first exceeds the memory budget, since row operators can spill to the file.
+ */
+#ifndef SDB_SQL_BATCH_VECTOR_PLAN_H
+#define SDB_SQL_BATCH_VECTOR_PLAN_H
+
+#include "engine/batch/vector.h"
+#include "sql-lite-frontend/exec/op.h"
+
+struct typed_query;
+
+/*
+ * Decides whether typed pipelines run a SELECT whose views have been flattened. If so, *out_copy is
+ * the copy to plan. NULL: they do not, or planner->p has failed. Creates no operator.
+ */
+struct typed_query *sdb__vector_analyze(struct planner *planner, struct select *core,
+                                        struct cells *cells, struct select **out_copy);
+/* In place of sdb__plan_from. */
+struct op *sdb__vector_from(struct typed_query *query);
+
+/* GROUP BY and aggregate calls, as expressions over the sources. */
+struct group_exprs {
+    struct expr *const *keys, *const *calls, *const *bare;
+    const struct grouping *by;
+    int number; /* of the source that the groups are */
+};
+
+/* In place of sdb__op_group. NULL: that must do the grouping, or planner->p has failed. */
+struct op *sdb__vector_group(struct typed_query *query, const struct group_exprs *exprs);
+/* Has the operator of sdb__vector_group apply HAVING. False: there is no such operator. */
+bool sdb__vector_having(struct typed_query *query, struct code *having);
+
+/* Operators that are planned until sdb__group_end form a standby plan. */
+struct group *sdb__vector_begin_standby(struct planner *planner);
+/* Whether a group is part of a standby plan. */
+bool sdb__vector_is_standby(const struct group *group);
+/* Returns the rows of `typed`, or else those of `standby`. */
+struct op *sdb__vector_finish(struct typed_query *query, struct op *typed, struct op *standby);
+
+/*
+ * Reads the next rows of an open operator as op->width vectors, which are valid until the next
+ * call, or returns SDB_END. It continues after the rows that op_next has returned. SDB_NOTFOUND,
+ * without a message: use op_next, because the operator is not a typed pipeline whose results are
+ * plain columns, or has not returned a row yet.
+ */
+SDB_MUST_USE sdb_status sdb__op_next_vectors(struct op *op, const struct vector **out_columns,
+                                             struct selection *out);
+
+#endif

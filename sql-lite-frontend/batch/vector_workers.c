@@ -1,0 +1,189 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * vector_workers.c: runs a pipeline on the database's scan threads, a morsel at a time.
+ *
+ * The connection's thread takes part, and a pipeline has ended on all threads when sdb__vector_run
+ * returns. Each other worker has its own copy of the run and of its read transactions. A
+ * transaction that may write cannot be copied, so its pipelines run on one thread.
+ */
+#include <time.h>
+
+#include "engine/base/clock.h"
+#include "index/kv/core/above.h"
+#include "sql-lite-frontend/batch/execution.h"
+
+/* A pipeline is shared if it has this many times the rows after which a row scan is. */
+enum { PARALLEL_FACTOR = 4 };
+
+void sdb__vector_count_memory(struct execution *e)
+{
+    struct run *run = e->run;
+    const uint64_t others = run->memory - e->counted;
+
+    e->counted = e->pool.used_bytes;
+    run->memory = others + e->counted;
+    /* A quarter is left for the operators above, such as a sort, which can spill. */
+    e->pool.max_bytes = others < run->memory_most ? (run->memory_most - others) / 4 * 3 : 0;
+}
+
+sdb_status sdb__vector_nested_failure(struct execution *e, sdb_status status)
+{
+    /* The standby plan shares the rows of a CTE, which the failure may have left incomplete. */
+    if (e->query->reads_cte) e->query->may_retry = false;
+    return status;
+}
+
+sdb_status sdb__vector_check(struct worker *w)
+{
+    const struct execution *e = w->execution;
+
+    if (e->is_shared &&
+        (sdb_fan_is_stopped() ||
+         (w->twin && atomic_load_explicit(&e->run->watch->interrupted, memory_order_relaxed))))
+        return FAIL(SDB_CANCELLED, "interrupted");
+    return run_check(w->eval.run);
+}
+
+/* ---- workers ------------------------------------------------------------------------------ */
+
+static sdb_status add_worker(struct execution *e, struct twin *twin)
+{
+    const struct typed_query *q = e->query;
+    const struct arena empty = {.allocator = &e->pool.allocator};
+    struct worker *w = execution_alloc(e, 1, sizeof *w);
+
+    if (!w) return SDB_NOMEM;
+    w->execution = e;
+    w->twin = twin;
+    w->eval = (struct eval){twin ? &twin->run : e->run, empty};
+    w->arena = w->keys.texts = empty;
+    w->states = execution_alloc(e, q->node_count, sizeof(struct node_state *));
+    w->columns = execution_alloc(e, q->slot_count, sizeof *w->columns);
+    w->vectors = execution_alloc(e, q->slot_count + q->op->width + 1, sizeof *w->vectors);
+    if (!w->states || !w->columns || !w->vectors) return SDB_NOMEM;
+    w->builder = &e->builders[e->worker_count];
+    e->workers[e->worker_count++] = w;
+    return SDB_OK;
+}
+
+sdb_status sdb__vector_first_worker(struct execution *e)
+{
+    struct timespec now;
+
+    /* All threads must agree on 'now', which is otherwise read when it is first needed. */
+    if (e->query->reads_clock && !e->run->now_ms && clock_gettime(CLOCK_REALTIME, &now) == 0)
+        e->run->now_ms = now.tv_sec * INT64_C(1000) + now.tv_nsec / 1000000;
+    e->builders = execution_alloc(e, WORKERS_MAX, sizeof *e->builders);
+    return e->builders ? add_worker(e, NULL) : SDB_NOMEM;
+}
+
+/* SDB_END: the transactions cannot be copied. */
+static sdb_status add_helper(struct execution *e)
+{
+    struct twin *twin = execution_alloc(e, 1, sizeof *twin);
+    sdb_status status;
+
+    if (!twin) return SDB_NOMEM;
+    sdb__twin_init(twin, e->run);
+    status = twin->parse.status == SDB_OK ? add_worker(e, twin) : twin->parse.status;
+    if (status != SDB_OK) sdb__twin_done(twin);
+    return status;
+}
+
+void sdb__vector_end_workers(struct execution *e)
+{
+    for (unsigned i = 1; i < e->worker_count; i++) {
+        if (e->workers[i]->twin) sdb__twin_done(e->workers[i]->twin);
+        e->workers[i]->twin = NULL;
+    }
+}
+
+/* ---- pipelines ---------------------------------------------------------------------------- */
+
+struct pipeline sdb__vector_pipeline(struct execution *e, unsigned relation)
+{
+    const struct input *input = &e->inputs[relation];
+    const uint64_t table_morsels =
+        ((uint64_t)input->table.rows + TABLE_MORSEL_ROWS - 1) / TABLE_MORSEL_ROWS;
+
+    return (struct pipeline){.execution = e, .relation = relation,
+                             .morsel_count =
+                                 input->is_loaded ? table_morsels : input->info.morsel_count};
+}
+
+sdb_status sdb__vector_begin_pipeline(struct worker *w, const struct pipeline *p)
+{
+    w->pipeline = p;
+    TRY(sdb__vector_begin_scan(w));
+    return sdb__vector_begin_steps(w);
+}
+
+static sdb_status run_morsel(void *context, size_t morsel, unsigned seat)
+{
+    const struct pipeline *p = context;
+    struct worker *w = p->execution->workers[seat];
+    sdb_status status = sdb__vector_seek(w, morsel);
+
+    if (w->twin) sdb__db_count_morsel(p->execution->run->sql->databases[DATABASE_MAIN].db);
+    while (status == SDB_OK && (status = sdb__vector_next(w)) == SDB_OK) status = p->sink(w);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+/* Sets fan->most_at_once to the number of workers that a pipeline gets, and creates them. */
+static sdb_status find_workers(const struct pipeline *p, sdb_fan *fan)
+{
+    struct execution *e = p->execution;
+    const struct input *input = &e->inputs[p->relation];
+    const uint64_t rows = input->is_loaded ? input->table.rows : input->info.rows;
+    sdb_status status = SDB_END;
+    unsigned seats = 1;
+
+    if (p->morsel_count > 1 && (input->is_loaded || input->info.is_parallel) &&
+        rows / PARALLEL_FACTOR >= e->run->morsel_work && !e->query->is_in_write)
+        status = sdb__db_scanners(e->run->sql->databases[DATABASE_MAIN].db, &e->threads);
+    fan->most_at_once = WORKERS_MAX;
+    if (status == SDB_OK) seats = sdb_fan_seats(e->threads, fan);
+    while (status == SDB_OK && e->worker_count < seats) status = add_helper(e);
+    fan->most_at_once = seats < e->worker_count ? seats : e->worker_count;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__vector_run(struct pipeline *p)
+{
+    struct execution *e = p->execution;
+    struct op *line = e->query->relations[p->relation].line;
+    const uint64_t begun = e->run->measures ? sdb__clock_now_ns() : 0;
+    sdb_fan fan = SDB_FAN_INIT;
+    sdb_status status = SDB_OK;
+
+    fan.count = p->morsel_count;
+    fan.part = run_morsel;
+    fan.context = p;
+    sdb__vector_count_memory(e);
+    TRY(find_workers(p, &fan));
+    for (unsigned i = 0; i < fan.most_at_once && status == SDB_OK; i++)
+        status = sdb__vector_begin_pipeline(e->workers[i], p);
+    e->is_shared = fan.most_at_once > 1;
+    if (status == SDB_OK && e->is_shared) status = sdb_fan_run(e->threads, &fan);
+    e->is_shared = false;
+    for (size_t i = 0; fan.most_at_once == 1 && i < fan.count && status == SDB_OK; i++)
+        status = run_morsel(fan.context, i, 0);
+    for (unsigned i = 0; i < fan.most_at_once; i++) {
+        if (line) line->measures.rows += e->workers[i]->passed_rows;
+        sdb__vector_end_scan(e->workers[i]);
+    }
+    if (line && e->run->measures) line->measures.ns += sdb__clock_now_ns() - begun;
+    return status;
+}
+
+sdb_status sdb__vector_run_tasks(struct execution *e, size_t count,
+                                 sdb_status (*task)(void *, size_t, unsigned), void *context)
+{
+    sdb_fan fan = SDB_FAN_INIT;
+
+    fan.count = count;
+    fan.part = task;
+    fan.context = context;
+    TRY(run_check(e->run));
+    return sdb_fan_run(e->threads, &fan);
+}

@@ -1,0 +1,273 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * file_rows.c: read_csv() and read_json().
+ *
+ * Preparing a statement reads the whole file to infer its types, because a row that was returned
+ * cannot be taken back when a later one widens its column. The instance keeps that reader, without
+ * its buffers, and each scan reads the file again through a clone.
+ */
+#include "sql-lite-frontend/files/import/file_rows.h"
+
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/files/import/file_source.h"
+
+/* read_csv or read_json, as registered by sdb_import_on_notice. */
+struct notified_method {
+    struct method method;
+    void *memory; /* of this struct */
+    const sdb_allocator *allocator;
+    void (*notice)(void *context, sdb_import_notice kind, const char *text);
+    void *context;
+};
+
+struct file_table {
+    struct instance *instance;
+    sdb_reader *reader;
+    uint64_t rows;
+    struct run preparation; /* which has only a deadline and a watch */
+    sdb_status stop;        /* why that was cancelled */
+};
+
+struct file_scan {
+    struct file_cursor cursor;
+    struct instance *instance;
+    sdb_reader *reader;
+    struct run *run;
+    sdb_status stop;
+};
+
+/* ---- shared with sdb_import_table --------------------------------------------------------- */
+
+sdb_status sdb__file_cursor_next(struct file_cursor *cursor, struct method_batch *out)
+{
+    const struct row_batch *batch;
+
+    if (!cursor->batch || cursor->at == cursor->batch->count) {
+        cursor->batch = NULL;
+        cursor->at = 0;
+        TRY(sdb__read_ahead_next(cursor->ahead, &batch));
+        cursor->batch = batch;
+    }
+    batch = cursor->batch;
+    out->count = batch->count - cursor->at < out->want ? batch->count - cursor->at : out->want;
+    for (unsigned i = 0; i < cursor->width; i++)
+        if (out->columns[i])
+            memcpy(out->columns[i], batch->values + (size_t)i * batch->capacity + cursor->at,
+                   out->count * sizeof *batch->values);
+    memcpy(out->rowids, batch->lines + cursor->at, out->count * sizeof *out->rowids);
+    cursor->at += out->count;
+    return SDB_OK;
+}
+
+sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *path)
+{
+    enum { OPENING_COST = 1000, ROW_COST = 4 };
+
+    (void)instance;
+    path->verdict = PATH_FOUND;
+    path->rows = path->table_rows;
+    path->cost = OPENING_COST + ROW_COST * path->rows;
+    return SDB_OK;
+}
+
+/* ---- opening ------------------------------------------------------------------------------ */
+
+static void forward_notice(void *context, sdb_import_notice kind, const char *text)
+{
+    const struct file_table *table = context;
+    const struct notified_method *method = (const struct notified_method *)table->instance->method;
+
+    if (method->notice) method->notice(method->context, kind, text);
+}
+
+static int check_preparation(void *context, uint64_t done, uint64_t total)
+{
+    struct file_table *table = context;
+
+    (void)done;
+    (void)total;
+    table->stop = run_check(&table->preparation);
+    return table->stop != SDB_OK;
+}
+
+static sdb_status take_options(struct file_table *table, sdb_import_options *options)
+{
+    const struct instance *instance = table->instance;
+    const bool is_builtin = instance->method == &sdb__method_read_csv ||
+                            instance->method == &sdb__method_read_json;
+    const uint32_t value_max = instance->sql->limits[SDB_LIMIT_VALUE_BYTES];
+    const char *name, *value;
+
+    *options = (sdb_import_options){.size = sizeof *options, .flags = SDB_IMPORT_SQL_MESSAGES,
+                                    .allocator = instance->allocator, .context = table,
+                                    .notice = is_builtin ? NULL : forward_notice,
+                                    .progress = check_preparation};
+    if (strcmp(instance->method->name, "read_json") == 0) options->format = SDB_IMPORT_JSON;
+    for (unsigned i = 0; sdb__file_option(instance, i, &name, &value); i++)
+        TRY(sdb_import_set(options, name, value));
+    if (!options->max_row_bytes) options->max_row_bytes = SDB_IMPORT_ROW_BYTES_DEFAULT;
+    if (value_max && options->max_row_bytes > value_max) options->max_row_bytes = value_max;
+    return SDB_OK;
+}
+
+static sdb_status declare(struct instance *instance, const sdb_reader *reader)
+{
+    const unsigned count = sdb_reader_columns(reader);
+    const uint32_t limit = instance->sql->limits[SDB_LIMIT_COLUMNS];
+    struct sql_text text = {.allocator = instance->allocator};
+    sdb_status status;
+
+    if (!count)
+        return IMPORT_FAIL(reader_options(reader), SDB_INVALID, "the file is empty, so it has no "
+                           "columns");
+    if (count > limit)
+        return IMPORT_FAIL(reader_options(reader), SDB_LIMIT, "too many columns: %u; the limit is "
+                           "%u", count, (unsigned)limit);
+    for (unsigned i = 0; i < count; i++) {
+        sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
+        sdb__text_name(&text, sdb_reader_name(reader, i));
+        sdb__text_add(&text, " ");
+        sdb__text_add(&text, sdb_reader_type_name(sdb_reader_column_type(reader, i)));
+    }
+    sdb__text_add_bytes(&text, ") STRICT", sizeof ") STRICT");
+    status = text.status;
+    if (status == SDB_OK) status = sdb__file_declare(instance, (const char *)text.buffer.data);
+    sdb__buffer_done(instance->allocator, &text.buffer);
+    return status;
+}
+
+static void close_table(struct instance *instance)
+{
+    struct file_table *table = instance->self;
+
+    sdb_reader_close(table->reader);
+    sdb__mem_free(instance->allocator, table);
+}
+
+static sdb_status infer(struct file_table *table, const char *path)
+{
+    sdb_import_options options;
+    sdb_status status;
+
+    sdb__file_begin_preparation(table->instance->sql, &table->preparation);
+    TRY(take_options(table, &options));
+    status = sdb_reader_open(path, &options, &table->reader);
+    TRY(status == SDB_CANCELLED && table->stop == SDB_TIMEOUT ? run_check(&table->preparation)
+                                                              : status);
+    table->rows = table->reader->total_rows;
+    sdb__reader_park(table->reader);
+    return declare(table->instance, table->reader);
+}
+
+sdb_status sdb__file_rows_open(struct instance *instance, bool is_new)
+{
+    struct file_table *table;
+    const char *path;
+    sdb_status status;
+
+    (void)is_new;
+    TRY(sdb__file_path(instance, &path));
+    table = sdb__mem_zalloc(instance->allocator, 1, sizeof *table);
+    if (!table) return SDB_NOMEM;
+    table->instance = instance;
+    instance->self = table;
+    status = infer(table, path);
+    if (status != SDB_OK) close_table(instance);
+    return status;
+}
+
+static uint64_t estimate(struct instance *instance)
+{
+    return ((const struct file_table *)instance->self)->rows;
+}
+
+/* ---- scans -------------------------------------------------------------------------------- */
+
+static int check_run(void *context, uint64_t done, uint64_t total)
+{
+    struct file_scan *scan = context;
+
+    (void)done;
+    (void)total;
+    scan->stop = run_check(scan->run);
+    return scan->stop != SDB_OK;
+}
+
+static sdb_status translate(const struct file_scan *scan, sdb_status status)
+{
+    if (status == SDB_CANCELLED && scan->stop == SDB_TIMEOUT) return run_check(scan->run);
+    if (status != SDB_INVALID && status != SDB_CONSTRAINT) return status;
+    scan->instance->sql->settings++; /* if the file has changed, a new plan will fit it */
+    return SDB_INVALID;
+}
+
+static void end_scan(struct file_scan *scan)
+{
+    sdb__read_ahead_close(scan->cursor.ahead);
+    sdb_reader_close(scan->reader);
+    scan->cursor = (struct file_cursor){0};
+    scan->reader = NULL;
+}
+
+static sdb_status start(struct instance *instance, const struct method_scan *request, void **cursor)
+{
+    const struct file_table *table = instance->self;
+    struct file_scan *scan = *cursor;
+
+    if (!scan) scan = *cursor = sdb__mem_zalloc(instance->allocator, 1, sizeof *scan);
+    if (!scan) return SDB_NOMEM;
+    end_scan(scan);
+    *scan = (struct file_scan){.instance = instance, .run = request->run,
+                               .cursor.width = instance->column_count};
+    TRY(translate(scan, sdb__reader_clone(table->reader, check_run, scan, &scan->reader)));
+    return sdb__read_ahead_open(scan->reader, request->needed, &scan->cursor.ahead);
+}
+
+static sdb_status next(void *cursor, struct method_batch *batch)
+{
+    struct file_scan *scan = cursor;
+
+    return translate(scan, sdb__file_cursor_next(&scan->cursor, batch));
+}
+
+static void close_cursor(void *cursor)
+{
+    struct file_scan *scan = cursor;
+
+    end_scan(scan);
+    sdb__mem_free(scan->instance->allocator, scan);
+}
+
+#define FILE_METHOD(function)                                                                      \
+    {.name = (function), .is_eponymous_only = true, .open = sdb__file_rows_open,                   \
+     .close = close_table, .estimate = estimate, .plan = sdb__file_rows_plan, .start = start,      \
+     .next = next, .close_cursor = close_cursor}
+
+const struct method sdb__method_read_csv = FILE_METHOD("read_csv");
+const struct method sdb__method_read_json = FILE_METHOD("read_json");
+
+/* ---- notices ------------------------------------------------------------------------------ */
+
+static void release_method(const struct method *method)
+{
+    const struct notified_method *own = (const struct notified_method *)method;
+
+    sdb__mem_free(own->allocator, own->memory);
+}
+
+sdb_status sdb_import_on_notice(sdb_sql *sql,
+                                void (*notice)(void *context, sdb_import_notice kind,
+                                               const char *text),
+                                void *context)
+{
+    for (const struct method *const *builtin = sdb__methods_import; *builtin; builtin++) {
+        struct notified_method *own;
+
+        if (!sdb__file_is_function(sql, (*builtin)->name)) continue;
+        own = sdb__mem_alloc(sql->allocator, sizeof *own);
+        if (!own) return SDB_NOMEM;
+        *own = (struct notified_method){**builtin, own, sql->allocator, notice, context};
+        TRY(sdb__method_register(sql, &own->method, release_method));
+    }
+    return SDB_OK;
+}

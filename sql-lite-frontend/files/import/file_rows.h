@@ -1,0 +1,25 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* file_rows.h: the rows of an sdb_reader as a table, for read_csv() and for sdb_import_table. */
+#ifndef SDB_SQL_FILES_IMPORT_FILE_ROWS_H
+#define SDB_SQL_FILES_IMPORT_FILE_ROWS_H
+
+#include "engine/formats/tabular/read_ahead.h"
+#include "sql-lite-frontend/method/method.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+
+/* A position in the batches of a reader. */
+struct file_cursor {
+    struct read_ahead *ahead;
+    const struct row_batch *batch; /* NULL: none yet */
+    unsigned at, width;
+};
+
+/* A row's rowid is the line on which it starts. */
+SDB_MUST_USE sdb_status sdb__file_cursor_next(struct file_cursor *cursor, struct method_batch *out);
+sdb_status sdb__file_rows_plan(struct instance *instance, struct method_path *path);
+
+/* The `open` of read_csv and read_json. */
+sdb_status sdb__file_rows_open(struct instance *instance, bool is_new);
+extern const struct method sdb__method_read_csv, sdb__method_read_json;
+
+#endif

@@ -1,0 +1,454 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * import_table.c: sdb_import_table: creates or finds the table, and loads it inside a savepoint.
+ *
+ * The first attempt uses the types of the first SAMPLE_ROWS rows, so most files are read once. If a
+ * later row contradicts them, the attempt is rolled back and repeated with the types of the whole
+ * file. The result is the same as if every row had been sampled.
+ */
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "engine/base/ascii.h"
+#include "sql-lite-frontend/files/import/table_load.h"
+#include "sql-lite-frontend/method/instance.h"
+#include "sql-lite-frontend/schema/strict.h"
+
+enum { SAMPLE_ROWS = 10000 };
+
+/* ---- statements --------------------------------------------------------------------------- */
+
+static struct sql_text new_text(const struct table_load *load, const char *start)
+{
+    struct sql_text text = {.allocator = load->options.allocator};
+
+    sdb__text_add(&text, start);
+    return text;
+}
+
+static sdb_status prepare(struct table_load *load, struct sql_text *text, sdb_stmt **out)
+{
+    sdb_status status = text->status;
+
+    if (status == SDB_OK)
+        status = sdb_stmt_prepare(load->sql, (const char *)text->buffer.data, text->buffer.size,
+                                  out, NULL);
+    sdb__buffer_done(text->allocator, &text->buffer);
+    return status;
+}
+
+sdb_status sdb__load_run(struct table_load *load, struct sql_text *text)
+{
+    sdb_stmt *stmt = NULL;
+    sdb_status status = prepare(load, text, &stmt);
+
+    while (status == SDB_OK) status = sdb_stmt_step(stmt);
+    sdb_stmt_free(stmt);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+struct sql_text sdb__load_insert_text(const struct table_load *load)
+{
+    const bool skips = load->options.flags & SDB_IMPORT_KEEP_GOING && load->reader;
+    struct sql_text text = new_text(load, skips ? "INSERT OR IGNORE INTO " : "INSERT INTO ");
+
+    sdb__text_name(&text, load->table);
+    for (unsigned i = 0; i < load->count; i++) {
+        sdb__text_add(&text, i ? ", " : "(");
+        sdb__text_name(&text, load->names[i]);
+    }
+    sdb__text_add(&text, ") SELECT * FROM ");
+    return text;
+}
+
+/* ---- the table ---------------------------------------------------------------------------- */
+
+/* How cells are read for a column with this declared type. */
+static uint8_t reader_type_of(const char *declared)
+{
+    static const uint8_t by_strict_type[] = {
+        [STRICT_INT] = SDB_READER_INTEGER,     [STRICT_INTEGER] = SDB_READER_INTEGER,
+        [STRICT_REAL] = SDB_READER_REAL,       [STRICT_TEXT] = SDB_READER_TEXT,
+        [STRICT_BLOB] = TYPE_INFERRED,         [STRICT_ANY] = TYPE_INFERRED,
+        [STRICT_BOOLEAN] = SDB_READER_BOOLEAN, [STRICT_DATE] = SDB_READER_DATE,
+        [STRICT_TIMESTAMP] = SDB_READER_TIMESTAMP, [STRICT_DECIMAL] = SDB_READER_DECIMAL,
+        [STRICT_UUID] = SDB_READER_TEXT};
+    const enum affinity affinity = sdb__affinity_of(declared);
+    struct strict strict;
+
+    if (sdb__strict_find(declared, &strict) && strict.type && strict.type < sizeof by_strict_type)
+        return by_strict_type[strict.type];
+    if (affinity == AFFINITY_TEXT) return SDB_READER_TEXT;
+    if (affinity == AFFINITY_REAL) return SDB_READER_REAL;
+    /* POINT has integer affinity, too. */
+    if (affinity == AFFINITY_INTEGER && ascii_casecmp(declared, "point") != 0)
+        return SDB_READER_INTEGER;
+    if (ascii_casecmp(declared, "datetime") == 0) return SDB_READER_TIMESTAMP;
+    if (ascii_casecmp(declared, "bool") == 0) return SDB_READER_BOOLEAN;
+    return ascii_ncasecmp(declared, "numeric", 7) == 0 ? SDB_READER_DECIMAL : TYPE_INFERRED;
+}
+
+static struct target_column describe_column(const char *name, const char *declared, bool is_strict)
+{
+    const uint8_t type = reader_type_of(declared);
+    /* Only a STRICT table stores a DECIMAL as text. */
+    const bool is_numeric = type == SDB_READER_DECIMAL && !is_strict;
+
+    return (struct target_column){name, is_numeric ? SDB_READER_REAL : type, is_numeric};
+}
+
+static const char *keep_column(struct table_load *load, sdb_stmt *stmt, unsigned column)
+{
+    const sdb_slice text = sdb_stmt_text(stmt, column);
+
+    return sdb__string_keep(&load->arena, text.size ? text.data : "", text.size);
+}
+
+static sdb_status find_target(struct table_load *load)
+{
+    struct sql_text text = new_text(load, "SELECT name, type, count(*) OVER () "
+                                          "FROM pragma_table_info(");
+    struct target_column *columns = NULL;
+    struct table *table = NULL;
+    sdb_stmt *stmt = NULL;
+    sdb_status status;
+    bool is_strict;
+
+    sdb__text_quote(&text, load->table, '\'');
+    sdb__text_add(&text, ")");
+    status = prepare(load, &text, &stmt); /* which also reads the current schema */
+    if (status == SDB_OK)
+        status = sdb__schema_use(load->sql->schema, DATABASE_ANY, load->table, &table);
+    if (status == SDB_OK && !table) status = SDB_END;
+    load->is_view = table && table->is_view;
+    is_strict = table && table->strict;
+    load->uses_vectors = table ? table_has_engine(table)
+                               : load->engine && sdb__engine_find(load->engine);
+    while (status == SDB_OK && (status = sdb_stmt_step(stmt)) == SDB_OK) {
+        const char *name = keep_column(load, stmt, 0), *type = keep_column(load, stmt, 1);
+
+        if (!columns)
+            columns = sdb__arena_alloc(&load->arena,
+                                       (size_t)sdb_stmt_int(stmt, 2) * sizeof *columns);
+        if (columns && name && type)
+            columns[load->target.count++] = describe_column(name, type, is_strict);
+        else
+            status = SDB_NOMEM;
+    }
+    sdb_stmt_free(stmt);
+    load->target.columns = columns;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status create_table(struct table_load *load)
+{
+    struct sql_text text = new_text(load, "CREATE TABLE ");
+
+    sdb__text_word(&text, load->table);
+    for (unsigned i = 0; i < load->count; i++) {
+        sdb__text_add(&text, i ? ", " : "(");
+        sdb__text_word(&text, load->names[i]);
+        sdb__text_add(&text, " ");
+        sdb__text_add(&text, load->types[i]);
+    }
+    sdb__text_add(&text, ") STRICT");
+    if (load->engine) sdb__text_add(&text, ", ENGINE = ");
+    for (const char *at = load->engine; at && *at; at++)
+        sdb__text_add_bytes(&text, &(char){(char)(*at == '-' ? '_' : ascii_to_upper(*at))}, 1);
+    return sdb__load_run(load, &text);
+}
+
+static sdb_status match_columns(struct table_load *load)
+{
+    const sdb_import_options *o = &load->options;
+    const struct phrase table = sdb__import_excerpt(load->table, strlen(load->table));
+    const char *unknown = NULL;
+    unsigned known = 0;
+
+    if (load->is_positional && load->count != load->target.count)
+        return IMPORT_FAIL(o, SDB_INVALID,
+                           "the file has no header and %u column%s, but table %s has %u",
+                           load->count, plural(load->count), table.text, load->target.count);
+    for (unsigned i = 0; i < load->count; i++) {
+        if (sdb__target_find(load->target, load->names[i], strlen(load->names[i])))
+            known++;
+        else if (!unknown)
+            unknown = load->names[i];
+    }
+    if (unknown && !known && load->reader && load->reader->layout.has_header)
+        return IMPORT_FAIL(o, SDB_INVALID,
+                           "table %s has none of the columns that the first row names, such as %s; "
+                           "to load by position, use %s, and %s if that row is a header",
+                           table.text, EXCERPT(unknown, strlen(unknown)),
+                           OPTION(o, "no-header", NULL), OPTION(o, "skip", "1"));
+    if (unknown)
+        return IMPORT_FAIL(o, SDB_INVALID,
+                           "table %s has no column %s; add it with ALTER TABLE, or "
+                           "import into a new table",
+                           table.text, EXCERPT(unknown, strlen(unknown)));
+    return SDB_OK;
+}
+
+static void report_missing_columns(const struct table_load *load)
+{
+    const unsigned missing = load->target.count - load->count;
+
+    for (unsigned i = 0; i < load->target.count; i++) {
+        const char *name = load->target.columns[i].name;
+        unsigned k = 0;
+
+        while (k < load->count && ascii_casecmp(load->names[k], name) != 0) k++;
+        if (k < load->count) continue;
+        IMPORT_WARN(&load->options, "the file lacks %u column%s of the table (%s%s); defaults were "
+                    "used", missing, plural(missing), EXCERPT(name, strlen(name)),
+                    missing > 1 ? ", ..." : "");
+        return;
+    }
+}
+
+static sdb_status make_room(struct table_load *load, unsigned count)
+{
+    const uint64_t limit = sdb_sql_limit(load->sql, SDB_LIMIT_COLUMNS);
+
+    if (count > limit)
+        return IMPORT_FAIL(&load->options, SDB_LIMIT, "too many columns: %u; a table can have at "
+                           "most %u", count, (unsigned)limit);
+    load->count = count;
+    load->names = sdb__arena_alloc(&load->arena, (count + 1) * sizeof *load->names);
+    load->types = sdb__arena_alloc(&load->arena, (count + 1) * sizeof *load->types);
+    return load->names && load->types ? SDB_OK : SDB_NOMEM;
+}
+
+/* A series needs a TIMESTAMP, and daily data has only a DATE. */
+static sdb_status choose_series_time(struct table_load *load)
+{
+    unsigned date = load->count;
+
+    for (unsigned i = load->count; i--;) {
+        if (strcmp(load->types[i], "TIMESTAMP") == 0) return SDB_OK;
+        if (strcmp(load->types[i], "DATE") == 0) date = i;
+    }
+    if (date == load->count)
+        return IMPORT_FAIL(&load->options, SDB_INVALID,
+                           "a series needs a TIMESTAMP column, but no column has only times%s%s",
+                           load->reader ? "; to find the cell that does not fit, use " : "",
+                           load->reader ? OPTION(&load->options, "types", "NAME:timestamp") : "");
+    load->types[date] = "TIMESTAMP";
+    return SDB_OK;
+}
+
+static sdb_status prepare_table(struct table_load *load)
+{
+    if (!load->target.count && load->engine && ascii_casecmp(load->engine, "series") == 0)
+        TRY(choose_series_time(load));
+    TRY(load->target.count ? match_columns(load) : create_table(load));
+    return sdb__series_tally_begin(&load->tally, load->sql, load->table);
+}
+
+/* A series merges rows with the same tags and time. Only its definition can ask for that. */
+static sdb_status check_series_rows(struct table_load *load)
+{
+    const sdb_import_options *o = &load->options;
+    const struct series_tally *tally = &load->tally;
+
+    TRY(sdb__series_tally_count(&load->tally, load->rows_inserted));
+    if (tally->merged && !tally->has_policy)
+        return IMPORT_FAIL(o, SDB_CONSTRAINT,
+                           "%llu row%s would replace another with the same tags and time; only "
+                           "TEXT columns are tags, so make an id column TEXT with %s, or allow "
+                           "merging with ENGINE = SERIES(duplicates = last)",
+                           (unsigned long long)tally->merged, plural(tally->merged),
+                           load->reader && !load->target.count ? OPTION(o, "types", "NAME:text")
+                                                               : "CREATE TABLE");
+    if (tally->merged)
+        IMPORT_WARN(o, "merged %llu row%s into another with the same tags and time, by the table's "
+                    "duplicates option", (unsigned long long)tally->merged, plural(tally->merged));
+    if (tally->expired)
+        IMPORT_WARN(o, "left out %llu row%s older than the table's retention, which only rollups "
+                    "keep", (unsigned long long)tally->expired, plural(tally->expired));
+    load->rows_read -= load->rows_inserted - tally->stored;
+    load->rows_inserted = tally->stored;
+    return SDB_OK;
+}
+
+/* ---- CSV and JSON ------------------------------------------------------------------------- */
+
+static sdb_status attempt(struct table_load *load)
+{
+    const sdb_reader *reader = load->reader;
+
+    TRY(make_room(load, sdb_reader_columns(reader)));
+    if (!load->count && load->target.count && !reader->total_rows) return SDB_OK;
+    if (!load->count)
+        return IMPORT_FAIL(&load->options, SDB_INVALID, "the file is empty, so it has no columns");
+    for (unsigned i = 0; i < load->count; i++) {
+        load->names[i] = sdb_reader_name(reader, i);
+        load->types[i] = sdb_reader_type_name(sdb_reader_column_type(reader, i));
+    }
+    load->is_positional = reader->layout.format == SDB_IMPORT_CSV && !reader->layout.has_header;
+    TRY(prepare_table(load));
+    return sdb__load_rows(load);
+}
+
+static sdb_status undo_attempt(struct table_load *load)
+{
+    struct sql_text text;
+
+    sdb__series_tally_done(&load->tally);
+    TRY(sdb_sql_exec(load->sql, "ROLLBACK TO " LOAD_SAVEPOINT, NULL, NULL));
+    if (!load->options.batch_rows || load->target.count) return SDB_OK;
+    text = new_text(load, "DROP TABLE IF EXISTS main.");
+    sdb__text_name(&text, load->table);
+    return sdb__load_run(load, &text);
+}
+
+/*
+ * The reader runs ahead, so a misleading sample may also be why a row was refused. A bulk insert
+ * does not say which row it refused; inserting them one by one does.
+ */
+static bool must_retry(const struct table_load *load, sdb_status status)
+{
+    if (!sdb_sql_txn(load->sql)) return false; /* after ON CONFLICT ROLLBACK */
+    if (status == SDB_CONSTRAINT) return load->reader->must_restart || load->uses_vectors;
+    return status == SDB_OK && load->reader->must_restart;
+}
+
+static sdb_status load_text(struct table_load *load)
+{
+    sdb_status status;
+
+    load->options.flags &= ~(unsigned)(SDB_IMPORT_TEXT | SDB_IMPORT_DOCUMENTS);
+    if (load->uses_vectors) load->options.batch_rows = 0;
+    /* A bulk insert cannot skip the rows that a constraint refuses. */
+    if (load->options.flags & SDB_IMPORT_KEEP_GOING) load->uses_vectors = false;
+    TRY(sdb__reader_begin(load->path, &load->options, load->target, &load->reader));
+    /* Committed batches can be taken back only by dropping a new table. */
+    TRY(sdb__reader_infer(load->reader, load->options.batch_rows && load->target.count
+                                            ? UINT64_MAX : SAMPLE_ROWS));
+    status = attempt(load);
+    for (int retries = 0; retries < 2 && must_retry(load, status); retries++) {
+        if (status == SDB_CONSTRAINT) load->uses_vectors = false;
+        TRY(undo_attempt(load));
+        TRY(sdb__reader_infer(load->reader, UINT64_MAX));
+        status = attempt(load);
+    }
+    return status;
+}
+
+/* ---- Parquet ------------------------------------------------------------------------------ */
+
+static bool is_parquet(const struct table_load *load)
+{
+    char magic[5] = "";
+    struct stat facts;
+    int fd;
+
+    if (load->options.format) return load->options.format == SDB_IMPORT_PARQUET;
+    if (sdb__path_has_extension(load->path, ".parquet")) return true;
+    if (!load->path || stat(load->path, &facts) != 0 || !S_ISREG(facts.st_mode)) return false;
+    fd = open(load->path, O_RDONLY | O_CLOEXEC);
+    if (fd < 0) return false;
+    if (read(fd, magic, sizeof magic) < 0) magic[0] = 0;
+    (void)close(fd);
+    return memcmp(magic, "PAR1\x15", sizeof magic) == 0;
+}
+
+static void add_parquet_call(const struct table_load *load, struct sql_text *text)
+{
+    sdb__text_add(text, "read_parquet(");
+    sdb__text_quote(text, load->path, '\'');
+    sdb__text_add(text, ")");
+}
+
+static sdb_status take_parquet_columns(struct table_load *load, const sdb_stmt *stmt)
+{
+    TRY(make_room(load, sdb_stmt_columns(stmt)));
+    for (unsigned i = 0; i < load->count; i++) {
+        const char *name = sdb_stmt_name(stmt, i), *type = sdb_stmt_declared(stmt, i);
+
+        if (!type) type = "ANY";
+        load->names[i] = sdb__string_keep(&load->arena, name, strlen(name));
+        load->types[i] = sdb__string_keep(&load->arena, type, strlen(type));
+        if (!load->names[i] || !load->types[i]) return SDB_NOMEM;
+    }
+    return SDB_OK;
+}
+
+static sdb_status load_parquet(struct table_load *load)
+{
+    struct sql_text text;
+    sdb_stmt *stmt = NULL;
+    sdb_status status;
+
+    if (!load->path)
+        return FAIL(SDB_INVALID, "Parquet cannot be read from standard input; give a file name");
+    text = new_text(load, "SELECT * FROM ");
+    add_parquet_call(load, &text);
+    status = prepare(load, &text, &stmt);
+    if (status == SDB_OK) status = take_parquet_columns(load, stmt);
+    sdb_stmt_free(stmt);
+    TRY(status);
+    TRY(prepare_table(load));
+    text = sdb__load_insert_text(load);
+    add_parquet_call(load, &text);
+    TRY(sdb__load_run(load, &text));
+    load->rows_read = load->rows_inserted = (uint64_t)sdb_sql_changes(load->sql);
+    return SDB_OK;
+}
+
+/* ---- the whole load ----------------------------------------------------------------------- */
+
+static sdb_status check_engine(const struct table_load *load)
+{
+    for (const char *at = load->engine; at && *at; at++)
+        if (!ascii_is_alpha(*at) && *at != '_' && *at != '-')
+            return FAIL(SDB_INVALID, "unknown table engine %s",
+                        EXCERPT(load->engine, strlen(load->engine)));
+    return *load->table ? SDB_OK : FAIL(SDB_INVALID, "the table name is empty");
+}
+
+static sdb_status load_file(struct table_load *load)
+{
+    TRY(find_target(load));
+    if (load->engine && load->target.count)
+        IMPORT_WARN(&load->options, "table %s exists, so it keeps its engine",
+                    EXCERPT(load->table, strlen(load->table)));
+    TRY(is_parquet(load) ? load_parquet(load) : load_text(load));
+    if (load->tally.table) TRY(check_series_rows(load));
+    if (load->count) report_missing_columns(load);
+    if (load->is_view) load->rows_inserted = load->rows_read;
+    if (load->rows_inserted < load->rows_read)
+        IMPORT_WARN(&load->options, "skipped %llu row%s because of the table's constraints",
+                    (unsigned long long)(load->rows_read - load->rows_inserted),
+                    plural(load->rows_read - load->rows_inserted));
+    return sdb_sql_exec(load->sql, "RELEASE " LOAD_SAVEPOINT, NULL, NULL);
+}
+
+sdb_status sdb_import_table(sdb_sql *sql, const char *path, const char *table, const char *engine,
+                            const sdb_import_options *options, sdb_import_result *out_result)
+{
+    struct table_load load = {.sql = sql, .path = path, .table = table, .engine = engine};
+    const bool owns_txn = !sdb_sql_txn(sql);
+    sdb_import_result result;
+    sdb_status status;
+
+    TRY(sdb__import_configure(options, path, &load.options));
+    if (!options || !options->allocator) load.options.allocator = sql->allocator;
+    load.arena.allocator = load.options.allocator;
+    TRY(check_engine(&load));
+    TRY(sdb_sql_exec(sql, "SAVEPOINT " LOAD_SAVEPOINT, NULL, NULL));
+    status = load_file(&load);
+    sdb__series_tally_done(&load.tally);
+    if (status != SDB_OK && sdb_sql_txn(sql))
+        ASIDE(sdb_sql_exec(sql, owns_txn ? "ROLLBACK" : "ROLLBACK TO " LOAD_SAVEPOINT "; RELEASE "
+                                                        LOAD_SAVEPOINT, NULL, NULL));
+    result = (sdb_import_result){sizeof result, load.rows_inserted, 0, load.count,
+                                 !load.target.count};
+    if (load.reader)
+        result.skipped = sdb_reader_skipped(load.reader) + load.rows_read - load.rows_inserted;
+    if (status == SDB_OK && out_result) sdb__mem_give(out_result, &result, sizeof result);
+    sdb_reader_close(load.reader);
+    sdb__arena_done(&load.arena);
+    return status;
+}

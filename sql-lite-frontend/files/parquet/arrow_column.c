@@ -1,0 +1,243 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* arrow_column.c: SQL values and typed vectors in Arrow's layout. */
+#include "sql-lite-frontend/files/parquet/arrow_column.h"
+
+#include "engine/base/ascii.h"
+#include "engine/base/c_locale.h"
+#include "engine/base/status.h"
+#include "engine/formats/parquet/parquet_convert.h"
+
+__extension__ typedef __int128 int128;
+
+static const sdb_allocator *const memory = &sdb__mem_default;
+
+void sdb__arrow_column_clear(struct arrow_column *c)
+{
+    sdb__mem_free(memory, c->there);
+    sdb__mem_free(memory, c->numbers);
+    sdb__mem_free(memory, c->ends);
+    sdb__mem_free(memory, c->bytes);
+    if (c->texts.allocator) sdb__arena_done(&c->texts);
+    *c = (struct arrow_column){.format = c->format, .strict = c->strict, .name = c->name,
+                               .is_declared = c->is_declared, .has_nanos = c->has_nanos};
+}
+
+static bool has_bytes(const struct arrow_column *c) { return c->format == 'u' || c->format == 'z'; }
+
+/* A column whose type is still unknown gets the buffers of both layouts. */
+sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows)
+{
+    const bool may_have_bytes = !c->format || has_bytes(c);
+
+    c->there = sdb__mem_zalloc(memory, rows / 8 + 1, 1);
+    c->numbers = sdb__mem_zalloc(memory, has_bytes(c) ? 1 : rows + 1,
+                                 c->format == 'd' ? sizeof(int128) : sizeof *c->numbers);
+    c->ends = sdb__mem_zalloc(memory, may_have_bytes ? rows + 2 : 1, sizeof *c->ends);
+    c->texts.allocator = memory;
+    if (!c->there || !c->numbers || !c->ends) return SDB_NOMEM;
+    return sdb__mem_reserve(memory, (void *)&c->bytes, &c->capacity, 64, 1);
+}
+
+static sdb_status fail_inexact(const struct arrow_column *c)
+{
+    return FAIL(SDB_INVALID,
+                "column \"%s\" has a value that its Arrow type cannot represent; use CAST",
+                c->name);
+}
+
+/* ---- numbers and text --------------------------------------------------------------------- */
+
+static bool fits_int64(double real)
+{
+    return real >= -0x1p63 && real < 0x1p63 && (double)(int64_t)real == real;
+}
+
+static sdb_status put_as_real(struct arrow_column *c, uint64_t row, int64_t integer)
+{
+    const double real = (double)integer;
+
+    if (!fits_int64(real) || (int64_t)real != integer) return fail_inexact(c);
+    memcpy(&c->numbers[row], &real, sizeof real);
+    return SDB_OK;
+}
+
+static sdb_status widen_to_reals(struct arrow_column *c, uint64_t rows)
+{
+    for (uint64_t i = 0; i < rows; i++) TRY(put_as_real(c, i, c->numbers[i]));
+    c->format = 'g';
+    return SDB_OK;
+}
+
+/* The text of a real has 15 digits, so it must read back as the same number. */
+static sdb_status number_to_text(struct arrow_column *c, struct value *v)
+{
+    const struct value number = *v;
+    const char *text;
+
+    sdb__arena_reset(&c->texts);
+    TRY(sdb__value_to_text(&c->texts, &number, v));
+    if (number.type == VALUE_INT) return SDB_OK;
+    text = sdb__string_keep(&c->texts, v->data, v->size);
+    if (!text) return SDB_NOMEM;
+    return c_strtod(text, NULL) == number.r ? SDB_OK : fail_inexact(c);
+}
+
+static sdb_status add_bytes(struct arrow_column *c, struct value v, uint64_t row)
+{
+    if (value_is_number(&v)) TRY(number_to_text(c, &v));
+    if (c->format == 'u' && !sdb__parquet_is_utf8(v.data, v.size))
+        return FAIL(SDB_INVALID, "column \"%s\" has text that is not valid UTF-8; CAST it AS BLOB",
+                    c->name);
+    if (v.size > INT32_MAX - c->size)
+        return FAIL(SDB_LIMIT,
+                    "column \"%s\" has a value larger than 1 GiB, the limit for Arrow export",
+                    c->name);
+    TRY(sdb__mem_reserve(memory, (void *)&c->bytes, &c->capacity, c->size + v.size, 1));
+    if (v.size) memcpy(c->bytes + c->size, v.data, v.size);
+    c->size += v.size;
+    c->ends[row + 1] = (int32_t)c->size;
+    return SDB_OK;
+}
+
+/* ---- the types of STRICT tables ----------------------------------------------------------- */
+
+static sdb_status put_timestamp(struct arrow_column *c, const struct value *v, uint64_t row,
+                                bool is_settled)
+{
+    enum { FRACTION = 20, NANO_DIGITS = 9 };
+    int128 nanos = (int64_t)sdb__strict_days(v->data) * 86400 + sdb__strict_seconds(v->data);
+    int64_t fraction = 0;
+
+    for (uint32_t i = FRACTION; i < FRACTION + NANO_DIGITS; i++)
+        fraction = 10 * fraction + (i < v->size ? v->data[i] - '0' : 0);
+    if (!c->has_nanos && fraction % 1000 == 0) {
+        c->numbers[row] = (int64_t)nanos * 1000000 + fraction / 1000;
+        return SDB_OK;
+    }
+    for (uint64_t i = 0; !c->has_nanos && !is_settled && i < row; i++)
+        if (__builtin_mul_overflow(c->numbers[i], 1000, &c->numbers[i])) return fail_inexact(c);
+    c->has_nanos = c->has_nanos || !is_settled;
+    nanos = nanos * 1000000000 + fraction;
+    c->numbers[row] = (int64_t)nanos;
+    return c->has_nanos && c->numbers[row] == nanos ? SDB_OK : fail_inexact(c);
+}
+
+/* False: the text is not in the form that the type stores, with exactly its digits and places. */
+static bool put_decimal(struct arrow_column *c, const struct value *v, uint64_t row)
+{
+    const unsigned places = c->strict.places;
+    const uint32_t first = v->size && v->data[0] == '-';
+    const uint32_t point = places ? v->size - places - 1 : v->size;
+    unsigned digits = 0;
+    int128 n = 0;
+
+    if (point > v->size || point <= first || (places && v->data[point] != '.')) return false;
+    for (uint32_t i = first; i < v->size; i++) {
+        if (i == point) continue;
+        digits += n || v->data[i] != '0';
+        if (!ascii_is_digit(v->data[i]) || digits > c->strict.precision) return false;
+        n = 10 * n + (v->data[i] - '0');
+    }
+    if (first) n = -n;
+    memcpy(&c->numbers[2 * row], &n, sizeof n);
+    return true;
+}
+
+/* A compound query, or a damaged file, may have values of other types in such a column. */
+static sdb_status add_strict(struct arrow_column *c, struct value v, uint64_t row, bool is_settled)
+{
+    sdb_status status;
+
+    if (c->format == 'd' && v.type == VALUE_TEXT && put_decimal(c, &v, row)) return SDB_OK;
+    if (c->format != 'b' && value_is_number(&v))
+        TRY(number_to_text(c, &v));
+    else
+        sdb__arena_reset(&c->texts);
+    status = sdb__strict_take(c->strict, &c->texts, &v);
+    TRY(status == SDB_END ? fail_inexact(c) : status);
+    if (c->format == 't') return put_timestamp(c, &v, row, is_settled);
+    if (c->format == 'd') return put_decimal(c, &v, row) ? SDB_OK : fail_inexact(c);
+    if (c->format == 'b')
+        ((uint8_t *)c->numbers)[row / 8] |= (uint8_t)(v.i << row % 8);
+    else
+        ((int32_t *)c->numbers)[row] = sdb__strict_days(v.data);
+    return SDB_OK;
+}
+
+/* ---- adding rows -------------------------------------------------------------------------- */
+
+sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_t row,
+                                 bool is_settled)
+{
+    static const char formats[] = {[VALUE_INT] = 'l', [VALUE_REAL] = 'g', [VALUE_TEXT] = 'u',
+                                   [VALUE_BLOB] = 'z'};
+
+    if (v.type == VALUE_NULL) {
+        if (has_bytes(c)) c->ends[row + 1] = (int32_t)c->size;
+        c->nulls++;
+        return SDB_OK;
+    }
+    if (!c->format) c->format = formats[v.type];
+    if (c->format == 'l' && v.type == VALUE_REAL && !is_settled && !c->is_declared)
+        TRY(widen_to_reals(c, row));
+    if (c->format == 'l' && v.type == VALUE_REAL && fits_int64(v.r)) v = value_int((int64_t)v.r);
+    if ((c->format == 'l' && v.type != VALUE_INT) || (c->format == 'g' && !value_is_number(&v)) ||
+        (c->format == 'u' && v.type == VALUE_BLOB))
+        return FAIL(SDB_INVALID, "column \"%s\" has values of several types, but an Arrow column "
+                    "has one; use CAST", c->name);
+    c->there[row / 8] |= (uint8_t)(1u << row % 8);
+    if (c->strict.type) return add_strict(c, v, row, is_settled);
+    if (has_bytes(c)) return add_bytes(c, v, row);
+    if (c->format == 'g' && v.type == VALUE_INT) return put_as_real(c, row, v.i);
+    c->numbers[row] = v.i; /* or the bits of a real */
+    return SDB_OK;
+}
+
+static void set_bits(uint8_t *bits, uint64_t from, uint64_t to)
+{
+    for (; from < to && from % 8; from++) bits[from / 8] |= (uint8_t)(1u << from % 8);
+    for (; from < to && to % 8; to--) bits[(to - 1) / 8] |= (uint8_t)(1u << (to - 1) % 8);
+    memset(bits + from / 8, 0xff, (to - from) / 8);
+}
+
+/* The vector's slots have the layout of the column, except that Arrow's dates have 32 bits. */
+static void copy_numbers(struct arrow_column *c, const struct vector *v, struct selection s,
+                         uint64_t row)
+{
+    const bool is_date = c->format == 'D';
+    int32_t *days = (int32_t *)c->numbers + row;
+
+    if (is_date)
+        for (unsigned i = 0; i < s.count; i++) days[i] = (int32_t)v->ints[s.rows[i]];
+    else if (selection_is_dense(s))
+        memcpy(c->numbers + row, v->ints, s.count * sizeof *v->ints);
+    else
+        for (unsigned i = 0; i < s.count; i++)
+            memcpy(&c->numbers[row + i], &v->ints[s.rows[i]], sizeof *v->ints);
+    set_bits(c->there, row, row + s.count);
+    for (unsigned i = 0; v->nulls && i < s.count; i++) {
+        if (!v->nulls[s.rows[i]]) continue;
+        c->there[(row + i) / 8] ^= (uint8_t)(1u << (row + i) % 8);
+        c->nulls++;
+        if (is_date)
+            days[i] = 0;
+        else
+            c->numbers[row + i] = 0;
+    }
+}
+
+sdb_status sdb__arrow_column_add_vector(struct arrow_column *c, const struct vector *v,
+                                        struct selection s, uint64_t row, bool is_settled)
+{
+    uint8_t date[VECTOR_DATE_SIZE];
+
+    if ((c->format == 'l' && v->type == VECTOR_INT) ||
+        (c->format == 'D' && v->type == VECTOR_DATE) ||
+        (c->format == 'g' && (v->type == VECTOR_REAL || v->type == VECTOR_NUMERIC))) {
+        copy_numbers(c, v, s, row);
+        return SDB_OK;
+    }
+    for (unsigned i = 0; i < s.count; i++)
+        TRY(sdb__arrow_column_add(c, sdb__vector_get(v, s.rows[i], date), row + i, is_settled));
+    return SDB_OK;
+}

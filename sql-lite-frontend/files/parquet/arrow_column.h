@@ -1,0 +1,55 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * arrow_column.h: builds one column of a result in Arrow's layout, from values or typed vectors.
+ *
+ * A value is converted only if that is exact. Until the type is settled, an undeclared column may
+ * change from int64 to float64, and a timestamp from microseconds to nanoseconds.
+ */
+#ifndef SDB_SQL_FILES_PARQUET_ARROW_COLUMN_H
+#define SDB_SQL_FILES_PARQUET_ARROW_COLUMN_H
+
+#include <sdb/arrow.h>
+
+#include "engine/batch/vector.h"
+#include "sql-lite-frontend/schema/strict.h"
+
+/* The buffers come from sdb__mem_default, because a batch may outlive the database. */
+struct arrow_column {
+    /* Arrow's l, g, u, z, b or d; D for a date; t for a timestamp; 0 until a value is not NULL. */
+    char format;
+    struct strict strict; /* of b, d, D and t */
+    bool is_declared;     /* `format` comes from the column's declaration */
+    bool has_nanos;
+    char *name;
+    uint8_t *there;       /* the validity bitmap */
+    int64_t *numbers;     /* or reals, bits, days; two for a decimal */
+    int32_t *ends;        /* offsets into `bytes`, one more than rows */
+    char *bytes;
+    size_t size, capacity;
+    int64_t nulls;
+    struct arena texts;   /* scratch */
+};
+
+/* Allocates the buffers for a batch. Clear the column afterwards, also after a failure. */
+SDB_MUST_USE sdb_status sdb__arrow_column_begin(struct arrow_column *c, uint64_t rows);
+/* Frees the buffers that have not been taken, and keeps the name and type. */
+void sdb__arrow_column_clear(struct arrow_column *c);
+
+/* Rows are added in order. SDB_INVALID: the value does not fit the column's type. */
+SDB_MUST_USE sdb_status sdb__arrow_column_add(struct arrow_column *c, struct value v, uint64_t row,
+                                              bool is_settled);
+SDB_MUST_USE sdb_status sdb__arrow_column_add_vector(struct arrow_column *c, const struct vector *v,
+                                                     struct selection s, uint64_t row,
+                                                     bool is_settled);
+
+/* ---- api/arrow.c -------------------------------------------------------------------------- */
+
+/* As sdb_stmt_arrow, but a batch also ends after `bytes` bytes of text. */
+SDB_MUST_USE sdb_status sdb__arrow_open(sdb_stmt *stmt, uint64_t rows, uint64_t bytes,
+                                        struct ArrowArrayStream *out_stream);
+/* As get_next of that stream, with a status. It must not be called again after a failure. */
+SDB_MUST_USE sdb_status sdb__arrow_next(struct ArrowArrayStream *stream, struct ArrowArray *out);
+/* The names and types of its columns. */
+const struct arrow_column *sdb__arrow_columns(const struct ArrowArrayStream *stream);
+
+#endif

@@ -1,0 +1,161 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* arrow_insert.c: feeds an Arrow stream to a bulk insert (sdb/arrow.h). */
+#include "engine/base/status.h"
+#include "engine/formats/parquet/parquet_convert.h"
+#include "sql-lite-frontend/dml/bulk_insert.h"
+#include "sql-lite-frontend/files/parquet/arrow_field.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/schema/connection.h"
+
+#define SAVEPOINT_NAME "sdb_arrow_insert"
+
+struct feeder {
+    struct ArrowArrayStream *stream;
+    struct ArrowSchema schema;
+    struct ArrowArray batch;
+    int64_t row; /* the next one in the batch */
+    struct arrow_field root;
+    struct parquet_env env;
+    struct arena arena;
+    struct arrow_reading reading;
+    struct vector_buffer *buffers;
+    struct vector *vectors;
+};
+
+static sdb_status check_stream(struct ArrowArrayStream *stream, int error)
+{
+    const char *message = error && stream->get_last_error ? stream->get_last_error(stream) : NULL;
+
+    if (!error) return SDB_OK;
+    return FAIL(SDB_IO, "the Arrow stream failed: %s", message ? message : strerror(error));
+}
+
+static sdb_status next_batch(struct feeder *f)
+{
+    struct ArrowArray batch = {0};
+
+    if (f->batch.release) f->batch.release(&f->batch);
+    f->batch = batch;
+    f->row = 0;
+    TRY(check_stream(f->stream, f->stream->get_next(f->stream, &batch)));
+    if (!batch.release) return SDB_END;
+    f->batch = batch;
+    TRY(sdb__arrow_field_check(&f->root, &f->batch, 0));
+    return batch.null_count > 0 ? FAIL(SDB_INVALID, "an Arrow batch has rows that are null")
+                                : SDB_OK;
+}
+
+static sdb_status next_vectors(void *context, const struct vector **out_columns,
+                               unsigned *out_count)
+{
+    struct feeder *f = context;
+
+    while (f->row == f->batch.length) TRY(next_batch(f));
+    *out_count = f->batch.length - f->row < VECTOR_ROWS ? (unsigned)(f->batch.length - f->row)
+                                                        : VECTOR_ROWS;
+    *out_columns = f->vectors;
+    sdb__arena_reset(&f->reading.texts);
+    for (unsigned i = 0; i < f->root.child_count; i++) {
+        const struct arrow_field *field = &f->root.children[i];
+        sdb_status status = sdb__arrow_field_read(&f->reading, field, f->batch.children[i],
+                                                  f->batch.offset + f->row, *out_count,
+                                                  &f->buffers[i], &f->vectors[i]);
+
+        if (status == SDB_OK) continue;
+        status = status == SDB_CORRUPT ? SDB_INVALID : sdb__parquet_env_explain(&f->env, status);
+        return sdb__status_add(status, "column \"%.60s\"", field->name);
+    }
+    f->row += *out_count;
+    return SDB_OK;
+}
+
+static sdb_status create_table(sdb_sql *sql, struct feeder *f, const char *table, unsigned flags)
+{
+    struct sql_text text = {.allocator = sql->allocator};
+    const char *statement;
+
+    sdb__text_add(&text, "CREATE TABLE IF NOT EXISTS ");
+    sdb__text_name(&text, table);
+    for (unsigned i = 0; i < f->root.child_count; i++) {
+        char type[PARQUET_TYPE_NAME_SIZE];
+
+        sdb__parquet_type_name(sdb__arrow_field_type(&f->root.children[i]), type);
+        sdb__text_add(&text, i ? ", " : "(");
+        sdb__text_name(&text, f->root.children[i].name);
+        sdb__text_add(&text, " ");
+        sdb__text_add(&text, type);
+    }
+    sdb__text_add(&text,
+                  flags & SDB_ARROW_CREATE_COLUMN ? ") STRICT, ENGINE = COLUMN" : ") STRICT");
+    TRY(sdb__text_keep(&text, &f->arena, &statement));
+    return sdb_sql_exec(sql, statement, NULL, NULL);
+}
+
+static sdb_status create_and_insert(sdb_sql *sql, const struct bulk_insert *insert, unsigned flags,
+                                    uint64_t *out_rows)
+{
+    const char *undo =
+        sdb_sql_txn(sql) ? "ROLLBACK TO " SAVEPOINT_NAME "; RELEASE " SAVEPOINT_NAME : "ROLLBACK";
+    sdb_status status;
+
+    TRY(sdb_sql_exec(sql, "SAVEPOINT " SAVEPOINT_NAME, NULL, NULL));
+    status = create_table(sql, insert->context, insert->table, flags);
+    if (status == SDB_OK) status = sdb__bulk_insert(sql, insert, out_rows);
+    if (status == SDB_OK) status = sdb_sql_exec(sql, "RELEASE " SAVEPOINT_NAME, NULL, NULL);
+    if (status != SDB_OK && sdb_sql_txn(sql)) ASIDE(sdb_sql_exec(sql, undo, NULL, NULL));
+    return status;
+}
+
+static sdb_status insert_stream(sdb_sql *sql, struct feeder *f, const char *table, unsigned flags,
+                                uint64_t *out_rows)
+{
+    struct bulk_insert insert = {.table = table, .next = next_vectors, .context = f};
+    struct ArrowSchema schema = {0};
+    const char **names;
+    unsigned count;
+
+    TRY(check_stream(f->stream, f->stream->get_schema(f->stream, &schema)));
+    f->schema = schema;
+    TRY(sdb__arrow_field_parse(&f->arena, &f->schema, 0, &f->root));
+    count = f->root.child_count;
+    if (f->root.layout != LAYOUT_STRUCT || !count)
+        return FAIL(SDB_INVALID, "an Arrow stream must have struct arrays with at least one field");
+    TRY(limit_judge(sql->limits, SDB_LIMIT_COLUMNS, count));
+    names = sdb__arena_alloc(&f->arena, count * sizeof *names);
+    f->buffers = sdb__arena_alloc(&f->arena, count * sizeof *f->buffers);
+    f->vectors = sdb__arena_alloc(&f->arena, count * sizeof *f->vectors);
+    if (!names || !f->buffers || !f->vectors) return SDB_NOMEM;
+    for (unsigned i = 0; i < count; i++) names[i] = f->root.children[i].name;
+    insert.columns = names;
+    insert.column_count = count;
+    return flags ? create_and_insert(sql, &insert, flags, out_rows)
+                 : sdb__bulk_insert(sql, &insert, out_rows);
+}
+
+sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArrayStream *stream,
+                            unsigned flags, uint64_t *out_rows)
+{
+    struct feeder f = {.stream = stream};
+    uint64_t rows = 0;
+    sdb_status status;
+
+    if (!sql || !table || !stream || !stream->release)
+        return FAIL(SDB_INVALID,
+                    "sdb_arrow_insert: an argument is NULL, or the stream is released");
+    if (flags & ~(unsigned)(SDB_ARROW_CREATE | SDB_ARROW_CREATE_COLUMN))
+        return FAIL(SDB_INVALID, "sdb_arrow_insert: unknown flags %#x", flags);
+    sdb__parquet_env_init(&f.env, sql->allocator, sql->options.memory_bytes);
+    f.env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];
+    f.arena.allocator = sql->allocator;
+    f.reading.json.env = &f.env;
+    f.reading.texts.allocator = f.reading.json.scratch.allocator = &f.env.allocator;
+    status = insert_stream(sql, &f, table, flags, &rows);
+    if (status == SDB_OK && out_rows) *out_rows = rows;
+    if (f.batch.release) f.batch.release(&f.batch);
+    if (f.schema.release) f.schema.release(&f.schema);
+    sdb__buffer_done(&f.env.allocator, &f.reading.json.text);
+    sdb__arena_done(&f.reading.json.scratch);
+    sdb__arena_done(&f.reading.texts);
+    sdb__arena_done(&f.arena);
+    return status;
+}

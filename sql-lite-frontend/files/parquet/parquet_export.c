@@ -1,0 +1,219 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* parquet_export.c: writes each Arrow batch of a statement as a row group (sdb/parquet.h). */
+#include <sdb/id.h>
+#include <sdb/parquet.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "engine/formats/parquet/parquet_codec.h"
+#include "engine/formats/parquet/parquet_writer.h"
+#include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/files/parquet/arrow_column.h"
+
+enum { GROUP_ROWS_DEFAULT = 122880, GROUP_ROWS_MAX = 1 << 24 };
+enum { GROUP_MEMORY = 32 << 20 }; /* of numbers, and as much again of text */
+enum { WIDE_SIZE = 16 };         /* bytes of a decimal128 or a UUID */
+
+struct exporter {
+    sdb_stmt *stmt;
+    sdb_parquet_write_fn write;
+    void *context;
+    struct ArrowArrayStream stream;
+    struct parquet_writer writer;
+    struct arena arena;
+    struct buffer values, wide; /* the raw values of one column, and their bytes if not Arrow's */
+};
+
+static sdb_status pass_bytes(void *context, const void *data, size_t size)
+{
+    const struct exporter *e = context;
+
+    if (e->write(e->context, data, size) == 0) return SDB_OK;
+    return FAIL(SDB_CANCELLED, "the Parquet file could not be written");
+}
+
+static sdb_status apply_options(struct exporter *e, const sdb_parquet_options *given,
+                                uint64_t *out_rows)
+{
+    static const struct {
+        uint8_t codec, level_max;
+    } codecs[] = {{PARQUET_ZSTD, 22}, {PARQUET_UNCOMPRESSED, 0}, {PARQUET_SNAPPY, 0},
+                  {PARQUET_GZIP, 9},  {PARQUET_LZ4_RAW, 0},      {PARQUET_BROTLI, 11}};
+    const uint64_t fitting = GROUP_MEMORY / sizeof(int64_t) / (sdb_stmt_columns(e->stmt) + 1);
+    sdb_parquet_options o = {0};
+
+    if (given) memcpy(&o, given, given->size < sizeof o ? given->size : sizeof o);
+    if ((unsigned)o.codec > SDB_PARQUET_BROTLI)
+        return FAIL(SDB_INVALID, "unknown Parquet codec %d", (int)o.codec);
+    if (o.level < 0 || o.level > codecs[o.codec].level_max)
+        return FAIL(SDB_INVALID, "the compression level must be between 0 and %d, got %d",
+                    codecs[o.codec].level_max, o.level);
+    if (o.version > 2)
+        return FAIL(SDB_INVALID, "the Parquet version must be 1 or 2, got %u", o.version);
+    if (o.row_group_rows > GROUP_ROWS_MAX)
+        return FAIL(SDB_INVALID, "a row group can have at most %d rows", GROUP_ROWS_MAX);
+    e->writer.codec = codecs[o.codec].codec;
+    e->writer.level = o.level;
+    e->writer.is_version_2 = o.version == 2;
+    *out_rows = o.row_group_rows ? o.row_group_rows : GROUP_ROWS_DEFAULT;
+    if (*out_rows > fitting) *out_rows = fitting;
+    return sdb__parquet_codec_check(e->writer.codec, true);
+}
+
+/* ---- the schema --------------------------------------------------------------------------- */
+
+static struct parquet_type type_of(const struct arrow_column *c, const struct fact *fact)
+{
+    const uint8_t precision = c->strict.precision, scale = c->strict.places;
+
+    switch (c->format) {
+    case 'b': return (struct parquet_type){PHYSICAL_BOOLEAN, KIND_BOOLEAN, 0, 0, 0};
+    case 'l': return (struct parquet_type){PHYSICAL_INT64, KIND_INTEGER, 0, 0, 8};
+    case 'g': return (struct parquet_type){PHYSICAL_DOUBLE, KIND_REAL, 0, 0, 8};
+    case 'D': return (struct parquet_type){PHYSICAL_INT32, KIND_DATE, 0, 0, 4};
+    case 't':
+        return (struct parquet_type){PHYSICAL_INT64, KIND_TIMESTAMP, 0, c->has_nanos ? 9 : 6, 8};
+    case 'd':
+        if (precision <= 9)
+            return (struct parquet_type){PHYSICAL_INT32, KIND_DECIMAL, precision, scale, 4};
+        if (precision <= 18)
+            return (struct parquet_type){PHYSICAL_INT64, KIND_DECIMAL, precision, scale, 8};
+        return (struct parquet_type){PHYSICAL_FIXED, KIND_DECIMAL, precision, scale, WIDE_SIZE};
+    case 'z': return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_BLOB, 0, 0, 0};
+    default:
+        if (fact->strict == STRICT_UUID)
+            return (struct parquet_type){PHYSICAL_FIXED, KIND_UUID, 0, 0, WIDE_SIZE};
+        return (struct parquet_type){PHYSICAL_BYTE_ARRAY, KIND_TEXT, 0, 0, 0};
+    }
+}
+
+/* Many readers cannot open a file in which two columns have one name. */
+static sdb_status describe_fields(struct exporter *e)
+{
+    const struct arrow_column *columns = sdb__arrow_columns(&e->stream);
+    const unsigned count = sdb_stmt_columns(e->stmt);
+    struct parquet_field *fields = sdb__arena_alloc(&e->arena, count * sizeof *fields);
+
+    if (!fields) return SDB_NOMEM;
+    for (unsigned i = 0; i < count; i++) {
+        for (unsigned k = 0; k < i; k++)
+            if (strcmp(columns[k].name, columns[i].name) == 0)
+                return FAIL(SDB_INVALID, "columns %u and %u are both named \"%s\"; rename one with "
+                            "AS", k + 1, i + 1, columns[i].name);
+        fields[i] = (struct parquet_field){columns[i].name,
+                                           type_of(&columns[i], &e->stmt->columns[i])};
+    }
+    e->writer.fields = fields;
+    e->writer.field_count = count;
+    return SDB_OK;
+}
+
+/* ---- row groups --------------------------------------------------------------------------- */
+
+static struct value string_at(const struct ArrowArray *array, size_t row)
+{
+    const int32_t *ends = array->buffers[1];
+
+    return value_blob((const char *)array->buffers[2] + ends[row],
+                      (size_t)(ends[row + 1] - ends[row]));
+}
+
+/* A UUID is text in Arrow, and a wide decimal is little-endian. */
+static sdb_status to_wide(const struct parquet_field *field, const struct ArrowArray *array,
+                          size_t row, uint8_t *to)
+{
+    struct value text;
+    sdb_id id;
+
+    if (field->type.kind == KIND_DECIMAL) {
+        const uint8_t *from = (const uint8_t *)array->buffers[1] + row * WIDE_SIZE;
+
+        for (unsigned i = 0; i < WIDE_SIZE; i++) to[i] = from[WIDE_SIZE - 1 - i];
+        return SDB_OK;
+    }
+    text = string_at(array, row);
+    if (sdb_uuid_parse((const char *)text.data, text.size, &id) != SDB_OK)
+        return FAIL(SDB_INVALID, "column \"%s\" has a value that is not a UUID; use CAST",
+                    field->name);
+    memcpy(to, id.bytes, WIDE_SIZE);
+    return SDB_OK;
+}
+
+static int64_t number_at(const struct parquet_type *type, const void *data, size_t row)
+{
+    switch (type->kind) {
+    case KIND_BOOLEAN: return ((const uint8_t *)data)[row / 8] >> row % 8 & 1;
+    case KIND_DATE: return ((const int32_t *)data)[row];
+    case KIND_DECIMAL: return ((const int64_t *)data)[2 * row];
+    default: return ((const int64_t *)data)[row];
+    }
+}
+
+static sdb_status write_column(struct exporter *e, const struct parquet_field *field,
+                               const struct ArrowArray *array)
+{
+    const struct parquet_type *type = &field->type;
+    const uint8_t *validity = array->buffers[0];
+    const size_t rows = (size_t)array->length;
+    struct value *values;
+    size_t count = 0;
+
+    TRY(sdb__buffer_reserve(e->arena.allocator, &e->values, rows * sizeof *values));
+    if (type->physical == PHYSICAL_FIXED)
+        TRY(sdb__buffer_reserve(e->arena.allocator, &e->wide, rows * WIDE_SIZE));
+    values = (void *)e->values.data;
+    for (size_t row = 0; row < rows; row++) {
+        if (!(validity[row / 8] >> row % 8 & 1)) continue;
+        if (type->physical == PHYSICAL_FIXED) {
+            TRY(to_wide(field, array, row, e->wide.data + row * WIDE_SIZE));
+            values[count++] = value_blob(e->wide.data + row * WIDE_SIZE, WIDE_SIZE);
+        } else {
+            values[count++] = parquet_is_bytes(type)
+                                  ? string_at(array, row)
+                                  : value_int(number_at(type, array->buffers[1], row));
+        }
+    }
+    return sdb__parquet_writer_add(&e->writer, rows, validity, values, count);
+}
+
+static sdb_status write_file(struct exporter *e)
+{
+    TRY(describe_fields(e));
+    TRY(sdb__parquet_writer_begin(&e->writer));
+    for (;;) {
+        struct ArrowArray batch;
+        sdb_status status = SDB_OK;
+
+        TRY(sdb__arrow_next(&e->stream, &batch));
+        if (!batch.release) return sdb__parquet_writer_finish(&e->writer);
+        for (unsigned i = 0; i < e->writer.field_count && status == SDB_OK; i++)
+            status = write_column(e, &e->writer.fields[i], batch.children[i]);
+        batch.release(&batch);
+        TRY(status);
+    }
+}
+
+sdb_status sdb_parquet_export(sdb_stmt *stmt, const sdb_parquet_options *options,
+                              sdb_parquet_write_fn write, void *context, uint64_t *out_rows)
+{
+    struct exporter e = {.stmt = stmt, .write = write, .context = context};
+    uint64_t group_rows = 0;
+    sdb_status status;
+
+    if (!stmt || !write) return FAIL(SDB_INVALID, "sdb_parquet_export: an argument is NULL");
+    if (!sdb_stmt_columns(stmt))
+        return FAIL(SDB_INVALID, "sdb_parquet_export: the statement has no result columns");
+    e.arena.allocator = stmt->sql->allocator;
+    e.writer = (struct parquet_writer){.allocator = e.arena.allocator, .write = pass_bytes,
+                                       .context = &e};
+    TRY(apply_options(&e, options, &group_rows));
+    TRY(sdb__arrow_open(stmt, group_rows, GROUP_MEMORY, &e.stream));
+    status = write_file(&e);
+    if (status == SDB_OK && out_rows) *out_rows = e.writer.rows;
+    e.stream.release(&e.stream);
+    sdb__parquet_writer_done(&e.writer);
+    sdb__buffer_done(e.arena.allocator, &e.values);
+    sdb__buffer_done(e.arena.allocator, &e.wide);
+    sdb__arena_done(&e.arena);
+    return status;
+}

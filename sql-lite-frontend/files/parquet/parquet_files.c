@@ -1,0 +1,294 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* parquet_files.c: merges the schemas of Parquet files into the columns of one table. */
+#include "sql-lite-frontend/files/parquet/parquet_files.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+
+#define HIVE_NULL "__HIVE_DEFAULT_PARTITION__"
+
+sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_status status)
+{
+    enum { PATH_SHOWN = 200 };
+    const size_t size = strlen(path), cut = size > PATH_SHOWN ? size - PATH_SHOWN : 0;
+
+    if (status >= SDB_OK || status == SDB_CANCELLED || status == SDB_TIMEOUT) return status;
+    if (set->store && status != SDB_NOMEM && strstr(sdb_errmsg(), path)) return status;
+    return sdb__status_add(sdb__parquet_env_explain(&set->env, status), "%s%s", cut ? "..." : "",
+                           path + cut);
+}
+
+/* ---- files -------------------------------------------------------------------------------- */
+
+sdb_status sdb__file_set_add(struct file_set *set, const char *path)
+{
+    const char *copy = sdb__string_keep(&set->arena, path, strlen(path));
+
+    if (!copy) return SDB_NOMEM;
+    if (set->file_count == PARQUET_FILES_MAX)
+        return FAIL(SDB_LIMIT, "the pattern matches more than %d files", PARQUET_FILES_MAX);
+    TRY(sdb__mem_reserve(&set->env.allocator, (void *)&set->files, &set->file_capacity,
+                         set->file_count + 1, sizeof *set->files));
+    set->files[set->file_count++] = (struct set_file){.path = copy};
+    return SDB_OK;
+}
+
+static sdb_status add_file(void *context, const char *path)
+{
+    return sdb__file_set_add(context, path);
+}
+
+static int compare_paths(const void *a, const void *b)
+{
+    return strcmp(((const struct set_file *)a)->path, ((const struct set_file *)b)->path);
+}
+
+static sdb_status find_files(struct file_set *set, const char *path)
+{
+    if (!sdb__glob_is_pattern(path)) return add_file(set, path);
+    TRY(sdb__glob_expand(&set->env, path, add_file, set));
+    if (!set->file_count) return FAIL(SDB_INVALID, "no file matches the pattern");
+    qsort(set->files, set->file_count, sizeof *set->files, compare_paths);
+    return SDB_OK;
+}
+
+sdb_status sdb__file_set_source(struct file_set *set, const struct set_file *file,
+                                struct parquet_source **out)
+{
+    if (!set->store) return sdb__parquet_source_open(&set->env.allocator, file->path, out);
+    return sdb__parquet_object_open(&set->env, set->store,
+                                    file->path + strlen(set->store->url) + 1, file->object, out);
+}
+
+sdb_status sdb__file_set_read_footer(struct file_set *set, struct set_file *file)
+{
+    struct parquet_source *source;
+    sdb_status status = parquet_env_check(&set->env);
+
+    if (status == SDB_OK) status = sdb__file_set_source(set, file, &source);
+    if (status == SDB_OK) {
+        file->size = source->size;
+        file->version = source->version;
+        status = sdb__parquet_file_open(&set->env, source, &file->footer);
+        source->close(source);
+    }
+    return sdb__file_set_blame(set, file->path, status);
+}
+
+/* ---- columns ------------------------------------------------------------------------------ */
+
+/* Returns the number of columns if there is none of that name. `guess` is tried first. */
+static unsigned find_column(const struct file_set *set, const char *name, unsigned guess)
+{
+    unsigned i = 0;
+
+    if (guess < set->column_count && ascii_casecmp(set->columns[guess].name, name) == 0)
+        return guess;
+    while (i < set->column_count && ascii_casecmp(set->columns[i].name, name) != 0) i++;
+    return i;
+}
+
+static bool has_column(const struct set_file *file, unsigned column)
+{
+    return file_column_at(file, column).node != NULL;
+}
+
+/* Gives the file column number `number`, which is new if it is the number of columns. */
+static sdb_status put_column(struct file_set *set, struct set_file *file, unsigned number,
+                             const struct set_column *column, struct file_column where)
+{
+    struct set_column *merged = &set->columns[number];
+
+    if (number == set->column_max)
+        return FAIL(SDB_LIMIT, "too many columns: the limit is %u", set->column_max);
+    if (number == set->column_count) {
+        set->columns[set->column_count++] = *column;
+    } else if (strcmp(merged->type, column->type) != 0) {
+        const bool are_decimals = !strncmp(merged->type, "DECIMAL", 7) &&
+                                  !strncmp(column->type, "DECIMAL", 7);
+
+        (void)snprintf(merged->type, sizeof merged->type, "%s", are_decimals ? "DECIMAL" : "ANY");
+    }
+    if (number >= file->column_count) {
+        const unsigned count = 2 * set->column_count;
+        struct file_column *larger = sdb__arena_alloc(&set->arena, count * sizeof *larger);
+
+        if (!larger) return SDB_NOMEM;
+        for (unsigned i = 0; i < count; i++) larger[i] = file_column_at(file, i);
+        file->columns = larger;
+        file->column_count = count;
+    }
+    file->columns[number] = where;
+    return SDB_OK;
+}
+
+/* SQL compares names without case, so a name that the file has used before gets a suffix. */
+static sdb_status add_file_columns(struct file_set *set, struct set_file *file)
+{
+    enum { SUFFIX_SIZE = 12 };
+    unsigned suffix = 0;
+
+    for (uint32_t i = 0; i < file->footer.column_count; i++) {
+        const struct parquet_node *node = file->footer.columns[i];
+        const char *base = *node->name ? node->name : "column";
+        const size_t size = strlen(base) + SUFFIX_SIZE;
+        struct set_column column = {.name = base};
+        unsigned number = find_column(set, base, i);
+        char *renamed = NULL;
+
+        for (; has_column(file, number); number = find_column(set, renamed, i)) {
+            if (!renamed) column.name = renamed = sdb__arena_alloc(&set->arena, size);
+            if (!renamed) return SDB_NOMEM;
+            (void)snprintf(renamed, size, "%s_%u", base, ++suffix);
+        }
+        sdb__parquet_type_name(node->shape == SHAPE_LEAF ? &node->type : NULL, column.type);
+        TRY(put_column(set, file, number, &column, (struct file_column){.node = node}));
+    }
+    return SDB_OK;
+}
+
+/* ---- columns from the path ---------------------------------------------------------------- */
+
+static char *percent_decode(struct arena *arena, const char *from, const char *end)
+{
+    char *text = sdb__string_keep(arena, from, (size_t)(end - from)), *to = text;
+
+    if (!text) return NULL;
+    for (; from < end; from++) {
+        const bool is_escape = *from == '%' && end - from > 2 && ascii_is_xdigit(from[1]) &&
+                               ascii_is_xdigit(from[2]) && (from[1] != '0' || from[2] != '0');
+
+        *to++ =
+            (char)(is_escape ? 16 * ascii_hex_value(from[1]) + ascii_hex_value(from[2]) : *from);
+        if (is_escape) from += 2;
+    }
+    *to = '\0';
+    return text;
+}
+
+/* The value is text until all files are known. A column of the file wins over the folder's name. */
+static sdb_status add_partition(struct file_set *set, struct set_file *file, const char *from,
+                                const char *equals, const char *end)
+{
+    const struct set_column column = {percent_decode(&set->arena, from, equals), "TEXT"};
+    const char *text = percent_decode(&set->arena, equals + 1, end);
+    struct file_column where = {0};
+    unsigned number;
+
+    if (!column.name || !text) return SDB_NOMEM;
+    number = find_column(set, column.name, 0);
+    if (has_column(file, number)) return SDB_OK;
+    if (strcmp(text, HIVE_NULL) != 0) where.constant = value_text(text, strlen(text));
+    return put_column(set, file, number, &column, where);
+}
+
+static sdb_status add_partitions(struct file_set *set, struct set_file *file)
+{
+    for (const char *at = file->path, *end; (end = strchr(at, '/')) != NULL; at = end + 1) {
+        const char *equals = memchr(at, '=', (size_t)(end - at));
+
+        if (equals && equals > at) TRY(add_partition(set, file, at, equals, end));
+    }
+    return SDB_OK;
+}
+
+/* Whether the text is NULL or an integer without a plus sign or leading zeros. */
+static bool to_integer(struct value *v)
+{
+    struct value number;
+    char text[24];
+
+    if (v->type == VALUE_NULL) return true;
+    if (sdb__numeral_read(v->data, v->size, &number) != NUMERAL_WHOLE || number.type != VALUE_INT)
+        return false;
+    (void)snprintf(text, sizeof text, "%lld", (long long)number.i);
+    if (strcmp(text, (const char *)v->data) != 0) return false;
+    *v = number;
+    return true;
+}
+
+static void type_partition(struct file_set *set, unsigned column)
+{
+    for (size_t i = 0; i < set->file_count; i++) {
+        struct value copy = file_column_at(&set->files[i], column).constant;
+
+        if (!to_integer(&copy)) return;
+    }
+    for (size_t i = 0; i < set->file_count; i++)
+        if (column < set->files[i].column_count)
+            (void)to_integer(&set->files[i].columns[column].constant);
+    (void)snprintf(set->columns[column].type, sizeof set->columns->type, "INTEGER");
+}
+
+static sdb_status add_path_columns(struct file_set *set, const struct parquet_call *call)
+{
+    static const struct set_column filename = {"filename", "TEXT"};
+    unsigned number = set->column_count;
+
+    for (size_t i = 0; call->hive_partitioning && i < set->file_count; i++)
+        TRY(add_partitions(set, &set->files[i]));
+    for (; number < set->column_count; number++) type_partition(set, number);
+    if (call->filename && find_column(set, filename.name, 0) < number)
+        return FAIL(SDB_INVALID, "filename=true cannot be used: there is a column of that name");
+    for (size_t i = 0; call->filename && i < set->file_count; i++) {
+        struct set_file *file = &set->files[i];
+
+        TRY(put_column(
+            set, file, number, &filename,
+            (struct file_column){.constant = value_text(file->path, strlen(file->path))}));
+    }
+    return SDB_OK;
+}
+
+/* ---- the set ------------------------------------------------------------------------------ */
+
+static sdb_status declare(struct file_set *set)
+{
+    struct sql_text text = {.allocator = &set->env.allocator};
+
+    if (!set->column_count) return FAIL(SDB_INVALID, "the file has no columns");
+    for (unsigned i = 0; i < set->column_count; i++) {
+        sdb__text_add(&text, i ? ", " : "CREATE TABLE x(");
+        sdb__text_name(&text, set->columns[i].name);
+        sdb__text_add(&text, " ");
+        sdb__text_add(&text, set->columns[i].type);
+    }
+    sdb__text_add(&text, ") STRICT");
+    return sdb__text_keep(&text, &set->arena, &set->declaration);
+}
+
+sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *call)
+{
+    sdb_status status;
+
+    set->env.skips_checksums = !call->verify_checksums;
+    set->env.reads_binary_as_text = call->binary_as_string;
+    set->env.reads_decimals_as_real = call->decimal_as_real;
+    set->arena.allocator = &set->env.allocator;
+    set->columns = sdb__arena_alloc(&set->arena, (set->column_max + 1u) * sizeof *set->columns);
+    if (set->columns && sdb_s3_is_url(call->path)) {
+        TRY(sdb__file_set_find_objects(set, call->path));
+        TRY(sdb__file_set_fetch_footers(set));
+    } else {
+        TRY(sdb__file_set_blame(set, call->path,
+                                set->columns ? find_files(set, call->path) : SDB_NOMEM));
+    }
+    for (size_t i = 0; i < set->file_count; i++) {
+        if (!set->store) TRY(sdb__file_set_read_footer(set, &set->files[i]));
+        TRY(sdb__file_set_blame(set, set->files[i].path, add_file_columns(set, &set->files[i])));
+    }
+    status = add_path_columns(set, call);
+    return sdb__file_set_blame(set, call->path, status == SDB_OK ? declare(set) : status);
+}
+
+void sdb__file_set_close(struct file_set *set)
+{
+    for (size_t i = 0; i < set->file_count; i++) sdb__parquet_file_close(&set->files[i].footer);
+    sdb__mem_free(&set->env.allocator, set->files);
+    sdb__arena_done(&set->arena);
+    if (set->store) set->store->ops->close(set->store);
+}

@@ -1,0 +1,100 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * parquet_files.h: the files that one call of read_parquet() names, as one table.
+ *
+ * Its columns are those of all files, matched by name, then the partition keys in their paths, then
+ * the file name. A file that lacks a column has NULL there.
+ */
+#ifndef SDB_SQL_FILES_PARQUET_PARQUET_FILES_H
+#define SDB_SQL_FILES_PARQUET_PARQUET_FILES_H
+
+#include "engine/formats/parquet/parquet_convert.h"
+#include "engine/formats/parquet/parquet_object.h"
+
+enum { PARQUET_FILES_MAX = 100000, PARQUET_FOLDER_DEPTH_MAX = 64 };
+
+/* The arguments of read_parquet(). */
+struct parquet_call {
+    const char *path;
+    bool filename, hive_partitioning, binary_as_string, decimal_as_real, verify_checksums;
+};
+
+/* Where one file has a column of the table. */
+struct file_column {
+    const struct parquet_node *node; /* NULL: every row has `constant` */
+    struct value constant;
+};
+
+struct set_file {
+    const char *path;
+    uint64_t size, version; /* of the source from which the footer was read */
+    const struct object_info *object; /* instead of those, for a path in S3 */
+    struct parquet_file footer;
+    struct file_column *columns; /* by column of the table */
+    unsigned column_count;       /* it has none of the later ones */
+};
+
+struct set_column {
+    const char *name;
+    char type[PARQUET_TYPE_NAME_SIZE];
+};
+
+struct file_set {
+    struct parquet_env env;
+    struct arena arena;
+    struct object_store *store; /* the bucket, if the path is in S3 */
+    bool may_use_threads;
+    struct run *run;            /* the context of env.check, */
+    uintptr_t run_thread;       /* and the thread that may call its progress handler */
+    struct set_file *files; /* sorted by path */
+    size_t file_count, file_capacity;
+    struct set_column *columns;
+    unsigned column_count, column_max;
+    const char *declaration; /* a CREATE TABLE of those columns */
+};
+
+/*
+ * Finds the files and reads their footers. Set `env`, `column_max` and `may_use_threads` first.
+ * The set must be closed, also after a failure. Errors name the path.
+ */
+SDB_MUST_USE sdb_status sdb__file_set_open(struct file_set *set, const struct parquet_call *call);
+void sdb__file_set_close(struct file_set *set);
+
+static inline struct file_column file_column_at(const struct set_file *file, unsigned column)
+{
+    return column < file->column_count ? file->columns[column] : (struct file_column){0};
+}
+
+/* Prefixes the current error message with a path. Returns the status to report. */
+sdb_status sdb__file_set_blame(struct file_set *set, const char *path, sdb_status status);
+
+/* Opens a file of the set, on any thread. */
+SDB_MUST_USE sdb_status sdb__file_set_source(struct file_set *set, const struct set_file *file,
+                                             struct parquet_source **out);
+
+/* ---- parquet_s3.c, and what it needs ------------------------------------------------------ */
+
+SDB_MUST_USE sdb_status sdb__file_set_add(struct file_set *set, const char *path);
+/* Threads may call this for different files. */
+SDB_MUST_USE sdb_status sdb__file_set_read_footer(struct file_set *set, struct set_file *file);
+
+/* Opens the store, and adds the objects that the URL names. */
+SDB_MUST_USE sdb_status sdb__file_set_find_objects(struct file_set *set, const char *url);
+SDB_MUST_USE sdb_status sdb__file_set_fetch_footers(struct file_set *set);
+
+/* ---- parquet_glob.c ----------------------------------------------------------------------- */
+
+#define GLOB_WILDCARDS "*?["
+
+/* SDB_INVALID if the pattern has ** twice. */
+SDB_MUST_USE sdb_status sdb__glob_check(const char *pattern);
+/* Whether an object's key matches a checked pattern, as a path of folders would. */
+bool sdb__glob_matches_key(const char *pattern, const char *key);
+/* Whether the path has wildcards, and is not also the name of a file. */
+bool sdb__glob_is_pattern(const char *path);
+/* Calls `found` for each regular file that matches, in no particular order. */
+SDB_MUST_USE sdb_status sdb__glob_expand(const struct parquet_env *env, const char *pattern,
+                                         sdb_status (*found)(void *context, const char *path),
+                                         void *context);
+
+#endif

@@ -1,0 +1,96 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cypher_eval.h: evaluation of expressions, and the built-in functions and aggregates. */
+#ifndef SDB_SQL_MODELS_CYPHER_EVAL_CYPHER_EVAL_H
+#define SDB_SQL_MODELS_CYPHER_EVAL_CYPHER_EVAL_H
+
+#include "sql-lite-frontend/models/cypher/syntax/cypher_ast.h"
+
+/* ---- expressions (cypher_eval.c, cypher_operators.c) -------------------------------------- */
+
+SDB_MUST_USE sdb_status sdb__cy_eval(struct cy_eval *e, const struct cy_expr *x, struct value *out);
+
+/*
+ * Evaluates the planner's copy of an expression for row e->row. The result may borrow from the
+ * row, the statement or e->arena.
+ */
+static inline sdb_status cy_eval(struct cy_eval *e, const struct cy_expr *x, struct value *out)
+{
+    if (x->kind != X_VARIABLE) return sdb__cy_eval(e, x, out);
+    *out = x->values[e->row & x->mask];
+    return SDB_OK;
+}
+
+/* A condition: 1, 0 or CY_UNKNOWN. */
+SDB_MUST_USE sdb_status sdb__cy_test(struct cy_eval *e, const struct cy_expr *x, int *out_truth);
+/* Fails unless the value is null or has one of `types`. `what` completes "… must be a list". */
+SDB_MUST_USE sdb_status sdb__cy_require(const struct cy_eval *e, const struct value *v,
+                                        unsigned types, const char *what);
+
+/* The operators from X_ADD to X_REGEX, X_INDEX and X_SLICE, given their operands. */
+SDB_MUST_USE sdb_status sdb__cy_operate(struct cy_eval *e, enum cy_expr_kind kind,
+                                        const struct value *args, struct value *out);
+/* Frees what evaluations have cached. */
+void sdb__cy_context_done(struct cy_context *context);
+
+/* ---- functions ---------------------------------------------------------------------------- */
+
+enum { CY_ARGS_MAX = 3 };
+
+enum {
+    F_TAKES_NULL = 1 << 0, /* otherwise a null argument makes the result null */
+    F_RANDOM = 1 << 1,
+    F_COALESCE = 1 << 2,   /* it takes any number of arguments, and evaluates them lazily */
+    F_COLLECTS = 1 << 3,   /* it returns a list of its argument's values */
+    F_OR_NULL = 1 << 4     /* a conversion that returns null for a type that it cannot convert */
+};
+
+struct cy_call {
+    const struct cy_function *function;
+    struct value args[CY_ARGS_MAX]; /* of the declared types */
+    unsigned count;
+};
+
+struct cy_function {
+    const char *name;
+    uint8_t min_args, max_args;
+    uint16_t arg_types[CY_ARGS_MAX];
+    uint16_t types; /* of the result; 0: those of the first argument */
+    sdb_status (*scalar)(struct cy_eval *e, const struct cy_call *call, struct value *out);
+    int variant;    /* for an implementation that several functions share */
+    uint8_t flags;
+    uint16_t item_types;
+    double (*math)(double);
+    const struct function *aggregate; /* for the grouping operator */
+};
+
+/* Each ends with an entry without a name. */
+extern const struct cy_function sdb__cy_general_functions[];
+extern const struct cy_function sdb__cy_string_functions[];
+extern const struct cy_function sdb__cy_math_functions[];
+extern const struct cy_function sdb__cy_aggregates[];
+
+/* Names are case-insensitive. NULL: there is no such function. */
+const struct cy_function *sdb__cy_find_function(const char *name);
+
+/* A boolean, number or string as a string. */
+SDB_MUST_USE sdb_status sdb__cy_to_string(struct cy_eval *e, const struct value *v,
+                                          struct value *out);
+/* The number of characters of a string. */
+size_t sdb__cy_string_length(const struct value *v);
+SDB_MUST_USE sdb_status sdb__cy_reverse_string(struct cy_eval *e, const struct value *v,
+                                               struct value *out);
+/* Checks the arguments of range(). Returns the number of items, or UINT64_MAX if there are more. */
+SDB_MUST_USE sdb_status sdb__cy_range(const struct cy_eval *e, const struct value *args,
+                                      unsigned count, int64_t *out_step, uint64_t *out_count);
+
+/*
+ * One use of an aggregate. The grouping operator passes `function` to the callbacks, which find the
+ * rest from it. With DISTINCT, a key comes before the arguments.
+ */
+struct cy_aggregate_call {
+    struct function function;
+    struct cy_context *context;
+    const struct cy_expr *expr;
+};
+
+#endif

@@ -1,0 +1,132 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cypher_entity.c: the labels and properties of nodes and relationships, as Cypher values. */
+#include "sql-lite-frontend/models/cypher/value/cypher_value.h"
+
+sdb_status sdb__cy_check_deleted(const struct cy_eval *e, sdb_status status)
+{
+    if (status != SDB_NOTFOUND) return status;
+    return CY_FAIL(e, CY_E_DELETED, "the node or relationship has been deleted");
+}
+
+/* The graph returns no properties for a deleted edge, without an error. */
+static sdb_status check_edge(struct cy_eval *e, uint64_t id)
+{
+    struct graph_edge edge;
+
+    if (!e->context->counts[SDB_CYPHER_RELATIONSHIPS_DELETED]) return SDB_OK;
+    return sdb__cy_check_deleted(e, sdb__graph_read_edge(e->context->graph, id, &edge));
+}
+
+static sdb_status from_stored(struct cy_eval *e, const sdb_graph_value *v, struct value *out)
+{
+    struct value *items;
+
+    switch (v->type) {
+    case SDB_GRAPH_BOOLEAN: *out = cy_bool(v->integer != 0); return SDB_OK;
+    case SDB_GRAPH_INTEGER: *out = value_int(v->integer); return SDB_OK;
+    case SDB_GRAPH_FLOAT: *out = cy_float(v->real); return SDB_OK;
+    case SDB_GRAPH_STRING: *out = value_text(v->size ? v->string : "", v->size); return SDB_OK;
+    case SDB_GRAPH_LIST: break;
+    default: *out = value_null(); return SDB_OK;
+    }
+    TRY(sdb__cy_alloc(e, v->size, sizeof *items, &items));
+    for (uint32_t i = 0; i < v->size; i++) TRY(from_stored(e, &v->items[i], &items[i]));
+    return sdb__cy_pack(e, CY_LIST, items, v->size, out);
+}
+
+sdb_status sdb__cy_to_stored(struct cy_eval *e, const struct value *v, sdb_graph_value *out)
+{
+    sdb_graph_value *items;
+
+    switch (cy_type_of(v)) {
+    case CY_NULL: *out = (sdb_graph_value){.type = SDB_GRAPH_NULL}; return SDB_OK;
+    case CY_BOOL: *out = (sdb_graph_value){SDB_GRAPH_BOOLEAN, .integer = v->i}; return SDB_OK;
+    case CY_INT: *out = (sdb_graph_value){SDB_GRAPH_INTEGER, .integer = v->i}; return SDB_OK;
+    case CY_FLOAT: *out = (sdb_graph_value){SDB_GRAPH_FLOAT, .real = v->r}; return SDB_OK;
+    case CY_STRING:
+        *out = (sdb_graph_value){SDB_GRAPH_STRING, v->size, .string = (const char *)v->data};
+        return SDB_OK;
+    case CY_LIST: break;
+    default: return SDB_END;
+    }
+    TRY(sdb__cy_alloc(e, cy_count(v), sizeof *items, &items));
+    *out = (sdb_graph_value){SDB_GRAPH_LIST, (uint32_t)cy_count(v), .items = items};
+    for (size_t i = 0; i < out->size; i++) {
+        const struct value item = cy_item(v, i);
+
+        TRY(sdb__cy_to_stored(e, &item, &items[i]));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__cy_property(struct cy_eval *e, const struct value *v, struct cy_name *key,
+                            struct value *out)
+{
+    struct graph *graph = e->context->graph;
+    sdb_graph_value stored = {.type = SDB_GRAPH_NULL};
+    uint32_t number;
+
+    if (cy_type_of(v) == CY_MAP) {
+        *out = sdb__cy_map_get(v, key->text, key->size);
+        return SDB_OK;
+    }
+    number = cy_find_name(e->context, key);
+    if (cy_type_of(v) == CY_NODE) {
+        TRY(sdb__cy_check_deleted(
+            e, number ? sdb__graph_node_property(graph, cy_id_of(v), number, e->arena, &stored)
+                      : sdb__graph_node_exists(graph, cy_id_of(v))));
+    } else {
+        if (number) TRY(sdb__graph_edge_property(graph, cy_id_of(v), number, e->arena, &stored));
+        if (stored.type == SDB_GRAPH_NULL) TRY(check_edge(e, cy_id_of(v)));
+    }
+    return from_stored(e, &stored, out);
+}
+
+static struct value name_of(const struct cy_eval *e, uint32_t number)
+{
+    const sdb_slice name = sdb__graph_name(e->context->graph, number);
+
+    return value_text(name.data, name.size);
+}
+
+static sdb_status to_map(struct cy_eval *e, const struct graph_property *properties, size_t count,
+                         struct value *out)
+{
+    struct value *items;
+
+    TRY(sdb__cy_alloc(e, 2 * count, sizeof *items, &items));
+    for (size_t i = 0; i < count; i++) {
+        items[2 * i] = name_of(e, properties[i].key);
+        TRY(from_stored(e, &properties[i].value, &items[2 * i + 1]));
+    }
+    return sdb__cy_pack(e, CY_MAP, items, 2 * count, out);
+}
+
+sdb_status sdb__cy_read_node(struct cy_eval *e, uint64_t id, struct value *out_labels,
+                             struct value *out_map)
+{
+    struct graph_node node;
+    struct value *labels;
+
+    TRY(sdb__cy_check_deleted(e, sdb__graph_read_node(e->context->graph, id, e->arena, &node)));
+    if (out_map) TRY(to_map(e, node.properties, node.property_count, out_map));
+    if (!out_labels) return SDB_OK;
+    TRY(sdb__cy_alloc(e, node.label_count, sizeof *labels, &labels));
+    for (size_t i = 0; i < node.label_count; i++) labels[i] = name_of(e, node.labels[i]);
+    return sdb__cy_pack(e, CY_LIST, labels, node.label_count, out_labels);
+}
+
+sdb_status sdb__cy_properties(struct cy_eval *e, const struct value *v, struct value *out_map)
+{
+    const struct graph_property *properties;
+    size_t count;
+
+    if (cy_type_of(v) == CY_MAP) {
+        *out_map = *v;
+        return SDB_OK;
+    }
+    if (cy_type_of(v) == CY_NODE) return sdb__cy_read_node(e, cy_id_of(v), NULL, out_map);
+    TRY(sdb__graph_edge_properties(e->context->graph, cy_id_of(v), e->arena, &properties, &count));
+    if (!count) TRY(check_edge(e, cy_id_of(v)));
+    return to_map(e, properties, count, out_map);
+}

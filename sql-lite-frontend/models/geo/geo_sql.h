@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * geo_sql.h: what the bodies of the ST_ functions share.
+ *
+ * A driver (geo_call.c) returns NULL if any argument is NULL, converts the leading arguments to
+ * geometries, calls the body, and puts the function's name before any error message.
+ */
+#ifndef SDB_SQL_MODELS_GEO_GEO_SQL_H
+#define SDB_SQL_MODELS_GEO_GEO_SQL_H
+
+#include "index/geo/geometry/wkb.h"
+#include "sql-lite-frontend/expr/function.h"
+
+enum { GEO_ARGS_MAX = 5 };
+
+/* One call, for one row. */
+struct geo_call {
+    struct run *run;
+    struct arena *arena; /* for the result */
+    struct geo_env *env;
+    struct buffer *scratch; /* free for the body to use */
+    const struct value *args[GEO_ARGS_MAX];
+    unsigned count;
+    struct geometry g[2]; /* the leading arguments */
+    int variant;          /* tells apart the functions that share a body */
+};
+
+/* *out is NULL on entry. */
+typedef sdb_status geo_body(struct geo_call *c, struct value *out);
+
+struct geo_function {
+    const char *name;
+    unsigned geometries; /* how many leading arguments are geometries: 0 to 2 */
+    geo_body *body;
+    int variant;
+};
+
+/* ---- the driver (geo_call.c) -------------------------------------------------------------- */
+
+SDB_MUST_USE sdb_status sdb__geo_sql_row(const struct geo_function *f, const struct call *call,
+                                         const struct value *const *args, unsigned count,
+                                         struct value *out);
+/* The same for a batch. An argument with one value for all rows is converted only once. */
+SDB_MUST_USE sdb_status sdb__geo_sql_batch(const struct geo_function *f, struct code *code,
+                                           struct eval *e, const uint16_t *rows, unsigned count);
+/* A call without arguments, for an aggregate. */
+SDB_MUST_USE sdb_status sdb__geo_sql_begin(const struct call *call, struct geo_call *out);
+/* Puts the name before the message of an error that the arguments caused. Returns `status`. */
+sdb_status sdb__geo_sql_blame(const char *name, sdb_status status);
+
+/* Arguments are counted from 0. Text counts as a number if all of it is one. */
+SDB_MUST_USE sdb_status sdb__geo_sql_number(const struct geo_call *c, unsigned index, double *out);
+/* Leaves *out alone if the call has no such argument. `what` names it in the error. */
+SDB_MUST_USE sdb_status sdb__geo_sql_integer(const struct geo_call *c, unsigned index,
+                                             const char *what, int min, int max, int *out);
+/* The same for an SRID. */
+SDB_MUST_USE sdb_status sdb__geo_sql_srid(const struct geo_call *c, unsigned index, uint32_t *out);
+/* Checks that an argument is text or a blob. */
+SDB_MUST_USE sdb_status sdb__geo_sql_text(const struct geo_call *c, unsigned index);
+
+/* Returns a copy of some bytes as text or a blob. */
+SDB_MUST_USE sdb_status sdb__geo_sql_return(const struct geo_call *c, enum value_type type,
+                                            const void *data, size_t size, struct value *out);
+
+static inline struct geo_writer geo_sql_writer(const struct geo_call *c)
+{
+    return geo_writer_begin(c->env->allocator, c->scratch);
+}
+
+/* Returns what a writer holds, or its failure. */
+SDB_MUST_USE static inline sdb_status geo_sql_finish(const struct geo_call *c,
+                                                     const struct geo_writer *w,
+                                                     enum value_type type, struct value *out)
+{
+    if (w->status != SDB_OK) return w->status;
+    return sdb__geo_sql_return(c, type, w->to->data, w->to->size, out);
+}
+
+/* ---- bodies; func_geo.c lists the functions that use each --------------------------------- */
+
+enum { GEO_AS_WKT, GEO_AS_EWKT, GEO_AS_GEOJSON, GEO_AS_WKB, GEO_AS_EWKB };
+enum { GEO_ORDINATE_X, GEO_ORDINATE_Y, GEO_ORDINATE_Z, GEO_ORDINATE_M };
+enum { GEO_MIN_X, GEO_MIN_Y, GEO_MAX_X, GEO_MAX_Y };
+enum { GEO_GET_SRID, GEO_GET_POINTS, GEO_GET_MEMBERS, GEO_GET_DIMENSION, GEO_GET_EMPTY };
+enum { GEO_MAKE_ENVELOPE, GEO_MAKE_CENTROID, GEO_MAKE_2D };
+enum { GEO_GATHER_COLLECTION, GEO_GATHER_LINE, GEO_GATHER_UNION };
+
+/* func_geo_values.c */
+geo_body sdb__st_point, sdb__st_make_point, sdb__st_make_envelope, sdb__st_from_text,
+    sdb__st_copy, sdb__st_as_text, sdb__st_as_binary, sdb__st_ordinate, sdb__st_bound,
+    sdb__st_property, sdb__st_geometry_type, sdb__st_geometry_n, sdb__st_derive, sdb__st_transform,
+    sdb__st_geohash, sdb__st_from_geohash, sdb__st_geohash_neighbors;
+/* func_geo_relate.c */
+geo_body sdb__st_predicate, sdb__st_relate, sdb__st_validity, sdb__st_distance, sdb__st_dwithin,
+    sdb__st_measure, sdb__st_overlay, sdb__st_buffer;
+/* func_geo_gather.c */
+geo_body sdb__st_gather_pair;
+
+/* The state of ST_Collect, ST_MakeLine and ST_Union as aggregates: a collection so far. */
+struct geo_gathered {
+    struct grown members; /* their WKB, after room for the collection's header */
+    uint32_t count, srid;
+    uint8_t type, ordinates;
+};
+
+sdb_status sdb__st_gather_step(const struct call *call, void *state,
+                               const struct value *const *args, unsigned count);
+sdb_status sdb__st_gather_finish(const struct call *call, struct geo_gathered *state, int variant,
+                                 struct value *out);
+
+#endif

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* graph_builtins.c: the access methods and SQL functions for graphs. */
+#include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/models/graph/graph_methods.h"
+
+const struct method *const sdb__methods_graph[] = {
+    &sdb__method_graph, &sdb__method_graph_nodes, &sdb__method_graph_edges,
+    &sdb__graph_functions[FUNCTION_BFS],
+    &sdb__graph_functions[FUNCTION_DFS],
+    &sdb__graph_functions[FUNCTION_DIJKSTRA],
+    &sdb__graph_functions[FUNCTION_SHORTEST_PATH],
+    &sdb__graph_functions[FUNCTION_ASTAR],
+    &sdb__graph_functions[FUNCTION_PAGERANK],
+    &sdb__graph_functions[FUNCTION_BETWEENNESS],
+    &sdb__graph_functions[FUNCTION_COMPONENTS],
+    &sdb__graph_functions[FUNCTION_STRONG_COMPONENTS],
+    &sdb__graph_functions[FUNCTION_LABEL_PROPAGATION],
+    &sdb__graph_functions[FUNCTION_TRIANGLES],
+    NULL};
+
+const struct function sdb__functions_graph[] = {{.name = NULL}};

@@ -1,0 +1,318 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * series_aggregates.c: first(), last(), rate() and increase(), and the aggregates that combine the
+ * summaries of a scan (series_rewrite.c).
+ *
+ * rate() and increase() need the values in time order, so they keep runs and sort them at the end.
+ * A row is a run of one value, and a summary is a longer run. With a window, they extrapolate to
+ * its edges by the rules of Prometheus.
+ */
+#include <math.h>
+#include <stdlib.h>
+
+#include "engine/base/status.h"
+#include "sql-lite-frontend/models/series/series_functions.h"
+
+/* ---- first() and last() ------------------------------------------------------------------- */
+
+/* Copies a value, into the memory of the previous one if that is large enough. */
+static sdb_status replace_value(const struct call *call, struct kept_value *kept,
+                                const struct value *v)
+{
+    kept->value = *v;
+    if (!value_is_bytes(v)) return SDB_OK;
+    kept->bytes.size = 0;
+    TRY(sdb__grown_add(call, &kept->bytes, v->data, v->size));
+    kept->value.data = v->size ? kept->bytes.data : (const uint8_t *)"";
+    return SDB_OK;
+}
+
+static sdb_status edge_step(const struct call *call, struct edge_state *s,
+                            const struct value *const *args, bool is_last)
+{
+    if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
+    if (s->time.value.type != VALUE_NULL &&
+        (sdb__value_compare(args[1], &s->time.value, ORDERED_BYTES) >= 0) != is_last)
+        return SDB_OK;
+    TRY(replace_value(call, &s->time, args[1]));
+    return replace_value(call, &s->value, args[0]);
+}
+
+SERIES_STEP(sdb__series_first_step)
+{
+    (void)count;
+    return edge_step(call, state, args, false);
+}
+
+SERIES_STEP(sdb__series_last_step)
+{
+    (void)count;
+    return edge_step(call, state, args, true);
+}
+
+/* As a window function it gets further rows, which overwrite the state's text. */
+SERIES_FINISH(sdb__series_edge_finish)
+{
+    *out = ((const struct edge_state *)state)->value.value;
+    return sdb__value_keep(call->arena, out);
+}
+
+/* ---- rate() and increase() ---------------------------------------------------------------- */
+
+struct counter_run {
+    int64_t first_time, last_time, count;
+    double first, last, resets;
+};
+
+static sdb_status add_run(const struct call *call, struct counter_state *s, struct counter_run run)
+{
+    if (s->count == s->capacity) {
+        const size_t capacity = s->capacity ? 2 * s->capacity : 2;
+        struct counter_run *runs;
+
+        if (capacity * sizeof *runs > call->run->memory_most)
+            return FAIL(SDB_LIMIT, "%s() has too many rows in one group for the statement's "
+                        "memory", call->function->name);
+        runs = sdb__arena_alloc(call->arena, capacity * sizeof *runs);
+        if (!runs) return SDB_NOMEM;
+        if (s->count) memcpy(runs, s->runs, s->count * sizeof *runs);
+        s->runs = runs;
+        s->capacity = capacity;
+    }
+    s->is_unsorted |= s->count && run.first_time < s->runs[s->count - 1].first_time;
+    s->runs[s->count++] = run;
+    return SDB_OK;
+}
+
+/* The window is the time bucket of the third argument, or the third and the fourth argument. */
+static sdb_status set_window(const struct call *call, struct counter_state *s,
+                             const struct value *const *args, unsigned count, int64_t time)
+{
+    const char *name = call->function->name;
+    struct time_buckets buckets;
+
+    if (count < 3 || s->has_window) return SDB_OK;
+    s->has_window = true;
+    if (count == 4) {
+        TRY(sdb__series_time_of(name, args[2], &s->window_start));
+        return sdb__series_time_of(name, args[3], &s->window_end);
+    }
+    TRY(sdb__series_buckets_of(name, args[2], NULL, &buckets));
+    sdb__time_bucket(&buckets, time, &s->window_start, &s->window_end);
+    s->window_end++;
+    return SDB_OK;
+}
+
+SERIES_STEP(sdb__series_counter_step)
+{
+    const double value = sdb__value_double(args[0]);
+    int64_t time;
+
+    if (args[0]->type == VALUE_NULL || args[1]->type == VALUE_NULL) return SDB_OK;
+    TRY(sdb__series_time_of(call->function->name, args[1], &time));
+    TRY(set_window(call, state, args, count, time));
+    return add_run(call, state, (struct counter_run){time, time, 1, value, value, 0});
+}
+
+static int by_first_time(const void *left, const void *right)
+{
+    const struct counter_run *a = left, *b = right;
+
+    return (a->first_time > b->first_time) - (a->first_time < b->first_time);
+}
+
+static sdb_status join_runs(const struct call *call, struct counter_state *s,
+                            struct counter_run *out)
+{
+    if (s->is_unsorted) qsort(s->runs, s->count, sizeof *s->runs, by_first_time);
+    s->is_unsorted = false;
+    *out = s->runs[0];
+    for (const struct counter_run *run = s->runs + 1; run < s->runs + s->count; run++) {
+        if (run->first_time <= out->last_time)
+            return FAIL(SDB_INVALID, "%s() got rows of more than one series; group by the tags, "
+                        "and combine the results in an outer query", call->function->name);
+        out->resets += run->resets + (run->first < out->last ? out->last : 0);
+        out->count += run->count;
+        out->last = run->last;
+        out->last_time = run->last_time;
+    }
+    if (s->has_window && (out->first_time < s->window_start || out->last_time > s->window_end))
+        return FAIL(SDB_INVALID, "%s() got rows outside its window", call->function->name);
+    return SDB_OK;
+}
+
+static double seconds_between(int64_t from, int64_t to)
+{
+    return (double)time_between(from, to) / 1e9;
+}
+
+/*
+ * A series that ends more than 1.1 sample intervals from an edge is taken to end half an interval
+ * after its last sample. A counter is not extrapolated back beyond zero.
+ */
+static double extrapolate(const struct counter_state *s, const struct counter_run *all,
+                          double increase)
+{
+    const double sampled = seconds_between(all->first_time, all->last_time);
+    const double interval = sampled / (double)(all->count - 1);
+    double before = seconds_between(s->window_start, all->first_time);
+    double after = seconds_between(all->last_time, s->window_end);
+
+    if (before >= 1.1 * interval) before = interval / 2;
+    if (after >= 1.1 * interval) after = interval / 2;
+    if (increase > 0 && all->first >= 0) before = fmin(before, sampled * all->first / increase);
+    return increase * ((before + sampled + after) / sampled);
+}
+
+static sdb_status finish_counter(const struct call *call, struct counter_state *s, bool is_rate,
+                                 struct value *out)
+{
+    struct counter_run all;
+    double result;
+
+    *out = value_null();
+    if (s->count == 0) return SDB_OK;
+    TRY(join_runs(call, s, &all));
+    if (all.count < 2) return SDB_OK;
+    result = all.last - all.first + all.resets;
+    if (s->has_window) result = extrapolate(s, &all, result);
+    if (is_rate)
+        result /= s->has_window ? seconds_between(s->window_start, s->window_end)
+                                : seconds_between(all.first_time, all.last_time);
+    *out = value_real(result);
+    return SDB_OK;
+}
+
+SERIES_FINISH(sdb__series_increase_finish) { return finish_counter(call, state, false, out); }
+SERIES_FINISH(sdb__series_rate_finish) { return finish_counter(call, state, true, out); }
+
+/* ---- combining summaries ------------------------------------------------------------------ */
+
+/* The blob may have been spilled, so it need not be aligned. */
+static sdb_status unwrap(const struct value *v, void *out, size_t size)
+{
+    if (v->type != VALUE_BLOB || v->size != size)
+        return FAIL(SDB_INVALID, "internal error: a series scan returned no summary");
+    memcpy(out, v->data, size);
+    return SDB_OK;
+}
+
+static SERIES_STEP(summary_step)
+{
+    struct series_summary summary;
+
+    (void)call;
+    (void)count;
+    TRY(unwrap(args[0], &summary, sizeof summary));
+    sdb__summary_add(state, &summary);
+    return SDB_OK;
+}
+
+static SERIES_STEP(counter_summary_step)
+{
+    struct series_summary s;
+
+    TRY(unwrap(args[0], &s, sizeof s));
+    if (s.count == 0) return SDB_OK;
+    TRY(set_window(call, state, args, count, s.first_time));
+    return add_run(call, state,
+                   (struct counter_run){s.first_time, s.last_time, s.count,
+                                        cell_double(s.is_real, s.first),
+                                        cell_double(s.is_real, s.last), s.resets});
+}
+
+/* Summarizes the times as an integer metric. */
+static SERIES_STEP(time_step)
+{
+    struct bucket_head head;
+
+    (void)call;
+    (void)count;
+    TRY(unwrap(args[0], &head, sizeof head));
+    sdb__summary_add(state, &(struct series_summary){.count = head.rows, .min.i = head.first_time,
+                                                     .max.i = head.last_time});
+    return SDB_OK;
+}
+
+#define FINISH_WITH(name, expression)                                                              \
+    static SERIES_FINISH(name)                                                                     \
+    {                                                                                              \
+        const struct series_summary *s = state;                                                    \
+                                                                                                   \
+        (void)call;                                                                                \
+        *out = expression;                                                                         \
+        return SDB_OK;                                                                             \
+    }
+#define CELL(member) (s->count ? series_value(s->is_real, s->member) : value_null())
+
+FINISH_WITH(count_finish, value_int(s->count))
+FINISH_WITH(total_finish, value_real(sdb__summary_total(s)))
+FINISH_WITH(avg_finish, s->count ? value_real(sdb__summary_total(s) / (double)s->count)
+                                 : value_null())
+FINISH_WITH(min_finish, CELL(min))
+FINISH_WITH(max_finish, CELL(max))
+FINISH_WITH(first_finish, CELL(first))
+FINISH_WITH(last_finish, CELL(last))
+
+static SERIES_FINISH(sum_finish)
+{
+    const struct series_summary *s = state;
+
+    (void)call;
+    if (!s->is_real && s->carry.i) return FAIL(SDB_LIMIT, "integer overflow");
+    *out = s->is_real ? value_real(sdb__summary_total(s)) : CELL(sum);
+    return SDB_OK;
+}
+
+static SERIES_FINISH(min_time_finish)
+{
+    const struct series_summary *s = state;
+
+    *out = value_null();
+    return s->count ? sdb__series_time_text(call->arena, s->min.i, out) : SDB_OK;
+}
+
+static SERIES_FINISH(max_time_finish)
+{
+    const struct series_summary *s = state;
+
+    *out = value_null();
+    return s->count ? sdb__series_time_text(call->arena, s->max.i, out) : SDB_OK;
+}
+
+/* The planner gives a meaning to the names min and max, so these have others. */
+#define COMBINE(step, finish)                                                                      \
+    {.name = "series aggregate", 1, 2, PURE, NULL, step, finish, sizeof(struct series_summary)}
+#define COUNTER(word, finish)                                                                      \
+    {.name = (word), 2, 4, PURE, NULL, counter_summary_step, finish, sizeof(struct counter_state)}
+
+const struct combiner sdb__series_combiners[] = {
+    {"count", true, false, 0, COMBINE(time_step, count_finish)},
+    {"min", true, false, 0, COMBINE(time_step, min_time_finish)},
+    {"max", true, false, 0, COMBINE(time_step, max_time_finish)},
+    {"count", false, false, 0, COMBINE(summary_step, count_finish)},
+    {"sum", false, false, SUMMARY_SUM, COMBINE(summary_step, sum_finish)},
+    {"total", false, false, SUMMARY_SUM, COMBINE(summary_step, total_finish)},
+    {"avg", false, false, SUMMARY_SUM, COMBINE(summary_step, avg_finish)},
+    {"min", false, false, SUMMARY_RANGE, COMBINE(summary_step, min_finish)},
+    {"max", false, false, SUMMARY_RANGE, COMBINE(summary_step, max_finish)},
+    {"first", false, true, SUMMARY_ENDS, COMBINE(summary_step, first_finish)},
+    {"last", false, true, SUMMARY_ENDS, COMBINE(summary_step, last_finish)},
+    {"rate", false, true, SUMMARY_ENDS | SUMMARY_RESETS, COUNTER("rate", sdb__series_rate_finish)},
+    {"increase", false, true, SUMMARY_ENDS | SUMMARY_RESETS,
+     COUNTER("increase", sdb__series_increase_finish)},
+    {.replaces = NULL}};
+
+static SERIES_SCALAR(summary_bucket)
+{
+    struct bucket_head head;
+
+    (void)count;
+    *out = value_null();
+    if (args[1]->type == VALUE_NULL) return SDB_OK; /* the bare column of a group without rows */
+    TRY(unwrap(args[1], &head, sizeof head));
+    return sdb__series_time_text(call->arena, head.start, out);
+}
+
+const struct function sdb__series_summary_bucket = {.name = "time_bucket", 2, 4, PURE,
+                                                    summary_bucket};

@@ -1,0 +1,111 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* series_functions.c: the scalar functions for time series. They work on any table. */
+#include "sql-lite-frontend/models/series/series_functions.h"
+
+#include <math.h>
+
+#include "engine/base/status.h"
+
+static int shown_size(const struct value *v) { return (int)(v->size < 40 ? v->size : 40); }
+
+sdb_status sdb__series_time_of(const char *function, const struct value *v, int64_t *out_time)
+{
+    enum time_parsed parsed = TIME_MALFORMED;
+
+    *out_time = 0;
+    if (v->type == VALUE_TEXT) parsed = sdb__time_parse(v->data, v->size, out_time);
+    if (value_is_number(v)) {
+        const double seconds = sdb__value_double(v), whole = floor(seconds);
+
+        /* A double holds no more than the microseconds of a present-day time. */
+        if (fabs(seconds) < 9e9)
+            *out_time = (int64_t)whole * TIME_SECOND + 1000 * llround((seconds - whole) * 1e6);
+        parsed = fabs(seconds) < 9e9 && time_is_valid(*out_time) ? TIME_OK : TIME_OUT_OF_RANGE;
+    }
+    if (parsed == TIME_OK) return SDB_OK;
+    if (parsed == TIME_OUT_OF_RANGE)
+        return FAIL(SDB_INVALID, "%s() takes times in " TIME_RANGE_TEXT "%s", function,
+                    v->type == VALUE_TEXT ? "" : "; a number is seconds since 1970");
+    if (v->type != VALUE_TEXT) return FAIL(SDB_INVALID, "%s() needs a timestamp", function);
+    return FAIL(SDB_INVALID, "%s() needs a timestamp such as '2024-01-31 23:59:00', got '%.*s'",
+                function, shown_size(v), (const char *)v->data);
+}
+
+sdb_status sdb__series_buckets_of(const char *function, const struct value *width,
+                                  const struct value *origin, struct time_buckets *out)
+{
+    int64_t first, last;
+
+    *out = (struct time_buckets){.origin = TIME_ORIGIN};
+    if (width->type == VALUE_INT && width->i > 0 && width->i <= TIME_WIDTH_MAX / TIME_SECOND)
+        out->width = width->i * TIME_SECOND;
+    else if (width->type != VALUE_TEXT || !sdb__time_parse_duration(width->data, width->size, out))
+        return FAIL(SDB_INVALID, "%s() needs an interval of up to 20 years, such as '10s', '1h', "
+                    "'7d' or '1 month'", function);
+    if (!origin) return SDB_OK;
+    TRY(sdb__series_time_of(function, origin, &out->origin));
+    sdb__time_bucket(out, out->origin, &first, &last);
+    return first == out->origin ? SDB_OK
+                                : FAIL(SDB_INVALID, "%s() with months needs an origin that is the "
+                                       "start of a month", function);
+}
+
+sdb_status sdb__series_time_text(struct arena *arena, int64_t time, struct value *out)
+{
+    char *text = sdb__arena_alloc(arena, TIME_TEXT_MAX);
+
+    if (!text) return SDB_NOMEM;
+    *out = value_text(text, sdb__time_format(time, text));
+    return SDB_OK;
+}
+
+sdb_status sdb__series_time_like(struct arena *arena, int64_t time, const struct value *like,
+                                 struct value *out)
+{
+    if (!value_is_number(like)) return sdb__series_time_text(arena, time, out);
+    *out = time % TIME_SECOND ? value_real((double)time / 1e9) : value_int(time / TIME_SECOND);
+    return SDB_OK;
+}
+
+/* time_bucket(interval, time[, origin]) */
+SERIES_SCALAR(sdb__series_time_bucket)
+{
+    const char *name = call->function->name;
+    struct time_buckets buckets;
+    int64_t time, first, last;
+
+    *out = value_null();
+    TRY(sdb__series_buckets_of(name, args[0], count == 3 ? args[2] : NULL, &buckets));
+    if (args[1]->type == VALUE_NULL) return SDB_OK;
+    TRY(sdb__series_time_of(name, args[1], &time));
+    sdb__time_bucket(&buckets, time, &first, &last);
+    return sdb__series_time_like(call->arena, first, args[1], out);
+}
+
+/* time_bucket_gapfill(interval, time[, start, end]). series_gapfill.c adds the missing buckets. */
+SERIES_SCALAR(sdb__series_time_bucket_gapfill)
+{
+    (void)count;
+    return sdb__series_time_bucket(call, args, 2, out);
+}
+
+SERIES_SCALAR(sdb__series_fill_misused)
+{
+    (void)args;
+    (void)count;
+    (void)out;
+    return FAIL(SDB_INVALID, "%s() needs a query that groups by time_bucket_gapfill(), and goes "
+                "around an aggregate", call->function->name);
+}
+
+SERIES_SCALAR(sdb__series_epoch_ns)
+{
+    int64_t time;
+
+    (void)count;
+    *out = value_null();
+    if (args[0]->type == VALUE_NULL) return SDB_OK;
+    TRY(sdb__series_time_of(call->function->name, args[0], &time));
+    *out = value_int(time);
+    return SDB_OK;
+}

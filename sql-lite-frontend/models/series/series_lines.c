@@ -1,0 +1,258 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * series_lines.c: sdb_series_write_lines() and sdb_series_import().
+ *
+ * Both run under a savepoint, which is the transaction if none is open. Rows are collected in a
+ * batch for each measurement, and all batches are inserted when together they use too much memory.
+ */
+#include <inttypes.h>
+#include <sdb/table.h>
+#include <stdio.h>
+#include <time.h>
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "index/series/series_time.h"
+#include "sql-lite-frontend/schema/connection.h"
+#include "sql-lite-frontend/models/series/series_lines.h"
+#include "sql-lite-frontend/models/series/series_measurement.h"
+
+enum { BUFFERED_BYTES_MAX = 4 * 1024 * 1024, UNFLUSHED_TABLES_MAX = 4, NOTICES_MAX = 20 };
+
+/* A present-day time in seconds, milliseconds or microseconds is below this. */
+#define SUSPECT_NANOSECONDS INT64_C(10000000000000000)
+
+struct line_writer {
+    struct line_import import;
+    const sdb_import_options *input; /* NULL for text in memory */
+    const struct line_router *router;
+    struct line line;
+    sdb_table *by_name; /* in lower case, as SQL compares them */
+    struct measurement **measurements, *recent;
+    size_t count, capacity;
+    struct buffer name, first_measurement;
+    bool is_own_transaction, has_warned, mixes_measurements;
+};
+
+static sdb_status execute(const struct line_writer *w, const char *text)
+{
+    return sdb_sql_exec(w->import.sql, text, NULL, NULL);
+}
+
+static void warn(const struct line_writer *w, const char *text)
+{
+    char line[600];
+
+    if (!w->input || !w->input->notice) return;
+    (void)snprintf(line, sizeof line, "%s", text);
+    for (char *at = line; *at; at++)
+        if ((unsigned char)*at < ' ' || *at == 127) *at = '?';
+    w->input->notice(w->input->context, SDB_NOTICE_WARNING, line);
+}
+
+/* ---- lines -------------------------------------------------------------------------------- */
+
+static sdb_status open_measurement(struct line_writer *w, sdb_slice name, sdb_slice key)
+{
+    if (w->count == SDB_SERIES_MEASUREMENTS_MAX)
+        return FAIL(SDB_LIMIT, "too many measurements; the limit is %d",
+                    SDB_SERIES_MEASUREMENTS_MAX);
+    TRY(sdb__mem_reserve(w->import.allocator, &w->measurements, &w->capacity, w->count + 1,
+                         sizeof(struct measurement *)));
+    if (w->router) TRY(w->router->choose_table(w->router->context, &name));
+    TRY(sdb__measurement_open(&w->import, name, &w->line, &w->recent));
+    w->measurements[w->count++] = w->recent;
+    return sdb_table_put(w->by_name, key, w->recent, NULL);
+}
+
+/* With options.table, the measurement no longer tells points apart. */
+static sdb_status warn_of_mixing(struct line_writer *w)
+{
+    const sdb_slice name = w->line.measurement;
+    struct buffer *first = &w->first_measurement;
+
+    if (!first->size) return sdb__buffer_append(w->import.allocator, first, name.data, name.size);
+    w->mixes_measurements = name.size != first->size ||
+                            memcmp(name.data, first->data, name.size) != 0;
+    if (w->mixes_measurements)
+        warn(w, "several measurements go to one table, where points with the same tags and time "
+                "are merged");
+    return SDB_OK;
+}
+
+/* Sets w->recent. */
+static sdb_status find_measurement(struct line_writer *w)
+{
+    const char *table = w->import.options.table;
+    const sdb_slice name = table ? (sdb_slice){table, strlen(table)} : w->line.measurement;
+
+    if (table && !w->mixes_measurements) TRY(warn_of_mixing(w));
+    w->name.size = 0;
+    TRY(sdb__buffer_append(w->import.allocator, &w->name, name.data, name.size));
+    for (size_t i = 0; i < name.size; i++)
+        w->name.data[i] = (uint8_t)ascii_to_lower(w->name.data[i]);
+    w->recent = sdb_table_get(w->by_name, (sdb_slice){w->name.data, name.size});
+    return w->recent ? SDB_OK : open_measurement(w, name, (sdb_slice){w->name.data, name.size});
+}
+
+static sdb_status flush_all(struct line_writer *w)
+{
+    for (size_t i = 0; i < w->count; i++) TRY(sdb__measurement_flush(w->measurements[i]));
+    w->import.buffered_bytes = 0;
+    /* A savepoint also flushes the write buffer of each table. */
+    return w->count > UNFLUSHED_TABLES_MAX
+               ? execute(w, "SAVEPOINT sdb_series_flush; RELEASE sdb_series_flush") : SDB_OK;
+}
+
+static sdb_status time_of_line(struct line_writer *w, int64_t *out_time)
+{
+    const sdb_series_options *options = &w->import.options;
+
+    *out_time = options->now_ns;
+    if ((w->line.has_time &&
+         __builtin_mul_overflow(w->line.time, options->precision_ns ? options->precision_ns : 1,
+                                out_time)) ||
+        !time_is_valid(*out_time))
+        return FAIL(SDB_INVALID, "the timestamp is outside " TIME_RANGE_TEXT
+                                 "; check the precision");
+    if (!options->precision_ns && !w->has_warned && *out_time > 0 &&
+        *out_time < SUSPECT_NANOSECONDS) {
+        w->has_warned = true;
+        warn(w, "timestamps are read as nanoseconds, which puts some in early 1970; set the "
+                "precision if they are in s, ms or us");
+    }
+    return SDB_OK;
+}
+
+static sdb_status add_line(struct line_writer *w, sdb_slice text)
+{
+    sdb_status status = sdb__line_parse(&w->line, text);
+    int64_t time = 0;
+
+    if (status == SDB_NOTFOUND) return SDB_OK;
+    if (status == SDB_OK) status = time_of_line(w, &time);
+    w->import.is_line_bad = status == SDB_INVALID || status == SDB_LIMIT;
+    TRY(status);
+    TRY(find_measurement(w));
+    TRY(sdb__measurement_add(w->recent, &w->line, time));
+    return w->import.buffered_bytes > BUFFERED_BYTES_MAX ? flush_all(w) : SDB_OK;
+}
+
+static sdb_status take_line(struct line_writer *w, sdb_slice text, uint64_t number)
+{
+    const sdb_status status = add_line(w, text);
+
+    if (status == SDB_OK || status == SDB_NOMEM) return status;
+    (void)sdb__status_add(status, "%s %" PRIu64, w->import.is_line_bad ? "line" : "up to line",
+                          number);
+    if (!w->import.is_line_bad || !w->input || !(w->input->flags & SDB_IMPORT_KEEP_GOING))
+        return status;
+    if (w->import.result.skipped_lines++ < NOTICES_MAX) warn(w, sdb_errmsg());
+    return SDB_OK;
+}
+
+/* ---- a call ------------------------------------------------------------------------------- */
+
+static sdb_status begin(struct line_writer *w, sdb_sql *sql, const sdb_series_options *options)
+{
+    sdb_series_options *own = &w->import.options;
+    struct timespec now = {0};
+    sdb_status status;
+
+    if (!sql) return FAIL(SDB_INVALID, "the connection is NULL");
+    if (options && options->size < sizeof *own)
+        return FAIL(SDB_INVALID, "the options must begin with SDB_SERIES_OPTIONS_INIT");
+    if (options) *own = *options;
+    if (own->precision_ns < 0) return FAIL(SDB_INVALID, "precision_ns cannot be negative");
+    (void)clock_gettime(CLOCK_REALTIME, &now);
+    w->import.clock_ns = (int64_t)now.tv_sec * TIME_SECOND + now.tv_nsec;
+    if (!own->now_ns)
+        own->now_ns = w->import.clock_ns -
+                      (own->precision_ns ? w->import.clock_ns % own->precision_ns : 0);
+    w->import.sql = sql;
+    w->import.allocator = w->line.allocator = sql->allocator;
+    w->is_own_transaction = !sdb_sql_txn(sql);
+    TRY(sdb_table_new(sql->allocator, &w->by_name));
+    status = execute(w, "SAVEPOINT sdb_series_lines");
+    if (status != SDB_OK) sdb_table_free(w->by_name);
+    return status;
+}
+
+static sdb_status finish(struct line_writer *w, sdb_status status, sdb_series_result *out_result)
+{
+    if (status == SDB_OK) status = flush_all(w);
+    if (status == SDB_OK) status = execute(w, "RELEASE sdb_series_lines");
+    if (status != SDB_OK && sdb_sql_txn(w->import.sql)) {
+        sdb_status undone = SDB_END;
+
+        if (!w->is_own_transaction)
+            ASIDE(undone = execute(w, "ROLLBACK TO sdb_series_lines; RELEASE sdb_series_lines"));
+        if (undone != SDB_OK) ASIDE(execute(w, "ROLLBACK"));
+    }
+    for (size_t i = 0; i < w->count; i++) sdb__measurement_free(w->measurements[i]);
+    sdb__mem_free(w->import.allocator, (void *)w->measurements);
+    sdb__buffer_done(w->import.allocator, &w->name);
+    sdb__buffer_done(w->import.allocator, &w->first_measurement);
+    sdb_table_free(w->by_name);
+    sdb__line_done(&w->line);
+    if (status != SDB_OK) w->import.result = (sdb_series_result){0};
+    if (out_result) sdb__mem_give(out_result, &w->import.result, sizeof w->import.result);
+    return status;
+}
+
+sdb_status sdb_series_write_lines(sdb_sql *sql, const char *text, size_t size,
+                                  const sdb_series_options *options, sdb_series_result *out_result)
+{
+    return sdb__series_route_lines(sql, text, size, options, NULL, out_result);
+}
+
+sdb_status sdb__series_route_lines(sdb_sql *sql, const char *text, size_t size,
+                                   const sdb_series_options *options,
+                                   const struct line_router *router, sdb_series_result *out_result)
+{
+    struct line_writer w = {.router = router};
+    sdb_status status = SDB_OK;
+    uint64_t number = 0;
+
+    if (size && !text) return FAIL(SDB_INVALID, "the text is NULL");
+    TRY(begin(&w, sql, options));
+    if (size == SDB_SQL_WHOLE) size = strlen(text);
+    for (size_t at = 0; at < size && status == SDB_OK;) {
+        const char *end = memchr(text + at, '\n', size - at);
+        const size_t length = end ? (size_t)(end - text) - at : size - at;
+
+        status = take_line(&w, (sdb_slice){text + at, length}, ++number);
+        at += length + 1;
+    }
+    return finish(&w, status, out_result);
+}
+
+static sdb_status read_lines(struct line_writer *w, sdb_input *file, const char *name)
+{
+    sdb_status status;
+    uint64_t number;
+    sdb_slice text;
+
+    while ((status = sdb_input_line(file, &text, &number)) == SDB_OK) {
+        status = take_line(w, text, number);
+        if (status != SDB_OK) return sdb__status_add(status, "%s", name);
+    }
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb_series_import(sdb_sql *sql, const char *path, const sdb_import_options *input,
+                             const sdb_series_options *options, sdb_series_result *out_result)
+{
+    struct line_writer w = {.input = input};
+    sdb_status status;
+    sdb_input *file;
+
+    TRY(sdb_input_open(path, input, &file));
+    status = begin(&w, sql, options);
+    if (status == SDB_OK)
+        status = finish(&w, read_lines(&w, file, input && input->name ? input->name
+                                                 : path               ? path : "standard input"),
+                        out_result);
+    sdb_input_close(file);
+    return status;
+}

@@ -1,0 +1,20 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* series_lines.h: line protocol whose tables the caller chooses. */
+#ifndef SDB_SQL_MODELS_SERIES_SERIES_LINES_H
+#define SDB_SQL_MODELS_SERIES_SERIES_LINES_H
+
+#include <sdb/series.h>
+
+struct line_router {
+    /* Replaces the name of a measurement by that of its table, once for each measurement. */
+    sdb_status (*choose_table)(void *context, sdb_slice *name);
+    void *context;
+};
+
+/* As sdb_series_write_lines(). `router` may be NULL. */
+SDB_MUST_USE sdb_status sdb__series_route_lines(sdb_sql *sql, const char *text, size_t size,
+                                                const sdb_series_options *options,
+                                                const struct line_router *router,
+                                                sdb_series_result *out_result);
+
+#endif

@@ -1,0 +1,358 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * series_measurement.c: maps tags and fields to columns, and collects rows for sdb_series_append().
+ *
+ * Tables and columns are created by SQL statements, so authorizers and limits apply to them. A line
+ * is checked in full before any of it is added to the batch.
+ */
+#include "sql-lite-frontend/models/series/series_measurement.h"
+
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/models/series/series_table.h"
+
+enum { BATCH_ROWS = 1024, BATCH_ROWS_MIN = 4, SHOWN_MAX = 100 };
+
+struct batch_column {
+    const char *name;
+    size_t name_size;
+    uint8_t type;   /* enum strict_type */
+    bool is_generated;
+    size_t present; /* values in the batch */
+    uint64_t line;  /* the last one that had it */
+    void *values;   /* an sdb_slice or a series_cell for each row, followed by `nulls` */
+    uint8_t *nulls;
+};
+
+struct measurement {
+    struct line_import *import;
+    const char *name;
+    struct arena names, texts;
+    struct batch_column *columns;
+    size_t column_count, column_capacity, time_column;
+    size_t rows, capacity;
+    int64_t cutoff;
+    uint64_t lines;
+    bool has_rows;
+    /* By item of the last line, its column; -1 if it was skipped. Most lines repeat the order. */
+    int *places;
+    size_t place_count, place_capacity;
+};
+
+static int shown(sdb_slice text) { return (int)(text.size < SHOWN_MAX ? text.size : SHOWN_MAX); }
+
+static void free_batch(struct measurement *m)
+{
+    for (size_t i = 0; i < m->column_count; i++) {
+        sdb__mem_free(m->import->allocator, m->columns[i].values);
+        m->columns[i].values = NULL;
+        m->columns[i].present = 0;
+    }
+    sdb__arena_done(&m->texts);
+    m->texts = (struct arena){.allocator = m->import->allocator};
+    m->rows = m->capacity = 0;
+}
+
+void sdb__measurement_free(struct measurement *m)
+{
+    const sdb_allocator *allocator = m->import->allocator;
+
+    free_batch(m);
+    sdb__arena_done(&m->names);
+    sdb__mem_free(allocator, m->columns);
+    sdb__mem_free(allocator, m->places);
+    sdb__mem_free(allocator, m);
+}
+
+/* ---- the schema --------------------------------------------------------------------------- */
+
+static const struct {
+    const char *sql, *what;
+    uint8_t type;
+} kinds[] = {[LINE_TAG] = {" TEXT", "a tag", STRICT_TEXT},
+             [LINE_FLOAT] = {" REAL", "a float", STRICT_REAL},
+             [LINE_INTEGER] = {" INTEGER", "an integer", STRICT_INTEGER},
+             [LINE_BOOLEAN] = {" BOOLEAN", "a boolean", STRICT_BOOLEAN},
+             [LINE_STRING] = {" TEXT", "a string", STRICT_TEXT}};
+
+static sdb_status add_batch_column(struct measurement *m, sdb_slice name, uint8_t type)
+{
+    const char *own = sdb__string_keep(&m->names, name.data, name.size);
+
+    if (!own) return SDB_NOMEM;
+    TRY(sdb__mem_reserve(m->import->allocator, &m->columns, &m->column_capacity,
+                         m->column_count + 1, sizeof *m->columns));
+    if (type == STRICT_TIMESTAMP) m->time_column = m->column_count;
+    m->columns[m->column_count++] =
+        (struct batch_column){.name = own, .name_size = name.size, .type = type};
+    return SDB_OK;
+}
+
+/* Runs the statement and frees its text. */
+static sdb_status execute(struct measurement *m, struct sql_text *text)
+{
+    const char *statement;
+
+    TRY(sdb__text_keep(text, &m->texts, &statement));
+    return sdb_sql_exec(m->import->sql, statement, NULL, NULL);
+}
+
+static void write_column(struct measurement *m, struct sql_text *text, const struct line_item *item)
+{
+    const char *name = sdb__string_keep(&m->texts, item->name.data, item->name.size);
+
+    if (!name) text->status = SDB_NOMEM;
+    sdb__text_word(text, name ? name : "");
+    sdb__text_add(text, kinds[item->kind].sql);
+}
+
+static sdb_status create_table(struct measurement *m, const struct line *line)
+{
+    struct sql_text text = {.allocator = m->import->allocator};
+
+    sdb__text_add(&text, "CREATE TABLE ");
+    sdb__text_word(&text, m->name);
+    sdb__text_add(&text, "(time TIMESTAMP");
+    for (size_t i = 0; i < line->count; i++) {
+        if (line->items[i].kind == LINE_STRING) continue;
+        sdb__text_add(&text, ", ");
+        write_column(m, &text, &line->items[i]);
+    }
+    sdb__text_add(&text, ") ENGINE = SERIES");
+    return execute(m, &text);
+}
+
+/* Preparing a statement brings the schema up to date. *out is NULL if there is no such table. */
+static sdb_status find_table(struct measurement *m, struct table **out)
+{
+    struct sql_text text = {.allocator = m->import->allocator};
+    sdb_sql *sql = m->import->sql;
+    const char *query;
+    sdb_stmt *stmt = NULL;
+    sdb_status status;
+
+    *out = NULL;
+    sdb__text_add(&text, "SELECT 1 FROM ");
+    sdb__text_name(&text, m->name);
+    TRY(sdb__text_keep(&text, &m->texts, &query));
+    status = sdb_stmt_prepare(sql, query, SDB_SQL_WHOLE, &stmt, NULL);
+    sdb_stmt_free(stmt);
+    if (status == SDB_NOMEM || !sql->schema) return status;
+    return sdb__schema_use(sql->schema, DATABASE_ANY, m->name, out);
+}
+
+static sdb_status read_table(struct measurement *m, const struct table *table)
+{
+    struct series_view view = {.now = m->import->clock_ns, .progress.horizon = TIME_MIN};
+
+    if (!table_is_series(table))
+        return FAIL(SDB_INVALID, "%.100s was not created with ENGINE = SERIES", m->name);
+    for (const struct column *c = table->columns; c < table->columns + table->column_count; c++) {
+        TRY(add_batch_column(m, (sdb_slice){c->name, strlen(c->name)}, c->strict.type));
+        m->columns[m->column_count - 1].is_generated = c->generated != NULL;
+    }
+    TRY(sdb__series_read_options(&m->texts, table->spec, &view.config));
+    m->cutoff = sdb__series_cutoff(&view, view.config.levels);
+    return SDB_OK;
+}
+
+static sdb_status open_table(struct measurement *m, sdb_slice name, const struct line *line)
+{
+    struct table *table;
+
+    m->name = sdb__string_keep(&m->names, name.data, name.size);
+    if (!m->name) return SDB_NOMEM;
+    TRY(find_table(m, &table));
+    if (!table && m->import->options.flags & SDB_SERIES_FIXED_SCHEMA)
+        return FAIL(SDB_INVALID, "no such table: %.100s", m->name);
+    if (!table) TRY(create_table(m, line));
+    if (!table) TRY(find_table(m, &table));
+    return read_table(m, table);
+}
+
+sdb_status sdb__measurement_open(struct line_import *import, sdb_slice name,
+                                 const struct line *line, struct measurement **out)
+{
+    struct measurement *m = sdb__mem_zalloc(import->allocator, 1, sizeof *m);
+    sdb_status status;
+
+    if (!m) return SDB_NOMEM;
+    m->import = import;
+    m->names.allocator = m->texts.allocator = import->allocator;
+    status = open_table(m, name, line);
+    import->is_line_bad = status == SDB_INVALID;
+    if (status != SDB_OK) sdb__measurement_free(m);
+    *out = status == SDB_OK ? m : NULL;
+    return status;
+}
+
+static sdb_status add_column(struct measurement *m, const struct line_item *item)
+{
+    struct sql_text text = {.allocator = m->import->allocator};
+
+    TRY(sdb__measurement_flush(m));
+    sdb__text_add(&text, "ALTER TABLE ");
+    sdb__text_name(&text, m->name);
+    sdb__text_add(&text, " ADD COLUMN ");
+    write_column(m, &text, item);
+    TRY(execute(m, &text));
+    return add_batch_column(m, item->name, kinds[item->kind].type);
+}
+
+/* ---- rows --------------------------------------------------------------------------------- */
+
+static int find_column(const struct measurement *m, sdb_slice name, int guess)
+{
+    if (guess >= 0 && m->columns[guess].name_size == name.size &&
+        memcmp(m->columns[guess].name, name.data, name.size) == 0)
+        return guess;
+    for (size_t i = 0; i < m->column_count; i++)
+        if (m->columns[i].name_size == name.size &&
+            ascii_ncasecmp(m->columns[i].name, name.data, name.size) == 0)
+            return (int)i;
+    return -1;
+}
+
+/* A number also fits a column of the other numeric type, if it stays the same there. */
+static bool fits(const struct line_item *item, uint8_t type)
+{
+    const int64_t exact = INT64_C(1) << 53;
+
+    if (kinds[item->kind].type == type) return true;
+    if (item->kind == LINE_INTEGER)
+        return type == STRICT_REAL && item->integer >= -exact && item->integer <= exact;
+    return item->kind == LINE_FLOAT && type == STRICT_INTEGER && item->real >= (double)-exact &&
+           item->real <= (double)exact && (double)(int64_t)item->real == item->real;
+}
+
+static sdb_status bad_item(struct measurement *m, const struct line_item *item, const char *problem)
+{
+    m->import->is_line_bad = true;
+    return FAIL(SDB_INVALID, "%.100s.%.*s is %s %s", m->name, shown(item->name),
+                (const char *)item->name.data, kinds[item->kind].what, problem);
+}
+
+static sdb_status place_item(struct measurement *m, const struct line_item *item, int *place)
+{
+    const unsigned flags = m->import->options.flags;
+    struct batch_column *column;
+
+    *place = find_column(m, item->name, *place);
+    if (*place < 0 && item->kind == LINE_STRING)
+        return flags & SDB_SERIES_SKIP_STRINGS
+                   ? SDB_OK
+                   : bad_item(m, item, "field, but metrics are numbers; skip strings, or add a "
+                                       "TEXT column to store it as a tag");
+    if (*place < 0 && flags & SDB_SERIES_FIXED_SCHEMA) return bad_item(m, item, "with no column");
+    if (*place < 0) {
+        TRY(add_column(m, item));
+        *place = (int)m->column_count - 1;
+    }
+    column = &m->columns[*place];
+    if (column->line == m->lines) return bad_item(m, item, "whose name is already in the line");
+    column->line = m->lines;
+    return fits(item, column->type) && !column->is_generated
+               ? SDB_OK : bad_item(m, item, "that does not fit the type of its column");
+}
+
+static size_t value_size(const struct batch_column *c)
+{
+    return c->type == STRICT_TEXT ? sizeof(sdb_slice) : sizeof(union series_cell);
+}
+
+static sdb_status grow_batch(struct measurement *m)
+{
+    const size_t capacity = m->capacity ? 16 * m->capacity : BATCH_ROWS_MIN;
+
+    for (struct batch_column *c = m->columns; c < m->columns + m->column_count; c++) {
+        uint8_t *values = sdb__mem_zalloc(m->import->allocator, capacity, value_size(c) + 1);
+        uint8_t *nulls;
+
+        if (!values) return SDB_NOMEM;
+        nulls = memset(values + capacity * value_size(c), 1, capacity);
+        if (m->rows) memcpy(values, c->values, m->rows * value_size(c));
+        if (m->rows) memcpy(nulls, c->nulls, m->rows);
+        sdb__mem_free(m->import->allocator, c->values);
+        c->values = values;
+        c->nulls = nulls;
+        m->import->buffered_bytes += (capacity - m->capacity) * (value_size(c) + 1);
+    }
+    m->capacity = capacity;
+    return SDB_OK;
+}
+
+static sdb_status store_item(struct measurement *m, struct batch_column *c,
+                             const struct line_item *item)
+{
+    union series_cell *cells = c->values;
+
+    if (c->type == STRICT_TEXT) {
+        void *copy = sdb__arena_alloc(&m->texts, item->text.size + 1);
+
+        if (!copy) return SDB_NOMEM;
+        ((sdb_slice *)c->values)[m->rows] =
+            (sdb_slice){memcpy(copy, item->text.data, item->text.size), item->text.size};
+        m->import->buffered_bytes += item->text.size;
+    } else if (c->type == STRICT_REAL) {
+        cells[m->rows].r = item->kind == LINE_FLOAT ? item->real : (double)item->integer;
+    } else {
+        cells[m->rows].i = item->kind == LINE_FLOAT ? (int64_t)item->real : item->integer;
+    }
+    c->nulls[m->rows] = 0;
+    c->present++;
+    return SDB_OK;
+}
+
+sdb_status sdb__measurement_add(struct measurement *m, const struct line *line, int64_t time)
+{
+    sdb_series_result *result = &m->import->result;
+    size_t key_size = 1;
+
+    TRY(sdb__mem_reserve(m->import->allocator, &m->places, &m->place_capacity, line->count,
+                         sizeof *m->places));
+    while (m->place_count < line->count) m->places[m->place_count++] = -1;
+    m->lines++;
+    for (size_t i = 0; i < line->count; i++) {
+        TRY(place_item(m, &line->items[i], &m->places[i]));
+        if (m->places[i] >= 0 && m->columns[m->places[i]].type == STRICT_TEXT)
+            key_size += line->items[i].text.size + 2;
+    }
+    m->import->is_line_bad = key_size > SERIES_KEY_MAX;
+    if (m->import->is_line_bad)
+        return FAIL(SDB_LIMIT, "the tags are too long; the limit is %d bytes", SERIES_KEY_MAX);
+    if (m->rows == m->capacity) TRY(grow_batch(m));
+    TRY(store_item(m, &m->columns[m->time_column],
+                   &(struct line_item){.kind = LINE_INTEGER, .integer = time}));
+    for (size_t i = 0; i < line->count; i++) {
+        if (m->places[i] >= 0) TRY(store_item(m, &m->columns[m->places[i]], &line->items[i]));
+        result->skipped_strings += m->places[i] < 0;
+        result->values += m->places[i] >= 0 && line->items[i].kind != LINE_TAG;
+    }
+    result->rows++;
+    result->expired_rows += time < m->cutoff;
+    result->tables += !m->has_rows;
+    m->has_rows = true;
+    return ++m->rows == BATCH_ROWS ? sdb__measurement_flush(m) : SDB_OK;
+}
+
+sdb_status sdb__measurement_flush(struct measurement *m)
+{
+    sdb_series_column *columns;
+    sdb_status status;
+    unsigned count = 0;
+
+    if (m->rows == 0) return SDB_OK;
+    columns = sdb__arena_alloc(&m->texts, m->column_count * sizeof *columns);
+    if (!columns) return SDB_NOMEM;
+    for (const struct batch_column *c = m->columns; c < m->columns + m->column_count; c++)
+        if (!c->is_generated)
+            columns[count++] = (sdb_series_column){
+                c->name,
+                c->type == STRICT_TIMESTAMP ? SDB_SERIES_TIMES
+                : c->type == STRICT_TEXT    ? SDB_SERIES_TAGS
+                : c->type == STRICT_REAL    ? SDB_SERIES_REALS : SDB_SERIES_INTEGERS,
+                c->values, c->present == m->rows ? NULL : c->nulls};
+    status = sdb_series_append(m->import->sql, m->name, columns, count, m->rows);
+    free_batch(m);
+    return status;
+}

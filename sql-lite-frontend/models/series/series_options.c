@@ -1,0 +1,152 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* series_options.c: the columns and the options of CREATE TABLE ... ENGINE = SERIES(...). */
+#include "engine/base/ascii.h"
+#include "engine/base/status.h"
+#include "sql-lite-frontend/models/series/series_table.h"
+#include "sql-lite-frontend/models/text/fts_config.h"
+
+/* ---- columns ------------------------------------------------------------------------------ */
+
+static bool type_starts_with(const struct column *column, const char *word)
+{
+    return ascii_ncasecmp(column->type, word, strlen(word)) == 0;
+}
+
+/* STRICT_NONE: a series cannot store the column. */
+static enum strict_type stored_type(const struct column *column)
+{
+    const enum affinity affinity = sdb__affinity_of(column->type);
+
+    if (type_starts_with(column, "TIMESTAMP") || type_starts_with(column, "DATETIME"))
+        return STRICT_TIMESTAMP;
+    if (type_starts_with(column, "BOOL")) return STRICT_BOOLEAN;
+    if (affinity == AFFINITY_TEXT) return STRICT_TEXT;
+    if (affinity == AFFINITY_INTEGER) return STRICT_INTEGER;
+    return affinity == AFFINITY_REAL || type_starts_with(column, "NUMERIC") ||
+                   type_starts_with(column, "DECIMAL")
+               ? STRICT_REAL : STRICT_NONE;
+}
+
+/* Where errors are reported. A definition that the schema has kept has no statement, and none. */
+static uint32_t place_of(const struct parse *p)
+{
+    return p->statement && p->statement->definition ? p->statement->definition->at : 0;
+}
+
+static void define_column(struct parse *p, const struct table *table, struct column *column)
+{
+    const uint32_t at = place_of(p);
+
+    column->strict = (struct strict){.type = (uint8_t)stored_type(column)};
+    column->affinity = (uint8_t)sdb__strict_affinity(column->strict);
+    if (column->strict.type == STRICT_NONE)
+        sdb__parse_fail(p, SDB_INVALID, at, "column %s.%s must be TIMESTAMP, TEXT for a tag, or "
+                        "REAL, INTEGER or BOOLEAN for a metric", table->name, column->name);
+    if (column->collation_text && column->collation != ORDERED_BYTES)
+        sdb__parse_fail(p, SDB_INVALID, at, "ENGINE = SERIES does not support COLLATE");
+    column->collation = ORDERED_BYTES;
+    column->is_key = series_role_of(column) != ROLE_METRIC;
+    if (series_role_of(column) == ROLE_TIME) column->not_null = true;
+}
+
+void sdb__series_define(struct parse *p, struct table *table)
+{
+    const uint32_t at = place_of(p);
+    unsigned counts[ROLE_METRIC + 1] = {0};
+
+    for (unsigned i = 0; i < table->column_count; i++) {
+        define_column(p, table, &table->columns[i]);
+        counts[series_role_of(&table->columns[i])]++;
+    }
+    if (counts[ROLE_TIME] != 1)
+        sdb__parse_fail(p, SDB_INVALID, at, "ENGINE = SERIES needs exactly one TIMESTAMP column, "
+                        "but %s has %u", table->name, counts[ROLE_TIME]);
+    if (counts[ROLE_TAG] > SERIES_TAGS_MAX || counts[ROLE_METRIC] > SERIES_METRICS_MAX)
+        sdb__parse_fail(p, SDB_LIMIT, at, "a series table can have at most %d tags and %d metrics",
+                        SERIES_TAGS_MAX, SERIES_METRICS_MAX);
+    table->key = sdb__parse_array(p, counts[ROLE_TAG] + 1, sizeof *table->key);
+    if (p->status != SDB_OK) return;
+    table->strict = table->without_rowid = true;
+    table->key_number = 1;
+    table->key_count = counts[ROLE_TAG] + 1;
+    for (unsigned i = 0, tags = 0; i < table->column_count; i++) {
+        const enum series_role role = series_role_of(&table->columns[i]);
+
+        if (role != ROLE_METRIC)
+            table->key[role == ROLE_TAG ? tags++ : counts[ROLE_TAG]].column = (int)i;
+    }
+}
+
+/* ---- options ------------------------------------------------------------------------------ */
+
+sdb_status sdb__series_split_option(struct arena *arena, const char *text, const char **out_name,
+                                    const char **out_value)
+{
+    const char *at = text;
+    size_t size;
+
+    while (ascii_is_alpha(*at) || *at == '_') at++;
+    size = (size_t)(at - text);
+    while (ascii_is_space(*at)) at++;
+    *out_name = sdb__string_keep(arena, text, *at == '=' ? size : 0);
+    if (*at == '=')
+        for (text = at + 1; ascii_is_space(*text);) text++;
+    *out_value = sdb__fts_unquote(arena, text);
+    return *out_name && *out_value ? SDB_OK : SDB_NOMEM;
+}
+
+sdb_status sdb__series_option_duration(const char *name, const char *value, int64_t *out)
+{
+    struct time_buckets duration;
+
+    if (!sdb__time_parse_duration(value, strlen(value), &duration) ||
+        (duration.months && ascii_casecmp(name, "retention") != 0))
+        return FAIL(SDB_INVALID, "%s must be a duration of up to 20 years such as '15m', '1h' or "
+                    "'30d', got '%.40s'", name, value);
+    *out = duration.width + (duration.months / 12 * 366 + duration.months % 12 * 31) * TIME_DAY;
+    *out = time_earlier(*out, TIME_WIDTH_MAX);
+    return SDB_OK;
+}
+
+static sdb_status read_duplicates(const char *value, struct series_config *config)
+{
+    static const char *const names[DUPLICATES_COUNT] = {"last", "first", "min",
+                                                        "max",  "sum",   "reject"};
+
+    for (config->duplicates = 0; config->duplicates < DUPLICATES_COUNT; config->duplicates++)
+        if (ascii_casecmp(value, names[config->duplicates]) == 0) return SDB_OK;
+    return FAIL(SDB_INVALID, "duplicates must be last, first, min, max, sum or reject, got '%.40s'",
+                value);
+}
+
+/* Short partitions expire promptly. Long ones keep the chunks of sparse series full. */
+static int64_t default_partition(int64_t retention)
+{
+    const int64_t days = retention / TIME_DAY;
+
+    return TIME_DAY * (retention == 0 ? 364 : days < 90 ? 1 : days < 730 ? 7 : 28);
+}
+
+sdb_status sdb__series_read_options(struct arena *arena, const struct method_spec *spec,
+                                    struct series_config *config)
+{
+    config->level_count = 1;
+    for (unsigned i = 0; i < spec->arg_count; i++) {
+        const char *name, *value;
+
+        TRY(sdb__series_split_option(arena, spec->args[i], &name, &value));
+        if (ascii_casecmp(name, "retention") == 0)
+            TRY(sdb__series_option_duration(name, value, &config->levels[0].retention));
+        else if (ascii_casecmp(name, "partition") == 0)
+            TRY(sdb__series_option_duration(name, value, &config->partition));
+        else if (ascii_casecmp(name, "duplicates") == 0)
+            TRY(read_duplicates(value, config));
+        else
+            return FAIL(SDB_INVALID, "unknown option %.60s; ENGINE = SERIES has retention, "
+                        "partition and duplicates", spec->args[i]);
+    }
+    if (!config->partition) config->partition = default_partition(config->levels[0].retention);
+    if (config->partition % TIME_SECOND)
+        return FAIL(SDB_INVALID, "partition must be a whole number of seconds");
+    return SDB_OK;
+}

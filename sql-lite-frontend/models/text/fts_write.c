@@ -1,0 +1,343 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * fts_write.c: INSERT, UPDATE and DELETE, and the check that the index agrees with the content.
+ *
+ * The index deletes and replaces documents by rowid, so no change needs the old text. Only a table
+ * with stored content refuses a duplicate rowid; in the others the new document replaces the old.
+ */
+#include <inttypes.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "index/inverted/store/inv_check.h"
+#include "index/inverted/store/inv_remove.h"
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/models/text/fts_table.h"
+
+enum { RANDOM_ROWID_TRIES = 100, TOKENS_PER_CHECK = 65536 };
+
+/* ---- tokenizing a row --------------------------------------------------------------------- */
+
+/* The tokens of a row, on their way to a writer, a checksum or a list. */
+struct feed {
+    struct run *run;
+    struct inv_writer *writer;
+    struct inv_checksum checksum;
+    struct arena texts; /* of `terms` */
+    sdb_slice *terms;
+    size_t term_count, term_capacity;
+    uint32_t column, positions;
+};
+
+static uint32_t next_offset(struct feed *feed, const struct text_token *token)
+{
+    if (!token->colocated || !feed->positions) feed->positions++;
+    return feed->positions - 1;
+}
+
+static sdb_status write_token(void *context, const struct text_token *token)
+{
+    struct feed *feed = context;
+    const uint32_t offset = next_offset(feed, token);
+
+    if (feed->positions % TOKENS_PER_CHECK == 0) TRY(run_check(feed->run));
+    return sdb__inv_writer_token(feed->writer, token->text, token->size, feed->column, offset);
+}
+
+static sdb_status sum_token(void *context, const struct text_token *token)
+{
+    struct feed *feed = context;
+    const uint32_t offset = next_offset(feed, token);
+
+    sdb__inv_checksum_token(&feed->checksum, token->text, token->size, feed->column, offset);
+    return feed->positions % TOKENS_PER_CHECK ? SDB_OK : run_check(feed->run);
+}
+
+static sdb_status list_token(void *context, const struct text_token *token)
+{
+    struct feed *feed = context;
+    const char *term = sdb__string_keep(&feed->texts, token->text, token->size);
+
+    if (!term) return SDB_NOMEM;
+    TRY(sdb__mem_reserve(feed->texts.allocator, &feed->terms, &feed->term_capacity,
+                         feed->term_count + 1, sizeof *feed->terms));
+    feed->terms[feed->term_count++] = (sdb_slice){term, token->size};
+    return feed->term_count % TOKENS_PER_CHECK ? SDB_OK : run_check(feed->run);
+}
+
+static sdb_status tokenize_row(struct fts_table *table, const struct value *values,
+                               text_token_fn emit, struct feed *feed)
+{
+    struct tokenizer *tokenizer;
+
+    TRY(sdb__fts_tokenizer(table, &tokenizer));
+    for (unsigned i = 0; i < table->config.column_count; i++) {
+        struct value text = values[i];
+
+        if (table->config.unindexed[i] || text.type == VALUE_NULL) continue;
+        if (!value_is_bytes(&text)) {
+            sdb__arena_reset(&table->scratch);
+            TRY(sdb__value_to_text(&table->scratch, &values[i], &text));
+        }
+        feed->column = i;
+        feed->positions = 0;
+        TRY(sdb__tokenizer_run(tokenizer, TOKENIZE_DOCUMENT, text.data, text.size, emit, feed));
+    }
+    return SDB_OK;
+}
+
+sdb_status sdb__fts_index_row(struct fts_table *table, struct run *run, int64_t rowid,
+                              const struct value *values)
+{
+    struct feed feed = {.run = run};
+
+    TRY(sdb__fts_writer(table, &feed.writer));
+    table->generation++;
+    TRY(sdb__inv_writer_begin(feed.writer, rowid));
+    TRY(tokenize_row(table, values, write_token, &feed));
+    return sdb__inv_writer_end(feed.writer);
+}
+
+sdb_status sdb__fts_delete_row(struct fts_table *table, int64_t rowid)
+{
+    struct inv_writer *writer;
+
+    TRY(sdb__fts_writer(table, &writer));
+    table->generation++;
+    if (rowid == table->highest) table->knows_highest = false;
+    TRY(sdb__inv_writer_delete(writer, rowid));
+    return fts_has_records(table) ? sdb__fts_record_delete(table, rowid) : SDB_OK;
+}
+
+sdb_status sdb__fts_delete_terms(struct fts_table *table, const struct method_change *change)
+{
+    const sdb_allocator *allocator = table->instance->allocator;
+    struct feed feed = {.run = change->run, .texts.allocator = allocator};
+    sdb_status status;
+
+    TRY(sdb__fts_writer(table, &feed.writer));
+    table->generation++;
+    status = tokenize_row(table, change->values, list_token, &feed);
+    if (status == SDB_OK)
+        status = sdb__inv_remove_terms(
+            feed.writer, &(struct inv_removal){allocator, change->rowid.i, feed.terms,
+                                               feed.term_count, sdb__fts_progress, change->run});
+    sdb__mem_free(allocator, feed.terms);
+    sdb__arena_done(&feed.texts);
+    return status == SDB_END ? sdb__fts_delete_row(table, change->rowid.i)
+                             : sdb__fts_stopped(change->run, status);
+}
+
+sdb_status sdb__fts_clear(struct instance *instance)
+{
+    struct fts_table *table = instance->self;
+    struct inv_writer *writer;
+
+    TRY(sdb__fts_writer(table, &writer));
+    table->generation++;
+    table->knows_highest = false;
+    return sdb__inv_writer_clear(writer);
+}
+
+sdb_status sdb__fts_index_write(struct instance *instance, struct method_change *change)
+{
+    if (change->kind == CHANGE_DELETE)
+        return sdb__fts_delete_row(instance->self, change->old_rowid.i);
+    return sdb__fts_index_row(instance->self, change->run, change->rowid.i, change->values);
+}
+
+/* ---- rowids ------------------------------------------------------------------------------- */
+
+sdb_status sdb__fts_require_rowid(const struct fts_table *table, struct method_change *change)
+{
+    if (change->rowid.type == VALUE_INT) return SDB_OK;
+    change->conflict = CONFLICT_ABORT;
+    return FAIL(SDB_CONSTRAINT, "datatype mismatch; the rowid of table \"%s\" must be an integer",
+                table->instance->name);
+}
+
+static sdb_status learn_highest(struct fts_table *table)
+{
+    sdb_status status;
+
+    if (table->knows_highest) return SDB_OK;
+    status = sdb__fts_highest_rowid(table, &table->highest);
+    table->knows_highest = status == SDB_OK;
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status choose_rowid(struct fts_table *table, struct method_change *change)
+{
+    const struct instance *instance = table->instance;
+    bool is_taken = true;
+
+    TRY(learn_highest(table));
+    if (!table->knows_highest || table->highest < INT64_MAX) {
+        change->rowid = value_int(sdb__number_next(instance->txn, instance->keyspaces[1],
+                                                   table->knows_highest ? table->highest : 0));
+        return SDB_OK;
+    }
+    for (int i = 0; i < RANDOM_ROWID_TRIES && is_taken; i++) {
+        change->rowid = value_int((int64_t)(random_next(change->run->random) >> 2) + 1);
+        TRY(sdb__fts_row_exists(table, instance->txn, change->rowid.i, &is_taken));
+    }
+    if (!is_taken) return SDB_OK;
+    return FAIL(SDB_FULL, "database or disk is full; table \"%s\" has no rowid left",
+                instance->name);
+}
+
+static sdb_status check_unique(struct fts_table *table, const struct method_change *change)
+{
+    const int64_t rowid = change->rowid.i;
+    bool is_taken;
+
+    if (table->config.content != FTS_CONTENT_STORED || change->conflict == CONFLICT_REPLACE)
+        return SDB_OK;
+    TRY(learn_highest(table));
+    if (!table->knows_highest || rowid > table->highest) return SDB_OK;
+    TRY(sdb__fts_row_exists(table, table->instance->txn, rowid, &is_taken));
+    if (!is_taken) return SDB_OK;
+    return FAIL(SDB_CONSTRAINT, "constraint failed; rowid %" PRId64 " already exists in %s", rowid,
+                table->instance->name);
+}
+
+/* ---- changes of an fts5 table ------------------------------------------------------------- */
+
+static sdb_status put_row(struct fts_table *table, const struct method_change *change)
+{
+    const int64_t rowid = change->rowid.i;
+
+    TRY(sdb__fts_index_row(table, change->run, rowid, change->values));
+    if (rowid > table->highest) table->highest = rowid;
+    return fts_has_records(table) ? sdb__fts_record_put(table, rowid, change->values) : SDB_OK;
+}
+
+static sdb_status insert_row(struct fts_table *table, struct method_change *change)
+{
+    /* FTS5 chooses rowids by its content or its sizes, and with neither it needs them given. */
+    const bool chooses = table->config.content == FTS_CONTENT_STORED || table->config.columnsize;
+
+    if (change->rowid.type == VALUE_NULL && chooses) {
+        TRY(choose_rowid(table, change));
+    } else {
+        TRY(sdb__fts_require_rowid(table, change));
+        TRY(check_unique(table, change));
+    }
+    return put_row(table, change);
+}
+
+/* Updates the unindexed columns of a contentless row, if it still exists. */
+static sdb_status update_record(struct fts_table *table, const struct method_change *change)
+{
+    bool exists;
+
+    TRY(sdb__fts_row_exists(table, table->instance->txn, change->rowid.i, &exists));
+    return exists ? sdb__fts_record_put(table, change->rowid.i, change->values) : SDB_OK;
+}
+
+static sdb_status update_row(struct fts_table *table, struct method_change *change)
+{
+    const struct fts_config *config = &table->config;
+    const char *name = table->instance->name;
+    const bool moves = change->rowid.i != change->old_rowid.i;
+    bool sets_any = false, sets_all = true;
+
+    for (unsigned i = 0; i < config->column_count; i++) {
+        sets_any |= !config->unindexed[i] && change->assigned[i];
+        sets_all &= config->unindexed[i] || change->assigned[i];
+    }
+    if (!moves && !sets_any && config->contentless_unindexed) return update_record(table, change);
+    if (config->content == FTS_CONTENT_NONE && !config->contentless_delete)
+        return FAIL(SDB_INVALID, "cannot UPDATE contentless fts5 table: %s", name);
+    if (config->content == FTS_CONTENT_NONE && !moves && !sets_any) return SDB_OK;
+    if (config->content == FTS_CONTENT_NONE && !sets_all)
+        return FAIL(SDB_INVALID,
+                    "cannot UPDATE a subset of columns on fts5 contentless-delete table: %s", name);
+    if (moves) TRY(check_unique(table, change));
+    if (moves && !MUTANT(fts_update_keeps_old_rowid))
+        TRY(sdb__fts_delete_row(table, change->old_rowid.i));
+    return put_row(table, change);
+}
+
+sdb_status sdb__fts_table_write(struct instance *instance, struct method_change *change)
+{
+    struct fts_table *table = instance->self;
+    const struct fts_config *config = &table->config;
+
+    TRY(sdb__fts_check_recursion(table));
+    if (change->kind == CHANGE_UPDATE) return update_row(table, change);
+    if (change->kind == CHANGE_INSERT)
+        return change->values[config->column_count].type == VALUE_NULL
+                   ? insert_row(table, change) : sdb__fts_command(table, change);
+    if (config->content == FTS_CONTENT_NONE && !config->contentless_delete)
+        return FAIL(SDB_INVALID, "cannot DELETE from contentless fts5 table: %s", instance->name);
+    return sdb__fts_delete_row(table, change->old_rowid.i);
+}
+
+/* ---- checking ----------------------------------------------------------------------------- */
+
+static sdb_status sum_row(struct fts_table *table, struct feed *feed, int64_t rowid,
+                          const struct value *values)
+{
+    TRY(run_check(feed->run));
+    sdb__inv_checksum_document(&feed->checksum, rowid);
+    return tokenize_row(table, values, sum_token, feed);
+}
+
+static sdb_status sum_keys(struct fts_table *table, struct feed *feed, struct method_rows *rows,
+                           uint64_t *count)
+{
+    const struct value *keys;
+    sdb_status status;
+    int64_t rowid;
+
+    while ((status = sdb__method_rows_next(rows, &rowid, &keys)) == SDB_OK) {
+        TRY(sum_row(table, feed, rowid, keys));
+        ++*count;
+    }
+    return status == SDB_END ? SDB_OK : status;
+}
+
+static sdb_status sum_content(struct fts_table *table, struct feed *feed, uint64_t *count)
+{
+    struct arena texts = {.allocator = table->instance->allocator};
+    const struct fts_row row = {.values = table->row, .arena = &texts};
+    struct fts_rows rows;
+    sdb_status status = sdb__fts_rows_open(&rows, table, feed->run, FTS_ALL_ROWS);
+
+    while (status == SDB_OK) {
+        int64_t rowid;
+
+        sdb__arena_reset(&texts);
+        status = sdb__fts_rows_next(&rows, &rowid, &row);
+        if (status == SDB_OK) status = sum_row(table, feed, rowid, row.values);
+        *count += status == SDB_OK;
+    }
+    sdb__fts_rows_close(&rows);
+    sdb__arena_done(&texts);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb__fts_verify(struct fts_table *table, struct run *run, struct method_rows *rows,
+                           bool compares)
+{
+    const struct instance *instance = table->instance;
+    struct feed feed = {.run = run};
+    struct inv_summary summary;
+    uint64_t count = 0;
+
+    if (table->writer) TRY(sdb__inv_writer_flush(table->writer));
+    TRY(sdb__fts_stopped(run, sdb__inv_check(instance_txn(instance, run), &table->index,
+                                             sdb__fts_progress, run, &summary)));
+    if (!compares) return SDB_OK;
+    sdb__inv_checksum_init(&feed.checksum, table->index.detail);
+    TRY(rows ? sum_keys(table, &feed, rows, &count) : sum_content(table, &feed, &count));
+    if (count != summary.doc_count)
+        return FAIL(SDB_CORRUPT, "the full-text index of %s has %" PRIu64 " rows, but its content "
+                    "has %" PRIu64, instance->name, summary.doc_count, count);
+    if (table->config.content != FTS_CONTENT_NONE && feed.checksum.sum != summary.checksum)
+        return FAIL(SDB_CORRUPT, "the full-text index of %s does not match its content",
+                    instance->name);
+    return SDB_OK;
+}
