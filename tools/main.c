@@ -19,7 +19,7 @@
 
 #include "tools/commands/commands.h"
 #include "tools/common/lifetime.h"
-#include "tools/serve/serve_tool.h"
+#include "tools/commands/server/serve_tool.h"
 #include "tools/shell/shell.h"
 #include "tools/shell/startup.h"
 

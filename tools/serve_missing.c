@@ -1,18 +1,18 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* serve_missing.c: the server's commands in a build without libsdb-server. */
-#include "tools/cluster/cluster_tool.h"
-#include "tools/cluster/shard_tool.h"
-#include "tools/events/events_tool.h"
-#include "tools/lock/lock_tool.h"
-#include "tools/objects/objects_tool.h"
-#include "tools/queue/queue_tool.h"
-#include "tools/replica/replica_tool.h"
-#include "tools/notify/notify_tool.h"
-#include "tools/saga/saga_tool.h"
-#include "tools/scheduler/jobs_tool.h"
-#include "tools/search/search_tool.h"
-#include "tools/serve/serve_tool.h"
-#include "tools/topic/topic_tool.h"
+#include "tools/commands/cluster/members/cluster_tool.h"
+#include "tools/commands/cluster/members/shard_tool.h"
+#include "tools/commands/messaging/events/events_tool.h"
+#include "tools/commands/cluster/locks/lock_tool.h"
+#include "tools/commands/objects/objects_tool.h"
+#include "tools/commands/messaging/queue/queue_tool.h"
+#include "tools/commands/replication/replica/replica_tool.h"
+#include "tools/commands/messaging/notify/notify_tool.h"
+#include "tools/commands/messaging/saga/saga_tool.h"
+#include "tools/commands/messaging/scheduler/jobs_tool.h"
+#include "tools/commands/web/search/search_tool.h"
+#include "tools/commands/server/serve_tool.h"
+#include "tools/commands/messaging/topic/topic_tool.h"
 
 static int fail_without_server(struct tool *tool, const struct args *args)
 {

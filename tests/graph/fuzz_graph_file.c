@@ -2,7 +2,7 @@
 /* fuzz_graph_file.c: any bytes as a file of nodes, and as a file of edges. */
 #include <stdlib.h>
 
-#include "tools/graph/graph_file.h"
+#include "tools/commands/models/graph/graph_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

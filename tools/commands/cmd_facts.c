@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/column/column_stat.h"
+#include "tools/commands/models/column/column_stat.h"
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"

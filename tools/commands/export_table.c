@@ -17,7 +17,7 @@
 #include "tools/common/target.h"
 #include "tools/formats/jsonscan.h"
 #include "tools/output/sheet.h"
-#include "tools/parquet/export_parquet.h"
+#include "tools/commands/files/parquet/export_parquet.h"
 
 enum { FLUSH_BYTES = 256 << 10 };
 enum table_format { TABLE_CSV, TABLE_TSV, TABLE_JSON, TABLE_JSONL };

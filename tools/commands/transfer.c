@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "tools/commands/commands.h"
-#include "tools/doc/cmd_doc.h"
-#include "tools/graph/graph_transfer.h"
-#include "tools/series/series_transfer.h"
+#include "tools/commands/models/document/cmd_doc.h"
+#include "tools/commands/models/graph/graph_transfer.h"
+#include "tools/commands/models/series/series_transfer.h"
 
 const char *transfer_format(const struct args *args, const char *path)
 {

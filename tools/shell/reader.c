@@ -13,7 +13,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "tools/cypher/cypher_tool.h"
+#include "tools/commands/models/cypher/cypher_tool.h"
 #include "tools/shell/shell.h"
 
 #define BYTE_ORDER_MARK "\357\273\277"

@@ -10,8 +10,8 @@
  */
 #include <string.h>
 
-#include "tools/column/column_batch.h"
-#include "tools/import/import_options.h"
+#include "tools/commands/models/column/column_batch.h"
+#include "tools/commands/files/import/import_options.h"
 #include "tools/shell/shell.h"
 
 enum { ASCII_UNIT_SEPARATOR = 0x1f, ASCII_RECORD_SEPARATOR = 0x1e };

@@ -11,7 +11,7 @@
 #include <strings.h>
 
 #include "tools/commands/commands.h"
-#include "tools/cypher/cypher_tool.h"
+#include "tools/commands/models/cypher/cypher_tool.h"
 #include "tools/shell/shell.h"
 
 /* Shows a person that a statement is at work, until its first row; Ctrl-C ends it. */

@@ -1,0 +1,90 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cmd_events.c: the subcommands of `sdb events`. Most are one SQL statement. */
+#include <sdb/projection.h>
+#include <string.h>
+
+#include "tools/common/source.h"
+#include "tools/commands/messaging/events/events_tool.h"
+#include "tools/commands/server/sql_command.h"
+
+enum { MAX_PARAMETERS = 5 };
+
+/* The parameters are the operands after the database, and then --limit or --if-version. */
+static const struct events_verb {
+    const char *name, *sql;
+    enum tool_access access;
+    bool is_quiet;
+} verbs[] = {
+    {"append", "SELECT events_append(?1, ?2, ?3, ?5, ?4) AS version", TOOL_MAKE, false},
+    {"read", "SELECT * FROM events_read(?1, ?2) LIMIT coalesce(?3, -1)", TOOL_READ, false},
+    {"log", "SELECT * FROM events_log(?1) LIMIT coalesce(?2, -1)", TOOL_READ, false},
+    {"streams", "SELECT * FROM events_streams() LIMIT coalesce(?1, -1)", TOOL_READ, false},
+    {"snapshot", "SELECT events_snapshot(?1, ?2, ?3)", TOOL_WRITE, true},
+    {"define", "SELECT projection_define(?1, ?2)", TOOL_MAKE, true},
+    {"projections", "SELECT name, state, inline, position, lag, error FROM projections_list()",
+     TOOL_READ, false},
+    {"rebuild", "SELECT projection_rebuild(?1)", TOOL_WRITE, true},
+    {"retry", "SELECT projection_retry(?1)", TOOL_WRITE, true},
+    {"skip", "SELECT projection_skip(?1)", TOOL_WRITE, true},
+    {"drop", "SELECT projection_drop(?1)", TOOL_WRITE, true}};
+
+static int read_definition(const struct tool *tool, const char *path, struct bytebuf *out)
+{
+    struct source source;
+    const bool is_open = source_open(&source, path, false);
+    const char *problem = NULL;
+    int done;
+
+    if (is_open) (void)source_read(&source, out, SDB_PROJECTION_DEFINITION_MAX + 1);
+    if (!is_open || source.failed) problem = source.problem;
+    else if (out->failed) problem = "out of memory";
+    else if (out->size > SDB_PROJECTION_DEFINITION_MAX) problem = "larger than 256 KiB";
+    else if (strlen(bytebuf_text(out)) != out->size) problem = "not JSON in UTF-8";
+    done = problem ? tool_fail(tool, "%s: %s", path, problem) : STATUS_DONE;
+    source_close(&source);
+    return done;
+}
+
+int cmd_events(struct tool *tool, const struct args *args)
+{
+    const struct command *command = args->command;
+    const enum option_id last = command->accepts & ACCEPT(LIMIT) ? OPTION_LIMIT : OPTION_IF_VERSION;
+    const char *params[MAX_PARAMETERS] = {0};
+    const struct events_verb *verb = verbs;
+    size_t count = (size_t)command->most - 1;
+    struct bytebuf definition = {0};
+    uint64_t number = 0;
+    int done = args_number(tool, args, last, 0, &number);
+
+    while (strcmp(verb->name, command->name + strlen("events ")) != 0) verb++;
+    for (size_t i = 1; i < args->count; i++) params[i - 1] = args->operand[i].text;
+    if (command->accepts >> last & 1) params[count++] = args_text(args, last);
+    if (strcmp(verb->name, "define") == 0) {
+        done = read_definition(tool, args->operand[2].text, &definition);
+        params[1] = bytebuf_text(&definition);
+    }
+    if (!done)
+        done = sql_command_run(tool, args, verb->access, verb->sql, params, count, verb->is_quiet);
+    bytebuf_done(&definition);
+    return done;
+}
+
+int cmd_events_project(struct tool *tool, const struct args *args)
+{
+    sdb_sql *sql = NULL;
+    sdb_db *db = NULL;
+    sdb_status status;
+    int done = serve_is_url(args->operand[0].text)
+                   ? tool_misuse(tool, "this needs a file; a server runs projections by itself")
+                   : tool_open(tool, args->operand[0].text, TOOL_WRITE, &db);
+
+    if (done) return done;
+    status = sdb_sql_open(db, NULL, &sql);
+    if (status == SDB_OK) {
+        sdb_sql_on_progress(sql, tool_poll_interrupt, NULL);
+        status = sdb_projections_run(sql);
+    }
+    if (status != SDB_OK) done = tool_fail_status(tool, status);
+    sdb_sql_close(sql);
+    return tool_close(tool, db, done);
+}

@@ -1,0 +1,21 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* graph_transfer.h: `sdb import` and `sdb export` for graphs. Both return the exit status. */
+#ifndef SDB_TOOLS_COMMANDS_MODELS_GRAPH_GRAPH_TRANSFER_H
+#define SDB_TOOLS_COMMANDS_MODELS_GRAPH_GRAPH_TRANSFER_H
+
+#include "tools/common/args.h"
+
+/* sdb import FILE [--graph NAME] --nodes SPEC... --edges SPEC... */
+int graph_import(struct tool *tool, const struct args *args);
+
+/* Whether an export is that of a graph. `format` is a name or an extension. */
+bool graph_is_export(const struct args *args, const char *format);
+/* sdb export FILE TARGET [--graph NAME] */
+int graph_export(struct tool *tool, const struct args *args, const char *format);
+
+static inline const char *graph_name(const struct args *args)
+{
+    return args_has(args, OPTION_GRAPH) ? args_text(args, OPTION_GRAPH) : "graph";
+}
+
+#endif

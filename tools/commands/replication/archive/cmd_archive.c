@@ -1,0 +1,83 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cmd_archive.c: `sdb archive list`: what an archive in an object store can restore. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "tools/commands/replication/archive/archive_tool.h"
+
+enum { TIME_TEXT = 40 };
+
+struct listing {
+    bool as_json;
+    uint64_t count, missing;
+};
+
+/* In the form that `sdb restore --until` takes. */
+static const char *format_time(uint64_t ms, char text[TIME_TEXT])
+{
+    const time_t seconds = (time_t)(ms / 1000);
+    struct tm tm = {0};
+    size_t size;
+
+    (void)gmtime_r(&seconds, &tm);
+    size = strftime(text, TIME_TEXT, "%FT%T", &tm);
+    (void)snprintf(text + size, TIME_TEXT - size, ".%03uZ", (unsigned)(ms % 1000));
+    return text;
+}
+
+static void print_json(const sdb_archive_generation *g)
+{
+    (void)printf("{\"checkpoint\":\"%s\",\"first_commit\":%" PRIu64 ",\"first_ms\":%" PRIu64
+                 ",\"last_commit\":%" PRIu64 ",\"last_ms\":%" PRIu64
+                 ",\"checkpoint_bytes\":%" PRIu64 ",\"log_objects\":%" PRIu64
+                 ",\"log_bytes\":%" PRIu64 ",\"missing_objects\":%" PRIu64
+                 ",\"starts_history\":%s}\n",
+                 g->checkpoint, g->first_commit, g->first_ms, g->last_commit, g->last_ms,
+                 g->checkpoint_bytes, g->log_objects, g->log_bytes, g->missing_objects,
+                 g->starts_history ? "true" : "false");
+}
+
+static void print_row(const sdb_archive_generation *g, bool is_first)
+{
+    char from[TIME_TEXT], to[TIME_TEXT], commits[48];
+
+    if (is_first)
+        (void)printf("%-24s  %-24s  %-19s  %10s  %10s  %7s\n", "from", "to", "commits",
+                     "checkpoint", "log", "objects");
+    (void)snprintf(commits, sizeof commits, "%" PRIu64 "-%" PRIu64, g->first_commit,
+                   g->last_commit);
+    (void)printf("%s  %s  %-19s  %10s  %10s  %7" PRIu64, format_time(g->first_ms, from),
+                 format_time(g->last_ms, to), commits, tool_bytes(g->checkpoint_bytes),
+                 tool_bytes(g->log_bytes), g->log_objects);
+    if (g->starts_history && !is_first) (void)fputs("  new history", stdout);
+    if (g->missing_objects) (void)printf("  %" PRIu64 " missing", g->missing_objects);
+    (void)putchar('\n');
+}
+
+static int print_generation(void *context, const sdb_archive_generation *generation)
+{
+    struct listing *listing = context;
+
+    if (listing->as_json)
+        print_json(generation);
+    else
+        print_row(generation, listing->count == 0);
+    listing->count++;
+    listing->missing += generation->missing_objects;
+    return tool_interrupted();
+}
+
+int cmd_archive_list(struct tool *tool, const struct args *args)
+{
+    const char *url = args->operand[0].text;
+    struct listing listing = {.as_json = args_has(args, OPTION_JSON)};
+    sdb_s3_options s3 = SDB_S3_OPTIONS_INIT;
+    sdb_status status;
+
+    if (!sdb_s3_is_url(url)) return tool_misuse(tool, "URL must be s3://BUCKET/PREFIX");
+    s3.is_cancelled = tool_poll_interrupt;
+    status = sdb_archive_list(url, &s3, print_generation, &listing);
+    if (status != SDB_OK) return tool_fail_status(tool, status);
+    if (listing.missing == 0) return STATUS_DONE;
+    return tool_fail(tool, "log objects are missing from %s, and a restore cannot pass them", url);
+}

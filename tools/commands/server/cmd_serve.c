@@ -1,0 +1,242 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* cmd_serve.c: `sdb serve`: turns options into settings, and runs the server until a signal. */
+#include <sdb/search.h>
+#include <sdb/server.h>
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdlib.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "tools/commands/replication/archive/archive_tool.h"
+#include "tools/common/encode.h"
+#include "tools/commands/server/serve_tool.h"
+
+/* ---- settings ----------------------------------------------------------------------------- */
+
+static int set(const struct tool *tool, sdb_server_config *config, const char *name,
+               const char *value)
+{
+    if (!value || sdb_server_config_set(config, name, value) == SDB_OK) return STATUS_DONE;
+    return tool_misuse(tool, "%s", sdb_errmsg());
+}
+
+static int set_pair(const struct tool *tool, sdb_server_config *config, const char *pair)
+{
+    const char *equals = strchr(pair, '=');
+    char name[128];
+
+    if (!equals) return tool_misuse(tool, "--set requires NAME=VALUE, got '%s'", pair);
+    (void)snprintf(name, sizeof name, "%.*s", (int)(equals - pair), pair);
+    return set(tool, config, name, equals + 1);
+}
+
+/* The other commands call the two levels full and group. */
+static const char *durability_of(const struct args *args)
+{
+    const char *level = args_text(args, OPTION_DURABILITY);
+
+    if (level && strcmp(level, "full") == 0) return "always";
+    return level && strcmp(level, "group") == 0 ? "everysec" : level;
+}
+
+static int configure(const struct tool *tool, const struct args *args, sdb_server_config *config)
+{
+    const char *const settings[][2] = {
+        {"listen", args_text(args, OPTION_LISTEN)},
+        {"gateway.listen", args_text(args, OPTION_GATEWAY)},
+        {"balancer.proxy", args_text(args, OPTION_BALANCE)},
+        {"resp.listen", args_text(args, OPTION_RESP)},
+        {"s3.listen", args_text(args, OPTION_S3)},
+        {"links.listen", args_text(args, OPTION_LINKS)},
+        {"dns.listen", args_text(args, OPTION_DNS)},
+        {"replica.of", args_text(args, OPTION_REPLICA_OF)},
+        {"replica.ca", args_text(args, OPTION_TLS_CA)},
+        {"replica.force", args_has(args, OPTION_FORCE) ? "on" : NULL},
+        {"replication.mode", args_text(args, OPTION_REPLICATION)},
+        {"search.source", args_text(args, OPTION_SEARCH)},
+        {"chat", args_has(args, OPTION_CHAT) ? "on" : NULL},
+        {"auth", args_has(args, OPTION_NO_AUTH) ? "off" : NULL},
+        {"token_file", args_text(args, OPTION_TOKEN_FILE)},
+        {"tls.certificate", args_text(args, OPTION_TLS_CERT)},
+        {"tls.key", args_text(args, OPTION_TLS_KEY)},
+        {"durability", durability_of(args)},
+        {"cluster.listen", args_text(args, OPTION_CLUSTER)},
+        {"cluster.bootstrap", args_has(args, OPTION_BOOTSTRAP) ? "on" : NULL},
+        {"cluster.join", args_text(args, OPTION_JOIN)},
+        {"cluster.secret_file", args_text(args, OPTION_SECRET_FILE)},
+        {"cluster.tls_ca", args_text(args, OPTION_TLS_CA)},
+    };
+    const char *path = args_text(args, OPTION_CONFIG), *pair;
+    const sdb_status status = path ? sdb_server_config_read(config, path) : SDB_OK;
+    int done = status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
+
+    for (size_t i = 0; !done && (pair = args_nth(args, OPTION_SET, i)) != NULL; i++)
+        done = set_pair(tool, config, pair);
+    for (size_t i = 0; !done && i < sizeof settings / sizeof *settings; i++)
+        done = set(tool, config, settings[i][0], settings[i][1]);
+    return done ? done : archive_configure(tool, args, config);
+}
+
+/* The output is a valid config file. */
+static int show_config(const sdb_server_config *config)
+{
+    const char *name, *value, *description;
+
+    for (unsigned i = 0; (name = sdb_server_config_at(config, i, &value, &description)); i++) {
+        const char *quote = !*value || strpbrk(value, " #") ? "\"" : "";
+
+        (void)printf("%s# %s.\n%s = %s%s%s\n", i ? "\n" : "", description, name, quote, value,
+                     quote);
+    }
+    return STATUS_DONE;
+}
+
+static bool uses_tls(const sdb_server_config *config)
+{
+    const char *name, *value;
+
+    for (unsigned i = 0; (name = sdb_server_config_at(config, i, &value, NULL)); i++)
+        if (strcmp(name, "tls.certificate") == 0) return *value;
+    return false;
+}
+
+/* ---- running ------------------------------------------------------------------------------ */
+
+static sdb_server *_Atomic running_server;
+
+static void stop_server(int number)
+{
+    (void)number;
+    sdb_server_stop(running_server);
+}
+
+/*
+ * A second signal of the same kind ends the process at once, which loses no commit. SIGINT is taken
+ * even in a background job, where the shell ignores it. SIGHUP stays ignored under nohup.
+ */
+static void catch_signals(sdb_server *server)
+{
+    struct sigaction action = {.sa_handler = stop_server, .sa_flags = (int)SA_RESETHAND}, hangup;
+
+    running_server = server;
+    (void)sigemptyset(&action.sa_mask);
+    (void)sigaction(SIGINT, &action, NULL);
+    (void)sigaction(SIGTERM, &action, NULL);
+    if (sigaction(SIGHUP, NULL, &hangup) == 0 && hangup.sa_handler != SIG_IGN)
+        (void)sigaction(SIGHUP, &action, NULL);
+    if (tool_interrupted()) sdb_server_stop(server);
+}
+
+static void on_abort(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    if (info->si_pid == getpid()) sdb_search_on_abort();
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+void serve_catch_parser_aborts(void)
+{
+    struct sigaction action = {.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO};
+
+    (void)sigemptyset(&action.sa_mask);
+    (void)sigaction(SIGABRT, &action, NULL);
+}
+
+/* The usual soft limit of 1024 files is for programs that use select(). */
+static void raise_file_limit(void)
+{
+    struct rlimit limit;
+
+    if (getrlimit(RLIMIT_NOFILE, &limit) != 0) return;
+    limit.rlim_cur = limit.rlim_max;
+    (void)setrlimit(RLIMIT_NOFILE, &limit);
+}
+
+static void write_log_line(void *context, const char *line)
+{
+    (void)context;
+    (void)fprintf(stderr, "%s\n", line);
+}
+
+static void announce(const sdb_server *server, bool is_tls, bool has_chat, bool as_json)
+{
+    char console[128], chat[sizeof console + 4];
+    const char *const facts[][2] = {{"http", sdb_server_address(server, "http")},
+                                    {"resp", sdb_server_address(server, "resp")},
+                                    {"s3", sdb_server_address(server, "s3")},
+                                    {"links", sdb_server_address(server, "links")},
+                                    {"dns", sdb_server_address(server, "dns")},
+                                    {"cluster", sdb_server_address(server, "cluster")},
+                                    {"gateway", sdb_server_address(server, "gateway")},
+                                    {"balancer", sdb_server_address(server, "balancer")},
+                                    {"console", console},
+                                    {"chat", has_chat ? chat : NULL},
+                                    {"token_file", sdb_server_token_file(server)}};
+    struct bytebuf text = {0};
+
+    (void)snprintf(console, sizeof console, "%s://%s/", is_tls ? "https" : "http", facts[0][1]);
+    (void)snprintf(chat, sizeof chat, "%schat", console);
+    for (size_t i = 0; i < sizeof facts / sizeof *facts; i++) {
+        if (!facts[i][1]) continue;
+        if (as_json) {
+            bytebuf_add_byte(&text, i ? ',' : '{');
+            encode_json_member(&text, facts[i][0], facts[i][1], strlen(facts[i][1]));
+        } else {
+            bytebuf_add_format(&text, "%-11s %s\n", facts[i][0], facts[i][1]);
+        }
+    }
+    if (as_json) bytebuf_add_text(&text, "}\n");
+    (void)fputs(bytebuf_text(&text), stdout); /* in one piece, for a script that waits for it */
+    bytebuf_done(&text);
+    tool_flush_output();
+}
+
+static int serve(struct tool *tool, const struct args *args, const sdb_server_config *config)
+{
+    const sdb_server_options options = {.size = sizeof options, .config = config,
+                                        .log = write_log_line};
+    struct args opening = *args;
+    sdb_server *server = NULL;
+    sdb_db *db = NULL;
+    sdb_status status;
+    int done;
+
+    serve_catch_parser_aborts();
+    opening.option[OPTION_DURABILITY] = NULL;
+    done = args_opening(tool, &opening);
+    /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
+    tool->options.durability = SDB_DURABILITY_NONE;
+    if (!done) done = archive_prepare_open(tool, config);
+    if (!done) done = tool_open(tool, args->operand[0].text, TOOL_MAKE, &db);
+    if (done) return done;
+    raise_file_limit();
+    status = sdb_server_open(db, &options, &server);
+    if (status == SDB_OK) {
+        catch_signals(server);
+        announce(server, uses_tls(config), args_has(args, OPTION_CHAT),
+                 args_has(args, OPTION_JSON));
+        status = sdb_server_run(server);
+        running_server = NULL;
+    }
+    if (status != SDB_OK) done = tool_fail_status(tool, status);
+    sdb_server_close(server);
+    return tool_close(tool, db, done);
+}
+
+int cmd_serve(struct tool *tool, const struct args *args)
+{
+    sdb_server_config *config = NULL;
+    const sdb_status status = sdb_server_config_new(&config);
+    int done = status == SDB_OK ? configure(tool, args, config) : tool_fail_status(tool, status);
+
+    if (!done && args_has(args, OPTION_SHOW_CONFIG))
+        done = show_config(config);
+    else if (!done && !args->count)
+        done = tool_misuse(tool, "serve requires FILE");
+    else if (!done)
+        done = serve(tool, args, config);
+    sdb_server_config_free(config);
+    return done;
+}

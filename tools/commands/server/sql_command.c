@@ -1,0 +1,148 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* sql_command.c: runs the statement of a subcommand, and prints its rows. */
+#include "tools/commands/server/sql_command.h"
+
+#include <inttypes.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "tools/common/encode.h"
+#include "tools/output/render.h"
+#include "tools/commands/server/remote.h"
+
+enum { MAX_COLUMNS = 32, NUMBER_BYTES = 32 };
+
+/* Either `stmt` or `client` is set. */
+struct result {
+    sdb_sql *sql;
+    sdb_stmt *stmt;
+    sdb_client *client;
+    struct render_column columns[MAX_COLUMNS];
+    sdb_slice cells[MAX_COLUMNS];
+    char numbers[MAX_COLUMNS][NUMBER_BYTES];
+};
+
+static sdb_status start_local(struct result *result, sdb_db *db, const char *sql,
+                              const char *const *params, size_t count)
+{
+    sdb_status status = sdb_sql_open(db, NULL, &result->sql);
+
+    if (status == SDB_OK)
+        status = sdb_stmt_prepare(result->sql, sql, SDB_SQL_WHOLE, &result->stmt, NULL);
+    for (unsigned i = 0; status == SDB_OK && i < count; i++)
+        if (params[i])
+            status = sdb_stmt_bind_text(result->stmt, i + 1, params[i], strlen(params[i]));
+    return status;
+}
+
+static sdb_status start_remote(sdb_client *client, const char *sql, const char *const *params,
+                               size_t count)
+{
+    sdb_client_statement statement = {sql, NULL};
+    const sdb_client_query query = {.size = sizeof query, .statements = &statement, .count = 1};
+    struct bytebuf json = {0};
+    sdb_status status;
+
+    bytebuf_add_byte(&json, '[');
+    for (size_t i = 0; i < count; i++) {
+        if (i) bytebuf_add_byte(&json, ',');
+        if (params[i]) encode_json(&json, params[i], strlen(params[i]));
+        else bytebuf_add_text(&json, "null");
+    }
+    bytebuf_add_byte(&json, ']');
+    statement.params = bytebuf_text(&json);
+    status = json.failed ? SDB_NOMEM : sdb_client_send(client, &query);
+    bytebuf_done(&json);
+    return status == SDB_OK ? sdb_client_next_result(client) : status;
+}
+
+static sdb_status next_row(const struct result *result)
+{
+    return result->stmt ? sdb_stmt_step(result->stmt) : sdb_client_next_row(result->client);
+}
+
+static void read_cell(struct result *result, unsigned i, bool is_json)
+{
+    sdb_stmt *stmt = result->stmt;
+    const sdb_client_value value =
+        stmt ? (sdb_client_value){sdb_stmt_type(stmt, i), sdb_stmt_int(stmt, i),
+                                  sdb_stmt_real(stmt, i), sdb_stmt_text(stmt, i)}
+             : sdb_client_column(result->client, i);
+    const bool is_bytes = value.type == SDB_TEXT || value.type == SDB_BLOB;
+    char *text = result->numbers[i];
+
+    if (value.type == SDB_INTEGER) (void)snprintf(text, NUMBER_BYTES, "%" PRId64, value.integer);
+    else if (value.type == SDB_REAL) (void)snprintf(text, NUMBER_BYTES, "%.15g", value.real);
+    else (void)snprintf(text, NUMBER_BYTES, "%s", is_json ? "null" : "");
+    if (is_json || value.type != SDB_NULL) result->columns[i].number = !is_bytes;
+    result->cells[i] = is_bytes ? value.bytes : (sdb_slice){text, strlen(text)};
+}
+
+static int print_rows(const struct tool *tool, struct result *result, bool is_json)
+{
+    sdb_stmt *stmt = result->stmt;
+    sdb_status status = next_row(result);
+    const unsigned count = stmt ? sdb_stmt_columns(stmt) : sdb_client_columns(result->client);
+    const enum render_mode mode = is_json                 ? RENDER_JSON
+                                  : isatty(STDOUT_FILENO) ? (count > 1 ? RENDER_TABLE : RENDER_LINE)
+                                                          : (count > 1 ? RENDER_LINE : RENDER_RAW);
+    struct render render;
+    bool is_written = true;
+
+    if (status != SDB_OK && status != SDB_END) return tool_fail_status(tool, status);
+    if (count > MAX_COLUMNS) return tool_fail(tool, "the result has too many columns");
+    for (unsigned i = 0; i < count; i++)
+        result->columns[i].name =
+            stmt ? sdb_stmt_name(stmt, i) : sdb_client_name(result->client, i);
+    render_begin(&render, mode, result->columns, count, NULL, stdout);
+    for (; status == SDB_OK && is_written && !tool_interrupted(); status = next_row(result)) {
+        for (unsigned i = 0; i < count; i++) read_cell(result, i, is_json);
+        is_written = render_row(&render, result->cells);
+    }
+    is_written = render_end(&render, tool_interrupted()) && is_written;
+    if (status != SDB_OK && status != SDB_END) return tool_fail_status(tool, status);
+    return is_written && status == SDB_END ? STATUS_DONE : STATUS_FAILED;
+}
+
+int sql_command_run(struct tool *tool, const struct args *args, enum tool_access access,
+                    const char *sql, const char *const *params, size_t count, bool is_quiet)
+{
+    const char *place = args->operand[0].text;
+    struct result result = {0};
+    sdb_db *db = NULL;
+    sdb_status status;
+    int done;
+
+    for (size_t i = 0; i < count; i++)
+        if (params[i] && !encode_is_utf8(params[i], strlen(params[i])))
+            return tool_misuse(tool, "an argument is not UTF-8");
+    done = serve_is_url(place) ? remote_connect(tool, args, &result.client)
+                               : tool_open(tool, place, access, &db);
+    if (done) return done;
+    status = db ? start_local(&result, db, sql, params, count)
+                : start_remote(result.client, sql, params, count);
+    while (is_quiet && status == SDB_OK) status = next_row(&result);
+    if (status == SDB_OK) done = print_rows(tool, &result, args_has(args, OPTION_JSON));
+    else if (status != SDB_END) done = tool_fail_status(tool, status);
+    sdb_stmt_free(result.stmt);
+    sdb_sql_close(result.sql);
+    sdb_client_close(result.client);
+    return tool_close(tool, db, done);
+}
+
+int sql_command_dispatch(struct tool *tool, const struct args *args, const struct sql_verb *verbs)
+{
+    const char *name = args->command->name, *params[SQL_VERB_PARAMS] = {0};
+    const struct sql_verb *verb = verbs;
+    char limit_text[24];
+    uint64_t limit = 0;
+    const int done = args_number(tool, args, OPTION_LIMIT, 1, &limit);
+
+    if (done) return done;
+    while (strcmp(verb->name, name + strcspn(name, " ") + 1) != 0) verb++;
+    for (size_t i = 1; i < args->count; i++) params[i - 1] = args->operand[i].text;
+    (void)snprintf(limit_text, sizeof limit_text, "%llu", (unsigned long long)limit);
+    if (limit) params[verb->params - 1] = limit_text;
+    return sql_command_run(tool, args, verb->access, verb->sql, params, verb->params,
+                           verb->is_quiet);
+}

@@ -1,0 +1,51 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* search_tool.h: `sdb search`. */
+#ifndef SDB_TOOLS_COMMANDS_WEB_SEARCH_SEARCH_TOOL_H
+#define SDB_TOOLS_COMMANDS_WEB_SEARCH_SEARCH_TOOL_H
+
+#include "tools/commands/server/serve_tool.h"
+
+#define ACCEPT_SEARCH (ACCEPT(JSON) | ACCEPT_CLIENT)
+
+#define SEARCH_DETAILS "DATABASE is a file, or the URL of a running server."
+#define SEARCH_CREATE_DETAILS                                                                      \
+    "JSON may set fields, tokenizer, pagerank, recency, half_life_days and distributed.\n"         \
+    "'search add' and 'search crawl' create a missing index themselves.\n" SEARCH_DETAILS
+#define SEARCH_ADD_DETAILS                                                                         \
+    "Reads a JSON object, an array or JSON Lines from SOURCE or standard input. Each document\n"   \
+    "needs an id or a url.\n" SEARCH_DETAILS
+#define SEARCH_CRAWL_DETAILS                                                                       \
+    "Without a source, it resumes or repeats the last crawl. JSON has url or folder, and may\n"    \
+    "set scope, exclude, base_url, max_pages, max_depth, delay_ms and repeat_ms. Only loopback\n"  \
+    "is allowed, unless you give --set outbound.allow=public or a list of addresses. A server\n"   \
+    "applies its own settings, and reads its own folders.\n" SEARCH_DETAILS
+#define SEARCH_QUERY_DETAILS                                                                       \
+    "TEXT may have \"phrases\", AND, OR, NOT, -word, (groups), title:word, wild*cards and\n"       \
+    "fuzzy~ words. The parameters are match=any, offset=N, filter=NAME:VALUE, facet=NAME,\n"       \
+    "sort=-NAME, typos=false and highlight=false.\n" SEARCH_DETAILS
+
+/* The rows of the command table. */
+#define SEARCH_COMMANDS                                                                            \
+    {"search crawl", "DATABASE INDEX [URL|FOLDER|JSON]", "Index a web site or a folder",           \
+     SEARCH_CRAWL_DETAILS, ACCEPT_SEARCH | ACCEPT(SET), 2, 3, cmd_search},                         \
+    {"search add", "DATABASE INDEX [SOURCE]", "Add or replace JSON documents",                     \
+     SEARCH_ADD_DETAILS, ACCEPT_SEARCH, 2, 3, cmd_search},                                         \
+    {"search query", "DATABASE INDEX TEXT [NAME=VALUE...]", "Search an index",                     \
+     SEARCH_QUERY_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 64, cmd_search},                      \
+    {"search suggest", "DATABASE INDEX TEXT", "Complete the last word of a query",                 \
+     SEARCH_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 3, cmd_search},                             \
+    {"search status", "DATABASE INDEX", "Show the size of an index and the state of its crawl",    \
+     SEARCH_DETAILS, ACCEPT_SEARCH, 2, 2, cmd_search},                                             \
+    {"search problems", "DATABASE INDEX", "List the URLs that the last crawl could not index",     \
+     SEARCH_DETAILS, ACCEPT_SEARCH, 2, 2, cmd_search},                                             \
+    {"search create", "DATABASE INDEX [JSON]", "Create a search index, or replace its options",    \
+     SEARCH_CREATE_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_search},                                      \
+    {"search delete", "DATABASE INDEX ID", "Delete a document",                                    \
+     SEARCH_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_search},                                             \
+    {"search drop", "DATABASE INDEX", "Delete a search index",                                     \
+     SEARCH_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_search}
+
+/* Runs any of the subcommands. */
+int cmd_search(struct tool *tool, const struct args *args);
+
+#endif
