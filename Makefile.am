@@ -39,10 +39,12 @@ QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_con
 IS_QUICK_ASAN = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN))
 # Forking a sanitized process for each case can cost more than the case. The cases in these folders
 # keep no state from one to the next, so that they can share a process.
-UNFORKED_FOLDERS = base btree column cypher document geo graph import kv module pager parquet prop \
-  series sql text vector wal
+UNFORKED_FOLDERS = $(addprefix engine/,base batch pager) $(addprefix index/,btree kv prop) \
+  $(addprefix models/,column cypher document geo graph series text) files/import files/parquet \
+  sql wal
 UNFORKED = $(and $(IS_QUICK_ASAN),\
-  $(filter $(UNFORKED_FOLDERS:%=tests/%/%),$@),CK_FORK=no; export CK_FORK;)
+  $(filter $(UNFORKED_FOLDERS:%=tests/%/%),$(filter-out tests/sql/method/%,$@)),CK_FORK=no; export \
+  CK_FORK;)
 # Check gives a case 4 s; a machine may be slow or busy, and sanitizers are.
 AM_TESTS_ENVIRONMENT = srcdir='$(srcdir)' builddir='$(builddir)'; export srcdir builddir; \
   CK_TIMEOUT_MULTIPLIER=@TEST_PATIENCE@; export CK_TIMEOUT_MULTIPLIER; $(UNFORKED) \
@@ -67,7 +69,7 @@ SERVER_FLOORS =
 UNIT_TESTS =
 SHELL_TESTS =
 # The slowest come first, so that no processor waits for them at the end.
-THREAD_TESTS = tests/sql/plan/test_parallel tests/kv/lsm/test_lsm
+THREAD_TESTS = tests/sql/plan/test_parallel tests/index/kv/lsm/test_lsm
 FUZZERS =
 SUITE_TOOLS =
 noinst_LTLIBRARIES = $(FLOORS) libsdb-internal.la
@@ -134,10 +136,7 @@ libsdb-server-test.so: $(SERVER_FLOORS) | libsdb-test.so
 	$(AM_V_CCLD)$(CC) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS) -shared -o $@ \
 	  -Wl,-soname,'$(abs_builddir)/$@' -Wl,--whole-archive $(SERVER_ARCHIVES) \
 	  -Wl,--no-whole-archive -L. -lsdb-test $(SERVER_LIBS)
-SERVER_TEST_FOLDERS = $(addprefix tests/,net/% server/% resp/% live/% console/% sim/% node/% \
-  cluster/% shard/% replica/% gossip/% locks/% discovery/% archive/% s3api/% balancer/% \
-  translate/% gateway/% search/% links/% chat/%) \
-  $(addprefix bench/,server/% cluster/% remote/%)
+SERVER_TEST_FOLDERS = $(if $(SERVER_FLOORS),tests/engine/net/% tests/services/% bench/services/%)
 $(filter $(SERVER_TEST_FOLDERS),$(TEST_LIBRARY_USERS)): | libsdb-server-test.so
 
 # Under the name by which programs look for SQLite, in a folder of its own.
@@ -207,119 +206,119 @@ include services/local.am
 endif
 include tools/local.am
 include bench/local.am
-include bench/text/local.am
-include bench/geo/local.am
-include bench/import/local.am
-include bench/column/local.am
-include bench/series/local.am
-include bench/doc/local.am
-include bench/graph/local.am
-include bench/scheduler/local.am
-include bench/coordination/local.am
-include bench/crdt/local.am
-include bench/events/local.am
-include bench/queue/local.am
-include bench/footprint/local.am
-include bench/processes/local.am
-include bench/server/local.am
-include bench/topic/local.am
-include bench/cluster/local.am
-include bench/sync/local.am
-include bench/remote/local.am
-include bench/rados/local.am
-include bench/objects/local.am
-include bench/proxy/local.am
-include bench/search/local.am
-include bench/links/local.am
-include bench/chat/local.am
+include bench/models/text/local.am
+include bench/models/geo/local.am
+include bench/files/import/local.am
+include bench/models/column/local.am
+include bench/models/series/local.am
+include bench/models/document/local.am
+include bench/models/graph/local.am
+include bench/services/messaging/scheduler/local.am
+include bench/services/cluster/coordination/local.am
+include bench/services/replication/crdt/local.am
+include bench/services/messaging/events/local.am
+include bench/services/messaging/queue/local.am
+include bench/index/footprint/local.am
+include bench/index/processes/local.am
+include bench/services/server/local.am
+include bench/services/messaging/topic/local.am
+include bench/services/cluster/members/local.am
+include bench/services/replication/multileader/local.am
+include bench/services/replication/archive/local.am
+include bench/engine/rados/local.am
+include bench/services/objects/local.am
+include bench/services/web/proxy/local.am
+include bench/services/web/search/local.am
+include bench/services/web/links/local.am
+include bench/services/web/chat/local.am
 include examples/local.am
 include docs/guide/local.am
 include debian/local.am
 # Included even without libcheck, because `make dist` takes its list of files from them.
 include tests/lib/local.am
-include tests/base/local.am
-include tests/guard/local.am
-include tests/sync/local.am
-include tests/io/local.am
-include tests/pager/local.am
-include tests/btree/local.am
-include tests/lsm/local.am
-include tests/prop/local.am
-include tests/kv/local.am
+include tests/engine/base/local.am
+include tests/engine/guard/local.am
+include tests/engine/sync/local.am
+include tests/engine/io/local.am
+include tests/engine/pager/local.am
+include tests/index/btree/local.am
+include tests/index/lsm/local.am
+include tests/index/prop/local.am
+include tests/index/kv/local.am
 include tests/sql/local.am
-include tests/text/analysis/local.am
-include tests/text/store/local.am
-include tests/text/search/local.am
-include tests/text/sql/local.am
-include tests/geo/geometry/local.am
-include tests/geo/spatial/local.am
-include tests/import/local.am
-include tests/vector/local.am
-include tests/column/local.am
-include tests/parquet/local.am
-include tests/series/local.am
-include tests/document/local.am
-include tests/jsonpath/local.am
-include tests/graph/local.am
-include tests/cypher/local.am
+include tests/models/text/analysis/local.am
+include tests/models/text/store/local.am
+include tests/models/text/search/local.am
+include tests/models/text/sql/local.am
+include tests/models/geo/geometry/local.am
+include tests/models/geo/spatial/local.am
+include tests/files/import/local.am
+include tests/engine/batch/local.am
+include tests/models/column/local.am
+include tests/files/parquet/local.am
+include tests/models/series/local.am
+include tests/models/document/local.am
+include tests/models/jsonpath/local.am
+include tests/models/graph/local.am
+include tests/models/cypher/local.am
 include tests/models/local.am
-include tests/kinds/local.am
+include tests/sql/kinds/local.am
 include tests/scaling/kv/local.am
 include tests/scaling/footprint/local.am
 include tests/scaling/plan/local.am
 include tests/scaling/sql/local.am
-include tests/share/local.am
-include tests/convert/local.am
-include tests/crdt/local.am
-include tests/raft/local.am
-include tests/replication/local.am
-include tests/multileader/local.am
-include tests/prepared/local.am
-include tests/s3/local.am
-include tests/events/local.am
-include tests/rados/local.am
-include tests/notify/local.am
-include tests/scheduler/local.am
-include tests/saga/local.am
-include tests/queue/local.am
-include tests/topic/local.am
-include tests/objects/local.am
+include tests/index/share/local.am
+include tests/files/convert/local.am
+include tests/services/replication/crdt/local.am
+include tests/engine/raft/local.am
+include tests/index/replication/local.am
+include tests/services/replication/multileader/local.am
+include tests/services/cluster/prepared/local.am
+include tests/engine/s3/local.am
+include tests/services/messaging/events/local.am
+include tests/engine/rados/local.am
+include tests/services/messaging/notify/local.am
+include tests/services/messaging/scheduler/local.am
+include tests/services/messaging/saga/local.am
+include tests/services/messaging/queue/local.am
+include tests/services/messaging/topic/local.am
+include tests/services/objects/store/local.am
 if WITH_SERVER
-include tests/net/local.am
-include tests/server/local.am
-include tests/resp/local.am
-include tests/live/local.am
-include tests/console/local.am
-include tests/sim/local.am
-include tests/node/local.am
-include tests/cluster/local.am
-include tests/shard/local.am
-include tests/replica/local.am
-include tests/gossip/local.am
-include tests/locks/local.am
-include tests/discovery/local.am
-include tests/archive/local.am
-include tests/s3api/local.am
-include tests/balancer/local.am
-include tests/translate/local.am
-include tests/gateway/local.am
-include tests/search/local.am
-include tests/links/local.am
-include tests/chat/local.am
+include tests/engine/net/local.am
+include tests/services/server/local.am
+include tests/services/protocols/resp/local.am
+include tests/services/protocols/live/local.am
+include tests/services/console/local.am
+include tests/services/cluster/sim/local.am
+include tests/services/cluster/node/local.am
+include tests/services/cluster/members/local.am
+include tests/services/cluster/shard/local.am
+include tests/services/replication/replica/local.am
+include tests/services/cluster/gossip/local.am
+include tests/services/cluster/locks/local.am
+include tests/services/cluster/discovery/local.am
+include tests/services/replication/archive/local.am
+include tests/services/objects/s3/local.am
+include tests/services/web/balancer/local.am
+include tests/services/web/translate/local.am
+include tests/services/web/gateway/local.am
+include tests/services/web/search/local.am
+include tests/services/web/links/local.am
+include tests/services/web/chat/local.am
 endif
-include tests/module/local.am
-include tests/method/local.am
+include tests/sql/module/local.am
+include tests/sql/method/local.am
 include tests/crash/local.am
 include tests/golden/local.am
 include tests/wal/local.am
 include tests/bench/local.am
 include tests/cli/local.am
-include tests/damage/local.am
+include tests/sql/damage/local.am
 include tests/examples/local.am
 include tests/compat/local.am
 include tests/safety/local.am
 include tests/infra/local.am
-include tests/package/local.am
+include tests/infra/package/local.am
 include tests/histories/local.am
 include tests/mutants/local.am
 include tests/fuzz/local.am
@@ -396,47 +395,49 @@ check-package:
 
 # The tests that start threads, for ThreadSanitizer. A local.am may add to the list.
 THREAD_TESTS += \
-  tests/base/test_ids \
-  tests/base/test_skiplist \
-  tests/btree/test_btree \
-  tests/guard/test_breaker \
-  tests/guard/test_limiter \
+  tests/engine/base/test_ids \
+  tests/engine/base/test_skiplist \
+  tests/index/btree/test_btree \
+  tests/engine/guard/test_breaker \
+  tests/engine/guard/test_limiter \
   tests/histories/test_blocks \
   tests/histories/test_histories \
-  tests/io/test_io_queue \
-  tests/kv/verify/test_backup \
-  tests/kv/test_changes \
-  tests/kv/test_del_range \
-  tests/kv/test_reaper \
-  tests/kv/test_kv_async \
-  tests/kv/test_kv_threads \
-  tests/kv/test_log_limit \
-  tests/kv/lsm/test_load \
-  tests/kv/lsm/test_lsm_common \
-  tests/kv/test_spill \
-  tests/kv/test_named \
-  tests/kv/test_stress \
-  tests/kv/test_train \
-  tests/pager/test_readahead \
-  tests/prop/prop_recovery \
+  tests/engine/io/test_io_queue \
+  tests/index/kv/verify/test_backup \
+  tests/index/kv/test_changes \
+  tests/index/kv/test_del_range \
+  tests/index/kv/test_reaper \
+  tests/index/kv/test_kv_async \
+  tests/index/kv/test_kv_threads \
+  tests/index/kv/test_log_limit \
+  tests/index/kv/lsm/test_load \
+  tests/index/kv/lsm/test_lsm_common \
+  tests/index/kv/test_spill \
+  tests/index/kv/test_named \
+  tests/index/kv/test_stress \
+  tests/index/kv/test_train \
+  tests/engine/pager/test_readahead \
+  tests/index/prop/prop_recovery \
   tests/sql/test_cache_size \
-  tests/sync/test_cache_things \
-  tests/sync/test_fan \
-  tests/sync/test_lock \
-  tests/sync/test_pool_things \
-  tests/sync/test_promise \
-  tests/sync/test_queue \
-  tests/sync/test_semaphore \
-  tests/sync/test_sync_memory \
-  tests/sync/test_workers \
+  tests/engine/sync/test_cache_things \
+  tests/engine/sync/test_fan \
+  tests/engine/sync/test_lock \
+  tests/engine/sync/test_pool_things \
+  tests/engine/sync/test_promise \
+  tests/engine/sync/test_queue \
+  tests/engine/sync/test_semaphore \
+  tests/engine/sync/test_sync_memory \
+  tests/engine/sync/test_workers \
   tests/wal/test_wal_threads
 THREAD_TESTS += tests/sql/test_databases tests/sql/test_sql_txn tests/sql/sqlite3/test_sqlite3 \
   tests/sql/sqlite3/test_sqlite3_values
-THREAD_TESTS += tests/base/test_status tests/kv/test_sequence tests/kv/test_vacuum \
-  tests/kv/verify/test_check_use tests/pager/test_pager tests/scaling/footprint/test_repack \
+THREAD_TESTS += tests/engine/base/test_status tests/index/kv/test_sequence \
+  tests/index/kv/test_vacuum \
+  tests/index/kv/verify/test_check_use tests/engine/pager/test_pager \
+  tests/scaling/footprint/test_repack \
   tests/sql/test_definers
 if HAVE_LIBURING
-THREAD_TESTS += tests/io/test_uring
+THREAD_TESTS += tests/engine/io/test_uring
 endif
 
 check-tsan:
@@ -476,8 +477,8 @@ crash-soak: tests/crash/crash_explorer$(EXEEXT) tests/crash/kill9$(EXEEXT) \
 
 # make wake-soak WAKE_OPERATIONS=1000000: so many on each thing that threads sleep on.
 WAKE_OPERATIONS = 100000000
-wake-soak: tests/sync/test_queue$(EXEEXT) tests/sync/test_semaphore$(EXEEXT) \
-  tests/sync/test_workers$(EXEEXT)
+wake-soak: tests/engine/sync/test_queue$(EXEEXT) tests/engine/sync/test_semaphore$(EXEEXT) \
+  tests/engine/sync/test_workers$(EXEEXT)
 	@for test in $^; do \
 	  CK_RUN_CASE=wakes WAKE_OPERATIONS=$(WAKE_OPERATIONS) ./$$test || exit 1; done
 

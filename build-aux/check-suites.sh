@@ -53,17 +53,18 @@ if applies distributed/linearizability && applies distributed/txn-histories; the
     suite histories sh "$src/tests/histories/suite.sh" \
         "$build/tests/histories/check_history" "$suites/distributed"
 fi
-if applies distributed/membership && test -x "$build/tests/gossip/check_lifeguard"; then
-    suite membership sh "$src/tests/gossip/suite.sh" "$build" "$suites"
+if applies distributed/membership && test -x \
+    "$build/tests/services/cluster/gossip/check_lifeguard"; then
+    suite membership sh "$src/tests/services/cluster/gossip/suite.sh" "$build" "$suites"
 fi
 if applies distributed/raft; then
-    suite raft sh "$src/tests/raft/suite.sh" "$build" "$suites"
+    suite raft sh "$src/tests/engine/raft/suite.sh" "$build" "$suites"
 fi
 if applies distributed/crdt; then
-    suite crdt sh "$src/tests/crdt/suite.sh" "$build" "$suites"
+    suite crdt sh "$src/tests/services/replication/crdt/suite.sh" "$build" "$suites"
 fi
 if applies distributed/hash; then
-    suite hash "$build/tests/base/check_ring" "$suites/distributed/hash"
+    suite hash "$build/tests/engine/base/check_ring" "$suites/distributed/hash"
 fi
 if applies sql; then
     suite sql env STRIDE="$(stride 16)" sh "$src/tests/sql/suite.sh" \
@@ -72,54 +73,55 @@ if applies sql; then
         "$build/tests/sql/check_slt" "$suites/sql/sqlite-tcl-core-dev.tar.zst" \
         "$src/tests/sql/known.txt"
     suite text/fts5 sh "$src/tests/sql/suite.sh" "$build/tests/sql/check_slt" \
-        "$suites/sql/sqlite-tcl-fts5-dev.tar.zst" "$src/tests/text/sql/known_fts5.txt"
+        "$suites/sql/sqlite-tcl-fts5-dev.tar.zst" "$src/tests/models/text/sql/known_fts5.txt"
     suite sqltest sh "$src/tests/sql/sqltest.sh" "$build" \
         "$suites/sql/turso-sqltest-dev.tar.zst" "$src/tests/sql/known_sqltest.txt"
     suite tpch env RUNS=0 STRIDE="$(stride 3)" sh "$src/bench/tpch.sh" "$build" "$suites/sql/tpch"
 fi
 if applies models; then
-    suite text/snowball sh "$src/tests/text/analysis/suite.sh" "$build" "$suites"
-    suite text/ranking sh "$src/tests/text/search/suite.sh" "$build" "$suites"
-    suite geo/geometry sh "$src/tests/geo/geometry/suite.sh" "$build" "$suites"
-    suite document sh "$src/tests/document/suite.sh" "$build" "$suites"
-    suite geo/spatial sh "$src/tests/geo/spatial/suite.sh" "$build" "$suites"
-    suite graph/cypher sh "$src/tests/cypher/suite.sh" "$build" "$suites"
-    suite parquet sh "$src/tests/parquet/suite.sh" "$build" "$suites"
-    suite document/jsonpath sh "$src/tests/jsonpath/suite.sh" "$build" "$suites"
-    suite graph/graphalytics sh "$src/tests/graph/suite.sh" "$build" "$suites"
-    suite series sh "$src/tests/series/suite.sh" "$build" "$suites"
+    suite text/snowball sh "$src/tests/models/text/analysis/suite.sh" "$build" "$suites"
+    suite text/ranking sh "$src/tests/models/text/search/suite.sh" "$build" "$suites"
+    suite geo/geometry sh "$src/tests/models/geo/geometry/suite.sh" "$build" "$suites"
+    suite document sh "$src/tests/models/document/suite.sh" "$build" "$suites"
+    suite geo/spatial sh "$src/tests/models/geo/spatial/suite.sh" "$build" "$suites"
+    suite graph/cypher sh "$src/tests/models/cypher/suite.sh" "$build" "$suites"
+    suite parquet sh "$src/tests/files/parquet/suite.sh" "$build" "$suites"
+    suite document/jsonpath sh "$src/tests/models/jsonpath/suite.sh" "$build" "$suites"
+    suite graph/graphalytics sh "$src/tests/models/graph/suite.sh" "$build" "$suites"
+    suite series sh "$src/tests/models/series/suite.sh" "$build" "$suites"
 fi
 if applies blocks/cache; then
     suite blocks/cache sh "$src/build-aux/check-cache.sh" "$suites/blocks/cache" "$build"
 fi
 if applies blocks/redis && grep -q 'define WITH_SERVER' "$build/config.h"; then
-    suite redis sh "$src/tests/resp/suite.sh" "$build" "$suites"
+    suite redis sh "$src/tests/services/protocols/resp/suite.sh" "$build" "$suites"
 fi
 if applies blocks/sigv4; then
-    suite blocks/sigv4 sh "$src/tests/s3/suite.sh" "$build" "$suites"
+    suite blocks/sigv4 sh "$src/tests/engine/s3/suite.sh" "$build" "$suites"
 fi
 if applies blocks/cron && command -v python3 >/dev/null; then
-    suite blocks/cron python3 "$src/tests/scheduler/cron_vectors.py" "$build/sdb" \
+    suite blocks/cron python3 "$src/tests/services/messaging/scheduler/cron_vectors.py" \
+        "$build/sdb" \
         "$suites/blocks/cron"
 fi
-if applies blocks/url && test -x "$build/tests/links/parse_web_url" &&
+if applies blocks/url && test -x "$build/tests/services/web/links/parse_web_url" &&
     command -v python3 >/dev/null; then
-    suite blocks/url python3 "$src/tests/links/web_url_cases.py" \
-        "$build/tests/links/parse_web_url" "$suites/blocks/url"
+    suite blocks/url python3 "$src/tests/services/web/links/web_url_cases.py" \
+        "$build/tests/services/web/links/parse_web_url" "$suites/blocks/url"
 fi
 if applies blocks/jwt && grep -q 'define WITH_SERVER' "$build/config.h"; then
-    suite blocks/jwt python3 -B "$src/tests/gateway/jws_vectors.py" "$build/sdb" \
+    suite blocks/jwt python3 -B "$src/tests/services/web/gateway/jws_vectors.py" "$build/sdb" \
         "$suites/blocks/jwt"
 fi
 if applies blocks/search && grep -q 'define WITH_SERVER' "$build/config.h"; then
     suite blocks/search env PYTHONPATH="$src/tests/lib" python3 -B \
-        "$src/tests/search/cranfield.py" "$build/sdb" "$suites/blocks/search"
+        "$src/tests/services/web/search/cranfield.py" "$build/sdb" "$suites/blocks/search"
 fi
 if applies blocks/ids; then
-    suite blocks/ids "$build/tests/base/check_ids" "$suites/blocks/ids/vectors.json"
+    suite blocks/ids "$build/tests/engine/base/check_ids" "$suites/blocks/ids/vectors.json"
 fi
-if applies blocks/http && test -x "$build/tests/net/parse_http"; then
-    suite http sh "$src/tests/net/suite.sh" "$build" "$suites"
+if applies blocks/http && test -x "$build/tests/engine/net/parse_http"; then
+    suite http sh "$src/tests/engine/net/suite.sh" "$build" "$suites"
 fi
 
 wait

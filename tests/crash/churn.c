@@ -11,7 +11,7 @@
  *
  * SEED repeats a day; CHURN_HOURS (24) makes it longer.
  */
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -9,7 +9,7 @@
 #ifndef SDB_TESTS_CRASH_CRASH_WORKLOAD_H
 #define SDB_TESTS_CRASH_CRASH_WORKLOAD_H
 
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 enum { WORK_COMMITS = 400, WORK_SPACES = 3, WORK_KEYS = 320, WORK_SNAPSHOTS = 3 };
 

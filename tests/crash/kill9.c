@@ -6,7 +6,7 @@
  * Commit n sets "last" to n and one of SLOTS keys to bytes that follow from n: so the whole state
  * is known from n. ROUNDS sets how many processes die on each backend, SEED when.
  */
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 #include <signal.h>
 #include <stdio.h>

@@ -3,7 +3,7 @@
 #ifndef SDB_TESTS_CRASH_OUTAGE_H
 #define SDB_TESTS_CRASH_OUTAGE_H
 
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 /*
  * A copy of the disk. Of what was not synced it has nothing (fate 0), all (1) or some; *out_what

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 enum { ROOM = 256 * 1024 };
 

@@ -5,7 +5,7 @@
  */
 #include "tests/golden/golden_content.h"
 #include "tests/golden/golden_file.h"
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 #include "tests/sql/sql_fixture.h"
 
 #include <stdio.h>

@@ -10,7 +10,7 @@
  *
  * SEED repeats the choices (not the interleaving), MS_EACH makes it longer.
  */
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 #include <pthread.h>
 #include <sched.h>

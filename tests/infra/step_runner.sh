@@ -6,7 +6,8 @@ slow_under_sanitizers
 
 selected()
 {
-    sh "$top/build-aux/area.sh" "$1" tests/wal/a tests/kv/b tests/kv/lsm/c tests/btree/d \
+    sh "$top/build-aux/area.sh" "$1" tests/wal/a tests/index/kv/b tests/index/kv/lsm/c \
+        tests/index/btree/d \
         tests/fuzz/fuzz_log suite/tpch tests/unlisted/e | sed 's|.*/||' | paste -s -d ' ' -
 }
 
@@ -14,7 +15,7 @@ is "$(selected '')" "a b c d fuzz_log tpch e" "no area selects everything"
 is "$(selected wal/)" "a fuzz_log e" "a source folder selects its lines and what no line names"
 is "$(selected index)" "b c d fuzz_log e" "a folder includes the folders inside it"
 is "$(selected sql-lite-frontend/plan)" "tpch e" "a sub-folder uses the lines of its parent"
-is "$(selected tests/kv)" "b c" "a test folder selects its own tests"
+is "$(selected tests/index/kv)" "b c" "a test folder selects its own tests"
 for area in nowhere docs; do
     run sh "$top/build-aux/area.sh" $area tests/wal/a
     is "$status:$out" 2: "AREA=$area is an error"

@@ -5,7 +5,7 @@
 
 #include <sys/types.h>
 
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 #define SYSTEM_OK(call) ck_assert_msg((call) == 0, "%s failed", #call)
 

@@ -4,7 +4,7 @@
 
 #include <sdb/snapshot.h>
 
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 #include "wal/wal_internal.h"
 
 enum { ROWS = 400, SMALL = 700, LARGE = 70000 };

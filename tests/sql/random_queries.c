@@ -7,7 +7,7 @@
  *     random_queries SEED COUNT N    the statements up to query N, for a shell
  *
  * With RANDOM_TABLES=rows or columns, the tables have no keys or indexes, and in the second case
- * ENGINE = COLUMN. Both must give the same output (tests/column/column.sh).
+ * ENGINE = COLUMN. Both must give the same output (tests/models/column/column.sh).
  *
  * Idea: a small grammar, over some small tables in which values repeat, are missing, and have types
  *   that their columns did not ask for. After each EACH queries there are other tables. Rows are

@@ -6,7 +6,7 @@
 #include <string.h>
 #include <sdb/sql.h>
 
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 /* The rows of all statements of a text, or how it failed. Valid until the next call. */
 const char *sql_rows(sdb_sql *sql, const char *text);

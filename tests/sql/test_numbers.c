@@ -9,7 +9,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/value/record.h"
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 #include "tests/lib/suite.h"
 
 enum { VALUES = 400, ROUNDS = 20, TEXT_ROOM = 16 };

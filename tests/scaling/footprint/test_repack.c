@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 enum { PAGE = 4096, KEY_ROOM = 1024, WIDE = 600 };
 enum shape { SHORT_KEYS, WIDE_KEYS, LAYERED_KEYS, LSM_KEYS, SHAPES };

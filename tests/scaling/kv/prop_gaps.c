@@ -10,7 +10,7 @@
 #include <sdb/load.h>
 
 #include "engine/base/clock.h"
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 enum { KEYS = 900, ACTORS = 4, MARKS = 3, PAGE = 4096, LAYER = PAGE / 16, KEY_ROOM = 600 };
 enum { SMALL = 40, LARGE = 3000, NOW = 1000 };

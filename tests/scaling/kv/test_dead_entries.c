@@ -10,7 +10,7 @@
 
 #include "index/kv/core/above.h"
 #include "index/kv/read/read.h"
-#include "tests/kv/kv_fixture.h"
+#include "tests/index/kv/kv_fixture.h"
 
 enum { ITEMS = 2000, STEPS_PER_READ = 200, NONE = -1 };
 /* Bits of a loop test's index. */

@@ -1,5 +1,0 @@
-#!/bin/sh
-# SPDX-License-Identifier: Apache-2.0
-# random_flips.sh: runs random_flips.py, which prints TAP.
-command -v python3 >/dev/null || { echo "1..0 # SKIP needs python3"; exit 0; }
-exec python3 -B "${srcdir:-.}/tests/damage/random_flips.py" "${builddir:-.}/tests/lib/sdb"

@@ -1,0 +1,64 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# s3.sh: the S3 client and its users, against a mock store and, if it is installed, MinIO.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+has_feature()
+{
+    grep -q "define $1 1" "$build/config.h"
+}
+
+client()
+{
+    python_check "$1" tests/engine/s3/client_checks.py "$2" "$build/tests/engine/s3/s3_tool"
+}
+
+query()
+{
+    python_check "$1" tests/engine/s3/query_checks.py "$2"
+}
+
+# shellcheck disable=SC2317 # called through run and trap
+servers()
+{
+    builddir=$build sh "$top/build-aux/test-servers.sh" "$1" s3 "$work/servers"
+}
+
+if ! has_feature HAVE_CURL || ! has_feature HAVE_EXPAT; then
+    run "$sdb" :memory: "SELECT * FROM 's3://bucket/t.parquet'"
+    like "$err" "*this build of sdb was made without it*" "says that the build has no S3"
+    done_testing
+fi
+if ! test -x /usr/bin/python3; then
+    skip "needs python3"
+    done_testing
+fi
+
+client "transient failures are retried, and a retry recognizes its own write" retries
+client "outages end in a timeout, an open breaker or a cancellation" outages
+client "a bad reply is an error that names the object and no secret" bad_replies
+client "settings come from the environment and the profile files" settings
+if command -v openssl >/dev/null; then
+    client "the store's certificate is verified" tls
+else
+    skip "needs openssl"
+fi
+query "read_parquet fetches only the row groups and columns that it needs" pruning
+query "patterns match keys as they match files" patterns
+query "a missing, damaged or replaced object fails the query" failures
+query "a failed export leaves no object and no parts" failed_exports
+if has_feature WITH_SERVER; then
+    query "SQL from the network does not reach S3" network_sql
+fi
+
+run servers start
+if [ "$status" -eq 77 ]; then
+    skip "$err"
+    query "exports are imported and queried again" round_trips
+elif is "$status$err" 0 "MinIO starts"; then
+    trap 'servers stop; tap_end' EXIT
+    eval "$out"
+    client "every operation works on MinIO" real_store
+    query "exports to MinIO are imported and queried again" real_round_trips
+fi
+done_testing

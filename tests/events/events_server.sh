@@ -1,9 +1,0 @@
-#!/bin/sh
-# SPDX-License-Identifier: Apache-2.0
-# events_server.sh: the event store through real servers on loopback.
-. "${srcdir:-.}/tests/lib/tap.sh"
-
-script=tests/events/events_server.py
-python_check "routes, subscriptions, restricted projections and sdb events" $script api
-python_check "appends and projections are exactly-once when the leader is killed" $script failover
-done_testing

@@ -1,0 +1,121 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * fuzz_reader.c: any bytes as a CSV or JSON file. The first two bytes choose the options.
+ *
+ * A file that opens must yield rows of its columns' types, the same again after a rewind. The
+ * message of a file that does not, and every notice, must be safe to print.
+ */
+#include <stdint.h>
+#include <string.h>
+#include <sdb/import.h>
+
+#include "engine/base/bytes.h"
+#include "engine/base/decimal.h"
+#include "engine/value/json.h"
+#include "tests/files/import/scratch_file.h"
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void must(bool holds, const char *what)
+{
+    if (holds) return;
+    (void)fprintf(stderr, "fuzz_reader: this does not hold: %s (%s)\n", what, sdb_errmsg());
+    abort();
+}
+
+#define MUST(condition) must((condition), #condition)
+
+static void check_message(void *context, sdb_import_notice kind, const char *text)
+{
+    (void)context;
+    (void)kind;
+    for (; *text; text++) MUST((unsigned char)*text >= ' ');
+}
+
+/* Bounds the work on compressed input. */
+static int count_blocks(void *context, uint64_t done, uint64_t total)
+{
+    (void)done;
+    (void)total;
+    return ++*(unsigned *)context > 64;
+}
+
+static void check_value(sdb_reader_type type, const sdb_reader_value *v)
+{
+    struct decimal decimal;
+    struct json json;
+
+    if (v->type == SDB_NULL) return;
+    MUST(v->type == (type == SDB_READER_INTEGER || type == SDB_READER_BOOLEAN ? SDB_INTEGER
+                     : type == SDB_READER_REAL                                ? SDB_REAL
+                     : type == SDB_READER_BLOB                                ? SDB_BLOB
+                                                                              : SDB_TEXT));
+    if (type == SDB_READER_DATE) MUST(v->size == 10 && v->as.text[4] == '-');
+    if (type == SDB_READER_TIMESTAMP) MUST(v->size >= 19 && v->size <= 29 && v->as.text[10] == ' ');
+    if (type == SDB_READER_DECIMAL) MUST(sdb__decimal_read(v->as.text, v->size, &decimal));
+    if (type == SDB_READER_JSON) MUST(sdb__json_whole((const uint8_t *)v->as.text, v->size, &json));
+}
+
+/* Returns a digest of the rows, or 0 if reading was cancelled. */
+static uint64_t read_all(sdb_reader *reader, const sdb_import_options *options)
+{
+    const bool has_read_all = !(options->flags & (SDB_IMPORT_TEXT | SDB_IMPORT_DOCUMENTS));
+    uint64_t digest = 1;
+    sdb_reader_row row;
+    sdb_status status;
+
+    while ((status = sdb_reader_next(reader, &row)) == SDB_OK || status == SDB_CONSTRAINT) {
+        MUST(status == SDB_OK || !has_read_all || options->types);
+        MUST(status != SDB_OK || row.count == sdb_reader_columns(reader) ||
+             options->flags & SDB_IMPORT_RAGGED);
+        for (unsigned i = 0; i < row.count; i++) {
+            const sdb_reader_value *v = &row.values[i];
+
+            check_value(sdb_reader_column_type(reader, i), v);
+            digest = v->type >= SDB_TEXT ? sdb__digest(v->as.text, v->size, digest)
+                                         : sdb__digest(&v->as, sizeof v->as, digest + row.line);
+        }
+    }
+    if (status == SDB_CANCELLED) return 0;
+    MUST(status == SDB_END || !has_read_all);
+    return digest;
+}
+
+static sdb_import_options options_of(unsigned first, unsigned second)
+{
+    static const unsigned flags[] = {SDB_IMPORT_TEXT,      SDB_IMPORT_DOCUMENTS,
+                                     SDB_IMPORT_NO_HEADER, SDB_IMPORT_KEEP_GOING,
+                                     SDB_IMPORT_RAGGED,    SDB_IMPORT_SQLITE_NAMES,
+                                     SDB_IMPORT_NO_QUOTES, SDB_IMPORT_KEEP_EMPTY_ROWS};
+    static const char *const types[] = {NULL, "*:integer", "*:real", "*:decimal",
+                                        "*:date", "*:timestamp", "*:boolean", "*:blob"};
+    sdb_import_options options = {
+        .size = sizeof options, .types = types[second % 8], .skip_footer = second >> 3 & 1,
+        .line_end = second & 16 ? '\n' : 0, .records = second & 32 ? "a.b" : NULL,
+        .date_order = (sdb_import_date_order)(second >> 6), .max_row_bytes = 1 << 16,
+        .notice = check_message, .progress = count_blocks};
+
+    for (unsigned i = 0; i < 8; i++) options.flags |= first >> i & 1 ? flags[i] : 0;
+    return options;
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
+{
+    sdb_import_options options;
+    sdb_reader *reader = NULL;
+    uint64_t once, again;
+    unsigned blocks = 0;
+
+    if (size < 2) return 0;
+    options = options_of(data[0], data[1]);
+    options.context = &blocks;
+    if (sdb_reader_open(scratch_file(data + 2, size - 2), &options, &reader) != SDB_OK) {
+        check_message(NULL, SDB_NOTICE_WARNING, sdb_errmsg());
+        return 0;
+    }
+    once = read_all(reader, &options);
+    again = sdb_reader_rewind(reader) == SDB_OK ? read_all(reader, &options) : 0;
+    MUST(once == again || !once || !again);
+    sdb_reader_close(reader);
+    return 0;
+}

@@ -1,0 +1,279 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_parted.c: a database that was put back to an earlier moment goes on in another way than
+ * before; a backup is rolled forward on its own, or it is said that there are two.
+ */
+#include <stdio.h>
+
+#include "tests/index/kv/restore_fixture.h"
+
+/* The file of the database becomes a copy of another one, or the other way round. */
+static void copy_file(const char *from, const char *to)
+{
+    static uint8_t bytes[4 * MIB];
+    struct io_file *file;
+    struct io_queue *queue;
+    uint64_t size;
+
+    OK(sdb__io_queue_new(io, 1, &queue));
+    OK(sdb__io_open(io, from, 0, &file));
+    OK(sdb__io_size(file, &size));
+    ck_assert_uint_le(size, sizeof bytes);
+    OK(sdb__io_read(queue, file, bytes, size, 0));
+    sdb__io_close(file);
+    OK(sdb__io_open(io, to, IO_OPEN_WRITE | IO_OPEN_CREATE, &file));
+    OK(sdb__io_truncate(file, 0));
+    OK(sdb__io_write(queue, file, bytes, size, 0));
+    OK(sdb__io_sync(queue, file));
+    sdb__io_close(file);
+    sdb__io_queue_free(queue);
+}
+
+/* As many commits as the other history has, with the same ends of logs. */
+static void write_history(void)
+{
+    commit_many(60);
+    OK(sdb_close(db));
+    open_database();
+    commit_many(70);
+    OK(sdb_sync(db));
+    archive_die();
+    open_database();
+    OK(sdb_close(db));
+    open_database(); /* without a commit, and so without a log */
+    OK(sdb_close(db));
+    open_database();
+    commit_many(50);
+    OK(sdb_close(db));
+}
+
+static void expect_restored_from(const char *backup, uint64_t n)
+{
+    sdb_restore_options o = to_commit(n);
+    sdb_restore_result result = {.size = sizeof result};
+
+    OK(sdb__restore(io, backup, "r.sdb", &o, &result));
+    if (n == 0) n = last;
+    ck_assert_uint_eq(result.commit, n);
+    expect_state("r.sdb", n);
+    OK(sdb__io_remove(io, "r.sdb"));
+}
+
+/* All commits have the same sizes, so the LSNs of both are the same as well. */
+START_TEST(a_backup_is_rolled_forward_in_its_own_history)
+{
+    archive_begin(13);
+    commit_many(40);
+    OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    parted = last;
+    write_history();
+    for (flavour = 1000000; flavour < 3000000; flavour += 1000000) {
+        char name[8];
+
+        copy_file("b.sdb", KV_PATH);
+        last = parted;
+        open_database();
+        commit_many(10);
+        (void)snprintf(name, sizeof name, "b%u", (unsigned)(flavour / 1000000));
+        OK(sdb_backup(db, name, NULL, NULL));
+        last = parted + 10;
+        commit_many(50);
+        OK(sdb_close(db));
+        open_database();
+        commit_many(120);
+        OK(sdb_close(db));
+    }
+    ck_assert_uint_eq(last, parted + 180);
+    for (uint64_t n = 0; n <= last; n += n ? 23 : parted + 10) {
+        flavour = 0;
+        expect_restored_from("b.sdb", n);
+        flavour = 1000000;
+        expect_restored_from("b1", n);
+        flavour = 2000000;
+        expect_restored_from("b2", n);
+    }
+    flavour = 2000000;
+    open_database();
+    archive_end();
+}
+END_TEST
+
+START_TEST(two_histories_of_one_moment_are_not_mixed)
+{
+    sdb_restore_options o = to_commit(0);
+    uint64_t logs[2];
+    char path[64];
+
+    archive_begin(14);
+    OK(sdb_close(db));
+    copy_file(KV_PATH, "b.sdb");
+    parted = last;
+    for (unsigned i = 0; i < 2; i++) {
+        flavour = i;
+        copy_file("b.sdb", KV_PATH);
+        last = parted;
+        open_database();
+        commit_many(20);
+        logs[i] = db->log_id;
+        OK(sdb_close(db));
+    }
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "two histories");
+    expect_nothing();
+    for (unsigned i = 0; i < 2; i++) { /* the other one is moved away */
+        flavour = !i;
+        (void)snprintf(path, sizeof path, "arch/%016llx", (unsigned long long)logs[i]);
+        OK(sdb__io_rename(io, path, "aside"));
+        expect_restored_from("b.sdb", last);
+        OK(sdb__io_rename(io, "aside", path));
+    }
+    open_database();
+    archive_end();
+}
+END_TEST
+
+/* The first commit of a log is torn by a crash; the log after it follows the one before. */
+START_TEST(torn_first_commit_of_a_log_makes_no_history)
+{
+    enum { SIZE = 300000, LEFT = 150000 };
+    static uint8_t value[SIZE], bytes[LEFT];
+    struct io_file *file;
+    struct io_queue *queue;
+
+    archive_begin(15);
+    commit_many(20);
+    OK(sdb_close(db));
+    open_database();
+    OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    kv_fill(value, sizeof value, 0);
+    OK(sdb_put(NULL, keyspace, TEXT("torn"), (sdb_slice){value, sizeof value}));
+    archive_die();
+    OK(sdb__io_queue_new(io, 1, &queue));
+    OK(sdb__io_open(io, KV_PATH "-wal/0000000000000001.log", IO_OPEN_WRITE, &file));
+    OK(sdb__io_read(queue, file, bytes, sizeof bytes, 0));
+    OK(sdb__io_truncate(file, 0));
+    OK(sdb__io_write(queue, file, bytes, sizeof bytes, 0));
+    sdb__io_close(file);
+    sdb__io_queue_free(queue);
+    for (unsigned i = 0; i < 2; i++) {
+        open_database();
+        commit_many(20);
+        OK(sdb_close(db));
+    }
+    expect_restored_from("b.sdb", 0);
+    open_database();
+    archive_end();
+}
+END_TEST
+
+/* A backup of a snapshot does not say which history it is of. */
+START_TEST(backup_of_a_snapshot_is_not_rolled_forward_by_guess)
+{
+    sdb_restore_options o = to_commit(0);
+    sdb_db *snapshot;
+
+    archive_begin(16);
+    commit_many(10);
+    OK(sdb_snapshot_make(db, "s"));
+    OK(sdb_snapshot_open(db, "s", &snapshot));
+    OK(sdb_backup(snapshot, "b.sdb", NULL, NULL));
+    OK(sdb_close(snapshot));
+    OK(sdb_close(db));
+    open_database();
+    commit_many(5);
+    OK(sdb_close(db));
+    expect_restored_from("b.sdb", 0); /* there is one history */
+    copy_file(KV_PATH, "main.sdb");
+    copy_file("b.sdb", KV_PATH);
+    parted = last -= 5;
+    flavour = 1;
+    open_database();
+    commit_many(5);
+    OK(sdb_close(db));
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "two histories");
+    copy_file("main.sdb", KV_PATH);
+    flavour = 0;
+    open_database();
+    commit_many(5);
+    OK(sdb_close(db));
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "two histories");
+    expect_nothing();
+    open_database();
+    archive_end();
+}
+END_TEST
+
+/* The other one parted before the snapshot was made, and is the only one that goes on behind it. */
+START_TEST(a_history_that_parted_before_the_snapshot_is_not_followed)
+{
+    sdb_restore_options o = to_commit(0);
+    sdb_db *snapshot;
+
+    archive_begin(16);
+    commit_many(4);
+    OK(sdb_backup(db, "b1.sdb", NULL, NULL));
+    parted = last;
+    commit_many(3);
+    OK(sdb_snapshot_make(db, "s"));
+    commit_many(2);
+    OK(sdb_snapshot_open(db, "s", &snapshot));
+    OK(sdb_backup(snapshot, "b.sdb", NULL, NULL));
+    OK(sdb_close(snapshot));
+    OK(sdb_close(db));
+    copy_file("b1.sdb", KV_PATH);
+    last = parted;
+    flavour = 1;
+    open_database();
+    commit_many(8);
+    OK(sdb_close(db));
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, NULL), SDB_INVALID, "two histories");
+    expect_nothing();
+    open_database();
+    archive_end();
+}
+END_TEST
+
+/* What a crash left is given, and is not of the history that the archive goes on with. */
+START_TEST(given_log_of_another_history_is_refused)
+{
+    sdb_restore_options o = to_commit(0);
+    sdb_restore_result result = {.size = sizeof result};
+
+    archive_begin(17);
+    commit_many(10);
+    OK(sdb_backup(db, "b.sdb", NULL, NULL));
+    commit_many(5);
+    OK(sdb_close(db));
+    copy_file("b.sdb", KV_PATH);
+    parted = last -= 5;
+    flavour = 1;
+    open_database();
+    commit_many(7);
+    OK(sdb_sync(db));
+    archive_die();
+    o.log_folder = KV_PATH "-wal";
+    SAYS(sdb__restore(io, "b.sdb", "r.sdb", &o, &result), SDB_INVALID, "different history");
+    expect_nothing();
+    o.archive_folder = NULL;
+    OK(sdb__restore(io, "b.sdb", "r.sdb", &o, &result));
+    ck_assert_uint_eq(result.commit, last);
+    expect_state("r.sdb", last);
+    open_database();
+    archive_end();
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("histories");
+    TCase *tcase = tcase_create("histories");
+
+    tcase_set_timeout(tcase, 120);
+    tcase_add_test(tcase, a_backup_is_rolled_forward_in_its_own_history);
+    tcase_add_test(tcase, two_histories_of_one_moment_are_not_mixed);
+    tcase_add_test(tcase, torn_first_commit_of_a_log_makes_no_history);
+    tcase_add_test(tcase, backup_of_a_snapshot_is_not_rolled_forward_by_guess);
+    tcase_add_test(tcase, a_history_that_parted_before_the_snapshot_is_not_followed);
+    tcase_add_test(tcase, given_log_of_another_history_is_refused);
+    suite_add_tcase(suite, tcase);
+    return kv_main(suite);
+}

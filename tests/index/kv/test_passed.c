@@ -1,0 +1,226 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_passed.c: a large transaction does not index what it writes into keyspaces that it never
+ * reads, and sees all of it if it does after all.
+ */
+#include <stdio.h>
+
+#include "engine/base/clock.h"
+#include "index/kv/core/above.h"
+#include "index/kv/txn/txn.h"
+#include "tests/index/kv/kv_fixture.h"
+
+enum { KEYS = 600, MARKS_MOST = 4 };
+enum { READ, UNREAD, KEYSPACES };
+
+/* The value of each key, as a number; 0: it has none. */
+struct model {
+    unsigned values[KEYSPACES][KEYS];
+};
+
+static struct kv_ledger ledger;
+static sdb_allocator allocator;
+static struct io *io;
+static sdb_db *db;
+static sdb_keyspace *keyspaces[KEYSPACES];
+static struct model model;
+static unsigned last_value;
+
+static void open_with(uint64_t txn_memory_bytes)
+{
+    sdb_options options = kv_options(4096);
+
+    allocator = kv_ledger_allocator(&ledger);
+    options.allocator = &allocator;
+    options.txn_memory_bytes = txn_memory_bytes;
+    io = kv_disk(1);
+    db = kv_open(io, &options);
+    keyspaces[READ] = kv_keyspace(db, "read");
+    keyspaces[UNREAD] = kv_keyspace(db, "unread");
+    model = (struct model){0};
+}
+
+static sdb_slice key_of(unsigned number, char room[16])
+{
+    (void)snprintf(room, 16, "%04u", number);
+    return kv_slice(room);
+}
+
+static void put(sdb_txn *txn, int keyspace, unsigned number)
+{
+    unsigned *value = &model.values[keyspace][number];
+    char room[16];
+
+    *value = ++last_value;
+    MUST(sdb_put(txn, keyspaces[keyspace], key_of(number, room),
+                 (sdb_slice){value, sizeof *value}));
+}
+
+/* As the entry of an index goes: without a look whether it is there. */
+static void del(sdb_txn *txn, int keyspace, unsigned number)
+{
+    char room[16];
+
+    model.values[keyspace][number] = 0;
+    MUST(sdb__del_known(txn, keyspaces[keyspace], key_of(number, room)));
+}
+
+static void expect(sdb_txn *txn, int keyspace, unsigned number)
+{
+    unsigned value = 0;
+    char room[16];
+    sdb_slice got;
+    sdb_status status = sdb_get(txn, keyspaces[keyspace], key_of(number, room), &got);
+
+    if (status != SDB_NOTFOUND) MUST(status);
+    if (status == SDB_OK) memcpy(&value, got.data, sizeof value);
+    if (value != model.values[keyspace][number])
+        ck_abort_msg("key %u of keyspace %d has %u, not %u", number, keyspace, value,
+                     model.values[keyspace][number]);
+}
+
+static void expect_count(sdb_txn *txn, int keyspace)
+{
+    unsigned count = 0, wanted = 0;
+    sdb_slice key, value;
+    sdb_cursor *cursor;
+
+    OK(sdb_cursor_open(txn, keyspaces[keyspace], NULL, &cursor));
+    while (sdb_cursor_next(cursor, &key, &value) == SDB_OK) count++;
+    sdb_cursor_close(cursor);
+    for (unsigned i = 0; i < KEYS; i++) wanted += model.values[keyspace][i] != 0;
+    ck_assert_uint_eq(count, wanted);
+}
+
+static void commit_and_close(sdb_txn *txn)
+{
+    OK(sdb_txn_commit(txn));
+    txn = kv_begin(db, SDB_TXN_READ);
+    for (unsigned i = 0; i < KEYSPACES * KEYS; i++) expect(txn, (int)(i / KEYS), i % KEYS);
+    sdb_txn_abort(txn);
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+
+/* Writes each key of both keyspaces, and reads that of one. */
+static void go_round(sdb_txn *txn)
+{
+    for (unsigned i = 0; i < KEYS; i++) {
+        put(txn, UNREAD, i);
+        put(txn, READ, i);
+        expect(txn, READ, i);
+    }
+}
+
+START_TEST(what_is_never_read_is_not_indexed)
+{
+    sdb_txn *txn;
+
+    open_with(0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    go_round(txn);
+    ck_assert_uint_eq(txn->writes.index.count, KEYS + PASSED_FROM / 2 - 1);
+    expect(txn, UNREAD, KEYS - 1);
+    ck_assert_uint_eq(txn->writes.index.count, 2 * KEYS);
+    go_round(txn);
+    ck_assert_uint_eq(txn->writes.passed_count, 0); /* once is enough */
+    commit_and_close(txn);
+}
+END_TEST
+
+/* Reads the other keyspace in one of the ways that there are. */
+static void ask(sdb_txn *txn, unsigned way, unsigned number)
+{
+    if (way == 0) {
+        expect(txn, UNREAD, number);
+    } else if (way == 1) {
+        expect_count(txn, UNREAD);
+    } else {
+        OK(sdb_del_range(txn, keyspaces[UNREAD], NULL));
+        memset(model.values[UNREAD], 0, sizeof model.values[UNREAD]);
+    }
+}
+
+/* Every other one has so little memory that it is spilled meanwhile. */
+START_TEST(whoever_asks_late_sees_all_between_savepoints)
+{
+    static struct model saved[MARKS_MOST];
+    uint64_t marks[MARKS_MOST], state = (uint64_t)_i + 1;
+    unsigned mark_count = 0, asks_from = 5000 + 200 * (unsigned)_i;
+    bool has_passed = false;
+    sdb_txn *txn;
+
+    open_with(_i % 2 ? 512 * KIB : 0);
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    go_round(txn);
+    for (unsigned step = 0; step < 12000; step++) {
+        unsigned what = (unsigned)(random_next(&state) % 1000);
+        unsigned number = (unsigned)(random_next(&state) % KEYS);
+
+        if (what < 500) {
+            put(txn, what % 2, number);
+        } else if (what < 700) {
+            del(txn, what % 2, number);
+        } else if (what < 990) {
+            expect(txn, READ, number);
+        } else if (what < 995 && mark_count < MARKS_MOST) {
+            saved[mark_count] = model;
+            OK(sdb_savepoint_set(txn, &marks[mark_count++]));
+        } else if (what < 997 && mark_count) {
+            mark_count = 1 + number % mark_count;
+            OK(sdb_savepoint_rollback(txn, marks[mark_count - 1]));
+            model = saved[mark_count - 1];
+        } else if (what < 998 && mark_count) {
+            sdb__savepoint_release(txn, marks[--mark_count]);
+        } else if (step >= asks_from) {
+            ask(txn, (unsigned)_i % 3, number);
+        }
+        has_passed = has_passed || txn->writes.passed_count;
+    }
+    ck_assert(has_passed);
+    commit_and_close(txn);
+}
+END_TEST
+
+/* What the second round replaced counts again, however far the new index had come. */
+START_TEST(an_index_that_finds_no_memory_can_be_rolled_back)
+{
+    sdb_status status = SDB_NOMEM;
+    struct model saved;
+    sdb_slice value;
+    uint64_t mark;
+    long left;
+
+    for (left = 0; status == SDB_NOMEM; left++) {
+        sdb_txn *txn;
+
+        open_with(0);
+        txn = kv_begin(db, SDB_TXN_WRITE);
+        go_round(txn);
+        saved = model;
+        OK(sdb_savepoint_set(txn, &mark));
+        go_round(txn);
+        ledger.left = left;
+        status = sdb_get(txn, keyspaces[UNREAD], TEXT("0000"), &value);
+        ledger.left = -1;
+        OK(sdb_savepoint_rollback(txn, mark));
+        model = saved;
+        commit_and_close(txn);
+    }
+    OK(status);
+    ck_assert_int_gt(left, 2);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("passed");
+    TCase *cases = tcase_create("passed");
+
+    tcase_add_test(cases, what_is_never_read_is_not_indexed);
+    tcase_add_loop_test(cases, whoever_asks_late_sees_all_between_savepoints, 0, 24);
+    tcase_add_test(cases, an_index_that_finds_no_memory_can_be_rolled_back);
+    suite_add_tcase(suite, cases);
+    return kv_main(suite);
+}

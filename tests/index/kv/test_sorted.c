@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_sorted.c: a large commit is applied in an order of its own, to the same end. */
+#include <stdio.h>
+
+#include "index/kv/writeset/placed.h"
+#include "tests/index/kv/kv_fixture.h"
+
+/* The bits of a key's number say which of its three operations are puts; the others delete. */
+START_TEST(the_last_operation_on_each_key_counts)
+{
+    static const char *const values[] = {"first", "second", "third"};
+    const sdb_options options = kv_options(4096);
+    struct io *io = kv_disk(1);
+    sdb_db *db = kv_open(io, &options);
+    sdb_keyspace *keyspace = kv_make(db, "k", _i ? SDB_ENGINE_LSM : SDB_ENGINE_BTREE);
+    sdb_txn *batch = kv_begin(db, SDB_TXN_BATCH);
+    char key[16];
+
+    for (int turn = 0; turn < 3; turn++)
+        for (int i = 0; i < QUIET_MOST; i++) {
+            (void)snprintf(key, sizeof key, "%d", i);
+            MUST(i >> turn & 1 ? sdb_put(batch, keyspace, kv_slice(key), kv_slice(values[turn]))
+                               : sdb_del(batch, keyspace, kv_slice(key)));
+        }
+    OK(sdb_txn_commit(batch));
+    for (int i = 0; i < QUIET_MOST; i++) {
+        (void)snprintf(key, sizeof key, "%d", i);
+        kv_expect(keyspace, key, i & 4 ? "third" : NULL);
+    }
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
+/* Each key comes twice. The second time round the last put is out of order. */
+START_TEST(puts_in_order_need_no_list)
+{
+    enum { PUTS = 16 * QUIET_MOST };
+    sdb_options options = kv_options(4096);
+    struct kv_ledger ledger;
+    const sdb_allocator allocator = kv_ledger_allocator(&ledger);
+    struct io *io = kv_disk(1);
+    sdb_keyspace *keyspace;
+    sdb_txn *txn;
+    sdb_db *db;
+    char key[16];
+
+    options.allocator = &allocator;
+    db = kv_open(io, &options);
+    keyspace = kv_keyspace(db, "k");
+    txn = kv_begin(db, SDB_TXN_WRITE);
+    for (int i = 0; i < PUTS; i++) {
+        (void)snprintf(key, sizeof key, "%05d", i / 2);
+        MUST(sdb_put(txn, keyspace, kv_slice(key), kv_slice(i % 2 ? "b" : "a")));
+    }
+    if (_i) OK(sdb_put(txn, keyspace, TEXT("00000"), TEXT("b")));
+    ledger.largest = 0;
+    OK(sdb_txn_commit(txn));
+    ck_assert_int_eq(ledger.largest >= PUTS * sizeof(struct placed), _i);
+    for (int i = 0; i < PUTS / 2; i += 7) {
+        (void)snprintf(key, sizeof key, "%05d", i);
+        kv_expect(keyspace, key, "b");
+    }
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
+START_TEST(a_keyspace_that_was_dropped_meanwhile_takes_nothing)
+{
+    const sdb_options options = kv_options(4096);
+    struct io *io = kv_disk(1);
+    sdb_db *db = kv_open(io, &options);
+    sdb_keyspace *keyspace = kv_keyspace(db, "k");
+    sdb_txn *txn = kv_begin(db, _i ? SDB_TXN_BATCH : SDB_TXN_WRITE);
+
+    for (int i = 0; i <= QUIET_MOST; i++) MUST(sdb_put(txn, keyspace, TEXT("key"), TEXT("a")));
+    OK(sdb_keyspace_drop(keyspace));
+    SAYS(sdb_txn_commit(txn), SDB_NOTFOUND, "dropped");
+    kv_check_sound(db);
+    OK(sdb_close(db));
+    sdb__io_free(io);
+}
+END_TEST
+
+int main(void)
+{
+    Suite *suite = suite_create("sorted");
+    TCase *cases = tcase_create("sorted");
+
+    tcase_add_loop_test(cases, the_last_operation_on_each_key_counts, 0, 2);
+    tcase_add_loop_test(cases, puts_in_order_need_no_list, 0, 2);
+    tcase_add_loop_test(cases, a_keyspace_that_was_dropped_meanwhile_takes_nothing, 0, 2);
+    suite_add_tcase(suite, cases);
+    return kv_main(suite);
+}

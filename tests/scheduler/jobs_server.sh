@@ -1,9 +1,0 @@
-#!/bin/sh
-# SPDX-License-Identifier: Apache-2.0
-# jobs_server.sh: the scheduler in real servers, with a mock endpoint on loopback.
-. "${srcdir:-.}/tests/lib/tap.sh"
-
-script=tests/scheduler/jobs_server.py
-python_check "routes, roles, restricted SQL, HTTP jobs and sdb jobs" $script api
-python_check "each occurrence runs once while leaders are killed and paused" $script failover
-done_testing

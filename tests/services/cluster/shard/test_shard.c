@@ -1,0 +1,201 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * test_shard.c: the simulations of sharding. tests/services/cluster/sim/README.md has the
+ * variables.
+ */
+#include "tests/lib/suite.h"
+#include "tests/services/cluster/shard/shard_cases.h"
+#include "tests/services/cluster/shard/shard_sim.h"
+
+enum { SHARDS_PER_GROUP = 8, LARGE_SAMPLE = 8 };
+
+static struct shard_sim simulation;
+
+START_TEST(bank_keeps_its_total_under_faults_and_moves)
+{
+    const char *wanted = getenv("SIM_SEEDS");
+    const uint64_t first = suite_seed("bank", 1);
+    uint64_t count = getenv("SEED") ? 1 : suite_counts(2, LARGE_SAMPLE, 150);
+    struct bank_counters total = {0};
+
+    if (wanted) count = strtoull(wanted, NULL, 10);
+    for (uint64_t seed = first; seed < first + count; seed++) {
+        shard_bank_run(&simulation, seed, &total);
+        ck_assert_msg(sim_is_sound(&simulation.run), "%s", simulation.run.failure);
+    }
+    printf("bank: %" PRIu64 " seeds", count);
+#define REPORT(name)                                                                               \
+    printf(", %" PRIu64 " " #name, total.name);                                                    \
+    ck_assert_msg(total.name || count < LARGE_SAMPLE, "no " #name);
+    BANK_COUNTERS(REPORT)
+    printf("\n");
+    (void)fflush(stdout);
+}
+END_TEST
+
+START_TEST(equal_seeds_give_equal_event_hashes)
+{
+    struct bank_counters counters = {0};
+    uint64_t hash;
+
+    shard_bank_run(&simulation, 1, &counters);
+    hash = simulation.run.hash;
+    shard_bank_run(&simulation, 1, &counters);
+    ck_assert_uint_eq(simulation.run.hash, hash);
+}
+END_TEST
+
+/* ---- Many groups ---- */
+
+/* The test has 10 groups for each node, and then adds a node with 10 more. */
+static sdb_status add_groups(struct shard_sim *sim, struct shard_catalog *catalog,
+                             const struct node_set *nodes)
+{
+    catalog->replicas = suite_count(1, 3);
+    TRY(sdb__shard_add_groups(catalog, nodes, (uint32_t)sim->count * 10));
+    if (catalog->keyspace_count) return sdb__shard_rebalance(catalog, nodes);
+    return sdb__shard_add_keyspace(catalog, "keys", SDB_SHARD_HASH, 0);
+}
+
+static void on_loaded(void *is_done, sdb_status status, const struct shard_op *results,
+                      size_t failed)
+{
+    (void)results;
+    (void)failed;
+    *(bool *)is_done = sim_ok(&simulation.run, status, "load");
+}
+
+static void wait_for(const bool *is_done)
+{
+    const uint64_t deadline_ms = simulation.run.now_ms + MAX_WAIT_MS;
+
+    while (!*is_done && shard_sim_step(&simulation, deadline_ms, "a request")) continue;
+    ck_assert_msg(*is_done, "%s", simulation.run.failure);
+}
+
+static void load_keys(uint32_t count)
+{
+    static struct shard_op ops[SHARD_MAX_OPS];
+    static uint32_t keys[SHARD_MAX_OPS];
+
+    for (uint32_t first = 0; first < count; first += SHARD_MAX_OPS) {
+        bool is_done = false;
+
+        for (uint32_t i = 0; i < SHARD_MAX_OPS; i++) {
+            keys[i] = htobe32(first + i);
+            ops[i] = (struct shard_op){SHARD_PUT, 1, .key = {&keys[i], sizeof *keys}};
+        }
+        ck_assert_int_eq(sdb__shard_transact(simulation.machines[0].shards, ops, SHARD_MAX_OPS,
+                                             on_loaded, &is_done), SDB_OK);
+        wait_for(&is_done);
+    }
+}
+
+struct walk {
+    struct shard_scan *scan;
+    uint32_t next;
+    bool is_done;
+};
+
+static void on_page(void *context, sdb_status status, sdb_slice entries, uint64_t count)
+{
+    struct walk *walk = context;
+    struct field_reader in = {.rest = entries};
+    struct shard_op entry;
+
+    while (sdb__shard_read_op(&in, &entry))
+        count -= __builtin_bswap32(get_u32(entry.key.data)) == walk->next++;
+    ck_assert_uint_eq(count, 0);
+    walk->is_done = status == SDB_END;
+    if (!walk->is_done) ck_assert(status == SDB_OK && sdb__shard_scan_next(walk->scan) == SDB_OK);
+}
+
+static void assert_all_keys_in_order(uint32_t count)
+{
+    struct walk walk = {0};
+    const struct shard_scan_options options = {.keyspace = 1, .limit = UINT64_MAX, .page = on_page,
+                                               .context = &walk};
+
+    ck_assert(sdb__shard_scan_new(simulation.machines[1].shards, &options, &walk.scan) == SDB_OK);
+    ck_assert_int_eq(sdb__shard_scan_next(walk.scan), SDB_OK);
+    wait_for(&walk.is_done);
+    sdb__shard_scan_free(walk.scan);
+    ck_assert_uint_eq(walk.next, count);
+}
+
+struct spread {
+    uint64_t min, max, sum;
+};
+
+static void include(struct spread *spread, uint64_t value)
+{
+    if (value < spread->min) spread->min = value;
+    if (value > spread->max) spread->max = value;
+    spread->sum += value;
+}
+
+static void report_balance(uint32_t key_count)
+{
+    const uint32_t groups = simulation.machines[0].shards->catalog->group_count;
+    const struct shard_stats stats = shard_sim_stats(&simulation);
+    struct spread keys = {.min = UINT64_MAX}, replicas = keys, leaders = keys;
+
+    assert_all_keys_in_order(key_count);
+    for (uint32_t g = 1; g <= groups; g++) include(&keys, shard_sim_census(&simulation, g).keys);
+    for (size_t i = 0; i < simulation.count; i++) {
+        include(&replicas, sdb__shard_host_stats(simulation.machines[i].shards).replicas);
+        include(&leaders, sdb__shard_host_stats(simulation.machines[i].shards).leaders);
+    }
+#define RANGE "%" PRIu64 " to %" PRIu64 " | "
+    printf("| %zu | %u | " RANGE RANGE RANGE "%" PRIu64 " | %" PRIu64 " of %u |\n",
+           simulation.count, groups, keys.min, keys.max, replicas.min, replicas.max, leaders.min,
+           leaders.max, stats.moves, stats.moved_rows, key_count);
+    (void)fflush(stdout);
+    ck_assert_uint_eq(keys.sum, key_count);
+    ck_assert_uint_le(keys.max, key_count / groups * 3 / 2);
+    ck_assert_uint_ge(keys.min, key_count / groups / 2);
+    ck_assert_uint_le(replicas.max, replicas.min + 1);
+    ck_assert_uint_le(leaders.max, leaders.min + 2);
+}
+
+START_TEST(a_hundred_groups_are_balanced_and_grow_with_few_moves)
+{
+    const uint32_t nodes = suite_counts(2, 10, 10), keys = nodes * suite_count(1000, 10000);
+
+    shard_sim_begin(&simulation, 1);
+    shard_sim_grow(&simulation, nodes);
+    shard_sim_settle(&simulation, add_groups);
+    load_keys(keys);
+    printf("| nodes | groups | keys per group | replicas per node | leaders per node | "
+           "shards moved | keys moved |\n|---|---|---|---|---|---|---|\n");
+    report_balance(keys);
+    shard_sim_grow(&simulation, nodes + 1);
+    shard_sim_settle(&simulation, add_groups);
+    report_balance(keys);
+    shard_sim_end(&simulation);
+    ck_assert_msg(sim_is_sound(&simulation.run), "%s", simulation.run.failure);
+    ck_assert_uint_eq(simulation.ended.moves,
+                      (uint64_t)SHARDS_PER_GROUP * nodes / (nodes + 1) * 10);
+    ck_assert_uint_le(simulation.ended.moved_rows, keys / (nodes + 1) * 11 / 10);
+}
+END_TEST
+
+int main(void)
+{
+    static const char *const names[] = {"bank", "repeat", "scale"};
+    const TTest *const tests[] = {bank_keeps_its_total_under_faults_and_moves,
+                                  equal_seeds_give_equal_event_hashes,
+                                  a_hundred_groups_are_balanced_and_grow_with_few_moves};
+    Suite *suite = suite_create("shard");
+
+    suite_add_tcase(suite, shard_map_cases());
+    suite_add_tcase(suite, group_store_cases());
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++) {
+        TCase *cases = tcase_create(names[i]);
+
+        tcase_set_timeout(cases, getenv("SIM_SEEDS") ? 0 : 280);
+        tcase_add_test(cases, tests[i]);
+        suite_add_tcase(suite, cases);
+    }
+    return suite_run(suite);
+}

@@ -1,0 +1,16 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# resp_clients.sh: real Redis clients, kills under load, and random commands beside a real Redis.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+if ! /usr/bin/python3 -c 'import redis' 2>/dev/null || ! command -v redis-server >/dev/null; then
+    skip "needs python3-redis and redis-server"
+    done_testing
+fi
+
+script=tests/services/protocols/resp/resp_clients.py
+python_check "python3-redis and redis-cli work" $script clients
+python_check "a kill loses no acknowledged write" $script kills "$(test_count 2 50)"
+python_check "random commands reply as in Redis" $script against_redis "$(test_count 400 20000)"
+python_check "so do random stream commands" $script streams "$(test_count 600 20000)"
+done_testing

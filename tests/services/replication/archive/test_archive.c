@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* test_archive.c: archiving, restoring and following, on an object store in memory. */
+#include "tests/services/replication/archive/archive_fixture.h"
+
+int main(void)
+{
+    Suite *suite = suite_create("archive");
+
+    add_restore_tests(suite);
+    add_writer_tests(suite);
+    add_replica_tests(suite);
+    return suite_run(suite);
+}

@@ -1,0 +1,36 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+# search_server.sh: the search engine on real servers, with web sites on loopback.
+. "${srcdir:-.}/tests/lib/tap.sh"
+
+script=tests/services/web/search/search_server.py
+python_check "queries, facets, paging, suggestions and roles" $script documents
+python_check "an index that is created during a drop is complete" $script drops
+python_check "scatter-gather merges nodes, and reports the missing ones" $script scatter
+if ! grep -q 'define HAVE_GUMBO' "${build:?}/config.h"; then
+    skip "crawls need gumbo"
+    done_testing
+fi
+python_check "a crawl keeps to its rules, and a recrawl updates and removes" $script crawls
+python_check "only allowed folders are indexed" $script folders
+echo 'void abort(void); void gumbo_parse_with_options(void) { abort(); }' >aborting.c
+if cc -shared -fPIC -o libgumbo.so.3 aborting.c; then
+    export ABORTING_GUMBO="$PWD"
+    python_check "an abort in the HTML parser fails only that page" $script aborts
+else
+    skip "needs cc"
+fi
+python_check "a page whose text varies belongs to exactly one part" $script parts
+python_check "a crawl resumes after a pause and after a kill" $script resume
+if [ "${SDB_TEST_FULL:-}" != 1 ]; then
+    skip "the cluster and the browser need SDB_TEST_FULL=1"
+    done_testing
+fi
+python_check "a new leader finishes the crawl" $script failover
+if [ -f /usr/share/doc/sqlite3/index.html ] && command -v chromedriver >/dev/null &&
+    /usr/bin/python3 -c 'import selenium' && grep -q '^JAVASCRIPT_DIR = .' "$build/Makefile"; then
+    python_check "a crawl of sqlite3-doc, and a search in Chromium" $script browser
+else
+    skip "needs the console, sqlite3-doc, python3-selenium and chromium-driver"
+fi
+done_testing
