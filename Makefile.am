@@ -461,7 +461,7 @@ fuzz-smoke:
 AREA_FUZZERS = $(call in_area,$(FUZZERS))
 run-fuzzers: valid-area
 	+@$(if $(AREA_FUZZERS),$(MAKE) $(AM_MAKEFLAGS) $(AREA_FUZZERS))
-	@sh $(srcdir)/tests/fuzz/smoke_run.sh '$(abs_top_srcdir)/tests/fuzz/corpus' $(AREA_FUZZERS)
+	@sh $(srcdir)/tests/fuzz/smoke_run.sh '$(abs_top_srcdir)' $(AREA_FUZZERS)
 
 # Bugs on purpose: each has to be noticed by a test. See tests/mutants/list.
 mutants:

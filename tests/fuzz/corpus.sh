@@ -1,9 +1,10 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# corpus.sh: every file of tests/fuzz/corpus goes through its target, without libFuzzer.
+# corpus.sh: every file of each corpus folder goes through its target, without libFuzzer.
 . "${srcdir:-.}/tests/lib/tap.sh"
 
-for folder in "$top"/tests/fuzz/corpus/*/; do
+for folder in $(cd "$top" && find tests -type d -path '*/corpus/fuzz_*' | sort); do
+    folder=$top/$folder/
     target=$(basename "$folder")
     program=$(find "$build/tests" -name "run_$target" ! -path '*/.libs/*')
     files=0

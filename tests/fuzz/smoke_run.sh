@@ -1,15 +1,15 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# smoke_run.sh CORPUS TARGET...: runs each libFuzzer target for $FUZZ_SECONDS seconds (20), one per
-# processor, starting from CORPUS/its name. $FUZZ_SEED fixes the sequence of inputs.
+# smoke_run.sh SRCDIR TARGET...: runs each libFuzzer target for $FUZZ_SECONDS seconds (20), one per
+# processor, starting from corpus/NAME beside it. $FUZZ_SEED fixes the sequence of inputs.
 # Prints TAP. The status is 1 after a finding, whose input stays in ./findings.
 set -u
-corpus=$1
+top=$1
 shift
 seconds=${FUZZ_SECONDS:-20}
 
 if [ $# -ne 1 ]; then
-    printf '%s\n' "$@" | xargs -r -n 1 -P "$(nproc)" sh "$0" "$corpus"
+    printf '%s\n' "$@" | xargs -r -n 1 -P "$(nproc)" sh "$0" "$top"
     status=$?
     echo "1..$#"
     exit $((status != 0))
@@ -24,7 +24,8 @@ mkdir -p findings || exit 1
 start=$(date +%s)
 timeout -k 10 $((seconds + 120)) "./$1" -max_total_time="$seconds" -timeout=20 \
     -seed="${FUZZ_SEED:-0}" -rss_limit_mb=2048 -max_len=65536 -print_final_stats=1 \
-    -artifact_prefix="findings/$name-" "$temp" "$corpus/$name" >"$name.log" 2>&1 </dev/null
+    -artifact_prefix="findings/$name-" "$temp" "$top/${1%/*}/corpus/$name" >"$name.log" 2>&1 \
+    </dev/null
 status=$?
 runs=$(sed -n 's/^stat::number_of_executed_units: *//p' "$name.log")
 if [ $status -ne 0 ] || [ "${runs:-0}" -eq 0 ]; then
