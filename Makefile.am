@@ -66,6 +66,9 @@ $(eval tests/%.log: private SHELL = /bin/sh)
 LOG_COMPILER = $(if $(UNFORKED),timeout 600)
 FLOORS =
 SERVER_FLOORS =
+sql_sources =
+services_sources =
+services_generated_sources =
 UNIT_TESTS =
 SHELL_TESTS =
 # The slowest come first, so that no processor waits for them at the end.
@@ -174,7 +177,6 @@ include engine/batch/local.am
 include engine/remote/s3/local.am
 include engine/formats/tabular/local.am
 include engine/cluster/local.am
-include engine/formats/parquet/local.am
 include engine/io/local.am
 include engine/remote/rados/local.am
 include engine/pager/local.am
@@ -182,26 +184,11 @@ include wal/local.am
 include index/btree/local.am
 include index/lsm/local.am
 include index/kv/local.am
-include services/replication/multileader/store/local.am
-include services/replication/archive/store/local.am
 include index/model/local.am
-include index/inverted/local.am
-include index/geo/local.am
-include index/column/local.am
-include index/series/local.am
-include index/document/local.am
-include index/graph/local.am
-include services/messaging/saga/store/local.am
-include services/messaging/queue/store/local.am
-include services/messaging/events/store/local.am
-include services/messaging/notify/store/local.am
-include services/messaging/scheduler/store/local.am
-include services/messaging/topic/store/local.am
-include services/objects/store/local.am
+include $(srcdir)/build-aux/features.am
 include sql-lite-frontend/local.am
 include sql-lite-frontend/sqlite3/local.am
 if WITH_SERVER
-include engine/net/local.am
 include services/local.am
 endif
 include tools/local.am

@@ -80,6 +80,13 @@ AC_ARG_WITH([sqlite],
   [AS_HELP_STRING([--with-sqlite], [import of SQLite's files, and export: yes, no, or auto])],
   [], [with_sqlite=auto])
 
+m4_include([features.m4])
+SDB_CHOOSE_FEATURES
+dnl A library that only a missing feature uses is not looked for.
+sdb_has_feature rados || with_rados=no
+sdb_has_feature text || with_stemmer=no
+sdb_has_feature geo || with_geos=no
+
 # ---- libraries ---------------------------------------------------------------------------------
 # Linked with --as-needed: a library that no code calls yet is found here and not linked.
 # Each minimum version is the first with something that the code needs; sdb.pc repeats them.
@@ -140,7 +147,9 @@ SDB_OPTIONAL([PNG], [png], [libpng16], [], [], [], [libpng-dev], [thumbnails of 
 SDB_OPTIONAL([TURBOJPEG], [turbojpeg], [libturbojpeg >= 2.0], [], [], [], [libturbojpeg0-dev],
   [thumbnails of JPEG images])
 have_server=no
-AS_IF([test "$have_OPENSSL$have_ZLIB" = yesyes], [have_server=yes
+AS_IF([test "$have_OPENSSL$have_ZLIB" != yesyes], [SDB_DROP_FEATURE([server], [OpenSSL and zlib])])
+SDB_OUTPUT_FEATURES
+AS_IF([sdb_has_feature server], [have_server=yes
   AC_DEFINE([WITH_SERVER], [1], [Define to 1 if libsdb-server is built.])])
 AM_CONDITIONAL([WITH_SERVER], [test "$have_server" = yes])
 AC_ARG_WITH([javascript], [AS_HELP_STRING([--with-javascript=DIR], [where codemirror (version 5)
@@ -319,6 +328,7 @@ sdb $VERSION
   compiler          $CC $CFLAGS $MODE_CFLAGS
   install in        $prefix
   shared, static    $enable_shared, $enable_static
+  features          $FEATURES
   io_uring          $with_liburing
   line editing      $have_libedit
   utf8proc          $have_UTF8PROC

@@ -13,7 +13,8 @@ my ($top, @library) = @ARGV;
 die "usage: lint-source.pl SRCDIR FLOOR...\n" unless defined $top;
 chdir $top or die "$top: $!\n";
 
-my %limit = (columns => 100, file => 700, function => 70, loose_function => 100, folder => 40);
+my %limit = (columns => 100, file => 700, function => 70, loose_function => 100, folder => 40,
+    subfolders => 20);
 my @allocators = qw(malloc calloc realloc reallocarray free strdup strndup asprintf vasprintf
     aligned_alloc posix_memalign);
 my @never = qw(strcpy strcat sprintf vsprintf gets strtok tmpnam mktemp alloca system popen);
@@ -56,11 +57,13 @@ sub blank {
 }
 
 # ---- what there is -------------------------------------------------------------------------------
-my @layers = grep { /\S/ && !/^#/ } split /\n/, slurp('LAYERS');
-s/^\s+|\s+$//g for @layers;
-my %height = map { $layers[$_] => $_ } 0 .. $#layers;
+my @layer_lines = map { [split] } grep { /\S/ && !/^#/ } split /\n/, slurp('LAYERS');
+my @layers = map { @$_ } @layer_lines;
+my %height = map { my $i = $_; map { $_ => $i } @{$layer_lines[$i]} } 0 .. $#layer_lines;
 my %in_library = map { my $top = $_; map { $_ => 1 } grep { m{^\Q$top\E(/(?!sqlite3)|$)} } @layers }
     @library;
+my $is_product = qr{^(engine|wal|index|sql-lite-frontend|services|tools)(/|$)};
+my $may_share_a_line = qr{^(index/kv|sql-lite-frontend)/\w+$};
 
 my $number = 0;
 for (split /\n/, slurp('build-aux/lint-allow')) {
@@ -71,12 +74,13 @@ for (split /\n/, slurp('build-aux/lint-allow')) {
     $allowed{$_} = $number;
 }
 
-my (@sources, @scripts);
+my (@sources, @scripts, %folders_in);
 find({no_chdir => 1, wanted => sub {
     (my $path = $File::Find::name) =~ s{^\./}{};
     if (-d $_) {
         $File::Find::prune = 1
             if $path =~ m{^(\.git|autom4te\.cache)$} || -e "$_/config.status" || $path =~ m{^build};
+        $folders_in{$1}++ if $path =~ m{^(.+)/[^/.]+$};
         return;
     }
     push @sources, $path if $path =~ /\.[ch]$/ && $path !~ m{^config\.h};
@@ -256,9 +260,18 @@ for my $path (grep { /\.am$/ } sort @scripts) {
     }
 }
 
-for my $floor (@library) {
-    finding('layers', 'LAYERS', 1, "$floor is built into the library and is not on the list")
-        unless exists $height{$floor};
+my %source_folders = map { m{^(.*)/} ? ($1 => 1) : () } @sources;
+for my $folder (grep { $_ =~ $is_product && !exists $height{$_} } sort keys %source_folders) {
+    finding('layers', 'LAYERS', 1, "$folder has sources and is not on the list");
+}
+for my $folder (grep { !$source_folders{$_} } @layers) {
+    finding('layers', 'LAYERS', 1, "$folder is on the list and has no sources");
+}
+for my $folder (grep { $_ !~ $may_share_a_line } map { @$_ > 1 ? @$_ : () } @layer_lines) {
+    finding('layers', 'LAYERS', 1, "$folder may not share a line");
+}
+for my $folder (grep { $folders_in{$_} > $limit{subfolders} } sort keys %folders_in) {
+    finding('folder', $folder, 1, "$folders_in{$folder} sub-folders, at most $limit{subfolders}");
 }
 
 for my $path (sort @scripts) {

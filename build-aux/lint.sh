@@ -2,7 +2,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # lint.sh SRCDIR BUILDDIR LIBRARY.la…: the house rules, checked. `make lint` runs it.
 #
-# LIBRARY.la… are the floors of the library; CC, CXX, NM and SYSTEM_LIBS come from the environment.
+# LIBRARY.la… are the layers, lowest first; CC, CXX, NM and SYSTEM_LIBS come from the environment.
 # Findings are "file:line: check: what", and the status is then 1.
 #   sources   layers, banned calls, lengths, names (lint-source.pl)
 #   analysis  clang-tidy, -Wconversion and shellcheck on files that are not exempt (lint-strict.sh)
@@ -90,22 +90,20 @@ archive_of()
 }
 linked=0
 below=
-for floor in $(sed '/^#/d' "$src/LAYERS"); do
-    for library in $libraries; do
-        test "${library%/*}" = "$floor" || continue
-        archive=$(archive_of "$library")
-        # shellcheck disable=SC2086
-        if ! $cc -shared -Wl,-z,defs -o "$temp/floor.so" -Wl,--whole-archive "$archive" \
-            -Wl,--no-whole-archive $below -Wl,--as-needed $system_libs 2>"$temp/link"; then
-            finding "$floor: links: it does not link against only the floors below it"
-            # "[…ld: ]SRC/clock.c:35: undefined reference to `sdb__io_open'"
-            sed -n "s|^.*ld: ||;s|^$src/||;s|^$abs_src/||;s|: undefined reference|: links:&|p" \
-                "$temp/link" | sed 's|links:: |links: |' | sort -u | head -n 10
-            grep -q 'undefined reference' "$temp/link" || cat "$temp/link"
-        fi
-        linked=$((linked + 1))
-        below="$archive $below"
-    done
+for library in $libraries; do
+    floor=${library%/*}
+    archive=$(archive_of "$library")
+    # shellcheck disable=SC2086
+    if ! $cc -shared -Wl,-z,defs -o "$temp/floor.so" -Wl,--whole-archive "$archive" \
+        -Wl,--no-whole-archive $below -Wl,--as-needed $system_libs 2>"$temp/link"; then
+        finding "$floor: links: it does not link against only the floors below it"
+        # "[…ld: ]SRC/clock.c:35: undefined reference to `sdb__io_open'"
+        sed -n "s|^.*ld: ||;s|^$src/||;s|^$abs_src/||;s|: undefined reference|: links:&|p" \
+            "$temp/link" | sed 's|links:: |links: |' | sort -u | head -n 10
+        grep -q 'undefined reference' "$temp/link" || cat "$temp/link"
+    fi
+    linked=$((linked + 1))
+    below="$archive $below"
 done
 
 # ---- symbols ----------------------------------------------------------------------------------
@@ -146,19 +144,9 @@ if test -e "$shared"; then
     for symbol in $(comm -23 "$temp/exported" "$temp/declared"); do
         finding "include/sdb:1: symbols: libsdb exports $symbol, which no public header declares"
     done
-    # Until every floor that LAYERS names is built, something must be missing.
-    missing=
-    for floor in $(sed '/^#/d;/^include/d;/^tools/d;/^bench/d;/sqlite3$/d' "$src/LAYERS"); do
-        case " $floors " in *" $floor "* | *" ${floor%/*} "*) ;;
-        *) missing="$missing $floor" ;; esac
+    for symbol in $(comm -13 "$temp/exported" "$temp/declared"); do
+        finding "$(where_declared "$symbol"): symbols: $symbol is declared and libsdb lacks it"
     done
-    if test -z "$missing"; then
-        for symbol in $(comm -13 "$temp/exported" "$temp/declared"); do
-            finding "$(where_declared "$symbol"): symbols: $symbol is declared and libsdb lacks it"
-        done
-    else
-        echo "lint: not checked: that all declared functions exist; no library yet in:$missing"
-    fi
 else
     finding "$shared: symbols: lint needs a build with --enable-shared"
 fi

@@ -6,6 +6,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 #define REDIS_PREFIX "sdb/resp1/"
 
@@ -79,3 +80,10 @@ const struct data_kind sdb__kind_chat = {
 const struct data_kind sdb__kind_server = {
     KIND_FACTS("server-records"), .keyspaces = KIND_NAMES("sdb/requests", "sdb/replicas"),
     .drop_advice = "the server needs them to recognize repeated requests and its replicas"};
+
+const struct sql_feature sdb__feature_server_data = {
+    .kinds = FEATURE_KINDS(&sdb__kind_redis, &sdb__kind_shards, &sdb__kind_tokens,
+        &sdb__kind_leaderless, &sdb__kind_influx, &sdb__kind_locks, &sdb__kind_discovery,
+        &sdb__kind_balancer, &sdb__kind_gateway, &sdb__kind_search, &sdb__kind_chat,
+        &sdb__kind_server),
+};

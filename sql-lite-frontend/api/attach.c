@@ -11,7 +11,6 @@
  * Not here: which database a name means (resolve.c, ddl.c).
  */
 #include <string.h>
-#include <sdb/convert.h>
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
@@ -36,14 +35,17 @@ static sdb_status open_memory(uint64_t cache_bytes, sdb_db **out)
 
 static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb_db **out)
 {
-    const sdb_convert_options lenient = {.size = sizeof lenient,
-                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
     const sdb_sql_options *o = &sql->options;
     sdb_options options = SDB_OPTIONS_INIT;
 
     if (o->attach) return o->attach(o->context, path, out);
     if (!*path || strcmp(path, ":memory:") == 0) return open_memory(0, out);
-    if (sdb_convert_is_sqlite(path)) return sdb_convert_open(path, &lenient, out);
+    EACH_FEATURE(feature) {
+        const sdb_status status =
+            (*feature)->open_file ? (*feature)->open_file(path, out) : SDB_END;
+
+        if (status != SDB_END) return status;
+    }
     options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK |
                     (sdb__db_options(sql->databases[DATABASE_MAIN].db)->flags & SDB_OPEN_SHARED);
     return sdb_open(path, &options, out);

@@ -9,26 +9,10 @@
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 
-extern const struct builtin sdb__builtins_jobs[];
-extern const struct builtin sdb__builtins_events[];
-extern const struct builtin sdb__builtins_notify[];
-extern const struct builtin sdb__builtins_objects[];
-extern const struct builtin sdb__builtins_queue[];
-extern const struct builtin sdb__builtins_topic[];
-
-static const struct builtin *const tables[] = {
-    sdb__builtins_events,
-    sdb__builtins_notify,
-    sdb__builtins_jobs,
-    sdb__builtins_objects,
-    sdb__builtins_queue,
-    sdb__builtins_topic,
-    NULL};
-
 static const struct builtin *find(const char *name, bool is_table)
 {
-    for (size_t i = 0; tables[i]; i++)
-        for (const struct builtin *each = tables[i]; each->run; each++)
+    EACH_FEATURE(feature)
+        for (const struct builtin *each = (*feature)->txn_functions; each && each->run; each++)
             if (!each->base.function.scalar == is_table &&
                 sdb__name_compare(each->base.function.name, name) == 0)
                 return each;
@@ -37,8 +21,8 @@ static const struct builtin *find(const char *name, bool is_table)
 
 const struct function *sdb__builtin_at(size_t index)
 {
-    for (size_t i = 0; tables[i]; i++)
-        for (const struct builtin *each = tables[i]; each->run; each++)
+    EACH_FEATURE(feature)
+        for (const struct builtin *each = (*feature)->txn_functions; each && each->run; each++)
             if (!index--) return &each->base.function;
     return NULL;
 }

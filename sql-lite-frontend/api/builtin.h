@@ -3,7 +3,7 @@
  * builtin.h: built-in SQL functions that work in the statement's transaction. They use the main
  * database, or the attached one that holds the trigger or view that calls them.
  * Their callbacks use sdb/function.h. A table of them ends with BUILTIN_END, and is listed in
- * builtin.c.
+ * its feature's descriptor.
  *
  * A SELECT that calls a BUILTIN_WRITES function is a writing statement. Like INSERT ... RETURNING,
  * it runs to its end before the first row, is atomic, is retried after a conflict in autocommit

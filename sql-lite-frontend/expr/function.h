@@ -13,6 +13,7 @@
 
 #include "sql-lite-frontend/expr/collate.h"
 #include "engine/value/json.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 /* A text up to its first NUL, where SQLite's functions of characters take it to end. */
 static inline struct value text_to_nul(struct value text)
@@ -154,17 +155,7 @@ extern const struct function sdb__functions_percentile[];
 extern const struct function sdb__functions_id[];
 extern const struct function sdb__functions_traits[];
 extern const struct function sdb__functions_verify[];
-extern const struct function sdb__functions_geo[];
-extern const struct function sdb__functions_rtree[];
-extern const struct function sdb__functions_import[];
-extern const struct function sdb__functions_column[];
-extern const struct function sdb__functions_parquet[];
-extern const struct function sdb__functions_series[];
-extern const struct function sdb__functions_document[];
-extern const struct function sdb__functions_pipeline[];
-extern const struct function sdb__functions_graph[];
-extern const struct function sdb__functions_cypher[];
-/* All of those; it ends with NULL. */
-extern const struct function *const sdb__functions_all[];
+/* Each of those lists, then that of each feature, then NULL. */
+const struct function *sdb__function_list(size_t index);
 
 #endif

@@ -278,14 +278,21 @@ sdb_status sdb__grown_add(const struct call *call, struct grown *g, const void *
     return SDB_OK;
 }
 
-const struct function *const sdb__functions_all[] = {
+static const struct function *const core_lists[] = {
     sdb__functions_core, sdb__functions_text, sdb__functions_encode, sdb__functions_format,
     sdb__functions_json, sdb__functions_json_text, sdb__functions_math, sdb__functions_decimal,
     sdb__functions_time, sdb__functions_aggregate, sdb__functions_percentile, sdb__functions_id,
-    sdb__functions_traits, sdb__functions_verify, sdb__functions_geo, sdb__functions_rtree,
-    sdb__functions_import, sdb__functions_column, sdb__functions_parquet, sdb__functions_series,
-    sdb__functions_document, sdb__functions_pipeline, sdb__functions_graph, sdb__functions_cypher,
-    NULL};
+    sdb__functions_traits, sdb__functions_verify};
+
+const struct function *sdb__function_list(size_t index)
+{
+    const size_t core_count = sizeof core_lists / sizeof *core_lists;
+
+    if (index < core_count) return core_lists[index];
+    EACH_FEATURE(feature)
+        if ((*feature)->functions && index-- == core_count) return (*feature)->functions;
+    return NULL;
+}
 
 const struct function *sdb__function_find(const struct own_function *own, const char *name,
                                           unsigned count, bool *out_exists)
@@ -295,8 +302,8 @@ const struct function *sdb__function_find(const struct own_function *own, const 
     *out_exists = false;
     found = sdb__function_own(own, name, count, false, out_exists);
     if (found) return found;
-    for (size_t i = 0; sdb__functions_all[i]; i++)
-        for (const struct function *f = sdb__functions_all[i]; f->name; f++) {
+    for (size_t i = 0; sdb__function_list(i); i++)
+        for (const struct function *f = sdb__function_list(i); f->name; f++) {
             if (sdb__name_compare(f->name, name) != 0) continue;
             *out_exists = true;
             if (count >= (unsigned)f->least && count <= (unsigned)f->most) return f;

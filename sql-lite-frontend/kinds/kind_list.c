@@ -4,16 +4,6 @@
 
 #include "sql-lite-frontend/api/session.h"
 
-#define FEATURE_KINDS(X)                                                                           \
-    X(columns) X(series) X(rollups) X(collections) X(graphs) X(fts5) X(fulltext) X(rtree)          \
-    X(spatial) X(queues) X(topics) X(events) X(projections) X(jobs) X(sagas) X(notifications)      \
-    X(objects) X(object_drives) X(redis) X(shards) X(leaderless) X(tokens) X(locks) X(discovery)   \
-    X(balancer) X(gateway) X(search) X(chat) X(influx) X(server)
-#define DECLARE_KIND(name) extern const struct data_kind sdb__kind_##name;
-#define LIST_KIND(name) &sdb__kind_##name,
-
-FEATURE_KINDS(DECLARE_KIND)
-
 static const char *const no_names[] = {NULL};
 
 /* With their views, B-tree indexes and triggers. */
@@ -30,11 +20,17 @@ const struct data_kind sdb__kind_other = {KIND_FACTS("other-internal-keyspaces")
 static const struct data_kind *const kinds[] = {
     &sdb__kind_tables, &lsm_tables, &sdb__kind_module_tables, &sdb__kind_keyspaces,
     &sdb__kind_crdts, &sdb__kind_dictionaries, &sdb__kind_sync_state, &sdb__kind_snapshots,
-    &sdb__kind_prepared, FEATURE_KINDS(LIST_KIND) &sdb__kind_other};
+    &sdb__kind_prepared, &sdb__kind_other};
 
 const struct data_kind *sdb__kind_at(size_t index)
 {
-    return index < sizeof kinds / sizeof(const struct data_kind *) ? kinds[index] : NULL;
+    const size_t core_count = sizeof kinds / sizeof(const struct data_kind *);
+
+    if (index < core_count) return kinds[index];
+    EACH_FEATURE(feature)
+        for (const struct data_kind *const *kind = (*feature)->kinds; kind && *kind; kind++)
+            if (index-- == core_count) return *kind;
+    return NULL;
 }
 
 const sdb_kind *sdb_kind_at(size_t index)

@@ -55,7 +55,8 @@ static int report_lines(void *context, sdb_stmt *row)
 /* PRAGMA quick_check calls the access methods of a table and its indexes. */
 static sdb_status check_methods(struct kind_scope *scope, const struct table *table)
 {
-    bool has_method = table->spec && sdb__kind_of_table(table) != &sdb__kind_module_tables;
+    bool has_method = table->spec && (sdb__kind_of_table(table) != &sdb__kind_module_tables ||
+                                      *sdb__feature_hint(table->spec->name));
     struct kind_check *check = scope->context;
     sdb_status status;
 

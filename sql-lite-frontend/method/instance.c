@@ -38,9 +38,8 @@ const struct method *sdb__method_find(const struct sdb_sql *sql, const char *nam
     const struct registration *added = find_registration(sql, name, is_index);
 
     if (added) return added->method;
-    for (unsigned area = 0; sdb__methods_builtin[area]; area++)
-        for (const struct method *const *m = sdb__methods_builtin[area]; *m; m++)
-            if (is_named(*m, name, is_index)) return *m;
+    EACH_BUILTIN_METHOD(m)
+        if (is_named(*m, name, is_index)) return *m;
     return NULL;
 }
 
@@ -53,11 +52,10 @@ const struct method *sdb__method_of(const struct sdb_sql *sql, const struct meth
 
 const char *sdb__method_name(const struct sdb_sql *sql, unsigned number)
 {
-    for (unsigned area = 0; sdb__methods_builtin[area]; area++)
-        for (const struct method *const *m = sdb__methods_builtin[area]; *m; m++)
-            if (!(*m)->is_index && !(*m)->is_engine && !find_registration(sql, (*m)->name, false) &&
-                !number--)
-                return (*m)->name;
+    EACH_BUILTIN_METHOD(m)
+        if (!(*m)->is_index && !(*m)->is_engine && !find_registration(sql, (*m)->name, false) &&
+            !number--)
+            return (*m)->name;
     for (const struct registration *r = sql->methods.registrations; r; r = r->next)
         if (!r->method->is_index && !number--) return r->method->name;
     return NULL;
@@ -320,7 +318,8 @@ static sdb_status open_instance(struct sdb_sql *sql, const struct method_ref *re
     sdb_status status;
 
     if (!method)
-        return FAIL(SDB_INVALID, "no such %s: %s", ref->index ? "index method" : "module", name);
+        return FAIL(SDB_INVALID, "no such %s: %s%s", ref->index ? "index method" : "module", name,
+                    sdb__feature_hint(name));
     o = sdb__mem_zalloc(sql->allocator, 1, sizeof *o);
     if (!o) return SDB_NOMEM;
     o->instance = (struct instance){.method = method, .sql = sql, .allocator = sql->allocator,

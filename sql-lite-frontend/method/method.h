@@ -27,6 +27,8 @@
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/schema/connection.h"
 
+struct conversion;
+struct source_object;
 struct vector;
 struct vector_bounds;
 struct vector_source;
@@ -220,6 +222,11 @@ struct method {
     const struct table_method *table_method;
     /* For typed pipelines (vector/vector_source.h). NULL: they cannot read its tables. */
     const struct vector_source *vectors;
+    /* Of an eponymous table whose columns depend on its arguments. NULL: r->p has failed. */
+    struct table *(*resolve_call)(struct resolver *r, struct source *source);
+    /* Fills a new table from the shadow tables in an SQLite file (files/convert/conversion.h). */
+    sdb_status (*convert)(struct conversion *conversion, const struct source_object *table,
+                          const struct method_spec *spec);
 
     /*
      * Checks the arguments, sets `self` and calls sdb__method_declare. `is_new`: this is CREATE,
@@ -362,16 +369,5 @@ SDB_MUST_USE sdb_status sdb__method_register(struct sdb_sql *sql, const struct m
 void sdb__method_unregister(struct sdb_sql *sql, const char *name);
 /* Closes the instances that no cursor or transaction uses. They are reopened on demand. */
 void sdb__methods_close_idle(struct sdb_sql *sql);
-
-/* The built-in methods of each area, and all of those lists (method_list.c). All end with NULL. */
-extern const struct method *const sdb__methods_import[];
-extern const struct method *const sdb__methods_column[];
-extern const struct method *const sdb__methods_parquet[];
-extern const struct method *const sdb__methods_series[];
-extern const struct method *const sdb__methods_document[];
-extern const struct method *const sdb__methods_pipeline[];
-extern const struct method *const sdb__methods_graph[];
-extern const struct method *const sdb__methods_cypher[];
-extern const struct method *const *const sdb__methods_builtin[];
 
 #endif

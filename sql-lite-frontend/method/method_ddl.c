@@ -81,10 +81,11 @@ sdb_status sdb__method_create(struct sdb_stmt *stmt, const struct definition *d,
     const struct method *method = sdb__method_find(stmt->sql, d->method->name, d->on != NULL);
 
     if (!method && d->on)
-        return FAIL(SDB_INVALID, "no such index method: %s; leave out USING for a B-tree index",
-                    d->method->name);
+        return FAIL(SDB_INVALID, "no such index method: %s%s; leave out USING for a B-tree index",
+                    d->method->name, sdb__feature_hint(d->method->name));
     if (!method || method->is_eponymous_only)
-        return FAIL(SDB_INVALID, "no such module: %s", d->method->name);
+        return FAIL(SDB_INVALID, "no such module: %s%s", d->method->name,
+                    sdb__feature_hint(d->method->name));
     TRY(sdb__database_may_write(database));
     TRY(sdb__db_need_feature(database->db, FEATURE_SQL_METHODS));
     TRY(sdb__ddl_put_entry(stmt, d, table));

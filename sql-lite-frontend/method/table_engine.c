@@ -21,22 +21,53 @@ static const struct table_method cursor_tables = {
     .fetch = sdb__engine_fetch,
 };
 
-const struct method *sdb__engine_find(const char *name)
+static sdb_status refuse_engine(struct instance *instance, bool is_new)
 {
-    for (unsigned area = 0; sdb__methods_builtin[area]; area++)
-        for (const struct method *const *m = sdb__methods_builtin[area]; *m; m++)
-            if ((*m)->is_engine && sdb__name_compare((*m)->name, name) == 0) return *m;
-    return NULL;
+    const char *engine = instance->definition->spec->name;
+
+    (void)is_new;
+    return FAIL(SDB_INVALID, "table %s has ENGINE = %s%s", instance->name, engine,
+                sdb__feature_hint(engine));
 }
 
-bool sdb__engine_define(struct parse *p, struct table *table)
+/* Stands in for the engine of a feature that was left out, so that other tables stay usable. */
+static const struct method missing_engine = {.name = "", .is_engine = true, .open = refuse_engine};
+
+const struct method *sdb__engine_find(const char *name)
+{
+    EACH_BUILTIN_METHOD(m)
+        if ((*m)->is_engine && sdb__name_compare((*m)->name, name) == 0) return *m;
+    return *sdb__feature_hint(name) ? &missing_engine : NULL;
+}
+
+static void fail_unknown_engine(struct parse *p, const char *name, uint32_t at)
+{
+    struct sql_text known = {.allocator = p->arena->allocator};
+    const char *names = "";
+
+    sdb__text_add(&known, "btree, lsm, lsm_leveled, lsm_tiered");
+    EACH_BUILTIN_METHOD(m) {
+        if (!(*m)->is_engine) continue;
+        sdb__text_add(&known, ", ");
+        sdb__text_add(&known, (*m)->name);
+    }
+    if (sdb__text_keep(&known, p->arena, &names) != SDB_OK)
+        p->status = SDB_NOMEM;
+    else
+        sdb__parse_fail(p, SDB_INVALID, at, "unknown storage engine \"%.100s\"; use one of %s",
+                        name, names);
+}
+
+void sdb__engine_define(struct parse *p, struct table *table, uint32_t at)
 {
     const struct method *method = sdb__engine_find(table->spec->name);
 
-    if (!method) return false;
+    if (!method) {
+        fail_unknown_engine(p, table->spec->name, at);
+        return;
+    }
     table->method = method->table_method ? method->table_method : &cursor_tables;
     if (method->define) method->define(p, table);
-    return true;
 }
 
 /* ---- definitions -------------------------------------------------------------------------- */

@@ -13,11 +13,11 @@
 
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/exec/own.h"
-#include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 
 /* The hidden column of an argument. */
@@ -56,7 +56,7 @@ static const struct argument *arguments_of(const struct row_function *f)
     static const struct argument pragma[] = {{"arg", AFFINITY_TEXT, {.type = VALUE_NULL}},
                                              {"schema", AFFINITY_TEXT, {.type = VALUE_NULL}}};
 
-    if (f->own || f->which == ROW_FUNCTION_CYPHER) return NULL;
+    if (f->own || f->which == ROW_FUNCTION_PLANNED) return NULL;
     if (!f->list) return series;
     if (f->list == sdb__json_each) return json;
     return f->most ? &pragma[2 - f->most] : NULL; /* a setting takes only a schema */
@@ -185,8 +185,8 @@ struct op *sdb__op_call(struct planner *planner, const struct source *source,
     struct call_op *c;
     unsigned at = 0;
 
-    if (source->function->which == ROW_FUNCTION_CYPHER)
-        return sdb__cypher_op(planner, source, scope);
+    if (source->function->which == ROW_FUNCTION_PLANNED)
+        return ((const struct planned_function *)source->function)->plan(planner, source, scope);
     c = sdb__op_new(planner, &kind, sizeof *c, source->column_count, true);
     if (!c) return NULL;
     for (unsigned i = source->function->width, k = 0; i < source->column_count; i++, k++) {
@@ -250,16 +250,16 @@ void sdb__resolve_call_source(struct resolver *r, struct source *source)
     const struct row_function *f = source->schema ? NULL : sdb__own_source(r, source);
     const struct argument *arguments;
 
-    if (!f && !source->schema && r->p->status == SDB_OK &&
-        sdb__name_compare(source->name, "cypher") == 0)
-        f = sdb__cypher_source(r, source);
+    EACH_FEATURE(feature)
+        if (!f && !source->schema && r->p->status == SDB_OK && (*feature)->find_source)
+            f = (*feature)->find_source(r, source);
     sdb__parse_count(r->p, SDB_LIMIT_FUNCTION_ARGS, source->args.count, source->at);
     if (r->p->status != SDB_OK) return;
     if (!f) f = find_function(source->name);
     if (!f || source->schema) {
         sdb__parse_fail(r->p, SDB_INVALID, source->at,
-                        "no such table: %s; no table-valued function has this name",
-                        source->name);
+                        "no such table: %s; no table-valued function has this name%s",
+                        source->name, sdb__feature_hint(source->name));
         return;
     }
     if (source->args.count > f->most) miscounted(r->p, source);

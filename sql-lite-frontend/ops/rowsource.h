@@ -20,6 +20,14 @@ struct row_function {
     const struct function *own; /* of the program's own: it is asked for some rows at a time */
 };
 
+/* A feature's function with an operator of its own. Its `which` is ROW_FUNCTION_PLANNED. */
+enum { ROW_FUNCTION_PLANNED = INT32_MIN };
+struct planned_function {
+    struct row_function base;
+    struct op *(*plan)(struct planner *planner, const struct source *source,
+                       const struct scope *scope);
+};
+
 /* One that the connection has of its own; NULL: there is none, or p has failed (func_rows.c). */
 struct resolver;
 const struct row_function *sdb__own_source(struct resolver *r, const struct source *source);

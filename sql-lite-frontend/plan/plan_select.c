@@ -10,11 +10,11 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 #include "sql-lite-frontend/ops/row_outline.h"
 #include "sql-lite-frontend/ops/window.h"
 #include "sql-lite-frontend/plan/window_limit.h"
-#include "sql-lite-frontend/models/series/series_plan.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
 
 struct code **sdb__plan_codes(struct planner *planner, const struct items *list, unsigned extra,
@@ -430,26 +430,27 @@ static struct op *plan_clauses(struct planner *planner, struct select *core, str
     struct results r = {0};
     struct scope scope;
     struct code *having = NULL, **filters;
-    struct gapfill *gapfill;
+    struct group_stage stage = {0};
     struct op *op;
     bool ordered = false;
 
-    if (!sdb__series_rewrite(planner, core, &gapfill)) return NULL;
+    EACH_FEATURE(feature)
+        if ((*feature)->rewrite && !(*feature)->rewrite(planner, core, &stage)) return NULL;
     if (core->windowed && !sdb__windows_gather(&calls)) return NULL;
     op = typed            ? sdb__vector_from(typed)
          : core->windowed ? sdb__plan_window_input(&calls, cells, &ordered)
                           : plan_rows(planner, core, cells, !out_ordered, &ordered);
     if (!op) return NULL;
     if (core->aggregates || core->group.count) op = plan_groups(planner, core, op, cells, typed);
-    if (op && gapfill) op = sdb__series_gapfill(planner, gapfill, op, cells);
-    if (gapfill) ordered = false; /* it sorts the groups its own way */
+    if (op && stage.plan) op = stage.plan(planner, stage.state, op, cells);
+    if (stage.plan) ordered = false; /* it sorts the groups its own way */
     if (!op) return NULL;
     scope = (struct scope){op->bindings, op->width, cells};
     if (core->having) {
         filters = sdb__plan_alloc(planner, 1, sizeof *filters);
         if (!filters || sdb__compile(planner, core->having, &scope, &having) != SDB_OK) return NULL;
         filters[0] = having;
-        if (!typed || gapfill || !sdb__vector_having(typed, having))
+        if (!typed || stage.plan || !sdb__vector_having(typed, having))
             op = sdb__op_filter(planner, op, filters, 1, NULL, 0);
     }
     if (core->windowed) {

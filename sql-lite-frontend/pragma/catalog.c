@@ -400,8 +400,10 @@ static void add_function(struct listing *list, const struct function *f, bool is
 /* Not those that only stand for a PRAGMA, or for RAISE. */
 static void list_functions(struct listing *list, const struct schema *schema)
 {
-    for (const struct function *const *some = sdb__functions_all; *some; some++)
-        for (const struct function *f = *some; f->name && *some != sdb__functions_verify; f++)
+    const struct function *some;
+
+    for (size_t i = 0; (some = sdb__function_list(i)) != NULL; i++)
+        for (const struct function *f = some; f->name && some != sdb__functions_verify; f++)
             if (strcmp(f->name, "raise") != 0) add_function(list, f, true);
     for (size_t i = 0; sdb__builtin_at(i); i++)
         if (sdb__builtin_at(i)->scalar) add_function(list, sdb__builtin_at(i), true);

@@ -8,7 +8,6 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/exec/own.h"
 #include "sql-lite-frontend/api/builtin.h"
 #include "sql-lite-frontend/schema/connection.h"
@@ -112,7 +111,9 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     x->function = sdb__function_find(defined, x->name, count, &exists);
     while (defined && &defined->function != x->function) defined = defined->next;
     if (defined) sdb__resolve_direct_only(r, defined, core, x->at);
-    if (x->function == sdb__functions_cypher) x->function = sdb__cypher_scalar(r);
+    EACH_FEATURE(feature)
+        if (x->function && (*feature)->bind_function)
+            x->function = (*feature)->bind_function(r, x->function);
     if (!x->function) x->function = sdb__builtin_resolve(r, x->name, count, false, x->at, &exists);
     /* Expressions are computed in batches, before LIMIT drops any rows. */
     if (core && core->limit && core->from.first && sdb__builtin_writes(x))
@@ -121,8 +122,9 @@ void sdb__resolve_call(struct resolver *r, struct expr *x, struct select *core)
     if (!x->function) {
         if (!x->window && count <= ARGS_MOST && (x->function = sdb__watch_any(r)) != NULL) return;
         sdb__parse_fail(r->p, SDB_INVALID, x->at,
-                        exists ? "wrong number of arguments to function %s()"
-                               : "no such function: %s", x->name);
+                        exists ? "wrong number of arguments to function %s()%s"
+                               : "no such function: %s%s",
+                        x->name, exists ? "" : sdb__feature_hint(x->name));
         return;
     }
     if (sdb__name_compare(x->name, "raise") == 0 && !r->row)

@@ -10,7 +10,6 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "sql-lite-frontend/files/import/file_source.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/resolve/resolve.h"
@@ -175,32 +174,39 @@ static void resolve_check(struct resolver *r, struct source *source)
 static bool has_own_function(const struct resolver *r, const struct source *source)
 {
     const struct method *method = sdb__method_find(r->schema->sql, source->name, false);
-    bool exists, is_builtin = sdb__file_is_function(r->schema->sql, source->name);
+    bool exists, is_builtin = method && method->resolve_call;
 
-    for (unsigned area = 0; sdb__methods_builtin[area]; area++)
-        for (const struct method *const *m = sdb__methods_builtin[area]; *m; m++)
-            is_builtin = is_builtin || *m == method;
+    EACH_BUILTIN_METHOD(m)
+        is_builtin = is_builtin || *m == method;
     return is_builtin && !source->schema &&
            sdb__function_own(r->schema->functions, source->name, source->args.count, true, &exists);
 }
 
-static void resolve_file(struct resolver *r, struct source *source)
+/* Returns false if no feature knows the name. */
+static bool resolve_by_feature(struct resolver *r, struct source *source)
 {
-    struct table *table = r->p->status == SDB_OK ? sdb__file_resolve(r, source) : NULL;
+    struct table *table = NULL;
 
+    EACH_FEATURE(feature)
+        if (!table && r->p->status == SDB_OK && (*feature)->find_table)
+            table = (*feature)->find_table(r, source);
     if (table) take_table(r, source, table);
+    return table || r->p->status != SDB_OK;
 }
 
 static void resolve_call(struct resolver *r, struct source *source)
 {
     struct table *table = sdb__resolve_virtual(r, source);
     const bool is_eponymous = table && !table->text;
+    const struct method *method =
+        is_eponymous ? sdb__method_find(r->schema->sql, source->name, false) : NULL;
 
     if (!table || (is_eponymous && has_own_function(r, source))) {
         sdb__ask_call_source(r, source);
         sdb__resolve_call_source(r, source);
-    } else if (is_eponymous && sdb__file_is_function(r->schema->sql, source->name)) {
-        resolve_file(r, source);
+    } else if (method && method->resolve_call) {
+        table = r->p->status == SDB_OK ? method->resolve_call(r, source) : NULL;
+        if (table) take_table(r, source, table);
     } else {
         source->is_call = false; /* its arguments become terms once they are resolved */
         take_table(r, source, table);
@@ -250,10 +256,8 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
             return;
         }
         /* The target of INSERT, UPDATE or DELETE has no result columns, and is never a file. */
-        if (!table && !source->select && core->result.count && sdb__file_make_call(r, source)) {
-            resolve_file(r, source);
+        if (!table && !source->select && core->result.count && resolve_by_feature(r, source))
             return;
-        }
         if (!table && !source->select) {
             if (!r->only || place == r->only - 1) sdb__watch_miss(r); /* else it may be attached */
             sdb__parse_fail(r->p, SDB_INVALID, source->at, "no such table: %s%s%s",

@@ -443,9 +443,8 @@ static void take_engine(struct parse *p, struct table *table, const struct defin
     if (refused)
         sdb__parse_fail(p, SDB_INVALID, d->at, "ENGINE = %.100s does not support %s",
                         table->spec->name, refused);
-    else if (!sdb__engine_define(p, table))
-        sdb__parse_fail(p, SDB_INVALID, d->at, "unknown storage engine \"%.100s\"; use btree, lsm, "
-                        "lsm_leveled, lsm_tiered, column or series", table->spec->name);
+    else
+        sdb__engine_define(p, table, d->at);
 }
 
 sdb_status sdb__table_define(struct parse *p, const struct definition *definition,

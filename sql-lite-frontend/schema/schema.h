@@ -161,8 +161,8 @@ struct table {
 };
 
 extern const struct table_method sdb__row_tables, sdb__virtual_tables;
-/* Hands a new table to its table engine, which sets table->method. False: there is no such one. */
-bool sdb__engine_define(struct parse *p, struct table *table);
+/* Hands a new table to its table engine, which sets table->method. Fails `p` if there is none. */
+void sdb__engine_define(struct parse *p, struct table *table, uint32_t at);
 
 static inline bool table_has_engine(const struct table *table)
 {

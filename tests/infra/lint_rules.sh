@@ -26,6 +26,13 @@ like "$status:$out" '1:wal:1: folder: 41 .c files, at most 40' "41 files in a fo
 rm wal/part41.c
 run perl build-aux/lint-source.pl . wal
 is "$status" 0 "40 are allowed"
+mkdir wal/more && write_c wal/more/more.h 'int more;'
+run perl build-aux/lint-source.pl . wal
+like "$status:$out" '1:*wal/more has sources and is not on the list' "LAYERS must list every folder"
+echo 'wal wal/more' >LAYERS
+run perl build-aux/lint-source.pl . wal
+like "$status:$out" '1:*wal/more may not share a line' "only core stages may form a cycle"
+rm -r wal/more && echo wal >LAYERS
 echo 'test_LDFLAGS = -Wl,--wrap=read' >>wal/local.am
 run perl build-aux/lint-source.pl . wal
 like "$status:$out" '1:*test uses --wrap*' "a test with --wrap must link statically"

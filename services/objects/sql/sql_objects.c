@@ -3,9 +3,11 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "services/objects/store/obj_hooks.h"
 #include "services/objects/store/obj_json.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)
 
@@ -212,7 +214,7 @@ static sdb_status object_versions(sdb_call *call)
     return give_listing(call, SDB_LIST_VERSIONS);
 }
 
-const struct builtin sdb__builtins_objects[] = {
+static const struct builtin objects_functions[] = {
     BUILTIN_SCALAR("bucket_create", 1, 2, BUILTIN_WRITES, bucket_create),
     BUILTIN_SCALAR("bucket_drop", 1, 1, BUILTIN_WRITES, bucket_drop),
     BUILTIN_SCALAR("object_put", 3, 4, BUILTIN_WRITES, object_put),
@@ -223,3 +225,10 @@ const struct builtin sdb__builtins_objects[] = {
     BUILTIN_TABLE("object_list", 1, 3, BUILTIN_READS, object_list, OBJECT_COLUMNS),
     BUILTIN_TABLE("object_versions", 1, 3, BUILTIN_READS, object_versions, OBJECT_COLUMNS),
     BUILTIN_END};
+
+extern const struct data_kind sdb__kind_objects, sdb__kind_object_drives;
+
+const struct sql_feature sdb__feature_objects = {
+    .txn_functions = objects_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_objects, &sdb__kind_object_drives),
+};

@@ -71,7 +71,7 @@ SDB_MUST_USE sdb_status sdb__convert_bind(struct conversion *c, sdb_stmt *insert
 /* Runs an INSERT, reports progress, and commits now and then. */
 SDB_MUST_USE sdb_status sdb__convert_insert(struct conversion *c, sdb_stmt *insert);
 
-/* ---- convert_virtual.c, convert_fts5.c ---------------------------------------------------- */
+/* ---- convert_virtual.c -------------------------------------------------------------------- */
 
 /* Creates and fills a virtual table, and marks the shadow tables that it replaces as done. */
 SDB_MUST_USE sdb_status sdb__convert_virtual(struct conversion *c, const struct source_object *o,
@@ -79,8 +79,6 @@ SDB_MUST_USE sdb_status sdb__convert_virtual(struct conversion *c, const struct 
 /* Finds a shadow table's root page and marks it as done. SDB_CORRUPT: it is missing. */
 SDB_MUST_USE sdb_status sdb__convert_shadow(struct conversion *c, const struct source_object *o,
                                             const char *suffix, uint32_t *out_root);
-SDB_MUST_USE sdb_status sdb__convert_fts5(struct conversion *c, const struct source_object *o,
-                                          const struct method_spec *spec);
 
 /* Starts the text "INSERT OR ABORT INTO main.name". */
 static inline struct sql_text convert_insert_into(const struct conversion *c, const char *name)

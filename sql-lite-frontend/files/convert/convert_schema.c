@@ -68,6 +68,7 @@ static sdb_status define_placeholder(struct conversion *c)
         missing += strlen(kinds[i][0]);
         (void)snprintf(name, sizeof name, "%s%.255s", kinds[i][1], missing);
         (void)snprintf(what, sizeof what, "%s%.255s", kinds[i][2], missing);
+        if (strstr(name, "; this build")) *strstr(name, "; this build") = '\0';
         function.name = name;
         function.args = i ? 1 : SDB_ARGS_ANY;
         function.context = sdb__string_keep(&c->arena, what, strlen(what));

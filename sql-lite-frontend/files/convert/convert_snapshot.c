@@ -8,6 +8,7 @@
 #include "engine/base/status.h"
 #include "engine/io/backend.h"
 #include "index/kv/db/moved_file.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/files/convert/convert_folder.h"
 
@@ -96,3 +97,15 @@ sdb_status sdb_convert_open(const char *path, const sdb_convert_options *options
     else ASIDE(sdb_close(db));
     return status;
 }
+
+static sdb_status attach_sqlite_file(const char *path, sdb_db **out_db)
+{
+    const sdb_convert_options lenient = {.size = sizeof lenient,
+                                         .flags = SDB_CONVERT_SKIP_UNSUPPORTED};
+
+    return sdb_convert_is_sqlite(path) ? sdb_convert_open(path, &lenient, out_db) : SDB_END;
+}
+
+const struct sql_feature sdb__feature_convert = {
+    .open_file = attach_sqlite_file,
+};

@@ -10,6 +10,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
+#include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/parse/parse.h"
 
 sdb_status sdb__convert_shadow(struct conversion *c, const struct source_object *o,
@@ -178,11 +179,12 @@ sdb_status sdb__convert_virtual(struct conversion *c, const struct source_object
                                 const struct method_spec *spec)
 {
     const bool is_rtree = is_module(spec, "rtree") || is_module(spec, "rtree_i32");
+    const struct method *method = sdb__method_find(c->sql, spec->name, false);
 
     if (!is_rtree && !is_module(spec, "fts5") && !is_module(spec, "fts5vocab"))
         return copy_definition(c, o, spec);
     TRY(sdb__convert_run(c, o->sql));
     if (is_module(spec, "fts5vocab")) return SDB_OK;
     return sdb__convert_end_table(c, o->name, is_rtree ? copy_rtree(c, o, spec)
-                                                       : sdb__convert_fts5(c, o, spec));
+                                                       : method->convert(c, o, spec));
 }

@@ -241,7 +241,7 @@ static void close_cursor(void *cursor)
 #define FILE_METHOD(function)                                                                      \
     {.name = (function), .is_eponymous_only = true, .open = sdb__file_rows_open,                   \
      .close = close_table, .estimate = estimate, .plan = sdb__file_rows_plan, .start = start,      \
-     .next = next, .close_cursor = close_cursor}
+     .next = next, .close_cursor = close_cursor, .resolve_call = sdb__file_resolve}
 
 const struct method sdb__method_read_csv = FILE_METHOD("read_csv");
 const struct method sdb__method_read_json = FILE_METHOD("read_json");
@@ -260,7 +260,7 @@ sdb_status sdb_import_on_notice(sdb_sql *sql,
                                                const char *text),
                                 void *context)
 {
-    for (const struct method *const *builtin = sdb__methods_import; *builtin; builtin++) {
+    for (const struct method *const *builtin = sdb__feature_import.methods; *builtin; builtin++) {
         struct notified_method *own;
 
         if (!sdb__file_is_function(sql, (*builtin)->name)) continue;

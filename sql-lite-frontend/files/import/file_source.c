@@ -71,11 +71,7 @@ sdb_status sdb__file_declare(struct instance *instance, const char *text)
 
 static bool reads_files(const struct method *method)
 {
-    if (!method) return false;
-    if (method->open == sdb__file_rows_open) return true;
-    for (const struct method *const *m = sdb__methods_parquet; *m; m++)
-        if (*m == method) return true;
-    return false;
+    return method && method->resolve_call == sdb__file_resolve;
 }
 
 bool sdb__file_is_function(const struct sdb_sql *sql, const char *name)

@@ -39,6 +39,7 @@ SDB_MUST_USE sdb_status sdb__file_declare(struct instance *instance, const char 
 
 /* Is this the name of such a function, which the program has not replaced? */
 bool sdb__file_is_function(const struct sdb_sql *sql, const char *name);
+extern const struct sql_feature sdb__feature_import;
 /* Turns FROM 'f.csv' into a call. False: the name is not that of a data file. */
 bool sdb__file_make_call(struct resolver *r, struct source *source);
 /* The connected table for a call of such a function. NULL: r->p has failed. */

@@ -1,7 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* parquet_builtins.c: the access methods and SQL functions for Parquet files. */
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/parquet/parquet_scan.h"
 
-const struct method *const sdb__methods_parquet[] = {&sdb__read_parquet, NULL};
+static const struct method *const parquet_methods[] = {&sdb__read_parquet, NULL};
 
-const struct function sdb__functions_parquet[] = {{.name = NULL}};
+const struct sql_feature sdb__feature_parquet = {
+    .methods = parquet_methods,
+};

@@ -248,4 +248,4 @@ static sdb_status next(void *cursor, struct method_batch *batch)
 const struct method sdb__read_parquet = {
     .name = "read_parquet", .is_eponymous_only = true, .vectors = &sdb__parquet_vectors,
     .open = open_table, .close = close_table, .estimate = estimate, .plan = plan, .start = start,
-    .next = next, .close_cursor = close_cursor};
+    .next = next, .close_cursor = close_cursor, .resolve_call = sdb__file_resolve};

@@ -6,6 +6,7 @@
  * returns all rows as a JSON array of objects. Either way the query is a nested statement, which
  * reads in the caller's transaction. Only the table function may write, and not from stored SQL.
  */
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/cypher/cypher_source.h"
 #include "sql-lite-frontend/models/cypher/cypher_stmt.h"
 #include "sql-lite-frontend/method/method.h"
@@ -18,7 +19,7 @@ enum { ARG_QUERY, ARG_PARAMETERS, ARG_GRAPH, ARG_COUNT };
 struct cypher_call {
     union {
         struct function scalar;
-        struct row_function rows;
+        struct planned_function rows;
     } as;
     const char *schema; /* NULL: there is none */
 };
@@ -213,11 +214,12 @@ const struct row_function *sdb__cypher_source(struct resolver *r, const struct s
 
     if (!call) return NULL;
     call->schema = calling_schema(r);
-    f = &call->as.rows;
+    f = &call->as.rows.base;
     for (const struct item *i = source->args.first; i; i = i->next, number++)
         has_literals &= number == ARG_PARAMETERS || sdb__expr_is_literal(i->expr);
     *f = (struct row_function){.name = "cypher", .least = 1, .most = ARG_COUNT,
-                               .which = ROW_FUNCTION_CYPHER};
+                               .which = ROW_FUNCTION_PLANNED};
+    call->as.rows.plan = sdb__cypher_op;
     status = has_literals ? describe_columns(r, source, f, &stmt)
                           : FAIL(SDB_INVALID, "in cypher(query, parameters, graph) the query and "
                                  "the graph must be literals; the last two may be left out");
@@ -274,7 +276,7 @@ static sdb_status f_cypher(const struct call *call, const struct value *const *a
                            struct value *out)
 {
     sdb_stmt *stmt = NULL;
-    const char *schema = call->function == sdb__functions_cypher
+    const char *schema = call->function == sdb__feature_cypher.functions
                              ? NULL : ((const struct cypher_call *)call->function)->schema;
     sdb_status status = prepare_nested(call->run->sql, schema, args[ARG_QUERY],
                                        count > ARG_GRAPH ? args[ARG_GRAPH] : NULL, &stmt);
@@ -286,18 +288,33 @@ static sdb_status f_cypher(const struct call *call, const struct value *const *a
     return status;
 }
 
-const struct function *sdb__cypher_scalar(struct resolver *r)
+static const struct function *bind_scalar(struct resolver *r, const struct function *found)
 {
     struct cypher_call *call = calling_schema(r) ? sdb__parse_array(r->p, 1, sizeof *call) : NULL;
 
-    if (!call) return sdb__functions_cypher;
-    *call = (struct cypher_call){.as.scalar = *sdb__functions_cypher, .schema = calling_schema(r)};
+    if (!call) return found;
+    *call = (struct cypher_call){.as.scalar = *found, .schema = calling_schema(r)};
     return &call->as.scalar;
 }
 
-const struct method *const sdb__methods_cypher[] = {NULL};
-
-const struct function sdb__functions_cypher[] = {
+static const struct function cypher_functions[] = {
     {.name = "cypher", 1, ARG_COUNT, IMPURE, f_cypher},
     {.name = NULL},
+};
+
+static const struct function *bind_cypher_function(struct resolver *r, const struct function *found)
+{
+    return found == cypher_functions ? bind_scalar(r, found) : found;
+}
+
+static const struct row_function *find_cypher_source(struct resolver *r,
+                                                     const struct source *source)
+{
+    return sdb__name_compare(source->name, "cypher") == 0 ? sdb__cypher_source(r, source) : NULL;
+}
+
+const struct sql_feature sdb__feature_cypher = {
+    .functions = cypher_functions,
+    .bind_function = bind_cypher_function,
+    .find_source = find_cypher_source,
 };

@@ -1,15 +1,25 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* document_builtins.c: the access methods and SQL functions for document collections. */
+#include "index/model/data_kind.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/document/collection_method.h"
 #include "sql-lite-frontend/models/document/document_functions.h"
 #include "sql-lite-frontend/models/document/jsonpath_functions.h"
 
-const struct method *const sdb__methods_document[] = {
+static const struct method *const document_methods[] = {
     &sdb__collection_method, &sdb__doc_find_method, &sdb__doc_indexes_method, NULL};
 
-const struct function sdb__functions_document[] = {
+static const struct function document_functions[] = {
     {"doc_match", 2, 2, PURE_IN_RUN, .scalar = sdb__doc_match_function},
     {"doc_update", 2, 2, PURE_IN_RUN, .scalar = sdb__doc_update_function},
     {"jsonpath_query", 2, 2, PURE, .scalar = sdb__jsonpath_query_function},
     {"jsonpath_paths", 2, 2, PURE, .scalar = sdb__jsonpath_paths_function},
     {.name = NULL}};
+
+extern const struct data_kind sdb__kind_collections;
+
+const struct sql_feature sdb__feature_document = {
+    .methods = document_methods,
+    .functions = document_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_collections),
+};

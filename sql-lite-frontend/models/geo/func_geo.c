@@ -2,6 +2,7 @@
 /* func_geo.c: the table of the ST_ functions. docs/geo.md is their reference. */
 #include "index/geo/geometry/geos_bridge.h"
 #include "index/geo/geometry/measure.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/geo/geo_sql.h"
 
 /* X(name, min arguments, max arguments, how many of them are geometries, body, variant) */
@@ -107,6 +108,10 @@ AGGREGATES(DEFINE_AGGREGATE)
 #define LIST_AGGREGATE(id, variant)                                                                \
     {.name = #id, 1, 1, PURE, NULL, sdb__st_gather_step, id##_finish, sizeof(struct geo_gathered)},
 
-const struct function sdb__functions_geo[] = {
+static const struct function geo_functions[] = {
     SCALARS(LIST_SCALAR) AGGREGATES(LIST_AGGREGATE){.name = NULL},
+};
+
+const struct sql_feature sdb__feature_geo = {
+    .functions = geo_functions,
 };

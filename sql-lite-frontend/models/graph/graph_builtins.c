@@ -1,9 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* graph_builtins.c: the access methods and SQL functions for graphs. */
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/graph/graph_methods.h"
 
-const struct method *const sdb__methods_graph[] = {
+static const struct method *const graph_methods[] = {
     &sdb__method_graph, &sdb__method_graph_nodes, &sdb__method_graph_edges,
     &sdb__graph_functions[FUNCTION_BFS],
     &sdb__graph_functions[FUNCTION_DFS],
@@ -18,4 +20,9 @@ const struct method *const sdb__methods_graph[] = {
     &sdb__graph_functions[FUNCTION_TRIANGLES],
     NULL};
 
-const struct function sdb__functions_graph[] = {{.name = NULL}};
+extern const struct data_kind sdb__kind_graphs;
+
+const struct sql_feature sdb__feature_graph = {
+    .methods = graph_methods,
+    .kinds = FEATURE_KINDS(&sdb__kind_graphs),
+};

@@ -6,6 +6,7 @@
  * The second is a row, and the third, if any, the variables of the enclosing $lookup.
  */
 #include "index/document/value/doc_key.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/pipeline/pipeline_query.h"
 
 struct stage_call {
@@ -156,11 +157,11 @@ static sdb_status call_join(const struct call *call, const struct value *const *
                       out);
 }
 
-const struct method *const sdb__methods_pipeline[] = {
+static const struct method *const pipeline_methods[] = {
     &sdb__doc_unwind_method, &sdb__doc_keys_method, &sdb__doc_aggregate_method, NULL};
 
 /* They are impure so that the planner neither repeats a call nor moves it to another thread. */
-const struct function sdb__functions_pipeline[] = {
+static const struct function pipeline_functions[] = {
     {"sdb_doc_map", 3, 3, IMPURE, .scalar = call_map},
     {"sdb_doc_key", 3, 3, IMPURE, .scalar = call_key},
     {"sdb_doc_values", 2, 2, IMPURE, .scalar = call_lookup_input},
@@ -171,3 +172,8 @@ const struct function sdb__functions_pipeline[] = {
     {"sdb_doc_array", 2, 2, IMPURE, NULL, step_group, finish_group,
      .state = sizeof(struct group_state)},
     {.name = NULL}};
+
+const struct sql_feature sdb__feature_pipeline = {
+    .methods = pipeline_methods,
+    .functions = pipeline_functions,
+};

@@ -1,8 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* series_builtins.c: the access methods and SQL functions for time series. */
+#include "index/model/data_kind.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
+#include "sql-lite-frontend/models/series/series_plan.h"
 
-const struct method *const sdb__methods_series[] = {
+static const struct method *const series_methods[] = {
     &sdb__method_series, &sdb__method_series_rollup, &sdb__method_series_stat, NULL};
 
 #define EDGE(word, step)                                                                           \
@@ -11,7 +14,7 @@ const struct method *const sdb__methods_series[] = {
     {.name = (word), 2, 4, PURE, NULL, sdb__series_counter_step, finish,                           \
      sizeof(struct counter_state)}
 
-const struct function sdb__functions_series[] = {
+static const struct function series_functions[] = {
     {.name = "epoch_ns", 1, 1, PURE, sdb__series_epoch_ns},
     EDGE("first", sdb__series_first_step),
     COUNTER("increase", sdb__series_increase_finish),
@@ -24,3 +27,28 @@ const struct function sdb__functions_series[] = {
     {.name = "time_bucket_gapfill", 2, 2, PURE, sdb__series_time_bucket_gapfill},
     {.name = "time_bucket_gapfill", 4, 4, PURE, sdb__series_time_bucket_gapfill},
     {.name = NULL}};
+
+static struct op *plan_gap_filling(struct planner *planner, const void *gapfill, struct op *groups,
+                                   struct cells *cells)
+{
+    return sdb__series_gapfill(planner, gapfill, groups, cells);
+}
+
+static bool rewrite_series_query(struct planner *planner, struct select *core,
+                                 struct group_stage *stage)
+{
+    struct gapfill *gapfill;
+
+    if (!sdb__series_rewrite(planner, core, &gapfill)) return false;
+    if (gapfill) *stage = (struct group_stage){plan_gap_filling, gapfill};
+    return true;
+}
+
+extern const struct data_kind sdb__kind_series, sdb__kind_rollups;
+
+const struct sql_feature sdb__feature_series = {
+    .methods = series_methods,
+    .functions = series_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_series, &sdb__kind_rollups),
+    .rewrite = rewrite_series_query,
+};

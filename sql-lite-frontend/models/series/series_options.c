@@ -2,8 +2,8 @@
 /* series_options.c: the columns and the options of CREATE TABLE ... ENGINE = SERIES(...). */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "sql-lite-frontend/method/method_args.h"
 #include "sql-lite-frontend/models/series/series_table.h"
-#include "sql-lite-frontend/models/text/fts_config.h"
 
 /* ---- columns ------------------------------------------------------------------------------ */
 
@@ -91,7 +91,7 @@ sdb_status sdb__series_split_option(struct arena *arena, const char *text, const
     *out_name = sdb__string_keep(arena, text, *at == '=' ? size : 0);
     if (*at == '=')
         for (text = at + 1; ascii_is_space(*text);) text++;
-    *out_value = sdb__fts_unquote(arena, text);
+    *out_value = argument_unquote(arena, text);
     return *out_name && *out_value ? SDB_OK : SDB_NOMEM;
 }
 

@@ -13,6 +13,7 @@
 #include "engine/base/status.h"
 #include "engine/value/record.h"
 #include "index/model/data_kind.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/parse/token.h"
 
 /* ---- definition --------------------------------------------------------------------------- */
@@ -263,7 +264,7 @@ static sdb_status rtreecheck(const struct call *call, const struct value *const 
     return sdb__value_keep(call->arena, out);
 }
 
-const struct function sdb__functions_rtree[] = {
+static const struct function spatial_functions[] = {
     {.name = "rtreecheck", .least = 1, .most = 2, .purity = IMPURE, .scalar = rtreecheck},
     {.name = NULL}};
 
@@ -278,3 +279,12 @@ const struct method sdb__method_rtree_i32 = {.name = "rtree_i32", RTREE_TABLE_CA
 
 const struct data_kind sdb__kind_rtree = {
     KIND_SQLITE_FACTS("rtree-tables"), .methods = KIND_NAMES("rtree", "rtree_i32")};
+
+extern const struct data_kind sdb__kind_spatial;
+
+const struct sql_feature sdb__feature_spatial = {
+    .functions = spatial_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_rtree, &sdb__kind_spatial),
+    .methods = FEATURE_METHODS(&sdb__method_rtree, &sdb__method_rtree_i32, &sdb__method_spatial,
+        &sdb__method_quadtree),
+};

@@ -16,6 +16,7 @@
 
 #include "engine/base/status.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
+#include "sql-lite-frontend/models/text/fts_table.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/models/text/fts_config.h"
 

@@ -11,6 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "index/inverted/store/inv_index.h"
+#include "sql-lite-frontend/method/method_args.h"
 
 enum { PREFIXES_MAX = 31, PREFIX_LENGTH_MAX = 999 };
 
@@ -34,45 +35,16 @@ static const char *skip_bare_word(const char *at)
     return at;
 }
 
-static bool is_quote(char c)
-{
-    return c == '\'' || c == '"' || c == '`' || c == '[';
-}
-
-/* Copies a quoted word to `to`, and returns where it ends. NULL: the quote is not closed. */
-static const char *copy_quoted(const char *at, char *to)
-{
-    const char quote = (char)(*at == '[' ? ']' : *at);
-
-    for (at++; *at; at++) {
-        if (*at == quote && *++at != quote) {
-            *to = '\0';
-            return at;
-        }
-        *to++ = *at;
-    }
-    return NULL;
-}
-
 /* The same for a bare or quoted word. NULL: there is no word. */
 static const char *copy_word(const char *at, char *to)
 {
     const char *end;
 
-    if (is_quote(*at)) return copy_quoted(at, to);
+    if (arg_is_quote(*at)) return arg_copy_quoted(at, to);
     end = skip_bare_word(at);
     memcpy(to, at, (size_t)(end - at));
     to[end - at] = '\0';
     return end == at ? NULL : end;
-}
-
-const char *sdb__fts_unquote(struct arena *arena, const char *text)
-{
-    const size_t size = strlen(text) + 1;
-    char *copy = sdb__arena_alloc(arena, size);
-
-    if (copy && (!is_quote(*text) || !copy_quoted(text, copy))) memcpy(copy, text, size);
-    return copy;
 }
 
 struct argument {
@@ -91,7 +63,7 @@ static sdb_status split_argument(struct arena *arena, const char *text, struct a
     at = copy_word(text, first);
     if (at) {
         at = skip_spaces(at);
-        out->is_option = *at == '=' && !is_quote(*text);
+        out->is_option = *at == '=' && !arg_is_quote(*text);
         at = skip_spaces(at + out->is_option);
     }
     if (at && *at) {
@@ -139,7 +111,7 @@ static const char *read_literal(const char *at, char *room, struct value *out)
     }
     if (ascii_ncasecmp(at, "x'", 2) == 0) return read_blob(at, (uint8_t *)room, out);
     if (*at != '\'') return read_number(at, out);
-    at = copy_quoted(at, room);
+    at = arg_copy_quoted(at, room);
     if (at) *out = value_text(room, strlen(room));
     return at;
 }

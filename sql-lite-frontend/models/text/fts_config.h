@@ -54,7 +54,5 @@ SDB_MUST_USE sdb_status sdb__fts_config_index(struct arena *arena, const char *c
 SDB_MUST_USE sdb_status sdb__fts_rank_parse(struct arena *arena, const char *text,
                                             struct fts_rank *out);
 
-/* A copy of an argument, without its quotes if it has any. NULL: out of memory. */
-const char *sdb__fts_unquote(struct arena *arena, const char *text);
 
 #endif

@@ -247,6 +247,7 @@ static void discard(struct instance *instance)
     .mark = mark, .rollback_to_mark = rollback_to_mark, .release = release, .discard = discard
 
 const struct method sdb__fts5_method = {
+    .convert = sdb__convert_fts5,
     .name = "fts5",
     .computes_hidden = true,
     .extra_keyspaces = 1,

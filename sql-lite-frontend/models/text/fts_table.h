@@ -186,4 +186,8 @@ SDB_MUST_USE sdb_status sdb__fts_setting_next(struct fts_table *table, sdb_txn *
 extern const struct method sdb__fts5vocab_method, sdb__fts5_instances_method,
     sdb__fts5_documents_method, sdb__fts5_config_method;
 
+/* The `convert` callback of FTS5 tables. */
+SDB_MUST_USE sdb_status sdb__convert_fts5(struct conversion *c, const struct source_object *o,
+                                          const struct method_spec *spec);
+
 #endif

@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "index/inverted/store/inv_scan.h"
 #include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/method/method_args.h"
 #include "sql-lite-frontend/models/text/fts_table.h"
 
 enum view_kind { VIEW_ROW, VIEW_COL, VIEW_INSTANCE, VIEW_DOCUMENTS, VIEW_CONFIG };
@@ -81,9 +82,9 @@ static sdb_status declare_vocab(struct instance *instance, struct view *view)
 
     if (instance->arg_count != 2 && !names_schema)
         return FAIL(SDB_INVALID, "wrong number of vtable arguments");
-    view->schema = names_schema ? sdb__fts_unquote(&view->arena, args[-1]) : instance->schema;
-    view->table = sdb__fts_unquote(&view->arena, args[0]);
-    type = sdb__fts_unquote(&view->arena, args[1]);
+    view->schema = names_schema ? argument_unquote(&view->arena, args[-1]) : instance->schema;
+    view->table = argument_unquote(&view->arena, args[0]);
+    type = argument_unquote(&view->arena, args[1]);
     if (!view->schema || !view->table || !type) return SDB_NOMEM;
     for (int kind = VIEW_ROW; kind <= VIEW_INSTANCE; kind++) {
         if (ascii_casecmp(type, types[kind]) != 0) continue;

@@ -2,9 +2,11 @@
 /* sql_events.c: the SQL functions of the event store and its projections (docs/events.md). */
 #include <stdio.h>
 
+#include "index/model/data_kind.h"
 #include "sql-lite-frontend/api/session.h"
 #include "services/messaging/events/sql/projection.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 static sdb_status optional_text(sdb_call *call, unsigned arg, const char **out_text)
 {
@@ -225,7 +227,7 @@ static sdb_status manage_projection(sdb_call *call)
     return status;
 }
 
-const struct builtin sdb__builtins_events[] = {
+static const struct builtin events_functions[] = {
     BUILTIN_SCALAR("events_append", 2, 6, BUILTIN_WRITES, append_event),
     BUILTIN_SCALAR("events_snapshot", 3, 3, BUILTIN_WRITES, store_snapshot),
     BUILTIN_SCALAR("events_head", 0, 1, BUILTIN_READS, give_head),
@@ -241,3 +243,10 @@ const struct builtin sdb__builtins_events[] = {
     BUILTIN_SCALAR("projection_skip", 1, 1, BUILTIN_WRITES, manage_projection),
     BUILTIN_SCALAR("projection_drop", 1, 1, BUILTIN_WRITES, manage_projection),
     BUILTIN_END};
+
+extern const struct data_kind sdb__kind_events, sdb__kind_projections;
+
+const struct sql_feature sdb__feature_events = {
+    .txn_functions = events_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_events, &sdb__kind_projections),
+};

@@ -3,8 +3,10 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 enum { MAX_ARGS = 4, ROWS_PER_CALL = 64 };
 
@@ -139,7 +141,7 @@ static sdb_status notify_messages(sdb_call *call)
     return rows->count == ROWS_PER_CALL ? SDB_OK : SDB_END;
 }
 
-const struct builtin sdb__builtins_notify[] = {
+static const struct builtin notifications_functions[] = {
     BUILTIN_SCALAR("notify_send", 2, 4, BUILTIN_WRITES, notify_send),
     BUILTIN_SCALAR("notify_put_user", 2, 2, BUILTIN_WRITES, notify_put_user),
     BUILTIN_SCALAR("notify_remove_user", 1, 1, BUILTIN_WRITES, notify_remove_user),
@@ -149,3 +151,10 @@ const struct builtin sdb__builtins_notify[] = {
     BUILTIN_SCALAR("notify_retry", 1, 1, BUILTIN_WRITES, notify_retry),
     BUILTIN_TABLE("notify_messages", 0, 3, BUILTIN_READS, notify_messages, MESSAGE_COLUMNS),
     BUILTIN_END};
+
+extern const struct data_kind sdb__kind_notifications;
+
+const struct sql_feature sdb__feature_notifications = {
+    .txn_functions = notifications_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_notifications),
+};

@@ -1,8 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* sql_queue.c: the queue_ functions of docs/queues.md. Argument 0 is the name of the queue. */
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "services/messaging/queue/store/mq.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)
 
@@ -224,7 +226,7 @@ static sdb_status queue_list(sdb_call *call)
     return sdb_mq_list(DB_AND_TXN(call), name, give_queue, call);
 }
 
-const struct builtin sdb__builtins_queue[] = {
+static const struct builtin queues_functions[] = {
     BUILTIN_SCALAR("queue_create", 1, 2, BUILTIN_WRITES, queue_create),
     BUILTIN_SCALAR("queue_drop", 1, 1, BUILTIN_WRITES, queue_drop),
     BUILTIN_SCALAR("queue_send", 2, 3, BUILTIN_WRITES, queue_send),
@@ -244,3 +246,10 @@ const struct builtin sdb__builtins_queue[] = {
                   "retry_ms, max_retry_ms, ttl_ms, dedupe_ms, at_most_once, push_concurrency, "
                   "push_url"),
     BUILTIN_END};
+
+extern const struct data_kind sdb__kind_queues;
+
+const struct sql_feature sdb__feature_queues = {
+    .txn_functions = queues_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_queues),
+};

@@ -4,8 +4,10 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "index/model/data_kind.h"
 #include "services/messaging/scheduler/store/job_json.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 enum { PAGE_ROWS = 64 };
 
@@ -125,7 +127,7 @@ static sdb_status job_history(sdb_call *call)
     return SDB_END;
 }
 
-const struct builtin sdb__builtins_jobs[] = {
+static const struct builtin jobs_functions[] = {
     BUILTIN_SCALAR("job_schedule", 2, 2, BUILTIN_WRITES, job_schedule),
     BUILTIN_SCALAR("job_delete", 1, 1, BUILTIN_WRITES, job_delete),
     BUILTIN_SCALAR("job_pause", 1, 1, BUILTIN_WRITES, job_pause),
@@ -135,3 +137,10 @@ const struct builtin sdb__builtins_jobs[] = {
     BUILTIN_TABLE("job_list", 0, 1, BUILTIN_READS, job_list, JOB_COLUMNS),
     BUILTIN_TABLE("job_history", 1, 1, BUILTIN_READS, job_history, JOB_ATTEMPT_COLUMNS),
     BUILTIN_END};
+
+extern const struct data_kind sdb__kind_jobs;
+
+const struct sql_feature sdb__feature_jobs = {
+    .txn_functions = jobs_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_jobs),
+};

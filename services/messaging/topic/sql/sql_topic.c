@@ -4,8 +4,10 @@
 
 #include "engine/base/status.h"
 #include "engine/base/utf8.h"
+#include "index/model/data_kind.h"
 #include "services/messaging/topic/store/topic_json.h"
 #include "sql-lite-frontend/api/builtin.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 
 #define DB_AND_TXN(call) sdb__builtin_db(call), sdb__builtin_txn(call)
 #define MESSAGE_COLUMNS "partition, offset, time_ms, key, value, headers"
@@ -275,7 +277,7 @@ static sdb_status list_next(sdb_call *call)
     return scan->has_rows ? SDB_OK : SDB_END;
 }
 
-const struct builtin sdb__builtins_topic[] = {
+static const struct builtin topics_functions[] = {
     BUILTIN_SCALAR("topic_create", 1, 2, BUILTIN_WRITES, topic_create),
     BUILTIN_SCALAR("topic_drop", 1, 1, BUILTIN_WRITES, topic_drop),
     BUILTIN_SCALAR("topic_drop_group", 2, 2, BUILTIN_WRITES, topic_drop),
@@ -290,3 +292,10 @@ const struct builtin sdb__builtins_topic[] = {
     BUILTIN_TABLE("topic_groups", 1, 1, BUILTIN_READS, list_next,
                   "name, partition, offset, lag, member"),
     BUILTIN_END};
+
+extern const struct data_kind sdb__kind_topics;
+
+const struct sql_feature sdb__feature_topics = {
+    .txn_functions = topics_functions,
+    .kinds = FEATURE_KINDS(&sdb__kind_topics),
+};

@@ -8,6 +8,7 @@
 #include <sdb/sdb.h>
 #include <sdb/sql.h>
 
+#include "sql-lite-frontend/method/method_args.h"
 #include "sql-lite-frontend/models/text/fts_config.h"
 
 enum { ARGS_MAX = 64 };
@@ -29,7 +30,7 @@ static void parse_argument(struct arena *arena, const char *text)
 {
     struct fts_rank rank;
 
-    require(strlen(sdb__fts_unquote(arena, text)) <= strlen(text));
+    require(strlen(argument_unquote(arena, text)) <= strlen(text));
     if (!is_accepted(sdb__fts_rank_parse(arena, text, &rank))) return;
     require(*rank.function && rank.arg_count <= FTS_RANK_ARGS_MAX);
     for (unsigned i = 0; i < rank.arg_count; i++) (void)sdb__value_double(&rank.args[i]);

@@ -1,0 +1,66 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sql_feature.h: the descriptor by which a model or a service extends SQL.
+ *
+ * A feature defines `const struct sql_feature sdb__feature_NAME`, and features.m4 lists it. The
+ * core walks the descriptors of the features that were built, and names none of them.
+ */
+#ifndef SDB_SQL_EXPR_SQL_FEATURE_H
+#define SDB_SQL_EXPR_SQL_FEATURE_H
+
+#include <sdb/db.h>
+#include <stdbool.h>
+
+struct cells;
+struct planner;
+struct resolver;
+struct select;
+struct source;
+
+/* An operator that a rewrite puts between the groups of a query and HAVING. It may reorder them. */
+struct group_stage {
+    /* Returns NULL if planning has failed. */
+    struct op *(*plan)(struct planner *planner, const void *state, struct op *groups,
+                       struct cells *cells);
+    const void *state;
+};
+
+/* Every member may be NULL. */
+struct sql_feature {
+    const struct method *const *methods;  /* method/method.h; ends with NULL */
+    const struct function *functions;     /* expr/function.h; ends with one without a name */
+    const struct builtin *txn_functions;  /* api/builtin.h; each says whether it writes */
+    const struct data_kind *const *kinds; /* index/model/data_kind.h; ends with NULL */
+
+    /* Returns `found`, or a copy of it that knows where it is called. */
+    const struct function *(*bind_function)(struct resolver *r, const struct function *found);
+    /* Resolves a call in FROM. NULL: the function is not this feature's, or r->p has failed. */
+    const struct row_function *(*find_source)(struct resolver *r, const struct source *source);
+    /* Resolves a name in FROM that is no table's, such as a file's. NULL as above. */
+    struct table *(*find_table)(struct resolver *r, struct source *source);
+    /* May change a SELECT before its FROM is planned, and set *stage. False: planning failed. */
+    bool (*rewrite)(struct planner *planner, struct select *core, struct group_stage *stage);
+    /* For ATTACH of a file in another format. SDB_END: it is not in this feature's format. */
+    sdb_status (*open_file)(const char *path, sdb_db **out_db);
+};
+
+#define FEATURE_METHODS(...) ((const struct method *const[]){__VA_ARGS__, NULL})
+#define FEATURE_KINDS(...) ((const struct data_kind *const[]){__VA_ARGS__, NULL})
+
+/* Ends with NULL. */
+extern const struct sql_feature *const sdb__sql_features[];
+
+/* These run a statement with a pointer to each feature, or to each built-in method. */
+#define EACH_FEATURE(each)                                                                         \
+    for (const struct sql_feature *const *(each) = sdb__sql_features; *(each); (each)++)
+#define EACH_BUILTIN_METHOD(each)                                                                  \
+    EACH_FEATURE(feature_)                                                                         \
+    for (const struct method *const *(each) = (*feature_)->methods; (each) && *(each); (each)++)
+
+/*
+ * If `name` is a function, module or engine of a feature that this build lacks, returns the end of
+ * a message that says so, beginning with "; ". Otherwise returns "".
+ */
+const char *sdb__feature_hint(const char *name);
+
+#endif

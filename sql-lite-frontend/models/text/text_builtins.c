@@ -1,0 +1,13 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* text_builtins.c: the access methods and kinds of data of full-text search. */
+#include "index/model/data_kind.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
+#include "sql-lite-frontend/models/text/fts_table.h"
+
+extern const struct data_kind sdb__kind_fts5, sdb__kind_fulltext;
+
+const struct sql_feature sdb__feature_text = {
+    .kinds = FEATURE_KINDS(&sdb__kind_fts5, &sdb__kind_fulltext),
+    .methods = FEATURE_METHODS(&sdb__fts5_method, &sdb__fts5vocab_method, &sdb__fts5_config_method,
+        &sdb__fts5_documents_method, &sdb__fts5_instances_method, &sdb__fulltext_method),
+};
