@@ -99,7 +99,7 @@ libsdb_la_SOURCES =
 libsdb_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
 # nodelete: an idle background thread detaches itself, and may still be exiting after sdb_close.
 libsdb_la_LDFLAGS = $(AM_LDFLAGS) $(DEFS_LDFLAGS) -version-info 0:0:0 \
-  -export-symbols libsdb.exports -Wl,-Bsymbolic-functions -Wl,-z,nodelete
+  -Wl,--version-script=libsdb.exports -Wl,-Bsymbolic-functions -Wl,-z,nodelete
 EXTRA_libsdb_la_DEPENDENCIES = libsdb.exports
 libsdb_internal_la_SOURCES =
 libsdb_internal_la_LIBADD = $(FLOORS) $(SYSTEM_LIBS)
@@ -108,9 +108,9 @@ libsdb_sqlite3_la_CFLAGS = $(AM_CFLAGS) -fvisibility=hidden
 archives_of = $(join $(dir $(1)),$(patsubst %.la,.libs/%.a,$(notdir $(1))))
 FLOOR_ARCHIVES = $(call archives_of,$(FLOORS))
 SERVER_ARCHIVES = $(call archives_of,$(SERVER_FLOORS))
-libsdb.exports: $(FLOORS) $(SERVER_FLOORS) $(srcdir)/build-aux/list-exports.sh
-	$(AM_V_GEN)NM='$(NM)' sh $(srcdir)/build-aux/list-exports.sh '$(FLOOR_ARCHIVES)' \
-	  '$(SERVER_ARCHIVES)' >$@
+libsdb.exports: $(FLOORS) $(SERVER_FLOORS) $(sdb_OBJECTS) $(srcdir)/build-aux/list-exports.sh
+	$(AM_V_GEN)NM='$(NM)' sh $(srcdir)/build-aux/list-exports.sh $(VERSION) '$(FLOOR_ARCHIVES)' \
+	  '$(SERVER_ARCHIVES) $(sdb_OBJECTS)' >$@
 
 # The same objects with every symbol exported. libtool does not link it, so that it is shared in
 # every configuration; its soname is its path, so that tests need no wrapper script. The dependency

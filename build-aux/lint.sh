@@ -135,9 +135,11 @@ done
 
 shared=$build/.libs/libsdb.so
 if test -e "$shared"; then
-    # The internal symbols are exported for libsdb-server (list-exports.sh).
+    if $nm -D --defined-only "$shared" | grep ' sdb__' | grep -qv '@SDB_PRIVATE_'; then
+        finding "$shared: symbols: an internal symbol lacks the private version (list-exports.sh)"
+    fi
     $nm -D --defined-only "$shared" "$build/.libs/libsdb-server.so" |
-        sed -n 's/^.* [A-Z] \([^ ]*\)$/\1/p' | sed 's/@.*//;/^sdb__/d' | sort -u >"$temp/exported"
+        sed -n 's/^.* [A-Z] \([^ ]*\)$/\1/p' | sed '/SDB_PRIVATE_/d' | sort -u >"$temp/exported"
     if $nm -D -u "$shared" | grep -q ' SSL_\| EVP_\| sdb_'; then
         finding "$shared: symbols: libsdb depends on the server or on OpenSSL"
     fi

@@ -1,15 +1,19 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# list-exports.sh 'ARCHIVES' 'SERVER_ARCHIVES': prints the symbols that libsdb exports.
+# list-exports.sh VERSION 'ARCHIVES' 'USERS': prints the linker's version script for libsdb.
 #
-# These are the public functions, and the internal ones (sdb__*) that libsdb-server calls. The
-# internal ones are not part of the ABI, so the two libraries must come from the same build.
+# The public functions have no symbol version. The internal ones (sdb__*) that USERS call, which are
+# libsdb-server and the sdb program, are not part of the ABI. Their symbol version names the
+# release, so that the loader refuses a library from another one.
 set -eu
+echo "SDB_PRIVATE_$1 {"
 # shellcheck disable=SC2086 # the arguments and $NM are lists
 {
-    [ -z "$2" ] || ${NM:-nm} -u $2
-    ${NM:-nm} -g --defined-only $1
+    ${NM:-nm} -u $3
+    ${NM:-nm} -g --defined-only $2
 } | awk '
     $1 == "U" { wanted[$2] = 1 }
-    NF == 3 && ($3 ~ /^sdb_[^_]/ || ($3 ~ /^sdb__/ && $3 in wanted)) { print $3; found = 1 }
+    NF == 3 { found = 1 }
+    NF == 3 && $3 ~ /^sdb__/ && $3 in wanted { print (count++ ? "" : "global:\n") "    " $3 ";" }
     END { exit !found }'
+printf 'local:\n    sdb__*;\n};\n'
