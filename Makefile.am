@@ -79,7 +79,7 @@ noinst_LTLIBRARIES = $(FLOORS) libsdb-internal.la
 check_LTLIBRARIES =
 EXTRA_LTLIBRARIES =
 dist_man_MANS =
-CLEANFILES = libsdb.exports libsdb-test.so libsdb-server-test.so
+CLEANFILES = dist.list libsdb.exports libsdb-test.so libsdb-server-test.so
 CLEAN_FOLDERS = check-all.dir check-asan.dir check-clang.dir check-tsan.dir coverage.dir \
   fuzz-smoke.dir mutants.dir
 SYSTEM_LIBS = $(XXHASH_LIBS) $(ZSTD_LIBS) $(LZ4_LIBS) $(MD_LIBS) $(URING_LIBS) \
@@ -491,6 +491,13 @@ list-tests:
 
 list-thread-tests:
 	@echo $(call in_area,$(THREAD_TESTS))
+
+# Automake puts all of DISTFILES, in single quotes, into one argument of the shell, for which Linux
+# allows 128 KiB. This has the shell read the list from a file.
+$(eval distdir-am: private DISTFILES = '"`cat dist.list`"')
+$(eval distdir-am: dist.list)
+dist.list: Makefile
+	@: $(file >$@,$(DISTFILES))
 
 clean-local:
 	rm -rf $(CLEAN_FOLDERS)
