@@ -30,8 +30,8 @@ dependency_flags = -MT $@ -MMD -MP -MF $(@D)/$(DEPDIR)/$(*F).$(1)
 	$(AM_V_CC)$(LTCOMPILE) $(call dependency_flags,Plo) -c -o $@ $<
 endif
 # Tests spend their time in these folders, so the sanitizer builds optimize only them.
-CORE_FOLDERS = engine/base engine/sync engine/value engine/io engine/pager wal index/btree \
-  index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
+CORE_FOLDERS = engine/base engine/sync engine/value engine/text engine/io engine/pager wal \
+  index/btree index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
 CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
@@ -173,6 +173,7 @@ include engine/base/local.am
 include engine/guard/local.am
 include engine/sync/local.am
 include engine/value/local.am
+include engine/text/local.am
 include engine/batch/local.am
 include engine/remote/s3/local.am
 include engine/formats/tabular/local.am

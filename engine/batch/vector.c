@@ -5,7 +5,7 @@
 #include <stdatomic.h>
 
 #include "engine/base/status.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 
 #define ROWS_4(n) (n), (n) + 1, (n) + 2, (n) + 3
 #define ROWS_16(n) ROWS_4(n), ROWS_4((n) + 4), ROWS_4((n) + 8), ROWS_4((n) + 12)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 
 struct text_reader {
     const uint8_t *at, *end;

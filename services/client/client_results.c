@@ -3,15 +3,15 @@
  * client_results.c: sends the queries of sdb/client.h, and reads their results as they arrive.
  *
  * The reader follows the outer punctuation of the reply itself, and hands each complete row or
- * member to engine/value/json.h. It relies on the documented order: "columns", "rows", the rest.
+ * member to engine/text/json.h. It relies on the documented order: "columns", "rows", the rest.
  */
 #include <inttypes.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
-#include "services/protocols/rest/query_values.h"
+#include "engine/text/json_fields.h"
 #include "services/client/client_state.h"
+#include "services/protocols/rest/query_values.h"
 
 /* ---- the request -------------------------------------------------------------------------- */
 

@@ -6,8 +6,8 @@
 #include <sdb/client.h>
 
 #include "engine/net/http.h"
-#include "engine/value/json.h"
-#include "services/core/text_writer.h"
+#include "engine/text/json.h"
+#include "engine/text/text_writer.h"
 
 enum result_state { RESULTS_ENDED, BEFORE_RESULT, IN_ROWS };
 

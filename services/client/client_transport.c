@@ -11,7 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/client/client_state.h"
 
 #define POLL_NS (100 * NET_MS)

@@ -8,7 +8,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 enum { FIRST_PAUSE_MS = 20, MAX_PAUSE_MS = 100 };
 

@@ -10,7 +10,7 @@
 #include <stdbool.h>
 
 #include "engine/base/mem.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 enum { FAILOVER_MAX_SERVERS = 16 };
 

@@ -9,9 +9,9 @@
 #define SDB_SERVICES_CORE_API_H
 
 #include "engine/net/http.h"
+#include "engine/text/text_writer.h"
 #include "services/core/auth.h"
 #include "services/core/durable.h"
-#include "services/core/text_writer.h"
 
 #define CONTENT_JSON "application/json"
 

@@ -16,9 +16,9 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "index/kv/core/txn_state.h"
 #include "index/model/model.h"
-#include "engine/value/json_fields.h"
 
 enum { MAX_FENCES = 16 };
 

@@ -7,7 +7,7 @@
 
 #include "engine/base/status.h"
 #include "engine/net/url.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 enum { SUMMARY_BYTES = 200, MAX_RETRY_AFTER_S = 86400 };
 

@@ -20,7 +20,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 
 #define MAX_TTL_MS (UINT64_C(100) * 365 * 86400000)
 

@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/resolve/resolve.h"
 

@@ -13,7 +13,7 @@
 #ifndef SDB_SQL_API_BUILTIN_H
 #define SDB_SQL_API_BUILTIN_H
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "sql-lite-frontend/exec/own.h"
 
 enum builtin_access { BUILTIN_READS, BUILTIN_WRITES };

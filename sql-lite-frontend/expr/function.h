@@ -11,8 +11,8 @@
 
 #include <string.h>
 
+#include "engine/text/json.h"
 #include "sql-lite-frontend/expr/collate.h"
-#include "engine/value/json.h"
 #include "sql-lite-frontend/expr/sql_feature.h"
 
 /* A text up to its first NUL, where SQLite's functions of characters take it to end. */

@@ -9,8 +9,8 @@
 #include <string.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json.h"
 #include "sql-lite-frontend/expr/function.h"
-#include "engine/value/json.h"
 #include "sql-lite-frontend/func/json5.h"
 #include "sql-lite-frontend/func/jsonb.h"
 

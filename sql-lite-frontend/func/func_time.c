@@ -14,7 +14,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 #include "sql-lite-frontend/expr/function.h"
 #include "sql-lite-frontend/parse/token.h"
 

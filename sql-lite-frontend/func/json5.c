@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 struct reader {
     const struct call *call;

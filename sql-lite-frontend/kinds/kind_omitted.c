@@ -2,7 +2,7 @@
 /* kind_omitted.c: says what a copy lacks, and how to copy that. */
 #include <stdio.h>
 
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 
 enum { NAMES_SHOWN = 10, NAME_BYTES_SHOWN = 256 };

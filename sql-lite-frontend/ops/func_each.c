@@ -9,7 +9,7 @@
 #include <string.h>
 
 #include "engine/base/status.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "sql-lite-frontend/func/jsonb.h"
 #include "sql-lite-frontend/ops/rowsource.h"
 

@@ -12,13 +12,13 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/text/json.h"
 #include "index/kv/core/above.h"
-#include "sql-lite-frontend/exec/op.h"
-#include "sql-lite-frontend/pragma/catalog.h"
-#include "engine/value/json.h"
-#include "sql-lite-frontend/schema/connection.h"
-#include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/batch/vector_plan.h"
+#include "sql-lite-frontend/exec/op.h"
+#include "sql-lite-frontend/parse/sql_text.h"
+#include "sql-lite-frontend/pragma/catalog.h"
+#include "sql-lite-frontend/schema/connection.h"
 
 static const char *column_name(const struct table *table, const struct path *path, unsigned part)
 {

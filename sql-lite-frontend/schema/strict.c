@@ -11,7 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/decimal.h"
 #include "engine/base/status.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 #include "sql-lite-frontend/parse/token.h"
 
 enum { DATE_SIZE = 10, MINUTE_SIZE = 16, SECOND_SIZE = 19, TIMESTAMP_MOST = 29 };

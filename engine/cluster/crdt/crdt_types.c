@@ -1,8 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* crdt_types.c: the paths, actions and entries that each CRDT type allows. */
-#include "engine/base/utf8.h"
 #include "engine/cluster/crdt/crdt_operator.h"
 #include "engine/cluster/crdt/crdt_state.h"
+#include "engine/text/utf8.h"
 
 #define ALLOWS(action) (1u << SDB_CRDT_##action)
 

@@ -7,8 +7,8 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
-#include "engine/base/utf8.h"
 #include "engine/cluster/crdt/crdt_state.h"
+#include "engine/text/utf8.h"
 
 static sdb_status reserve_runs(const sdb_allocator *allocator, struct rga_runs *runs, size_t more)
 {

@@ -8,7 +8,7 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 sdb_status sdb__parquet_json_add(struct json_writer *w, const void *text, size_t size)
 {

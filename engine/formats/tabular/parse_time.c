@@ -13,7 +13,7 @@
 #include <time.h>
 
 #include "engine/base/ascii.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 
 enum { DATE_BYTES = 10, TIMESTAMP_BYTES = 19, FRACTION_DIGITS_MAX = 9, CENTURY_PIVOT = 69 };
 

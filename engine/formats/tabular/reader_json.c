@@ -7,7 +7,7 @@
  * member is tried before the hash table.
  */
 #include "engine/formats/tabular/row_reader.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 static const char *skip_spaces(const char *at, const char *end)
 {

@@ -6,7 +6,7 @@
 #include <stdbool.h>
 #include <sdb/import.h>
 
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 
 enum { DECODER_GROWTH = 3 }; /* output bytes per input byte, at most */
 

@@ -7,7 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 
 /* ---- URLs --------------------------------------------------------------------------------- */
 

@@ -10,8 +10,8 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/value/json.h"
-#include "engine/value/regex.h"
+#include "engine/text/json.h"
+#include "engine/text/regex.h"
 #include "index/document/jsonpath/jsonpath_tree.h"
 
 enum { CHECK_INTERVAL = 1 << 14, BYTES_A_STEP = 16, CACHED_REGEXES = 8 };

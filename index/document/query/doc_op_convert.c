@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* doc_op_convert.c: types, conversions and the parts of dates. All dates are in UTC. */
 #include "engine/base/c_locale.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 #include "index/document/query/doc_expr.h"
 #include "index/document/value/doc_extended.h"
 

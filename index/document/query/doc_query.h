@@ -10,7 +10,7 @@
 #define SDB_INDEX_DOCUMENT_DOC_QUERY_H
 
 #include "engine/base/status.h"
-#include "engine/value/regex.h"
+#include "engine/text/regex.h"
 #include "index/document/value/doc_json.h"
 
 enum {

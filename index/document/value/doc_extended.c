@@ -11,7 +11,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 #include "index/document/value/doc_number.h"
 
 /* ---- dates -------------------------------------------------------------------------------- */

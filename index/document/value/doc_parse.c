@@ -2,7 +2,7 @@
 /*
  * doc_parse.c: JSON text to encoded values, in one pass.
  *
- * The scanner of SQL's JSON functions (engine/value/json.h) reads and unescapes the tokens. ASCII
+ * The scanner of SQL's JSON functions (engine/text/json.h) reads and unescapes the tokens. ASCII
  * strings without escapes and short numbers take a faster path here.
  */
 #include "index/document/value/doc_json.h"
@@ -12,7 +12,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/formats/tabular/text_decoder.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_number.h"
 

@@ -7,7 +7,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_number.h"
 

@@ -9,7 +9,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "index/geo/geometry/geo_text.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */

@@ -16,8 +16,8 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "services/client/failover_client.h"
-#include "engine/value/json_fields.h"
 #include "services/cluster/discovery/service_catalog.h"
 
 enum { DEFAULT_POLL_MS = 5000, MAX_POLL_MS = 600000, REPLY_MS = 2000 };

@@ -4,7 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/discovery/discovery.h"
 
 enum { MIN_MS = 100, MAX_MS = 86400000, MAX_TIMEOUT_MS = 60000, MAX_THRESHOLD = 100 };

@@ -7,9 +7,9 @@
 #include <sdb/gossip.h>
 
 #include "engine/base/status.h"
-#include "services/core/api.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/peer/fanout.h"
+#include "services/core/api.h"
 
 /* It starts after the service that sets server->peers, and before those that use server->fanout. */
 extern const struct service sdb__service_gossip;

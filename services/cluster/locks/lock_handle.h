@@ -6,8 +6,8 @@
 #include <sdb/lock_client.h>
 #include <sdb/lock_table.h>
 
+#include "engine/text/text_writer.h"
 #include "services/client/failover_client.h"
-#include "services/core/text_writer.h"
 
 enum { LOCK_ENCODED_MAX = 3 * SDB_LOCK_NAME_MAX + 1, LOCK_PATIENCE_MS = 5000 };
 

@@ -3,9 +3,9 @@
 #include <inttypes.h>
 
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
-#include "services/core/json_schema.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/locks/locks.h"
+#include "services/core/json_schema.h"
 
 enum { DEFAULT_TTL_MS = 15000, MIN_TTL_MS = 100, DEFAULT_LIMIT = 1000, MAX_LIMIT = 10000 };
 

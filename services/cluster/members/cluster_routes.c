@@ -4,8 +4,8 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
-#include "engine/value/json_fields.h"
 #include "services/core/sharded.h"
 
 enum { ID_TEXT = 17, MIN_ID_PREFIX = 4 };

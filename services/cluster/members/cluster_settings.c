@@ -6,8 +6,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
-#include "engine/value/json_fields.h"
 #include "services/core/log.h"
 
 #define MIB (UINT64_C(1) << 20)

@@ -14,7 +14,7 @@
 
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/shard/group_store.h"
 
 enum { INTEGER_TEXT_BYTES = 24 };

@@ -3,9 +3,9 @@
 #ifndef SDB_SERVICES_CLUSTER_SHARD_SHARD_SERVICE_H
 #define SDB_SERVICES_CLUSTER_SHARD_SHARD_SERVICE_H
 
-#include "services/core/api.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/shard/shard_host.h"
+#include "services/core/api.h"
 
 extern const struct service sdb__service_shard;
 

@@ -4,7 +4,7 @@
 #define SDB_SERVICES_CLUSTER_SHARD_SHARD_WIRE_H
 
 #include "engine/cluster/shard/shard_table.h"
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 
 enum {
     SHARD_MAX_KEY = 4096,

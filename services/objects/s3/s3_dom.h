@@ -3,7 +3,7 @@
 #ifndef SDB_SERVICES_OBJECTS_S3_S3_DOM_H
 #define SDB_SERVICES_OBJECTS_S3_S3_DOM_H
 
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 
 enum { XML_MAX_BYTES = 4 << 20, XML_MAX_ELEMENTS = 60000 };
 

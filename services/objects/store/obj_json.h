@@ -5,7 +5,7 @@
 
 #include <sdb/objects.h>
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 static inline const char *obj_versioning_name(sdb_versioning versioning)
 {

@@ -2,7 +2,7 @@
 /* obj_rules.c: lifecycle rules. Expiry wins over a transition, and a later transition wins. */
 #include "services/objects/store/obj_rules.h"
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 #define NEVER UINT64_MAX
 

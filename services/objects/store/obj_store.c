@@ -3,7 +3,7 @@
 #include "services/objects/store/obj_store.h"
 
 #include "engine/base/clock.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "index/kv/core/txn_state.h"
 #include "index/model/model_transact.h"
 

@@ -5,7 +5,7 @@
 
 #include <sdb/changes.h>
 
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 
 enum { FEED_NAMES_MAX = 64 };
 

@@ -8,12 +8,12 @@
 #include "engine/base/status.h"
 #include "engine/net/list.h"
 #include "engine/net/websocket.h"
+#include "engine/text/json_fields.h"
+#include "services/cluster/peer/fanout.h"
 #include "services/core/api.h"
 #include "services/core/jobs.h"
-#include "engine/value/json_fields.h"
 #include "services/core/metrics.h"
 #include "services/core/topics.h"
-#include "services/cluster/peer/fanout.h"
 
 #define LIVE_SHUTDOWN "the server is shutting down"
 

@@ -11,7 +11,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 enum { LENGTH_DIGITS_MAX = 18 };
 

@@ -13,7 +13,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "engine/value/value.h"
 
 enum { INFLUX_NAME_MAX = 255, INFLUX_NAME_PARTS = 3 };

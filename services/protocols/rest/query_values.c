@@ -8,7 +8,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 #define MAX_SAFE_INTEGER ((INT64_C(1) << 53) - 1)
 

@@ -14,9 +14,9 @@
 
 #include <sdb/sql.h>
 
-#include "engine/value/json.h"
+#include "engine/text/json.h"
+#include "engine/text/text_writer.h"
 #include "engine/value/value.h"
-#include "services/core/text_writer.h"
 
 /* Text and bytes are allocated in the arena. true and false are 1 and 0. Fails with SDB_INVALID. */
 sdb_status sdb__query_value_read(struct json json, struct arena *arena, struct value *out_value);

@@ -4,8 +4,8 @@
 #include <sdb/doc.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/protocols/rest/rest.h"
 
 enum { COLLECTION, INDEX_NAME }; /* the captures */

@@ -10,8 +10,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/protocols/rest/rest.h"
 

@@ -4,8 +4,8 @@
 #include <openssl/crypto.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/core/log.h"
 #include "services/core/metrics.h"
 #include "services/core/token_store.h"

@@ -7,8 +7,8 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/core/json_schema.h"
 #include "services/replication/crdt/crdt_service.h"
 

@@ -5,9 +5,9 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/cluster/crdt/crdt_operator.h"
-#include "engine/value/json_fields.h"
-#include "services/replication/crdt/crdt_service.h"
+#include "engine/text/json_fields.h"
 #include "services/protocols/rest/query_values.h"
+#include "services/replication/crdt/crdt_service.h"
 
 /* ---- updates ------------------------------------------------------------------------------ */
 

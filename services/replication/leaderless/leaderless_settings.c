@@ -5,8 +5,8 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/net/tls.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/members/cluster.h"
-#include "engine/value/json_fields.h"
 #include "services/core/log.h"
 #include "services/replication/leaderless/leaderless.h"
 

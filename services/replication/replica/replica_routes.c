@@ -5,7 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/core/metrics.h"
 #include "services/replication/replica/replica_state.h"
 

@@ -6,7 +6,7 @@
 #include <sdb/replica.h>
 #include <sdb/replication.h>
 
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 
 #define PULL_PATH "/v1/replica/pull"
 #define FENCE_PATH "/v1/replica/fence"

@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* balancer_routes.c: /v1/balancer. A change only writes the database; each node then reloads it. */
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
-#include "services/web/balancer/balancer_parts.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
 #include "services/core/json_schema.h"
+#include "services/web/balancer/balancer_parts.h"
 
 enum { MAX_DEFINITIONS = 1000 }; /* of each kind */
 

@@ -6,7 +6,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/net/http_parser.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 #define COUNT_OF(array) (sizeof(array) / sizeof *(array))
 

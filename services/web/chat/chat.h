@@ -7,11 +7,11 @@
 
 #include "engine/guard/rate.h"
 #include "engine/net/websocket.h"
-#include "engine/value/json_fields.h"
-#include "services/web/chat/chat_store.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api.h"
 #include "services/core/metrics.h"
 #include "services/core/topics.h"
+#include "services/web/chat/chat_store.h"
 
 enum {
     CHAT_TEXT_MAX = 16 * 1024,

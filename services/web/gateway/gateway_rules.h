@@ -9,7 +9,7 @@
 #include <sdb/guard.h>
 
 #include "engine/net/http.h"
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 #include "services/web/gateway/jwt.h"
 
 enum {

@@ -10,7 +10,7 @@
 
 #include <openssl/types.h>
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 enum { JWT_MAX_KEYS = 16, JWT_MAX_BYTES = 16 * 1024 };
 

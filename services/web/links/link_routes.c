@@ -4,7 +4,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/core/json_schema.h"
 #include "services/web/links/links_service.h"
 

@@ -8,9 +8,9 @@
 #include <inttypes.h>
 #include <math.h>
 
-#include "engine/base/utf8.h"
 #include "engine/formats/tabular/cell_parse.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
+#include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
 #include "services/web/search/search_index.h"
 

@@ -7,10 +7,10 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
+#include "engine/text/text_writer.h"
 #include "index/inverted/search/text_api.h"
 #include "services/core/slice_compare.h"
-#include "services/core/text_writer.h"
 
 enum {
     SEARCH_NAME_MAX = 64,

@@ -2,8 +2,8 @@
 /* search_parameters.c: reads the query string of a search. */
 #include <inttypes.h>
 
-#include "engine/base/utf8.h"
 #include "engine/net/url.h"
+#include "engine/text/utf8.h"
 #include "services/web/search/search_query.h"
 
 static sdb_status read_count(const char *name, const char *value, int64_t max, uint64_t *out)

@@ -6,7 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/c_locale.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/web/translate/protobuf.h"
 

@@ -11,7 +11,7 @@
 #define SDB_SERVICES_WEB_TRANSLATE_TRANSLATE_H
 
 #include "engine/net/http.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "services/core/service.h"
 
 struct backend_pool;

@@ -5,9 +5,9 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
+#include "engine/text/text_writer.h"
 #include "services/core/slice_compare.h"
-#include "services/core/text_writer.h"
 
 enum { TRANSLATE_MAX_REPLY = 32 << 20 };
 

@@ -7,7 +7,7 @@
 
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 static const char not_a_number[] = "{\"$numberDouble\":\"NaN\"}";
 

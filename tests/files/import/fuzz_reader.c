@@ -11,7 +11,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/decimal.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "tests/files/import/scratch_file.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

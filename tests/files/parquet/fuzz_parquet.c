@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "engine/formats/parquet/parquet_reader.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
+#include "engine/text/text_writer.h"
 #include "services/core/settings.h"
-#include "services/core/text_writer.h"
 
 struct test_server served;
 

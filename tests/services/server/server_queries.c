@@ -7,7 +7,7 @@
 #include <unistd.h>
 
 #include "engine/base/clock.h"
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 #include "tests/services/server/server_fixture.h"
 
 #define SQL(token, json) client_call(token, "POST /v1/sql", json)

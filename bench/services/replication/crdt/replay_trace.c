@@ -14,7 +14,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 enum { AUTHORS_MAX = 8, RUNS = 3 };
 

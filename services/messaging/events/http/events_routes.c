@@ -7,8 +7,8 @@
  */
 #include <inttypes.h>
 
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/core/json_schema.h"
 #include "services/core/request_write.h"
 #include "services/core/write_batch.h"

@@ -10,9 +10,9 @@
 #include <stdlib.h>
 
 #include "engine/base/ascii.h"
-#include "engine/value/json_fields.h"
-#include "sql-lite-frontend/ddl/rename.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/events/sql/projection.h"
+#include "sql-lite-frontend/ddl/rename.h"
 
 enum { PLACEHOLDER_MAX = 64, SCHEMA_STATEMENTS_MAX = 100 };
 

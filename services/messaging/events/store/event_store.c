@@ -2,12 +2,12 @@
 /* event_store.c: transactions, keys and records in the keyspace of events. */
 #include "services/messaging/events/store/event_store.h"
 
-#include "engine/base/utf8.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
+#include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/txn_state.h"
-#include "index/model/model_transact.h"
 #include "index/model/commit_signal.h"
+#include "index/model/model_transact.h"
 
 enum { RECORD_FORMAT = 1, RECORD_TEXTS = 4, RECORD_HEAD_MAX = 21, NUMBER_BYTES = 8 };
 

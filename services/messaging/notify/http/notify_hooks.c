@@ -8,7 +8,7 @@
 
 #include "engine/base/status.h"
 #include "engine/net/url.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/notify/http/notify_crypto.h"
 #include "services/messaging/notify/http/notify_service.h"
 

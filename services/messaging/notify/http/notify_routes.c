@@ -2,8 +2,8 @@
 /* notify_routes.c: /v1/notifications. Writes run in a write batch, and reads on a worker. */
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/core/json_schema.h"
 #include "services/core/write_batch.h"
 #include "services/messaging/notify/http/notify_crypto.h"

@@ -2,7 +2,7 @@
 /* notify_preferences.c: opt-outs, which are strings "CATEGORY/PROVIDER", and quiet hours. */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/value/time_zone.h"
+#include "engine/text/time_zone.h"
 #include "services/messaging/notify/store/notify_store.h"
 
 enum { MAX_OPT_OUTS = 256, DAY_S = 86400, MAX_TRANSITIONS = 8 };

@@ -6,8 +6,8 @@
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "services/messaging/notify/store/notify_template.h"
 

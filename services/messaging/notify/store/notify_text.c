@@ -6,8 +6,8 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
-#include "engine/base/utf8.h"
 #include "engine/remote/s3/s3_text.h"
+#include "engine/text/utf8.h"
 
 static char *allocate(struct notify_pool *pool, size_t size)
 {

@@ -11,7 +11,7 @@
 #include <sdb/kv.h>
 
 #include "engine/base/mem.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 struct notify_pool {
     struct arena arena;

@@ -10,7 +10,7 @@
 #define SDB_SERVICES_MESSAGING_QUEUE_STORE_MQ_H
 
 #include "engine/base/bytes.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/queue/store/outbox.h"
 
 enum {

@@ -6,7 +6,7 @@
 
 #include "engine/base/status.h"
 #include "engine/net/url.h"
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/saga/http/saga_service.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */

@@ -3,8 +3,8 @@
 #include <sdb/saga_json.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/core/json_schema.h"
 #include "services/messaging/saga/http/saga_service.h"
 

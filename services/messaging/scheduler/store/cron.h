@@ -5,7 +5,7 @@
 
 #include <stdbool.h>
 
-#include "engine/value/time_zone.h"
+#include "engine/text/time_zone.h"
 
 #define CRON_NEVER INT64_MAX
 enum { CRON_TEXT_MAX = 512 };

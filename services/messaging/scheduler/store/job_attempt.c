@@ -12,7 +12,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "services/messaging/queue/store/outbox.h"
 #include "services/messaging/scheduler/store/job_spec.h"
 

@@ -5,7 +5,7 @@
 
 #include <sdb/scheduler.h>
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 /* The strings are in the arena. sdb_job_schedule checks the limits. */
 sdb_status sdb__job_from_json(struct json object, struct arena *arena, sdb_job *out_spec);

@@ -7,7 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "services/messaging/scheduler/store/cron.h"
 
 #define DURATION_MAX_MS (3650 * JOB_DAY_MS)

@@ -3,7 +3,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 #include "index/model/data_kind.h"
 #include "services/messaging/topic/store/topic_json.h"
 #include "sql-lite-frontend/api/builtin.h"

@@ -5,7 +5,7 @@
 
 #include <sdb/topic.h>
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 
 sdb_status sdb__topic_parse_options(struct json object, sdb_topic_options *out_options);
 /* The bytes of a string, or the text of any other value. They are in the JSON or in the arena. */

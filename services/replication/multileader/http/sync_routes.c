@@ -6,8 +6,8 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/api_job.h"
-#include "engine/value/json_fields.h"
 #include "services/replication/multileader/http/sync_service.h"
 
 enum { KEYSPACE, KEY }; /* the captures */

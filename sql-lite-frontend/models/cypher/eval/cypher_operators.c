@@ -2,7 +2,7 @@
 /* cypher_operators.c: the arithmetic, string and list operators. Integer overflow is an error. */
 #include <math.h>
 
-#include "engine/value/regex.h"
+#include "engine/text/regex.h"
 #include "sql-lite-frontend/models/cypher/eval/cypher_eval.h"
 
 /* ---- arithmetic --------------------------------------------------------------------------- */

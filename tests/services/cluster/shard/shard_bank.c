@@ -10,7 +10,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "engine/value/json_fields.h"
+#include "engine/text/json_fields.h"
 #include "tests/services/cluster/shard/shard_sim.h"
 
 enum { ACCOUNTS = 12, BALANCE = 100, CLIENTS = 6, CHAOS_MS = 2000, MAX_TRANSFERS = 4096 };

@@ -6,7 +6,7 @@
  */
 #include <stdlib.h>
 
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 #include "services/messaging/events/http/events_service.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

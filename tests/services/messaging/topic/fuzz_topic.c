@@ -2,9 +2,9 @@
 /* fuzz_topic.c: the input as stored records, as JSON, and as Redis stream commands. */
 #include <stdlib.h>
 
-#include "engine/value/json_scan.h"
-#include "services/protocols/resp/resp_stream.h"
+#include "engine/text/json_scan.h"
 #include "services/messaging/topic/http/topic_service.h"
+#include "services/protocols/resp/resp_stream.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

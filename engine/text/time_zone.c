@@ -6,7 +6,7 @@
  * The data lists the transitions between offsets. The footer is a POSIX TZ string, such as
  * "CET-1CEST,M3.5.0,M10.5.0/3", which applies after the last transition.
  */
-#include "engine/value/time_zone.h"
+#include "engine/text/time_zone.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +17,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
-#include "engine/value/calendar.h"
+#include "engine/text/calendar.h"
 
 #ifndef SDB_ZONEINFO_DIR
 #define SDB_ZONEINFO_DIR "/usr/share/zoneinfo"

@@ -5,8 +5,8 @@
  * A zone is immutable, so threads may share it. Nothing is cached: loading reads one small file,
  * and an update of tzdata needs no restart. Times are Unix seconds in the years 1 to 10000.
  */
-#ifndef SDB_ENGINE_VALUE_TIME_ZONE_H
-#define SDB_ENGINE_VALUE_TIME_ZONE_H
+#ifndef SDB_ENGINE_TEXT_TIME_ZONE_H
+#define SDB_ENGINE_TEXT_TIME_ZONE_H
 
 #include <sdb/db.h>
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* utf8.h: strict validation of UTF-8. */
-#ifndef SDB_ENGINE_BASE_UTF8_H
-#define SDB_ENGINE_BASE_UTF8_H
+#ifndef SDB_ENGINE_TEXT_UTF8_H
+#define SDB_ENGINE_TEXT_UTF8_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -8,8 +8,8 @@
  *
  * A regex holds the result of its last match, so one thread may use it at a time.
  */
-#ifndef SDB_ENGINE_VALUE_REGEX_H
-#define SDB_ENGINE_VALUE_REGEX_H
+#ifndef SDB_ENGINE_TEXT_REGEX_H
+#define SDB_ENGINE_TEXT_REGEX_H
 
 #include <stdbool.h>
 #include <sdb/kv.h>

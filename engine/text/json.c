@@ -1,10 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* json.c: RFC 8259, to the letter. */
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 #include <string.h>
 
-#include "engine/value/json_scan.h"
+#include "engine/text/json_scan.h"
 #include "engine/value/value.h"
 
 static void skip_blanks(const uint8_t **at, const uint8_t *end)

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* json_scan.h: skips the ordinary bytes of a JSON string, 8 at a time. */
-#ifndef SDB_ENGINE_VALUE_JSON_SCAN_H
-#define SDB_ENGINE_VALUE_JSON_SCAN_H
+#ifndef SDB_ENGINE_TEXT_JSON_SCAN_H
+#define SDB_ENGINE_TEXT_JSON_SCAN_H
 
 #include <stdbool.h>
 

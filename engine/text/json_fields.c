@@ -1,13 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* json_fields.c: typed access to the members of a JSON object, over engine/value/json.h. */
-#include "engine/value/json_fields.h"
+/* json_fields.c: typed access to the members of a JSON object, over engine/text/json.h. */
+#include "engine/text/json_fields.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/base/utf8.h"
+#include "engine/text/utf8.h"
 
 sdb_status sdb__fields_parse(const void *text, size_t size, struct json *out_value)
 {

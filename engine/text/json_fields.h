@@ -5,13 +5,13 @@
  * Mistakes are SDB_INVALID, with a message that names the member. A member that is absent or null
  * leaves the output unchanged.
  */
-#ifndef SDB_ENGINE_VALUE_JSON_FIELDS_H
-#define SDB_ENGINE_VALUE_JSON_FIELDS_H
+#ifndef SDB_ENGINE_TEXT_JSON_FIELDS_H
+#define SDB_ENGINE_TEXT_JSON_FIELDS_H
 
 #include <sdb/kv.h>
 
 #include "engine/base/mem.h"
-#include "engine/value/json.h"
+#include "engine/text/json.h"
 
 struct json_field {
     const char *name;

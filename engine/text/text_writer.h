@@ -4,8 +4,8 @@
  *
  * A failure to allocate is remembered, and later writes are ignored, so the caller checks once.
  */
-#ifndef SDB_SERVICES_CORE_TEXT_WRITER_H
-#define SDB_SERVICES_CORE_TEXT_WRITER_H
+#ifndef SDB_ENGINE_TEXT_TEXT_WRITER_H
+#define SDB_ENGINE_TEXT_TEXT_WRITER_H
 
 #include <sdb/kv.h>
 #include <stdbool.h>

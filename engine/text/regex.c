@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* regex.c: the PCRE2 binding. It uses the interpreter: the JIT ignores two of the limits. */
-#include "engine/value/regex.h"
+#include "engine/text/regex.h"
 
 #include "engine/base/mem.h"
 #include "engine/base/status.h"

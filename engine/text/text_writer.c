@@ -1,15 +1,15 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* text_writer.c: appends text, numbers and JSON strings to a growing buffer. */
-#include "services/core/text_writer.h"
+#include "engine/text/text_writer.h"
 
 #include <math.h>
 #include <openssl/evp.h>
 #include <stdarg.h>
 
 #include "engine/base/c_locale.h"
-#include "engine/formats/tabular/text_decoder.h"
-#include "engine/value/json.h"
-#include "engine/value/json_scan.h"
+#include "engine/text/json.h"
+#include "engine/text/json_scan.h"
+#include "engine/text/utf8.h"
 
 /* Returns room for `size` more bytes, or NULL. */
 static uint8_t *reserve(struct text_writer *out, size_t size)
