@@ -3,10 +3,10 @@
 #include "engine/text/text_writer.h"
 
 #include <math.h>
-#include <openssl/evp.h>
 #include <stdarg.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/text/base64.h"
 #include "engine/text/json.h"
 #include "engine/text/json_scan.h"
 #include "engine/text/utf8.h"
@@ -107,17 +107,11 @@ void sdb__write_string(struct text_writer *out, const void *text, size_t size)
 
 void sdb__write_base64(struct text_writer *out, const void *data, size_t size)
 {
-    enum { PIECE = 3 << 14 }; /* a multiple of 3, so that only the last piece is padded */
-    const uint8_t *bytes = data;
+    char *room;
 
     write_text(out, "\"");
-    for (size_t at = 0; at < size; at += PIECE) {
-        const size_t length = size - at < PIECE ? size - at : PIECE;
-        uint8_t *room = reserve(out, (length + 2) / 3 * 4 + 1);
-
-        if (!room) return;
-        out->buffer.size += (size_t)EVP_EncodeBlock(room, bytes + at, (int)length);
-    }
+    room = (char *)reserve(out, BASE64_LENGTH(size) + 1);
+    if (room) out->buffer.size += sdb__base64_write(data, size, room);
     write_text(out, "\"");
 }
 
