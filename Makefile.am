@@ -220,7 +220,7 @@ include bench/services/web/search/local.am
 include bench/services/web/links/local.am
 include bench/services/web/chat/local.am
 include examples/local.am
-include docs/guide/local.am
+include docs/local.am
 include debian/local.am
 # Included even without libcheck, because `make dist` takes its list of files from them.
 include tests/lib/local.am

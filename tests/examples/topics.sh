@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# topics.sh: docs/topics.md names code, tests and a benchmark for all 52 topics, and they exist.
+# topics.sh: docs/design/roadmap-coverage.md names code, tests and a benchmark for all 52 topics, and they exist.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 
@@ -36,7 +36,7 @@ for (grep { /^\| \d/ } <$rows>) {
 END
 }
 
-page=$top/docs/topics.md
+page=$top/docs/design/roadmap-coverage.md
 is "$(awk '/^\| [0-9]/ { print $2 }' "$page" | uniq)" "$(seq 52)" "the topics are 1 to 52"
 is "$(problems "$page" 2>&1)" "" "each has code, tests and a benchmark that exist"
 

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sql_objects.c: the bucket_ and object_ functions of docs/objects.md. */
+/* sql_objects.c: the bucket_ and object_ functions of docs/objects/objects.md. */
 #include <stdio.h>
 
 #include "engine/base/status.h"

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* func_geo.c: the table of the ST_ functions. docs/geo.md is their reference. */
+/* func_geo.c: the table of the ST_ functions. docs/models/geo.md is their reference. */
 #include "index/geo/geometry/geos_bridge.h"
 #include "index/geo/geometry/measure.h"
 #include "sql-lite-frontend/expr/sql_feature.h"

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * test_isolation.c: the anomalies by which isolation levels are told apart, and which of them can
- * come about: the table in docs/guide/02-transactions.md, run.
+ * come about: the table in docs/engine/transactions.md, run.
  *
  * Each scenario interleaves two or three transactions over accounts 1 = 10 and 2 = 20 and says
  * whether the anomaly came about; the table says whether it may. A scenario that must not come
@@ -400,7 +400,7 @@ START_TEST(the_guide_says_the_same)
     unsigned found = 0;
     FILE *guide;
 
-    (void)snprintf(path, sizeof path, "%s/docs/guide/02-transactions.md", srcdir ? srcdir : ".");
+    (void)snprintf(path, sizeof path, "%s/docs/engine/transactions.md", srcdir ? srcdir : ".");
     guide = fopen(path, "r");
     ck_assert_msg(guide != NULL, "%s cannot be read", path);
     while (fgets(line, sizeof line, guide))

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* server_safety.c: the rules under "Security" in docs/server.md. */
+/* server_safety.c: the rules under "Security" in docs/server/server.md. */
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>

@@ -47,7 +47,7 @@ def every_kind_is_covered_and_documented():
         assert any(item.endswith(kind.item) for item in ITEMS[name]), (name, ITEMS[name])
         assert bool(CONTENTS[name]) == bool(kind.query or kind.keyspaces), name
     documented = {}
-    for line in (TOP / "docs/guide/05-operations.md").read_text().splitlines():
+    for line in (TOP / "docs/engine/operations.md").read_text().splitlines():
         cells = [cell.strip() for cell in line.split("|")[1:-1]]
         for name in re.findall("`(.*?)`", cells[0]) if len(cells) == 8 else []:
             documented[name] = [cell == "yes" for cell in cells[1:5]]

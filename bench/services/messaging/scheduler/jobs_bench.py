@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-"""Usage: jobs_bench.py SDB WAITING. Prints the lateness of jobs; see docs/scheduler.md."""
+"""Usage: jobs_bench.py SDB WAITING. Prints the lateness of jobs; see docs/messaging/scheduler.md."""
 import json
 import os
 import re

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sql_jobs.c: the SQL functions of the scheduler. See docs/scheduler.md. */
+/* sql_jobs.c: the SQL functions of the scheduler. See docs/messaging/scheduler.md. */
 #include <stdio.h>
 
 #include "engine/base/clock.h"

@@ -166,7 +166,7 @@ STREAM_TEMPLATES = ["xadd $S $A $f $v"] * 20 + """xgroup create $S $G $I mkstrea
 |xread block 1 streams $S $|xread block $N streams $S $S $I|xread noack streams $S $I|keys $p
 |xclaim $S $G $f 0 $I idle 200000000 retrycount $N lastid $I|del $S|type $S|rename $S $S|flushdb
 |expireat $S $t|expiretime $S|get $S|hlen $S|dbsize|select $s""".replace("\n", "").split("|")
-# Times, and the fields of XINFO that docs/redis.md lists as different.
+# Times, and the fields of XINFO that docs/server/redis.md lists as different.
 UNCOMPARED = {b"idle", b"radix-tree-keys", b"radix-tree-nodes", b"entries-read", b"lag"}
 
 

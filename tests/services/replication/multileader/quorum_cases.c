@@ -152,7 +152,7 @@ START_TEST(a_context_replaces_only_what_was_read)
 }
 END_TEST
 
-/* The anomaly that docs/leaderless.md describes: R + W > N is not linearizable. */
+/* The anomaly that docs/replication/leaderless.md describes: R + W > N is not linearizable. */
 START_TEST(a_failed_write_can_appear_and_vanish_again)
 {
     struct quorum_sim sim;
