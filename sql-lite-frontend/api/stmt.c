@@ -416,7 +416,10 @@ static sdb_status begin_reading(struct sdb_stmt *s)
     s->run.told = s->sql->changes;
     s->run.total_changes = s->sql->total_changes;
     s->run.last_rowid = s->sql->last_rowid;
-    /* A guest's small result is read at once, so that it survives the owner (docs/engine/processes.md). */
+    /*
+     * A guest's small result is read at once, so that it survives the owner
+     * (docs/engine/processes.md).
+     */
     s->want = s->own_txns && s->sql->databases[DATABASE_MAIN].epoch ? ROWS : 1;
     if (!s->rows) return SDB_OK;
     s->rows->count = 0;

@@ -1,8 +1,8 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# guide.sh: the shell lines of docs/guide do what the guide says.
+# guide.sh: the shell lines of docs/ do what the manual says.
 #
-# blocks.sh describes the markup. The blocks of one chapter share a folder.
+# blocks.sh describes the markup. The blocks of one page share a folder.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 . "$top/tests/examples/blocks.sh"
@@ -10,11 +10,12 @@ slow_under_sanitizers
 PATH=${sdb%/*}:$PATH
 export PATH
 
-for chapter in "$top"/docs/guide/*.md; do
+for chapter in "$top"/docs/*.md "$top"/docs/*/*.md; do
+    grep -q '^```sh run' "$chapter" || continue
     name=$(basename "$chapter" .md)
     mkdir "$name" && cd "$name" && cp "$top/examples/01-hello.c" . || exit 1
     run_page "$chapter"
     cd "$work" || exit 1
 done
-ok "there were blocks to run" test "$claims" -gt 10
+ok "there were blocks to run" test "$claims" -gt 100
 done_testing

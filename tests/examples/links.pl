@@ -10,7 +10,7 @@ use warnings;
 use File::Basename qw(dirname);
 
 my $folders = qr{\.ci|bench|build-aux|debian|docs|engine|examples|include|index|m4|sql-lite-frontend
-                 |tests|tools|wal}x;
+                 |services|tests|tools|wal}x;
 
 # The text of a page, with fenced blocks blanked.
 sub prose {

@@ -18,6 +18,10 @@ is "$status:$err" 0: "the pages can be read"
 invented='^[.]/CONTRIBUTING[.]md: missing path ((engine|tests)/net|tests/fuzz/.*fuzz_wal)'
 is "$(printf '%s\n' "$out" | grep -Ev "$invented")" "" "all links and paths resolve"
 
+unlisted=$(sed -En '\,^[.]/docs/(design/|format/|README),d; s,^[.]/docs/,,p' pages |
+    while read -r page; do grep -qF "]($page)" "$top/docs/README.md" || echo "$page"; done)
+is "$unlisted" "" "the index lists every page of the manual"
+
 mkdir docs
 cat >docs/page.md <<'END'
 # A `heading`

@@ -1,6 +1,7 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# topics.sh: docs/design/roadmap-coverage.md names code, tests and a benchmark for all 52 topics, and they exist.
+# topics.sh: docs/design/roadmap-coverage.md names code, tests and a benchmark for all 52 topics,
+# and they exist.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 

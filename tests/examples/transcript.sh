@@ -1,6 +1,6 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# transcript.sh: the block "```console" of docs/guide/07-sql.md is what a terminal shows.
+# transcript.sh: the block "```console" of docs/sql.md is what a terminal shows.
 #
 # It begins with `$ cat FILE`, whose lines make that file, and goes on with `$ sdb FILE`. What
 # stands behind a prompt is typed once that prompt has come. … stands for anything within a line.
@@ -13,7 +13,7 @@ awk '/^```/ { inside = $0 == "```console"; next }
     !inside { next }
     /^[$] cat / { to = $3; next }
     /^[$] sdb / { print $3 >"file"; to = "promised"; next }
-    { print >to }' "$top/docs/guide/07-sql.md"
+    { print >to }' "$top/docs/sql.md"
 sed -En "s/$prompt//p" promised >keys
 ok "there is something to type" test "$(wc -l <keys)" -gt 10
 

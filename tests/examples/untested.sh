@@ -1,9 +1,9 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
-# untested.sh: every command in a code block of the README or the guide is run by a test.
+# untested.sh: every command in a code block of the README or a walk-through is run by a test.
 #
 # readme.sh and guide.sh run the "sh run" blocks, and transcript.sh runs the one "console" block of
-# chapter 7. Apart from C and expected output, any other line of code must be listed below.
+# docs/sql.md. Apart from C and expected output, any other line of code must be listed below.
 . "${srcdir:-.}/tests/lib/tap.sh"
 slow_under_sanitizers
 
@@ -13,18 +13,21 @@ cat >exceptions <<'END'
 ./bootstrap run	tests/examples/bootstrap.sh
 END
 
-# untested FILE...: prints each line of code that no test runs.
+# untested FILE...: prints each line of code that no test runs. In a page that has a
+# walk-through, the later sections are its reference, whose blocks show syntax.
 untested()
 {
     awk '
         NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }
-        FNR == 1 { inside = indented = consoles = 0; last = previous = "" }
+        FNR == 1 { inside = indented = consoles = walked = reference = 0; last = previous = "" }
+        !inside && /^## / { reference = walked; if ($0 == "## Walk-through") walked = 1 }
+        reference { next }
         inside && /^ *(```|~~~)/ { inside = 0; last = ""; next }
         /^ *(```|~~~)/ {
             inside = 1
             covered = /^```(c|sh run( (cc|python|libcurl|server|sqlite))?)$/ ||
                 (/^```output$/ && previous ~ /^```sh run/) ||
-                (/^```console$/ && FILENAME ~ /07-sql[.]md$/ && ++consoles == 1)
+                (/^```console$/ && FILENAME ~ /sql[.]md$/ && ++consoles == 1)
             previous = $0
             next
         }
@@ -36,7 +39,12 @@ untested()
         }' exceptions "$@"
 }
 
-is "$(untested "$top/README.md" "$top"/docs/guide/*.md)" "" "every command is tested"
+set -- "$top/README.md"
+for page in "$top"/docs/*.md "$top"/docs/*/*.md; do
+    if grep -Eq '^(## Walk-through|```sh run)' "$page"; then set -- "$@" "$page"; fi
+done
+ok "the walk-throughs were found" test $# -gt 30
+is "$(untested "$@")" "" "every command is tested"
 
 while IFS=$(printf '\t') read -r command runner; do
     ok "the README still has $command" grep -qF "$command " "$top/README.md"
@@ -49,4 +57,6 @@ for fence in '' sh bash console text output 'sh run unknown'; do
 done
 printf 'Run:\n\n    sdb help\n' >page.md
 is "$(untested page.md)" "page.md:3:     sdb help" "an indented block is reported"
+printf '## Walk-through\n\n    one\n\n## Syntax\n\n    two\n' >page.md
+is "$(untested page.md)" "page.md:3:     one" "only the reference may have untested blocks"
 done_testing

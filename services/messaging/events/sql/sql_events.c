@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sql_events.c: the SQL functions of the event store and its projections (docs/messaging/events.md). */
+/*
+ * sql_events.c: the SQL functions of the event store and its projections
+ * (docs/messaging/events.md).
+ */
 #include <stdio.h>
 
 #include "index/model/data_kind.h"

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sql_queue.c: the queue_ functions of docs/messaging/queues.md. Argument 0 is the name of the queue. */
+/*
+ * sql_queue.c: the queue_ functions of docs/messaging/queues.md. Argument 0 is the name of the
+ * queue.
+ */
 #include "engine/base/status.h"
 #include "index/model/data_kind.h"
 #include "services/messaging/queue/store/mq.h"

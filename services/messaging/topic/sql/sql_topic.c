@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* sql_topic.c: the topic_ functions of docs/messaging/topics.md. Argument 0 is the name of the topic. */
+/*
+ * sql_topic.c: the topic_ functions of docs/messaging/topics.md. Argument 0 is the name of the
+ * topic.
+ */
 #include <stdio.h>
 
 #include "engine/base/status.h"
