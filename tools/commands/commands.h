@@ -8,7 +8,7 @@
 #include <sdb/kinds.h>
 
 #include "tools/common/args.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 #include "tools/output/render.h"
 
 /* All of them, ended by one without a name. */

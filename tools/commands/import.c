@@ -24,7 +24,7 @@
 #include "tools/common/progress.h"
 #include "tools/formats/rows.h"
 #include "tools/formats/sqlitefile.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 
 #define POLL      256
 #define BAD_SHOWN 10 /* bad rows that are named one by one */

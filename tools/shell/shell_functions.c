@@ -16,7 +16,7 @@
 #include <sdb/function.h>
 
 #include "tools/common/source.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 #include "tools/shell/regexp_match.h"
 #include "tools/shell/shell.h"
 

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "tools/commands/models/column/column_batch.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 #include "tools/shell/shell.h"
 
 enum { ASCII_UNIT_SEPARATOR = 0x1f, ASCII_RECORD_SEPARATOR = 0x1e };

@@ -16,7 +16,7 @@
 
 #include "tools/common/bytebuf.h"
 #include "tools/common/encode.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 
 enum { BATCH_ROWS = 20000 };
 

@@ -10,7 +10,7 @@
 
 #include "tools/common/target.h"
 #include "tools/commands/models/document/cmd_doc.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 
 enum { BATCH_DOCUMENTS = 1024, BATCH_BYTES = 1 << 20 };
 

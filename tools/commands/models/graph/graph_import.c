@@ -13,7 +13,7 @@
 #include "tools/commands/models/graph/graph_file.h"
 #include "tools/commands/models/graph/graph_transfer.h"
 #include "tools/commands/models/graph/node_keys.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 
 enum { LABELS_MAX = 256, SKIPS_SHOWN = 10, TXN_MEMORY_BYTES = 512 * 1024 * 1024 };
 

@@ -5,7 +5,7 @@
 #include <unistd.h>
 
 #include "tools/common/bytebuf.h"
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 #include "tools/commands/models/series/series_transfer.h"
 
 static bool ends_with(const char *text, const char *end)

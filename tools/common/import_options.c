@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* import_options.c: passes flags to sdb_import_set, and prints what the reader reports. */
-#include "tools/commands/files/import/import_options.h"
+#include "tools/common/import_options.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* import_options.h: the reader's flags, notices and progress bar, for every kind of import. */
-#ifndef SDB_TOOLS_COMMANDS_FILES_IMPORT_IMPORT_OPTIONS_H
-#define SDB_TOOLS_COMMANDS_FILES_IMPORT_IMPORT_OPTIONS_H
+#ifndef SDB_TOOLS_COMMON_IMPORT_OPTIONS_H
+#define SDB_TOOLS_COMMON_IMPORT_OPTIONS_H
 
 #include <sdb/import.h>
 
