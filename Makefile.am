@@ -66,6 +66,7 @@ $(eval tests/%.log: private SHELL = /bin/sh)
 LOG_COMPILER = $(if $(UNFORKED),timeout 600)
 FLOORS =
 SERVER_FLOORS =
+sdb_SOURCES =
 sql_sources =
 services_sources =
 services_generated_sources =

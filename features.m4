@@ -5,62 +5,84 @@
 #   2. the features that it needs
 #   3. its folders, whose local.am files are included
 #   4. its descriptors: sql:X is `struct sql_feature sdb__feature_X`, service:X is
-#      `struct service sdb__service_X`, and tool:X is `struct tool_feature tool_feature_X`
+#      `struct service sdb__service_X`, and tool:X is `struct tool_feature tool_feature_X`;
+#      client:X is a tool:X that is built only with the server
 #   5. its names in SQL, where * ends a prefix, so that a build without it can say what is missing
+#   6. its names in the sdb program, for the same purpose: commands, the --options and .formats of
+#      import and export, and the PLACE:WORD that other callers of features_require ask for
 #
 # Services start in this order, and their routes are matched in it. They, and the folders named
 # http or s3, are built only with the server. "sql" is always built.
-SDB_FEATURE([sql], [], [], [sql:convert sql:server_data])
-SDB_FEATURE([rados])
+SDB_FEATURE([sql], [], [tools/commands/files/convert tools/commands/replication/replica],
+  [sql:convert sql:server_data tool:kv tool:transfer tool:convert tool:recovery tool:maintenance
+  tool:about tool:replica])
+SDB_FEATURE([rados], [], [tools/commands/rados], [tool:rados], [], [rados])
 SDB_FEATURE([text], [], [index/inverted sql-lite-frontend/models/text], [sql:text], [fts5*
   fulltext])
 SDB_FEATURE([geo], [], [index/geo sql-lite-frontend/models/geo sql-lite-frontend/models/spatial],
   [sql:geo sql:spatial], [st_* rtree* spatial quadtree])
-SDB_FEATURE([import], [], [sql-lite-frontend/files/import], [sql:import], [read_csv read_json])
-SDB_FEATURE([column], [], [index/column sql-lite-frontend/models/column], [sql:column], [column
-  column_stats])
-SDB_FEATURE([parquet], [import], [engine/formats/parquet sql-lite-frontend/files/parquet],
-  [sql:parquet], [read_parquet])
-SDB_FEATURE([series], [], [index/series sql-lite-frontend/models/series], [sql:series], [series
-  series_* time_bucket* epoch_ns first last increase rate interpolate locf])
+SDB_FEATURE([import], [], [sql-lite-frontend/files/import tools/commands/files/import], [sql:import
+  tool:import], [read_csv read_json], [import:table])
+SDB_FEATURE([column], [], [index/column sql-lite-frontend/models/column
+  tools/commands/models/column], [sql:column tool:column], [column column_stats])
+SDB_FEATURE([parquet], [import], [engine/formats/parquet sql-lite-frontend/files/parquet
+  tools/commands/files/parquet], [sql:parquet tool:parquet], [read_parquet], [.parquet])
+SDB_FEATURE([series], [], [index/series sql-lite-frontend/models/series
+  tools/commands/models/series], [sql:series tool:series], [series series_* time_bucket* epoch_ns
+  first last increase rate interpolate locf], [--precision --skip-strings .influx .lp .lp.gz
+  .lp.zst])
 SDB_FEATURE([document], [text], [index/document sql-lite-frontend/models/document
-  sql-lite-frontend/models/pipeline], [sql:document sql:pipeline], [collection doc_* jsonpath_*])
-SDB_FEATURE([graph], [], [index/graph sql-lite-frontend/models/graph
-  sql-lite-frontend/models/cypher], [sql:graph sql:cypher], [graph graph_* cypher])
-SDB_FEATURE([archive], [], [services/replication/archive/store])
+  sql-lite-frontend/models/pipeline tools/commands/models/document], [sql:document sql:pipeline
+  tool:document], [collection doc_* jsonpath_*], [doc --collection])
+SDB_FEATURE([graph], [], [index/graph sql-lite-frontend/models/graph sql-lite-frontend/models/cypher
+  tools/commands/models/graph tools/commands/models/cypher], [sql:graph sql:cypher tool:graph
+  tool:cypher], [graph graph_* cypher], [cypher --graph --nodes --edges .graphml .dot .gv
+  shell:cypher shell:match shell:optional shell:return shell:unwind])
+SDB_FEATURE([archive], [], [services/replication/archive/store tools/commands/replication/archive],
+  [tool:archive], [], [archive url:s3])
 SDB_FEATURE([server], [archive document graph series], [engine/net services/core services/client
   services/server services/protocols/rest services/protocols/live services/cluster/peer
   services/cluster/node services/cluster/members services/cluster/shard services/cluster/gossip
   services/cluster/prepared services/replication/replica services/replication/crdt
-  services/replication/archive/http], [service:cluster service:shard service:gossip service:archive
-  service:replica service:kv service:query service:prepared service:docs service:series service:crdt
-  service:clocks service:system service:live service:outbound])
+  services/replication/archive/http tools/commands/server tools/commands/cluster/members],
+  [service:cluster service:shard service:gossip service:archive service:replica service:kv
+  service:query service:prepared service:docs service:series service:crdt service:clocks
+  service:system service:live service:outbound tool:server tool:cluster], [], [serve token s3
+  cluster replica url:http])
 SDB_FEATURE([redis], [server topics], [services/protocols/resp], [service:resp])
 SDB_FEATURE([sync], [], [services/replication/multileader/store
-  services/replication/multileader/http], [service:sync])
+  services/replication/multileader/http tools/commands/replication/multileader], [service:sync
+  tool:sync], [], [sync])
 SDB_FEATURE([leaderless], [server sync], [services/replication/leaderless], [service:leaderless])
-SDB_FEATURE([locks], [server], [services/cluster/locks], [service:locks])
+SDB_FEATURE([locks], [server], [services/cluster/locks tools/commands/cluster/locks], [service:locks
+  tool:lock], [], [lock])
 SDB_FEATURE([sagas], [], [services/messaging/saga/store services/messaging/saga/sql
-  services/messaging/saga/http], [sql:sagas service:saga])
+  services/messaging/saga/http tools/commands/messaging/saga], [sql:sagas service:saga client:saga],
+  [], [saga])
 SDB_FEATURE([queues], [], [services/messaging/queue/store services/messaging/queue/sql
-  services/messaging/queue/http], [sql:queues service:outbox service:queues], [queue_*])
+  services/messaging/queue/http tools/commands/messaging/queue], [sql:queues service:outbox
+  service:queues client:queue], [queue_*], [queue])
 SDB_FEATURE([notifications], [queues], [services/messaging/notify/store
-  services/messaging/notify/sql services/messaging/notify/http], [sql:notifications service:notify
-  service:notify_hooks], [notify_*])
+  services/messaging/notify/sql services/messaging/notify/http tools/commands/messaging/notify],
+  [sql:notifications service:notify service:notify_hooks client:notify], [notify_*], [notify])
 SDB_FEATURE([jobs], [queues series], [services/messaging/scheduler/store
-  services/messaging/scheduler/sql services/messaging/scheduler/http], [sql:jobs service:scheduler],
-  [job_* cron_*])
+  services/messaging/scheduler/sql services/messaging/scheduler/http
+  tools/commands/messaging/scheduler], [sql:jobs service:scheduler client:jobs], [job_* cron_*],
+  [jobs])
 SDB_FEATURE([topics], [queues], [services/messaging/topic/store services/messaging/topic/sql
-  services/messaging/topic/http], [sql:topics service:topic], [topic_*])
-SDB_FEATURE([search], [server], [services/web/search], [service:search])
+  services/messaging/topic/http tools/commands/messaging/topic], [sql:topics service:topic
+  client:topic], [topic_*], [topic])
+SDB_FEATURE([search], [server], [services/web/search tools/commands/web/search], [service:search
+  tool:search], [], [search])
 SDB_FEATURE([links], [server], [services/web/links], [service:links])
 SDB_FEATURE([discovery], [server], [services/cluster/discovery], [service:discovery service:dns])
 SDB_FEATURE([balancer], [discovery], [services/web/balancer], [service:balancer])
 SDB_FEATURE([gateway], [balancer], [services/web/translate services/web/gateway], [service:gateway])
 SDB_FEATURE([events], [], [services/messaging/events/store services/messaging/events/sql
-  services/messaging/events/http], [sql:events service:events], [events_* projection*])
+  services/messaging/events/http tools/commands/messaging/events], [sql:events service:events
+  client:events], [events_* projection*], [events])
 SDB_FEATURE([objects], [], [services/objects/store services/objects/sql services/objects/http
-  services/objects/s3], [sql:objects service:objects service:object_drive service:s3], [bucket_*
-  object_*])
+  services/objects/s3 tools/commands/objects], [sql:objects service:objects service:object_drive
+  service:s3 client:objects], [bucket_* object_*], [objects])
 SDB_FEATURE([chat], [server notifications objects], [services/web/chat], [service:chat])
 SDB_FEATURE([console], [server], [services/console], [service:console])

@@ -2,12 +2,13 @@
 # sdb_features.m4: turns features.m4 into --with-features, build-aux/features.am and the lists of
 # descriptors in feature_lists.h.
 
-# SDB_FEATURE(NAME, NEEDS, FOLDERS, DESCRIPTORS, SQL-NAMES)
+# SDB_FEATURE(NAME, NEEDS, FOLDERS, DESCRIPTORS, SQL-NAMES, TOOL-NAMES)
 AC_DEFUN([SDB_FEATURE], [
   m4_append([sdb_feature_names], [$1], [ ])
   sdb_needs_$1='m4_normalize([$2])'
   sdb_descriptors_$1='m4_normalize([$4])'
   sdb_words_$1='m4_normalize([$5])'
+  sdb_tool_names_$1='m4_normalize([$6])'
   m4_append([sdb_feature_rules], ['if FEATURE_]m4_toupper([$1])[' ])
   m4_foreach_w([sdb_folder], [$3], [m4_append([sdb_feature_rules],
     m4_bmatch(sdb_folder, [/\(http\|s3\)$],
@@ -57,15 +58,21 @@ AC_DEFUN([SDB_OUTPUT_FEATURES], [
   m4_foreach_w([sdb_one], m4_defn([sdb_feature_names]),
     [AM_CONDITIONAL([FEATURE_]m4_toupper(sdb_one), [sdb_has_feature sdb_one])
   ])
-  FEATURES= SQL_FEATURES= SERVICE_FEATURES= TOOL_FEATURES= MISSING_FEATURES=
+  FEATURES= SQL_FEATURES= SERVICE_FEATURES= TOOL_FEATURES= MISSING_FEATURES= TOOL_NAMES=
   for sdb_name in $sdb_all_features; do
     eval "sdb_descriptors=\$sdb_descriptors_$sdb_name sdb_words=\$sdb_words_$sdb_name"
+    eval "sdb_tool_names=\$sdb_tool_names_$sdb_name"
+    sdb_missing=
+    AS_CASE([$sdb_descriptors], [*client:*], [sdb_has_feature server || sdb_missing=server])
+    sdb_has_feature $sdb_name || sdb_missing=$sdb_name
+    TOOL_NAMES="$TOOL_NAMES X(\"$sdb_tool_names\", \"$sdb_missing\")"
     AS_IF([sdb_has_feature $sdb_name], [FEATURES="${FEATURES:+$FEATURES }$sdb_name"],
       [MISSING_FEATURES="$MISSING_FEATURES X(\"$sdb_name\", \"$sdb_words\")"; continue])
     for sdb_each in $sdb_descriptors; do
       sdb_entry="X(${sdb_each@%:@*:})"
       AS_CASE([$sdb_each], [sql:*], [SQL_FEATURES="$SQL_FEATURES $sdb_entry"],
         [service:*], [SERVICE_FEATURES="$SERVICE_FEATURES $sdb_entry"],
+        [client:*], [sdb_has_feature server && TOOL_FEATURES="$TOOL_FEATURES $sdb_entry"],
         [tool:*], [TOOL_FEATURES="$TOOL_FEATURES $sdb_entry"],
         [AC_MSG_ERROR([features.m4: $sdb_each is not a descriptor])])
     done
@@ -74,6 +81,7 @@ AC_DEFUN([SDB_OUTPUT_FEATURES], [
   AC_SUBST([SQL_FEATURES])
   AC_SUBST([SERVICE_FEATURES])
   AC_SUBST([TOOL_FEATURES])
+  AC_SUBST([TOOL_NAMES])
   AC_SUBST([MISSING_FEATURES])
   AC_CONFIG_FILES([feature_lists.h:build-aux/feature_lists.in])
 ])

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * main.c: the sdb program: runs a subcommand (command_table.c), or else the shell.
+ * main.c: the sdb program: runs a subcommand (tool_feature.h), or else the shell.
  *
  * Idea: `sdb NAME …` is a subcommand if NAME is one, otherwise NAME is a database. A name that is
  *   neither a
@@ -17,9 +17,10 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "tools/commands/about.h"
 #include "tools/commands/commands.h"
 #include "tools/common/lifetime.h"
-#include "tools/commands/server/serve_tool.h"
+#include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
 #include "tools/shell/startup.h"
 
@@ -50,7 +51,7 @@ static const struct command shell_command = {"",
  */
 static const struct command *find_command(const struct word *words, size_t count, size_t *out_used)
 {
-    for (const struct command *command = commands; command->name; command++) {
+    for (const struct command *command = features_commands(); command->name; command++) {
         const char *space = strchr(command->name, ' ');
         size_t size = space ? (size_t)(space - command->name) : strlen(command->name);
 
@@ -68,7 +69,7 @@ static size_t words_of(const char *group, const char *names[MAX_COMMANDS])
 {
     size_t size = strlen(group), count = 0;
 
-    for (const struct command *command = commands; command->name; command++)
+    for (const struct command *command = features_commands(); command->name; command++)
         if (strncmp(command->name, group, size) == 0 && command->name[size] == ' ')
             names[count++] = command->name + size + 1;
     names[count] = NULL;
@@ -89,16 +90,20 @@ static bool is_group(const char *name)
  */
 static bool names_database(const char *name)
 {
-    static const char *const later[] = {"demo", "doc", "cypher", "serve", "token", "convert",
-                                        "events", "queue", "notify", "kinds", "recover",
-                                        "saga", "archive", "lock", "cluster", "replica", "rados",
-                                        "jobs", "sync", "topic", "objects", "s3", "search"};
+    static const char *const later[] = {"demo", "convert", "kinds", "recover"};
+    bool is_later = features_own_command(name);
     struct stat file;
 
     for (size_t i = 0; i < sizeof later / sizeof *later; i++)
-        if (strcmp(name, later[i]) == 0)
-            return stat(name, &file) == 0 && S_ISREG(file.st_mode) && !(file.st_mode & S_IXUSR);
-    return false;
+        is_later |= strcmp(name, later[i]) == 0;
+    return is_later && stat(name, &file) == 0 && S_ISREG(file.st_mode) && !(file.st_mode & S_IXUSR);
+}
+
+/* Fails if `name` begins the commands of a feature that this build lacks. */
+static int require_command(const struct tool *tool, const char *name)
+{
+    return features_own_command(name) ? features_require(tool, "", name, "this command")
+                                      : STATUS_DONE;
 }
 
 /* The subcommand that `name` may mean, or NULL. */
@@ -108,7 +113,7 @@ static const char *suggest(const char *name)
     static char first_words[MAX_COMMANDS][16];
     size_t count = 0;
 
-    for (const struct command *command = commands; command->name; command++, count++) {
+    for (const struct command *command = features_commands(); command->name; command++, count++) {
         (void)snprintf(first_words[count], sizeof first_words[count], "%.*s",
                        (int)strcspn(command->name, " "), command->name);
         names[count] = first_words[count];
@@ -158,31 +163,6 @@ static int no_such_name(const struct tool *tool, const char *name)
 
 /* ---- help --------------------------------------------------------------------------------- */
 
-static void print_overview(FILE *out)
-{
-    (void)fputs("sdb: an embedded SQL database in one file\n\n"
-                "usage: sdb [FILE]                 open the SQL shell on FILE, or in memory\n"
-                "       sdb FILE SQL...            run SQL or shell commands, then exit\n"
-                "       sdb FILE <SCRIPT           run a script\n"
-                "       sdb rados://POOL/NAME      open the shell on a database in a Ceph pool\n"
-                "       sdb http://HOST:PORT       open the shell on a server\n"
-                "       sdb COMMAND ...            run one of the commands below\n\n"
-                "Examples:\n"
-                "  sdb app.sdb \"CREATE TABLE t(a, b); INSERT INTO t VALUES (1, 'one')\"\n"
-                "  sdb -box app.sdb \"SELECT * FROM t\"\n\n"
-                "Commands:\n",
-                out);
-    for (const struct command *command = commands; command->name; command++) {
-        char head[64];
-
-        (void)snprintf(head, sizeof head, "%s %s", command->name, command->operands);
-        if (strlen(head) > 31) (void)fprintf(out, "  %s\n", head);
-        (void)fprintf(out, "  %-31s %s\n", strlen(head) > 31 ? "" : head, command->about);
-    }
-    (void)fputs("\nRun 'sdb help COMMAND' for details, or 'sdb help shell' for the shell's "
-                "options.\n", out);
-}
-
 static int no_such_command(const struct tool *tool, const char *name)
 {
     const char *meant = suggest(name);
@@ -197,7 +177,7 @@ static void print_group(const char *group)
     const char *names[MAX_COMMANDS];
     size_t size = strlen(group);
 
-    for (const struct command *command = commands; command->name; command++)
+    for (const struct command *command = features_commands(); command->name; command++)
         if (strncmp(command->name, group, size) == 0 && command->name[size] == ' ')
             (void)printf("sdb %s %s\n    %s.\n", command->name, command->operands, command->about);
     (void)words_of(group, names);
@@ -210,7 +190,7 @@ int cmd_help(struct tool *tool, const struct args *args)
     size_t used = 0;
 
     if (!args->count) {
-        print_overview(stdout);
+        about_print_overview();
         return STATUS_DONE;
     }
     if (strcmp(args->operand[0].text, "shell") == 0) {
@@ -227,6 +207,8 @@ int cmd_help(struct tool *tool, const struct args *args)
         print_group(args->operand[0].text);
         return STATUS_DONE;
     }
+    if (args->count == 1 && about_print_group(args->operand[0].text)) return STATUS_DONE;
+    if (require_command(tool, args->operand[0].text)) return STATUS_FAILED;
     if (is_group(args->operand[0].text))
         return unknown_in(tool, args->operand[0].text, args->operand[1].text);
     tool->command = NULL;
@@ -245,6 +227,12 @@ static bool has_operand(const struct word *words, size_t count)
     return false;
 }
 
+static int open_backend(struct tool *tool, const struct args *args)
+{
+    EACH_TOOL_WITH(feature, open_backend) return (*feature)->open_backend(tool, args);
+    return features_require(tool, "url:", "http", "a server");
+}
+
 /* `words` has room for one more. */
 static int run_shell(struct tool *tool, struct word *words, size_t count)
 {
@@ -258,7 +246,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         words[count++] = (struct word){":memory:", strlen(":memory:"), false};
     if (!done) done = args_parse(tool, &shell_command, words, count, &args);
     if (!done && args_has(&args, OPTION_HELP)) {
-        print_overview(stdout);
+        about_print_overview();
     } else if (!done && args_has(&args, OPTION_VERSION)) {
         done = cmd_version(tool, &args);
     } else if (!done) {
@@ -266,8 +254,8 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
         if (!done) done = lifetime_duration(tool, &args, OPTION_TIME_LIMIT, &tool->statement_ms);
         tool->force_sql = args_has(&args, OPTION_FORCE);
         path = args.operand[0].text;
-        if (!done && serve_is_url(path)) done = remote_shell_open(tool, &args);
-        if (!done && !serve_is_url(path) && args_has(&args, OPTION_FENCE))
+        if (!done && tool_is_url(path)) done = open_backend(tool, &args);
+        if (!done && !tool_is_url(path) && args_has(&args, OPTION_FENCE))
             done = tool_misuse(tool, "--fence needs the URL of a server");
         if (!done && !may_be_file(path))
             done = no_such_name(tool, path);
@@ -275,7 +263,7 @@ static int run_shell(struct tool *tool, struct word *words, size_t count)
             done = shell_once(tool, path, bytebuf_text(&startup), args.rest, args.count - 1);
         else if (!done)
             done = shell_main(tool, path, bytebuf_text(&startup), interactive);
-        done = remote_shell_close(tool, done);
+        EACH_TOOL_WITH(feature, close_backend) done = (*feature)->close_backend(tool, done);
     }
     bytebuf_done(&startup);
     return done;
@@ -290,6 +278,7 @@ static int run(struct tool *tool, struct word *words, size_t count)
 
     if (!count || names_database(words[0].text)) return run_shell(tool, words, count);
     command = find_command(words, count, &used);
+    if (!command && require_command(tool, words[0].text)) return STATUS_FAILED;
     if (!command && is_group(words[0].text)) {
         if (count < 2 || strcmp(words[1].text, "--help") != 0)
             return unknown_in(tool, words[0].text, count > 1 ? words[1].text : "");
@@ -343,6 +332,7 @@ int main(int argc, char **argv)
     words = calloc((size_t)argc + 1, sizeof *words);
     choose_locale();
     tool_catch_signals(false);
+    EACH_TOOL_WITH(feature, open_archived) tool.open_archived = (*feature)->open_archived;
     if (!words) return tool_fail(&tool, "out of memory");
     for (int i = 1; i < argc; i++) words[i - 1] = (struct word){argv[i], strlen(argv[i]), false};
     done = run(&tool, words, argc > 0 ? (size_t)argc - 1 : 0);

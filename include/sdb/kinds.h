@@ -45,6 +45,31 @@ SDB_API int sdb_keyspace_is_internal(const char *keyspace_name);
 SDB_API SDB_MUST_USE sdb_status sdb_keyspace_settings(sdb_keyspace *keyspace,
                                                       sdb_keyspace_options *out_options);
 
+/* ---- virtual tables ----------------------------------------------------------------------- */
+
+/* Each row of a query on the source is inserted into the new table. */
+typedef struct sdb_copy_step {
+    /* NULL for no step. %T is the qualified table; %N and %S are its name and schema as strings. */
+    const char *select;
+    const char *columns; /* the INSERT's list of columns, in parentheses, or "" */
+    unsigned width;      /* the number of columns */
+} sdb_copy_step;
+
+/* How to fill a virtual table from one with the same definition. Static. */
+typedef struct sdb_table_copy {
+    const char *noun;             /* what to call the table */
+    sdb_copy_step settings, rows; /* in this order */
+    const char *sqlite_columns;   /* defines an ordinary table for `rows`; NULL if there is none */
+    const char *sqlite_note;      /* describes that table */
+} sdb_table_copy;
+
+/*
+ * Sets *out_copy for one of sdb's own modules, or to NULL for a program's. SDB_INVALID: the module
+ * belongs to a feature that this build lacks, or has no such steps, as with FTS5 and R*Tree.
+ */
+SDB_API SDB_MUST_USE sdb_status sdb_kind_table_copy(const char *module,
+                                                    const sdb_table_copy **out_copy);
+
 /* ---- listing ------------------------------------------------------------------------------ */
 
 /* Returns SDB_OK to go on, SDB_END to skip the rest of this kind, or an error to stop with. */

@@ -45,6 +45,7 @@ struct data_kind {
     const char *const *methods;   /* its table engines, modules and index methods */
     const char *const *keyspaces; /* a name that ends with '/' is a prefix */
     const struct data_kind *host; /* or the kind whose keyspaces it shares */
+    const sdb_table_copy *copy;   /* for a module; without it, logical copies fail */
     bool exports_rows;            /* to an ordinary table of SQLite */
     bool is_restored_last;        /* writes to other keyspaces change it */
     bool stays_unless_copied;     /* a destination keeps its own if the source has no entries */

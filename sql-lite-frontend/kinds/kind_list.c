@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/kinds/kind_list.h"
 
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/method/method.h"
 
 static const char *const no_names[] = {NULL};
 
@@ -93,4 +94,19 @@ const struct data_kind *sdb__kind_of_table(const struct table *table)
 {
     if (table->spec) return sdb__kind_of_method(table->spec->name);
     return table->engine == SDB_ENGINE_BTREE ? &sdb__kind_tables : &lsm_tables;
+}
+
+sdb_status sdb_kind_table_copy(const char *module, const sdb_table_copy **out_copy)
+{
+    bool is_own;
+
+    if (!module || !out_copy) return FAIL(SDB_INVALID, "sdb_kind_table_copy: an argument is NULL");
+    *out_copy = sdb__kind_of_method(module)->copy;
+    is_own = *sdb__feature_hint(module) != '\0';
+    EACH_BUILTIN_METHOD(m)
+        if (!(*m)->is_index && !(*m)->is_engine && !(*m)->is_eponymous)
+            is_own |= sdb__name_compare((*m)->name, module) == 0;
+    if (*out_copy || !is_own) return SDB_OK;
+    return FAIL(SDB_INVALID, "cannot copy a table of the module %s%s", module,
+                sdb__feature_hint(module));
 }

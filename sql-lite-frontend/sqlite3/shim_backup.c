@@ -206,6 +206,8 @@ static int copy_virtual(const sqlite3_backup *b, const char *name, const char *t
 
     if (!vtab_copy_init(&copy, text))
         code = shim_note(b->to, SDB_NOMEM);
+    else if (copy.kind == VTAB_UNCOPYABLE && !shim_has_module(b->from, copy.module))
+        code = shim_note(b->to, SDB_INVALID);
     else if (vtab_is_builtin(&copy) && !shim_has_module(b->from, copy.module))
         code = copy_builtin(b, &copy, text);
     else

@@ -227,24 +227,21 @@ static void write_all_rows(struct builder *b, unsigned width)
     step->width = width;
 }
 
-/* SQLite gets an ordinary table with the same four columns, and no indexes. */
-static void write_collection(struct builder *b)
+static void write_model_step(struct builder *b, const sdb_copy_step *from, struct vtab_step *step)
 {
-    struct vtab_copy *copy = b->copy;
-
-    begin(b, &copy->rows.select);
-    add(b, "SELECT doc, version, created, updated FROM ");
-    add_table(b, "");
-    begin(b, &copy->rows.into);
-    add(b, "\"%w\"(doc,version,created,updated)", copy->name);
-    copy->rows.width = 4;
-    if (copy->to_sqlite) return;
-    begin(b, &copy->settings.select);
-    add(b, "SELECT 'create_index', definition FROM doc_indexes('%q', '%q')", copy->name,
-        copy->schema);
-    begin(b, &copy->settings.into);
-    add(b, "\"%w\"(command,doc)", copy->name);
-    copy->settings.width = 2;
+    if (!from->select) return;
+    begin(b, &step->select);
+    for (const char *at = from->select; *at; at++) {
+        if (*at != '%' || !at[1] || !strchr("TNS", at[1]))
+            add_byte(b, *at);
+        else if (*++at == 'T')
+            add_table(b, "");
+        else
+            add(b, "'%q'", *at == 'N' ? b->copy->name : b->copy->schema);
+    }
+    begin(b, &step->into);
+    add(b, "\"%w\"%s", b->copy->name, from->columns);
+    step->width = from->width;
 }
 
 static void write_settings(struct builder *b)
@@ -272,17 +269,6 @@ static void write_rows_target(struct builder *b, bool has_command)
     add_columns(b);
     add(b, ")");
     step->width = b->copy->column_count + 1 + has_command;
-}
-
-static void write_final_buckets(struct builder *b)
-{
-    begin(b, &b->copy->rows.select);
-    add(b, "SELECT bucket_state FROM ");
-    add_table(b, "");
-    add(b, " WHERE is_final");
-    begin(b, &b->copy->rows.into);
-    add(b, "\"%w\"(bucket_state)", b->copy->name);
-    b->copy->rows.width = 1;
 }
 
 static void write_stored_rows(struct builder *b)
@@ -355,10 +341,7 @@ static bool is_one_of(const char *name, const char *const *names)
 static enum vtab_kind kind_of(const char *module)
 {
     if (is_one_of(module, LIST("fts5"))) return VTAB_FTS5_STORED;
-    if (is_one_of(module, LIST("collection"))) return VTAB_COLLECTION;
-    if (is_one_of(module, LIST("graph"))) return VTAB_GRAPH;
     if (is_one_of(module, LIST("fts5vocab"))) return VTAB_VOCABULARY;
-    if (is_one_of(module, LIST("series_rollup"))) return VTAB_ROLLUP;
     if (is_one_of(module, LIST("rtree", "rtree_i32"))) return VTAB_RTREE;
     return is_one_of(module, LIST("fts3", "fts4", "fts4aux", "fts3tokenize", "geopoly", "dbstat",
                                   "sqlite_dbpage", "sqlite_stmt", "bytecode", "tables_used"))
@@ -407,11 +390,11 @@ static void read_argument(struct builder *b, struct token first)
 static void write_steps(struct builder *b)
 {
     const enum vtab_kind kind = b->copy->kind;
+    const sdb_table_copy *model = b->copy->model;
 
-    if (kind == VTAB_COLLECTION) write_collection(b);
-    if (kind == VTAB_ROLLUP) write_final_buckets(b);
+    if (model && !b->copy->to_sqlite) write_model_step(b, &model->settings, &b->copy->settings);
+    if (model) write_model_step(b, &model->rows, &b->copy->rows);
     if (kind == VTAB_RTREE) write_all_rows(b, b->copy->arg_count);
-    if (kind == VTAB_GRAPH) write_all_rows(b, 7);
     if (kind >= VTAB_FTS5_STORED) write_settings(b);
     if (kind == VTAB_FTS5_STORED) write_stored_rows(b);
     if (kind > VTAB_FTS5_STORED) write_token_rows(b);
@@ -426,9 +409,11 @@ bool vtab_copy_init(struct vtab_copy *copy, const char *definition)
     copy->module = unquote(module);
     if (!copy->module) return false;
     copy->kind = kind_of(copy->module);
-    /* In a file of SQLite's, these names belong to some program's module. */
-    if ((copy->kind == VTAB_COLLECTION || copy->kind == VTAB_GRAPH) && copy->from_sqlite)
-        copy->kind = VTAB_OF_PROGRAM;
+    /* In a file of SQLite's, the names of sdb's modules belong to some program. */
+    if (copy->kind == VTAB_OF_PROGRAM && !copy->from_sqlite) {
+        if (sdb_kind_table_copy(copy->module, &copy->model) != SDB_OK) copy->kind = VTAB_UNCOPYABLE;
+        if (copy->model) copy->kind = VTAB_MODEL;
+    }
     copy->has_sizes = true;
     copy->arguments_at = (size_t)(next(module).end - definition);
     for (struct token at = next(module); !b.failed && (*at.begin == '(' || *at.begin == ',');) {

@@ -13,14 +13,15 @@
 #define SDB_SQLITE3_VTAB_COPY_H
 
 #include <stdbool.h>
+#include <sdb/kinds.h>
 #include <sdb/module.h>
 
 enum vtab_kind {
     VTAB_OF_PROGRAM,  /* a module that some program registers; its data is in ordinary tables */
     VTAB_UNSUPPORTED, /* a module of SQLite's own that sdb lacks, such as fts4 */
     VTAB_VOCABULARY,  /* fts5vocab, which stores nothing */
-    VTAB_ROLLUP,      /* series_rollup; only the buckets that outlived their rows are copied */
-    VTAB_COLLECTION, VTAB_GRAPH,
+    VTAB_MODEL,       /* one of sdb's own modules, whose kind of data supplies the SQL */
+    VTAB_UNCOPYABLE,  /* the same without that SQL: the copy must fail with sdb_errmsg() */
     VTAB_RTREE, VTAB_FTS5_STORED, VTAB_FTS5_EXTERNAL, VTAB_FTS5_CONTENTLESS
 };
 
@@ -38,6 +39,7 @@ struct vtab_copy {
 
     enum vtab_kind kind;
     char *module;
+    const sdb_table_copy *model; /* NULL unless the kind is VTAB_MODEL */
     unsigned arg_count, column_count;
     unsigned auxiliary_count; /* of an R*Tree's columns */
     size_t arguments_at;      /* the offset in the definition after the opening parenthesis */

@@ -10,13 +10,13 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/commands/models/column/column_stat.h"
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
 #include "tools/common/encode.h"
 #include "tools/common/lifetime.h"
 #include "tools/common/progress.h"
+#include "tools/common/tool_feature.h"
 
 /* ---- check -------------------------------------------------------------------------------- */
 
@@ -339,10 +339,14 @@ static sdb_status stat_json(sdb_db *db, const sdb_stats *stats)
             bytebuf_add_format(&text, "\"%s\":%llu", facts[i].name,
                                (unsigned long long)fact_number(stats, &facts[i]));
     }
-    (void)printf("%s,\"columns\":[", bytebuf_text(&text));
+    (void)fputs(bytebuf_text(&text), stdout);
     bytebuf_done(&text);
-    column_stat_show(db, NULL);
-    (void)printf("],\"lifetimes\":[");
+    EACH_TOOL_WITH(feature, stat) {
+        (void)printf(",\"%s\":[", (*feature)->stat_name);
+        (*feature)->stat(db, NULL);
+        (void)putchar(']');
+    }
+    (void)printf(",\"lifetimes\":[");
     status = show_lifetimes(db, NULL);
     (void)printf("],\"compressed\":[");
     if (status == SDB_OK) status = show_compressed(db, NULL);
@@ -380,7 +384,7 @@ int stat_show(struct tool *tool, sdb_db *db, enum render_mode mode)
 
         if (*text && !render_row(&render, cells)) break;
     }
-    column_stat_show(db, &render);
+    EACH_TOOL_WITH(feature, stat) (*feature)->stat(db, &render);
     status = show_compressed(db, &render);
     if (status == SDB_OK) status = show_lifetimes(db, &render);
     if (status != SDB_OK) {
@@ -402,22 +406,4 @@ int cmd_stat(struct tool *tool, const struct args *args)
     else
         done = stat_show(tool, db, args_has(args, OPTION_JSON) ? RENDER_JSON : RENDER_TABLE);
     return tool_close(tool, db, done);
-}
-
-/* ---- version ------------------------------------------------------------------------------ */
-
-int cmd_version(struct tool *tool, const struct args *args)
-{
-    bool editing = false;
-
-    (void)tool;
-#ifdef HAVE_LIBEDIT
-    editing = true;
-#endif
-    if (args_has(args, OPTION_JSON))
-        (void)printf("{\"version\":\"%s\",\"line_editing\":%s}\n", sdb_version(),
-                     editing ? "true" : "false");
-    else
-        (void)printf("sdb %s (%s line editing)\n", sdb_version(), editing ? "with" : "without");
-    return STATUS_DONE;
 }

@@ -9,13 +9,10 @@
 
 #include "tools/common/args.h"
 #include "tools/common/import_options.h"
+#include "tools/common/tool_feature.h"
 #include "tools/output/render.h"
 
-/* All of them, ended by one without a name. */
-extern const struct command commands[];
-enum { MAX_COMMANDS = 256 }; /* including the last entry */
-
-/* Their implementations. Each opens the database, works, and closes it. */
+/* Each opens the database, works, and closes it. */
 int cmd_kv_get(struct tool *tool, const struct args *args);
 int cmd_kv_put(struct tool *tool, const struct args *args);
 int cmd_kv_merge(struct tool *tool, const struct args *args);
@@ -39,8 +36,6 @@ int cmd_kinds(struct tool *tool, const struct args *args);
 int cmd_stat(struct tool *tool, const struct args *args);
 int cmd_checkpoint(struct tool *tool, const struct args *args);
 int cmd_vacuum(struct tool *tool, const struct args *args);
-int cmd_rados_takeover(struct tool *tool, const struct args *args);
-int cmd_rados_delete(struct tool *tool, const struct args *args);
 int cmd_compact(struct tool *tool, const struct args *args);
 int cmd_snapshot_make(struct tool *tool, const struct args *args);
 int cmd_snapshot_list(struct tool *tool, const struct args *args);
@@ -77,8 +72,6 @@ int export_table(struct tool *tool, sdb_db *db, const struct args *args, const c
                  const char *target);
 /* Replaces *separator if --separator was given. */
 int export_separator(const struct tool *tool, const struct args *args, char *separator);
-/* The value of --format, or else the extension of `path` without its dot, or else "". */
-const char *transfer_format(const struct args *args, const char *path);
 /* Verifies `backup`, and replaces `file` by a verified copy of it. */
 int restore_file(struct tool *tool, const char *backup, const char *file, bool force);
 /* cmd_restore where options ask for more than the backup. */

@@ -327,8 +327,11 @@ static int take_options(struct export *job, const char *keyspace)
         format = "sqlite";
     }
     job->format = format ? rows_format_named(format) : rows_format_guess(job->target);
-    if (job->format == FORMAT_NONE && strcmp(transfer_format(args, job->target), "parquet") == 0)
-        return tool_misuse(job->tool, "a Parquet export needs --table or --query");
+    EACH_TOOL_WITH(feature, export_table)
+        if (job->format == FORMAT_NONE &&
+            strcmp(transfer_format(args, job->target), (*feature)->table_format) == 0)
+            return tool_misuse(job->tool, "a %s export needs --table or --query",
+                               (*feature)->table_format_title);
     if (job->format == FORMAT_NONE)
         return tool_misuse(job->tool,
                            "%s '%s'; use --format csv, tsv, jsonl, lines, dump or sqlite",

@@ -15,9 +15,9 @@
 #include "tools/common/progress.h"
 #include "tools/common/query.h"
 #include "tools/common/target.h"
+#include "tools/common/tool_feature.h"
 #include "tools/formats/jsonscan.h"
 #include "tools/output/sheet.h"
-#include "tools/commands/files/parquet/export_parquet.h"
 
 enum { FLUSH_BYTES = 256 << 10 };
 enum table_format { TABLE_CSV, TABLE_TSV, TABLE_JSON, TABLE_JSONL };
@@ -303,8 +303,10 @@ int export_table(struct tool *tool, sdb_db *db, const struct args *args, const c
     sdb_sql *sql = NULL;
     int done;
 
-    if (strcasecmp(transfer_format(args, target), "parquet") == 0)
-        return export_parquet(tool, db, args, table, target);
+    if (features_require_transfer(tool, args, target)) return STATUS_FAILED;
+    EACH_TOOL_WITH(feature, export_table)
+        if (strcasecmp(transfer_format(args, target), (*feature)->table_format) == 0)
+            return (*feature)->export_table(tool, db, args, table, target);
     done = take_table_options(&job, target);
     if (!done) done = query_open(tool, db, table, args_text(args, OPTION_QUERY), &sql, &job.stmt);
     if (!done) done = run_export(&job, target);

@@ -76,6 +76,15 @@ static void report(const sdb_restore_result *result, const char *file, const cha
     (void)printf(": %s\n", tool_duration(seconds));
 }
 
+static sdb_status restore(const char *source, const char *file, const sdb_restore_options *options,
+                          sdb_restore_result *result)
+{
+    EACH_TOOL_WITH(feature, restore_archived)
+        if (sdb_s3_is_url(source))
+            return (*feature)->restore_archived(source, file, options, result);
+    return sdb_restore(source, file, options, result);
+}
+
 int restore_forward(struct tool *tool, const struct args *args)
 {
     sdb_restore_options options = {.size = sizeof options, .progress = show};
@@ -86,6 +95,7 @@ int restore_forward(struct tool *tool, const struct args *args)
     sdb_status status;
     double seconds;
 
+    if (is_s3 && features_require(tool, "url:", "s3", "an archive in S3")) return STATUS_FAILED;
     if (is_s3 && (args_has(args, OPTION_FORCE) || args_has(args, OPTION_ARCHIVE) ||
                   args_has(args, OPTION_LOG)))
         return tool_misuse(tool, "a restore from s3:// creates a new file, and takes no --force, "
@@ -99,8 +109,7 @@ int restore_forward(struct tool *tool, const struct args *args)
     options.log_folder = args_text(args, OPTION_LOG);
     options.progress_context = &progress;
     progress_begin(&progress, "restoring", PROGRESS_BYTES);
-    status = is_s3 ? sdb_archive_restore(source, NULL, file, &options, &result)
-                   : sdb_restore(source, file, &options, &result);
+    status = restore(source, file, &options, &result);
     seconds = progress_end(&progress);
     if (status != SDB_OK) return tool_fail_status(tool, status);
     report(&result, file, is_s3 ? "after the checkpoint" : "behind the backup", seconds,

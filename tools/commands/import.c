@@ -529,7 +529,8 @@ int import_into(struct tool *tool, sdb_db **db, const struct args *args, const c
 {
     if (!args_has(args, OPTION_TABLE)) return import_keyspaces(tool, db, args, keyspace, source);
     if (keyspace) return tool_misuse(tool, "give either KEYSPACE or --table NAME, not both");
-    return import_table(tool, db, args, source);
+    EACH_TOOL_WITH(feature, import_table) return (*feature)->import_table(tool, db, args, source);
+    return features_require(tool, "import:", "table", "import --table");
 }
 
 /* `sdb import app.sqlite`: the name of a new database beside it. */

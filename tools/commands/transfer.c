@@ -4,36 +4,39 @@
  *
  * Each model has its own entry point, which opens and closes the database.
  */
-#include <string.h>
-
 #include "tools/commands/commands.h"
-#include "tools/commands/models/document/cmd_doc.h"
-#include "tools/commands/models/graph/graph_transfer.h"
-#include "tools/commands/models/series/series_transfer.h"
+#include "tools/common/tool_feature.h"
 
-const char *transfer_format(const struct args *args, const char *path)
+static const struct tool_transfer *find_transfer(const struct args *args, bool is_import)
 {
-    const char *dot = strrchr(path, '.');
+    const struct tool_transfer *by_format = NULL;
 
-    if (args_has(args, OPTION_FORMAT)) return args_text(args, OPTION_FORMAT);
-    return dot && !strchr(dot, '/') ? dot + 1 : "";
+    for (const struct tool_feature *const *each = tool_features; *each; each++) {
+        const struct tool_transfer *transfer = is_import ? &(*each)->importer : &(*each)->exporter;
+
+        for (enum option_id id = 0; id < OPTION_TOTAL; id++)
+            if (args_has(args, id) && (transfer->options >> id & 1)) return transfer;
+        if (transfer->is_selected && transfer->is_selected(args)) by_format = transfer;
+    }
+    return by_format;
+}
+
+static int run_transfer(struct tool *tool, const struct args *args, bool is_import)
+{
+    const struct tool_transfer *transfer = find_transfer(args, is_import);
+
+    if (features_require_transfer(tool, args, args->operand[args->count - 1].text))
+        return STATUS_FAILED;
+    if (transfer) return transfer->run(tool, args);
+    return is_import ? cmd_import(tool, args) : cmd_export(tool, args);
 }
 
 int cmd_import_any(struct tool *tool, const struct args *args)
 {
-    if (args_has(args, OPTION_COLLECTION)) return cmd_doc_import(tool, args);
-    if (args_has(args, OPTION_GRAPH) || args_has(args, OPTION_NODES) ||
-        args_has(args, OPTION_EDGES))
-        return graph_import(tool, args);
-    if (series_is_selected(args)) return series_import(tool, args);
-    return cmd_import(tool, args);
+    return run_transfer(tool, args, true);
 }
 
 int cmd_export_any(struct tool *tool, const struct args *args)
 {
-    if (args_has(args, OPTION_COLLECTION)) return cmd_doc_export(tool, args);
-    if (graph_is_export(args, transfer_format(args, args->operand[args->count - 1].text)))
-        return graph_export(tool, args, transfer_format(args, args->operand[1].text));
-    if (series_is_selected(args)) return series_export(tool, args);
-    return cmd_export(tool, args);
+    return run_transfer(tool, args, false);
 }

@@ -10,6 +10,7 @@
  * Not here: what options mean, except those that open a database.
  */
 #include "tools/common/args.h"
+#include "tools/common/tool_feature.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -410,6 +411,9 @@ int args_opening(struct tool *tool, const struct args *args)
                            args_text(args, OPTION_PAGE_SIZE));
     options->page_size = (uint32_t)page_size;
     options->archive_folder = args_text(args, OPTION_ARCHIVE);
+    if (options->archive_folder && sdb_s3_is_url(options->archive_folder) &&
+        features_require(tool, "url:", "s3", "an archive in S3"))
+        return STATUS_FAILED;
     tool->snapshot = args_text(args, OPTION_SNAPSHOT);
     if (args_has(args, OPTION_READONLY)) options->flags |= SDB_OPEN_READONLY;
     if (args_has(args, OPTION_DISCARD_LOG)) options->flags |= SDB_OPEN_DISCARD_LOG;

@@ -165,6 +165,9 @@ _Static_assert(OPTION_TOTAL <= 128, "an option_set has one bit for each option")
 /* The same for what makes no database. */
 #define ACCEPT_READING (ACCEPT_OPENING & ~ACCEPT(PAGE_SIZE))
 #define ACCEPT_RANGE   (ACCEPT(PREFIX) | ACCEPT(FROM) | ACCEPT(TO))
+#define ACCEPT_TLS (ACCEPT(TLS_CERT) | ACCEPT(TLS_KEY))
+/* How a client reaches a server. */
+#define ACCEPT_CLIENT (ACCEPT(TOKEN_FILE) | ACCEPT(TLS_CA) | ACCEPT_TLS)
 
 #define ARGS_MAX         256
 #define ARGS_REPEATS_MAX 256

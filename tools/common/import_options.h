@@ -39,7 +39,4 @@ const char *import_path(const char *source);
 /* sdb_errmsg() without the file's name, which the reader puts first. */
 const char *import_error_after(const char *name);
 
-/* `sdb import FILE SOURCE --table NAME`. If *db is NULL, tool->path may be opened into it. */
-int import_table(struct tool *tool, sdb_db **db, const struct args *args, const char *source);
-
 #endif

@@ -12,6 +12,7 @@
  */
 #include "tools/common/tool.h"
 
+#include <assert.h>
 #include <ctype.h>
 #include <errno.h>
 #include <poll.h>
@@ -115,25 +116,18 @@ static int show_opening(void *context, sdb_phase phase, uint64_t done, uint64_t 
     return tool_interrupted();
 }
 
-/* --archive names a folder, or an archive in an object store. */
-static sdb_status open_with_archive(const struct tool *tool, const char *path,
-                                    const sdb_options *options, sdb_db **out_db)
+static sdb_status open_once(const struct tool *tool, const char *path, const sdb_options *options,
+                            sdb_db **out_db)
 {
-    sdb_archive_options archive = tool->archive;
-    sdb_archive_status facts = {.size = sizeof facts};
-    sdb_options local = *options;
-    sdb_status status;
+    if (!options->archive_folder || !sdb_s3_is_url(options->archive_folder))
+        return sdb_open(path, options, out_db);
+    assert(tool->open_archived); /* args_opening refuses the URL otherwise */
+    return tool->open_archived(tool, path, options, out_db);
+}
 
-    archive.size = sizeof archive;
-    archive.url = options->archive_folder;
-    if (!archive.url || !sdb_s3_is_url(archive.url)) return sdb_open(path, options, out_db);
-    local.archive_folder = NULL;
-    if (local.flags & SDB_OPEN_READONLY) return sdb_open(path, &local, out_db);
-    status = sdb_archive_open(path, &local, &archive, out_db);
-    if (status == SDB_OK && !tool->archive.size) sdb_archive_stat(*out_db, &facts);
-    if (facts.has_gap)
-        tool_note("sdb: %s was changed without its archive; a new history starts", path);
-    return status;
+bool tool_is_url(const char *text)
+{
+    return strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
 }
 
 /* Waits up to tool->busy_ms for another process to close the database. */
@@ -144,7 +138,7 @@ static sdb_status open_when_free(const struct tool *tool, const char *path,
     double deadline = tool_seconds() + tool->busy_ms / 1000.0;
     sdb_status status;
 
-    while ((status = open_with_archive(tool, path, options, out_db)) == SDB_BUSY &&
+    while ((status = open_once(tool, path, options, out_db)) == SDB_BUSY &&
            tool_seconds() < deadline && !tool_interrupted())
         (void)nanosleep(&pause, NULL);
     return status;

@@ -18,6 +18,10 @@
 
 enum { STATUS_DONE = 0, STATUS_FAILED = 1, STATUS_MISUSED = 2 };
 
+struct tool;
+typedef sdb_status tool_open_fn(const struct tool *tool, const char *path,
+                                const sdb_options *options, sdb_db **out_db);
+
 struct tool {
     const char *path;    /* of the database that is worked on, for messages; NULL: none */
     const char *command; /* the command that runs, for messages; NULL: none */
@@ -26,6 +30,7 @@ struct tool {
     const char *script;  /* its file, if .read reads it; NULL: it does not */
     sdb_options options; /* for sdb_open */
     sdb_archive_options archive; /* if options.archive_folder is a URL; zeroed: the defaults */
+    tool_open_fn *open_archived; /* opens the database in that case */
     uint64_t statement_ms; /* that one of SQL may take in the shell; 0: any time */
     const char *snapshot; /* the one to read; NULL: the database as it is */
     bool force_sql;       /* the shell was started with --force: sql/ keyspaces may change */
@@ -47,6 +52,9 @@ int tool_fail_status(const struct tool *tool, sdb_status status);
 void tool_note(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Reports an object that is left out of a copy of an SQLite file. It ignores `context`. */
 void tool_note_skipped(void *context, const char *message);
+
+/* Whether an operand names a server instead of a file. */
+bool tool_is_url(const char *text);
 
 enum tool_access {
     TOOL_READ,  /* read-only; a crashed log is replayed in memory */

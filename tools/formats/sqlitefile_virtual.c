@@ -99,19 +99,11 @@ static int import_virtual(struct copy *c, struct object *o, const struct vtab_co
 static void write_creation(struct copy *c, const struct object *o, const struct vtab_copy *vtab,
                            struct bytebuf *out)
 {
-    if (vtab->kind == VTAB_GRAPH) {
-        tool_note("graph %s becomes a table with a row for each node, edge and index", o->name);
+    if (vtab->model) {
+        tool_note("%s %s becomes %s", vtab->model->noun, o->name, vtab->model->sqlite_note);
         bytebuf_add_text(out, "CREATE TABLE ");
         bytebuf_add_quoted_text(out, o->name, '"');
-        bytebuf_add_text(out, "(kind TEXT, id INT, labels TEXT, type TEXT, source INT, target INT, "
-                              "properties TEXT)");
-        return;
-    }
-    if (vtab->kind == VTAB_COLLECTION) {
-        tool_note("collection %s becomes a table of JSON text, without its indexes", o->name);
-        bytebuf_add_text(out, "CREATE TABLE ");
-        bytebuf_add_quoted_text(out, o->name, '"');
-        bytebuf_add_text(out, "(doc TEXT, version INT, created INT, updated INT)");
+        bytebuf_add_text(out, vtab->model->sqlite_columns);
         return;
     }
     bytebuf_add(out, o->sql, vtab->arguments_at);
@@ -135,8 +127,10 @@ static int export_virtual(struct copy *c, const struct object *o, const struct v
         plaintable_write_entry(&c->last, o->name, o->sql);
         return STATUS_DONE;
     }
-    if (vtab->kind == VTAB_ROLLUP) {
-        tool_note("sdb: skipped rollup %s: SQLite has none; export it with --table", o->name);
+    if (vtab->kind == VTAB_UNCOPYABLE) return tool_fail(c->tool, "%s: %s", o->name, sdb_errmsg());
+    if (vtab->model && !vtab->model->sqlite_columns) {
+        tool_note("sdb: skipped %s %s: SQLite has none; export it with --table", vtab->model->noun,
+                  o->name);
         return STATUS_DONE;
     }
     if (vtab->rows_are_tokens && !c->can_send_tokens) {

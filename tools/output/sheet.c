@@ -14,13 +14,13 @@
 #include <math.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sdb/cypher.h>
 #include <strings.h>
 
 #include "sql-lite-frontend/sqlite3/keyword_list.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/tool.h"
+#include "tools/common/tool_feature.h"
 
 static const struct {
     const char *name, *between, *behind;
@@ -172,14 +172,23 @@ static void add_html(struct bytebuf *to, sdb_slice text, const char *tag)
     bytebuf_add_format(to, "</%s>\n", tag);
 }
 
+static enum value_form form_of(const sdb_stmt *stmt, unsigned column)
+{
+    enum value_form form = FORM_SQL;
+
+    EACH_TOOL_WITH(feature, value_form)
+        if (form == FORM_SQL) form = (*feature)->value_form(stmt, column);
+    return form;
+}
+
 void sheet_add_json_member(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
 {
     const char *name = sdb_stmt_name(stmt, column);
     sdb_type type = sdb_stmt_type(stmt, column);
-    sdb_cypher_type cypher_type = sdb_cypher_column_type(stmt, column);
+    enum value_form form = form_of(stmt, column);
     sdb_slice text = sdb_stmt_text(stmt, column);
 
-    if (cypher_type == SDB_CYPHER_STRING) {
+    if (form == FORM_SQL && (type == SDB_TEXT || type == SDB_BLOB)) {
         encode_json_member(to, name, text.data, text.size);
         return;
     }
@@ -189,9 +198,9 @@ void sheet_add_json_member(struct bytebuf *to, sdb_stmt *stmt, unsigned column)
         sheet_add_real(to, sdb_stmt_real(stmt, column));
     else if (type == SDB_NULL)
         bytebuf_add_text(to, "null");
-    else if (cypher_type == SDB_CYPHER_BOOLEAN)
+    else if (form == FORM_BOOLEAN)
         bytebuf_add_text(to, sdb_stmt_int(stmt, column) ? "true" : "false");
-    else /* an integer, or the JSON of a Cypher list, map or graph element */
+    else /* an integer, or JSON text */
         bytebuf_add(to, text.data, text.size);
 }
 

@@ -8,12 +8,12 @@
  * Invariant: no line inside an SQL comment or string is ever treated as a command, even if the
  * statement around it is misspelled.
  */
+#include "tools/common/tool_feature.h"
 #include "tools/shell/reader.h"
 
 #include <string.h>
 #include <strings.h>
 
-#include "tools/commands/models/cypher/cypher_tool.h"
 #include "tools/shell/shell.h"
 
 #define BYTE_ORDER_MARK "\357\273\277"
@@ -116,7 +116,7 @@ bool reader_starts_with_keyword(const char *text)
 {
     struct span rest = {reader_skip_comments(text), text + strlen(text)};
 
-    return cypher_starts(rest.at, span_size(rest)) || starts_statement(rest, false) ||
+    return features_language(rest.at, span_size(rest)) || starts_statement(rest, false) ||
            is_one_of(take_name(&rest), "explain");
 }
 
@@ -141,7 +141,7 @@ bool reader_is_sql(const char *text, size_t size)
     bool ends_line = size && text[size - 1] == '\n';
 
     if (!span_size(verb)) return size && !is_space(*text) && !strchr(".'\"\\#", *text);
-    if (cypher_starts(text, size)) return true;
+    if (features_language(text, size)) return true;
     /* GET or Put is reported as an unknown command at once, without waiting for a semicolon. */
     if (has_capital(verb) && (!names_shell_command(verb) ||
                               is_one_of(verb, "begin commit rollback savepoint create drop alter "
@@ -171,8 +171,8 @@ static void scan_to_closer(struct sql_scan *scan, struct span rest)
     if (found) scan->closer = NULL;
 }
 
-/* The same in a Cypher string, where a backslash escapes the quote. */
-static void scan_cypher_string(struct sql_scan *scan, struct span rest)
+/* The same in a string where a backslash escapes the quote. */
+static void scan_escaped_string(struct sql_scan *scan, struct span rest)
 {
     const char *at = rest.at;
 
@@ -200,8 +200,9 @@ static bool scan_to_token(struct reader *reader)
     while (scan->at < reader->text.size) {
         struct span rest = unscanned(reader);
 
-        if (scan->closer && scan->is_cypher && strchr("'\"", *scan->closer)) {
-            scan_cypher_string(scan, rest);
+        if (scan->closer && scan->language && scan->language->has_backslash_escapes &&
+            strchr("'\"", *scan->closer)) {
+            scan_escaped_string(scan, rest);
         } else if (scan->closer) {
             scan_to_closer(scan, rest);
         } else if (is_space(*rest.at)) {
@@ -211,7 +212,7 @@ static bool scan_to_token(struct reader *reader)
         } else if (starts_with(rest, "/*")) {
             scan->at += 2;
             scan->closer = "*/";
-        } else if (starts_with(rest, scan->is_cypher ? "//" : "--") ||
+        } else if (starts_with(rest, scan->language ? scan->language->line_comment : "--") ||
                    (*rest.at == '#' && reader->kind == KIND_UNDECIDED)) {
             scan_line_comment(scan, rest);
         } else {
@@ -226,7 +227,8 @@ static void scan_semicolon(struct reader *reader)
     struct sql_scan *scan = &reader->scan;
 
     scan->at++;
-    if (scan->is_cypher) scan->pending = scan->is_cypher = false;
+    if (scan->language) scan->pending = false;
+    scan->language = NULL;
     if (scan->pending && (!scan->in_trigger || scan->after_end)) {
         scan->pending = !sdb_sql_is_whole(bytebuf_text(&reader->text) + scan->statement,
                                           scan->at - scan->statement);
@@ -261,13 +263,15 @@ static bool scan_sql(struct reader *reader)
         }
         if (!scan->pending) {
             scan->statement = scan->at;
-            scan->is_cypher = cypher_starts(rest.at, span_size(rest));
+            scan->language = features_language(rest.at, span_size(rest));
         }
         scan->pending = true;
         while (name.end < rest.end && is_name_byte(*name.end)) name.end++;
         scan->after_end = scan->after_semicolon && is_one_of(name, "end");
         scan->after_semicolon = false;
-        scan->closer = scan->is_cypher && *rest.at == '[' ? NULL : closer_of(*rest.at);
+        scan->closer = closer_of(*rest.at);
+        if (*rest.at == '[' && scan->language && !scan->language->has_bracket_quotes)
+            scan->closer = NULL;
         scan->at += span_size(name) ? span_size(name) : 1;
     }
     return !scan->pending && !scan->closer;

@@ -33,7 +33,7 @@ struct sql_scan {
     size_t statement;   /* offset of the statement being read */
     const char *closer; /* what ends the open comment or quote, or NULL */
     bool pending;       /* a statement has started and not ended */
-    bool is_cypher;     /* it is Cypher, which has other comments and quotes */
+    const struct tool_language *language; /* of that statement; NULL for SQL */
     bool in_trigger;    /* it is known to be CREATE TRIGGER */
     bool after_semicolon, after_end; /* the last tokens were ";", or "; END" */
     bool comment_has_cr;             /* a line comment continues after a carriage return */

@@ -17,6 +17,7 @@
 
 #include "tools/common/source.h"
 #include "tools/common/import_options.h"
+#include "tools/common/tool_feature.h"
 #include "tools/shell/regexp_match.h"
 #include "tools/shell/shell.h"
 
@@ -263,13 +264,6 @@ static sdb_status csv_finish(sdb_call *call)
     return SDB_OK;
 }
 
-/* At a terminal, read_csv() also says what it detected. */
-static void file_notice(void *context, sdb_import_notice kind, const char *text)
-{
-    (void)context;
-    if (kind == SDB_NOTICE_WARNING || isatty(STDERR_FILENO)) tool_note("sdb: %s", text);
-}
-
 /* ---- all of them -------------------------------------------------------------------------- */
 
 sdb_status shell_functions(sdb_sql *sql)
@@ -292,5 +286,7 @@ sdb_status shell_functions(sdb_sql *sql)
         function.size = sizeof function;
         status = sdb_sql_define(sql, &function);
     }
-    return status == SDB_OK ? sdb_import_on_notice(sql, file_notice, NULL) : status;
+    EACH_TOOL_WITH(feature, connect)
+        if (status == SDB_OK) status = (*feature)->connect(sql);
+    return status;
 }

@@ -10,8 +10,8 @@
  */
 #include <string.h>
 
-#include "tools/commands/models/column/column_batch.h"
 #include "tools/common/import_options.h"
+#include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
 
 enum { ASCII_UNIT_SEPARATOR = 0x1f, ASCII_RECORD_SEPARATOR = 0x1e };
@@ -25,7 +25,7 @@ struct load {
     sdb_reader *reader;
     sdb_stmt *insert;
     unsigned columns;
-    bool would_merge; /* a series table whose definition does not ask to merge duplicates */
+    const char *merge_message; /* if the table would silently merge rows; otherwise NULL */
     uint64_t bad;
 };
 
@@ -44,51 +44,6 @@ static sdb_status count_columns(struct load *l)
     if (status == SDB_OK) l->columns = (unsigned)sdb_stmt_int(stmt, 0);
     sdb_stmt_free(stmt);
     return status;
-}
-
-static sdb_status read_would_merge(struct load *l, const char *schema)
-{
-    struct bytebuf text = {0};
-    sdb_stmt *stmt = NULL;
-    sdb_status status;
-
-    bytebuf_add_text(&text, "SELECT 1 FROM ");
-    bytebuf_add_quoted_text(&text, schema, '"');
-    bytebuf_add_text(&text, ".sqlite_master WHERE name = ? COLLATE NOCASE AND "
-                            "sql LIKE '%)%engine%series%' AND "
-                            "sql NOT LIKE '%)%engine%series%(%duplicates%=%'");
-    status = text.failed ? SDB_NOMEM
-                         : sdb_stmt_prepare(l->shell->sql, text.data, text.size, &stmt, NULL);
-    if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, l->table, strlen(l->table));
-    if (status == SDB_OK) status = sdb_stmt_step(stmt);
-    l->would_merge = status == SDB_OK;
-    sdb_stmt_free(stmt);
-    bytebuf_done(&text);
-    return status;
-}
-
-/* A series table is listed as STRICT and WITHOUT ROWID. */
-static sdb_status find_series(struct load *l)
-{
-    struct bytebuf schema = {0};
-    sdb_stmt *stmt = NULL;
-    sdb_status status = sdb_stmt_prepare(
-        l->shell->sql, "SELECT schema, wr AND strict FROM pragma_table_list(?) WHERE schema = "
-        "coalesce(?, schema) COLLATE NOCASE ORDER BY schema <> 'temp'", SDB_SQL_WHOLE, &stmt, NULL);
-
-    if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, l->table, strlen(l->table));
-    if (status == SDB_OK && l->schema)
-        status = sdb_stmt_bind_text(stmt, 2, l->schema, strlen(l->schema));
-    if (status == SDB_OK) status = sdb_stmt_step(stmt);
-    if (status == SDB_OK && sdb_stmt_int(stmt, 1)) {
-        const sdb_slice name = sdb_stmt_text(stmt, 0);
-
-        bytebuf_add(&schema, name.data, name.size);
-        status = schema.failed ? SDB_NOMEM : read_would_merge(l, bytebuf_text(&schema));
-    }
-    sdb_stmt_free(stmt);
-    bytebuf_done(&schema);
-    return status == SDB_END ? SDB_OK : status;
 }
 
 static void add_table_name(const struct load *l, struct bytebuf *text)
@@ -124,7 +79,7 @@ static sdb_status prepare_insert(struct load *l)
     struct bytebuf text = {0};
     sdb_status status;
 
-    bytebuf_add_text(&text, l->would_merge ? "INSERT OR IGNORE INTO " : "INSERT INTO ");
+    bytebuf_add_text(&text, l->merge_message ? "INSERT OR IGNORE INTO " : "INSERT INTO ");
     add_table_name(l, &text);
     for (unsigned i = 0; i < l->columns; i++) bytebuf_add_text(&text, i ? ",?" : " VALUES(?");
     bytebuf_add_text(&text, ")");
@@ -151,35 +106,41 @@ static void insert_row(void *context, const sdb_reader_row *row)
                      : sdb_stmt_bind_null(l->insert, i + 1);
     if (status == SDB_OK) status = sdb_stmt_step(l->insert);
     sdb_stmt_reset(l->insert);
-    if (status == SDB_END && (!l->would_merge || sdb_sql_changes(l->shell->sql))) return;
+    if (status == SDB_END && (!l->merge_message || sdb_sql_changes(l->shell->sql))) return;
     l->bad++;
     tool_note("%s:%llu: INSERT failed: %s", l->path, (unsigned long long)row->line,
-              status == SDB_END ? "a row has the same tags and time, or a constraint failed"
-                                : sdb_errmsg());
+              status == SDB_END ? l->merge_message : sdb_errmsg());
 }
 
 static sdb_status load_rows(struct load *l)
 {
     sdb_status status = SDB_OK;
-    struct column_batch *batch = NULL;
+    sdb_sql *sql = l->shell->sql;
+    const struct tool_batcher *batcher = NULL;
+    void *batch = NULL;
     sdb_reader_row row;
 
-    if (l->columns) status = find_series(l);
-    if (l->columns && !l->would_merge)
-        batch = column_batch_new(l->shell->sql, l->schema, l->table, l->columns, insert_row, l);
+    EACH_TOOL_WITH(feature, find_merging)
+        if (l->columns && status == SDB_OK)
+            status = (*feature)->find_merging(sql, l->schema, l->table, &l->merge_message);
+    EACH_TOOL_WITH(feature, batcher) {
+        if (batch || !l->columns || l->merge_message) break;
+        batcher = (*feature)->batcher;
+        batch = batcher->open(sql, l->schema, l->table, l->columns, insert_row, l);
+    }
     if (!l->columns && sdb_reader_columns(l->reader)) status = make_table(l);
     if (status == SDB_OK && l->columns) status = prepare_insert(l);
     while (status == SDB_OK && l->columns) {
         status = tool_interrupted() ? SDB_CANCELLED : sdb_reader_next(l->reader, &row);
-        if (status == SDB_OK && batch) column_batch_add(batch, &row);
+        if (status == SDB_OK && batch) batcher->add(batch, &row);
         if (status == SDB_OK && !batch) insert_row(l, &row);
         if (status != SDB_CONSTRAINT) continue;
         tool_note("%s:%s", l->path, import_error_after(l->path) + strlen("line "));
         l->bad++;
         status = SDB_OK;
     }
-    if (status == SDB_END) column_batch_flush(batch);
-    column_batch_free(batch);
+    if (status == SDB_END && batch) batcher->flush(batch);
+    if (batch) batcher->close(batch);
     (void)progress_end(&l->feedback.progress);
     return status == SDB_END ? SDB_OK : status;
 }

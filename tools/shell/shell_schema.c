@@ -323,7 +323,7 @@ static int dump_builtin(struct dumping *d, const struct vtab_copy *copy, sdb_stm
     if (d->for_sqlite && copy->rows_are_tokens && !rebuilds)
         return tool_fail(d->shell->tool, "the index of FTS5 table %s cannot be rebuilt from text, "
                          "so SQLite cannot load it from a dump; use 'sdb export'", copy->name);
-    if (d->for_sqlite && (copy->kind == VTAB_COLLECTION || copy->kind == VTAB_GRAPH))
+    if (d->for_sqlite && copy->model)
         return tool_fail(d->shell->tool, "SQLite cannot load %s %s from a dump; use 'sdb export'",
                          copy->module, copy->name);
     (void)print_definition(NULL, row);
@@ -340,8 +340,11 @@ static int dump_virtual(struct dumping *d, const char *table, const char *defini
 
     if (!vtab_copy_init(&copy, definition))
         done = tool_fail(d->shell->tool, "out of memory");
-    else if (copy.kind == VTAB_ROLLUP && d->for_sqlite)
-        tool_note("sdb: skipped rollup %s: SQLite has none; export it with --table", table);
+    else if (copy.kind == VTAB_UNCOPYABLE)
+        done = tool_fail(d->shell->tool, "%s: %s", table, sdb_errmsg());
+    else if (copy.model && !copy.model->sqlite_columns && d->for_sqlite)
+        tool_note("sdb: skipped %s %s: SQLite has none; export it with --table", copy.model->noun,
+                  table);
     else if (vtab_is_builtin(&copy))
         done = dump_builtin(d, &copy, row);
     else

@@ -11,7 +11,7 @@
 #include <strings.h>
 
 #include "tools/commands/commands.h"
-#include "tools/commands/models/cypher/cypher_tool.h"
+#include "tools/common/tool_feature.h"
 #include "tools/shell/shell.h"
 
 /* Shows a person that a statement is at work, until its first row; Ctrl-C ends it. */
@@ -187,26 +187,36 @@ static int fail_prepare(struct shell *shell, sdb_status status, const char *all,
     return shell_fail_at(shell, status, all, text, sdb_sql_wrong_at(shell->sql));
 }
 
-/* Runs the Cypher statement at *text, and moves *text past it. */
-static int run_cypher(struct shell *shell, const char *all, const char **text, const char *end)
+/* Runs the statement in another language at *text, and moves *text past it. */
+static int run_language(struct shell *shell, const struct tool_language *language, const char *all,
+                        const char **text, const char *end)
 {
     const struct sheet_style style = shell->style;
     const char *start = *text;
     sdb_stmt *stmt = NULL;
     size_t size = 0;
-    sdb_status status = cypher_shell_prepare(shell->sql, shell->style.mode == SHEET_JSON, &start,
-                                             end, &stmt, &size);
+    sdb_status status = language->prepare(shell->sql, shell->style.mode == SHEET_JSON, &start,
+                                          end, &stmt, &size);
     int done;
 
     (void)move_to(shell->tool, *text, start);
     if (status != SDB_OK) return fail_prepare(shell, status, all, start);
     done = stmt ? shell_parameters_bind(shell, stmt) : STATUS_DONE;
-    if (stmt && cypher_is_plan(stmt)) cypher_plan_style(&shell->style);
+    if (stmt) language->adjust_style(stmt, &shell->style);
     if (stmt && !done) done = run_one(shell, stmt);
     shell->style = style;
     sdb_stmt_free(stmt);
     *text = move_to(shell->tool, start, start + size);
     return done;
+}
+
+/* Fails if the first word belongs to a language that this build lacks. */
+static int require_language(const struct shell *shell, const char *text)
+{
+    char verb[16] = "";
+
+    (void)sscanf(text, "%15[A-Za-z]", verb);
+    return features_require(shell->tool, "shell:", verb, verb);
 }
 
 int shell_sql(struct shell *shell, const char *text)
@@ -217,13 +227,15 @@ int shell_sql(struct shell *shell, const char *text)
     size_t size;
 
     while (!done && !tool_interrupted()) {
+        const struct tool_language *language;
         sdb_status status;
 
         text = move_to(shell->tool, text, reader_skip_comments(text));
         if (text == end) break;
         if (shell_vtab_before(shell, text)) return STATUS_FAILED;
-        if (cypher_starts(text, (size_t)(end - text))) {
-            done = run_cypher(shell, all, &text, end);
+        language = features_language(text, (size_t)(end - text));
+        if (language) {
+            done = run_language(shell, language, all, &text, end);
             continue;
         }
         if (shell_vtab_is_entry(text)) {
@@ -232,6 +244,7 @@ int shell_sql(struct shell *shell, const char *text)
             continue;
         }
         status = sdb_stmt_prepare(shell->sql, text, (size_t)(end - text), &stmt, &size);
+        if (status != SDB_OK && require_language(shell, text)) return STATUS_FAILED;
         if (status != SDB_OK) return fail_prepare(shell, status, all, text);
         if (stmt && shell_parameters_bind(shell, stmt)) {
             done = STATUS_FAILED;

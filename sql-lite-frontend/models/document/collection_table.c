@@ -221,5 +221,14 @@ const struct method sdb__collection_method = {
     .next = sdb__collection_next, .close_cursor = sdb__collection_close_cursor, .write = write_row,
     .check = check, .rollback_to_mark = forget_catalog, .discard = forget_catalog};
 
+static const sdb_table_copy collection_copy_steps = {
+    .noun = "collection",
+    .settings = {"SELECT 'create_index', definition FROM doc_indexes(%N, %S)", "(command,doc)", 2},
+    .rows = {"SELECT doc, version, created, updated FROM %T", "(doc,version,created,updated)", 4},
+    .sqlite_columns = "(doc TEXT, version INT, created INT, updated INT)",
+    .sqlite_note = "a table of JSON text, without its indexes",
+};
+
 const struct data_kind sdb__kind_collections = {
-    KIND_TABLE_FACTS("collections"), .methods = KIND_NAMES("collection")};
+    KIND_TABLE_FACTS("collections"), .methods = KIND_NAMES("collection"),
+    .copy = &collection_copy_steps};

@@ -219,5 +219,14 @@ const struct method sdb__method_graph = {
     .next = sdb__graph_rows_next, .close_cursor = sdb__graph_rows_close, .write = write_change,
     .check = check_table};
 
+static const sdb_table_copy graph_copy_steps = {
+    .noun = "graph",
+    .rows = {"SELECT * FROM %T", "", 7},
+    .sqlite_columns = "(kind TEXT, id INT, labels TEXT, type TEXT, source INT, target INT, "
+                      "properties TEXT)",
+    .sqlite_note = "a table with a row for each node, edge and index",
+};
+
 const struct data_kind sdb__kind_graphs = {
-    KIND_TABLE_FACTS("graphs"), .methods = KIND_NAMES("graph")};
+    KIND_TABLE_FACTS("graphs"), .methods = KIND_NAMES("graph"),
+    .copy = &graph_copy_steps};

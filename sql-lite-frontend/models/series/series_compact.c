@@ -96,5 +96,12 @@ SERIES_SCALAR(sdb__series_compact_table)
 const struct data_kind sdb__kind_series = {
     KIND_TABLE_FACTS("series"), .methods = KIND_NAMES("series"), .vacuum = sdb__series_vacuum};
 
+static const sdb_table_copy rollup_copy_steps = {
+    .noun = "rollup",
+    /* Only the buckets that outlived their rows are copied. */
+    .rows = {"SELECT bucket_state FROM %T WHERE is_final", "(bucket_state)", 1},
+};
+
 const struct data_kind sdb__kind_rollups = {
-    KIND_FACTS("rollups"), .methods = KIND_NAMES("series_rollup")};
+    KIND_FACTS("rollups"), .methods = KIND_NAMES("series_rollup"),
+    .copy = &rollup_copy_steps};

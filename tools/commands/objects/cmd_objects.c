@@ -10,6 +10,7 @@
 #include "tools/commands/objects/objects_tool.h"
 #include "tools/commands/server/remote.h"
 #include "tools/commands/server/sql_command.h"
+#include "tools/common/tool_feature.h"
 
 #define MAINTENANCE_PATH "/v1/object-maintenance"
 
@@ -322,7 +323,7 @@ static int run(struct tool *tool, const struct args *args, enum tool_access acce
 {
     struct objects_command command = {.args = args};
     const char *place = args->operand[0].text;
-    int done = serve_is_url(place) ? remote_connect(tool, args, &command.client)
+    int done = tool_is_url(place) ? remote_connect(tool, args, &command.client)
                                    : tool_open(tool, place, access, &command.db);
     sdb_status status;
 
@@ -342,7 +343,7 @@ static int run(struct tool *tool, const struct args *args, enum tool_access acce
 int cmd_objects(struct tool *tool, const struct args *args)
 {
     const char *verb = args->command->name + strlen("objects ");
-    const bool is_remote = serve_is_url(args->operand[0].text);
+    const bool is_remote = tool_is_url(args->operand[0].text);
 
     if (strcmp(verb, "put") == 0) return run(tool, args, TOOL_WRITE, "storing", put_file);
     if (strcmp(verb, "get") == 0) return run(tool, args, TOOL_READ, "reading", get_file);
@@ -354,3 +355,45 @@ int cmd_objects(struct tool *tool, const struct args *args)
     return is_remote ? tool_misuse(tool, "a server takes its drives from --set objects.drives")
                      : run(tool, args, TOOL_MAKE, verb, set_drives);
 }
+
+static const struct command objects_subcommands[] = {
+    {"objects create", "DATABASE BUCKET [JSON]",
+     "Create a bucket, or change its settings",
+     OBJECTS_CREATE_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_objects},
+    {"objects buckets", "DATABASE",
+     "List buckets: name, objects, bytes, storage class and versioning",
+     OBJECTS_DETAILS, ACCEPT_OBJECTS, 1, 1, cmd_objects},
+    {"objects put", "DATABASE BUCKET KEY FILE [CONTENT_TYPE]",
+     "Store a file, or standard input for -, and print its ETag",
+     OBJECTS_DETAILS, ACCEPT_CLIENT, 4, 5, cmd_objects},
+    {"objects get", "DATABASE BUCKET KEY [VERSION]",
+     "Write an object to standard output",
+     OBJECTS_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_objects},
+    {"objects list", "DATABASE BUCKET [PREFIX [DELIMITER]]",
+     "List objects: key, size, ETag and storage class",
+     OBJECTS_DETAILS, ACCEPT_OBJECTS | ACCEPT(LIMIT), 2, 4, cmd_objects},
+    {"objects versions", "DATABASE BUCKET [PREFIX]",
+     "List versions: key, version, size, and 1 for a delete marker",
+     OBJECTS_DETAILS, ACCEPT_OBJECTS | ACCEPT(LIMIT), 2, 3, cmd_objects},
+    {"objects delete", "DATABASE BUCKET KEY [VERSION]",
+     "Delete an object, or one version of it",
+     OBJECTS_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_objects},
+    {"objects drop", "DATABASE BUCKET",
+     "Delete an empty bucket",
+     OBJECTS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_objects},
+    {"objects drives", "FILE DRIVE...",
+     "Set the folders that hold replicated and erasure-coded objects",
+     OBJECTS_DRIVES_DETAILS, 0, 2, 1 + SDB_OBJECT_DRIVES_MAX, cmd_objects},
+    {"objects claim", "DATABASE",
+     "Make this copy of a database the owner of its drives, and run maintenance",
+     OBJECTS_CLAIM_DETAILS, ACCEPT_OBJECTS, 1, 1, cmd_objects},
+    {"objects maintain", "DATABASE",
+     "Apply lifecycle rules, reclaim space, and check and repair all shards",
+     OBJECTS_MAINTAIN_DETAILS, ACCEPT_OBJECTS, 1, 1, cmd_objects},
+    {0},
+};
+
+const struct tool_feature tool_feature_objects = {
+    .commands = objects_subcommands,
+    .group = HELP_DATA,
+};

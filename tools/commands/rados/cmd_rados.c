@@ -5,6 +5,7 @@
 
 #include "tools/commands/commands.h"
 #include "tools/common/bytebuf.h"
+#include "tools/common/tool_feature.h"
 
 /* Sets tool->path to the operand, and copies it to `url`, with takeover=1 if that is wanted. */
 static int take_url(struct tool *tool, const struct args *args, bool takes_over,
@@ -20,7 +21,7 @@ static int take_url(struct tool *tool, const struct args *args, bool takes_over,
     return url->failed ? tool_fail(tool, "out of memory") : STATUS_DONE;
 }
 
-int cmd_rados_takeover(struct tool *tool, const struct args *args)
+static int cmd_rados_takeover(struct tool *tool, const struct args *args)
 {
     struct bytebuf url = {0};
     sdb_db *db;
@@ -35,7 +36,7 @@ int cmd_rados_takeover(struct tool *tool, const struct args *args)
     return done;
 }
 
-int cmd_rados_delete(struct tool *tool, const struct args *args)
+static int cmd_rados_delete(struct tool *tool, const struct args *args)
 {
     struct bytebuf url = {0};
     int done = take_url(tool, args, args_has(args, OPTION_FORCE), &url);
@@ -46,3 +47,23 @@ int cmd_rados_delete(struct tool *tool, const struct args *args)
     bytebuf_done(&url);
     return done;
 }
+
+static const char rados_details[] =
+    "URL is rados://POOL/NAME, which every command also accepts as FILE. The cluster is the one\n"
+    "in /etc/ceph/ceph.conf or $CEPH_CONF. Options follow a '?' and are joined by '&':\n"
+    "conf=FILE, id=USER, keyring=FILE, timeout=SECONDS, lease=SECONDS and takeover=1.";
+
+static const struct command rados_subcommands[] = {
+    {"rados takeover", "URL",
+     "Fence the owner of a database in Ceph, and recover the database",
+     rados_details, ACCEPT_READING & ~ACCEPT(READONLY), 1, 1, cmd_rados_takeover},
+    {"rados delete", "URL",
+     "Delete a database in Ceph; with --force, even while it is open",
+     rados_details, ACCEPT(FORCE), 1, 1, cmd_rados_delete},
+    {0},
+};
+
+const struct tool_feature tool_feature_rados = {
+    .commands = rados_subcommands,
+    .group = HELP_MAINTENANCE,
+};

@@ -32,7 +32,7 @@ int cmd_s3_env(struct tool *tool, const struct args *args)
     sdb_slice reply;
     int done;
 
-    if (!serve_is_url(args->operand[0].text))
+    if (!tool_is_url(args->operand[0].text))
         return tool_misuse(tool, "URL must be a server's, such as http://127.0.0.1:7070");
     done = remote_connect(tool, args, &client);
     if (done) return done;

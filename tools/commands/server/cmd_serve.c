@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_serve.c: `sdb serve`: turns options into settings, and runs the server until a signal. */
-#include <sdb/search.h>
 #include <sdb/server.h>
 #include <signal.h>
 #include <stdatomic.h>
@@ -11,6 +10,7 @@
 #include "tools/commands/replication/archive/archive_tool.h"
 #include "tools/common/encode.h"
 #include "tools/commands/server/serve_tool.h"
+#include "tools/common/tool_feature.h"
 
 /* ---- settings ----------------------------------------------------------------------------- */
 
@@ -128,22 +128,6 @@ static void catch_signals(sdb_server *server)
     if (tool_interrupted()) sdb_server_stop(server);
 }
 
-static void on_abort(int number, siginfo_t *info, void *context)
-{
-    (void)context;
-    if (info->si_pid == getpid()) sdb_search_on_abort();
-    (void)signal(number, SIG_DFL);
-    (void)raise(number);
-}
-
-void serve_catch_parser_aborts(void)
-{
-    struct sigaction action = {.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO};
-
-    (void)sigemptyset(&action.sa_mask);
-    (void)sigaction(SIGABRT, &action, NULL);
-}
-
 /* The usual soft limit of 1024 files is for programs that use select(). */
 static void raise_file_limit(void)
 {
@@ -203,7 +187,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     sdb_status status;
     int done;
 
-    serve_catch_parser_aborts();
+    EACH_TOOL_WITH(feature, before_serving) (*feature)->before_serving();
     opening.option[OPTION_DURABILITY] = NULL;
     done = args_opening(tool, &opening);
     /* The server syncs before it replies, so no commit of its own needs to wait for the disk. */
@@ -240,3 +224,31 @@ int cmd_serve(struct tool *tool, const struct args *args)
     sdb_server_config_free(config);
     return done;
 }
+
+static const struct command server_subcommands[] = {
+    {"serve", "FILE",
+     "Serve a database over HTTP, WebSocket and the Redis protocol",
+     SERVE_DETAILS, ACCEPT_SERVE | ACCEPT_ARCHIVE_ROLES | ACCEPT_REPLICATION, 0, 1, cmd_serve},
+    {"token create", "DATABASE NAME",
+     "Create a token for the server, and print its only copy",
+     TOKEN_DETAILS, ACCEPT(ROLE) | ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
+    {"token list", "DATABASE",
+     "List tokens: id, role, creation time, expiry and name",
+     TOKEN_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_token_list},
+    {"token revoke", "DATABASE ID",
+     "Revoke a token, and end its connections",
+     TOKEN_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_token_revoke},
+    {"s3 env", "URL",
+     "Print the S3 endpoint and access key for a token",
+     "URL is the HTTP address of a server that runs with --s3. The key has the token's role, and\n"
+     "ends with it. To set the AWS_* variables: eval \"$(sdb s3 env URL --token-file FILE)\"",
+     ACCEPT_CLIENT, 1, 1, cmd_s3_env},
+    {0},
+};
+
+const struct tool_feature tool_feature_server = {
+    .commands = server_subcommands,
+    .group = HELP_SERVER,
+    .open_backend = remote_shell_open,
+    .close_backend = remote_shell_close,
+};

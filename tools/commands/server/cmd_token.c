@@ -24,7 +24,7 @@ static int open_source(struct tool *tool, const struct args *args, enum tool_acc
     const char *name = args->operand[0].text;
 
     *out_source = (struct token_source){NULL, NULL};
-    if (serve_is_url(name)) return remote_connect(tool, args, &out_source->client);
+    if (tool_is_url(name)) return remote_connect(tool, args, &out_source->client);
     return tool_open(tool, name, access, &out_source->db);
 }
 

@@ -1,9 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * serve_tool.h: `sdb serve`, `sdb token`, and the shell as a client of a server.
- *
- * In a build without libsdb-server, each function fails with a message (serve_missing.c).
- */
+/* serve_tool.h: `sdb serve`, `sdb token`, and the shell as a client of a server. */
 #ifndef SDB_TOOLS_COMMANDS_SERVER_SERVE_TOOL_H
 #define SDB_TOOLS_COMMANDS_SERVER_SERVE_TOOL_H
 
@@ -11,11 +7,11 @@
 
 #include "tools/common/args.h"
 
-#define ACCEPT_TLS (ACCEPT(TLS_CERT) | ACCEPT(TLS_KEY))
-/* How a client reaches a server. */
-#define ACCEPT_CLIENT (ACCEPT(TOKEN_FILE) | ACCEPT(TLS_CA) | ACCEPT_TLS)
 #define ACCEPT_CLUSTER                                                                             \
     (ACCEPT(CLUSTER) | ACCEPT(BOOTSTRAP) | ACCEPT(JOIN) | ACCEPT(SECRET_FILE) | ACCEPT(TLS_CA))
+/* The options of `sdb serve` for a primary and for a replica. */
+#define ACCEPT_REPLICATION                                                                         \
+    (ACCEPT(REPLICA_OF) | ACCEPT(REPLICATION) | ACCEPT(FORCE) | ACCEPT(TLS_CA))
 #define ACCEPT_SERVE                                                                               \
     (ACCEPT(LISTEN) | ACCEPT(RESP) | ACCEPT(CONFIG) | ACCEPT(SET) | ACCEPT(SHOW_CONFIG) |          \
      ACCEPT(SEARCH) | ACCEPT(S3) | ACCEPT(CHAT) |                                                  \
@@ -36,11 +32,6 @@
     "DATABASE is a file, or the URL of a running server. A server needs an admin token, from\n"    \
     "--token-file, $SDB_TOKEN or $SDB_TOKEN_FILE."
 
-static inline bool serve_is_url(const char *text)
-{
-    return strncmp(text, "http://", 7) == 0 || strncmp(text, "https://", 8) == 0;
-}
-
 int cmd_serve(struct tool *tool, const struct args *args);
 int cmd_token_create(struct tool *tool, const struct args *args);
 int cmd_token_list(struct tool *tool, const struct args *args);
@@ -51,8 +42,5 @@ int cmd_s3_env(struct tool *tool, const struct args *args);
 int remote_shell_open(struct tool *tool, const struct args *args);
 /* Returns `status`, or STATUS_FAILED if a script left a transaction open. */
 int remote_shell_close(struct tool *tool, int status);
-
-/* Installs the SIGABRT handler that lets a crawl survive a failed assertion in the HTML parser. */
-void serve_catch_parser_aborts(void);
 
 #endif

@@ -116,7 +116,7 @@ int sql_command_run(struct tool *tool, const struct args *args, enum tool_access
     for (size_t i = 0; i < count; i++)
         if (params[i] && !encode_is_utf8(params[i], strlen(params[i])))
             return tool_misuse(tool, "an argument is not UTF-8");
-    done = serve_is_url(place) ? remote_connect(tool, args, &result.client)
+    done = tool_is_url(place) ? remote_connect(tool, args, &result.client)
                                : tool_open(tool, place, access, &db);
     if (done) return done;
     status = db ? start_local(&result, db, sql, params, count)

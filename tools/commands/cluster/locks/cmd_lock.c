@@ -15,6 +15,7 @@
 #include "tools/commands/cluster/locks/child_process.h"
 #include "tools/commands/cluster/locks/lock_tool.h"
 #include "tools/commands/server/remote.h"
+#include "tools/common/tool_feature.h"
 
 enum { STATUS_NOT_ACQUIRED = 75, STATUS_LEASE_LOST = 76 };
 enum { DEFAULT_TTL_MS = 15000, MAX_GRACE_MS = 10000, MAX_SLEEP_MS = 1000 };
@@ -169,3 +170,15 @@ int cmd_lock(struct tool *tool, const struct args *args)
     sdb_lock_close(run.lock);
     return done;
 }
+
+static const struct command lock_subcommands[] = {
+    {"lock", "URL NAME -- COMMAND...",
+     "Run a command while holding a lock on a server",
+     LOCK_DETAILS, ACCEPT_LOCK, 2, -1, cmd_lock},
+    {0},
+};
+
+const struct tool_feature tool_feature_lock = {
+    .commands = lock_subcommands,
+    .group = HELP_SERVER,
+};

@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cluster_tool.h: `sdb cluster`. Without libsdb-server, serve_missing.c defines the functions. */
+/* cluster_tool.h: `sdb cluster`. */
 #ifndef SDB_TOOLS_COMMANDS_CLUSTER_MEMBERS_CLUSTER_TOOL_H
 #define SDB_TOOLS_COMMANDS_CLUSTER_MEMBERS_CLUSTER_TOOL_H
 

@@ -1,10 +1,12 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* cmd_cluster.c: `sdb cluster status`, `remove` and `transfer`, through any node's HTTP routes. */
 #include "tools/commands/cluster/members/cluster_tool.h"
+#include "tools/commands/cluster/members/shard_tool.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/output/render.h"
 #include "tools/commands/server/remote.h"
+#include "tools/common/tool_feature.h"
 
 enum { ID_TEXT = 17, MEMBER_COLUMNS = 6 };
 
@@ -38,7 +40,7 @@ static int finish(struct tool *tool, struct contact *contact, sdb_status status)
 
 int cluster_connect(struct tool *tool, const struct args *args, sdb_client **out_client)
 {
-    if (!serve_is_url(args->operand[0].text))
+    if (!tool_is_url(args->operand[0].text))
         return tool_misuse(tool, "URL must be a node's --listen address, such as "
                                  "http://127.0.0.1:7070");
     return remote_connect(tool, args, out_client) ? STATUS_FAILED : STATUS_DONE;
@@ -193,3 +195,45 @@ int cmd_cluster_transfer(struct tool *tool, const struct args *args)
     }
     return change(tool, &contact, "POST", &target, &body, "the leader is ");
 }
+
+static const struct command cluster_subcommands[] = {
+    {"cluster status", "URL",
+     "Show the members of a cluster, with their roles and lag",
+     CLUSTER_STATUS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_cluster_status},
+    {"cluster remove", "URL [MEMBER]",
+     "Remove a member from its cluster",
+     CLUSTER_REMOVE_DETAILS, ACCEPT_CLIENT, 1, 2, cmd_cluster_remove},
+    {"cluster transfer", "URL [MEMBER]",
+     "Hand the leadership to another member",
+     CLUSTER_TRANSFER_DETAILS, ACCEPT_CLIENT, 1, 2, cmd_cluster_transfer},
+    {"cluster shards", "URL [KEYSPACE]",
+     "Show the shard groups, or the shards of a keyspace",
+     SHARD_LIST_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 2, cmd_cluster_sharding},
+    {"cluster create-keyspace", "URL KEYSPACE [STRATEGY]",
+     "Create a sharded keyspace",
+     SHARD_CREATE_DETAILS, ACCEPT_GROUP_COUNTS | ACCEPT(SHARDS), 2, 3, cmd_cluster_sharding},
+    {"cluster drop-keyspace", "URL KEYSPACE",
+     "Drop a sharded keyspace with its data",
+     SHARD_DROP_DETAILS, ACCEPT_SHARD_CHANGE, 2, 2, cmd_cluster_sharding},
+    {"cluster split", "URL KEYSPACE SHARD|KEY",
+     "Split a shard in two",
+     SHARD_SPLIT_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_cluster_sharding},
+    {"cluster move", "URL KEYSPACE SHARD GROUP",
+     "Move a shard or a directory to another group",
+     SHARD_MOVE_DETAILS, ACCEPT_SHARD_CHANGE, 4, 4, cmd_cluster_sharding},
+    {"cluster place", "URL GROUP MEMBER...",
+     "Choose the nodes of a shard group",
+     SHARD_PLACE_DETAILS, ACCEPT_SHARD_CHANGE, 3, 9, cmd_cluster_sharding},
+    {"cluster rebalance", "URL",
+     "Spread groups over nodes, and shards over groups",
+     SHARD_REBALANCE_DETAILS, ACCEPT_GROUP_COUNTS, 1, 1, cmd_cluster_sharding},
+    {"cluster demo", "",
+     "Run a cluster of three nodes on this machine",
+     CLUSTER_DEMO_DETAILS, 0, 0, 0, cmd_cluster_demo},
+    {0},
+};
+
+const struct tool_feature tool_feature_cluster = {
+    .commands = cluster_subcommands,
+    .group = HELP_REPLICATION,
+};

@@ -31,7 +31,7 @@
     "Run it after adding nodes. It evens out the numbers of replicas, leaders and shards, and\n"   \
     "leaves directories in their groups." SHARD_WAIT_DETAILS
 
-/* Runs the command that args->command names. Without libsdb-server, it is in serve_missing.c. */
+/* Runs the command that args->command names. */
 int cmd_cluster_sharding(struct tool *tool, const struct args *args);
 
 #endif

@@ -8,6 +8,7 @@
 
 #include "tools/common/encode.h"
 #include "tools/common/progress.h"
+#include "tools/common/tool_feature.h"
 
 const char convert_details[] =
     "Replaces FILE atomically with an sdb database that has the same content and permissions,\n"
@@ -69,3 +70,15 @@ int cmd_convert(struct tool *tool, const struct args *args)
         return tool_fail(tool, "%s; --force leaves it out", sdb_errmsg());
     return tool_fail_status(tool, status);
 }
+
+static const struct command convert_subcommands[] = {
+    {"convert", "FILE",
+     "Convert an SQLite database in place, keeping the original",
+     convert_details, ACCEPT(FORCE) | ACCEPT(JSON), 1, 1, cmd_convert},
+    {0},
+};
+
+const struct tool_feature tool_feature_convert = {
+    .commands = convert_subcommands,
+    .group = HELP_TRANSFER,
+};

@@ -17,6 +17,7 @@
 #include "tools/common/bytebuf.h"
 #include "tools/common/encode.h"
 #include "tools/common/import_options.h"
+#include "tools/common/tool_feature.h"
 
 enum { BATCH_ROWS = 20000 };
 
@@ -166,7 +167,7 @@ static int load_new_file(struct table_import *job)
     return done;
 }
 
-int import_table(struct tool *tool, sdb_db **db, const struct args *args, const char *source)
+static int import_table(struct tool *tool, sdb_db **db, const struct args *args, const char *source)
 {
     struct table_import job = {tool, args, source, .result.size = sizeof job.result};
     const double begun = tool_seconds();
@@ -182,3 +183,20 @@ int import_table(struct tool *tool, sdb_db **db, const struct args *args, const 
     if (!done) report(args, &job.result, tool_seconds() - begun);
     return done;
 }
+
+/* At a terminal, read_csv() also says what it detected. */
+static void file_notice(void *context, sdb_import_notice kind, const char *text)
+{
+    (void)context;
+    if (kind == SDB_NOTICE_WARNING || isatty(STDERR_FILENO)) tool_note("sdb: %s", text);
+}
+
+static sdb_status report_file_notices(sdb_sql *sql)
+{
+    return sdb_import_on_notice(sql, file_notice, NULL);
+}
+
+const struct tool_feature tool_feature_import = {
+    .import_table = import_table,
+    .connect = report_file_notices,
+};

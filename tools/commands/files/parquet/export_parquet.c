@@ -11,6 +11,7 @@
 #include "tools/common/progress.h"
 #include "tools/common/query.h"
 #include "tools/common/target.h"
+#include "tools/common/tool_feature.h"
 
 struct output {
     struct target target;
@@ -109,3 +110,9 @@ int export_parquet(struct tool *tool, sdb_db *db, const struct args *args, const
     sdb_sql_close(sql);
     return done;
 }
+
+const struct tool_feature tool_feature_parquet = {
+    .export_table = export_parquet,
+    .table_format = "parquet",
+    .table_format_title = "Parquet",
+};

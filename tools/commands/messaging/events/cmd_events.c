@@ -6,6 +6,7 @@
 #include "tools/common/source.h"
 #include "tools/commands/messaging/events/events_tool.h"
 #include "tools/commands/server/sql_command.h"
+#include "tools/common/tool_feature.h"
 
 enum { MAX_PARAMETERS = 5 };
 
@@ -74,7 +75,7 @@ int cmd_events_project(struct tool *tool, const struct args *args)
     sdb_sql *sql = NULL;
     sdb_db *db = NULL;
     sdb_status status;
-    int done = serve_is_url(args->operand[0].text)
+    int done = tool_is_url(args->operand[0].text)
                    ? tool_misuse(tool, "this needs a file; a server runs projections by itself")
                    : tool_open(tool, args->operand[0].text, TOOL_WRITE, &db);
 
@@ -88,3 +89,48 @@ int cmd_events_project(struct tool *tool, const struct args *args)
     sdb_sql_close(sql);
     return tool_close(tool, db, done);
 }
+
+static const struct command events_subcommands[] = {
+    {"events append", "DATABASE STREAM TYPE [JSON [ID]]",
+     "Append an event, and print its version",
+     EVENTS_APPEND_DETAILS, ACCEPT_EVENTS | ACCEPT(IF_VERSION), 3, 5, cmd_events},
+    {"events read", "DATABASE STREAM [OPTIONS]",
+     "Print the events of a stream",
+     EVENTS_READ_DETAILS, ACCEPT_EVENTS | ACCEPT(LIMIT), 2, 3, cmd_events},
+    {"events log", "DATABASE [OPTIONS]",
+     "Print all events in commit order",
+     EVENTS_READ_DETAILS, ACCEPT_EVENTS | ACCEPT(LIMIT), 1, 2, cmd_events},
+    {"events streams", "DATABASE",
+     "List event streams and their versions",
+     EVENTS_DETAILS, ACCEPT_EVENTS | ACCEPT(LIMIT), 1, 1, cmd_events},
+    {"events snapshot", "DATABASE STREAM VERSION JSON",
+     "Store the state of a stream after a version",
+     EVENTS_DETAILS, ACCEPT_CLIENT, 4, 4, cmd_events},
+    {"events define", "DATABASE NAME FILE",
+     "Define or change a projection into SQL tables",
+     EVENTS_DEFINE_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_events},
+    {"events projections", "DATABASE",
+     "List projections: name, state, inline, position, lag, error",
+     EVENTS_DETAILS, ACCEPT_EVENTS, 1, 1, cmd_events},
+    {"events project", "FILE",
+     "Bring all projections up to date, without a server",
+     NULL, ACCEPT_READING, 1, 1, cmd_events_project},
+    {"events rebuild", "DATABASE NAME",
+     "Start to rebuild a projection beside the live one",
+     EVENTS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_events},
+    {"events retry", "DATABASE NAME",
+     "Continue a failed projection",
+     EVENTS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_events},
+    {"events skip", "DATABASE NAME",
+     "Skip the event that stopped a projection",
+     EVENTS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_events},
+    {"events drop", "DATABASE NAME",
+     "Remove a projection and its tables",
+     EVENTS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_events},
+    {0},
+};
+
+const struct tool_feature tool_feature_events = {
+    .commands = events_subcommands,
+    .group = HELP_MESSAGING,
+};

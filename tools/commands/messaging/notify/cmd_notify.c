@@ -9,6 +9,7 @@
 #include "tools/commands/messaging/notify/notify_tool.h"
 #include "tools/commands/server/remote.h"
 #include "tools/commands/server/sql_command.h"
+#include "tools/common/tool_feature.h"
 
 static const char *const kinds[] = {"provider", "template", "user", "message"};
 
@@ -106,7 +107,7 @@ static int run_record_command(struct tool *tool, const struct args *args, const 
             return tool_misuse(tool, "KIND must be provider, template or user");
     done = operands[2] ? load_json(tool, operands[2], &command.json) : STATUS_DONE;
     if (!done)
-        done = serve_is_url(database) ? remote_connect(tool, args, &client)
+        done = tool_is_url(database) ? remote_connect(tool, args, &client)
                                       : tool_open(tool, database, access, &db);
     if (!done) {
         do {
@@ -154,3 +155,35 @@ int cmd_notify(struct tool *tool, const struct args *args)
     return sql_command_run(tool, args, verb->access, verb->action, operands, verb->count,
                            verb->access != TOOL_READ && strcmp(verb->name, "notify send") != 0);
 }
+
+static const struct command notify_subcommands[] = {
+    {"notify put", "DATABASE KIND NAME FILE", "Define a provider, template or user",
+     "FILE, or - for standard input, has the definition in JSON.\n" NOTIFY_KIND_DETAILS,
+     ACCEPT_CLIENT, 4, 4, cmd_notify},
+    {"notify show", "DATABASE KIND [NAME]", "Print definitions as JSON, without their secrets",
+     "KIND is provider, template, user or message.\n" NOTIFY_DETAILS,
+     ACCEPT_CLIENT | ACCEPT(JSON), 2, 3, cmd_notify},
+    {"notify remove", "DATABASE KIND NAME", "Remove a provider, template or user",
+     NOTIFY_KIND_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_notify},
+    {"notify send", "DATABASE USER TEMPLATE [DATA [OPTIONS]]",
+     "Queue a notification and print its id",
+     "DATA and OPTIONS are JSON objects. The options are priority, delay_ms, ttl_ms and\n"
+     "dedupe_key.\n" NOTIFY_DETAILS, ACCEPT_CLIENT | ACCEPT(JSON), 3, 5, cmd_notify},
+    {"notify list", "DATABASE [STATE [USER]]", "List messages and their states, from the newest",
+     "The STATE dead lists the dead letters, and '' lists all.\n" NOTIFY_DETAILS,
+     ACCEPT_CLIENT | ACCEPT(JSON) | ACCEPT(LIMIT), 1, 3, cmd_notify},
+    {"notify retry", "DATABASE MESSAGE", "Queue a dead letter again", NOTIFY_DETAILS,
+     ACCEPT_CLIENT, 2, 2, cmd_notify},
+    {"notify cancel", "DATABASE MESSAGE", "Cancel a queued message", NOTIFY_DETAILS,
+     ACCEPT_CLIENT, 2, 2, cmd_notify},
+    {"notify opt-out", "DATABASE USER [CATEGORY [PROVIDER]]", "Add an opt-out for a user",
+     NOTIFY_OPT_DETAILS, ACCEPT_CLIENT, 2, 4, cmd_notify},
+    {"notify opt-in", "DATABASE USER [CATEGORY [PROVIDER]]", "Remove an opt-out",
+     NOTIFY_OPT_DETAILS, ACCEPT_CLIENT, 2, 4, cmd_notify},
+    {0},
+};
+
+const struct tool_feature tool_feature_notify = {
+    .commands = notify_subcommands,
+    .group = HELP_MESSAGING,
+};

@@ -2,6 +2,7 @@
 /* cmd_queue.c: the subcommands of `sdb queue`, each of which is one SQL statement. */
 #include "tools/commands/messaging/queue/queue_tool.h"
 #include "tools/commands/server/sql_command.h"
+#include "tools/common/tool_feature.h"
 
 static const struct sql_verb verbs[] = {
     {"create", TOOL_MAKE, 2, "SELECT queue_create(?, ?)", true},
@@ -24,3 +25,42 @@ int cmd_queue(struct tool *tool, const struct args *args)
 {
     return sql_command_dispatch(tool, args, verbs);
 }
+
+static const struct command queue_subcommands[] = {
+    {"queue create", "DATABASE QUEUE [JSON]",
+     "Create a work queue, or replace its options",
+     QUEUE_CREATE_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_queue},
+    {"queue list", "DATABASE",
+     "List queues with their ready, delayed, leased and dead messages",
+     QUEUE_DETAILS, ACCEPT_QUEUE, 1, 1, cmd_queue},
+    {"queue send", "DATABASE QUEUE BODY [JSON]",
+     "Send a message, and print its id",
+     QUEUE_SEND_DETAILS, ACCEPT_QUEUE, 3, 4, cmd_queue},
+    {"queue receive", "DATABASE QUEUE",
+     "Lease messages: id, receipt, attempts and body",
+     QUEUE_RECEIVE_DETAILS, ACCEPT_QUEUE | ACCEPT(LIMIT), 2, 2, cmd_queue},
+    {"queue ack", "DATABASE QUEUE RECEIPT",
+     "Acknowledge a message, which deletes it",
+     QUEUE_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_queue},
+    {"queue nack", "DATABASE QUEUE RECEIPT [ERROR]",
+     "Report a failed attempt",
+     QUEUE_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_queue},
+    {"queue peek", "DATABASE QUEUE [dead]",
+     "List messages: id, state, attempts, body and last error",
+     QUEUE_DETAILS, ACCEPT_QUEUE | ACCEPT(LIMIT), 2, 3, cmd_queue},
+    {"queue redrive", "DATABASE QUEUE [ID]",
+     "Make one dead letter, or all of them, ready again",
+     QUEUE_DETAILS, ACCEPT_QUEUE, 2, 3, cmd_queue},
+    {"queue purge", "DATABASE QUEUE all|dead",
+     "Delete all messages, or all dead letters",
+     QUEUE_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_queue},
+    {"queue drop", "DATABASE QUEUE",
+     "Delete a queue and its messages",
+     QUEUE_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_queue},
+    {0},
+};
+
+const struct tool_feature tool_feature_queue = {
+    .commands = queue_subcommands,
+    .group = HELP_MESSAGING,
+};

@@ -10,6 +10,7 @@
 #include "tools/output/render.h"
 #include "tools/commands/messaging/saga/saga_tool.h"
 #include "tools/commands/server/remote.h"
+#include "tools/common/tool_feature.h"
 
 enum { MAX_DEFINITION_BYTES = 1 << 20, POLL_US = 50000, LIST_COLUMNS = 5 };
 
@@ -347,7 +348,7 @@ int cmd_saga(struct tool *tool, const struct args *args)
     if (!done && verb->run == define_type)
         done = read_definition(tool, operand(args, 2), &command.body);
     if (!done)
-        done = serve_is_url(operand(args, 0))
+        done = tool_is_url(operand(args, 0))
                    ? remote_connect(tool, args, &command.client)
                    : tool_open(tool, operand(args, 0), verb->access, &command.db);
     if (!done) {
@@ -362,3 +363,39 @@ int cmd_saga(struct tool *tool, const struct args *args)
     bytebuf_done(&command.reply);
     return done;
 }
+
+static const struct command saga_subcommands[] = {
+    {"saga define", "DATABASE TYPE FILE",
+     "Define or replace a saga type whose steps are HTTP calls",
+     SAGA_DEFINE_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_saga},
+    {"saga start", "DATABASE TYPE ID [JSON]",
+     "Start a saga, unless it was started before",
+     SAGA_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_saga},
+    {"saga publish", "DATABASE TOPIC ID [JSON]",
+     "Publish an event that starts or aborts sagas",
+     SAGA_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_saga},
+    {"saga list", "DATABASE [STATE]",
+     "List sagas: type, id, state, current step and last error",
+     SAGA_LIST_DETAILS, ACCEPT_SAGA | ACCEPT(LIMIT), 1, 2, cmd_saga},
+    {"saga show", "DATABASE TYPE ID",
+     "Show a saga and its steps",
+     SAGA_DETAILS, ACCEPT_SAGA, 3, 3, cmd_saga},
+    {"saga wait", "DATABASE TYPE ID",
+     "Wait until a saga ends or is parked, and print its state",
+     SAGA_WAIT_DETAILS, ACCEPT_SAGA | ACCEPT(WAIT), 3, 3, cmd_saga},
+    {"saga retry", "DATABASE TYPE ID",
+     "Retry the failed compensation of a parked saga",
+     SAGA_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_saga},
+    {"saga resolve", "DATABASE TYPE ID [NOTE]",
+     "Mark the step of a parked saga as undone, and continue",
+     SAGA_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_saga},
+    {"saga abort", "DATABASE TYPE ID [NOTE]",
+     "Compensate a running or completed saga",
+     SAGA_DETAILS, ACCEPT_CLIENT, 3, 4, cmd_saga},
+    {0},
+};
+
+const struct tool_feature tool_feature_saga = {
+    .commands = saga_subcommands,
+    .group = HELP_MESSAGING,
+};

@@ -6,6 +6,7 @@
 
 #include "tools/commands/messaging/scheduler/jobs_tool.h"
 #include "tools/commands/server/sql_command.h"
+#include "tools/common/tool_feature.h"
 
 #define UTC(name) "strftime('%Y-%m-%dT%H:%M:%SZ', " name "_ms / 1000, 'unixepoch') AS " name
 #define SUMMARY                                                                                    \
@@ -77,7 +78,7 @@ static int run_due_jobs(struct tool *tool, const char *path)
     sdb_db *db;
     int done;
 
-    if (serve_is_url(path)) return tool_misuse(tool, "a server runs its jobs itself; give a file");
+    if (tool_is_url(path)) return tool_misuse(tool, "a server runs its jobs itself; give a file");
     done = tool_open(tool, path, TOOL_WRITE, &db);
     if (done) return done;
     status = sdb_job_runner_open(db, NULL, &runner);
@@ -99,3 +100,32 @@ int cmd_jobs(struct tool *tool, const struct args *args)
                            args_has(args, OPTION_JSON) ? verb->json_sql : verb->sql, params,
                            args->count - 1, verb->access != TOOL_READ);
 }
+
+static const struct command jobs_subcommands[] = {
+    {"jobs add", "DATABASE NAME JSON", "Create or replace a scheduled job",
+     JOBS_ADD_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_jobs},
+    {"jobs list", "DATABASE", "List jobs with their state and next run",
+     JOBS_DETAILS, ACCEPT_JOBS, 1, 1, cmd_jobs},
+    {"jobs show", "DATABASE NAME", "Show a job",
+     JOBS_DETAILS, ACCEPT_JOBS, 2, 2, cmd_jobs},
+    {"jobs history", "DATABASE NAME", "List the last attempts of a job, newest first",
+     JOBS_DETAILS, ACCEPT_JOBS, 2, 2, cmd_jobs},
+    {"jobs pause", "DATABASE NAME", "Pause a job",
+     JOBS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_jobs},
+    {"jobs resume", "DATABASE NAME", "Resume a paused job",
+     JOBS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_jobs},
+    {"jobs run", "DATABASE NAME", "Make a job due now",
+     JOBS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_jobs},
+    {"jobs delete", "DATABASE NAME", "Delete a job and its history",
+     JOBS_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_jobs},
+    {"jobs work", "FILE", "Run the SQL and queue jobs that are due, without a server",
+     JOBS_WORK_DETAILS, 0, 1, 1, cmd_jobs},
+    {"jobs next", "CRON [ZONE]", "Print the next occurrences of a cron expression, in UTC",
+     NULL, ACCEPT(JSON) | ACCEPT(LIMIT), 1, 2, cmd_jobs},
+    {0},
+};
+
+const struct tool_feature tool_feature_jobs = {
+    .commands = jobs_subcommands,
+    .group = HELP_MESSAGING,
+};

@@ -2,6 +2,7 @@
 /* cmd_topic.c: the subcommands of `sdb topic`, each of which is one SQL statement. */
 #include "tools/commands/server/sql_command.h"
 #include "tools/commands/messaging/topic/topic_tool.h"
+#include "tools/common/tool_feature.h"
 
 #define MESSAGES "SELECT partition, offset, key, value, headers FROM "
 
@@ -22,3 +23,36 @@ int cmd_topic(struct tool *tool, const struct args *args)
 {
     return sql_command_dispatch(tool, args, verbs);
 }
+
+static const struct command topic_subcommands[] = {
+    {"topic create", "DATABASE TOPIC [JSON]",
+     "Create a partitioned topic, or replace its options",
+     TOPIC_CREATE_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_topic},
+    {"topic list", "DATABASE",
+     "List topics with their partitions, messages and bytes",
+     TOPIC_DETAILS, ACCEPT_TOPIC, 1, 1, cmd_topic},
+    {"topic publish", "DATABASE TOPIC VALUE [KEY]",
+     "Publish a message, and print its offset",
+     TOPIC_DETAILS, ACCEPT_TOPIC, 3, 4, cmd_topic},
+    {"topic read", "DATABASE TOPIC [PARTITION [OFFSET]]",
+     "Print messages: partition, offset, key, value and headers",
+     TOPIC_DETAILS, ACCEPT_TOPIC | ACCEPT(LIMIT), 2, 4, cmd_topic},
+    {"topic consume", "DATABASE TOPIC GROUP",
+     "Commit a consumer group's next messages, and print them",
+     TOPIC_CONSUME_DETAILS, ACCEPT_TOPIC | ACCEPT(LIMIT), 3, 3, cmd_topic},
+    {"topic groups", "DATABASE TOPIC",
+     "List consumer groups: partition, offset, lag and member",
+     TOPIC_DETAILS, ACCEPT_TOPIC, 2, 2, cmd_topic},
+    {"topic seek", "DATABASE TOPIC GROUP JSON",
+     "Move a consumer group to an offset, a time or the end",
+     TOPIC_SEEK_DETAILS, ACCEPT_CLIENT, 4, 4, cmd_topic},
+    {"topic drop", "DATABASE TOPIC [GROUP]",
+     "Delete a topic, or one of its consumer groups",
+     TOPIC_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_topic},
+    {0},
+};
+
+const struct tool_feature tool_feature_topic = {
+    .commands = topic_subcommands,
+    .group = HELP_MESSAGING,
+};

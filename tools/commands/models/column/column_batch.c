@@ -10,7 +10,7 @@ enum { BATCH_ROWS = 512, BATCH_BYTES = 256 * 1024 };
 struct column_batch {
     sdb_sql *sql;
     const char *schema, *table;
-    column_batch_fn insert_row;
+    tool_insert_fn insert_row;
     void *context;
     unsigned columns, rows;
     sdb_column_array *arrays;
@@ -40,8 +40,10 @@ static bool is_plain_column_table(sdb_sql *sql, const char *schema, const char *
     return is_plain;
 }
 
-struct column_batch *column_batch_new(sdb_sql *sql, const char *schema, const char *table,
-                                      unsigned columns, column_batch_fn insert_row, void *context)
+static void column_batch_free(void *handle);
+
+static void *column_batch_new(sdb_sql *sql, const char *schema, const char *table,
+                              unsigned columns, tool_insert_fn insert_row, void *context)
 {
     struct column_batch *batch =
         is_plain_column_table(sql, schema, table) ? calloc(1, sizeof *batch) : NULL;
@@ -66,8 +68,10 @@ struct column_batch *column_batch_new(sdb_sql *sql, const char *schema, const ch
     return batch;
 }
 
-void column_batch_free(struct column_batch *batch)
+static void column_batch_free(void *handle)
 {
+    struct column_batch *batch = handle;
+
     if (!batch) return;
     free(batch->arrays);
     free(batch->texts);
@@ -89,8 +93,10 @@ static void insert_each(struct column_batch *batch)
     }
 }
 
-void column_batch_flush(struct column_batch *batch)
+static void column_batch_flush(void *handle)
 {
+    struct column_batch *batch = handle;
+
     if (!batch || !batch->rows) return;
     if (sdb_column_append(batch->sql, batch->schema, batch->table, batch->arrays, batch->columns,
                           batch->rows) != SDB_OK)
@@ -99,8 +105,9 @@ void column_batch_flush(struct column_batch *batch)
     batch->used = 0;
 }
 
-void column_batch_add(struct column_batch *batch, const sdb_reader_row *row)
+static void column_batch_add(void *handle, const sdb_reader_row *row)
 {
+    struct column_batch *batch = handle;
     size_t size = 0;
 
     for (unsigned i = 0; i < row->count; i++)
@@ -123,3 +130,6 @@ void column_batch_add(struct column_batch *batch, const sdb_reader_row *row)
     }
     batch->lines[batch->rows++] = row->line;
 }
+
+const struct tool_batcher column_batcher = {column_batch_new, column_batch_add, column_batch_flush,
+                                            column_batch_free};

@@ -1,11 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* column_stat.c: shows the table column_stats as a part of `sdb stat`. */
+#include "tools/commands/models/column/column_batch.h"
 #include "tools/commands/models/column/column_stat.h"
 
 #include <sdb/sql.h>
 
 #include "tools/common/encode.h"
 #include "tools/common/tool.h"
+#include "tools/common/tool_feature.h"
 
 enum { TABLE, COLUMN, ENCODING, SEGMENTS, ROWS, BYTES, FIELDS };
 
@@ -89,3 +91,9 @@ void column_stat_show(sdb_db *db, struct render *render)
         tool_note("sdb: column tables are not shown: %s", sdb_errmsg());
     sdb_sql_close(sql);
 }
+
+const struct tool_feature tool_feature_column = {
+    .batcher = &column_batcher,
+    .stat = column_stat_show,
+    .stat_name = "columns",
+};

@@ -13,6 +13,7 @@
 #include "tools/common/lifetime.h"
 #include "tools/common/source.h"
 #include "tools/commands/models/cypher/cypher_tool.h"
+#include "tools/common/tool_feature.h"
 
 const char cypher_details[] =
     "QUERY is one or more statements, separated by semicolons; - reads them from standard input.\n"
@@ -271,3 +272,38 @@ int cmd_cypher(struct tool *tool, const struct args *args)
     bytebuf_done(&job.row);
     return done;
 }
+
+static enum value_form cypher_value_form(const sdb_stmt *stmt, unsigned column)
+{
+    const sdb_cypher_type type = sdb_cypher_column_type(stmt, column);
+
+    if (type == SDB_CYPHER_BOOLEAN) return FORM_BOOLEAN;
+    return type == SDB_CYPHER_STRING ? FORM_SQL : FORM_JSON;
+}
+
+static void style_plans(const sdb_stmt *stmt, struct sheet_style *style)
+{
+    if (cypher_is_plan(stmt)) cypher_plan_style(style);
+}
+
+static const struct tool_language cypher_language = {
+    .starts = cypher_starts,
+    .prepare = cypher_shell_prepare,
+    .adjust_style = style_plans,
+    .line_comment = "//",
+    .has_backslash_escapes = true,
+};
+
+static const struct command cypher_subcommands[] = {
+    {"cypher", "FILE QUERY",
+     "Run openCypher statements on a graph",
+     cypher_details, ACCEPT_CYPHER, 2, 2, cmd_cypher},
+    {0},
+};
+
+const struct tool_feature tool_feature_cypher = {
+    .commands = cypher_subcommands,
+    .group = HELP_DATA,
+    .language = &cypher_language,
+    .value_form = cypher_value_form,
+};

@@ -7,6 +7,7 @@
 
 #include "tools/common/bytebuf.h"
 #include "tools/common/lifetime.h"
+#include "tools/common/tool_feature.h"
 
 const char doc_query_details[] =
     "Filters, projections and pipelines are MongoDB's, in strict JSON. Put them in single quotes:\n"
@@ -218,3 +219,33 @@ int cmd_doc_index(struct tool *tool, const struct args *args)
     if (!done) done = print_documents(&s, sdb_doc_list_indexes(s.collection, &cursor), &cursor);
     return doc_session_close(&s, done);
 }
+
+static const struct command document_subcommands[] = {
+    {"doc insert", "FILE COLLECTION JSON...",
+     "Insert documents, creating the file and collection if needed",
+     NULL, ACCEPT_OPENING, 3, ARGS_MAX, cmd_doc_insert},
+    {"doc find", "FILE COLLECTION [FILTER [PROJECTION]]",
+     "Print the documents that match a filter, one per line",
+     doc_query_details, ACCEPT(SORT) | ACCEPT(SKIP) | ACCEPT(LIMIT) | ACCEPT(COUNT) |
+     ACCEPT_DOC_QUERY, 2, 4, cmd_doc_find},
+    {"doc update", "FILE COLLECTION FILTER UPDATE",
+     "Update documents",
+     doc_change_details, ACCEPT(UPSERT) | ACCEPT_DOC_CHANGE, 4, 4, cmd_doc_update},
+    {"doc delete", "FILE COLLECTION FILTER",
+     "Delete documents",
+     doc_change_details, ACCEPT_DOC_CHANGE, 3, 3, cmd_doc_delete},
+    {"doc aggregate", "FILE COLLECTION PIPELINE",
+     "Print the results of an aggregation pipeline, one per line",
+     doc_query_details, ACCEPT_DOC_QUERY, 3, 3, cmd_doc_aggregate},
+    {"doc index", "FILE COLLECTION [DEFINITION...]",
+     "Create, drop or list the indexes of a collection",
+     doc_index_details, ACCEPT(DROP) | ACCEPT_OPENING, 2, ARGS_MAX, cmd_doc_index},
+    {0},
+};
+
+const struct tool_feature tool_feature_document = {
+    .commands = document_subcommands,
+    .group = HELP_DATA,
+    .importer = {cmd_doc_import, ACCEPT(COLLECTION), NULL},
+    .exporter = {cmd_doc_export, ACCEPT(COLLECTION), NULL},
+};

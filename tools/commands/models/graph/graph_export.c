@@ -17,6 +17,7 @@
 
 #include "tools/common/target.h"
 #include "tools/commands/models/graph/graph_transfer.h"
+#include "tools/common/tool_feature.h"
 
 enum { FLUSH_BYTES = 65536 };
 
@@ -58,9 +59,9 @@ static bool is_graph_format(const char *format)
            !strcasecmp(format, "gv");
 }
 
-bool graph_is_export(const struct args *args, const char *format)
+static bool has_graph_target(const struct args *args)
 {
-    return args_has(args, OPTION_GRAPH) || is_graph_format(format);
+    return is_graph_format(transfer_format(args, args->operand[args->count - 1].text));
 }
 
 /* ---- text --------------------------------------------------------------------------------- */
@@ -252,8 +253,9 @@ static int export_from(struct export *x, sdb_db *db, const struct args *args)
     return done ? done : target_close(&x->target, write_graph(x));
 }
 
-int graph_export(struct tool *tool, const struct args *args, const char *format)
+int graph_export(struct tool *tool, const struct args *args)
 {
+    const char *format = transfer_format(args, args->operand[1].text);
     struct export x = {.tool = tool, .graph = graph_name(args), .open_id = -1,
                        .is_dot = strcasecmp(format, "graphml") != 0};
     sdb_db *db;
@@ -279,3 +281,8 @@ int graph_export(struct tool *tool, const struct args *args, const char *format)
                                                    " edges\n", x.counts[0], x.counts[1]);
     return tool_close(tool, db, done);
 }
+
+const struct tool_feature tool_feature_graph = {
+    .importer = {graph_import, ACCEPT(GRAPH) | ACCEPT(NODES) | ACCEPT(EDGES), NULL},
+    .exporter = {graph_export, ACCEPT(GRAPH), has_graph_target},
+};

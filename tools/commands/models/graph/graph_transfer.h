@@ -8,10 +8,8 @@
 /* sdb import FILE [--graph NAME] --nodes SPEC... --edges SPEC... */
 int graph_import(struct tool *tool, const struct args *args);
 
-/* Whether an export is that of a graph. `format` is a name or an extension. */
-bool graph_is_export(const struct args *args, const char *format);
 /* sdb export FILE TARGET [--graph NAME] */
-int graph_export(struct tool *tool, const struct args *args, const char *format);
+int graph_export(struct tool *tool, const struct args *args);
 
 static inline const char *graph_name(const struct args *args)
 {

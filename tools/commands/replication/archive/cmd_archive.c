@@ -4,6 +4,7 @@
 #include <time.h>
 
 #include "tools/commands/replication/archive/archive_tool.h"
+#include "tools/common/tool_feature.h"
 
 enum { TIME_TEXT = 40 };
 
@@ -81,3 +82,43 @@ int cmd_archive_list(struct tool *tool, const struct args *args)
     if (listing.missing == 0) return STATUS_DONE;
     return tool_fail(tool, "log objects are missing from %s, and a restore cannot pass them", url);
 }
+
+static sdb_status open_with_archive(const struct tool *tool, const char *path,
+                                    const sdb_options *options, sdb_db **out_db)
+{
+    sdb_archive_options archive = tool->archive;
+    sdb_archive_status facts = {.size = sizeof facts};
+    sdb_options local = *options;
+    sdb_status status;
+
+    archive.size = sizeof archive;
+    archive.url = options->archive_folder;
+    local.archive_folder = NULL;
+    if (local.flags & SDB_OPEN_READONLY) return sdb_open(path, &local, out_db);
+    status = sdb_archive_open(path, &local, &archive, out_db);
+    if (status == SDB_OK && !tool->archive.size) sdb_archive_stat(*out_db, &facts);
+    if (facts.has_gap)
+        tool_note("sdb: %s was changed without its archive; a new history starts", path);
+    return status;
+}
+
+static sdb_status restore_from_archive(const char *url, const char *path,
+                                       const sdb_restore_options *options,
+                                       sdb_restore_result *result)
+{
+    return sdb_archive_restore(url, NULL, path, options, result);
+}
+
+static const struct command archive_subcommands[] = {
+    {"archive list", "URL",
+     "List what an archive in an object store can restore",
+     ARCHIVE_LIST_DETAILS, ACCEPT(JSON), 1, 1, cmd_archive_list},
+    {0},
+};
+
+const struct tool_feature tool_feature_archive = {
+    .commands = archive_subcommands,
+    .group = HELP_RECOVERY,
+    .open_archived = open_with_archive,
+    .restore_archived = restore_from_archive,
+};

@@ -8,6 +8,7 @@
 #include "tools/common/progress.h"
 #include "tools/output/render.h"
 #include "tools/commands/replication/multileader/sync_tool.h"
+#include "tools/common/tool_feature.h"
 
 #define NOTHING_SYNCED "no keyspace is synced yet; name one: sdb sync A B KEYSPACE"
 
@@ -194,3 +195,33 @@ int cmd_sync_status(struct tool *tool, const struct args *args)
     done |= !render_end(&render, false);
     return sync_copy_close(&copy, done | sync_result(tool, status));
 }
+
+static const struct command sync_subcommands[] = {
+    {"sync enable", "DATABASE KEYSPACE...",
+     "Record the edits of keyspaces, so that copies can be synced",
+     SYNC_ENABLE_DETAILS, ACCEPT(POLICY) | ACCEPT_SYNC, 2, ARGS_MAX, cmd_sync_enable},
+    {"sync status", "DATABASE",
+     "List the synced keyspaces",
+     NULL, ACCEPT(JSON) | ACCEPT_SYNC, 1, 1, cmd_sync_status},
+    {"sync conflicts", "DATABASE KEYSPACE",
+     "List the keys that have siblings",
+     SYNC_CONFLICTS_DETAILS, ACCEPT(JSON) | ACCEPT(HEX) | ACCEPT_SYNC, 2, 2, cmd_sync_conflicts},
+    {"sync resolve", "DATABASE KEYSPACE KEY [VALUE]",
+     "Replace the siblings of a key",
+     SYNC_RESOLVE_DETAILS, ACCEPT(PICK) | ACCEPT(DELETE) | ACCEPT(HEX) | ACCEPT_SYNC, 3, 4,
+     cmd_sync_resolve},
+    {"sync disable", "DATABASE KEYSPACE",
+     "Stop recording the edits of a keyspace",
+     SYNC_DISABLE_DETAILS, ACCEPT_SYNC, 2, 2, cmd_sync_disable},
+    /* The first match wins, so this follows its subcommands. */
+    {"sync", "A B [KEYSPACE...]",
+     "Reconcile two files or servers that were edited separately",
+     SYNC_DETAILS, ACCEPT(POLICY) | ACCEPT(JSON) | ACCEPT(TOKEN_FILE_B) | ACCEPT_SYNC, 2, ARGS_MAX,
+     cmd_sync},
+    {0},
+};
+
+const struct tool_feature tool_feature_sync = {
+    .commands = sync_subcommands,
+    .group = HELP_REPLICATION,
+};

@@ -5,6 +5,7 @@
 #include "tools/common/bytebuf.h"
 #include "tools/commands/server/remote.h"
 #include "tools/commands/replication/multileader/sync_tool.h"
+#include "tools/common/tool_feature.h"
 
 static sdb_status call(void *context, sdb_slice request, sdb_slice *out_reply)
 {
@@ -33,11 +34,11 @@ int sync_copy_open(struct tool *tool, const struct args *args, size_t operand,
     *copy = (struct sync_copy){{.call = call, .context = copy}, tool, .name = own.operand[0].text};
     if (done) return done;
     tool->path = copy->name;
-    if (!serve_is_url(copy->name)) return tool_open(tool, copy->name, access, &copy->db);
+    if (!tool_is_url(copy->name)) return tool_open(tool, copy->name, access, &copy->db);
 #ifdef WITH_SERVER
     return remote_connect(tool, &own, &copy->client);
 #else
-    return tool_fail(tool, "this sdb was built without the server, so it can sync only files");
+    return features_require(tool, "url:", "http", "a server");
 #endif
 }
 

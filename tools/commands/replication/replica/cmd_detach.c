@@ -1,8 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cmd_detach.c: `sdb replica detach`. */
+/* cmd_detach.c: `sdb replica detach`, and the table of the replica commands. */
 #include <sdb/replication.h>
 
 #include "tools/commands/replication/replica/replica_tool.h"
+#include "tools/common/tool_feature.h"
 
 int cmd_replica_detach(struct tool *tool, const struct args *args)
 {
@@ -11,7 +12,7 @@ int cmd_replica_detach(struct tool *tool, const struct args *args)
     sdb_db *db = NULL;
     int done;
 
-    if (serve_is_url(args->operand[0].text))
+    if (tool_is_url(args->operand[0].text))
         return tool_misuse(tool, "detach needs the file of a stopped server, not a URL");
     done = tool_open(tool, args->operand[0].text, TOOL_WRITE, &db);
     if (done) return done;
@@ -19,3 +20,27 @@ int cmd_replica_detach(struct tool *tool, const struct args *args)
     if (status != SDB_NOTFOUND) status = sdb_replication_detach(db);
     return tool_close(tool, db, status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status));
 }
+
+static const struct command replica_subcommands[] = {
+#ifdef WITH_SERVER
+    {"replica status", "URL",
+     "Show a server's role in replication, and the lag of replicas",
+     REPLICA_STATUS_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_replica_status},
+    {"replica promote", "URL",
+     "Make a read replica the primary, and fence the old one",
+     REPLICA_PROMOTE_DETAILS, ACCEPT(JSON) | ACCEPT(FORCE) | ACCEPT_CLIENT, 1, 1,
+     cmd_replica_promote},
+    {"replica remove", "URL NAME",
+     "Make a primary forget a replica that is gone",
+     REPLICA_REMOVE_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 2, 2, cmd_replica_remove},
+#endif
+    {"replica detach", "FILE",
+     "Make the file of a replica or a cluster's member writable",
+     REPLICA_DETACH_DETAILS, 0, 1, 1, cmd_replica_detach},
+    {0},
+};
+
+const struct tool_feature tool_feature_replica = {
+    .commands = replica_subcommands,
+    .group = HELP_REPLICATION,
+};

@@ -58,7 +58,7 @@ static int call(struct tool *tool, const struct args *args, const char *method, 
     sdb_status status;
     int done;
 
-    if (!serve_is_url(args->operand[0].text))
+    if (!tool_is_url(args->operand[0].text))
         return tool_misuse(tool, "URL must be a server's address, such as http://127.0.0.1:7070");
     if (remote_connect(tool, args, &client)) return STATUS_FAILED;
     status = sdb_client_call(client, method, target, (sdb_slice){body, strlen(body)}, &reply);

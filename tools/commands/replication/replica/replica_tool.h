@@ -1,13 +1,9 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* replica_tool.h: `sdb replica`. Without libsdb-server, only `detach` works (serve_missing.c). */
+/* replica_tool.h: `sdb replica`. Without libsdb-server, only `detach` works. */
 #ifndef SDB_TOOLS_COMMANDS_REPLICATION_REPLICA_REPLICA_TOOL_H
 #define SDB_TOOLS_COMMANDS_REPLICATION_REPLICA_REPLICA_TOOL_H
 
 #include "tools/commands/server/serve_tool.h"
-
-/* The options of `sdb serve` for a primary and for a replica. */
-#define ACCEPT_REPLICATION                                                                         \
-    (ACCEPT(REPLICA_OF) | ACCEPT(REPLICATION) | ACCEPT(FORCE) | ACCEPT(TLS_CA))
 
 #define REPLICA_STATUS_DETAILS                                                                     \
     "URL is a primary or a replica. 'sdb serve FILE --replica-of URL' starts a replica. The\n"     \

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <inttypes.h>
 #include <limits.h>
+#include <signal.h>
+#include <unistd.h>
 #include <sdb/search.h>
 #include <stdlib.h>
 #include <time.h>
@@ -16,6 +18,24 @@
 #include "tools/common/progress.h"
 #include "tools/commands/web/search/search_tool.h"
 #include "tools/commands/server/remote.h"
+#include "tools/common/tool_feature.h"
+
+static void on_abort(int number, siginfo_t *info, void *context)
+{
+    (void)context;
+    if (info->si_pid == getpid()) sdb_search_on_abort();
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+/* Lets a crawl survive a failed assertion in the HTML parser. */
+static void catch_parser_aborts(void)
+{
+    struct sigaction action = {.sa_sigaction = on_abort, .sa_flags = SA_SIGINFO};
+
+    (void)sigemptyset(&action.sa_mask);
+    (void)sigaction(SIGABRT, &action, NULL);
+}
 
 #define PLAIN(html)                                                                                \
     "replace(replace(replace(replace(replace(replace(replace(" html ", '<mark>', '['), "           \
@@ -94,7 +114,7 @@ static int read_documents(const struct tool *tool, const char *path, struct byte
 
 static int read_source(const struct tool *tool, const struct args *args, struct search_command *c)
 {
-    const bool is_remote = serve_is_url(args->operand[0].text);
+    const bool is_remote = tool_is_url(args->operand[0].text);
     const char *source = c->operand, *pair;
     char path[PATH_MAX];
 
@@ -108,14 +128,14 @@ static int read_source(const struct tool *tool, const struct args *args, struct 
         bytebuf_add_text(&c->body, source);
         return STATUS_DONE;
     }
-    if (!is_remote && !serve_is_url(source)) {
+    if (!is_remote && !tool_is_url(source)) {
         if (!realpath(source, path))
             return tool_fail(tool, "cannot read the folder %s: %s", source, strerror(errno));
         source = path;
     }
     if (!encode_is_utf8(source, strlen(source))) return tool_fail(tool, "the source is not UTF-8");
     bytebuf_add_byte(&c->body, '{');
-    encode_json_member(&c->body, serve_is_url(source) ? "url" : "folder", source, strlen(source));
+    encode_json_member(&c->body, tool_is_url(source) ? "url" : "folder", source, strlen(source));
     bytebuf_add_byte(&c->body, '}');
     return STATUS_DONE;
 }
@@ -171,7 +191,7 @@ static sdb_status run_on_file(struct search_command *c, sdb_db *db)
         c->reply = slice_of(&c->text);
         return status;
     default:
-        if (c->verb == CRAWL) serve_catch_parser_aborts();
+        if (c->verb == CRAWL) catch_parser_aborts();
         if (c->verb == CRAWL) status = sdb_search_crawl(c->index, slice_of(&c->body), &c->access);
         return status == SDB_OK ? sdb_search_status(c->index, &c->reply) : status;
     }
@@ -251,7 +271,7 @@ int cmd_search(struct tool *tool, const struct args *args)
     if (!done && (c.body.failed || c.suffix.failed))
         done = tool_fail(tool, "the input is larger than 1 GiB, or memory has run out");
     if (!done)
-        done = serve_is_url(place) ? remote_connect(tool, args, &c.client)
+        done = tool_is_url(place) ? remote_connect(tool, args, &c.client)
                                    : tool_open(tool, place, verbs[c.verb].access, &db);
     if (!done) {
         done = run(tool, &c, db, args_has(args, OPTION_JSON));
@@ -264,3 +284,31 @@ int cmd_search(struct tool *tool, const struct args *args)
     bytebuf_done(&c.text);
     return done;
 }
+
+static const struct command search_subcommands[] = {
+    {"search crawl", "DATABASE INDEX [URL|FOLDER|JSON]", "Index a web site or a folder",
+     SEARCH_CRAWL_DETAILS, ACCEPT_SEARCH | ACCEPT(SET), 2, 3, cmd_search},
+    {"search add", "DATABASE INDEX [SOURCE]", "Add or replace JSON documents",
+     SEARCH_ADD_DETAILS, ACCEPT_SEARCH, 2, 3, cmd_search},
+    {"search query", "DATABASE INDEX TEXT [NAME=VALUE...]", "Search an index",
+     SEARCH_QUERY_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 64, cmd_search},
+    {"search suggest", "DATABASE INDEX TEXT", "Complete the last word of a query",
+     SEARCH_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 3, cmd_search},
+    {"search status", "DATABASE INDEX", "Show the size of an index and the state of its crawl",
+     SEARCH_DETAILS, ACCEPT_SEARCH, 2, 2, cmd_search},
+    {"search problems", "DATABASE INDEX", "List the URLs that the last crawl could not index",
+     SEARCH_DETAILS, ACCEPT_SEARCH, 2, 2, cmd_search},
+    {"search create", "DATABASE INDEX [JSON]", "Create a search index, or replace its options",
+     SEARCH_CREATE_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_search},
+    {"search delete", "DATABASE INDEX ID", "Delete a document",
+     SEARCH_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_search},
+    {"search drop", "DATABASE INDEX", "Delete a search index",
+     SEARCH_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_search},
+    {0},
+};
+
+const struct tool_feature tool_feature_search = {
+    .commands = search_subcommands,
+    .group = HELP_DATA,
+    .before_serving = catch_parser_aborts,
+};

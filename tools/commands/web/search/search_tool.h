@@ -24,27 +24,6 @@
     "fuzzy~ words. The parameters are match=any, offset=N, filter=NAME:VALUE, facet=NAME,\n"       \
     "sort=-NAME, typos=false and highlight=false.\n" SEARCH_DETAILS
 
-/* The rows of the command table. */
-#define SEARCH_COMMANDS                                                                            \
-    {"search crawl", "DATABASE INDEX [URL|FOLDER|JSON]", "Index a web site or a folder",           \
-     SEARCH_CRAWL_DETAILS, ACCEPT_SEARCH | ACCEPT(SET), 2, 3, cmd_search},                         \
-    {"search add", "DATABASE INDEX [SOURCE]", "Add or replace JSON documents",                     \
-     SEARCH_ADD_DETAILS, ACCEPT_SEARCH, 2, 3, cmd_search},                                         \
-    {"search query", "DATABASE INDEX TEXT [NAME=VALUE...]", "Search an index",                     \
-     SEARCH_QUERY_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 64, cmd_search},                      \
-    {"search suggest", "DATABASE INDEX TEXT", "Complete the last word of a query",                 \
-     SEARCH_DETAILS, ACCEPT_SEARCH | ACCEPT(LIMIT), 3, 3, cmd_search},                             \
-    {"search status", "DATABASE INDEX", "Show the size of an index and the state of its crawl",    \
-     SEARCH_DETAILS, ACCEPT_SEARCH, 2, 2, cmd_search},                                             \
-    {"search problems", "DATABASE INDEX", "List the URLs that the last crawl could not index",     \
-     SEARCH_DETAILS, ACCEPT_SEARCH, 2, 2, cmd_search},                                             \
-    {"search create", "DATABASE INDEX [JSON]", "Create a search index, or replace its options",    \
-     SEARCH_CREATE_DETAILS, ACCEPT_CLIENT, 2, 3, cmd_search},                                      \
-    {"search delete", "DATABASE INDEX ID", "Delete a document",                                    \
-     SEARCH_DETAILS, ACCEPT_CLIENT, 3, 3, cmd_search},                                             \
-    {"search drop", "DATABASE INDEX", "Delete a search index",                                     \
-     SEARCH_DETAILS, ACCEPT_CLIENT, 2, 2, cmd_search}
-
 /* Runs any of the subcommands. */
 int cmd_search(struct tool *tool, const struct args *args);
 
