@@ -2,7 +2,7 @@
 # table.awk ours=ENGINE medians.txt goals.txt results.txt: the Markdown of `make bench-peers`.
 # The first file has the figures (medians.awk), the second what sdb is held to, the third the head
 # lines of sdb_bench and what failed. Goals are judged only with goal_num entries or more.
-# summary=1 prints the shorter form for docs/performance.md.
+# summary=1 prints the shorter form for docs/performance.md, with tail latencies in place of goals.
 
 function scaled(v) {
     if (v >= 1e7) return sprintf("%.1fM", v / 1e6)
@@ -60,6 +60,14 @@ function shown(kind, v, cpu) {
     return sprintf("%.2f", v)
 }
 
+# The 99th percentile of a workload, beside the lowest of the peers.
+function tail_latency(label, workload,    who) {
+    who = opponent(label, workload, "p99", "peers")
+    if (who == "") return "-"
+    return sprintf("%.2f (%.2f)", best_of[label, workload, ours, "p99"],
+        best_of[label, workload, who, "p99"])
+}
+
 # One line of goals.txt against what was measured.
 function goal_line(line, label, workload, kind, against, goal,    part, other, who, v, w, ratio,
     held, met, mine) {
@@ -85,11 +93,18 @@ function goal_line(line, label, workload, kind, against, goal,    part, other, w
     if (goal != "-") goals++
     if (mine == "-" || who == "" || !has(other, held, who, kind)) {
         missing++
-        printf "| %s | %s | - | - | %s | not measured |\n", line, mine, goal
+        printf "| %s | %s | - | - | %snot measured |\n", line, mine, summary ? "" : goal " | "
         return
     }
     w = best_of[other, held, who, kind]
     ratio = w > 0 ? v / w : 0
+    if (summary) {
+        if (who == "limit") printf "| %s | %s | - | - | - |\n", line, mine
+        else printf "| %s | %s | %s %s | %.2f | %s |\n", line, mine, who,
+            shown(kind, w, best_of[other, held, who, "cpu"]), ratio,
+            kind == "rate" && other == label ? tail_latency(label, workload) : "-"
+        return
+    }
     met = ""
     if (goal != "-" && num < goal_num + 0) {
         met = "not judged"
@@ -248,7 +263,8 @@ END {
     how = (runs > 1) ? "medians of " runs " runs, engines taking turns" : "one run"
     if (least < runs) how = "medians of " least " to " runs " runs, engines taking turns"
     printf "%d entries, %s. CPU time per operation is in parentheses.\n", num, how
-    print "\n| workload | " ours " | best peer | ratio | goal | |\n|---|--:|--:|--:|--:|---|"
+    printf "\n| workload | %s | best peer | ratio | %s |\n|---|--:|--:|--:|--:|%s\n", ours,
+        summary ? "99th percentile, µs (lowest peer)" : "goal |", summary ? "" : "---|"
     for (g = 1; g <= goal_lines; g++) {
         split(goal_text[g], part, ";")
         for (p = 1; p <= 6; p++) part[p] = trimmed(part[p])
@@ -256,10 +272,9 @@ END {
     }
     if (num < goal_num + 0)
         printf "\nGoals are not judged: they apply from NUM=%d.\n", goal_num
-    else
+    else if (!summary)
         printf "\n%d of %d goals are met; %d rows were not measured.\n", goals_met, goals, missing
     if (summary) {
-        plain("p99", "99th percentile, µs", "%.2f", 1, 0)
         print_failures()
         print_short_setup()
         exit
