@@ -11,8 +11,7 @@ run_page "$top/README.md"
 cat "$blocks"/*.sh >commands
 ok "the README has commands" test "$(wc -l <commands)" -ge 5
 ok "they read no file that a fresh machine may lack" test -z "$(grep ' /[a-z]' commands)"
-is "$(printf '%s\n' "$warned" | grep -v '^sdb: stock.csv: \(CSV\|columns\)\|^2 nodes created')" "" \
-    "they print no warning"
+is "$warned" "" "they print no warning"
 like "$printed" '*alice|31*blue*imported 3 rows*zebra*zebu*sound*backed up*' \
     "they print what was stored"
 if has cc; then
