@@ -26,6 +26,8 @@ has()
     cc) [ -e "$build/.libs/libsdb.so" ] && ! grep -q '^MODE_CFLAGS = *[^ ]' "$build/Makefile" ;;
     python) has cc && python3 -c 'import _sqlite3' 2>/dev/null ;;
     server) grep -q 'define WITH_SERVER 1' "$build/config.h" && command -v curl >/dev/null ;;
+    redis) has server && command -v redis-cli >/dev/null ;;
+    websockets) has server && /usr/bin/python3 -c 'import websockets' 2>/dev/null ;;
     libcurl) [ "$(grep -Ec 'define (WITH_SERVER|HAVE_CURL) 1' "$build/config.h")" = 2 ] ;;
     sqlite) grep -q 'define HAVE_SQLITE_FILES 1' "$build/config.h" ;;
     esac

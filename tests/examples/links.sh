@@ -14,8 +14,8 @@ ok "the pages were found" test "$(wc -l <pages)" -gt 30
 run xargs -a pages perl "$checker" "$top"
 is "$status:$err" 0: "the pages can be read"
 
-# CONTRIBUTING.md invents these to show how to add a layer, a test and a fuzz target.
-invented='^[.]/CONTRIBUTING[.]md: missing path ((engine|tests)/net|tests/fuzz/.*fuzz_wal)'
+# CONTRIBUTING.md invents these to show how to add a test and a fuzz target.
+invented='^[.]/CONTRIBUTING[.]md: missing path (tests/engine/net/test_http|tests/fuzz/.*fuzz_wal)'
 is "$(printf '%s\n' "$out" | grep -Ev "$invented")" "" "all links and paths resolve"
 
 unlisted=$(sed -En '\,^[.]/docs/(design/|format/|README),d; s,^[.]/docs/,,p' pages |

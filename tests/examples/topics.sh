@@ -30,7 +30,7 @@ for (grep { /^\| \d/ } <$rows>) {
     my (undef, $topic, undef, $code, undef, $headers, $tests, $bench, $examples) = split / *\| */;
     check($topic, $code, '%s', 'code');
     check($topic, $headers, 'include/sdb/%s');
-    check($topic, $tests, 'tests/%s{,.c}', 'test');
+    check($topic, $tests, '%s{,.c}', 'test');
     check($topic, $bench, '%s', 'benchmark');
     check($topic, $examples, 'examples/{,server/}%s{,[-_]*}.c');
 }

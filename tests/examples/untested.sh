@@ -25,7 +25,7 @@ untested()
         inside && /^ *(```|~~~)/ { inside = 0; last = ""; next }
         /^ *(```|~~~)/ {
             inside = 1
-            covered = /^```(c|sh run( (cc|python|libcurl|server|sqlite))?)$/ ||
+            covered = /^```(c|sh run( (cc|python|libcurl|redis|server|sqlite|websockets))?)$/ ||
                 (/^```output$/ && previous ~ /^```sh run/) ||
                 (/^```console$/ && FILENAME ~ /sql[.]md$/ && ++consoles == 1)
             previous = $0
