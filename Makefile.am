@@ -230,6 +230,7 @@ include tests/engine/guard/local.am
 include tests/engine/sync/local.am
 include tests/engine/io/local.am
 include tests/engine/pager/local.am
+include tests/engine/times/local.am
 include tests/index/btree/local.am
 include tests/index/lsm/local.am
 include tests/index/prop/local.am

@@ -65,7 +65,7 @@ SDB_FEATURE([queues], [], [services/messaging/queue/store services/messaging/que
 SDB_FEATURE([notifications], [queues], [services/messaging/notify/store
   services/messaging/notify/sql services/messaging/notify/http tools/commands/messaging/notify],
   [sql:notifications service:notify service:notify_hooks client:notify], [notify_*], [notify])
-SDB_FEATURE([jobs], [queues series], [services/messaging/scheduler/store
+SDB_FEATURE([jobs], [queues], [services/messaging/scheduler/store
   services/messaging/scheduler/sql services/messaging/scheduler/http
   tools/commands/messaging/scheduler], [sql:jobs service:scheduler client:jobs], [job_* cron_*],
   [jobs])

@@ -4,100 +4,20 @@
 
 #include <string.h>
 
-#include "engine/base/ascii.h"
 #include "engine/text/calendar.h"
-
-struct text_reader {
-    const uint8_t *at, *end;
-};
-
-static bool accept(struct text_reader *r, char c)
-{
-    if (r->at == r->end || *r->at != (uint8_t)c) return false;
-    r->at++;
-    return true;
-}
-
-static bool at_digit(const struct text_reader *r)
-{
-    return r->at < r->end && ascii_is_digit(*r->at);
-}
-
-/* Reads exactly `digits` digits, whose value must not exceed `max`. */
-static inline bool read_number(struct text_reader *r, int digits, int64_t max, int64_t *out)
-{
-    for (*out = 0; digits > 0; digits--) {
-        if (!at_digit(r)) return false;
-        *out = *out * 10 + (*r->at++ - '0');
-    }
-    return *out <= max;
-}
-
-static bool read_date(struct text_reader *r, int64_t *out_days)
-{
-    int64_t year, month, day;
-
-    if (!read_number(r, 4, 9999, &year) || !accept(r, '-') || !read_number(r, 2, 12, &month) ||
-        !accept(r, '-') || !read_number(r, 2, 31, &day) || month == 0 || day == 0)
-        return false;
-    *out_days = days_of(year, month, day);
-    return day <= 28 || *out_days < days_of(year, month + 1, 1);
-}
-
-static bool read_clock(struct text_reader *r, int64_t *out_seconds, int64_t *out_nanoseconds)
-{
-    int64_t hour, minute, second = 0, unit = TIME_SECOND;
-
-    if (!read_number(r, 2, 23, &hour) || !accept(r, ':') || !read_number(r, 2, 59, &minute))
-        return false;
-    *out_seconds = hour * 3600 + minute * 60;
-    if (!accept(r, ':')) return true;
-    if (!read_number(r, 2, 59, &second)) return false;
-    *out_seconds += second;
-    if (!accept(r, '.')) return true;
-    for (; at_digit(r) && unit > 1; r->at++) {
-        unit /= 10;
-        *out_nanoseconds += (*r->at - '0') * unit;
-    }
-    return unit < TIME_SECOND;
-}
-
-/* Reads nothing, Z, +02, +0200 or +02:00. */
-static bool read_offset(struct text_reader *r, int64_t *out_seconds)
-{
-    int64_t hour, minute = 0, sign = 1;
-
-    if (r->at == r->end) return true;
-    (void)accept(r, ' ');
-    if (accept(r, 'Z')) return true;
-    if (accept(r, '-'))
-        sign = -1;
-    else if (!accept(r, '+'))
-        return false;
-    if (!read_number(r, 2, 23, &hour)) return false;
-    if ((accept(r, ':') || at_digit(r)) && !read_number(r, 2, 59, &minute)) return false;
-    *out_seconds = sign * (hour * 3600 + minute * 60);
-    return true;
-}
+#include "engine/text/duration.h"
+#include "engine/text/timestamp.h"
 
 enum time_parsed sdb__time_parse(const void *text, size_t size, int64_t *out_time)
 {
-    int64_t days, seconds = 0, nanoseconds = 0, offset = 0;
-    struct text_reader r = {text, text};
+    struct timestamp time;
 
-    if (size == 0) return TIME_MALFORMED;
-    r.end += size;
-    if (!read_date(&r, &days)) return TIME_MALFORMED;
-    if ((accept(&r, ' ') || accept(&r, 'T')) &&
-        (!read_clock(&r, &seconds, &nanoseconds) || !read_offset(&r, &offset)))
-        return TIME_MALFORMED;
-    if (r.at != r.end) return TIME_MALFORMED;
-    seconds += days * 86400 - offset;
-    if (seconds < TIME_MIN / TIME_SECOND || seconds > TIME_MAX / TIME_SECOND) {
-        *out_time = seconds < 0 ? TIME_MIN - 1 : TIME_MAX + 1;
+    if (!sdb__timestamp_parse(text, size, TIMESTAMP_EXACT, &time)) return TIME_MALFORMED;
+    if (time.seconds < TIME_MIN / TIME_SECOND || time.seconds > TIME_MAX / TIME_SECOND) {
+        *out_time = time.seconds < 0 ? TIME_MIN - 1 : TIME_MAX + 1;
         return TIME_OUT_OF_RANGE;
     }
-    *out_time = seconds * TIME_SECOND + nanoseconds;
+    *out_time = time.seconds * TIME_SECOND + time.nanoseconds;
     return TIME_OK;
 }
 
@@ -146,65 +66,16 @@ size_t sdb__time_format(int64_t time, char to[TIME_TEXT_MAX])
 
 /* ---- durations and buckets ---------------------------------------------------------------- */
 
-static const struct unit {
-    const char *symbol, *abbreviation, *name;
-    int64_t nanoseconds, months;
-} units[] = {{"ns", "nsec", "nanosecond", 1, 0},
-             {"us", "usec", "microsecond", 1000, 0},
-             {"ms", "msec", "millisecond", 1000000, 0},
-             {"s", "sec", "second", TIME_SECOND, 0},
-             {"m", "min", "minute", 60 * TIME_SECOND, 0},
-             {"h", "hr", "hour", 3600 * TIME_SECOND, 0},
-             {"d", "day", "day", TIME_DAY, 0},
-             {"w", "wk", "week", 7 * TIME_DAY, 0},
-             {"mo", "mon", "month", 0, 1},
-             {"y", "yr", "year", 0, 12}};
-
-static bool is_word(const char *text, size_t size, const char *word)
-{
-    const size_t length = strlen(word);
-
-    if (size == length + 1 && ascii_to_lower(text[length]) == 's') size--;
-    return size == length && ascii_ncasecmp(text, word, size) == 0;
-}
-
-/* Symbols must be in lower case, because other systems use 1M for a month. */
-static const struct unit *read_unit(struct text_reader *r)
-{
-    const char *word;
-    size_t size = 0;
-
-    while (accept(r, ' ')) continue;
-    for (word = (const char *)r->at; r->at < r->end && ascii_is_alpha(*r->at); r->at++) size++;
-    while (accept(r, ' ')) continue;
-    for (const struct unit *u = units; u < units + sizeof units / sizeof *units; u++)
-        if ((size == strlen(u->symbol) && memcmp(word, u->symbol, size) == 0) ||
-            is_word(word, size, u->abbreviation) || is_word(word, size, u->name))
-            return u;
-    return NULL;
-}
-
 bool sdb__time_parse_duration(const void *text, size_t size, struct time_buckets *out)
 {
-    struct text_reader r = {text, text};
-    int64_t width = 0, months = 0;
+    enum { MS_NS = 1000000 };
+    struct duration d;
 
-    if (size == 0) return false;
-    for (r.end += size; r.at < r.end;) {
-        const struct unit *unit;
-        int64_t count = 0;
-
-        if (!at_digit(&r)) return false;
-        for (; at_digit(&r) && count <= TIME_WIDTH_MAX; r.at++) count = count * 10 + (*r.at - '0');
-        unit = read_unit(&r);
-        if (!unit || count > (unit->months ? TIME_MONTHS_MAX : TIME_WIDTH_MAX / unit->nanoseconds))
-            return false;
-        width += count * unit->nanoseconds;
-        months += count * unit->months;
-        if (width > TIME_WIDTH_MAX || months > TIME_MONTHS_MAX) return false;
-    }
-    *out = (struct time_buckets){width, (int32_t)months, TIME_ORIGIN};
-    return (width == 0) != (months == 0);
+    if (!sdb__duration_parse(text, size, 0, &d) || d.months > TIME_MONTHS_MAX ||
+        d.ms > TIME_WIDTH_MAX / MS_NS)
+        return false;
+    *out = (struct time_buckets){(int64_t)(d.ms * MS_NS + d.ns), (int32_t)d.months, TIME_ORIGIN};
+    return out->width <= TIME_WIDTH_MAX && (out->width == 0) != (out->months == 0);
 }
 
 static int64_t month_number(int64_t time)

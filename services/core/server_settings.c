@@ -9,6 +9,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/duration.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 
@@ -96,8 +97,6 @@ static const struct unit no_units[] = {{"", 1}, {NULL, 0}};
 static const struct unit byte_units[] = {
     {"", 1},    {"B", 1},     {"K", 1024},       {"KiB", 1024},       {"M", MIB},
     {"MiB", MIB}, {"G", 1024 * MIB}, {"GiB", 1024 * MIB}, {NULL, 0}};
-static const struct unit time_units[] = {
-    {"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", DAY_MS}, {NULL, 0}};
 
 /* A number that is too large becomes UINT64_MAX, so that the range check reports it. */
 static bool parse_scaled(const char *text, const struct unit *units, uint64_t *out_number)
@@ -113,8 +112,7 @@ static bool parse_scaled(const char *text, const struct unit *units, uint64_t *o
         if (__builtin_mul_overflow(number, units->factor, out_number)) *out_number = UINT64_MAX;
         return true;
     }
-    *out_number = 0;
-    return !number && !*text; /* 0 needs no unit */
+    return false;
 }
 
 static bool parse_choice(const char *text, const char *choices, uint64_t *out_index)
@@ -133,12 +131,15 @@ static bool parse_choice(const char *text, const char *choices, uint64_t *out_in
     }
 }
 
-static sdb_status parse_number(const struct setting *setting, const char *text,
-                               const struct unit *units, const char *form, uint64_t *out_number)
+static sdb_status parse_number(const struct setting *setting, const char *text, const char *form,
+                               uint64_t *out_number)
 {
-    const char *unit = units == time_units ? " ms" : units == byte_units ? " bytes" : "";
+    const bool is_duration = setting->type == SETTING_DURATION;
+    const bool is_size = setting->type == SETTING_BYTES;
+    const char *unit = is_duration ? " ms" : is_size ? " bytes" : "";
 
-    if (!parse_scaled(text, units, out_number))
+    if (is_duration ? !sdb__duration_parse_ms(text, strlen(text), DURATION_CAPITAL_M, out_number)
+                    : !parse_scaled(text, is_size ? byte_units : no_units, out_number))
         return FAIL(SDB_INVALID, "%s must be %s, got '%.80s'", setting->name, form, text);
     if (*out_number < setting->min || *out_number > setting->max)
         return FAIL(SDB_INVALID, "%s must be between %" PRIu64 " and %" PRIu64 "%s, got '%.80s'",
@@ -159,13 +160,11 @@ static sdb_status parse_value(const struct setting *setting, const char *text, u
         if (parse_choice(text, setting->choices, out_number)) return SDB_OK;
         return FAIL(SDB_INVALID, "%s must be one of %s, got '%.80s'", setting->name,
                     setting->choices, text);
-    case SETTING_COUNT: return parse_number(setting, text, no_units, "a whole number", out_number);
+    case SETTING_COUNT: return parse_number(setting, text, "a whole number", out_number);
     case SETTING_BYTES:
-        return parse_number(setting, text, byte_units, "a size such as 4096, 64K or 16MiB",
-                            out_number);
+        return parse_number(setting, text, "a size such as 4096, 64K or 16MiB", out_number);
     case SETTING_DURATION:
-        return parse_number(setting, text, time_units, "a duration such as 500ms, 30s or 5m",
-                            out_number);
+        return parse_number(setting, text, "a duration such as 500ms, 30s or 1h30m", out_number);
     default: return SDB_OK;
     }
 }

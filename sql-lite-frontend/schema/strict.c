@@ -12,6 +12,7 @@
 #include "engine/base/decimal.h"
 #include "engine/base/status.h"
 #include "engine/text/calendar.h"
+#include "engine/text/timestamp.h"
 #include "sql-lite-frontend/parse/token.h"
 
 enum { DATE_SIZE = 10, MINUTE_SIZE = 16, SECOND_SIZE = 19, TIMESTAMP_MOST = 29 };
@@ -24,37 +25,19 @@ static sdb_status take_boolean(struct strict type, struct arena *arena, struct v
     return v->i == 0 || v->i == 1 ? SDB_OK : SDB_END;
 }
 
-/* Is the text written like the pattern, in which 0 is any digit? */
-static bool is_like(const uint8_t *text, const char *pattern)
-{
-    for (; *pattern; pattern++, text++)
-        if (*pattern == '0' ? *text < '0' || *text > '9' : *text != (uint8_t)*pattern) return false;
-    return true;
-}
-
 static int two_digits(const uint8_t *text)
 {
     return 10 * (text[0] - '0') + text[1] - '0';
 }
 
-static bool is_date(const uint8_t *text)
-{
-    static const uint8_t days[] = {31, 29, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31};
-    int year, month, day;
-
-    if (!is_like(text, "0000-00-00")) return false;
-    year = 100 * two_digits(text) + two_digits(text + 2);
-    month = two_digits(text + 5);
-    day = two_digits(text + 8);
-    if (month < 1 || month > 12 || day < 1 || day > days[month - 1]) return false;
-    return month != 2 || day < 29 || (year % 4 == 0 && (year % 100 != 0 || year % 400 == 0));
-}
-
 static sdb_status take_date(struct strict type, struct arena *arena, struct value *v)
 {
+    struct timestamp time;
+
     (void)type;
     (void)arena;
-    return v->size == DATE_SIZE && is_date(v->data) ? SDB_OK : SDB_END;
+    if (v->size != DATE_SIZE) return SDB_END;
+    return sdb__timestamp_parse(v->data, v->size, TIMESTAMP_EXACT, &time) ? SDB_OK : SDB_END;
 }
 
 int32_t sdb__strict_days(const uint8_t *text)
@@ -66,28 +49,6 @@ int32_t sdb__strict_days(const uint8_t *text)
 int32_t sdb__strict_seconds(const uint8_t *text)
 {
     return 3600 * two_digits(text + 11) + 60 * two_digits(text + 14) + two_digits(text + 17);
-}
-
-static bool is_minute(const uint8_t *text)
-{
-    return is_like(text, "00:00") && two_digits(text) < 24 && two_digits(text + 3) < 60;
-}
-
-/* Takes Z, +02:00, +0200 or +02 off the end of a time. Returns its minutes before UTC. */
-static int take_zone(const uint8_t *text, uint32_t *size)
-{
-    uint8_t zone[] = "00:00";
-    uint32_t at = MINUTE_SIZE, rest;
-
-    while (at < *size && text[at] != 'Z' && text[at] != '+' && text[at] != '-') at++;
-    if (at >= *size) return 0;
-    rest = *size - at - 1;
-    if (text[at] == 'Z' ? rest != 0 : rest != 2 && rest != 4 && rest != 5) return 0;
-    memcpy(zone, text + at + 1, rest == 4 ? 2 : rest);
-    if (rest == 4) memcpy(zone + 3, text + at + 3, 2);
-    if (!is_minute(zone)) return 0;
-    *size = at;
-    return (text[at] == '-' ? -1 : 1) * (60 * two_digits(zone) + two_digits(zone + 3));
 }
 
 /* Has a TIMESTAMP be so many minutes earlier. False: its year is none of four digits then. */
@@ -109,26 +70,19 @@ static sdb_status take_timestamp(struct strict type, struct arena *arena, struct
 {
     const uint8_t *text = v->data;
     uint32_t size = v->size;
-    const int zone = take_zone(text, &size);
+    struct timestamp time;
     char *own;
 
     (void)type;
-    if (size < DATE_SIZE || size > TIMESTAMP_MOST || !is_date(text)) return SDB_END;
-    if (size > DATE_SIZE && (size < MINUTE_SIZE || !is_minute(text + 11) ||
-                             (text[DATE_SIZE] != ' ' && text[DATE_SIZE] != 'T')))
-        return SDB_END;
-    if (size > MINUTE_SIZE &&
-        (size < SECOND_SIZE || !is_like(text + MINUTE_SIZE, ":00") || two_digits(text + 17) > 59))
-        return SDB_END;
-    if (size > SECOND_SIZE && (size == SECOND_SIZE + 1 || text[SECOND_SIZE] != '.')) return SDB_END;
-    for (uint32_t at = SECOND_SIZE + 1; at < size; at++)
-        if (!is_like(text + at, "0")) return SDB_END;
+    if (!sdb__timestamp_parse(text, size, TIMESTAMP_EXACT, &time)) return SDB_END;
+    if (size > DATE_SIZE) size = time.has_seconds ? SECOND_SIZE : MINUTE_SIZE;
+    if (time.fraction_digits) size += 1 + (uint32_t)time.fraction_digits;
     own = sdb__arena_alloc(arena, TIMESTAMP_MOST);
     if (!own) return SDB_NOMEM;
     memcpy(own + DATE_SIZE, " 00:00:00", SECOND_SIZE - DATE_SIZE);
     memcpy(own, text, size);
     own[DATE_SIZE] = ' ';
-    if (zone && !move_back(own, zone)) return SDB_END;
+    if (time.offset_s && !move_back(own, (int)(time.offset_s / 60))) return SDB_END;
     *v = value_text(own, size < SECOND_SIZE ? SECOND_SIZE : size);
     return SDB_OK;
 }

@@ -1,11 +1,10 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* fuzz_shell_text.c: any text as a file: URI, a time, a CSV cell and a Markdown cell. */
+/* fuzz_shell_text.c: any text as a file: URI, a CSV cell and a Markdown cell. */
 #include <stdint.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "tools/common/escape.h"
-#include "tools/common/timestamp.h"
 #include "tools/shell/file_uri.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -21,16 +20,6 @@ static void parse_uri(const uint8_t *data, size_t size)
         abort();
     bytebuf_done(&uri);
     bytebuf_done(&path);
-}
-
-static void parse_time(const uint8_t *data, size_t size)
-{
-    char *text = strndup(size ? (const char *)data : "", size);
-    const uint64_t year_10001_ms = UINT64_C(253433923200000);
-    uint64_t ms;
-
-    if (text && timestamp_parse(text, &ms) && (!ms || ms > year_10001_ms)) abort();
-    free(text);
 }
 
 /* A guarded row differs from the original only by an apostrophe in each cell that needs one. */
@@ -65,7 +54,6 @@ static void escape_cell(const uint8_t *data, size_t size)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     parse_uri(data, size);
-    parse_time(data, size);
     guard_cells(data, size);
     escape_cell(data, size);
     return 0;

@@ -37,7 +37,12 @@ run "$sdb" kv get t.sdb s kept
 is "$status" 1 "and gives one"
 run "$sdb" kv ttl t.sdb s kept --ttl=1h
 is "$status" 1 "but does not bring back"
-for wrong in 30 s -1s 0s 1w 99999999999999999999d 300000000000d 1.5h ""; do
+for duration in 1h30m '90 minutes' '1H 1800s'; do
+    run "$sdb" kv put forms.sdb s a 1 --ttl "$duration"
+    run "$sdb" kv ttl forms.sdb s a
+    like "$out" "1 h [23]? m" "'$duration' is a duration"
+done
+for wrong in 30 s -1s 0s 1mo 1M 1us 1h30 99999999999999999999d 300000000000d 1.5h ""; do
     run "$sdb" kv put t.sdb s a 1 "--ttl=$wrong"
     is "$status" 2 "'$wrong' is no duration"
 done

@@ -10,9 +10,9 @@
 #include <string.h>
 #include <time.h>
 
+#include "engine/text/timestamp.h"
 #include "tools/commands/commands.h"
 #include "tools/common/progress.h"
-#include "tools/common/timestamp.h"
 
 /* Reads digits to the end of the text; 0 is no number. */
 static bool read_number(const char *text, uint64_t *out)
@@ -22,6 +22,17 @@ static bool read_number(const char *text, uint64_t *out)
     if (*text < '0' || *text > '9') return false;
     *out = strtoull(text, &end, 10);
     return *end == '\0' && *out > 0 && *out < UINT64_MAX;
+}
+
+/* A restore point must be unambiguous: it has an offset, and seconds or milliseconds in full. */
+static bool read_time(const char *text, uint64_t *out_ms)
+{
+    struct timestamp time;
+
+    if (!sdb__timestamp_parse(text, strlen(text), TIMESTAMP_LENIENT, &time)) return false;
+    *out_ms = (uint64_t)timestamp_ms(&time);
+    return timestamp_ms(&time) > 0 && time.has_offset && time.has_seconds &&
+           (time.fraction_digits == 0 || time.fraction_digits >= 3);
 }
 
 static int read_until(struct tool *tool, const char *text, sdb_restore_options *options)
@@ -34,7 +45,7 @@ static int read_until(struct tool *tool, const char *text, sdb_restore_options *
     else if (strncmp(text, "lsn:", 4) == 0)
         good = read_number(text + 4, &options->until_lsn);
     else
-        good = timestamp_parse(text, &options->until_ms);
+        good = read_time(text, &options->until_ms);
     if (good) return STATUS_DONE;
     return tool_misuse(tool,
                        "--until must be a time such as 2026-01-31T12:34:56.789Z or "

@@ -8,15 +8,10 @@
  */
 #include "tools/common/lifetime.h"
 
-#include <errno.h>
-#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 
-static const struct {
-    const char *name;
-    uint64_t ms;
-} units[] = {{"ms", 1}, {"s", 1000}, {"m", 60000}, {"h", 3600000}, {"d", 86400000}};
+#include "engine/text/duration.h"
 
 static uint64_t now_ms(void)
 {
@@ -29,23 +24,11 @@ static uint64_t now_ms(void)
 /* False: it is none. */
 static bool parse(const char *text, uint64_t *out_ms)
 {
-    unsigned long long number;
-    char *end;
-
     if (strcmp(text, "none") == 0) {
         *out_ms = 0;
         return true;
     }
-    if (*text < '0' || *text > '9') return false;
-    errno = 0;
-    number = strtoull(text, &end, 10);
-    for (size_t i = 0; errno == 0 && i < sizeof units / sizeof *units; i++) {
-        if (strcmp(end, units[i].name) != 0) continue;
-        if (number == 0 || number > UINT64_MAX / units[i].ms) return false;
-        *out_ms = number * units[i].ms;
-        return true;
-    }
-    return false;
+    return sdb__duration_parse_ms(text, strlen(text), 0, out_ms) && *out_ms && *out_ms < UINT64_MAX;
 }
 
 int lifetime_duration(const struct tool *tool, const struct args *args, enum option_id id,
@@ -55,7 +38,7 @@ int lifetime_duration(const struct tool *tool, const struct args *args, enum opt
 
     if (!text || parse(text, out_ms)) return STATUS_DONE;
     return tool_misuse(tool,
-                       "--%s must be a duration such as 500ms, 30s, 15m, 12h or 7d, or none, got "
+                       "--%s must be a duration such as 500ms, 30s, 1h30m or 7d, or none, got "
                        "'%s'", args_option_name(id), text);
 }
 

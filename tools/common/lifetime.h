@@ -2,7 +2,7 @@
 /*
  * lifetime.h: how long values live, as people write it and as `sdb kv` and the shell use it.
  *
- * A duration is a whole number and ms, s, m, h or d, as 30s; "none" is for ever.
+ * A duration is positive and has the syntax of engine/text/duration.h; "none" is for ever.
  */
 #ifndef SDB_TOOLS_LIFETIME_H
 #define SDB_TOOLS_LIFETIME_H

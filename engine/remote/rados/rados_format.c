@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
 #include "engine/remote/s3/s3_text.h"
+#include "engine/text/duration.h"
 
 #define SCHEME "rados://"
 #define MAGIC "sdbrados"
@@ -45,12 +46,26 @@ static sdb_status take_number(const char *name, const char *text, unsigned min, 
     return SDB_OK;
 }
 
+/* A duration in whole seconds, or a number of seconds. */
+static sdb_status take_seconds(const char *name, const char *text, unsigned *out_seconds)
+{
+    uint64_t ms;
+
+    if (!sdb__duration_parse_ms(text, strlen(text), 0, &ms) || !ms)
+        return take_number(name, text, 1, SECONDS_MAX, out_seconds);
+    if (ms % 1000 || ms / 1000 > SECONDS_MAX)
+        return FAIL(SDB_INVALID, "%s in a rados:// URL must be from 1 to %d whole seconds", name,
+                    SECONDS_MAX);
+    *out_seconds = (unsigned)(ms / 1000);
+    return SDB_OK;
+}
+
 static sdb_status set_option(struct rados_url *url, const char *name, const char *value)
 {
     unsigned flag;
 
-    if (!strcmp(name, "timeout")) return take_number(name, value, 1, SECONDS_MAX, &url->timeout_s);
-    if (!strcmp(name, "lease")) return take_number(name, value, 1, SECONDS_MAX, &url->lease_s);
+    if (!strcmp(name, "timeout")) return take_seconds(name, value, &url->timeout_s);
+    if (!strcmp(name, "lease")) return take_seconds(name, value, &url->lease_s);
     if (!strcmp(name, "takeover")) {
         TRY(take_number(name, value, 0, 1, &flag));
         url->takes_over = flag;

@@ -7,7 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/text/calendar.h"
+#include "engine/text/timestamp.h"
 
 /* ---- URLs --------------------------------------------------------------------------------- */
 
@@ -166,50 +166,6 @@ bool sdb__s3_parse_number(const char **text, uint64_t *out_number)
     return true;
 }
 
-/* Reads a number of at most `max`, and then `separator`. */
-static bool parse_field(const char **text, int64_t max, const char *separator, int64_t *out_field)
-{
-    uint64_t number;
-
-    if (!sdb__s3_parse_number(text, &number) || number > (uint64_t)max) return false;
-    *out_field = (int64_t)number;
-    return skip_prefix(text, separator);
-}
-
-static bool parse_month_name(const char **text, int64_t *out_month)
-{
-    static const char *const names[] = {"Jan ", "Feb ", "Mar ", "Apr ", "May ", "Jun ",
-                                        "Jul ", "Aug ", "Sep ", "Oct ", "Nov ", "Dec "};
-
-    for (*out_month = 1; *out_month <= 12; ++*out_month)
-        if (skip_prefix(text, names[*out_month - 1])) return true;
-    return false;
-}
-
-uint64_t sdb__s3_parse_time_ms(const char *text)
-{
-    int64_t year, month, day, hour, minute, second, ms = 0;
-
-    if (ascii_is_digit(*text)) {
-        if (!parse_field(&text, 9999, "-", &year) || !parse_field(&text, 12, "-", &month) ||
-            !parse_field(&text, 31, "T", &day))
-            return 0;
-    } else {
-        text += span(text, "");
-        if (!skip_prefix(&text, ", ") || !parse_field(&text, 31, " ", &day) ||
-            !parse_month_name(&text, &month) || !parse_field(&text, 9999, " ", &year))
-            return 0;
-    }
-    if (!parse_field(&text, 23, ":", &hour) || !parse_field(&text, 59, ":", &minute) ||
-        !parse_field(&text, 60, "", &second) || year < 1970 || !month || !day)
-        return 0;
-    if (skip_prefix(&text, "."))
-        for (int64_t scale = 100; scale && ascii_is_digit(*text); scale /= 10)
-            ms += scale * (*text++ - '0');
-    second += ((days_of(year, month, day) * 24 + hour) * 60 + minute) * 60;
-    return (uint64_t)(second * 1000 + ms);
-}
-
 bool sdb__s3_parse_etag(const char *text, struct object_etag *out_etag)
 {
     size_t size = 0;
@@ -273,7 +229,7 @@ void sdb__s3_parse_header(struct s3_reply_head *head, const char *line, size_t s
     else if (!ascii_casecmp(name, "etag"))
         (void)sdb__s3_parse_etag(value, &head->etag);
     else if (!ascii_casecmp(name, "last-modified"))
-        head->modified_ms = sdb__s3_parse_time_ms(value);
+        head->modified_ms = sdb__http_date_ms(value);
     else if (!ascii_casecmp(name, S3_WRITE_ID_HEADER))
         sdb__s3_copy_printable(head->write_id, sizeof head->write_id, value);
     else if (!ascii_casecmp(name, "x-amz-bucket-region"))

@@ -36,8 +36,6 @@ bool sdb__s3_decode(char *text);
 
 /* Reads a decimal number below 2^63 and advances *text. Returns false if there is none. */
 bool sdb__s3_parse_number(const char **text, uint64_t *out_number);
-/* Accepts "2015-08-30T12:36:00.000Z" and "Sun, 30 Aug 2015 12:36:00 GMT". Returns 0 otherwise. */
-uint64_t sdb__s3_parse_time_ms(const char *text);
 /* Removes the quotes. Returns false if the tag is too long or has unprintable characters. */
 bool sdb__s3_parse_etag(const char *text, struct object_etag *out_etag);
 

@@ -13,6 +13,7 @@
 #include "engine/base/dynamic_library.h"
 #include "engine/remote/s3/expat_library.h"
 #include "engine/remote/s3/s3_text.h"
+#include "engine/text/timestamp.h"
 
 void sdb__s3_document_done(struct s3_document *document)
 {
@@ -108,7 +109,7 @@ static sdb_status end_entry_field(struct xml_reader *reader, const char *name)
 
     if (!strcmp(name, "Key") || !strcmp(name, "Prefix")) return copy_text(reader, &entry->key);
     if (!strcmp(name, "UploadId")) return copy_text(reader, &entry->upload_id);
-    if (!strcmp(name, "LastModified")) entry->info.modified_ms = sdb__s3_parse_time_ms(text);
+    if (!strcmp(name, "LastModified")) entry->info.modified_ms = sdb__http_date_ms(text);
     if (!strcmp(name, "ETag") && !sdb__s3_parse_etag(text, &entry->info.etag))
         return malformed("an ETag is not valid");
     if (!strcmp(name, "Size") && (!sdb__s3_parse_number(&text, &entry->info.size) || *text))

@@ -12,6 +12,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/text/calendar.h"
+#include "engine/text/timestamp.h"
 #include "index/document/value/doc_number.h"
 
 /* ---- dates -------------------------------------------------------------------------------- */
@@ -42,56 +43,13 @@ size_t sdb__doc_date_text(int64_t ms, bool is_short, char to[DOC_DATE_TEXT])
     return size - 4;
 }
 
-struct date_reader {
-    const char *at, *end;
-    bool has_failed;
-};
-
-static bool accept(struct date_reader *r, const char *set)
-{
-    if (r->at == r->end || !*r->at || !strchr(set, *r->at)) return false;
-    r->at++;
-    return true;
-}
-
-/* Reads one of the characters in `before`, if there are any, and `count` digits. */
-static int64_t read_digits(struct date_reader *r, const char *before, int count, int max)
-{
-    int64_t value = 0;
-
-    if (*before && !accept(r, before)) r->has_failed = true;
-    while (count--)
-        if (accept(r, "0123456789")) value = value * 10 + (r->at[-1] - '0');
-        else r->has_failed = true;
-    r->has_failed |= value > max;
-    return value;
-}
-
-static int64_t read_time(struct date_reader *r)
-{
-    int64_t ms = read_digits(r, "Tt ", 2, 23) * 3600000, offset, sign;
-
-    ms += read_digits(r, ":", 2, 59) * 60000;
-    if (accept(r, ":")) ms += read_digits(r, "", 2, 59) * 1000;
-    if (accept(r, ".")) {
-        ms += read_digits(r, "", 1, 9) * 100;
-        for (int64_t unit = 10; accept(r, "0123456789"); unit /= 10) ms += (r->at[-1] - '0') * unit;
-    }
-    if (accept(r, "Zz") || !accept(r, "+-")) return ms;
-    sign = r->at[-1] == '-' ? -1 : 1;
-    offset = read_digits(r, "", 2, 23) * 60;
-    if (accept(r, ":") || r->at < r->end) offset += read_digits(r, "", 2, 59);
-    return ms - sign * offset * 60000;
-}
-
 bool sdb__doc_parse_date(sdb_slice text, int64_t *out_ms)
 {
-    struct date_reader r = {text.data, (const char *)text.data + text.size, false};
-    const int64_t year = read_digits(&r, "", 4, 9999), month = read_digits(&r, "-", 2, 12);
-    const int64_t day = read_digits(&r, "-", 2, 31), days = days_of(year, month, day);
+    struct timestamp time;
 
-    *out_ms = days * MS_PER_DAY + (r.at < r.end ? read_time(&r) : 0);
-    return !r.has_failed && r.at == r.end && month && day && days < days_of(year, month + 1, 1);
+    if (!sdb__timestamp_parse(text.data, text.size, TIMESTAMP_LENIENT, &time)) return false;
+    *out_ms = timestamp_ms(&time);
+    return true;
 }
 
 /* ---- bytes as text ------------------------------------------------------------------------ */

@@ -6,6 +6,7 @@
  */
 #include <inttypes.h>
 
+#include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
 #define XML_CONFIG "s3.lifecycle"
@@ -48,7 +49,7 @@ static sdb_status write_number(struct s3api_request *r, const char *member,
 
 static sdb_status write_date(struct s3api_request *r, const char *member, const char *text)
 {
-    const uint64_t unix_ms = text ? sdb__s3_parse_time_ms(text) : 0;
+    const uint64_t unix_ms = text ? sdb__http_date_ms(text) : 0;
 
     if (!text) return SDB_OK;
     if (!unix_ms) return S3_BAD_ARGUMENT(r, "Date must have the form 2030-01-31T00:00:00Z");

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "engine/net/http_writer.h"
+#include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
 /* An anonymous client learns that a key is missing only if it may list the bucket. */
@@ -45,7 +46,7 @@ static bool has_etag(const char *list, const char *etag)
 
 static uint64_t seconds_of(const char *date)
 {
-    return date ? sdb__s3_parse_time_ms(date) / 1000 : 0;
+    return date ? sdb__http_date_ms(date) / 1000 : 0;
 }
 
 static const char *prefixed_header(const struct s3api_request *r, const char *prefix,

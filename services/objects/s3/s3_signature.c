@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
+#include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
 #define ALGORITHM "AWS4-HMAC-SHA256"
@@ -52,7 +53,7 @@ static uint64_t parse_timestamp(const char *t)
 
     if (!t || strlen(t) != 16) return 0;
     (void)snprintf(iso, sizeof iso, "%.4s-%.2s-%.5s:%.2s:%.3s", t, t + 4, t + 6, t + 11, t + 13);
-    return sdb__s3_parse_time_ms(iso);
+    return sdb__http_date_ms(iso);
 }
 
 sdb_status sdb__s3api_parse_signature(struct s3api_request *r)

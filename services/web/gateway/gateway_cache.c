@@ -15,6 +15,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/remote/s3/s3_text.h"
+#include "engine/text/timestamp.h"
 #include "services/web/gateway/gateway.h"
 
 struct gateway_entry {
@@ -87,8 +88,8 @@ uint64_t sdb__gateway_freshness_ms(const struct proxy_response *response, uint64
     if (max_age) {
         life_ms = parse_seconds(max_age) * 1000;
     } else if (expires) {
-        const uint64_t end_ms = sdb__s3_parse_time_ms(expires);
-        const uint64_t date_ms = date ? sdb__s3_parse_time_ms(date) : 0;
+        const uint64_t end_ms = sdb__http_date_ms(expires);
+        const uint64_t date_ms = date ? sdb__http_date_ms(date) : 0;
 
         if (date_ms) now_ms = date_ms;
         life_ms = end_ms > now_ms ? end_ms - now_ms : 0;

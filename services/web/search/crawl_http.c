@@ -12,7 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
-#include "engine/remote/s3/s3_text.h"
+#include "engine/text/timestamp.h"
 #include "services/web/search/crawler.h"
 
 enum { DEFAULT_DELAY_MS = 1000, ROBOTS_REDIRECTS = 5, DAY_MS = 86400000, ADDRESSES_MAX = 16 };
@@ -76,7 +76,7 @@ static sdb_status connect_to(struct exchange *x, sdb_slice origin)
 /* Returns Unix seconds, or 0. */
 static int64_t parse_http_date(const char *text)
 {
-    return text ? (int64_t)(sdb__s3_parse_time_ms(text) / 1000) : 0;
+    return text ? (int64_t)(sdb__http_date_ms(text) / 1000) : 0;
 }
 
 static uint64_t parse_retry_after(const char *text)

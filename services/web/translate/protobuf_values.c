@@ -6,7 +6,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/c_locale.h"
-#include "engine/text/calendar.h"
+#include "engine/text/timestamp.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/web/translate/protobuf.h"
 
@@ -211,19 +211,6 @@ void sdb__pb_write_number(enum pb_kind kind, uint64_t value, bool is_key, struct
     write_text(out, quote);
 }
 
-/* Matches a pattern in which '0' is any digit, and stores each run of digits. */
-static bool parse_pattern(const char **at, const char *pattern, int64_t *numbers)
-{
-    for (*numbers = 0; *pattern; pattern++, ++*at) {
-        if (*pattern == '0' ? !ascii_is_digit(**at) : **at != *pattern) return false;
-        if (*pattern == '0')
-            *numbers = *numbers * 10 + (**at - '0');
-        else
-            *++numbers = 0;
-    }
-    return true;
-}
-
 static int32_t parse_nanos(const char **at)
 {
     int32_t nanos = 0;
@@ -235,24 +222,17 @@ static int32_t parse_nanos(const char **at)
     return nanos;
 }
 
-static bool parse_timestamp(const char *at, struct pb_time *time)
+/* Protobuf requires RFC 3339: a T, seconds, and Z or an offset with a colon. */
+static bool parse_timestamp(const char *text, struct pb_time *time)
 {
-    enum { YEAR, MONTH, DAY, HOUR, MINUTE, SECOND, PARTS };
-    int64_t part[PARTS] = {0}, offset[2] = {0}, days;
-    char sign;
+    const size_t size = strlen(text);
+    struct timestamp parsed;
 
-    if (!parse_pattern(&at, "0000-00-00T00:00:00", part)) return false;
-    days = days_of(part[YEAR], part[MONTH], part[DAY]);
-    if (!part[MONTH] || part[MONTH] > 12 || !part[DAY] || part[HOUR] > 23 || part[MINUTE] > 59 ||
-        part[SECOND] > 59 || days >= days_of(part[YEAR], part[MONTH] + 1, 1))
-        return false;
-    time->nanos = parse_nanos(&at);
-    sign = *at++;
-    if (sign == '+' || sign == '-' ? !parse_pattern(&at, "00:00", offset) : sign != 'Z')
-        return false;
-    time->seconds = days * 86400 + part[HOUR] * 3600 + part[MINUTE] * 60 + part[SECOND] +
-                    (offset[0] * 60 + offset[1]) * (sign == '-' ? 60 : -60);
-    return !*at && offset[0] < 24 && offset[1] < 60;
+    if (!sdb__timestamp_parse(text, size, TIMESTAMP_EXACT, &parsed)) return false;
+    time->seconds = parsed.seconds;
+    time->nanos = (int32_t)parsed.nanoseconds;
+    return parsed.has_seconds && parsed.has_offset && !strchr(text, ' ') &&
+           (text[size - 1] == 'Z' || text[size - 3] == ':');
 }
 
 static bool parse_duration(const char *text, struct pb_time *time)

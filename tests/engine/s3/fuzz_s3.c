@@ -5,6 +5,7 @@
 #include "engine/remote/s3/s3_config.h"
 #include "engine/remote/s3/s3_xml.h"
 #include "engine/remote/s3/sigv4.h"
+#include "engine/text/timestamp.h"
 #include "sql-lite-frontend/files/parquet/parquet_files.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -67,7 +68,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     parse_xml(data, size);
     parse_head(text);
     parse_urls(&arena, text);
-    (void)sdb__s3_parse_time_ms(text);
+    (void)sdb__http_date_ms(text);
     (void)!sdb__s3_parse_profile(text, size, "default", size % 2, &profile);
     if (size) memcpy(text, data, size);
     key = strchr(text, ' ');

@@ -3,13 +3,14 @@
 #include "services/messaging/scheduler/store/job_json.h"
 
 #include "engine/base/status.h"
+#include "engine/text/duration.h"
+#include "engine/text/timestamp.h"
 #include "services/messaging/scheduler/store/cron.h"
-#include "index/series/series_time.h"
 
 /* A smaller number is most likely in seconds, and the job would run at once. */
 #define UNIX_MS_MIN UINT64_C(100000000000)
-
-enum { MS_NS = 1000000 };
+#define YEAR_2200_MS INT64_C(7258118400000)
+#define DURATION_MAX_MS (UINT64_C(7305) * 86400000) /* 20 years */
 
 /* The first four are in the order of sdb_job_kind. */
 enum {
@@ -28,26 +29,26 @@ static bool is_string(const struct json_field *field)
     return field->value.from && *field->value.from == '"';
 }
 
+static bool parse_duration(const struct json_field *field, uint64_t *out_ms)
+{
+    return is_string(field) &&
+           sdb__duration_parse_ms(field->value.from + 1, json_size(field->value) - 2, 0, out_ms);
+}
+
 static sdb_status read_duration(const struct json_field *field, uint64_t *out_ms)
 {
-    struct time_buckets duration;
-
     if (!field->value.from) return SDB_OK;
-    if (!is_string(field) ||
-        !sdb__time_parse_duration(field->value.from + 1, json_size(field->value) - 2, &duration) ||
-        duration.months || duration.width % MS_NS)
+    if (!parse_duration(field, out_ms) || !*out_ms || *out_ms > DURATION_MAX_MS)
         return FAIL(SDB_INVALID, "\"%s\" must be a positive duration such as \"500ms\", \"90s\", "
-                    "\"1h30m\" or \"7d\"", field->name);
-    *out_ms = (uint64_t)(duration.width / MS_NS);
+                    "\"1h30m\" or \"7d\", of up to 20 years", field->name);
     return SDB_OK;
 }
 
 static sdb_status read_time(const struct json_field *field, const struct time_zone *zone,
                             struct arena *arena, uint64_t *out_ms)
 {
-    const size_t date_size = strlen("2030-01-31");
     const char *text = "";
-    int64_t time_ns, time_s;
+    struct timestamp time;
 
     if (!is_string(field)) {
         if (sdb__field_number(field, UNIX_MS_MIN, SDB_JOB_TIME_MAX_MS, out_ms) == SDB_OK)
@@ -56,13 +57,12 @@ static sdb_status read_time(const struct json_field *field, const struct time_zo
         TRY(sdb__field_text(field, arena, &text));
     }
     text += strspn(text, " ");
-    if (strlen(text) < date_size || sdb__time_parse(text, strlen(text), &time_ns) != TIME_OK ||
-        time_ns / MS_NS < (int64_t)UNIX_MS_MIN)
+    if (!sdb__timestamp_parse(text, strlen(text), TIMESTAMP_LENIENT, &time) ||
+        timestamp_ms(&time) < (int64_t)UNIX_MS_MIN || timestamp_ms(&time) >= YEAR_2200_MS)
         return FAIL(SDB_INVALID, "\"%s\" must be a time such as \"2030-01-31T09:00:00Z\", or Unix "
                     "milliseconds, in the years 1974 to 2199", field->name);
-    time_s = time_ns / TIME_SECOND;
-    if (!strpbrk(text + date_size, "+-ZzUu")) time_s = sdb__cron_local_to_unix(zone, time_s);
-    *out_ms = (uint64_t)(time_s * 1000 + time_ns % TIME_SECOND / MS_NS);
+    if (!time.has_offset) time.seconds = sdb__cron_local_to_unix(zone, time.seconds);
+    *out_ms = (uint64_t)timestamp_ms(&time);
     return SDB_OK;
 }
 
@@ -71,7 +71,7 @@ static sdb_status read_schedule(const struct json_field *fields, struct arena *a
     struct time_zone *zone;
     sdb_status status;
 
-    if (is_string(&fields[IN]) && sdb__json_is_key(fields[IN].value, "0s", 2))
+    if (parse_duration(&fields[IN], &spec->delay_ms) && !spec->delay_ms)
         spec->delay_ms = 1; /* 0 would make an interval job wait for one interval */
     else
         TRY(read_duration(&fields[IN], &spec->delay_ms));

@@ -11,6 +11,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
+#include "engine/text/duration.h"
 #include "tools/common/lifetime.h"
 #include "tools/commands/cluster/locks/child_process.h"
 #include "tools/commands/cluster/locks/lock_tool.h"
@@ -46,8 +47,8 @@ static int read_durations(const struct args *args, struct locked_run *run)
     if (!done && !run->ttl_ms) done = tool_misuse(run->tool, "the --ttl of a lock cannot be none");
     run->grace_ms = run->ttl_ms / 10 < MAX_GRACE_MS ? run->ttl_ms / 10 : MAX_GRACE_MS;
     run->wait_ms = wait ? 0 : SDB_LOCK_FOREVER;
-    if (done || !wait || !strcmp(wait, "0") || !strcmp(wait, "0s") || !strcmp(wait, "0ms"))
-        return done;
+    if (done || !wait) return done;
+    if (sdb__duration_parse_ms(wait, strlen(wait), 0, &run->wait_ms) && !run->wait_ms) return done;
     return lifetime_duration(run->tool, args, OPTION_WAIT, &run->wait_ms);
 }
 
