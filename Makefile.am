@@ -176,6 +176,7 @@ include engine/sync/local.am
 include engine/value/local.am
 include engine/text/local.am
 include engine/batch/local.am
+include engine/remote/http/local.am
 include engine/remote/s3/local.am
 include engine/formats/tabular/local.am
 include engine/cluster/local.am

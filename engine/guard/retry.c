@@ -10,6 +10,7 @@
  */
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
+#include "engine/guard/backoff.h"
 #include "engine/guard/guarded.h"
 
 enum { FIRST_MS = 10, MOST_S = 10, WITHIN_S = 30, BUDGET = 10 };
@@ -40,6 +41,16 @@ static uint64_t grown(const sdb_retry_options *o, unsigned failed)
         pause = next < pause ? UINT64_MAX : next;
     }
     return pause < o->most_ns ? pause : o->most_ns;
+}
+
+uint64_t sdb__retry_backoff(uint64_t first, uint64_t max, uint64_t failures)
+{
+    enum { SATURATED = 65 }; /* 64 doublings reach any maximum */
+    const sdb_retry_options options = {
+        .backoff = SDB_BACKOFF_EXPONENTIAL, .first_ns = first, .most_ns = max};
+
+    if (failures > SATURATED) failures = SATURATED;
+    return grown(&options, failures ? (unsigned)failures : 1);
 }
 
 /* Anything from `least` to `most`. */

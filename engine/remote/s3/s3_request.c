@@ -13,6 +13,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/remote/http/reply_policy.h"
 
 enum {
     TIMEOUTS_MAX = 2, /* a silent store costs a whole timeout each time */
@@ -222,7 +223,8 @@ static sdb_status classify(unsigned http, const char *code, const char **out_cau
         *out_cause = rules[i].cause;
         return rules[i].status;
     }
-    *out_is_transient = (http >= 500 && http != 501) || http == 408 || http == 429 ||
+    /* A store answers 501 for a feature that it lacks. */
+    *out_is_transient = (http && http != 501 && http_reply_is_transient(http)) ||
                         is_one_of(code, " InternalError SlowDown RequestTimeout OperationAborted "
                                         "ConditionalRequestConflict IncompleteBody BadDigest "
                                         "XAmzContentSHA256Mismatch ");

@@ -12,6 +12,7 @@
 #include "engine/base/mutant.h"
 #include "engine/net/tls.h"
 #include "engine/net/url.h"
+#include "engine/remote/http/reply_policy.h"
 #include "engine/text/timestamp.h"
 #include "services/web/search/crawler.h"
 
@@ -182,11 +183,6 @@ static sdb_status request(struct exchange *x, const char *url, const struct page
                               status == SDB_CANCELLED ? "timeout_ms has passed" : sdb_errmsg());
 }
 
-static bool is_temporary(int status)
-{
-    return !status || status == 408 || status == 429 || status >= 500;
-}
-
 static void pause_host(const struct exchange *x)
 {
     const struct crawl_options *options = &x->crawl->options;
@@ -194,7 +190,7 @@ static void pause_host(const struct exchange *x)
 
     if (ms == UINT64_MAX) ms = x->host->is_loopback ? 0 : DEFAULT_DELAY_MS;
     if (ms < x->host->robots.delay_ms) ms = x->host->robots.delay_ms;
-    if (ms < options->retry_ms && is_temporary(x->status)) ms = options->retry_ms;
+    if (ms < options->retry_ms && http_reply_is_transient(x->status)) ms = options->retry_ms;
     if (ms < x->retry_after_ms) ms = x->retry_after_ms;
     x->host->ready_ns = sdb__clock_now_ns() + ms * NET_MS;
 }
@@ -231,7 +227,7 @@ static sdb_status read_robots(struct exchange *x, const char *url, struct text_w
         }
         url = written(next).data;
         TRY(request(x, url, NULL));
-        if (is_temporary(x->status)) return SDB_OK;
+        if (http_reply_is_transient(x->status)) return SDB_OK;
         link = x->status / 100 == 3 ? x->out->location : NULL;
     }
     if (x->status / 100 != 2) x->out->body.buffer.size = 0;
@@ -277,7 +273,7 @@ static sdb_status fetch_page(struct exchange *x, const char *url, const struct p
     struct fetched *out = x->out;
 
     TRY(request(x, url, old));
-    if (is_temporary(x->status)) out->outcome = FETCH_UNAVAILABLE;
+    if (http_reply_is_transient(x->status)) out->outcome = FETCH_UNAVAILABLE;
     else if (x->status == 304 && (*old->etag || *old->modified)) out->outcome = FETCH_UNCHANGED;
     else if (x->status / 100 == 3 && out->location) out->outcome = FETCH_REDIRECT;
     else if (x->status / 100 != 2) out->outcome = FETCH_GONE;

@@ -3,6 +3,8 @@
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/guard/backoff.h"
+#include "engine/remote/http/reply_policy.h"
 #include "tests/lib/suite.h"
 #include <sdb/guard.h>
 
@@ -274,6 +276,26 @@ START_TEST(waiting_can_be_cancelled)
 }
 END_TEST
 
+START_TEST(backoff_doubles_up_to_its_maximum)
+{
+    static const uint64_t delays[] = {3, 3, 6, 12, 20, 20};
+
+    for (uint64_t i = 0; i < 6; i++) ck_assert_uint_eq(sdb__retry_backoff(3, 20, i), delays[i]);
+    ck_assert_uint_eq(sdb__retry_backoff(1, UINT64_MAX, UINT64_MAX), UINT64_MAX);
+    ck_assert_uint_eq(sdb__retry_backoff(0, 20, UINT64_MAX), 0);
+}
+END_TEST
+
+START_TEST(only_transient_http_replies_are_retried)
+{
+    static const int transient[] = {0, 408, 425, 429, 500, 503};
+    static const int final[] = {200, 204, 302, 400, 404, 409};
+
+    ck_assert(http_reply_is_transient(transient[_i]));
+    ck_assert(!http_reply_is_transient(final[_i]));
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("retry");
@@ -286,6 +308,8 @@ int main(void)
     tcase_add_test(cases, each_pause_and_each_end_is_as_the_options_say);
     tcase_add_test(cases, a_call_is_made_until_it_ends_well);
     tcase_add_test(cases, waiting_can_be_cancelled);
+    tcase_add_test(cases, backoff_doubles_up_to_its_maximum);
+    tcase_add_loop_test(cases, only_transient_http_replies_are_retried, 0, 6);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

@@ -16,6 +16,7 @@
 #include "engine/base/md.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/remote/http/reply_policy.h"
 #include "services/messaging/notify/http/notify_crypto.h"
 
 #define JSON_TYPE "Content-Type: application/json"
@@ -317,7 +318,7 @@ static enum notify_result classify_reply(const struct provider_call *call)
     const char *detail = if_plain(call->error_code, "_", MAX_CODE);
     const long code = call->code;
 
-    if (attempt->type == NOTIFY_SMTP || code / 100 == 2) {
+    if (attempt->type == NOTIFY_SMTP || http_reply_is_success(code)) {
         (void)snprintf(attempt->provider_id, sizeof attempt->provider_id, "%s",
                        if_plain(call->provider_id, "-_:%", sizeof attempt->provider_id - 1));
         return NOTIFY_ACCEPTED;
@@ -325,8 +326,7 @@ static enum notify_result classify_reply(const struct provider_call *call)
     (void)snprintf(attempt->error, sizeof attempt->error, "HTTP %ld%s%s%s", code,
                    *detail ? " " : "", detail, call->is_gone ? "; the address was removed" : "");
     if (call->is_gone) return NOTIFY_GONE;
-    if (code >= 500 || code == 408 || code == 429 || attempt->type == NOTIFY_WEBHOOK)
-        return NOTIFY_TRANSIENT;
+    if (http_reply_is_transient(code) || attempt->type == NOTIFY_WEBHOOK) return NOTIFY_TRANSIENT;
     /* Bad credentials can be corrected, but a push subscription is bound to its key. */
     return (code == 401 || code == 403) && attempt->type != NOTIFY_WEBPUSH ? NOTIFY_TRANSIENT
                                                                            : NOTIFY_REJECTED;

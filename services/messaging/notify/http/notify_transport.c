@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * notify_transport.c: drives libcurl, which is loaded at first use as it is for S3.
+ * notify_transport.c: one HTTP or SMTP exchange with a provider, through libcurl.
  *
  * The allow list is applied when libcurl asks for a socket, to the very address that it connects
  * to. Proxies and redirects are off, since they would reach other addresses.
@@ -8,49 +8,19 @@
 #include "services/messaging/notify/http/notify_transport.h"
 
 #include "engine/base/status.h"
+#include "engine/remote/http/curl_driver.h"
 
 #if defined(HAVE_CURL)
-#define CURL_DISABLE_TYPECHECK
-#include <curl/curl.h>
 #include <netinet/in.h>
-#include <pthread.h>
-#include <signal.h>
 #include <stdlib.h>
 
-#include "engine/base/dynamic_library.h"
-
-enum { POLL_MS = 100, MAX_REPLY = 16384, MAX_RETRY_AFTER_S = 86400 };
-
-#define CURL_FUNCTIONS(X)                                                                          \
-    X(global_init) X(slist_append) X(slist_free_all) X(easy_init) X(easy_setopt) X(easy_getinfo)   \
-    X(easy_strerror) X(easy_cleanup) X(multi_init) X(multi_add_handle) X(multi_perform)            \
-    X(multi_poll) X(multi_info_read) X(multi_remove_handle) X(multi_cleanup)
-
-static struct {
-#define X(name) __typeof__(curl_##name) *name; /* NOLINT(bugprone-macro-parentheses) */
-    CURL_FUNCTIONS(X)
-#undef X
-    struct library_problem problem;
-} curl;
-
-static void load_once(void)
-{
-#define X(name) {"curl_" #name, (void *)&curl.name, false},
-    static const struct library_symbol symbols[] = {CURL_FUNCTIONS(X)};
-#undef X
-
-    sdb__library_load("libcurl.so.4", symbols, sizeof symbols / sizeof *symbols, &curl.problem);
-    if (!*curl.problem.text && curl.global_init(CURL_GLOBAL_DEFAULT) != CURLE_OK)
-        curl.problem = (struct library_problem){"curl_global_init failed"};
-}
+enum { MAX_REPLY = 16384, MAX_RETRY_AFTER_S = 86400 };
 
 sdb_status sdb__notify_transport_load(void)
 {
-    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    const char *problem = sdb__curl_load();
 
-    (void)pthread_once(&once, load_once);
-    if (!*curl.problem.text) return SDB_OK;
-    return FAIL(SDB_INVALID, "notifications need libcurl: %s", curl.problem.text);
+    return problem ? FAIL(SDB_INVALID, "notifications need libcurl: %s", problem) : SDB_OK;
 }
 
 struct notify_transfer {
@@ -126,13 +96,13 @@ static int check_cancelled(void *client, curl_off_t a, curl_off_t b, curl_off_t 
 
 static bool add_to_list(struct notify_transfer *transfer, const char *text)
 {
-    struct curl_slist *list = curl.slist_append(transfer->list, text);
+    struct curl_slist *list = sdb__curl.slist_append(transfer->list, text);
 
     if (list) transfer->list = list;
     return list != NULL;
 }
 
-#define SET(option, value) (curl.easy_setopt(easy, CURLOPT_##option, value) == CURLE_OK)
+#define SET(option, value) (sdb__curl.easy_setopt(easy, CURLOPT_##option, value) == CURLE_OK)
 
 static bool configure(CURL *easy, struct notify_transfer *transfer)
 {
@@ -163,21 +133,18 @@ static bool configure(CURL *easy, struct notify_transfer *transfer)
            SET(HTTP_VERSION, (long)(e->uses_http2 ? CURL_HTTP_VERSION_2 : CURL_HTTP_VERSION_1_1));
 }
 
+static sdb_status check_client(void *client)
+{
+    return check_cancelled(client, 0, 0, 0, 0) ? SDB_CANCELLED : SDB_OK;
+}
+
 static CURLcode perform(struct notify_client *client, CURL *easy)
 {
-    CURLM *multi = client->connections;
-    const CURLMsg *end;
-    CURLcode result;
-    int count = 0;
+    CURLcode result = CURLE_ABORTED_BY_CALLBACK;
+    const sdb_status status =
+        sdb__curl_perform(client->connections, easy, check_client, client, &result);
 
-    if (curl.multi_add_handle(multi, easy) != CURLM_OK) return CURLE_OUT_OF_MEMORY;
-    while (!atomic_load(&client->is_cancelled) && curl.multi_perform(multi, &count) == CURLM_OK &&
-           count && curl.multi_poll(multi, NULL, 0, POLL_MS, NULL) == CURLM_OK)
-        continue;
-    end = curl.multi_info_read(multi, &count);
-    result = end ? end->data.result : CURLE_ABORTED_BY_CALLBACK;
-    (void)curl.multi_remove_handle(multi, easy);
-    return result;
+    return status == SDB_NOMEM ? CURLE_OUT_OF_MEMORY : result;
 }
 
 sdb_status sdb__notify_exchange(struct notify_client *client, struct notify_exchange *exchange)
@@ -189,16 +156,16 @@ sdb_status sdb__notify_exchange(struct notify_client *client, struct notify_exch
 
     TRY(sdb__notify_transport_load());
     if (exchange->reply.pool->failed) return FAIL(SDB_NOMEM, "out of memory");
-    if (!client->connections) client->connections = curl.multi_init();
-    easy = client->connections ? curl.easy_init() : NULL;
+    if (!client->connections) client->connections = sdb__curl.multi_init();
+    easy = client->connections ? sdb__curl.easy_init() : NULL;
     if (easy && configure(easy, &transfer)) result = perform(client, easy);
     if (easy && !exchange->mail_to) {
-        (void)curl.easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &exchange->code);
-        (void)curl.easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
+        (void)sdb__curl.easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &exchange->code);
+        (void)sdb__curl.easy_getinfo(easy, CURLINFO_RETRY_AFTER, &seconds);
         if (exchange->code >= 200) result = CURLE_OK; /* even if the body was cut short */
     }
-    curl.easy_cleanup(easy);
-    curl.slist_free_all(transfer.list);
+    sdb__curl.easy_cleanup(easy);
+    sdb__curl.slist_free_all(transfer.list);
     if (seconds > MAX_RETRY_AFTER_S) seconds = MAX_RETRY_AFTER_S;
     exchange->retry_after_ms = seconds > 0 ? (uint64_t)seconds * 1000 : 0;
     if (result == CURLE_OK) return SDB_OK;
@@ -207,22 +174,13 @@ sdb_status sdb__notify_exchange(struct notify_client *client, struct notify_exch
     if (result == CURLE_USE_SSL_FAILED)
         return FAIL(SDB_IO, "the mail server does not offer STARTTLS; see \"starttls\"");
     return FAIL(result == CURLE_URL_MALFORMAT ? SDB_INVALID : SDB_IO, "%s",
-                curl.easy_strerror(result));
+                sdb__curl.easy_strerror(result));
 }
 
 void sdb__notify_client_done(struct notify_client *client)
 {
-    sigset_t pipe, previous;
-
-    if (!client->connections) return;
-    /* This runs on the application's thread, and closing TLS writes to the sockets. */
-    (void)sigemptyset(&pipe);
-    (void)sigaddset(&pipe, SIGPIPE);
-    (void)pthread_sigmask(SIG_BLOCK, &pipe, &previous);
-    (void)curl.multi_cleanup(client->connections);
+    sdb__curl_close(client->connections, NULL);
     client->connections = NULL;
-    if (!sigismember(&previous, SIGPIPE)) (void)sigtimedwait(&pipe, NULL, &(struct timespec){0});
-    (void)pthread_sigmask(SIG_SETMASK, &previous, NULL);
 }
 
 #else

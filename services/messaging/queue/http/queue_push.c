@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/remote/http/reply_policy.h"
 #include "services/messaging/queue/store/mq.h"
 #include "services/core/api.h"
 #include "services/core/outbound_http.h"
@@ -15,7 +16,8 @@ static void on_reply(void *context, const struct outbound_reply *reply)
     struct outbox_delivery *delivery = context;
 
     delivery->user = NULL;
-    sdb__outbox_finish(delivery, reply->http_status / 100 == 2 ? OUTBOX_DONE : OUTBOX_RETRY,
+    sdb__outbox_finish(delivery,
+                       http_reply_is_success(reply->http_status) ? OUTBOX_DONE : OUTBOX_RETRY,
                        reply->retry_after_ms ? reply->retry_after_ms : SDB_MQ_BACKOFF,
                        reply->summary);
 }

@@ -2,6 +2,7 @@
 /* mq_consume.c: leasing messages, and settling their deliveries. */
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/guard/backoff.h"
 #include "index/model/commit_signal.h"
 #include "services/messaging/queue/store/mq.h"
 
@@ -93,14 +94,6 @@ static sdb_status load_delivery(struct mq *mq, const char *receipt, struct mq_re
                 "or was delivered again", SDB_MQ_RECEIPT_SIZE, receipt);
 }
 
-static uint64_t backoff_ms(const sdb_mq_options *options, uint64_t attempts)
-{
-    uint64_t delay_ms = options->retry_ms;
-
-    for (; attempts > 1 && delay_ms < options->max_retry_ms; attempts--) delay_ms *= 2;
-    return delay_ms < options->max_retry_ms ? delay_ms : options->max_retry_ms;
-}
-
 sdb_status sdb__mq_settle(struct mq *mq, const struct mq_settlement *settlement)
 {
     const enum mq_verb verb = settlement->verb;
@@ -114,7 +107,9 @@ sdb_status sdb__mq_settle(struct mq *mq, const struct mq_settlement *settlement)
         return change_state(mq, &record, SDB_MQ_LEASED,
                             duration_ms ? duration_ms : mq->options.visibility_ms);
     }
-    if (duration_ms == SDB_MQ_BACKOFF) duration_ms = backoff_ms(&mq->options, record.attempts);
+    if (duration_ms == SDB_MQ_BACKOFF)
+        duration_ms =
+            sdb__retry_backoff(mq->options.retry_ms, mq->options.max_retry_ms, record.attempts);
     TRY(sdb__mq_check_duration("delay_ms", duration_ms));
     set_error(&record, settlement->error);
     if (verb == MQ_DEFER) record.attempts--;

@@ -10,6 +10,7 @@
 
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/remote/http/reply_policy.h"
 #include "services/messaging/saga/http/saga_service.h"
 
 enum { EXCERPT_BYTES = 200 };
@@ -52,9 +53,12 @@ static void fail_call(struct saga_http_call *call, sdb_status status)
 
 static enum saga_outcome_kind classify(int http_status)
 {
-    if (http_status / 100 == 2) return SAGA_SUCCEEDED;
-    if (http_status == 408 || http_status == 425 || http_status == 429) return SAGA_FAILED;
-    return http_status / 100 == 4 ? SAGA_REJECTED : SAGA_UNKNOWN;
+    switch (http_reply_classify(http_status)) {
+    case HTTP_REPLY_SUCCESS: return SAGA_SUCCEEDED;
+    case HTTP_REPLY_BUSY: return SAGA_FAILED;
+    case HTTP_REPLY_REFUSAL: return SAGA_REJECTED;
+    default: return SAGA_UNKNOWN;
+    }
 }
 
 /* The message has the start of the body, on one line. */

@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/remote/http/reply_policy.h"
 #include "services/core/outbound_http.h"
 #include "services/core/settings.h"
 #include "services/messaging/queue/http/dispatcher.h"
@@ -37,13 +38,12 @@ static void on_reply(void *context, const struct outbound_reply *reply)
     struct http_attempt *attempt = delivery->user;
     struct job_outcome *outcome = &attempt->outcome;
     const int code = reply->http_status;
-    const bool is_temporary = !code || code >= 500 || code == 408 || code == 409 || code == 429;
 
     attempt->call = NULL;
-    if (code / 100 == 2) {
+    if (http_reply_is_success(code)) {
         (void)snprintf(outcome->message, sizeof outcome->message, "HTTP %d", code);
     } else {
-        outcome->result = is_temporary ? JOB_FAILURE : JOB_FINAL_FAILURE;
+        outcome->result = http_reply_is_transient(code) ? JOB_FAILURE : JOB_FINAL_FAILURE;
         outcome->min_delay_ms = reply->retry_after_ms;
         (void)snprintf(outcome->message, sizeof outcome->message, "%s", reply->summary);
     }

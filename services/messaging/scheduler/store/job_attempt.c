@@ -12,6 +12,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/guard/backoff.h"
 #include "engine/text/utf8.h"
 #include "services/messaging/queue/store/outbox.h"
 #include "services/messaging/scheduler/store/job_spec.h"
@@ -46,9 +47,9 @@ static const char *clean_message(struct job_store *store, const char *message)
 
 static uint64_t retry_delay_ms(const struct stored_job *job, uint64_t min_ms)
 {
-    uint64_t delay_ms = job->spec.retry_ms;
+    uint64_t delay_ms =
+        sdb__retry_backoff(job->spec.retry_ms, job->spec.max_retry_ms, job->attempt);
 
-    for (uint64_t i = 1; i < job->attempt && delay_ms < job->spec.max_retry_ms; i++) delay_ms *= 2;
     if (delay_ms < min_ms) delay_ms = min_ms;
     return delay_ms < job->spec.max_retry_ms ? delay_ms : job->spec.max_retry_ms;
 }

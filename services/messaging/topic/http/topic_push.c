@@ -10,6 +10,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/net/url.h"
+#include "engine/remote/http/reply_policy.h"
 #include "index/model/model.h"
 #include "services/core/outbound_http.h"
 #include "services/messaging/queue/http/dispatcher.h"
@@ -227,7 +228,7 @@ static void on_reply(void *context, const struct outbound_reply *reply)
     struct push_attempt *attempt = context;
 
     attempt->call = NULL;
-    end_attempt(attempt, reply->http_status / 100 == 2 ? NULL : reply->summary,
+    end_attempt(attempt, http_reply_is_success(reply->http_status) ? NULL : reply->summary,
                 reply->retry_after_ms);
 }
 
