@@ -15,10 +15,10 @@
 #include <unistd.h>
 #include <sdb/function.h>
 
+#include "engine/text/regex_posix.h"
 #include "tools/common/source.h"
 #include "tools/common/import_options.h"
 #include "tools/common/tool_feature.h"
-#include "tools/shell/regexp_match.h"
 #include "tools/shell/shell.h"
 
 enum { SENTENCE = 400 };

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* regexp_translate.h: rewrites a POSIX extended regular expression for PCRE2. */
-#ifndef SDB_TOOLS_REGEXP_TRANSLATE_H
-#define SDB_TOOLS_REGEXP_TRANSLATE_H
+/* regex_translate.h: rewrites a POSIX extended regular expression for PCRE2. */
+#ifndef SDB_ENGINE_TEXT_REGEX_TRANSLATE_H
+#define SDB_ENGINE_TEXT_REGEX_TRANSLATE_H
 
 #include <stdbool.h>
 #include <stdint.h>

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* regexp_limits.h: rejects patterns that would exhaust the stack or memory in regcomp(3). */
-#ifndef SDB_TOOLS_REGEXP_LIMITS_H
-#define SDB_TOOLS_REGEXP_LIMITS_H
+/* regex_limits.h: rejects patterns that would exhaust the stack or memory in regcomp(3). */
+#ifndef SDB_ENGINE_TEXT_REGEX_LIMITS_H
+#define SDB_ENGINE_TEXT_REGEX_LIMITS_H
 
 /*
  * Checks a POSIX extended regular expression in one pass. Returns NULL if it is within the limits,

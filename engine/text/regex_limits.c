@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * regexp_limits.c: estimates what a pattern costs glibc's regcomp, which has no limits of its own.
+ * regex_limits.c: estimates what a pattern costs glibc's regcomp, which has no limits of its own.
  *
  * - It parses groups recursively, so their depth is limited.
  * - It expands x{n} and x+ by copying x, so nested counts multiply. The expanded size is limited.
@@ -12,7 +12,7 @@
  * - Near such a loop it follows every path that matches the empty string, so those are counted.
  * - regexec recurses without end on a repeated back-reference that matches the empty string.
  */
-#include "tools/shell/regexp_limits.h"
+#include "engine/text/regex_limits.h"
 
 #include <stdbool.h>
 #include <stdint.h>

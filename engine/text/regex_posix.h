@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* regexp_match.h: searches text for a POSIX extended regular expression, for the shell's REGEXP. */
-#ifndef SDB_TOOLS_REGEXP_MATCH_H
-#define SDB_TOOLS_REGEXP_MATCH_H
+/* regex_posix.h: searches text for a POSIX extended regular expression, for the shell's REGEXP. */
+#ifndef SDB_ENGINE_TEXT_REGEX_POSIX_H
+#define SDB_ENGINE_TEXT_REGEX_POSIX_H
 
 #include <stdbool.h>
 #include <sdb/status.h>

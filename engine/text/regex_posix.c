@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * regexp_match.c: runs the shell's REGEXP on PCRE2, at a cost that is linear in the subject.
+ * regex_posix.c: runs the shell's REGEXP on PCRE2, at a cost that is linear in the subject.
  *
  * A search has up to three stages:
  * 1. Backtracking, with a few steps for each byte. That decides nearly every search.
@@ -12,15 +12,15 @@
  * declines, patterns beyond PCRE2's size limit, and invalid UTF-8. It also words the syntax errors,
  * and it does all the work in a build without PCRE2. Its time can be quadratic in the subject.
  */
-#include "tools/shell/regexp_match.h"
+#include "engine/text/regex_posix.h"
 
 #include <regex.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "tools/shell/regexp_limits.h"
-#include "tools/shell/regexp_translate.h"
+#include "engine/text/regex_limits.h"
+#include "engine/text/regex_translate.h"
 
 #ifdef HAVE_PCRE2
 #define PCRE2_CODE_UNIT_WIDTH 8

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * regexp_translate.c: rewrites a POSIX extended regular expression (with GNU escapes) for PCRE2.
+ * regex_translate.c: rewrites a POSIX extended regular expression (with GNU escapes) for PCRE2.
  *
  * The two dialects differ in many places: in POSIX \d is the letter d, a backslash in brackets is
  * itself, a*? is (a*)?, a dot matches a newline and $ does not match before one. So every literal
@@ -10,7 +10,7 @@
  * [[:alpha:]] or \w is written as ranges, by asking iswctype(3) about the blocks of code points
  * that subjects have used so far.
  */
-#include "tools/shell/regexp_translate.h"
+#include "engine/text/regex_translate.h"
 
 #include <string.h>
 #include <wchar.h>
