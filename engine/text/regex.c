@@ -31,7 +31,12 @@ static void release(void *memory, void *regex)
 
 static uint32_t compile_options(unsigned flags)
 {
-    return PCRE2_UTF | PCRE2_MATCH_INVALID_UTF | PCRE2_NEVER_BACKSLASH_C |
+    /* A possessive repeat would scan the subject without counting steps. */
+    const uint32_t translated = PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS;
+
+    return PCRE2_UTF | PCRE2_NEVER_BACKSLASH_C |
+           (flags & REGEX_TRANSLATED ? translated : PCRE2_MATCH_INVALID_UTF) |
+           (flags & REGEX_NO_CAPTURE ? PCRE2_NO_AUTO_CAPTURE : 0) |
            (flags & REGEX_IGNORE_CASE ? PCRE2_CASELESS : 0) |
            (flags & REGEX_MULTILINE ? PCRE2_MULTILINE : 0) |
            (flags & REGEX_DOT_ALL ? PCRE2_DOTALL : 0) |
@@ -49,7 +54,8 @@ static sdb_status compile(struct regex *r, sdb_slice pattern, unsigned flags)
     r->general = pcre2_general_context_create(allocate, release, r);
     context = r->general ? pcre2_compile_context_create(r->general) : NULL;
     if (!context) return SDB_NOMEM;
-    pcre2_set_parens_nest_limit(context, REGEX_NESTING_MAX);
+    pcre2_set_parens_nest_limit(
+        context, flags & REGEX_TRANSLATED ? 2 * REGEX_POSIX_NESTING_MAX : REGEX_NESTING_MAX);
     r->code = pcre2_compile(pattern.size ? pattern.data : (const void *)"", pattern.size,
                             compile_options(flags), &error, &offset, context);
     pcre2_compile_context_free(context);
@@ -62,7 +68,7 @@ static sdb_status compile(struct regex *r, sdb_slice pattern, unsigned flags)
     r->limits = pcre2_match_context_create(r->general);
     if (!r->match || !r->limits) return SDB_NOMEM;
     pcre2_set_match_limit(r->limits, REGEX_STEPS_MAX);
-    pcre2_set_depth_limit(r->limits, REGEX_DEPTH_MAX);
+    if (!(flags & REGEX_TRANSLATED)) pcre2_set_depth_limit(r->limits, REGEX_DEPTH_MAX);
     pcre2_set_heap_limit(r->limits, REGEX_HEAP_MAX);
     return SDB_OK;
 }
@@ -73,7 +79,7 @@ sdb_status sdb__regex_new(const sdb_allocator *a, sdb_slice pattern, unsigned fl
     struct regex *r;
     sdb_status status;
 
-    if (pattern.size > REGEX_PATTERN_MAX)
+    if (pattern.size > REGEX_PATTERN_MAX && !(flags & REGEX_TRANSLATED))
         return FAIL(SDB_LIMIT, "a regular expression may have at most %d bytes, got %zu",
                     REGEX_PATTERN_MAX, pattern.size);
     r = sdb__mem_zalloc(a, 1, sizeof *r);
@@ -132,6 +138,68 @@ bool sdb__regex_group(const struct regex *regex, unsigned group, size_t *out_sta
     return true;
 }
 
+/* ---- matching in linear time --------------------------------------------------------------- */
+
+enum {
+    QUICK_STEPS = 1000,
+    STEPS_PER_BYTE = 16,
+    STEPS_MAX = 50000000,
+    HEAP_MAX_KIB = 256 * 1024,  /* for backtracking points */
+    QUICK_HEAP_KIB = 4 * 1024,
+    DFA_STATES_MAX = 256,
+    DFA_WORKSPACE = 2 + 6 * DFA_STATES_MAX /* ints: two lists of states */
+};
+
+static int backtrack(struct regex *r, PCRE2_SPTR subject, size_t size, uint32_t steps,
+                     uint32_t heap_kib)
+{
+    const uint64_t limit = steps + (uint64_t)size * STEPS_PER_BYTE;
+
+    (void)pcre2_set_match_limit(r->limits, limit < UINT32_MAX ? (uint32_t)limit : UINT32_MAX);
+    (void)pcre2_set_heap_limit(r->limits, heap_kib);
+    return pcre2_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK, r->match, r->limits);
+}
+
+static int run_dfa(struct regex *r, PCRE2_SPTR subject, size_t size)
+{
+    int workspace[DFA_WORKSPACE];
+
+    (void)pcre2_set_match_limit(r->limits, UINT32_MAX); /* here it counts lookarounds */
+    return pcre2_dfa_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST,
+                           r->match, r->limits, workspace, DFA_WORKSPACE);
+}
+
+static bool is_decided(int result)
+{
+    return result >= 0 || result == PCRE2_ERROR_NOMATCH;
+}
+
+/*
+ * A search has up to three stages:
+ * 1. Backtracking, with a few steps for each byte. That decides nearly every search.
+ * 2. PCRE2's DFA matcher, which reads the subject once. It cannot match back-references, and it
+ *    gives up beyond DFA_STATES_MAX simultaneous states, because it compares them in pairs.
+ * 3. Backtracking again, with STEPS_MAX more steps. Beyond that the search fails with an error.
+ */
+sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool *out_found)
+{
+    int result = backtrack(regex, subject.data, subject.size, QUICK_STEPS, QUICK_HEAP_KIB);
+
+    if (!is_decided(result)) {
+        uint32_t backrefs = 0;
+
+        (void)pcre2_pattern_info(regex->code, PCRE2_INFO_BACKREFMAX, &backrefs);
+        if (!backrefs) result = run_dfa(regex, subject.data, subject.size);
+    }
+    if (!is_decided(result))
+        result = backtrack(regex, subject.data, subject.size, STEPS_MAX, HEAP_MAX_KIB);
+    *out_found = result >= 0;
+    if (is_decided(result)) return SDB_OK;
+    if (result == PCRE2_ERROR_NOMEMORY) return SDB_NOMEM;
+    return FAIL(SDB_LIMIT, "the REGEXP match exceeds the limit of %d backtracking steps or %d MiB; "
+                "simplify the pattern", STEPS_MAX, HEAP_MAX_KIB / 1024);
+}
+
 #else
 
 sdb_status sdb__regex_new(const sdb_allocator *a, sdb_slice pattern, unsigned flags,
@@ -148,6 +216,11 @@ sdb_status sdb__regex_match(struct regex *regex, sdb_slice subject, size_t start
 {
     (void)start, (void)out_found;
     return sdb__regex_new(NULL, subject, 0, &regex);
+}
+
+sdb_status sdb__regex_test(struct regex *regex, sdb_slice subject, bool *out_found)
+{
+    return sdb__regex_match(regex, subject, 0, out_found);
 }
 
 unsigned sdb__regex_group_count(const struct regex *regex)

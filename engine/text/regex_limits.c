@@ -82,8 +82,7 @@ static void add(struct cost *sum, const struct cost *part)
     sum->empty_backref = sum->empty_backref || part->empty_backref;
 }
 
-/* Returns the text after a bracket expression whose '[' precedes `at`. */
-static const char *skip_brackets(const char *at)
+const char *sdb__regex_skip_brackets(const char *at)
 {
     if (*at == '^') at++;
     if (*at == ']') at++;
@@ -179,7 +178,7 @@ static struct cost parse_atom(struct parser *parser, unsigned depth)
     if (first == '\\') return parse_escape(parser);
     if (first == '^' || first == '$') return anchor;
     if (first == '[') {
-        parser->at = skip_brackets(parser->at);
+        parser->at = sdb__regex_skip_brackets(parser->at);
     } else if (first == '(' && depth == DEPTH_MAX) {
         parser->problem = "its groups nest more than 250 deep";
     } else if (first == '(') {
@@ -239,7 +238,7 @@ static struct cost parse_alternatives(struct parser *parser, unsigned depth)
     }
 }
 
-const char *regexp_exceeded_limit(const char *pattern)
+const char *sdb__regex_exceeded_limit(const char *pattern)
 {
     struct parser parser = {.at = pattern};
 

@@ -7,6 +7,9 @@
  * Checks a POSIX extended regular expression in one pass. Returns NULL if it is within the limits,
  * else a message in static storage. Syntax errors are left for regcomp to report.
  */
-const char *regexp_exceeded_limit(const char *pattern);
+const char *sdb__regex_exceeded_limit(const char *pattern);
+
+/* Returns the text after a bracket expression whose '[' precedes `at`. */
+const char *sdb__regex_skip_brackets(const char *at);
 
 #endif

@@ -2,74 +2,45 @@
 /*
  * regex_posix.c: runs the shell's REGEXP on PCRE2, at a cost that is linear in the subject.
  *
- * A search has up to three stages:
- * 1. Backtracking, with a few steps for each byte. That decides nearly every search.
- * 2. PCRE2's DFA matcher, which reads the subject once. It cannot match back-references, and it
- *    gives up beyond DFA_STATES_MAX simultaneous states, because it compares them in pairs.
- * 3. Backtracking again, with STEPS_MAX more steps. Beyond that the search fails with an error.
- *
- * regexec(3) handles what PCRE2 cannot match with the same meaning: patterns that regexp_translate
+ * regexec(3) handles what PCRE2 cannot match with the same meaning: patterns that the translator
  * declines, patterns beyond PCRE2's size limit, and invalid UTF-8. It also words the syntax errors,
  * and it does all the work in a build without PCRE2. Its time can be quadratic in the subject.
  */
 #include "engine/text/regex_posix.h"
 
 #include <regex.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/base/status.h"
+#include "engine/text/regex.h"
 #include "engine/text/regex_limits.h"
 #include "engine/text/regex_translate.h"
 
-#ifdef HAVE_PCRE2
-#define PCRE2_CODE_UNIT_WIDTH 8
-#include <pcre2.h>
-#endif
-
-enum {
-    QUICK_STEPS = 1000,
-    STEPS_PER_BYTE = 16,
-    STEPS_MAX = 50000000,
-    HEAP_MAX_KIB = 256 * 1024,  /* for backtracking points */
-    QUICK_HEAP_KIB = 4 * 1024,
-    DFA_STATES_MAX = 256,
-    DFA_WORKSPACE = 2 + 6 * DFA_STATES_MAX /* ints: two lists of states */
-};
-
-struct regexp {
-    char *pattern; /* NULL: there is none yet */
-    char problem[400];
+struct regex_posix {
+    char *pattern;               /* NULL: there is none yet */
+    struct text_writer expanded; /* the pattern without SQLite's escapes */
     regex_t posix;
     bool has_posix;
-#ifdef HAVE_PCRE2
-    bool is_translated; /* `code` is up to date, even if it is NULL */
+    bool is_translated; /* `compiled` is up to date, even if it is NULL */
     struct translation translation;
     struct block_set blocks; /* that subjects have used */
-    pcre2_code *code;
-    pcre2_compile_context *compiling;
-    pcre2_match_context *limits;
-    pcre2_match_data *match;
-#endif
+    struct regex *compiled;
 };
 
-static sdb_status search_posix(struct regexp *r, const char *subject, bool *out_found)
+static sdb_status search_with_libc(struct regex_posix *r, const char *subject, bool *out_found)
 {
     if (!r->has_posix) {
-        const char *limit = regexp_exceeded_limit(r->pattern);
-        const int error = limit ? 0 : regcomp(&r->posix, r->pattern, REG_EXTENDED | REG_NOSUB);
-        char reason[sizeof r->problem / 2];
+        const char *pattern = (const char *)r->expanded.buffer.data;
+        const char *limit = sdb__regex_exceeded_limit(pattern);
+        const int error = limit ? 0 : regcomp(&r->posix, pattern, REG_EXTENDED | REG_NOSUB);
+        char reason[200];
 
-        if (limit) {
-            (void)snprintf(r->problem, sizeof r->problem, "the REGEXP pattern is too complex: %s",
-                           limit);
-            return SDB_LIMIT;
-        }
+        if (limit) return FAIL(SDB_LIMIT, "the REGEXP pattern is too complex: %s", limit);
         if (error) {
             (void)regerror(error, &r->posix, reason, sizeof reason);
-            (void)snprintf(r->problem, sizeof r->problem,
-                           "%.150s is not a valid regular expression: %s", r->pattern, reason);
-            return SDB_INVALID;
+            return FAIL(SDB_INVALID, "%.150s is not a valid regular expression: %s", r->pattern,
+                        reason);
         }
         r->has_posix = true;
     }
@@ -77,12 +48,10 @@ static sdb_status search_posix(struct regexp *r, const char *subject, bool *out_
     return SDB_OK;
 }
 
-#ifdef HAVE_PCRE2
-
 /* Adds the subject's characters to r->blocks. Returns false if it is not UTF-8. */
-static bool note_blocks(struct regexp *r, const char *subject)
+static bool note_blocks(struct regex_posix *r, const char *subject)
 {
-    for (uint32_t c; (c = regexp_next_char(&subject));) {
+    for (uint32_t c; (c = sdb__regex_next_char(&subject));) {
         if (c < BLOCK_SIZE || r->blocks.has[c / BLOCK_SIZE]) continue;
         r->blocks.has[c / BLOCK_SIZE] = 1;
         r->blocks.count++;
@@ -91,126 +60,62 @@ static bool note_blocks(struct regexp *r, const char *subject)
     return !*subject;
 }
 
-/* Leaves r->code NULL if PCRE2 cannot take the pattern. */
-static sdb_status compile(struct regexp *r)
+/* Leaves r->compiled NULL if PCRE2 is missing or cannot take the pattern. */
+static sdb_status compile(struct regex_posix *r)
 {
-    /* A possessive repeat would scan the subject without counting steps. */
-    uint32_t options = PCRE2_UTF | PCRE2_ANCHORED | PCRE2_NO_AUTO_POSSESS;
-    PCRE2_SIZE offset;
-    int error = 0;
+    struct translation *t = &r->translation;
+    sdb_status status = SDB_OK;
 
-    if (!r->compiling) r->compiling = pcre2_compile_context_create(NULL);
-    if (!r->limits) r->limits = pcre2_match_context_create(NULL);
-    if (!r->match) r->match = pcre2_match_data_create(1, NULL);
-    if (!r->compiling || !r->limits || !r->match) return SDB_NOMEM;
-    (void)pcre2_set_parens_nest_limit(r->compiling, 2 * REGEXP_DEPTH_MAX);
-    pcre2_code_free(r->code);
-    r->code = NULL;
-    if (regexp_translate(r->pattern, &r->blocks, &r->translation)) {
-        if (!r->translation.has_backrefs) options |= PCRE2_NO_AUTO_CAPTURE;
-        r->code = pcre2_compile((PCRE2_SPTR)r->translation.text.data, r->translation.text.size,
-                                options, &error, &offset, r->compiling);
+    sdb__regex_free(r->compiled);
+    r->compiled = NULL;
+    if (sdb__regex_translate((const char *)r->expanded.buffer.data, &r->blocks, t)) {
+        const sdb_slice text = {t->text.buffer.data, t->text.buffer.size};
+        const unsigned flags = REGEX_TRANSLATED | (t->has_backrefs ? 0 : REGEX_NO_CAPTURE);
+
+        status = sdb__regex_new(&sdb__mem_default, text, flags, &r->compiled);
     }
-    if (error == PCRE2_ERROR_HEAP_FAILED || r->translation.text.failed == BYTEBUF_NOMEM)
-        return SDB_NOMEM;
-    r->is_translated = true;
-    return SDB_OK;
+    r->is_translated = status != SDB_NOMEM && !t->text.failed;
+    writer_done(&t->text);
+    return r->is_translated ? SDB_OK : SDB_NOMEM;
 }
 
-static int backtrack(struct regexp *r, PCRE2_SPTR subject, size_t size, uint32_t steps,
-                     uint32_t heap_kib)
-{
-    const uint64_t limit = steps + (uint64_t)size * STEPS_PER_BYTE;
-
-    (void)pcre2_set_match_limit(r->limits, limit < UINT32_MAX ? (uint32_t)limit : UINT32_MAX);
-    (void)pcre2_set_heap_limit(r->limits, heap_kib);
-    return pcre2_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK, r->match, r->limits);
-}
-
-static int run_dfa(struct regexp *r, PCRE2_SPTR subject, size_t size)
-{
-    int workspace[DFA_WORKSPACE];
-
-    (void)pcre2_set_match_limit(r->limits, UINT32_MAX); /* here it counts lookarounds */
-    return pcre2_dfa_match(r->code, subject, size, 0, PCRE2_NO_UTF_CHECK | PCRE2_DFA_SHORTEST,
-                           r->match, r->limits, workspace, DFA_WORKSPACE);
-}
-
-static bool is_decided(int result)
-{
-    return result >= 0 || result == PCRE2_ERROR_NOMATCH;
-}
-
-static sdb_status search(struct regexp *r, const char *subject, bool *out_found)
-{
-    PCRE2_SPTR bytes = (PCRE2_SPTR)subject;
-    const size_t size = strlen(subject);
-    int result;
-
-    if (MB_CUR_MAX == 1 || !note_blocks(r, subject)) return search_posix(r, subject, out_found);
-    if (!r->is_translated && compile(r) != SDB_OK) return SDB_NOMEM;
-    if (!r->code) return search_posix(r, subject, out_found);
-    result = backtrack(r, bytes, size, QUICK_STEPS, QUICK_HEAP_KIB);
-    if (!is_decided(result) && !r->translation.has_backrefs) result = run_dfa(r, bytes, size);
-    if (!is_decided(result)) result = backtrack(r, bytes, size, STEPS_MAX, HEAP_MAX_KIB);
-    *out_found = result >= 0;
-    if (is_decided(result)) return SDB_OK;
-    if (result == PCRE2_ERROR_NOMEMORY) return SDB_NOMEM;
-    (void)snprintf(r->problem, sizeof r->problem,
-                   "the REGEXP match exceeds the limit of %d backtracking steps or %d MiB; "
-                   "simplify the pattern", STEPS_MAX, HEAP_MAX_KIB / 1024);
-    return SDB_LIMIT;
-}
-
-#endif
-
-static void forget_pattern(struct regexp *r)
+static void forget_pattern(struct regex_posix *r)
 {
     if (r->has_posix) regfree(&r->posix);
-    r->has_posix = false;
-    free(r->pattern);
+    r->has_posix = r->is_translated = false;
+    sdb__mem_free(&sdb__mem_default, r->pattern);
     r->pattern = NULL;
-#ifdef HAVE_PCRE2
-    r->is_translated = false;
+    writer_done(&r->expanded);
     if (r->blocks.count) memset(&r->blocks, 0, sizeof r->blocks);
-#endif
 }
 
-struct regexp *regexp_new(void)
+struct regex_posix *sdb__regex_posix_new(void)
 {
-    return calloc(1, sizeof(struct regexp));
+    struct regex_posix *r = sdb__mem_zalloc(&sdb__mem_default, 1, sizeof *r);
+
+    if (r) r->expanded.allocator = r->translation.text.allocator = &sdb__mem_default;
+    return r;
 }
 
-void regexp_free(struct regexp *regexp)
+void sdb__regex_posix_free(struct regex_posix *r)
 {
-    if (!regexp) return;
-    forget_pattern(regexp);
-#ifdef HAVE_PCRE2
-    bytebuf_done(&regexp->translation.text);
-    pcre2_code_free(regexp->code);
-    pcre2_compile_context_free(regexp->compiling);
-    pcre2_match_context_free(regexp->limits);
-    pcre2_match_data_free(regexp->match);
-#endif
-    free(regexp);
+    if (!r) return;
+    forget_pattern(r);
+    sdb__regex_free(r->compiled);
+    sdb__mem_free(&sdb__mem_default, r);
 }
 
-sdb_status regexp_search(struct regexp *regexp, const char *pattern, const char *subject,
-                         bool *out_found)
+sdb_status sdb__regex_posix_search(struct regex_posix *r, const char *pattern, const char *subject,
+                                   bool *out_found)
 {
-    if (!regexp->pattern || strcmp(regexp->pattern, pattern) != 0) {
-        forget_pattern(regexp);
-        regexp->pattern = strdup(pattern);
-        if (!regexp->pattern) return SDB_NOMEM;
+    if (!r->pattern || strcmp(r->pattern, pattern) != 0) {
+        forget_pattern(r);
+        sdb__regex_expand_escapes(pattern, &r->expanded);
+        if (!r->expanded.failed) r->pattern = sdb__mem_strdup(&sdb__mem_default, pattern);
+        if (!r->pattern) return SDB_NOMEM;
     }
-#ifdef HAVE_PCRE2
-    return search(regexp, subject, out_found);
-#else
-    return search_posix(regexp, subject, out_found);
-#endif
-}
-
-const char *regexp_problem(const struct regexp *regexp)
-{
-    return regexp->problem;
+    if (MB_CUR_MAX == 1 || !note_blocks(r, subject)) return search_with_libc(r, subject, out_found);
+    if (!r->is_translated) TRY(compile(r));
+    if (!r->compiled) return search_with_libc(r, subject, out_found);
+    return sdb__regex_test(r->compiled, (sdb_slice){subject, strlen(subject)}, out_found);
 }

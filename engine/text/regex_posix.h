@@ -7,14 +7,16 @@
 #include <sdb/status.h>
 
 /* Holds the last pattern in compiled form. For one thread at a time. */
-struct regexp;
+struct regex_posix;
 
-struct regexp *regexp_new(void); /* NULL: out of memory */
-void regexp_free(struct regexp *regexp);
+struct regex_posix *sdb__regex_posix_new(void); /* NULL: out of memory */
+void sdb__regex_posix_free(struct regex_posix *r);
 
-/* Returns SDB_OK, SDB_NOMEM, or an error that regexp_problem describes. */
-sdb_status regexp_search(struct regexp *regexp, const char *pattern, const char *subject,
-                         bool *out_found);
-const char *regexp_problem(const struct regexp *regexp);
+/*
+ * Fails with SDB_INVALID, SDB_LIMIT or SDB_NOMEM. The result depends on LC_CTYPE, so this is for
+ * programs that set the locale, and the library itself must not call it.
+ */
+sdb_status sdb__regex_posix_search(struct regex_posix *r, const char *pattern, const char *subject,
+                                   bool *out_found);
 
 #endif

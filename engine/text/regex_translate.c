@@ -2,9 +2,9 @@
 /*
  * regex_translate.c: rewrites a POSIX extended regular expression (with GNU escapes) for PCRE2.
  *
- * The two dialects differ in many places: in POSIX \d is the letter d, a backslash in brackets is
- * itself, a*? is (a*)?, a dot matches a newline and $ does not match before one. So every literal
- * is written as \x{...}, and every operator is rewritten.
+ * The two dialects differ in many places: in POSIX a backslash in brackets is itself, a*? is (a*)?,
+ * a dot matches a newline and $ does not match before one. So every literal is
+ * written as \x{...}, and every operator is rewritten.
  *
  * The C library and PCRE2 also disagree about which characters are letters. So a class such as
  * [[:alpha:]] or \w is written as ranges, by asking iswctype(3) about the blocks of code points
@@ -12,9 +12,14 @@
  */
 #include "engine/text/regex_translate.h"
 
+#include <limits.h>
 #include <string.h>
 #include <wchar.h>
 #include <wctype.h>
+
+#include "engine/base/ascii.h"
+#include "engine/text/regex.h"
+#include "engine/text/regex_limits.h"
 
 enum { REPEAT_MAX = 32767, TRANSLATION_MAX = 1 << 20, BACKREFS = 10, STACKED_REPEATS_MAX = 8 };
 
@@ -22,14 +27,14 @@ struct translator {
     const char *at;
     const struct block_set *blocks;
     struct translation *out;
-    struct bytebuf *text;
+    struct text_writer *text;
     unsigned groups;
     bool is_closed[BACKREFS]; /* \N may refer to the group */
 };
 
 enum atom { ATOM_INVALID, ATOM_ANCHOR, ATOM_CHARACTER, ATOM_GROUP };
 
-uint32_t regexp_next_char(const char **at)
+uint32_t sdb__regex_next_char(const char **at)
 {
     mbstate_t state = {0};
     wchar_t c = 0;
@@ -42,10 +47,73 @@ uint32_t regexp_next_char(const char **at)
     return (uint32_t)c;
 }
 
+static void add_char(struct text_writer *out, char c)
+{
+    sdb__write_bytes(out, &c, 1);
+}
+
+/* ---- SQLite's escapes --------------------------------------------------------------------- */
+
+/* Expands xHH or uHHHH. Returns its length, or 0 if it does not name a character. */
+static size_t expand_code_point(const char *escape, struct text_writer *out)
+{
+    const size_t digits = *escape == 'x' ? 2 : 4;
+    char bytes[MB_LEN_MAX];
+    mbstate_t state = {0};
+    size_t size;
+    int c = 0;
+
+    for (size_t i = 1; i <= digits; i++) {
+        if (ascii_hex_value(escape[i]) < 0) return 0;
+        c = c * 16 + ascii_hex_value(escape[i]);
+    }
+    size = wcrtomb(bytes, c ? (wchar_t)c : L'$', &state); /* SQLite matches NUL at the end */
+    if (size > sizeof bytes) return 0;
+    if (c && c < 0x80 && strchr("\\.[(){*+?|^$", c)) add_char(out, '\\');
+    sdb__write_bytes(out, bytes, size);
+    return digits + 1;
+}
+
+/* Expands the text after a backslash. Returns the bytes consumed, or 0 for any other escape. */
+static size_t expand_escape(const char *escape, struct text_writer *out)
+{
+    static const char letters[] = "dDafnrtv";
+    static const char *const meanings[] = {"[0-9]", "[^0-9]", "\a", "\f", "\n", "\r", "\t", "\v"};
+    const char *letter = memchr(letters, *escape, sizeof letters - 1);
+
+    if (!letter) return *escape == 'x' || *escape == 'u' ? expand_code_point(escape, out) : 0;
+    write_text(out, meanings[letter - letters]);
+    return 1;
+}
+
+void sdb__regex_expand_escapes(const char *pattern, struct text_writer *out)
+{
+    while (*pattern) {
+        const char *start = pattern++;
+        size_t expanded = 0;
+
+        if (*start == '[') {
+            pattern = sdb__regex_skip_brackets(pattern);
+        } else if (*start == '\\' && *pattern) {
+            expanded = expand_escape(pattern, out);
+            pattern += expanded ? expanded : 1;
+        }
+        if (!expanded) sdb__write_bytes(out, start, (size_t)(pattern - start));
+    }
+    add_char(out, '\0');
+}
+
+/* ---- POSIX to PCRE2 ----------------------------------------------------------------------- */
+
+static bool is_full(const struct translator *t)
+{
+    return t->text->failed || t->text->buffer.size > TRANSLATION_MAX;
+}
+
 static void add_range(struct translator *t, uint32_t first, uint32_t last)
 {
-    bytebuf_add_format(t->text, "\\x{%x}", first);
-    if (last > first) bytebuf_add_format(t->text, "-\\x{%x}", last);
+    sdb__write_format(t->text, "\\x{%x}", first);
+    if (last > first) sdb__write_format(t->text, "-\\x{%x}", last);
 }
 
 /* Writes the members of a class, for use in brackets. A range may span blocks that do not occur. */
@@ -76,17 +144,17 @@ static void add_word_form(struct translator *t, const char *form)
 {
     for (; *form; form++) {
         if (*form != 'W') {
-            bytebuf_add_byte(t->text, *form);
+            add_char(t->text, *form);
             continue;
         }
-        bytebuf_add_byte(t->text, '_');
+        add_char(t->text, '_');
         add_class(t, wctype("alnum"));
     }
 }
 
 static enum atom translate_escape(struct translator *t)
 {
-    const uint32_t c = regexp_next_char(&t->at);
+    const uint32_t c = sdb__regex_next_char(&t->at);
     const char *anchor = NULL;
 
     switch (c) {
@@ -95,9 +163,9 @@ static enum atom translate_escape(struct translator *t)
     case 'W': add_word_form(t, c == 'w' ? "[W]" : "[^W]"); return ATOM_CHARACTER;
     case 's':
     case 'S':
-        bytebuf_add_text(t->text, c == 's' ? "[" : "[^");
+        write_text(t->text, c == 's' ? "[" : "[^");
         add_class(t, wctype("space"));
-        bytebuf_add_byte(t->text, ']');
+        add_char(t->text, ']');
         return ATOM_CHARACTER;
     case 'b': anchor = t->blocks->count ? "(?(?<=[W])(?![W])|(?=[W]))" : "\\b"; break;
     case 'B': anchor = t->blocks->count ? "(?(?<=[W])(?=[W])|(?![W]))" : "\\B"; break;
@@ -117,7 +185,7 @@ static enum atom translate_escape(struct translator *t)
         return ATOM_CHARACTER;
     }
     t->out->has_backrefs = true;
-    bytebuf_add_format(t->text, "\\g{%u}", c - '0');
+    sdb__write_format(t->text, "\\g{%u}", c - '0');
     return t->is_closed[c - '0'] ? ATOM_GROUP : ATOM_INVALID;
 }
 
@@ -139,7 +207,7 @@ static bool translate_named_class(struct translator *t)
 static uint32_t bracket_char(struct translator *t)
 {
     if (t->at[0] == '[' && t->at[1] && strchr(".=:", t->at[1])) return 0;
-    return regexp_next_char(&t->at);
+    return sdb__regex_next_char(&t->at);
 }
 
 static bool starts_range(const struct translator *t)
@@ -149,12 +217,12 @@ static bool starts_range(const struct translator *t)
 
 static enum atom translate_brackets(struct translator *t)
 {
-    bytebuf_add_byte(t->text, '[');
-    if (*t->at == '^') bytebuf_add_byte(t->text, *t->at++);
+    add_char(t->text, '[');
+    if (*t->at == '^') add_char(t->text, *t->at++);
     for (bool is_first = true; is_first || *t->at != ']'; is_first = false) {
         uint32_t first, last;
 
-        if (t->text->failed || (!is_first && starts_range(t))) return ATOM_INVALID;
+        if (is_full(t) || (!is_first && starts_range(t))) return ATOM_INVALID;
         if (t->at[0] == '[' && t->at[1] == ':') {
             if (!translate_named_class(t)) return ATOM_INVALID;
             continue;
@@ -167,7 +235,7 @@ static enum atom translate_brackets(struct translator *t)
         if (!first || last < first) return ATOM_INVALID;
         add_range(t, first, last);
     }
-    bytebuf_add_byte(t->text, *t->at++);
+    add_char(t->text, *t->at++);
     return ATOM_CHARACTER;
 }
 
@@ -199,21 +267,21 @@ static bool translate_interval(struct translator *t)
         return false;
     t->at++;
     if (has_max)
-        bytebuf_add_format(t->text, "{%u,%u}", min, max);
+        sdb__write_format(t->text, "{%u,%u}", min, max);
     else
-        bytebuf_add_format(t->text, "{%u,}", min);
+        sdb__write_format(t->text, "{%u,}", min);
     return true;
 }
 
 /* Puts the text from `start` on into a group. */
-static void enclose(struct bytebuf *text, size_t start)
+static void enclose(struct text_writer *text, size_t start)
 {
-    const size_t size = text->size - start;
+    const size_t size = text->buffer.size - start;
 
-    bytebuf_add_text(text, "(?:)");
+    write_text(text, "(?:)");
     if (text->failed) return;
-    memmove(text->data + start + 3, text->data + start, size);
-    memcpy(text->data + start, "(?:", 3); /* NOLINT(bugprone-not-null-terminated-result) */
+    memmove(text->buffer.data + start + 3, text->buffer.data + start, size);
+    memcpy(text->buffer.data + start, "(?:", 3); /* NOLINT(bugprone-not-null-terminated-result) */
 }
 
 /* Translates the repeat operators after the atom that was written from `start` on. */
@@ -221,7 +289,7 @@ static bool translate_repeats(struct translator *t, enum atom atom, size_t start
 {
     for (unsigned count = 0; *t->at && strchr("*+?{", *t->at); count++) {
         const char symbol = *t->at++;
-        const size_t size = t->text->size - start;
+        const size_t size = t->text->buffer.size - start;
 
         if (atom == ATOM_ANCHOR || count == STACKED_REPEATS_MAX) return false;
         if (count) enclose(t->text, start);
@@ -229,11 +297,11 @@ static bool translate_repeats(struct translator *t, enum atom atom, size_t start
             if (!translate_interval(t)) return false;
         } else if (symbol == '+' && atom == ATOM_CHARACTER && !count) {
             /* PCRE2's DFA matcher has a state for each count of x+, but only one for xx*. */
-            if (!bytebuf_reserve(t->text, size)) return false;
-            bytebuf_add(t->text, t->text->data + start, size);
-            bytebuf_add_byte(t->text, '*');
+            for (size_t i = 0; i < size; i++)
+                add_char(t->text, (char)t->text->buffer.data[start + i]);
+            add_char(t->text, '*');
         } else {
-            bytebuf_add_byte(t->text, symbol);
+            add_char(t->text, symbol);
         }
     }
     return true;
@@ -245,27 +313,27 @@ static enum atom translate_group(struct translator *t, unsigned depth)
 {
     const unsigned group = ++t->groups;
 
-    bytebuf_add_byte(t->text, '(');
-    if (depth == REGEXP_DEPTH_MAX || !translate_sequence(t, depth + 1) || *t->at != ')')
+    add_char(t->text, '(');
+    if (depth == REGEX_POSIX_NESTING_MAX || !translate_sequence(t, depth + 1) || *t->at != ')')
         return ATOM_INVALID;
-    bytebuf_add_byte(t->text, *t->at++);
+    add_char(t->text, *t->at++);
     if (group < BACKREFS) t->is_closed[group] = true;
     return ATOM_GROUP;
 }
 
 static enum atom translate_atom(struct translator *t, unsigned depth)
 {
-    const uint32_t c = regexp_next_char(&t->at);
+    const uint32_t c = sdb__regex_next_char(&t->at);
 
     switch (c) {
     case 0: case '*': case '+': case '?': case '{': return ATOM_INVALID;
     case '\\': return translate_escape(t);
     case '[': return translate_brackets(t);
     case '(': return translate_group(t, depth);
-    case '|': bytebuf_add_byte(t->text, '|'); return ATOM_ANCHOR; /* it takes no repeat either */
-    case '^': bytebuf_add_text(t->text, "\\A"); return ATOM_ANCHOR;
-    case '$': bytebuf_add_text(t->text, "\\z"); return ATOM_ANCHOR;
-    case '.': bytebuf_add_byte(t->text, '.'); return ATOM_CHARACTER;
+    case '|': add_char(t->text, '|'); return ATOM_ANCHOR; /* it takes no repeat either */
+    case '^': write_text(t->text, "\\A"); return ATOM_ANCHOR;
+    case '$': write_text(t->text, "\\z"); return ATOM_ANCHOR;
+    case '.': add_char(t->text, '.'); return ATOM_CHARACTER;
     default: add_range(t, c, c); return ATOM_CHARACTER;
     }
 }
@@ -274,26 +342,25 @@ static enum atom translate_atom(struct translator *t, unsigned depth)
 static bool translate_sequence(struct translator *t, unsigned depth)
 {
     while (*t->at && (*t->at != ')' || !depth)) {
-        const size_t start = t->text->size;
+        const size_t start = t->text->buffer.size;
         const enum atom atom = translate_atom(t, depth);
 
-        if (atom == ATOM_INVALID || t->text->failed || !translate_repeats(t, atom, start))
+        if (atom == ATOM_INVALID || is_full(t) || !translate_repeats(t, atom, start))
             return false;
     }
     return true;
 }
 
-bool regexp_translate(const char *pattern, const struct block_set *blocks, struct translation *out)
+bool sdb__regex_translate(const char *pattern, const struct block_set *blocks,
+                          struct translation *out)
 {
     struct translator t = {.at = pattern, .blocks = blocks, .out = out, .text = &out->text};
     const bool is_anchored = *pattern == '^' && !strchr(pattern, '|');
 
-    bytebuf_clear(t.text);
-    t.text->limit = TRANSLATION_MAX;
     out->has_backrefs = out->has_classes = false;
     /* One attempt covers every start position, so its limit bounds the whole search. */
-    bytebuf_add_text(t.text, is_anchored ? "(?s)(?:" : "(?s).*?(?:");
+    write_text(t.text, is_anchored ? "(?s)(?:" : "(?s).*?(?:");
     if (!translate_sequence(&t, 0)) return false;
-    bytebuf_add_byte(t.text, ')');
-    return !t.text->failed;
+    add_char(t.text, ')');
+    return !is_full(&t);
 }

@@ -6,10 +6,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "tools/common/bytebuf.h"
+#include "engine/text/text_writer.h"
 
 enum {
-    REGEXP_DEPTH_MAX = 250, /* of groups */
     BLOCK_SIZE = 128,
     BLOCK_COUNT = 0x110000 / BLOCK_SIZE
 };
@@ -21,19 +20,27 @@ struct block_set {
 };
 
 struct translation {
-    struct bytebuf text;
+    struct text_writer text; /* the caller provides it empty, and frees it */
     bool has_backrefs;
     bool has_classes; /* `text` is only valid for subjects within the given blocks */
 };
+
+/*
+ * Copies a pattern and its NUL, and replaces the escapes that SQLite's REGEXP defines and POSIX
+ * leaves undefined: \d \D \a \f \n \r \t \v \xHH and \uHHHH. In brackets POSIX defines a backslash
+ * as itself, so nothing changes there.
+ */
+void sdb__regex_expand_escapes(const char *pattern, struct text_writer *out);
 
 /*
  * Writes a PCRE2 pattern that, anchored at the start, matches the subjects in which `pattern` finds
  * a match. Returns false if the pattern is invalid, too large, or uses a construct whose meaning
  * POSIX leaves to the C library. The locale must be UTF-8.
  */
-bool regexp_translate(const char *pattern, const struct block_set *blocks, struct translation *out);
+bool sdb__regex_translate(const char *pattern, const struct block_set *blocks,
+                          struct translation *out);
 
 /* Decodes the character at *at and moves past it. Returns 0 at the end and for invalid UTF-8. */
-uint32_t regexp_next_char(const char **at);
+uint32_t sdb__regex_next_char(const char **at);
 
 #endif

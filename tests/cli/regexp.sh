@@ -51,8 +51,19 @@ run "$sdb" :memory: "SELECT 'a' REGEXP ($(repeat '(' 250) || 'a' || $(repeat ')'
     'x' REGEXP '^a*$'"
 is "$status:$out" "0:1|1|1|1|1|1|0" "ordinary patterns work, in UTF-8 whatever the locale"
 
+# The expected values are those of the sqlite3 shell.
+cat >escapes.sql <<'END'
+SELECT 'a1' REGEXP 'a\d', 'ad' REGEXP 'a\d', 'é12' REGEXP '^\D\d{2}$', '1' REGEXP '\D',
+    char(7, 12, 10, 13, 9, 11) REGEXP '^\a\f\n\r\t\v$', 'Aéé' REGEXP '^\x41\u00e9+$',
+    'a' REGEXP '\x2e', '(*' REGEXP '\x28\x2A', '\d' REGEXP '^\\d$', '1' REGEXP '\\d';
+END
+run "$sdb" :memory: ".read escapes.sql"
+is "$status:$out" "0:1|0|1|0|1|1|0|1|1|0" "SQLite's escapes work"
+run "$sdb" :memory: "SELECT 'a1' REGEXP '[[.a.]]\\d', 'xy' REGEXP '\\xy', '\\1' REGEXP '[\\]\\d'"
+is "$status:$out" "0:1|1|1" "and combine with POSIX syntax"
+
 if [ "$has_pcre2" = 1 ]; then
-    run "$sdb" :memory: "SELECT 'd' REGEXP '^\\d\$', '\\' REGEXP '[\\n]', char(10) REGEXP '^.\$',
+    run "$sdb" :memory: "SELECT 'h' REGEXP '^\\h\$', '\\' REGEXP '[\\n]', char(10) REGEXP '^.\$',
         ('a' || char(10)) REGEXP 'a\$', 'aa' REGEXP '^a++a', 'é1' REGEXP '^\\<\\w[[:digit:]]\\>',
         'é' REGEXP '[[:upper:]]', 'aé' REGEXP 'a\\b', 'a)' REGEXP '^a{,2})'"
     is "$status:$out" "0:1|1|1|0|1|1|0|0|1" "POSIX syntax keeps its meaning where Perl's differs"

@@ -95,7 +95,7 @@ static sdb_status write_file(sdb_call *call)
 /* ---- REGEXP ------------------------------------------------------------------------------- */
 
 struct pattern {
-    struct regexp *regexp; /* NULL: not used yet */
+    struct regex_posix *regexp; /* NULL: not used yet */
     struct bytebuf asked, subject;
 };
 
@@ -104,7 +104,7 @@ static void free_pattern(void *context)
     struct pattern *p = context;
 
     if (!p) return;
-    regexp_free(p->regexp);
+    sdb__regex_posix_free(p->regexp);
     bytebuf_done(&p->asked);
     bytebuf_done(&p->subject);
     free(p);
@@ -118,11 +118,11 @@ static sdb_status match(sdb_call *call)
     bool found;
 
     if (!take_string(call, 0, &p->asked) || !take_string(call, 1, &p->subject)) return SDB_OK;
-    if (!p->regexp) p->regexp = regexp_new();
+    if (!p->regexp) p->regexp = sdb__regex_posix_new();
     if (!p->regexp) return SDB_NOMEM;
-    status = regexp_search(p->regexp, bytebuf_text(&p->asked), bytebuf_text(&p->subject), &found);
-    if (status == SDB_NOMEM) return status;
-    if (status != SDB_OK) return sdb_call_fail(call, status, regexp_problem(p->regexp));
+    status = sdb__regex_posix_search(p->regexp, bytebuf_text(&p->asked), bytebuf_text(&p->subject),
+                                     &found);
+    if (status != SDB_OK) return status;
     sdb_give_int(call, found);
     return SDB_OK;
 }

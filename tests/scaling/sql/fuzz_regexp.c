@@ -10,7 +10,7 @@
 #define PCRE2_CODE_UNIT_WIDTH 8
 #include <pcre2.h>
 
-static void check_syntax(const struct bytebuf *text)
+static void check_syntax(const struct buffer *text)
 {
     PCRE2_SIZE offset;
     int error = 0;
@@ -24,9 +24,9 @@ static void check_syntax(const struct bytebuf *text)
     pcre2_code_free(code);
 }
 #else
-static void check_syntax(const struct bytebuf *text)
+static void check_syntax(const struct buffer *text)
 {
-    if (strlen(text->data) != text->size) abort();
+    if (memchr(text->data, 0, text->size)) abort();
 }
 #endif
 
@@ -35,13 +35,17 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     static const struct block_set ascii, cyrillic = {.has[8] = 1, .count = 1};
-    struct translation translation = {0};
+    struct translation translation = {.text.allocator = &sdb__mem_default};
+    struct text_writer expanded = {.allocator = &sdb__mem_default};
     char *pattern = size ? strndup((const char *)data, size) : NULL;
 
     if (MB_CUR_MAX == 1) (void)setlocale(LC_CTYPE, "C.UTF-8");
-    if (pattern && regexp_translate(pattern, size % 2 ? &ascii : &cyrillic, &translation))
-        check_syntax(&translation.text);
-    bytebuf_done(&translation.text);
+    sdb__regex_expand_escapes(pattern ? pattern : "", &expanded);
+    if (!expanded.failed && sdb__regex_translate((const char *)expanded.buffer.data,
+                                                 size % 2 ? &ascii : &cyrillic, &translation))
+        check_syntax(&translation.text.buffer);
+    writer_done(&translation.text);
+    writer_done(&expanded);
     free(pattern);
     return 0;
 }
