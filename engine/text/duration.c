@@ -2,9 +2,11 @@
 /* duration.c: parses durations. */
 #include "engine/text/duration.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/status.h"
 
 enum { MS_NS = 1000000 };
 
@@ -82,4 +84,20 @@ bool sdb__duration_parse_ms(const void *text, size_t size, unsigned flags, uint6
         return false;
     *out_ms = duration.ms;
     return true;
+}
+
+sdb_status sdb__duration_or_seconds(const char *name, const void *text, size_t size, uint64_t max_s,
+                                    uint64_t *out_ms)
+{
+    const char *chars = text;
+    uint64_t ms = 0;
+    size_t at = 0;
+
+    for (; at < size && ascii_is_digit(chars[at]); at++)
+        ms = multiply_add(ms, 10, (uint64_t)(chars[at] - '0') * 1000);
+    if ((at < size && !sdb__duration_parse_ms(text, size, 0, &ms)) || !ms || ms > max_s * 1000)
+        return FAIL(SDB_INVALID, "%s must be from 1 to %" PRIu64 " seconds, as a whole number or a "
+                    "duration such as 1h30m", name, max_s);
+    *out_ms = ms;
+    return SDB_OK;
 }

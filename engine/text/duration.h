@@ -11,6 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <sdb/status.h>
 
 /* The sum of three parts. A part that overflows is UINT64_MAX. */
 struct duration {
@@ -24,5 +25,12 @@ enum { DURATION_CAPITAL_M = 1 /* "1M" is a minute */ };
 bool sdb__duration_parse(const void *text, size_t size, unsigned flags, struct duration *out);
 /* Also refuses fractions of a millisecond, and months and years, whose length varies. */
 bool sdb__duration_parse_ms(const void *text, size_t size, unsigned flags, uint64_t *out_ms);
+
+/*
+ * Reads a duration, or a bare number of seconds, from 1 ms to `max_s` seconds. Otherwise it returns
+ * SDB_INVALID, with a message that starts with `name`.
+ */
+sdb_status sdb__duration_or_seconds(const char *name, const void *text, size_t size, uint64_t max_s,
+                                    uint64_t *out_ms);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/duration.h"
 #include "engine/text/utf8.h"
 
 sdb_status sdb__fields_parse(const void *text, size_t size, struct json *out_value)
@@ -97,6 +98,16 @@ bool sdb__fields_decode_integer(const void *text, size_t size, int64_t *out_inte
     }
     *out_integer = value;
     return true;
+}
+
+sdb_status sdb__field_duration(const struct json_field *field, uint64_t max_s, uint64_t *out_ms)
+{
+    size_t quote;
+
+    if (!field->value.from) return SDB_OK;
+    quote = *field->value.from == '"';
+    return sdb__duration_or_seconds(field->name, field->value.from + quote,
+                                    json_size(field->value) - 2 * quote, max_s, out_ms);
 }
 
 sdb_status sdb__field_number(const struct json_field *field, uint64_t min, uint64_t max,

@@ -42,6 +42,8 @@ sdb_status sdb__field_require(const struct json_field *field);
 sdb_status sdb__field_flag(const struct json_field *field, bool *out_flag);
 sdb_status sdb__field_number(const struct json_field *field, uint64_t min, uint64_t max,
                              uint64_t *out_number);
+/* A positive number of seconds, or a string with a duration. */
+sdb_status sdb__field_duration(const struct json_field *field, uint64_t max_s, uint64_t *out_ms);
 /* A string without NUL characters, in the arena. */
 sdb_status sdb__field_text(const struct json_field *field, struct arena *arena,
                            const char **out_text);

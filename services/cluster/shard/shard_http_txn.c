@@ -65,7 +65,7 @@ static sdb_status read_arguments(const struct json_field *fields, struct arena *
                                  struct shard_op *op)
 {
     const bool has_value = fields[VALUE].value.from || fields[VALUE_BASE64].value.from;
-    uint64_t ttl_seconds = 0;
+    uint64_t ttl_ms = 0;
     bool exists = false;
 
     if (op->type == SHARD_IF_EQUAL && has_value == (fields[EXISTS].value.from != NULL))
@@ -74,8 +74,8 @@ static sdb_status read_arguments(const struct json_field *fields, struct arena *
         TRY(sdb__shard_field_bytes(&fields[VALUE], arena, &op->value));
     TRY(sdb__field_flag(&fields[EXISTS], &exists));
     if (fields[EXISTS].value.from) op->type = exists ? SHARD_IF_PRESENT : SHARD_IF_ABSENT;
-    TRY(sdb__field_number(&fields[TTL], 1, MAX_TTL_SECONDS, &ttl_seconds));
-    if (ttl_seconds) op->number = (int64_t)(sdb__clock_unix_ms() + ttl_seconds * 1000);
+    TRY(sdb__field_duration(&fields[TTL], MAX_TTL_SECONDS, &ttl_ms));
+    if (ttl_ms) op->number = (int64_t)(sdb__clock_unix_ms() + ttl_ms);
     if (op->type == SHARD_ADD) TRY(sdb__field_require(&fields[BY]));
     TRY(read_integer(&fields[BY], &op->number));
     return read_integer(&fields[MIN], &op->min);

@@ -12,6 +12,8 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/net/url.h"
+#include "engine/text/duration.h"
 #include "services/core/api_job.h"
 #include "services/core/leadership.h"
 #include "services/core/sharded.h"
@@ -262,7 +264,9 @@ sdb_status sdb__kv_read_change_query(const struct api_request *request,
                                      struct kv_change_query *out_query)
 {
     const char *condition = http_request_header(request->http, "if-none-match");
-    uint64_t ttl_seconds = 0;
+    char ttl[80];
+    const sdb_status found = sdb__url_query_get(request->http->query, "ttl", ttl, sizeof ttl, NULL);
+    uint64_t ttl_ms = 0;
 
     *out_query = (struct kv_change_query){.is_delete = !request->route->body.type,
                                           .must_be_new = condition != NULL};
@@ -270,8 +274,10 @@ sdb_status sdb__kv_read_change_query(const struct api_request *request,
     if (http_request_header(request->http, "if-match") ||
         (condition && (out_query->is_delete || strcmp(condition, "*") != 0)))
         return FAIL(SDB_INVALID, "the only supported condition is If-None-Match: * on a PUT");
-    TRY(sdb__api_query_number(request, "ttl", 1, MAX_TTL_SECONDS, &ttl_seconds));
-    if (ttl_seconds) out_query->expiry_ms = sdb__clock_unix_ms() + ttl_seconds * 1000;
+    if (found != SDB_NOTFOUND)
+        TRY(sdb__duration_or_seconds("ttl", ttl, found == SDB_OK ? strlen(ttl) : 0, MAX_TTL_SECONDS,
+                                     &ttl_ms));
+    if (ttl_ms) out_query->expiry_ms = sdb__clock_unix_ms() + ttl_ms;
     return SDB_OK;
 }
 

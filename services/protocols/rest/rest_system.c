@@ -93,7 +93,7 @@ static sdb_status step_list_tokens(struct api_job *job)
 
 struct new_token {
     const char *name, *role;
-    uint64_t ttl_seconds;
+    uint64_t ttl_ms;
     char text[SDB_TOKEN_TEXT], id[SDB_TOKEN_ID_TEXT];
 };
 
@@ -117,7 +117,7 @@ static sdb_status insert_token(struct api_job *job)
     const struct new_token *token = job->data;
 
     TRY(sdb__token_insert(job->server->db, job->txn, token->text, token->name,
-                          sdb_role_from_name(token->role), token->ttl_seconds * 1000));
+                          sdb_role_from_name(token->role), token->ttl_ms));
     write_new_token(job, false);
     return SDB_OK;
 }
@@ -134,7 +134,7 @@ static sdb_status step_create_token(struct api_job *job)
     TRY(sdb__field_require(&fields[NAME]));
     TRY(sdb__field_text(&fields[NAME], &job->arena, &token->name));
     TRY(sdb__field_text(&fields[ROLE], &job->arena, &token->role));
-    TRY(sdb__field_number(&fields[TTL], 1, UINT32_MAX, &token->ttl_seconds));
+    TRY(sdb__field_duration(&fields[TTL], UINT32_MAX, &token->ttl_ms));
     TRY(sdb__token_generate(token->text));
     memcpy(token->id, token->text + TOKEN_ID_AT, TOKEN_ID_DIGITS);
     TRY(sdb__api_job_transaction(job, true, insert_token));

@@ -15,7 +15,9 @@ static void check_duration(const uint8_t *data, size_t size)
 {
     struct duration d, again;
     char text[80];
+    uint64_t ms;
 
+    if (sdb__duration_or_seconds("ttl", data, size, 60, &ms) == SDB_OK && ms - 1 >= 60000) abort();
     if (!sdb__duration_parse(data, size, 0, &d)) return;
     (void)snprintf(text, sizeof text, "%" PRIu64 "mo%" PRIu64 "ms%" PRIu64 "ns", d.months, d.ms,
                    d.ns);

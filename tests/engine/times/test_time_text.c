@@ -3,6 +3,7 @@
 #include <string.h>
 
 #include "engine/text/duration.h"
+#include "engine/text/json_fields.h"
 #include "engine/text/timestamp.h"
 #include "tests/lib/suite.h"
 
@@ -35,6 +36,18 @@ START_TEST(ambiguous_durations_are_refused)
 
     for (size_t i = 0; i < sizeof texts / sizeof *texts; i++)
         ck_assert_msg(!sdb__duration_parse_ms(texts[i], strlen(texts[i]), 0, &ms), "%s", texts[i]);
+}
+END_TEST
+
+START_TEST(a_ttl_is_seconds_or_a_duration)
+{
+    static const char *const texts[] = {"90", "\"1m30s\"", "91", "\"2m\"", "0", "1.5", "\"\""};
+    const uint8_t *text = (const uint8_t *)texts[_i];
+    const struct json_field field = {.name = "ttl", .value = {text, text + strlen(texts[_i])}};
+    uint64_t ms = 0;
+
+    ck_assert_int_eq(sdb__field_duration(&field, 90, &ms), _i < 2 ? SDB_OK : SDB_INVALID);
+    ck_assert_uint_eq(ms, _i < 2 ? 90000 : 0);
 }
 END_TEST
 
@@ -86,6 +99,7 @@ int main(void)
     tcase_add_test(cases, ambiguous_durations_are_refused);
     tcase_add_test(cases, timestamps_follow_their_syntax);
     tcase_add_test(cases, http_dates_have_two_forms);
+    tcase_add_loop_test(cases, a_ttl_is_seconds_or_a_duration, 0, 7);
     suite_add_tcase(suite, cases);
     return suite_run(suite);
 }

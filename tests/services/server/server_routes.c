@@ -27,6 +27,7 @@ START_TEST(keys_and_values_are_any_bytes)
     }
     EXPECT(client_call(READER, "GET /v1/kv/a%20b?keys_only", ""), 200,
            "{\"entries\":[{\"key_base64\":\"eC8A/ys=\"}],\"more\":false}");
+    EXPECT(client_call(WRITER, "PUT /v1/kv/c/?ttl=1h30m", ""), 204, "");
     EXPECT(client_call(WRITER, "PUT /v1/kv/c/?ttl=1000", "the empty key"), 204, "");
     txn = kv_begin(served.db, SDB_TXN_READ);
     OK(sdb_expiry_get(txn, kv_keyspace(served.db, "c"), TEXT(""), &expiry_ms));

@@ -10,7 +10,6 @@
 /* A smaller number is most likely in seconds, and the job would run at once. */
 #define UNIX_MS_MIN UINT64_C(100000000000)
 #define YEAR_2200_MS INT64_C(7258118400000)
-#define DURATION_MAX_MS (UINT64_C(7305) * 86400000) /* 20 years */
 
 /* The first four are in the order of sdb_job_kind. */
 enum {
@@ -38,9 +37,9 @@ static bool parse_duration(const struct json_field *field, uint64_t *out_ms)
 static sdb_status read_duration(const struct json_field *field, uint64_t *out_ms)
 {
     if (!field->value.from) return SDB_OK;
-    if (!parse_duration(field, out_ms) || !*out_ms || *out_ms > DURATION_MAX_MS)
+    if (!parse_duration(field, out_ms) || !*out_ms)
         return FAIL(SDB_INVALID, "\"%s\" must be a positive duration such as \"500ms\", \"90s\", "
-                    "\"1h30m\" or \"7d\", of up to 20 years", field->name);
+                    "\"1h30m\" or \"7d\"", field->name);
     return SDB_OK;
 }
 
