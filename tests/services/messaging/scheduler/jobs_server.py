@@ -74,6 +74,7 @@ def check_http(server, url):
     assert json.loads(body) == {"a": 1} and headers["Authorization"] == "secret"
     attempts = server.request("GET", "/v1/jobs/flaky/history")["attempts"]
     assert [each["message"][:8] for each in attempts] == ["HTTP 200", "HTTP 429", "HTTP 503"]
+    assert "409" in run(server, "conflict", url=f"{url}/425/409/200", **retries)["error"]
     assert "404" in run(server, "gone", url=f"{url}/404", **retries)["error"]
     assert len(calls["gone"]) == 1
     assert "20 ms" in run(server, "slow", url=f"{url}/hang", timeout="20ms")["error"]
