@@ -55,13 +55,20 @@ static int report_lines(void *context, sdb_stmt *row)
 /* PRAGMA quick_check calls the access methods of a table and its indexes. */
 static sdb_status check_methods(struct kind_scope *scope, const struct table *table)
 {
-    bool has_method = table->spec && (sdb__kind_of_table(table) != &sdb__kind_module_tables ||
-                                      *sdb__feature_hint(table->spec->name));
+    bool has_method = table->spec && sdb__kind_of_table(table) != &sdb__kind_module_tables;
+    const char *missing = table->spec ? sdb__feature_hint(table->spec->name) : "";
     struct kind_check *check = scope->context;
     sdb_status status;
 
-    for (const struct index *index = table->indexes; index; index = index->next)
+    for (const struct index *index = table->indexes; index; index = index->next) {
         has_method = has_method || index->spec;
+        if (index->spec && !*missing) missing = sdb__feature_hint(index->spec->name);
+    }
+    if (*missing) {
+        (void)snprintf(check->message, PROBLEM_BYTES, "table %s was not fully checked%s",
+                       table->name, missing);
+        check->skipped(check->context, check->message);
+    }
     if (!has_method) return SDB_OK;
     status = run_on_name(scope->sql, "PRAGMA main.quick_check=", table->name, report_lines, check);
     if (status == SDB_CORRUPT) REPORT(check, "%s", sdb_errmsg());

@@ -68,7 +68,8 @@ def all_storage_has_a_kind():
     claimed = " ".join(re.findall(r"\.methods = KIND_NAMES\((.*?)\)", source))
     stored = [re.search(r'\.name = ("\w+")', body)[1]
               for body in re.findall(r"const struct method \w+ = \{(.*?)\};", source, re.S)
-              if re.search(r"\.(write|is_index|is_engine) =", body) and '.name = "' in body]
+              if re.search(r"\.(write|is_index|is_engine) =", body)
+              and re.search(r'\.name = "\w', body)]
     assert len(stored) >= 5 and all(name in claimed for name in stored), (stored, claimed)
 
 
