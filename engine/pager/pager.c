@@ -299,6 +299,24 @@ uint64_t sdb__pager_content_bytes(struct pager *p)
     return whole * p->at.page_size + blocks * SPACE_BLOCK;
 }
 
+bool sdb__pager_is_all_cached(struct pager *p)
+{
+    enum { CALLS_PER_COUNT = 32 };
+    const uint64_t now = 1 + atomic_load_explicit(&p->evicted, memory_order_relaxed);
+    uint64_t pages, cached;
+
+    if (p->all_cached_at == now) return true;
+    if (p->cache_queries++ % CALLS_PER_COUNT) return false;
+    (void)pthread_mutex_lock(&p->pool_lock);
+    cached = frames_live(p) - frames_free(p);
+    (void)pthread_mutex_unlock(&p->pool_lock);
+    (void)pthread_mutex_lock(&p->map_lock);
+    pages = p->next_id - 1 - p->free_id_count - p->map.extents;
+    (void)pthread_mutex_unlock(&p->map_lock);
+    if (cached == pages && !atomic_load(&p->fetching)) p->all_cached_at = now;
+    return p->all_cached_at == now;
+}
+
 void sdb__pager_stats(struct pager *p, struct pager_stats *out_stats)
 {
     struct pager_stats s = {0};

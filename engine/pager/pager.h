@@ -391,6 +391,11 @@ struct pager_stats {
     uint64_t read_ahead; /* of the misses, pages that readahead.h asked for */
 };
 void sdb__pager_stats(struct pager *pager, struct pager_stats *out_stats);
+/*
+ * True if no page has to be read from the file. It counts the pages only on some calls, so it
+ * becomes true with a delay. One thread at a time may call it.
+ */
+bool sdb__pager_is_all_cached(struct pager *pager);
 /* What all pages and extents take in the file; a page that is not there yet counts whole. */
 uint64_t sdb__pager_content_bytes(struct pager *pager);
 /* Pages that were asked for since it was opened. */

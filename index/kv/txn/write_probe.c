@@ -7,7 +7,8 @@
  *
  * Costs: a descent through the inner nodes for each operation. The leaves would be read anyway.
  * To keep bulk writes fast, the probe ends after PROBE_MAX operations in a row have found their
- * leaves in the cache, or when it has filled a quarter of the cache.
+ * leaves in the cache, or when it has filled a quarter of the cache. It is skipped while the whole
+ * database is cached.
  */
 #include "index/kv/txn/write_probe.h"
 
@@ -70,5 +71,6 @@ sdb_status sdb__writes_probe(sdb_db *db, const struct write_set *writes)
 {
     struct write_probe probe = {.db = db};
 
-    return db->is_memory ? SDB_OK : sdb__commit_each_op(writes, probe_op, &probe);
+    if (db->is_memory || sdb__pager_is_all_cached(db->pager)) return SDB_OK;
+    return sdb__commit_each_op(writes, probe_op, &probe);
 }
