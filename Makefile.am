@@ -34,6 +34,10 @@ CORE_FOLDERS = engine/base engine/sync engine/value engine/text engine/io engine
   index/btree index/lsm index/kv $(addprefix sql-lite-frontend/,parse schema expr exec ops dml)
 CORE_OBJECTS = $(addsuffix /%.lo,$(CORE_FOLDERS))
 $(eval $(CORE_OBJECTS): CFLAGS += $$(CORE_CFLAGS))
+# Most of their code runs rarely or waits, so a small build optimizes them for size.
+SMALL_FOLDERS = engine/cluster engine/guard engine/io engine/remote engine/sync \
+  $(addprefix index/kv/,core db extras prepared recovery replication salvage share upkeep verify)
+$(eval $(addsuffix /%.lo,$(SMALL_FOLDERS)): CFLAGS += $$(SMALL_CFLAGS))
 # ASan's default quarantine of 256 MB makes nearly every allocation touch new pages.
 QUICK_ASAN = $(if $(filter 1,$(SDB_TEST_FULL)),,quarantine_size_mb=16:malloc_context_size=8:)
 IS_QUICK_ASAN = $(and $(findstring address,$(MODE_CFLAGS)),$(QUICK_ASAN))

@@ -21,7 +21,7 @@ AS_CASE([$host_cpu-$host_os],
 
 # The default debug information is enough for stack traces; -g would add 45 % to the compile time.
 # Test programs get less optimization than the library. CFLAGS from the user apply to everything.
-AS_IF([test -z "${CFLAGS+set}"], [CFLAGS="-O2 -g1" TEST_CFLAGS="-O0"])
+AS_IF([test -z "${CFLAGS+set}"], [CFLAGS="-O2 -g1" TEST_CFLAGS="-O0" sdb_default_cflags=yes])
 AC_ARG_VAR([TEST_CFLAGS], [C compiler flags that are added for the test programs])
 AC_ARG_VAR([CORE_CFLAGS], [C compiler flags that are added for the storage layers and core SQL])
 AC_USE_SYSTEM_EXTENSIONS
@@ -86,6 +86,11 @@ dnl A library that only a missing feature uses is not looked for.
 sdb_has_feature rados || with_rados=no
 sdb_has_feature text || with_stemmer=no
 sdb_has_feature geo || with_geos=no
+# A build without the server is meant to be small. Debuggers use the debug information to unwind.
+SMALL_CFLAGS=
+AS_IF([test "$sdb_default_cflags" = yes && ! sdb_has_feature server],
+  [CFLAGS="$CFLAGS -fno-asynchronous-unwind-tables -fno-unwind-tables" SMALL_CFLAGS=-Os])
+AC_SUBST([SMALL_CFLAGS])
 
 # ---- libraries ---------------------------------------------------------------------------------
 # Linked with --as-needed: a library that no code calls yet is found here and not linked.

@@ -10,17 +10,11 @@
 #include "engine/remote/s3/s3_text.h"
 #include "engine/text/duration.h"
 
-#define SCHEME "rados://"
 #define MAGIC "sdbrados"
 
 enum { FORMAT_VERSION = 1, DEFAULT_TIMEOUT_S = 30, DEFAULT_LEASE_S = 10, SECONDS_MAX = 3600 };
 
 /* ---- URLs --------------------------------------------------------------------------------- */
-
-int sdb_rados_is_url(const char *text)
-{
-    return text && !strncmp(text, SCHEME, strlen(SCHEME));
-}
 
 /* Copies a name and advances *text past it. */
 static bool take_name(const char **text, char out[RADOS_NAME_MAX + 1])
@@ -103,12 +97,12 @@ sdb_status sdb__rados_parse_url(const char *text, struct rados_url *out_url)
     const bool has_scheme = sdb_rados_is_url(text);
 
     *out_url = (struct rados_url){.timeout_s = DEFAULT_TIMEOUT_S, .lease_s = DEFAULT_LEASE_S};
-    if (has_scheme) text += strlen(SCHEME);
+    if (has_scheme) text += strlen(RADOS_SCHEME);
     if (!has_scheme || !take_name(&text, out_url->pool) || *text++ != '/' ||
         !take_name(&text, out_url->name) || (*text && *text != '?'))
         return FAIL(SDB_INVALID, "a Ceph URL has the form rados://POOL/NAME; each name has 1 to %d "
                                  "letters, digits, dots, hyphens and underscores", RADOS_NAME_MAX);
-    (void)snprintf(out_url->base, sizeof out_url->base, SCHEME "%s/%s", out_url->pool,
+    (void)snprintf(out_url->base, sizeof out_url->base, RADOS_SCHEME "%s/%s", out_url->pool,
                    out_url->name);
     for (size_t size; *text; text += size) {
         size = strcspn(++text, "&");

@@ -8,6 +8,8 @@
 #include <stdint.h>
 #include <sdb/rados.h>
 
+#define RADOS_SCHEME "rados://"
+
 enum {
     RADOS_NAME_MAX = 100,   /* of a pool, a database or a user */
     RADOS_OPTION_MAX = 1023,
