@@ -3,9 +3,9 @@
 #ifndef SDB_ENGINE_FORMATS_TABULAR_COLUMN_TYPE_H
 #define SDB_ENGINE_FORMATS_TABULAR_COLUMN_TYPE_H
 
-#include "engine/formats/tabular/cell.h"
 #include "engine/formats/tabular/cell_parse.h"
 #include "engine/formats/tabular/import_config.h"
+#include "engine/text/text_cell.h"
 #include "engine/value/value.h"
 
 enum { TYPE_INFERRED = 255 }; /* in place of an sdb_reader_type */

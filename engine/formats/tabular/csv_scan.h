@@ -5,7 +5,7 @@
 
 #include <stddef.h>
 
-#include "engine/formats/tabular/cell.h"
+#include "engine/text/text_cell.h"
 
 struct csv_dialect {
     char separator;

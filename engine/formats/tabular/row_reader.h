@@ -11,8 +11,8 @@
 
 #include "engine/formats/tabular/column_type.h"
 #include "engine/formats/tabular/csv_scan.h"
-#include "engine/formats/tabular/json_scan.h"
 #include "engine/formats/tabular/text_input.h"
+#include "engine/text/json_stream.h"
 
 /* A column of the existing table that the rows are for. */
 struct target_column {

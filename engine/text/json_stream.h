@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* json_scan.h: validates one JSON value in text that may end too early, and lists its members. */
-#ifndef SDB_ENGINE_FORMATS_TABULAR_JSON_SCAN_H
-#define SDB_ENGINE_FORMATS_TABULAR_JSON_SCAN_H
+/* json_stream.h: validates one JSON value in text that may end too early, and lists its members. */
+#ifndef SDB_ENGINE_TEXT_JSON_STREAM_H
+#define SDB_ENGINE_TEXT_JSON_STREAM_H
 
 #include <stddef.h>
 
-#include "engine/formats/tabular/cell.h"
+#include "engine/text/text_cell.h"
 
 struct json_member {
     struct text_cell key, value;

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cell.h: a field of a CSV row or a member of a JSON object, before it gets a type. */
-#ifndef SDB_ENGINE_FORMATS_TABULAR_CELL_H
-#define SDB_ENGINE_FORMATS_TABULAR_CELL_H
+/* text_cell.h: a field of a CSV row or a member of a JSON object, before it gets a type. */
+#ifndef SDB_ENGINE_TEXT_TEXT_CELL_H
+#define SDB_ENGINE_TEXT_TEXT_CELL_H
 
 #include <stdbool.h>
 #include <stdint.h>

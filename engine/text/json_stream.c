@@ -1,11 +1,11 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * json_scan.c: a JSON validator for streams, strict by RFC 8259.
+ * json_stream.c: a JSON validator for streams, strict by RFC 8259.
  *
  * Unlike engine/text/json.h, it tells a value that is cut short from one that is wrong, says what
  * is wrong and where, counts lines, and does not recurse. UTF-8 has been checked by the input.
  */
-#include "engine/formats/tabular/json_scan.h"
+#include "engine/text/json_stream.h"
 
 #include <string.h>
 #include <sdb/import.h>
