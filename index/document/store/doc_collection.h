@@ -129,7 +129,7 @@ SDB_MUST_USE sdb_status sdb__collection_get(struct doc_collection *c, sdb_slice 
 
 /*
  * Inserts a document, with a new ObjectId if it has no _id. `meta` may be NULL. *out_id is valid
- * until the next write.
+ * until the next write. Repeated names are merged only if `meta` is NULL.
  */
 SDB_MUST_USE sdb_status sdb__collection_insert(struct doc_collection *c, doc_ref document,
                                                const struct doc_meta *meta, doc_ref *out_id);

@@ -13,6 +13,7 @@
 #include "index/document/store/doc_index.h"
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_key.h"
+#include "index/document/value/doc_repeats.h"
 
 /* ---- records ------------------------------------------------------------------------------ */
 
@@ -326,16 +327,18 @@ static sdb_status check_document(doc_ref document)
 sdb_status sdb__collection_insert(struct doc_collection *c, doc_ref document,
                                   const struct doc_meta *meta, doc_ref *out_id)
 {
-    const doc_ref given = doc_get(document, "_id");
     struct doc_record record = {.document = document,
                                 .meta = {1, c->host->now_ms, c->host->now_ms, 0}};
     uint8_t generated[1 + DOC_OID_SIZE];
+    doc_ref given;
     sdb_slice existing;
     sdb_status status;
 
     sdb__arena_reset(&c->scratch);
     TRY(check_document(document));
     if (meta) record.meta = *meta;
+    else TRY(sdb__doc_merge_repeats(&c->scratch, &record.document));
+    given = doc_get(record.document, "_id");
     if (!given) generate_id(c, generated);
     TRY(put_id_first(c, given ? given : generated, given != NULL, &record.document));
     *out_id = doc_get(record.document, "_id");
@@ -345,14 +348,32 @@ sdb_status sdb__collection_insert(struct doc_collection *c, doc_ref document,
     return status == SDB_NOTFOUND ? change(c, NULL, &record) : status;
 }
 
+/*
+ * Earlier releases stored repeated names. An update changes the first field of a name, so merging
+ * such a document would undo the update.
+ */
+static sdb_status merge_new_repeats(struct doc_collection *c, doc_ref old, doc_ref *document)
+{
+    doc_ref merged = *document, merged_old = old;
+
+    TRY(sdb__doc_merge_repeats(&c->scratch, &merged));
+    if (merged == *document) return SDB_OK;
+    TRY(sdb__doc_merge_repeats(&c->scratch, &merged_old));
+    if (merged_old == old) *document = merged;
+    return SDB_OK;
+}
+
 sdb_status sdb__collection_replace(struct doc_collection *c, const struct doc_record *old,
                                    doc_ref document)
 {
-    const doc_ref id = doc_get(document, "_id"), old_id = doc_get(old->document, "_id");
+    const doc_ref old_id = doc_get(old->document, "_id");
     struct doc_record record = *old;
+    doc_ref id;
 
     sdb__arena_reset(&c->scratch);
     TRY(check_document(document));
+    TRY(merge_new_repeats(c, old->document, &document));
+    id = doc_get(document, "_id");
     if (id && sdb__doc_compare(id, old_id))
         return FAIL(SDB_INVALID, "an update cannot change _id");
     record.document = document;

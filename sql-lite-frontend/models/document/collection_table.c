@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* collection_table.c: CREATE VIRTUAL TABLE … USING collection: the instance, and all writes. */
 #include "index/model/data_kind.h"
+#include "index/document/value/doc_repeats.h"
 #include "sql-lite-frontend/models/document/collection_method.h"
 
 static const char declaration[] =
@@ -171,6 +172,9 @@ static sdb_status insert_row(struct collection_table *table, struct method_chang
     TRY(read_meta(table, change->values, &meta));
     TRY(sdb__doc_parse_value(&table->program, "the document", &change->values[COLLECTION_DOC],
                              &document));
+    /* A row that brings its version comes from a dump or a copy, and is restored unchanged. */
+    if (change->values[COLLECTION_VERSION].type == VALUE_NULL)
+        TRY(sdb__doc_merge_repeats(&table->program.arena, &document));
     id = doc_get(document, "_id");
     if (change->conflict == CONFLICT_REPLACE && id) {
         TRY(sdb__collection_key(&table->program.arena, id, &key));

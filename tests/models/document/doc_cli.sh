@@ -58,4 +58,24 @@ run "$sdb" doc find copy.sdb bad
 like "$status:$err" "1:*no such collection: bad" "and nothing is left of it"
 run "$sdb" import copy.sdb bad.jsonl --collection bad --keep-going --json
 like "$out:$err" '{"imported":2,"skipped":3}:*line 3: duplicate*line 4: *' "--keep-going skips"
+
+run "$sdb" doc insert r.sdb c '{"_id":0,"a":1,"b":[{"x":1,"\u0078":2}],"a":2,"_id":1}'
+run "$sdb" doc index r.sdb c '{"key":{"a":1}}'
+run "$sdb" doc find r.sdb c '{"a":2,"b.x":2}'
+is "$out" '{"_id":1,"a":2,"b":[{"x":2}]}' "a repeated name keeps its last value"
+run "$sdb" doc update r.sdb c '{}' '{"$set":{"b":{"y":1,"y":2}}}'
+run "$sdb" doc find r.sdb c '{"b.y":2}'
+is "$out" '{"_id":1,"a":2,"b":{"y":2}}' "also in an update"
+run "$sdb" doc find r.sdb c '{"a":{"$gt":5},"a":{"$lt":3}}'
+is "$status:$out" 0: "a filter keeps every condition on a repeated name"
+wide=$(seq -f '"f%g":0,' 300 | tr -d '\n')
+run "$sdb" r.sdb "REPLACE INTO c(doc) VALUES ('{\"_id\":9,$wide\"f299\":7,\"_id\":1}')"
+run "$sdb" doc find r.sdb c '{"f299":7}' '{"f299":1}'
+is "$out" '{"_id":1,"f299":7}' "SQL merges the names of a wide document before it replaces"
+run "$sdb" r.sdb "INSERT INTO c(doc, version) VALUES ('{\"_id\":2,\"a\":3,\"a\":4}', 1)"
+run "$sdb" doc find r.sdb c '{"_id":2}'
+is "$out" '{"_id":2,"a":3,"a":4}' "a row of an earlier release's dump is restored unchanged"
+run "$sdb" doc update r.sdb c '{"_id":2}' '{"$set":{"a":5}}'
+run "$sdb" doc find r.sdb c '{"a":5}' '{"_id":1}'
+is "$out" '{"_id":2}' "and an update of it is not undone"
 done_testing
