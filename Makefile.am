@@ -232,6 +232,7 @@ include debian/local.am
 include tests/lib/local.am
 include tests/engine/base/local.am
 include tests/engine/guard/local.am
+include tests/engine/codecs/local.am
 include tests/engine/sync/local.am
 include tests/engine/io/local.am
 include tests/engine/pager/local.am

@@ -204,7 +204,8 @@ sub check_locale {
 
 # The protocol cores are step functions: time, messages and the seed come from their caller.
 my $pure_header = qr{^(?:(?:errno|float|inttypes|limits|math|stdalign|stdarg|stdbool|stddef|stdint
-    |stdio|stdlib|string|xxhash)\.h|sdb/.*|engine/cluster/.*|engine/base/(?!clock|thread).*)$}x;
+    |stdio|stdlib|string|xxhash)\.h|sdb/.*|engine/cluster/.*|engine/base/(?!clock|thread).*
+    |engine/text/(?:hex|utf8)\.h)$}x;
 my $impure_call = qr/(?<![\w.>])(sdb__clock_\w+|sdb__random_seed|sdb__thread_\w+|pthread_\w+
     |sdb_open|fopen|fread|fwrite|random|time)\s*\(/x;
 

@@ -7,6 +7,7 @@
  */
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/ids.h"
 #include "engine/base/status.h"
 
@@ -34,13 +35,6 @@ void sdb_ulid_text(const sdb_id *id, char out[SDB_ULID_TEXT])
         for (bits += 8; bits >= 5; bits -= 5) *out++ = base32[value >> (bits - 5) & 31];
     }
     *out = 0;
-}
-
-static int hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 static int base32_digit(char c)
@@ -77,8 +71,8 @@ sdb_status sdb_uuid_parse(const char *text, size_t size, sdb_id *out_id)
 
         if (hyphens && HYPHENS >> i & 1 && text[at++] != '-')
             return FAIL(SDB_INVALID, "expected a hyphen at character %zu of the UUID", at);
-        high = hex_digit(text[at++]);
-        low = hex_digit(text[at++]);
+        high = ascii_hex_value(text[at++]);
+        low = ascii_hex_value(text[at++]);
         if (high < 0 || low < 0)
             return FAIL(SDB_INVALID, "character %zu of the UUID is not a hexadecimal digit",
                         high < 0 ? at - 1 : at);

@@ -6,6 +6,7 @@
 #include "engine/base/status.h"
 #include "engine/net/address.h"
 #include "engine/net/url.h"
+#include "engine/text/percent.h"
 
 /* The messages do not quote the URL, because it may contain a credential. */
 static sdb_status invalid_url(const char *why) { return FAIL(SDB_INVALID, "invalid URL: %s", why); }
@@ -97,18 +98,6 @@ sdb_status sdb__url_parse(const char *text, struct url *out_url)
     return SDB_OK;
 }
 
-/* Decodes the byte at text[*at] and advances. Returns -1 for a bad escape. */
-static int decode_next(const char *text, size_t size, size_t *at, bool is_form)
-{
-    int c = (uint8_t)text[(*at)++], high, low;
-
-    if (c != '%') return is_form && c == '+' ? ' ' : c;
-    if (size - *at < 2) return -1;
-    high = ascii_hex_value(text[(*at)++]);
-    low = ascii_hex_value(text[(*at)++]);
-    return high < 0 || low < 0 ? -1 : high * 16 + low;
-}
-
 static sdb_status bad_escape(void)
 {
     return FAIL(SDB_INVALID, "invalid percent-encoding: '%%' needs two hexadecimal digits");
@@ -117,36 +106,12 @@ static sdb_status bad_escape(void)
 sdb_status sdb__url_decode(const char *text, size_t size, bool is_form, char *out,
                            size_t *out_size)
 {
-    size_t count = 0;
-
-    for (size_t at = 0; at < size;) {
-        int c = decode_next(text, size, &at, is_form);
-
-        if (c < 0) return bad_escape();
-        out[count++] = (char)c;
-    }
-    out[count] = '\0';
-    *out_size = count;
-    return SDB_OK;
+    return sdb__percent_decode(text, size, is_form, out, out_size) ? SDB_OK : bad_escape();
 }
 
 size_t sdb__url_encode(const void *data, size_t size, char *out)
 {
-    static const char digits[] = "0123456789ABCDEF";
-    const uint8_t *bytes = data;
-    size_t count = 0;
-
-    for (size_t i = 0; i < size; i++) {
-        if (is_unreserved(bytes[i])) {
-            out[count++] = (char)bytes[i];
-        } else {
-            out[count++] = '%';
-            out[count++] = digits[bytes[i] >> 4];
-            out[count++] = digits[bytes[i] & 15];
-        }
-    }
-    out[count] = '\0';
-    return count;
+    return sdb__percent_encode(data, size, PERCENT_UNRESERVED, out);
 }
 
 bool sdb__url_query_next(const char **cursor, struct url_parameter *out_parameter)
@@ -167,7 +132,7 @@ static bool has_name(const struct url_parameter *parameter, const char *name)
     size_t at = 0;
 
     for (; at < parameter->name_size && *name; name++)
-        if (decode_next(parameter->name, parameter->name_size, &at, true) != (uint8_t)*name)
+        if (percent_next(parameter->name, parameter->name_size, &at, true) != (uint8_t)*name)
             return false;
     return at == parameter->name_size && !*name;
 }
@@ -182,7 +147,7 @@ sdb_status sdb__url_query_get(const char *query, const char *name, char *out, si
         if (!sdb__url_query_next(&query, &parameter)) return SDB_NOTFOUND;
     } while (!has_name(&parameter, name));
     for (size_t at = 0; at < parameter.value_size && count < capacity;) {
-        int c = decode_next(parameter.value, parameter.value_size, &at, true);
+        int c = percent_next(parameter.value, parameter.value_size, &at, true);
 
         if (c < 0) return bad_escape();
         if (!c && !out_size) return FAIL(SDB_INVALID, "parameter %s contains a NUL byte", name);

@@ -8,6 +8,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/dynamic_library.h"
+#include "engine/text/percent.h"
 
 /* libidn2 comes with libcurl. Declaring two functions here avoids a build dependency. */
 enum { IDN2_TRANSITIONAL = 4, IDN2_NONTRANSITIONAL = 8 };
@@ -139,13 +140,10 @@ static sdb_status decode_domain(const char *text, size_t size, char *host)
     bool is_ascii = true;
 
     for (size_t i = 0; i < size; i++) {
-        int c = (unsigned char)text[i];
+        int c = percent_escape_at(text + i, size - i);
 
-        if (c == '%' && i + 2 < size && ascii_is_xdigit(text[i + 1]) &&
-            ascii_is_xdigit(text[i + 2])) {
-            c = ascii_hex_value(text[i + 1]) * 16 + ascii_hex_value(text[i + 2]);
-            i += 2;
-        }
+        if (c < 0) c = (unsigned char)text[i];
+        else i += 2;
         if (!c) return INVALID_WEB_URL("the host contains a forbidden character");
         if (length == WEB_HOST_MAX) return INVALID_WEB_URL("the host is too long");
         is_ascii &= c < 0x80;

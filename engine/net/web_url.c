@@ -13,6 +13,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/net/web_host.h"
+#include "engine/text/percent.h"
 
 /* What each part escapes, besides control characters, spaces and bytes above 126. */
 #define FRAGMENT_ESCAPES "\"<>`"
@@ -41,13 +42,11 @@ static void append(struct parser *p, const char *text, size_t size)
 /* Moves the input up to `stop` to the result. */
 static void copy_escaped(struct parser *p, const char *stop, const char *escapes)
 {
-    static const char hex[] = "0123456789ABCDEF";
-
     for (; p->at < stop; p->at++) {
         const unsigned char c = (unsigned char)*p->at;
 
         if (ascii_is_alnum(c) || (c > ' ' && c <= '~' && !strchr(escapes, c))) append(p, p->at, 1);
-        else append(p, (char[]){'%', hex[c >> 4], hex[c & 15]}, 3);
+        else append(p, percent_put(c, (char[3]){0}), 3);
     }
 }
 

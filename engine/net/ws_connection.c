@@ -11,6 +11,7 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
+#include "engine/text/utf8.h"
 
 enum {
     DEFAULT_MAX_MESSAGE = 1024 * 1024,
@@ -39,7 +40,7 @@ static void copy_reason(char out[WS_MAX_CONTROL - 1], const char *reason)
     size_t size = 0;
 
     for (size_t at = 0; at < WS_MAX_CONTROL - 2 && reason[at]; at++) {
-        if (!sdb__ws_check_utf8(&checker, (const uint8_t *)reason + at, 1)) break;
+        if (!utf8_check(&checker, (const uint8_t *)reason + at, 1)) break;
         if (!checker.missing) size = at + 1;
     }
     memcpy(out, reason, size);
@@ -227,13 +228,6 @@ void sdb__ws_broadcast_free(struct ws_broadcast *broadcast)
 
 /* Receiving */
 
-static bool is_utf8(const uint8_t *data, size_t size)
-{
-    struct utf8_checker checker = {0};
-
-    return sdb__ws_check_utf8(&checker, data, size) && !checker.missing;
-}
-
 static size_t refuse_text(struct websocket *ws)
 {
     return end_with(ws, WS_INVALID_DATA, "the text is not valid UTF-8");
@@ -255,7 +249,7 @@ static void receive_close(struct websocket *ws, const uint8_t *payload, size_t s
 
     if (size && !sdb__ws_is_close_code(code)) {
         (void)end_with(ws, WS_PROTOCOL_ERROR, "invalid close code");
-    } else if (size && !is_utf8(payload + 2, size - 2)) {
+    } else if (size && !utf8_is_valid(payload + 2, size - 2)) {
         (void)refuse_text(ws);
     } else {
         if (size) memcpy(reason, payload + 2, size - 2);
@@ -292,7 +286,7 @@ static void deliver(struct websocket *ws, unsigned first, const uint8_t *data, s
     if (code == WS_INVALID_DATA) (void)end_with(ws, code, "invalid compressed data");
     if (code == WS_INTERNAL_ERROR) (void)end_with(ws, code, "out of memory");
     if (code) return;
-    if (type == WS_TEXT && !is_utf8(inflated->data, inflated->size))
+    if (type == WS_TEXT && !utf8_is_valid(inflated->data, inflated->size))
         (void)refuse_text(ws);
     else
         ws->handler->message(ws->context, type, inflated->size ? inflated->data : data,
@@ -314,7 +308,7 @@ static size_t read_payload(struct websocket *ws, uint8_t *data, size_t available
     if (ends_message) ws->message_first = 0;
     if (ws->state != WS_OPEN) return size;
     if ((first & (WS_OPCODE | WS_COMPRESSED)) == WS_TEXT &&
-        !sdb__ws_check_utf8(&ws->utf8, data, size))
+        !utf8_check(&ws->utf8, data, size))
         return refuse_text(ws);
     if (ends_message && !ws->message.size) {
         deliver(ws, first, data, size);

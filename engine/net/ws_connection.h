@@ -6,6 +6,7 @@
 #include "engine/net/net_backend.h"
 #include "engine/net/websocket.h"
 #include "engine/net/ws_frame.h"
+#include "engine/text/utf8.h"
 
 enum ws_state {
     WS_CONNECTING,

@@ -70,30 +70,6 @@ void sdb__ws_mask(uint8_t *data, size_t size, const uint8_t mask[4], uint64_t of
     for (; at < size; at++) data[at] ^= mask[(offset + at) & 3];
 }
 
-bool sdb__ws_check_utf8(struct utf8_checker *checker, const uint8_t *data, size_t size)
-{
-    struct utf8_checker state = *checker;
-
-    for (size_t at = 0; at < size; at++) {
-        uint8_t c = data[at];
-
-        if (state.missing) {
-            if (c < state.low || c > state.high) return false;
-            state = (struct utf8_checker){(uint8_t)(state.missing - 1), 0x80, 0xbf};
-        } else if (c < 0x80) {
-            while (size - at > 8 && !(get_u64(data + at + 1) & 0x8080808080808080)) at += 8;
-        } else if (c < 0xc2 || c > 0xf4) {
-            return false;
-        } else { /* the second byte excludes overlong forms, surrogates and values past U+10FFFF */
-            state.missing = c < 0xe0 ? 1 : c < 0xf0 ? 2 : 3;
-            state.low = c == 0xe0 ? 0xa0 : c == 0xf0 ? 0x90 : 0x80;
-            state.high = c == 0xed ? 0x9f : c == 0xf4 ? 0x8f : 0xbf;
-        }
-    }
-    *checker = state;
-    return true;
-}
-
 bool sdb__ws_is_close_code(int code)
 {
     return (code >= 1000 && code <= 1003) || (code >= 1007 && code <= 1014) ||

@@ -30,15 +30,6 @@ size_t sdb__ws_put_header(uint8_t *to, unsigned first, uint64_t size, const uint
 /* Masks or unmasks bytes that start at `offset` in their payload. */
 void sdb__ws_mask(uint8_t *data, size_t size, const uint8_t mask[4], uint64_t offset);
 
-/* Validates UTF-8 that arrives in pieces. Start with zeros; it is complete if `missing` is 0. */
-struct utf8_checker {
-    uint8_t missing;   /* continuation bytes */
-    uint8_t low, high; /* the range of the next one */
-};
-
-/* Returns false at the first byte that no valid text can have. */
-bool sdb__ws_check_utf8(struct utf8_checker *checker, const uint8_t *data, size_t size);
-
 /* True for a code that may be sent in a close frame. */
 bool sdb__ws_is_close_code(int code);
 

@@ -1,6 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* ws_handshake.c: the WebSocket opening handshake, for servers and clients. */
-#include <openssl/evp.h>
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
@@ -9,6 +8,7 @@
 #include "engine/net/http_parser.h"
 #include "engine/net/url.h"
 #include "engine/net/ws_connection.h"
+#include "engine/text/base64.h"
 
 enum { NONCE_SIZE = 16, KEY_SIZE = 24, ACCEPT_SIZE = 28, HANDSHAKE_HEADERS = 6 };
 
@@ -20,7 +20,7 @@ static void compute_accept(const char *key, char out[ACCEPT_SIZE + 1])
     uint8_t digest[SHA1_SIZE];
 
     sdb__sha1(key, KEY_SIZE, guid, sizeof guid - 1, digest);
-    (void)EVP_EncodeBlock((uint8_t *)out, digest, sizeof digest);
+    sdb__base64_write(digest, sizeof digest, out);
 }
 
 /* A list may be spread over several headers. */
@@ -320,7 +320,7 @@ static sdb_status send_handshake(struct websocket *ws, const struct ws_connect_o
     if (options->header_count >= HTTP_MAX_HEADERS - HANDSHAKE_HEADERS)
         return FAIL(SDB_INVALID, "a WebSocket handshake can have at most 100 headers");
     sdb__loop_random(ws->loop, nonce, sizeof nonce);
-    (void)EVP_EncodeBlock((uint8_t *)ws->handshake->key, nonce, sizeof nonce);
+    sdb__base64_write(nonce, sizeof nonce, ws->handshake->key);
     if (ws->handshake->offered_deflate)
         headers[call.header_count++] = (struct http_header){"Sec-WebSocket-Extensions",
                                                             DEFLATE_TERMS};

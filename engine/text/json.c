@@ -4,8 +4,10 @@
 
 #include <string.h>
 
+#include "engine/base/ascii.h"
+#include "engine/text/hex.h"
 #include "engine/text/json_scan.h"
-#include "engine/value/value.h"
+#include "engine/text/utf8.h"
 
 static void skip_blanks(const uint8_t **at, const uint8_t *end)
 {
@@ -15,13 +17,6 @@ static void skip_blanks(const uint8_t **at, const uint8_t *end)
 static bool is_digit(const uint8_t *at, const uint8_t *end)
 {
     return at < end && *at >= '0' && *at <= '9';
-}
-
-static int hex_of(uint8_t c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 static bool read_string(const uint8_t **at, const uint8_t *end)
@@ -37,7 +32,7 @@ static bool read_string(const uint8_t **at, const uint8_t *end)
         if (++*at >= end || !**at || !strchr("\"\\/bfnrtu", **at)) return false;
         if (**at != 'u') continue;
         for (int i = 0; i < 4; i++)
-            if (++*at >= end || hex_of(**at) < 0) return false;
+            if (++*at >= end || ascii_hex_value(**at) < 0) return false;
     }
     return false;
 }
@@ -160,13 +155,13 @@ static uint32_t read_unit(const uint8_t *at)
 {
     uint32_t unit = 0;
 
-    for (int i = 0; i < 4; i++) unit = unit << 4 | (uint32_t)hex_of(at[i]);
+    for (int i = 0; i < 4; i++) unit = unit << 4 | (uint32_t)ascii_hex_value(at[i]);
     return unit;
 }
 
 unsigned sdb__json_escape(uint8_t byte, char to[6])
 {
-    static const char hex[] = "0123456789abcdef", letters[] = "btn?fr";
+    static const char letters[] = "btn?fr";
 
     if (byte >= 0x20 && byte != '"' && byte != '\\') return 0;
     to[0] = '\\';
@@ -175,8 +170,7 @@ unsigned sdb__json_escape(uint8_t byte, char to[6])
         return 2;
     }
     memcpy(to + 1, "u00", 3);
-    to[4] = hex[byte >> 4];
-    to[5] = hex[byte & 15];
+    hex_encode_with(HEX_LOWER, &byte, 1, to + 4);
     return 6;
 }
 
@@ -205,7 +199,7 @@ static size_t unescape_one(const uint8_t **from, const uint8_t *end, uint8_t *to
         unit = 0x10000 + ((unit - 0xd800) << 10) + (low - 0xdc00);
         *from += 6;
     }
-    return sdb__utf8_put(to, unit);
+    return utf8_put(to, unit);
 }
 
 size_t sdb__json_unescape(struct json string, uint8_t *to)

@@ -28,6 +28,16 @@ sdb_status sdb__fields_parse(const void *text, size_t size, struct json *out_val
     return FAIL(SDB_INVALID, "malformed JSON at byte %zu", (size_t)(at - start));
 }
 
+struct json sdb__json_member(struct json object, sdb_slice name)
+{
+    struct json_steps steps = {.of = object};
+    struct json found = {NULL, NULL};
+
+    while (object.from && *object.from == '{' && sdb__json_next(&steps))
+        if (sdb__json_is_key(steps.key, name.data, name.size)) found = steps.value;
+    return found;
+}
+
 static sdb_status fail_unknown(struct json key, const struct json_field *fields, size_t count)
 {
     char names[256] = "";

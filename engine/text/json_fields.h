@@ -56,4 +56,15 @@ sdb_status sdb__fields_decode_string(struct json string, struct arena *arena, sd
 /* Reads decimal digits with an optional '-'. Returns false for other text, or beyond 64 bits. */
 bool sdb__fields_decode_integer(const void *text, size_t size, int64_t *out_integer);
 
+/*
+ * Returns the last member of this name, as JavaScript does. `from` is NULL if there is none, or if
+ * `object` is absent or not an object. The paths of json.h take the first, as SQLite does.
+ */
+struct json sdb__json_member(struct json object, sdb_slice name);
+
+static inline struct json json_member(struct json object, const char *name)
+{
+    return sdb__json_member(object, (sdb_slice){name, strlen(name)});
+}
+
 #endif

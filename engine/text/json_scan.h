@@ -27,4 +27,13 @@ static inline const uint8_t *json_skip_plain(const uint8_t *at, const uint8_t *e
     return at;
 }
 
+/* Returns the first such byte, or `end`. */
+static inline const uint8_t *json_plain_end(const uint8_t *at, const uint8_t *end, bool only_ascii)
+{
+    at = json_skip_plain(at, end, only_ascii);
+    if (end - at > 8) return at;
+    while (at < end && *at >= ' ' && *at != '"' && *at != '\\' && (!only_ascii || *at < 0x80)) at++;
+    return at;
+}
+
 #endif

@@ -3,7 +3,7 @@
  * json_stream.c: a JSON validator for streams, strict by RFC 8259.
  *
  * Unlike engine/text/json.h, it tells a value that is cut short from one that is wrong, says what
- * is wrong and where, counts lines, and does not recurse. UTF-8 has been checked by the input.
+ * is wrong and where, counts lines, and does not recurse. UTF-8 is checked by the caller.
  */
 #include "engine/text/json_stream.h"
 
@@ -11,6 +11,7 @@
 #include <sdb/import.h>
 
 #include "engine/base/ascii.h"
+#include "engine/text/json_scan.h"
 
 struct scanner {
     const char *at, *end;
@@ -25,6 +26,12 @@ static bool fail(struct scanner *s, const char *problem)
 {
     s->record->problem = problem;
     return false;
+}
+
+static bool fail_in(struct scanner *s, const char *token, const char *problem)
+{
+    s->record->token = token;
+    return fail(s, problem);
 }
 
 static bool exceed(struct scanner *s, const char *problem)
@@ -42,7 +49,8 @@ static char peek(const struct scanner *s)
 static char peek_token(struct scanner *s)
 {
     for (; s->at < s->end && json_is_space(*s->at); s->at++)
-        s->record->lines += *s->at == '\n' || (*s->at == '\r' && s->at[1] != '\n');
+        s->record->lines +=
+            *s->at == '\n' || (*s->at == '\r' && (s->at + 1 == s->end || s->at[1] != '\n'));
     return peek(s);
 }
 
@@ -78,33 +86,21 @@ static bool scan_escape(struct scanner *s)
     return (unit >= 0xdc00 && unit < 0xe000) || fail(s, "unpaired surrogate");
 }
 
-/* Skips words of 8 bytes that hold no quote, backslash or control character. */
-static const char *skip_ordinary(const char *at, const char *end)
-{
-    const uint64_t ones = UINT64_C(0x0101010101010101);
-
-    for (uint64_t word; end - at >= 8; at += 8) {
-        uint64_t below;
-
-        memcpy(&word, at, sizeof word);
-        below = ((word ^ ones * '"') - ones) | ((word ^ ones * '\\') - ones) | (word - ones * ' ');
-        if (below & ~word & ones * 0x80) break;
-    }
-    while (at < end && *at != '"' && *at != '\\' && (unsigned char)*at >= ' ') at++;
-    return at;
-}
-
 static bool scan_string(struct scanner *s, struct text_cell *out)
 {
     *out = (struct text_cell){.text = ++s->at, .kind = CELL_STRING};
-    for (;;) {
-        s->at = skip_ordinary(s->at, s->end);
+    for (const char *escape;;) {
+        s->at = (const char *)json_plain_end((const uint8_t *)s->at, (const uint8_t *)s->end,
+                                             false);
+        escape = s->at;
         if (!take(s, '\\')) break;
         out->is_escaped = true;
-        if (!scan_escape(s)) return false;
+        if (!scan_escape(s)) return fail_in(s, escape, s->record->problem);
     }
     out->size = (uint32_t)(s->at - out->text);
-    return take(s, '"') || fail(s, "unterminated string, or a control character in it");
+    if (take(s, '"')) return true;
+    if (peek(s) != '\n' && peek(s) != '\r') return fail(s, "control character in a string");
+    return fail(s, "unterminated string, or a control character in it");
 }
 
 static bool take_digits(struct scanner *s)
@@ -137,7 +133,7 @@ static bool scan_scalar(struct scanner *s, struct text_cell *out)
         if (!scan_number(s)) return false;
     } else {
         for (; *word; word++)
-            if (!take(s, *word)) return fail(s, "expected a value");
+            if (!take(s, *word)) return fail_in(s, out->text, "expected a value");
     }
     out->size = (uint32_t)(s->at - out->text);
     return true;

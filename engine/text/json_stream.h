@@ -17,11 +17,12 @@ struct json_record {
     unsigned count;
     struct text_cell value;   /* the whole value */
     size_t size;         /* of its text; after a failure, the offset of the byte at fault */
+    const char *token;   /* after a failure in an escape or a word, its start; otherwise NULL */
     uint64_t lines;      /* line ends in that text */
     const char *problem; /* after SCAN_BAD and SCAN_LIMIT; static storage */
 };
 
-/* Scans the value that starts at `at`. The other parameters are those of sdb__csv_scan. */
+/* Scans the value that starts at `at`. Unless `is_last`, more text may follow `end`. */
 enum scan_result sdb__json_scan(const char *at, const char *end, bool is_last,
                                 struct json_record *record);
 

@@ -6,9 +6,12 @@
 #include <stdarg.h>
 
 #include "engine/base/c_locale.h"
+#include "engine/text/ascii_text.h"
 #include "engine/text/base64.h"
+#include "engine/text/hex.h"
 #include "engine/text/json.h"
 #include "engine/text/json_scan.h"
+#include "engine/text/percent.h"
 #include "engine/text/utf8.h"
 
 /* Returns room for `size` more bytes, or NULL. */
@@ -45,16 +48,10 @@ void sdb__write_format(struct text_writer *out, const char *format, ...)
 
 void sdb__write_int(struct text_writer *out, int64_t value)
 {
-    char digits[20];
-    size_t at = sizeof digits;
-    uint64_t rest = value < 0 ? 0 - (uint64_t)value : (uint64_t)value;
+    char digits[ASCII_INTEGER_MAX], *end = digits + sizeof digits;
+    const char *start = ascii_format_integer(value, end);
 
-    do {
-        digits[--at] = (char)('0' + rest % 10);
-        rest /= 10;
-    } while (rest);
-    if (value < 0) digits[--at] = '-';
-    sdb__write_bytes(out, digits + at, sizeof digits - at);
+    sdb__write_bytes(out, start, (size_t)(end - start));
 }
 
 void sdb__write_real(struct text_writer *out, double value)
@@ -73,12 +70,13 @@ void sdb__write_real(struct text_writer *out, double value)
     if (!strpbrk(text, ".e")) write_text(out, ".0");
 }
 
-bool sdb__text_is_utf8(const void *text, size_t size)
+void sdb__write_string(struct text_writer *out, const void *text, size_t size)
 {
-    return utf8_is_valid(text, size);
+    sdb__write_string_replacing(out, text, size, "\\ufffd");
 }
 
-void sdb__write_string(struct text_writer *out, const void *text, size_t size)
+void sdb__write_string_replacing(struct text_writer *out, const void *text, size_t size,
+                                 const char *replacement)
 {
     const uint8_t *bytes = text;
     size_t copied = 0, at = 0;
@@ -98,11 +96,27 @@ void sdb__write_string(struct text_writer *out, const void *text, size_t size)
         if (length > 0)
             sdb__write_bytes(out, escape, sdb__json_escape(byte, escape));
         else
-            write_text(out, "\\ufffd");
+            write_text(out, replacement);
         copied = ++at;
     }
     if (copied < size) sdb__write_bytes(out, bytes + copied, size - copied);
     write_text(out, "\"");
+}
+
+void sdb__write_hex(struct text_writer *out, const void *data, size_t size)
+{
+    char *room = (char *)reserve(out, 2 * size + 1);
+
+    if (!room) return;
+    hex_encode(data, size, room);
+    out->buffer.size += 2 * size;
+}
+
+void sdb__write_percent(struct text_writer *out, const void *data, size_t size, const char *kept)
+{
+    char *room = (char *)reserve(out, 3 * size + 1);
+
+    if (room) out->buffer.size += sdb__percent_encode(data, size, kept, room);
 }
 
 void sdb__write_base64(struct text_writer *out, const void *data, size_t size)
@@ -117,7 +131,7 @@ void sdb__write_base64(struct text_writer *out, const void *data, size_t size)
 
 void sdb__write_bytes_member(struct text_writer *out, const char *name, sdb_slice bytes)
 {
-    const bool is_text = sdb__text_is_utf8(bytes.data, bytes.size);
+    const bool is_text = utf8_is_valid(bytes.data, bytes.size);
 
     write_text(out, "\"");
     write_text(out, name);

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * text_writer.h: builds replies in memory, with functions for JSON values.
+ * text_writer.h: builds text in memory, with functions for JSON values.
  *
  * A failure to allocate is remembered, and later writes are ignored, so the caller checks once.
  */
@@ -11,6 +11,7 @@
 #include <stdbool.h>
 
 #include "engine/base/mem.h"
+#include "engine/text/percent.h"
 
 /* Zero it and set `allocator`. The text is not NUL-terminated. */
 struct text_writer {
@@ -41,17 +42,22 @@ void sdb__write_real(struct text_writer *out, double value);
 
 /* A JSON string. Bytes that are not UTF-8 become U+FFFD. */
 void sdb__write_string(struct text_writer *out, const void *text, size_t size);
+/* The same, with `replacement` written for each such byte. */
+void sdb__write_string_replacing(struct text_writer *out, const void *text, size_t size,
+                                 const char *replacement);
 
 static inline void write_cstring(struct text_writer *out, const char *text)
 {
     sdb__write_string(out, text, strlen(text));
 }
 
+/* These two write no quotes. `kept` is that of sdb__percent_encode. */
+void sdb__write_hex(struct text_writer *out, const void *data, size_t size);
+void sdb__write_percent(struct text_writer *out, const void *data, size_t size, const char *kept);
+
 /* The bytes in base64, as a JSON string. */
 void sdb__write_base64(struct text_writer *out, const void *data, size_t size);
 /* "NAME":"text" if the bytes are UTF-8, and otherwise "NAME_base64":"...". */
 void sdb__write_bytes_member(struct text_writer *out, const char *name, sdb_slice bytes);
-
-bool sdb__text_is_utf8(const void *text, size_t size);
 
 #endif

@@ -261,13 +261,3 @@ sdb_status sdb__value_keep(struct arena *arena, struct value *v)
     v->data = memcpy(data, v->data, v->size);
     return SDB_OK;
 }
-
-size_t sdb__utf8_put(uint8_t *to, uint32_t c)
-{
-    static const uint8_t heads[] = {0, 0, 0xc0, 0xe0, 0xf0};
-    size_t size = c < 0x80 ? 1u : c < 0x800 ? 2u : c < 0x10000 ? 3u : 4u;
-
-    for (size_t i = size - 1; i; i--, c >>= 6) to[i] = (uint8_t)(0x80 | (c & 63));
-    to[0] = (uint8_t)(heads[size] | c);
-    return size;
-}

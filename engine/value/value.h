@@ -138,7 +138,4 @@ SDB_MUST_USE sdb_status sdb__value_ordered(const sdb_allocator *a, struct buffer
 /* Copies what text and bytes point to into the arena. */
 SDB_MUST_USE sdb_status sdb__value_keep(struct arena *arena, struct value *v);
 
-/* Writes a character as UTF-8, at most 4 bytes; returns its size. */
-size_t sdb__utf8_put(uint8_t *to, uint32_t c);
-
 #endif

@@ -10,6 +10,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/client/client_state.h"
 #include "services/protocols/rest/query_values.h"
 
@@ -20,7 +21,7 @@ static sdb_status write_statement(struct text_writer *out, const sdb_client_stat
 {
     struct json params;
 
-    if (!statement->text || !sdb__text_is_utf8(statement->text, strlen(statement->text)))
+    if (!statement->text || !utf8_is_valid(statement->text, strlen(statement->text)))
         return FAIL(SDB_INVALID, "a statement for a server must be UTF-8");
     write_text(out, is_cypher ? "\"query\":" : "\"sql\":");
     write_cstring(out, statement->text);

@@ -184,18 +184,9 @@ sdb_status sdb__failover_call(struct failover_client *client, struct failover_ca
 
 /* ---- replies ------------------------------------------------------------------------------ */
 
-struct json sdb__reply_member(struct json object, const char *name)
-{
-    struct json_steps member = {.of = object};
-
-    while (object.from && *object.from == '{' && sdb__json_next(&member))
-        if (sdb__json_is_key(member.key, name, strlen(name))) return member.value;
-    return (struct json){NULL, NULL};
-}
-
 sdb_status sdb__reply_number(struct json object, const char *name, uint64_t *out_number)
 {
-    const struct json_field field = {name, sdb__reply_member(object, name)};
+    const struct json_field field = {name, json_member(object, name)};
 
     if (field.value.from && sdb__field_number(&field, 0, INT64_MAX, out_number) == SDB_OK)
         return SDB_OK;

@@ -61,8 +61,6 @@ sdb_status sdb__failover_call(struct failover_client *client, struct failover_ca
 /* Sleeps, and returns SDB_CANCELLED as soon as the options' callback says so. */
 sdb_status sdb__failover_sleep(const struct failover_client *client, uint64_t duration_ms);
 
-/* A member of a reply's object, with a NULL `from` if it is absent. Unknown members are allowed. */
-struct json sdb__reply_member(struct json object, const char *name);
 /* Fails with SDB_PEER unless the member is a whole number that is not negative. */
 sdb_status sdb__reply_number(struct json object, const char *name, uint64_t *out_number);
 

@@ -21,6 +21,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/text/text_writer.h"
+#include "engine/text/utf8.h"
 
 #define MAX_TTL_MS (UINT64_C(100) * 365 * 86400000)
 
@@ -161,7 +162,7 @@ static sdb_status check_name(const char *name)
     for (const uint8_t *at = (const uint8_t *)name; *at; at++)
         if (*at < ' ' || *at == 0x7f || (*at == 0xc2 && at[1] < 0xa0))
             return FAIL(SDB_INVALID, "a token's name may not contain control characters");
-    if (!size || !sdb__text_is_utf8(name, size))
+    if (!size || !utf8_is_valid(name, size))
         return FAIL(SDB_INVALID, "a token's name must be UTF-8 and not empty");
     return SDB_OK;
 }

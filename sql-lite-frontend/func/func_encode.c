@@ -3,8 +3,11 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
 
 #define ARGS                                                                                       \
@@ -21,7 +24,6 @@ static sdb_status alloc(const struct call *call, size_t size, uint8_t **out)
 
 static sdb_status f_hex(ARGS)
 {
-    static const char digits[] = "0123456789ABCDEF";
     struct value x;
     uint8_t *data = NULL;
 
@@ -29,19 +31,9 @@ static sdb_status f_hex(ARGS)
     TRY(sdb__value_to_text(call->arena, args[0], &x));
     if (x.type == VALUE_NULL) x = value_text("", 0);
     TRY(alloc(call, 2 * (size_t)x.size, &data));
-    for (uint32_t i = 0; i < x.size; i++) {
-        data[2 * i] = (uint8_t)digits[x.data[i] >> 4];
-        data[2 * i + 1] = (uint8_t)digits[x.data[i] & 15];
-    }
+    hex_encode_with(HEX_UPPER, x.data, x.size, data);
     *out = value_text(data, 2 * (size_t)x.size);
     return SDB_OK;
-}
-
-static int digit_of(uint8_t c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    c |= 0x20;
-    return c >= 'a' && c <= 'f' ? c - 'a' + 10 : -1;
 }
 
 /* Nothing, if it is no hexadecimal. Between bytes may stand what the second argument has. */
@@ -57,7 +49,8 @@ static sdb_status f_unhex(ARGS)
     x = text_to_nul(x);
     TRY(alloc(call, x.size / 2 + 1, &data));
     for (uint32_t i = 0; i < x.size;) {
-        int high = digit_of(x.data[i]), low = i + 1 < x.size ? digit_of(x.data[i + 1]) : -1;
+        int high = ascii_hex_value(x.data[i]);
+        int low = i + 1 < x.size ? ascii_hex_value(x.data[i + 1]) : -1;
         size_t wide = 1;
 
         if (high >= 0) {
@@ -139,7 +132,7 @@ static size_t read_escape(const uint8_t *at, const uint8_t *end, uint32_t *out)
         if ((size_t)(end - at) < size || memcmp(at, escapes[i].mark, mark) != 0) continue;
         *out = 0;
         for (size_t k = mark; k < size; k++) {
-            int digit = digit_of(at[k]);
+            int digit = ascii_hex_value(at[k]);
 
             if (digit < 0) return 0;
             *out = *out << 4 | (uint32_t)digit;
@@ -169,7 +162,7 @@ static sdb_status f_unistr(ARGS)
         }
         taken = read_escape(++at, end, &code);
         if (!taken) return FAIL(SDB_INVALID, "invalid Unicode escape");
-        size += sdb__utf8_put(data + size, code > 0x10ffff ? 0xfffd : code);
+        size += utf8_put(data + size, code > 0x10ffff ? 0xfffd : code);
         at += taken;
     }
     *out = value_text(data, size);

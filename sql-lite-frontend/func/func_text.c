@@ -5,6 +5,7 @@
 
 #include "engine/base/lanes.h"
 #include "engine/base/status.h"
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/expr/function.h"
 
 #define ARGS                                                                                       \
@@ -305,7 +306,7 @@ static sdb_status f_char(ARGS)
     for (unsigned i = 0; i < count; i++) {
         int64_t code = sdb__value_integer(args[i]);
 
-        size += sdb__utf8_put(data + size, code < 0 || code > 0x10ffff ? 0xfffd : (uint32_t)code);
+        size += utf8_put(data + size, code < 0 || code > 0x10ffff ? 0xfffd : (uint32_t)code);
     }
     *out = value_text(data, size);
     return SDB_OK;
@@ -326,7 +327,7 @@ static uint32_t wide_char(const uint8_t *at, size_t size)
     uint32_t code = char_code(at, size);
     uint8_t own[4];
 
-    return sdb__utf8_put(own, code) == size && *own == *at ? code : code | MALFORMED;
+    return utf8_put(own, code) == size && *own == *at ? code : code | MALFORMED;
 }
 
 static inline uint32_t next_char(const uint8_t **at, const uint8_t *end)
@@ -519,7 +520,7 @@ struct beginning sdb__pattern_beginning(const struct pattern *pattern, const str
         else if (x == m.any || x == m.one || (x == '[' && m.sets))
             break;
         if (!x || x & MALFORMED || b.size + 4 > BEGINNING_MOST) break;
-        b.size += (unsigned)sdb__utf8_put(b.bytes + b.size, x);
+        b.size += (unsigned)utf8_put(b.bytes + b.size, x);
     }
     if (pattern->of_numbers && begins_number(&b)) b.size = 0;
     return b;

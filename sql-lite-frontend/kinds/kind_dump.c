@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
+#include "engine/text/hex.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 
@@ -21,15 +22,13 @@ struct keyspace_dump {
 
 static void add_hex(struct sql_text *text, const uint8_t *bytes, size_t size)
 {
-    static const char digits[] = "0123456789abcdef";
     struct buffer *to = &text->buffer;
 
     if (text->status == SDB_OK)
         text->status = sdb__buffer_reserve(text->allocator, to, to->size + 2 * size);
-    for (size_t i = 0; text->status == SDB_OK && i < size; i++) {
-        to->data[to->size++] = (uint8_t)digits[bytes[i] >> 4];
-        to->data[to->size++] = (uint8_t)digits[bytes[i] & 15];
-    }
+    if (text->status != SDB_OK || !size) return;
+    hex_encode_with(HEX_LOWER, bytes, size, to->data + to->size);
+    to->size += 2 * size;
 }
 
 static sdb_status end_statement(struct keyspace_dump *dump, const char *end)
@@ -124,11 +123,8 @@ static bool take_number(char **at, uint64_t max, uint64_t *out_number)
 /* Decodes hex digits in place, and reads the character `end` after them. */
 static bool take_hex(char **at, char end, sdb_slice *out_bytes)
 {
-    char *to = *at;
-
-    *out_bytes = (sdb_slice){to, 0};
-    for (; ascii_is_xdigit(**at) && ascii_is_xdigit((*at)[1]); *at += 2)
-        to[out_bytes->size++] = (char)(ascii_hex_value(**at) * 16 + ascii_hex_value((*at)[1]));
+    *out_bytes = (sdb_slice){*at, hex_decode(*at, SIZE_MAX, *at)};
+    *at += 2 * out_bytes->size;
     return *(*at)++ == end;
 }
 

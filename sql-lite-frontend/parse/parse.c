@@ -6,7 +6,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 
 /* ---- mistakes ----------------------------------------------------------------------------- */
 
@@ -180,11 +182,6 @@ struct expr *sdb__parse_not(struct parse *p, bool negated, struct expr *x)
     return negated ? sdb__parse_unary(p, OP_NOT, (struct token){p->text + x->at, 0}, x) : x;
 }
 
-static int hex(char c)
-{
-    return c <= '9' ? c - '0' : (c | 0x20) - 'a' + 10;
-}
-
 /* X'0aff' */
 static void read_blob(struct parse *p, struct expr *x, struct token token)
 {
@@ -198,8 +195,7 @@ static void read_blob(struct parse *p, struct expr *x, struct token token)
         sdb__parse_fail(p, SDB_INVALID, x->at, "unrecognized token: \"%.*s\"", token_shown(token),
                         token.text);
     if (!data || p->status != SDB_OK) return;
-    for (size_t i = 0; i < size; i++)
-        data[i] = (char)(hex(token.text[2 + 2 * i]) << 4 | hex(token.text[3 + 2 * i]));
+    hex_decode(token.text + 2, 2 * size, data);
     x->value = value_blob(data, size);
 }
 
@@ -211,7 +207,7 @@ static void read_hex(struct parse *p, struct expr *x, struct token token)
         if (sum >> 60)
             sdb__parse_fail(p, SDB_INVALID, x->at, "hex literal too big: %.*s", token_shown(token),
                             token.text);
-        sum = sum << 4 | (unsigned)hex(token.text[i]);
+        sum = sum << 4 | (unsigned)ascii_hex_value(token.text[i]);
     }
     x->value = value_int((int64_t)sum);
 }

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 enum { REPLACEMENT = 0xfffd };
@@ -85,15 +86,7 @@ static char *to_8(const void *text, size_t count, int encoding, size_t *out_size
             c = 0x10000 + ((c - 0xd800) << 10) + (unit_at(text, ++i, encoding) - 0xdc00u);
         else if (c - 0xd800 < 0x800)
             c = REPLACEMENT;
-        if (c < 0x80) {
-            to[size++] = (char)c;
-            continue;
-        }
-        if (c >= 0x10000) to[size++] = (char)(0xf0 | c >> 18);
-        if (c >= 0x10000) to[size++] = (char)(0x80 | (c >> 12 & 0x3f));
-        if (c >= 0x800 && c < 0x10000) to[size++] = (char)(0xe0 | c >> 12);
-        to[size++] = (char)(c >= 0x800 ? 0x80 | (c >> 6 & 0x3f) : 0xc0 | c >> 6);
-        to[size++] = (char)(0x80 | (c & 0x3f));
+        size += utf8_put((uint8_t *)to + size, c);
     }
     if (to) to[size] = '\0';
     *out_size = size;

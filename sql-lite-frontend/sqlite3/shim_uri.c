@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/text/percent.h"
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 /* ---- reading a URI ------------------------------------------------------------------------ */
@@ -25,12 +26,11 @@ static char *take_part(const char **at, const char *end, char *to)
     const char *from = *at, *stop = from + strcspn(from, end);
 
     for (; from < stop; from++, to++) {
-        bool coded = *from == '%' && stop - from > 2 && ascii_is_xdigit(from[1]) &&
-                     ascii_is_xdigit(from[2]);
+        const int byte = percent_escape_at(from, (size_t)(stop - from));
 
-        *to = coded ? (char)(ascii_hex_value(from[1]) * 16 + ascii_hex_value(from[2])) : *from;
+        *to = (char)(byte < 0 ? *from : byte);
         if (!*to) break;
-        if (coded) from += 2;
+        if (byte > 0) from += 2;
     }
     *to = '\0';
     *at = stop;

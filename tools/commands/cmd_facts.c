@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/bytebuf.h"
 #include "tools/commands/commands.h"
 #include "tools/commands/data.h"
@@ -36,7 +37,7 @@ static void print_problem(void *context, const char *problem)
     } else {
         struct bytebuf text = {0};
 
-        if (encode_is_utf8(problem, strlen(problem))) {
+        if (utf8_is_valid(problem, strlen(problem))) {
             encode_json(&text, problem, strlen(problem));
         } else {
             struct bytebuf plain = {0};

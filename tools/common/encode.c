@@ -1,158 +1,63 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/*
- * encode.c
- *
- * Idea: one strict reader for each encoding; whatever a writer makes, its reader takes back
- *   unchanged.
- * Invariants: I1 a text accepted as UTF-8 is so by RFC 3629. I2 base64 texts with stray bits or
- *   wrong padding are refused, so that each text means one run of bytes and each run has one text.
- * Costs: one pass each.
- * Source: RFC 3629, RFC 4648, RFC 8259 section 7.
- * Not here: reading JSON (jsonscan.h) and CSV quoting (csvtext.h).
- */
+/* encode.c: appends the output of the codecs in engine/text to a bytebuf, and quotes text. */
 #include "tools/common/encode.h"
 
 #include <string.h>
 
-static bool is_tail(uint8_t byte)
+#include "engine/text/base64.h"
+#include "engine/text/hex.h"
+#include "engine/text/percent.h"
+#include "engine/text/utf8.h"
+
+/* Counts bytes that were written into reserved room. */
+static void advance(struct bytebuf *out, size_t size)
 {
-    return (byte & 0xc0) == 0x80;
+    out->size += size;
+    out->data[out->size] = '\0';
 }
 
-size_t encode_utf8_length(const void *text, size_t size, uint32_t *out_code)
+void encode_percent(struct bytebuf *out, const void *data, size_t size, const char *kept)
 {
-    const uint8_t *p = text;
-    uint32_t code;
-    size_t length;
-
-    if (!size) return 0;
-    if (p[0] < 0x80) {
-        if (out_code) *out_code = p[0];
-        return 1;
-    }
-    if (p[0] >= 0xc2 && p[0] <= 0xdf)
-        length = 2;
-    else if ((p[0] & 0xf0) == 0xe0)
-        length = 3;
-    else if (p[0] >= 0xf0 && p[0] <= 0xf4)
-        length = 4;
-    else
-        return 0;
-    if (size < length) return 0;
-    code = p[0] & (0x7fu >> length);
-    for (size_t i = 1; i < length; i++) {
-        if (!is_tail(p[i])) return 0;
-        code = code << 6 | (p[i] & 0x3fu);
-    }
-    if (length == 3 && (code < 0x800 || (code >= 0xd800 && code <= 0xdfff))) return 0;
-    if (length == 4 && (code < 0x10000 || code > 0x10ffff)) return 0;
-    if (out_code) *out_code = code;
-    return length;
-}
-
-bool encode_is_utf8(const void *text, size_t size)
-{
-    const uint8_t *p = text;
-
-    for (size_t at = 0; at < size;) {
-        size_t length = encode_utf8_length(p + at, size - at, NULL);
-
-        if (!length) return false;
-        at += length;
-    }
-    return true;
-}
-
-void encode_utf8(struct bytebuf *out, uint32_t code)
-{
-    char text[4];
-    size_t length = code < 0x80 ? 1 : code < 0x800 ? 2 : code < 0x10000 ? 3 : 4;
-    static const uint8_t lead[5] = {0, 0, 0xc0, 0xe0, 0xf0};
-
-    for (size_t i = length - 1; i > 0; i--) {
-        text[i] = (char)(0x80 | (code & 0x3f));
-        code >>= 6;
-    }
-    text[0] = (char)(lead[length] | code);
-    bytebuf_add(out, text, length);
+    if (bytebuf_reserve(out, 3 * size))
+        advance(out, sdb__percent_encode(data, size, kept, out->data + out->size));
 }
 
 void encode_hex(struct bytebuf *out, const void *data, size_t size)
 {
-    static const char digits[] = "0123456789abcdef";
-    const uint8_t *p = data;
-
-    for (size_t i = 0; i < size && !out->failed; i++) {
-        char pair[2] = {digits[p[i] >> 4], digits[p[i] & 15]};
-
-        bytebuf_add(out, pair, 2);
-    }
-}
-
-int encode_hex_digit(char c)
-{
-    if (c >= '0' && c <= '9') return c - '0';
-    if (c >= 'a' && c <= 'f') return c - 'a' + 10;
-    if (c >= 'A' && c <= 'F') return c - 'A' + 10;
-    return -1;
+    if (!bytebuf_reserve(out, 2 * size)) return;
+    hex_encode(data, size, out->data + out->size);
+    advance(out, 2 * size);
 }
 
 bool encode_from_hex(struct bytebuf *out, const char *text, size_t size)
 {
+    size_t count;
+
     if (size % 2) return false;
-    for (size_t i = 0; i < size; i += 2) {
-        int high = encode_hex_digit(text[i]);
-        int low = encode_hex_digit(text[i + 1]);
-
-        if (high < 0 || low < 0) return false;
-        bytebuf_add_byte(out, (char)(high << 4 | low));
-    }
-    return true;
+    if (!bytebuf_reserve(out, size / 2)) return true; /* `failed` reports it */
+    count = hex_decode(text, size, out->data + out->size);
+    advance(out, count);
+    return count == size / 2;
 }
-
-static const char alphabet[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 void encode_base64(struct bytebuf *out, const void *data, size_t size)
 {
-    const uint8_t *p = data;
-
-    for (size_t i = 0; i < size && !out->failed; i += 3) {
-        size_t left = size - i;
-        uint32_t bits = (uint32_t)p[i] << 16;
-        char four[4];
-
-        if (left > 1) bits |= (uint32_t)p[i + 1] << 8;
-        if (left > 2) bits |= p[i + 2];
-        four[0] = alphabet[bits >> 18];
-        four[1] = alphabet[bits >> 12 & 63];
-        four[2] = left > 1 ? alphabet[bits >> 6 & 63] : '=';
-        four[3] = left > 2 ? alphabet[bits & 63] : '=';
-        bytebuf_add(out, four, 4);
-    }
+    if (bytebuf_reserve(out, BASE64_LENGTH(size)))
+        advance(out, sdb__base64_write(data, size, out->data + out->size));
 }
 
 bool encode_from_base64(struct bytebuf *out, const char *text, size_t size)
 {
+    size_t digits = size, count = 0;
+    bool is_valid;
+
+    while (digits && digits + 2 > size && text[digits - 1] == '=') digits--;
     if (size % 4) return false;
-    for (size_t i = 0; i < size; i += 4) {
-        size_t pad = 0;
-        uint32_t bits = 0;
-        char three[3];
-
-        if (i + 4 == size) pad = text[i + 3] != '=' ? 0 : text[i + 2] != '=' ? 1 : 2;
-        for (size_t j = 0; j < 4 - pad; j++) {
-            const char *found = text[i + j] ? strchr(alphabet, text[i + j]) : NULL;
-
-            if (!found) return false;
-            bits |= (uint32_t)(found - alphabet) << (18 - 6 * j);
-        }
-        if (bits & ((1u << (8 * pad)) - 1)) return false; /* bits that belong to no byte */
-        three[0] = (char)(bits >> 16);
-        three[1] = (char)(bits >> 8);
-        three[2] = (char)bits;
-        bytebuf_add(out, three, 3 - pad);
-    }
-    return true;
+    if (!bytebuf_reserve(out, digits * 3 / 4)) return true; /* `failed` reports it */
+    is_valid = sdb__base64_read(text, digits, BASE64_STANDARD | BASE64_CANONICAL,
+                                out->data + out->size, &count);
+    advance(out, count);
+    return is_valid;
 }
 
 /* How many bytes of p[0…size) need no escape in a JSON string. */
@@ -190,7 +95,7 @@ void encode_json(struct bytebuf *out, const void *text, size_t size)
 
 void encode_json_member(struct bytebuf *out, const char *name, const void *data, size_t size)
 {
-    if (encode_is_utf8(data, size)) {
+    if (utf8_is_valid(data, size)) {
         encode_json(out, name, strlen(name));
         bytebuf_add_byte(out, ':');
         encode_json(out, data, size);
@@ -215,7 +120,7 @@ static bool shows_bare(const uint8_t *p, size_t size)
     if (!size || p[0] == '"') return false;
     for (size_t at = 0; at < size;) {
         uint32_t code = 0;
-        size_t length = encode_utf8_length(p + at, size - at, &code);
+        size_t length = utf8_decode(p + at, size - at, &code);
 
         if (!length || !is_printable(code)) return false;
         at += length;
@@ -227,7 +132,7 @@ static bool shows_bare(const uint8_t *p, size_t size)
 static size_t show_char(struct bytebuf *out, const uint8_t *p, size_t left)
 {
     uint32_t code = 0;
-    size_t length = encode_utf8_length(p, left, &code);
+    size_t length = utf8_decode(p, left, &code);
 
     if (length && (code == '"' || code == '\\')) {
         bytebuf_add_byte(out, '\\');

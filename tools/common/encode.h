@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * encode.h: bytes as text and back: UTF-8, hex, base64, JSON strings, and the escapes of the shell.
+ * encode.h: bytes as text and back: URLs, hex, base64, JSON strings, and the escapes of the shell.
  *
  * The writers append to a bytebuf, whose `failed` tells of trouble. The readers answer false when
  * the text is not what it should be, and have then appended an unspecified part.
@@ -12,19 +12,12 @@
 
 #include "tools/common/bytebuf.h"
 
-/*
- * The length of the character that begins at text[0…size), 1…4, and its code point; 0 if no valid
- * one does (overlong, surrogate, beyond U+10FFFF, cut short). out_code may be NULL.
- */
-size_t encode_utf8_length(const void *text, size_t size, uint32_t *out_code);
-bool encode_is_utf8(const void *text, size_t size);
-void encode_utf8(struct bytebuf *out, uint32_t code);
+/* Percent-encodes all but letters, digits and the characters of `kept`. */
+void encode_percent(struct bytebuf *out, const void *data, size_t size, const char *kept);
 
 void encode_hex(struct bytebuf *out, const void *data, size_t size);
 /* Two digits a byte, either case. */
 bool encode_from_hex(struct bytebuf *out, const char *text, size_t size);
-/* The value of a hex digit, or -1. */
-int encode_hex_digit(char c);
 
 /* RFC 4648 section 4, with padding, in one line. */
 void encode_base64(struct bytebuf *out, const void *data, size_t size);

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 
 /* ---- terminals ---------------------------------------------------------------------------- */
@@ -17,7 +18,7 @@ static size_t printable_prefix(const uint8_t *text, size_t size)
 
     while (at < size) {
         uint32_t code = text[at];
-        size_t length = code < 0x80 ? 1 : encode_utf8_length(text + at, size - at, &code);
+        size_t length = code < 0x80 ? 1 : utf8_decode(text + at, size - at, &code);
 
         if (!length) {
             code = text[at]; /* an 8-bit terminal reads 0x80 to 0x9f as controls */

@@ -7,6 +7,8 @@
  */
 #include "tools/formats/fts5_tokens.h"
 
+#include "engine/text/hex.h"
+
 #if HAVE_SQLITE_FILES
 #include <sqlite3.h>
 #include <stdlib.h>
@@ -41,11 +43,6 @@ static int compare_items(const void *a, const void *b)
     return (left > right) - (left < right);
 }
 
-static int digit(char c)
-{
-    return c <= '9' ? c - '0' : c - 'A' + 10;
-}
-
 /* Decodes the list in place, and returns the number of items. sdb's hex() has written it. */
 static size_t decode_items(char *text, struct item *items)
 {
@@ -57,8 +54,7 @@ static size_t decode_items(char *text, struct item *items)
         const size_t digits = strcspn(at, ": ");
 
         *item = (struct item){token, (int)(digits / 2), (long)count};
-        for (size_t i = 0; i < digits / 2; i++)
-            token[i] = (char)(16 * digit(at[2 * i]) + digit(at[2 * i + 1]));
+        hex_decode(at, digits, token);
         at += digits;
         if (*at == ':') item->offset = strtol(at + 1, &at, 10);
         at += *at == ' ';

@@ -3,14 +3,12 @@
  * jsonscan.h: judges JSON texts and walks the members of an object, without building anything.
  *
  * Strict by RFC 8259: UTF-8 only, no lone surrogates, no trailing commas, no comments, no control
- * characters in strings. Nesting up to JSON_DEPTH_MAX. Spans point into the text that was given.
+ * characters in strings. Nesting up to 512 levels. Spans point into the text that was given.
  */
 #ifndef SDB_TOOLS_JSONSCAN_H
 #define SDB_TOOLS_JSONSCAN_H
 
 #include "tools/common/bytebuf.h"
-
-#define JSON_DEPTH_MAX 512
 
 struct json_span {
     const char *data;

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/formats/rows.h"
 
@@ -42,7 +43,7 @@ static enum rows_answer choose_columns(struct rows *rows)
     for (unsigned i = 0; i < count; i++) {
         const char *name = sdb_reader_name(rows->reader, i);
 
-        if (!encode_is_utf8(name, strlen(name)))
+        if (!utf8_is_valid(name, strlen(name)))
             return rows__fatal(rows, "header column %u is not UTF-8; use --encoding windows-1252 "
                                "if that is the file's encoding", i + 1);
     }
@@ -70,7 +71,7 @@ static enum rows_answer make_object(struct rows *rows, const sdb_reader_row *row
         const sdb_slice cell = cell_at(row, i);
 
         if (i == rows->key_column) continue;
-        if (!encode_is_utf8(cell.data, cell.size))
+        if (!utf8_is_valid(cell.data, cell.size))
             return rows__bad(rows,
                              "column \"%s\" is not UTF-8; use --encoding windows-1252 if that "
                              "is the file's encoding, or --value COLUMN to import its raw bytes",

@@ -16,6 +16,7 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "engine/text/utf8.h"
 #include "tools/formats/csvtext.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
@@ -58,7 +59,7 @@ static size_t text_columns(const char *text)
 
     for (size_t at = 0; at < size;) {
         uint32_t code = 0;
-        size_t length = encode_utf8_length(text + at, size - at, &code);
+        size_t length = utf8_decode(text + at, size - at, &code);
 
         columns += char_columns(code);
         at += length ? length : 1;
@@ -75,7 +76,7 @@ static void hold_cell(struct render *render, sdb_slice cell)
     encode_shown(&render->held, cell.data, look);
     for (at = from; at < render->held.size && columns <= CELL_COLUMNS;) {
         uint32_t code = 0;
-        size_t length = encode_utf8_length(render->held.data + at, render->held.size - at, &code);
+        size_t length = utf8_decode(render->held.data + at, render->held.size - at, &code);
 
         if (columns + char_columns(code) > CELL_COLUMNS) break;
         columns += char_columns(code);

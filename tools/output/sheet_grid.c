@@ -12,6 +12,7 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/output/sheet.h"
@@ -42,7 +43,7 @@ bool sheet_is_grid(enum sheet_mode mode) { return frames[mode].left != NULL; }
 static size_t next_char(const char *text, size_t size, size_t *out_size)
 {
     uint32_t code = 0;
-    size_t length = encode_utf8_length(text, size, &code);
+    size_t length = utf8_decode(text, size, &code);
     int width = length ? wcwidth((wchar_t)code) : 1;
 
     *out_size = length ? length : 1;

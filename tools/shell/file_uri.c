@@ -5,21 +5,21 @@
 #include <sdb/db.h>
 #include <string.h>
 
+#include "engine/text/percent.h"
 #include "tools/common/encode.h"
 
 /* Decodes the text up to one of `ends`. Returns where it stopped, or NULL at %00. */
 static const char *decode(const char *at, const char *ends, struct bytebuf *out)
 {
     for (; *at && !strchr(ends, *at); at++) {
-        int high = *at == '%' ? encode_hex_digit(at[1]) : -1;
-        int low = high < 0 ? -1 : encode_hex_digit(at[2]);
+        const int byte = percent_escape_at(at, strnlen(at, 3));
 
-        if (low < 0) {
+        if (byte < 0) {
             bytebuf_add_byte(out, *at);
             continue;
         }
-        if (!high && !low) return NULL;
-        bytebuf_add_byte(out, (char)(high * 16 + low));
+        if (!byte) return NULL;
+        bytebuf_add_byte(out, (char)byte);
         at += 2;
     }
     return at;

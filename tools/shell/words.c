@@ -14,6 +14,7 @@
 
 #include <string.h>
 
+#include "engine/base/ascii.h"
 #include "tools/common/encode.h"
 
 /* Where the splitting is. */
@@ -110,8 +111,8 @@ static enum words_answer take_escape(struct place *place)
         return wrong(place,
                      "invalid escape in double quotes; a backslash must be followed by n, t, r, 0, "
                      "\\, \" or xNN");
-    high = place->end - place->p >= 4 ? encode_hex_digit(place->p[2]) : -1;
-    low = place->end - place->p >= 4 ? encode_hex_digit(place->p[3]) : -1;
+    high = place->end - place->p >= 4 ? ascii_hex_value(place->p[2]) : -1;
+    low = place->end - place->p >= 4 ? ascii_hex_value(place->p[3]) : -1;
     if (high < 0 || low < 0) return wrong(place, "\\x requires two hex digits");
     bytebuf_add_byte(text, (char)(high << 4 | low));
     place->p += 4;

@@ -6,11 +6,10 @@
 #include "engine/base/status.h"
 #include "engine/cluster/clock/vector_clock.h"
 #include "engine/cluster/quorum/version_set.h"
+#include "engine/text/hex.h"
 
 enum { KEY_SHOWN_MAX = 64, CHECKSUM_SIZE = 4 };
 enum { CONTEXT_BYTES_MAX = (SDB_VCLOCK_ACTORS_MAX + 1) * 2 * VARINT_MAX };
-
-static const char hex_digits[] = "0123456789abcdef";
 
 sdb_status sdb__slice_keep(struct arena *arena, sdb_slice *slice)
 {
@@ -196,24 +195,18 @@ sdb_status sdb__context_format(struct arena *arena, sdb_slice key, const struct 
     TRY(sdb__writer_keep(arena, &writer, &bytes));
     *out_text = text = sdb__arena_alloc(arena, 2 * bytes.size + 1);
     if (!text) return SDB_NOMEM;
-    for (const uint8_t *at = bytes.data, *end = at + bytes.size; at < end; at++) {
-        *text++ = hex_digits[*at >> 4];
-        *text++ = hex_digits[*at & 15];
-    }
-    *text = '\0';
+    hex_encode(bytes.data, bytes.size, text);
     return SDB_OK;
 }
 
 sdb_status sdb__context_parse(sdb_slice key, const char *text, sdb_vclock *out_clock)
 {
     uint8_t bytes[CONTEXT_BYTES_MAX];
-    size_t size = strspn(text, hex_digits) / 2;
+    size_t size = strspn(text, HEX_LOWER) / 2;
 
     if (text[2 * size] || size <= CHECKSUM_SIZE || size > sizeof bytes)
         return FAIL(SDB_INVALID, "malformed context");
-    for (size_t i = 0; i < size; i++)
-        bytes[i] = (uint8_t)((strchr(hex_digits, text[2 * i]) - hex_digits) * 16 +
-                             (strchr(hex_digits, text[2 * i + 1]) - hex_digits));
+    hex_decode(text, 2 * size, bytes);
     size -= CHECKSUM_SIZE;
     if (get_u32(bytes + size) != context_checksum(key, bytes, size))
         return FAIL(SDB_INVALID, "the context does not come from a read of this key");

@@ -8,6 +8,8 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
+#include "engine/text/ascii_text.h"
+#include "engine/text/hex.h"
 #include "engine/text/json.h"
 
 sdb_status sdb__parquet_json_add(struct json_writer *w, const void *text, size_t size)
@@ -26,13 +28,10 @@ static sdb_status add_word(struct json_writer *w, const char *word)
 /* A byte of a blob that is not printable, or is a quote or a backslash, is written as \xHH. */
 static unsigned escape_blob_byte(uint8_t byte, char to[6])
 {
-    static const char hex[] = "0123456789ABCDEF";
-
     if (ascii_is_print(byte) && byte != '\\' && byte != '"' && byte != '\'') return 0;
     to[0] = to[1] = '\\';
     to[2] = 'x';
-    to[3] = hex[byte >> 4];
-    to[4] = hex[byte & 15];
+    hex_encode_with(HEX_UPPER, &byte, 1, to + 3);
     return 5;
 }
 
@@ -63,13 +62,10 @@ sdb_status sdb__parquet_json_string(struct json_writer *w, const void *text, siz
 
 static sdb_status add_integer(struct json_writer *w, int64_t n)
 {
-    char digits[24], *end = digits + sizeof digits, *at = end;
-    uint64_t magnitude = n < 0 ? 0 - (uint64_t)n : (uint64_t)n;
+    char digits[ASCII_INTEGER_MAX], *end = digits + sizeof digits;
+    const char *start = ascii_format_integer(n, end);
 
-    do *--at = (char)('0' + magnitude % 10);
-    while ((magnitude /= 10) != 0);
-    if (n < 0) *--at = '-';
-    return sdb__parquet_json_add(w, at, (size_t)(end - at));
+    return sdb__parquet_json_add(w, start, (size_t)(end - start));
 }
 
 /* Uses the fewest of 15, 16 or 17 digits that read back as the same number. */

@@ -6,6 +6,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/decimal.h"
+#include "engine/text/hex.h"
 
 enum { TEXTS_BEYOND_DOUBT = 1000 };
 
@@ -253,8 +254,7 @@ static sdb_status convert_blob(const struct text_cell *cell, struct arena *arena
     uint8_t *bytes = sdb__arena_alloc(arena, (size_t)size + 1);
 
     if (!bytes) return SDB_NOMEM;
-    for (uint32_t i = 0; i < size; i++, hex += 2)
-        bytes[i] = (uint8_t)(ascii_hex_value(hex[0]) * 16 + ascii_hex_value(hex[1]));
+    hex_decode(hex, 2 * (size_t)size, bytes);
     *out = value_blob(bytes, size);
     return SDB_OK;
 }

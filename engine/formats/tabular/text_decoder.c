@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
+#include "engine/text/utf8.h"
 #include "engine/value/value.h"
 
 /* Code points of the bytes 0x80 to 0x9f; 0: undefined. */
@@ -178,7 +179,7 @@ static enum decode_event run_1252(const struct text_decoder *d, const uint8_t **
         if (d->is_guessed && is_implausible(*from, begin, end)) return DECODE_UNKNOWN;
         code = *(*from)++;
         if (code < 0xa0 && windows_1252[code - 0x80]) code = windows_1252[code - 0x80];
-        *to += sdb__utf8_put(*to, code);
+        *to += utf8_put(*to, code);
     }
 }
 
@@ -204,7 +205,7 @@ static enum decode_event run_utf16(bool is_big, const uint8_t **from, const uint
             *from += 2;
         }
         *from += 2;
-        *to += sdb__utf8_put(*to, code);
+        *to += utf8_put(*to, code);
     }
     return is_last && *from < end ? DECODE_INVALID : DECODE_OK;
 }

@@ -7,8 +7,9 @@
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
-#include "engine/remote/s3/s3_text.h"
+#include "engine/text/ascii_text.h"
 #include "engine/text/duration.h"
+#include "engine/text/percent.h"
 
 #define MAGIC "sdbrados"
 
@@ -34,7 +35,7 @@ static sdb_status take_number(const char *name, const char *text, unsigned min, 
 {
     uint64_t number;
 
-    if (!sdb__s3_parse_number(&text, &number) || *text || number < min || number > max)
+    if (!ascii_read_number(&text, &number) || *text || number < min || number > max)
         return FAIL(SDB_INVALID, "%s in a rados:// URL must be from %u to %u", name, min, max);
     *out_number = (unsigned)number;
     return SDB_OK;
@@ -85,7 +86,7 @@ static sdb_status take_option(struct rados_url *url, const char *text, size_t si
     memcpy(copy, text, size);
     copy[size] = '\0';
     equals = strchr(copy, '=');
-    if (!equals || !equals[1] || !sdb__s3_decode(equals + 1))
+    if (!equals || !equals[1] || !sdb__percent_decode_form(equals + 1))
         return FAIL(SDB_INVALID, "an option of a rados:// URL has the form NAME=VALUE, as in "
                                  "?takeover=1, with percent escapes");
     *equals = '\0';

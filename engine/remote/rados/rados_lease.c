@@ -20,7 +20,7 @@
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "engine/remote/rados/rados_volume.h"
-#include "engine/remote/s3/s3_text.h"
+#include "engine/text/ascii_text.h"
 
 enum { ATTEMPTS_MAX = 20, RENEWALS_PER_LEASE = 4, HOST_SIZE = 65 };
 
@@ -56,10 +56,10 @@ static struct holder_process read_cookie(const char *cookie)
     struct holder_process process = {0};
     const size_t size = strcspn(cookie, " ");
 
-    sdb__s3_copy_printable(process.host, size < HOST_SIZE ? size + 1 : HOST_SIZE, cookie);
+    ascii_copy_printable(process.host, size < HOST_SIZE ? size + 1 : HOST_SIZE, cookie);
     cookie += size;
-    if (*cookie++ == ' ' && sdb__s3_parse_number(&cookie, &process.pid) && *cookie++ == ' ')
-        (void)sdb__s3_parse_number(&cookie, &process.machine);
+    if (*cookie++ == ' ' && ascii_read_number(&cookie, &process.pid) && *cookie++ == ' ')
+        (void)ascii_read_number(&cookie, &process.machine);
     return process;
 }
 

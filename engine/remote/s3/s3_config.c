@@ -12,6 +12,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/ascii_text.h"
 
 enum { PROFILE_FILE_MAX = 1 << 20, CREDENTIAL_MAX = 16384, REGION_MAX = 63 };
 
@@ -262,7 +263,7 @@ static sdb_status choose_number(const char *name, unsigned option, const char *t
 {
     uint64_t number = option ? option : *value;
 
-    if ((!option && text && (!sdb__s3_parse_number(&text, &number) || *text)) || !number ||
+    if ((!option && text && (!ascii_read_number(&text, &number) || *text)) || !number ||
         number > max)
         return FAIL(SDB_INVALID, "%s must be a number from 1 to %u", name, max);
     *value = (unsigned)number;

@@ -12,6 +12,8 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/remote/http/curl_driver.h"
+#include "engine/text/ascii_text.h"
+#include "engine/text/hex.h"
 
 #if defined(HAVE_CURL)
 
@@ -29,7 +31,7 @@ void sdb__s3_hash_payload(const void *data, size_t size, char out_hex[SIGV4_HEX_
     uint8_t digest[32];
 
     if (size && sdb__curl.sha256 && sdb__curl.sha256(data, size, digest))
-        sdb__sigv4_hex(digest, out_hex);
+        hex_encode(digest, SHA256_SIZE, out_hex);
     else
         sdb__sigv4_hash(data, size, out_hex);
 }
@@ -132,7 +134,7 @@ static sdb_status explain(struct http_transfer *transfer, CURLcode code)
     if (code == CURLE_OK) return SDB_OK;
     if (code == CURLE_OUT_OF_MEMORY) return FAIL(SDB_NOMEM, "out of memory in libcurl");
     /* libcurl quotes a malformed proxy URL, with its password. */
-    sdb__s3_copy_printable(reason, sizeof reason,
+    ascii_copy_printable(reason, sizeof reason,
                            *transfer->error && !strchr(transfer->error, '@')
                                ? transfer->error
                                : sdb__curl.easy_strerror(code));

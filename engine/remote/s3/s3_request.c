@@ -14,6 +14,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/remote/http/reply_policy.h"
+#include "engine/text/ascii_text.h"
 
 enum {
     TIMEOUTS_MAX = 2, /* a silent store costs a whole timeout each time */
@@ -183,7 +184,7 @@ static bool quotes_secret(const char *text, const char *secret)
 static void copy_without_secrets(const struct s3_config *config, char *to, size_t capacity,
                                  const char *text)
 {
-    sdb__s3_copy_printable(to, capacity, text ? text : "");
+    ascii_copy_printable(to, capacity, text ? text : "");
     if (quotes_secret(to, config->secret_access_key) || quotes_secret(to, config->session_token))
         *to = '\0';
 }

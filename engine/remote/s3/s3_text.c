@@ -7,6 +7,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/ascii_text.h"
+#include "engine/text/percent.h"
 #include "engine/text/timestamp.h"
 
 /* ---- URLs --------------------------------------------------------------------------------- */
@@ -75,7 +77,7 @@ static bool parse_authority(const char **text, struct s3_endpoint *endpoint)
     endpoint->is_loopback = is_loopback(endpoint->host);
     *text = at + size;
     if (!skip_prefix(text, ":")) return true;
-    if (!sdb__s3_parse_number(text, &port) || !port || port > UINT16_MAX) return false;
+    if (!ascii_read_number(text, &port) || !port || port > UINT16_MAX) return false;
     if (port != (endpoint->is_secure ? 443 : 80))
         (void)snprintf(endpoint->host + size, sizeof endpoint->host - size, ":%u", (uint16_t)port);
     return true;
@@ -117,54 +119,14 @@ char *sdb__s3_format(struct arena *arena, const char *format, ...)
 
 char *sdb__s3_encode(struct arena *arena, const char *text, bool keeps_slashes)
 {
-    char *encoded = sdb__arena_alloc(arena, 3 * strlen(text) + 1), *to = encoded;
+    const char *kept = keeps_slashes ? "/" PERCENT_UNRESERVED : PERCENT_UNRESERVED;
+    char *encoded = sdb__arena_alloc(arena, 3 * strlen(text) + 1);
 
-    if (!encoded) return NULL;
-    for (; *text; text++) {
-        if (ascii_is_alnum(*text) || strchr(keeps_slashes ? "/-._~" : "-._~", *text))
-            *to++ = *text;
-        else
-            to += snprintf(to, 4, "%%%02X", (unsigned char)*text);
-    }
-    *to = '\0';
+    if (encoded) sdb__percent_encode(text, strlen(text), kept, encoded);
     return encoded;
 }
 
-bool sdb__s3_decode(char *text)
-{
-    char *to = text;
-
-    for (; *text; text++) {
-        int byte = *text == '+' ? ' ' : *text;
-
-        if (byte == '%') {
-            if (!ascii_is_xdigit(text[1]) || !ascii_is_xdigit(text[2])) return false;
-            byte = ascii_hex_value(text[1]) * 16 + ascii_hex_value(text[2]);
-            text += 2;
-        }
-        if (!byte) return false;
-        *to++ = (char)byte;
-    }
-    *to = '\0';
-    return true;
-}
-
 /* ---- values ------------------------------------------------------------------------------- */
-
-bool sdb__s3_parse_number(const char **text, uint64_t *out_number)
-{
-    uint64_t number = 0;
-
-    if (!ascii_is_digit(**text)) return false;
-    for (; ascii_is_digit(**text); ++*text) {
-        const unsigned digit = (unsigned)(**text - '0');
-
-        if (number > ((uint64_t)INT64_MAX - digit) / 10) return false;
-        number = number * 10 + digit;
-    }
-    *out_number = number;
-    return true;
-}
 
 bool sdb__s3_parse_etag(const char *text, struct object_etag *out_etag)
 {
@@ -182,22 +144,13 @@ bool sdb__s3_parse_etag(const char *text, struct object_etag *out_etag)
     return true;
 }
 
-void sdb__s3_copy_printable(char *to, size_t capacity, const char *text)
-{
-    size_t size = 0;
-
-    for (; text[size] && size + 1 < capacity; size++)
-        to[size] = (char)(ascii_is_print(text[size]) ? text[size] : '?');
-    to[size] = '\0';
-}
-
 /* ---- headers ------------------------------------------------------------------------------ */
 
 static bool parse_range(const char *text, struct s3_reply_head *head)
 {
-    return skip_prefix(&text, "bytes ") && sdb__s3_parse_number(&text, &head->range_first) &&
-           skip_prefix(&text, "-") && sdb__s3_parse_number(&text, &head->range_last) &&
-           skip_prefix(&text, "/") && sdb__s3_parse_number(&text, &head->range_total) && !*text &&
+    return skip_prefix(&text, "bytes ") && ascii_read_number(&text, &head->range_first) &&
+           skip_prefix(&text, "-") && ascii_read_number(&text, &head->range_last) &&
+           skip_prefix(&text, "/") && ascii_read_number(&text, &head->range_total) && !*text &&
            head->range_first <= head->range_last && head->range_last < head->range_total;
 }
 
@@ -214,7 +167,7 @@ void sdb__s3_parse_header(struct s3_reply_head *head, const char *line, size_t s
     if (skip_prefix(&name, "HTTP/")) {
         *head = (struct s3_reply_head){0};
         name += span(name, ".");
-        if (skip_prefix(&name, " ") && sdb__s3_parse_number(&name, &status) && status < 1000)
+        if (skip_prefix(&name, " ") && ascii_read_number(&name, &status) && status < 1000)
             head->status = (unsigned)status;
         return;
     }
@@ -223,7 +176,7 @@ void sdb__s3_parse_header(struct s3_reply_head *head, const char *line, size_t s
     copy[value - copy] = '\0';
     value += 1 + strspn(value + 1, " \t");
     if (!ascii_casecmp(name, "content-length"))
-        head->has_length = sdb__s3_parse_number(&value, &head->length) && !*value;
+        head->has_length = ascii_read_number(&value, &head->length) && !*value;
     else if (!ascii_casecmp(name, "content-range"))
         head->has_range = parse_range(value, head);
     else if (!ascii_casecmp(name, "etag"))
@@ -231,7 +184,7 @@ void sdb__s3_parse_header(struct s3_reply_head *head, const char *line, size_t s
     else if (!ascii_casecmp(name, "last-modified"))
         head->modified_ms = sdb__http_date_ms(value);
     else if (!ascii_casecmp(name, S3_WRITE_ID_HEADER))
-        sdb__s3_copy_printable(head->write_id, sizeof head->write_id, value);
+        ascii_copy_printable(head->write_id, sizeof head->write_id, value);
     else if (!ascii_casecmp(name, "x-amz-bucket-region"))
-        sdb__s3_copy_printable(head->region, sizeof head->region, value);
+        ascii_copy_printable(head->region, sizeof head->region, value);
 }

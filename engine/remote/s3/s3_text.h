@@ -1,5 +1,5 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* s3_text.h: the URLs, numbers, dates and tags in S3 requests and replies. No I/O. */
+/* s3_text.h: the URLs, dates and tags in S3 requests and replies. No I/O. */
 #ifndef SDB_ENGINE_REMOTE_S3_S3_TEXT_H
 #define SDB_ENGINE_REMOTE_S3_S3_TEXT_H
 
@@ -31,16 +31,9 @@ char *sdb__s3_format(struct arena *arena, const char *format, ...)
 
 /* Percent-encodes all but letters, digits and "-._~". Returns NULL if memory runs out. */
 char *sdb__s3_encode(struct arena *arena, const char *text, bool keeps_slashes);
-/* Decodes %XX, and '+' as a space, in place. Returns false for a bad escape or %00. */
-bool sdb__s3_decode(char *text);
 
-/* Reads a decimal number below 2^63 and advances *text. Returns false if there is none. */
-bool sdb__s3_parse_number(const char **text, uint64_t *out_number);
 /* Removes the quotes. Returns false if the tag is too long or has unprintable characters. */
 bool sdb__s3_parse_etag(const char *text, struct object_etag *out_etag);
-
-/* Copies a store's text for a message: truncated, with '?' for all but printable ASCII. */
-void sdb__s3_copy_printable(char *to, size_t capacity, const char *text);
 
 /* The headers of a reply that the client uses. Zero-initialize. */
 struct s3_reply_head {

@@ -13,6 +13,8 @@
 #include "engine/base/dynamic_library.h"
 #include "engine/remote/s3/expat_library.h"
 #include "engine/remote/s3/s3_text.h"
+#include "engine/text/ascii_text.h"
+#include "engine/text/percent.h"
 #include "engine/text/timestamp.h"
 
 void sdb__s3_document_done(struct s3_document *document)
@@ -112,7 +114,7 @@ static sdb_status end_entry_field(struct xml_reader *reader, const char *name)
     if (!strcmp(name, "LastModified")) entry->info.modified_ms = sdb__http_date_ms(text);
     if (!strcmp(name, "ETag") && !sdb__s3_parse_etag(text, &entry->info.etag))
         return malformed("an ETag is not valid");
-    if (!strcmp(name, "Size") && (!sdb__s3_parse_number(&text, &entry->info.size) || *text))
+    if (!strcmp(name, "Size") && (!ascii_read_number(&text, &entry->info.size) || *text))
         return malformed("a size is not a number");
     return SDB_OK;
 }
@@ -181,7 +183,8 @@ static sdb_status finish_entries(struct s3_document *d, bool is_url_encoded)
         char *key = d->entries[i].key;
 
         if (!key) return malformed("an entry has no key");
-        if (is_url_encoded && !sdb__s3_decode(key)) return malformed("a key has a bad escape");
+        if (is_url_encoded && !sdb__percent_decode_form(key))
+            return malformed("a key has a bad escape");
         if (strlen(key) > OBJECT_KEY_MAX) return malformed("a key has over 1,024 bytes");
     }
     if (d->count) qsort(d->entries, d->count, sizeof *d->entries, compare_entries);

@@ -5,35 +5,19 @@
 #include <sha2.h>
 
 #include "engine/base/ascii.h"
+#include "engine/base/sha256.h"
 #include "engine/base/status.h"
 #include "engine/remote/s3/s3_text.h"
+#include "engine/text/hex.h"
 
 enum { DIGEST_SIZE = SHA256_DIGEST_LENGTH, BLOCK_SIZE = SHA256_BLOCK_LENGTH };
-
-static void hash_two(const void *a, size_t a_size, const void *b, size_t b_size,
-                     uint8_t out[DIGEST_SIZE])
-{
-    SHA2_CTX context;
-
-    SHA256Init(&context);
-    if (a_size) SHA256Update(&context, a, a_size);
-    if (b_size) SHA256Update(&context, b, b_size);
-    SHA256Final(out, &context);
-}
-
-void sdb__sigv4_hex(const uint8_t digest[32], char out_hex[SIGV4_HEX_SIZE])
-{
-    for (size_t i = 0; i < SIGV4_HEX_SIZE - 1; i++)
-        out_hex[i] = "0123456789abcdef"[digest[i / 2] >> (i % 2 ? 0 : 4) & 15];
-    out_hex[SIGV4_HEX_SIZE - 1] = '\0';
-}
 
 void sdb__sigv4_hash(const void *data, size_t size, char out_hex[SIGV4_HEX_SIZE])
 {
     uint8_t digest[DIGEST_SIZE];
 
-    hash_two(data, size, NULL, 0, digest);
-    sdb__sigv4_hex(digest, out_hex);
+    sdb__sha256(data, size, NULL, 0, digest);
+    hex_encode(digest, SHA256_SIZE, out_hex);
 }
 
 /* RFC 2104. `out` may be `key`. */
@@ -43,13 +27,13 @@ static void hmac(const void *key, size_t key_size, const void *data, size_t size
     uint8_t pad[BLOCK_SIZE] = {0}, inner[DIGEST_SIZE];
 
     if (key_size > BLOCK_SIZE)
-        hash_two(key, key_size, NULL, 0, pad);
+        sdb__sha256(key, key_size, NULL, 0, pad);
     else
         memcpy(pad, key, key_size);
     for (size_t i = 0; i < BLOCK_SIZE; i++) pad[i] ^= 0x36;
-    hash_two(pad, sizeof pad, data, size, inner);
+    sdb__sha256(pad, sizeof pad, data, size, inner);
     for (size_t i = 0; i < BLOCK_SIZE; i++) pad[i] ^= 0x36 ^ 0x5c;
-    hash_two(pad, sizeof pad, inner, sizeof inner, out);
+    sdb__sha256(pad, sizeof pad, inner, sizeof inner, out);
     explicit_bzero(pad, sizeof pad);
 }
 
@@ -133,7 +117,7 @@ void sdb__sigv4_sign_next(struct sigv4_result *result, const char *string_to_sig
     uint8_t digest[DIGEST_SIZE];
 
     hmac(result->key, DIGEST_SIZE, string_to_sign, strlen(string_to_sign), digest);
-    sdb__sigv4_hex(digest, result->signature);
+    hex_encode(digest, SHA256_SIZE, result->signature);
 }
 
 static sdb_status compute_signature(struct arena *arena, const struct sigv4_request *request,

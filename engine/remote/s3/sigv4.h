@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 #include "engine/base/mem.h"
+#include "engine/base/sha256.h"
 
 enum { SIGV4_PAIRS_MAX = 64, SIGV4_HEX_SIZE = 65 };
 
@@ -46,6 +47,5 @@ SDB_MUST_USE sdb_status sdb__sigv4_sign(struct arena *arena, const struct sigv4_
 void sdb__sigv4_sign_next(struct sigv4_result *result, const char *string_to_sign);
 
 void sdb__sigv4_hash(const void *data, size_t size, char out_hex[SIGV4_HEX_SIZE]);
-void sdb__sigv4_hex(const uint8_t digest[32], char out_hex[SIGV4_HEX_SIZE]);
 
 #endif

@@ -3,6 +3,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/utf8.h"
 #include "engine/value/value.h"
 #include "index/document/jsonpath/jsonpath_tree.h"
 #include "index/document/value/doc_json.h"
@@ -57,22 +58,11 @@ static void *new_node(struct parser *p, size_t size)
 
 int32_t sdb__jsonpath_next_char(const uint8_t **at, const uint8_t *end)
 {
-    uint8_t shortest[4];
-    unsigned size;
-    uint32_t c;
+    uint32_t code = 0;
+    const size_t size = utf8_decode(*at, (size_t)(end - *at), &code);
 
-    if (*at == end) return -1;
-    if (**at < 0x80) return *(*at)++;
-    size = (unsigned)__builtin_clz(~((uint32_t)**at << 24)); /* its leading one bits */
-    if (size < 2 || size > 4 || size > (size_t)(end - *at)) return -1;
-    c = **at & 0xffu >> size;
-    for (unsigned i = 1; i < size; i++) c = c << 6 | ((*at)[i] & 0x3fu);
-    /* A character is valid if encoding it again gives the same bytes. */
-    if (c > 0x10ffff || c >> 11 == 0xd800 >> 11 || sdb__utf8_put(shortest, c) != size ||
-        memcmp(shortest, *at, size) != 0)
-        return -1;
     *at += size;
-    return (int32_t)c;
+    return size ? (int32_t)code : -1;
 }
 
 static int32_t take_hex(struct parser *p)
@@ -117,7 +107,7 @@ static sdb_status parse_string(struct parser *p, sdb_slice *out)
             return fail(p, peek(p) < 0 ? "unterminated string" : "control character in a string");
         c = take(p, "\\") ? take_escape(p, quote) : sdb__jsonpath_next_char(&p->at, p->end);
         if (c < 0) return fail(p, "invalid escape or UTF-8 in a string");
-        doc_append(&text, bytes, sdb__utf8_put(bytes, (uint32_t)c));
+        doc_append(&text, bytes, utf8_put(bytes, (uint32_t)c));
     }
     p->at++;
     *out = text.size ? doc_builder_bytes(&text) : slice_of("");

@@ -11,7 +11,9 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
+#include "engine/text/base64.h"
 #include "engine/text/calendar.h"
+#include "engine/text/hex.h"
 #include "engine/text/timestamp.h"
 #include "index/document/value/doc_number.h"
 
@@ -54,60 +56,38 @@ bool sdb__doc_parse_date(sdb_slice text, int64_t *out_ms)
 
 /* ---- bytes as text ------------------------------------------------------------------------ */
 
-static const char base64[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
-
 void sdb__doc_append_hex(struct doc_builder *b, sdb_slice bytes)
 {
     uint8_t *to = doc_extend(b, 2 * bytes.size);
 
-    for (size_t i = 0; to && i < bytes.size; i++) {
-        const uint8_t byte = ((const uint8_t *)bytes.data)[i];
-
-        *to++ = (uint8_t)"0123456789abcdef"[byte >> 4];
-        *to++ = (uint8_t)"0123456789abcdef"[byte & 15];
-    }
+    if (to) hex_encode_with(HEX_LOWER, bytes.data, bytes.size, to);
 }
 
 void sdb__doc_append_base64(struct doc_builder *b, sdb_slice bytes)
 {
-    const uint8_t *from = bytes.data;
+    char *to = (char *)doc_extend(b, BASE64_LENGTH(bytes.size) + 1);
 
-    for (size_t i = 0; i < bytes.size; i += 3) {
-        uint32_t group = 0;
-
-        for (size_t k = i; k < i + 3; k++) group = group << 8 | (k < bytes.size ? from[k] : 0);
-        for (size_t k = 0; k < 4; k++)
-            doc_append_byte(b, i + k <= bytes.size ? (uint8_t)base64[group >> (18 - 6 * k) & 63]
-                                                   : '=');
-    }
+    if (!to) return;
+    sdb__base64_write(bytes.data, bytes.size, to);
+    b->size--; /* the NUL */
 }
 
 static bool decode_hex(struct doc_builder *b, const char *text, size_t size)
 {
-    for (size_t i = 0; i + 1 < size; i += 2) {
-        const int high = ascii_hex_value(text[i]), low = ascii_hex_value(text[i + 1]);
+    uint8_t *to = doc_extend(b, size / 2);
 
-        if (high < 0 || low < 0) return false;
-        doc_append_byte(b, (unsigned)(high << 4 | low));
-    }
-    return true;
+    return !to || hex_decode(text, size, to) == size / 2;
 }
 
 static bool decode_base64(struct doc_builder *b, sdb_slice text)
 {
-    const char *at = text.data, *end = at + text.size;
-    unsigned bits = 0, count = 0;
+    const char *digits = text.data;
+    size_t size = text.size;
+    uint8_t *to;
 
-    for (int padding = 0; padding < 2 && end > at && end[-1] == '='; padding++) end--;
-    for (; at < end; at++) {
-        const char *digit = *at ? strchr(base64, *at) : NULL;
-
-        if (!digit) return false;
-        bits = bits << 6 | (unsigned)(digit - base64);
-        count += 6;
-        if (count >= 8) doc_append_byte(b, bits >> (count -= 8) & 0xff);
-    }
-    return count < 6;
+    while (size && size + 2 > text.size && digits[size - 1] == '=') size--;
+    to = doc_extend(b, size * 3 / 4);
+    return !to || sdb__base64_read(digits, size, BASE64_STANDARD, to, &size);
 }
 
 bool sdb__doc_add_oid(struct doc_builder *b, sdb_slice hex)

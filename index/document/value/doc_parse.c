@@ -11,8 +11,9 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
-#include "engine/formats/tabular/text_decoder.h"
 #include "engine/text/json.h"
+#include "engine/text/json_scan.h"
+#include "engine/text/utf8.h"
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_number.h"
 
@@ -40,33 +41,6 @@ static inline int peek(struct parser *p)
 
 /* ---- strings ------------------------------------------------------------------------------ */
 
-/* Returns the first quote, backslash, control character or non-ASCII byte, or `end`. */
-static inline const uint8_t *skip_plain(const uint8_t *at, const uint8_t *end)
-{
-    const uint64_t ones = 0x0101010101010101;
-
-    for (; end - at >= 8; at += 8) {
-        const uint64_t word = get_u64(at);
-        const uint64_t stops = (word | (word - ones * ' ') | ((word ^ ones * '"') - ones) |
-                                ((word ^ ones * '\\') - ones)) & ones * 0x80;
-
-        if (stops) return at + __builtin_ctzll(stops) / 8;
-    }
-    while (at < end && *at >= ' ' && *at < 0x80 && *at != '"' && *at != '\\') at++;
-    return at;
-}
-
-static bool is_utf8(const uint8_t *at, const uint8_t *end)
-{
-    while (at < end) {
-        const int size = *at < 0x80 ? 1 : utf8_sequence(at, end);
-
-        if (size <= 0) return false;
-        at += size;
-    }
-    return true;
-}
-
 /* Appends the characters of the string at p->at, without a header. */
 static bool append_unescaped(struct parser *p, size_t *out_size)
 {
@@ -81,7 +55,7 @@ static bool append_unescaped(struct parser *p, size_t *out_size)
     if (!to) return false;
     *out_size = sdb__json_unescape(token, to);
     p->b->size = (size_t)(to - p->b->data) + *out_size;
-    if (is_utf8(to, to + *out_size)) return true;
+    if (utf8_is_valid(to, *out_size)) return true;
     p->at = token.from;
     return fail(p, "a string has invalid UTF-8 or an unpaired surrogate");
 }
@@ -109,7 +83,7 @@ static bool parse_escaped(struct parser *p, bool is_name)
 static inline bool parse_string(struct parser *p, bool is_name)
 {
     enum { SHORT = 16 };
-    const uint8_t *from = p->at + 1, *stop = skip_plain(from, p->end);
+    const uint8_t *from = p->at + 1, *stop = json_plain_end(from, p->end, true);
     const sdb_slice text = {from, (size_t)(stop - from)};
     struct doc_builder *b = p->b;
 

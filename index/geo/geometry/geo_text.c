@@ -6,6 +6,7 @@
 
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 
 enum { QUOTE_MAX = 16, NUMBER_MAX = 48, EXACT_POWER_MAX = 22 };
 
@@ -106,9 +107,8 @@ static sdb_status read_hex(struct geo_reader *r)
     while (r->at < r->end && !ascii_is_space(*r->at)) {
         uint8_t byte;
 
-        if (r->end - r->at < 2 || !ascii_is_xdigit(r->at[0]) || !ascii_is_xdigit(r->at[1]))
+        if (r->end - r->at < 2 || !hex_decode(r->at, 2, &byte))
             return sdb__geo_reader_fail(r, "expected two hexadecimal digits");
-        byte = (uint8_t)(ascii_hex_value(r->at[0]) * 16 + ascii_hex_value(r->at[1]));
         sdb__geo_write(&r->out, &byte, 1);
         r->at += 2;
     }

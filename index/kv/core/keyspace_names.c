@@ -8,6 +8,7 @@
 #include "engine/base/bytes.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/utf8.h"
 #include "index/kv/core/above.h"
 #include "index/kv/core/leaked_trees.h"
 #include "index/kv/core/packing.h"
@@ -20,32 +21,13 @@ static struct bytes text(const char *s)
     return (struct bytes){(const uint8_t *)s, strlen(s)};
 }
 
-
-/* The size of a well-formed UTF-8 sequence at `at`, or 0. */
-static size_t utf8_size(const uint8_t *at, const uint8_t *end)
-{
-    static const uint32_t least[5] = {0, 0, 0x80, 0x800, 0x10000};
-    size_t size = at[0] < 0x80 ? 1 : at[0] < 0xc2 ? 0 : at[0] < 0xe0 ? 2
-                  : at[0] < 0xf0 ? 3 : at[0] < 0xf5 ? 4 : 0;
-    uint32_t code;
-
-    if (size < 2) return size;
-    if (size > (size_t)(end - at)) return 0;
-    code = at[0] & (0x7fu >> size);
-    for (size_t i = 1; i < size; i++) {
-        if ((at[i] & 0xc0) != 0x80) return 0;
-        code = code << 6 | (at[i] & 0x3f);
-    }
-    return code < least[size] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000) ? 0 : size;
-}
-
 const char *sdb__keyspace_judge_name(struct bytes name)
 {
     const uint8_t *at = name.data, *end = at + name.size;
 
     if (name.size == 0) return "a keyspace needs a name";
     while (at < end) {
-        size_t step = utf8_size(at, end);
+        size_t step = utf8_decode(at, (size_t)(end - at), NULL);
 
         if (!step) return "a keyspace name must be UTF-8";
         if (*at < 0x20 || *at == 0x7f)

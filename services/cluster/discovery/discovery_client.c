@@ -94,19 +94,19 @@ static sdb_status read_texts(struct json items, uint8_t bracket, bool takes_keys
 
 static sdb_status read_instance(struct json object, struct arena *arena, sdb_instance *out)
 {
-    const struct json meta = sdb__reply_member(object, "meta");
+    const struct json meta = json_member(object, "meta");
     const char *health = "";
     uint64_t port = 0, weight = 0;
 
-    TRY(read_text(sdb__reply_member(object, "id"), arena, &out->id));
-    TRY(read_text(sdb__reply_member(object, "address"), arena, &out->address));
-    TRY(read_text(sdb__reply_member(object, "health"), arena, &health));
+    TRY(read_text(json_member(object, "id"), arena, &out->id));
+    TRY(read_text(json_member(object, "address"), arena, &out->address));
+    TRY(read_text(json_member(object, "health"), arena, &health));
     TRY(sdb__reply_number(object, "port", &port));
     TRY(sdb__reply_number(object, "weight", &weight));
     out->is_healthy = strcmp(health, "passing") == 0;
     out->port = (uint16_t)port;
     out->weight = (uint16_t)weight;
-    TRY(read_texts(sdb__reply_member(object, "tags"), '[', false, arena, &out->tags,
+    TRY(read_texts(json_member(object, "tags"), '[', false, arena, &out->tags,
                    &out->tag_count));
     TRY(read_texts(meta, '{', true, arena, &out->meta_keys, &out->meta_count));
     return read_texts(meta, '{', false, arena, &out->meta_values, &out->meta_count);
@@ -138,7 +138,7 @@ static sdb_status read_snapshot(struct json reply, struct instance_snapshot **ou
     if (snapshot) {
         atomic_init(&snapshot->references, 1);
         snapshot->arena.allocator = &sdb__mem_default;
-        status = read_instances(sdb__reply_member(reply, "instances"), snapshot);
+        status = read_instances(json_member(reply, "instances"), snapshot);
     }
     if (status == SDB_OK) {
         *out_snapshot = snapshot;

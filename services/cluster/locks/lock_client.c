@@ -11,6 +11,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "services/cluster/locks/lock_handle.h"
 
 enum {
@@ -82,7 +83,7 @@ sdb_status sdb__lock_prepare_release(sdb_lock *lock, struct failover_call *out_c
 
 bool sdb__lock_was_released(const struct failover_call *call)
 {
-    const struct json released = sdb__reply_member(call->reply, "released");
+    const struct json released = json_member(call->reply, "released");
 
     return released.from && *released.from == 't';
 }

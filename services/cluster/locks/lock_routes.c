@@ -4,6 +4,7 @@
 
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/cluster/locks/locks.h"
 #include "services/core/json_schema.h"
 
@@ -15,7 +16,7 @@ static sdb_status read_name(const struct api_request *request, const char **out_
     char key[SDB_LOCK_KEY_MAX];
     size_t size;
 
-    if (strlen(name.data) != name.size || !sdb__text_is_utf8(name.data, name.size))
+    if (strlen(name.data) != name.size || !utf8_is_valid(name.data, name.size))
         return FAIL(SDB_INVALID, "a lock name must be UTF-8 without control characters");
     *out_name = name.data;
     return sdb_lock_holder_key(name.data, key, &size);

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/log.h"
 #include "services/core/secret_file.h"
@@ -31,7 +32,7 @@ static sdb_status create_secret(sdb_server *server, const char *path)
     sdb_status status;
 
     sdb__loop_random(server->loop, random, sizeof random);
-    for (size_t i = 0; i < sizeof random; i++) (void)snprintf(text + 2 * i, 3, "%02x", random[i]);
+    hex_encode(random, sizeof random, text);
     status = sdb__secret_file_create(path, text);
     OPENSSL_cleanse(random, sizeof random);
     OPENSSL_cleanse(text, sizeof text);

@@ -4,6 +4,7 @@
 #include <sdb/shard_client.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/client/failover_client.h"
 #include "services/client/client_state.h"
 #include "services/cluster/shard/shard_service.h"
@@ -50,9 +51,9 @@ static sdb_status read_results(sdb_client *client, sdb_slice reply, sdb_shard_op
     size_t read = 0;
 
     if (sdb__json_whole(reply.data, reply.size, &object) && *object.from == '{') {
-        if (sdb__reply_member(object, "replayed").from)
+        if (json_member(object, "replayed").from)
             return FAIL(SDB_EXISTS, "the transaction has already committed");
-        item.of = sdb__reply_member(object, "results");
+        item.of = json_member(object, "results");
     }
     while (read < count && item.of.from && *item.of.from == '[' && sdb__json_next(&item) &&
            read_result(client, item.value, &ops[read].result))

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "engine/base/status.h"
+#include "engine/text/utf8.h"
 #include "services/cluster/shard/shard_catalog.h"
 
 enum { SHARDS_PER_GROUP = 8 };
@@ -195,7 +196,7 @@ static sdb_status balance_nodes(struct shard_catalog *catalog, const struct node
 static sdb_status check_name(const char *name)
 {
     const size_t size = strlen(name);
-    bool is_valid = size && size <= SDB_KEYSPACE_NAME_MAX && sdb__text_is_utf8(name, size);
+    bool is_valid = size && size <= SDB_KEYSPACE_NAME_MAX && utf8_is_valid(name, size);
 
     for (size_t i = 0; i < size; i++)
         if ((uint8_t)name[i] < ' ' || name[i] == 0x7f) is_valid = false;

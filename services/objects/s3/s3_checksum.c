@@ -9,6 +9,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "engine/text/base64.h"
 
 const struct s3_algorithm_info sdb__s3api_algorithms[S3_SHA256 + 1] = {
     {"", S3_CHECKSUM_HEADER, "", 0, 0},
@@ -140,19 +141,14 @@ sdb_status sdb__s3api_checksum_text(struct s3_checksum *sum, char out_text[S3_CH
     uint8_t digest[S3_DIGEST_MAX] = {0};
 
     TRY(sdb__s3api_checksum_digest(sum, digest));
-    (void)EVP_EncodeBlock((uint8_t *)out_text, digest,
-                          (int)sdb__s3api_algorithms[sum->algorithm].size);
+    sdb__base64_write(digest, sdb__s3api_algorithms[sum->algorithm].size, out_text);
     return SDB_OK;
 }
 
 bool sdb__s3api_digest_decode(const char *text, size_t size, uint8_t *out_digest)
 {
-    const size_t length = strlen(text);
-    uint8_t bytes[S3_DIGEST_MAX + 2];
+    const size_t digits = strcspn(text, "="), length = digits + strspn(text + digits, "=");
 
-    if (length != (size + 2) / 3 * 4 || strcspn(text, "=") != (size * 4 + 2) / 3 ||
-        EVP_DecodeBlock(bytes, (const uint8_t *)text, (int)length) < (int)size)
-        return false;
-    memcpy(out_digest, bytes, size);
-    return true;
+    return !text[length] && length == BASE64_LENGTH(size) && digits == (size * 4 + 2) / 3 &&
+           sdb__base64_read(text, digits, BASE64_STANDARD, out_digest, &size);
 }

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/text/hex.h"
 #include "services/cluster/members/cluster.h"
 #include "services/core/secret_file.h"
 #include "services/core/server_parts.h"
@@ -31,7 +32,7 @@ static sdb_status generate_key(struct key_text *out_key)
 
     if (RAND_bytes(random, sizeof random) != 1)
         return FAIL(SDB_IO, "OpenSSL cannot generate random bytes");
-    sdb__sigv4_hex(random, out_key->bytes);
+    hex_encode(random, SHA256_SIZE, out_key->bytes);
     out_key->size = SIGV4_HEX_SIZE - 1;
     OPENSSL_cleanse(random, sizeof random);
     return SDB_OK;
@@ -107,7 +108,7 @@ sdb_status sdb__s3api_load_key(const struct s3_service *service, const char *acc
     TRY(sdb_keyspace_open(service->server->db, TOKEN_KEYSPACE, SDB_KEYSPACE_MUST_EXIST, &tokens));
     TRY(sdb__token_load(tokens, access_key, &record));
     *out_credential = (struct credential){record.info.role, strtoull(access_key, NULL, 16)};
-    sdb__sigv4_hex(record.hash, hash);
+    hex_encode(record.hash, SHA256_SIZE, hash);
     memcpy(signer.key, service->master_key, sizeof signer.key);
     sdb__sigv4_sign_next(&signer, hash);
     memcpy(out_secret, signer.signature, SIGV4_HEX_SIZE);

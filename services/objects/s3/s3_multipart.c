@@ -8,6 +8,7 @@
  */
 #include <inttypes.h>
 
+#include "engine/text/ascii_text.h"
 #include "services/objects/s3/s3_api.h"
 
 /* Opens the upload as r->reader, and puts its id in r->name. */
@@ -133,8 +134,8 @@ static sdb_status prepare_part_copy(struct s3api_request *r)
     TRY(sdb__s3api_open_source(r, 0, &source));
     r->length = sdb_object_info(r->reader)->size;
     if (range) {
-        at = at && sdb__s3_parse_number(&at, &r->offset) ? s3_after(at, "-") : NULL;
-        if (!at || !sdb__s3_parse_number(&at, &last) || *at || last < r->offset ||
+        at = at && ascii_read_number(&at, &r->offset) ? s3_after(at, "-") : NULL;
+        if (!at || !ascii_read_number(&at, &last) || *at || last < r->offset ||
             last >= r->length)
             return S3_BAD_ARGUMENT(r, "x-amz-copy-source-range must be bytes=FIRST-LAST, within "
                                       "the source's %" PRIu64 " bytes", r->length);

@@ -3,6 +3,7 @@
 #include <inttypes.h>
 
 #include "engine/net/http_writer.h"
+#include "engine/text/ascii_text.h"
 #include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
@@ -93,11 +94,11 @@ static sdb_status select_range(struct s3api_request *r, const sdb_object *object
     const char *text = s3_after(s3_header(r, "range"), "bytes=");
     const char *validator = s3_header(r, "if-range");
     uint64_t first = 0, last = UINT64_MAX;
-    const bool has_first = text && sdb__s3_parse_number(&text, &first);
+    const bool has_first = text && ascii_read_number(&text, &first);
 
     r->length = object->size;
     text = s3_after(text, "-");
-    if (!text || (!sdb__s3_parse_number(&text, &last) && !has_first) || *text || last < first)
+    if (!text || (!ascii_read_number(&text, &last) && !has_first) || *text || last < first)
         return SDB_OK;
     if (validator && !has_etag(validator, object->etag) &&
         seconds_of(validator) != object->modified_ms / 1000)
@@ -352,7 +353,7 @@ static sdb_status delete_listed(struct s3api_request *r, const struct xml_node *
     if (code) {
         char message[256];
 
-        sdb__s3_copy_printable(message, sizeof message, sdb_errmsg());
+        ascii_copy_printable(message, sizeof message, sdb_errmsg());
         sdb__s3api_xml_string(&r->out, "Code", code);
         sdb__s3api_xml_string(&r->out, "Message", message);
     } else if (result.is_delete_marker) {

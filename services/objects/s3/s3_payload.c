@@ -10,6 +10,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
+#include "engine/text/hex.h"
 #include "services/objects/s3/s3_api.h"
 
 enum { MAX_TRAILER_LINES = 8, MAX_SIZE_DIGITS = 15 };
@@ -213,7 +214,7 @@ sdb_status sdb__s3api_payload_verify(struct s3api_request *r, const uint8_t md5[
         char hex[SIGV4_HEX_SIZE];
 
         TRY(sdb__s3api_checksum_digest(&p->sha256, digest));
-        sdb__sigv4_hex(digest, hex);
+        hex_encode(digest, SHA256_SIZE, hex);
         if (ascii_casecmp(hex, p->declared_sha256) != 0)
             return S3_FAIL(r, 400, "XAmzContentSHA256Mismatch", "the body's SHA-256 is %s", hex);
     }

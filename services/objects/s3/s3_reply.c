@@ -3,6 +3,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine/text/ascii_text.h"
 #include "services/core/api.h"
 #include "services/core/leadership.h"
 #include "services/core/log.h"
@@ -68,13 +69,13 @@ static void write_error(struct s3api_request *r, sdb_status status, const char *
 {
     char text[512];
 
-    sdb__s3_copy_printable(text, sizeof text, status == SDB_NOMEM ? "out of memory" : sdb_errmsg());
+    ascii_copy_printable(text, sizeof text, status == SDB_NOMEM ? "out of memory" : sdb_errmsg());
     if (status != SDB_INVALID || !r->error_code) classify(r, status);
     writer_done(&r->out);
     write_text(&r->out, XML_DECLARATION "<Error>");
     sdb__s3api_xml_string(&r->out, "Code", r->error_code);
     sdb__s3api_xml_string(&r->out, "Message", text);
-    sdb__s3_copy_printable(text, sizeof text, r->http->path);
+    ascii_copy_printable(text, sizeof text, r->http->path);
     sdb__s3api_xml_string(&r->out, "Resource", text);
     sdb__s3api_xml_string(&r->out, "RequestId", request_id);
     write_text(&r->out, "</Error>");

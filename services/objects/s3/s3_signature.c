@@ -4,6 +4,8 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
+#include "engine/text/ascii_text.h"
+#include "engine/text/hex.h"
 #include "engine/text/timestamp.h"
 #include "services/objects/s3/s3_api.h"
 
@@ -72,7 +74,7 @@ sdb_status sdb__s3api_parse_signature(struct s3api_request *r)
         credential = s3_query(r, "X-Amz-Credential");
         s->signed_headers = s3_query(r, "X-Amz-SignedHeaders");
         s->claimed = s3_query(r, "X-Amz-Signature");
-        if (!expires || !sdb__s3_parse_number(&expires, &s->expires_s) || *expires ||
+        if (!expires || !ascii_read_number(&expires, &s->expires_s) || *expires ||
             s->expires_s > MAX_EXPIRES_S)
             return malformed(r, "X-Amz-Expires must be at most 604800 seconds");
     } else if (s3_after(header, ALGORITHM " ")) {
@@ -164,7 +166,7 @@ sdb_status sdb__s3api_verify_chunk(struct s3api_request *r, struct s3_checksum *
 
     TRY(sdb__s3api_checksum_digest(hash, digest));
     if (!s->is_verified || MUTANT(s3api_skips_chunk_signature)) return SDB_OK;
-    sdb__sigv4_hex(digest, hex);
+    hex_encode(digest, SHA256_SIZE, hex);
     (void)snprintf(text, sizeof text, ALGORITHM "-%s\n%s\n%s\n%s\n%s%s",
                    is_trailer ? "TRAILER" : "PAYLOAD", s->timestamp, s->result.scope,
                    s->result.signature, is_trailer ? "" : EMPTY_SHA256 "\n", hex);

@@ -4,6 +4,8 @@
 
 #include "engine/base/ascii.h"
 #include "engine/net/url.h"
+#include "engine/text/ascii_text.h"
+#include "engine/text/utf8.h"
 #include "services/objects/s3/s3_api.h"
 
 bool sdb__s3api_is_listed(const char *list, char separator, const char *name)
@@ -20,7 +22,7 @@ bool sdb__s3api_is_listed(const char *list, char separator, const char *name)
 sdb_status sdb__s3api_number(struct s3api_request *r, const char *name, const char *text,
                              uint64_t min, uint64_t max, uint64_t *out_number)
 {
-    if (!text || (sdb__s3_parse_number(&text, out_number) && !*text && *out_number >= min &&
+    if (!text || (ascii_read_number(&text, out_number) && !*text && *out_number >= min &&
                   *out_number <= max))
         return SDB_OK;
     return S3_BAD_ARGUMENT(r, "%s must be an integer from %" PRIu64 " to %" PRIu64, name, min, max);
@@ -33,7 +35,7 @@ sdb_status sdb__s3api_decode(struct s3api_request *r, const char *text, size_t s
 
     if (!decoded) return SDB_NOMEM;
     if (sdb__url_decode(text, size, is_form, decoded, &size) != SDB_OK ||
-        strlen(decoded) != size || !sdb__text_is_utf8(decoded, size))
+        strlen(decoded) != size || !utf8_is_valid(decoded, size))
         return S3_FAIL(r, 400, "InvalidURI", "names must be percent-encoded UTF-8 without NUL");
     *out_text = decoded;
     return SDB_OK;

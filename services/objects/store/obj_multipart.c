@@ -2,7 +2,7 @@
 /* obj_multipart.c: multipart uploads. Each part is a blob, and completion only lists them. */
 #include <inttypes.h>
 
-#include "engine/base/ascii.h"
+#include "engine/text/hex.h"
 #include "services/objects/store/obj_blob.h"
 
 /* The arguments of the functions in this file; each uses some. */
@@ -198,8 +198,7 @@ static bool has_same_parts(const struct upload_call *call, const struct obj_reco
 
         if (!hex) return true;
         if (strspn(hex, "0123456789abcdef") != DIGITS || hex[DIGITS]) return false;
-        for (; *hex; hex += 2)
-            *next++ = (uint8_t)(ascii_hex_value(hex[0]) * 16 + ascii_hex_value(hex[1]));
+        next += hex_decode(hex, DIGITS, next);
     }
     sdb__md5(digests, call->count * MD5_SIZE, "", 0, md5);
     return memcmp(md5, record->md5, MD5_SIZE) == 0;

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "engine/base/clock.h"
+#include "engine/text/hex.h"
 #include "services/objects/store/obj_store.h"
 
 enum { FLAG_MARKER = 1, FLAG_NULL = 2, FLAG_INLINE = 4, FLAG_UPLOAD = 8 };
@@ -145,7 +146,7 @@ void sdb__obj_result(const struct obj_record *record, sdb_object_result *out_res
                                       record->is_marker};
     if (!record->is_null)
         (void)snprintf(out_result->version, SDB_OBJECT_ID_SIZE, "%016" PRIx64, record->sequence);
-    if (!record->is_marker) sdb__obj_hex(record->md5, out_result->etag);
+    if (!record->is_marker) hex_encode(record->md5, sizeof record->md5, out_result->etag);
     if (record->parts)
         (void)snprintf(out_result->etag + DIGITS, SDB_OBJECT_ID_SIZE - DIGITS, "-%u",
                        (uint16_t)record->parts);

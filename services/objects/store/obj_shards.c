@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "engine/base/mutant.h"
+#include "engine/text/hex.h"
 
 static unsigned data_shards(const struct obj_blob *blob)
 {
@@ -29,7 +30,7 @@ static bool call_drive(struct obj_shards *shards, unsigned shard, struct drive_r
     enum { DIGITS = 2 * OBJ_ID_BYTES };
     char name[DIGITS + 16];
 
-    sdb__obj_hex(shards->blob.id.bytes, name);
+    hex_encode(shards->blob.id.bytes, sizeof shards->blob.id.bytes, name);
     /* If two drives are names of one folder, a move between them must not remove its own result. */
     (void)snprintf(name + DIGITS, sizeof name - DIGITS, ".%u%03u", shard,
                    shards->blob.drives[shard]);

@@ -145,15 +145,6 @@ struct obj_id sdb__obj_new_id(uint64_t now_ms)
     return id;
 }
 
-void sdb__obj_hex(const uint8_t bytes[16], char *out_text)
-{
-    for (size_t i = 0; i < 16; i++) {
-        *out_text++ = "0123456789abcdef"[bytes[i] >> 4];
-        *out_text++ = "0123456789abcdef"[bytes[i] & 15];
-    }
-    *out_text = 0;
-}
-
 sdb_status sdb__obj_check_task(const sdb_db *db, const sdb_objects_task *task)
 {
     if (db && task && task->size >= sizeof *task) return SDB_OK;

@@ -157,7 +157,6 @@ sdb_status sdb__obj_guard_prefix(struct obj_store *store, sdb_slice prefix);
 sdb_status sdb__obj_copy_options(const void *given, void *out_options, size_t size);
 sdb_status sdb__obj_check_storage(sdb_storage_class storage);
 struct obj_id sdb__obj_new_id(uint64_t now_ms);
-void sdb__obj_hex(const uint8_t bytes[16], char *out_text);
 
 /* ---- obj_record.c ------------------------------------------------------------------------- */
 

@@ -11,6 +11,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 #include "engine/text/json_fields.h"
 
 enum { LENGTH_DIGITS_MAX = 18 };
@@ -126,10 +127,9 @@ static uint8_t read_escape(struct input *line)
     const uint8_t *at = line->data + line->at;
     const char *letter = memchr(letters, at[0], sizeof letters - 1);
 
-    if (at[0] == 'x' && line->size - line->at > 2 && ascii_is_xdigit(at[1]) &&
-        ascii_is_xdigit(at[2])) {
+    if (at[0] == 'x' && line->size - line->at > 2 && hex_byte(at + 1) >= 0) {
         line->at += 3;
-        return (uint8_t)(ascii_hex_value(at[1]) * 16 + ascii_hex_value(at[2]));
+        return (uint8_t)hex_byte(at + 1);
     }
     line->at++;
     return letter ? (uint8_t)bytes[letter - letters] : at[0];

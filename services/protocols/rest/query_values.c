@@ -5,39 +5,23 @@
 #include <inttypes.h>
 #include <sdb/cypher.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
+#include "engine/text/base64.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 
 #define MAX_SAFE_INTEGER ((INT64_C(1) << 53) - 1)
 
-static int base64_digit(uint8_t c)
-{
-    if (ascii_is_upper(c)) return c - 'A';
-    if (ascii_is_lower(c)) return c - 'a' + 26;
-    if (ascii_is_digit(c)) return c - '0' + 52;
-    return c == '+' ? 62 : c == '/' ? 63 : -1;
-}
-
-/* Padding is optional. OpenSSL's decoder is not used, because it accepts '=' anywhere. */
+/* Padding is optional. */
 sdb_status sdb__query_decode_base64(sdb_slice text, struct arena *arena, sdb_slice *out_bytes)
 {
-    const uint8_t *digits = text.data;
     uint8_t *bytes = sdb__arena_alloc(arena, text.size + 1);
-    size_t count = text.size, size = 0;
-    uint32_t bits = 0;
+    size_t size = 0;
 
     if (!bytes) return SDB_NOMEM;
-    while (text.size % 4 == 0 && count && count + 2 > text.size && digits[count - 1] == '=')
-        count--;
-    for (size_t i = 0; i < count; i++) {
-        const int digit = base64_digit(digits[i]);
-
-        if (digit < 0 || count % 4 == 1) return FAIL(SDB_INVALID, "malformed base64");
-        bits = bits << 6 | (uint32_t)digit;
-        if (i % 4) bytes[size++] = (uint8_t)(bits >> (6 - i % 4 * 2));
-    }
+    if (!sdb__base64_read(text.data, text.size, BASE64_STANDARD | BASE64_PADDING, bytes, &size))
+        return FAIL(SDB_INVALID, "malformed base64");
     *out_bytes = (sdb_slice){bytes, size};
     return SDB_OK;
 }
@@ -136,7 +120,7 @@ void sdb__query_value_write(struct text_writer *out, sdb_stmt *stmt, unsigned co
     } else if (cypher_type >= SDB_CYPHER_LIST) {
         out->failed |= !bytes.size; /* JSON is never empty, so there was no memory for it */
         sdb__write_bytes(out, bytes.data, bytes.size);
-    } else if (type == SDB_TEXT && sdb__text_is_utf8(bytes.data, bytes.size)) {
+    } else if (type == SDB_TEXT && utf8_is_valid(bytes.data, bytes.size)) {
         sdb__write_string(out, bytes.data, bytes.size);
     } else {
         write_text(out, type == SDB_TEXT ? "{\"text_base64\":" : "{\"base64\":");

@@ -5,6 +5,7 @@
 
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/core/api_job.h"
 #include "services/protocols/rest/rest.h"
 
@@ -34,7 +35,7 @@ static sdb_status check_name(const struct api_job *job, int capture)
 {
     const sdb_slice name = job->request->captures[capture];
 
-    if (strlen(name.data) == name.size && sdb__text_is_utf8(name.data, name.size)) return SDB_OK;
+    if (strlen(name.data) == name.size && utf8_is_valid(name.data, name.size)) return SDB_OK;
     return FAIL(SDB_INVALID, "a name must be UTF-8 without NUL characters");
 }
 

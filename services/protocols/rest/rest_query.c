@@ -11,6 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/core/api_job.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/protocols/rest/rest.h"
@@ -407,7 +408,7 @@ static sdb_status read_request(struct api_job *job)
     if (!query->is_cypher && is_plain_sql(job)) {
         query->text = http->body_size ? http->body : "";
         if (strlen(query->text) == http->body_size &&
-            sdb__text_is_utf8(http->body, http->body_size))
+            utf8_is_valid(http->body, http->body_size))
             return SDB_OK;
         return FAIL(SDB_INVALID, "the SQL must be UTF-8 without NUL characters");
     }

@@ -2,10 +2,11 @@
 /* crdt_json.c: CRDT updates from JSON, and CRDT values as JSON. A map's field is "NAME:TYPE". */
 #include <stdio.h>
 
-#include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "engine/cluster/crdt/crdt_operator.h"
+#include "engine/text/hex.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/protocols/rest/query_values.h"
 #include "services/replication/crdt/crdt_service.h"
 
@@ -92,17 +93,11 @@ static sdb_status read_value(struct json json, struct arena *arena, sdb_slice *o
 
 sdb_status sdb__crdt_json_read_version(sdb_slice text, struct arena *arena, sdb_slice *out_version)
 {
-    const char *digits = text.data;
     uint8_t *bytes = sdb__arena_alloc(arena, text.size / 2 + 1);
     size_t size = 0;
 
     if (!bytes) return SDB_NOMEM;
-    for (; size < text.size / 2; digits += 2) {
-        int high = ascii_hex_value(digits[0]), low = ascii_hex_value(digits[1]);
-
-        if (high < 0 || low < 0) break;
-        bytes[size++] = (uint8_t)(high << 4 | low);
-    }
+    size = hex_decode(text.data, text.size, bytes);
     if (!size || 2 * size != text.size)
         return FAIL(SDB_INVALID, "not a CRDT version: use the \"version\" of a read");
     *out_version = (sdb_slice){bytes, size};
@@ -179,7 +174,7 @@ static sdb_status write_element(void *context, sdb_slice value)
     struct container *container = context;
 
     if (container->count++) write_text(container->out, ",");
-    if (sdb__text_is_utf8(value.data, value.size)) {
+    if (utf8_is_valid(value.data, value.size)) {
         sdb__write_string(container->out, value.data, value.size);
     } else {
         write_text(container->out, "{\"base64\":");
@@ -247,7 +242,7 @@ sdb_status sdb__crdt_json_write(struct text_writer *out, sdb_crdt *crdt)
     TRY(write_value(&(struct container){out, crdt, fields, 0, 0}, type));
     TRY(sdb_crdt_version(crdt, &version));
     write_text(out, ",\"version\":\"");
-    for (size_t i = 0; i < version.size; i++) sdb__write_format(out, "%02x", version.data[i]);
+    sdb__write_hex(out, version.data, version.size);
     write_text(out, "\"}\n");
     sdb_encoded_done(&version);
     return SDB_OK;

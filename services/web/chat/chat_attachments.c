@@ -6,6 +6,7 @@
  * after it, so the right to read the message is the right to read them.
  */
 #include "engine/net/url.h"
+#include "engine/text/utf8.h"
 #include "services/web/chat/chat.h"
 #include "services/web/chat/thumbnail.h"
 #include "services/objects/http/object_transfer.h"
@@ -32,7 +33,7 @@ static sdb_status read_draft(struct chat_call *call, struct chat_draft *out_draf
     TRY(sdb__api_query_bytes(call->request, "name", arena, &out_draft->file_name));
     TRY(sdb__api_query_bytes(call->request, "text", arena, &out_draft->text));
     TRY(sdb__api_query_bytes(call->request, "client_id", arena, &out_draft->client_id));
-    if (!sdb__text_is_utf8(out_draft->text.data, out_draft->text.size))
+    if (!utf8_is_valid(out_draft->text.data, out_draft->text.size))
         return FAIL(SDB_INVALID, "text must be UTF-8");
     if (out_draft->client_id.data)
         TRY(sdb__chat_check_label("client_id", out_draft->client_id, CHAT_CLIENT_ID_MAX));

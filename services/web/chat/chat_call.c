@@ -4,6 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
+#include "engine/text/utf8.h"
 #include "services/web/chat/chat.h"
 #include "services/core/jobs.h"
 #include "services/core/write_batch.h"
@@ -291,7 +292,7 @@ sdb_status sdb__chat_check_label(const char *what, sdb_slice text, size_t max)
 
     for (; size < text.size && bytes[size] >= ' ' && bytes[size] != 0x7f; size++)
         spaces += bytes[size] == ' ';
-    if (size == text.size && spaces < size && size <= max && sdb__text_is_utf8(bytes, size))
+    if (size == text.size && spaces < size && size <= max && utf8_is_valid(bytes, size))
         return SDB_OK;
     return FAIL(SDB_INVALID, "%s must have 1 to %zu bytes of UTF-8 without control characters",
                 what, max);

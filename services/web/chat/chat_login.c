@@ -12,7 +12,8 @@
 #include "engine/base/ascii.h"
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
-#include "engine/remote/s3/sigv4.h"
+#include "engine/base/sha256.h"
+#include "engine/text/hex.h"
 #include "services/web/chat/chat.h"
 
 #define TOKEN_PREFIX "chat_"
@@ -35,9 +36,11 @@ struct credentials {
 
 static struct chat_key key_of_token(const char *token, size_t size)
 {
-    char hash[SIGV4_HEX_SIZE];
+    uint8_t digest[SHA256_SIZE];
+    char hash[2 * sizeof digest + 1];
 
-    sdb__sigv4_hash(token, size, hash);
+    sdb__sha256(token, size, NULL, 0, digest);
+    hex_encode(digest, sizeof digest, hash);
     return KEY_LOGIN(hash);
 }
 
@@ -119,12 +122,12 @@ static sdb_status issue_token(struct chat_call *call, const char *name)
     const struct chat_record login = {.login = {call->account.user.generation},
                                       .text = chat_slice(name)};
     const uint64_t expires_ms = sdb__clock_unix_ms() + call->chat->login_ttl_ms;
-    char token[sizeof TOKEN_PREFIX + SIGV4_HEX_SIZE] = TOKEN_PREFIX;
-    struct chat_key key;
     uint8_t secret[32];
+    char token[sizeof TOKEN_PREFIX + 2 * sizeof secret] = TOKEN_PREFIX;
+    struct chat_key key;
 
     TRY(fill_random(secret, sizeof secret));
-    sdb__sigv4_hex(secret, token + strlen(TOKEN_PREFIX));
+    hex_encode(secret, sizeof secret, token + strlen(TOKEN_PREFIX));
     key = key_of_token(token, strlen(token));
     sdb__write_format(&call->out, "{\"name\":\"%s\",\"token\":\"%s\",\"expires_ms\":%" PRIu64 "}",
                       name, token, expires_ms);

@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/guard/rate.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "services/web/gateway/gateway.h"
 
 enum { PREFIX_BYTES = sizeof GATEWAY_KEY_PREFIX - 1, KEY_TEXT = PREFIX_BYTES + SDB_TOKEN_TEXT };
@@ -45,7 +46,7 @@ static sdb_status check_scopes(struct gateway_call *call, struct json granted)
 
 static sdb_status read_consumer(struct gateway_call *call, struct json object, const char *name)
 {
-    const struct json_field field = {name, sdb__jwt_member(object, name)};
+    const struct json_field field = {name, json_member(object, name)};
 
     /* Some issuers write a numeric user id as "sub". */
     if (field.value.from && ascii_is_digit(*field.value.from))
@@ -72,12 +73,12 @@ static sdb_status check_key_record(struct gateway_call *call, const char *token,
 
     TRY(sdb__gateway_key_info(record, &info));
     TRY(sdb__token_hash(call->gateway->hasher, token, hash));
-    TRY(sdb__field_number(&(struct json_field){"expires_ms", sdb__jwt_member(info, "expires_ms")},
+    TRY(sdb__field_number(&(struct json_field){"expires_ms", json_member(info, "expires_ms")},
                           0, INT64_MAX, &expires_ms));
     if (CRYPTO_memcmp(hash, record.data, sizeof hash) != 0 || unix_ms(call) >= expires_ms)
         return FAIL(SDB_DENIED, INVALID_KEY);
     TRY(read_consumer(call, info, "consumer"));
-    return check_scopes(call, sdb__jwt_member(info, "scopes"));
+    return check_scopes(call, json_member(info, "scopes"));
 }
 
 /* Keys are read on each request, so a revocation has no cache to invalidate. */
@@ -107,8 +108,8 @@ static sdb_status check_jwt(struct gateway_call *call, const char *token)
     call->credential = token;
     TRY(sdb__jwt_verify(&call->route->rules.jwt, token, unix_ms(call), &call->arena, claims));
     TRY(read_consumer(call, *claims, "sub"));
-    scopes = sdb__jwt_member(*claims, "scope");
-    return check_scopes(call, scopes.from ? scopes : sdb__jwt_member(*claims, "scp"));
+    scopes = json_member(*claims, "scope");
+    return check_scopes(call, scopes.from ? scopes : json_member(*claims, "scp"));
 }
 
 /* Of a repeated header, the back end might read another value than the verified one. */

@@ -4,17 +4,17 @@
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/text/percent.h"
 #include "services/web/gateway/gateway_rules.h"
 
 /* Reads a byte or an escape. Returns -1 for a malformed escape. */
 static int next_byte(const char **at, const char *end)
 {
-    const char *text = (*at)++;
+    size_t used = 0;
+    const int byte = percent_next(*at, (size_t)(end - *at), &used, false);
 
-    if (*text != '%') return (uint8_t)*text;
-    if (end - text < 3 || !ascii_is_xdigit(text[1]) || !ascii_is_xdigit(text[2])) return -1;
-    *at += 2;
-    return ascii_hex_value(text[1]) * 16 + ascii_hex_value(text[2]);
+    *at += used;
+    return byte;
 }
 
 static sdb_status normalize_segment(const char **at, const char *end, char *to)

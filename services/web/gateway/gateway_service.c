@@ -5,6 +5,7 @@
 
 #include "engine/base/clock.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/core/log.h"
 #include "services/core/settings.h"
 #include "services/web/gateway/gateway.h"
@@ -175,10 +176,10 @@ static sdb_status refuse_pool_user(void *context, const char *name, sdb_slice de
     bool is_used;
 
     TRY(sdb__fields_parse(definition.data, definition.size, &route));
-    is_used = sdb__jwt_lists(sdb__jwt_member(route, "pool"), pool);
-    services.of = sdb__jwt_member(sdb__jwt_member(route, "graphql"), "services");
+    is_used = sdb__jwt_lists(json_member(route, "pool"), pool);
+    services.of = json_member(json_member(route, "graphql"), "services");
     while (services.of.from && *services.of.from == '[' && sdb__json_next(&services))
-        is_used |= sdb__jwt_lists(sdb__jwt_member(services.value, "pool"), pool);
+        is_used |= sdb__jwt_lists(json_member(services.value, "pool"), pool);
     if (!is_used) return SDB_OK;
     return FAIL(SDB_CONSTRAINT, "the gateway route %s uses the pool %s", name, pool);
 }

@@ -2,6 +2,7 @@
 /* gateway_transform.c: expands templates, rewrites the target, and edits JSON bodies. */
 #include "engine/base/status.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "services/web/gateway/gateway_rules.h"
 
 enum { MAX_EXPANDED = 16 * 1024, MAX_TRANSFORMED = 4 * GATEWAY_MAX_BUFFERED };
@@ -32,7 +33,7 @@ static sdb_status find_variable(const struct gateway_values *values, const char 
     } else if (strcmp(name, "consumer") == 0 && values->rules->has_auth) {
         *out_text = values->consumer;
     } else if (strncmp(name, "claim.", 6) == 0 && values->rules->jwt.key_count) {
-        const struct json_field claim = {name, sdb__jwt_member(values->claims, name + 6)};
+        const struct json_field claim = {name, json_member(values->claims, name + 6)};
 
         if (claim.value.from && *claim.value.from == '"')
             return sdb__field_text(&claim, values->arena, out_text);

@@ -48,8 +48,6 @@ void sdb__jwt_policy_done(struct jwt_policy *policy);
 sdb_status sdb__jwt_verify(const struct jwt_policy *policy, const char *token, uint64_t now_ms,
                            struct arena *arena, struct json *out_claims);
 
-/* The last member of this name. `from` is NULL if there is none, or if `object` is no object. */
-struct json sdb__jwt_member(struct json object, const char *name);
 /* True if the value is this string, or an array that contains it. */
 bool sdb__jwt_lists(struct json value, const char *text);
 /* Decodes canonical base64url without padding. Fails with SDB_INVALID. */

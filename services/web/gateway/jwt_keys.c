@@ -6,6 +6,7 @@
 #include <openssl/pem.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/web/gateway/jwt.h"
 
 enum { MIN_RSA_BITS = 2048, MAX_RSA_BITS = 8192, MAX_COORDINATE_BYTES = 66 };
@@ -30,7 +31,7 @@ static const struct jwt_algorithm algorithms[] = {
 static sdb_status read_text(struct json key, const char *name, struct arena *arena,
                             const char **out_text)
 {
-    return sdb__field_text(&(struct json_field){name, sdb__jwt_member(key, name)}, arena, out_text);
+    return sdb__field_text(&(struct json_field){name, json_member(key, name)}, arena, out_text);
 }
 
 static sdb_status read_bytes(struct json key, const char *name, struct arena *arena,
@@ -96,13 +97,13 @@ static EVP_PKEY *ec_key(const char *curve, sdb_slice x, sdb_slice y)
 
 static sdb_status read_jwk(struct json jwk, struct arena *arena, struct jwt_key *key)
 {
-    const struct json use = sdb__jwt_member(jwk, "use"), uses = sdb__jwt_member(jwk, "key_ops");
+    const struct json use = json_member(jwk, "use"), uses = json_member(jwk, "key_ops");
     const char *type = "", *curve = "";
     sdb_slice first, second;
 
     TRY(read_text(jwk, "kty", arena, &type));
     TRY(read_text(jwk, "crv", arena, &curve));
-    if (sdb__jwt_member(jwk, "d").from)
+    if (json_member(jwk, "d").from)
         return FAIL(SDB_INVALID, "this is a private key; give only its public part");
     if ((use.from && !sdb__jwt_lists(use, "sig")) || (uses.from && !sdb__jwt_lists(uses, "verify")))
         return FAIL(SDB_INVALID, "\"use\" or \"key_ops\" does not allow verification");
@@ -186,7 +187,7 @@ static sdb_status read_key(struct json object, struct arena *arena, struct jwt_k
 {
     const char *name = NULL;
 
-    TRY((sdb__jwt_member(object, "kty").from ? read_jwk : read_plain_key)(object, arena, key));
+    TRY((json_member(object, "kty").from ? read_jwk : read_plain_key)(object, arena, key));
     TRY(read_text(object, "kid", arena, &key->id));
     TRY(read_text(object, "alg", arena, &name));
     for (size_t i = 0; !key->algorithm && i < sizeof algorithms / sizeof *algorithms; i++)

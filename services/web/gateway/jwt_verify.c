@@ -9,17 +9,9 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/base64.h"
+#include "engine/text/json_fields.h"
 #include "services/web/gateway/jwt.h"
-
-struct json sdb__jwt_member(struct json object, const char *name)
-{
-    struct json_steps steps = {.of = object};
-    struct json found = {NULL, NULL};
-
-    while (object.from && *object.from == '{' && sdb__json_next(&steps))
-        if (sdb__json_is_key(steps.key, name, strlen(name))) found = steps.value;
-    return found;
-}
 
 static bool is_string(struct json value, const char *text)
 {
@@ -37,26 +29,14 @@ bool sdb__jwt_lists(struct json value, const char *text)
 
 sdb_status sdb__jwt_decode(const char *text, size_t size, struct arena *arena, sdb_slice *out_bytes)
 {
-    static const char digits[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
     uint8_t *bytes = sdb__arena_alloc(arena, size + 1);
-    unsigned pending = 0, bits = 0;
-    size_t length = 0;
 
     if (!bytes) return SDB_NOMEM;
-    for (size_t i = 0; i < size; i++) {
-        const char *digit = memchr(digits, text[i], sizeof digits - 1);
-
-        if (!digit) return FAIL(SDB_INVALID, "invalid base64url");
-        pending = pending << 6 | (unsigned)(digit - digits);
-        bits += 6;
-        if (bits < 8) continue;
-        bits -= 8;
-        bytes[length++] = (uint8_t)(pending >> bits);
-        pending &= (1u << bits) - 1;
-    }
-    bytes[length] = '\0';
-    *out_bytes = (sdb_slice){bytes, length};
-    return pending || bits == 6 ? FAIL(SDB_INVALID, "invalid base64url") : SDB_OK;
+    if (!sdb__base64_read(text, size, BASE64_URL | BASE64_CANONICAL, bytes, &size))
+        return FAIL(SDB_INVALID, "invalid base64url");
+    bytes[size] = '\0';
+    *out_bytes = (sdb_slice){bytes, size};
+    return SDB_OK;
 }
 
 /* ---- signatures --------------------------------------------------------------------------- */
@@ -119,10 +99,10 @@ static bool verify(const struct jwt_key *key, sdb_slice input, sdb_slice signatu
 static sdb_status check_signature(const struct jwt_policy *policy, struct json header,
                                   sdb_slice input, sdb_slice signature)
 {
-    const struct json name = sdb__jwt_member(header, "alg"), id = sdb__jwt_member(header, "kid");
+    const struct json name = json_member(header, "alg"), id = json_member(header, "kid");
     bool has_key = false;
 
-    if (sdb__jwt_member(header, "crit").from)
+    if (json_member(header, "crit").from)
         return FAIL(SDB_DENIED, "the token has a critical extension, and none is supported");
     for (const struct jwt_key *key = policy->keys; key < policy->keys + policy->key_count; key++) {
         if (!is_string(name, key->algorithm->name)) continue;
@@ -140,7 +120,7 @@ static sdb_status check_signature(const struct jwt_policy *policy, struct json h
 /* An absent claim leaves the output unchanged. */
 static sdb_status read_time(struct json claims, const char *name, double *out_ms)
 {
-    const struct json value = sdb__jwt_member(claims, name);
+    const struct json value = json_member(claims, name);
 
     if (!value.from) return SDB_OK;
     if (*value.from != '-' && !ascii_is_digit(*value.from))
@@ -151,18 +131,18 @@ static sdb_status read_time(struct json claims, const char *name, double *out_ms
 
 static sdb_status check_claims(const struct jwt_policy *policy, struct json claims, double now_ms)
 {
-    const struct json audience = sdb__jwt_member(claims, "aud");
+    const struct json audience = json_member(claims, "aud");
     const double leeway_ms = (double)policy->leeway_ms;
     double start_ms = now_ms, end_ms = now_ms + 1;
 
-    if (policy->requires_expiry && !sdb__jwt_member(claims, "exp").from)
+    if (policy->requires_expiry && !json_member(claims, "exp").from)
         return FAIL(SDB_DENIED, "the token has no exp claim");
     TRY(read_time(claims, "nbf", &start_ms));
     TRY(read_time(claims, "exp", &end_ms));
     if (now_ms >= end_ms + leeway_ms && !MUTANT(gateway_accepts_expired_jwt))
         return FAIL(SDB_DENIED, "the token has expired");
     if (now_ms < start_ms - leeway_ms) return FAIL(SDB_DENIED, "the token is not valid yet");
-    if (policy->issuer && !is_string(sdb__jwt_member(claims, "iss"), policy->issuer))
+    if (policy->issuer && !is_string(json_member(claims, "iss"), policy->issuer))
         return FAIL(SDB_DENIED, "the token has the wrong issuer");
     if (!policy->audience && audience.from)
         return FAIL(SDB_DENIED, "the token has an audience, and the route has none");

@@ -44,12 +44,7 @@ sdb_status sdb__crawl_check_folder(const char *allowed, struct arena *arena, con
 
 void sdb__crawl_escape_path(const char *path, struct text_writer *out)
 {
-    for (; *path; path++) {
-        if (ascii_is_alnum(*path) || strchr("/-._~!$&'()*+,;=:@[]", *path))
-            sdb__write_bytes(out, path, 1);
-        else
-            sdb__write_format(out, "%%%02X", (uint8_t)*path);
-    }
+    sdb__write_percent(out, path, strlen(path), "/-._~!$&'()*+,;=:@[]");
 }
 
 static enum page_format format_of_name(const char *path)

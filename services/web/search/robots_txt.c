@@ -4,22 +4,24 @@
 
 #include <math.h>
 
+#include "engine/text/percent.h"
+
 void sdb__robots_normalize(sdb_slice text, struct text_writer *out)
 {
     const uint8_t *at = text.data;
 
     for (size_t i = 0; i < text.size; i++) {
+        const int escaped = percent_escape_at(at + i, text.size - i);
         uint8_t c = at[i];
         bool is_plain = c > ' ' && c < 0x7f && !strchr("%\"<>`{}^|", c);
 
-        if (c == '%' && i + 2 < text.size && ascii_is_xdigit(at[i + 1]) &&
-            ascii_is_xdigit(at[i + 2])) {
-            c = (uint8_t)(ascii_hex_value(at[i + 1]) * 16 + ascii_hex_value(at[i + 2]));
+        if (escaped >= 0) {
+            c = (uint8_t)escaped;
             is_plain = ascii_is_alnum(c) || (c && strchr("-._~", c));
             i += 2;
         }
         if (is_plain) sdb__write_bytes(out, &c, 1);
-        else sdb__write_format(out, "%%%02X", c);
+        else sdb__write_percent(out, &c, 1, "");
     }
 }
 

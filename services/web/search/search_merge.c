@@ -10,6 +10,7 @@
 #include <math.h>
 #include <stdio.h>
 
+#include "engine/text/json_fields.h"
 #include "services/web/search/search_query.h"
 
 struct merger {
@@ -23,20 +24,6 @@ struct merger {
 };
 
 static bool starts_with(struct json value, uint8_t c) { return value.from && *value.from == c; }
-
-static struct json find_member(struct json object, sdb_slice name)
-{
-    struct json_steps steps = {.of = object};
-
-    while (starts_with(object, '{') && sdb__json_next(&steps))
-        if (sdb__json_is_key(steps.key, name.data, name.size)) return steps.value;
-    return (struct json){0};
-}
-
-static struct json member(struct json object, const char *name)
-{
-    return find_member(object, text_slice(name));
-}
 
 static uint64_t count_of(struct json value)
 {
@@ -57,13 +44,14 @@ static sdb_status merge_counts(struct merger *m, const sdb_slice *facet, struct 
 {
     sdb__tally_done(&m->tally);
     for (size_t i = 0; i < m->count; i++) {
-        struct json_steps steps = {.of = member(m->replies[i], facet ? "facets" : "suggestions")};
+        const char *list = facet ? "facets" : "suggestions";
+        struct json_steps steps = {.of = json_member(m->replies[i], list)};
         sdb_slice value;
 
-        if (facet) steps.of = find_member(steps.of, *facet);
+        if (facet) steps.of = sdb__json_member(steps.of, *facet);
         while (starts_with(steps.of, '[') && sdb__json_next(&steps)) {
-            TRY(string_of(m, member(steps.value, "value"), &value));
-            TRY(sdb__tally_add(&m->tally, value, count_of(member(steps.value, "count")), 0));
+            TRY(string_of(m, json_member(steps.value, "value"), &value));
+            TRY(sdb__tally_add(&m->tally, value, count_of(json_member(steps.value, "count")), 0));
         }
     }
     sdb__tally_write(&m->tally, facet ? m->parameters->facet_limit : m->parameters->limit, out);
@@ -77,16 +65,16 @@ static sdb_status choose_spelling(struct merger *m, struct text_writer *out)
     sdb_slice spelling;
 
     for (size_t i = 0; i < m->count; i++) {
-        const uint64_t total = count_of(member(m->replies[i], "total"));
+        const uint64_t total = count_of(json_member(m->replies[i], "total"));
 
-        TRY(string_of(m, member(m->replies[i], "corrected"), &spelling));
+        TRY(string_of(m, json_member(m->replies[i], "corrected"), &spelling));
         if (total) TRY(sdb__tally_add(&m->tally, spelling, total, 0));
     }
     sdb__tally_sort(&m->tally);
     for (size_t i = 0; i < m->tally.count; i++)
         if (!i || !m->tally.items[i]->text.size) best = m->tally.items[i];
     for (size_t i = 0; i < m->count; i++) {
-        TRY(string_of(m, member(m->replies[i], "corrected"), &spelling));
+        TRY(string_of(m, json_member(m->replies[i], "corrected"), &spelling));
         if (!slices_equal(spelling, best->text)) m->replies[i].from = NULL;
     }
     sdb__write_format(out, "\"total\":%" PRIu64, best->count);
@@ -102,10 +90,10 @@ static sdb_status add_hit(struct merger *m, struct json json)
     double number;
     sdb_slice id;
 
-    TRY(string_of(m, member(json, "id"), &id));
+    TRY(string_of(m, json_member(json, "id"), &id));
     hit.rowid = rowid_of(id);
-    if (sdb__site_number(json_slice(member(json, "score")), &number)) hit.score = number;
-    if (sdb__site_number(json_slice(member(json, "sort")), &number))
+    if (sdb__site_number(json_slice(json_member(json, "score")), &number)) hit.score = number;
+    if (sdb__site_number(json_slice(json_member(json, "sort")), &number))
         hit.key = m->parameters->is_descending ? number : -number;
     TRY(sdb__mem_reserve(m->arena.allocator, &m->hits, &m->hit_capacity, m->hit_count + 1,
                          sizeof hit));
@@ -119,7 +107,7 @@ static sdb_status merge_results(struct merger *m, struct text_writer *out)
 
     TRY(choose_spelling(m, out));
     for (size_t i = 0; i < m->count; i++) {
-        struct json_steps steps = {.of = member(m->replies[i], "hits")};
+        struct json_steps steps = {.of = json_member(m->replies[i], "hits")};
 
         while (steps.of.from && sdb__json_next(&steps)) TRY(add_hit(m, steps.value));
     }
@@ -148,8 +136,8 @@ static struct json parse_reply(struct merger *m, struct node_reply *reply, const
 
     if (*reply->error) return json;
     if (sdb__fields_parse(body.data, body.size, &json) != SDB_OK) json.from = NULL;
-    if (starts_with(member(json, list), '[')) return json;
-    if (string_of(m, member(json, "error"), &error) != SDB_OK || !*(const char *)error.data)
+    if (starts_with(json_member(json, list), '[')) return json;
+    if (string_of(m, json_member(json, "error"), &error) != SDB_OK || !*(const char *)error.data)
         error = text_slice("the reply is not a search result");
     (void)snprintf(reply->error, sizeof reply->error, "%s", (const char *)error.data);
     return (struct json){0};

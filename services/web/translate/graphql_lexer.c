@@ -5,6 +5,7 @@
  * Comments are dropped and block strings become ordinary strings. A service with an older lexer
  * therefore cannot find fields in what the gateway took for text.
  */
+#include "engine/text/utf8.h"
 #include "services/web/translate/graphql.h"
 
 #define BLOCK_QUOTE "\"\"\""
@@ -137,7 +138,7 @@ sdb_status sdb__gql_tokenize(struct gql_document *document, sdb_slice source)
     struct gql_token *token = sdb__arena_alloc(document->arena, sizeof *token);
 
     if (!token) return SDB_NOMEM;
-    if (!sdb__text_is_utf8(at, source.size)) return FAIL(SDB_INVALID, "the query is not UTF-8");
+    if (!utf8_is_valid(at, source.size)) return FAIL(SDB_INVALID, "the query is not UTF-8");
     *token = (struct gql_token){.line = 1, .column = 1};
     document->mistake = token;
     do {

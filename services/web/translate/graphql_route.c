@@ -8,6 +8,7 @@
  */
 #include "engine/base/mutant.h"
 #include "engine/net/url.h"
+#include "engine/text/json_fields.h"
 #include "services/web/balancer/config_store.h"
 #include "services/web/balancer/proxy.h"
 #include "services/web/translate/graphql.h"
@@ -206,7 +207,7 @@ static void fail_fetch(struct fetch *fetch, int status, const char *code, const 
 
 static int64_t integer_member(struct json object, const char *name)
 {
-    const struct json value = json_member_named(object, name);
+    const struct json value = json_member(object, name);
     int64_t number;
 
     return sdb__fields_decode_integer(value.from, json_size(value), &number) ? number : 0;
@@ -270,7 +271,7 @@ static sdb_status merge_schemas(struct graphql_call *call, struct gql_schema **o
 
     for (const struct fetch *fetch = call->fetches; fetch; fetch = fetch->next) {
         if (!fetch->is_for_schema) continue;
-        schemas[fetch->service] = json_member_named(fetch->data, "__schema");
+        schemas[fetch->service] = json_member(fetch->data, "__schema");
         if (!json_starts(schemas[fetch->service], '{'))
             return FAIL(SDB_PEER, "the service \"%s\" did not send its schema",
                         call->route->services[fetch->service].pool);
@@ -404,8 +405,8 @@ static sdb_status read_answer(struct fetch *fetch, const struct proxy_response *
     if (!body) return SDB_NOMEM;
     copy_response_headers(call, response);
     if (sdb__fields_parse(body, response->body.size, &answer) != SDB_OK) answer.from = NULL;
-    data = json_member_named(answer, "data");
-    if (!copy_errors(fetch, json_member_named(answer, "errors")) && !json_starts(data, '{'))
+    data = json_member(answer, "data");
+    if (!copy_errors(fetch, json_member(answer, "errors")) && !json_starts(data, '{'))
         return FAIL(SDB_PEER, "the service answered with HTTP status %d and no GraphQL response",
                     response->status);
     fetch->data = data;

@@ -8,6 +8,7 @@
  */
 #include <stdlib.h>
 
+#include "engine/text/utf8.h"
 #include "services/web/translate/protobuf.h"
 
 struct occurrence {
@@ -127,7 +128,7 @@ static sdb_status write_scalar(struct decoder *d, const struct pb_field *field,
         field->type ? sdb__pb_field_by_number(field->type, (int32_t)item.value) : NULL;
 
     if (field->kind == PB_STRING) {
-        if (!sdb__text_is_utf8(bytes.data, bytes.size))
+        if (!utf8_is_valid(bytes.data, bytes.size))
             return FAIL(SDB_INVALID, "the string %.*s is not UTF-8", SHOWN(field->name));
         sdb__write_string(d->out, bytes.data, bytes.size);
     } else if (field->kind == PB_BYTES) {
@@ -217,7 +218,7 @@ static bool write_field_mask(struct text_writer *out, struct occurrences paths)
     for (size_t i = 0; i < paths.count; i++) {
         const sdb_slice path = bytes_of(paths.items[i]);
 
-        is_valid &= sdb__text_is_utf8(path.data, path.size);
+        is_valid &= utf8_is_valid(path.data, path.size);
         if (i) write_text(&text, ",");
         for (const char *at = path.data, *end = at + path.size; at < end; at++) {
             char c = *at;

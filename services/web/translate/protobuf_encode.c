@@ -8,6 +8,8 @@
 #include <stdio.h>
 
 #include "engine/base/bytes.h"
+#include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/web/translate/protobuf.h"
 
 enum { MAX_SCANNED = 48 << 20 };
@@ -274,7 +276,7 @@ static sdb_status encode_field_mask(struct encoder *e, struct json value)
 
 static sdb_status encode_any(struct encoder *e, const struct pb_type *any, struct json object)
 {
-    const struct json url = json_member_named(object, "@type");
+    const struct json url = json_member(object, "@type");
     const struct pb_type *type;
     sdb_slice name;
     size_t start;
@@ -289,7 +291,7 @@ static sdb_status encode_any(struct encoder *e, const struct pb_type *any, struc
     if (type->form == PB_FORM_OBJECT) {
         TRY(encode_object(e, type, object, true));
     } else {
-        const struct json value = json_member_named(object, "value");
+        const struct json value = json_member(object, "value");
 
         if (!value.from) return fail_expected("an object with \"value\"", object);
         TRY(encode_message(e, type, value));
@@ -380,7 +382,7 @@ sdb_status sdb__pb_from_parameter(const struct pb_mapping *mapping, const struct
     struct text_writer string = {.allocator = out->allocator};
     sdb_status status = SDB_NOMEM;
 
-    if (!sdb__text_is_utf8(text.data, text.size))
+    if (!utf8_is_valid(text.data, text.size))
         return FAIL(SDB_INVALID, "%.100s: the value is not UTF-8", path);
     sdb__write_string(&string, text.data, text.size);
     if (!string.failed)

@@ -6,8 +6,8 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/c_locale.h"
+#include "engine/text/base64.h"
 #include "engine/text/timestamp.h"
-#include "services/protocols/rest/query_values.h"
 #include "services/web/translate/protobuf.h"
 
 #define MIN_TIMESTAMP INT64_C(-62135596800) /* the years 1 to 9999 */
@@ -290,7 +290,11 @@ sdb_status sdb__pb_parse_base64(sdb_slice text, struct arena *arena, sdb_slice *
     for (size_t i = 0; i < text.size; i++) {
         const uint8_t c = ((const uint8_t *)text.data)[i];
 
-        if (c != '\r' && c != '\n') digits[count++] = c == '-' ? '+' : c == '_' ? '/' : c;
+        if (c != '\r' && c != '\n') digits[count++] = c;
     }
-    return sdb__query_decode_base64((sdb_slice){digits, count}, arena, out_bytes);
+    if (!sdb__base64_read(digits, count, BASE64_STANDARD | BASE64_URL | BASE64_PADDING, digits,
+                          &count))
+        return FAIL(SDB_INVALID, "malformed base64");
+    *out_bytes = (sdb_slice){digits, count};
+    return SDB_OK;
 }

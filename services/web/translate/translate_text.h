@@ -65,17 +65,6 @@ static inline bool json_key_is(struct json key, const char *name)
     return sdb__json_is_key(key, name, strlen(name));
 }
 
-/* Returns the last member with this name. `from` is NULL if there is none, or no object. */
-static inline struct json json_member_named(struct json object, const char *name)
-{
-    struct json_steps steps = {.of = object};
-    struct json found = {NULL, NULL};
-
-    while (json_starts(object, '{') && sdb__json_next(&steps))
-        if (json_key_is(steps.key, name)) found = steps.value;
-    return found;
-}
-
 static inline void write_slice(struct text_writer *out, sdb_slice text)
 {
     sdb__write_bytes(out, text.data, text.size);

@@ -9,6 +9,7 @@
 #include "sql-lite-frontend/files/convert/sqlite_btree.h"
 
 #include "engine/base/status.h"
+#include "engine/text/utf8.h"
 
 enum { DEPTH_MAX = 20 /* as in SQLite */, FIELDS_MAX = 65535 };
 enum { INDEX_INTERIOR = 2, TABLE_INTERIOR = 5, LEAF_FLAG = 8 };
@@ -84,7 +85,7 @@ static sdb_status transcode(struct walk *w, struct value *text)
             code = 0x10000 + ((code & 0x3ff) << 10 | (unit[2 + high] & 3u) << 8 | unit[2 + !high]);
             i++;
         }
-        size += sdb__utf8_put(out + size, code);
+        size += utf8_put(out + size, code);
     }
     *text = value_text(out, size);
     return SDB_OK;

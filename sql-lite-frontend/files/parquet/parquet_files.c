@@ -7,6 +7,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/percent.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 
 #define HIVE_NULL "__HIVE_DEFAULT_PARTITION__"
@@ -159,12 +160,10 @@ static char *percent_decode(struct arena *arena, const char *from, const char *e
 
     if (!text) return NULL;
     for (; from < end; from++) {
-        const bool is_escape = *from == '%' && end - from > 2 && ascii_is_xdigit(from[1]) &&
-                               ascii_is_xdigit(from[2]) && (from[1] != '0' || from[2] != '0');
+        const int byte = percent_escape_at(from, (size_t)(end - from));
 
-        *to++ =
-            (char)(is_escape ? 16 * ascii_hex_value(from[1]) + ascii_hex_value(from[2]) : *from);
-        if (is_escape) from += 2;
+        *to++ = (char)(byte > 0 ? byte : *from);
+        if (byte > 0) from += 2;
     }
     *to = '\0';
     return text;

@@ -15,6 +15,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 #include "sql-lite-frontend/files/convert/conversion.h"
 #include "sql-lite-frontend/models/text/fts_table.h"
 #include "sql-lite-frontend/schema/rowkey.h"
@@ -261,7 +262,6 @@ static sdb_status read_structure(void *context, const struct sqlite_row *row)
 /* Appends an item in the syntax of the 'insert-tokens' command. */
 static sdb_status add_token(struct fts5_copy *f, uint64_t column, sdb_slice term, uint64_t offset)
 {
-    static const char digits[] = "0123456789abcdef";
     enum { OFFSET_ROOM = 16 };
     struct buffer *list;
     char *to;
@@ -269,11 +269,7 @@ static sdb_status add_token(struct fts5_copy *f, uint64_t column, sdb_slice term
     if (column >= f->config.column_count || offset >= INT32_MAX) return damaged();
     list = &f->lists[column];
     TRY(sdb__buffer_reserve(f->allocator, list, list->size + 2 * term.size + OFFSET_ROOM));
-    to = (char *)list->data + list->size;
-    for (const uint8_t *at = term.data, *end = at + term.size; at < end; at++) {
-        *to++ = digits[*at >> 4];
-        *to++ = digits[*at & 15];
-    }
+    to = hex_encode_with(HEX_LOWER, term.data, term.size, list->data + list->size);
     if (f->config.detail == TEXT_QUERY_DETAIL_FULL)
         to += snprintf(to, OFFSET_ROOM, ":%u", (unsigned)offset);
     *to++ = ' ';

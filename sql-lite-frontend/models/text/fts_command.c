@@ -12,6 +12,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 #include "index/model/model.h"
 #include "sql-lite-frontend/exec/op.h"
 #include "sql-lite-frontend/models/text/fts_table.h"
@@ -143,8 +144,7 @@ static bool read_item(const uint8_t **at, const uint8_t *end, uint8_t *term,
     uint64_t offset = item->offset;
 
     item->term = term;
-    for (; end - c >= 2 && ascii_is_xdigit(c[0]) && ascii_is_xdigit(c[1]); c += 2)
-        term[item->size++] = (uint8_t)(ascii_hex_value(c[0]) * 16 + ascii_hex_value(c[1]));
+    for (; end - c >= 2 && hex_decode(c, 2, term + item->size); c += 2) item->size++;
     if (end - c >= 2 && *c == ':' && ascii_is_digit(c[1]))
         for (offset = 0, c++; c < end && ascii_is_digit(*c) && offset < INT32_MAX; c++)
             offset = offset * 10 + (uint64_t)(*c - '0');

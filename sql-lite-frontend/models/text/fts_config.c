@@ -10,6 +10,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/hex.h"
 #include "index/inverted/store/inv_index.h"
 #include "sql-lite-frontend/method/method_args.h"
 
@@ -84,10 +85,9 @@ static bool abbreviates(const char *word, const char *name)
 /* Each reader returns where its literal ends, or NULL. `room` is as large as the text. */
 static const char *read_blob(const char *at, uint8_t *room, struct value *out)
 {
-    size_t size = 0;
+    const size_t size = hex_decode(at + 2, SIZE_MAX, room);
 
-    for (at += 2; ascii_is_xdigit(at[0]) && ascii_is_xdigit(at[1]); at += 2)
-        room[size++] = (uint8_t)(ascii_hex_value(at[0]) * 16 + ascii_hex_value(at[1]));
+    at += 2 + 2 * size;
     *out = value_blob(room, size);
     return *at == '\'' ? at + 1 : NULL;
 }

@@ -5,6 +5,7 @@
 #include "engine/remote/s3/s3_config.h"
 #include "engine/remote/s3/s3_xml.h"
 #include "engine/remote/s3/sigv4.h"
+#include "engine/text/percent.h"
 #include "engine/text/timestamp.h"
 #include "sql-lite-frontend/files/parquet/parquet_files.h"
 
@@ -54,7 +55,7 @@ static void parse_urls(struct arena *arena, const char *text)
         require(*url.bucket && !strpbrk(url.bucket, "/@:"));
     if (sdb__s3_parse_endpoint(text, &endpoint) == SDB_OK)
         require(*endpoint.host && !strpbrk(endpoint.host, "/@?#\\ \r\n"));
-    require(sdb__s3_decode(encoded) && !strcmp(encoded, text));
+    require(sdb__percent_decode_form(encoded) && !strcmp(encoded, text));
     require(sdb__sigv4_sign(arena, &request, text, &result) == SDB_OK);
 }
 
@@ -74,7 +75,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     key = strchr(text, ' ');
     if (key) *key++ = '\0';
     if (key && sdb__glob_check(text) == SDB_OK) (void)sdb__glob_matches_key(text, key);
-    (void)sdb__s3_decode(text);
+    (void)sdb__percent_decode_form(text);
     sdb__arena_done(&arena);
     free(text);
     return 0;

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/text/utf8.h"
 #include "services/core/server_parts.h"
 #include "services/core/settings.h"
 #include "services/client/client_state.h"
@@ -73,7 +74,7 @@ static void call_route(const sdb_server *server, char *text, size_t size)
     if (sdb_client_call(client, text, target, (sdb_slice){body, size - (size_t)(body - text)},
                         &reply) == SDB_OK && reply.size && strcmp(text, "POST") == 0)
         require(sdb__json_whole(reply.data, reply.size, &json) &&
-                sdb__text_is_utf8(reply.data, reply.size));
+                utf8_is_valid(reply.data, reply.size));
     require(client->http_status != 500);
     sdb_client_close(client);
 }

@@ -12,6 +12,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/commands/models/cypher/cypher_tool.h"
 
@@ -67,7 +68,7 @@ static void add_json_value(struct bytebuf *out, sdb_stmt *row)
         bytebuf_add_format(out, "%" PRId64, sdb_stmt_int(row, 0));
     } else if (type == SDB_REAL) {
         sheet_add_real(out, sdb_stmt_real(row, 0));
-    } else if (type == SDB_TEXT && encode_is_utf8(bytes.data, bytes.size)) {
+    } else if (type == SDB_TEXT && utf8_is_valid(bytes.data, bytes.size)) {
         encode_json(out, bytes.data, bytes.size);
     } else {
         bytebuf_add_text(out, type == SDB_TEXT ? "{\"text_base64\":\"" : "{\"base64\":\"");

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/output/render.h"
 #include "tools/commands/server/remote.h"
@@ -114,7 +115,7 @@ int sql_command_run(struct tool *tool, const struct args *args, enum tool_access
     int done;
 
     for (size_t i = 0; i < count; i++)
-        if (params[i] && !encode_is_utf8(params[i], strlen(params[i])))
+        if (params[i] && !utf8_is_valid(params[i], strlen(params[i])))
             return tool_misuse(tool, "an argument is not UTF-8");
     done = tool_is_url(place) ? remote_connect(tool, args, &result.client)
                                : tool_open(tool, place, access, &db);

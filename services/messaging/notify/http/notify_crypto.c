@@ -9,6 +9,7 @@
 #include <openssl/rand.h>
 
 #include "engine/base/status.h"
+#include "engine/text/base64.h"
 
 enum {
     HASH_BYTES = 32,
@@ -25,21 +26,18 @@ enum {
 
 const char *sdb__notify_base64(struct notify_pool *pool, sdb_slice bytes)
 {
-    char *text = sdb__arena_alloc(&pool->arena, bytes.size / 3 * 4 + 5);
+    char *text = sdb__notify_allocate(pool, BASE64_LENGTH(bytes.size) + 1);
 
-    pool->failed |= !text;
-    if (!text) return "";
-    (void)EVP_EncodeBlock((uint8_t *)text, bytes.data, (int)bytes.size);
-    return text;
+    if (text) sdb__base64_write(bytes.data, bytes.size, text);
+    return text ? text : "";
 }
 
 static const char *base64url(struct notify_pool *pool, sdb_slice bytes)
 {
-    struct notify_text out = {.pool = pool};
+    char *text = sdb__notify_allocate(pool, BASE64_LENGTH(bytes.size) + 1);
 
-    for (const char *at = sdb__notify_base64(pool, bytes); *at && *at != '='; at++)
-        sdb__notify_append(&out, *at == '+' ? "-" : *at == '/' ? "_" : at, 1);
-    return notify_string(&out);
+    if (text) sdb__base64_write_url(bytes.data, bytes.size, text);
+    return text ? text : "";
 }
 
 /* Returns the size of the result, or 0. */

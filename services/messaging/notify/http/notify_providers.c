@@ -17,6 +17,7 @@
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/remote/http/reply_policy.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/notify/http/notify_crypto.h"
 
 #define JSON_TYPE "Content-Type: application/json"
@@ -234,11 +235,11 @@ static sdb_status send_fcm(struct provider_call *call)
         {JSON_TYPE, FORMAT("Authorization: Bearer %s", token)}, .body = notify_slice(body)}));
     name = strrchr(notify_field(call->pool, call->reply, "name"), '/');
     call->provider_id = name ? name + 1 : "";
-    error = sdb__notify_member(call->reply, "error");
+    error = json_member(call->reply, "error");
     call->error_code = notify_field(call->pool, error, "status");
-    for (struct json_steps details = {.of = sdb__notify_member(error, "details")};
+    for (struct json_steps details = {.of = json_member(error, "details")};
          sdb__notify_next(&details);)
-        if (sdb__notify_member(details.value, "errorCode").from)
+        if (json_member(details.value, "errorCode").from)
             call->error_code = notify_field(call->pool, details.value, "errorCode");
     call->is_gone = !strcmp(call->error_code, "UNREGISTERED");
     if (call->code == 401) discard_token(call->token, token);

@@ -51,7 +51,7 @@ static sdb_status precheck(struct notify_pool *pool, const struct outbound *outb
 
     if (*notify_field(pool, record, "private_key"))
         TRY(sdb__notify_sign_jwt(pool, record, "{}", &jwt));
-    for (struct json_steps each = {.of = sdb__notify_member(record, "addresses")};
+    for (struct json_steps each = {.of = json_member(record, "addresses")};
          sdb__notify_next(&each);) {
         const char *to = notify_field(pool, each.value, "to");
 

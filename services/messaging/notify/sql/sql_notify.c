@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "index/model/data_kind.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "sql-lite-frontend/api/builtin.h"
@@ -113,7 +114,7 @@ static sdb_status give_message(void *context, const char *json)
     sdb_status status;
 
     for (char *name = strtok_r(columns, ", ", &rest); name; name = strtok_r(NULL, ", ", &rest)) {
-        const struct json value = sdb__notify_member(message, name);
+        const struct json value = json_member(message, name);
 
         if (value.from && !notify_is(value, '"'))
             sdb_give_int(rows->call, (int64_t)sdb__notify_number(message, name, 0));

@@ -13,6 +13,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 
 static sdb_status decide(struct notify_attempt *attempt, const char *state, const char *reason)
 {
@@ -36,7 +37,7 @@ static sdb_status apply_preferences(struct notify_store *store, struct notify_at
     struct json user;
 
     TRY(sdb__notify_find(store, NOTIFY_USERS, message->user, &user));
-    for (struct json_steps each = {.of = sdb__notify_member(user, "addresses")};
+    for (struct json_steps each = {.of = json_member(user, "addresses")};
          sdb__notify_next(&each);)
         if (is_destination(store->pool, attempt, each.value)) attempt->address = each.value;
     if (!attempt->address.from) return decide(attempt, "suppressed", "the address was removed");
@@ -118,7 +119,7 @@ static sdb_status remove_address(struct notify_store *store, const struct notify
     TRY(sdb__notify_find(store, NOTIFY_USERS, attempt->message.user, &user));
     if (!user.from) return SDB_OK;
     notify_add(&kept, "[");
-    for (struct json_steps each = {.of = sdb__notify_member(user, "addresses")};
+    for (struct json_steps each = {.of = json_member(user, "addresses")};
          sdb__notify_next(&each);)
         if (!is_destination(store->pool, attempt, each.value))
             sdb__notify_add_item(&kept, sdb__notify_decode(store->pool, each.value));

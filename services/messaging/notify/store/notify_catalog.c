@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* notify_catalog.c: stores, shows and lists providers, templates and users, and lists messages. */
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "index/model/commit_signal.h"
 
@@ -43,9 +44,9 @@ static bool agree_on(struct notify_pool *pool, struct json a, struct json b, con
 
 static struct json restore_secret(struct notify_pool *pool, struct json address, struct json stored)
 {
-    const char *name = notify_is(sdb__notify_member(address, "auth"), 't') ? "auth" : "secret";
+    const char *name = notify_is(json_member(address, "auth"), 't') ? "auth" : "secret";
 
-    if (!notify_is(sdb__notify_member(address, name), 't')) return address;
+    if (!notify_is(json_member(address, name), 't')) return address;
     for (struct json_steps each = {.of = stored}; sdb__notify_next(&each);) {
         const char *secret = notify_field(pool, each.value, name);
 
@@ -59,7 +60,7 @@ static struct json restore_secret(struct notify_pool *pool, struct json address,
 /* Accepts "opt_outs" as it was read. Ignoring a different list would lose an opt-out. */
 static sdb_status drop_opt_outs(struct notify_store *store, const char *name, struct json *user)
 {
-    struct json_steps given = {.of = sdb__notify_member(*user, "opt_outs")}, stored = {0};
+    struct json_steps given = {.of = json_member(*user, "opt_outs")}, stored = {0};
     bool has_more = true;
 
     if (!notify_is(given.of, '[')) return SDB_OK;
@@ -77,7 +78,7 @@ static sdb_status drop_opt_outs(struct notify_store *store, const char *name, st
 
 static sdb_status prepare_user(struct notify_store *store, const char *name, struct json *user)
 {
-    struct json_steps addresses = {.of = sdb__notify_member(*user, "addresses")};
+    struct json_steps addresses = {.of = json_member(*user, "addresses")};
     struct notify_text seen = {.pool = store->pool}, list = {.pool = store->pool};
     struct json old;
 
@@ -85,7 +86,7 @@ static sdb_status prepare_user(struct notify_store *store, const char *name, str
     TRY(drop_opt_outs(store, name, user));
     TRY(sdb__notify_check_user(store->pool, *user));
     TRY(sdb__notify_find(store, NOTIFY_USERS, name, &old));
-    old = sdb__notify_member(old, "addresses");
+    old = json_member(old, "addresses");
     notify_add(&list, "[");
     for (unsigned number = 1; sdb__notify_next(&addresses); number++) {
         const struct json address = restore_secret(store->pool, addresses.value, old);
@@ -101,7 +102,7 @@ static sdb_status prepare_user(struct notify_store *store, const char *name, str
 
 static sdb_status check_template(struct notify_store *store, const char *name, struct json template)
 {
-    struct json_steps names = {.of = sdb__notify_member(template, "providers")};
+    struct json_steps names = {.of = json_member(template, "providers")};
     struct json provider;
 
     TRY(sdb__notify_check_name("template's name", name));
@@ -185,7 +186,7 @@ sdb_status sdb_notify_remove(sdb_db *db, sdb_txn *txn, sdb_notify_kind kind, con
 static sdb_status describe_user(struct notify_store *store, const char *name, struct json *user)
 {
     struct notify_pool *pool = store->pool;
-    struct json_steps each = {.of = sdb__notify_member(*user, "addresses")};
+    struct json_steps each = {.of = json_member(*user, "addresses")};
     struct notify_text list = {.pool = pool};
     struct json opt_outs;
 

@@ -6,6 +6,7 @@
  */
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/text/base64.h"
 #include "engine/text/json_fields.h"
 #include "engine/text/utf8.h"
 #include "services/messaging/notify/store/notify_store.h"
@@ -154,22 +155,14 @@ int sdb__notify_choice(const char *list, const char *word)
 
 sdb_slice sdb__notify_from_base64(struct notify_pool *pool, const char *text)
 {
-    static const char alphabet[] =
-        "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz" DIGITS "+/";
-    struct notify_text out = {.pool = pool};
-    unsigned bits = 0, count = 0;
+    size_t length = strlen(text), size = 0;
+    char *bytes = sdb__notify_allocate(pool, length + 1);
 
-    for (; *text; text++) {
-        const char *digit = strchr(alphabet, *text == '-' ? '+' : *text == '_' ? '/' : *text);
-
-        if (!digit) break;
-        bits = (bits & 0xff) << 6 | (unsigned)(digit - alphabet);
-        count += 6;
-        if (count < 8) continue;
-        count -= 8;
-        sdb__notify_append(&out, &(uint8_t){(uint8_t)(bits >> count)}, 1);
-    }
-    return (sdb_slice){notify_string(&out), text[strspn(text, "=")] || count == 6 ? 0 : out.size};
+    while (length && text[length - 1] == '=') length--;
+    if (!bytes || !sdb__base64_read(text, length, BASE64_STANDARD | BASE64_URL, bytes, &size))
+        return notify_slice("");
+    bytes[size] = '\0';
+    return (sdb_slice){bytes, size};
 }
 
 static size_t span(const char *text, const char *punctuation)
@@ -282,6 +275,14 @@ static sdb_status check_member(struct notify_pool *pool, const struct member_rul
     return FAIL(SDB_INVALID, "\"%s\" must be %s", rule->name, expectations[rule->form]);
 }
 
+static bool has_null_member(struct json object, const char *name)
+{
+    for (struct json_steps steps = {.of = object}; sdb__json_next(&steps);)
+        if (notify_is(steps.value, 'n') && sdb__json_is_key(steps.key, name, strlen(name)))
+            return true;
+    return false;
+}
+
 static sdb_status check_object(struct notify_pool *pool, const struct member_rule *rule,
                                unsigned type_bit, struct json object)
 {
@@ -297,8 +298,8 @@ static sdb_status check_object(struct notify_pool *pool, const struct member_rul
     }
     TRY(sdb__fields_find(object, fields, count));
     for (size_t i = 0; i < count; i++) {
-        /* Readers take the first of a repeated member, even if it is null. */
-        if (fields[i].value.from && notify_is(sdb__notify_member(object, fields[i].name), 'n'))
+        /* sdb__fields_find skips a null, so it misses a repeat that follows one. */
+        if (fields[i].value.from && has_null_member(object, fields[i].name))
             return FAIL(SDB_INVALID, "\"%s\" is given twice", fields[i].name);
         TRY(check_member(pool, rules[i], &fields[i]));
     }
@@ -373,7 +374,7 @@ struct json sdb__notify_redact(struct notify_pool *pool, struct json record)
 
     for (size_t i = 0; i < 2; i++)
         for (const struct member_rule *rule = tables[i]; rule->name; rule++)
-            if (rule->flags & SECRET && notify_is(sdb__notify_member(record, rule->name), '"'))
+            if (rule->flags & SECRET && notify_is(json_member(record, rule->name), '"'))
                 record = sdb__notify_replace(pool, record, rule->name, "true");
     return record;
 }

@@ -12,6 +12,7 @@
 #include "engine/base/clock.h"
 #include "engine/base/ids.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 #include "services/messaging/notify/store/notify_store.h"
 #include "services/messaging/notify/store/notify_template.h"
 
@@ -165,8 +166,8 @@ static sdb_status join_digest(struct draft *draft)
     if (strcmp(digest.message.category, draft->message.category) != 0) return SDB_NOTFOUND;
     TRY(sdb__notify_find(store, NOTIFY_CONTENTS, digest.message.id, &content));
     digest.unsubscribe_url = notify_field(store->pool, content, "unsubscribe_url");
-    content = sdb__notify_member(content, "data");
-    status = render_digest(&digest, sdb__notify_member(content, "items"));
+    content = json_member(content, "data");
+    status = render_digest(&digest, json_member(content, "items"));
     draft->notification->work = work;
     /* It is full, or its items do not suit a changed template. A bad item fails again alone. */
     if (status == SDB_LIMIT || status == SDB_INVALID) return SDB_NOTFOUND;
@@ -185,7 +186,7 @@ static sdb_status take_user_limit(struct draft *draft, int *out_passes)
     struct notify_store *store = draft->store;
     struct json *answers = &draft->notification->within_limit;
     const char *provider = draft->message.provider;
-    const struct json answer = sdb__notify_member(*answers, provider);
+    const struct json answer = json_member(*answers, provider);
     const sdb_rate rate = {
         SDB_RATE_LOG, sdb__notify_number(draft->provider, "user_limit", 0),
         sdb__notify_number(draft->provider, "user_limit_ms", 3600000) * SDB_MS_NS, 0};
@@ -259,7 +260,7 @@ static struct draft new_draft(struct notify_store *store, struct notification *n
         .state = "queued", .created_ms = store->now_ms,
         .retention_ms = sdb__notify_number(n->template, "retention_ms", 30 * NOTIFY_DAY_MS)};
 
-    if (notify_is(sdb__notify_member(n->template, "mandatory"), 't')) message.category = "";
+    if (notify_is(json_member(n->template, "mandatory"), 't')) message.category = "";
     message.collecting = digest_ms && !delay_ms && strcmp(message.priority, "urgent") != 0;
     message.due_ms = store->now_ms + (message.collecting ? digest_ms : delay_ms);
     message.expires_ms = ttl_ms ? message.due_ms + ttl_ms : 0;
@@ -268,7 +269,7 @@ static struct draft new_draft(struct notify_store *store, struct notification *n
 
 static bool uses_provider(struct notify_pool *pool, struct json template, const char *provider)
 {
-    struct json_steps names = {.of = sdb__notify_member(template, "providers")};
+    struct json_steps names = {.of = json_member(template, "providers")};
 
     while (sdb__notify_next(&names))
         if (!strcmp(sdb__notify_decode(pool, names.value), provider)) return true;
@@ -308,7 +309,7 @@ static sdb_status send_notification(struct notify_store *store, void *context)
     sdb__ulid_next(&(struct id_state){0}, store->now_ms, random, &id);
     sdb_ulid_text(&id, n->id);
     TRY(claim_dedupe_key(store, n));
-    for (struct json_steps each = {.of = sdb__notify_member(user, "addresses")};
+    for (struct json_steps each = {.of = json_member(user, "addresses")};
          sdb__notify_next(&each);) {
         const char *provider = notify_field(store->pool, each.value, "provider");
 

@@ -11,6 +11,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
+#include "engine/text/json_fields.h"
 
 enum { MAX_TAG = 128, TAG_WORK = 128 };
 
@@ -177,11 +178,11 @@ static struct json look_up(struct renderer *r, unsigned depth, struct template_t
     if (!part) return r->scopes[depth];
     for (unsigned i = depth + 1; i-- && !value.from;) {
         r->work += notify_size(r->scopes[i]);
-        value = sdb__notify_member(r->scopes[i], part);
+        value = json_member(r->scopes[i], part);
     }
     while ((part = strtok_r(NULL, ".", &rest)) != NULL) {
         r->work += notify_size(value);
-        value = sdb__notify_member(value, part);
+        value = json_member(value, part);
     }
     return value;
 }

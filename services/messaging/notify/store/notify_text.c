@@ -6,10 +6,12 @@
 #include <stdio.h>
 
 #include "engine/base/ascii.h"
-#include "engine/remote/s3/s3_text.h"
+#include "engine/text/json_fields.h"
+#include "engine/text/percent.h"
+#include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 
-static char *allocate(struct notify_pool *pool, size_t size)
+char *sdb__notify_allocate(struct notify_pool *pool, size_t size)
 {
     char *memory = pool->failed ? NULL : sdb__arena_alloc(&pool->arena, size);
 
@@ -21,7 +23,7 @@ void sdb__notify_append(struct notify_text *text, const void *data, size_t size)
 {
     if (!text->data || text->size + size >= text->capacity) {
         const size_t capacity = 2 * text->size + size + 32;
-        char *larger = allocate(text->pool, capacity);
+        char *larger = sdb__notify_allocate(text->pool, capacity);
 
         if (!larger) return;
         memcpy(larger, notify_string(text), text->size);
@@ -56,7 +58,7 @@ const char *sdb__notify_format(struct notify_pool *pool, const char *format, ...
     va_start(arguments, format);
     size = vsnprintf(NULL, 0, format, arguments);
     va_end(arguments);
-    text = size > 0 ? allocate(pool, (size_t)size + 1) : NULL;
+    text = size > 0 ? sdb__notify_allocate(pool, (size_t)size + 1) : NULL;
     if (!text) return "";
     va_start(arguments, format);
     (void)vsnprintf(text, (size_t)size + 1, format, arguments);
@@ -66,28 +68,21 @@ const char *sdb__notify_format(struct notify_pool *pool, const char *format, ...
 
 const char *sdb__notify_quote(struct notify_pool *pool, const char *text)
 {
-    const uint8_t *at = (const uint8_t *)text, *end = at + strlen(text);
-    struct notify_text out = {.pool = pool};
+    struct text_writer out = {.allocator = pool->arena.allocator};
+    const char *quoted;
 
-    notify_add(&out, "\"");
-    while (at < end) {
-        const int length = utf8_sequence(at, end);
-        char escape[6] = "?";
-        const unsigned escaped = length <= 0 ? 1 : sdb__json_escape(*at, escape);
-
-        if (escaped) sdb__notify_append(&out, escape, escaped);
-        else sdb__notify_append(&out, at, (size_t)length);
-        at += escaped ? 1 : length;
-    }
-    notify_add(&out, "\"");
-    return notify_string(&out);
+    sdb__write_string_replacing(&out, text, strlen(text), "?");
+    pool->failed |= out.failed;
+    quoted = sdb__notify_copy(pool, out.buffer.data, out.buffer.size);
+    writer_done(&out);
+    return quoted;
 }
 
 const char *sdb__notify_percent_encode(struct notify_pool *pool, const char *text)
 {
-    const char *encoded = sdb__s3_encode(&pool->arena, text, false);
+    char *encoded = sdb__notify_allocate(pool, 3 * strlen(text) + 1);
 
-    pool->failed |= !encoded;
+    if (encoded) sdb__percent_encode(text, strlen(text), PERCENT_UNRESERVED, encoded);
     return encoded ? encoded : "";
 }
 
@@ -106,17 +101,9 @@ bool sdb__notify_next(struct json_steps *steps)
     return (notify_is(steps->of, '{') || notify_is(steps->of, '[')) && sdb__json_next(steps);
 }
 
-struct json sdb__notify_member(struct json object, const char *name)
-{
-    for (struct json_steps steps = {.of = object};
-         notify_is(object, '{') && sdb__json_next(&steps);)
-        if (sdb__json_is_key(steps.key, name, strlen(name))) return steps.value;
-    return (struct json){0};
-}
-
 static sdb_slice unescape(struct notify_pool *pool, struct json string)
 {
-    char *text = allocate(pool, notify_size(string));
+    char *text = sdb__notify_allocate(pool, notify_size(string));
     size_t size;
 
     if (!text) return notify_slice("");
@@ -143,7 +130,7 @@ bool sdb__notify_is_text(struct notify_pool *pool, struct json value)
 
 uint64_t sdb__notify_number(struct json object, const char *name, uint64_t otherwise)
 {
-    const struct json value = sdb__notify_member(object, name);
+    const struct json value = json_member(object, name);
     uint64_t number = 0;
 
     if (!value.from || notify_size(value) > 18) return otherwise;

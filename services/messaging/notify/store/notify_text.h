@@ -12,11 +12,15 @@
 
 #include "engine/base/mem.h"
 #include "engine/text/json.h"
+#include "engine/text/json_fields.h"
 
 struct notify_pool {
     struct arena arena;
     bool failed;
 };
+
+/* Returns NULL once the pool has failed. */
+char *sdb__notify_allocate(struct notify_pool *pool, size_t size);
 
 /* A growing string. Zero it and set `pool`. */
 struct notify_text {
@@ -68,7 +72,6 @@ static inline size_t notify_size(struct json value)
 struct json sdb__notify_parse(sdb_slice text);
 /* Like sdb__json_next, but accepts any value. */
 bool sdb__notify_next(struct json_steps *steps);
-struct json sdb__notify_member(struct json object, const char *name);
 /* Returns the characters of a string, "" for null or an absent value, and otherwise the JSON. */
 const char *sdb__notify_decode(struct notify_pool *pool, struct json value);
 /* False for anything but a string without NUL characters or unpaired surrogates. */
@@ -82,7 +85,7 @@ struct json sdb__notify_replace(struct notify_pool *pool, struct json object, co
 static inline const char *notify_field(struct notify_pool *pool, struct json object,
                                        const char *name)
 {
-    return sdb__notify_decode(pool, sdb__notify_member(object, name));
+    return sdb__notify_decode(pool, json_member(object, name));
 }
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "engine/base/status.h"
 #include "engine/remote/http/reply_policy.h"
+#include "engine/text/utf8.h"
 #include "services/messaging/queue/store/mq.h"
 #include "services/core/api.h"
 #include "services/core/outbound_http.h"
@@ -26,7 +27,7 @@ static const char *content_type(sdb_slice body)
 {
     struct json value;
 
-    if (!sdb__text_is_utf8(body.data, body.size)) return "application/octet-stream";
+    if (!utf8_is_valid(body.data, body.size)) return "application/octet-stream";
     return sdb__json_whole(body.data, body.size, &value) ? CONTENT_JSON
                                                          : "text/plain; charset=utf-8";
 }

@@ -7,6 +7,7 @@
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/utf8.h"
 #include "services/messaging/saga/http/saga_service.h"
 
 /* ---- reading ------------------------------------------------------------------------------ */
@@ -131,7 +132,7 @@ static void write_data(struct text_writer *out, sdb_slice data)
         write_text(out, "null");
     } else if (sdb__fields_parse(data.data, data.size, &value) == SDB_OK) {
         sdb__write_bytes(out, value.from, json_size(value));
-    } else if (sdb__text_is_utf8(data.data, data.size)) {
+    } else if (utf8_is_valid(data.data, data.size)) {
         sdb__write_string(out, data.data, data.size);
     } else {
         write_text(out, "{\"base64\":");

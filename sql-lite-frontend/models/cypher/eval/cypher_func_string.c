@@ -5,6 +5,7 @@
 #endif
 
 #include "engine/base/ascii.h"
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/models/cypher/eval/cypher_eval.h"
 
 #define CALL struct cy_eval *e, const struct cy_call *call, struct value *out
@@ -101,7 +102,7 @@ static sdb_status convert_wide(const struct cy_eval *e, const struct cy_call *ca
         return SDB_OK;
     }
     code = call->function->variant ? utf8proc_toupper(code) : utf8proc_tolower(code);
-    *size += sdb__utf8_put(to + *size, (uint32_t)code);
+    *size += utf8_put(to + *size, (uint32_t)code);
     *at += (size_t)read;
     return SDB_OK;
 #else

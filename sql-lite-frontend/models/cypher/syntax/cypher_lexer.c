@@ -4,6 +4,7 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/c_locale.h"
+#include "engine/text/utf8.h"
 #include "sql-lite-frontend/models/cypher/syntax/cypher_parser.h"
 
 #define NO_BRACKET UINT32_MAX
@@ -22,20 +23,10 @@ static int byte_at(const struct lexer *l, uint32_t ahead)
 /* Decodes the character at l->at, which is not ASCII. Returns its size. */
 static uint32_t decode(const struct lexer *l, uint32_t *out_code)
 {
-    static const uint32_t lowest[] = {0, 0, 0x80, 0x800, 0x10000};
-    const int first = byte_at(l, 0);
-    const uint32_t size = first >= 0xf0 ? 4 : first >= 0xe0 ? 3 : 2;
-    uint32_t code = (uint32_t)first & (0xffu >> (size + 1));
-    bool is_valid = first >= 0xc0 && first < 0xf8;
+    const size_t size = utf8_decode(l->text + l->at, l->size - l->at, out_code);
 
-    for (uint32_t i = 1; i < size; i++) {
-        is_valid &= (byte_at(l, i) & 0xc0) == 0x80;
-        code = code << 6 | ((uint32_t)byte_at(l, i) & 0x3f);
-    }
-    if (!is_valid || code < lowest[size] || code > 0x10ffff || (code >= 0xd800 && code < 0xe000))
-        sdb__cy_stop(l->p->c, l->at, CY_E_UNICODE_CHARACTER, "the query is not valid UTF-8");
-    *out_code = code;
-    return size;
+    if (!size) sdb__cy_stop(l->p->c, l->at, CY_E_UNICODE_CHARACTER, "the query is not valid UTF-8");
+    return (uint32_t)size;
 }
 
 static bool is_wide_space(uint32_t code)
@@ -360,7 +351,7 @@ struct value sdb__cy_parse_string(struct cy_parser *p)
             text[size++] = (uint8_t)meanings[escape - escapes];
             at += 2;
         } else if (p->text[at] == '\\' && next == 'u') {
-            size += sdb__utf8_put(text + size, read_unicode_escape(p, &at, end));
+            size += utf8_put(text + size, read_unicode_escape(p, &at, end));
         } else { /* any other backslash stays, as regular expressions need it */
             text[size++] = (uint8_t)p->text[at++];
         }

@@ -5,6 +5,7 @@
  */
 #include <stdlib.h>
 
+#include "engine/text/json_fields.h"
 #include "services/messaging/notify/store/notify_template.h"
 #include "services/messaging/notify/http/notify_providers.h"
 #include "services/messaging/notify/http/notify_service.h"
@@ -66,7 +67,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
             count_of(notify_field(pool, record, "to"), "\r\n \"<>\\"))
             abort();
     if (sdb__notify_check_provider(pool, record) == SDB_OK &&
-        notify_is(sdb__notify_member(sdb__notify_redact(pool, record), "password"), '"'))
+        notify_is(json_member(sdb__notify_redact(pool, record), "password"), '"'))
         abort();
     if (sdb__notify_read_callback(pool, provider, &http, 0, &report) != SDB_DENIED) abort();
     sdb__arena_done(&pool->arena);

@@ -2,6 +2,7 @@
 /* test_objects.c: the object store through C and SQL, on a simulated disk and clock. */
 #include <sdb/sql.h>
 
+#include "engine/text/hex.h"
 #include "services/objects/store/obj_shards.h"
 #include "tests/index/kv/kv_fixture.h"
 
@@ -215,7 +216,7 @@ START_TEST(sizes_at_each_boundary_round_trip)
         OK(PUT(NULL, "a", sizes[i], OPTIONS(.storage = (sdb_storage_class)_i)));
         OK(read_back(NAME("a"), sizes[i]));
         sdb__md5(data, sizes[i], "", 0, md5);
-        sdb__obj_hex(md5, etag);
+        hex_encode(md5, sizeof md5, etag);
         ck_assert_str_eq(result.etag, etag);
     }
     expect_no_leak();

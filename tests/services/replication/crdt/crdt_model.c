@@ -4,6 +4,7 @@
 
 #include <inttypes.h>
 
+#include "engine/text/utf8.h"
 #include "engine/value/value.h"
 
 static bool same_target(const struct event *a, const struct event *b)
@@ -118,7 +119,7 @@ void model_append_char(char *text, int index)
     static const uint32_t first_of_length[] = {'A', 0x100, 0x4e00, 0x1f600};
 
     text += strlen(text);
-    text[sdb__utf8_put((uint8_t *)text, first_of_length[index % 4] + (uint32_t)index / 4)] = '\0';
+    text[utf8_put((uint8_t *)text, first_of_length[index % 4] + (uint32_t)index / 4)] = '\0';
 }
 
 void model_value(const struct model *model, uint64_t known, sdb_crdt_type type, size_t depth,

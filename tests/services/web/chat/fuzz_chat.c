@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "engine/text/utf8.h"
 #include "services/web/chat/chat.h"
 #include "services/web/chat/thumbnail.h"
 #include "services/core/server_parts.h"
@@ -75,7 +76,7 @@ static void deliver_event(void *context)
 
 static void send_command(const struct input *input, sdb_slice text)
 {
-    const enum ws_type type = sdb__text_is_utf8(text.data, text.size) ? WS_TEXT : WS_BINARY;
+    const enum ws_type type = utf8_is_valid(text.data, text.size) ? WS_TEXT : WS_BINARY;
 
     (void)sdb__ws_send(input->ws, type, text.data, text.size);
 }

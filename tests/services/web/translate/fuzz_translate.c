@@ -7,6 +7,7 @@
  */
 #include <stdlib.h>
 
+#include "engine/text/json_fields.h"
 #include "services/web/translate/graphql.h"
 #include "services/web/translate/protobuf.h"
 
@@ -58,7 +59,7 @@ static void check_request(struct gql_document *document, const struct gql_field 
     sdb_slice query;
 
     if (sdb__gql_write_request(document, &field, 1, &out, &map) != SDB_OK) abort();
-    string = json_member_named(json_or_nothing(slice_of_writer(&out)), "query");
+    string = json_member(json_or_nothing(slice_of_writer(&out)), "query");
     if (!string.from || sdb__fields_decode_string(string, again.arena, &query) != SDB_OK ||
         sdb__gql_parse(&again, query) == SDB_INVALID)
         abort();

@@ -175,7 +175,7 @@ int cmd_cluster_remove(struct tool *tool, const struct args *args)
     done = open_contact(tool, args, &contact);
     if (done) return done;
     bytebuf_add_text(&target, "/v1/cluster/members/");
-    for (; *member; member++) bytebuf_add_format(&target, "%%%02X", (unsigned char)*member);
+    encode_percent(&target, member, strlen(member), "");
     return change(tool, &contact, "DELETE", &target, &body, "removed ");
 }
 

@@ -198,8 +198,7 @@ static int send_change(struct shard_command *command, const char *method, const 
     const struct word *name = &command->args->operand[1];
 
     bytebuf_add_format(&command->target, "/v1/shards/%s", path);
-    for (size_t i = 0; command->args->count > 1 && i < name->size; i++)
-        bytebuf_add_format(&command->target, "%%%02X", (unsigned char)name->text[i]);
+    if (command->args->count > 1) encode_percent(&command->target, name->text, name->size, "");
     bytebuf_add_text(&command->target, suffix);
     if (command->body.size) bytebuf_add_byte(&command->body, '}');
     if (command->target.failed || command->body.failed) return check(command, SDB_NOMEM);

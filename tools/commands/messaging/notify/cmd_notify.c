@@ -56,6 +56,7 @@ static sdb_status request_records(sdb_client *client, struct record_command *com
         "SELECT item.value, coalesce(item.value ->> 'name', item.value ->> 'id') "
         "FROM json_each(?) AS list, json_each(list.value) AS item WHERE list.type = 'array'";
     const sdb_slice body = {bytebuf_text(&command->json), command->json.size};
+    const char *name = command->name ? command->name : command->last;
     struct bytebuf target = {0};
     sdb_slice reply = {"", 0};
     sdb_status status;
@@ -64,8 +65,7 @@ static sdb_status request_records(sdb_client *client, struct record_command *com
     if (command->name || command->kind != SDB_NOTIFY_MESSAGE)
         bytebuf_add_format(&target, "/%ss", kinds[command->kind]);
     bytebuf_add_text(&target, command->name ? "/" : "?after=");
-    for (const char *at = command->name ? command->name : command->last; *at; at++)
-        bytebuf_add_format(&target, "%%%02X", (unsigned char)*at);
+    encode_percent(&target, name, strlen(name), "");
     status = target.failed ? SDB_NOMEM
                            : sdb_client_call(client, command->method, target.data, body, &reply);
     bytebuf_done(&target);

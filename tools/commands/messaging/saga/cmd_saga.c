@@ -3,6 +3,7 @@
 #include <sdb/saga_json.h>
 #include <unistd.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/lifetime.h"
@@ -65,7 +66,7 @@ static sdb_status call_server(struct saga_command *command, const char *method, 
             bytebuf_add_byte(&target, *pattern);
             continue;
         }
-        while (*value) bytebuf_add_format(&target, "%%%02X", (unsigned char)*value++);
+        encode_percent(&target, value, strlen(value), "");
         value = command->id;
     }
     status = check_buffer(&target);
@@ -342,7 +343,7 @@ int cmd_saga(struct tool *tool, const struct args *args)
     int done = args_number(tool, args, OPTION_LIMIT, 1, &command.limit);
 
     while (strcmp(verb->name, args->command->name) != 0) verb++;
-    if (!done && !encode_is_utf8(command.text, strlen(command.text)))
+    if (!done && !utf8_is_valid(command.text, strlen(command.text)))
         done = tool_misuse(tool, "the last operand is not UTF-8");
     if (!done) done = read_wait(tool, args, &command.wait_ms);
     if (!done && verb->run == define_type)

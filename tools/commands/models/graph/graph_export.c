@@ -15,6 +15,7 @@
 #include <sdb/sql.h>
 #include <sdb/table.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/target.h"
 #include "tools/commands/models/graph/graph_transfer.h"
 #include "tools/common/tool_feature.h"
@@ -69,18 +70,11 @@ static bool has_graph_target(const struct args *args)
 /* The size of the character at `at`, or 0 if it is not UTF-8, or not allowed in XML. */
 static size_t character_size(const uint8_t *at, size_t left)
 {
-    static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
-    const size_t size = *at >= 0xf8 ? 0 : *at >= 0xf0 ? 4 : *at >= 0xe0 ? 3 : *at >= 0xc0 ? 2 : 0;
-    uint32_t code = *at & (0x7fu >> size);
+    uint32_t code = 0;
+    const size_t size = utf8_decode(at, left, &code);
 
-    if (*at < 0x80) return *at >= ' ' || *at == '\t' || *at == '\n' || *at == '\r';
-    if (!size || size > left) return 0;
-    for (size_t i = 1; i < size; i++) {
-        if (at[i] >> 6 != 2) return 0;
-        code = code << 6 | (at[i] & 0x3fu);
-    }
-    return code < least[size] || code > 0x10ffff || code >> 11 == 0x1b || code >> 1 == 0x7fff
-               ? 0 : size;
+    if (code < ' ') return code == '\t' || code == '\n' || code == '\r';
+    return code == 0xfffe || code == 0xffff ? 0 : size;
 }
 
 static void add_escaped(struct export *x, sdb_slice text)

@@ -2,9 +2,10 @@
 /* sync_copy.c: a file or a server as an endpoint of sdb/multileader.h. */
 #include <sdb/kinds.h>
 
-#include "tools/common/bytebuf.h"
-#include "tools/commands/server/remote.h"
 #include "tools/commands/replication/multileader/sync_tool.h"
+#include "tools/commands/server/remote.h"
+#include "tools/common/bytebuf.h"
+#include "tools/common/encode.h"
 #include "tools/common/tool_feature.h"
 
 static sdb_status call(void *context, sdb_slice request, sdb_slice *out_reply)
@@ -58,7 +59,7 @@ static sdb_status warn_for_server(struct sync_copy *copy, const char *keyspace)
     sdb_slice reply = {0};
 
     bytebuf_add_text(&target, SDB_MULTILEADER_ROUTE "/");
-    for (; *keyspace; keyspace++) bytebuf_add_format(&target, "%%%02X", (unsigned char)*keyspace);
+    encode_percent(&target, keyspace, strlen(keyspace), "");
     bytebuf_add_text(&target, "/omitted");
     if (!target.failed)
         status = sdb_client_call(copy->client, "GET", target.data, (sdb_slice){0}, &reply);

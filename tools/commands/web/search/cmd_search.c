@@ -13,6 +13,7 @@
 #include <stdlib.h>
 #include <time.h>
 
+#include "engine/text/utf8.h"
 #include "tools/common/encode.h"
 #include "tools/common/escape.h"
 #include "tools/common/progress.h"
@@ -92,10 +93,7 @@ struct search_command {
 
 static void add_escaped(struct bytebuf *out, const char *text)
 {
-    for (; *text; text++) {
-        if ((*text >= 'a' && *text <= 'z') || strchr("=_", *text)) bytebuf_add_byte(out, *text);
-        else bytebuf_add_format(out, "%%%02X", (unsigned char)*text);
-    }
+    encode_percent(out, text, strlen(text), "=_");
 }
 
 static int read_documents(const struct tool *tool, const char *path, struct bytebuf *out)
@@ -133,7 +131,7 @@ static int read_source(const struct tool *tool, const struct args *args, struct 
             return tool_fail(tool, "cannot read the folder %s: %s", source, strerror(errno));
         source = path;
     }
-    if (!encode_is_utf8(source, strlen(source))) return tool_fail(tool, "the source is not UTF-8");
+    if (!utf8_is_valid(source, strlen(source))) return tool_fail(tool, "the source is not UTF-8");
     bytebuf_add_byte(&c->body, '{');
     encode_json_member(&c->body, tool_is_url(source) ? "url" : "folder", source, strlen(source));
     bytebuf_add_byte(&c->body, '}');
