@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/archive.h: continuous archiving to an S3-compatible store, restore, and read replicas that
- * follow the archive. docs/s3.md is the manual, and sdb/s3.h lists the errors of the store.
+ * follow the archive. docs/replication/archive.md is the manual, and sdb/s3.h lists the errors of
+ * the store.
  *
  *     sdb_archive_options archive = SDB_ARCHIVE_OPTIONS_INIT;
  *

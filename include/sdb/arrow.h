@@ -100,7 +100,7 @@ enum {
  * Inserts all rows of a stream into `table`, as one INSERT in the connection's transaction or in
  * one of its own. The stream's fields are matched to the table's columns by name; the other columns
  * get their defaults. A column table reads int64 and float64 buffers, and the bytes of strings, in
- * place. docs/parquet.md lists the types; lists, maps and structs become JSON text.
+ * place. docs/files/parquet.md lists the types; lists, maps and structs become JSON text.
  *
  * The stream is read on the calling thread, and stays the caller's to release. `out_rows` may be
  * NULL. A failure changes nothing, but the stream may have been consumed, so a conflict is not

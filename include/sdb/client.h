@@ -58,7 +58,8 @@ SDB_API SDB_MUST_USE sdb_status sdb_client_call(sdb_client *client, const char *
 
 /*
  * Sends a fencing token with all later requests, as the header Sdb-Fence, or as Sdb-External-Fence
- * if `is_external` is not 0 (docs/locks.md). `fence` is NAME=TOKEN and is copied; NULL sends none.
+ * if `is_external` is not 0 (docs/cluster/locks.md). `fence` is NAME=TOKEN and is copied; NULL
+ * sends none.
  * A write with a stale token fails with SDB_DENIED. Errors: SDB_NOMEM.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_client_set_fence(sdb_client *client, const char *fence,
@@ -68,7 +69,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_client_set_fence(sdb_client *client, const c
 
 typedef struct sdb_client_statement {
     const char *text;   /* UTF-8 */
-    const char *params; /* a JSON array or object, as in docs/server.md; or NULL */
+    const char *params; /* a JSON array or object, as in docs/server/server.md; or NULL */
 } sdb_client_statement;
 
 enum {

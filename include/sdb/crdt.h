@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/crdt.h: conflict-free replicated data types. Replicas accept updates independently, and are
- * equal once they have received the same ones. See docs/crdt.md.
+ * equal once they have received the same ones. See docs/replication/crdt.md.
  *
  * Updates travel in three forms, which can be mixed:
  *

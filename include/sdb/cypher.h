@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/cypher.h: openCypher queries on a property graph (sdb/graph.h). See docs/cypher.md.
+ * sdb/cypher.h: openCypher queries on a property graph (sdb/graph.h). See docs/models/cypher.md.
  *
  *     sdb_cypher_prepare(sql, NULL, "MATCH (:User {id: $id})-[:FOLLOWS]->(u) RETURN u.name",
  *                        SDB_SQL_WHOLE, &stmt, NULL);

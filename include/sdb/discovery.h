@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/discovery.h: a caching client for the service discovery of `sdb serve`. It is part of
- * libsdb-server. To register an instance, use sdb_client_call (docs/discovery.md).
+ * libsdb-server. To register an instance, use sdb_client_call (docs/cluster/discovery.md).
  *
  *     sdb_discovery_open("http://10.0.0.1:7070,http://10.0.0.2:7070", "web", &options, &web);
  *     sdb_discovery_get(web, 0, 5000, &list);

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/doc.h: collections of JSON documents, with MongoDB's filters, updates and pipelines.
- * examples/documents.c is a complete program, and docs/documents.md lists the operators.
+ * examples/documents.c is a complete program, and docs/models/documents.md lists the operators.
  *
  *   - All texts are Extended JSON in UTF-8. A NULL filter matches every document.
  *   - Each call is one statement of the SQL connection. It commits by itself, or is part of the

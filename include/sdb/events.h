@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/events.h: an event store. docs/events.md is the manual, and sdb/projection.h builds SQL
- * tables from the events.
+ * sdb/events.h: an event store. docs/messaging/events.md is the manual, and sdb/projection.h builds
+ * SQL tables from the events.
  *
  *     const sdb_event_data opened = {.type = "Opened", .data = "{\"owner\":\"Ann\"}"};
  *     const sdb_event_batch batch = {"account-1", 0, &opened, 1};

@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/fence.h: makes the commit of a transaction depend on a fencing token. It is part of
- * libsdb-server, and needs only a database handle. Over HTTP, headers do the same (docs/locks.md).
+ * libsdb-server, and needs only a database handle. Over HTTP, headers do the same
+ * (docs/cluster/locks.md).
  *
  *     static sdb_status update(sdb_txn *txn, void *context)
  *     {

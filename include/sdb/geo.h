@@ -6,7 +6,7 @@
  * A geometry is a point, line, polygon, one of their multi forms, or a collection. Its binary form
  * is EWKB, which is what SQL's ST_ functions store in a blob. X is the longitude and Y the latitude
  * where degrees are meant. Z and M ordinates are kept, but calculations use only X and Y.
- * docs/geo.md describes the formats, the units and the limits.
+ * docs/models/geo.md describes the formats, the units and the limits.
  *
  * Errors: malformed input is SDB_INVALID, with its position in sdb_errmsg(); input beyond a limit
  *   is SDB_LIMIT. Two geometries with different SRIDs, neither of them 0, are SDB_INVALID. Calls

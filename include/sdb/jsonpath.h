@@ -6,8 +6,8 @@
  *     sdb_jsonpath_select(path, json, json_size, print_node, NULL);
  *     sdb_jsonpath_free(path);
  *
- * A compiled query does not change, so any number of threads may use it. docs/documents.md lists
- * the limits, and the SQL functions jsonpath_query() and jsonpath_paths().
+ * A compiled query does not change, so any number of threads may use it. docs/models/documents.md
+ * lists the limits, and the SQL functions jsonpath_query() and jsonpath_paths().
  */
 #ifndef SDB_JSONPATH_H
 #define SDB_JSONPATH_H

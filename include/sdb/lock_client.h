@@ -10,7 +10,7 @@
  *
  * A handle stands for one named lock, and can acquire it any number of times. It starts no thread,
  * and is for one thread at a time. A program can be paused at any point, so no check of the lease
- * makes a later write safe: only the fencing token does (sdb/fence.h, docs/locks.md).
+ * makes a later write safe: only the fencing token does (sdb/fence.h, docs/cluster/locks.md).
  *
  * Any call that reaches a server may return its refusal, such as SDB_DENIED or SDB_LIMIT, and
  * SDB_CANCELLED if the `is_cancelled` of the client options says so.
@@ -45,7 +45,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_lock_open(const char *urls, const char *name
 /*
  * The same for Redlock: `urls` are independent servers, and the lock is held while a majority of
  * them grant it. There is no queue. Its tokens are checked with sdb_fence_advance or the header
- * Sdb-External-Fence. docs/locks.md says what Redlock does not guarantee.
+ * Sdb-External-Fence. docs/cluster/locks.md says what Redlock does not guarantee.
  */
 SDB_API SDB_MUST_USE sdb_status sdb_redlock_open(const char *urls, const char *name,
                                                  const sdb_lock_options *options,

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/message_queue.h: durable work queues. See docs/queues.md.
+ * sdb/message_queue.h: durable work queues. See docs/messaging/queues.md.
  *
  * A consumer receives a message under a lease, which hides it from other consumers until the
  * visibility timeout, and then acknowledges it. Without that the message is delivered again, and

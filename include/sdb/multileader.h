@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/multileader.h: reconciles copies of a keyspace that are edited independently (docs/sync.md).
+ * sdb/multileader.h: reconciles copies of a keyspace that are edited independently
+ * (docs/replication/sync.md).
  *
  *     const sdb_endpoint a = {.db = laptop}, b = {.db = phone};
  *

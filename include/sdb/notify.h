@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/notify.h: notifications by mail, webhook, push and SMS. See docs/notifications.md.
+ * sdb/notify.h: notifications by mail, webhook, push and SMS. See docs/messaging/notifications.md.
  *
  * A notification renders a template for a user, and becomes one message for each of the user's
  * addresses. These functions only store; a server on the database (`sdb serve` or sdb/server.h)

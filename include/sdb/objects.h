@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/objects.h: an object store with the data model of S3. docs/objects.md is its manual.
+ * sdb/objects.h: an object store with the data model of S3. docs/objects/objects.md is its manual.
  *
  * A function that takes `txn` works in that transaction, so a row and a file can share one commit.
  * With NULL it uses a transaction of its own. A failed call changes nothing. Any thread may call

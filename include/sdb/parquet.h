@@ -5,8 +5,8 @@
  *     sdb_stmt_prepare(sql, "SELECT * FROM sales", SDB_SQL_WHOLE, &stmt, NULL);
  *     sdb_parquet_export(stmt, NULL, write_to_file, file, &rows);
  *
- * Reading needs no call of its own: SELECT * FROM read_parquet('sales.parquet'). docs/parquet.md
- * describes both directions, their types and their limits.
+ * Reading needs no call of its own: SELECT * FROM read_parquet('sales.parquet').
+ * docs/files/parquet.md describes both directions, their types and their limits.
  */
 #ifndef SDB_PARQUET_H
 #define SDB_PARQUET_H

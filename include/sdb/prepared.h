@@ -12,7 +12,7 @@
  * without a transaction and sdb_keyspace_drop fail with SDB_BUSY. Readers never wait.
  *
  * All calls are thread-safe. Those that write wait for the disk, whatever the database's
- * durability. See docs/two-phase-commit.md, and sdb/coordinator.h for the other side.
+ * durability. See docs/cluster/two-phase-commit.md, and sdb/coordinator.h for the other side.
  */
 #ifndef SDB_PREPARED_H
 #define SDB_PREPARED_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/projection.h: SQL tables that are computed from the events of sdb/events.h.
- * docs/events.md describes the JSON of a definition.
+ * docs/messaging/events.md describes the JSON of a definition.
  *
  * Each event is applied exactly once, because the rows and the checkpoint share a commit. A new
  * definition is built in tables of its own, and replaces the live ones when it has caught up.

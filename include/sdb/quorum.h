@@ -1,6 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/quorum.h: leaderless replication of one keyspace, as a step function (docs/leaderless.md).
+ * sdb/quorum.h: leaderless replication of one keyspace, as a step function
+ * (docs/replication/leaderless.md).
  *
  * Each key lives on N members. Any member coordinates a request, and waits for R replicas to answer
  * a read or for W to store a write. Read repair, hinted handoff and Merkle anti-entropy update the

@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/rados.h: databases whose pages and log live in a Ceph pool. See docs/rados.md.
+ * sdb/rados.h: databases whose pages and log live in a Ceph pool. See docs/engine/rados.md.
  *
  *     sdb_open("rados://POOL/NAME", NULL, &db);
  *     sdb_open("rados://POOL/NAME?takeover=1", NULL, &db);    every write of the old owner fails

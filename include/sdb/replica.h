@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/replica.h: keeps an open database a read replica of a server. It is part of libsdb-server.
- * docs/replication.md describes the modes, promotion and fencing.
+ * docs/replication/replicas.md describes the modes, promotion and fencing.
  *
  *     sdb_open("copy.sdb", NULL, &db);
  *     sdb_replica_open(db, "http://10.0.0.1:7070", &options, &replica);

@@ -10,7 +10,7 @@
  *
  * All progress is in the database, so any runner continues after a crash or a failover. A runner
  * runs the steps that are callbacks, and a server (sdb/server.h) those that are HTTP calls.
- * docs/sagas.md has the guarantees, and the rules for writing a step.
+ * docs/messaging/sagas.md has the guarantees, and the rules for writing a step.
  *
  * A function with a `txn` works in that transaction, and changes nothing if it fails. With NULL it
  * uses a transaction of its own. Any thread may call it. The names of types, steps and topics, and

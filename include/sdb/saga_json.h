@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/saga_json.h: sagas in the JSON of the HTTP routes (docs/sagas.md). It is part of
+ * sdb/saga_json.h: sagas in the JSON of the HTTP routes (docs/messaging/sagas.md). It is part of
  * libsdb-server, and needs only a database handle. Any thread may call these functions.
  */
 #ifndef SDB_SAGA_JSON_H

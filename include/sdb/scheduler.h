@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/scheduler.h: durable one-off, interval and cron jobs. See docs/scheduler.md.
+ * sdb/scheduler.h: durable one-off, interval and cron jobs. See docs/messaging/scheduler.md.
  *
  * A job's schedule produces occurrences, and each occurrence gets one or more attempts. `sdb serve`
  * runs SQL, queue and HTTP jobs. A runner in your program runs SQL, queue and callback jobs.

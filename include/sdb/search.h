@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/search.h: a search engine for JSON documents, web sites and folders. It is part of
- * libsdb-server, but needs no running server. docs/search.md describes all JSON and parameters.
+ * libsdb-server, but needs no running server. docs/web/search.md describes all JSON and parameters.
  *
  *     sdb_search_open(db, "books", 0, &index);
  *     sdb_search_add(NULL, index, json, NULL);

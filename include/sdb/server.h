@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/server.h: the server of `sdb serve`, on a database that the program has opened. Link with
- * `pkg-config --libs sdb-server`. docs/server.md describes the routes and the settings.
+ * `pkg-config --libs sdb-server`. docs/server/server.md describes the routes and the settings.
  *
  *     sdb_server_config_new(&config);
  *     sdb_server_config_set(config, "listen", "127.0.0.1:7070");
@@ -13,9 +13,10 @@
  * The program may use the database from any thread while the server runs. The server installs no
  * signal handlers and prints nothing.
  *
- * With the settings cluster.*, the database becomes a member of a cluster (docs/cluster.md). The
- * program's own commits are then replicated too, and need the server to be running. They fail with
- * SDB_READONLY unless this member is the leader, and with SDB_IN_DOUBT if their outcome is unknown.
+ * With the settings cluster.*, the database becomes a member of a cluster
+ * (docs/cluster/cluster.md). The program's own commits are then replicated too, and need the server
+ * to be running. They fail with SDB_READONLY unless this member is the leader, and with
+ * SDB_IN_DOUBT if their outcome is unknown.
  */
 #ifndef SDB_SERVER_H
 #define SDB_SERVER_H

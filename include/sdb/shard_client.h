@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/shard_client.h: transactions on the sharded keyspaces of a cluster, through any node. It is
- * part of libsdb-server. Use sdb_client_call for scans and administration (docs/sharding.md).
+ * part of libsdb-server. Use sdb_client_call for scans and administration
+ * (docs/cluster/sharding.md).
  */
 #ifndef SDB_SHARD_CLIENT_H
 #define SDB_SHARD_CLIENT_H

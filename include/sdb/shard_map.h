@@ -1,7 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * sdb/shard_map.h: divides the keys of a keyspace into shards, and assigns each shard to a group.
- * Works without a database. A cluster keeps one map for each sharded keyspace (docs/sharding.md).
+ * Works without a database. A cluster keeps one map for each sharded keyspace
+ * (docs/cluster/sharding.md).
  *
  * Every key has a position, and a shard is an interval of positions. With SDB_SHARD_HASH the
  * position is a slot from 0 to 65535, as 2 big-endian bytes. Otherwise it is the key itself.

@@ -3,8 +3,8 @@
  * sdb/share.h: a database that several processes have open (SDB_OPEN_SHARED).
  *
  * The first handle is the owner: it runs the storage engine and serves the others, its guests.
- * When the owner closes or dies, a guest takes over. docs/processes.md describes what a guest
- * sees of that, and the few calls that it cannot make.
+ * When the owner closes or dies, a guest takes over. docs/engine/processes.md describes what a
+ * guest sees of that, and the few calls that it cannot make.
  *
  * Transactions need nothing from this header. Every function also accepts a handle that is not
  * shared, and may be called from any thread.

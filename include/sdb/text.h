@@ -45,7 +45,7 @@ typedef struct sdb_text_options {
     size_t column_count;
     /*
      * As FTS5's `tokenize` option: "unicode61" (the default), "english", "porter", "trigram",
-     * "snowball german" and others. The guide's chapter on full-text search lists them.
+     * "snowball german" and others. docs/models/text.md lists them.
      */
     const char *tokenizer;
     sdb_text_detail detail;

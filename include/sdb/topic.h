@@ -1,6 +1,6 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
- * sdb/topic.h: partitioned message logs with consumer groups. See docs/streams.md.
+ * sdb/topic.h: partitioned message logs with consumer groups. See docs/messaging/topics.md.
  *
  * A topic has a fixed number of partitions. Each partition numbers its messages with offsets from
  * 0, in commit order. Reading removes nothing; retention and key compaction do.

@@ -1,5 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* crdt_service.h: the HTTP routes of CRDTs and logical clocks. docs/crdt.md describes them. */
+/*
+ * crdt_service.h: the HTTP routes of CRDTs and logical clocks. docs/replication/crdt.md describes
+ * them.
+ */
 #ifndef SDB_SERVICES_REPLICATION_CRDT_CRDT_SERVICE_H
 #define SDB_SERVICES_REPLICATION_CRDT_CRDT_SERVICE_H
 

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * gateway_rules.h: the parsed definition of a route, and how it matches and transforms a request.
- * These functions do no I/O, and any thread may call them. docs/gateway.md describes the JSON.
+ * These functions do no I/O, and any thread may call them. docs/web/gateway.md describes the JSON.
  */
 #ifndef SDB_SERVICES_WEB_GATEWAY_GATEWAY_RULES_H
 #define SDB_SERVICES_WEB_GATEWAY_GATEWAY_RULES_H

@@ -1,7 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /*
  * translate.h: protocol translation for the gateway: JSON to unary gRPC calls, and one GraphQL
- * endpoint for several services. docs/gateway-protocols.md describes the configurations.
+ * endpoint for several services. docs/web/gateway-protocols.md describes the configurations.
  *
  * A translation is the parsed configuration of one route. A translator runs the calls of one loop
  * and keeps its HTTP/2 connections. Any thread may parse a translation; from its first call on, it

@@ -1,5 +1,7 @@
 /* SPDX-License-Identifier: Apache-2.0 */
-/* cron.h: cron expressions and their occurrences in a time zone. See docs/scheduler.md. */
+/*
+ * cron.h: cron expressions and their occurrences in a time zone. See docs/messaging/scheduler.md.
+ */
 #ifndef SDB_SERVICES_MESSAGING_SCHEDULER_STORE_CRON_H
 #define SDB_SERVICES_MESSAGING_SCHEDULER_STORE_CRON_H
 
