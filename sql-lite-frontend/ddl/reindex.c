@@ -10,6 +10,7 @@
 #include "engine/base/status.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/ddl/ddl_reload.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/schema_entry.h"
 
@@ -40,7 +41,9 @@ static sdb_status build_again(struct sdb_stmt *stmt, const struct index *index)
     sdb_status status;
 
     assert(made);
-    if (index->spec && !method) return FAIL(SDB_INVALID, "its index method is not registered");
+    if (index->spec && !method)
+        return FAIL(SDB_INVALID, "its index method is not registered%s",
+                    sdb__feature_hint(index->spec->name));
     if (made->definition) definition = *made->definition;
     definition.database = database;
     definition.name = index->name;

@@ -47,6 +47,7 @@ column|CREATE TABLE d(a) ENGINE = COLUMN
 series|DELETE FROM s
 text|SELECT * FROM f
 geo|INSERT INTO p VALUES (1)
+geo|REINDEX p_at
 queues|SELECT queue_send('q', 'more')
 queues|SELECT * FROM queue_list()
 column|.dump
@@ -106,6 +107,11 @@ keeps geo "CREATE VIRTUAL TABLE x USING rtree(id, a, b); INSERT INTO x VALUES (1
 keeps column "CREATE TABLE x(a INT) ENGINE = column; INSERT INTO x VALUES (1)"
 keeps series "CREATE TABLE x(time TIMESTAMP, v REAL) ENGINE = series;
     INSERT INTO x VALUES ('2024-01-01', 2)"
+
+ok "a full-text index is created" "$sdb" indexed.sdb "CREATE TABLE x(a); INSERT INTO x VALUES ('a');
+    CREATE INDEX x_text ON x USING fulltext(a)"
+run "$small" check indexed.sdb
+like "$status:$err" '0:*table x was not fully checked*"text"' "a missing index method is not damage"
 
 ok "a queue is created" "$sdb" queue create q.sdb q
 ok "a message is sent" "$sdb" queue send q.sdb q hello
