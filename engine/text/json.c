@@ -5,7 +5,6 @@
 #include <string.h>
 
 #include "engine/base/ascii.h"
-#include "engine/text/hex.h"
 #include "engine/text/json_scan.h"
 #include "engine/text/utf8.h"
 
@@ -14,56 +13,14 @@ static void skip_blanks(const uint8_t **at, const uint8_t *end)
     while (*at < end && (**at == ' ' || **at == '\t' || **at == '\n' || **at == '\r')) ++*at;
 }
 
-static bool is_digit(const uint8_t *at, const uint8_t *end)
-{
-    return at < end && *at >= '0' && *at <= '9';
-}
-
 static bool read_string(const uint8_t **at, const uint8_t *end)
 {
-    for (++*at; *at < end; ++*at) {
-        *at = json_skip_plain(*at, end, false);
-        if (**at < 0x20) return false;
-        if (**at == '"') {
-            ++*at;
-            return true;
-        }
-        if (**at != '\\') continue;
-        if (++*at >= end || !**at || !strchr("\"\\/bfnrtu", **at)) return false;
-        if (**at != 'u') continue;
-        for (int i = 0; i < 4; i++)
-            if (++*at >= end || ascii_hex_value(**at) < 0) return false;
-    }
+    ++*at;
+    do {
+        *at = json_plain_end(*at, end, false);
+        if (json_take(at, end, '"')) return true;
+    } while (json_take(at, end, '\\') && json_take_escape(at, end) >= 0);
     return false;
-}
-
-static bool read_number(const uint8_t **at, const uint8_t *end)
-{
-    if (**at == '-') ++*at;
-    if (!is_digit(*at, end)) return false;
-    if (*(*at)++ != '0')
-        while (is_digit(*at, end)) ++*at;
-    if (*at < end && **at == '.') {
-        ++*at;
-        if (!is_digit(*at, end)) return false;
-        while (is_digit(*at, end)) ++*at;
-    }
-    if (*at < end && (**at | 0x20) == 'e') {
-        ++*at;
-        if (*at < end && (**at == '+' || **at == '-')) ++*at;
-        if (!is_digit(*at, end)) return false;
-        while (is_digit(*at, end)) ++*at;
-    }
-    return true;
-}
-
-static bool read_word(const uint8_t **at, const uint8_t *end, const char *word)
-{
-    size_t size = strlen(word);
-
-    if ((size_t)(end - *at) < size || memcmp(*at, word, size) != 0) return false;
-    *at += size;
-    return true;
 }
 
 static bool read_value(const uint8_t **at, const uint8_t *end, int depth);
@@ -105,10 +62,10 @@ static bool read_value(const uint8_t **at, const uint8_t *end, int depth)
     switch (**at) {
     case '{': case '[': return depth < DEPTH_JSON && read_list(at, end, depth);
     case '"': return read_string(at, end);
-    case 't': return read_word(at, end, "true");
-    case 'f': return read_word(at, end, "false");
-    case 'n': return read_word(at, end, "null");
-    default: return read_number(at, end);
+    case 't': return json_take_word(at, end, "true");
+    case 'f': return json_take_word(at, end, "false");
+    case 'n': return json_take_word(at, end, "null");
+    default: return json_take_number(at, end);
     }
 }
 
@@ -169,9 +126,7 @@ unsigned sdb__json_escape(uint8_t byte, char to[6])
         to[1] = byte < 0x20 ? letters[byte - 8] : (char)byte;
         return 2;
     }
-    memcpy(to + 1, "u00", 3);
-    hex_encode_with(HEX_LOWER, &byte, 1, to + 4);
-    return 6;
+    return json_escape_code(byte, to);
 }
 
 /* Puts what the byte or the escape at *from means, at most four bytes, and goes behind it. */

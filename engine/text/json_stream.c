@@ -14,7 +14,7 @@
 #include "engine/text/json_scan.h"
 
 struct scanner {
-    const char *at, *end;
+    const uint8_t *at, *end;
     struct json_record *record;
     bool is_over_limit;
     unsigned depth;
@@ -40,6 +40,11 @@ static bool exceed(struct scanner *s, const char *problem)
     return fail(s, problem);
 }
 
+static const char *position(const struct scanner *s)
+{
+    return (const char *)s->at;
+}
+
 /* The next byte, or 0 at the end. */
 static char peek(const struct scanner *s)
 {
@@ -48,94 +53,65 @@ static char peek(const struct scanner *s)
 
 static char peek_token(struct scanner *s)
 {
-    for (; s->at < s->end && json_is_space(*s->at); s->at++)
+    for (; s->at < s->end && json_is_space((char)*s->at); s->at++)
         s->record->lines +=
             *s->at == '\n' || (*s->at == '\r' && (s->at + 1 == s->end || s->at[1] != '\n'));
     return peek(s);
 }
 
-/* Reads the digits of \uXXXX. Returns -1 if there are not four. */
-static int32_t scan_code_unit(struct scanner *s)
-{
-    int32_t unit = 0;
-
-    for (int i = 0; i < 4; i++, s->at++) {
-        if (!ascii_is_xdigit(peek(s))) return -1;
-        unit = unit * 16 + ascii_hex_value(*s->at);
-    }
-    return unit;
-}
-
 static bool take(struct scanner *s, char c)
 {
-    if (peek(s) != c) return false;
-    s->at++;
-    return true;
+    return json_take(&s->at, s->end, c);
 }
 
 /* After a backslash. */
 static bool scan_escape(struct scanner *s)
 {
-    int32_t unit;
+    int32_t unit = json_take_escape(&s->at, s->end);
 
-    if (peek(s) && strchr("\"\\/bfnrt", *s->at)) return take(s, *s->at);
-    if (!take(s, 'u') || (unit = scan_code_unit(s)) < 0) return fail(s, "invalid escape sequence");
+    if (unit < 0) return fail(s, "invalid escape sequence");
     if (unit < 0xd800 || unit >= 0xe000) return true;
-    if (unit >= 0xdc00 || !take(s, '\\') || !take(s, 'u')) return fail(s, "unpaired surrogate");
-    unit = scan_code_unit(s);
+    if (unit >= 0xdc00 || !take(s, '\\')) return fail(s, "unpaired surrogate");
+    unit = json_take_code_unit(&s->at, s->end);
     return (unit >= 0xdc00 && unit < 0xe000) || fail(s, "unpaired surrogate");
 }
 
 static bool scan_string(struct scanner *s, struct text_cell *out)
 {
-    *out = (struct text_cell){.text = ++s->at, .kind = CELL_STRING};
+    *out = (struct text_cell){.text = (const char *)++s->at, .kind = CELL_STRING};
     for (const char *escape;;) {
-        s->at = (const char *)json_plain_end((const uint8_t *)s->at, (const uint8_t *)s->end,
-                                             false);
-        escape = s->at;
+        s->at = json_plain_end(s->at, s->end, false);
+        escape = position(s);
         if (!take(s, '\\')) break;
         out->is_escaped = true;
         if (!scan_escape(s)) return fail_in(s, escape, s->record->problem);
     }
-    out->size = (uint32_t)(s->at - out->text);
+    out->size = (uint32_t)(position(s) - out->text);
     if (take(s, '"')) return true;
     if (peek(s) != '\n' && peek(s) != '\r') return fail(s, "control character in a string");
     return fail(s, "unterminated string, or a control character in it");
 }
 
-static bool take_digits(struct scanner *s)
+static bool scan_word(struct scanner *s, char first)
 {
-    const char *from = s->at;
-
-    while (s->at < s->end && ascii_is_digit(*s->at)) s->at++;
-    return s->at > from || fail(s, "invalid number");
-}
-
-static bool scan_number(struct scanner *s)
-{
-    (void)take(s, '-');
-    if (!take(s, '0') && !take_digits(s)) return false;
-    if (take(s, '.') && !take_digits(s)) return false;
-    if (!take(s, 'e') && !take(s, 'E')) return true;
-    if (!take(s, '+')) (void)take(s, '-');
-    return take_digits(s);
+    if (first == 't') return json_take_word(&s->at, s->end, "true");
+    if (first == 'f') return json_take_word(&s->at, s->end, "false");
+    return json_take_word(&s->at, s->end, "null");
 }
 
 static bool scan_scalar(struct scanner *s, struct text_cell *out)
 {
     const char first = peek(s);
-    const char *word = first == 't' ? "true" : first == 'f' ? "false" : "null";
 
     if (first == '"') return scan_string(s, out);
-    *out = (struct text_cell){.text = s->at, .kind = first == 'n' ? CELL_NULL : CELL_TRUTH};
+    *out = (struct text_cell){.text = position(s), .kind = first == 'n' ? CELL_NULL : CELL_TRUTH};
     if (first == '-' || ascii_is_digit(first)) {
         out->kind = CELL_NUMBER;
-        if (!scan_number(s)) return false;
-    } else {
-        for (; *word; word++)
-            if (!take(s, *word)) return fail_in(s, out->text, "expected a value");
+        if (!json_take_number(&s->at, s->end)) return fail(s, "invalid number");
+    } else if (!scan_word(s, first)) {
+        return fail_in(s, out->text, "expected a value");
     }
-    out->size = (uint32_t)(s->at - out->text);
+    out->size = (uint32_t)(position(s) - out->text);
     return true;
 }
 
@@ -173,7 +149,7 @@ static bool scan_closers(struct scanner *s)
             return fail(s, "expected a comma or closing bracket");
         s->depth--;
         member = listed_member(s);
-        if (member) member->value.size = (uint32_t)(s->at - member->value.text);
+        if (member) member->value.size = (uint32_t)(position(s) - member->value.text);
     }
     return true;
 }
@@ -189,7 +165,7 @@ static bool scan_value(struct scanner *s)
 
         if (first == '{' || first == '[') {
             if (s->depth == SDB_IMPORT_DEPTH_MAX) return exceed(s, "nested deeper than 512 levels");
-            *cell = (struct text_cell){.text = s->at++, .kind = CELL_NESTED};
+            *cell = (struct text_cell){.text = (const char *)s->at++, .kind = CELL_NESTED};
             s->closers[s->depth++] = first == '{' ? '}' : ']';
             if (peek_token(s) != s->closers[s->depth - 1]) {
                 if (!scan_key(s)) return false;
@@ -210,18 +186,18 @@ enum scan_result sdb__json_scan(const char *at, const char *end, bool is_last,
     bool is_valid;
 
     *record = (struct json_record){.members = record->members};
-    s.at = at;
-    s.end = end;
+    s.at = (const uint8_t *)at;
+    s.end = (const uint8_t *)end;
     s.record = record;
     s.is_over_limit = false;
     s.depth = 0;
     is_valid = scan_value(&s);
-    record->size = (size_t)(s.at - at);
+    record->size = (size_t)(position(&s) - at);
     if (s.is_over_limit) return SCAN_LIMIT;
     /* A number at the very end may have more digits. */
-    if (s.at == end && !is_last && (!is_valid || record->value.kind == CELL_NUMBER))
+    if (s.at == s.end && !is_last && (!is_valid || record->value.kind == CELL_NUMBER))
         return SCAN_MORE;
-    if (!is_valid && s.at == end) record->problem = "unexpected end of the file";
+    if (!is_valid && s.at == s.end) record->problem = "unexpected end of the file";
     if (record->value.kind == CELL_NESTED) record->value.size = (uint32_t)record->size;
     return is_valid ? SCAN_DONE : SCAN_BAD;
 }

@@ -6,6 +6,8 @@
 
 #include "engine/text/base64.h"
 #include "engine/text/hex.h"
+#include "engine/text/json.h"
+#include "engine/text/json_scan.h"
 #include "engine/text/percent.h"
 #include "engine/text/utf8.h"
 
@@ -72,6 +74,7 @@ static size_t json_plain(const uint8_t *p, size_t size)
 void encode_json(struct bytebuf *out, const void *text, size_t size)
 {
     const uint8_t *p = text;
+    char escape[6];
 
     bytebuf_add_byte(out, '"');
     for (size_t at = 0; at < size && !out->failed;) {
@@ -80,14 +83,10 @@ void encode_json(struct bytebuf *out, const void *text, size_t size)
         bytebuf_add(out, p + at, plain);
         at += plain;
         if (at == size) break;
-        switch (p[at]) {
-        case '"': bytebuf_add_text(out, "\\\""); break;
-        case '\\': bytebuf_add_text(out, "\\\\"); break;
-        case '\n': bytebuf_add_text(out, "\\n"); break;
-        case '\r': bytebuf_add_text(out, "\\r"); break;
-        case '\t': bytebuf_add_text(out, "\\t"); break;
-        default: bytebuf_add_format(out, "\\u%04x", p[at]); break;
-        }
+        if (p[at] == '\b' || p[at] == '\f' || p[at] == 0x7f)
+            bytebuf_add(out, escape, json_escape_code(p[at], escape));
+        else
+            bytebuf_add(out, escape, sdb__json_escape(p[at], escape));
         at++;
     }
     bytebuf_add_byte(out, '"');

@@ -8,6 +8,7 @@
 #include "engine/base/inline.h"
 #include "engine/base/status.h"
 #include "engine/text/json.h"
+#include "engine/text/json_scan.h"
 #include "index/document/value/doc_extended.h"
 #include "index/document/value/doc_number.h"
 
@@ -27,8 +28,7 @@ static void print_escaped(struct doc_builder *b, const uint8_t *at, const uint8_
             doc_append(b, escape, size);
         } else if (*at == 0x7f || (*at == 0xc2 && end - at > 1 && at[1] < 0xa0)) {
             at += *at == 0xc2;
-            put(b, "\\u00");
-            sdb__doc_append_hex(b, (sdb_slice){at, 1});
+            doc_append(b, escape, json_escape_code(*at, escape));
         } else {
             doc_append_byte(b, *at);
         }
