@@ -3,6 +3,7 @@
 #include "index/document/store/doc_scan.h"
 
 #include "engine/base/mutant.h"
+#include "index/document/value/doc_repeats.h"
 
 /* Could the update move a document forward in the index that is being scanned? */
 static bool may_move(const struct doc_update *update, struct doc_ranges ranges)
@@ -31,7 +32,9 @@ static sdb_status modify_one(struct doc_collection *c, struct doc_scan *scan,
         m->modified++;
         return sdb__collection_delete(c, record);
     }
-    changed = sdb__doc_apply(m->update, record->document, false, &scan->env);
+    changed = record->document;
+    TRY(sdb__doc_merge_stored_repeats(&scan->scratch, record->document, &changed));
+    changed = sdb__doc_apply(m->update, changed, false, &scan->env);
     if (!changed || doc_is_identical(changed, record->document)) return scan->env.status;
     m->modified++;
     return sdb__collection_replace(c, record, changed);

@@ -348,21 +348,6 @@ sdb_status sdb__collection_insert(struct doc_collection *c, doc_ref document,
     return status == SDB_NOTFOUND ? change(c, NULL, &record) : status;
 }
 
-/*
- * Earlier releases stored repeated names. An update changes the first field of a name, so merging
- * such a document would undo the update.
- */
-static sdb_status merge_new_repeats(struct doc_collection *c, doc_ref old, doc_ref *document)
-{
-    doc_ref merged = *document, merged_old = old;
-
-    TRY(sdb__doc_merge_repeats(&c->scratch, &merged));
-    if (merged == *document) return SDB_OK;
-    TRY(sdb__doc_merge_repeats(&c->scratch, &merged_old));
-    if (merged_old == old) *document = merged;
-    return SDB_OK;
-}
-
 sdb_status sdb__collection_replace(struct doc_collection *c, const struct doc_record *old,
                                    doc_ref document)
 {
@@ -372,7 +357,7 @@ sdb_status sdb__collection_replace(struct doc_collection *c, const struct doc_re
 
     sdb__arena_reset(&c->scratch);
     TRY(check_document(document));
-    TRY(merge_new_repeats(c, old->document, &document));
+    TRY(sdb__doc_merge_repeats(&c->scratch, &document));
     id = doc_get(document, "_id");
     if (id && sdb__doc_compare(id, old_id))
         return FAIL(SDB_INVALID, "an update cannot change _id");

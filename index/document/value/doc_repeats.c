@@ -56,7 +56,26 @@ static bool may_repeat(doc_ref value)
     return false;
 }
 
-static sdb_status add_merged(struct doc_builder *b, doc_ref container, bool *out_merged)
+/* Adds to `names` each name that an object repeats, at any level. */
+static sdb_status list_repeats(const sdb_allocator *allocator, doc_ref container, sdb_table *names)
+{
+    sdb_table *seen = NULL;
+    sdb_status status = doc_is_object(container) ? sdb_table_new(allocator, &seen) : SDB_OK;
+
+    for (struct doc_iter it = doc_iterate(container); status == SDB_OK && doc_next(&it);) {
+        if (seen)
+            status = sdb_table_put(sdb_table_get(seen, it.name) ? names : seen, it.name,
+                                   (void *)it.value, NULL);
+        if (status == SDB_OK && doc_is_container(it.value))
+            status = list_repeats(allocator, it.value, names);
+    }
+    sdb_table_free(seen);
+    return status;
+}
+
+/* The names in `keep_first`, which may be NULL, keep their first value. */
+static sdb_status add_merged(struct doc_builder *b, doc_ref container, const sdb_table *keep_first,
+                             bool *out_merged)
 {
     const bool is_object = doc_is_object(container);
     const size_t start = sdb__doc_open(b, is_object ? TAG_OBJECT : TAG_ARRAY);
@@ -67,12 +86,13 @@ static sdb_status add_merged(struct doc_builder *b, doc_ref container, bool *out
     while (is_object && status == SDB_OK && doc_next(&it))
         status = sdb_table_put(last, it.name, (void *)it.value, NULL);
     for (it = doc_iterate(container); status == SDB_OK && doc_next(&it);) {
-        const doc_ref value = is_object ? sdb_table_del(last, it.name) : it.value;
+        doc_ref value = is_object ? sdb_table_del(last, it.name) : it.value;
 
         *out_merged |= !value;
         if (!value) continue;
+        if (is_object && keep_first && sdb_table_get(keep_first, it.name)) value = it.value;
         if (is_object) sdb__doc_add_name(b, it.name);
-        if (doc_is_container(value)) status = add_merged(b, value, out_merged);
+        if (doc_is_container(value)) status = add_merged(b, value, keep_first, out_merged);
         else sdb__doc_add(b, value);
     }
     sdb_table_free(last);
@@ -80,12 +100,29 @@ static sdb_status add_merged(struct doc_builder *b, doc_ref container, bool *out
     return status;
 }
 
-sdb_status sdb__doc_merge_repeats(struct arena *arena, doc_ref *value)
+static sdb_status merge(struct arena *arena, const sdb_table *keep_first, doc_ref *value)
 {
     struct doc_builder b = {.arena = arena};
     bool is_merged = false;
 
-    if (!may_repeat(*value)) return SDB_OK;
-    TRY(add_merged(&b, *value, &is_merged));
+    TRY(add_merged(&b, *value, keep_first, &is_merged));
     return is_merged ? sdb__doc_finish(&b, value) : b.status;
+}
+
+sdb_status sdb__doc_merge_repeats(struct arena *arena, doc_ref *value)
+{
+    return may_repeat(*value) ? merge(arena, NULL, value) : SDB_OK;
+}
+
+sdb_status sdb__doc_merge_stored_repeats(struct arena *arena, doc_ref stored, doc_ref *value)
+{
+    sdb_table *names;
+    sdb_status status;
+
+    if (!doc_is_object(*value) || !may_repeat(*value)) return SDB_OK;
+    TRY(sdb_table_new(arena->allocator, &names));
+    status = list_repeats(arena->allocator, stored, names);
+    if (status == SDB_OK) status = merge(arena, names, value);
+    sdb_table_free(names);
+    return status;
 }

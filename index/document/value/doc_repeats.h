@@ -11,4 +11,11 @@
  */
 SDB_MUST_USE sdb_status sdb__doc_merge_repeats(struct arena *arena, doc_ref *value);
 
+/*
+ * The same for a stored document or an edited copy of it. Earlier releases stored repeats. A name
+ * that `stored` repeats keeps its first value, which queries and indexes read and edits change.
+ */
+SDB_MUST_USE sdb_status sdb__doc_merge_stored_repeats(struct arena *arena, doc_ref stored,
+                                                      doc_ref *value);
+
 #endif

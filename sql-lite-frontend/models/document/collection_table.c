@@ -200,6 +200,7 @@ static sdb_status change_row(struct collection_table *table, const struct method
     if (change->kind == CHANGE_DELETE) return sdb__collection_delete(&table->collection, &old);
     TRY(sdb__doc_parse_value(&table->program, "the document", &change->values[COLLECTION_DOC],
                              &document));
+    TRY(sdb__doc_merge_stored_repeats(&table->program.arena, old.document, &document));
     if (doc_is_identical(document, old.document)) return SDB_OK;
     return sdb__collection_replace(&table->collection, &old, document);
 }

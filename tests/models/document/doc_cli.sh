@@ -78,4 +78,25 @@ is "$out" '{"_id":2,"a":3,"a":4}' "a row of an earlier release's dump is restore
 run "$sdb" doc update r.sdb c '{"_id":2}' '{"$set":{"a":5}}'
 run "$sdb" doc find r.sdb c '{"a":5}' '{"_id":1}'
 is "$out" '{"_id":2}' "and an update of it is not undone"
+
+# Restores a document with repeats, runs sdb with the other arguments, and expects the fields $1.
+check_repeats() {
+    fields=$1
+    shift
+    run "$sdb" r.sdb "DELETE FROM c; INSERT INTO c(doc, version)
+        VALUES ('{\"_id\":1,\"a\":1,\"a\":2,\"n\":[{\"x\":3,\"x\":4}]}', 1)"
+    run "$sdb" "$@"
+    run "$sdb" doc find r.sdb c
+    is "$out" "{\"_id\":1,$fields}" "no repeats are left by $*"
+    run "$sdb" check r.sdb
+    is "$status" 0 "and the index agrees"
+}
+check_repeats '"a":9,"n":[{"x":3}]' doc update r.sdb c '{}' '{"$set":{"a":9}}'
+check_repeats '"a":1,"n":[{"x":3}]' doc update r.sdb c '{}' '{"$set":{"a":1}}'
+check_repeats '"a":1,"n":[{"x":13}]' doc update r.sdb c '{}' '{"$inc":{"n.0.x":10}}'
+check_repeats '"n":[{"x":3}]' doc update r.sdb c '{}' '{"$unset":{"a":1}}'
+check_repeats '"b":2' doc update r.sdb c '{}' '{"b":1,"b":2}'
+check_repeats '"a":8' doc update r.sdb c '{}' '{"a":7,"a":8}'
+check_repeats '"a":9,"n":[{"x":3}]' r.sdb "UPDATE c SET doc = json_set(doc, '\$.a', 9)"
+check_repeats '"b":2' r.sdb "UPDATE c SET doc = '{\"b\":1,\"b\":2}'"
 done_testing
