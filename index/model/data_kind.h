@@ -24,6 +24,8 @@
 #define KIND_TABLE_FACTS(kind_name) KIND_FACTS(kind_name), .exports_rows = true
 #define KIND_SQLITE_FACTS(kind_name) {(kind_name), KIND_IN_SDB | SDB_COPY_SQLITE, KIND_USE_BACKUP}
 
+struct table_reload;
+
 /* One kind in one snapshot of a database. */
 struct kind_scope {
     const struct data_kind *kind;
@@ -47,6 +49,8 @@ struct data_kind {
     const struct data_kind *host; /* or the kind whose keyspaces it shares */
     const sdb_table_copy *copy;   /* for a module; without it, logical copies fail */
     bool exports_rows;            /* to an ordinary table of SQLite */
+    bool is_derived;              /* from another table, so it can be created again */
+    bool has_exact_time;          /* all that is compared with its TIMESTAMP must be a time */
     bool is_restored_last;        /* writes to other keyspaces change it */
     bool stays_unless_copied;     /* a destination keeps its own if the source has no entries */
     bool is_cached;               /* by a data model, so it cannot be replaced while in use */
@@ -68,6 +72,12 @@ struct data_kind {
     kind_entry_fn *check;
     /* Sees each entry that a copy or a dump restores, to update its state in memory. */
     kind_entry_fn *restore;
+    /*
+     * How sdb_recover repairs a table that lost data: by a statement, in which @ is the table, or
+     * by copying its readable rows (api/recover_schema.h). The default copies them in one scan.
+     */
+    const char *rebuild;
+    sdb_status (*reload)(struct table_reload *reload);
     sdb_status (*vacuum)(sdb_sql *sql, int database);
     /* Removes one item. Kinds that it hosts are removed first. */
     sdb_status (*drop)(struct kind_scope *scope, const char *name);

@@ -6,6 +6,7 @@
 #include "index/kv/core/database.h"
 #include "sql-lite-frontend/api/nested.h"
 #include "sql-lite-frontend/api/recover_schema.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
 
 struct table_repair {
     struct salvage *s;
@@ -23,11 +24,6 @@ static bool is_loss(const sdb_finding *finding)
 static bool ends_recovery(sdb_status status)
 {
     return status == SDB_NOMEM || status == SDB_IO || status == SDB_FULL || status == SDB_CANCELLED;
-}
-
-static bool uses_method(const struct table *table, const char *name)
-{
-    return table && table->spec && sdb__name_compare(table->spec->name, name) == 0;
 }
 
 static void set_problem(struct table_repair *r, const char *text, size_t size)
@@ -68,12 +64,11 @@ static sdb_status run_on_table(struct table_repair *r, const char *pattern)
 static sdb_status repair_table(struct table_repair *r, const struct saved_entry *entries,
                                const struct saved_entry *saved)
 {
-    const bool is_fts = uses_method(saved->table, "fts5");
+    const struct data_kind *kind = sdb__kind_of_table(saved->table);
 
-    TRY(run_on_table(r, is_fts ? "INSERT INTO @(@) VALUES ('rebuild')" : "REINDEX main.@"));
+    TRY(run_on_table(r, kind->rebuild ? kind->rebuild : "REINDEX main.@"));
     if (!r->problem[0]) TRY(run_on_table(r, "PRAGMA quick_check(@)"));
-    if (r->problem[0] && saved->table->spec && !is_fts &&
-        !uses_method(saved->table, "series_rollup")) {
+    if (r->problem[0] && saved->table->spec && !kind->rebuild && !kind->is_derived) {
         const sdb_status status = sdb__recover_reload(r->s, r->sql, saved);
 
         if (ends_recovery(status)) return status;
@@ -96,8 +91,8 @@ static sdb_status repair_table(struct table_repair *r, const struct saved_entry 
     return SDB_OK;
 }
 
-/* A rollup is stored with its series, so it is gone after that was reloaded. */
-static sdb_status repair_rollup(struct table_repair *r, const struct entry *entry)
+/* A derived table is stored with its source, so it is gone after that was reloaded. */
+static sdb_status repair_derived(struct table_repair *r, const struct entry *entry)
 {
     r->table = entry->name;
     TRY(run_on_table(r, "SELECT 'ok' FROM @ LIMIT 1"));
@@ -105,7 +100,7 @@ static sdb_status repair_rollup(struct table_repair *r, const struct entry *entr
     TRY(run_on_table(r, "DROP TABLE @"));
     TRY(sdb_sql_exec(r->sql, entry->text, NULL, NULL));
     return sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_UNCERTAIN,
-        "the rollup was computed again from the remaining rows", .table = r->table});
+        "it was computed again from the remaining rows", .table = r->table});
 }
 
 /* Has a table lost data? With `table` NULL, has anything? */
@@ -140,7 +135,8 @@ static sdb_status repair_tables(struct salvage *s, sdb_db *db)
             status = repair_table(&r, entries, e);
     }
     for (const struct saved_entry *e = entries; e && status == SDB_OK; e = e->next)
-        if (uses_method(e->table, "series_rollup")) status = repair_rollup(&r, &e->entry);
+        if (e->table && sdb__kind_of_table(e->table)->is_derived)
+            status = repair_derived(&r, &e->entry);
     sdb_sql_close(r.sql);
     return status;
 }

@@ -32,4 +32,24 @@ SDB_MUST_USE sdb_status sdb__recover_set_aside(struct salvage *s, sdb_db *db,
 SDB_MUST_USE sdb_status sdb__recover_reload(struct salvage *s, sdb_sql *sql,
                                             const struct saved_entry *saved);
 
+/* ---- for the `reload` callback of a kind of data ------------------------------------------ */
+
+#define STAGING_TABLE "sdb_recovered"
+
+struct table_reload {
+    struct salvage *s;
+    sdb_db *db;
+    sdb_sql *sql;
+    const struct saved_entry *saved;
+    struct entry staging;
+    sdb_keyspace *damaged;
+    const char *columns;
+    int64_t last_rowid; /* for the callback; 0 at first */
+};
+
+/* Runs a statement, and frees its text. */
+SDB_MUST_USE sdb_status sdb__reload_run(struct table_reload *r, struct sql_text *text);
+/* Copies r->columns of the rows that `where`, which may be "", selects into STAGING_TABLE. */
+SDB_MUST_USE sdb_status sdb__reload_rows(struct table_reload *r, const char *where);
+
 #endif

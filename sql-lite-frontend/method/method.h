@@ -220,7 +220,7 @@ struct method {
     sdb_compression compression; /* of the pages of keyspaces[0] */
     /* Of a table engine with its own operator, which replaces `plan` and the cursor. */
     const struct table_method *table_method;
-    /* For typed pipelines (vector/vector_source.h). NULL: they cannot read its tables. */
+    /* For typed pipelines (batch/vector_source.h). NULL: they cannot read its tables. */
     const struct vector_source *vectors;
     /* Of an eponymous table whose columns depend on its arguments. NULL: r->p has failed. */
     struct table *(*resolve_call)(struct resolver *r, struct source *source);

@@ -17,6 +17,7 @@
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
 #include "sql-lite-frontend/expr/function.h"
+#include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
 
 enum { DAY_TEXT_SIZE = 10, SECOND_TEXT_SIZE = 19, OPERAND_SHOWN_MAX = 40 };
@@ -31,11 +32,9 @@ struct time_conversion {
 
 uint8_t sdb__time_column_type(const struct table *table, const struct column *column)
 {
-    const char *method = table->spec ? table->spec->name : "";
     const uint8_t type = column->strict.type;
 
-    if (type == STRICT_TIMESTAMP &&
-        (ascii_casecmp(method, "series") == 0 || ascii_casecmp(method, "series_rollup") == 0))
+    if (type == STRICT_TIMESTAMP && sdb__kind_of_table(table)->has_exact_time)
         return STRICT_TIMESTAMP | TIME_OF_SERIES;
     if (type || !table_has_engine(table) || !column->type) return type;
     return ascii_casecmp(column->type, "DATE") == 0 ||

@@ -1,9 +1,13 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* column_api.c: sdb/column.h. */
+#include <inttypes.h>
 #include <sdb/column.h>
+#include <stdio.h>
 
 #include "engine/base/status.h"
+#include "index/column/column_store.h"
 #include "index/model/data_kind.h"
+#include "sql-lite-frontend/api/recover_schema.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/models/column/column_method.h"
 #include "sql-lite-frontend/dml/bulk_insert.h"
@@ -159,6 +163,38 @@ sdb_status sdb__column_vacuum(struct sdb_sql *sql, int database)
     return status;
 }
 
+static sdb_status stage_rows_until(struct table_reload *r, int64_t last)
+{
+    const int64_t after = r->last_rowid;
+    char text[128];
+    sdb_status status;
+
+    r->last_rowid = last;
+    (void)snprintf(text, sizeof text, " WHERE _rowid_ > %" PRId64 " AND _rowid_ <= %" PRId64, after,
+                   last);
+    status = sdb__reload_rows(r, text);
+    if (status != SDB_CORRUPT) return status;
+    (void)snprintf(text, sizeof text, "the row group with rowids above %" PRId64 ", up to %" PRId64,
+                   after, last);
+    return sdb__salvage_report(r->s, (sdb_finding){SDB_FINDING_LOST, text,
+                                                   .table = r->saved->entry.name});
+}
+
+/* A scan of a column table ends at a missing segment, so each row group is read by itself. */
+static sdb_status stage_group(void *context, sdb_slice key, sdb_slice value)
+{
+    (void)value;
+    if (key.size != ROWID_KEY_SIZE || *(const uint8_t *)key.data != KEY_GROUP) return SDB_OK;
+    return stage_rows_until(context, (int64_t)key_number(key, 1));
+}
+
+static sdb_status reload_row_groups(struct table_reload *r)
+{
+    TRY(sdb__recover_scan(r->db, r->damaged, stage_group, r));
+    return stage_rows_until(r, COLUMN_ROWID_MAX);
+}
+
 const struct data_kind sdb__kind_columns = {
     KIND_TABLE_FACTS("column-tables"), .methods = KIND_NAMES("column"),
-    .vacuum = sdb__column_vacuum};
+    .vacuum = sdb__column_vacuum,
+    .reload = reload_row_groups};

@@ -2,6 +2,7 @@
 /* collection_table.c: CREATE VIRTUAL TABLE … USING collection: the instance, and all writes. */
 #include "index/model/data_kind.h"
 #include "index/document/value/doc_repeats.h"
+#include "sql-lite-frontend/api/recover_schema.h"
 #include "sql-lite-frontend/models/document/collection_method.h"
 
 static const char declaration[] =
@@ -234,6 +235,20 @@ static const sdb_table_copy collection_copy_steps = {
     .sqlite_note = "a table of JSON text, without its indexes",
 };
 
+static sdb_status reload_documents(struct table_reload *r)
+{
+    struct sql_text text = {.allocator = r->s->options.allocator};
+
+    sdb__text_add(&text, "INSERT INTO " STAGING_TABLE "(command, doc) "
+                         "SELECT 'create_index', definition FROM doc_indexes(");
+    sdb__text_quote(&text, r->saved->entry.name, '\'');
+    sdb__text_add(&text, ")");
+    TRY(sdb__reload_run(r, &text));
+    r->columns = "doc, version, created, updated";
+    return sdb__reload_rows(r, "");
+}
+
 const struct data_kind sdb__kind_collections = {
     KIND_TABLE_FACTS("collections"), .methods = KIND_NAMES("collection"),
-    .copy = &collection_copy_steps};
+    .copy = &collection_copy_steps,
+    .reload = reload_documents};

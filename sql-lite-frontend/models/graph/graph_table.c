@@ -12,6 +12,7 @@
 #include "index/kv/core/above.h"
 #include "index/model/data_kind.h"
 #include "index/model/model.h"
+#include "sql-lite-frontend/api/recover_schema.h"
 #include "sql-lite-frontend/models/graph/graph_json.h"
 #include "sql-lite-frontend/models/graph/graph_methods.h"
 
@@ -227,6 +228,16 @@ static const sdb_table_copy graph_copy_steps = {
     .sqlite_note = "a table with a row for each node, edge and index",
 };
 
+#define STAGED_NODES "(SELECT id FROM " STAGING_TABLE " WHERE kind = 'node')"
+
+static sdb_status reload_graph(struct table_reload *r)
+{
+    TRY(sdb__reload_rows(r, " WHERE kind <> 'edge'"));
+    return sdb__reload_rows(r, " WHERE kind = 'edge' AND +source IN " STAGED_NODES
+                               " AND +target IN " STAGED_NODES);
+}
+
 const struct data_kind sdb__kind_graphs = {
     KIND_TABLE_FACTS("graphs"), .methods = KIND_NAMES("graph"),
-    .copy = &graph_copy_steps};
+    .copy = &graph_copy_steps,
+    .reload = reload_graph};

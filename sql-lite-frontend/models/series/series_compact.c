@@ -94,7 +94,8 @@ SERIES_SCALAR(sdb__series_compact_table)
 }
 
 const struct data_kind sdb__kind_series = {
-    KIND_TABLE_FACTS("series"), .methods = KIND_NAMES("series"), .vacuum = sdb__series_vacuum};
+    KIND_TABLE_FACTS("series"), .methods = KIND_NAMES("series"), .vacuum = sdb__series_vacuum,
+    .has_exact_time = true};
 
 static const sdb_table_copy rollup_copy_steps = {
     .noun = "rollup",
@@ -104,4 +105,5 @@ static const sdb_table_copy rollup_copy_steps = {
 
 const struct data_kind sdb__kind_rollups = {
     KIND_FACTS("rollups"), .methods = KIND_NAMES("series_rollup"),
-    .copy = &rollup_copy_steps};
+    .copy = &rollup_copy_steps,
+    .is_derived = true, .has_exact_time = true};

@@ -266,7 +266,8 @@ const struct method sdb__fulltext_method = {
 };
 
 const struct data_kind sdb__kind_fts5 = {
-    KIND_SQLITE_FACTS("fts5-tables"), .methods = KIND_NAMES("fts5", "fts5vocab")};
+    KIND_SQLITE_FACTS("fts5-tables"), .methods = KIND_NAMES("fts5", "fts5vocab"),
+    .rebuild = "INSERT INTO @(@) VALUES ('rebuild')"};
 
 const struct data_kind sdb__kind_fulltext = {
     KIND_FACTS("fulltext-indexes"), .methods = KIND_NAMES("fulltext")};

@@ -1,6 +1,8 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* series_tool.c: what series tables add to import, export and the shell's .import. */
+#include <sdb/connection.h>
 #include <string.h>
+#include <strings.h>
 
 #include "tools/commands/models/series/series_transfer.h"
 #include "tools/common/bytebuf.h"
@@ -17,7 +19,6 @@ static sdb_status read_would_merge(sdb_sql *sql, const char *schema, const char 
     bytebuf_add_text(&text, "SELECT 1 FROM ");
     bytebuf_add_quoted_text(&text, schema, '"');
     bytebuf_add_text(&text, ".sqlite_master WHERE name = ? COLLATE NOCASE AND "
-                            "sql LIKE '%)%engine%series%' AND "
                             "sql NOT LIKE '%)%engine%series%(%duplicates%=%'");
     status = text.failed ? SDB_NOMEM
                          : sdb_stmt_prepare(sql, text.data, text.size, &stmt, NULL);
@@ -29,21 +30,24 @@ static sdb_status read_would_merge(sdb_sql *sql, const char *schema, const char 
     return status;
 }
 
-/* A series table is listed as STRICT and WITHOUT ROWID. */
 static sdb_status find_merging(sdb_sql *sql, const char *database, const char *table,
                                const char **out_message)
 {
     struct bytebuf schema = {0};
     sdb_stmt *stmt = NULL;
-    sdb_status status = sdb_stmt_prepare(
-        sql, "SELECT schema, wr AND strict FROM pragma_table_list(?) WHERE schema = "
-        "coalesce(?, schema) COLLATE NOCASE ORDER BY schema <> 'temp'", SDB_SQL_WHOLE, &stmt, NULL);
+    sdb_column_facts facts = {.size = sizeof facts};
+    sdb_status status = sdb_sql_describe(sql, database, table, NULL, &facts);
 
+    if (status != SDB_OK || !facts.engine || strcasecmp(facts.engine, "series") != 0)
+        return status == SDB_NOTFOUND ? SDB_OK : status;
+    status = sdb_stmt_prepare(
+        sql, "SELECT schema FROM pragma_table_list(?) WHERE schema = "
+        "coalesce(?, schema) COLLATE NOCASE ORDER BY schema <> 'temp'", SDB_SQL_WHOLE, &stmt, NULL);
     if (status == SDB_OK) status = sdb_stmt_bind_text(stmt, 1, table, strlen(table));
     if (status == SDB_OK && database)
         status = sdb_stmt_bind_text(stmt, 2, database, strlen(database));
     if (status == SDB_OK) status = sdb_stmt_step(stmt);
-    if (status == SDB_OK && sdb_stmt_int(stmt, 1)) {
+    if (status == SDB_OK) {
         const sdb_slice name = sdb_stmt_text(stmt, 0);
 
         bytebuf_add(&schema, name.data, name.size);
