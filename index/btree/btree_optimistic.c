@@ -74,7 +74,8 @@ static bool descend(const struct btree *tree, uint64_t root, struct bytes key, b
         n = seen_node(tree, &at);
         if (node_level(n) != level - 1 || node_tree(n) != tree->id) return false;
     }
-    sdb__optimistic_count(tree->pager, top - level + 1);
+    /* Looking ahead for missing pages is not an access, and would inflate the hit rate. */
+    if (!absent.missing) sdb__optimistic_count(tree->pager, top - level + 1);
     *out = at;
     return true;
 }
