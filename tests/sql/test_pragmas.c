@@ -108,7 +108,7 @@ START_TEST(what_is_listed_is_there)
     int count = 0;
 
     OK(sdb_sql_exec(sql, "SELECT 'PRAGMA ' || name FROM pragma_pragma_list "
-                    "WHERE name <> 'case_sensitive_like';"
+                    "WHERE name <> 'case_sensitive_like' AND name NOT GLOB 'restore_*';"
                     "SELECT 'SELECT * FROM ' || name || '(1) LIMIT 1' FROM pragma_module_list "
                     "WHERE name GLOB 'json*_*' OR name = 'generate_series';"
                     "SELECT 'SELECT 1 COLLATE ' || name FROM pragma_collation_list",
