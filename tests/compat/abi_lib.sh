@@ -13,7 +13,7 @@
 includes()
 {
     if [ "$1" = libsdb-sqlite3 ]; then
-        printf '#include "%s"\n' "$2/sql-lite-frontend/sqlite3/abi.h"
+        printf '#include "%s"\n' "$2"/sql-lite-frontend/sqlite3/abi*.h
     else
         printf '#include "%s"\n' "$2"/include/sdb/*.h
     fi
@@ -25,7 +25,7 @@ preprocess()
     includes "$1" "$2" >headers.c
     include_path=$2/include
     shift 2
-    $cc -E -P -I"$include_path" "$@" headers.c
+    $cc -E -P -I"$include_path" -iquote "$include_path/.." "$@" headers.c
 }
 
 # exported_symbols FILE
@@ -45,7 +45,7 @@ describe_types()
         grep -oE 'struct (sdb_|sqlite3|Arrow)[A-Za-z0-9_]* *\{' headers.i |
             sed 's/struct \([A-Za-z0-9_]*\).*/struct \1 *struct_\1 = 0;/'
     } >probe.c
-    $cc -g -shared -fPIC -nostdlib -I"$2/include" -o probe.so probe.c &&
+    $cc -g -shared -fPIC -nostdlib -I"$2/include" -iquote "$2" -o probe.so probe.c &&
         abidw --no-corpus-path --no-comp-dir-path --no-show-locs --no-elf-needed probe.so
 }
 
