@@ -126,6 +126,7 @@ sdb_status sdb__engine_alter(struct sdb_stmt *stmt, const struct table *table,
     struct opened *o;
     sdb_status status;
 
+    if (wider && !method->add_column) return unsupported(table, "ADD COLUMN");
     if (!wider && !method->drop_column) return unsupported(table, "DROP COLUMN");
     TRY(sdb__instance_get(stmt->sql, &ref, false, &o));
     status = sdb__instance_begin_write(o, instance_txn(&o->instance, &stmt->run));
