@@ -135,6 +135,8 @@ def kills():
     # The ballast makes each checkpoint a multipart upload.
     sdb("a.sdb", "CREATE TABLE t(n INTEGER PRIMARY KEY, v); CREATE TABLE ballast(v);"
         "INSERT INTO ballast VALUES (randomblob(9000000))")
+    with serve(SDB, "--no-auth", database="a.sdb"):
+        pass  # The first start commits the mark of a served file, which would count as backlog.
     progress, in_checkpoint, in_log = {"sent": 0, "acknowledged": 0}, 0, 0
     for turn in range(50):
         with archived("a.sdb", *options) as writer:
