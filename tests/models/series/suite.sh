@@ -21,7 +21,7 @@ while read -r file; do
 done <files | grep . >rows.csv
 
 "$sdb" nab.sdb >out 2>&1 <<'END'
-CREATE TABLE nab(file TEXT, time TIMESTAMP, value REAL) ENGINE = SERIES;
+CREATE TABLE nab(file TEXT, time TIMESTAMP, value REAL) ENGINE = SERIES(duplicates = last);
 CREATE VIRTUAL TABLE hours USING series_rollup(nab, '1h');
 .import --csv rows.csv nab
 CREATE TABLE golden AS SELECT key AS file, value AS g FROM json_each(readfile('golden.json') || '');
