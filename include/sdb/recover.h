@@ -31,7 +31,7 @@ typedef void (*sdb_finding_fn)(void *context, const sdb_finding *finding);
 typedef struct sdb_recover_result {
     size_t size;        /* sizeof(sdb_recover_result), set by the caller */
     uint64_t keyspaces; /* copied from the last checkpoint */
-    uint64_t entries;   /* likewise, including the older versions in LSM keyspaces */
+    uint64_t entries;   /* copied from it, including the older versions in LSM keyspaces */
     uint64_t commits;   /* replayed from the log */
     uint64_t repaired, lost, uncertain; /* findings of each type */
 } sdb_recover_result;

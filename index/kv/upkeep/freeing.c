@@ -12,7 +12,7 @@
  * Where a page is damaged the way ends. What is in front of it could be reached only by doubting
  * the rest of the tree too, and a page that is freed wrongly is somebody else's. So the rest stays
  * as it is, with its entry: nothing uses it, `sdb check` names the damage, and no data is lost,
- * only the space, until sdb__leaked_reclaim has read the whole file. It is tried anew when
+ * only the space, until sdb__leaked_reclaim has read the whole file. It is tried again when
  * the database is opened again, since what could not be read may have been the disk's fault; that
  * costs reading a path of the tree, and no checkpoint.
  *
