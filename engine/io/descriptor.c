@@ -3,6 +3,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 int sdb__fd_raise(int fd)
@@ -60,4 +61,17 @@ void sdb__descriptor_close(struct descriptor *descriptor)
     sdb__fork_watch_remove(&descriptor->watch);
     close_fd(descriptor);
     sdb__fork_unblock();
+}
+
+/* NFS has only link, and FAT only renameat2. */
+int sdb__rename_new(const char *from, const char *to)
+{
+    enum { NO_REPLACE = 1 }; /* RENAME_NOREPLACE, which musl does not define */
+
+    if (link(from, to) == 0) {
+        (void)unlink(from);
+        return 0;
+    }
+    if (errno == EEXIST) return -1;
+    return (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, NO_REPLACE);
 }

@@ -34,4 +34,7 @@ int sdb__descriptor_open(struct descriptor *descriptor, int folder, const char *
 void sdb__descriptor_adopt(struct descriptor *descriptor, int fd);
 void sdb__descriptor_close(struct descriptor *descriptor);
 
+/* rename(2) that never replaces `to`. Returns 0, or -1 with errno set: EEXIST if `to` exists. */
+int sdb__rename_new(const char *from, const char *to);
+
 #endif

@@ -11,15 +11,14 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/io/descriptor.h"
 #include "services/core/log.h"
 
 enum { SECRET_MIN = 16 };
-enum { NO_REPLACE = 1 }; /* RENAME_NOREPLACE, which musl does not define */
 
 /* White space and a byte order mark around the secret are ignored, since editors add them. */
 static sdb_status parse_secret(const char *path, const char *name, const char *text, size_t size,
@@ -87,14 +86,6 @@ static bool sync_folder_of(const char *path)
     return is_synced;
 }
 
-/* Gives a file the name `to` unless that exists. NFS has only link, and FAT only renameat2. */
-static int publish_new(const char *from, const char *to)
-{
-    if (link(from, to) == 0) return 0;
-    if (errno == EEXIST) return -1;
-    return (int)syscall(SYS_renameat2, AT_FDCWD, from, AT_FDCWD, to, NO_REPLACE);
-}
-
 /* The file is always a new one, so no other user can have it open. mkostemp gives it mode 0600. */
 static sdb_status write_secret(const char *path, const char *secret, bool replaces)
 {
@@ -108,10 +99,10 @@ static sdb_status write_secret(const char *path, const char *secret, bool replac
     if (fd < 0) return FAIL(SDB_IO, "cannot create %s: %s", path, strerror(errno));
     errno = ENOSPC; /* for a short write */
     if (write(fd, secret, size) != (ssize_t)size || write(fd, "\n", 1) != 1 || fsync(fd) != 0 ||
-        (replaces ? rename(temporary, path) : publish_new(temporary, path)) != 0)
+        (replaces ? rename(temporary, path) : sdb__rename_new(temporary, path)) != 0)
         error = errno;
     (void)close(fd);
-    if (error || !replaces) (void)unlink(temporary);
+    if (error) (void)unlink(temporary);
     if (!error && !sync_folder_of(path)) error = errno;
     if (error == EEXIST && !replaces) return FAIL(SDB_EXISTS, "%s already exists", path);
     return error ? FAIL(SDB_IO, "cannot write %s: %s", path, strerror(error)) : SDB_OK;

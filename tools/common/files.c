@@ -10,6 +10,8 @@
 #include <unistd.h>
 #include <sdb/s3.h>
 
+#include "engine/io/descriptor.h"
+
 /* False for an in-memory database, which has no permissions to inherit. */
 static bool stat_database(const struct tool *tool, struct stat *out)
 {
@@ -135,11 +137,8 @@ int tool_begin_file(const struct tool *tool, const char *target, bool force, cha
 
 int tool_rename_new(const char *from, const char *to)
 {
-    if (link(from, to) == 0) {
-        (void)unlink(from);
-        return 0;
-    }
-    /* The file system may have no hard links, or `to` may be a dangling symbolic link. */
+    if (sdb__rename_new(from, to) == 0) return 0;
+    /* `to` may be a dangling symbolic link, or the file system may have only a plain rename. */
     if (access(to, F_OK) != 0) return rename(from, to);
     errno = EEXIST;
     return -1;
