@@ -297,13 +297,13 @@ const struct function *sdb__function_list(size_t index)
 const struct function *sdb__function_find(const struct own_function *own, const char *name,
                                           unsigned count, bool *out_exists)
 {
-    const struct function *found;
+    const struct function *found, *list;
 
     *out_exists = false;
     found = sdb__function_own(own, name, count, false, out_exists);
     if (found) return found;
-    for (size_t i = 0; sdb__function_list(i); i++)
-        for (const struct function *f = sdb__function_list(i); f->name; f++) {
+    for (size_t i = 0; (list = sdb__function_list(i)); i++)
+        for (const struct function *f = list; f->name; f++) {
             if (sdb__name_compare(f->name, name) != 0) continue;
             *out_exists = true;
             if (count >= (unsigned)f->least && count <= (unsigned)f->most) return f;
