@@ -5,9 +5,11 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "engine/base/clock.h"
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/timestamp.h"
 
 enum { SUMMARY_BYTES = 200, MAX_RETRY_AFTER_S = 86400 };
 
@@ -74,17 +76,24 @@ static void end_call(void *context, sdb_status status)
     sdb__timer_start(call->server->loop, &call->timer, 0);
 }
 
+uint64_t sdb__outbound_retry_after_ms(const char *header)
+{
+    int64_t seconds;
+
+    if (!header) return 0;
+    if (!sdb__fields_decode_integer(header, strlen(header), &seconds))
+        seconds = ((int64_t)sdb__http_date_ms(header) - (int64_t)sdb__clock_unix_ms() + 999) / 1000;
+    if (seconds <= 0) return 0;
+    return 1000 * (uint64_t)(seconds < MAX_RETRY_AFTER_S ? seconds : MAX_RETRY_AFTER_S);
+}
+
 static void on_response(void *context, const struct http_response *response)
 {
     struct outbound_reply *reply = &((struct outbound_call *)context)->reply;
-    const char *text =
-        sdb__http_find_header(response->headers, response->header_count, "retry-after");
-    int64_t seconds;
 
     reply->http_status = response->status;
-    if (text && sdb__fields_decode_integer(text, strlen(text), &seconds) && seconds > 0)
-        reply->retry_after_ms =
-            1000 * (uint64_t)(seconds < MAX_RETRY_AFTER_S ? seconds : MAX_RETRY_AFTER_S);
+    reply->retry_after_ms = sdb__outbound_retry_after_ms(
+        sdb__http_find_header(response->headers, response->header_count, "retry-after"));
 }
 
 static void on_body(void *context, const uint8_t *data, size_t size)

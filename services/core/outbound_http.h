@@ -14,7 +14,7 @@ enum { OUTBOUND_REPLY_BYTES = 16384 };
 struct outbound_reply {
     int http_status;         /* 0 if there was no reply */
     sdb_slice body;          /* its first OUTBOUND_REPLY_BYTES */
-    uint64_t retry_after_ms; /* from a Retry-After in seconds, at most a day; otherwise 0 */
+    uint64_t retry_after_ms; /* from Retry-After, or 0 */
     const char *summary;     /* one line: "HTTP 503: busy", or why there was no reply */
 };
 
@@ -37,5 +37,8 @@ sdb_status sdb__outbound_http(sdb_server *server, struct outbound *outbound,
                               struct outbound_call **out_call);
 /* Before `done` was called. No callback follows. Accepts NULL. */
 void sdb__outbound_http_cancel(struct outbound_call *call);
+
+/* The delay that a Retry-After asks for, at most a day. 0 if it is NULL, invalid or in the past. */
+uint64_t sdb__outbound_retry_after_ms(const char *header);
 
 #endif

@@ -61,6 +61,8 @@ struct saga_outcome {
     enum saga_outcome_kind kind;
     sdb_slice result;
     char message[SDB_SAGA_MESSAGE_MAX + 1]; /* not empty after a failure */
+    bool is_final;         /* a retry would not help, although the effect is unknown */
+    uint64_t min_delay_ms; /* before the next attempt; limited by max_backoff_ms */
 };
 
 static inline bool saga_is_active(const struct saga *saga)

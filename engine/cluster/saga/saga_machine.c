@@ -111,8 +111,8 @@ static uint64_t deadline_ms(const struct saga *saga)
     return saga->info.created_ms + saga->plan.type.timeout_ms;
 }
 
-/* Returns false if the attempts are used up. */
-static bool schedule_retry(struct saga *saga, uint64_t now_ms)
+/* Returns false if a retry would not help, or the attempts are used up. */
+static bool schedule_retry(struct saga *saga, const struct saga_outcome *outcome, uint64_t now_ms)
 {
     const sdb_saga_step *step = &saga_current_step(saga)->options;
     const bool is_action = saga->info.state == SDB_SAGA_RUNNING;
@@ -120,14 +120,18 @@ static bool schedule_retry(struct saga *saga, uint64_t now_ms)
         .size = sizeof options, .jitter = SDB_JITTER_EQUAL, .within_ns = UINT64_MAX,
         .first_ns = step->backoff_ms * SDB_MS_NS, .most_ns = step->max_backoff_ms * SDB_MS_NS,
         .tries = is_action ? step->attempts : step->compensation_attempts};
+    const uint64_t min_delay_ms =
+        outcome->min_delay_ms < step->max_backoff_ms ? outcome->min_delay_ms : step->max_backoff_ms;
     sdb_retry retry;
     uint64_t wait_ns;
 
+    if (outcome->kind == SAGA_REJECTED || outcome->is_final) return false;
     sdb_retry_begin(&retry, &options, 0,
                     sdb__digest(saga->info.key, SAGA_KEY_DIGITS, saga->serial));
     retry.failed = saga_attempts(saga) - 1;
     if (!sdb_retry_again(&retry, 0, &wait_ns)) return false;
     saga->info.due_ms = now_ms + wait_ns / SDB_MS_NS;
+    if (saga->info.due_ms < now_ms + min_delay_ms) saga->info.due_ms = now_ms + min_delay_ms;
     if (saga->info.due_ms > deadline_ms(saga)) saga->info.due_ms = deadline_ms(saga);
     return true;
 }
@@ -152,7 +156,7 @@ static void end_action(struct saga *saga, const struct saga_outcome *outcome, ui
         enter(saga, SDB_SAGA_COMPLETED, index, now_ms);
     else if (outcome->kind == SAGA_SUCCEEDED)
         enter(saga, SDB_SAGA_RUNNING, index + 1, now_ms);
-    else if (outcome->kind == SAGA_REJECTED || !schedule_retry(saga, now_ms))
+    else if (!schedule_retry(saga, outcome, now_ms))
         roll_back(saga, outcome->message, now_ms);
 }
 
@@ -168,7 +172,7 @@ void sdb__saga_end_attempt(struct saga *saga, const struct saga_outcome *outcome
     } else if (outcome->kind == SAGA_SUCCEEDED) {
         step->state = SDB_SAGA_STEP_COMPENSATED;
         compensate_next(saga, now_ms);
-    } else if (outcome->kind == SAGA_REJECTED || !schedule_retry(saga, now_ms)) {
+    } else if (!schedule_retry(saga, outcome, now_ms)) {
         enter(saga, SDB_SAGA_PARKED, saga->info.step, now_ms);
     }
 }

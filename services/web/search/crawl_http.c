@@ -14,6 +14,7 @@
 #include "engine/net/url.h"
 #include "engine/remote/http/reply_policy.h"
 #include "engine/text/timestamp.h"
+#include "services/core/outbound_http.h"
 #include "services/web/search/crawler.h"
 
 enum { DEFAULT_DELAY_MS = 1000, ROBOTS_REDIRECTS = 5, DAY_MS = 86400000, ADDRESSES_MAX = 16 };
@@ -82,12 +83,9 @@ static int64_t parse_http_date(const char *text)
 
 static uint64_t parse_retry_after(const char *text)
 {
-    int64_t seconds;
+    const uint64_t ms = sdb__outbound_retry_after_ms(text);
 
-    if (!sdb__fields_decode_integer(text, strlen(text), &seconds))
-        seconds = parse_http_date(text) - (int64_t)(sdb__clock_unix_ms() / 1000);
-    if (seconds <= 0) return 0;
-    return seconds < CRAWL_DELAY_MAX_MS / 1000 ? (uint64_t)seconds * 1000 : CRAWL_DELAY_MAX_MS;
+    return ms < CRAWL_DELAY_MAX_MS ? ms : CRAWL_DELAY_MAX_MS;
 }
 
 static enum page_format format_of(const char *type)

@@ -11,6 +11,7 @@
 #include "engine/base/status.h"
 #include "engine/net/url.h"
 #include "engine/remote/http/reply_policy.h"
+#include "services/core/outbound_http.h"
 #include "services/messaging/saga/http/saga_service.h"
 
 enum { EXCERPT_BYTES = 200 };
@@ -79,7 +80,12 @@ static void end_with_reply(struct saga_http_call *call)
 
 static void on_response(void *context, const struct http_response *response)
 {
-    ((struct saga_http_call *)context)->http_status = response->status;
+    struct saga_http_call *call = context;
+
+    call->http_status = response->status;
+    call->outcome.is_final = http_reply_classify(response->status) == HTTP_REPLY_UNEXPECTED;
+    call->outcome.min_delay_ms = sdb__outbound_retry_after_ms(
+        sdb__http_find_header(response->headers, response->header_count, "retry-after"));
 }
 
 static void on_body(void *context, const uint8_t *data, size_t size)
@@ -180,6 +186,7 @@ void sdb__saga_http_start(struct saga_http_call *call)
     sdb_status status = sdb__url_parse(url_of(call), &url);
 
     call->state = SAGA_CALL_RUNNING;
+    call->outcome = (struct saga_outcome){0};
     call->request.allocator = call->reply.allocator = server->allocator;
     call->timeout = (struct net_timer){.run = on_timeout, .context = call};
     sdb__timer_start(server->loop, &call->timeout, step_of(call)->timeout_ms * NET_MS);

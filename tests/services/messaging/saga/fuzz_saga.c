@@ -38,7 +38,7 @@ static void check_saga(struct saga *saga)
 static void run_saga(struct saga *saga, const uint8_t *data, size_t size)
 {
     static const struct saga_outcome outcomes[] = {
-        {SAGA_SUCCEEDED, {"\xff", 1}, ""}, {SAGA_REJECTED, .message = "\""},
+        {SAGA_SUCCEEDED, .result = {"\xff", 1}}, {SAGA_REJECTED, .message = "\""},
         {SAGA_FAILED, .message = "\n"}, {SAGA_UNKNOWN, .message = "?"}};
 
     for (size_t i = 0; i < size && i < 24; i++) {

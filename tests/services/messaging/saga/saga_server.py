@@ -62,6 +62,7 @@ class Participant(http.server.BaseHTTPRequestHandler):
         reply = json.dumps("x" * 20000 if fault == "large" else {"from": path}).encode()
         self.send_response_only(status)
         self.send_header("Location", "/moved")
+        self.send_header("Retry-After", call["input"].get("retry after", 0))
         self.send_header("Content-Length", len(reply))
         self.end_headers()
         self.wfile.write(reply)
@@ -116,13 +117,26 @@ def run_saga(call, steps, order, script):
     return await_end(call, f"checkout/{order}")
 
 
+def check_retry_after(call, shop):
+    call("PUT", "/v1/saga-types/patient", {"steps": shop.steps(max_backoff_ms=900000)})
+    for order, header, delay_ms in (("seconds", 600, 600000),
+                                    ("date", "Fri, 01 Jan 2100 00:00:00 GMT", 900000)):
+        path = f"/v1/sagas/patient/{order}"
+        call("PUT", path, {"order": 429, "retry after": header})
+        wait_for(lambda: "HTTP 429" in json.dumps(call("GET", path)), path)
+        saga = call("GET", path)
+        assert saga["due_ms"] - saga["updated_ms"] == delay_ms, saga
+        call("POST", f"{path}/abort")
+        await_end(call, f"patient/{order}")
+
+
 def check_outcomes(call, shop):
     unknown = "order payment payment undo-payment undo-order"
     for i, (fault, trace, reason) in enumerate([
             (402, "order payment undo-order", 'HTTP 402: {"from": "payment"}'),
             (429, "order payment payment undo-order", "HTTP 429"), (500, unknown, "HTTP 500"),
-            (303, unknown, "HTTP 303"), ("hang up", unknown, "closed"),
-            ("large", unknown, "16384")]):
+            (303, "order payment undo-payment undo-order", "HTTP 303"),
+            ("hang up", unknown, "closed"), ("large", unknown, "16384")]):
         saga = run_saga(call, shop.steps(), i, {"payment": fault, "undo-order": "large"})
         assert saga["state"] == "compensated" and reason in saga["reason"], saga
         assert (shop.trace(str(i)), shop.effects(str(i))) == (trace, ()), saga
@@ -208,6 +222,7 @@ def api(shop):
     with serve(SDB, "--no-auth", "--durability", "everysec") as server:
         check_outcomes(server.request, shop)
         check_refusals(server.request, shop)
+        check_retry_after(server.request, shop)
         check_command(f"http://{server.address}", "url", shop)
         if os.environ.get("SDB_TEST_FULL") == "1":
             check_command("test.sdb", "file", shop)
