@@ -42,6 +42,7 @@ struct sql_feature {
     bool (*rewrite)(struct planner *planner, struct select *core, struct group_stage *stage);
     /* For ATTACH of a file in another format. SDB_END: it is not in this feature's format. */
     sdb_status (*open_file)(const char *path, sdb_db **out_db);
+    const struct import_hooks *import; /* method/import_hooks.h */
 };
 
 #define FEATURE_METHODS(...) ((const struct method *const[]){__VA_ARGS__, NULL})

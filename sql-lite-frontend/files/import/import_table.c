@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "engine/base/ascii.h"
+#include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/files/import/table_load.h"
 #include "sql-lite-frontend/method/instance.h"
 #include "sql-lite-frontend/schema/strict.h"
@@ -220,55 +221,40 @@ static sdb_status make_room(struct table_load *load, unsigned count)
     return load->names && load->types ? SDB_OK : SDB_NOMEM;
 }
 
-/* A series needs a TIMESTAMP, and daily data has only a DATE. */
-static sdb_status choose_series_time(struct table_load *load)
+static void release_hooks(struct table_load *load)
 {
-    unsigned date = load->count;
-
-    for (unsigned i = load->count; i--;) {
-        if (strcmp(load->types[i], "TIMESTAMP") == 0) return SDB_OK;
-        if (strcmp(load->types[i], "DATE") == 0) date = i;
-    }
-    if (date == load->count)
-        return IMPORT_FAIL(&load->options, SDB_INVALID,
-                           "a series needs a TIMESTAMP column, but no column has only times%s%s",
-                           load->reader ? "; to find the cell that does not fit, use " : "",
-                           load->reader ? OPTION(&load->options, "types", "NAME:timestamp") : "");
-    load->types[date] = "TIMESTAMP";
-    return SDB_OK;
+    if (load->hook_state) load->hooks->done(load->hook_state);
+    load->hook_state = NULL;
 }
 
 static sdb_status prepare_table(struct table_load *load)
 {
-    if (!load->target.count && load->engine && ascii_casecmp(load->engine, "series") == 0)
-        TRY(choose_series_time(load));
+    EACH_FEATURE(feature) {
+        const struct import_hooks *hooks = (*feature)->import;
+
+        if (hooks && !load->target.count && load->engine &&
+            ascii_casecmp(load->engine, hooks->engine) == 0)
+            TRY(hooks->choose_types(&load->options, load->reader != NULL, load->types,
+                                    load->count));
+    }
     TRY(load->target.count ? match_columns(load) : create_table(load));
-    return sdb__series_tally_begin(&load->tally, load->sql, load->table);
+    release_hooks(load);
+    EACH_FEATURE(feature) {
+        if (!(*feature)->import || load->hook_state) continue;
+        load->hooks = (*feature)->import;
+        TRY(load->hooks->begin(load->sql, load->table, &load->arena, &load->hook_state));
+    }
+    return SDB_OK;
 }
 
-/* A series merges rows with the same tags and time. Only its definition can ask for that. */
-static sdb_status check_series_rows(struct table_load *load)
+static sdb_status count_stored_rows(struct table_load *load)
 {
-    const sdb_import_options *o = &load->options;
-    const struct series_tally *tally = &load->tally;
+    uint64_t stored = 0;
 
-    TRY(sdb__series_tally_count(&load->tally, load->rows_inserted));
-    if (tally->merged && !tally->has_policy)
-        return IMPORT_FAIL(o, SDB_CONSTRAINT,
-                           "%llu row%s would replace another with the same tags and time; only "
-                           "TEXT columns are tags, so make an id column TEXT with %s, or allow "
-                           "merging with ENGINE = SERIES(duplicates = last)",
-                           (unsigned long long)tally->merged, plural(tally->merged),
-                           load->reader && !load->target.count ? OPTION(o, "types", "NAME:text")
-                                                               : "CREATE TABLE");
-    if (tally->merged)
-        IMPORT_WARN(o, "merged %llu row%s into another with the same tags and time, by the table's "
-                    "duplicates option", (unsigned long long)tally->merged, plural(tally->merged));
-    if (tally->expired)
-        IMPORT_WARN(o, "left out %llu row%s older than the table's retention, which only rollups "
-                    "keep", (unsigned long long)tally->expired, plural(tally->expired));
-    load->rows_read -= load->rows_inserted - tally->stored;
-    load->rows_inserted = tally->stored;
+    TRY(load->hooks->finish(load->hook_state, &load->options, load->reader && !load->target.count,
+                            load->rows_inserted, &stored));
+    load->rows_read -= load->rows_inserted - stored;
+    load->rows_inserted = stored;
     return SDB_OK;
 }
 
@@ -295,7 +281,7 @@ static sdb_status undo_attempt(struct table_load *load)
 {
     struct sql_text text;
 
-    sdb__series_tally_done(&load->tally);
+    release_hooks(load);
     TRY(sdb_sql_exec(load->sql, "ROLLBACK TO " LOAD_SAVEPOINT, NULL, NULL));
     if (!load->options.batch_rows || load->target.count) return SDB_OK;
     text = new_text(load, "DROP TABLE IF EXISTS main.");
@@ -415,7 +401,7 @@ static sdb_status load_file(struct table_load *load)
         IMPORT_WARN(&load->options, "table %s exists, so it keeps its engine",
                     EXCERPT(load->table, strlen(load->table)));
     TRY(is_parquet(load) ? load_parquet(load) : load_text(load));
-    if (load->tally.table) TRY(check_series_rows(load));
+    if (load->hook_state) TRY(count_stored_rows(load));
     if (load->count) report_missing_columns(load);
     if (load->is_view) load->rows_inserted = load->rows_read;
     if (load->rows_inserted < load->rows_read)
@@ -439,7 +425,7 @@ sdb_status sdb_import_table(sdb_sql *sql, const char *path, const char *table, c
     TRY(check_engine(&load));
     TRY(sdb_sql_exec(sql, "SAVEPOINT " LOAD_SAVEPOINT, NULL, NULL));
     status = load_file(&load);
-    sdb__series_tally_done(&load.tally);
+    release_hooks(&load);
     if (status != SDB_OK && sdb_sql_txn(sql))
         ASIDE(sdb_sql_exec(sql, owns_txn ? "ROLLBACK" : "ROLLBACK TO " LOAD_SAVEPOINT "; RELEASE "
                                                         LOAD_SAVEPOINT, NULL, NULL));

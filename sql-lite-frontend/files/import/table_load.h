@@ -4,7 +4,7 @@
 #define SDB_SQL_FILES_IMPORT_TABLE_LOAD_H
 
 #include "sql-lite-frontend/files/import/file_rows.h"
-#include "sql-lite-frontend/models/series/series_tally.h"
+#include "sql-lite-frontend/method/import_hooks.h"
 
 struct table_load {
     sdb_sql *sql;
@@ -20,7 +20,8 @@ struct table_load {
     bool uses_vectors;  /* the table has an engine that may take them */
     sdb_reader *reader; /* NULL for Parquet */
     uint64_t rows_read, rows_inserted;
-    struct series_tally tally;
+    const struct import_hooks *hooks; /* of the table's engine, if hook_state is set */
+    void *hook_state;
 };
 
 #define LOAD_SAVEPOINT "sdb_import_table"

@@ -4,6 +4,7 @@
 #include "sql-lite-frontend/expr/sql_feature.h"
 #include "sql-lite-frontend/models/series/series_functions.h"
 #include "sql-lite-frontend/models/series/series_plan.h"
+#include "sql-lite-frontend/models/series/series_tally.h"
 
 static const struct method *const series_methods[] = {
     &sdb__method_series, &sdb__method_series_rollup, &sdb__method_series_stat, NULL};
@@ -51,4 +52,5 @@ const struct sql_feature sdb__feature_series = {
     .functions = series_functions,
     .kinds = FEATURE_KINDS(&sdb__kind_series, &sdb__kind_rollups),
     .rewrite = rewrite_series_query,
+    .import = &sdb__series_import_hooks,
 };

@@ -11,7 +11,34 @@
 
 #include "engine/base/ascii.h"
 #include "engine/base/status.h"
+#include "engine/formats/tabular/import_config.h"
 #include "sql-lite-frontend/models/series/series_table.h"
+
+struct series_tally {
+    struct opened *table;
+    bool has_policy; /* its definition has the option `duplicates` */
+    uint64_t rows_before;
+    uint64_t stored, expired, merged; /* set by tally_count() */
+};
+
+/* A series needs a TIMESTAMP, and daily data has only a DATE. */
+static sdb_status choose_time(const sdb_import_options *options, bool is_inferred,
+                              const char **types, unsigned count)
+{
+    unsigned date = count;
+
+    for (unsigned i = count; i--;) {
+        if (strcmp(types[i], "TIMESTAMP") == 0) return SDB_OK;
+        if (strcmp(types[i], "DATE") == 0) date = i;
+    }
+    if (date == count)
+        return IMPORT_FAIL(options, SDB_INVALID,
+                           "a series needs a TIMESTAMP column, but no column has only times%s%s",
+                           is_inferred ? "; to find the cell that does not fit, use " : "",
+                           is_inferred ? OPTION(options, "types", "NAME:timestamp") : "");
+    types[date] = "TIMESTAMP";
+    return SDB_OK;
+}
 
 static sdb_status prepare_count(sdb_sql *sql, const char *table, sdb_stmt **out)
 {
@@ -37,19 +64,24 @@ static sdb_status query_count(sdb_sql *sql, const char *table, uint64_t *out_cou
     return status;
 }
 
-sdb_status sdb__series_tally_begin(struct series_tally *tally, sdb_sql *sql, const char *table)
+static sdb_status tally_begin(sdb_sql *sql, const char *table, struct arena *arena,
+                              void **out_state)
 {
+    struct series_tally *tally;
     struct table *definition = NULL;
     struct series_view view;
     struct series_table *t;
     sdb_stmt *stmt = NULL;
 
-    sdb__series_tally_done(tally);
     /* Preparing a statement brings the schema up to date. */
     TRY(sdb_stmt_prepare(sql, "SELECT 1", SDB_SQL_WHOLE, &stmt, NULL));
     sdb_stmt_free(stmt);
     TRY(sdb__schema_use(sql->schema, DATABASE_ANY, table, &definition));
     if (!table_is_series(definition)) return SDB_OK;
+    tally = sdb__arena_alloc(arena, sizeof *tally);
+    if (!tally) return SDB_NOMEM;
+    *tally = (struct series_tally){0};
+    *out_state = tally;
     for (unsigned i = 0; i < definition->spec->arg_count; i++)
         if (ascii_ncasecmp(definition->spec->args[i], "duplicates", strlen("duplicates")) == 0)
             tally->has_policy = true;
@@ -61,7 +93,7 @@ sdb_status sdb__series_tally_begin(struct series_tally *tally, sdb_sql *sql, con
     return query_count(sql, table, &tally->rows_before);
 }
 
-sdb_status sdb__series_tally_count(struct series_tally *tally, uint64_t inserted)
+static sdb_status tally_count(struct series_tally *tally, uint64_t inserted)
 {
     const struct series_table *t;
     struct series_view view;
@@ -82,8 +114,41 @@ sdb_status sdb__series_tally_count(struct series_tally *tally, uint64_t inserted
                 "be counted; run the import again", t->instance->name);
 }
 
-void sdb__series_tally_done(struct series_tally *tally)
+/* A series merges rows with the same tags and time. Only its definition can ask for that. */
+static sdb_status tally_finish(void *state, const sdb_import_options *o, bool is_inferred,
+                               uint64_t inserted, uint64_t *out_stored)
 {
-    if (tally->table) sdb__instance_put(tally->table);
-    *tally = (struct series_tally){0};
+    struct series_tally *tally = state;
+
+    TRY(tally_count(tally, inserted));
+    if (tally->merged && !tally->has_policy)
+        return IMPORT_FAIL(o, SDB_CONSTRAINT,
+                           "%llu row%s would replace another with the same tags and time; only "
+                           "TEXT columns are tags, so make an id column TEXT with %s, or allow "
+                           "merging with ENGINE = SERIES(duplicates = last)",
+                           (unsigned long long)tally->merged, plural(tally->merged),
+                           is_inferred ? OPTION(o, "types", "NAME:text") : "CREATE TABLE");
+    if (tally->merged)
+        IMPORT_WARN(o, "merged %llu row%s into another with the same tags and time, by the table's "
+                    "duplicates option", (unsigned long long)tally->merged, plural(tally->merged));
+    if (tally->expired)
+        IMPORT_WARN(o, "left out %llu row%s older than the table's retention, which only rollups "
+                    "keep", (unsigned long long)tally->expired, plural(tally->expired));
+    *out_stored = tally->stored;
+    return SDB_OK;
 }
+
+static void tally_done(void *state)
+{
+    const struct series_tally *tally = state;
+
+    if (tally->table) sdb__instance_put(tally->table);
+}
+
+const struct import_hooks sdb__series_import_hooks = {
+    .engine = "series",
+    .choose_types = choose_time,
+    .begin = tally_begin,
+    .finish = tally_finish,
+    .done = tally_done,
+};
