@@ -8,8 +8,9 @@
 #      `struct service sdb__service_X`, and tool:X is `struct tool_feature tool_feature_X`;
 #      client:X is a tool:X that is built only with the server
 #   5. its names in SQL, where * ends a prefix, so that a build without it can say what is missing
-#   6. its names in the sdb program, for the same purpose: commands, the --options and .formats of
-#      import and export, and the PLACE:WORD that other callers of features_require ask for
+#   6. its names in the sdb program, for the same purpose: commands, the COMMAND:--option that it
+#      adds to the commands of others, the .formats of import and export, and the PLACE:WORD that
+#      other callers of features_require ask for
 #
 # Services start in this order, and their routes are matched in it. They, and the folders named
 # http or s3, are built only with the server. "sql" is always built.
@@ -21,23 +22,27 @@ SDB_FEATURE([text], [], [index/inverted sql-lite-frontend/models/text], [sql:tex
   fulltext])
 SDB_FEATURE([geo], [], [index/geo sql-lite-frontend/models/geo sql-lite-frontend/models/spatial],
   [sql:geo sql:spatial], [st_* rtree* spatial quadtree])
-SDB_FEATURE([import], [series], [sql-lite-frontend/files/import tools/commands/files/import],
+SDB_FEATURE([import], [], [sql-lite-frontend/files/import tools/commands/files/import],
   [sql:import tool:import], [read_csv read_json], [import:table])
 SDB_FEATURE([column], [], [index/column sql-lite-frontend/models/column
   tools/commands/models/column], [sql:column tool:column], [column column_stats])
 SDB_FEATURE([parquet], [import], [engine/formats/parquet sql-lite-frontend/files/parquet
-  tools/commands/files/parquet], [sql:parquet tool:parquet], [read_parquet], [.parquet])
+  tools/commands/files/parquet], [sql:parquet tool:parquet], [read_parquet], [.parquet
+  export:--row-group shell:export:--row-group export:--parquet-version
+  shell:export:--parquet-version])
 SDB_FEATURE([series], [], [index/series sql-lite-frontend/models/series
   tools/commands/models/series], [sql:series tool:series], [series series_* time_bucket* epoch_ns
-  first last increase rate interpolate locf], [--precision --skip-strings .influx .lp .lp.gz
-  .lp.zst])
+  first last increase rate interpolate locf], [.influx .lp .lp.gz .lp.zst import:--precision
+  export:--precision import:--skip-strings])
 SDB_FEATURE([document], [text], [index/document sql-lite-frontend/models/document
   sql-lite-frontend/models/pipeline tools/commands/models/document], [sql:document sql:pipeline
-  tool:document], [collection doc_* jsonpath_*], [doc --collection])
+  tool:document], [collection doc_* jsonpath_*], [doc import:--collection export:--collection
+  export:--canonical])
 SDB_FEATURE([graph], [], [index/graph sql-lite-frontend/models/graph sql-lite-frontend/models/cypher
   tools/commands/models/graph tools/commands/models/cypher], [sql:graph sql:cypher tool:graph
-  tool:cypher], [graph graph_* cypher], [cypher --graph --nodes --edges .graphml .dot .gv
-  shell:cypher shell:match shell:optional shell:return shell:unwind])
+  tool:cypher], [graph graph_* cypher], [cypher .graphml .dot .gv shell:cypher shell:match
+  shell:optional shell:return shell:unwind import:--graph export:--graph import:--nodes
+  import:--edges])
 SDB_FEATURE([archive], [], [services/replication/archive/store tools/commands/replication/archive],
   [tool:archive], [], [archive url:s3])
 SDB_FEATURE([server], [archive document graph series], [engine/net services/core services/client
@@ -49,7 +54,8 @@ SDB_FEATURE([server], [archive document graph series], [engine/net services/core
   service:query service:prepared service:docs service:series service:crdt service:clocks
   service:system service:live service:outbound tool:server tool:cluster], [], [serve token s3
   cluster replica url:http])
-SDB_FEATURE([redis], [server topics], [services/protocols/resp], [service:resp])
+SDB_FEATURE([redis], [server topics], [services/protocols/resp tools/commands/protocols/resp],
+  [service:resp tool:resp], [], [serve:--resp])
 SDB_FEATURE([sync], [], [services/replication/multileader/store
   services/replication/multileader/http tools/commands/replication/multileader], [service:sync
   tool:sync], [], [sync])
@@ -73,16 +79,21 @@ SDB_FEATURE([topics], [queues], [services/messaging/topic/store services/messagi
   services/messaging/topic/http tools/commands/messaging/topic], [sql:topics service:topic
   client:topic], [topic_*], [topic])
 SDB_FEATURE([search], [server], [services/web/search tools/commands/web/search], [service:search
-  tool:search], [], [search])
-SDB_FEATURE([links], [server], [services/web/links], [service:links])
-SDB_FEATURE([discovery], [server], [services/cluster/discovery], [service:discovery service:dns])
-SDB_FEATURE([balancer], [discovery], [services/web/balancer], [service:balancer])
-SDB_FEATURE([gateway], [balancer], [services/web/translate services/web/gateway], [service:gateway])
+  tool:search], [], [search serve:--search])
+SDB_FEATURE([links], [server], [services/web/links tools/commands/web/links], [service:links
+  tool:links], [], [serve:--links])
+SDB_FEATURE([discovery], [server], [services/cluster/discovery tools/commands/cluster/discovery],
+  [service:discovery service:dns tool:discovery], [], [serve:--dns])
+SDB_FEATURE([balancer], [discovery], [services/web/balancer tools/commands/web/balancer],
+  [service:balancer tool:balancer], [], [serve:--balance])
+SDB_FEATURE([gateway], [balancer], [services/web/translate services/web/gateway
+  tools/commands/web/gateway], [service:gateway tool:gateway], [], [serve:--gateway])
 SDB_FEATURE([events], [], [services/messaging/events/store services/messaging/events/sql
   services/messaging/events/http tools/commands/messaging/events], [sql:events service:events
   client:events], [events_* projection*], [events])
 SDB_FEATURE([objects], [], [services/objects/store services/objects/sql services/objects/http
   services/objects/s3 tools/commands/objects], [sql:objects service:objects service:object_drive
-  service:s3 client:objects], [bucket_* object_*], [objects])
-SDB_FEATURE([chat], [server notifications objects], [services/web/chat], [service:chat])
+  service:s3 client:objects], [bucket_* object_*], [objects serve:--s3])
+SDB_FEATURE([chat], [server notifications objects], [services/web/chat tools/commands/web/chat],
+  [service:chat tool:chat], [], [serve:--chat])
 SDB_FEATURE([console], [server], [services/console], [service:console])

@@ -123,13 +123,10 @@ const struct tool_feature tool_feature_kv = {
 static const struct command transfer_subcommands[] = {
     {"import", "FILE [KEYSPACE] SOURCE",
      "Import CSV, JSON or Parquet into a table; or text, a dump or an SQLite file",
-     import_details, ACCEPT_IMPORT | ACCEPT(COLLECTION) | ACCEPT(GRAPH) | ACCEPT(NODES) |
-     ACCEPT(EDGES) | ACCEPT(PRECISION) | ACCEPT(SKIP_STRINGS) | ACCEPT_OPENING, 1, 3,
-     cmd_import_any},
+     import_details, ACCEPT_IMPORT | ACCEPT_OPENING, 1, 3, cmd_import_any},
     {"export", "FILE [KEYSPACE] TARGET",
      "Export a table, a query, a keyspace or the whole database",
-     export_details, ACCEPT_EXPORT | ACCEPT(COLLECTION) | ACCEPT(CANONICAL) | ACCEPT(GRAPH) |
-     ACCEPT(PRECISION) | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 3, cmd_export_any},
+     export_details, ACCEPT_EXPORT | ACCEPT_READING | ACCEPT(SNAPSHOT), 2, 3, cmd_export_any},
     {0},
 };
 

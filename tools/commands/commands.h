@@ -55,8 +55,7 @@ int cmd_help(struct tool *tool, const struct args *args);
 #define ACCEPT_EXPORT                                                                              \
     (ACCEPT(FORMAT) | ACCEPT(KEY) | ACCEPT(SEPARATOR) | ACCEPT(NO_HEADER) | ACCEPT(COLUMNS) |      \
      ACCEPT(SQLITE) | ACCEPT(DOCUMENTS) | ACCEPT(FORCE) | ACCEPT(JSON) | ACCEPT(TABLE) |           \
-     ACCEPT(QUERY) | ACCEPT(RAW) | ACCEPT(GUARD) | ACCEPT(COMPRESSION) | ACCEPT(ROW_GROUP) |       \
-     ACCEPT(PARQUET_VERSION))
+     ACCEPT(QUERY) | ACCEPT(RAW) | ACCEPT(GUARD) | ACCEPT(COMPRESSION))
 
 /*
  * keyspace NULL: those that the dump names. *db NULL: tool->path is opened into it, once the source

@@ -250,8 +250,7 @@ static int take_table_options(struct table_export *job, const char *target)
     if (job->format > TABLE_TSV &&
         (args_has(args, OPTION_SEPARATOR) || args_has(args, OPTION_NO_HEADER)))
         return tool_misuse(job->tool, "--separator and --no-header apply only to csv and tsv");
-    if (args_has(args, OPTION_COMPRESSION) || args_has(args, OPTION_ROW_GROUP) ||
-        args_has(args, OPTION_PARQUET_VERSION))
+    if (args_has(args, OPTION_COMPRESSION) || args_any(args, "row-group,parquet-version"))
         return tool_misuse(job->tool, "--compression, --row-group and --parquet-version apply only "
                            "to parquet");
     if (args_has(args, OPTION_GUARD) && args_has(args, OPTION_RAW))

@@ -14,8 +14,7 @@ static const struct tool_transfer *find_transfer(const struct args *args, bool i
     for (const struct tool_feature *const *each = tool_features; *each; each++) {
         const struct tool_transfer *transfer = is_import ? &(*each)->importer : &(*each)->exporter;
 
-        for (enum option_id id = 0; id < OPTION_TOTAL; id++)
-            if (args_has(args, id) && (transfer->options >> id & 1)) return transfer;
+        if (transfer->options && args_any(args, transfer->options)) return transfer;
         if (transfer->is_selected && transfer->is_selected(args)) by_format = transfer;
     }
     return by_format;

@@ -2,7 +2,7 @@
 /*
  * args.c
  *
- * Idea: parsing and help read the same table, so that neither can know an option which the other
+ * Idea: parsing and help read the same list, so that neither can know an option which the other
  *   does not.
  * Invariants: I1 after STATUS_DONE every given option is one that the command takes, flags have no
  *   value, the others have one, and the number of operands fits.
@@ -12,185 +12,226 @@
 #include "tools/common/args.h"
 #include "tools/common/tool_feature.h"
 
+#include <assert.h>
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-static const struct {
-    const char *name;  /* without its dashes */
-    const char *value; /* what the help calls its value; NULL: a flag */
-    const char *help;
-} table[OPTION_TOTAL] = {
-    [OPTION_HEX] = {"hex", NULL, "read and print keys and values as hex"},
-    [OPTION_BASE64] = {"base64", NULL, "read and print keys and values as base64"},
-    [OPTION_RAW] = {"raw", NULL, "kv: print bytes unquoted; others: no formula guard in CSV"},
-    [OPTION_APPROX] = {"approx", NULL, "estimate the count from a few pages"},
-    [OPTION_KEYS] = {"keys", NULL, "print keys only"},
-    [OPTION_PREFIX] = {"prefix", "BYTES", "only keys with this prefix"},
-    [OPTION_FROM] = {"from", "KEY", "start at this key (inclusive)"},
-    [OPTION_TO] = {"to", "KEY", "stop at this key (exclusive)"},
-    [OPTION_REVERSE] = {"reverse", NULL, "scan in descending key order"},
-    [OPTION_LIMIT] = {"limit", "N", "stop after N entries"},
+static const struct tool_option table[OPTION_TOTAL] = {
+    [OPTION_HEX] = {"hex", NULL, .help = "read and print keys and values as hex"},
+    [OPTION_BASE64] = {"base64", NULL, .help = "read and print keys and values as base64"},
+    [OPTION_RAW] = {"raw", NULL,
+                    .help = "kv: print bytes unquoted; others: no formula guard in CSV"},
+    [OPTION_APPROX] = {"approx", NULL, .help = "estimate the count from a few pages"},
+    [OPTION_KEYS] = {"keys", NULL, .help = "print keys only"},
+    [OPTION_PREFIX] = {"prefix", "BYTES", .help = "only keys with this prefix"},
+    [OPTION_FROM] = {"from", "KEY", .help = "start at this key (inclusive)"},
+    [OPTION_TO] = {"to", "KEY", .help = "stop at this key (exclusive)"},
+    [OPTION_REVERSE] = {"reverse", NULL, .help = "scan in descending key order"},
+    [OPTION_LIMIT] = {"limit", "N", .help = "stop after N entries"},
     [OPTION_FORMAT] = {"format", "csv|tsv|json|jsonl|lines|dump|sqlite",
-                       "file format (default: from the file extension)"},
-    [OPTION_KEY] = {"key", "NAME", "column or field that holds the key"},
-    [OPTION_VALUE] = {"value", "NAME", "use only this column or field as the value"},
-    [OPTION_SEPARATOR] = {"separator", "C", "column separator: one byte, or 'tab'"},
-    [OPTION_NO_HEADER] = {"no-header", NULL, "no header row; columns are numbered"},
+                       .help = "file format (default: from the file extension)"},
+    [OPTION_KEY] = {"key", "NAME", .help = "column or field that holds the key"},
+    [OPTION_VALUE] = {"value", "NAME", .help = "use only this column or field as the value"},
+    [OPTION_SEPARATOR] = {"separator", "C", .help = "column separator: one byte, or 'tab'"},
+    [OPTION_NO_HEADER] = {"no-header", NULL, .help = "no header row; columns are numbered"},
     [OPTION_COLUMNS] = {"columns", "all|A,B,...",
-                        "csv, tsv: expand JSON object values into columns"},
-    [OPTION_SQLITE] = {"sqlite", NULL, "write SQLite-compatible output"},
-    [OPTION_DOCUMENTS] = {"documents", NULL, "jsonl: write only the values, which must be JSON"},
-    [OPTION_KEEP_GOING] = {"keep-going", NULL, "skip bad rows and report their count"},
-    [OPTION_BATCH] = {"batch", "N", "commit every N rows; the import is then not atomic"},
-    [OPTION_BULK] = {"bulk", NULL, "bulk-load rows sorted by key, bypassing the log (fastest)"},
+                        .help = "csv, tsv: expand JSON object values into columns"},
+    [OPTION_SQLITE] = {"sqlite", NULL, .help = "write SQLite-compatible output"},
+    [OPTION_DOCUMENTS] = {"documents", NULL,
+                          .help = "jsonl: write only the values, which must be JSON"},
+    [OPTION_KEEP_GOING] = {"keep-going", NULL, .help = "skip bad rows and report their count"},
+    [OPTION_BATCH] = {"batch", "N", .help = "commit every N rows; the import is then not atomic"},
+    [OPTION_BULK] = {"bulk", NULL,
+                     .help = "bulk-load rows sorted by key, bypassing the log (fastest)"},
     [OPTION_PROGRESS_FD] = {"progress-fd", "FD",
-                            "write \"committed ROWS\" to FD after each commit"},
+                            .help = "write \"committed ROWS\" to FD after each commit"},
     [OPTION_COMPRESSION] = {"compression", "none|lz4|zstd[:LEVEL]",
-                            "page compression of a new keyspace (default none) or Parquet file"},
-    [OPTION_ROW_GROUP] = {"row-group", "N", "rows in a Parquet row group (default 122880)"},
-    [OPTION_PARQUET_VERSION] = {"parquet-version", "1|2",
-                                "2 writes version 2 pages and delta encodings (default 1)"},
+        .help = "page compression of a new keyspace (default none) or Parquet file"},
     [OPTION_ENGINE] = {"engine", "btree|lsm|lsm-leveled|lsm-tiered[:N]",
-                       "engine of a new keyspace; for a table also column, series"},
-    [OPTION_TTL] = {"ttl", "DURATION|none", "time to live, such as 30s, 15m, 12h or 7d"},
-    [OPTION_HOLES] = {"holes", NULL, "punch holes in free space instead of moving data"},
-    [OPTION_REWRITE] = {"rewrite", NULL, "recompress all pages now, not only as they change"},
-    [OPTION_FORCE] = {"force", NULL, "replace an existing file, or change a sql/ keyspace"},
-    [OPTION_COUNT] = {"count", NULL, "count the entries or documents"},
-    [OPTION_NUM] = {"num", "N", "number of entries (default 500000)"},
-    [OPTION_VALUE_SIZE] = {"value-size", "SIZE", "value size in bytes (default 100)"},
-    [OPTION_JSON] = {"json", NULL, "print JSON, one object per line"},
+                       .help = "engine of a new keyspace; for a table also column, series"},
+    [OPTION_TTL] = {"ttl", "DURATION|none", .help = "time to live, such as 30s, 15m, 12h or 7d"},
+    [OPTION_HOLES] = {"holes", NULL, .help = "punch holes in free space instead of moving data"},
+    [OPTION_REWRITE] = {"rewrite", NULL,
+                        .help = "recompress all pages now, not only as they change"},
+    [OPTION_FORCE] = {"force", NULL, .help = "replace an existing file, or change a sql/ keyspace"},
+    [OPTION_COUNT] = {"count", NULL, .help = "count the entries or documents"},
+    [OPTION_NUM] = {"num", "N", .help = "number of entries (default 500000)"},
+    [OPTION_VALUE_SIZE] = {"value-size", "SIZE", .help = "value size in bytes (default 100)"},
+    [OPTION_JSON] = {"json", NULL, .help = "print JSON, one object per line"},
     [OPTION_DURABILITY] = {"durability", "full|group|none",
-                           "commit durability level (default full)"},
-    [OPTION_CACHE] = {"cache", "SIZE", "page cache size, such as 64M or 2G (default 256M)"},
+                           .help = "commit durability level (default full)"},
+    [OPTION_CACHE] = {"cache", "SIZE", .help = "page cache size, such as 64M or 2G (default 256M)"},
     [OPTION_TXN_MEMORY] = {"txn-memory", "SIZE",
-                           "memory per transaction before it spills to disk (default 64M)"},
+                           .help = "memory per transaction before it spills to disk (default 64M)"},
     [OPTION_LOG_COMPRESSION] = {"log-compression", "none|lz4",
-                                "compression of the write-ahead log (default none)"},
+                                .help = "compression of the write-ahead log (default none)"},
     [OPTION_PAGE_SIZE] = {"page-size", "SIZE",
-                          "page size of a new database: 4K to 64K (default 8K)"},
-    [OPTION_READONLY] = {"readonly", NULL, "open read-only; crash recovery runs in memory"},
+                          .help = "page size of a new database: 4K to 64K (default 8K)"},
+    [OPTION_READONLY] = {"readonly", NULL, .help = "open read-only; crash recovery runs in memory"},
     [OPTION_DISCARD_LOG] = {"discard-log", NULL,
-                            "open despite a missing or corrupt log, losing its commits"},
-    [OPTION_BACKEND] = {"backend", "auto|io_uring|posix", "I/O backend (default auto)"},
+                            .help = "open despite a missing or corrupt log, losing its commits"},
+    [OPTION_BACKEND] = {"backend", "auto|io_uring|posix", .help = "I/O backend (default auto)"},
     [OPTION_ARCHIVE] = {"archive", "FOLDER|URL",
-                        "log archive for point-in-time restore: a directory or s3://..."},
-    [OPTION_LOG] = {"log", "FOLDER", "the -wal directory left by a crash"},
+                        .help = "log archive for point-in-time restore: a directory or s3://..."},
+    [OPTION_LOG] = {"log", "FOLDER", .help = "the -wal directory left by a crash"},
     [OPTION_UNTIL] = {"until", "TIME|commit:N|lsn:N",
-                      "restore up to this time (2026-01-31T12:34:56Z), commit or LSN"},
-    [OPTION_FOLLOW] = {"follow", NULL, "be a read replica of the S3 archive"},
-    [OPTION_TAKE_OVER] = {"take-over", NULL, "become the S3 archive's writer; fence the old one"},
-    [OPTION_SNAPSHOT] = {"snapshot", "NAME", "read from a named snapshot"},
-    [OPTION_LSN] = {"lsn", "LSN", "start at this log position, a next_lsn printed earlier"},
-    [OPTION_CSV] = {"csv", NULL, ".import: read CSV, ignoring .separator; cypher: print CSV"},
-    [OPTION_SKIP] = {"skip", "N", "skip the first N lines or documents"},
-    [OPTION_SKIP_FOOTER] = {"skip-footer", "N", "skip the last N lines that have text"},
+                      .help = "restore up to this time (2026-01-31T12:34:56Z), commit or LSN"},
+    [OPTION_SNAPSHOT] = {"snapshot", "NAME", .help = "read from a named snapshot"},
+    [OPTION_LSN] = {"lsn", "LSN", .help = "start at this log position, a next_lsn printed earlier"},
+    [OPTION_CSV] = {"csv", NULL,
+                    .help = ".import: read CSV, ignoring .separator; cypher: print CSV"},
+    [OPTION_SKIP] = {"skip", "N", .help = "skip the first N lines or documents"},
+    [OPTION_SKIP_FOOTER] = {"skip-footer", "N", .help = "skip the last N lines that have text"},
     [OPTION_ENCODING] = {"encoding", "utf-8|utf-16le|utf-16be|windows-1252",
-                         "text encoding (default: detected)"},
+                         .help = "text encoding (default: detected)"},
     [OPTION_DECOMPRESS] = {"decompress", "none|gzip|zstd",
-                           "compression of the source (default: detected)"},
-    [OPTION_QUOTE] = {"quote", "C|none", "quote character (default \")"},
-    [OPTION_LINE_END] = {"line-end", "lf|crlf|cr|any", "what ends a line (default: detected)"},
-    [OPTION_TRIM] = {"trim", NULL, "drop spaces around unquoted cells"},
-    [OPTION_NO_TRIM] = {"no-trim", NULL, "keep them, even if one follows each separator"},
-    [OPTION_HEADER] = {"header", NULL, "the first row names the columns, even with numbers"},
-    [OPTION_DECIMAL] = {"decimal", "point|comma", "numbers look like 1,234.5 or like 1.234,5"},
-    [OPTION_DATE_ORDER] = {"date-order", "dmy|mdy|ymd", "order of day, month and year in dates"},
-    [OPTION_NULL_TEXT] = {"null", "TEXT", "read this text, such as NA, as NULL"},
-    [OPTION_TYPES] = {"types", "COLUMN:TYPE,...", "column types; *:text turns inference off"},
-    [OPTION_RECORDS] = {"records", "MEMBER", "json: read the array in this member, such as a.b"},
-    [OPTION_PAD_ROWS] = {"pad-rows", NULL, "fill short rows with NULL"},
-    [OPTION_KEEP_EMPTY_ROWS] = {"keep-empty-rows", NULL, "keep rows whose cells are all empty"},
-    [OPTION_MAX_ROW_SIZE] = {"max-row-size", "SIZE", "longest row: at most 1G (tables: 64M)"},
-    [OPTION_ASCII] = {"ascii", NULL, "read 0x1f and 0x1e as separators, without quoting"},
-    [OPTION_SCHEMA] = {"schema", "NAME", "database of the table, such as temp"},
-    [OPTION_TABLE] = {"table", "NAME", "SQL table to import into or export"},
-    [OPTION_QUERY] = {"query", "SQL", "export the result of this query"},
-    [OPTION_GUARD] = {"guard", NULL, "csv, tsv of a keyspace: guard cells that look like formulas"},
-    [OPTION_COLLECTION] = {"collection", "NAME", "document collection to import into or export"},
-    [OPTION_GRAPH] = {"graph", "NAME", "graph to use"},
-    [OPTION_NODES] = {"nodes", "[LABEL=]FILE", "import nodes from this file; repeatable"},
-    [OPTION_EDGES] = {"edges", "[TYPE=]FILE", "import edges from this file; repeatable"},
-    [OPTION_PRECISION] = {"precision", "UNIT", "of line protocol's timestamps: ns, us, ms or s"},
-    [OPTION_SKIP_STRINGS] = {"skip-strings", NULL, "leave out line protocol's string fields"},
-    [OPTION_PARAM] = {"param", "NAME=JSON", "value of a query parameter; repeatable"},
-    [OPTION_SORT] = {"sort", "JSON", "sort order, such as '{\"age\":-1}'"},
-    [OPTION_HINT] = {"hint", "INDEX", "use this index, or $natural for a full scan"},
-    [OPTION_EXPLAIN] = {"explain", NULL, "print the plan instead of the documents"},
-    [OPTION_CANONICAL] = {"canonical", NULL, "write Extended JSON with the type of every number"},
-    [OPTION_MANY] = {"many", NULL, "change all matching documents, not only the first"},
-    [OPTION_UPSERT] = {"upsert", NULL, "insert a document if none matches"},
-    [OPTION_IF_VERSION] = {"if-version", "N", "fail unless this is the current version"},
-    [OPTION_DROP] = {"drop", "INDEX", "drop this index"},
-    [OPTION_LISTEN] = {"listen", "HOST:PORT", "address for HTTP (default 127.0.0.1:7070)"},
-    [OPTION_GATEWAY] = {"gateway", "HOST:PORT", "also run an API gateway at this address"},
-    [OPTION_BALANCE] = {"balance", "ADDR=LIST", "also balance load from ADDR over these back ends"},
-    [OPTION_CHAT] = {"chat", NULL, "also serve chat, with its web client at /chat"},
-    [OPTION_RESP] = {"resp", "HOST:PORT", "also serve the Redis protocol at this address"},
-    [OPTION_S3] = {"s3", "HOST:PORT", "also serve the S3 API at this address"},
-    [OPTION_LINKS] = {"links", "HOST:PORT", "also redirect short links at this address"},
-    [OPTION_DNS] = {"dns", "HOST:PORT", "also answer DNS queries for services at this address"},
-    [OPTION_CLUSTER] = {"cluster", "HOST:PORT", "address for the other nodes of a cluster"},
-    [OPTION_BOOTSTRAP] = {"bootstrap", NULL, "start a new cluster, unless FILE is a member"},
-    [OPTION_JOIN] = {"join", "HOST:PORT", "join the cluster of the node with this --cluster"},
-    [OPTION_SECRET_FILE] = {"secret-file", "FILE", "file with the secret that the nodes share"},
-    [OPTION_GROUPS] = {"groups", "N", "add shard groups until the cluster has this many"},
-    [OPTION_REPLICAS] = {"replicas", "N", "nodes of each shard group; by default up to 3"},
-    [OPTION_SHARDS] = {"shards", "N", "shards of a hash keyspace; by default 8 for each group"},
-    [OPTION_REPLICA_OF] = {"replica-of", "URL", "be a read replica of the server at this URL"},
-    [OPTION_REPLICATION] = {"replication", "MODE", "as a primary: async, semi-sync or sync"},
-    [OPTION_POLICY] = {"policy", "NAME", "for conflicts: siblings (the default), lww or crdt"},
-    [OPTION_PICK] = {"pick", "N", "keep this sibling"},
-    [OPTION_DELETE] = {"delete", NULL, "delete it"},
-    [OPTION_CONFIG] = {"config", "FILE", "read the server's settings from this file"},
-    [OPTION_SET] = {"set", "NAME=VALUE", "change a setting of the server; repeatable"},
-    [OPTION_SHOW_CONFIG] = {"show-config", NULL, "print all settings as a config file, and exit"},
-    [OPTION_SEARCH] = {"search", "URL|FOLDER", "crawl this into the search index 'site'"},
-    [OPTION_NO_AUTH] = {"no-auth", NULL, "serve without tokens; on loopback only"},
-    [OPTION_ROLE] = {"role", "read|write|admin", "what the token may do"},
-    [OPTION_WAIT] = {"wait", "DURATION|0", "give up after this time; by default, wait forever"},
-    [OPTION_OWNER] = {"owner", "TEXT", "label of the holder; by default HOST:PID"},
-    [OPTION_REDLOCK] = {"redlock", NULL, "the URLs are independent servers; lock a majority"},
-    [OPTION_FENCE] = {"fence", "NAME=TOKEN", "on a server, write only while this lock is held"},
-    [OPTION_TOKEN_FILE] = {"token-file", "FILE", "file with the token for a server"},
-    [OPTION_TOKEN_FILE_B] = {"token-file-b", "FILE", "token for server B, if it has its own"},
-    [OPTION_TLS_CERT] = {"tls-cert", "FILE", "own TLS certificate chain, in PEM"},
-    [OPTION_TLS_KEY] = {"tls-key", "FILE", "private key of that certificate, in PEM"},
-    [OPTION_TLS_CA] = {"tls-ca", "FILE", "certificates to trust for servers and nodes, in PEM"},
+                           .help = "compression of the source (default: detected)"},
+    [OPTION_QUOTE] = {"quote", "C|none", .help = "quote character (default \")"},
+    [OPTION_LINE_END] = {"line-end", "lf|crlf|cr|any",
+                         .help = "what ends a line (default: detected)"},
+    [OPTION_TRIM] = {"trim", NULL, .help = "drop spaces around unquoted cells"},
+    [OPTION_NO_TRIM] = {"no-trim", NULL, .help = "keep them, even if one follows each separator"},
+    [OPTION_HEADER] = {"header", NULL,
+                       .help = "the first row names the columns, even with numbers"},
+    [OPTION_DECIMAL] = {"decimal", "point|comma",
+                        .help = "numbers look like 1,234.5 or like 1.234,5"},
+    [OPTION_DATE_ORDER] = {"date-order", "dmy|mdy|ymd",
+                           .help = "order of day, month and year in dates"},
+    [OPTION_NULL_TEXT] = {"null", "TEXT", .help = "read this text, such as NA, as NULL"},
+    [OPTION_TYPES] = {"types", "COLUMN:TYPE,...",
+                      .help = "column types; *:text turns inference off"},
+    [OPTION_RECORDS] = {"records", "MEMBER",
+                        .help = "json: read the array in this member, such as a.b"},
+    [OPTION_PAD_ROWS] = {"pad-rows", NULL, .help = "fill short rows with NULL"},
+    [OPTION_KEEP_EMPTY_ROWS] = {"keep-empty-rows", NULL,
+                                .help = "keep rows whose cells are all empty"},
+    [OPTION_MAX_ROW_SIZE] = {"max-row-size", "SIZE",
+                             .help = "longest row: at most 1G (tables: 64M)"},
+    [OPTION_ASCII] = {"ascii", NULL, .help = "read 0x1f and 0x1e as separators, without quoting"},
+    [OPTION_SCHEMA] = {"schema", "NAME", .help = "database of the table, such as temp"},
+    [OPTION_TABLE] = {"table", "NAME", .help = "SQL table to import into or export"},
+    [OPTION_QUERY] = {"query", "SQL", .help = "export the result of this query"},
+    [OPTION_GUARD] = {"guard", NULL,
+                      .help = "csv, tsv of a keyspace: guard cells that look like formulas"},
+    [OPTION_IF_VERSION] = {"if-version", "N", .help = "fail unless this is the current version"},
+    [OPTION_DELETE] = {"delete", NULL, .help = "delete it"},
+    [OPTION_SET] = {"set", "NAME=VALUE", .help = "change a setting of the server; repeatable",
+                    .is_repeatable = true},
+    [OPTION_WAIT] = {"wait", "DURATION|0",
+                     .help = "give up after this time; by default, wait forever"},
+    [OPTION_FENCE] = {"fence", "NAME=TOKEN",
+                      .help = "on a server, write only while this lock is held"},
+    [OPTION_TOKEN_FILE] = {"token-file", "FILE", .help = "file with the token for a server"},
+    [OPTION_TLS_CERT] = {"tls-cert", "FILE", .help = "own TLS certificate chain, in PEM"},
+    [OPTION_TLS_KEY] = {"tls-key", "FILE", .help = "private key of that certificate, in PEM"},
+    [OPTION_TLS_CA] = {"tls-ca", "FILE",
+                       .help = "certificates to trust for servers and nodes, in PEM"},
     [OPTION_TIME_LIMIT] = {"time-limit", "DURATION|none",
-                           "time limit per statement, such as 500ms or 30s"},
-    [OPTION_VERSION] = {"version", NULL, "print the version"},
-    [OPTION_HELP] = {"help", NULL, "print this help"},
+                           .help = "time limit per statement, such as 500ms or 30s"},
+    [OPTION_VERSION] = {"version", NULL, .help = "print the version"},
+    [OPTION_HELP] = {"help", NULL, .help = "print this help"},
 };
-
-#define REPEATABLE (ACCEPT(NODES) | ACCEPT(EDGES) | ACCEPT(PARAM) | ACCEPT(SET))
 
 const char *args_option_name(enum option_id id)
 {
     return table[id].name;
 }
 
-static const char *suggest_option(const struct command *command, const char *name)
+/* ---- the options of a command ------------------------------------------------------------- */
+
+static bool is_listed(const char *list, const char *name)
 {
-    const char *names[OPTION_TOTAL + 1];
+    for (size_t size; (size = strcspn(list, ",")); list += size + (list[size] == ','))
+        if (strncmp(list, name, size) == 0 && !name[size]) return true;
+    return false;
+}
+
+/* Tells a command of the shell from the subcommand with the same name. */
+static const char *prefix_of(const struct command *command)
+{
+    return command->run ? "" : "shell:";
+}
+
+static enum option_id id_of(const struct tool_option *option)
+{
+    assert(!option->commands);
+    return (enum option_id)(option - table);
+}
+
+static uint64_t help_position(const struct tool_option *option)
+{
+    if (!option->commands) return (uint64_t)id_of(option) << 32;
+    return (uint64_t)(option->after ? option->after : OPTION_GUARD) << 32 | option->rank;
+}
+
+static void insert_sorted(const struct tool_option **list, size_t count,
+                          const struct tool_option *option)
+{
+    assert(count + 1 < ARGS_OPTIONS_MAX);
+    for (size_t i = 0; i < count; i++) assert(strcmp(list[i]->name, option->name) != 0);
+    for (; count && help_position(list[count - 1]) > help_position(option); count--)
+        list[count] = list[count - 1];
+    list[count] = option;
+}
+
+size_t args_options(const struct command *command, const struct tool_option *out[ARGS_OPTIONS_MAX])
+{
+    char name[64];
     size_t count = 0;
 
-    for (int id = 0; id < OPTION_TOTAL; id++)
-        if (command->accepts >> id & 1 || id == OPTION_HELP) names[count++] = table[id].name;
+    (void)snprintf(name, sizeof name, "%s%s", prefix_of(command), command->name);
+    for (int id = 0; id < OPTION_HELP; id++)
+        if (command->accepts >> id & 1) out[count++] = &table[id];
+    EACH_TOOL_OPTION(option)
+        if (is_listed(option->commands, name)) insert_sorted(out, count++, option);
+    out[count++] = &table[OPTION_HELP];
+    return count;
+}
+
+static bool has_options(const struct command *command)
+{
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+
+    return args_options(command, options) > 1;
+}
+
+/* ---- parsing ------------------------------------------------------------------------------ */
+
+static const char *suggest_option(const struct command *command, const char *name)
+{
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+    const char *names[ARGS_OPTIONS_MAX + 1];
+    const size_t count = args_options(command, options);
+
+    for (size_t i = 0; i < count; i++) names[i] = options[i]->name;
     names[count] = NULL;
     return tool_nearest(name, names);
 }
 
-/* The option that text[0…size) names and the command takes, or -1. */
-static int find_option(const struct command *command, const char *text, size_t size)
+/* The option that text[0…size) names and the command takes, or NULL. */
+static const struct tool_option *find_option(const struct command *command, const char *text,
+                                             size_t size)
 {
-    for (int id = 0; id < OPTION_TOTAL; id++) {
-        if (!(command->accepts >> id & 1) && id != OPTION_HELP) continue;
-        if (strlen(table[id].name) == size && memcmp(table[id].name, text, size) == 0) return id;
-    }
-    return -1;
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+    const size_t count = args_options(command, options);
+
+    for (size_t i = 0; i < count; i++)
+        if (strlen(options[i]->name) == size && memcmp(options[i]->name, text, size) == 0)
+            return options[i];
+    return NULL;
+}
+
+/* Fails if a feature that this build lacks would add the option to the command. */
+static int require_option(const struct tool *tool, const struct command *command, const char *text,
+                          size_t size)
+{
+    char place[64], option[64];
+
+    (void)snprintf(place, sizeof place, "%s%s:", prefix_of(command), command->name);
+    (void)snprintf(option, sizeof option, "%s%.*s", text[1] == '-' ? "" : "-", (int)size, text);
+    return features_require(tool, place, option, option);
 }
 
 static int unknown_option(const struct tool *tool, const struct command *command, const char *text,
@@ -199,6 +240,7 @@ static int unknown_option(const struct tool *tool, const struct command *command
     char name[64];
     const char *meant;
 
+    if (require_option(tool, command, text, size)) return STATUS_FAILED;
     if (size < 2 || text[1] != '-' || size - 2 >= sizeof name)
         return tool_misuse(tool,
                            "unknown option: %s; put -- before an argument that starts with a dash",
@@ -211,14 +253,15 @@ static int unknown_option(const struct tool *tool, const struct command *command
     return tool_misuse(tool, "unknown option: --%s", name);
 }
 
-/* The option that a word with dashes names, up to its equals sign, or -1; *out_size: of that. */
-static int option_of(const struct command *command, const struct word *word, size_t *out_size)
+/* The option that a word with dashes names, up to its equals sign, or NULL; *out_size: of that. */
+static const struct tool_option *option_of(const struct command *command, const struct word *word,
+                                           size_t *out_size)
 {
     const char *equals = memchr(word->text, '=', word->size);
     size_t dashes = word->size > 1 && word->text[1] == '-' ? 2 : 1;
 
     *out_size = equals ? (size_t)(equals - word->text) : word->size;
-    if (*out_size < dashes + 1) return -1;
+    if (*out_size < dashes + 1) return NULL;
     return find_option(command, word->text + dashes, *out_size - dashes);
 }
 
@@ -231,9 +274,9 @@ static bool is_option(const struct word *word)
 bool args_takes_next(const struct command *command, const struct word *word)
 {
     size_t size;
-    int id = is_option(word) ? option_of(command, word, &size) : -1;
+    const struct tool_option *option = is_option(word) ? option_of(command, word, &size) : NULL;
 
-    return id >= 0 && table[id].value && size == word->size;
+    return option && option->value && size == word->size;
 }
 
 /* Takes the option in words[*at], and its value, which may be the next word. */
@@ -242,37 +285,28 @@ static int take_option(const struct tool *tool, const struct command *command,
 {
     const struct word *word = &words[*at];
     size_t size;
-    int id = option_of(command, word, &size);
+    const struct tool_option *option = option_of(command, word, &size);
     bool equals = size < word->size;
+    struct word value = *word;
 
-    if (id < 0) return unknown_option(tool, command, word->text, size);
-    if (args->option[id] && !(REPEATABLE >> id & 1))
-        return tool_misuse(tool, "--%s was given twice", table[id].name);
-    if (!table[id].value) {
-        if (equals) return tool_misuse(tool, "--%s takes no argument", table[id].name);
-        args->option[id] = word;
+    if (!option) return unknown_option(tool, command, word->text, size);
+    if (!option->is_repeatable && args_given(args, option->name))
+        return tool_misuse(tool, "--%s was given twice", option->name);
+    if (!option->value) {
+        if (equals) return tool_misuse(tool, "--%s takes no argument", option->name);
     } else if (equals) {
-        args->inline_value[id] = (struct word){word->text + size + 1, word->size - size - 1,
-                                                   true};
-        args->option[id] = &args->inline_value[id];
+        value = (struct word){word->text + size + 1, word->size - size - 1, true};
     } else {
-        if (*at + 1 == count) return tool_misuse(tool, "missing argument to --%s", table[id].name);
-        args->option[id] = &words[++*at];
+        if (*at + 1 == count) return tool_misuse(tool, "missing argument to --%s", option->name);
+        value = words[++*at];
     }
-    if (!(REPEATABLE >> id & 1)) return STATUS_DONE;
-    if (args->repeated_count == ARGS_REPEATS_MAX)
-        return tool_misuse(tool, "--%s: at most %d repeated options are allowed", table[id].name,
+    if (option->is_repeatable && args->repeated_count++ == ARGS_REPEATS_MAX)
+        return tool_misuse(tool, "--%s: at most %d repeated options are allowed", option->name,
                            ARGS_REPEATS_MAX);
-    args->repeated[args->repeated_count].id = (enum option_id)id;
-    args->repeated[args->repeated_count++].text = args->option[id]->text;
+    if (!option->commands) args->option[id_of(option)] = &args->given[args->given_count].value;
+    args->given[args->given_count].option = option;
+    args->given[args->given_count++].value = value;
     return STATUS_DONE;
-}
-
-const char *args_nth(const struct args *args, enum option_id id, size_t index)
-{
-    for (size_t i = 0; i < args->repeated_count; i++)
-        if (args->repeated[i].id == id && !index--) return args->repeated[i].text;
-    return NULL;
 }
 
 static int check_count(const struct tool *tool, const struct command *command,
@@ -294,7 +328,8 @@ static int check_count(const struct tool *tool, const struct command *command,
 /* A command that takes only text, such as .print, has no option but --help. */
 static bool is_text(const struct command *command, const struct word *words, size_t count)
 {
-    if (command->most >= 0 || command->accepts || strcmp(words->text, "--help") == 0) return false;
+    if (command->most >= 0 || has_options(command) || strcmp(words->text, "--help") == 0)
+        return false;
     return strcmp(words->text, "--") != 0 || count < 2 || !is_option(&words[1]);
 }
 
@@ -330,10 +365,60 @@ int args_parse(const struct tool *tool, const struct command *command, const str
     return check_count(tool, command, out_args);
 }
 
+/* ---- values ------------------------------------------------------------------------------- */
+
+static const struct word *nth_word(const struct args *args, const char *name, size_t index)
+{
+    for (size_t i = 0; i < args->given_count; i++)
+        if (strcmp(args->given[i].option->name, name) == 0 && !index--)
+            return &args->given[i].value;
+    return NULL;
+}
+
+const struct word *args_word(const struct args *args, const char *name)
+{
+    return nth_word(args, name, 0);
+}
+
+const char *args_nth(const struct args *args, const char *name, size_t index)
+{
+    const struct word *word = nth_word(args, name, index);
+
+    return word ? word->text : NULL;
+}
+
+bool args_any(const struct args *args, const char *names)
+{
+    for (size_t i = 0; i < args->given_count; i++)
+        if (is_listed(names, args->given[i].option->name)) return true;
+    return false;
+}
+
+const char *args_other(const struct args *args, option_set common, const char *names)
+{
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+    const size_t count = args_options(args->command, options);
+
+    for (size_t i = 0; i < count; i++) {
+        const struct tool_option *option = options[i];
+
+        if (option->commands ? is_listed(names, option->name) : common >> id_of(option) & 1)
+            continue;
+        if (args_given(args, option->name)) return option->name;
+    }
+    return NULL;
+}
+
 int args_number(const struct tool *tool, const struct args *args, enum option_id id, uint64_t least,
                 uint64_t *out_number)
 {
-    const char *text = args_text(args, id);
+    return args_named_number(tool, args, table[id].name, least, out_number);
+}
+
+int args_named_number(const struct tool *tool, const struct args *args, const char *name,
+                      uint64_t least, uint64_t *out_number)
+{
+    const char *text = args_value(args, name);
     unsigned long long number;
     char *end;
 
@@ -342,7 +427,7 @@ int args_number(const struct tool *tool, const struct args *args, enum option_id
     number = strtoull(text, &end, 10);
     if (*text < '0' || *text > '9' || *end || errno || number < least)
         return tool_misuse(tool, "--%s must be an integer of at least %llu, got '%s'",
-                           table[id].name, (unsigned long long)least, text);
+                           name, (unsigned long long)least, text);
     *out_number = number;
     return STATUS_DONE;
 }
@@ -424,24 +509,25 @@ int args_opening(struct tool *tool, const struct args *args)
 
 void args_help(const struct command *command, const char *program, FILE *out)
 {
-    option_set accepts = command->accepts;
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+    size_t count = args_options(command, options);
 
     (void)fprintf(out, "usage: %s%s%s%s%s\n\n%s.\n", program, command->name,
-                  accepts ? " [OPTION...]" : "", *command->operands ? " " : "", command->operands,
-                  command->about);
+                  count > 1 ? " [OPTION...]" : "", *command->operands ? " " : "",
+                  command->operands, command->about);
     if (command->details) (void)fprintf(out, "\n%s\n", command->details);
-    if (*program) accepts |= ACCEPT(HELP);
-    if (accepts) (void)fputs("\nOptions:\n", out);
-    for (int id = 0; id < OPTION_TOTAL; id++) {
+    if (!*program) count--; /* the shell does not list --help */
+    if (count) (void)fputs("\nOptions:\n", out);
+    for (size_t i = 0; i < count; i++) {
+        const struct tool_option *option = options[i];
         char head[64];
 
-        if (!(accepts >> id & 1)) continue;
-        (void)snprintf(head, sizeof head, "--%s%s%s", table[id].name, table[id].value ? " " : "",
-                       table[id].value ? table[id].value : "");
+        (void)snprintf(head, sizeof head, "--%s%s%s", option->name, option->value ? " " : "",
+                       option->value ? option->value : "");
         if (strlen(head) > 25)
-            (void)fprintf(out, "  %s\n  %-25s %s\n", head, "", table[id].help);
+            (void)fprintf(out, "  %s\n  %-25s %s\n", head, "", option->help);
         else
-            (void)fprintf(out, "  %-25s %s\n", head, table[id].help);
+            (void)fprintf(out, "  %-25s %s\n", head, option->help);
     }
     if (*program)
         (void)fputs("\nExit status: 0 success, 1 failure or not found, 2 usage error.\n", out);

@@ -2,10 +2,10 @@
 /*
  * args.h: options and operands of subcommands and of shell commands, and the help that lists them.
  *
- * There is one table of options; a command says which of them it takes. So an option has one
- * spelling and one meaning wherever it is allowed. Options may stand anywhere, as --name value or
- * --name=value, or with one dash; "--" ends them. Numbers, and words that were quoted in the shell,
- * are never options.
+ * Common options have an id and one table; a command says which of them it takes. A feature defines
+ * its other options itself, says which commands take them, and reads them by name. Options may
+ * stand anywhere, as --name value or --name=value, or with one dash; "--" ends them. Numbers, and
+ * words that were quoted in the shell, are never options.
  */
 #ifndef SDB_TOOLS_ARGS_H
 #define SDB_TOOLS_ARGS_H
@@ -68,8 +68,6 @@ enum option_id {
     OPTION_ARCHIVE,
     OPTION_LOG,
     OPTION_UNTIL,
-    OPTION_FOLLOW,
-    OPTION_TAKE_OVER,
     OPTION_SNAPSHOT,
     OPTION_LSN,
     OPTION_CSV,
@@ -95,55 +93,12 @@ enum option_id {
     OPTION_TABLE,
     OPTION_QUERY,
     OPTION_GUARD,
-    OPTION_ROW_GROUP,
-    OPTION_PARQUET_VERSION,
-    OPTION_COLLECTION,
-    OPTION_GRAPH,
-    OPTION_NODES,
-    OPTION_EDGES,
-    OPTION_PRECISION,
-    OPTION_SKIP_STRINGS,
-    OPTION_PARAM,
-    OPTION_SORT,
-    OPTION_HINT,
-    OPTION_EXPLAIN,
-    OPTION_CANONICAL,
-    OPTION_MANY,
-    OPTION_UPSERT,
     OPTION_IF_VERSION,
-    OPTION_DROP,
-    OPTION_LISTEN,
-    OPTION_GATEWAY,
-    OPTION_BALANCE,
-    OPTION_CHAT,
-    OPTION_RESP,
-    OPTION_S3,
-    OPTION_LINKS,
-    OPTION_DNS,
-    OPTION_CLUSTER,
-    OPTION_BOOTSTRAP,
-    OPTION_JOIN,
-    OPTION_SECRET_FILE,
-    OPTION_GROUPS,
-    OPTION_REPLICAS,
-    OPTION_SHARDS,
-    OPTION_REPLICA_OF,
-    OPTION_REPLICATION,
-    OPTION_SEARCH,
-    OPTION_POLICY,
-    OPTION_PICK,
     OPTION_DELETE,
-    OPTION_CONFIG,
     OPTION_SET,
-    OPTION_SHOW_CONFIG,
-    OPTION_NO_AUTH,
-    OPTION_ROLE,
     OPTION_WAIT,
-    OPTION_OWNER,
-    OPTION_REDLOCK,
     OPTION_FENCE,
     OPTION_TOKEN_FILE,
-    OPTION_TOKEN_FILE_B,
     OPTION_TLS_CERT,
     OPTION_TLS_KEY,
     OPTION_TLS_CA,
@@ -171,6 +126,21 @@ _Static_assert(OPTION_TOTAL <= 128, "an option_set has one bit for each option")
 
 #define ARGS_MAX         256
 #define ARGS_REPEATS_MAX 256
+#define ARGS_OPTIONS_MAX 256 /* that one command takes */
+
+struct tool_option {
+    const char *name;  /* without its dashes */
+    const char *value; /* what the help calls its value; NULL: a flag */
+    const char *help;
+    bool is_repeatable;
+
+    /* The rest is for the options of features. */
+    const char *commands; /* that take it, such as "doc find,export,shell:export" */
+    const char *setting;  /* that `sdb serve` sets to its value, or for a flag to "on" */
+    /* The help lists it after this common option (0: OPTION_GUARD), in ascending order of rank. */
+    enum option_id after;
+    unsigned rank;
+};
 
 struct args;
 struct command {
@@ -187,19 +157,18 @@ struct args {
     const struct command *command;
     const struct word
         *option[OPTION_TOTAL];              /* its value, or for a flag the word; NULL: not given */
-    struct word inline_value[OPTION_TOTAL]; /* of --name=value */
     struct word operand[ARGS_MAX];
     const struct word *rest; /* all operands from the first, when `most` is negative */
     size_t count;            /* operands */
-    /* The values of options that may be given several times, in order. `option` has the last. */
+    /* All options, in the order in which they were given. */
     struct {
-        enum option_id id;
-        const char *text;
-    } repeated[ARGS_REPEATS_MAX];
-    size_t repeated_count;
+        const struct tool_option *option;
+        struct word value;
+    } given[ARGS_OPTIONS_MAX + ARGS_REPEATS_MAX];
+    size_t given_count, repeated_count;
 };
 
-/* STATUS_DONE, or STATUS_MISUSED after a message. The words must outlive *out_args. */
+/* STATUS_DONE, or the exit status after a message. The words must outlive *out_args. */
 int args_parse(const struct tool *tool, const struct command *command, const struct word *words,
                size_t count, struct args *out_args);
 
@@ -221,8 +190,27 @@ static inline const char *args_text(const struct args *args, enum option_id id)
     return args->option[id] ? args->option[id]->text : NULL;
 }
 
+/* The value of the option with this name, or for a flag its word. NULL if it was not given. */
+const struct word *args_word(const struct args *args, const char *name);
 /* Value number `index` of an option that may be repeated, or NULL after the last. */
-const char *args_nth(const struct args *args, enum option_id id, size_t index);
+const char *args_nth(const struct args *args, const char *name, size_t index);
+
+static inline bool args_given(const struct args *args, const char *name)
+{
+    return args_word(args, name) != NULL;
+}
+
+static inline const char *args_value(const struct args *args, const char *name)
+{
+    return args_nth(args, name, 0);
+}
+
+/* Whether any of the comma-separated `names` was given. */
+bool args_any(const struct args *args, const char *names);
+/* The name of a given option that is in neither `common` nor `names`, or NULL. */
+const char *args_other(const struct args *args, option_set common, const char *names);
+/* Lists the options of a command in the order of its help, with --help last. Returns how many. */
+size_t args_options(const struct command *command, const struct tool_option *out[ARGS_OPTIONS_MAX]);
 
 /* Is the word an option of the command whose value is the next word? */
 bool args_takes_next(const struct command *command, const struct word *word);
@@ -230,6 +218,8 @@ bool args_takes_next(const struct command *command, const struct word *word);
 /* A whole number of at least `least`; *out_number is left alone when the option was not given. */
 int args_number(const struct tool *tool, const struct args *args, enum option_id id, uint64_t least,
                 uint64_t *out_number);
+int args_named_number(const struct tool *tool, const struct args *args, const char *name,
+                      uint64_t least, uint64_t *out_number);
 /* Puts the options of ACCEPT_OPENING into tool->options. */
 int args_opening(struct tool *tool, const struct args *args);
 

@@ -80,13 +80,6 @@ const char *transfer_format(const struct args *args, const char *path)
 
 int features_require_transfer(const struct tool *tool, const struct args *args, const char *path)
 {
-    char option[64];
-
-    for (enum option_id id = 0; id < OPTION_TOTAL; id++) {
-        if (!args_has(args, id)) continue;
-        (void)snprintf(option, sizeof option, "--%s", args_option_name(id));
-        if (features_require(tool, "", option, option)) return STATUS_FAILED;
-    }
     if (args_has(args, OPTION_FORMAT))
         return features_require(tool, ".", args_text(args, OPTION_FORMAT), "this format");
     for (const char *dot = strchr(path, '.'); dot; dot = strchr(dot + 1, '.'))

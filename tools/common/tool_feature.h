@@ -23,7 +23,7 @@ enum help_group {
 /* Takes over a whole `sdb import` or `sdb export`, including opening the database. */
 struct tool_transfer {
     int (*run)(struct tool *tool, const struct args *args);
-    option_set options;                           /* any of these selects it */
+    const char *options;                          /* comma-separated; any of them selects it */
     bool (*is_selected)(const struct args *args); /* asked if no feature's options were given */
 };
 
@@ -60,6 +60,7 @@ enum value_form { FORM_SQL, FORM_BOOLEAN, FORM_JSON };
 struct tool_feature {
     const struct command *commands; /* ends with one without a name; the first match wins */
     enum help_group group;
+    const struct tool_option *options; /* for any commands; ends with one without a name */
 
     struct tool_transfer importer, exporter;
     /* `import --table`. If *db is NULL, tool->path may be opened into it. */
@@ -100,6 +101,10 @@ extern const struct tool_feature *const tool_features[];
 #define EACH_TOOL_WITH(each, member)                                                               \
     for (const struct tool_feature *const *(each) = tool_features; *(each); (each)++)              \
         if ((*(each))->member)
+/* The same for each option of each feature. */
+#define EACH_TOOL_OPTION(each)                                                                     \
+    EACH_TOOL_WITH(feature_, options)                                                              \
+    for (const struct tool_option *(each) = (*feature_)->options; (each)->name; (each)++)
 
 enum { MAX_COMMANDS = 256 }; /* including the last entry */
 
@@ -116,7 +121,7 @@ bool features_own_command(const char *name);
  */
 int features_require(const struct tool *tool, const char *prefix, const char *name,
                      const char *what);
-/* The same for the options and the file format of an import or export. */
+/* The same for the file format of an import or export. */
 int features_require_transfer(const struct tool *tool, const struct args *args, const char *path);
 
 /* The value of --format, or else the extension of `path` without its dot, or else "". */

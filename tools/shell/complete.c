@@ -70,11 +70,12 @@ static void offer_words(struct candidates *out, const char *typed, const char *c
 
 static void offer_options(struct candidates *out, const char *typed, const struct command *command)
 {
+    const struct tool_option *options[ARGS_OPTIONS_MAX];
+    const size_t count = args_options(command, options) - 1; /* without --help */
     char option[32];
 
-    for (int id = 0; id < OPTION_TOTAL; id++) {
-        if (!(command->accepts >> id & 1)) continue;
-        (void)snprintf(option, sizeof option, "--%s", args_option_name((enum option_id)id));
+    for (size_t i = 0; i < count; i++) {
+        (void)snprintf(option, sizeof option, "--%s", options[i]->name);
         candidates_offer(out, typed, option);
     }
 }

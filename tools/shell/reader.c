@@ -81,6 +81,8 @@ static bool starts_with_comment(struct span text)
     while (name.end < text.end && !is_space(*name.end) && *name.end != '=') name.end++;
     for (int id = 0; id < OPTION_TOTAL; id++)
         if (is_one_of(name, args_option_name((enum option_id)id))) return false;
+    EACH_TOOL_OPTION(option)
+        if (is_one_of(name, option->name)) return false;
     return true;
 }
 

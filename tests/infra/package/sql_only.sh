@@ -68,6 +68,8 @@ refused graph t.sdb 'MATCH (n) RETURN n'
 refused import import t.sdb t.csv --table u
 refused document import t.sdb t.csv --collection c
 refused series import t.sdb t.lp.gz
+refused series export t.sdb t.out -precision=s
+refused parquet t.sdb "export --table t --row-group 5 t.out"
 refused graph export t.sdb t.graphml
 refused parquet export t.sdb t.out --table t --format parquet
 

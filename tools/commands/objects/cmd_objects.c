@@ -393,7 +393,14 @@ static const struct command objects_subcommands[] = {
     {0},
 };
 
+static const struct tool_option objects_tool_options[] = {
+    {"s3", "HOST:PORT", "also serve the S3 API at this address",
+     .commands = "serve", .setting = "s3.listen", .rank = 60},
+    {0},
+};
+
 const struct tool_feature tool_feature_objects = {
+    .options = objects_tool_options,
     .commands = objects_subcommands,
     .group = HELP_DATA,
 };

@@ -43,36 +43,27 @@ static const char *durability_of(const struct args *args)
 static int configure(const struct tool *tool, const struct args *args, sdb_server_config *config)
 {
     const char *const settings[][2] = {
-        {"listen", args_text(args, OPTION_LISTEN)},
-        {"gateway.listen", args_text(args, OPTION_GATEWAY)},
-        {"balancer.proxy", args_text(args, OPTION_BALANCE)},
-        {"resp.listen", args_text(args, OPTION_RESP)},
-        {"s3.listen", args_text(args, OPTION_S3)},
-        {"links.listen", args_text(args, OPTION_LINKS)},
-        {"dns.listen", args_text(args, OPTION_DNS)},
-        {"replica.of", args_text(args, OPTION_REPLICA_OF)},
         {"replica.ca", args_text(args, OPTION_TLS_CA)},
         {"replica.force", args_has(args, OPTION_FORCE) ? "on" : NULL},
-        {"replication.mode", args_text(args, OPTION_REPLICATION)},
-        {"search.source", args_text(args, OPTION_SEARCH)},
-        {"chat", args_has(args, OPTION_CHAT) ? "on" : NULL},
-        {"auth", args_has(args, OPTION_NO_AUTH) ? "off" : NULL},
+        {"auth", args_given(args, "no-auth") ? "off" : NULL},
         {"token_file", args_text(args, OPTION_TOKEN_FILE)},
         {"tls.certificate", args_text(args, OPTION_TLS_CERT)},
         {"tls.key", args_text(args, OPTION_TLS_KEY)},
         {"durability", durability_of(args)},
-        {"cluster.listen", args_text(args, OPTION_CLUSTER)},
-        {"cluster.bootstrap", args_has(args, OPTION_BOOTSTRAP) ? "on" : NULL},
-        {"cluster.join", args_text(args, OPTION_JOIN)},
-        {"cluster.secret_file", args_text(args, OPTION_SECRET_FILE)},
         {"cluster.tls_ca", args_text(args, OPTION_TLS_CA)},
     };
-    const char *path = args_text(args, OPTION_CONFIG), *pair;
+    const char *path = args_value(args, "config"), *pair;
     const sdb_status status = path ? sdb_server_config_read(config, path) : SDB_OK;
     int done = status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
 
-    for (size_t i = 0; !done && (pair = args_nth(args, OPTION_SET, i)) != NULL; i++)
+    for (size_t i = 0; !done && (pair = args_nth(args, "set", i)) != NULL; i++)
         done = set_pair(tool, config, pair);
+    for (size_t i = 0; !done && i < args->given_count; i++) {
+        const struct tool_option *option = args->given[i].option;
+        const char *value = option->value ? args->given[i].value.text : "on";
+
+        if (option->setting) done = set(tool, config, option->setting, value);
+    }
     for (size_t i = 0; !done && i < sizeof settings / sizeof *settings; i++)
         done = set(tool, config, settings[i][0], settings[i][1]);
     return done ? done : archive_configure(tool, args, config);
@@ -199,7 +190,7 @@ static int serve(struct tool *tool, const struct args *args, const sdb_server_co
     status = sdb_server_open(db, &options, &server);
     if (status == SDB_OK) {
         catch_signals(server);
-        announce(server, uses_tls(config), args_has(args, OPTION_CHAT),
+        announce(server, uses_tls(config), args_given(args, "chat"),
                  args_has(args, OPTION_JSON));
         status = sdb_server_run(server);
         running_server = NULL;
@@ -215,7 +206,7 @@ int cmd_serve(struct tool *tool, const struct args *args)
     const sdb_status status = sdb_server_config_new(&config);
     int done = status == SDB_OK ? configure(tool, args, config) : tool_fail_status(tool, status);
 
-    if (!done && args_has(args, OPTION_SHOW_CONFIG))
+    if (!done && args_given(args, "show-config"))
         done = show_config(config);
     else if (!done && !args->count)
         done = tool_misuse(tool, "serve requires FILE");
@@ -228,10 +219,10 @@ int cmd_serve(struct tool *tool, const struct args *args)
 static const struct command server_subcommands[] = {
     {"serve", "FILE",
      "Serve a database over HTTP, WebSocket and the Redis protocol",
-     SERVE_DETAILS, ACCEPT_SERVE | ACCEPT_ARCHIVE_ROLES | ACCEPT_REPLICATION, 0, 1, cmd_serve},
+     SERVE_DETAILS, ACCEPT_SERVE, 0, 1, cmd_serve},
     {"token create", "DATABASE NAME",
      "Create a token for the server, and print its only copy",
-     TOKEN_DETAILS, ACCEPT(ROLE) | ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
+     TOKEN_DETAILS, ACCEPT(TTL) | ACCEPT_CLIENT, 2, 2, cmd_token_create},
     {"token list", "DATABASE",
      "List tokens: id, role, creation time, expiry and name",
      TOKEN_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 1, cmd_token_list},
@@ -246,7 +237,22 @@ static const struct command server_subcommands[] = {
     {0},
 };
 
+static const struct tool_option server_tool_options[] = {
+    {"listen", "HOST:PORT", "address for HTTP (default 127.0.0.1:7070)",
+     .commands = "serve", .setting = "listen", .rank = 10},
+    {"config", "FILE", "read the server's settings from this file",
+     .commands = "serve", .rank = 120},
+    {"show-config", NULL, "print all settings as a config file, and exit",
+     .commands = "serve", .after = OPTION_SET},
+    {"no-auth", NULL, "serve without tokens; on loopback only",
+     .commands = "serve", .after = OPTION_SET},
+    {"role", "read|write|admin", "what the token may do",
+     .commands = "token create"},
+    {0},
+};
+
 const struct tool_feature tool_feature_server = {
+    .options = server_tool_options,
     .commands = server_subcommands,
     .group = HELP_SERVER,
     .open_backend = remote_shell_open,

@@ -65,7 +65,7 @@ static sdb_status create_remotely(sdb_client *client, const char *name, sdb_role
 
 int cmd_token_create(struct tool *tool, const struct args *args)
 {
-    const sdb_role role = sdb_role_from_name(args_text(args, OPTION_ROLE));
+    const sdb_role role = sdb_role_from_name(args_value(args, "role"));
     const char *name = args->operand[1].text;
     char token[SDB_TOKEN_TEXT] = "";
     struct token_source source;

@@ -7,16 +7,7 @@
 
 #include "tools/common/args.h"
 
-#define ACCEPT_CLUSTER                                                                             \
-    (ACCEPT(CLUSTER) | ACCEPT(BOOTSTRAP) | ACCEPT(JOIN) | ACCEPT(SECRET_FILE) | ACCEPT(TLS_CA))
-/* The options of `sdb serve` for a primary and for a replica. */
-#define ACCEPT_REPLICATION                                                                         \
-    (ACCEPT(REPLICA_OF) | ACCEPT(REPLICATION) | ACCEPT(FORCE) | ACCEPT(TLS_CA))
-#define ACCEPT_SERVE                                                                               \
-    (ACCEPT(LISTEN) | ACCEPT(RESP) | ACCEPT(CONFIG) | ACCEPT(SET) | ACCEPT(SHOW_CONFIG) |          \
-     ACCEPT(SEARCH) | ACCEPT(S3) | ACCEPT(CHAT) |                                                  \
-     ACCEPT(NO_AUTH) | ACCEPT(TOKEN_FILE) | ACCEPT_TLS | ACCEPT(JSON) | ACCEPT(DNS) |              \
-     ACCEPT(LINKS) | ACCEPT(BALANCE) | ACCEPT(GATEWAY) | ACCEPT_CLUSTER | ACCEPT_OPENING)
+#define ACCEPT_SERVE (ACCEPT(SET) | ACCEPT(FORCE) | ACCEPT(JSON) | ACCEPT_CLIENT | ACCEPT_OPENING)
 
 #define SERVE_DETAILS                                                                              \
     "Serves FILE over HTTP, creating it if needed, until SIGINT or SIGTERM. The first start\n"     \

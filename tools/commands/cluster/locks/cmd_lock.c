@@ -58,7 +58,7 @@ static int open_lock(const struct args *args, struct locked_run *run)
     sdb_client_options client;
     const sdb_lock_options options = {
         sizeof options, &client, run->ttl_ms,
-        args_has(args, OPTION_OWNER) ? args_text(args, OPTION_OWNER) : owner};
+        args_given(args, "owner") ? args_value(args, "owner") : owner};
     sdb_status status;
 
     if (remote_options(run->tool, args, token, &client)) return STATUS_FAILED;
@@ -66,7 +66,7 @@ static int open_lock(const struct args *args, struct locked_run *run)
     client.context = run;
     (void)gethostname(host, sizeof host - 1);
     (void)snprintf(owner, sizeof owner, "%s:%d", host, (int)getpid());
-    status = (args_has(args, OPTION_REDLOCK) ? sdb_redlock_open : sdb_lock_open)(
+    status = (args_given(args, "redlock") ? sdb_redlock_open : sdb_lock_open)(
         args->operand[URL].text, run->name, &options, &run->lock);
     if (status == SDB_INVALID) return tool_misuse(run->tool, "%s", sdb_errmsg());
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(run->tool, status);
@@ -179,7 +179,16 @@ static const struct command lock_subcommands[] = {
     {0},
 };
 
+static const struct tool_option lock_tool_options[] = {
+    {"owner", "TEXT", "label of the holder; by default HOST:PID",
+     .commands = "lock", .after = OPTION_WAIT},
+    {"redlock", NULL, "the URLs are independent servers; lock a majority",
+     .commands = "lock", .after = OPTION_WAIT},
+    {0},
+};
+
 const struct tool_feature tool_feature_lock = {
+    .options = lock_tool_options,
     .commands = lock_subcommands,
     .group = HELP_SERVER,
 };

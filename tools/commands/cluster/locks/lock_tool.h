@@ -5,7 +5,7 @@
 
 #include "tools/commands/server/serve_tool.h"
 
-#define ACCEPT_LOCK (ACCEPT(TTL) | ACCEPT(WAIT) | ACCEPT(OWNER) | ACCEPT(REDLOCK) | ACCEPT_CLIENT)
+#define ACCEPT_LOCK (ACCEPT(TTL) | ACCEPT(WAIT) | ACCEPT_CLIENT)
 
 #define LOCK_DETAILS                                                                               \
     "Waits for the lock NAME, runs COMMAND without a shell, and releases the lock. URL is a\n"     \

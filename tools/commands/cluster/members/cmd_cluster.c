@@ -211,7 +211,7 @@ static const struct command cluster_subcommands[] = {
      SHARD_LIST_DETAILS, ACCEPT(JSON) | ACCEPT_CLIENT, 1, 2, cmd_cluster_sharding},
     {"cluster create-keyspace", "URL KEYSPACE [STRATEGY]",
      "Create a sharded keyspace",
-     SHARD_CREATE_DETAILS, ACCEPT_GROUP_COUNTS | ACCEPT(SHARDS), 2, 3, cmd_cluster_sharding},
+     SHARD_CREATE_DETAILS, ACCEPT_SHARD_CHANGE, 2, 3, cmd_cluster_sharding},
     {"cluster drop-keyspace", "URL KEYSPACE",
      "Drop a sharded keyspace with its data",
      SHARD_DROP_DETAILS, ACCEPT_SHARD_CHANGE, 2, 2, cmd_cluster_sharding},
@@ -226,14 +226,33 @@ static const struct command cluster_subcommands[] = {
      SHARD_PLACE_DETAILS, ACCEPT_SHARD_CHANGE, 3, 9, cmd_cluster_sharding},
     {"cluster rebalance", "URL",
      "Spread groups over nodes, and shards over groups",
-     SHARD_REBALANCE_DETAILS, ACCEPT_GROUP_COUNTS, 1, 1, cmd_cluster_sharding},
+     SHARD_REBALANCE_DETAILS, ACCEPT_SHARD_CHANGE, 1, 1, cmd_cluster_sharding},
     {"cluster demo", "",
      "Run a cluster of three nodes on this machine",
      CLUSTER_DEMO_DETAILS, 0, 0, 0, cmd_cluster_demo},
     {0},
 };
 
+static const struct tool_option cluster_tool_options[] = {
+    {"cluster", "HOST:PORT", "address for the other nodes of a cluster",
+     .commands = "serve", .setting = "cluster.listen", .rank = 90},
+    {"bootstrap", NULL, "start a new cluster, unless FILE is a member",
+     .commands = "serve", .setting = "cluster.bootstrap", .rank = 90},
+    {"join", "HOST:PORT", "join the cluster of the node with this --cluster",
+     .commands = "serve", .setting = "cluster.join", .rank = 90},
+    {"secret-file", "FILE", "file with the secret that the nodes share",
+     .commands = "serve", .setting = "cluster.secret_file", .rank = 90},
+    {"groups", "N", "add shard groups until the cluster has this many",
+     .commands = "cluster create-keyspace,cluster rebalance"},
+    {"replicas", "N", "nodes of each shard group; by default up to 3",
+     .commands = "cluster create-keyspace,cluster rebalance"},
+    {"shards", "N", "shards of a hash keyspace; by default 8 for each group",
+     .commands = "cluster create-keyspace"},
+    {0},
+};
+
 const struct tool_feature tool_feature_cluster = {
+    .options = cluster_tool_options,
     .commands = cluster_subcommands,
     .group = HELP_REPLICATION,
 };

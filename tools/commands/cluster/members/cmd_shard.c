@@ -183,10 +183,10 @@ static int add_number(struct shard_command *command, const char *name, const str
 
 static int add_counts(struct shard_command *command)
 {
-    static const enum option_id ids[] = {OPTION_GROUPS, OPTION_REPLICAS, OPTION_SHARDS};
+    static const char *const names[] = {"groups", "replicas", "shards"};
 
-    for (size_t i = 0; i < sizeof ids / sizeof *ids; i++)
-        if (add_number(command, args_option_name(ids[i]), command->args->option[ids[i]]))
+    for (size_t i = 0; i < sizeof names / sizeof *names; i++)
+        if (add_number(command, names[i], args_word(command->args, names[i])))
             return STATUS_MISUSED;
     return STATUS_DONE;
 }

@@ -6,7 +6,6 @@
 #include "tools/commands/server/serve_tool.h"
 
 #define ACCEPT_SHARD_CHANGE (ACCEPT_CLIENT | ACCEPT(WAIT))
-#define ACCEPT_GROUP_COUNTS (ACCEPT_SHARD_CHANGE | ACCEPT(GROUPS) | ACCEPT(REPLICAS))
 
 #define SHARD_WAIT_DETAILS                                                                         \
     "\nIt needs an admin token, and waits until no change is left. With --wait 0 it returns at\n"  \

@@ -54,13 +54,13 @@ static int take_parquet_options(const struct tool *tool, const struct args *args
                                              OPTION_DOCUMENTS, OPTION_SEPARATOR, OPTION_NO_HEADER,
                                              OPTION_GUARD,     OPTION_RAW};
     uint64_t version = 1;
-    int done = args_number(tool, args, OPTION_ROW_GROUP, 1, &out->row_group_rows);
+    int done = args_named_number(tool, args, "row-group", 1, &out->row_group_rows);
 
     for (size_t i = 0; !done && i < sizeof foreign / sizeof *foreign; i++)
         if (args_has(args, foreign[i]))
             done =
                 tool_misuse(tool, "--%s does not apply to Parquet", args_option_name(foreign[i]));
-    if (!done) done = args_number(tool, args, OPTION_PARQUET_VERSION, 1, &version);
+    if (!done) done = args_named_number(tool, args, "parquet-version", 1, &version);
     if (!done && version > 2) done = tool_misuse(tool, "--parquet-version is 1 or 2");
     out->version = (unsigned)version;
     if (done || !args_has(args, OPTION_COMPRESSION)) return done;
@@ -111,7 +111,16 @@ int export_parquet(struct tool *tool, sdb_db *db, const struct args *args, const
     return done;
 }
 
+static const struct tool_option parquet_tool_options[] = {
+    {"row-group", "N", "rows in a Parquet row group (default 122880)",
+     .commands = "export,shell:export"},
+    {"parquet-version", "1|2", "2 writes version 2 pages and delta encodings (default 1)",
+     .commands = "export,shell:export"},
+    {0},
+};
+
 const struct tool_feature tool_feature_parquet = {
+    .options = parquet_tool_options,
     .export_table = export_parquet,
     .table_format = "parquet",
     .table_format_title = "Parquet",

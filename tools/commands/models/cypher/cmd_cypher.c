@@ -145,7 +145,7 @@ static int bind_parameters(const struct job *job, sdb_stmt *stmt)
         const char *name = sdb_stmt_param_name(stmt, number) + 1, *json = NULL, *given;
         const size_t size = strlen(name);
 
-        for (size_t i = 0; (given = args_nth(job->args, OPTION_PARAM, i)); i++)
+        for (size_t i = 0; (given = args_nth(job->args, "param", i)); i++)
             if (strncmp(given, name, size) == 0 && given[size] == '=') json = given + size + 1;
         if (!json && cypher_is_plan(stmt)) continue; /* EXPLAIN needs no values */
         if (!json)
@@ -233,7 +233,7 @@ static int check_options(struct tool *tool, const struct args *args)
 
     if (args_has(args, OPTION_JSON) && args_has(args, OPTION_CSV))
         return tool_misuse(tool, "give --json or --csv, not both");
-    for (size_t i = 0; (given = args_nth(args, OPTION_PARAM, i)); i++)
+    for (size_t i = 0; (given = args_nth(args, "param", i)); i++)
         if (!strchr(given, '=')) return tool_misuse(tool, "--param takes NAME=JSON, got %s", given);
     return lifetime_duration(tool, args, OPTION_TIME_LIMIT, &tool->statement_ms);
 }
@@ -259,7 +259,7 @@ int cmd_cypher(struct tool *tool, const struct args *args)
     sdb_db *db = NULL;
     int done = check_options(tool, args);
 
-    job.options.graph = args_text(args, OPTION_GRAPH);
+    job.options.graph = args_value(args, "graph");
     job.options.notation = is_table ? SDB_CYPHER_DISPLAY : SDB_CYPHER_JSON;
     if (!done) done = args_opening(tool, args);
     if (!done) done = read_query(&job, &args->operand[1]);
@@ -301,7 +301,14 @@ static const struct command cypher_subcommands[] = {
     {0},
 };
 
+static const struct tool_option cypher_tool_options[] = {
+    {"param", "NAME=JSON", "value of a query parameter; repeatable",
+     .commands = "cypher", .is_repeatable = true, .rank = 30},
+    {0},
+};
+
 const struct tool_feature tool_feature_cypher = {
+    .options = cypher_tool_options,
     .commands = cypher_subcommands,
     .group = HELP_DATA,
     .language = &cypher_language,

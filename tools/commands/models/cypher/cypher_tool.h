@@ -9,8 +9,8 @@
 #include "tools/output/sheet.h"
 
 #define ACCEPT_CYPHER                                                                              \
-    (ACCEPT(GRAPH) | ACCEPT(PARAM) | ACCEPT(JSON) | ACCEPT(CSV) | ACCEPT(RAW) |                    \
-     ACCEPT(NO_HEADER) | ACCEPT(TIME_LIMIT) | ACCEPT_OPENING)
+    (ACCEPT(JSON) | ACCEPT(CSV) | ACCEPT(RAW) | ACCEPT(NO_HEADER) | ACCEPT(TIME_LIMIT) |           \
+     ACCEPT_OPENING)
 
 extern const char cypher_details[];
 int cmd_cypher(struct tool *tool, const struct args *args);

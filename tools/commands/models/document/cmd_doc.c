@@ -71,12 +71,12 @@ static const char *operand(const struct args *args, size_t i)
 
 static int read_options(const struct tool *tool, const struct args *args, sdb_doc_options *out)
 {
-    *out = (sdb_doc_options){.size = sizeof *out, .sort = args_text(args, OPTION_SORT),
-                             .hint = args_text(args, OPTION_HINT)};
-    if (args_has(args, OPTION_MANY)) out->flags |= SDB_DOC_MANY;
-    if (args_has(args, OPTION_UPSERT)) out->flags |= SDB_DOC_UPSERT;
-    if (args_has(args, OPTION_CANONICAL)) out->flags |= SDB_DOC_CANONICAL;
-    if (args_has(args, OPTION_EXPLAIN)) out->flags |= SDB_DOC_EXPLAIN;
+    *out = (sdb_doc_options){.size = sizeof *out, .sort = args_value(args, "sort"),
+                             .hint = args_value(args, "hint")};
+    if (args_given(args, "many")) out->flags |= SDB_DOC_MANY;
+    if (args_given(args, "upsert")) out->flags |= SDB_DOC_UPSERT;
+    if (args_given(args, "canonical")) out->flags |= SDB_DOC_CANONICAL;
+    if (args_given(args, "explain")) out->flags |= SDB_DOC_EXPLAIN;
     return args_number(tool, args, OPTION_SKIP, 0, &out->skip) ||
                    args_number(tool, args, OPTION_LIMIT, 1, &out->limit) ||
                    args_number(tool, args, OPTION_IF_VERSION, 1, &out->version)
@@ -204,7 +204,7 @@ int cmd_doc_delete(struct tool *tool, const struct args *args)
 
 int cmd_doc_index(struct tool *tool, const struct args *args)
 {
-    const char *dropped = args_text(args, OPTION_DROP);
+    const char *dropped = args_value(args, "drop");
     sdb_doc_cursor *cursor = NULL;
     struct doc_session s;
     int done;
@@ -226,11 +226,11 @@ static const struct command document_subcommands[] = {
      NULL, ACCEPT_OPENING, 3, ARGS_MAX, cmd_doc_insert},
     {"doc find", "FILE COLLECTION [FILTER [PROJECTION]]",
      "Print the documents that match a filter, one per line",
-     doc_query_details, ACCEPT(SORT) | ACCEPT(SKIP) | ACCEPT(LIMIT) | ACCEPT(COUNT) |
+     doc_query_details, ACCEPT(SKIP) | ACCEPT(LIMIT) | ACCEPT(COUNT) |
      ACCEPT_DOC_QUERY, 2, 4, cmd_doc_find},
     {"doc update", "FILE COLLECTION FILTER UPDATE",
      "Update documents",
-     doc_change_details, ACCEPT(UPSERT) | ACCEPT_DOC_CHANGE, 4, 4, cmd_doc_update},
+     doc_change_details, ACCEPT_DOC_CHANGE, 4, 4, cmd_doc_update},
     {"doc delete", "FILE COLLECTION FILTER",
      "Delete documents",
      doc_change_details, ACCEPT_DOC_CHANGE, 3, 3, cmd_doc_delete},
@@ -239,13 +239,34 @@ static const struct command document_subcommands[] = {
      doc_query_details, ACCEPT_DOC_QUERY, 3, 3, cmd_doc_aggregate},
     {"doc index", "FILE COLLECTION [DEFINITION...]",
      "Create, drop or list the indexes of a collection",
-     doc_index_details, ACCEPT(DROP) | ACCEPT_OPENING, 2, ARGS_MAX, cmd_doc_index},
+     doc_index_details, ACCEPT_OPENING, 2, ARGS_MAX, cmd_doc_index},
+    {0},
+};
+
+static const struct tool_option document_tool_options[] = {
+    {"collection", "NAME", "document collection to import into or export",
+     .commands = "import,export", .rank = 10},
+    {"sort", "JSON", "sort order, such as '{\"age\":-1}'",
+     .commands = "doc find"},
+    {"hint", "INDEX", "use this index, or $natural for a full scan",
+     .commands = "doc find,doc aggregate"},
+    {"explain", NULL, "print the plan instead of the documents",
+     .commands = "doc find,doc aggregate"},
+    {"canonical", NULL, "write Extended JSON with the type of every number",
+     .commands = "doc find,doc aggregate,export", .rank = 40},
+    {"many", NULL, "change all matching documents, not only the first",
+     .commands = "doc update,doc delete"},
+    {"upsert", NULL, "insert a document if none matches",
+     .commands = "doc update"},
+    {"drop", "INDEX", "drop this index",
+     .commands = "doc index"},
     {0},
 };
 
 const struct tool_feature tool_feature_document = {
+    .options = document_tool_options,
     .commands = document_subcommands,
     .group = HELP_DATA,
-    .importer = {cmd_doc_import, ACCEPT(COLLECTION), NULL},
-    .exporter = {cmd_doc_export, ACCEPT(COLLECTION), NULL},
+    .importer = {cmd_doc_import, "collection", NULL},
+    .exporter = {cmd_doc_export, "collection", NULL},
 };

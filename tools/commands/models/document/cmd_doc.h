@@ -7,10 +7,8 @@
 
 #include "tools/common/args.h"
 
-#define ACCEPT_DOC_QUERY                                                                           \
-    (ACCEPT(EXPLAIN) | ACCEPT(CANONICAL) | ACCEPT(HINT) | ACCEPT(TIME_LIMIT) | ACCEPT(SNAPSHOT) |  \
-     ACCEPT_READING)
-#define ACCEPT_DOC_CHANGE (ACCEPT(MANY) | ACCEPT(IF_VERSION) | ACCEPT(TIME_LIMIT) | ACCEPT_OPENING)
+#define ACCEPT_DOC_QUERY (ACCEPT(TIME_LIMIT) | ACCEPT(SNAPSHOT) | ACCEPT_READING)
+#define ACCEPT_DOC_CHANGE (ACCEPT(IF_VERSION) | ACCEPT(TIME_LIMIT) | ACCEPT_OPENING)
 
 extern const char doc_query_details[], doc_change_details[], doc_index_details[];
 

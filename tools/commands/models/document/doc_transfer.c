@@ -18,12 +18,10 @@ enum { BATCH_DOCUMENTS = 1024, BATCH_BYTES = 1 << 20 };
 static int check_usage(const struct tool *tool, const struct args *args, option_set allowed)
 {
     const char *format = args_text(args, OPTION_FORMAT);
+    const char *other = args_other(args, allowed | ACCEPT(FORMAT) | ACCEPT(JSON) | ACCEPT_OPENING,
+                                   "collection,canonical");
 
-    allowed |= ACCEPT(COLLECTION) | ACCEPT(FORMAT) | ACCEPT(JSON) | ACCEPT_OPENING;
-    for (int id = 0; id < OPTION_TOTAL; id++)
-        if (args->option[id] && !(allowed >> id & 1))
-            return tool_misuse(tool, "--%s cannot be used with --collection",
-                               args_option_name((enum option_id)id));
+    if (other) return tool_misuse(tool, "--%s cannot be used with --collection", other);
     if (format && strcmp(format, "json") != 0 && strcmp(format, "jsonl") != 0)
         return tool_misuse(tool, "the format of a collection is json or jsonl");
     return args->count == 2 ? STATUS_DONE
@@ -122,7 +120,7 @@ static int import_all(struct importer *im, sdb_reader *reader)
 
 int cmd_doc_import(struct tool *tool, const struct args *args)
 {
-    const char *name = args_text(args, OPTION_COLLECTION);
+    const char *name = args_value(args, "collection");
     struct importer im = {.keeps_going = args_has(args, OPTION_KEEP_GOING)};
     struct import_feedback feedback;
     sdb_import_options options;
@@ -174,14 +172,14 @@ int cmd_doc_export(struct tool *tool, const struct args *args)
 {
     const sdb_doc_options options = {
         .size = sizeof options,
-        .flags = args_has(args, OPTION_CANONICAL) ? SDB_DOC_CANONICAL : SDB_DOC_EXACT};
+        .flags = args_given(args, "canonical") ? SDB_DOC_CANONICAL : SDB_DOC_EXACT};
     const char *format = args_text(args, OPTION_FORMAT), *path, *dot;
     sdb_doc_cursor *cursor = NULL;
     struct doc_session s;
     struct target target;
     uint64_t count = 0;
     sdb_status status;
-    int done = check_usage(tool, args, ACCEPT(CANONICAL) | ACCEPT(FORCE) | ACCEPT(SNAPSHOT));
+    int done = check_usage(tool, args, ACCEPT(FORCE) | ACCEPT(SNAPSHOT));
 
     if (done) return done;
     path = args->operand[1].text;
@@ -190,7 +188,7 @@ int cmd_doc_export(struct tool *tool, const struct args *args)
     if (strcmp(format, "json") != 0 && strcmp(format, "jsonl") != 0 &&
         strcmp(format, "ndjson") != 0)
         return tool_misuse(tool, "a collection is exported as .json or .jsonl; or give --format");
-    done = doc_session_open(&s, tool, args, args_text(args, OPTION_COLLECTION), TOOL_READ);
+    done = doc_session_open(&s, tool, args, args_value(args, "collection"), TOOL_READ);
     if (!done && (status = sdb_doc_find(s.collection, NULL, &options, &cursor)) != SDB_OK)
         done = tool_fail_status(tool, status);
     if (!done && !(done = target_open(&target, tool, path, args_has(args, OPTION_FORCE))))

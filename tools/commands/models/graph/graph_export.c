@@ -276,7 +276,18 @@ int graph_export(struct tool *tool, const struct args *args)
     return tool_close(tool, db, done);
 }
 
+static const struct tool_option graph_tool_options[] = {
+    {"graph", "NAME", "graph to use",
+     .commands = "import,export,cypher", .rank = 20},
+    {"nodes", "[LABEL=]FILE", "import nodes from this file; repeatable",
+     .commands = "import", .is_repeatable = true, .rank = 20},
+    {"edges", "[TYPE=]FILE", "import edges from this file; repeatable",
+     .commands = "import", .is_repeatable = true, .rank = 20},
+    {0},
+};
+
 const struct tool_feature tool_feature_graph = {
-    .importer = {graph_import, ACCEPT(GRAPH) | ACCEPT(NODES) | ACCEPT(EDGES), NULL},
-    .exporter = {graph_export, ACCEPT(GRAPH), has_graph_target},
+    .options = graph_tool_options,
+    .importer = {graph_import, "graph,nodes,edges", NULL},
+    .exporter = {graph_export, "graph", has_graph_target},
 };

@@ -170,7 +170,7 @@ static sdb_status resolve_end(struct import *im, enum column_role role, uint64_t
 
     if (status == SDB_OK) status = find_end(im, role, &key.value, out_id);
     if (status != SDB_NOTFOUND) return status;
-    if (args_has(im->args, OPTION_NODES) || !space)
+    if (args_given(im->args, "nodes") || !space)
         return reject_key(im, role == ROLE_SOURCE ? "source" : "target", &key.value,
                           "is not the key of a node");
     if (space->indexed_key) key.key = space->indexed_key;
@@ -221,7 +221,7 @@ static int prepare_end(struct import *im, enum column_role role)
     if (!name && first && (first->next || *first->name)) return STATUS_DONE;
     space = im->spaces[role] = node_keys_space(&im->keys, name ? name : "");
     if (space) return STATUS_DONE;
-    if (args_has(im->args, OPTION_NODES))
+    if (args_given(im->args, "nodes"))
         return name ? tool_fail(im->tool, "%s refers to %s nodes, but there are none; use --nodes "
                                 "%s=FILE", im->file.path, name, name)
                     : STATUS_DONE;
@@ -313,9 +313,9 @@ static int load_files(struct import *im)
     if (status == SDB_OK)
         status = sdb_graph_load_begin(im->keys.txn, im->keys.graph, &options, &im->loader);
     done = report(im, status);
-    for (size_t i = 0; !done && (spec = args_nth(im->args, OPTION_NODES, i)) != NULL; i++)
+    for (size_t i = 0; !done && (spec = args_nth(im->args, "nodes", i)) != NULL; i++)
         done = load_file(im, spec, false);
-    for (size_t i = 0; !done && (spec = args_nth(im->args, OPTION_EDGES, i)) != NULL; i++)
+    for (size_t i = 0; !done && (spec = args_nth(im->args, "edges", i)) != NULL; i++)
         done = load_file(im, spec, true);
     if (done) sdb_graph_load_abort(im->loader);
     else done = report(im, sdb_graph_load_finish(im->loader));
@@ -345,7 +345,7 @@ int graph_import(struct tool *tool, const struct args *args)
     sdb_db *db;
     int done;
 
-    if (args->count != 1 || (!args_has(args, OPTION_NODES) && !args_has(args, OPTION_EDGES)))
+    if (args->count != 1 || (!args_given(args, "nodes") && !args_given(args, "edges")))
         return tool_misuse(tool, "a graph is imported with: sdb import FILE --nodes [LABEL=]FILE "
                            "--edges [TYPE=]FILE");
     for (size_t i = 0; i < sizeof unused_options / sizeof *unused_options; i++)

@@ -13,7 +13,7 @@ int graph_export(struct tool *tool, const struct args *args);
 
 static inline const char *graph_name(const struct args *args)
 {
-    return args_has(args, OPTION_GRAPH) ? args_text(args, OPTION_GRAPH) : "graph";
+    return args_given(args, "graph") ? args_value(args, "graph") : "graph";
 }
 
 #endif

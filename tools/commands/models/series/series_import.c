@@ -18,14 +18,14 @@ bool series_is_selected(const struct args *args)
     const char *path = args->operand[args->count - 1].text;
 
     if (args_has(args, OPTION_FORMAT)) return strcmp(args_text(args, OPTION_FORMAT), "influx") == 0;
-    return args_has(args, OPTION_PRECISION) || args_has(args, OPTION_SKIP_STRINGS) ||
+    return args_given(args, "precision") || args_given(args, "skip-strings") ||
            ends_with(path, ".lp") || ends_with(path, ".lp.gz") || ends_with(path, ".lp.zst");
 }
 
 int series_precision(const struct tool *tool, const struct args *args, int64_t *out_ns)
 {
     static const char *const names[] = {"ns", "us", "ms", "s"};
-    const char *name = args_text(args, OPTION_PRECISION);
+    const char *name = args_value(args, "precision");
 
     *out_ns = name ? 1 : 0;
     for (size_t i = 0; name && i < sizeof names / sizeof *names; i++, *out_ns *= 1000)
@@ -35,10 +35,10 @@ int series_precision(const struct tool *tool, const struct args *args, int64_t *
 
 int series_refuse_options(const struct tool *tool, const struct args *args, option_set accepted)
 {
-    accepted |= ACCEPT_OPENING | ACCEPT(FORMAT) | ACCEPT(TABLE) | ACCEPT(PRECISION);
-    for (enum option_id id = 0; id < OPTION_TOTAL; id++)
-        if (args_has(args, id) && !(accepted >> id & 1))
-            return tool_misuse(tool, "--%s does not apply to line protocol", args_option_name(id));
+    const char *other = args_other(args, accepted | ACCEPT_OPENING | ACCEPT(FORMAT) | ACCEPT(TABLE),
+                                   "precision,skip-strings");
+
+    if (other) return tool_misuse(tool, "--%s does not apply to line protocol", other);
     return args->count == 2 ? STATUS_DONE
                             : tool_misuse(tool, "line protocol needs a database and one file");
 }
@@ -109,7 +109,7 @@ int series_import(struct tool *tool, const struct args *args)
     sdb_import_options input;
     sdb_db *db;
     int done = series_refuse_options(
-        tool, args, ACCEPT(SKIP_STRINGS) | ACCEPT_ENCODING | ACCEPT(KEEP_GOING) | ACCEPT(JSON));
+        tool, args, ACCEPT_ENCODING | ACCEPT(KEEP_GOING) | ACCEPT(JSON));
 
     if (!done) done = args_opening(tool, args);
     if (!done) done = series_precision(tool, args, &options.precision_ns);
@@ -117,7 +117,7 @@ int series_import(struct tool *tool, const struct args *args)
     if (!done) done = tool_open(tool, path, TOOL_MAKE, &db);
     if (done) return done;
     options.table = args_text(args, OPTION_TABLE);
-    options.flags = args_has(args, OPTION_SKIP_STRINGS) ? SDB_SERIES_SKIP_STRINGS : 0;
+    options.flags = args_given(args, "skip-strings") ? SDB_SERIES_SKIP_STRINGS : 0;
     done = load(tool, db, args, &input, &options);
     if (done && is_new) (void)unlink(path); /* while it is still locked */
     return tool_close(tool, db, done);

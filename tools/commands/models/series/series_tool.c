@@ -59,8 +59,17 @@ static sdb_status find_merging(sdb_sql *sql, const char *database, const char *t
     return status == SDB_END ? SDB_OK : status;
 }
 
+static const struct tool_option series_tool_options[] = {
+    {"precision", "UNIT", "of line protocol's timestamps: ns, us, ms or s",
+     .commands = "import,export", .rank = 30},
+    {"skip-strings", NULL, "leave out line protocol's string fields",
+     .commands = "import", .rank = 30},
+    {0},
+};
+
 const struct tool_feature tool_feature_series = {
-    .importer = {series_import, 0, series_is_selected},
-    .exporter = {series_export, 0, series_is_selected},
+    .options = series_tool_options,
+    .importer = {series_import, NULL, series_is_selected},
+    .exporter = {series_export, NULL, series_is_selected},
     .find_merging = find_merging,
 };

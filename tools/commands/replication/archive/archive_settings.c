@@ -8,14 +8,14 @@
 int archive_configure(const struct tool *tool, const struct args *args, sdb_server_config *config)
 {
     const char *archive = args_text(args, OPTION_ARCHIVE);
-    const bool follows = args_has(args, OPTION_FOLLOW);
+    const bool follows = args_given(args, "follow");
     sdb_status status = SDB_OK;
 
-    if (follows && args_has(args, OPTION_TAKE_OVER))
+    if (follows && args_given(args, "take-over"))
         return tool_misuse(tool, "--follow and --take-over exclude each other");
     if (archive && sdb_s3_is_url(archive))
         status = sdb_server_config_set(config, "archive.url", archive);
-    if (status == SDB_OK && (follows || args_has(args, OPTION_TAKE_OVER)))
+    if (status == SDB_OK && (follows || args_given(args, "take-over")))
         status = sdb_server_config_set(config, "archive.mode", follows ? "follow" : "take-over");
     return status == SDB_OK ? STATUS_DONE : tool_fail_status(tool, status);
 }

@@ -5,8 +5,6 @@
 
 #include "tools/common/args.h"
 
-#define ACCEPT_ARCHIVE_ROLES (ACCEPT(FOLLOW) | ACCEPT(TAKE_OVER))
-
 #define ARCHIVE_LIST_DETAILS                                                                       \
     "URL is s3://BUCKET/PREFIX; the AWS_* variables select the store. A generation is a\n"         \
     "checkpoint and the log up to the next one, and any moment in it can be restored. Times are\n" \

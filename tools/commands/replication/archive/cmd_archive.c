@@ -116,7 +116,16 @@ static const struct command archive_subcommands[] = {
     {0},
 };
 
+static const struct tool_option archive_tool_options[] = {
+    {"follow", NULL, "be a read replica of the S3 archive",
+     .commands = "serve"},
+    {"take-over", NULL, "become the S3 archive's writer; fence the old one",
+     .commands = "serve"},
+    {0},
+};
+
 const struct tool_feature tool_feature_archive = {
+    .options = archive_tool_options,
     .commands = archive_subcommands,
     .group = HELP_RECOVERY,
     .open_archived = open_with_archive,

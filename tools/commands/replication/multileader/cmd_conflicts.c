@@ -137,7 +137,7 @@ static int read_operand(const struct tool *tool, const struct args *args, size_t
 int cmd_sync_resolve(struct tool *tool, const struct args *args)
 {
     struct resolution r = {.keyspace = args->operand[1].text};
-    int done = args_number(tool, args, OPTION_PICK, 1, &r.pick);
+    int done = args_named_number(tool, args, "pick", 1, &r.pick);
 
     if (!done && (args->count == 4) + (r.pick != 0) + args_has(args, OPTION_DELETE) != 1)
         done = tool_misuse(tool, "give exactly one of VALUE, --pick and --delete");

@@ -21,7 +21,7 @@ struct sync_run {
 
 static int read_policy(const struct tool *tool, const struct args *args, sdb_conflict_policy *out)
 {
-    const char *name = args_text(args, OPTION_POLICY);
+    const char *name = args_value(args, "policy");
 
     *out = SDB_POLICY_UNSET;
     if (!name || sdb_conflict_policy_parse(name, out) == SDB_OK) return STATUS_DONE;
@@ -199,7 +199,7 @@ int cmd_sync_status(struct tool *tool, const struct args *args)
 static const struct command sync_subcommands[] = {
     {"sync enable", "DATABASE KEYSPACE...",
      "Record the edits of keyspaces, so that copies can be synced",
-     SYNC_ENABLE_DETAILS, ACCEPT(POLICY) | ACCEPT_SYNC, 2, ARGS_MAX, cmd_sync_enable},
+     SYNC_ENABLE_DETAILS, ACCEPT_SYNC, 2, ARGS_MAX, cmd_sync_enable},
     {"sync status", "DATABASE",
      "List the synced keyspaces",
      NULL, ACCEPT(JSON) | ACCEPT_SYNC, 1, 1, cmd_sync_status},
@@ -208,7 +208,7 @@ static const struct command sync_subcommands[] = {
      SYNC_CONFLICTS_DETAILS, ACCEPT(JSON) | ACCEPT(HEX) | ACCEPT_SYNC, 2, 2, cmd_sync_conflicts},
     {"sync resolve", "DATABASE KEYSPACE KEY [VALUE]",
      "Replace the siblings of a key",
-     SYNC_RESOLVE_DETAILS, ACCEPT(PICK) | ACCEPT(DELETE) | ACCEPT(HEX) | ACCEPT_SYNC, 3, 4,
+     SYNC_RESOLVE_DETAILS, ACCEPT(DELETE) | ACCEPT(HEX) | ACCEPT_SYNC, 3, 4,
      cmd_sync_resolve},
     {"sync disable", "DATABASE KEYSPACE",
      "Stop recording the edits of a keyspace",
@@ -216,12 +216,23 @@ static const struct command sync_subcommands[] = {
     /* The first match wins, so this follows its subcommands. */
     {"sync", "A B [KEYSPACE...]",
      "Reconcile two files or servers that were edited separately",
-     SYNC_DETAILS, ACCEPT(POLICY) | ACCEPT(JSON) | ACCEPT(TOKEN_FILE_B) | ACCEPT_SYNC, 2, ARGS_MAX,
+     SYNC_DETAILS, ACCEPT(JSON) | ACCEPT_SYNC, 2, ARGS_MAX,
      cmd_sync},
     {0},
 };
 
+static const struct tool_option sync_tool_options[] = {
+    {"policy", "NAME", "for conflicts: siblings (the default), lww or crdt",
+     .commands = "sync,sync enable"},
+    {"pick", "N", "keep this sibling",
+     .commands = "sync resolve"},
+    {"token-file-b", "FILE", "token for server B, if it has its own",
+     .commands = "sync", .after = OPTION_TOKEN_FILE},
+    {0},
+};
+
 const struct tool_feature tool_feature_sync = {
+    .options = sync_tool_options,
     .commands = sync_subcommands,
     .group = HELP_REPLICATION,
 };

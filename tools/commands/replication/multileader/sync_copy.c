@@ -30,8 +30,8 @@ int sync_copy_open(struct tool *tool, const struct args *args, size_t operand,
     struct args own = *args;
 
     own.operand[0] = args->operand[operand];
-    if (operand == 1 && args_has(args, OPTION_TOKEN_FILE_B))
-        own.option[OPTION_TOKEN_FILE] = args->option[OPTION_TOKEN_FILE_B];
+    if (operand == 1 && args_given(args, "token-file-b"))
+        own.option[OPTION_TOKEN_FILE] = args_word(args, "token-file-b");
     *copy = (struct sync_copy){{.call = call, .context = copy}, tool, .name = own.operand[0].text};
     if (done) return done;
     tool->path = copy->name;

@@ -40,7 +40,16 @@ static const struct command replica_subcommands[] = {
     {0},
 };
 
+static const struct tool_option replica_tool_options[] = {
+    {"replica-of", "URL", "be a read replica of the server at this URL",
+     .commands = "serve", .setting = "replica.of", .rank = 100},
+    {"replication", "MODE", "as a primary: async, semi-sync or sync",
+     .commands = "serve", .setting = "replication.mode", .rank = 100},
+    {0},
+};
+
 const struct tool_feature tool_feature_replica = {
+    .options = replica_tool_options,
     .commands = replica_subcommands,
     .group = HELP_REPLICATION,
 };

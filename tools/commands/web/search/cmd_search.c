@@ -116,7 +116,7 @@ static int read_source(const struct tool *tool, const struct args *args, struct 
     const char *source = c->operand, *pair;
     char path[PATH_MAX];
 
-    for (size_t i = 0; (pair = args_nth(args, OPTION_SET, i)) != NULL; i++) {
+    for (size_t i = 0; (pair = args_nth(args, "set", i)) != NULL; i++) {
         if (is_remote) return tool_misuse(tool, "--set cannot change the settings of a server");
         if (!strncmp(pair, "outbound.allow=", 15)) c->access.allow = pair + 15;
         else if (!strncmp(pair, "outbound.ca_file=", 17)) c->access.ca_file = pair + 17;
@@ -305,7 +305,14 @@ static const struct command search_subcommands[] = {
     {0},
 };
 
+static const struct tool_option search_tool_options[] = {
+    {"search", "URL|FOLDER", "crawl this into the search index 'site'",
+     .commands = "serve", .setting = "search.source", .rank = 110},
+    {0},
+};
+
 const struct tool_feature tool_feature_search = {
+    .options = search_tool_options,
     .commands = search_subcommands,
     .group = HELP_DATA,
     .before_serving = catch_parser_aborts,
