@@ -19,6 +19,38 @@ PKG_CONFIG_PATH=$work/prefix:${PKG_CONFIG_PATH:-}
 LD_LIBRARY_PATH=$work/prefix${LD_LIBRARY_PATH:+:$LD_LIBRARY_PATH}
 export PKG_CONFIG_PATH LD_LIBRARY_PATH
 
+# Clients must use neither the user's AWS settings nor the instance metadata service.
+unset AWS_PROFILE AWS_DEFAULT_PROFILE AWS_SESSION_TOKEN
+export AWS_CONFIG_FILE=/dev/null AWS_SHARED_CREDENTIALS_FILE=/dev/null
+export AWS_EC2_METADATA_DISABLED=true
+
+is_built_with()
+{
+    grep -q "define HAVE_$1 1" "$build/config.h"
+}
+
+# start_store s3|ceph: runs that server until the page ends. $store_env has its variables.
+start_store()
+{
+    [ "$store" != "$1" ] || return 0
+    stop_store
+    store=$1
+    run env builddir="$build" sh "$top/build-aux/test-servers.sh" start "$1" "$work/stores"
+    store_env=$out reason=$err
+    [ "$status" -ne 77 ] && is "$status" 0 "the $1 server starts" && return
+    stop_store
+    return 1
+}
+
+stop_store()
+{
+    [ -z "$store" ] || sh "$top/build-aux/test-servers.sh" stop "$store" "$work/stores"
+    store='' store_env=''
+}
+
+store='' store_env=''
+trap 'stop_store; tap_end' EXIT
+
 # has PREREQUISITE. Instrumented libraries cannot be loaded by ordinary programs.
 has()
 {
@@ -29,6 +61,17 @@ has()
     redis) has server && command -v redis-cli >/dev/null ;;
     websockets) has server && /usr/bin/python3 -c 'import websockets' 2>/dev/null ;;
     libcurl) [ "$(grep -Ec 'define (WITH_SERVER|HAVE_CURL) 1' "$build/config.h")" = 2 ] ;;
+    aws) has server && is_built_with EXPAT && aws --version >/dev/null 2>&1 ;;
+    graphql) has server && /usr/bin/python3 -c 'import graphql' 2>/dev/null ;;
+    grpc)
+        has server && is_built_with NGHTTP2 && command -v protoc >/dev/null &&
+            /usr/bin/python3 -c 'import grpc, google.protobuf' 2>/dev/null
+        ;;
+    minio) has server && is_built_with CURL && is_built_with EXPAT && start_store s3 ;;
+    ceph)
+        reason="it runs only with SDB_TEST_FULL=1, in a build with librados"
+        [ "${SDB_TEST_FULL:-}" = 1 ] && is_built_with RADOS && start_store ceph
+        ;;
     sqlite) grep -q 'define HAVE_SQLITE_FILES 1' "$build/config.h" ;;
     esac
 }
@@ -57,11 +100,13 @@ run_page()
         [ -e "$block" ] || break
         number=$(basename "$block" .sh)
         needs=$(cat "$block.needs")
+        reason=
         if [ -n "$needs" ] && ! has "$needs"; then
-            skip "$page: block $number needs $needs"
+            skip "$page: block $number needs $needs${reason:+: $reason}"
             continue
         fi
-        run timeout 120 sh -e "$block"
+        printf '%s\n' "$store_env" | cat - "$block" >"$block.run"
+        run timeout 120 sh -e "$block.run"
         [ "$status" -eq 0 ] || tap_show stderr "$err"
         is "$status" 0 "$page: block $number runs"
         printed=$printed$out
@@ -70,4 +115,5 @@ run_page()
         pattern=$(sed 's/[][*?\\]/\\&/g; s/…/*/g' "$blocks/$number.out")
         like "$out" "$pattern" "$page: block $number prints what the page says"
     done
+    stop_store
 }

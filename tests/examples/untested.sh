@@ -17,7 +17,7 @@ END
 # walk-through, the later sections are its reference, whose blocks show syntax.
 untested()
 {
-    awk '
+    awk -v needs='aws|cc|ceph|graphql|grpc|libcurl|minio|python|redis|server|sqlite|websockets' '
         NR == FNR { split($0, cells, "\t"); excepted[cells[1]] = 1; next }
         FNR == 1 { inside = indented = consoles = walked = reference = 0; last = previous = "" }
         !inside && /^## / { reference = walked; if ($0 == "## Walk-through") walked = 1 }
@@ -25,7 +25,7 @@ untested()
         inside && /^ *(```|~~~)/ { inside = 0; last = ""; next }
         /^ *(```|~~~)/ {
             inside = 1
-            covered = /^```(c|sh run( (cc|python|libcurl|redis|server|sqlite|websockets))?)$/ ||
+            covered = $0 ~ ("^```(c|sh run( (" needs "))?)$") ||
                 (/^```output$/ && previous ~ /^```sh run/) ||
                 (/^```console$/ && FILENAME ~ /sql[.]md$/ && ++consoles == 1)
             previous = $0
