@@ -14,19 +14,61 @@
 #include "engine/text/percent.h"
 #include "engine/text/utf8.h"
 
-/* Returns room for `size` more bytes, or NULL. */
-static uint8_t *reserve(struct text_writer *out, size_t size)
+static bool grow(struct text_writer *out, size_t need)
 {
-    if (!out->failed)
-        out->failed =
-            sdb__buffer_reserve(out->allocator, &out->buffer, out->buffer.size + size) != SDB_OK;
+    struct buffer *buffer = &out->buffer;
+    const size_t capacity = need + buffer->size + 32;
+    uint8_t *larger;
+
+    if (!out->arena) return sdb__buffer_reserve(out->allocator, buffer, need) == SDB_OK;
+    larger = sdb__arena_alloc(out->arena, capacity);
+    if (!larger) return false;
+    if (buffer->size) memcpy(larger, buffer->data, buffer->size);
+    buffer->data = larger;
+    buffer->capacity = capacity;
+    return true;
+}
+
+/* Returns room for `size` more bytes, or NULL. */
+static inline uint8_t *reserve(struct text_writer *out, size_t size)
+{
+    const size_t need = out->buffer.size + size;
+
+    if (!out->failed && need > out->buffer.capacity) out->failed = !grow(out, need);
     return out->failed ? NULL : out->buffer.data + out->buffer.size;
+}
+
+/* Fails the writer if `size` more bytes would exceed its limit. */
+static inline bool admit(struct text_writer *out, size_t size)
+{
+    if (out->has_max_size && !out->failed && size > out->max_size - out->buffer.size)
+        out->failed = out->is_too_long = true;
+    return !out->failed;
+}
+
+/* Adds `size` bytes of the reserved room to the text. */
+static void advance(struct text_writer *out, size_t size)
+{
+    if (admit(out, size)) out->buffer.size += size;
 }
 
 void sdb__write_bytes(struct text_writer *out, const void *data, size_t size)
 {
-    if (!out->failed)
-        out->failed = sdb__buffer_append(out->allocator, &out->buffer, data, size) != SDB_OK;
+    uint8_t *room = size && admit(out, size) ? reserve(out, size) : NULL;
+
+    if (!room) return;
+    memcpy(room, data, size);
+    out->buffer.size += size;
+}
+
+void sdb__write_terminated(struct text_writer *out, const void *data, size_t size)
+{
+    uint8_t *room = admit(out, size) ? reserve(out, size + 1) : NULL;
+
+    if (!room) return;
+    if (size) memcpy(room, data, size);
+    room[size] = '\0';
+    out->buffer.size += size;
 }
 
 void sdb__write_format(struct text_writer *out, const char *format, ...)
@@ -43,7 +85,7 @@ void sdb__write_format(struct text_writer *out, const char *format, ...)
     va_start(arguments, format);
     (void)vsnprintf((char *)room, (size_t)size + 1, format, arguments);
     va_end(arguments);
-    out->buffer.size += (size_t)size;
+    advance(out, (size_t)size);
 }
 
 void sdb__write_int(struct text_writer *out, int64_t value)
@@ -84,7 +126,8 @@ void sdb__write_string_replacing(struct text_writer *out, const void *text, size
     write_text(out, "\"");
     while (at < size) {
         const uint8_t byte = bytes[at];
-        const int length = byte < 0x80 ? 1 : utf8_sequence(bytes + at, bytes + size);
+        const int length =
+            byte < 0x80 || !replacement ? 1 : utf8_sequence(bytes + at, bytes + size);
         char escape[6];
 
         if (length > 0 && byte >= 0x20 && byte != '"' && byte != '\\') {
@@ -109,14 +152,14 @@ void sdb__write_hex(struct text_writer *out, const void *data, size_t size)
 
     if (!room) return;
     hex_encode(data, size, room);
-    out->buffer.size += 2 * size;
+    advance(out, 2 * size);
 }
 
 void sdb__write_percent(struct text_writer *out, const void *data, size_t size, const char *kept)
 {
     char *room = (char *)reserve(out, 3 * size + 1);
 
-    if (room) out->buffer.size += sdb__percent_encode(data, size, kept, room);
+    if (room) advance(out, sdb__percent_encode(data, size, kept, room));
 }
 
 void sdb__write_base64(struct text_writer *out, const void *data, size_t size)
@@ -125,7 +168,7 @@ void sdb__write_base64(struct text_writer *out, const void *data, size_t size)
 
     write_text(out, "\"");
     room = (char *)reserve(out, BASE64_LENGTH(size) + 1);
-    if (room) out->buffer.size += sdb__base64_write(data, size, room);
+    if (room) advance(out, sdb__base64_write(data, size, room));
     write_text(out, "\"");
 }
 

@@ -8,16 +8,21 @@
 #include "engine/base/c_locale.h"
 #include "engine/base/status.h"
 #include "engine/formats/parquet/parquet_convert.h"
-#include "engine/text/ascii_text.h"
 #include "engine/text/hex.h"
 #include "engine/text/json.h"
 
+static sdb_status status_of(const struct json_writer *w)
+{
+    if (!w->out.failed) return SDB_OK;
+    if (!w->out.is_too_long) return SDB_NOMEM; /* the allocation has set the message */
+    return FAIL(SDB_LIMIT, "a row's JSON text exceeds the limit of %zu bytes for a value",
+                w->out.max_size);
+}
+
 sdb_status sdb__parquet_json_add(struct json_writer *w, const void *text, size_t size)
 {
-    if (size > w->env->value_max - w->text.size)
-        return FAIL(SDB_LIMIT, "a row's JSON text exceeds the limit of %u bytes for a value",
-                    w->env->value_max);
-    return sdb__buffer_append(&w->env->allocator, &w->text, text, size);
+    sdb__write_bytes(&w->out, text, size);
+    return status_of(w);
 }
 
 static sdb_status add_word(struct json_writer *w, const char *word)
@@ -26,49 +31,41 @@ static sdb_status add_word(struct json_writer *w, const char *word)
 }
 
 /* A byte of a blob that is not printable, or is a quote or a backslash, is written as \xHH. */
-static unsigned escape_blob_byte(uint8_t byte, char to[6])
-{
-    if (ascii_is_print(byte) && byte != '\\' && byte != '"' && byte != '\'') return 0;
-    to[0] = to[1] = '\\';
-    to[2] = 'x';
-    hex_encode_with(HEX_UPPER, &byte, 1, to + 3);
-    return 5;
-}
-
-static sdb_status add_quoted(struct json_writer *w, const uint8_t *bytes, size_t size, bool is_blob)
+static sdb_status add_blob(struct json_writer *w, const uint8_t *bytes, size_t size)
 {
     size_t start = 0;
 
-    TRY(json_add_char(w, '"'));
-    for (size_t i = 0; i < size; i++) {
-        char escape[6];
-        unsigned count;
+    write_text(&w->out, "\"");
+    for (size_t i = 0; i < size && !w->out.failed; i++) {
+        const uint8_t byte = bytes[i];
+        char escape[5] = "\\\\x";
 
-        if (!is_blob && bytes[i] > '"' && bytes[i] != '\\') continue;
-        count = is_blob ? escape_blob_byte(bytes[i], escape) : sdb__json_escape(bytes[i], escape);
-        if (!count) continue;
-        TRY(sdb__parquet_json_add(w, bytes + start, i - start));
-        TRY(sdb__parquet_json_add(w, escape, count));
+        if (ascii_is_print(byte) && byte != '\\' && byte != '"' && byte != '\'') continue;
+        hex_encode_with(HEX_UPPER, &byte, 1, escape + 3);
+        sdb__write_bytes(&w->out, bytes + start, i - start);
+        sdb__write_bytes(&w->out, escape, sizeof escape);
         start = i + 1;
     }
-    if (size > start) TRY(sdb__parquet_json_add(w, bytes + start, size - start));
+    if (size > start) sdb__write_bytes(&w->out, bytes + start, size - start);
     return json_add_char(w, '"');
 }
 
 sdb_status sdb__parquet_json_string(struct json_writer *w, const void *text, size_t size)
 {
-    return add_quoted(w, text, size, false);
+    sdb__write_string_replacing(&w->out, text, size, NULL);
+    return status_of(w);
 }
 
 static sdb_status add_integer(struct json_writer *w, int64_t n)
 {
-    char digits[ASCII_INTEGER_MAX], *end = digits + sizeof digits;
-    const char *start = ascii_format_integer(n, end);
-
-    return sdb__parquet_json_add(w, start, (size_t)(end - start));
+    sdb__write_int(&w->out, n);
+    return status_of(w);
 }
 
-/* Uses the fewest of 15, 16 or 17 digits that read back as the same number. */
+/*
+ * Uses the fewest of 15, 16 or 17 digits that read back as the same number. Unlike sdb__write_real,
+ * it spells numbers as SQL does: 1.0e+20.
+ */
 static sdb_status add_real(struct json_writer *w, double r)
 {
     char text[NUMERAL_MOST + 1];
@@ -96,16 +93,17 @@ sdb_status sdb__parquet_json_value(struct json_writer *w, const struct parquet_t
         return sdb__parquet_json_add(w, raw.data, raw.size);
     if (type->kind == KIND_JSON && sdb__json_whole(raw.data, raw.size, &document))
         return sdb__parquet_json_add(w, document.from, (size_t)(document.to - document.from));
-    return add_quoted(w, raw.data, raw.size, raw.type == VALUE_BLOB);
+    if (raw.type == VALUE_BLOB) return add_blob(w, raw.data, raw.size);
+    return sdb__parquet_json_string(w, raw.data, raw.size);
 }
 
 sdb_status sdb__parquet_json_make_key(struct json_writer *w, size_t start)
 {
-    struct value key = value_text(w->text.data + start, w->text.size - start);
+    struct value key = value_text(w->out.buffer.data + start, w->out.buffer.size - start);
 
     if (key.data[0] == '"') return SDB_OK;
     sdb__arena_reset(&w->scratch);
     TRY(sdb__value_keep(&w->scratch, &key));
-    w->text.size = start;
+    w->out.buffer.size = start;
     return sdb__parquet_json_string(w, key.data, key.size);
 }

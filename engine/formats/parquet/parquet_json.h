@@ -4,12 +4,19 @@
 #define SDB_ENGINE_FORMATS_PARQUET_PARQUET_JSON_H
 
 #include "engine/formats/parquet/parquet_file.h"
+#include "engine/text/text_writer.h"
 
 struct json_writer {
-    struct parquet_env *env;
-    struct buffer text; /* at most env->value_max bytes */
+    struct text_writer out; /* limited to the size of a value */
     struct arena scratch;
 };
+
+static inline void json_writer_init(struct json_writer *w, const struct parquet_env *env)
+{
+    *w = (struct json_writer){
+        .out = {.allocator = &env->allocator, .has_max_size = true, .max_size = env->value_max},
+        .scratch = {.allocator = &env->allocator}};
+}
 
 SDB_MUST_USE sdb_status sdb__parquet_json_add(struct json_writer *w, const void *text, size_t size);
 SDB_MUST_USE static inline sdb_status json_add_char(struct json_writer *w, char c)

@@ -137,11 +137,11 @@ static sdb_status add_null(struct nested_reader *r)
 static sdb_status add_item(struct nested_reader *r, const struct parquet_node *node,
                            unsigned repetition, bool is_shredded)
 {
-    const size_t start = r->json.text.size;
+    const size_t start = r->json.out.buffer.size;
 
     if (is_shredded && node->shape == SHAPE_LIST) {
         TRY(add_shredded(r, node->children, repetition));
-        return r->json.text.size == start ? add_null(r) : SDB_OK;
+        return r->json.out.buffer.size == start ? add_null(r) : SDB_OK;
     }
     TRY(add_node(r, node->children, repetition, false));
     if (node->shape == SHAPE_LIST) return SDB_OK;
@@ -169,7 +169,7 @@ static sdb_status add_items(struct nested_reader *r, const struct parquet_node *
 static sdb_status add_fields(struct nested_reader *r, const struct parquet_node *node,
                              unsigned repetition, bool is_shredded)
 {
-    struct buffer *text = &r->json.text;
+    struct buffer *text = &r->json.out.buffer;
     const size_t first = text->size;
 
     for (const struct parquet_node *field = node->children; field; field = field->next) {
@@ -190,7 +190,7 @@ static sdb_status add_fields(struct nested_reader *r, const struct parquet_node 
 static sdb_status add_node(struct nested_reader *r, const struct parquet_node *node,
                            unsigned repetition, bool is_shredded)
 {
-    const size_t start = r->json.text.size;
+    const size_t start = r->json.out.buffer.size;
     unsigned definition = 0;
     struct value raw = {0};
 
@@ -206,7 +206,7 @@ static sdb_status add_node(struct nested_reader *r, const struct parquet_node *n
     }
     if (node->shape == SHAPE_VARIANT) {
         TRY(add_shredded(r, node, repetition));
-        return r->json.text.size == start ? add_null(r) : SDB_OK;
+        return r->json.out.buffer.size == start ? add_null(r) : SDB_OK;
     }
     TRY(json_add_char(&r->json, node->shape == SHAPE_LIST ? '[' : '{'));
     if (node->shape == SHAPE_STRUCT)
@@ -238,7 +238,7 @@ static sdb_status take_variant_fields(struct nested_reader *r, const struct parq
         } else if (is_binary && strcmp(field->name, "metadata") == 0) {
             TRY(take_value(r, field, repetition, &metadata));
             r->metadata.size = 0;
-            TRY(sdb__buffer_append(&r->json.env->allocator, &r->metadata, metadata.data,
+            TRY(sdb__buffer_append(r->json.out.allocator, &r->metadata, metadata.data,
                                    metadata.size));
         } else {
             return FAIL(SDB_CORRUPT, "a variant has the unexpected field \"%.60s\"", field->name);
@@ -268,7 +268,7 @@ static sdb_status join_objects(struct buffer *text, size_t start, size_t middle)
 static sdb_status add_shredded(struct nested_reader *r, const struct parquet_node *node,
                                unsigned repetition)
 {
-    const size_t start = r->json.text.size;
+    const size_t start = r->json.out.buffer.size;
     const struct parquet_node *typed = NULL;
     struct value value = value_null();
     unsigned definition = 0;
@@ -281,10 +281,10 @@ static sdb_status add_shredded(struct nested_reader *r, const struct parquet_nod
                                            : add_node(r, typed, repetition, true));
     }
     if (value.type == VALUE_NULL) return SDB_OK;
-    middle = r->json.text.size;
+    middle = r->json.out.buffer.size;
     TRY(sdb__parquet_json_variant(&r->json, (sdb_slice){r->metadata.data, r->metadata.size},
                                   (sdb_slice){value.data, value.size}));
-    return middle > start ? join_objects(&r->json.text, start, middle) : SDB_OK;
+    return middle > start ? join_objects(&r->json.out.buffer, start, middle) : SDB_OK;
 }
 
 /* ---- rows --------------------------------------------------------------------------------- */
@@ -296,9 +296,9 @@ static sdb_status read_row(struct nested_reader *r, struct arena *texts, struct 
     TRY(peek_definition(r, r->column, 0, &definition));
     *out = value_null();
     if (definition < r->column->definition) return pass(r, r->column, 0);
-    r->json.text.size = 0;
+    writer_reset(&r->json.out);
     TRY(add_node(r, r->column, 0, false));
-    *out = value_text(r->json.text.data, r->json.text.size);
+    *out = value_text(r->json.out.buffer.data, r->json.out.buffer.size);
     out->subtype = SUBTYPE_JSON;
     return sdb__value_keep(texts, out);
 }
@@ -340,7 +340,7 @@ sdb_status sdb__parquet_nested_open(struct parquet_env *env, struct parquet_sour
 
     *out = r;
     if (!r) return sdb__parquet_blame(column, sdb__parquet_env_explain(env, SDB_NOMEM));
-    r->json = (struct json_writer){.env = env, .scratch = {.allocator = &env->allocator}};
+    json_writer_init(&r->json, env);
     r->column = column;
     r->active = r->cursors;
     for (uint32_t i = 0; i < column->leaf_count; i++) {
@@ -356,14 +356,14 @@ sdb_status sdb__parquet_nested_open(struct parquet_env *env, struct parquet_sour
 
 void sdb__parquet_nested_close(struct nested_reader *r)
 {
-    const sdb_allocator *a = r ? &r->json.env->allocator : NULL;
+    const sdb_allocator *a = r ? r->json.out.allocator : NULL;
 
     if (!r) return;
     for (uint32_t i = 0; i < r->column->leaf_count; i++) {
         sdb__parquet_pages_done(&r->cursors[i].pages);
         sdb__arena_done(&r->cursors[i].texts);
     }
-    sdb__buffer_done(a, &r->json.text);
+    writer_done(&r->json.out);
     sdb__buffer_done(a, &r->metadata);
     sdb__arena_done(&r->json.scratch);
     sdb__mem_free(a, r);

@@ -270,7 +270,7 @@ static sdb_status add_json(struct json_writer *w, struct arrow_cell c);
 
 static sdb_status add_entry(struct json_writer *w, struct arrow_cell entry)
 {
-    const size_t start = w->text.size;
+    const size_t start = w->out.buffer.size;
 
     TRY(add_json(w, child_cell(entry, 0, entry.index)));
     TRY(sdb__parquet_json_make_key(w, start));
@@ -324,9 +324,9 @@ static sdb_status read_value(struct arrow_reading *reading, struct arrow_cell c,
         TRY(read_raw(c, scratch, out));
         return sdb__parquet_convert(&c.field->type, &reading->texts, out);
     }
-    reading->json.text.size = 0;
+    writer_reset(&reading->json.out);
     TRY(add_container(&reading->json, c));
-    *out = value_text(reading->json.text.data, reading->json.text.size);
+    *out = value_text(reading->json.out.buffer.data, reading->json.out.buffer.size);
     return sdb__value_keep(&reading->texts, out);
 }
 

@@ -147,13 +147,13 @@ sdb_status sdb_arrow_insert(sdb_sql *sql, const char *table, struct ArrowArraySt
     sdb__parquet_env_init(&f.env, sql->allocator, sql->options.memory_bytes);
     f.env.value_max = sql->limits[SDB_LIMIT_VALUE_BYTES];
     f.arena.allocator = sql->allocator;
-    f.reading.json.env = &f.env;
-    f.reading.texts.allocator = f.reading.json.scratch.allocator = &f.env.allocator;
+    json_writer_init(&f.reading.json, &f.env);
+    f.reading.texts.allocator = &f.env.allocator;
     status = insert_stream(sql, &f, table, flags, &rows);
     if (status == SDB_OK && out_rows) *out_rows = rows;
     if (f.batch.release) f.batch.release(&f.batch);
     if (f.schema.release) f.schema.release(&f.schema);
-    sdb__buffer_done(&f.env.allocator, &f.reading.json.text);
+    writer_done(&f.reading.json.out);
     sdb__arena_done(&f.reading.json.scratch);
     sdb__arena_done(&f.reading.texts);
     sdb__arena_done(&f.arena);

@@ -123,6 +123,42 @@ START_TEST(members_take_the_last_repeat_and_sql_paths_the_first)
 }
 END_TEST
 
+START_TEST(the_writer_stops_exactly_at_its_limit)
+{
+    static const char expected[] = "\"\xff\\n\"61%20\"YQ==\"7";
+    struct text_writer out = {.allocator = &sdb__mem_default, .has_max_size = true};
+
+    for (; out.max_size < sizeof expected; out.max_size++) {
+        writer_reset(&out);
+        sdb__write_string_replacing(&out, "\xff\n", 2, NULL);
+        sdb__write_hex(&out, "a", 1);
+        sdb__write_percent(&out, " ", 1, PERCENT_UNRESERVED);
+        sdb__write_base64(&out, "a", 1);
+        sdb__write_format(&out, "%d", 7);
+        ck_assert_uint_le(out.buffer.size, out.max_size);
+        ck_assert_int_eq(out.failed, out.max_size < strlen(expected));
+        ck_assert_int_eq(out.is_too_long, out.failed);
+    }
+    ck_assert_mem_eq(out.buffer.data, expected, strlen(expected));
+    writer_done(&out);
+}
+END_TEST
+
+START_TEST(the_writer_grows_in_an_arena)
+{
+    struct arena arena = {.allocator = &sdb__mem_default};
+    struct text_writer out = {.arena = &arena};
+
+    for (size_t size = 1; size < 2000; size++) {
+        sdb__write_terminated(&out, "x", 1);
+        ck_assert_uint_eq(strspn((const char *)out.buffer.data, "x"), size);
+        ck_assert_uint_eq(out.buffer.data[size], 0);
+    }
+    writer_done(&out);
+    sdb__arena_done(&arena);
+}
+END_TEST
+
 int main(void)
 {
     Suite *suite = suite_create("codecs");
@@ -134,6 +170,8 @@ int main(void)
     tcase_add_test(cases, utf8_holds_exactly_the_scalar_values);
     tcase_add_test(cases, numbers_end_below_2_to_the_63);
     tcase_add_test(cases, the_writer_appends_each_encoding);
+    tcase_add_test(cases, the_writer_stops_exactly_at_its_limit);
+    tcase_add_test(cases, the_writer_grows_in_an_arena);
     tcase_add_test(cases, members_take_the_last_repeat_and_sql_paths_the_first);
     suite_add_tcase(suite, cases);
     return suite_run(suite);

@@ -162,7 +162,7 @@ static bool derive(struct notify_pool *pool, sdb_slice salt, const uint8_t secre
     sdb__notify_append(&info, context.data, context.size);
     notify_add(&info, "\1");
     return hmac("SHA256", salt, (sdb_slice){secret, HASH_BYTES}, key) &&
-           hmac("SHA256", (sdb_slice){key, sizeof key}, (sdb_slice){info.data, info.size}, out);
+           hmac("SHA256", (sdb_slice){key, sizeof key}, notify_bytes(&info), out);
 }
 
 static bool seal(const uint8_t *key, const uint8_t *nonce, sdb_slice plain, uint8_t *out)

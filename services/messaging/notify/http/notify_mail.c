@@ -24,7 +24,7 @@ static const char *encode_words(struct notify_pool *pool, const char *text, cons
     for (; *text; text += size) {
         size = strnlen(text, WORD_BYTES);
         while (size > 1 && (text[size] & 0xc0) == 0x80) size--; /* a word has whole characters */
-        notify_add(&out, out.size ? "\r\n =?UTF-8?B?" : "=?UTF-8?B?");
+        notify_add(&out, notify_length(&out) ? "\r\n =?UTF-8?B?" : "=?UTF-8?B?");
         notify_add(&out, sdb__notify_base64(pool, (sdb_slice){text, size}));
         notify_add(&out, "?=");
     }
@@ -46,8 +46,9 @@ static void add_body(struct notify_text *mail, const char *type, const char *tex
     }
     add_header(mail, "Content-Type", type);
     notify_add(mail, "Content-Transfer-Encoding: base64\r\n\r\n");
-    for (size_t at = 0; at < body.size; at += LINE_BYTES) {
-        const sdb_slice line = {body.data + at, strnlen(body.data + at, LINE_BYTES)};
+    for (size_t at = 0; at < notify_length(&body); at += LINE_BYTES) {
+        const char *start = notify_string(&body) + at;
+        const sdb_slice line = {start, strnlen(start, LINE_BYTES)};
 
         notify_add(mail, sdb__notify_base64(mail->pool, line));
         notify_add(mail, "\r\n");

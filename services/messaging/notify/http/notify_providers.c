@@ -79,7 +79,7 @@ static sdb_status submit(struct provider_call *call, struct notify_exchange exch
     exchange.timeout_ms = sdb__notify_number(call->attempt->provider, "timeout_ms", 15000);
     status = sdb__notify_exchange(call->client, &exchange);
     call->code = exchange.code;
-    call->reply = sdb__notify_parse((sdb_slice){exchange.reply.data, exchange.reply.size});
+    call->reply = sdb__notify_parse(notify_bytes(&exchange.reply));
     call->attempt->delay_ms = exchange.retry_after_ms;
     return status;
 }
@@ -303,7 +303,7 @@ static sdb_status send_sms(struct provider_call *call)
     TRY(submit(call, (struct notify_exchange){
         FORMAT("%s/2010-04-01/Accounts/%s/Messages.json", endpoint(call, "https://api.twilio.com"),
                account),
-        .body = {form.data, form.size}, .username = account,
+        .body = notify_bytes(&form), .username = account,
         .password = option(call, "auth_token")}));
     call->provider_id = notify_field(call->pool, call->reply, "sid");
     call->error_code = notify_field(call->pool, call->reply, "code");

@@ -60,7 +60,7 @@ static size_t keep_reply(char *data, size_t size, size_t count, void *context)
 {
     struct notify_text *reply = context;
 
-    if (reply->size >= MAX_REPLY) return 0;
+    if (notify_length(reply) >= MAX_REPLY) return 0;
     sdb__notify_append(reply, data, size * count);
     return size * count;
 }

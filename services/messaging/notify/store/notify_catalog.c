@@ -207,8 +207,8 @@ static const char *on_one_line(struct notify_pool *pool, struct json record)
     struct notify_text line = {.pool = pool};
 
     sdb__notify_append(&line, record.from, notify_size(record));
-    for (size_t i = 0; i < line.size; i++)
-        if (line.data[i] == '\n' || line.data[i] == '\r') line.data[i] = ' ';
+    for (uint8_t *at = line.writer.buffer.data; at && *at; at++)
+        if (*at == '\n' || *at == '\r') *at = ' ';
     return notify_string(&line);
 }
 

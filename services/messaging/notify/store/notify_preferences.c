@@ -57,7 +57,8 @@ static sdb_status store_opt_out(struct notify_store *store, const struct opt_out
         return FAIL(SDB_LIMIT, "a user may have at most %d opt-outs", MAX_OPT_OUTS);
     if (change->is_out) sdb__notify_add_item(&list, sdb__notify_quote(store->pool, entry));
     notify_add(&list, "]");
-    return sdb__notify_save(store, NOTIFY_OPT_OUTS, change->user, count ? list.data : NULL, 0);
+    return sdb__notify_save(store, NOTIFY_OPT_OUTS, change->user,
+                            count ? notify_string(&list) : NULL, 0);
 }
 
 static sdb_status change_opt_out(struct notify_store *store, void *context)

@@ -126,14 +126,15 @@ static bool has_safe_scheme(const char *url)
 
 static sdb_status emit(struct renderer *r, const char *text, size_t size)
 {
-    size_t at = r->out.size;
+    const struct buffer *out = &r->out.writer.buffer;
+    size_t at = out->size;
 
     if (at + size > TEMPLATE_MAX_OUTPUT)
         return FAIL(SDB_LIMIT, "the result may have at most %d bytes", TEMPLATE_MAX_OUTPUT);
     sdb__notify_append(&r->out, text, size);
-    for (; at < r->out.size && r->kind != TEMPLATE_TEXT; at++) {
-        if (r->kind == TEMPLATE_HTML) r->state = next_state(r, r->out.data, at);
-        else if ((uint8_t)r->out.data[at] < ' ' || r->out.data[at] == 0x7f) r->out.data[at] = ' ';
+    for (; at < out->size && r->kind != TEMPLATE_TEXT; at++) {
+        if (r->kind == TEMPLATE_HTML) r->state = next_state(r, (const char *)out->data, at);
+        else if (out->data[at] < ' ' || out->data[at] == 0x7f) out->data[at] = ' ';
     }
     return r->out.pool->failed ? SDB_NOMEM : SDB_OK;
 }

@@ -8,7 +8,6 @@
 #include "engine/base/ascii.h"
 #include "engine/text/json_fields.h"
 #include "engine/text/percent.h"
-#include "engine/text/text_writer.h"
 #include "engine/text/utf8.h"
 
 char *sdb__notify_allocate(struct notify_pool *pool, size_t size)
@@ -21,23 +20,15 @@ char *sdb__notify_allocate(struct notify_pool *pool, size_t size)
 
 void sdb__notify_append(struct notify_text *text, const void *data, size_t size)
 {
-    if (!text->data || text->size + size >= text->capacity) {
-        const size_t capacity = 2 * text->size + size + 32;
-        char *larger = sdb__notify_allocate(text->pool, capacity);
-
-        if (!larger) return;
-        memcpy(larger, notify_string(text), text->size);
-        text->data = larger;
-        text->capacity = capacity;
-    }
-    if (size) memcpy(text->data + text->size, data, size);
-    text->size += size;
-    text->data[text->size] = '\0';
+    text->writer.arena = &text->pool->arena;
+    text->writer.failed = text->pool->failed;
+    sdb__write_terminated(&text->writer, data, size);
+    text->pool->failed = text->writer.failed;
 }
 
 void sdb__notify_add_item(struct notify_text *list, const char *item)
 {
-    if (list->size > 1) notify_add(list, ",");
+    if (notify_length(list) > 1) notify_add(list, ",");
     notify_add(list, item);
 }
 
@@ -155,5 +146,5 @@ struct json sdb__notify_replace(struct notify_pool *pool, struct json object, co
     }
     if (json) sdb__notify_add_item(&out, sdb__notify_format(pool, "\"%s\":%s", name, json));
     notify_add(&out, "}");
-    return sdb__notify_parse((sdb_slice){out.data, out.size});
+    return sdb__notify_parse(notify_bytes(&out));
 }

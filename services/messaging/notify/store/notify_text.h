@@ -13,6 +13,7 @@
 #include "engine/base/mem.h"
 #include "engine/text/json.h"
 #include "engine/text/json_fields.h"
+#include "engine/text/text_writer.h"
 
 struct notify_pool {
     struct arena arena;
@@ -22,11 +23,10 @@ struct notify_pool {
 /* Returns NULL once the pool has failed. */
 char *sdb__notify_allocate(struct notify_pool *pool, size_t size);
 
-/* A growing string. Zero it and set `pool`. */
+/* A NUL-terminated string whose failure is that of its pool. Zero it and set `pool`. */
 struct notify_text {
     struct notify_pool *pool;
-    char *data;
-    size_t size, capacity;
+    struct text_writer writer;
 };
 
 void sdb__notify_append(struct notify_text *text, const void *data, size_t size);
@@ -38,7 +38,17 @@ static inline void notify_add(struct notify_text *text, const char *more)
 
 static inline const char *notify_string(const struct notify_text *text)
 {
-    return text->data ? text->data : "";
+    return text->writer.buffer.data ? (const char *)text->writer.buffer.data : "";
+}
+
+static inline size_t notify_length(const struct notify_text *text)
+{
+    return text->writer.buffer.size;
+}
+
+static inline sdb_slice notify_bytes(const struct notify_text *text)
+{
+    return (sdb_slice){notify_string(text), notify_length(text)};
 }
 
 static inline sdb_slice notify_slice(const char *text)

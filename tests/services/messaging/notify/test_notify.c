@@ -26,7 +26,7 @@ static const char *json(const char *text)
     struct notify_text out = {.pool = &pool};
 
     for (; text && *text; text++) sdb__notify_append(&out, *text == '\'' ? "\"" : text, 1);
-    return out.data;
+    return notify_length(&out) ? notify_string(&out) : NULL;
 }
 
 static void set_up(void)
