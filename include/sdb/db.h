@@ -114,7 +114,9 @@ enum {
     /* Share the file with all other handles that have this flag, in any process (sdb/share.h). */
     SDB_OPEN_SHARED = 1 << 11,
     /* For file systems without locks. The caller ensures that no writer shares the file. */
-    SDB_OPEN_NO_LOCKS = 1 << 14
+    SDB_OPEN_NO_LOCKS = 1 << 14,
+    /* With SHARED: commits wait while another handle holds the write lock (sdb/share.h). */
+    SDB_OPEN_TAKE_TURNS = 1 << 16
 };
 
 /*

@@ -46,6 +46,9 @@ SDB_API SDB_MUST_USE sdb_status sdb_share_lock(sdb_db *db, unsigned timeout_ms);
 /* Releases the write lock, if this handle holds it. */
 SDB_API void sdb_share_unlock(sdb_db *db);
 
+/* Nonzero if this handle holds the write lock. One that is not shared never does. */
+SDB_API int sdb_share_has_lock(sdb_db *db);
+
 /*
  * Returns a number that changes when another handle commits a SDB_TXN_WRITE transaction, and when
  * the owner changes. A transaction that begins after this call sees the commits that it counted.

@@ -15,6 +15,7 @@
 #include "engine/base/mem.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/kv/core/turns.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/session.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
@@ -47,7 +48,8 @@ static sdb_status open_database(const struct sdb_sql *sql, const char *path, sdb
         if (status != SDB_END) return status;
     }
     options.flags = SDB_OPEN_READONLY_FALLBACK | SDB_OPEN_EMPTY_OK |
-                    (sdb__db_options(sql->databases[DATABASE_MAIN].db)->flags & SDB_OPEN_SHARED);
+                    (sdb__db_options(sql->databases[DATABASE_MAIN].db)->flags &
+                     (SDB_OPEN_SHARED | SDB_OPEN_TAKE_TURNS));
     return sdb_open(path, &options, out);
 }
 
@@ -99,6 +101,7 @@ static sdb_status take_place(struct sdb_sql *sql, int place, const char *name, s
 
     d->name = sdb__mem_strdup(sql->allocator, name);
     d->db = db;
+    d->is_exclusive = sql->locking.is_exclusive;
     return d->name ? SDB_OK : SDB_NOMEM;
 }
 
@@ -149,6 +152,7 @@ static sdb_status leave(struct sdb_sql *sql, int place)
     sql->databases[place] = (struct database){0};
     sql->attached++;
     if (d.is_counted) (void)sdb__db_count_sql(d.db, -1);
+    sdb__exclusion_free(d.db, d.exclusion);
     sdb__mem_free(sql->allocator, d.name);
     if (place == DATABASE_MAIN || !d.db) return SDB_OK; /* whoever opened that closes it */
     return place == DATABASE_TEMP ? sdb_close(d.db) : close_database(sql, d.db);
@@ -309,6 +313,7 @@ sdb_status sdb_sql_replace(sdb_sql *sql, const char *database, sdb_db *db)
         return status;
     }
     if (old.is_counted) (void)sdb__db_count_sql(old.db, -1);
+    sdb__exclusion_free(old.db, old.exclusion);
     if (place != DATABASE_MAIN) ASIDE(close_database(sql, old.db));
     return SDB_OK;
 }

@@ -45,6 +45,9 @@ const struct function *sdb__builtin_resolve(struct resolver *r, const char *name
                         r->is_definition ? "the definition of a table or index" : "a view");
     else if (builtin->access == BUILTIN_WRITES && statement && statement->kind == STATEMENT_SELECT)
         statement->name = function->name; /* see is_writing_select */
+    if (builtin->access == BUILTIN_WRITES && r->schema->sql)
+        r->schema->sql->locking.planned.writes |=
+            1u << (r->only - 1 < DATABASE_ATTACHED ? DATABASE_MAIN : r->only - 1);
     if (r->only - 1 < DATABASE_ATTACHED) return function;
     bound = sdb__parse_array(r->p, 1, sizeof *bound);
     if (!bound) return function; /* r->p has failed */

@@ -20,6 +20,7 @@
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/inherited.h"
 #include "sql-lite-frontend/api/nested.h"
+#include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/exec/parallel.h"
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/method/instance.h"
@@ -59,10 +60,13 @@ sdb_status sdb__session_schema(struct sdb_sql *sql, sdb_txn *const *txns)
 
     TRY(is_current(sql, txns, &same));
     if (!same) {
+        const unsigned unread = sdb__locking_unread(sql);
+
         TRY(sdb__schema_read(sql->databases, txns, sql->attached, sql->allocator, sql->schema,
                              &schema));
         sdb__schema_free(sql->schema, sql->allocator);
         sql->schema = schema;
+        sdb__locking_keep_unread(sql, unread);
     }
     sql->schema->functions = sql->functions;
     sql->schema->collations = &sql->collations;

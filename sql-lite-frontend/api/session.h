@@ -31,6 +31,7 @@ struct sdb_stmt {
     struct run run;
     struct op *rows;           /* that it gives; NULL: it gives none, or `returned` */
     struct changer *changer;
+    struct database_uses uses;
     struct op *databases;      /* ATTACH, DETACH, VACUUM INTO: a row with what they are told */
     struct op *entries;        /* UPDATE, DELETE of sqlite_schema: those that are meant */
     struct rowlist returned;

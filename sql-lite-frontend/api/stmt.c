@@ -195,18 +195,21 @@ static sdb_status reoptimize(struct sdb_stmt *s)
     return SDB_OK;
 }
 
+sdb_status sdb__stmt_replan(struct sdb_stmt *s)
+{
+    const sdb_status status = plan_anew(s);
+
+    sdb__arena_done(&s->first_arena);
+    s->has_first_arena = false;
+    return status;
+}
+
 /* Has the plan be one for the schema that its transaction sees. */
 static sdb_status refresh(struct sdb_stmt *s)
 {
     if (s->language) return sdb__language_refresh(s, plan_anew);
     TRY(sdb__session_schema(s->sql, s->run.txns));
-    if (!stmt_is_current(s) || s->parse.status != SDB_OK) {
-        const sdb_status status = plan_anew(s);
-
-        sdb__arena_done(&s->first_arena);
-        s->has_first_arena = false;
-        return status;
-    }
+    if (!stmt_is_current(s) || s->parse.status != SDB_OK) return sdb__stmt_replan(s);
     return !sdb__planner_misled(&s->planner) &&
                    ((s->run.runs + 1) % SIZED_EACH || !sdb__planner_outgrown(&s->planner))
                ? SDB_OK : reoptimize(s);

@@ -3,6 +3,7 @@
 #include "sql-lite-frontend/api/stmt_plan.h"
 
 #include "sql-lite-frontend/api/language.h"
+#include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/dml/changer.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 
@@ -87,7 +88,7 @@ static void plan_count(struct sdb_stmt *s)
     s->counts = true;
 }
 
-sdb_status sdb__stmt_plan(struct sdb_stmt *s)
+static sdb_status plan_by_kind(struct sdb_stmt *s)
 {
     const struct statement *statement = s->parse.statement;
     struct resolver r = {.p = &s->parse, .schema = s->sql->schema,
@@ -141,4 +142,19 @@ sdb_status sdb__stmt_plan(struct sdb_stmt *s)
     if (s->sql->plans.heads != heads) s->may_be_cached = false;
     s->is_planned = s->parse.status == SDB_OK;
     return s->parse.status;
+}
+
+sdb_status sdb__stmt_plan(struct sdb_stmt *s)
+{
+    struct sdb_sql *sql = s->sql;
+    const struct database_uses outer = sql->locking.planned;
+    const unsigned unread = sdb__locking_unread(sql);
+    sdb_status status;
+
+    sql->locking.planned = (struct database_uses){0};
+    status = plan_by_kind(s);
+    s->uses = sql->locking.planned;
+    sql->locking.planned = outer;
+    sdb__locking_keep_unread(sql, unread);
+    return status;
 }

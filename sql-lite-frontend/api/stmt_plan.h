@@ -39,6 +39,8 @@ static inline bool is_attachment(const struct sdb_stmt *s)
 
 /* Plans the parsed statement for sql->schema. */
 SDB_MUST_USE sdb_status sdb__stmt_plan(struct sdb_stmt *s);
+/* Parses and plans it again (stmt.c). */
+SDB_MUST_USE sdb_status sdb__stmt_replan(struct sdb_stmt *s);
 /* Frees the plan and the syntax tree. */
 void sdb__stmt_unplan(struct sdb_stmt *s);
 

@@ -6,6 +6,7 @@
  * knowing. Changes to several of them are committed atomically (index/kv/core/above.h).
  */
 #include <string.h>
+#include <sdb/share.h>
 
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
@@ -20,10 +21,14 @@ static uint64_t txn_bytes(const struct sdb_sql *sql)
 sdb_status sdb__txns_begin_one(struct sdb_sql *sql, int place, unsigned flags, sdb_txn **out)
 {
     struct database *d = &sql->databases[place];
+    const bool may_lock = flags != SDB_TXN_READ && sql->locking.is_used;
 
     database_see(d);
+    d->begun_commits = d->seen_commits;
+    if (may_lock && !sdb_share_is_guest(d->db)) TRY(sdb_share_version(d->db, &d->begun_version));
     TRY(sdb_txn_begin(d->db, d->is_readonly ? SDB_TXN_READ : flags, out));
     d->seen_commits += sdb__txn_foreign_commits(*out);
+    if (may_lock && sdb_share_is_guest(d->db)) d->begun_version = sdb__txn_foreign_commits(*out);
     /* A new owner may use a schema version again that this connection has rolled back. */
     if (d->epoch && d->epoch != sdb__txn_epoch(*out)) sql->attached++;
     d->epoch = sdb__txn_epoch(*out);

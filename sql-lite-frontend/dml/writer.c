@@ -77,6 +77,7 @@ struct writer *sdb__writer_new(struct planner *planner, struct resolver *r, stru
     for (const struct index *i = table->indexes; i; i = i->next) indexes++;
     w->planner = planner;
     w->table = table;
+    planner->run->sql->locking.planned.writes |= 1u << table->database;
     if (table->autoincrement)
         w->sequences = schema_use(planner->p, r->schema, table->database, "sqlite_sequence");
     w->width = source->column_count;

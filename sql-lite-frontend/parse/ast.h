@@ -444,7 +444,7 @@ struct statement {
     bool explain;
     bool analyze; /* it runs, and tells what that took */
     bool in_json; /* the plan */
-    bool serializable; /* of BEGIN */
+    bool serializable, immediate; /* of BEGIN */
     struct select *select;
     struct change *change;
     struct definition *definition;

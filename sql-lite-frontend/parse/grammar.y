@@ -1044,9 +1044,10 @@ database ::= DATABASE.
 
 // ---- transactions -------------------------------------------------------------------------------
 
-statement(A) ::= BEGIN begin_kind begun(I). {
+statement(A) ::= BEGIN begin_kind(K) begun(I). {
     A = sdb__parse_plain(p, STATEMENT_BEGIN, NOTHING);
     A->serializable = I;
+    A->immediate = K;
 }
 %type begun {bool}
 begun(A) ::= isolation(A).
@@ -1060,8 +1061,10 @@ isolation(A) ::= ISOLATION name(L) name(X). {
         sdb__parse_fail(p, SDB_INVALID, PLACE(L),
                         "unknown isolation level; use ISOLATION LEVEL SNAPSHOT or SERIALIZABLE");
 }
-begin_kind ::= .
-begin_kind ::= DEFERRED|IMMEDIATE|EXCLUSIVE.
+%type begin_kind {bool}
+begin_kind(A) ::= . { A = false; }
+begin_kind(A) ::= DEFERRED. { A = false; }
+begin_kind(A) ::= IMMEDIATE|EXCLUSIVE. { A = true; }
 transaction ::= .
 transaction ::= TRANSACTION.
 transaction ::= TRANSACTION name.

@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/kinds/kind_list.h"
 #include "sql-lite-frontend/pragma/catalog.h"
 #include "sql-lite-frontend/api/session.h"
+#include "sql-lite-frontend/api/sql_locking.h"
 #include "sql-lite-frontend/parse/sql_text.h"
 #include "sql-lite-frontend/dml/quota.h"
 #include "sql-lite-frontend/ops/rowsource.h"
@@ -356,6 +357,24 @@ static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragm
     return SDB_OK;
 }
 
+static struct value tell_locking(const struct asking *a)
+{
+    const char *mode = sdb__locking_is_exclusive(a->database) ? "exclusive" : "normal";
+
+    return value_text(mode, strlen(mode));
+}
+
+static sdb_status set_locking(struct sdb_sql *sql, const struct statement *pragma)
+{
+    const int place = sdb__schema_database(sql->schema, pragma->schema);
+    const char *word = word_of(pragma->expr);
+
+    if (place == DATABASES_MOST) return no_database(pragma);
+    if (word && sdb__name_compare(word, "exclusive") == 0) sdb__locking_set_mode(sql, place, true);
+    if (word && sdb__name_compare(word, "normal") == 0) sdb__locking_set_mode(sql, place, false);
+    return SDB_OK;
+}
+
 /* ---- all of them -------------------------------------------------------------------------- */
 
 #define AT(field) offsetof(struct sdb_sql, field)
@@ -398,7 +417,7 @@ static sdb_status set_timeout(struct sdb_sql *sql, const struct statement *pragm
     X(journal_mode, ANSWERS, WORD("wal"))                                                          \
     X(journal_size_limit, OF_DATABASE | ANSWERS, FIGURE(LOG_BYTES))                                \
     X(legacy_alter_table, 0, SWITCH(renames_alone))                                                \
-    X(locking_mode, ANSWERS, WORD("normal"))                                                       \
+    X(locking_mode, OF_DATABASE | ANSWERS | WHEN_RUN, .tell = tell_locking, .set = set_locking)    \
     X(max_page_count, OF_DATABASE | ANSWERS, .tell = tell_quota, .set = set_quota)                 \
     X(mmap_size, ANSWERS, FIXED(0))                                                                \
     X(module_list, LISTS, .tell = NULL)                                                            \

@@ -265,6 +265,7 @@ void sdb__resolve_source(struct resolver *r, struct source *source, struct selec
                             source->name);
             return;
         }
+        session_note_read(r->schema->sql, table ? table->database : place);
         if (table && table->is_view) resolve_view(r, source, table);
         if (table && source->indexed_by) find_index(r, source, table);
     }

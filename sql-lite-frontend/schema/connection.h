@@ -62,9 +62,22 @@ struct methods {
     unsigned depth;      /* of methods that run SQL inside each other */
 };
 
+/* The databases that a statement uses, with a bit for each place. */
+struct database_uses {
+    unsigned reads, writes;
+};
+
+/* sdb/locking.h */
+struct sql_locking {
+    bool is_used;
+    bool is_exclusive;            /* the locking mode of databases that are attached from now on */
+    struct database_uses planned; /* by the statement that is being planned */
+};
+
 struct sdb_sql {
     struct hooks hooks;
     struct methods methods;
+    struct sql_locking locking;
     struct database databases[DATABASES_MOST];
     sdb_txn *txns[DATABASES_MOST]; /* that BEGIN began: one of each; NULL: see session_is_open */
     const sdb_allocator *allocator;
@@ -128,6 +141,12 @@ static inline bool session_is_open(const struct sdb_sql *sql)
 static inline bool session_has(const struct sdb_sql *sql, sdb_feature feature)
 {
     return !sql || !(sql->disabled & 1u << feature);
+}
+
+/* The statement that is being planned reads a database. DATABASE_ANY stands for main. */
+static inline void session_note_read(struct sdb_sql *sql, int place)
+{
+    if (sql) sql->locking.planned.reads |= 1u << (place == DATABASE_ANY ? DATABASE_MAIN : place);
 }
 
 /* PRAGMA cache_size is told SQLite's pages, or KiB as a number below zero. */

@@ -42,6 +42,7 @@ uint64_t sdb__schema_stirred(bool stir)
 
 sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
 {
+    const bool had_read = sdb__txn_has_read(txn);
     sdb_keyspace *keyspace;
     sdb_slice value;
     uint32_t room;
@@ -49,6 +50,7 @@ sdb_status sdb__schema_version(sdb_db *db, sdb_txn *txn, uint64_t *out_version)
 
     *out_version = 0;
     if (status == SDB_OK) status = sdb_get(txn, keyspace, key_of(0, &room), &value);
+    if (!had_read) sdb__txn_disregard_reads(txn); /* see api/sql_locking.h */
     if (status == SDB_NOTFOUND) return SDB_OK;
     TRY(status);
     if (value.size != 8) return FAIL(SDB_CORRUPT, "the schema version is corrupt; run sdb check");

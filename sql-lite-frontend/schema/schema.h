@@ -243,6 +243,10 @@ struct database {
     uint64_t own_commits;  /* of sdb__db_sql_commits: the connection's */
     uint64_t seen_commits; /* the others, when its last transaction began: PRAGMA data_version */
     uint64_t epoch;        /* sdb__txn_epoch of that transaction */
+    /* The rest is for sdb/locking.h. */
+    uint64_t begun_commits, begun_version; /* of other connections and handles, by its snapshot */
+    bool is_exclusive;                     /* PRAGMA locking_mode */
+    struct exclusion *exclusion;           /* NULL until it is used in that mode */
 };
 
 /*

@@ -45,13 +45,13 @@ struct database {
     pthread_cond_t freed;
     sqlite3 *writer;      /* NULL: nobody writes */
     uint64_t commits;     /* how often somebody has */
+    const struct database *_Atomic awaited; /* by `writer`, so far in vain; only compared */
 };
 
 /* What a connection has of a database that it may write to: its own, or an attached one. */
 struct hold {
     struct hold *next;    /* by the addresses of their databases */
     struct database *database;
-    uint64_t seen;        /* shim_txn_commits when its transaction began */
     bool writes;          /* it is database->writer, which only it changes then */
     bool took;            /* the statement that runs has made it that */
 };

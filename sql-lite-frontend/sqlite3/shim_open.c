@@ -12,6 +12,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 #include <sdb/convert.h>
+#include <sdb/locking.h>
 #include <sdb/share.h>
 
 #include "sql-lite-frontend/sqlite3/shim_place.h"
@@ -382,6 +383,7 @@ static int open_sql(sqlite3 *db, const struct database *database, sdb_sql **out)
     options.busy_timeout = busy_timeout;
     options.context = db;
     status = sdb_sql_open(database->db, &options, out);
+    if (status == SDB_OK) sdb_sql_use_locks(*out);
     if (status == SDB_OK) shim_watch(db, *out);
     return shim_note(db, status);
 }

@@ -7,14 +7,14 @@
  *   database's `writer` until its transaction ends. BEGIN by itself does nothing in SQLite; here it
  *   is put off until a statement needs it, so that a writer's snapshot is younger than what it
  *   waited for. Who has read before it writes, while another committed, gets SQLITE_BUSY_SNAPSHOT,
- *   as with SQLite's write-ahead log. Whoever writes at all is the writer of its own database, and
- *   of the attached ones that it changes; by BEGIN IMMEDIATE of all. The writer within the
- *   process then takes the lock that processes take turns with (sdb/share.h).
- * Invariants: I1 nobody waits for a database while it is the writer of one with a higher address:
- *   so no two wait for each other.
+ *   as with SQLite's write-ahead log. A connection becomes the writer of a database when it first
+ *   changes it, and of all by BEGIN IMMEDIATE. The writer within the process then takes the lock
+ *   that processes take turns with (sdb/locking.h).
+ * Two connections of a process that wait for each other fail at once. Other deadlocks end with the
+ *   busy timeout, as in SQLite.
  */
 #include <errno.h>
-#include <sdb/share.h>
+#include <sdb/locking.h>
 #include <string.h>
 #include <time.h>
 
@@ -22,6 +22,7 @@
 #include "sql-lite-frontend/sqlite3/shim.h"
 
 enum { OWNER_TIMEOUT_MIN_MS = 1000 }; /* a loaded machine is not a stopped owner */
+enum { EXCLUSION_POLL_NS = 5000000 };
 
 /* ---- what a statement is ------------------------------------------------------------------ */
 
@@ -113,11 +114,18 @@ static const struct timespec *deadline_of(const sqlite3 *db, struct wait *wait)
     return &wait->until;
 }
 
-static bool may_wait(const struct hold *hold)
+static void set_awaited(const sqlite3 *db, const struct database *awaited)
 {
-    while ((hold = hold->next))
-        if (hold->writes) return false; /* I1 */
-    return true;
+    for (const struct hold *hold = db->holds; hold; hold = hold->next)
+        if (hold->writes) hold->database->awaited = awaited;
+}
+
+/* Whether the writer of `d` waits for a database that this connection writes. */
+static bool would_deadlock(const sqlite3 *db, const struct database *d)
+{
+    for (const struct hold *hold = db->holds; hold; hold = hold->next)
+        if (hold->writes && hold->database == d->awaited) return true;
+    return false;
 }
 
 /* Waits as the program said; false: it does not want to wait longer. */
@@ -126,7 +134,8 @@ static bool wait_for_writer(sqlite3 *db, const struct hold *hold, struct wait *w
     struct database *d = hold->database;
     bool again;
 
-    if (!may_wait(hold)) return false;
+    set_awaited(db, d);
+    if (would_deadlock(db, d)) return false;
     if (!db->busy)
         return db->busy_ms > 0 &&
                pthread_cond_timedwait(&d->freed, &d->mutex, deadline_of(db, wait)) != ETIMEDOUT;
@@ -151,16 +160,44 @@ static unsigned ms_left(const sqlite3 *db, const struct wait *wait)
 /* Waits for the writers of other processes. */
 static int lock_file(sqlite3 *db, const struct hold *hold, struct wait *wait)
 {
-    const bool waits = may_wait(hold);
-
     for (;;) {
-        const sdb_status status = sdb_share_lock(hold->database->db, waits ? ms_left(db, wait) : 0);
+        const sdb_status status = sdb_share_lock(hold->database->db, ms_left(db, wait));
 
         if (status == SDB_OK || status == SDB_READONLY) return SQLITE_OK; /* a write says that */
         if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
-        if (!waits || !db->busy || !db->busy(db->busy_context, wait->tries++))
+        if (!db->busy || !db->busy(db->busy_context, wait->tries++))
             return shim_fail(db, SQLITE_BUSY, "database is locked");
     }
+}
+
+/* Waits for connections in exclusive locking mode. */
+static int await_admission(sqlite3 *db, sdb_sql *sql, const sdb_db *handle, sdb_use use,
+                           struct wait *wait)
+{
+    for (;;) {
+        const sdb_status status = sdb_sql_admit(sql, handle, use);
+
+        if (status == SDB_OK) return SQLITE_OK;
+        if (status != SDB_BUSY || sdb_errno() == ETIMEDOUT) return shim_note(db, status);
+        (void)deadline_of(db, wait);
+        if (db->busy ? !db->busy(db->busy_context, wait->tries++) : !ms_left(db, wait))
+            return shim_fail(db, SQLITE_BUSY, "database is locked");
+        if (!db->busy) (void)nanosleep(&(struct timespec){0, EXCLUSION_POLL_NS}, NULL);
+    }
+}
+
+/* A private connection works under the locking mode of its principal. */
+static sdb_sql *locking_connection(const sqlite3 *db)
+{
+    return db->principal && db->principal->database == db->database ? db->principal->sql : db->sql;
+}
+
+static int begin_write(sqlite3 *db, const sdb_db *handle)
+{
+    const sdb_status status = sdb_sql_begin_write(locking_connection(db), handle);
+
+    if (status == SDB_CONFLICT) return shim_fail(db, SQLITE_BUSY_SNAPSHOT, "database is locked");
+    return status == SDB_OK ? SQLITE_OK : shim_note(db, status);
 }
 
 uint64_t shim_txn_commits(struct database *d)
@@ -182,6 +219,7 @@ static void free_writer(struct hold *hold, bool committed)
     (void)pthread_mutex_lock(&d->mutex);
     hold->writes = false;
     d->writer = NULL;
+    d->awaited = NULL;
     d->commits += committed;
     (void)pthread_cond_broadcast(&d->freed);
     (void)pthread_mutex_unlock(&d->mutex);
@@ -191,17 +229,18 @@ static int take_writer(sqlite3 *db, struct hold *hold)
 {
     struct database *d = hold->database;
     struct wait wait = {{0, 0}, 0};
-    int code = SQLITE_OK;
+    int code = await_admission(db, locking_connection(db), d->db, SDB_USE_WRITE, &wait);
 
+    if (code != SQLITE_OK) return code;
     (void)pthread_mutex_lock(&d->mutex);
     while (d->writer && code == SQLITE_OK)
         if (!wait_for_writer(db, hold, &wait)) code = SQLITE_BUSY;
+    if (code == SQLITE_OK) set_awaited(db, NULL);
     if (code == SQLITE_OK) d->writer = db;
     (void)pthread_mutex_unlock(&d->mutex);
     if (code != SQLITE_OK) return shim_fail(db, code, "database is locked");
     code = lock_file(db, hold, &wait);
-    if (code == SQLITE_OK && sdb_sql_txn(db->sql) && hold->seen != shim_txn_commits(d))
-        code = shim_fail(db, SQLITE_BUSY_SNAPSHOT, "database is locked");
+    if (code == SQLITE_OK) code = begin_write(db, d->db);
     hold->writes = hold->took = code == SQLITE_OK;
     if (code != SQLITE_OK) free_writer(hold, false);
     return code;
@@ -217,36 +256,27 @@ static bool is_called(const sqlite3 *db, const struct hold *hold, const char *sc
     return false;
 }
 
-static int take_writers(sqlite3 *db, const char *schema)
+static int lock_for_use(sqlite3 *db, struct hold *hold, sdb_use use)
 {
-    int code = SQLITE_OK;
+    struct wait wait = {{0, 0}, 0};
 
-    for (struct hold *hold = db->holds; hold; hold = hold->next) {
-        hold->took = false;
-        if (code == SQLITE_OK && !hold->writes &&
-            (hold == &db->own || !schema || is_called(db, hold, schema)))
-            code = take_writer(db, hold);
-    }
-    return code;
+    if (use == SDB_USE_NONE) return SQLITE_OK;
+    if (use == SDB_USE_WRITE && !db->readonly) return take_writer(db, hold);
+    return await_admission(db, locking_connection(db), hold->database->db, SDB_USE_READ, &wait);
 }
 
 void shim_txn_after(sqlite3 *db, bool changed)
 {
-    bool open = db->sql && sdb_sql_txn(db->sql);
+    bool open = db->sql && sdb_sql_txn(db->sql), writes = false;
 
     if (db->writing_blobs && !open) db->may_have_committed = true;
     for (struct hold *hold = db->holds; hold; hold = hold->next) {
         if (hold->writes && !db->writing_blobs && (!open || (!changed && hold->took)))
             free_writer(hold, (changed && !open) || db->may_have_committed);
         hold->took = false;
+        writes |= hold->writes;
     }
-    if (!db->own.writes) db->may_have_committed = false;
-}
-
-/* Before the snapshot: at worst that is thought to be older. */
-static void see_commits(struct hold *hold)
-{
-    hold->seen = shim_txn_commits(hold->database);
+    if (!writes) db->may_have_committed = false;
 }
 
 void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database)
@@ -256,7 +286,6 @@ void shim_txn_join(sqlite3 *db, struct hold *hold, struct database *database)
     while (*at && (uintptr_t)(*at)->database < (uintptr_t)database) at = &(*at)->next;
     *hold = (struct hold){.next = *at, .database = database};
     *at = hold;
-    see_commits(hold);
 }
 
 void shim_txn_leave(sqlite3 *db, struct hold *hold)
@@ -297,7 +326,6 @@ static int begin_pending(sqlite3 *db)
     int code;
 
     if (!db->pending) return SQLITE_OK;
-    for (struct hold *hold = db->holds; hold; hold = hold->next) see_commits(hold);
     db->internal = true;
     code = shim_note(db, sdb_sql_exec(db->sql, db->pending, NULL, NULL));
     if (code != SQLITE_OK && sdb_sql_txn(db->sql)) {
@@ -319,15 +347,28 @@ static void set_owner_timeout(const sqlite3 *db)
         sdb_share_set_timeout(hold->database->db, db->busy_ms > 0 ? (unsigned)ms : 0);
 }
 
-int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
+/* Takes the locks that `stmt` needs. If that is NULL, `schema` tells what is written. */
+static int lock_and_begin(sqlite3 *db, sdb_stmt *stmt, bool writes, const char *schema)
 {
-    int code;
+    int code = SQLITE_OK;
 
     if (writes && db->readonly)
         return shim_fail(db, SQLITE_READONLY, "attempt to write a readonly database");
     set_owner_timeout(db);
-    code = writes ? take_writers(db, schema) : SQLITE_OK;
+    for (struct hold *hold = db->holds; hold; hold = hold->next) {
+        if (writes) hold->took = false;
+        if (code != SQLITE_OK || hold->writes) continue;
+        if (stmt)
+            code = lock_for_use(db, hold, sdb_stmt_use(stmt, hold->database->db));
+        else if (writes && (!schema || is_called(db, hold, schema)))
+            code = take_writer(db, hold);
+    }
     return code == SQLITE_OK ? begin_pending(db) : code;
+}
+
+int shim_txn_enter(sqlite3 *db, bool writes, const char *schema)
+{
+    return lock_and_begin(db, NULL, writes, schema);
 }
 
 int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
@@ -348,7 +389,6 @@ int shim_txn_before(sqlite3_stmt *stmt, bool *out_done)
         return SQLITE_OK;
     }
     *out_done = false;
-    return shim_txn_enter(db, writes && (!db->readonly || stmt->kind == KIND_OTHER),
-                          writes && db->attached && stmt->kind == KIND_OTHER
-                              ? sdb_stmt_database(stmt->stmt) : NULL);
+    return lock_and_begin(db, stmt->stmt, writes && (!db->readonly || stmt->kind == KIND_OTHER),
+                          NULL);
 }

@@ -184,6 +184,9 @@ int shell_sql_ready(struct shell *shell);
 void shell_sql_close(struct shell *shell);
 /* BEGIN, COMMIT or ROLLBACK, for the commands of these names. */
 sdb_status shell_sql_run(struct shell *shell, const char *statement);
+/* Takes the locks that a statement needs; releases them unless a transaction is open. */
+sdb_status shell_lock(struct shell *shell, sdb_stmt *stmt);
+void shell_unlock(struct shell *shell);
 
 /* Completion: a lineedit_complete_fn whose context is a struct shell. */
 void shell_complete(void *context, const char *line, size_t size, struct candidates *out);

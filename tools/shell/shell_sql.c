@@ -5,7 +5,7 @@
  * Idea: the transaction that `begin` starts is SQL's, and the key-value commands work in it too.
  * Not here: which commands are SQL, and where they end (reader.h).
  */
-#include <sdb/share.h>
+#include <sdb/locking.h>
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
@@ -50,6 +50,7 @@ int shell_sql_open(struct shell *shell)
     options.context = shell->tool;
     if (!shell->sql) {
         status = sdb_sql_open(shell->db, &options, &shell->sql);
+        if (status == SDB_OK) sdb_sql_use_locks(shell->sql);
         if (status == SDB_OK) status = shell_functions(shell->sql);
     }
     if (status != SDB_OK) return tool_fail_status(shell->tool, status);
@@ -79,29 +80,17 @@ sdb_status shell_sql_run(struct shell *shell, const char *statement)
     sdb_status status = sdb_sql_exec(shell->sql, statement, NULL, NULL);
 
     shell->txn = sdb_sql_txn(shell->sql);
-    if (!shell->txn) sdb_share_unlock(shell->db);
+    shell_unlock(shell);
     shell_vtab_forget(shell);
     return status;
 }
 
 /* ---- rows --------------------------------------------------------------------------------- */
 
-/* Takes turns with programs on the drop-in library, which do not expect a COMMIT to conflict. */
-static sdb_status lock_for(const struct shell *shell, const sdb_stmt *stmt)
-{
-    const int busy_ms = shell->tool->busy_ms;
-    const char *database = sdb_stmt_database(stmt);
-
-    if (sdb_stmt_reads_only(stmt) || (database && strcmp(database, "main") != 0) ||
-        sdb_is_readonly(shell->db))
-        return SDB_OK;
-    return sdb_share_lock(shell->db, busy_ms > 0 ? (unsigned)busy_ms : SDB_SHARE_TIMEOUT_MS);
-}
-
 /* Runs one statement, and prints what it gives. */
 static int run_one(struct shell *shell, sdb_stmt *stmt)
 {
-    sdb_status status = lock_for(shell, stmt);
+    sdb_status status = shell_lock(shell, stmt);
     struct sheet sheet;
     bool good = true;
 
@@ -115,7 +104,7 @@ static int run_one(struct shell *shell, sdb_stmt *stmt)
         good = sheet_row(&sheet);
     }
     end_waiting(shell);
-    if (!sdb_sql_txn(shell->sql)) sdb_share_unlock(shell->db);
+    shell_unlock(shell);
     if (sdb_stmt_columns(stmt)) good = sheet_end(&sheet) && good;
     if (status < SDB_OK) return tool_fail_status(shell->tool, status);
     return good && !tool_interrupted() ? STATUS_DONE : STATUS_FAILED;

@@ -141,6 +141,11 @@ SDB_MUST_USE sdb_status sdb__txn_claim(sdb_txn *txn, sdb_keyspace *keyspace);
 /* Has a transaction keep this much in memory before it spills, if that is more than the option. */
 void sdb__txn_hold(sdb_txn *txn, uint64_t bytes);
 bool sdb__txn_has_changed(const sdb_txn *txn);
+/* Whether it has read since it began, or since sdb__txn_disregard_reads. */
+bool sdb__txn_has_read(const sdb_txn *txn);
+void sdb__txn_disregard_reads(sdb_txn *txn);
+/* Gives it a new snapshot, and keeps its savepoints. SDB_END: it depends on the old one. */
+SDB_MUST_USE sdb_status sdb__txn_renew(sdb_txn *txn);
 uint64_t sdb__txn_written_bytes(const sdb_txn *txn); /* of all its operations */
 /* A number that readers of a database have in common who see the same commits; 0: it may write. */
 uint64_t sdb__txn_sight(const sdb_txn *txn);

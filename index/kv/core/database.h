@@ -48,6 +48,7 @@
 #include "index/kv/core/kv_worker.h"
 #include "index/kv/core/log_shipper.h"
 #include "index/kv/core/maintenance.h"
+#include "index/kv/core/turns.h"
 #include "index/kv/writeset/writeset.h"
 #include "wal/wal.h"
 
@@ -305,7 +306,7 @@ struct sdb_db {
     _Atomic uint64_t lsm_debt_ns, merge_waits; /* commits wait for merges */
 
     struct maintenance maintenance;
-
+    struct turns turns;
     sdb_workers *_Atomic scanners; /* scan_threads - 1 of them; NULL: not needed yet */
     _Atomic unsigned sql_connections; /* the SQL front end's */
     _Atomic uint64_t sql_commits;     /* likewise: sdb__db_count_sql_commit */

@@ -263,7 +263,13 @@ sdb_status sdb__keyspace_drop(sdb_keyspace *keyspace, sdb_durability durability)
 
 sdb_status sdb_keyspace_drop(sdb_keyspace *keyspace)
 {
-    return sdb__keyspace_drop(keyspace, SDB_DURABILITY_DEFAULT);
+    bool has_turn = false;
+    sdb_status status;
+
+    if (keyspace) TRY(sdb__turn_begin(keyspace->db, &has_turn));
+    status = sdb__keyspace_drop(keyspace, SDB_DURABILITY_DEFAULT);
+    if (keyspace) sdb__turn_end(keyspace->db, &has_turn);
+    return status;
 }
 
 sdb_status sdb__keyspace_seen(const sdb_txn *txn, const char *name, sdb_keyspace **out)

@@ -290,6 +290,7 @@ static sdb_status try_commit(sdb_load *load)
 static sdb_status commit(sdb_load *load)
 {
     sdb_db *db = load->keyspace->db;
+    bool has_turn = false;
     sdb_status status;
 
     if (load->failed)
@@ -303,8 +304,10 @@ static sdb_status commit(sdb_load *load)
     if (load->count == 0) return SDB_OK;
     if (load->build.table_count && !MUTANT(load_logged_before_its_checkpoint))
         TRY(sdb__db_checkpoint(db, false));
+    TRY(sdb__turn_begin(db, &has_turn));
     status = try_commit(load);
     for (unsigned i = 1; status == SDB_CONFLICT && i < TRIES; i++) status = try_commit(load);
+    sdb__turn_end(db, &has_turn);
     return status;
 }
 

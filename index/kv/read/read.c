@@ -197,6 +197,7 @@ sdb_status sdb__txn_may_read(sdb_txn *txn, const sdb_keyspace *keyspace)
                     keyspace->name);
     if (dropped && txn->snapshot.commit >= dropped)
         return sdb__keyspace_gone(keyspace);
+    if (txn->flags && !txn->has_read) txn->has_read = true; /* only writers are renewed */
     return SDB_OK;
 }
 

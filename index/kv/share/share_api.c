@@ -68,6 +68,12 @@ sdb_status sdb_share_version(sdb_db *db, uint64_t *out_version)
     return SDB_OK;
 }
 
+bool sdb__share_holds_lock(sdb_db *db)
+{
+    if (db->guest) return atomic_load(&db->guest->lock_epoch) != 0;
+    return db->host && atomic_load(&db->host->writer) == &db->host->local;
+}
+
 /* ---- for SQL ------------------------------------------------------------------------------ */
 
 uint64_t sdb__txn_foreign_commits(const sdb_txn *txn)

@@ -97,6 +97,7 @@ static sdb_txn *txn_take(sdb_db *db, bool reads)
         if (reads) sdb__snapshot_open(db, &txn->snapshot);
     }
     txn->has_snapshot = reads;
+    txn->has_read = false;
     txn->writes.limit_bytes = db->options.txn_memory_bytes;
     return txn;
 }
@@ -115,6 +116,7 @@ static void txn_put(sdb_db *db, sdb_txn *txn)
     if (txn->remote.id) sdb__guest_end(txn, false);
     if (txn->has_fence) sdb__host_unfence(txn);
     txn->session = NULL;
+    if (txn->has_turn) sdb__turn_end(db, &txn->has_turn);
     if (txn->flags || txn->writes.mark_count) sdb__writes_reset(&txn->writes);
     if (txn->reads.active) sdb__reads_reset(&txn->reads, false, false);
     if (txn->snapshot_gaps) sdb__gaps_clear(&txn->snapshot_gaps);
@@ -293,6 +295,8 @@ sdb_status sdb__txn_commit_with(sdb_txn *txn, struct commit_with *with)
 static inline sdb_status before_commit(sdb_txn *txn)
 {
     if (txn->hooks && !txn->db->inherited) TRY(sdb__txn_hooks_before(txn, TXN_BEFORE_COMMIT));
+    if ((txn->db->options.flags & SDB_OPEN_TAKE_TURNS) && txn->writes.count)
+        TRY(sdb__turn_begin(txn->db, &txn->has_turn));
     return atomic_load_explicit(&txn->db->has_commit_hooks, memory_order_relaxed)
                ? sdb__txn_run_thread_hook(txn) : SDB_OK;
 }
@@ -537,13 +541,17 @@ static sdb_status change_alone(sdb_db *db, const struct kv_op *op, bool is_large
 {
     struct write_set writes;
     struct write_room room;
+    bool has_turn = false;
     sdb_status status;
 
     db_enter(db);
     sdb__writes_init(&writes, db->allocator, false);
     sdb__writes_lend(&writes, &room);
     status = sdb__writes_add_timed(&writes, op, is_large);
+    if (status == SDB_OK && (db->options.flags & SDB_OPEN_TAKE_TURNS))
+        status = sdb__turn_begin(db, &has_turn);
     if (status == SDB_OK) status = sdb__commit(db, &writes, NULL, NULL, SDB_DURABILITY_DEFAULT);
+    if (has_turn) sdb__turn_end(db, &has_turn);
     sdb__writes_done(&writes);
     if (status == SDB_OK) status = tidy(db);
     db_leave(db);

@@ -1,0 +1,98 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* share_turns.c: commits that wait for the write lock and for exclusions. See core/turns.h. */
+#include <assert.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <sdb/share.h>
+
+#include "engine/base/clock.h"
+#include "engine/base/mutant.h"
+#include "engine/base/status.h"
+#include "engine/io/backend.h"
+#include "index/kv/core/sharing.h"
+
+enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
+
+sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
+{
+    struct flock lock = {.l_type = F_WRLCK, .l_start = EXCLUSION_BYTE, .l_len = 1};
+
+    if (!db->inode) return SDB_OK;
+    if (db->turns.was_clear && !db->turns.exclusions && !db->readonly && !sdb__share_has_others(db))
+        return SDB_OK;
+    if (fcntl(posix_fd(db->file), F_OFD_GETLK, &lock) != 0)
+        return sdb__posix_fail("test the locks of", db->path, errno);
+    db->turns.was_clear = lock.l_type == F_UNLCK;
+    if (lock.l_type == F_UNLCK || (lock.l_type == F_RDLCK && !writes)) return SDB_OK;
+    return FAIL(SDB_BUSY, "database is locked; another connection has %s in exclusive locking mode",
+                db->path);
+}
+
+/* Overlapping turns would hold the lock forever, so new ones sometimes wait for the rest to end. */
+static void drain_turns(struct turns *turns)
+{
+    if (sdb__clock_now_ns() < turns->since_ns + TURN_SLICE_MS * SDB_MS_NS) return;
+    for (unsigned ms = 0; turns->count && ms < TURN_DRAIN_MS; ms++) sdb__clock_sleep_ns(SDB_MS_NS);
+    turns->since_ns = sdb__clock_now_ns();
+}
+
+static sdb_status await_exclusion(sdb_db *db, unsigned timeout_ms)
+{
+    if (db->turns.exclusions) return SDB_OK;
+    for (uint64_t ms = 0;; ms += TURN_POLL_MS) {
+        const sdb_status status = sdb__exclusion_check(db, true);
+
+        if (status != SDB_BUSY || ms >= timeout_ms) return status;
+        sdb__clock_sleep_ns(TURN_POLL_MS * SDB_MS_NS);
+    }
+}
+
+int sdb_share_has_lock(sdb_db *db)
+{
+    return db && !db->inherited && sdb__share_holds_lock(db);
+}
+
+/* Whether the handle has the write lock from sdb_share_lock, and not for a turn. */
+static bool is_locked_by_caller(sdb_db *db)
+{
+    bool is_locked;
+
+    (void)pthread_mutex_lock(&db->turns.mutex);
+    is_locked = !db->turns.count && sdb__share_holds_lock(db);
+    (void)pthread_mutex_unlock(&db->turns.mutex);
+    return is_locked;
+}
+
+sdb_status sdb__turn_begin(sdb_db *db, bool *has_turn)
+{
+    struct turns *turns = &db->turns;
+    unsigned timeout_ms = db->owner_timeout_ms;
+    sdb_status status;
+
+    if (*has_turn || !(db->options.flags & SDB_OPEN_TAKE_TURNS) || !db->inode ||
+        maintenance_in_step(&db->maintenance) || MUTANT(commit_takes_no_turn))
+        return SDB_OK;
+    TRY(sdb__db_alive(db));
+    if (is_locked_by_caller(db)) return SDB_OK;
+    if (!timeout_ms) timeout_ms = SDB_SHARE_TIMEOUT_MS;
+    TRY(await_exclusion(db, timeout_ms));
+    if (turns->count && sdb__share_has_others(db)) drain_turns(turns);
+    (void)pthread_mutex_lock(&turns->mutex);
+    if (turns->count++ == 0) turns->since_ns = sdb__clock_now_ns();
+    (void)pthread_mutex_unlock(&turns->mutex);
+    *has_turn = true;
+    status = sdb_share_lock(db, timeout_ms);
+    if (status == SDB_OK) status = await_exclusion(db, 0);
+    if (status != SDB_OK) sdb__turn_end(db, has_turn);
+    return status;
+}
+
+void sdb__turn_end(sdb_db *db, bool *has_turn)
+{
+    if (!*has_turn) return;
+    *has_turn = false;
+    (void)pthread_mutex_lock(&db->turns.mutex);
+    assert(db->turns.count > 0);
+    if (--db->turns.count == 0) sdb_share_unlock(db);
+    (void)pthread_mutex_unlock(&db->turns.mutex);
+}

@@ -1,0 +1,32 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/* renew.c: moving a transaction that has not used its snapshot to the newest commit. */
+#include "engine/base/mutant.h"
+#include "index/kv/core/above.h"
+#include "index/kv/core/sharing.h"
+#include "index/kv/txn/txn.h"
+#include "index/kv/writeset/gaps.h"
+
+bool sdb__txn_has_read(const sdb_txn *txn)
+{
+    return txn->has_read || txn->flags == SDB_TXN_READ;
+}
+
+void sdb__txn_disregard_reads(sdb_txn *txn)
+{
+    txn->has_read = false;
+}
+
+sdb_status sdb__txn_renew(sdb_txn *txn)
+{
+    sdb_db *db = txn->db;
+
+    if ((sdb__txn_has_read(txn) && !MUTANT(snapshot_renewed_after_read)) || txn->writes.count ||
+        txn->cursors || txn->hooks)
+        return SDB_END;
+    if (txn->remote.id) sdb__guest_end(txn, false);
+    sdb__gaps_clear(&txn->snapshot_gaps);
+    sdb__gaps_clear(&txn->writes.gaps);
+    sdb__snapshot_close(db, &txn->snapshot);
+    sdb__snapshot_open(db, &txn->snapshot);
+    return db->guest ? sdb__guest_begin(txn, NULL) : SDB_OK;
+}

@@ -1,0 +1,193 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * sql_locking.c: sdb/locking.h, and PRAGMA locking_mode.
+ *
+ * BEGIN opens a snapshot of every database, whereas SQLite opens each at its first use. So a
+ * snapshot from which only the schema has been read is replaced if it has become stale by then.
+ */
+#include "sql-lite-frontend/api/sql_locking.h"
+
+#include <sdb/locking.h>
+
+#include "engine/base/status.h"
+#include "index/kv/core/turns.h"
+#include "sql-lite-frontend/api/inherited.h"
+#include "sql-lite-frontend/api/stmt_plan.h"
+
+/* DATABASES_MOST if the connection does not have the handle. */
+static int place_of_handle(const struct sdb_sql *sql, const sdb_db *db)
+{
+    int place = db ? 0 : DATABASES_MOST;
+
+    while (place < DATABASES_MOST && sql->databases[place].db != db) place++;
+    return place;
+}
+
+void sdb_sql_use_locks(sdb_sql *sql)
+{
+    sql->locking.is_used = true;
+}
+
+/* ---- what a statement needs --------------------------------------------------------------- */
+
+static bool names_database(const struct sdb_stmt *s, int place)
+{
+    const char *name = sdb_stmt_database(s);
+
+    return !name || sdb__name_compare(name, s->sql->databases[place].name) == 0;
+}
+
+static bool writes_database(const struct sdb_stmt *s, int place)
+{
+    const struct statement *statement = s->parse.statement;
+
+    switch (statement->kind) {
+    case STATEMENT_BEGIN: return statement->immediate;
+    case STATEMENT_COMMIT:
+    case STATEMENT_ROLLBACK:
+    case STATEMENT_SAVEPOINT:
+    case STATEMENT_RELEASE:
+    case STATEMENT_ROLLBACK_TO: return false;
+    case STATEMENT_REINDEX: return true;
+    case STATEMENT_VACUUM:
+        return !is_copy(s) && sdb__name_compare(statement->name ? statement->name : "main",
+                                                s->sql->databases[place].name) == 0;
+    default: break;
+    }
+    if (sdb_stmt_reads_only(s)) return false;
+    if (s->uses.writes & 1u << place) return true;
+    /* The actions of foreign keys, and the triggers that they fire, are planned when they run. */
+    if (s->is_planned && s->changer && !s->sql->references) return false;
+    return names_database(s, place);
+}
+
+static bool reads_database(const struct sdb_stmt *s, int place)
+{
+    const struct statement *statement = s->parse.statement;
+
+    if (statement->kind != STATEMENT_PRAGMA)
+        return s->uses.reads & 1u << place || (s->language && place == DATABASE_MAIN);
+    return (sdb__name_compare(statement->name, "user_version") == 0 ||
+            sdb__name_compare(statement->name, "schema_version") == 0 ||
+            sdb__name_compare(statement->name, "journal_mode") == 0) && names_database(s, place);
+}
+
+sdb_use sdb_stmt_use(sdb_stmt *stmt, const sdb_db *db)
+{
+    const int place = place_of_handle(stmt->sql, db);
+
+    if (place == DATABASES_MOST || place == DATABASE_TEMP) return SDB_USE_NONE;
+    if (writes_database(stmt, place)) return SDB_USE_WRITE;
+    /* A name may mean another table by now. If planning fails, the step reports it. */
+    if ((is_change(stmt) || is_definition(stmt)) && stmt->state == STMT_READY && !stmt->steps) {
+        if (place == DATABASE_MAIN) ASIDE(sdb__session_look(stmt->sql));
+        if (!stmt_is_current(stmt)) ASIDE(sdb__stmt_replan(stmt));
+        if (writes_database(stmt, place)) return SDB_USE_WRITE;
+    }
+    return reads_database(stmt, place) ? SDB_USE_READ : SDB_USE_NONE;
+}
+
+/* ---- snapshots ---------------------------------------------------------------------------- */
+
+unsigned sdb__locking_unread(const struct sdb_sql *sql)
+{
+    unsigned unread = 0;
+
+    if (!sql->locking.is_used || !session_is_open(sql)) return 0;
+    for (int i = 0; i < DATABASES_MOST; i++)
+        if (sql->txns[i] && !sdb__txn_has_read(sql->txns[i])) unread |= 1u << i;
+    return unread;
+}
+
+void sdb__locking_keep_unread(struct sdb_sql *sql, unsigned unread)
+{
+    for (int i = 0; unread >> i; i++)
+        if (unread & 1u << i && sql->txns[i]) sdb__txn_disregard_reads(sql->txns[i]);
+}
+
+/* Has the open transaction see the newest commit. SDB_END: it depends on an older one. */
+static sdb_status see_newest_commit(struct sdb_sql *sql, int place)
+{
+    struct database *d = &sql->databases[place];
+    const uint64_t commits = sdb__db_sql_commits(d->db) - d->own_commits;
+    sdb_txn *txn = sql->txns[place];
+    uint64_t version;
+
+    TRY(sdb_share_version(d->db, &version));
+    if (commits == d->begun_commits && version == d->begun_version) return SDB_OK;
+    if (sql->running) return SDB_END;
+    TRY(sdb__txn_renew(txn));
+    d->begun_commits = commits;
+    d->begun_version = version;
+    d->seen_commits = commits + sdb__txn_foreign_commits(txn);
+    if (d->epoch != sdb__txn_epoch(txn)) sql->attached++;
+    d->epoch = sdb__txn_epoch(txn);
+    sql->schema_stirred = 0;
+    return SDB_OK;
+}
+
+/* ---- admission ---------------------------------------------------------------------------- */
+
+static sdb_status pass_exclusion(struct sdb_sql *sql, int place, bool writes)
+{
+    struct database *d;
+
+    if (place == DATABASES_MOST)
+        return FAIL(SDB_INVALID, "the handle is not a database of this connection");
+    TRY(session_check_process(sql));
+    d = &sql->databases[place];
+    writes = writes && !d->is_readonly;
+    return sdb__locking_is_exclusive(d) ? sdb__exclusion_take(d->db, writes, &d->exclusion)
+                                        : sdb__exclusion_check(d->db, writes);
+}
+
+sdb_status sdb_sql_admit(sdb_sql *sql, const sdb_db *db, sdb_use use)
+{
+    const int place = place_of_handle(sql, db);
+    sdb_status status;
+
+    if (use == SDB_USE_NONE) return SDB_OK;
+    if (use == SDB_USE_READ && place < DATABASES_MOST && sql->txns[place] &&
+        !sql->databases[place].is_readonly && sdb__txn_has_read(sql->txns[place]))
+        return SDB_OK; /* it was admitted at its first read */
+    TRY(pass_exclusion(sql, place, use == SDB_USE_WRITE));
+    if (use == SDB_USE_WRITE || !sql->txns[place] || sql->databases[place].is_readonly)
+        return SDB_OK;
+    status = see_newest_commit(sql, place);
+    return status == SDB_END ? SDB_OK : status;
+}
+
+sdb_status sdb_sql_begin_write(sdb_sql *sql, const sdb_db *db)
+{
+    const int place = place_of_handle(sql, db);
+    sdb_status status;
+
+    TRY(pass_exclusion(sql, place, true));
+    if (!sql->txns[place] || sql->databases[place].is_readonly) return SDB_OK;
+    status = see_newest_commit(sql, place);
+    if (status != SDB_END) return status;
+    return FAIL(SDB_CONFLICT, "database is locked; \"%s\" has changed since this transaction read "
+                "it: roll back and retry, or use BEGIN IMMEDIATE", sql->databases[place].name);
+}
+
+/* ---- PRAGMA locking_mode ------------------------------------------------------------------ */
+
+bool sdb__locking_is_exclusive(const struct database *d)
+{
+    return d->is_exclusive && d->db && sdb__exclusion_is_possible(d->db);
+}
+
+void sdb__locking_set_mode(struct sdb_sql *sql, int place, bool is_exclusive)
+{
+    if (!sql->locking.is_used) return;
+    if (place == DATABASE_ANY) sql->locking.is_exclusive = is_exclusive;
+    for (int i = 0; i < DATABASES_MOST; i++) {
+        struct database *d = &sql->databases[i];
+
+        if (place != DATABASE_ANY && place != i) continue;
+        d->is_exclusive = is_exclusive;
+        if (is_exclusive) continue;
+        sdb__exclusion_free(d->db, d->exclusion);
+        d->exclusion = NULL;
+    }
+}
