@@ -135,7 +135,8 @@ SDB_OPTIONAL([BROTLI], [brotli], [libbrotlidec], [], [], [], [libbrotli-dev],
   [Parquet files compressed with Brotli])
 # So are the libraries of the remote storage back ends.
 SDB_OPTIONAL([CURL], [curl], [libcurl >= 7.68], [], [], [], [libcurl4-openssl-dev], [S3])
-SDB_OPTIONAL([EXPAT], [expat], [expat >= 2.4], [], [], [], [libexpat1-dev], [the XML replies of S3])
+SDB_OPTIONAL([EXPAT], [expat], [expat >= 2.4], [], [], [], [libexpat1-dev], [S3 and xlsx files])
+SDB_OPTIONAL([ZIP], [zip], [libzip >= 1.5], [], [], [], [libzip-dev], [xlsx files])
 SDB_OPTIONAL([RADOS], [rados], [], [rados/librados.h], [rados], [rados_create2], [librados-dev],
   [databases in a Ceph pool])
 # The server is a second library, so libsdb links none of its dependencies.
@@ -343,6 +344,7 @@ sdb $VERSION
   PCRE2             $have_PCRE2
   Snappy, Brotli    $have_SNAPPY, $have_BROTLI
   S3                $have_CURL, $have_EXPAT (libcurl, expat)
+  xlsx              $have_ZIP, $have_EXPAT (libzip, expat)
   Ceph RADOS        $have_RADOS
   server            $have_server (needs OpenSSL and zlib)
   erasure coding    $have_ISAL (ISA-L)
