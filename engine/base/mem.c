@@ -11,8 +11,10 @@
  */
 #include "engine/base/mem.h"
 #include "engine/base/inline.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/status.h"
 
+#include <malloc.h>
 #include <stdalign.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,6 +97,15 @@ void sdb__mem_discard(const sdb_allocator *a, void *memory, size_t size)
 {
     advise(a, memory, size, MADV_DONTNEED);
     sdb__mem_free(a, memory);
+}
+
+void sdb__mem_trim(const sdb_allocator *a)
+{
+#ifdef __GLIBC__
+    if (a->resize == resize_malloc) (void)malloc_trim(0);
+#else
+    (void)a;
+#endif
 }
 
 void sdb__mem_give(void *out, const void *full, size_t size)

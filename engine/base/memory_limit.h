@@ -4,6 +4,7 @@
 #define SDB_ENGINE_BASE_MEMORY_LIMIT_H
 
 #include <stdint.h>
+#include <sdb/db.h>
 
 /*
  * The lowest of the cgroup limit, `ulimit -v` and `ulimit -d`, in bytes; UINT64_MAX if none is set.
@@ -20,5 +21,8 @@ uint64_t sdb__memory_default(uint64_t usual, unsigned share);
  * `root` is "" except in tests.
  */
 uint64_t sdb__cgroup_memory_limit(const char *root);
+
+/* After very many small frees: has the default allocator return its free pages to the system. */
+void sdb__mem_trim(const sdb_allocator *a);
 
 #endif

@@ -214,7 +214,7 @@ typedef struct sdb_options {
      * value or a batch of some 100 KiB, deleted ranges, and a few bytes for each KiB spilled. The
      * file grows by up to twice the transaction's size meanwhile. Snapshots that are opened
      * while the commit of a spilled transaction is applied wait for it, unless an older one is
-     * open: for that, what it replaces must fit into version_bytes, or the commit is SDB_LIMIT.
+     * open: for that, what it replaces is kept, and spilled if version_bytes requires it.
      * Without effect for :memory:.
      */
     uint64_t txn_memory_bytes;
@@ -502,7 +502,7 @@ typedef struct sdb_stats {
     uint64_t pages_read_ahead;      /* of page_misses, those read before a cursor came to them */
     uint64_t named_snapshots;       /* snapshots that stay (sdb/snapshot.h) */
     uint64_t snapshot_bytes;        /* of used_bytes, what only they need */
-    uint64_t spilled_bytes;         /* of transactions and SQL without room in memory, in all */
+    uint64_t spilled_bytes;         /* of transactions, old versions and SQL, in all */
     uint64_t expired_removed;       /* values removed since they had expired */
     uint64_t expiry_rounds;         /* walks through keyspaces to find them */
     uint64_t expiring_keyspaces;    /* those whose values may have an expiry */

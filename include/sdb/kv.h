@@ -365,8 +365,8 @@ typedef struct sdb_range sdb_range;
  * Removes all keys of a range (NULL: of the keyspace; see below). One change, however many keys: it
  * is logged as its bounds, and while no older transaction is open its time does not grow with the
  * range; the space returns soon after. With older transactions open, which still see the keys, each
- * key is removed by itself, and kept for them: SDB_LIMIT at the commit if that would take more than
- * version_bytes. In a WRITE transaction the commit answers SDB_CONFLICT if anything in the range
+ * key is removed by itself, and kept for them.
+ * In a WRITE transaction the commit answers SDB_CONFLICT if anything in the range
  * was changed since it began. `txn` may be NULL, as for sdb_put. SDB_OK if there is nothing to
  * remove; SDB_LIMIT if a bound is longer than a key can be.
  */

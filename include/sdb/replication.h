@@ -168,7 +168,7 @@ SDB_API SDB_MUST_USE sdb_status sdb_replication_set_label(sdb_replication *repli
  *
  * SDB_EXISTS: the position has been applied already, and nothing was done.
  * SDB_LIMIT, SDB_FULL, SDB_NOMEM: nothing was done; repeat the call later. SDB_LIMIT means that
- *   open readers would need more than version_bytes of old versions. If the repeated last entry of
+ *   old versions exceed version_bytes and cannot be spilled. If the repeated last entry of
  *   a large commit gets SDB_CONFLICT, its other entries were lost: apply from `applied.index` + 1.
  * SDB_CONFLICT: the entry does not continue this database's history; install a snapshot.
  * SDB_CORRUPT: the entry is malformed, and nothing was done.

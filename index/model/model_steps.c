@@ -26,8 +26,8 @@ enum {
     POLL_INTERVAL_MS = 250,
     /* A commit that helps may write this many times its own bytes. */
     WRITE_AMPLIFICATION = 8,
-    /* Steps stop while old versions use more than this fraction of version_bytes. */
-    VERSION_SHARE = 4,
+    /* Steps stop while versions that could not be spilled use this fraction of version_bytes. */
+    VERSION_SHARE = 2,
     /* How often in a row a requested step of a guest may lose to other processes. */
     LOST_STEPS_MAX = 100
 };
@@ -45,8 +45,8 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
     if (db_is_follower(db)) return sdb__replication_refuse(db);
     if (atomic_load(&db->versions.bytes) > db->options.version_bytes / VERSION_SHARE)
         return FAIL(SDB_LIMIT,
-                    "maintenance of %s \"%s\" is postponed, because old versions use over a "
-                    "quarter of version_bytes (%" PRIu64 "): end long-running readers",
+                    "maintenance of %s \"%s\" is postponed, because old versions use over "
+                    "half of version_bytes (%" PRIu64 "): end long-running readers",
                     model->type->name, model->keyspace->name, db->options.version_bytes);
     TRY(sdb_txn_begin(db, SDB_TXN_WRITE, &txn));
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);

@@ -12,14 +12,18 @@
  * Only a snapshot at 6 would read (7, "2"), and none can be opened any more. When a key's chain
  * has doubled, a *sweep* frees such versions. So a row that is updated again and again beside an
  * old snapshot keeps a few versions, not one for each update.
+ * When the whole store has doubled, all keys are swept, so a row that came and went after the
+ * snapshot keeps only "absent". What is left is spilled (versions_run.h) as it nears a quarter of
+ * version_bytes. The rest of that budget is a reserve for when the disk is full.
  *
  * Few keys have versions, and all readers would meet the writer at the store's lock. So the keys
  * are tallied by their hashes (a counting Bloom filter with one probe), and a reader that finds 0
  * there takes no lock.
  * Invariants: I1 commits along a key's versions, and along the queue, never decrease. I2 a key
  *   without versions is not in the tree. I3 a key is tallied before its leaf is unlatched, so a
- *   reader that sees the changed leaf sees the tally. I4 a sweep keeps a key's newest version,
- *   which conflict checks need.
+ *   reader that sees the changed leaf sees the tally. I4 a key that was changed after an open
+ *   snapshot has a version after it, which conflict checks need. I5 spilled_commit rises before the
+ *   spilled keys leave the tallies.
  * Costs: one allocation for each version and each key; O(log n) to find a key, or only a hash for
  *   most keys without versions while there are a few thousand. A chain is O(open snapshots) long.
  * Source: the newest-to-oldest split of Neumann et al., SIGMOD 2015, with before-images kept beside
@@ -34,14 +38,18 @@
 #include "engine/base/bytes.h"
 #include "engine/base/clock.h"
 #include "engine/base/mem.h"
+#include "engine/base/memory_limit.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/base/thread.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/versions_run.h"
 
 enum { SPINS = 128 }; /* tries in place: closer together than LOOKS_MOST, which was slower */
 /* A sweep reads the list of snapshots, so it waits for one new version for so many of them. */
 enum { SNAPSHOTS_PER_VERSION = 8 };
+enum { VERSION_SPILL_SHARE = 4, VERSION_MERGE_FAN = 8 };
+enum { VERSION_SWEEP_MIN_BYTES = 4 << 20, VERSION_TRIM_MIN_BYTES = 16 << 20 };
 
 void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, struct pager *pager)
 {
@@ -50,12 +58,14 @@ void sdb__versions_init(struct versions *v, const sdb_allocator *allocator, stru
     v->pager = pager;
     v->random = (uint64_t)(uintptr_t)v;
     (void)pthread_rwlock_init(&v->lock, NULL);
+    (void)pthread_mutex_init(&v->run_lock, NULL);
 }
 
 void sdb__versions_done(struct versions *v)
 {
     sdb__versions_prune(v, UINT64_MAX);
     (void)pthread_rwlock_destroy(&v->lock);
+    (void)pthread_mutex_destroy(&v->run_lock);
 }
 
 /* The lock is held for far less time than it takes to fall asleep and be woken. */
@@ -88,10 +98,17 @@ static void tally_locked(struct versions *v, const struct version_key *key, int 
                           memory_order_release);
 }
 
-static inline bool may_have(struct versions *v, uint32_t keyspace, struct bytes key)
+static inline bool needs_runs(struct versions *v, uint64_t snapshot)
+{
+    return atomic_load_explicit(&v->spilled_commit, memory_order_acquire) > snapshot;
+}
+
+static inline bool may_have(struct versions *v, uint32_t keyspace, struct bytes key,
+                            uint64_t snapshot)
 {
     return atomic_load_explicit(&v->count, memory_order_acquire) &&
-           atomic_load_explicit(&v->tallies[tally_index(keyspace, key)], memory_order_acquire);
+           (atomic_load_explicit(&v->tallies[tally_index(keyspace, key)], memory_order_acquire) ||
+            (needs_runs(v, snapshot) && !MUTANT(spilled_key_not_looked_up))); /* I5 */
 }
 
 /* ---- adding and freeing ------------------------------------------------------------------- */
@@ -157,7 +174,9 @@ static sdb_status make_version(struct versions *v, uint64_t commit, const struct
 static void set_oldest_locked(struct versions *v, struct version *version)
 {
     v->oldest = version;
-    if (version) atomic_store_explicit(&v->oldest_commit, version->commit, memory_order_relaxed);
+    if (v->runs || version)
+        atomic_store_explicit(&v->oldest_commit, v->runs ? v->runs->max_commit : version->commit,
+                              memory_order_relaxed);
 }
 
 /* Appends a version to its key's chain and to the queue. */
@@ -178,39 +197,47 @@ static void link_version(struct versions *v, struct version_key *key, struct ver
     atomic_fetch_add_explicit(&v->bytes, sizeof *version + version->size, memory_order_relaxed);
 }
 
-/* Frees a version that is no longer in its key's chain. */
-static void free_version(struct versions *v, struct version *version)
+/* Frees a version that is no longer in its key's chain. `heir`, if not NULL, keeps its extent. */
+static void free_version(struct versions *v, struct version *version, struct version_run *heir)
 {
     if (version->previous)
         version->previous->next = version->next;
     else
         set_oldest_locked(v, version->next);
     *(version->next ? &version->next->previous : &v->newest) = version->previous;
-    if (version->kind == VERSION_EXTENT && !MUTANT(extent_of_a_version_released))
-        sdb__pager_extent_release(v->pager, &version->extent);
     atomic_fetch_sub_explicit(&v->bytes, sizeof *version + version->size, memory_order_relaxed);
     atomic_fetch_sub_explicit(&v->count, 1, memory_order_release);
+    if (version->kind == VERSION_EXTENT && heir && !MUTANT(spilled_extent_released)) {
+        version->newer = heir->extents;
+        heir->extents = version;
+        return;
+    }
+    if (version->kind == VERSION_EXTENT && !MUTANT(extent_of_a_version_released))
+        sdb__pager_extent_release(v->pager, &version->extent);
     sdb__mem_free(v->allocator, version);
 }
 
 /*
  * Frees the versions of a key that no snapshot reads. A snapshot reads the first version whose
- * commit is later than its own. The newest one belongs to the commit that is being applied, so
- * snapshots that open from now on read at most the first version of that commit.
+ * commit is later than its own. Snapshots that open from now on read only versions of commits that
+ * are not visible yet. The key's oldest version is left to pruning.
  */
 static void sweep(sdb_db *db, struct version_key *key)
 {
-    struct version *unused = NULL, **link = &key->oldest;
+    struct version *unused = NULL, **link = &key->oldest, *last = key->oldest;
+    const uint64_t visible = sdb__snapshot_visible(db);
     const struct snapshot *snapshot;
 
     (void)pthread_mutex_lock(&db->snapshot_lock);
     snapshot = db->oldest; /* the first one that reads none of the versions before *link */
-    while ((*link)->commit < key->newest->commit) {
+    while (*link && (*link)->commit <= visible) {
         struct version *version = *link;
 
-        if (snapshot && snapshot->commit + MUTANT(sweep_frees_read_version) < version->commit) {
+        if (version == key->oldest ||
+            (snapshot && snapshot->commit + MUTANT(sweep_frees_read_version) < version->commit)) {
             while (snapshot && snapshot->commit < version->commit) snapshot = snapshot->after;
             link = &version->newer;
+            last = version;
             continue;
         }
         *link = version->newer;
@@ -219,10 +246,11 @@ static void sweep(sdb_db *db, struct version_key *key)
         key->count--;
     }
     (void)pthread_mutex_unlock(&db->snapshot_lock);
+    if (!*link) key->newest = last;
     key->kept = key->count;
     for (struct version *next; unused; unused = next) {
         next = unused->newer;
-        free_version(&db->versions, unused);
+        free_version(&db->versions, unused, NULL);
     }
 }
 
@@ -232,6 +260,109 @@ static bool is_sweep_due(const sdb_db *db, const struct version_key *key)
 
     return key->count > 2 * (uint64_t)key->kept + 2 + snapshots / SNAPSHOTS_PER_VERSION;
 }
+
+static void free_versions_up_to(struct versions *v, uint64_t limit, struct version_run *heir)
+{
+    while (v->oldest && v->oldest->commit <= limit) {
+        struct version *version = v->oldest;
+        struct version_key *key = version->key;
+
+        assert(key->oldest == version);
+        key->oldest = version->newer;
+        if (--key->count < key->kept) key->kept = key->count;
+        if (!key->oldest) drop_key(v, key);
+        free_version(v, version, heir);
+    }
+}
+
+/* ---- spilling ----------------------------------------------------------------------------- */
+
+/* Unlinks a run and frees it. `heir` is as above. */
+RARE static void drop_version_run(struct versions *v, struct version_run **link,
+                                  struct version_run *heir)
+{
+    struct version_run *run = *link;
+
+    *link = run->newer;
+    while (heir && run->extents) {
+        struct version *version = run->extents;
+
+        run->extents = version->newer;
+        version->newer = heir->extents;
+        heir->extents = version;
+    }
+    atomic_fetch_sub(&v->count, run->count);
+    sdb__version_run_free(v, run);
+    set_oldest_locked(v, v->oldest);
+}
+
+/* The link to the runs that the next one absorbs: the levels that it would fill, like a carry. */
+static struct version_run **find_full_levels(struct versions *v, unsigned *out_level)
+{
+    struct version_run **link = &v->runs;
+    unsigned level = 0;
+
+    for (;; level++) {
+        unsigned count = 1;
+
+        for (const struct version_run *run = v->runs; run; run = run->newer)
+            count += run->level == level;
+        if (count < VERSION_MERGE_FAN) break;
+    }
+    while (*link && (*link)->level >= level) link = &(*link)->newer;
+    *out_level = level;
+    return link;
+}
+
+RARE sdb_status sdb__versions_spill(sdb_db *db)
+{
+    struct versions *v = &db->versions;
+    struct version_run *run = NULL, **link;
+    sdb_status status = SDB_OK;
+    unsigned level;
+
+    lock_to_write(v);
+    v->is_spilling = true;
+    (void)pthread_rwlock_unlock(&v->lock);
+    link = find_full_levels(v, &level);
+    if (v->newest && db_is_writable(db)) status = sdb__versions_build_run(db, *link, &run);
+    lock_to_write(v);
+    if (run) {
+        run->level = level;
+        run->max_commit = v->newest->commit;
+        run->newer = *link;
+        *link = run;
+        atomic_fetch_add(&db->spilled_bytes, run->bytes);
+        atomic_fetch_add(&v->count, run->count);
+        atomic_store(&v->spilled_commit, run->max_commit); /* I5 */
+        while (run->newer) drop_version_run(v, &run->newer, run);
+        free_versions_up_to(v, UINT64_MAX, run);
+    }
+    v->is_spilling = false;
+    (void)pthread_rwlock_unlock(&v->lock);
+    return status;
+}
+
+/* Sweeps all keys, spills if that leaves too much, and decides when to do so again. */
+RARE static void shrink_versions(sdb_db *db)
+{
+    struct versions *v = &db->versions;
+    const uint64_t visible = sdb__snapshot_visible(db);
+    const uint64_t half_share = db->options.version_bytes / VERSION_SPILL_SHARE / 2;
+    uint64_t growth;
+
+    lock_to_write(v);
+    if ((v->runs || v->oldest_commit <= visible) && v->bytes > v->peak_bytes)
+        v->peak_bytes = v->bytes;
+    for (const struct version *at = v->oldest; at && at->commit <= visible; at = at->next)
+        if (at->newer && at->key->oldest == at) sweep(db, at->key);
+    (void)pthread_rwlock_unlock(&v->lock);
+    if (v->bytes > half_share) ASIDE(sdb__versions_spill(db));
+    growth = v->bytes > VERSION_SWEEP_MIN_BYTES ? v->bytes : VERSION_SWEEP_MIN_BYTES;
+    v->bytes_until_sweep = (int64_t)(growth < half_share ? growth : half_share);
+}
+
+/* ---- commits and the end of snapshots ----------------------------------------------------- */
 
 sdb_status sdb__versions_add(sdb_db *db, uint32_t keyspace, struct bytes key, uint64_t commit,
                              const struct btree_value *old)
@@ -246,58 +377,39 @@ sdb_status sdb__versions_add(sdb_db *db, uint32_t keyspace, struct bytes key, ui
     status = node ? make_version(v, commit, old, &version) : SDB_NOMEM;
     if (status == SDB_OK) {
         link_version(v, node, version);
+        v->bytes_until_sweep -= (int64_t)(sizeof *version + version->size + version->extent.size +
+                                          sizeof *node + key.size);
         if (is_sweep_due(db, node)) sweep(db, node);
     } else if (node && !node->oldest) {
         drop_key(v, node);
     }
     (void)pthread_rwlock_unlock(&v->lock);
+    if (v->bytes_until_sweep < 0) shrink_versions(db);
     return status;
 }
 
 void sdb__versions_prune(struct versions *v, uint64_t limit)
 {
+    bool gives_back;
+
     if (MUTANT(version_pruned_too_early)) limit += limit < UINT64_MAX;
     if (atomic_load_explicit(&v->count, memory_order_acquire) == 0 ||
         atomic_load_explicit(&v->oldest_commit, memory_order_relaxed) > limit)
         return;
     lock_to_write(v);
-    while (v->oldest && v->oldest->commit <= limit) {
-        struct version *version = v->oldest;
-        struct version_key *key = version->key;
-
-        assert(key->oldest == version);
-        key->oldest = version->newer;
-        if (--key->count < key->kept) key->kept = key->count;
-        if (!key->oldest) drop_key(v, key);
-        free_version(v, version);
+    if (v->is_spilling) limit = 0; /* the commit prunes when it becomes visible */
+    while (v->runs && v->runs->max_commit <= limit) {
+        v->pruned = v->runs->max_commit;
+        drop_version_run(v, &v->runs, NULL);
     }
+    free_versions_up_to(v, limit, NULL);
+    gives_back = v->peak_bytes >= VERSION_TRIM_MIN_BYTES && v->bytes < v->peak_bytes / 8;
+    if (gives_back) v->peak_bytes = 0;
     (void)pthread_rwlock_unlock(&v->lock);
+    if (gives_back) sdb__mem_trim(v->allocator);
 }
 
 /* ---- reading ------------------------------------------------------------------------------ */
-
-uint64_t sdb__versions_newest(struct versions *v, uint32_t keyspace, struct bytes key)
-{
-    const struct version_key *node;
-    uint64_t commit = 0;
-
-    if (!may_have(v, keyspace, key)) return 0;
-    lock_to_read(v);
-    node = sdb__version_tree_find(v->root, keyspace, key);
-    if (node) commit = node->newest->commit;
-    (void)pthread_rwlock_unlock(&v->lock);
-    return commit;
-}
-
-/* The version of a key that a snapshot reads, or NULL. */
-static const struct version *pick(const struct version_key *node, uint64_t snapshot)
-{
-    const struct version *version = node->oldest;
-
-    if (node->newest->commit <= snapshot) return NULL;
-    while (version->commit <= snapshot) version = version->newer;
-    return version;
-}
 
 sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct bytes key,
                               uint64_t snapshot, version_fn fn, void *context)
@@ -305,35 +417,32 @@ sdb_status sdb__versions_read(struct versions *v, uint32_t keyspace, struct byte
     const struct version_key *node;
     sdb_status status;
 
-    if (!may_have(v, keyspace, key)) return fn(context, key, NULL);
+    if (!may_have(v, keyspace, key, snapshot)) return fn(context, key, NULL);
     lock_to_read(v);
-    node = sdb__version_tree_find(v->root, keyspace, key);
-    status = fn(context, key, node ? pick(node, snapshot) : NULL);
+    if (needs_runs(v, snapshot)) {
+        status = sdb__versions_read_spilled(v, keyspace, key, snapshot, fn, context);
+    } else {
+        node = sdb__version_tree_find(v->root, keyspace, key);
+        status = fn(context, key, node ? version_for_snapshot(node, snapshot) : NULL);
+    }
     (void)pthread_rwlock_unlock(&v->lock);
     return status;
-}
-
-/* Whether a walk has not ended before this key. */
-static bool is_inside(const struct version_key *node, const struct version_walk *walk)
-{
-    const struct bytes key = version_key_bytes(node), prefix = walk->prefix;
-
-    if (node->keyspace != walk->keyspace || key.size < prefix.size ||
-        (prefix.size && memcmp(key.data, prefix.data, prefix.size) != 0))
-        return false;
-    return !walk->end || (compare_keys(key, *walk->end) < 0) != walk->backward;
 }
 
 sdb_status sdb__versions_walk(struct versions *v, struct version_walk *walk, version_fn fn,
                               void *context)
 {
-    const struct version_key *node;
+    const struct version_key *node = NULL;
     sdb_status status = SDB_OK;
 
     lock_to_read(v);
-    node = sdb__version_tree_first(v->root, walk);
-    while (status == SDB_OK && node && is_inside(node, walk)) {
-        status = fn(context, version_key_bytes(node), pick(node, walk->snapshot));
+    if (needs_runs(v, walk->snapshot))
+        status = sdb__versions_walk_spilled(v, walk, fn, context);
+    else
+        node = sdb__version_tree_first(v->root, walk);
+    while (status == SDB_OK && node &&
+           version_is_before_end(walk, node->keyspace, version_key_bytes(node))) {
+        status = fn(context, version_key_bytes(node), version_for_snapshot(node, walk->snapshot));
         if (status == SDB_OK) node = sdb__version_tree_next(node, walk);
     }
     (void)pthread_rwlock_unlock(&v->lock);
@@ -344,8 +453,12 @@ static sdb_status stop_walk(void *context, struct bytes key, const struct versio
 {
     (void)context;
     (void)key;
-    (void)version;
-    return SDB_END;
+    return version ? SDB_END : SDB_OK;
+}
+
+bool sdb__versions_changed(struct versions *v, uint32_t keyspace, struct bytes key, uint64_t since)
+{
+    return sdb__versions_read(v, keyspace, key, since, stop_walk, NULL) != SDB_OK;
 }
 
 bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes lower,
@@ -355,5 +468,5 @@ bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes l
                                 .side = START_BEFORE_KEY, .end = upper};
 
     return atomic_load_explicit(&v->count, memory_order_acquire) &&
-           sdb__versions_walk(v, &walk, stop_walk, NULL) == SDB_END;
+           sdb__versions_walk(v, &walk, stop_walk, NULL) != SDB_OK;
 }

@@ -34,6 +34,17 @@ struct version {
     uint8_t data[];
 };
 
+/* The version of a key in memory that a snapshot reads, or NULL. */
+static inline const struct version *version_for_snapshot(const struct version_key *node,
+                                                         uint64_t snapshot)
+{
+    const struct version *version = node->oldest;
+
+    if (node->newest->commit <= snapshot) return NULL;
+    while (version->commit <= snapshot) version = version->newer;
+    return version;
+}
+
 enum { VERSION_TALLIES = 8192 };
 
 struct versions {
@@ -43,8 +54,16 @@ struct versions {
     struct version_key *root;
     uint64_t random;
     struct version *oldest, *newest;
-    _Atomic uint64_t count, bytes;
-    _Atomic uint64_t oldest_commit; /* that has left one, while there are some */
+    _Atomic uint64_t count;          /* in memory and in runs */
+    _Atomic uint64_t bytes;          /* in memory */
+    _Atomic uint64_t oldest_commit;  /* pruning up to an earlier one frees nothing */
+    _Atomic uint64_t spilled_commit; /* the last one in any run so far */
+    struct version_run *runs;        /* the oldest (versions_run.h) */
+    pthread_mutex_t run_lock;        /* for reading them; taken after `lock` */
+    uint64_t pruned;                 /* the last commit of the runs that were freed */
+    int64_t bytes_until_sweep;       /* of all keys */
+    uint64_t peak_bytes;             /* seen by such sweeps since memory was last given back */
+    bool is_spilling;                /* the committer reads the store without its lock */
     _Atomic uint32_t tallies[VERSION_TALLIES]; /* keys in the tree, by their hashes */
 };
 
@@ -53,18 +72,23 @@ void sdb__versions_done(struct versions *v);
 
 /*
  * Remembers what a key had (NULL: nothing) before `commit`. An extent is detached from its id and
- * kept. May free versions of the key that no open snapshot reads, and takes snapshot_lock for that.
+ * kept. May free versions that no open snapshot reads, and takes snapshot_lock for that. May spill
+ * the rest; if that fails, they stay in memory. Under commit_lock.
  */
 SDB_MUST_USE sdb_status sdb__versions_add(struct sdb_db *db, uint32_t keyspace, struct bytes key,
                                           uint64_t commit, const struct btree_value *old);
 
+/* Moves the versions in memory to the file. A failure changes nothing. Under commit_lock. */
+SDB_MUST_USE sdb_status sdb__versions_spill(struct sdb_db *db);
+
 /* Drops the versions of commits <= limit: no snapshot is older. */
 void sdb__versions_prune(struct versions *v, uint64_t limit);
 
-/* The number of the newest commit that left a version of this key; 0 if none is kept. */
-uint64_t sdb__versions_newest(struct versions *v, uint32_t keyspace, struct bytes key);
-
-/* True when a commit newer than `since` left a version of a key >= lower and < *upper (or NULL). */
+/*
+ * True if a commit after `since`, which an open snapshot has, changed this key; and the same for
+ * any key >= lower and < *upper (or NULL). Also true if a spilled version cannot be read.
+ */
+bool sdb__versions_changed(struct versions *v, uint32_t keyspace, struct bytes key, uint64_t since);
 bool sdb__versions_touched(struct versions *v, uint32_t keyspace, struct bytes lower,
                            const struct bytes *upper, uint64_t since);
 

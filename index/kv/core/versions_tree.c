@@ -104,26 +104,13 @@ static bool may_have_changes(const struct version_key *subtree, const struct ver
     return subtree && subtree->max_commit > walk->snapshot;
 }
 
-/* Whether a node's key is greater than the position at which a walk starts. */
-static bool is_after_start(const struct version_key *node, const struct version_walk *walk)
-{
-    struct bytes key = version_key_bytes(node);
-    int order;
-
-    if (node->keyspace != walk->keyspace) return node->keyspace > walk->keyspace;
-    if (walk->side == START_AFTER_PREFIX && key.size > walk->start.size)
-        key.size = walk->start.size;
-    order = compare_keys(key, walk->start);
-    return order > 0 || (order == 0 && walk->side == START_BEFORE_KEY);
-}
-
 const struct version_key *sdb__version_tree_first(const struct version_key *root,
                                                   struct version_walk *walk)
 {
     const struct version_key *nearest = NULL;
 
     for (const struct version_key *node = root; may_have_changes(node, walk); walk->steps++) {
-        bool is_after = is_after_start(node, walk);
+        bool is_after = version_is_after_start(walk, node->keyspace, version_key_bytes(node));
 
         if (is_after != walk->backward) nearest = node;
         node = node->child[!is_after];

@@ -54,6 +54,31 @@ static inline struct bytes version_key_bytes(const struct version_key *node)
     return (struct bytes){node->key, node->key_size};
 }
 
+/* Whether a key is greater than the position at which a walk starts. */
+static inline bool version_is_after_start(const struct version_walk *walk, uint32_t keyspace,
+                                          struct bytes key)
+{
+    int order;
+
+    if (keyspace != walk->keyspace) return keyspace > walk->keyspace;
+    if (walk->side == START_AFTER_PREFIX && key.size > walk->start.size)
+        key.size = walk->start.size;
+    order = compare_keys(key, walk->start);
+    return order > 0 || (order == 0 && walk->side == START_BEFORE_KEY);
+}
+
+/* Whether a walk has not ended before this key. */
+static inline bool version_is_before_end(const struct version_walk *walk, uint32_t keyspace,
+                                         struct bytes key)
+{
+    const struct bytes prefix = walk->prefix;
+
+    if (keyspace != walk->keyspace || key.size < prefix.size ||
+        (prefix.size && memcmp(key.data, prefix.data, prefix.size) != 0))
+        return false;
+    return !walk->end || (compare_keys(key, *walk->end) < 0) != walk->backward;
+}
+
 const struct version_key *sdb__version_tree_find(const struct version_key *root, uint32_t keyspace,
                                                  struct bytes key);
 /*

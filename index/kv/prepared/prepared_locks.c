@@ -79,13 +79,8 @@ static sdb_status check_can_commit(sdb_db *db, const struct write_set *writes)
 {
     struct write_set merged;
     sdb_status status = SDB_OK;
-    bool keep;
 
     TRY(sdb__commit_check_versions(db, writes));
-    if (atomic_load(&db->snapshot_count) > 1 && sdb__commit_may_leave_many(db, writes)) {
-        TRY(sdb__ready_versions(db, writes, NULL, &keep));
-        sdb__snapshot_publish(db, db->last_commit);
-    }
     if (!writes->merges) return SDB_OK;
     sdb__writes_init(&merged, db->allocator, false);
     if (writes->spill)

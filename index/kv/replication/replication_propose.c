@@ -115,16 +115,11 @@ static sdb_status check_size(const struct proposal *p)
 {
     sdb_db *db = p->r->db;
     const uint64_t bytes = p->writes->bytes + p->merged.bytes;
-    bool keep;
 
     if (bytes > p->r->options.commit_max_bytes)
         return FAIL(SDB_LIMIT, "a replicated commit can have at most %" PRIu64 " bytes, got %"
                     PRIu64 ": split the transaction", p->r->options.commit_max_bytes, bytes);
-    TRY(sdb__commit_check_versions(db, p->writes));
-    if (!sdb__commit_may_leave_many(db, p->writes)) return SDB_OK;
-    TRY(sdb__ready_versions(db, p->writes, merged_of(p), &keep));
-    sdb__snapshot_publish(db, db->last_commit);
-    return SDB_OK;
+    return sdb__commit_check_versions(db, p->writes);
 }
 
 static sdb_status emit_to_log(void *context, const struct entry_head *head, sdb_slice entry)

@@ -172,7 +172,7 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
                                                  op_upper(op), snapshot->commit)
                    ? sdb__keyspace_conflict(keyspace) : SDB_OK;
     if (snapshot && !op->superseded && !MUTANT(conflict_not_noticed) &&
-        sdb__versions_newest(&db->versions, op->keyspace, op->key) > snapshot->commit &&
+        sdb__versions_changed(&db->versions, op->keyspace, op->key, snapshot->commit) &&
         !keyspace_is_internal(keyspace)) /* a receipt replaces one of an earlier commit */
         return sdb__keyspace_conflict(keyspace);
     return SDB_OK;
@@ -364,17 +364,15 @@ struct outcome {
 
 static inline sdb_status check_versions(sdb_db *db, const struct write_set *w)
 {
-    uint64_t limit = db->options.version_bytes;
+    sdb_status status;
 
-    if (!w->spill && /* of that it is seen what it would leave */
-        atomic_load_explicit(&db->versions.bytes, memory_order_relaxed) + w->bytes > limit &&
-        atomic_load_explicit(&db->versions.count, memory_order_relaxed) &&
-        !sdb__prepared_is_finishing(db, w))
-        return FAIL(SDB_LIMIT,
-                    "old versions kept for open snapshots already use %" PRIu64 " of %" PRIu64
-                    " bytes: end long-running readers, or raise version_bytes",
-                    (uint64_t)atomic_load(&db->versions.bytes), limit);
-    return SDB_OK;
+    if (atomic_load_explicit(&db->versions.bytes, memory_order_relaxed) <=
+            db->options.version_bytes || sdb__prepared_is_finishing(db, w))
+        return SDB_OK;
+    status = sdb__versions_spill(db);
+    if (status == SDB_OK) return SDB_OK;
+    return sdb__status_add(SDB_LIMIT, "old versions cannot be spilled, and exceed version_bytes: "
+                           "free disk space, or end long-running readers");
 }
 
 /* Step 2: everything that may refuse. */
@@ -486,7 +484,7 @@ static sdb_status settle(sdb_db *db, uint64_t lsn, sdb_durability durability)
     return status == SDB_OK ? SDB_OK : sdb__db_kill(db, SDB_IO);
 }
 
-/* Waits for a running maintenance step if its snapshot could make this commit fail. */
+/* Waits for a running maintenance step if its snapshot would make this commit costly. */
 static bool pause_maintenance(sdb_db *db, const struct write_set *w)
 {
     if (!atomic_load_explicit(&db->maintenance.attachments, memory_order_relaxed) ||

@@ -26,9 +26,9 @@ SDB_MUST_USE sdb_status sdb__commit_validate(sdb_db *db, const struct write_set 
                                              const struct read_set *reads,
                                              const struct snapshot *snapshot);
 
-/* SDB_LIMIT if old versions already use all of version_bytes. */
+/* SDB_LIMIT if old versions use all of version_bytes, and cannot be spilled. */
 SDB_MUST_USE sdb_status sdb__commit_check_versions(sdb_db *db, const struct write_set *w);
-/* True if the write set needs sdb__ready_versions: it may leave more versions than fit. */
+/* True if the write set needs sdb__ready_versions: it may leave very many versions. */
 bool sdb__commit_may_leave_many(const sdb_db *db, const struct write_set *w);
 
 /* Waits for the disk as `durability` asks, and starts background work. Nothing is locked. */

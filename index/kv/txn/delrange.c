@@ -5,25 +5,21 @@
  * Idea: while nobody reads old data, a range is cut out of its tree without being looked at
  * (btree_cut.c), and its pages are freed later, a few hundred at a time, like those of a dropped
  * keyspace (keyspace.c). If a snapshot is open it needs the keys: then they are deleted one by one
- * and leave versions, after it was seen, before anything was written, that these have room.
+ * and leave versions.
  * A spilled transaction (spill.h), and one of very many operations, is treated likewise: without
- * readers it leaves no versions, which may be more than there is memory for, and with them it is
- * seen first that they have room.
+ * readers it leaves no versions. With them, its size is estimated first, to reserve cache frames.
  * Invariants: I1 whether such a commit leaves versions is decided before it is logged, and
  *   no snapshot opens from then until it is visible, unless it leaves them.
- * Costs: a few descents; with open snapshots a descent and a version a key, at most version_bytes
- *   of them, and before that a scan of the range, or a descent a key.
+ * Costs: a few descents; with open snapshots a descent and a version a key, and before that a
+ *   scan of the range, or a descent a key.
  * Not here: how a transaction sees its own deleted ranges (writeset.c, cursor.c).
  */
-#include <inttypes.h>
-
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/edit_stamp.h"
 #include "index/kv/core/database.h"
 #include "index/kv/lsm/lsm.h"
 #include "index/kv/core/range.h"
-#include "index/kv/core/two_phase.h"
 #include "index/kv/read/scan.h"
 #include "index/kv/txn/txn.h"
 
@@ -189,8 +185,8 @@ static sdb_status add_set_cost(sdb_db *db, const struct write_set *w, uint64_t l
 sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
                                const struct write_set *merged, bool *out_keep)
 {
-    uint64_t cost = atomic_load_explicit(&db->versions.bytes, memory_order_relaxed);
-    uint64_t limit = sdb__prepared_is_finishing(db, w) ? UINT64_MAX : db->options.version_bytes;
+    const uint64_t limit = db->options.version_bytes; /* where the estimate stops */
+    uint64_t cost = 0;
     sdb_status status = SDB_OK;
 
     /* Few enough to be quiet, whatever their number: versions of all that ranges hold cost more. */
@@ -198,12 +194,6 @@ sdb_status sdb__ready_versions(sdb_db *db, const struct write_set *w,
     if (*out_keep) status = add_set_cost(db, w, limit, &cost);
     if (*out_keep && status == SDB_OK && merged)
         status = add_set_cost(db, merged, limit, &cost);
-    if (status == SDB_OK && *out_keep && cost > limit)
-        status = FAIL(SDB_LIMIT,
-                      "the %s too much data to keep its old versions for open snapshots in %" PRIu64
-                      " bytes: end long-running readers, delete or change less at once, or raise "
-                      "version_bytes",
-                      w->range_ops ? "deleted ranges contain" : "transaction changes", limit);
     if (status == SDB_OK && *out_keep) /* leaves that lose keys, and what is above them */
         status = sdb__pager_reserve(db->pager,
                                     2 * cost / sdb__pager_page_size(db->pager) + RESERVE_RANGE);

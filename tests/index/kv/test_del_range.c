@@ -154,8 +154,9 @@ START_TEST(an_older_snapshot_still_sees_the_range)
 }
 END_TEST
 
-START_TEST(a_range_too_large_for_the_versions_is_refused_whole)
+START_TEST(a_range_too_large_for_memory_spills_its_versions)
 {
+    uint64_t count;
     sdb_stats stats = {.size = sizeof stats};
     sdb_txn *older;
     struct stage s;
@@ -167,12 +168,12 @@ START_TEST(a_range_too_large_for_the_versions_is_refused_whole)
     s.db = kv_open(s.io, &s.options);
     s.space = kv_keyspace(s.db, "space");
     OK(sdb_txn_begin(s.db, SDB_TXN_READ, &older));
-    SAYS(sdb_del_range(NULL, s.space, NULL), SDB_LIMIT, "raise version_bytes");
-    expect_now(&s, 5000, 0, 0);
-    OK(sdb_stat(s.db, &stats));
-    ck_assert_uint_eq(stats.version_bytes, 0);
-    OK(sdb_txn_commit(older));
     OK(sdb_del_range(NULL, s.space, NULL));
+    OK(sdb_count(older, s.space, NULL, &count));
+    ck_assert_uint_eq(count, 5000);
+    OK(sdb_stat(s.db, &stats));
+    ck_assert_uint_le(stats.version_bytes, 500 * KIB);
+    OK(sdb_txn_commit(older));
     expect_now(&s, 0, 0, 0);
     end_stage(&s);
 }
@@ -397,7 +398,7 @@ int main(void)
         tcase_add_test(cases, a_large_range_goes_at_once_and_leaves_no_page);
     tcase_add_test(cases, an_older_snapshot_still_sees_the_range);
     if (!suite_is_quick_tsan())
-        tcase_add_test(cases, a_range_too_large_for_the_versions_is_refused_whole);
+        tcase_add_test(cases, a_range_too_large_for_memory_spills_its_versions);
     tcase_add_test(cases, own_ranges_hide_what_is_older_and_nothing_newer);
     tcase_add_test(cases, a_batch_keeps_its_order);
     tcase_add_test(cases, a_range_conflicts_with_what_was_changed_in_it);

@@ -202,13 +202,12 @@ START_TEST(old_versions_stay_within_their_limit)
     reader = begin(SDB_TXN_READ);
     for (; status == SDB_OK && done < 1000; done++)
         status = sdb_put(NULL, keyspace, (sdb_slice){&done, sizeof done}, (sdb_slice){value, 900});
-    SAYS(status, SDB_LIMIT, "version_bytes");
-    ck_assert_uint_gt(done, 30);
+    OK(status);
     OK(sdb_stat(db, &stats));
     ck_assert_uint_le(stats.version_bytes, 66 * KIB);
     writer = begin(SDB_TXN_WRITE);
     put(writer, "j", "x");
-    (void)!sdb_txn_commit(writer);
+    OK(sdb_txn_commit(writer));
     sdb_txn_abort(reader);
     kv_put_text(keyspace, "k", "goes on");
 }

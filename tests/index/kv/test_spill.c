@@ -292,7 +292,7 @@ START_TEST(snapshots_see_what_a_spilled_commit_replaces)
 }
 END_TEST
 
-START_TEST(versions_that_do_not_fit_refuse_the_commit)
+START_TEST(versions_that_do_not_fit_are_spilled)
 {
     sdb_txn *reader, *txn;
     uint64_t before, sum;
@@ -308,14 +308,10 @@ START_TEST(versions_that_do_not_fit_refuse_the_commit)
     reader = kv_begin(db, SDB_TXN_READ);
     txn = kv_begin(db, SDB_TXN_WRITE);
     OK(run_script(txn, keyspace, 2));
-    SAYS(sdb_txn_commit(txn), SDB_LIMIT, "the transaction changes too much data to keep");
-    ck_assert_uint_eq(sum_of(db, keyspace), before);
+    OK(sdb_txn_commit(txn));
     OK(look(reader, keyspace, &sum));
     ck_assert_uint_eq(sum, before);
     sdb_txn_abort(reader);
-    txn = kv_begin(db, SDB_TXN_WRITE);
-    OK(run_script(txn, keyspace, 2));
-    OK(sdb_txn_commit(txn));
     ck_assert_uint_ne(sum_of(db, keyspace), before);
 }
 END_TEST
@@ -335,11 +331,10 @@ START_TEST(a_commit_of_many_small_changes_leaves_no_more_than_may)
     reader = kv_begin(db, SDB_TXN_READ);
     txn = kv_begin(db, SDB_TXN_BATCH);
     for (int i = 0; i < 1000; i++) OK(sdb_del(txn, keyspace, (sdb_slice){&i, sizeof i}));
-    SAYS(sdb_txn_commit(txn), SDB_LIMIT, "the transaction changes too much data to keep");
-    sdb_txn_abort(reader);
-    txn = kv_begin(db, SDB_TXN_BATCH);
-    for (int i = 0; i < 1000; i++) OK(sdb_del(txn, keyspace, (sdb_slice){&i, sizeof i}));
     OK(sdb_txn_commit(txn));
+    ck_assert_uint_le(kv_stats(db).version_bytes, 64 * KIB);
+    ck_assert_uint_eq(kv_stats(db).version_entries, 1000);
+    sdb_txn_abort(reader);
 }
 END_TEST
 
@@ -666,7 +661,7 @@ int main(void)
     tcase_add_test(cases, what_is_taken_back_gives_its_space_back);
     tcase_add_test(cases, a_crash_leaves_nothing_of_what_was_not_committed);
     tcase_add_test(cases, snapshots_see_what_a_spilled_commit_replaces);
-    tcase_add_test(cases, versions_that_do_not_fit_refuse_the_commit);
+    tcase_add_test(cases, versions_that_do_not_fit_are_spilled);
     tcase_add_test(cases, a_commit_of_many_small_changes_leaves_no_more_than_may);
     tcase_add_test(cases, merges_that_were_replaced_are_not_tried);
     tcase_add_test(cases, a_spilled_transaction_conflicts_like_others);

@@ -331,8 +331,9 @@ START_TEST(a_follower_keeps_snapshots_and_feeds_changes)
 }
 END_TEST
 
-START_TEST(an_apply_waits_for_readers_that_need_too_much)
+START_TEST(an_apply_spills_what_readers_need)
 {
+    uint64_t count;
     struct member *m = g.follower;
     sdb_txn *txn = kv_begin(g.leader->db, SDB_TXN_BATCH);
 
@@ -342,10 +343,10 @@ START_TEST(an_apply_waits_for_readers_that_need_too_much)
     m->db->options.version_bytes = 100000;
     txn = kv_begin(m->db, SDB_TXN_READ);
     OK(sdb_del_range(NULL, data, NULL));
-    IS(sdb_replication_apply(m->replication, (sdb_position){1, g.last_index},
-                             g.log[g.last_index].bytes), SDB_LIMIT);
-    sdb_txn_abort(txn);
     member_apply(m);
+    OK(sdb_count(txn, kv_keyspace(m->db, sdb_keyspace_name(data)), NULL, &count));
+    ck_assert_uint_eq(count, 6000);
+    sdb_txn_abort(txn);
     ck_assert_uint_eq(content_digest(m->db), content_digest(g.leader->db));
 }
 END_TEST
@@ -428,7 +429,7 @@ int main(void)
     tcase_add_test(commits, a_members_file_is_protected);
     tcase_add_test(commits, a_primary_ships_what_it_has_committed);
     tcase_add_test(commits, a_follower_keeps_snapshots_and_feeds_changes);
-    tcase_add_test(commits, an_apply_waits_for_readers_that_need_too_much);
+    tcase_add_test(commits, an_apply_spills_what_readers_need);
     tcase_add_test(commits, metadata_rides_in_the_commit_of_sql);
     tcase_add_test(commits, a_rolled_back_schema_is_not_taken_for_the_new_leaders);
     tcase_add_test(commits, a_new_leader_drops_the_keyspace_of_an_unfinished_table);

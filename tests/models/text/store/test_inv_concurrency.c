@@ -205,7 +205,7 @@ START_TEST(an_older_transaction_reads_a_dropped_index)
 }
 END_TEST
 
-START_TEST(steps_pause_before_old_versions_fail_a_commit)
+START_TEST(steps_go_on_beside_an_old_reader)
 {
     sdb_txn *reader;
 
@@ -213,7 +213,7 @@ START_TEST(steps_pause_before_old_versions_fail_a_commit)
     reopen_with(SDB_OPEN_NO_THREADS);
     start_long_merge();
     reader = kv_begin(db, SDB_TXN_READ);
-    SAYS(sdb__model_maintain(text.keyspace, 0), SDB_LIMIT, "postponed");
+    OK(sdb__model_maintain(text.keyspace, 0));
     commit_and_note(500, 1, 5);
     sdb_txn_abort(reader);
     OK(sdb__model_maintain(text.keyspace, 0));
@@ -443,7 +443,7 @@ static void begin_long_step(void)
     while (!step_has_begun) sdb__clock_sleep_ns(100000);
 }
 
-/* With the step's snapshot open, the range's old versions would exceed version_bytes. */
+/* With the step's snapshot open, the range's old versions would have to be spilled. */
 START_TEST(a_large_delete_and_close_wait_for_the_running_step)
 {
     static const uint8_t value[900];
@@ -456,6 +456,7 @@ START_TEST(a_large_delete_and_close_wait_for_the_running_step)
         OK(sdb_put(NULL, bulk, (sdb_slice){&i, sizeof i}, (sdb_slice){value, sizeof value}));
     begin_long_step();
     OK(sdb_del_range(NULL, bulk, NULL));
+    ck_assert_uint_eq(kv_stats(db).spilled_bytes, 0);
     begin_long_step();
     reopen_with(0);
 }
@@ -494,7 +495,7 @@ int main(void)
     tcase_add_loop_test(alone, a_keyspace_lock_stops_writers_and_steps_but_ignores_earlier_steps,
                         0, 2);
     tcase_add_test(alone, an_older_transaction_reads_a_dropped_index);
-    tcase_add_test(alone, steps_pause_before_old_versions_fail_a_commit);
+    tcase_add_test(alone, steps_go_on_beside_an_old_reader);
     tcase_add_test(alone, commits_bound_the_backlog_without_the_thread);
     tcase_add_test(alone, a_transaction_merges_its_own_deltas);
     tcase_add_test(alone, a_reader_survives_later_writes_of_its_transaction);
