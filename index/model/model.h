@@ -144,6 +144,10 @@ SDB_MUST_USE sdb_status sdb__model_schedule(struct model *model, sdb_txn *txn,
  * nothing if no model has been opened in the keyspace.
  */
 SDB_MUST_USE sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps);
+/* Commits other work as a step, in a transaction of its own. A dropped model skips it. */
+typedef sdb_status (*model_work_fn)(struct model *model, sdb_txn *txn, void *context);
+SDB_MUST_USE sdb_status sdb__model_run_as_step(struct model *model, model_work_fn work,
+                                               void *context);
 
 /* ---- writing ------------------------------------------------------------------------------ */
 

@@ -32,7 +32,7 @@ enum {
     LOST_STEPS_MAX = 100
 };
 
-static sdb_status step_locked(struct model *model, enum model_backlog *out_backlog)
+static sdb_status step_locked(struct model *model, model_work_fn work, void *context)
 {
     sdb_db *db = model->db;
     sdb_status status;
@@ -40,7 +40,6 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
     bool has_written;
     sdb_txn *txn;
 
-    *out_backlog = MODEL_IDLE;
     if (!model->type->step || sdb__model_is_dropped(model)) return SDB_OK;
     if (db_is_follower(db)) return sdb__replication_refuse(db);
     if (atomic_load(&db->versions.bytes) > db->options.version_bytes / VERSION_SHARE)
@@ -52,7 +51,7 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
     sdb_txn_set_durability(txn, SDB_DURABILITY_NONE);
     if (db->guest) txn->remote.step = model->keyspace->tree.id;
     tracking = sdb__model_untracked_begin(txn);
-    status = model->type->step(model, txn, out_backlog);
+    status = work(model, txn, context);
     sdb__model_untracked_end(txn, tracking);
     if (status != SDB_OK) {
         sdb_txn_abort(txn);
@@ -64,26 +63,44 @@ static sdb_status step_locked(struct model *model, enum model_backlog *out_backl
     return status;
 }
 
-static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
+static sdb_status try_as_step(struct model *model, model_work_fn work, void *context)
 {
     struct maintenance *m = &model->db->maintenance;
     sdb_status status;
 
     sdb__maintenance_lock(m);
     atomic_store_explicit(&m->step_thread, thread_self(), memory_order_relaxed);
-    status = step_locked(model, out_backlog);
+    status = step_locked(model, work, context);
     atomic_store_explicit(&m->step_thread, 0, memory_order_relaxed);
     sdb__maintenance_unlock(m);
     return status;
 }
 
-static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)
+sdb_status sdb__model_run_as_step(struct model *model, model_work_fn work, void *context)
 {
-    sdb_status status = run_step(model, out_backlog);
+    sdb_status status = try_as_step(model, work, context);
 
     for (unsigned i = 0; status == SDB_CONFLICT && model->db->guest && i < LOST_STEPS_MAX; i++)
-        status = run_step(model, out_backlog);
+        status = try_as_step(model, work, context);
     return status;
+}
+
+static sdb_status call_own_step(struct model *model, sdb_txn *txn, void *out_backlog)
+{
+    *(enum model_backlog *)out_backlog = MODEL_IDLE;
+    return model->type->step(model, txn, out_backlog);
+}
+
+static sdb_status run_step(struct model *model, enum model_backlog *out_backlog)
+{
+    *out_backlog = MODEL_IDLE;
+    return try_as_step(model, call_own_step, out_backlog);
+}
+
+static sdb_status run_requested_step(struct model *model, enum model_backlog *out_backlog)
+{
+    *out_backlog = MODEL_IDLE;
+    return sdb__model_run_as_step(model, call_own_step, out_backlog);
 }
 
 sdb_status sdb__model_maintain(sdb_keyspace *keyspace, unsigned max_steps)

@@ -347,7 +347,7 @@ static void end(struct sdb_sql *sql)
 {
     memset(sql->txns, 0, sizeof sql->txns);
     sql->last_changer = NULL;
-    sql->defer_references = false;
+    sql->defer_references = sql->is_explicit = false;
     free_marks(sql, NULL);
     sdb__references_forget(sql, true);
 }
@@ -423,6 +423,7 @@ static sdb_status begin(struct sdb_sql *sql, bool serializable, bool by_savepoin
     status = sdb__txns_begin(sql, sdb__session_writing(sql), sql->txns);
     if (status != SDB_OK) sql->serializable = false;
     sql->txn_by_savepoint = by_savepoint;
+    sql->is_explicit = status == SDB_OK;
     return status;
 }
 

@@ -5,17 +5,41 @@
  * One more than the highest that is there; of an AUTOINCREMENT table, than the highest that ever
  * was. That stands in a table like others, sqlite_sequence(name, seq), which is made with the first
  * one that needs it: programs read it, and scripts that restore a database write it.
+ *
+ * Where writers may be concurrent, they raise a table's row with a merge, which does not conflict.
+ * If there is none yet, they all create it in the table's *slot*, a rowid that follows from its id.
+ * Other writers put the row, and append a new one as SQLite does. Each kind guards the place where
+ * the other would create it, so a table never gets two rows.
  */
 #include <string.h>
 
 #include "engine/base/clock.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/above.h"
+#include "index/model/model.h"
 #include "engine/value/record.h"
+#include "sql-lite-frontend/schema/connection.h"
 #include "sql-lite-frontend/schema/rowkey.h"
 #include "sql-lite-frontend/dml/writer.h"
 
 /* ---- sqlite_sequence ---------------------------------------------------------------------- */
+
+#define SEQUENCE_SLOTS (INT64_C(1) << 48) /* the first; they end before twice that */
+
+static int64_t sequence_slot(const struct writer *w)
+{
+    return SEQUENCE_SLOTS + ((int64_t)w->table->id << 8);
+}
+
+/* A put is faster. A statement that meets an unexpected writer is retried. */
+static bool expects_other_writers(const struct writer *w)
+{
+    const struct sdb_sql *sql = w->eval.run->sql;
+
+    if (sql->locking.is_used || w->table->database == DATABASE_TEMP) return false;
+    return sql->is_explicit || sdb__db_count_sql(sql->databases[w->table->database].db, 0) > 1;
+}
 
 /* A row of it; false: it is damaged, or for another table. */
 static bool is_of(const struct writer *w, sdb_slice record, struct value *out_number)
@@ -31,38 +55,69 @@ static bool is_of(const struct writer *w, sdb_slice record, struct value *out_nu
            memcmp(found.data, name, found.size) == 0;
 }
 
-/* Has last_number be the highest one that the table ever had. */
-static sdb_status read_sequence(struct writer *w)
+/* Finds the table's row. SDB_END: it has none, and sequence_row is the last that is no slot. */
+static sdb_status find_sequence_row(struct writer *w)
 {
+    bool is_slot_taken = false;
     sdb_slice key, record;
     struct value number;
     sdb_cursor *cursor;
     sdb_status status;
 
+    w->sequence_row = 0;
+    w->sequence = -1;
+    TRY(sdb_cursor_open(writer_txn(w), w->sequences->keyspace, NULL, &cursor));
+    while ((status = sdb_cursor_next(cursor, &key, &record)) == SDB_OK) {
+        int64_t row;
+
+        if (key.size != ROW_NUMBER_SIZE) continue;
+        row = get_row_number(key.data);
+        if (is_of(w, record, &number)) {
+            w->sequence_row = row;
+            w->sequence = sdb__value_integer(&number);
+            w->merges_sequence &= number.type == VALUE_INT;
+            break;
+        }
+        is_slot_taken |= row == sequence_slot(w);
+        if (row / SEQUENCE_SLOTS != 1 || row - 1 == w->sequence_row) w->sequence_row = row;
+    }
+    sdb_cursor_close(cursor);
+    if (status == SDB_END && (is_slot_taken || w->sequence_row >= SEQUENCE_SLOTS))
+        w->merges_sequence = false;
+    return status;
+}
+
+static sdb_status place_sequence_row(struct writer *w)
+{
+    uint8_t first[ROW_NUMBER_SIZE], last[ROW_NUMBER_SIZE];
+
+    if (w->sequence_row == INT64_MAX)
+        return FAIL(SDB_FULL, "database or disk is full; sqlite_sequence has no rowid left for "
+                    "table \"%s\"", w->table->name);
+    put_row_number(first, w->merges_sequence ? w->sequence_row + 1 : sequence_slot(w));
+    put_row_number(last, w->merges_sequence ? SEQUENCE_SLOTS : sequence_slot(w));
+    w->sequence_row = w->merges_sequence ? sequence_slot(w) : w->sequence_row + 1;
+    if (MUTANT(sequence_row_unguarded)) return SDB_OK;
+    return sdb__model_guard(writer_txn(w), w->sequences->keyspace, (sdb_slice){first, sizeof first},
+                            (sdb_slice){last, sizeof last});
+}
+
+/* Has last_number be the highest one that the table ever had. */
+static sdb_status read_sequence(struct writer *w)
+{
+    sdb_status status;
+    unsigned tracking;
+
     if (!w->sequences || w->sequences->is_view)
         return FAIL(SDB_CORRUPT,
                     "table sqlite_sequence is missing; AUTOINCREMENT table \"%s\" requires it",
                     w->table->name);
-    w->sequence_row = 1;
-    w->sequence = -1;
-    TRY(sdb_cursor_open(writer_txn(w), w->sequences->keyspace, NULL, &cursor));
-    while ((status = sdb_cursor_next(cursor, &key, &record)) == SDB_OK) {
-        if (key.size != ROW_NUMBER_SIZE) continue;
-        w->sequence_row = get_row_number(key.data);
-        if (is_of(w, record, &number)) {
-            w->sequence = sdb__value_integer(&number);
-            if (w->sequence > w->last_number) w->last_number = w->sequence;
-            break;
-        }
-        if (w->sequence_row == INT64_MAX) {
-            status = FAIL(SDB_FULL, "database or disk is full; sqlite_sequence has no rowid left "
-                          "for table \"%s\"", w->table->name);
-            break;
-        }
-        w->sequence_row++; /* behind all others, if there is none */
-    }
-    sdb_cursor_close(cursor);
-    return status == SDB_END ? SDB_OK : status;
+    w->merges_sequence = expects_other_writers(w);
+    tracking = sdb__model_untracked_begin(writer_txn(w));
+    status = find_sequence_row(w);
+    sdb__model_untracked_end(writer_txn(w), tracking);
+    if (status == SDB_OK && w->sequence > w->last_number) w->last_number = w->sequence;
+    return status == SDB_END ? place_sequence_row(w) : status;
 }
 
 /* Remembers a higher one; behind read_sequence. */
@@ -70,13 +125,17 @@ static sdb_status write_sequence(struct writer *w, int64_t number)
 {
     const char *name = w->table->name;
     const struct value row[] = {value_text(name, strlen(name)), value_int(number)};
+    const uint8_t must_exist = w->sequence_row != sequence_slot(w);
     uint8_t key[ROW_NUMBER_SIZE];
 
     put_row_number(key, w->sequence_row);
     w->record.size = 0;
+    if (w->merges_sequence)
+        TRY(sdb__buffer_append(w->eval.run->allocator, &w->record, &must_exist, 1));
     TRY(sdb__record_put(w->eval.run->allocator, &w->record, row, 2));
-    return sdb_put(writer_txn(w), w->sequences->keyspace, (sdb_slice){key, sizeof key},
-                   (sdb_slice){w->record.data, w->record.size});
+    return (w->merges_sequence ? sdb__sequence_raise : sdb_put)(
+        writer_txn(w), w->sequences->keyspace, (sdb_slice){key, sizeof key},
+        (sdb_slice){w->record.data, w->record.size});
 }
 
 /* ---- numbers ------------------------------------------------------------------------------ */

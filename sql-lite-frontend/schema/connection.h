@@ -87,6 +87,7 @@ struct sdb_sql {
     unsigned temporaries;      /* definitions since the temporary database was made */
     unsigned attached;         /* raised when a database comes or goes: then it is read anew */
     bool serializable;         /* BEGIN has said so of the transaction */
+    bool is_explicit;          /* it is not the transaction of a single statement */
     bool txn_by_savepoint;     /* no: SAVEPOINT did, and releasing it commits */
     struct mark *marks;        /* the last first */
     struct loose *loose;

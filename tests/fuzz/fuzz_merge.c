@@ -43,7 +43,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     status = sdb__merge_evaluate(&db, data[1] == 255 ? NULL : &base,
                                  (struct bytes){value.data, value.size}, &once);
     if (sdb__merge_judge(&db, number, operand) != SDB_OK) must(status == SDB_INVALID);
-    must(status == SDB_OK || status == SDB_INVALID || status == SDB_LIMIT);
+    must(status == SDB_OK || status == SDB_INVALID || status == SDB_LIMIT ||
+         (number == MERGE_SEQUENCE && status == SDB_CONFLICT));
     if (status == SDB_OK) {
         made = (struct bytes){once.data, once.size};
         status = sdb__merge_evaluate(&db, &made, (struct bytes){value.data, value.size}, &twice);

@@ -6,12 +6,16 @@
  * stores the names up to the highest that it used, unless they are known to be stored. Each entry
  * has a suffix unique to its commit, so two transactions that introduce a name do not conflict.
  *
- * Processes that share the database would give the same number to different names. There, commits
- * that store names do conflict, and a process that finds names of another reloads the dictionary.
+ * Processes that share the database would give the same number to different names. There, a new
+ * name is committed at once as a maintenance step, and a process that finds names of another
+ * reloads the dictionary. If a step is not possible, as in a graph that is not committed yet, the
+ * name waits for its commit. All suffixes are 0 then, so two uses of one number conflict.
  */
 #include <sdb/table.h>
 
+#include "engine/base/mutant.h"
 #include "index/graph/store/graph_store.h"
+#include "index/kv/core/replicating.h"
 
 enum { PAGE_NAMES = 1024, PAGES = GRAPH_NAMES_MAX / PAGE_NAMES };
 
@@ -146,15 +150,91 @@ static void track_new_names(const struct graph *graph)
     sdb__model_track(graph->txn, graph->keyspace, key_slice(&first), key_slice(&last));
 }
 
-uint32_t sdb__graph_find_name(struct graph *graph, const char *text, size_t size)
+static uint32_t look_up_name(const struct graph *graph, sdb_slice text)
 {
     const struct name *name;
 
     (void)pthread_mutex_lock(&graph->model->lock);
-    name = sdb_table_get(graph->shared->names->by_text, (sdb_slice){text, size});
+    name = sdb_table_get(graph->shared->names->by_text, text);
     (void)pthread_mutex_unlock(&graph->model->lock);
-    if (!name) track_new_names(graph);
     return name ? name->number : 0;
+}
+
+uint32_t sdb__graph_find_name(struct graph *graph, const char *text, size_t size)
+{
+    const uint32_t number = look_up_name(graph, (sdb_slice){text, size});
+
+    if (!number) track_new_names(graph);
+    return number;
+}
+
+/* Appends a stored name, unless this copy has given its number away. SDB_END if it has. */
+static sdb_status adopt_name(const struct graph *graph, uint32_t number, sdb_slice text)
+{
+    struct graph_names *names = graph->shared->names;
+    sdb_status status;
+
+    (void)pthread_mutex_lock(&graph->model->lock);
+    if (number <= names->committed) status = SDB_OK;
+    else if (number != names->count + 1) status = SDB_END;
+    else if ((status = append_name(names, text)) == SDB_OK) names->committed = number;
+    (void)pthread_mutex_unlock(&graph->model->lock);
+    return status;
+}
+
+struct new_name {
+    const struct graph *graph;
+    sdb_slice text;
+    uint32_t number; /* under which the step has stored it, or 0 */
+};
+
+/* Adopts the names that others have stored, and stores the new one after them. */
+static sdb_status store_new_name(struct model *model, sdb_txn *txn, void *context)
+{
+    struct new_name *name = context;
+    struct short_key key;
+    uint32_t number;
+
+    name->number = 0;
+    TRY(sdb__graph_read_header(txn, model->keyspace));
+    for (number = name->graph->shared->names->committed + 1;; number++) {
+        sdb_slice stored_key, text;
+        sdb_cursor *cursor;
+        sdb_status status;
+        bool is_free;
+
+        key_init(&key, PREFIX_NAME);
+        key_add_number(&key, number);
+        TRY(sdb_cursor_open(txn, model->keyspace, &(sdb_range){.prefix = key_slice(&key)},
+                            &cursor));
+        status = sdb_cursor_first(cursor, &stored_key, &text);
+        is_free = status == SDB_END || MUTANT(graph_name_overwritten);
+        if (!is_free && status == SDB_OK) status = adopt_name(name->graph, number, text);
+        sdb_cursor_close(cursor);
+        if (is_free) break;
+        TRY(status);
+    }
+    if (number > GRAPH_NAMES_MAX || look_up_name(name->graph, name->text)) return SDB_OK;
+    name->number = number;
+    key_add_number(&key, 0);
+    return sdb_put(txn, model->keyspace, key_slice(&key), name->text);
+}
+
+static sdb_status commit_new_name(struct graph *graph, sdb_slice text)
+{
+    const struct graph_names *names = graph->shared->names;
+    struct new_name name = {graph, text, 0};
+    struct model *model = graph->model;
+    bool has_unstored;
+
+    (void)pthread_mutex_lock(&model->lock);
+    has_unstored = names->count != names->committed;
+    (void)pthread_mutex_unlock(&model->lock);
+    if (has_unstored || text.size > GRAPH_NAME_BYTES_MAX || db_is_replicated(model->db))
+        return SDB_END;
+    TRY(sdb__model_may_write(model, graph->txn));
+    TRY(sdb__model_run_as_step(model, store_new_name, &name));
+    return name.number ? adopt_name(graph, name.number, text) : SDB_OK;
 }
 
 sdb_status sdb__graph_add_name(struct graph *graph, const char *text, size_t size,
@@ -164,6 +244,9 @@ sdb_status sdb__graph_add_name(struct graph *graph, const char *text, size_t siz
     const struct name *name;
     sdb_status status = SDB_OK;
 
+    *out_name = look_up_name(graph, (sdb_slice){text, size});
+    if (*out_name) return SDB_OK;
+    if (sdb__model_is_shared(graph->model)) ASIDE(commit_new_name(graph, (sdb_slice){text, size}));
     (void)pthread_mutex_lock(&graph->model->lock);
     name = sdb_table_get(names->by_text, (sdb_slice){text, size});
     if (!name) status = append_name(names, (sdb_slice){text, size});
@@ -193,9 +276,10 @@ sdb_status sdb__graph_use_name(struct graph *graph, uint32_t name)
 sdb_status sdb__graph_names_store(struct graph *graph)
 {
     const uint32_t committed = graph->shared->names->committed;
+    const bool is_shared = sdb__model_is_shared(graph->model);
     struct short_key key, last;
 
-    if (committed < graph->highest_name && sdb__model_is_shared(graph->model)) {
+    if (committed < graph->highest_name && is_shared) {
         key_init(&key, PREFIX_NAME);
         key_init(&last, PREFIX_NAME + 1);
         TRY(sdb__model_guard(graph->txn, graph->keyspace, key_slice(&key), key_slice(&last)));
@@ -203,7 +287,7 @@ sdb_status sdb__graph_names_store(struct graph *graph)
     for (uint32_t name = committed + 1; name <= graph->highest_name; name++) {
         key_init(&key, PREFIX_NAME);
         key_add_number(&key, name);
-        key_add_number(&key, sdb__model_next_id(graph->model));
+        key_add_number(&key, is_shared ? 0 : sdb__model_next_id(graph->model));
         TRY(sdb_put(graph->txn, graph->keyspace, key_slice(&key), sdb__graph_name(graph, name)));
     }
     return SDB_OK;

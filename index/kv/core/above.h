@@ -129,6 +129,9 @@ unsigned sdb__cursor_skip(sdb_cursor *cursor, unsigned most, sdb_slice *out_key)
  * theirs. So transactions that add rows at the same time do not meet.
  */
 int64_t sdb__number_next(sdb_txn *txn, sdb_keyspace *keyspace, int64_t highest);
+/* Merges with MERGE_SEQUENCE (ops.h), in place of the transaction's last, lower operand. */
+SDB_MUST_USE sdb_status sdb__sequence_raise(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                                            sdb_slice operand);
 
 /*
  * Has a transaction that may write have a keyspace to itself, until it ends: commits of others that

@@ -13,8 +13,10 @@
 #include <sdb/kv.h>
 
 #include "engine/base/bytes.h"
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "engine/cluster/crdt/crdt_operator.h"
+#include "engine/value/record.h"
 #include "index/kv/core/merge.h"
 
 struct sdb_merge_result {
@@ -129,6 +131,38 @@ static sdb_status merge_crdt(const sdb_slice *base, sdb_slice operand, sdb_merge
     return status;
 }
 
+/* ---- AUTOINCREMENT ------------------------------------------------------------------------ */
+
+struct sequence_row {
+    struct value name, number;
+};
+
+static bool parse_sequence_row(const uint8_t *record, size_t size, struct sequence_row *out)
+{
+    static const struct value missing[2];
+    static const uint16_t wanted[] = {0, 1};
+
+    return sdb__record_get(record, size, wanted, 2, missing,
+                           (struct value *const[]){&out->name, &out->number}) &&
+           out->name.type == VALUE_TEXT && out->number.type == VALUE_INT;
+}
+
+static sdb_status raise_sequence(const struct bytes *base, struct bytes operand,
+                                 sdb_merge_result *result)
+{
+    struct sequence_row ours, stored;
+
+    if (!operand.size || !parse_sequence_row(operand.data + 1, operand.size - 1, &ours))
+        return FAIL(SDB_INVALID, "the operand is not a row of sqlite_sequence");
+    if (base ? !parse_sequence_row(base->data, base->size, &stored) ||
+                   compare_bytes(ours.name.data, ours.name.size, stored.name.data, stored.name.size)
+             : operand.data[0])
+        return FAIL(SDB_CONFLICT, "another transaction has edited sqlite_sequence: retry this one");
+    if (base && stored.number.i >= ours.number.i && !MUTANT(sequence_lowered))
+        return sdb_merge_emit(result, base->data, base->size);
+    return sdb_merge_emit(result, operand.data + 1, operand.size - 1);
+}
+
 /* ---- all of them -------------------------------------------------------------------------- */
 
 static const sdb_merge_operator *find_own(const sdb_options *options, unsigned number)
@@ -166,7 +200,7 @@ sdb_status sdb__merge_judge(const sdb_db *db, unsigned number, struct bytes oper
     if (number >= SDB_MERGE_ADD && number <= SDB_MERGE_UNION) return SDB_OK;
     if (number == SDB_MERGE_CRDT)
         return sdb__crdt_check_operand(db->allocator, (sdb_slice){operand.data, operand.size});
-    if (find_own(&db->options, number)) return SDB_OK;
+    if (number == MERGE_SEQUENCE || find_own(&db->options, number)) return SDB_OK;
     return FAIL(
         SDB_INVALID,
         "there is no merge operator %u: list it in merge_operators when opening the database",
@@ -193,6 +227,7 @@ sdb_status sdb__merge_evaluate(const sdb_db *db, const struct bytes *base, struc
     case SDB_MERGE_MAX: return choose(base, operand, 1, &result);
     case SDB_MERGE_MIN: return choose(base, operand, -1, &result);
     case SDB_MERGE_UNION: return unite(base, operand, &result);
+    case MERGE_SEQUENCE: return raise_sequence(base, operand, &result);
     default: own = find_own(&db->options, number);
     }
     status = own->merge(own->context, base ? &old : NULL, &given, &result);

@@ -165,7 +165,7 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
     if (hits_catalog(v->r, op)) return conflict(db);
     if (!v->snapshot || op->superseded) return SDB_OK;
     keyspace = sdb__keyspace_by_id(db, op->keyspace);
-    if (keyspace_is_internal(keyspace) ||
+    if (keyspace_is_internal(keyspace) || op_is_sequence(op) ||
         (op->code == OP_MERGE &&
          !(v->reads && sdb__reads_may_have_seen(v->reads, op->keyspace, op->key))))
         return SDB_OK;

@@ -159,7 +159,8 @@ static sdb_status validate_op(void *context, const struct kv_op *op)
         v->keys = UINT64_MAX;
         return SDB_OK;
     }
-    if (op->code == OP_MERGE && !(reads && sdb__reads_may_have_seen(reads, op->keyspace, op->key)))
+    if (op->code == OP_MERGE &&
+        (!reads || op_is_sequence(op) || !sdb__reads_may_have_seen(reads, op->keyspace, op->key)))
         return SDB_OK; /* it meets whatever is there */
     if (snapshot && lsm_is_loaded_since(keyspace->lsm, snapshot->commit) &&
         !MUTANT(load_conflicts_with_nobody))

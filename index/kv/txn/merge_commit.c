@@ -22,6 +22,7 @@
 
 #include "engine/base/bytes.h"
 #include "engine/base/status.h"
+#include "index/kv/core/above.h"
 #include "index/kv/core/merge.h"
 #include "index/kv/core/replicating.h"
 #include "index/kv/txn/txn.h"
@@ -290,5 +291,16 @@ sdb_status sdb_merge(sdb_txn *txn, sdb_keyspace *keyspace, unsigned number, sdb_
     status = sdb__txn_change(txn, keyspace, OP_MERGE, key, (sdb_slice){value, operand.size + 1},
                              0);
     if (value != few) sdb__mem_free(keyspace->db->allocator, value);
+    return status;
+}
+
+sdb_status sdb__sequence_raise(sdb_txn *txn, sdb_keyspace *keyspace, sdb_slice key,
+                               sdb_slice operand)
+{
+    sdb_status status;
+
+    txn->writes.merge_subsumes = true;
+    status = sdb_merge(txn, keyspace, MERGE_SEQUENCE, key, operand);
+    txn->writes.merge_subsumes = false;
     return status;
 }

@@ -58,6 +58,18 @@ static inline bool op_is_keyed(enum op_code code)
 /* True when what the key had before is of no account: earlier operations on it may be left out. */
 static inline bool op_replaces(enum op_code code) { return code == OP_PUT || code == OP_DEL; }
 
+/*
+ * The merge operator of AUTOINCREMENT. Its operand is a byte, 1 if the key must exist, and a record
+ * of a name and an integer. It keeps the record with the greater integer.
+ */
+enum { MERGE_SEQUENCE = 17 };
+
+/* True for a merge that does not conflict even if its transaction has read the key. */
+static inline bool op_is_sequence(const struct kv_op *op)
+{
+    return op->code == OP_MERGE && op->value.size && op->value.data[0] == MERGE_SEQUENCE;
+}
+
 /* For a set of keyspaces in one word, in which several may have the same bit. */
 static inline uint64_t keyspace_bit(uint32_t keyspace) { return UINT64_C(1) << (keyspace & 63); }
 

@@ -187,6 +187,9 @@ static sdb_status prepare_index(struct write_set *w, const struct kv_op *op,
         entry = sdb__arena_alloc(&w->nodes, sizeof *entry);
         if (!entry) return SDB_NOMEM;
         entry->link = (struct write_link){NULL, NULL};
+    } else if (w->merge_subsumes && op_is_sequence(op) &&
+               sdb__writes_op(entry->link.at).code == OP_MERGE) {
+        place->below = entry->link.before;
     } else if (op->code == OP_MERGE) {
         place->below = sdb__arena_alloc(&w->nodes, sizeof *place->below);
         if (!place->below) return SDB_NOMEM;
@@ -213,6 +216,8 @@ static void set_index(struct write_set *w, struct index_place *place, uint8_t *a
         struct kv_op op = sdb__writes_op(at);
 
         sdb__write_index_add(&w->index, entry, op.keyspace, op.key, place->hash);
+    } else if (place->below == link->before) { /* it replaces only the last operation */
+        *link->at |= OP_SUPERSEDED;
     } else if (place->below) {
         *place->below = *link;
     } else {

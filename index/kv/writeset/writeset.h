@@ -65,6 +65,7 @@ enum { PASSED_FROM = 1024 };
 struct write_set {
     const sdb_allocator *allocator;
     bool indexed;
+    bool merge_subsumes; /* the merge being added replaces one that is the last on its key */
     struct write_chunk *first, *last;
     size_t count;   /* operations */
     size_t chunks;

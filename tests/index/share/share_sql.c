@@ -171,8 +171,7 @@ START_TEST(handles_do_not_give_one_number_to_two_graph_names)
     share_run(sqls[0], "CREATE VIRTUAL TABLE m USING graph");
     share_run(sqls[1], "BEGIN; INSERT INTO m(kind, labels) VALUES ('node', '[\"A\"]')");
     share_run(sqls[2], "INSERT INTO m(kind, labels) VALUES ('node', '[\"B\"]')");
-    IS(sdb_sql_exec(sqls[1], "COMMIT", NULL, NULL), SDB_CONFLICT);
-    share_run(sqls[1], "INSERT INTO m(kind, labels) VALUES ('node', '[\"A\"]')");
+    share_run(sqls[1], "COMMIT");
     ck_assert_int_eq(share_number(sqls[0], "SELECT count(DISTINCT labels) FROM m"), 2);
     close_all();
 }
