@@ -34,7 +34,9 @@ enum { STREAM_WINDOW = 128 * 1024 };
 static_assert(STREAM_WINDOW >= WAL_RECORD_HEADER + WAL_RECORD_MAX, "a record fits");
 
 struct wal_stream {
-    struct wal *wal;
+    struct wal *wal;                 /* NULL if it is another process's */
+    const struct wal_source *source; /* that one, or else `own` */
+    struct wal_source own;
     struct io_queue *queue;
     size_t part_bytes;
     uint64_t next;  /* the next body, or the one being given, begins here or behind */
@@ -52,30 +54,45 @@ struct wal_stream {
     struct buffer bytes;
 
     struct io_file *file; /* the segment that is open; NULL: none */
-    uint64_t first_lsn, end_lsn;
+    uint64_t first_lsn, end_lsn, log_id;
     uint8_t *window;
     uint64_t window_at; /* LSN */
     size_t window_size;
     uint8_t *unpacked; /* room for a packed payload; NULL: there was none yet */
 };
 
-sdb_status sdb__wal_stream_open(struct wal *wal, uint64_t from_lsn, size_t part_bytes,
-                                struct wal_stream **out_stream)
+sdb_status sdb__wal_stream_open_source(const struct wal_source *source, uint64_t from_lsn,
+                                       size_t part_bytes, struct wal_stream **out_stream)
 {
-    struct wal_stream *s = sdb__mem_zalloc(wal->allocator, 1, sizeof *s);
+    struct wal_stream *s = sdb__mem_zalloc(source->allocator, 1, sizeof *s);
     sdb_status status;
 
     if (!s) return SDB_NOMEM;
-    s->wal = wal;
+    s->source = source;
     s->part_bytes = part_bytes;
     s->next = s->at = from_lsn;
     s->opened = true;
-    s->window = sdb__mem_alloc(wal->allocator, STREAM_WINDOW);
-    status = s->window ? sdb__io_queue_new(wal->io, 1, &s->queue) : SDB_NOMEM;
+    s->window = sdb__mem_alloc(source->allocator, STREAM_WINDOW);
+    status = s->window ? sdb__io_queue_new(source->io, 1, &s->queue) : SDB_NOMEM;
     if (status != SDB_OK) {
         sdb__wal_stream_close(s);
         return status;
     }
+    *out_stream = s;
+    return SDB_OK;
+}
+
+sdb_status sdb__wal_stream_open(struct wal *wal, uint64_t from_lsn, size_t part_bytes,
+                                struct wal_stream **out_stream)
+{
+    const struct wal_source own = {wal->io, wal->allocator, wal->folder, 0, NULL};
+    struct wal_stream *s;
+
+    TRY(sdb__wal_stream_open_source(&own, from_lsn, part_bytes, &s));
+    s->wal = wal;
+    s->own = own;
+    s->source = &s->own;
+    s->log_id = wal->identity.log_id;
     *out_stream = s;
     return SDB_OK;
 }
@@ -85,7 +102,7 @@ void sdb__wal_stream_close(struct wal_stream *s)
     const sdb_allocator *allocator;
 
     if (!s) return;
-    allocator = s->wal->allocator;
+    allocator = s->source->allocator;
     sdb__io_close(s->file);
     sdb__io_queue_free(s->queue);
     sdb__buffer_done(allocator, &s->bytes);
@@ -97,7 +114,7 @@ void sdb__wal_stream_close(struct wal_stream *s)
 static sdb_status gone(const struct wal_stream *s, uint64_t oldest)
 {
     return FAIL(SDB_NOTFOUND, "LSN %llu of the log in %s has been removed: the oldest is %llu",
-                (unsigned long long)s->next, s->wal->folder, (unsigned long long)oldest);
+                (unsigned long long)s->next, s->source->folder, (unsigned long long)oldest);
 }
 
 /* The oldest LSN in the list; *out_segment, if not NULL: of the segment that holds lsn. */
@@ -119,6 +136,19 @@ static uint64_t find_segment(struct wal *wal, uint64_t lsn, uint64_t *out_number
     return oldest;
 }
 
+static sdb_status open_from_source(struct wal_stream *s, uint64_t lsn)
+{
+    struct wal_located found;
+
+    TRY(s->source->locate(s->source, lsn, &found));
+    sdb__io_close(s->file);
+    s->file = found.file;
+    s->first_lsn = found.first_lsn;
+    s->end_lsn = found.end_lsn;
+    s->log_id = found.log_id;
+    return SDB_OK;
+}
+
 /* Opens the segment that holds lsn. */
 static sdb_status open_at(struct wal_stream *s, uint64_t lsn)
 {
@@ -130,9 +160,10 @@ static sdb_status open_at(struct wal_stream *s, uint64_t lsn)
     sdb__io_close(s->file);
     s->file = NULL;
     s->window_size = 0;
+    if (!s->wal) return open_from_source(s, lsn);
     oldest = find_segment(s->wal, lsn, &number, &s->first_lsn, &s->end_lsn);
     if (number == 0) return gone(s, oldest);
-    TRY(sdb__wal_segment_path(s->wal->folder, number, path));
+    TRY(sdb__wal_segment_path(s->source->folder, number, path));
     status = sdb__io_open(s->wal->io, path, 0, &s->file);
     return status == SDB_NOTFOUND ? gone(s, oldest) : status;
 }
@@ -140,14 +171,18 @@ static sdb_status open_at(struct wal_stream *s, uint64_t lsn)
 /* Judges a record that is not valid: its segment may have been recycled meanwhile. */
 static sdb_status judge(struct wal_stream *s, uint64_t lsn)
 {
-    uint64_t number, first, end;
-    uint64_t oldest = find_segment(s->wal, lsn, &number, &first, &end);
+    if (s->wal) {
+        uint64_t number, first, end;
+        uint64_t oldest = find_segment(s->wal, lsn, &number, &first, &end);
 
-    if (number == 0) return gone(s, oldest);
+        if (number == 0) return gone(s, oldest);
+    } else {
+        TRY(open_from_source(s, lsn));
+    }
     if (s->opened && lsn == s->next)
         return FAIL(SDB_INVALID, "no commit begins at LSN %llu", (unsigned long long)lsn);
     return FAIL(SDB_CORRUPT, "the log in %s is corrupt at LSN %llu: make a backup",
-                s->wal->folder, (unsigned long long)lsn);
+                s->source->folder, (unsigned long long)lsn);
 }
 
 /* *out_bytes: `size` bytes at lsn, before `limit`; NULL: they are not there. */
@@ -183,9 +218,9 @@ static sdb_status next_record(struct wal_stream *s, uint64_t lsn, uint64_t durab
     if (!at || !sdb__wal_format_peek(at, s->end_lsn - lsn, out_record)) return judge(s, lsn);
     if (lsn + out_record->bytes > durable) return SDB_END;
     TRY(get(s, lsn, out_record->bytes, durable, &at));
-    if (!at || !sdb__wal_format_verify(at, out_record, s->wal->identity.log_id, lsn))
+    if (!at || !sdb__wal_format_verify(at, out_record, s->log_id, lsn))
         return judge(s, lsn);
-    return sdb__wal_unpack(s->wal->allocator, out_record, lsn, at + WAL_RECORD_HEADER,
+    return sdb__wal_unpack(s->source->allocator, out_record, lsn, at + WAL_RECORD_HEADER,
                            &s->unpacked, out_payload);
 }
 
@@ -230,7 +265,7 @@ static sdb_status take(struct wal_stream *s, const struct wal_record *record,
         drop_body(s);
         s->body_lsn = s->at;
     }
-    TRY(sdb__buffer_append(s->wal->allocator, &s->bytes, payload, record->raw));
+    TRY(sdb__buffer_append(s->source->allocator, &s->bytes, payload, record->raw));
     s->begun = true;
     s->at += record->bytes;
     return SDB_OK;
@@ -301,7 +336,7 @@ sdb_status sdb__wal_stream_next(struct wal_stream *s, struct wal_streamed *out_p
     const sdb_status status = next_part(s, s->durable, out_part);
 
     if (status != SDB_END) return status;
-    s->durable = sdb__wal_durable(s->wal);
+    s->durable = s->wal ? sdb__wal_durable(s->wal) : s->source->durable;
     return next_part(s, s->durable, out_part);
 }
 

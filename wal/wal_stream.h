@@ -24,6 +24,27 @@ struct wal_streamed {
 /* A stream that begins at `from_lsn`. *out_stream is owned: sdb__wal_stream_close. */
 SDB_MUST_USE sdb_status sdb__wal_stream_open(struct wal *wal, uint64_t from_lsn, size_t part_bytes,
                                              struct wal_stream **out_stream);
+
+/* An open segment, and the LSNs for which it is valid. */
+struct wal_located {
+    struct io_file *file;
+    uint64_t first_lsn, end_lsn, log_id;
+};
+
+/* A log that another process writes. It must outlive its streams. */
+struct wal_source {
+    struct io *io;
+    const sdb_allocator *allocator;
+    const char *folder; /* for messages */
+    uint64_t durable;   /* the caller raises it */
+    /* Opens the segment that has `lsn`. SDB_NOTFOUND, with a message: it has been removed. */
+    sdb_status (*locate)(const struct wal_source *source, uint64_t lsn, struct wal_located *out);
+};
+
+SDB_MUST_USE sdb_status sdb__wal_stream_open_source(const struct wal_source *source,
+                                                    uint64_t from_lsn, size_t part_bytes,
+                                                    struct wal_stream **out_stream);
+
 /*
  * The next body that is durable, or the next part of it: that all of it is durable is known when
  * its first part comes. SDB_END: there is none yet. SDB_NOTFOUND: its place has been trimmed (the

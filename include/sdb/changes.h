@@ -16,6 +16,7 @@
  *     after a crash of the database, which only those outlive who had read to the end. What is gone
  *     is answered with SDB_NOTFOUND and the oldest LSN that is there: copy the database anew, or go
  *     on there.
+ *   - In a shared database, what an open stream keeps outlasts the close or crash of the owner.
  *   - A commit may be larger than memory, for transactions are spilled. sdb_changes_next gives
  *     commits of up to SDB_CHANGES_WHOLE_MAX, and answers SDB_LIMIT for others, and stays there;
  *     sdb_changes_next_part gives those of any size, the large ones in parts.

@@ -185,8 +185,9 @@ struct sdb_db {
     bool archive_is_behind;       /* the last try has failed; under checkpoint_lock */
     struct log_shipper *shipper;  /* or NULL; constant */
     struct io *io;
-    bool owns_io, is_memory, readonly;
+    bool owns_io, is_memory, readonly, is_snapshot_base; /* the last: named.c */
     struct sdb_db *parent; /* of a named snapshot: what it was opened from, with io and file */
+    struct range_lock *name_lock; /* likewise, of a shared file: keeps it from being dropped */
     struct io_file *file;
     struct pager *pager;
     struct btree catalog;

@@ -100,6 +100,14 @@ void sdb__guest_scan_done(struct scan *scan);
 /* Brings the keyspace handles up to date. Does nothing unless the handle is a guest. */
 SDB_MUST_USE sdb_status sdb__guest_refresh(sdb_db *db);
 
+/* What a change stream must know of the owner's log. */
+struct log_state {
+    size_t size;
+    uint64_t log_id, first_lsn, durable_lsn, end_lsn;
+    uint32_t internal_ids[3]; /* of the keyspaces that streams leave out, or 0 */
+};
+SDB_MUST_USE sdb_status sdb__log_state(sdb_db *db, struct log_state *out_state);
+
 /* Calls that the owner runs as a whole. The comments name the arguments and the result. */
 enum admin_op {
     ADMIN_SYNC,
@@ -115,6 +123,7 @@ enum admin_op {
     ADMIN_SNAPSHOT_DROP, /* name */
     ADMIN_SNAPSHOT_NEXT, /* name: after; sdb_snapshot_info */
     ADMIN_PREPARED_NEXT, /* name: after; sdb_prepared_info */
+    ADMIN_LOG_STATE,     /* struct log_state */
     ADMIN_MAKE,          /* name; a: packing; b: time to live */
     ADMIN_DROP,          /* this and the rest need a keyspace */
     ADMIN_SET_TTL,       /* a: time to live */

@@ -15,9 +15,6 @@
 #include <stdbool.h>
 #include <sdb/kv.h>
 
-/* The byte of the database file that an exclusion locks. */
-#define EXCLUSION_BYTE ((INT64_C(1) << 62) + 16)
-
 struct turns {
     pthread_mutex_t mutex;
     _Atomic unsigned count;      /* changed under the mutex */

@@ -29,7 +29,9 @@
 #include "index/kv/core/packing.h"
 #include "index/kv/core/log_folder.h"
 #include "index/kv/core/replicating.h"
+#include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/recovery/shared_log.h"
 #include "index/kv/core/two_phase.h"
 #include "wal/wal_archive.h"
 
@@ -138,6 +140,7 @@ void sdb__db_free(sdb_db *db)
     sdb__pager_close(db->pager);
     sdb__dicts_done(db);
     sdb__share_done(db);
+    sdb__range_lock_free(db->name_lock);
     if (!parent) sdb__io_close(db->file);
     if (db->owns_io) sdb__io_free(db->io);
     sdb__mem_free(db->allocator, db->archive);
@@ -276,6 +279,7 @@ static sdb_status open_database(sdb_db *db)
     if (log_id == 0 && sdb__pager_is_lame(db->pager)) TRY(find_log(db, &log_id));
     if (db->readonly) return log_id ? SDB_END : SDB_OK;
     if (log_id) return sdb__recover(db, log_id);
+    sdb__streams_retain(db, db->old_log.folder, db->history);
     if (!db->recovers_in_memory) TRY(sdb__wal_remove(db->io, db->old_log.folder));
     db->changed = sdb__pager_is_lame(db->pager); /* a crash tore a superblock: write both anew */
     return db->changed ? sdb__db_checkpoint(db, true) : SDB_OK;
@@ -505,6 +509,7 @@ static sdb_status close_cleanly(sdb_db *db)
     TRY(kept);
     TRY(sdb__db_checkpoint(db, true));
     TRY(archived);
+    sdb__streams_retain(db, db->wal_folder, db->log_id);
     wal = atomic_exchange(&db->wal, NULL);
     if (wal) TRY(sdb__wal_discard(wal, db->wal_folder));
     TRY(sdb__pager_trim_file(db->pager));

@@ -13,7 +13,7 @@
  *   leaves the place: either where it is in the commit, or at the commit's beginning.
  * Costs: writers pay nothing; a checkpoint looks through the list of streams. A commit of more than
  *   PART_BYTES is read from the log twice.
- * Not here: reading records (wal/wal_stream.c).
+ * Not here: reading records (wal/wal_stream.c); finding them from a guest (shared_log.c).
  */
 #include <inttypes.h>
 #include <sdb/changes.h>
@@ -23,12 +23,19 @@
 #include "engine/base/status.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
+#include "index/kv/recovery/shared_log.h"
 #include "wal/wal_stream.h"
 
 enum { NO_LOG_WAIT_MS = 10, PART_BYTES = 1024 * 1024 };
+enum { PUBLISH_EVERY_BYTES = 64 * 1024 };
 
 struct sdb_changes {
+    struct wal_source source; /* first; in a guest, `stream` reads from it */
+    struct log_state log;     /* a guest's last news of the log */
+    struct range_lock *lock;  /* in a shared file: on the LSNs from `published` on */
+    uint64_t published;
     sdb_changes *next; /* in the database's list, under stream_lock */
     sdb_db *db;
     uint64_t keep_bytes;
@@ -58,40 +65,80 @@ uint64_t sdb__changes_keep(sdb_db *db, uint64_t lsn)
         if (place < lsn && end - place <= c->keep_bytes) lsn = place;
     }
     (void)pthread_mutex_unlock(&db->stream_lock);
-    return lsn;
+    sdb__streams_tidy(db);
+    return sdb__streams_oldest(db, lsn);
+}
+
+/* Has any owner keep the stream's part of the log. */
+static sdb_status publish_place(sdb_changes *c)
+{
+    const uint64_t bytes = c->keep_bytes < STREAM_LSN_MAX ? c->keep_bytes : STREAM_LSN_MAX;
+    const int64_t start = STREAM_BYTES + (int64_t)c->resume;
+    const int64_t size = (int64_t)bytes + PUBLISH_EVERY_BYTES;
+
+    TRY(sdb__range_lock(c->db, &c->lock, F_RDLCK, start, size));
+    TRY(sdb__range_lock(c->db, &c->lock, F_UNLCK, 0, start));
+    c->published = c->resume;
+    return sdb__range_lock(c->db, &c->lock, F_UNLCK, start + size, 0);
 }
 
 /* ---- opening and closing ------------------------------------------------------------------ */
 
-/* Where the log begins and ends now. */
-static void look_at_log(sdb_db *db, uint64_t *out_first, uint64_t *out_end)
+static void find_internal_ids(const sdb_db *db, struct log_state *state)
+{
+    const sdb_keyspace *internal[] = {db->receipts, db->replication_keyspace,
+                                      db->prepared.keyspace};
+
+    for (size_t i = 0; i < sizeof state->internal_ids / sizeof *state->internal_ids; i++)
+        state->internal_ids[i] = internal[i] ? internal[i]->tree.id : 0;
+}
+
+sdb_status sdb__log_state(sdb_db *db, struct log_state *out)
 {
     struct wal *wal;
     struct wal_stats stats;
 
+    out->size = sizeof *out;
+    if (db->guest) return GUEST_ADMIN(db, ADMIN_LOG_STATE, .result = out);
     (void)pthread_mutex_lock(&db->commit_lock);
     wal = atomic_load(&db->wal);
     if (wal) sdb__wal_stats(wal, &stats);
-    *out_first = wal ? stats.first_lsn : db->lsn;
-    *out_end = wal ? sdb__wal_end(wal) : db->lsn;
+    out->log_id = wal ? db->log_id : 0;
+    out->first_lsn = wal ? stats.first_lsn : db->lsn;
+    out->durable_lsn = wal ? sdb__wal_durable(wal) : db->lsn;
+    out->end_lsn = wal ? sdb__wal_end(wal) : db->lsn;
+    find_internal_ids(db, out);
     (void)pthread_mutex_unlock(&db->commit_lock);
+    return SDB_OK;
 }
 
-static sdb_status judge_place(sdb_db *db, uint64_t *from_lsn)
+static sdb_status fail_removed(const sdb_changes *c, uint64_t lsn)
 {
-    uint64_t first, end;
+    return FAIL(SDB_NOTFOUND, "LSN %" PRIu64 " of the log of %s has been removed: the oldest is %"
+                PRIu64, lsn, c->db->path, c->log.first_lsn);
+}
 
-    look_at_log(db, &first, &end);
+static sdb_status judge_place(sdb_changes *c, uint64_t *from_lsn)
+{
+    sdb_db *db = c->db;
+    uint64_t end;
+
+    if (db->inode && c->keep_bytes) { /* all of the log, until the place is known */
+        const sdb_status status = sdb__range_lock(db, &c->lock, F_RDLCK, STREAM_BYTES, 0);
+
+        if (status != SDB_READONLY || db->guest) TRY(status);
+    }
+    TRY(sdb__log_state(db, &c->log));
+    end = c->log.end_lsn;
     if (*from_lsn == 0) *from_lsn = end;
     if (*from_lsn > end || *from_lsn % 8)
         return FAIL(SDB_INVALID,
                     "LSN %" PRIu64
                     " is not a valid position in the log of %s, which ends at %" PRIu64,
                     *from_lsn, db->path, end);
-    if (*from_lsn < first)
-        return FAIL(SDB_NOTFOUND, "LSN %" PRIu64 " of the log of %s has been removed: the oldest "
-                    "is %" PRIu64, *from_lsn, db->path, first);
-    return SDB_OK;
+    if (*from_lsn < c->log.first_lsn) return fail_removed(c, *from_lsn);
+    c->resume = *from_lsn;
+    return c->lock ? publish_place(c) : SDB_OK;
 }
 
 sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
@@ -105,16 +152,14 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     if (db->is_memory) return FAIL(SDB_INVALID, ":memory: has no log to read changes from");
     if (db->readonly)
         return FAIL(SDB_READONLY, "%s is open read-only, so it has no changes to stream", db->path);
-    if (db->guest) return sdb__guest_refuse(db, "stream its changes");
     c = sdb__mem_zalloc(db->allocator, 1, sizeof *c);
     if (!c) return SDB_NOMEM;
     c->db = db;
     c->body.allocator = db->allocator;
     c->keep_bytes = keep_bytes;
     (void)pthread_mutex_lock(&db->checkpoint_lock); /* nothing is trimmed meanwhile */
-    status = judge_place(db, &from_lsn);
+    status = judge_place(c, &from_lsn);
     if (status == SDB_OK) {
-        c->resume = from_lsn;
         atomic_store(&c->place, from_lsn);
         (void)pthread_mutex_lock(&db->stream_lock);
         c->next = db->streams;
@@ -123,6 +168,7 @@ sdb_status sdb_changes_open(sdb_db *db, uint64_t from_lsn, uint64_t keep_bytes,
     }
     (void)pthread_mutex_unlock(&db->checkpoint_lock);
     if (status != SDB_OK) {
+        sdb__range_lock_free(c->lock);
         sdb__mem_free(db->allocator, c);
         return status;
     }
@@ -142,6 +188,8 @@ void sdb_changes_close(sdb_changes *c)
 
     if (!c || c->db->inherited) return;
     db = c->db;
+    sdb__range_lock_free(c->lock);
+    sdb__streams_tidy(db);
     (void)pthread_mutex_lock(&db->stream_lock);
     for (link = &db->streams; *link != c; link = &(*link)->next) continue;
     *link = c->next;
@@ -206,12 +254,11 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
                        size_t room, size_t *out_count)
 {
     uint64_t now_ms = sdb__db_now_ms(c->db);
-    const sdb_keyspace *receipts = atomic_load(&c->db->receipts);
-    const sdb_keyspace *position = atomic_load(&c->db->replication_keyspace);
-    const sdb_keyspace *prepared = atomic_load(&c->db->prepared.keyspace);
+    const uint32_t *internal = c->log.internal_ids;
     const uint8_t *here = *at;
     size_t count = 0;
 
+    if (!c->source.locate) find_internal_ids(c->db, &c->log);
     while (here < end && count < most) {
         struct kv_op op;
         size_t step = sdb__op_read(here, end, &op);
@@ -223,9 +270,7 @@ static sdb_status list(sdb_changes *c, const uint8_t **at, const uint8_t *end, s
                         c->part.part.lsn, c->db->path);
         here += step;
         if (op.superseded || op.code == OP_REAP || op.code == OP_STRATEGY ||
-            (receipts && op.keyspace == receipts->tree.id) ||
-            (prepared && op.keyspace == prepared->tree.id) ||
-            (position && op.keyspace == position->tree.id))
+            op.keyspace == internal[0] || op.keyspace == internal[1] || op.keyspace == internal[2])
             continue; /* that changes nothing for anybody */
         if (count >= room / sizeof *c->changes) return SDB_LIMIT;
         TRY(sdb__mem_reserve(c->db->allocator, &c->changes, &c->capacity, count + 1,
@@ -250,7 +295,9 @@ static sdb_status read_part(sdb_changes *c, struct wal *wal)
 {
     sdb_status status;
 
-    if (!c->stream) TRY(sdb__wal_stream_open(wal, c->resume, PART_BYTES, &c->stream));
+    if (!c->stream)
+        TRY(wal ? sdb__wal_stream_open(wal, c->resume, PART_BYTES, &c->stream)
+                : sdb__wal_stream_open_source(&c->source, c->resume, PART_BYTES, &c->stream));
     TRY(sdb__wal_stream_next(c->stream, &c->part));
     status = sdb__body_take(&c->body, &c->part.part);
     if (status == SDB_OK) {
@@ -369,6 +416,47 @@ static void release(sdb_changes *c)
     if (!c->within && c->body.room.capacity > 4 * PART_BYTES) sdb__body_done(&c->body);
 }
 
+static sdb_status locate_segment(const struct wal_source *source, uint64_t lsn,
+                                 struct wal_located *out)
+{
+    const sdb_changes *c = (const sdb_changes *)source;
+    const sdb_status status = sdb__streams_locate(c->db, c->log.log_id, lsn, out);
+
+    return status == SDB_NOTFOUND ? fail_removed(c, c->resume) : status;
+}
+
+static void close_log_stream(sdb_changes *c)
+{
+    sdb__wal_stream_close(c->stream);
+    c->stream = NULL;
+    c->at = NULL;
+    c->within = false;
+}
+
+/* A guest asks the owner only when it has read all that it knows to be durable. */
+static sdb_status look_as_guest(sdb_changes *c, look_fn look, sdb_committed *out)
+{
+    sdb_db *db = c->db;
+    struct log_state now = {0};
+    sdb_status status;
+
+    if (!c->source.locate) {
+        const bool was_within = c->within;
+
+        close_log_stream(c);
+        c->source = (struct wal_source){db->io, db->allocator, db->wal_folder, 0, locate_segment};
+        if (was_within)
+            return FAIL(SDB_CONFLICT, "%s has a new owner: read this commit again", db->path);
+    }
+    status = look(c, NULL, out);
+    if (status != SDB_END) return status;
+    TRY(sdb__log_state(db, &now));
+    if (now.log_id != c->log.log_id && !MUTANT(stream_stays_in_ended_log)) close_log_stream(c);
+    c->log = now;
+    c->source.durable = now.durable_lsn;
+    return look(c, NULL, out);
+}
+
 /* Looks until there is something, or the time is up. */
 static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sdb_committed *out)
 {
@@ -377,13 +465,15 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
     if (c->db->inherited) return sdb__db_alive(c->db);
     release(c);
     atomic_store(&c->place, c->resume);
+    if (c->lock && c->resume - c->published >= PUBLISH_EVERY_BYTES) TRY(publish_place(c));
     for (;;) {
-        struct wal *wal = atomic_load_explicit(&c->db->wal, memory_order_acquire);
+        const bool is_guest = c->db->guest;
+        struct wal *wal = is_guest ? NULL : atomic_load(&c->db->wal);
         uint64_t durable = wal ? sdb__wal_durable(wal) : 0;
         uint64_t waited_ms;
 
-        if (wal) {
-            sdb_status status = look(c, wal, out);
+        if (wal || is_guest) {
+            sdb_status status = is_guest ? look_as_guest(c, look, out) : look(c, wal, out);
 
             if (status != SDB_END) return status;
         }
@@ -394,7 +484,7 @@ static sdb_status wait_for(sdb_changes *c, unsigned timeout_ms, look_fn look, sd
         if (wal)
             sdb__wal_stream_wait(wal, durable, timeout_ms - waited_ms);
         else
-            sdb__clock_sleep_ns(NO_LOG_WAIT_MS * UINT64_C(1000000));
+            sdb__clock_sleep_ns((waited_ms < NO_LOG_WAIT_MS ? 1 : NO_LOG_WAIT_MS) * SDB_MS_NS);
     }
 }
 

@@ -6,6 +6,8 @@
  * dropping one are checkpoints that change what is kept. Opening one gives a handle for reading
  * like any other, whose pager begins at the kept superblock instead of the newest one; it shares
  * file and backend with the handle that it was opened from.
+ * A guest has no pager of the file. It opens a hidden *base* handle of the newest checkpoint, only
+ * for its list of snapshots. In a shared file, opening and dropping both lock the name.
  * Invariants: I1 a snapshot holds all commits that were acknowledged before it was asked for, since
  *   the cut comes after them. I2 a handle outlives the snapshots opened from it.
  * Costs: a checkpoint for each change. Not here: which blocks are held (kept.c); snapshots of
@@ -16,11 +18,13 @@
 
 #include <sdb/snapshot.h>
 
+#include "engine/base/mutant.h"
 #include "engine/base/status.h"
 #include "index/kv/core/database.h"
+#include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
 
-enum { CACHE_SHARE = 2 * SDB_SNAPSHOTS_OPEN_MAX };
+enum { CACHE_SHARE = 2 * SDB_SNAPSHOTS_OPEN_MAX, BASE_TRIES_MAX = 5 };
 
 static_assert(SDB_SNAPSHOTS_MAX == SUPERBLOCK_KEPT_MOST, "as many as the file can have");
 static_assert(SDB_SNAPSHOT_NAME_MAX == PAGER_KEPT_NAME, "names as long as in the file");
@@ -39,6 +43,29 @@ static sdb_status judge_name(const char *name)
     return SDB_OK;
 }
 
+static sdb_status lock_snapshot_name(sdb_db *db, const char *name, short type,
+                                     struct range_lock **lock)
+{
+    const int64_t byte = NAMED_BYTES + (int64_t)(sdb__digest(name, strlen(name), 0) % NAMED_HASHES);
+    sdb_status status;
+
+    if (!db->inode || MUTANT(snapshot_name_unlocked)) return SDB_OK;
+    status = sdb__range_lock(db, lock, type, byte, 1);
+    if (status != SDB_BUSY) return status;
+    return FAIL(SDB_BUSY, "snapshot \"%s\" is %s", name,
+                type == F_WRLCK ? "open: close it first" : "being dropped");
+}
+
+static sdb_status drop_snapshot(sdb_db *db, const char *name)
+{
+    struct range_lock *lock = NULL;
+    sdb_status status = lock_snapshot_name(db, name, F_WRLCK, &lock);
+
+    if (status == SDB_OK) status = sdb__db_checkpoint_kind(db, CHECKPOINT_LET_GO, name);
+    sdb__range_lock_free(lock);
+    return status;
+}
+
 static sdb_status change(sdb_db *db, const char *name, enum checkpoint_kind kind)
 {
     if (!db || !name) return FAIL(SDB_INVALID, "sdb_snapshot: an argument is NULL");
@@ -53,6 +80,7 @@ static sdb_status change(sdb_db *db, const char *name, enum checkpoint_kind kind
     if (db->guest)
         return GUEST_ADMIN(db, kind == CHECKPOINT_KEEP ? ADMIN_SNAPSHOT_MAKE : ADMIN_SNAPSHOT_DROP,
                            .name = name);
+    if (kind == CHECKPOINT_LET_GO) return drop_snapshot(db, name);
     return sdb__db_checkpoint_kind(db, kind, name);
 }
 
@@ -110,6 +138,7 @@ static void count_out(sdb_db *db)
 void sdb__named_closed(sdb_db *parent)
 {
     count_out(parent);
+    if (parent->is_snapshot_base) sdb__db_free(parent);
 }
 
 /* When a snapshot that is open was made. */
@@ -123,40 +152,89 @@ static uint64_t made_at(sdb_db *db, const char *name)
     return kept.kept_ms;
 }
 
+/* A read-only handle on the parent's file, without a pager. May set *out_view though it fails. */
+static sdb_status new_snapshot_view(sdb_db *db, uint64_t cache_bytes, sdb_db **out_view)
+{
+    sdb_options options = db->options;
+    sdb_db *view = NULL;
+    sdb_status status;
+
+    options.flags = SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
+    options.cache_bytes = cache_bytes;
+    options.cache_most_bytes = 0;
+    options.archive_folder = NULL;
+    TRY(count_in(db));
+    status = sdb__db_new(db->path, &options, &view);
+    if (!view) {
+        count_out(db);
+        return SDB_NOMEM;
+    }
+    view->parent = db;
+    view->is_memory = db->is_memory;
+    view->io = db->io;
+    view->file = db->file;
+    *out_view = view;
+    return status;
+}
+
+/* SDB_END if `db` is a guest. It cannot become one while it has a view. */
+static sdb_status open_named_view(sdb_db *db, const char *name, sdb_db **out_db)
+{
+    const uint64_t cache_bytes = db->options.cache_bytes / CACHE_SHARE;
+    sdb_db *view = NULL;
+    sdb_status status = new_snapshot_view(db, cache_bytes, &view);
+
+    if (status == SDB_OK && db->guest) status = SDB_END;
+    if (status == SDB_OK)
+        status = sdb__pager_open_kept(db->pager, name, cache_bytes, &view->dictionaries,
+                                      &view->pager);
+    if (status == SDB_OK) status = sdb__db_load(view);
+    if (status != SDB_OK) {
+        if (view) sdb__db_free(view);
+        return status;
+    }
+    view->frozen_ms = made_at(db, name);
+    view->versions.pager = view->pager;
+    *out_db = view;
+    return SDB_OK;
+}
+
+static sdb_status open_through_base(sdb_db *db, const char *name, sdb_db **out_db)
+{
+    sdb_db *base = NULL;
+    sdb_status status = new_snapshot_view(db, db->options.cache_bytes, &base);
+
+    if (status == SDB_OK) {
+        const struct pager_options options = sdb__db_pager_options(base);
+        unsigned tries = 0;
+
+        do /* the owner may overwrite a checkpoint while its map is read */
+            status = sdb__pager_open(&options, &base->pager);
+        while (status == SDB_CORRUPT && ++tries < BASE_TRIES_MAX);
+    }
+    if (status == SDB_OK) status = open_named_view(base, name, out_db);
+    if (status == SDB_OK)
+        base->is_snapshot_base = true;
+    else if (base)
+        sdb__db_free(base);
+    return status;
+}
+
 sdb_status sdb_snapshot_open(sdb_db *db, const char *name, sdb_db **out_db)
 {
-    sdb_options options;
-    sdb_db *view = NULL;
+    struct range_lock *lock = NULL;
     sdb_status status;
 
     if (!db || !name || !out_db)
         return FAIL(SDB_INVALID, "sdb_snapshot_open: an argument is NULL");
     TRY(sdb__db_alive(db));
-    options = db->options;
-    options.flags = SDB_OPEN_READONLY | SDB_OPEN_MUST_EXIST | SDB_OPEN_NO_THREADS;
-    options.cache_bytes /= CACHE_SHARE;
-    options.archive_folder = NULL;
-    TRY(count_in(db));
-    status = db->guest ? sdb__guest_refuse(db, "open a named snapshot")
-                       : sdb__db_new(db->path, &options, &view);
-    if (view) {
-        view->parent = db;
-        view->is_memory = db->is_memory;
-        view->io = db->io;
-        view->file = db->file;
-    } else {
-        count_out(db);
-    }
+    status = lock_snapshot_name(db, name, F_RDLCK, &lock);
+    if (status == SDB_READONLY && !db->guest) status = SDB_OK; /* the pager protects it */
+    if (status == SDB_OK) status = open_named_view(db, name, out_db);
+    if (status == SDB_END) status = open_through_base(db, name, out_db);
     if (status == SDB_OK)
-        status = sdb__pager_open_kept(db->pager, name, options.cache_bytes, &view->dictionaries,
-                                      &view->pager);
-    if (status == SDB_OK) status = sdb__db_load(view);
-    if (status == SDB_OK) view->frozen_ms = made_at(db, name);
-    if (status != SDB_OK) {
-        if (view) sdb__db_free(view);
-        return status;
-    }
-    view->versions.pager = view->pager;
-    *out_db = view;
-    return SDB_OK;
+        (*out_db)->name_lock = lock;
+    else
+        sdb__range_lock_free(lock);
+    return status;
 }

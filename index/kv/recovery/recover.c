@@ -30,6 +30,7 @@
 #include "engine/base/thread.h"
 #include "index/kv/writeset/body.h"
 #include "index/kv/recovery/recover_batch.h"
+#include "index/kv/recovery/shared_log.h"
 #include "wal/wal_archive.h"
 
 static const uint64_t tell_every_ns = 100000000;
@@ -352,6 +353,7 @@ sdb_status sdb__recover(sdb_db *db, uint64_t log_id)
         TRY(tell(db, SDB_PHASE_CHECKPOINT, 0, pager.dirty_pages * db->options.page_size));
     if (MUTANT(log_removed_before_the_checkpoint)) TRY(sdb__wal_remove(db->io, db->old_log.folder));
     TRY(sdb__db_checkpoint(db, true));
+    sdb__streams_retain(db, db->old_log.folder, log_id);
     if (!db->recovers_in_memory) TRY(sdb__wal_remove(db->io, db->old_log.folder));
     db->recovery_ms = (sdb__clock_now_ns() - begun) / 1000000;
     return SDB_OK;

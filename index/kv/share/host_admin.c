@@ -23,6 +23,7 @@ static const struct {
     [ADMIN_EXPIRE] = {false, sizeof(uint64_t)},
     [ADMIN_SNAPSHOT_NEXT] = {true, sizeof(sdb_snapshot_info)},
     [ADMIN_PREPARED_NEXT] = {true, sizeof(sdb_prepared_info)},
+    [ADMIN_LOG_STATE] = {true, sizeof(struct log_state)},
     [ADMIN_KEYSPACE_STAT] = {true, sizeof(sdb_keyspace_stats)},
     [ADMIN_LEVEL] = {true, sizeof(sdb_level)},
     [ADMIN_TRAIN] = {false, sizeof(sdb_train_result)},
@@ -76,6 +77,7 @@ static sdb_status run_on_database(struct request *r, const struct admin *call,
     case ADMIN_SNAPSHOT_DROP: return sdb_snapshot_drop(db, call->name);
     case ADMIN_SNAPSHOT_NEXT: return sdb_snapshot_next(db, call->name, &result->snapshot);
     case ADMIN_PREPARED_NEXT: return sdb_prepared_next(db, call->name, &result->prepared);
+    case ADMIN_LOG_STATE: return sdb__log_state(db, &result->log);
     default: return make_keyspace(db, call);
     }
 }

@@ -206,6 +206,7 @@ union admin_result {
     sdb_level level;
     sdb_prepared_info prepared;
     sdb_train_result train;
+    struct log_state log;
 };
 
 /* Adds an untrusted operation with the checks of a local call. SDB_PEER: it is malformed. */

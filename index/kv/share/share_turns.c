@@ -1,27 +1,24 @@
 /* SPDX-License-Identifier: Apache-2.0 */
 /* share_turns.c: commits that wait for the write lock and for exclusions. See core/turns.h. */
 #include <assert.h>
-#include <errno.h>
-#include <fcntl.h>
 #include <sdb/share.h>
 
 #include "engine/base/clock.h"
 #include "engine/base/mutant.h"
 #include "engine/base/status.h"
-#include "engine/io/backend.h"
+#include "index/kv/core/range_lock.h"
 #include "index/kv/core/sharing.h"
 
 enum { TURN_SLICE_MS = 50, TURN_DRAIN_MS = 20, TURN_POLL_MS = 5 };
 
 sdb_status sdb__exclusion_check(sdb_db *db, bool writes)
 {
-    struct flock lock = {.l_type = F_WRLCK, .l_start = EXCLUSION_BYTE, .l_len = 1};
+    struct flock lock;
 
     if (!db->inode) return SDB_OK;
     if (db->turns.was_clear && !db->turns.exclusions && !db->readonly && !sdb__share_has_others(db))
         return SDB_OK;
-    if (fcntl(posix_fd(db->file), F_OFD_GETLK, &lock) != 0)
-        return sdb__posix_fail("test the locks of", db->path, errno);
+    TRY(sdb__range_lock_find(db, EXCLUSION_BYTE, 1, &lock));
     db->turns.was_clear = lock.l_type == F_UNLCK;
     if (lock.l_type == F_UNLCK || (lock.l_type == F_RDLCK && !writes)) return SDB_OK;
     return FAIL(SDB_BUSY, "database is locked; another connection has %s in exclusive locking mode",

@@ -208,7 +208,6 @@ START_TEST(catalog_changes_are_seen_and_receipts_are_not)
     OK(sdb_changes_next(changes, 0, &commit));
     ck_assert_uint_eq(commit.count, 1);
     sdb_changes_close(changes);
-    SAYS(sdb_changes_open(guest, 0, 0, &changes), SDB_BUSY, "only that one");
     OK(sdb_keyspace_next(owner, NULL, name));
     IS(sdb_keyspace_next(owner, name, name), SDB_END);
     ck_assert_uint_eq(kv_stats(guest).keyspaces, 1);

@@ -1,0 +1,28 @@
+/* SPDX-License-Identifier: Apache-2.0 */
+/*
+ * shared_log.h: the log of a shared database, as the change streams of all processes need it.
+ *
+ * A stream publishes the LSNs that it keeps as a range lock, and a guest's stream reads the segment
+ * files itself. Each owner has a log of its own, which continues the LSNs of the last one. When a
+ * log ends, the segments that streams keep are *retained* in the folder NAME-changes.
+ */
+#ifndef SDB_INDEX_KV_RECOVERY_SHARED_LOG_H
+#define SDB_INDEX_KV_RECOVERY_SHARED_LOG_H
+
+#include "index/kv/core/database.h"
+#include "wal/wal_stream.h"
+
+/* Lowers `lsn` to what the streams of any process keep. */
+uint64_t sdb__streams_oldest(sdb_db *db, uint64_t lsn);
+/*
+ * Retains segments of a log that has ended at db->lsn and is about to be removed. If that fails,
+ * the streams get SDB_NOTFOUND.
+ */
+void sdb__streams_retain(sdb_db *db, const char *folder, uint64_t log_id);
+/* Removes the retained segments that no stream keeps. */
+void sdb__streams_tidy(sdb_db *db);
+/* Opens the segment that has `lsn`: one of log `log_id`, or a retained one. SDB_NOTFOUND. */
+SDB_MUST_USE sdb_status sdb__streams_locate(sdb_db *db, uint64_t log_id, uint64_t lsn,
+                                            struct wal_located *out);
+
+#endif
